@@ -34,6 +34,7 @@ func TestParametersAreThoseOfPAF(t *testing.T) {
 		{"sync_guard", "true", TypeBoolean, false}, // not PAF's
 		{"after_crash", "auto", TypeString, false}, // nor is this
 		{"sync", "", TypeString, false},            // nor is this
+		{"sync_standbys", "", TypeString, false},
 		{"repair", "off", TypeString, false},
 		{"slots", "false", TypeBoolean, false},
 	}, got)

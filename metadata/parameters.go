@@ -16,6 +16,7 @@ const (
 	SyncGuard        = "sync_guard"
 	AfterCrash       = "after_crash"
 	Sync             = "sync"
+	SyncStandbys     = "sync_standbys"
 	Repair           = "repair"
 	Slots            = "slots"
 )
@@ -129,6 +130,16 @@ var parameters = []Parameter{
 			`No acknowledged commit is lost by that. But a primary that was alone is the only node that can be promoted until ` +
 			`a standby has caught up. ` +
 			`prefer needs fencing, and in a cluster of two nodes Corosync's wait_for_all.`,
+	},
+	{
+		Name: SyncStandbys, Type: TypeString,
+		Short: "With sync: for how many standbys commits wait, and for which",
+		Long: `Written as synchronous_standby_names, with names of nodes: ANY 2 (*), or FIRST 1 (n1, n2, n3). If it is not set, ` +
+			`it is ANY 1 (*). The agent leaves out the primary, and standbys that were stopped or lost. If fewer are left than the ` +
+			`number, commits wait with strict, and go on with prefer: with other standbys, or with fewer. ` +
+			`If it names fewer nodes than that beside the primary, all nodes ` +
+			`count. The number is at most that of the other nodes. A value that cannot be read leaves the list as it is, unless ` +
+			`the primary is alone.`,
 	},
 	{
 		Name: Repair, Type: TypeString, Default: RepairOff,

@@ -385,7 +385,22 @@ func (l *leftLog) refused(ctx context.Context, h wal.History, names []string) (i
 	if taken, err = l.offer(ctx, names[has-1]); taken { // it failed for another reason before
 		return 0, errArchiveMoody
 	}
-	return has, err
+	if err == nil {
+		err = l.offerEach(ctx, h, names[:has])
+	}
+	if err != nil {
+		return 0, err
+	}
+	return has, nil
+}
+
+// offerEach is for files that the archive seems to have. The search has tried some of them only, and one that a lost node had
+// begun leaves gaps. An archive that has gone away meanwhile refuses them, too: that is an error.
+func (l *leftLog) offerEach(ctx context.Context, h wal.History, names []string) error {
+	if _, err := l.a.db.Archive(ctx, names); err != nil && !errors.Is(err, pg.ErrNoArchiveCommand) {
+		return err
+	}
+	return l.takesOthers(ctx, h)
 }
 
 // offer has the archiver try a file, and takes it back when the archive has refused it.
@@ -428,7 +443,7 @@ func (l *leftLog) takesOthers(ctx context.Context, h wal.History) error {
 		}
 		files, err := l.a.db.LogFiles(h)
 		if err == nil && !slices.ContainsFunc(files, func(f pg.LogFile) bool { return isOwn(f) && f.Mark == pg.ArchiveReady }) {
-			err = l.conn.EndSegment(ctx)
+			err = l.conn.SwitchSegment(ctx)
 		}
 		return false, err
 	})

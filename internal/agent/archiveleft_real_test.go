@@ -62,6 +62,8 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			require.Eventually(t, func() bool { return slices.Contains(files(), all[2]) }, time.Minute, pollEvery)
 			if c.known {
 				b.crm.(*fakeCluster).private["b archived-pgsqld"] = all[2]
+			} else { // a gap, as a node leaves it that is lost while it completes the archive
+				require.NoError(t, os.Remove(filepath.Join(archive, all[0])))
 			}
 			require.NoError(t, os.WriteFile(filepath.Join(archive, "hold"), nil, 0o644))
 			for range 5 {

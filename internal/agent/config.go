@@ -27,6 +27,10 @@ type config struct {
 	logPath  string
 	problems []*ocf.Error
 
+	// The parameter sync_standbys, and whether it cannot be read. No start is refused for that: status tells.
+	wish      election.Wish
+	wrongWish bool
+
 	// Where user is not the parameter system_user: why, and whose data these are. runsAs is system_user
 	// then where it has a server there nevertheless.
 	noStart *ocf.Error
@@ -47,6 +51,8 @@ func readConfig(ctx context.Context, r ocf.Request, logs string) config {
 			c.problem(reasonPath.With(w.Name, w.Value))
 		}
 	}
+	wish, err := election.ParseWish(c.SyncStandbys)
+	c.wish, c.wrongWish = wish, err != nil
 	c.readUser(ctx)
 	return c
 }

@@ -4,8 +4,9 @@ package agent
 
 import (
 	"context"
-	"os/exec"
+	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )
 
@@ -47,20 +49,32 @@ func finalRecord(t *testing.T, primary realInstance, node string) string {
 	return begun.Promoted(node, h, election.Rule{}).String()
 }
 
+// commitsWait says whether they go by synchronous_standby_names as it is now.
+func (a realInstance) commitsWait(t *testing.T) bool {
+	conn, err := a.db.Connect(t.Context())
+	require.NoError(t, err)
+	defer conn.Close()
+	at, err := a.db.CommitsWaitFrom(t.Context(), conn)
+	require.NoError(t, err)
+	return at != 0
+}
+
 // hangingCommit begins one that waits for a standby, and says how it ended.
 func (a realInstance) hangingCommit(t *testing.T) (ended <-chan struct{}) {
 	a.configure(t, "synchronous_standby_names = 'ANY 1 (a, b)'\n")
 	require.NoError(t, a.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { return a.sql(t, "SHOW synchronous_standby_names") != "" }, time.Minute, pollEvery)
-	client := exec.Command(filepath.Join(a.conf.BinDir, "psql"), "-h", a.conf.Host, "-Xc", "CREATE TABLE acknowledged ()", "postgres")
-	require.NoError(t, command.AsUser(a.conf.user, func() error { return client.Start() }))
-	done := make(chan struct{})
-	go func() { _ = client.Wait(); close(done) }()
-	t.Cleanup(func() { _ = client.Process.Kill(); <-done })
+	require.Eventually(t, func() bool {
+		return a.sql(t, "SHOW synchronous_standby_names") != "" && a.commitsWait(t)
+	}, time.Minute, pollEvery)
+	client, err := command.Start(t.Context(), command.Cmd{
+		Path: filepath.Join(a.conf.BinDir, "psql"), Args: []string{"-h", a.conf.Host, "-Xc", "CREATE TABLE acknowledged ()", "postgres"}, User: &a.conf.user,
+	})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = syscall.Kill(client.Pid, syscall.SIGKILL); <-client.Done() })
 	require.Eventually(t, func() bool {
 		return a.sql(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1"
 	}, time.Minute, pollEvery)
-	return done
+	return client.Done()
 }
 
 // startAfterLook is what a start does with a configuration that is right.
@@ -145,6 +159,20 @@ func TestRealDivergedAtThePromotion(t *testing.T) {
 	stillHangs(t, ended)
 	old.crm.(*fakeCluster).property = finalRecord(t, primary, "c")
 	require.ErrorContains(t, old.refuseHalted(t.Context()), "diverged: left timeline ")
+
+	require.NoError(t, old.note(promise{}))
+	old.endForgotten(t.Context())
+	require.True(t, old.staysHalted() && old.halted(t), "the vote has run out, and the record tells")
+
+	require.NoError(t, os.WriteFile(filepath.Join(old.conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
+	require.NoError(t, old.db.Reload(t.Context()))
+	require.Eventually(t, func() bool { _, err = old.ask(t.Context()); return pg.IsAuth(err) }, time.Minute, pollEvery)
+	_, err = old.unasked(t.Context(), observation{asked: err}, ocf.Success)
+	require.ErrorContains(t, err, "diverged: left timeline ")
+
+	primary.sql(t, "SET synchronous_commit = local; ALTER ROLE postgres NOLOGIN")
+	require.NoError(t, old.refuseHalted(t.Context()))
+	assert.True(t, old.halted(t), "a primary that refuses the connection has said nothing of its log")
 }
 
 // The promise may be ended while the process that it has left is halting the receiver again. Nobody else would wake it.
@@ -167,4 +195,40 @@ func (a realInstance) halted(t *testing.T) bool {
 	p, err := a.db.Processes()
 	require.NoError(t, err)
 	return len(p.Frozen) > 0
+}
+
+// WAL that is not the new primary's and was not replayed yet, and a record that cannot be read, do not let a receiver connect.
+func TestRealReceiverStaysHaltedInDoubt(t *testing.T) {
+	a := realInstance{realAgent(t, "")}
+	a.conf.SyncGuard = true
+	for record, d := range map[string]pg.Divergence{"": {Pending: true}, "garbage": {}} {
+		a.crm.(*fakeCluster).property = record
+		given := promise{Given: time.Now()}
+		require.NoError(t, a.note(given))
+		require.Eventually(t, func() bool { _, err := a.db.HaltReceiver(t.Context()); return err == nil && a.halted(t) }, time.Minute, pollEvery)
+		a.meet(t.Context(), given, pg.Upstream{Divergence: &d})
+		assert.True(t, a.staysHalted() && a.halted(t), "record %q", record)
+	}
+	a.req = recurringMonitor()
+	require.NoError(t, a.watch(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming"}}))
+	assert.True(t, a.remembered().NotStreaming, "whatever the halted receiver has last said of itself")
+}
+
+func TestRealAVoteHaltsTheReceiver(t *testing.T) {
+	a := realInstance{realAgent(t, "")}
+	require.Eventually(t, func() bool { return a.haltReceiverForVote(t.Context()) == nil && a.halted(t) }, 30*time.Second, pollEvery)
+	a.endPromise()
+}
+
+func TestRealWALAfterTheVoteRefusesThePromotion(t *testing.T) {
+	a := realInstance{realAgent(t, "")}
+	a.req = recurringMonitor()
+	holds, err := a.standing(t.Context())
+	require.NoError(t, err)
+	vote := election.Vote{Node: "b", Position: holds.End}
+	require.NoError(t, a.lookAgain(t.Context(), vote, nil, nil))
+	vote.Position.LSN--
+	var refusal *ocf.Error
+	require.ErrorAs(t, a.lookAgain(t.Context(), vote, nil, nil), &refusal)
+	require.Equal(t, reasonMoved.Name, refusal.Name)
 }

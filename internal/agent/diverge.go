@@ -18,16 +18,22 @@ func (a *agent) hasDiverged(ctx context.Context, up pg.Upstream, promoted ...str
 	if up.Divergence == nil || up.Divergence.Pending {
 		return false
 	}
+	believed, _ := a.believes(ctx, up, promoted)
+	return believed
+}
+
+// believes says whether a server's history is the cluster's, if that is known.
+func (a *agent) believes(ctx context.Context, up pg.Upstream, promoted []string) (believed, known bool) {
 	record, err := a.recordSoon(ctx)
 	if err != nil {
 		a.log.Warnf("this standby seems to have diverged, but the cluster's record cannot be read to confirm it: %v", err)
-		return false
+		return false, false
 	}
 	if record == nil {
-		return !up.Behind
+		return !up.Behind, true
 	}
 	return record.IsOf(up.History) ||
-		slices.ContainsFunc(promoted, func(node string) bool { return record.Claims(node, up.History) })
+		slices.ContainsFunc(promoted, func(node string) bool { return record.Claims(node, up.History) }), true
 }
 
 // diverged shows what is the matter, and is the reason to stop the instance. It cannot
@@ -82,6 +88,18 @@ func (a *agent) leftRecord(ctx context.Context) *pg.Divergence {
 		return nil
 	}
 	return leftAt(record, h, s.Replayed)
+}
+
+// diskLeftRecord says the same of all WAL that is here, replayed or not. It needs no SQL.
+func (a *agent) diskLeftRecord(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, watchWait)
+	defer cancel()
+	record, err := a.record(ctx)
+	if err != nil || record == nil {
+		return false
+	}
+	held, h, err := a.onDisk(ctx)
+	return err == nil && leftAt(record, h, held.End) != nil
 }
 
 // leftAt is where a log that follows h and is at p left the record's lineage, nil where it

@@ -100,28 +100,35 @@ func (a *agent) newPrimary(ctx context.Context) <-chan pg.Upstream {
 
 // meet lets the WAL receiver connect to a new primary, unless this node's log has diverged from that one's: then the
 // receiver would confirm commits that this node does not hold, and the monitor stops the instance.
+// In doubt it stays halted, too, until a monitor knows better.
 func (a *agent) meet(ctx context.Context, p promise, up pg.Upstream) {
-	if a.hasDiverged(ctx, up, a.req.Notify.Promote...) {
-		a.log.Warnf("this node cannot follow the new primary, and does not connect to it")
-		p.Diverged = true
-		_ = a.note(p)
-		a.endReplay(ctx, up)
+	diverged, known := false, true
+	if up.Divergence != nil {
+		diverged, known = a.believes(ctx, up, a.req.Notify.Promote)
+	}
+	if known && !diverged {
+		a.log.Infof("there is a new primary: the WAL receiver goes on")
+		a.endPromise()
 		return
 	}
-	a.log.Infof("there is a new primary: the WAL receiver goes on")
-	a.endPromise()
+	a.log.Warnf("this node cannot follow the new primary, and does not connect to it")
+	p.Diverged = true
+	_ = a.note(p)
+	if a.endReplay(ctx) && diverged && !up.Divergence.Pending {
+		_ = a.diverged(ctx, *up.Divergence)
+	}
 }
 
-// endReplay ends a server that still replays a log which is not the new primary's: at the end of the replay its WAL
-// receiver would connect, and confirm what it does not hold. The next start refuses the instance, and says why.
-func (a *agent) endReplay(ctx context.Context, up pg.Upstream) {
+// endReplay ends a server that still replays a log which may not be the new primary's, and says whether there was one. At the
+// end of the replay its WAL receiver would connect, and confirm what it does not hold. The next start judges the instance.
+func (a *agent) endReplay(ctx context.Context) bool {
 	if !a.replaysYet() {
-		return
+		return false
 	}
 	if err := a.db.Shutdown(ctx, pg.Immediate); err != nil {
 		a.log.Warnf("the server that replays a diverged log cannot be ended: %v", err)
 	}
-	_ = a.diverged(ctx, *up.Divergence)
+	return true
 }
 
 // endInVain is for a vote after which no new primary has appeared: it takes back the vote, and then ends its promise. A
@@ -141,8 +148,8 @@ func (a *agent) endInVain(given promise) {
 	a.log.Infof("there is no new primary within %s of this node's vote: the vote is taken back", promiseWait)
 	a.withdraw(ctx)
 	time.Sleep(takenBackWait)
-	if a.stands(given) {
-		a.endPromise()
+	if p, _ := a.promised(); a.stands(given) {
+		a.endUnlessLeft(ctx, p)
 	}
 }
 

@@ -275,11 +275,9 @@ func (a *agent) begin(ctx context.Context, me election.Vote, votes []election.Vo
 	next = next.Telling(a.promotion(me.Node, record))
 	if known {
 		failpoint.Hit("promote-record")
-		if err := a.crm.SetProperty(ctx, a.req.Instance, next.String()); err != nil {
+		if err := a.writeBegun(ctx, next); err != nil {
 			return reasonRecord.Because(err)
 		}
-		// Else the first monitor may go on from the record before.
-		a.rememberNow(func(m *memory) { m.Record, m.Recorded = next.String(), time.Now() })
 	}
 	a.listForPromotion(ctx, rule)
 	if err := a.votesStand(ctx, votes); err != nil {
@@ -288,8 +286,22 @@ func (a *agent) begin(ctx context.Context, me election.Vote, votes []election.Vo
 	return a.lookAgain(ctx, me, votes, record)
 }
 
-// preferSelf gives this node the primary's score, and takes it from an old primary that
-// runs on: it gets the score of a standby that holds everything. The record, once
+// writeBegun writes the record of a promotion that is about to begin. Where the agent keeps the list, the last primary's may have
+// been a narrower one: no node that returns is to bring that back.
+func (a *agent) writeBegun(ctx context.Context, next election.Record) error {
+	if err := a.crm.SetProperty(ctx, a.req.Instance, next.String()); err != nil {
+		return err
+	}
+	// Else the first monitor may go on from the record before.
+	a.rememberNow(func(m *memory) { m.Record, m.Recorded = next.String(), time.Now() })
+	if !a.keepsList() {
+		return nil
+	}
+	return a.crm.PreferThisCIB(ctx)
+}
+
+// preferSelf gives this node the primary's score, and takes it from the old primary. One that
+// runs on gets the score of a standby that holds everything. The record, once
 // written, makes Pacemaker compute a transition as soon as the promotion is done, often
 // before the first monitor of the new primary has given out scores: with the old
 // primary's still the highest, it would demote the new one at once. Only the constraint of a
@@ -322,12 +334,17 @@ func (a *agent) lowerOldPrimary(ctx context.Context, self string, record *electi
 	if old == "" && record != nil {
 		old = record.Node
 	}
-	if old == "" || old == self || !slices.Contains(t.Voters, old) {
+	if old == "" || old == self {
 		return nil
 	}
 	scores, err := a.readScores(ctx, []string{old})
 	if score, ok := scores[old]; err != nil || !ok || score < election.ScorePrimary {
 		return err
+	}
+	if !slices.Contains(t.Voters, old) {
+		// Pacemaker would make room for it, when it may run again, by restarting another standby. The CIB is not
+		// waited for: the node may be leaving.
+		return a.crm.SetScore(ctx, old, a.req.Instance, election.ScoreNotConnected)
 	}
 	if err := a.crm.SetScore(ctx, old, a.req.Instance, election.ScoreBest); err != nil {
 		return err

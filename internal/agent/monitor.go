@@ -24,7 +24,7 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	for _, problem := range a.conf.problems {
 		a.log.Warnf("%s", problem.Error())
 	}
-	a.endForgotten()
+	a.endForgotten(ctx)
 	status, err := a.look(ctx)
 	if err != nil {
 		found, back, unknown := a.findServer(ctx)
@@ -64,6 +64,10 @@ func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, err
 		}
 		return a.standbyResult(ctx, status)
 	}
+	a.leaveForkLate(ctx)
+	if a.leavesToNext() {
+		return ocf.RunningPromoted, nil
+	}
 	began := time.Now()
 	a.refreshScores(ctx, status)
 	if !a.req.RolePromoted() {
@@ -79,6 +83,23 @@ func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, err
 		a.followSlots(ctx, a.slotsOfPrimary(status))
 	}
 	return ocf.RunningPromoted, nil
+}
+
+const (
+	// beginning is the time in which the virtual IP of a new primary is started, and standbys connect to it. Clients wait
+	// for both.
+	beginning = time.Second
+
+	// soon is how long another monitor may take to come, to have left to it what this one would do.
+	soon = 2 * time.Second
+)
+
+// leavesToNext says whether a primary has just begun, and a monitor follows soon that does what costs programs. Until then
+// what the promotion has written counts: the record of its beginning, and a score for this node. A list of standbys that the
+// agent keeps cannot wait: clients may wait for a standby in it that is gone.
+func (a *agent) leavesToNext() bool {
+	return a.req.RolePromoted() && a.req.Interval <= soon && !a.keepsList() &&
+		within(a.remembered().Promoted, beginning)
 }
 
 // lookPart is the part of an action's time that PostgreSQL gets to answer. The rest is
@@ -183,6 +204,16 @@ func (a *agent) unanswered(ctx context.Context, s observation) (ocf.ExitCode, er
 	if v.err != nil && a.req.Recurring() && s.processes.Postmaster == 0 && a.isReported() {
 		a.log.Infof("the postmaster is gone, and Pacemaker has been told: %v", v.err)
 		return s.roleBefore(), nil
+	}
+	return a.judged(ctx, s, v)
+}
+
+// judged is a monitor's result for a verdict that needed no answer from PostgreSQL.
+func (a *agent) judged(ctx context.Context, s observation, v verdict) (ocf.ExitCode, error) {
+	if v.err == nil && v.code == ocf.Success {
+		if going, err := a.promotes(ctx); going || err != nil {
+			return a.promotingResult(err)
+		}
 	}
 	if v.err == nil && a.req.Recurring() && s.processes.Postmaster != 0 && a.keptOut(s.asked) {
 		return a.unasked(ctx, s, v.code)

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -34,4 +35,29 @@ func TestRealAnUpgradeIsAskedOnceForItsVersion(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, n+1, strings.Count(string(runs), "run"))
 	}
+}
+
+// What the next start brings of the five settings of which a standby needs as much as its primary, wherever the new value is from.
+func TestRealEachSizeIsToldBeforeItsRestart(t *testing.T) {
+	a := realInstance{realAgent(t, "max_connections = 110\nmax_worker_processes = 9\nmax_wal_senders = 11\nmax_prepared_transactions = 5\nmax_locks_per_transaction = 70\n")}
+	next := func() map[string]int {
+		t.Helper()
+		a.sql(t, "SELECT pg_reload_conf()")
+		var found map[string]int
+		require.Eventually(t, func() bool {
+			n, err := a.nextStart(t.Context())
+			found = n.Sizes
+			return err == nil && len(found) == 5
+		}, time.Minute, pollEvery)
+		return found
+	}
+	a.configure(t, "max_connections = 50\nmax_worker_processes = 4\nmax_wal_senders = 5\nmax_prepared_transactions = 2\nmax_locks_per_transaction = 32\n")
+	require.Equal(t, map[string]int{
+		"max_connections": 50, "max_worker_processes": 4, "max_wal_senders": 5, "max_prepared_transactions": 2, "max_locks_per_transaction": 32,
+	}, next())
+	a.sql(t, "ALTER SYSTEM RESET ALL")
+	a.configure(t, "")
+	require.Equal(t, map[string]int{ // initdb writes max_connections = 100 into postgresql.conf
+		"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10, "max_prepared_transactions": 0, "max_locks_per_transaction": 64,
+	}, next())
 }

@@ -39,8 +39,12 @@ func (a *agent) nominate(ctx context.Context, patient bool, anyway func() bool) 
 		return waiting, err
 	}
 	scores, err := a.readScores(ctx, members)
-	if err != nil || anyPositive(scores) && !anyway() {
+	if err != nil {
 		return waiting, err
+	}
+	if anyPositive(scores) && !anyway() {
+		a.storeLostNowAndThen(ctx, scores)
+		return waiting, nil
 	}
 	var promoted bool
 	var me election.Vote

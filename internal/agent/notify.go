@@ -60,11 +60,12 @@ func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 // clients can still write.
 func (a *agent) beforeDemote(ctx context.Context) error {
 	a.findCauseLater(ctx)
+	role := a.keepRole(ctx)
 	var vote error
 	checkpoint := sideBySide(
 		func() { vote = a.voteForPAF(ctx, a.req.Node()) },
 		func() error { return a.checkpoint(ctx) })
-	return errors.Join(vote, checkpoint)
+	return errors.Join(role, vote, checkpoint)
 }
 
 const (
@@ -144,8 +145,12 @@ func (a *agent) beforePromote(ctx context.Context) error {
 		return nil
 	}
 	failpoint.Hit("notify-vote")
+	release := a.endPromise
+	if a.staysHalted() { // from an earlier vote, until its log has been compared
+		release = func() {}
+	}
 	if err := a.haltReceiverForVote(ctx); err != nil {
-		a.endPromise()
+		release()
 		a.withdraw(ctx)
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}
@@ -154,7 +159,7 @@ func (a *agent) beforePromote(ctx context.Context) error {
 	}
 	vote, record, err := a.ownVote(ctx, self)
 	if record.PromotedLast(t.Candidate) { // what this node remembered was of a promotion before
-		a.endPromise()
+		release()
 	}
 	if err != nil { // the receiver stays halted: it may hold more than the winner, and is compared with that one first
 		a.withdraw(ctx)

@@ -43,7 +43,10 @@ func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
 
 func TestRealPromotionDoesNotWaitForTheArchive(t *testing.T) {
 	a := realInstance{realAgent(t, "restore_command = 'test -e hold && sleep 100; exit 1'\n")}
+	foreseen := func() bool { w, err := a.db.Waits(t.Context()); return err == nil && w.SlowRestore }
+	require.Eventually(t, func() bool { return !foreseen() }, time.Minute, pollEvery)
 	require.NoError(t, os.WriteFile(filepath.Join(a.conf.DataDir, "hold"), nil, 0o644))
+	require.True(t, foreseen())
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second)
 	defer cancel()
 	conn, err := a.db.Connect(ctx)
@@ -117,4 +120,23 @@ func TestRealConflictsAreFound(t *testing.T) {
 	w, err := conn.Waits(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, pg.Waits{}, w)
+}
+
+// A promotion that has outlasted its action is not taken for a standby by a monitor that is kept out.
+func TestRealPromotionGoesOnWithoutSQL(t *testing.T) {
+	a := realInstance{realAgent(t, "restore_command = 'while test -e hold; do sleep 0.1; done; exit 1'\n")}
+	hold := filepath.Join(a.conf.DataDir, "hold")
+	require.NoError(t, os.WriteFile(hold, nil, 0o644))
+	defer os.Remove(hold)
+	require.NoError(t, os.WriteFile(filepath.Join(a.conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
+	require.NoError(t, a.db.Reload(t.Context()))
+	require.Eventually(t, func() bool { _, err := a.ask(t.Context()); return pg.IsAuth(err) }, time.Minute, pollEvery)
+	require.NoError(t, a.db.Promote(t.Context()))
+	a.req = promotedMonitor()
+	a.remember(func(m *memory) { m.PromotingSince, m.PromotingFrom = time.Now(), 1 })
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
+	defer cancel()
+	code, err := a.monitor(ctx)
+	require.NoError(t, err)
+	require.Equal(t, ocf.RunningPromoted, code)
 }

@@ -139,11 +139,34 @@ func (a *agent) ordered(ctx context.Context) {
 
 // endForgotten is for every monitor, also of an instance that does not answer: it ends a promise
 // that nobody has ended.
-func (a *agent) endForgotten() {
+func (a *agent) endForgotten(ctx context.Context) {
 	if p, bound := a.promised(); bound && !p.Diverged && p.forgotten() {
-		a.log.Warnf("the WAL receiver was halted for a vote, and no process has woken it: it goes on")
-		a.endPromise()
+		if a.endUnlessLeft(ctx, p) {
+			a.log.Warnf("the WAL receiver was halted for a vote, and no process has woken it: it goes on")
+		}
 	}
+}
+
+// endUnlessLeft ends a promise after which no primary was met, and says whether it has. There may be one all the same, out of
+// reach so far: if the record says that this node has left its log, the receiver stays halted.
+func (a *agent) endUnlessLeft(ctx context.Context, p promise) bool {
+	left := !p.Ordered && a.diskLeftRecord(ctx)
+	switch {
+	case !a.stands(p):
+	case left:
+		p.Diverged = true
+		_ = a.note(p)
+	default:
+		a.endPromise()
+		return true
+	}
+	return false
+}
+
+// staysHalted says that the WAL receiver waits for a comparison with the primary's log. To PostgreSQL it may stream all the while.
+func (a *agent) staysHalted() bool {
+	p, bound := a.promised()
+	return bound && p.Diverged
 }
 
 // refuseHalted is for the monitor of a standby whose WAL receiver is halted because it cannot
@@ -155,11 +178,13 @@ func (a *agent) refuseHalted(ctx context.Context) error {
 	}
 	wait, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
-	up, err := a.db.AskPrimary(wait)
-	if a.hasDiverged(wait, up) {
-		return a.diverged(ctx, *up.Divergence)
+	up, err := a.db.AskPrimaryAnyway(wait)
+	if d := up.Divergence; d != nil && !d.Unread { // also one that is pending: a halted replay would never come to it
+		if believed, _ := a.believes(wait, up, nil); believed {
+			return a.diverged(ctx, *d)
+		}
 	}
-	if err == nil && up.Divergence == nil && p.forgotten() {
+	if err == nil && up.Compared && up.Divergence == nil && p.forgotten() { // until then there is nobody whom it could follow
 		a.endPromise()
 	}
 	return nil

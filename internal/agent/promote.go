@@ -48,6 +48,7 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 		return refuse(err)
 	}
 	failpoint.Hit("promote-decided")
+	a.remember(func(m *memory) { m.AtHalf = status.HasHalfSegment() })
 	if err := a.carryOut(ctx, p); err != nil {
 		if a.leftToGoOn(p, err) {
 			return ocf.Success, nil
@@ -56,6 +57,7 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	failpoint.Hit("promote-writes")
 	a.rememberPromotion()
+	a.leaveFork(ctx, p.conn)
 	return ocf.Success, nil
 }
 
@@ -180,7 +182,7 @@ type evidence struct {
 func (a *agent) gather(ctx context.Context, self string, t election.Transition) (e evidence) {
 	votes := a.votes
 	if t.Kind == election.Switchover { // where nobody has to vote
-		votes = a.presentVotes
+		votes = a.presentTimelines
 	}
 	return a.gatherWith(ctx, self, t, votes)
 }
@@ -375,10 +377,11 @@ func (a *agent) writeBoth(ctx context.Context, winner, loser string, score int) 
 // before it is connected, and what was published is to be taken back.
 func (a *agent) rememberPromotion() {
 	a.remember(func(m *memory) {
-		record, recorded := m.Record, m.Recorded
+		record, recorded, half := m.Record, m.Recorded, m.AtHalf
 		*m = m.keptByStart()
-		m.Record, m.Recorded = record, recorded
+		m.Record, m.Recorded, m.AtHalf = record, recorded, half
 		m.Promoted, m.Voters, m.Published = time.Now(), a.transition().Voters, true
+		m.AtFork = half || a.req.Notify.Present() && a.transition().Kind.MayFork()
 	})
 }
 

@@ -24,6 +24,8 @@ import (
 // fakeCluster holds attributes as attrd does. What is under test is what the agent
 // makes of them, and of their absence.
 type fakeCluster struct {
+	preferred int // how often PreferThisCIB was called
+
 	mu       sync.Mutex
 	private  map[string]string // "node name"
 	scores   map[string]int
@@ -164,7 +166,10 @@ func (f *fakeCluster) PropertyAt(_ context.Context, node, _ string) (string, err
 	return f.property, f.failing
 }
 
-func (f *fakeCluster) PreferThisCIB(context.Context) error { return f.failing }
+func (f *fakeCluster) PreferThisCIB(context.Context) error {
+	f.preferred++
+	return f.failing
+}
 
 func (f *fakeCluster) Quorum(context.Context) (crm.Quorum, error) { return f.quorum, f.failing }
 

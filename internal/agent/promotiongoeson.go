@@ -27,7 +27,7 @@ func (a *agent) leftToGoOn(p *promotion, err error) bool {
 		return false
 	}
 	a.rememberPromotion()
-	a.remember(func(m *memory) { m.Promoting, m.PromotingSince = w.Doing, time.Now() })
+	a.remember(func(m *memory) { m.Promoting, m.PromotingSince, m.PromotingFrom = w.Doing, time.Now(), p.before })
 	a.log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", a.conf.DataDir, w.Doing)
 	return true
 }
@@ -41,11 +41,8 @@ func (a *agent) promotes(ctx context.Context) (bool, error) {
 	}
 	wait, cancel := part(ctx, lookPart)
 	defer cancel()
-	conn, err := a.db.Connect(wait)
-	if err != nil {
-		return false, nil //nolint:nilerr // it was asked a moment ago: the next monitor judges it
-	}
-	p := &promotion{conn: conn}
+	p := &promotion{before: m.PromotingFrom}
+	p.conn, _ = a.db.Connect(wait) // else the files tell
 	defer p.close()
 	if err := a.seeThrough(wait, p); err == nil || !pg.IsTimeout(err) {
 		return err == nil, nil

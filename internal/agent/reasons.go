@@ -358,6 +358,11 @@ var (
 		Text: "this standby waits for timeline %d, but the primary's timeline %d does not descend from it: PostgreSQL must be restarted, in %s",
 		Help: "nothing to do: Pacemaker stops and starts the instance; crm_resource --cleanup -r RESOURCE --node NODE takes the failed monitor from the list",
 	})
+	reasonHalfSegment = listed(ocf.Reason{
+		Name: "half-segment", Code: ocf.ErrGeneric,
+		Text: "this standby waits for the end of a record that the primary's timeline %d does not have: PostgreSQL must be restarted, in %s",
+		Help: "nothing to do: Pacemaker stops and starts the instance; crm_resource --cleanup -r RESOURCE --node NODE takes the failed monitor from the list",
+	})
 	reasonSwitchover = listed(ocf.Reason{
 		Name: "switchover-cancelled", Code: ocf.ErrGeneric,
 		Text: "switchover cancelled: this node has WAL up to %s, the old primary %s wrote up to %s",

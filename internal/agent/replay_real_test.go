@@ -91,6 +91,11 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 // A new primary appears while this node still replays a log that has left the primary's. At the end of the replay its WAL receiver
 // would connect, and confirm what it does not hold: the server is ended before.
 func TestRealReplayOfADivergedLogIsEnded(t *testing.T) {
+	require.Contains(t, statusAfterDivergedReplay(t, ""), "diverged")
+	require.Empty(t, statusAfterDivergedReplay(t, "garbage"), "without the record it is left to the next start")
+}
+
+func statusAfterDivergedReplay(t *testing.T, record string) string {
 	a := realInstance{realAgent(t, "max_wal_size = '16GB'\ncheckpoint_timeout = '1h'\n")}
 	a.promoted(t)
 	a.sql(t, "CHECKPOINT; CREATE TABLE t AS SELECT generate_series(1, 300000) AS i")
@@ -110,7 +115,28 @@ func TestRealReplayOfADivergedLogIsEnded(t *testing.T) {
 	require.True(t, a.postmasterRuns())
 
 	diverged := pg.Upstream{Timeline: 3, Compared: true, Divergence: &pg.Divergence{Left: wal.Position{Timeline: 2, LSN: 1}, Bytes: 1}}
+	a.conf.SyncGuard, a.crm.(*fakeCluster).property = true, record
 	a.meet(t.Context(), promise{}, diverged)
 	require.Eventually(t, func() bool { return !a.postmasterRuns() }, time.Minute, pollEvery)
-	require.Contains(t, a.crm.(*fakeCluster).status["b"], "diverged")
+	return a.crm.(*fakeCluster).status["b"]
+}
+
+// A server without hot_standby stands for one whose replay is longer than any start: it never lets anybody in.
+func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
+	primary := realInstance{realAgent(t, "wal_keep_size = '1GB'\n")}
+	primary.down(t, pg.Fast)
+	a := primary.copied(t)
+	require.NoError(t, primary.startStandby(t.Context()))
+	primary.promoted(t)
+	a.configure(t, "hot_standby = off\nprimary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres'\n")
+	a.req = recurringMonitor()
+	a.req.Action = metadata.Start
+	started := make(chan error, 1)
+	go func() { started <- a.startStandby(t.Context()) }()
+	require.Eventually(t, func() bool {
+		primary.sql(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
+		return len(started) > 0
+	}, time.Minute, 3*time.Second)
+	require.NoError(t, <-started)
+	require.True(t, a.replays)
 }

@@ -65,6 +65,13 @@ func (a *agent) restartInPlace(ctx context.Context) error {
 	a.clearStaleLock()
 	a.prepareOutput()
 	server, err := a.db.Launch(ctx)
+	if err == nil {
+		// A server in its first moments may not be found by its working directory, and a stop would end without it.
+		err = poll(ctx, pollEvery, func() (bool, error) {
+			ended, _ := server.Exited()
+			return ended || a.db.PostmasterStatus() != pg.StatusNone, nil
+		})
+	}
 	_ = os.Truncate(a.deathFile(), 0) // the actions find the server now
 	if err != nil {
 		return err

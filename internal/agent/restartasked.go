@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
 )
 
 // A setting such as max_connections can get smaller only by a start of the primary as a primary: a standby does not start with
@@ -78,10 +79,12 @@ func (a *agent) restartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.checkpointBeforeRestart(ctx); err != nil {
 		return refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
+	wayOut := a.wayOutOfRestart(ctx)
 	if err := a.claimRestart(); err != nil {
 		return refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
 	defer os.Remove(a.deathFile())
+	a.noteWayOut(ctx, wayOut)
 	f := a.newFarewell(ctx, a.audience(ctx), true)
 	f.leastWait = 0 // no client can write meanwhile, and the same server goes on with whoever is not waited for
 	if err := a.shutDown(ctx, demoteSteps, f); err != nil {
@@ -90,8 +93,48 @@ func (a *agent) restartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.restartInPlace(ctx); err != nil {
 		return refuse(err)
 	}
+	a.trouble(ctx, "")
 	a.log.Infof("the primary was restarted in place")
 	return ocf.Success, nil
+}
+
+// wayOutOfRestart says how the instance starts as a standby, should it not come back as the primary: Pacemaker tries that, and
+// PostgreSQL refuses it with less than the primary had. It is empty where nothing gets smaller.
+func (a *agent) wayOutOfRestart(ctx context.Context) string {
+	next, err := a.db.NextSizes(ctx)
+	if err != nil {
+		a.log.Infof("it is not known which settings get smaller: %v", err)
+		return ""
+	}
+	report, err := a.db.Report(ctx)
+	if err != nil {
+		a.log.Infof("it is not known which settings get smaller: %v", err)
+		return ""
+	}
+	var earlier []string
+	for _, name := range pg.Smaller(next, report.Sizes) {
+		earlier = append(earlier, fmt.Sprintf("%s=%d", name, report.Sizes[name]))
+	}
+	if len(earlier) == 0 {
+		return ""
+	}
+	return "is restarted as the primary; as a standby it needs the earlier settings" + ocf.HelpMark +
+		"if it stays down, set " + strings.Join(earlier, ", ") + " there, then crm_resource --cleanup -r " + a.req.Instance
+}
+
+// noteWayOut shows that in the node's status before the server is down: this process may be killed. The next monitor of a
+// healthy instance takes it away.
+func (a *agent) noteWayOut(ctx context.Context, text string) {
+	if text == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	defer cancel()
+	if err := a.crm.SetStatus(ctx, a.req.Node(), a.req.Instance, text); err != nil {
+		a.log.Infof("the node's status cannot be shown (%s): %v", text, err)
+		return
+	}
+	a.rememberNow(func(m *memory) { m.Trouble, m.Subject, m.Shown = text, text, time.Now() })
 }
 
 // takeWatch takes the watcher's lock, and ends the watcher for that. A monitor may start another one in between.

@@ -52,3 +52,34 @@ func TestRealPrimaryIsRestartedWhereItIsAskedFor(t *testing.T) {
 	require.Equal(t, "f", a.sql(t, "select pg_is_in_recovery()"))
 	require.NoFileExists(t, a.deathFile())
 }
+
+// A primary that does not come back with smaller settings does not start as a standby either. Its node's status says what it needs.
+func TestRealARestartThatEndsHalfwayTellsTheWayOut(t *testing.T) {
+	a := realInstance{realAgent(t, "max_connections = 110\n")}
+	a.promoted(t)
+	cluster := a.crm.(*fakeCluster)
+	cluster.state = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
+	restart := func(connections string) error {
+		a.configure(t, "max_connections = "+connections+"\n")
+		a.sql(t, "SELECT pg_reload_conf()")
+		require.Eventually(t, func() bool {
+			next, err := a.db.NextSizes(t.Context())
+			return err == nil && len(next) > 0
+		}, time.Minute, pollEvery)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := a.restartPrimary(ctx)
+		return err
+	}
+	require.NoError(t, restart("50"))
+	require.Equal(t, "50", a.sql(t, "SHOW max_connections"))
+	require.Empty(t, cluster.status["b"])
+
+	require.Error(t, restart("2"), "fewer than are reserved for superusers")
+	require.Contains(t, cluster.status["b"], "; to do: if it stays down, set max_connections=50 there, then crm_resource --cleanup -r pgsqld")
+	require.Equal(t, cluster.status["b"], readMemory(a.memoryFile()).Trouble, "a later monitor takes it away")
+	a.configure(t, "max_connections = 40\n")
+	require.Error(t, a.startStandby(t.Context()))
+	a.configure(t, "max_connections = 50\n")
+	require.NoError(t, a.startStandby(t.Context()))
+}

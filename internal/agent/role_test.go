@@ -17,7 +17,7 @@ import (
 func TestScoresStandBeforeAPromotionEnds(t *testing.T) {
 	for name, n := range map[string]ocf.Notification{
 		"switchover": {Active: []string{"a", "b"}, Promoted: []string{"a"}, Unpromoted: []string{"b"}, Demote: []string{"a"}, Promote: []string{"b"}},
-		"no old one": {Active: []string{"b"}, Unpromoted: []string{"b"}, Promote: []string{"b"}},
+		"stopped":    {Active: []string{"b"}, Unpromoted: []string{"b"}, Promote: []string{"b"}},
 		"begun anew": {Active: []string{"a", "b"}, Unpromoted: []string{"a", "b"}, Promote: []string{"b"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -29,7 +29,9 @@ func TestScoresStandBeforeAPromotionEnds(t *testing.T) {
 				began := time.Now()
 				a.preferSelf(t.Context(), "b", &election.Record{Node: "a"})
 				assert.Equal(t, election.ScorePrimary, cluster.scores["b"])
-				if name != "no old one" {
+				if name == "stopped" {
+					assert.Equal(t, election.ScoreNotConnected, cluster.scores["a"])
+				} else {
 					assert.Equal(t, election.ScoreBest, cluster.scores["a"])
 				}
 				assert.GreaterOrEqual(t, time.Since(began), cluster.toCIB)

@@ -40,7 +40,9 @@ const (
 // wrong with it is a warning: the primary is healthy all the same.
 func (a *agent) refreshScores(ctx context.Context, status pg.Status) {
 	wait := scoreWait
-	if a.req.Probe() { // after which no monitor comes as long as maintenance mode lasts
+	// After a probe no monitor comes as long as maintenance mode lasts. A change of the list takes seven programs in a row, and
+	// commits wait for it.
+	if a.req.Probe() || a.keepsList() {
 		wait = max(scoreWait, min(probeWait, time.Until(a.req.Deadline)/2))
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
@@ -127,13 +129,13 @@ func onlyOrder(have, want map[string]int) bool {
 }
 
 // takeBack deletes what was published for the last promotion, and scores that PAF left
-// for ever. What could not be deleted is tried again by the next monitor, of the nodes
+// for ever. What could not be deleted is tried again by a later monitor, of the nodes
 // that are there then. A value that stays meanwhile is harmless: the next promotion is on
 // a higher timeline. A node that was off meanwhile has its score of PAF's when it joins,
 // perhaps the primary's: so all of it is done again where learn sees a node appear.
 func (a *agent) takeBack(ctx context.Context) {
 	m := a.remembered()
-	if !m.Published {
+	if !m.Published || within(m.CutShort, verifyEvery) {
 		return
 	}
 	private := forEach([][]string{{attrVote, attrBallot}, {attrShutdown}}, func(names []string) (err error) {
@@ -149,6 +151,9 @@ func (a *agent) takeBack(ctx context.Context) {
 	ofPAF := forEach(m.Nodes, func(node string) error { return a.crm.DeleteLastingScore(ctx, node, a.req.Instance) })
 	if err := errors.Join(private, ofPAF); err != nil {
 		a.log.Infof("the votes of the last promotion could not be taken back: %v", err)
+		if ctx.Err() != nil { // so many programs with each monitor would keep a busy machine busy
+			a.remember(func(m *memory) { m.CutShort = time.Now() })
+		}
 		return
 	}
 	a.remember(func(m *memory) { m.Published = false })
@@ -169,9 +174,10 @@ func readyNames(status pg.Status) []string {
 // may no longer be so.
 func (a *agent) learn(ctx context.Context, m *scoreboard, status pg.Status) (err error) {
 	ready := readyNames(status)
-	same := slices.Equal(ready, m.Ready)
+	same := slices.Equal(ready, m.Ready) || a.restartedWithin(beginning) // they are about to connect again
 	m.Ready = ready
-	if !a.req.Probe() && within(m.Verified, verifyEvery) && same {
+	due := a.verifyDue(m.Verified)
+	if !a.req.Probe() && !due && same {
 		return nil
 	}
 	known := m.Nodes
@@ -181,7 +187,7 @@ func (a *agent) learn(ctx context.Context, m *scoreboard, status pg.Status) (err
 	if m.Scores, err = a.readScores(ctx, m.Nodes); err != nil {
 		return err
 	}
-	if !m.Verified.IsZero() && !within(m.Verified, verifyEvery) {
+	if !m.Verified.IsZero() && due {
 		a.storeLost(ctx, m.Scores)
 	}
 	m.Verified = time.Now()
@@ -193,23 +199,11 @@ func (a *agent) learn(ctx context.Context, m *scoreboard, status pg.Status) (err
 	return nil
 }
 
-// storeLost looks whether the scores stand in the CIB, by which Pacemaker chooses.
-func (a *agent) storeLost(ctx context.Context, scores map[string]int) {
-	cib, err := a.crm.CIB(ctx)
-	if err != nil {
-		a.log.Infof("it is not known whether the promotion scores stand in the CIB: %v", err)
-		return
-	}
-	for node, score := range scores {
-		if stored, found := cib.Score(node, a.req.Instance); found && stored == score {
-			continue
-		}
-		a.log.Infof("the promotion score of %s is not in the CIB: the attribute manager is told to write it again", node)
-		if err := a.crm.StoreAgain(ctx); err != nil {
-			a.log.Infof("the attribute manager cannot be told: %v", err)
-		}
-		return
-	}
+// verifyDue says whether scores that were read then are to be read again. That is once sooner after a promotion: the CIB may
+// have lost the score of a node that was fenced before it.
+func (a *agent) verifyDue(verified time.Time) bool {
+	calm := a.remembered().Promoted.Add(2 * connectGrace)
+	return !within(verified, verifyEvery) || verified.Before(calm) && time.Now().After(calm)
 }
 
 func joined(before, now []string) bool {

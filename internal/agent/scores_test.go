@@ -1,13 +1,16 @@
 package agent
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -61,6 +64,38 @@ func TestAScoreThatTheCIBHasLostIsWrittenAgain(t *testing.T) {
 	assert.Empty(t, cluster.unstored)
 }
 
+func TestAStandbyWithoutAPrimaryHasLostScoresWrittenAgain(t *testing.T) {
+	a, cluster := newTestAgent(map[string]string{})
+	a.req = promotedMonitor()
+	cluster.scores, cluster.unstored = map[string]int{"b": 1001, "c": 1000}, "b"
+	for _, c := range []struct {
+		looks    int
+		unstored string
+	}{{0, "b"}, {a.perSettled(), ""}} {
+		a.remember(func(m *memory) { m.NotStreamingCount = c.looks })
+		_, err := a.nominate(t.Context(), true, never)
+		assert.NoError(t, err)
+		assert.Equal(t, c.unstored, cluster.unstored, "after %d monitors", c.looks)
+	}
+}
+
+func TestVotesAreNotTakenBackByEachMonitorOfABusyMachine(t *testing.T) {
+	inBubble(func(t *testing.T) {
+		a, cluster := newTestAgent(map[string]string{})
+		a.remember(func(m *memory) { m.Published = true })
+		over, cancel := context.WithCancel(t.Context())
+		cancel()
+		cluster.failing = over.Err()
+		a.takeBack(over)
+		cluster.failing = nil
+		a.takeBack(t.Context())
+		assert.True(t, a.remembered().Published)
+		time.Sleep(verifyEvery + time.Second)
+		a.takeBack(t.Context())
+		assert.False(t, a.remembered().Published)
+	})(t)
+}
+
 // What an attribute manager that does not answer keeps is taken back by a later monitor.
 func TestVotesAreTakenBackUntilTheyAreGone(t *testing.T) {
 	a, cluster := newTestAgent(map[string]string{})
@@ -96,4 +131,39 @@ func TestTheOrderOfTheStandbysIsKeptForAWhile(t *testing.T) {
 		assert.Equal(t, swapped, give(swapped))
 		assert.Equal(t, map[string]int{"a": 1001}, give(map[string]int{"a": 1001}))
 	})(t)
+}
+
+// What a new primary's monitor costs is left to the next one while its virtual IP is started, unless that comes late, or
+// clients may wait for a standby in a list that only a monitor changes.
+func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
+	for name, c := range map[string]struct {
+		role, sync string
+		interval   int
+		promoted   time.Duration // ago
+		leaves     bool
+	}{
+		"just promoted":            {"Promoted", "", 1000, 100 * time.Millisecond, true},
+		"promoted a while ago":     {"Promoted", "", 1000, beginning, false},
+		"the next one comes late":  {"Promoted", "", 10_000, 100 * time.Millisecond, false},
+		"its list may have to go":  {"Promoted", "prefer", 1000, 100 * time.Millisecond, false},
+		"Pacemaker does not agree": {"Unpromoted", "", 1000, 100 * time.Millisecond, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, _ := newTestAgent(nil)
+			a.req = ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b",
+				"OCF_RESKEY_CRM_meta_role=" + c.role, fmt.Sprintf("OCF_RESKEY_CRM_meta_interval=%d", c.interval)}, time.Now())
+			a.conf.Sync = c.sync
+			a.remember(func(m *memory) { m.Promoted = time.Now().Add(-c.promoted) })
+			assert.Equal(t, c.leaves, a.leavesToNext())
+		})
+	}
+}
+
+func TestScoresAreVerifiedOnceSoonAfterAPromotion(t *testing.T) {
+	a, _ := agentWithoutServer(t)
+	ago := func(seconds time.Duration) time.Time { return time.Now().Add(-seconds * time.Second) }
+	assert.False(t, a.verifyDue(ago(25)))
+	a.remember(func(m *memory) { m.Promoted = ago(30) })
+	assert.True(t, a.verifyDue(ago(25)))
+	assert.False(t, a.verifyDue(ago(5)))
 }

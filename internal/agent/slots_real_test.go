@@ -21,11 +21,12 @@ type slotted struct {
 }
 
 func newSlotted(t *testing.T, settings string) *slotted {
-	a := realInstance{realAgent(t, "wal_keep_size = 0\nmax_replication_slots = 5\n"+settings)}
-	if a.before13(t) {
+	a := realInstance{realAgent(t, "max_replication_slots = 5\n")}
+	if settings != "" && a.before13(t) {
 		t.Skip("PostgreSQL 12 has no max_slot_wal_keep_size")
 	}
 	a.down(t, pg.Fast)
+	a.configure(t, settings)
 	s := &slotted{t: t, cluster: a.crm.(*fakeCluster), a: a, b: a.copied(t), c: a.copied(t)}
 	s.cluster.cib.NodeNames = []string{"a", "b", "c"}
 	for node, i := range map[string]realInstance{"a": s.a, "b": s.b, "c": s.c} {
@@ -141,6 +142,9 @@ func TestRealNoSlotsWithoutALimit(t *testing.T) {
 	s.look(s.a, s.b)
 	require.Empty(t, s.slots(s.a)+s.slots(s.b))
 	require.Empty(t, s.b.sql(t, "SHOW primary_slot_name"))
+	if s.a.before13(t) {
+		return // there is no limit to set
+	}
 	s.a.configure(t, "max_slot_wal_keep_size = '1GB'\n")
 	s.a.sql(t, "SELECT pg_reload_conf()")
 	s.look(s.a, s.b)

@@ -42,7 +42,7 @@ func (a *agent) watch(ctx context.Context, status pg.Status) error {
 	if err := a.refuseHalted(ctx); err != nil {
 		return err
 	}
-	if status.Streams() {
+	if status.Streams() && !a.staysHalted() {
 		a.noteRecord(ctx, status.Receiver.Timeline)
 		a.clearTrouble(ctx)
 		a.tellVersion(ctx)
@@ -241,6 +241,9 @@ func (a *agent) helpToStream(ctx context.Context, up pg.Upstream, m memory) erro
 		return err
 	}
 	if m.SameReplayCount >= a.looksFor(settled) && a.restartHelps(ctx, up) {
+		if up.AtHalf {
+			return reasonHalfSegment.With(up.Timeline, a.conf.DataDir)
+		}
 		return reasonAstray.With(up.Astray, up.Timeline, a.conf.DataDir)
 	}
 	if a.mayReconnect(m.PrimaryAcceptsCount) && a.db.RestoreHangs(0) == "" { // its end would have the archive asked from the beginning
@@ -257,6 +260,8 @@ func (a *agent) whyNotStreaming(up pg.Upstream, asked error, times int) (why not
 	case asked != nil || times < a.looksFor(settled):
 	case up.Refusal != "":
 		why = notice{string(up.Cause), "does not stream: " + up.Refusal}
+	case up.Divergence != nil && up.Divergence.Unread:
+		why.text = "does not stream: its last WAL was not read in time, and may not be the primary's; run pgsqlms rejoin here"
 	case up.Replaying:
 		why.text = "does not stream yet: it replays the WAL that it was started with"
 	default:
@@ -271,11 +276,11 @@ func compared(up pg.Upstream, err error) bool {
 	return err == nil && (up.History.Timeline != 0 || up.Foreign)
 }
 
-// restartHelps says whether the instance waits for a timeline that is not the cluster's.
+// restartHelps says whether the instance waits for a timeline that is not the cluster's, or for the end of a record that is lost.
 // It is asked for once for each timeline of the primary's: where an archive brings its
 // history file at every start, the file's age proves nothing.
 func (a *agent) restartHelps(ctx context.Context, up pg.Upstream) bool {
-	if up.Astray == 0 || a.remembered().Restarted == up.Timeline {
+	if up.Astray == 0 && !up.AtHalf || a.remembered().Restarted == up.Timeline {
 		return false
 	}
 	record, err := a.recordSoon(ctx)

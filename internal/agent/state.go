@@ -18,10 +18,15 @@ type memory struct {
 	Promoted time.Time `json:"promoted,omitzero"`
 	Voters   []string  `json:"voters,omitempty"`
 
+	// This primary may still write to the WAL segment in which it has left another node's log; see leaveFork.
+	AtFork bool `json:"atFork,omitempty"`
+	AtHalf bool `json:"atHalf,omitempty"` // and the other standbys may wait for the next one
+
 	// What PostgreSQL was doing for a promotion that goes on after its action, and since when;
 	// see promotes.
-	Promoting      string    `json:"promoting,omitempty"`
-	PromotingSince time.Time `json:"progressed,omitzero"`
+	Promoting      string       `json:"promoting,omitempty"`
+	PromotingSince time.Time    `json:"progressed,omitzero"`
+	PromotingFrom  wal.Timeline `json:"promotingFrom,omitempty"`
 
 	// The cluster's durable record as last seen or written, and when.
 	Record   string    `json:"record,omitempty"`
@@ -118,7 +123,8 @@ type scoreboard struct {
 	Ready []string `json:"ready,omitempty"`
 
 	// The votes of the last promotion are still to be taken back.
-	Published bool `json:"published,omitempty"`
+	Published bool      `json:"published,omitempty"`
+	CutShort  time.Time `json:"cutShort,omitzero"` // when a monitor had too little time for that
 }
 
 // keptByStart is the part of it that a start does not forget.

@@ -35,12 +35,16 @@ const (
 
 	// untoldWait is how long a standby may stream without its agent having said that it knows the parameter.
 	untoldWait = 30 * time.Second
+
+	// fixedFor is how long the setting is left alone once start_opts was found to fix it. Only a restart changes that.
+	fixedFor = 10 * time.Minute
 )
 
 // listMemory is what is remembered of the list.
 type listMemory struct {
 	// Of a standby: its own setting is ready for a promotion, and the others know that its agent knows the parameter.
-	ListReady bool `json:"listReady,omitempty"`
+	ListReady bool   `json:"listReady,omitempty"`
+	ListWish  string `json:"listWish,omitempty"` // the parameter sync_standbys of then
 
 	// Of a primary: when it last asked who is there, what PostgreSQL said then, and since when standbys are stopped.
 	ListLooked  time.Time            `json:"listLooked,omitzero"`
@@ -49,6 +53,11 @@ type listMemory struct {
 
 	// ListChanging says that an action was to change the setting, and was perhaps cut short.
 	ListChanging bool `json:"listChanging,omitempty"`
+
+	ListByDefault bool `json:"listByDefault,omitempty"` // see mayChangeList
+
+	// ListFixed is when the server was last found to have the setting from its command line.
+	ListFixed time.Time `json:"listFixed,omitzero"`
 
 	// Since when standbys stream whose agent does not know the parameter, and whether that was said.
 	ListUntold     time.Time `json:"listUntold,omitzero"`
@@ -74,9 +83,10 @@ func (a *agent) ruleOf(setting, primary string, nodes, connected []string) (elec
 func (a *agent) nextRule(ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string) (election.Rule, error) {
 	m := a.remembered()
 	ready := nearlyThere(status)
-	seen := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ")
+	seen := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") + a.conf.SyncStandbys
 	listed, pause := have.Listed(), changedEvery
-	if len(ready) == len(listed) && !slices.ContainsFunc(ready, func(n string) bool { return !slices.Contains(listed, n) }) {
+	wished := a.conf.wish.Rule(self, ready).Of
+	if len(wished) == len(listed) && !slices.ContainsFunc(wished, func(n string) bool { return !slices.Contains(listed, n) }) {
 		pause = listEvery
 	}
 	if len(stopped) == 0 && m.ListSeen == seen && within(m.ListLooked, pause) {
@@ -92,7 +102,11 @@ func (a *agent) nextRule(ctx context.Context, self string, status pg.Status, rec
 		return have, err
 	}
 	c.IsAlone = have.IsAlone() && record.Alone()
-	return c.Rule(), nil
+	want := c.Rule()
+	if !have.Same(want) { // if this action does not get that far, the next one is not to take the record back
+		a.remember(func(m *memory) { m.ListSeen = "" })
+	}
+	return want, nil
 }
 
 // nearlyThere are the standbys that stream and have flushed nearly everything.
@@ -111,7 +125,7 @@ func (a *agent) company(ctx context.Context, self string, ready []string, have e
 	if err != nil {
 		return c, err
 	}
-	c = election.Company{Primary: self, Listed: have.Listed(), Prefer: a.conf.Sync == metadata.SyncPrefer}
+	c = election.Company{Primary: self, Listed: have.Listed(), Wish: a.conf.wish, Prefer: a.conf.Sync == metadata.SyncPrefer}
 	before, since := a.remembered().ListStopped, map[string]time.Time{}
 	for _, node := range a.standbyNodes(s, self, c.Listed...) {
 		c.Others = append(c.Others, node.Name)
@@ -143,14 +157,19 @@ func (a *agent) company(ctx context.Context, self string, ready []string, have e
 // standbyNodes are the others that may run an instance: not one that is there for the quorum only. One that commits wait for is
 // a standby's, also while a constraint keeps PostgreSQL from it, as during a rejoin.
 func (a *agent) standbyNodes(s crm.State, self string, listed ...string) []crm.Node {
-	return slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool {
+	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return n.Name == self || n.Remote })
+	allowed := slices.DeleteFunc(slices.Clone(others), func(n crm.Node) bool {
 		banned := slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
 			clone := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == a.req.Instance && i.Clone == b.Resource })
 			return b.Node == n.Name && !b.Promoted && b.Score <= -crm.Infinity && (clone || b.Resource == a.req.Instance)
 		})
 		_, runs := s.On(a.req.Instance, n.Name)
-		return n.Name == self || n.Remote || banned && !runs && !slices.Contains(listed, n.Name)
+		return banned && !runs && !slices.Contains(listed, n.Name)
 	})
+	if len(allowed) < a.conf.wish.Need { // a ban does not lower the number that is wished for
+		return others
+	}
+	return allowed
 }
 
 // noneComesBackUnknowing says whether a node that is away can neither run on, nor have a quorum without any that is here now: it would go by its
@@ -211,7 +230,10 @@ func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h w
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	want, asked := a.nextRule(ctx, self, status, present, have, stopped)
+	want, asked, free := have, error(nil), a.mayChangeList(ctx, have)
+	if free {
+		want, asked = a.nextRule(ctx, self, status, present, have, stopped)
+	}
 	if asked != nil { // the record is kept all the same
 		asked = fmt.Errorf("it is not known which standbys there are: %w", asked)
 	}
@@ -228,20 +250,38 @@ func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h w
 	}
 	if have.Same(want) {
 		switch {
-		case m.ListChanging: // what was written then would come into force with any reload
+		case m.ListChanging, // what was written then would come into force with any reload
+			free && a.otherOrder(status.SynchronousStandbyNames, want):
 			asked = errors.Join(asked, a.changeList(ctx, want))
 		case !begins && !changed && m.RuleHeldAt == 0:
 			asked = errors.Join(asked, a.noteListHeld(ctx))
 		}
 		return asked
 	}
+	return a.moveList(ctx, have, want)
+}
+
+// mayChangeList says no to a wish that cannot be read, unless the primary is alone. Any standby is better than none, so the
+// list is kept as by default from then on.
+func (a *agent) mayChangeList(ctx context.Context, have election.Rule) bool {
+	a.remember(func(m *memory) { m.ListByDefault = a.conf.wrongWish && (m.ListByDefault || have.IsAlone()) })
+	return (!a.conf.wrongWish || a.remembered().ListByDefault) && !a.stillFixed(ctx)
+}
+
+// otherOrder says that a setting has the right standbys, and not the method or the order that is wished for.
+func (a *agent) otherOrder(setting string, want election.Rule) bool {
+	found, _ := election.ParseWish(setting) // the caller has read it
+	matters := a.conf.wish.IsSet() || found.Priority && len(want.Of) > 1
+	return matters && a.remembered().ListUntold.IsZero() && len(want.Of) > 0 && setting != a.conf.wish.Setting(want)
+}
+
+// moveList changes a primary's setting when the record knows both rules.
+func (a *agent) moveList(ctx context.Context, have, want election.Rule) error {
 	failpoint.Hit("monitor-list")
-	if want.IsAlone() { // and a node that returns is not to bring the record of before
-		if err := a.crm.PreferThisCIB(ctx); err != nil {
+	if have.Loosens(want) {
+		if err := a.crm.PreferThisCIB(ctx); err != nil { // a node that returns is not to bring the record of before
 			return err
 		}
-	}
-	if have.Loosens(want) {
 		if err := a.knownEverywhere(ctx, a.remembered().Record); err != nil {
 			return err
 		}
@@ -289,12 +329,45 @@ func (a *agent) knownEverywhere(ctx context.Context, record string) error {
 
 // setList changes the setting of this node's instance.
 func (a *agent) setList(ctx context.Context, want election.Rule) error {
+	return a.setSetting(ctx, a.conf.wish.Setting(want))
+}
+
+const listSetting = "synchronous_standby_names"
+
+func (a *agent) setSetting(ctx context.Context, value string) error {
 	conn, err := a.db.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	return conn.ChangeSetting(ctx, "synchronous_standby_names", want.Setting())
+	return conn.ChangeSetting(ctx, listSetting, value)
+}
+
+// stillFixed says whether it is in vain to change the setting. PostgreSQL is asked only after a change has failed.
+func (a *agent) stillFixed(ctx context.Context) bool {
+	m := a.remembered()
+	return within(m.ListFixed, fixedFor) || (m.ListChanging || !m.ListFixed.IsZero()) && a.isListFixed(ctx)
+}
+
+// isListFixed asks PostgreSQL whether its command line has the setting, which outweighs whatever the agent changes.
+func (a *agent) isListFixed(ctx context.Context) bool {
+	found, err := a.db.Checkup(ctx)
+	if err != nil {
+		return false
+	}
+	if found.Places[listSetting] != metadata.StartOpts {
+		a.remember(func(m *memory) { m.ListFixed = time.Time{} })
+		return false
+	}
+	// What was written in vain would come into force at a start without the option, and the record would not know it.
+	if a.setSetting(ctx, found.Settings[listSetting]) != nil {
+		return false
+	}
+	if a.remembered().ListFixed.IsZero() {
+		a.log.Infof("synchronous_standby_names is left as it is: start_opts sets it; pgsqlms status says what to do")
+	}
+	a.remember(func(m *memory) { m.ListFixed, m.ListChanging = time.Now(), false })
+	return true
 }
 
 // noteListHeld remembers a place in the WAL that was reached when commits went by the list.
@@ -304,7 +377,7 @@ func (a *agent) noteListHeld(ctx context.Context) error {
 		return err
 	}
 	defer conn.Close()
-	at, err := conn.CommitsWaitFrom(ctx)
+	at, err := a.db.CommitsWaitFrom(ctx, conn)
 	a.remember(func(m *memory) { m.RuleHeldAt = at })
 	return err
 }
@@ -321,7 +394,7 @@ func (a *agent) changeList(ctx context.Context, want election.Rule) error {
 	if want.IsAlone() {
 		a.log.Warnf("no standby is left to confirm commits, and this primary goes on alone: no other node can be promoted until one has caught up")
 	} else {
-		a.log.Infof("commits wait for one of %s", strings.Join(want.Of, ", "))
+		a.log.Infof("commits wait for %d of %s", want.Need, strings.Join(want.Of, ", "))
 	}
 	return nil
 }
@@ -336,7 +409,7 @@ func (a *agent) afterStop(ctx context.Context) error {
 	if len(stopped) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 2*scoreWait)
+	ctx, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
 	status, err := a.ask(ctx)
 	if err != nil || status.InRecovery {
@@ -356,7 +429,8 @@ func (a *agent) afterStop(ctx context.Context) error {
 // prepareList is for a standby that streams: the setting that it would have as a primary waits for the others, and may be narrowed
 // then. It costs nothing after the first monitor.
 func (a *agent) prepareList(ctx context.Context, status pg.Status) {
-	if !a.keepsList() || !a.req.Recurring() || a.remembered().ListReady {
+	m := a.remembered()
+	if !a.keepsList() || !a.req.Recurring() || m.ListReady && m.ListWish == a.conf.SyncStandbys {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
@@ -365,7 +439,7 @@ func (a *agent) prepareList(ctx context.Context, status pg.Status) {
 		a.log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
 		return
 	}
-	a.remember(func(m *memory) { m.ListReady = true })
+	a.remember(func(m *memory) { m.ListReady, m.ListWish = true, a.conf.SyncStandbys })
 }
 
 func (a *agent) makeListReady(ctx context.Context, status pg.Status) error {
@@ -377,13 +451,14 @@ func (a *agent) makeListReady(ctx context.Context, status pg.Status) error {
 	if err != nil {
 		return err
 	}
-	want := election.Rule{Primary: self, Need: 1}
+	var others []string
 	for _, node := range a.standbyNodes(s, self) {
-		want.Of = append(want.Of, node.Name)
+		others = append(others, node.Name)
 	}
+	want := a.conf.wish.Rule(self, others)
 	have, err := election.RuleFor(status.SynchronousStandbyNames, self, nil, nil)
-	if len(want.Of) > 0 && (err != nil || !have.Same(want)) {
-		if err := a.setList(ctx, want); err != nil {
+	if !a.conf.wrongWish && len(want.Of) > 0 && (err != nil || !have.Same(want)) {
+		if err := a.setList(ctx, want); err != nil && !a.isListFixed(ctx) {
 			return err
 		}
 	}
@@ -396,7 +471,7 @@ func (a *agent) listForPromotion(ctx context.Context, rule election.Rule) {
 	if !a.keepsList() || !rule.IsAlone() || len(others) == 0 {
 		return
 	}
-	if err := a.setList(ctx, election.Rule{Primary: rule.Primary, Need: 1, Of: others}); err != nil {
+	if err := a.setList(ctx, a.conf.wish.Rule(rule.Primary, others)); err != nil {
 		a.log.Warnf("this primary begins alone: %v", err)
 	}
 }

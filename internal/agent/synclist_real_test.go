@@ -4,6 +4,7 @@ package agent
 
 import (
 	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -123,23 +124,49 @@ func TestRealListWasChangedByAMonitorThatWasKilled(t *testing.T) {
 	assert.Equal(t, `ANY 1 ("a")`, a.sql(t, "SELECT setting FROM pg_file_settings WHERE name = 'synchronous_standby_names' AND applied"))
 }
 
+func (a realInstance) checkpointer(t *testing.T) int {
+	t.Helper()
+	pid, err := strconv.Atoi(a.sql(t, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))
+	require.NoError(t, err)
+	return pid
+}
+
+// checkpointerWaitsFor is CheckpointerMain between two checkpoints, also when it has been woken.
+func (a realInstance) checkpointerWaitsFor(t *testing.T) string {
+	t.Helper()
+	return a.sql(t, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
+}
+
+// So they do as long as it gets no processor.
+func TestRealCommitsPassUntilTheCheckpointerRuns(t *testing.T) {
+	a, monitor, alone := alonePrimary(t, "")
+	require.Eventually(t, func() bool { return a.checkpointerWaitsFor(t) == "CheckpointerMain" }, time.Minute, pollEvery)
+	pid := a.checkpointer(t)
+	require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
+	goOn := func() { _ = syscall.Kill(pid, syscall.SIGCONT) }
+	t.Cleanup(goOn)
+	monitor()
+	require.Equal(t, `ANY 1 ("a")`, a.sql(t, "SHOW synchronous_standby_names"))
+	require.Equal(t, "CheckpointerMain", a.checkpointerWaitsFor(t))
+	a.sql(t, "CREATE TABLE passed ()") // no standby has confirmed it
+	monitor()
+	monitor()
+	assert.True(t, alone())
+	goOn()
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollEvery)
+}
+
 // As long as the checkpointer is busy, commits pass by the older setting.
 func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "shared_buffers = 128MB\nmax_wal_size = 4GB\ncheckpoint_timeout = 1h\n")
-	conn, err := a.db.Connect(t.Context())
-	require.NoError(t, err)
-	defer conn.Close()
-	busy := func() bool {
-		at, err := conn.CommitsWaitFrom(t.Context())
-		require.NoError(t, err)
-		return at == 0
-	}
-	pid, err := strconv.Atoi(a.sql(t, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))
-	require.NoError(t, err)
+	pid := a.checkpointer(t)
 	goOn := func() { _ = syscall.Kill(pid, syscall.SIGCONT) }
 	t.Cleanup(goOn)
 	a.sql(t, "CREATE TABLE dirty (n int, filler text)")
-	require.Eventually(t, func() bool { // a checkpoint is stopped in its middle
+	// It is stopped in the middle of a checkpoint, while the disk works for it: it holds no spinlock then, for which the whole
+	// server would wait.
+	waitsForDisk := func() bool { return strings.HasPrefix(a.checkpointerWaitsFor(t), "DataFile") }
+	require.Eventually(t, func() bool {
 		goOn()
 		a.sql(t, "TRUNCATE dirty; INSERT INTO dirty SELECT n, repeat('x', 1000) FROM generate_series(1, 60000) n")
 		done := make(chan struct{})
@@ -156,9 +183,9 @@ func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
 				return false
 			default:
 			}
-			if busy() {
+			if waitsForDisk() {
 				require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
-				return busy()
+				return waitsForDisk()
 			}
 		}
 	}, time.Minute, pollEvery)
@@ -171,4 +198,83 @@ func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
 	assert.True(t, alone())
 	goOn()
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollEvery)
+}
+
+// start_opts outweighs what the agent changes: it finds that out once, and leaves the setting and the record as they are.
+func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
+	a := newRealAgent(t)
+	a.run(t, "initdb", "-D", a.conf.DataDir, "-A", "peer", "--no-sync", "--no-locale")
+	a.configure(t, "listen_addresses = ''\nshared_buffers = 4MB\n")
+	a.conf.StartOpts = "-c 'synchronous_standby_names=ANY 1 (a)'"
+	a.openInstance()
+	require.NoError(t, a.startStandby(t.Context()))
+	cluster := a.crm.(*fakeCluster)
+	cluster.state = threeNodes(func(*crm.State) {})
+	a.req, a.conf.Sync = recurringMonitor(), metadata.SyncStrict
+	status, err := a.ask(t.Context())
+	require.NoError(t, err)
+	a.prepareList(t.Context(), status)
+	assert.True(t, a.remembered().ListReady, "a standby does not try again")
+	assert.Equal(t, "yes", cluster.private["b keeps-list-pgsqld"])
+
+	a.promoted(t)
+	a.forget()
+	a.req = promotedMonitor()
+	cluster.private["a keeps-list-pgsqld"], cluster.private["c keeps-list-pgsqld"] = "yes", "yes"
+	history, err := a.history(2)
+	require.NoError(t, err)
+	tries := 0
+	for range 4 {
+		status, err := a.ask(t.Context())
+		require.NoError(t, err)
+		status.Standbys = standbys(status.Current.LSN, "a", "c")
+		a.remember(func(m *memory) { m.ListLooked = time.Time{} })
+		if a.keepRecord(t.Context(), "b", status, history) != nil {
+			tries++
+		}
+	}
+	assert.Equal(t, 1, tries)
+	assert.Equal(t, "ANY 1 (a)", a.sql(t, "SELECT setting FROM pg_file_settings WHERE name = 'synchronous_standby_names'"), "what was tried in vain is gone")
+	record, err := election.ParseRecord(cluster.property)
+	require.NoError(t, err)
+	assert.Equal(t, []election.Rule{{Primary: "b", Need: 1, Of: []string{"a"}}}, record.Sync)
+}
+
+// The method and the order are the administrator's, and a wish that cannot be read changes nothing.
+func TestRealListAsItIsWishedFor(t *testing.T) {
+	a, monitor, _ := alonePrimary(t, "")
+	monitor()
+	var err error
+	a.conf.wish, err = election.ParseWish("FIRST 2 (c, *)")
+	require.NoError(t, err)
+	monitor()
+	assert.Equal(t, `FIRST 1 ("a")`, a.sql(t, "SHOW synchronous_standby_names"), "c is away")
+	a.conf.Sync = metadata.SyncStrict
+	monitor()
+	assert.Equal(t, `FIRST 2 ("c", "a")`, a.sql(t, "SHOW synchronous_standby_names"))
+	a.conf.wish, a.conf.wrongWish = election.Wish{}, true
+	monitor()
+	assert.Equal(t, `FIRST 2 ("c", "a")`, a.sql(t, "SHOW synchronous_standby_names"))
+	assert.True(t, a.otherOrder(`FIRST 1 ("c", "a")`, election.Rule{Need: 1, Of: []string{"a", "c"}}), "the method goes with the wish")
+}
+
+func TestRealMistypedWishKeepsNoPrimaryAlone(t *testing.T) {
+	a, monitor, _ := alonePrimary(t, "")
+	a.conf.wrongWish = true
+	monitor()
+	assert.Equal(t, `ANY 1 ("a")`, a.sql(t, "SHOW synchronous_standby_names"))
+	assert.True(t, a.mayChangeList(t.Context(), election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), "a may be lost next")
+}
+
+// The record of before would let the vote of one standby stand for commits that only the other one has.
+func TestRealALooserListOutranksAReturningCIB(t *testing.T) {
+	a, _, _ := alonePrimary(t, "")
+	cluster := a.crm.(*fakeCluster)
+	cluster.preferred = 0
+	two := election.Rule{Primary: "b", Need: 2, Of: []string{"a", "c"}}
+	one := election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}
+	require.NoError(t, a.moveList(t.Context(), two, one))
+	assert.Equal(t, 1, cluster.preferred)
+	require.NoError(t, a.moveList(t.Context(), one, election.Rule{Primary: "b", Need: 1, Of: two.Of}))
+	assert.Equal(t, 2, cluster.preferred, "a standby has come back")
 }

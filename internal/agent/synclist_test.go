@@ -181,3 +181,12 @@ func TestWhoMayHaveMissedAPrimaryDoubtsTheRecord(t *testing.T) {
 	cluster.cib.NodeNames = []string{"a", "b", "c"}
 	assert.True(t, settled(a), "two of three have the record")
 }
+
+func TestAPromotionOutranksAReturningCIBWhereTheListIsKept(t *testing.T) {
+	for mode, raised := range map[string]int{"": 0, metadata.SyncStrict: 1} {
+		a, cluster := newTestAgent(nil)
+		a.conf.Sync = mode
+		require.NoError(t, a.writeBegun(t.Context(), election.Record{Node: "b"}))
+		assert.Equal(t, raised, cluster.preferred, "sync=%s", mode)
+	}
+}

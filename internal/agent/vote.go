@@ -188,6 +188,23 @@ func (a *agent) presentVotes(ctx context.Context, nodes []string) ([]election.Vo
 	return inOrder(nodes, found), err
 }
 
+// presentTimelines are the votes that stand, for a switchover: it wants to know the numbers of timelines that others may have
+// begun, and no ballot tells more of them.
+func (a *agent) presentTimelines(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
+	if len(nodes) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	defer cancel()
+	positions, err := a.crm.PrivateOfAll(ctx, a.attribute(attrVote))
+	for _, node := range nodes {
+		if p, unread := wal.ParsePosition(positions[node]); unread == nil {
+			votes = append(votes, election.Vote{Node: node, Position: p, History: wal.History{Timeline: p.Timeline}})
+		}
+	}
+	return votes, err
+}
+
 func inOrder(nodes []string, found map[string]election.Vote) []election.Vote {
 	var votes []election.Vote
 	for _, node := range nodes {

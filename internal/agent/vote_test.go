@@ -155,3 +155,14 @@ func TestVoteForTheLastPrimaryHaltsNothing(t *testing.T) {
 		require.Equal(t, !halts, a.candidateWasLast(), last)
 	}
 }
+
+// A switchover asks for the numbers of timelines that others may have begun, and for no ballot. A vote that names no record
+// does not tell how a promotion has ended that was begun before.
+func TestSwitchoverAsksForTimelinesOnly(t *testing.T) {
+	a, _ := newTestAgent(map[string]string{"a lsn_location-pgsqld": "2#400", "c lsn_location-pgsqld": "7#500", "c ballot-pgsqld": "unread"})
+	votes, err := a.presentTimelines(t.Context(), []string{"a", "c"})
+	require.NoError(t, err)
+	require.Equal(t, wal.Timeline(7), election.Taken(candidate, votes, nil))
+	begun := &election.Record{Serial: 1, History: wal.History{Timeline: 7}, Next: []election.Attempt{{Rule: election.Rule{Primary: "c"}}}}
+	require.Equal(t, wal.Timeline(8), election.Taken(candidate, votes, begun))
+}

@@ -7,6 +7,7 @@ import (
 	"os"
 	"runtime/debug"
 	"strconv"
+	"sync"
 	"time"
 
 	"pgsqlms/internal/command"
@@ -85,6 +86,8 @@ func (a *agent) watchTillEnd(ctx context.Context) ocf.ExitCode {
 		return ocf.Success // another one came first
 	}
 	defer lock.Close()
+	var counting sync.WaitGroup
+	defer counting.Wait()
 	for {
 		restarted, err := a.watchOne(ctx)
 		if err != nil {
@@ -93,6 +96,7 @@ func (a *agent) watchTillEnd(ctx context.Context) ocf.ExitCode {
 		if !restarted {
 			return ocf.Success
 		}
+		counting.Go(a.countRestart)
 	}
 }
 
@@ -123,14 +127,8 @@ func (a *agent) dealWithDeath(ctx context.Context, postmaster *pg.Watched) (rest
 	if errors.Is(claimErr, fs.ErrExist) {
 		return false, nil
 	}
-	self, resource := a.req.Node(), a.req.Instance
-	var before int
-	var countErr error
-	var state crm.State
-	err = sideBySide(
-		func() { before, countErr = a.crm.ReportedFailures(ctx, self, resource) },
-		func() (err error) { state, err = a.crm.State(ctx); return err })
-	i, found := state.On(resource, self)
+	state, err := a.crm.State(ctx)
+	i, found := state.On(a.req.Instance, a.req.Node())
 	if err != nil || !found || !i.Managed || i.UnderWay() {
 		return false, errors.Join(err, os.Remove(a.deathFile()))
 	}
@@ -143,13 +141,27 @@ func (a *agent) dealWithDeath(ctx context.Context, postmaster *pg.Watched) (rest
 	}
 	if restarted {
 		a.log.Warnf("the postmaster of %s was killed: PostgreSQL was started again where it was", a.conf.DataDir)
-		return true, errors.Join(os.Remove(a.deathFile()), a.crm.CountFailure(ctx, self, resource))
+		return true, os.Remove(a.deathFile())
 	}
-	return false, a.reportDeath(ctx, before, countErr)
+	return false, a.reportDeath(ctx)
 }
 
-// reportDeath tells Pacemaker. before is the fail count until now, if countErr is nil.
-func (a *agent) reportDeath(ctx context.Context, before int, countErr error) error {
+// countPause comes before a restart in place is counted. Clients can write when a standby is connected again, and each
+// change of the CIB has all nodes at work.
+const countPause = time.Second
+
+// countRestart has Pacemaker count a crash on which it need not act.
+func (a *agent) countRestart() {
+	time.Sleep(countPause)
+	ctx, cancel := context.WithTimeout(context.Background(), judgeWait)
+	defer cancel()
+	if err := a.crm.CountFailure(ctx, a.req.Node(), a.req.Instance); err != nil {
+		a.log.Infof("Pacemaker does not count that the postmaster was killed: %v", err)
+	}
+}
+
+// reportDeath tells Pacemaker.
+func (a *agent) reportDeath(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err // a monitor would believe that Pacemaker has been told
 	}
@@ -157,6 +169,8 @@ func (a *agent) reportDeath(ctx context.Context, before int, countErr error) err
 		return err
 	}
 	a.log.Warnf("the postmaster of %s was killed: Pacemaker is told", a.conf.DataDir)
+	a.correctCount(ctx) // of a death just before, which would stay counted twice
+	before, countErr := a.crm.ReportedFailures(ctx, a.req.Node(), a.req.Instance)
 	if err := a.crm.ReportFailure(ctx, a.req.Node(), a.req.Instance); err != nil || countErr != nil {
 		return errors.Join(err, countErr)
 	}
@@ -170,11 +184,16 @@ func (a *agent) reportedFile() string { return a.path(".reported") }
 // The change of an attribute breaks a transition off, and Pacemaker may then stop a healthy standby to
 // give its place in the clone to another node.
 func (a *agent) countOnce(ctx context.Context) {
-	info, err := os.Lstat(a.reportedFile())
-	if err != nil || time.Since(info.ModTime()) < recoveredAfter {
+	if info, err := os.Lstat(a.reportedFile()); err == nil && time.Since(info.ModTime()) >= recoveredAfter {
+		a.correctCount(ctx)
+	}
+}
+
+func (a *agent) correctCount(ctx context.Context) {
+	text, err := os.ReadFile(a.reportedFile())
+	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
-	text, err := os.ReadFile(a.reportedFile())
 	if err == nil {
 		err = os.Remove(a.reportedFile())
 	}

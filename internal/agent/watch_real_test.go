@@ -78,6 +78,7 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 	}
 	require.True(t, kill())
 	require.Equal(t, "f", a.sql(t, "select pg_is_in_recovery() from (select count(*) from t) t"))
+	a.countRestart()
 	require.Equal(t, []string{"b pgsqld"}, cluster.counted)
 	require.Empty(t, cluster.failed)
 	require.False(t, kill())
@@ -150,7 +151,7 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		for range 2 {
 			found, err := a.db.Processes()
 			require.NoError(t, err)
-			require.False(t, found.Running(), "a stop after %s", delay)
+			require.False(t, found.Running(), "a stop after %s: %+v", delay, found)
 			if ended != nil {
 				require.NoError(t, <-ended)
 				ended = nil

@@ -30,9 +30,19 @@ func TestNoReportIsClaimedTooLate(t *testing.T) {
 	a.runDir = t.TempDir()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	require.Error(t, a.reportDeath(ctx, 0, nil))
+	require.Error(t, a.reportDeath(ctx))
 	require.False(t, a.isReported())
 	require.Empty(t, cluster.failed)
-	require.NoError(t, a.reportDeath(t.Context(), 0, nil))
+	require.NoError(t, a.reportDeath(t.Context()))
 	require.True(t, a.isReported())
+}
+
+// Two deaths and a refused promotion must not reach a migration-threshold of five.
+func TestASecondDeathPutsTheFirstOnesCountRight(t *testing.T) {
+	a, cluster := newTestAgent(nil)
+	a.runDir = t.TempDir()
+	require.NoError(t, a.reportDeath(t.Context()))
+	require.Empty(t, cluster.countedOnce)
+	require.NoError(t, a.reportDeath(t.Context()))
+	require.Len(t, cluster.countedOnce, 1)
 }

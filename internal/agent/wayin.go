@@ -98,6 +98,11 @@ func (a *agent) keptOut(asked error) bool {
 // unasked is a recurring monitor's result for an instance that keeps the agent out, and whose role is known
 // from elsewhere. It goes on to be one that others can succeed, and that can succeed others.
 func (a *agent) unasked(ctx context.Context, s observation, code ocf.ExitCode) (ocf.ExitCode, error) {
+	if code == ocf.Success {
+		if err := a.refuseHalted(ctx); err != nil {
+			return refuse(err)
+		}
+	}
 	why := a.whyKeptOut(s)
 	a.wayIn = ocf.Explain(why)
 	wait, cancel := context.WithTimeout(ctx, watchWait)

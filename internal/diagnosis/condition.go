@@ -27,7 +27,7 @@ type Condition struct {
 // groups are all conditions, in the order in which status tells them.
 func groups() [][]Condition {
 	return [][]Condition{endsConditions, clusterConditions, primaryConditions, nodeConditions, followerConditions, pastConditions, constraintConditions,
-		moveConditions, rejoinConditions, slotConditions, setupConditions}
+		moveConditions, rejoinConditions, slotConditions, listConditions, setupConditions}
 }
 
 // Codes are those of all conditions that commands list, in their order.

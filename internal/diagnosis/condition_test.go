@@ -250,6 +250,7 @@ var examples = map[Code]func(*cluster){
 		f.ArchiveGaps = map[string]string{"n1": "000000020000000000000017 00000002000000000000001A"}
 	},
 	"receiver-silent":    func(f *cluster) { f.waits("n1", pg.Waits{Silent: []pg.Listener{{PID: 7}}}) },
+	"restore-slow":       func(f *cluster) { f.waits(f.Node, pg.Waits{SlowRestore: true}) },
 	"query-holds-replay": func(f *cluster) { f.waits("n3", pg.Waits{Queries: []pg.Session{{PID: 7}}}) },
 
 	"remote-node": func(f *cluster) {
@@ -282,7 +283,11 @@ var examples = map[Code]func(*cluster){
 		f.CIB.Locations = []crm.Location{{ID: "x", Resource: "pgsql-vip", Node: "n3", Score: crm.Infinity}}
 	},
 	"slots-refused": func(f *cluster) { f.Resource.Params["slots"] = "true" },
-	"guard-off":     func(f *cluster) { f.Resource.Params["sync_guard"] = "false" },
+	listFixed: func(f *cluster) {
+		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "strict", "-c synchronous_standby_names=n1"
+	},
+	wishAmiss:   func(f *cluster) { f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY two" },
+	"guard-off": func(f *cluster) { f.Resource.Params["sync_guard"] = "false" },
 }
 
 // behind has n3 lack in its data what it has received.

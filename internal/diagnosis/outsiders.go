@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
 )
 
 // Who is no part of the cluster, and would hold up a change of the primary all the same: the
@@ -50,6 +51,12 @@ var outsiderConditions = []Condition{
 					"a program that reads: a shutdown waits for it for some seconds", "look at that program; process "+fmt.Sprint(l.PID)+" on "+v.Name+" serves it")...)
 			}
 			return found
+		}},
+	{Code: "restore-slow", Check: "archiving", Level: LevelWarning, Shown: InCheck, Blocks: warnsSwitchover,
+		Find: func(d *Diagnosis) []Case { // the nodes have one archive, so it concerns any target
+			return reportIf(d.Waits[d.Node].SlowRestore, "restore_command on "+d.Node+" has not answered within "+console.Duration(pg.RestoreAnswer),
+				"a quick answer: a promotion asks it several times, and does without it after some seconds",
+				"look whether the archive can be reached: run restore_command by hand there, as PostgreSQL's user")
 		}},
 	{Code: "query-holds-replay", Check: "queries", Level: LevelWarning, Shown: InCheck, Blocks: warnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {

@@ -349,10 +349,14 @@ func opCommand(resource, name string, all map[string]string) string {
 // may stay behind.
 func (j *judgement) colocations() {
 	const check = "constraints"
+	role := "Promoted"
+	if strings.HasPrefix(j.State.Version, "2.0.") { // its pcs knows the older name only
+		role = "Master"
+	}
 	for _, l := range j.CIB.Colocations {
 		ours := l.With == j.Resource.Clone || l.With == j.Resource.Name
-		mend := fmt.Sprintf("pcs constraint delete %s; pcs constraint colocation add %s with Promoted %s score=INFINITY, or crm configure delete %[1]s; crm configure colocation %[2]s-with-primary inf: %[2]s %[3]s:Promoted",
-			l.ID, l.Resource, j.Resource.Outer())
+		mend := fmt.Sprintf("pcs constraint delete %s; pcs constraint colocation add %s with %[4]s %[3]s score=INFINITY, or crm configure delete %[1]s; crm configure colocation %[2]s-with-primary inf: %[2]s %[3]s:%[4]s",
+			l.ID, l.Resource, j.Resource.Outer(), role)
 		switch {
 		case !ours || l.Score <= 0:
 		case l.WithRole == "" || l.WithRole == crm.RoleStarted:

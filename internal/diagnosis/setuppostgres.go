@@ -300,7 +300,13 @@ func (j *judgement) synchronous() {
 	const check = "synchronous"
 	const name = "synchronous_standby_names"
 	if mode := j.Resource.Params[metadata.Sync]; mode != "" {
-		j.pass(check, "", metadata.Sync+"="+mode+": the agent keeps "+name)
+		switch wish := j.Resource.Params[metadata.SyncStandbys]; {
+		case j.Has(listFixed) || j.Has(wishAmiss):
+		case wish != "" && mode == metadata.SyncStrict:
+			j.enough(check, metadata.SyncStandbys+"='"+wish+"'", wish, "name more nodes or a smaller number in "+metadata.SyncStandbys+", or set "+metadata.Sync+"="+metadata.SyncPrefer)
+		default:
+			j.pass(check, "", metadata.Sync+"="+mode+": the agent keeps "+name)
+		}
 		j.mayBeAlone(check, mode)
 		return
 	}
@@ -348,13 +354,7 @@ func (j *judgement) synchronousNames(check, text, value string) {
 		j.pass(check, "", "off: a failover may lose the last commits")
 		return
 	}
-	var strangers []string
-	for _, one := range names.Names {
-		known := slices.ContainsFunc(j.nodes(), func(node string) bool { return strings.EqualFold(node, one) })
-		if !known && one != "*" {
-			strangers = append(strangers, one)
-		}
-	}
+	strangers := strangersIn(names.Names, j.nodes())
 	const nodesOnly = "nodes of the cluster by name: only these can vote before a promotion"
 	switch {
 	case slices.Contains(names.Names, "*"):

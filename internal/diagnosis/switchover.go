@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
@@ -112,17 +113,32 @@ var moveConditions = []Condition{
 		})},
 }
 
-// shrinks looks for settings of which a standby needs as much as its primary has had, and which the old primary would be
-// started with less of.
+// shrinks looks for settings of which a standby needs as much as any of its primaries has had, and which the old primary would be
+// started with less of: than it has itself, or than the target, as where a restart of all has ended halfway.
 func (d *Diagnosis) shrinks(s *Switchover) (found []Case) {
 	is := d.ReportOf(s.From)
 	if is == nil {
 		return nil
 	}
-	next, _ := d.NextSizes(s.From)
-	for _, name := range pg.Smaller(next, is.Sizes) {
+	next, untold := d.NextSizes(s.From)
+	if len(untold) > 0 {
+		found = report(fmt.Sprintf("%s on %s changes with its next start, and the agent there has not told the new value", strings.Join(untold, ", "), s.From),
+			"the new value, within 15 s of the change: if it is smaller, PostgreSQL does not start there as a standby", "run the command again; if that does not help, upgrade the agent on "+s.From)
+	}
+	smaller := pg.Smaller(next, is.Sizes)
+	for _, name := range smaller {
 		found = append(found, report(fmt.Sprintf("%s on %s is %d, and %d after its next start", name, s.From, is.Sizes[name], next[name]),
 			"no less than before: otherwise PostgreSQL does not start there as a standby", "pgsqlms restart --pending")...)
+	}
+	target := d.ReportOf(s.Target)
+	if target == nil {
+		return found
+	}
+	for _, name := range pg.Smaller(next, target.Sizes) {
+		if !slices.Contains(smaller, name) && !slices.Contains(untold, name) {
+			found = append(found, report(fmt.Sprintf("%s on %s is %d, and %d on %s", name, s.From, next[name], target.Sizes[name], s.Target),
+				"no less than on the target: otherwise "+s.From+" cannot follow it", "set "+name+" to the same on all nodes, then pgsqlms restart --pending")...)
+		}
 	}
 	return found
 }

@@ -2,7 +2,6 @@ package election
 
 import (
 	"slices"
-	"strings"
 
 	"pgsqlms/internal/wal"
 )
@@ -41,18 +40,6 @@ func KeptRule(setting, primary string, nodes, connected []string) (Rule, error) 
 	return r, err
 }
 
-// Setting is the value of synchronous_standby_names for a rule that KeptRule reads.
-func (r Rule) Setting() string {
-	if r.IsAlone() || r.Need == 0 {
-		return ""
-	}
-	quoted := make([]string, len(r.Of))
-	for i, name := range r.Of {
-		quoted[i] = `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
-	}
-	return "ANY 1 (" + strings.Join(quoted, ", ") + ")"
-}
-
 // Keep is the record that a primary needs which keeps its list itself, and whether that is a change. Commits are
 // acknowledged by have, the rule of the setting in force, and soon by want, when the setting has been changed to it:
 // what is settled by the record must be settled by both before that. A rule that is not needed any more goes when the
@@ -60,7 +47,8 @@ func (r Rule) Setting() string {
 func (r Record) Keep(have, want Rule, since wal.LSN, flushed map[string]wal.LSN) (kept Record, changed bool) {
 	kept = r.clone()
 	for _, rule := range []Rule{have, want} {
-		if !slices.ContainsFunc(kept.Sync, func(k Rule) bool { return k.covers(rule) }) {
+		// An earlier primary's rule is settled by that node's vote, which says nothing of this one's commits.
+		if !slices.ContainsFunc(kept.Sync, func(k Rule) bool { return sameName(k.Primary, rule.Primary) && k.covers(rule) }) {
 			older := kept.Sync
 			kept.Sync = []Rule{rule}
 			kept.keep(older)
@@ -101,33 +89,45 @@ type Company struct {
 	Streams []string // whose standby streams, and has flushed nearly everything
 	Away    []string // whose standby does not run, as Pacemaker knows
 
+	Wish    Wish
 	Prefer  bool // to go on alone over waiting for a standby
 	IsAlone bool // by the record
 	Sure    bool // that no node that is away can come back without knowing the record
 }
 
 // Rule is whom commits are to wait for. A standby comes into the list when it streams, and leaves it when it is
-// away. The last list stays when nobody is left, and commits wait, unless the primary is to go on alone.
+// away. The last list stays when too few are left, and commits wait, unless the primary is to go on with fewer, or alone.
 func (c Company) Rule() Rule {
-	var of []string
-	for _, node := range c.Others {
-		if containsName(c.Streams, node) || containsName(c.Listed, node) && !containsName(c.Away, node) {
-			of = append(of, node)
-		}
+	all := c.Wish.Rule(c.Primary, c.Others)
+	if c.Prefer && len(c.there(all.Of)) < all.Need { // a standby that is not wished for is better than none
+		all.Of = c.Others
 	}
-	if len(of) > 0 {
-		return Rule{Primary: c.Primary, Need: 1, Of: of}
-	}
-	if len(c.Others) == 0 || c.Prefer && (c.IsAlone || c.Sure && subset(c.Others, c.Away)) {
+	known, there := c.known(all.Of), c.there(all.Of)
+	enough := len(there) >= all.Need || c.makesDo(there, all.Of)
+	switch {
+	case enough && len(there) == 0:
 		return AloneRule(c.Primary)
+	case enough:
+		return Rule{Primary: c.Primary, Need: min(all.Need, len(there)), Of: there}
+	case len(known) >= all.Need:
+		return Rule{Primary: c.Primary, Need: all.Need, Of: known}
 	}
-	for _, node := range c.Others {
-		if len(c.Listed) == 0 || containsName(c.Listed, node) {
-			of = append(of, node)
-		}
-	}
-	if len(of) == 0 {
-		of = c.Others
-	}
-	return Rule{Primary: c.Primary, Need: 1, Of: of}
+	return all
+}
+
+// known are those of some nodes that are in the list, or may come into it.
+func (c Company) known(nodes []string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !containsName(c.Streams, node) && !containsName(c.Listed, node) })
+}
+
+// there are those of them that are not away.
+func (c Company) there(nodes []string) []string {
+	return slices.DeleteFunc(c.known(nodes), func(node string) bool { return containsName(c.Away, node) })
+}
+
+// makesDo says whether commits are to go on with fewer standbys than are wished for: with no fewer than now, or because all
+// others are away.
+func (c Company) makesDo(there, all []string) bool {
+	noFewer := c.IsAlone || len(c.Listed) > 0 && len(there) >= len(c.Listed)
+	return c.Prefer && (noFewer || c.Sure && subset(all, slices.Concat(there, c.Away)))
 }

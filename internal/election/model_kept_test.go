@@ -16,23 +16,28 @@ import (
 // keeping is what such a world has besides.
 type keeping struct {
 	prefer  bool
+	wish    Wish
 	records []*Record // all that there ever were
+	epochs  []int     // the admin_epoch of the CIB that had each
+	older   int       // how often a node has brought back an older one
 }
 
 // place is a node in the membership, whether PostgreSQL runs there or not.
 type place struct {
-	alive bool
-	met   bool // has seen all nodes since it was started: Corosync's wait_for_all
-	knows int  // the record that it has
+	alive  bool
+	met    bool // has seen all nodes since it was started: Corosync's wait_for_all
+	knows  int  // the record that it has
+	edited bool // its CIB was changed while it was away, more often than the others'
 }
 
 func newKeptWorld(t *rapid.T, prefer bool) *world {
 	w := newWorld(t, false)
-	w.kept = &keeping{prefer: prefer}
+	wishes := []string{"", "", "ANY 2 (*)", "FIRST 2 (n3, *)", "FIRST 1 (n2, n1)"}
+	w.kept = &keeping{prefer: prefer, wish: Wish(parsed(rapid.SampledFrom(wishes).Draw(t, "wish")))}
 	for _, m := range w.cluster() {
 		m.node = place{alive: true, met: true}
-		others := Rule{Primary: m.name, Need: 1, Of: without(w.nodes, m.name)}
-		m.setting = parsed(others.Setting())
+		others := w.kept.wish.Rule(m.name, without(w.nodes, m.name))
+		m.setting = parsed(w.kept.wish.Setting(others))
 	}
 	w.publish((*Record)(nil).Promoted("n1", history(1), w.rule(w.primary)))
 	return w
@@ -55,7 +60,11 @@ func (w *world) spread() {
 	if w.kept == nil {
 		return
 	}
-	w.kept.records = append(w.kept.records, w.record)
+	epoch := 0
+	if len(w.kept.epochs) > 0 {
+		epoch = w.kept.epochs[w.latest()]
+	}
+	w.kept.records, w.kept.epochs = append(w.kept.records, w.record), append(w.kept.epochs, epoch)
 	for _, m := range w.cluster() {
 		if m.node.alive {
 			m.node.knows = len(w.kept.records) - 1
@@ -63,18 +72,37 @@ func (w *world) spread() {
 	}
 }
 
-// join: a node has power again, and all that are up agree on the latest record.
+// join: a node has power again, and all that are up agree on the record of the CIB that Pacemaker takes for the newest.
 func (w *world) join(m *machine) {
 	if w.kept == nil {
 		return
 	}
 	m.node.alive = true
 	latest := w.latest()
+	if own := m.node.knows; m.node.edited && own < latest && w.kept.epochs[own] == w.kept.epochs[latest] {
+		latest, w.record, w.since = own, w.kept.records[own], 0
+		w.kept.older++
+	}
+	m.node.edited = false
 	for _, o := range w.cluster() {
 		if o.node.alive {
 			o.node.knows, o.node.met = latest, o.node.met || w.alive() == len(w.nodes)
 		}
 	}
+}
+
+// editAway: a node that is away runs by itself for a while, and its CIB is changed there.
+func (w *world) editAway(t *rapid.T) {
+	pick(t, "edit", w.cluster(), func(m *machine) bool { return !m.node.alive }).node.edited = true
+}
+
+// outrank raises admin_epoch on the nodes that are up.
+func (w *world) outrank() {
+	if w.kept == nil {
+		return
+	}
+	w.spread()
+	w.kept.epochs[w.latest()]++
 }
 
 func (w *world) latest() (latest int) {
@@ -127,7 +155,7 @@ func (w *world) keepList(t *rapid.T) {
 		record, w.since = w.record.Promoted(p.name, path, have), 0
 	}
 	flushed := map[string]wal.LSN{p.name: wal.LSN(len(p.disk))}
-	c := Company{Primary: p.name, Others: without(w.nodes, p.name), Prefer: w.kept.prefer, Sure: true, IsAlone: have.IsAlone()}
+	c := Company{Primary: p.name, Others: without(w.nodes, p.name), Wish: w.kept.wish, Prefer: w.kept.prefer, Sure: true, IsAlone: have.IsAlone()}
 	for _, m := range w.cluster() {
 		switch {
 		case m == p:
@@ -156,7 +184,10 @@ func (w *world) keepList(t *rapid.T) {
 	}
 	w.since = 0
 	if rapid.IntRange(0, 5).Draw(t, "killed before the setting is changed") > 0 {
-		p.setting = parsed(want.Setting())
+		if have.Loosens(want) {
+			w.outrank()
+		}
+		p.setting = parsed(w.kept.wish.Setting(want))
 		w.acknowledge()
 	}
 }
@@ -171,14 +202,14 @@ func (w *world) answer(t *rapid.T) {
 func TestNoCommitIsLostWhereThePrimaryKeepsItsList(t *testing.T) {
 	for name, prefer := range map[string]bool{"strict": false, "prefer": true} {
 		t.Run(name, func(t *testing.T) {
-			alone, elections, promotions, refusals := 0, 0, 0, 0
+			alone, older, elections, promotions, refusals := 0, 0, 0, 0, 0
 			rapid.Check(t, func(t *rapid.T) {
 				for range worldsInACheck {
 					w := newKeptWorld(t, prefer)
 					t.Repeat(map[string]func(*rapid.T){
 						"write": w.write, "write more": w.write, "stream": w.stream, "stream more": w.stream, "answer": w.answer,
 						"crash": w.crash, "lose the primary": w.losePrimary, "stop a standby": w.stopStandby,
-						"start": w.start, "start another": w.start, "rebuild": w.rebuild,
+						"start": w.start, "start another": w.start, "rebuild": w.rebuild, "edit a CIB that is away": w.editAway,
 						"keep the list": w.keepList, "keep the list on": w.keepList, "keep it still": w.keepList,
 						"elect": w.elect, "elect again": w.elect,
 					})
@@ -187,12 +218,14 @@ func TestNoCommitIsLostWhereThePrimaryKeepsItsList(t *testing.T) {
 							alone++
 						}
 					}
+					older += w.kept.older
 					elections, promotions, refusals = elections+w.elections, promotions+w.promotions, refusals+w.refusals
 				}
 			})
 			t.Logf("%d elections, %d promotions, %d refusals, alone %d times", elections, promotions, refusals, alone)
 			require.NotZero(t, promotions)
 			require.NotZero(t, refusals)
+			require.NotZero(t, older)
 			require.Equal(t, prefer, alone > 0)
 		})
 	}

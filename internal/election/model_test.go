@@ -479,6 +479,7 @@ func (w *world) promote(t *rapid.T, m *machine) {
 	r, ok := w.record.Promoting(winner, w.rule(m))
 	require.True(t, ok)
 	w.publish(r)
+	w.outrank()
 	if rapid.IntRange(0, 5).Draw(t, "lost before the promotion") == 0 {
 		w.lose(m)
 		return

@@ -28,6 +28,9 @@ func (k Kind) String() string {
 	return [...]string{"failover", "recovery", "switchover", "handover"}[k]
 }
 
+// MayFork says that the old primary may hold WAL beyond the place at which the new timeline begins.
+func (k Kind) MayFork() bool { return k == Failover || k == Handover }
+
 // Transition is a promotion as the lists describe it.
 type Transition struct {
 	Kind       Kind

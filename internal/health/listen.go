@@ -2,7 +2,6 @@ package health
 
 import (
 	"context"
-	"errors"
 	"io"
 	"log"
 	"net"
@@ -24,6 +23,9 @@ const (
 
 	// idleWait is how long a connection is kept for a next request.
 	idleWait = 30 * time.Second
+
+	// unreadWait is for the request of a connection that has just been accepted: a server that ends reads no more.
+	unreadWait = 200 * time.Millisecond
 
 	// lastWait is what requests under way get when the server ends.
 	lastWait = time.Second
@@ -73,13 +75,15 @@ func serve(ctx context.Context, listener net.Listener, h http.Handler) error {
 	go func() {
 		defer close(over)
 		<-ctx.Done()
+		_ = listener.Close() // systemd keeps later connections for the next process
+		time.Sleep(unreadWait)
 		bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastWait)
 		defer cancel()
 		if server.Shutdown(bounded) != nil {
 			_ = server.Close() // what is still under way breaks off
 		}
 	}()
-	if err := server.Serve(&limited{listener, make(chan struct{}, mostClients)}); !errors.Is(err, http.ErrServerClosed) {
+	if err := server.Serve(&limited{listener, make(chan struct{}, mostClients)}); ctx.Err() == nil {
 		return err
 	}
 	<-over

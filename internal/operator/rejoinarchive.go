@@ -46,7 +46,11 @@ func (v rejoinView) archiveText(e *console.Ending) {
 	if len(v.Unarchived) > 0 {
 		e.Line("archive_command did not take %s; the archive may have them", filesNamed(v.Unarchived))
 	}
-	if v.Kept != "" && v.Partial != "" {
+	switch {
+	case v.Partial == "":
+	case v.Kept == "":
+		e.Line("the last WAL file of the old data was not complete, is in no archive, and is gone with them: %s", v.Partial)
+	default:
 		e.Line("the last WAL file of the old data is not complete, and in no archive: %s", v.Partial)
 	}
 }

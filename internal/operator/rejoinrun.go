@@ -264,7 +264,7 @@ func (r *rejoiner) repair(ctx context.Context) (err error) {
 		return err
 	}
 	r.say("puts the new data in their place, with this node's own files")
-	if r.v.Kept, err = r.work.Finish(r.v.Keep, r.c.now()); r.v.Kept != "" && r.found.Archives {
+	if r.v.Kept, err = r.work.Finish(r.v.Keep, r.c.now()); (err == nil || r.v.Kept != "") && r.found.Archives {
 		r.v.Partial = partial(r.found.End, r.found.Disk.ControlData)
 	}
 	r.ready = err == nil

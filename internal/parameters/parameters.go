@@ -13,21 +13,22 @@ import (
 
 // Parameters are the resource's. A value that is wrong is replaced by its default, a path excepted.
 type Parameters struct {
-	SystemUser string
-	BinDir     string
-	PGData     string
-	DataDir    string
-	Host       string
-	Port       int
-	Template   string
-	StartOpts  string
-	MaxLag     uint64
-	SyncGuard  bool
-	AfterCrash string // a value of the parameter after_crash
-	Sync       string // a value of the parameter sync; empty where PostgreSQL's setting is not the agent's
-	Repair     string // a value of the parameter repair
-	Slots      bool
-	Wrong      []Wrong
+	SystemUser   string
+	BinDir       string
+	PGData       string
+	DataDir      string
+	Host         string
+	Port         int
+	Template     string
+	StartOpts    string
+	MaxLag       uint64
+	SyncGuard    bool
+	AfterCrash   string // a value of the parameter after_crash
+	Sync         string // a value of the parameter sync; empty where PostgreSQL's setting is not the agent's
+	SyncStandbys string
+	Repair       string // a value of the parameter repair
+	Slots        bool
+	Wrong        []Wrong
 }
 
 // Wrong is a parameter whose value cannot be used.
@@ -38,13 +39,14 @@ type Wrong struct{ Name, Value string }
 func Read(values func(name string) string) Parameters {
 	get := func(name string) string { return cmp.Or(values(name), metadata.Default(name)) }
 	p := Parameters{
-		SystemUser: get(metadata.SystemUser),
-		BinDir:     get(metadata.BinDir),
-		PGData:     get(metadata.PGData),
-		DataDir:    get(metadata.DataDir),
-		Host:       get(metadata.PGHost),
-		Template:   get(metadata.RecoveryTemplate),
-		StartOpts:  get(metadata.StartOpts),
+		SystemUser:   get(metadata.SystemUser),
+		BinDir:       get(metadata.BinDir),
+		PGData:       get(metadata.PGData),
+		DataDir:      get(metadata.DataDir),
+		Host:         get(metadata.PGHost),
+		Template:     get(metadata.RecoveryTemplate),
+		SyncStandbys: get(metadata.SyncStandbys),
+		StartOpts:    get(metadata.StartOpts),
 	}
 	if p.DataDir == "" {
 		p.DataDir = p.PGData

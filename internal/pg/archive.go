@@ -186,12 +186,6 @@ func (c *Conn) Archived(ctx context.Context) (a Archived, err error) {
 	return a, err
 }
 
-// EndSegment has the server begin the next segment of its log, if anything stands in this one, so that this one is archived.
-func (c *Conn) EndSegment(ctx context.Context) error {
-	_, err := c.query(ctx, "SELECT pg_catalog.pg_switch_wal()")
-	return err
-}
-
 // WakeArchiver has the archiver look for files to archive, as PostgreSQL does when a segment is complete. By itself it looks
 // once a minute.
 func (i *Instance) WakeArchiver() error {

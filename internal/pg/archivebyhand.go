@@ -59,16 +59,22 @@ func (i *Instance) Archive(ctx context.Context, names []string) (refused []strin
 	return refused, nil
 }
 
-// archiveFile runs archive_command as PostgreSQL does: by a shell, for which it is written (shell_archive.c).
+// archiveFile gives one to archive_command.
 func (i *Instance) archiveFile(ctx context.Context, line, name string) (taken bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, archivePatience)
 	defer cancel()
-	line = strings.NewReplacer("%%", "%", "%p", "pg_wal/"+name, "%f", name).Replace(line)
+	if taken, err = i.runForFile(ctx, line, name, "pg_wal/"+name); err != nil {
+		return false, fmt.Errorf("archive_command, for %s: %w", name, err)
+	}
+	return taken, nil
+}
+
+// runForFile runs archive_command or restore_command as PostgreSQL does: by a shell, for which it is written (shell_archive.c).
+// %r, the oldest file that is needed, lets nothing be removed.
+func (i *Instance) runForFile(ctx context.Context, line, name, path string) (done bool, err error) {
+	line = strings.NewReplacer("%%", "%", "%p", path, "%f", name, "%r", strings.Repeat("0", 24)).Replace(line)
 	result, err := command.Run(ctx, command.Cmd{
 		Path: "/bin/sh", Args: []string{"-c", line}, Dir: i.cfg.DataDir, User: &i.cfg.User, Inherited: i.serverEnvironment(),
 	})
-	if err != nil {
-		return false, fmt.Errorf("archive_command, for %s: %w", name, err)
-	}
-	return result.Code == 0, nil
+	return err == nil && result.Code == 0, err
 }

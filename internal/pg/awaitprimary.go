@@ -29,15 +29,9 @@ const (
 // a new primary. found is false where ctx ended before. Others may listen all the time where
 // more than one is named. It works for a standby that cannot be asked, too.
 func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, err error) {
-	self, err := i.follower(ctx)
+	self, err := i.followerAnyway(ctx)
 	if err != nil {
-		held, err := i.StandingOnDisk(ctx)
-		if err == nil {
-			self, err = i.offlineFollower(ctx, held)
-		}
-		if err != nil {
-			return u, false, err
-		}
+		return u, false, err
 	}
 	values, err := ParseConninfo(self.conninfo)
 	if err != nil {

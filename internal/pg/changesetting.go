@@ -3,6 +3,7 @@ package pg
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"time"
 
 	"pgsqlms/internal/wal"
@@ -44,19 +45,23 @@ func (c *Conn) ChangeSetting(ctx context.Context, name, value string) error {
 
 // The checkpointer tells the sessions whether commits wait for standbys at all (SyncRepUpdateSyncStandbysDefined in
 // syncrep.c). It reads changed settings before it waits: between two checkpoints, and within one that is ahead of its time.
-const commitsWaitSQL = `
-SELECT 1 FROM pg_catalog.pg_stat_activity
-WHERE backend_type = 'checkpointer' AND wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay');
-SELECT pg_catalog.pg_current_wal_lsn()`
+const waitingCheckpointerSQL = `
+SELECT pid FROM pg_catalog.pg_stat_activity
+WHERE backend_type = 'checkpointer' AND wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')`
 
 // CommitsWaitFrom is a place in a primary's WAL: each commit after it goes by synchronous_standby_names as it was changed by an
 // earlier action. It is zero as long as commits may still pass by an older value.
-func (c *Conn) CommitsWaitFrom(ctx context.Context) (wal.LSN, error) {
-	tables, err := c.query(ctx, commitsWaitSQL)
-	if err != nil || len(tables) != 2 || len(tables[0]) == 0 {
+func (i *Instance) CommitsWaitFrom(ctx context.Context, conn *Conn) (wal.LSN, error) {
+	checkpointer, err := conn.query(ctx, waitingCheckpointerSQL)
+	if err != nil || len(checkpointer) != 1 || len(checkpointer[0]) != 1 {
 		return 0, err
 	}
-	r, err := only(tables[1], 1)
+	// One that was woken by the change, and has had no processor since, is still said to wait.
+	status, err := readStatus(filepath.Join(i.proc, checkpointer[0][0].text(0)))
+	if err != nil || !status.sleeps() {
+		return 0, err
+	}
+	r, err := conn.single(ctx, "SELECT pg_catalog.pg_current_wal_lsn()", 1)
 	if err != nil {
 		return 0, err
 	}

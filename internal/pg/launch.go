@@ -41,7 +41,7 @@ func (l *Launched) Done() <-chan struct{} { return l.process.Done() }
 // and being the parent, the caller sees at once when the server gives up.
 // Its output goes to LogPath, or nowhere: a pipe would be inherited by the
 // server and bind us to its life. It starts in the data directory, where it
-// goes anyway: so Processes knows it for the server from its first moment.
+// goes anyway: so Processes finds it early, and for sure once it has a PostmasterStatus.
 // What SkipTimeline left behind is taken away before.
 func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 	if err := i.forgetSkipped(); err != nil && !errors.Is(err, fs.ErrNotExist) { // without pg_wal the server speaks

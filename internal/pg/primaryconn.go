@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
@@ -18,8 +19,8 @@ import (
 )
 
 // connectPrimary connects to one of the servers that primary_conninfo names, the
-// first that can be had, as its WAL receiver would. One that answers and refuses
-// is told of before one that does not answer.
+// first that can be had, as its WAL receiver would. As with libpq, one that
+// answers and refuses is the last that is tried, unless it starts up.
 func (i *Instance) connectPrimary(ctx context.Context, conninfo string) (*Conn, Upstream, error) {
 	values, err := ParseConninfo(conninfo)
 	if err != nil {
@@ -29,24 +30,30 @@ func (i *Instance) connectPrimary(ctx context.Context, conninfo string) (*Conn, 
 	if err != nil {
 		return nil, Upstream{}, fmt.Errorf("%w: %w", ErrConninfo, err)
 	}
-	var refused Upstream
 	var silent []error
-	for _, config := range configs {
+	for n, config := range configs {
 		address := addressOf(config.Host, int(config.Port))
-		conn, err := pgconn.ConnectConfig(ctx, config)
+		conn, err := connectOneOf(ctx, config, len(configs)-n)
 		if err == nil {
 			return &Conn{conn: conn}, Upstream{Address: address}, nil
 		}
 		var said *pgconn.PgError
-		if errors.As(err, &said) && !IsStartingUp(err) && refused.Refusal == "" {
-			refused = Upstream{Address: address, Refusal: inItsWords(said)}
+		if errors.As(err, &said) && !IsStartingUp(err) {
+			return nil, Upstream{Address: address, Refusal: inItsWords(said)}, nil
 		}
 		silent = append(silent, &connectError{address: address, err: err})
 	}
-	if refused.Refusal != "" {
-		return nil, refused, nil
-	}
 	return nil, Upstream{}, joined(silent)
+}
+
+// connectOneOf gives a server its share of the time that is left for so many: after a failover the first one may be the lost node.
+func connectOneOf(ctx context.Context, config *pgconn.Config, many int) (*pgconn.PgConn, error) {
+	if end, bounded := ctx.Deadline(); bounded {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(end)/time.Duration(many))
+		defer cancel()
+	}
+	return pgconn.ConnectConfig(ctx, config)
 }
 
 // joined makes one error of several, with a text of one line.

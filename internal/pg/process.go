@@ -175,6 +175,7 @@ type processStatus struct {
 }
 
 func (s processStatus) stopped() bool { return s.state == 'T' || s.state == 't' }
+func (s processStatus) sleeps() bool  { return s.state == 'S' }
 func (s processStatus) dead() bool    { return s.state == 'Z' || s.state == 'X' }
 
 func readStatus(base string) (processStatus, error) {

@@ -3,8 +3,6 @@ package pg
 import (
 	"context"
 	"fmt"
-
-	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // SenderIsStandby asks the server at that address, which is one of those that the configuration
@@ -22,8 +20,9 @@ func (i *Instance) SenderIsStandby(ctx context.Context, address string) (bool, e
 	if err != nil {
 		return false, fmt.Errorf("%w: %w", ErrConninfo, err)
 	}
-	for _, config := range configs {
-		conn, err := pgconn.ConnectConfig(ctx, config)
+	for n, config := range configs {
+		config.ValidateConnect = nil // with target_session_attrs the receiver may have been halted before it left a standby
+		conn, err := connectOneOf(ctx, config, len(configs)-n)
 		if err != nil {
 			continue
 		}

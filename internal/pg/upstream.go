@@ -54,6 +54,10 @@ type Upstream struct {
 	// waits for, although it is not in the primary's history: it would follow if it were
 	// started again. 0 is none.
 	Astray wal.Timeline
+
+	// AtHalf says that the standby stands before a record that the primary does not have, and would follow if it were
+	// started again.
+	AtHalf bool
 }
 
 // Divergence says where a standby's log left its primary's, and how far it has gone
@@ -66,6 +70,9 @@ type Divergence struct {
 	// have not diverged. They will: PostgreSQL replays all it has received before it
 	// looks for another timeline (seen on 13, 15 and 17).
 	Pending bool
+
+	// Unread says of pending bytes that they could not be read in time: they may be half a record, which nobody misses.
+	Unread bool
 }
 
 // ErrConninfo says that primary_conninfo cannot be used from here, though
@@ -94,6 +101,26 @@ func (i *Instance) AskPrimary(ctx context.Context) (Upstream, error) {
 		return Upstream{}, err
 	}
 	return i.askAs(ctx, self)
+}
+
+// AskPrimaryAnyway is AskPrimary, by the files of a standby that lets nobody in.
+func (i *Instance) AskPrimaryAnyway(ctx context.Context) (Upstream, error) {
+	self, err := i.followerAnyway(ctx)
+	if err != nil {
+		return Upstream{}, err
+	}
+	return i.askAs(ctx, self)
+}
+
+func (i *Instance) followerAnyway(ctx context.Context) (follower, error) {
+	if self, err := i.follower(ctx); err == nil {
+		return self, nil
+	}
+	held, err := i.StandingOnDisk(ctx)
+	if err != nil {
+		return follower{}, err
+	}
+	return i.offlineFollower(ctx, held)
 }
 
 func (i *Instance) askAs(ctx context.Context, self follower) (Upstream, error) {
@@ -138,7 +165,8 @@ type follower struct {
 	systemIdentifier string
 	started          time.Time // the zero time if unknown
 	replayed, end    wal.Position
-	complete         bool // replay has come to the end of what was there at the start
+	received         wal.LSN // since it was started, zero if nothing
+	complete         bool    // replay has come to the end of what was there at the start
 	segment          uint64
 	offline          bool // it does not run
 }
@@ -155,7 +183,7 @@ func (i *Instance) follower(ctx context.Context) (f follower, err error) {
 	if !w.inRecovery {
 		return follower{}, errors.New("this instance is a primary and has no primary to ask")
 	}
-	f.complete, f.segment = w.complete, w.segmentBytes
+	f.complete, f.segment, f.received = w.complete, w.segmentBytes, w.receive
 	if f.replayed, err = i.replayedPosition(w, replaying); err != nil {
 		return follower{}, err
 	}
@@ -211,6 +239,7 @@ func (i *Instance) ask(ctx context.Context, c *Conn, f follower, u *Upstream) er
 	if u.Astray, err = i.astray(f, u.History); err != nil {
 		return err
 	}
+	u.AtHalf = f.stopsAtHalf(u.History, end.LSN)
 	return c.startReplication(ctx, f.slot, f.replayed, end)
 }
 
@@ -227,10 +256,14 @@ func (i *Instance) divergence(ctx context.Context, c *Conn, f follower, theirs w
 		case wal.Position{}:
 			return nil, false, nil // it cannot be told
 		default:
-			if held != f.replayed && !i.goesOn(ctx, f, left) {
-				continue
+			d := &Divergence{Left: left, Bytes: uint64(held.LSN - left.LSN), Pending: held != f.replayed}
+			if !d.Pending {
+				return d, true, nil
 			}
-			return &Divergence{Left: left, Bytes: uint64(held.LSN - left.LSN), Pending: held != f.replayed}, true, nil
+			if goes, known := i.goesOn(ctx, f, left); goes || !known {
+				d.Unread = !known
+				return d, true, nil
+			}
 		}
 	}
 	if f.offline && !f.complete {
@@ -265,9 +298,9 @@ func (i *Instance) leavesLater(ctx context.Context, f follower, theirs wal.Histo
 // goesOn says whether a whole record follows left in what was received. A primary sends its
 // log up to the end of a page, in the middle of a record, and one that is promoted begins its
 // timeline where that record began: it was never replayed anywhere, and nobody misses it.
-func (i *Instance) goesOn(ctx context.Context, f follower, left wal.Position) bool {
-	end, read := i.localEnd(ctx, Standing{End: f.replayed, Replayed: f.replayed}, f.segment)
-	return !read || end.LSN > left.LSN
+func (i *Instance) goesOn(ctx context.Context, f follower, left wal.Position) (goes, known bool) {
+	end, read := i.localEnd(ctx, Standing{End: left, Replayed: left}, f.segment)
+	return end.LSN > left.LSN, read || end.LSN > left.LSN
 }
 
 // setBack judges a server whose log ends before what was replayed here. A primary

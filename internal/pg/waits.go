@@ -2,6 +2,7 @@ package pg
 
 import (
 	"context"
+	"os"
 	"strconv"
 	"time"
 )
@@ -11,6 +12,8 @@ import (
 type Waits struct {
 	Silent  []Listener // who receives WAL, and has not answered for silentFor though there is some to take
 	Queries []Session  // for which the replay of a standby waits
+
+	SlowRestore bool // restore_command did not answer within RestoreAnswer; known of the local instance only
 }
 
 // silentFor is more than a receiver that reads takes to answer what it is sent.
@@ -40,7 +43,28 @@ func (i *Instance) Waits(ctx context.Context) (Waits, error) {
 		return Waits{}, err
 	}
 	defer c.Close()
-	return c.Waits(ctx)
+	w, err := c.Waits(ctx)
+	w.SlowRestore = err == nil && i.restoresSlowly(ctx, c)
+	return w, err
+}
+
+// RestoreAnswer is what restore_command gets to say that a file is not there.
+const RestoreAnswer = time.Second
+
+// restoresSlowly asks restore_command what a promotion asks it: for the history of a timeline that there is not. A standby that
+// streams does not run it, so nothing else shows that it hangs.
+func (i *Instance) restoresSlowly(ctx context.Context, c *Conn) bool {
+	r, err := c.single(ctx, "SHOW restore_command", 1)
+	if err != nil || r.text(0) == "" {
+		return false
+	}
+	if end, bounded := ctx.Deadline(); bounded && time.Until(end) < RestoreAnswer {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, RestoreAnswer)
+	defer cancel()
+	_, err = i.runForFile(ctx, r.text(0), "FFFFFFFF.history", os.DevNull)
+	return IsTimeout(err)
 }
 
 // WaitsAt asks the server on another node, see Neighbour.

@@ -52,6 +52,8 @@ func (s *Survey) AskWaits(ctx context.Context) map[string]pg.Waits {
 	if s.Instance.Instance == nil {
 		return nil
 	}
+	local, cancelLocal := context.WithTimeout(ctx, NeighbourWait+pg.RestoreAnswer)
+	defer cancelLocal()
 	ctx, cancel := context.WithTimeout(ctx, NeighbourWait)
 	defer cancel()
 	var nodes []string
@@ -66,7 +68,7 @@ func (s *Survey) AskWaits(ctx context.Context) map[string]pg.Waits {
 	}
 	return ofEach(nodes, func(node string) pg.Waits {
 		if node == s.Node {
-			w, _ := s.Instance.Waits(ctx)
+			w, _ := s.Instance.Waits(local)
 			return w
 		}
 		w, _ := s.Instance.WaitsAt(ctx, conninfo.At(node))

@@ -22,7 +22,7 @@ func (s *server) answer(backend *pgproto3.Backend, sql string, replication bool)
 		s.send(backend, table{{strconv.Itoa(systemIdentifier), strconv.Itoa(s.control.Timeline), s.read("lsn"), "postgres"}})
 	case strings.Contains(sql, "pg_wal_replay_resume") && s.promoting:
 		sendError(backend, "55000", "promotion is ongoing")
-	case strings.Contains(sql, "pg_wal_replay_resume"):
+	case strings.Contains(sql, "pg_wal_replay_resume"), strings.Contains(sql, "pg_switch_wal"):
 		s.send(backend, table{{""}})
 	case strings.Contains(sql, "archive_mode"):
 		if long, ok := s.toldOf(serverName, "slow-settings"); ok {

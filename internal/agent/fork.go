@@ -1,0 +1,51 @@
+package agent
+
+import (
+	"context"
+	"time"
+
+	"pgsqlms/internal/pg"
+)
+
+// A diverged instance that somebody starts by hand connects to the primary, and no agent is there to refuse it. Its WAL receiver
+// first reports how far it has replayed, which the primary takes for a confirmation. But the primary serves it its old timeline only
+// if its log ends in the segment in which the two part. So it cannot confirm a commit of any later segment that way, and a new
+// primary goes on to the next one at once.
+
+// forkWait bounds that: PostgreSQL writes the rest of one segment. It goes on with it when nobody waits any more.
+const forkWait = time.Second
+
+// leaveFork has a new primary begin the next segment. With AtHalf, the other standbys ask for that one before they stream at all,
+// see pg.Status.HasHalfSegment. Without a connection, or after a failure, a monitor does it.
+func (a *agent) leaveFork(ctx context.Context, conn *pg.Conn) {
+	if conn == nil || !a.remembered().AtFork {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, forkWait)
+	defer cancel()
+	leave := conn.SwitchSegmentIfSynchronous
+	if a.remembered().AtHalf {
+		leave = conn.SwitchSegment
+	}
+	if err := leave(ctx); err != nil {
+		a.log.Infof("the next WAL segment may not have begun: %v", err)
+		return
+	}
+	a.remember(func(m *memory) { m.AtFork = false })
+}
+
+// leaveForkLate is for a primary's monitor. It tries once: on a slow disk each attempt would cost another segment.
+func (a *agent) leaveForkLate(ctx context.Context) {
+	if !a.remembered().AtFork {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, forkWait)
+	defer cancel()
+	conn, err := a.db.Connect(ctx)
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	a.leaveFork(ctx, conn)
+	a.remember(func(m *memory) { m.AtFork = false })
+}

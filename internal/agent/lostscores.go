@@ -1,0 +1,61 @@
+package agent
+
+import (
+	"context"
+	"slices"
+
+	"pgsqlms/internal/election"
+)
+
+// A node that stood still for some seconds takes the others for lost, and may delete their attributes from the CIB when it is
+// back among them (seen on Pacemaker 2.1.5). The attribute managers still have the scores, and take them for written. Pacemaker
+// then demotes the primary, and promotes nobody.
+
+// storeLost looks whether the scores stand in the CIB, by which Pacemaker chooses.
+func (a *agent) storeLost(ctx context.Context, scores map[string]int) {
+	cib, err := a.crm.CIB(ctx)
+	if err != nil {
+		a.log.Infof("it is not known whether the promotion scores stand in the CIB: %v", err)
+		return
+	}
+	for node, score := range scores {
+		if stored, found := cib.Score(node, a.req.Instance); found && stored == score {
+			continue
+		}
+		a.log.Infof("the promotion score of %s is not in the CIB: the attribute manager is told to write it again", node)
+		if err := a.crm.StoreAgain(ctx); err != nil {
+			a.log.Infof("the attribute manager cannot be told: %v", err)
+		}
+		return
+	}
+}
+
+// keepRole is for a primary that is to be demoted with no successor. If that is for want of its score, the score is written
+// again: Pacemaker then breaks the transition off before the demotion.
+func (a *agent) keepRole(ctx context.Context) error {
+	n, self := a.req.Notify, a.req.Node()
+	if len(n.Promote) > 0 || !slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
+		return nil
+	}
+	wait, cancel := context.WithTimeout(ctx, probeWait)
+	defer cancel()
+	if _, stored, err := a.crm.StoredScore(wait, self, a.req.Instance); stored || err != nil {
+		return err
+	}
+	if scores, err := a.readScores(wait, []string{self}); scores[self] != election.ScorePrimary {
+		return err
+	}
+	a.log.Infof("the promotion score of this primary is not in the CIB: the attribute manager is told to write it again")
+	if err := a.crm.StoreAgain(wait); err != nil {
+		return err
+	}
+	return a.awaitScore(wait, self, election.ScorePrimary)
+}
+
+// storeLostNowAndThen is for a standby that has not streamed for a while although there are scores: no primary may be left
+// to look after them.
+func (a *agent) storeLostNowAndThen(ctx context.Context, scores map[string]int) {
+	if looks := a.remembered().NotStreamingCount; a.req.Recurring() && looks > 0 && looks%a.perSettled() == 0 {
+		a.storeLost(ctx, scores)
+	}
+}

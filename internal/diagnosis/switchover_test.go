@@ -1,0 +1,44 @@
+package diagnosis
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/pg"
+)
+
+// The old primary must be able to follow the target, whatever its next start brings.
+func TestASwitchoverLeavesAStandbyThatCanStart(t *testing.T) {
+	for name, c := range map[string]struct {
+		from, target int
+		pending      bool
+		next         int // 0 is not told
+		todo         string
+	}{
+		"equal":                                   {from: 100, target: 100},
+		"smaller after the next start":            {from: 100, target: 100, pending: true, next: 50, todo: "pgsqlms restart --pending"},
+		"changed a moment ago":                    {from: 100, target: 100, pending: true, todo: "run the command again; if that does not help, upgrade the agent on n1"},
+		"smaller already, and the target is not":  {from: 50, target: 100, todo: "set max_connections to the same on all nodes, then pgsqlms restart --pending"},
+		"bigger on the target, and soon here too": {from: 100, target: 200, pending: true, next: 200},
+		"bigger here":                             {from: 200, target: 100},
+	} {
+		f := healthy(t)
+		f.report("n1", func(r *pg.Report) {
+			r.Sizes = map[string]int{"max_connections": c.from}
+			if c.pending {
+				r.PendingRestart = []string{"max_connections"}
+			}
+		})
+		f.report("n3", func(r *pg.Report) { r.Sizes = map[string]int{"max_connections": c.target} })
+		if c.next > 0 {
+			f.Next = map[string]pg.NextStart{"n1": {Sizes: map[string]int{"max_connections": c.next}}}
+		}
+		var todo string
+		judged, _ := OfSwitchover(f.Survey, "n3")
+		for _, one := range judged.Select(func(one Case) bool { return one.Code == "shrinks" && one.StopsSwitchover("n1", "n3") }) {
+			todo += one.ToDo
+		}
+		assert.Equal(t, c.todo, todo, name)
+	}
+}

@@ -1,0 +1,53 @@
+package election
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// The primary is p, the others are a, b and c.
+func TestTheListThatIsWishedFor(t *testing.T) {
+	for _, c := range []struct {
+		wish, listed, streams, away string
+		unsure                      bool
+		strict, prefer              string
+	}{
+		{wish: "", listed: "a b c", streams: "a b", away: "c", strict: "ANY 1 (a, b)"},
+		{wish: "ANY 2 (*)", listed: "a b c", streams: "a b", away: "c", strict: "ANY 2 (a, b)"},
+		{wish: "ANY 2 (*)", listed: "a b", streams: "a", away: "b c", strict: "ANY 2 (a, b)", prefer: "ANY 1 (a)"},
+		{wish: "ANY 2 (*)", listed: "a b", streams: "a", away: "b c", unsure: true, strict: "ANY 2 (a, b)"},
+		{wish: "ANY 2 (*)", listed: "a", streams: "a", away: "c", strict: "ANY 2 (a, b, c)", prefer: "ANY 1 (a)"}, // b catches up
+		{wish: "ANY 2 (*)", listed: "a", streams: "a b", away: "c", strict: "ANY 2 (a, b)"},
+		{wish: "FIRST 1 (p, C, *)", streams: "a b c", strict: "FIRST 1 (c, a, b)"},
+		{wish: "c, b", listed: "b c", streams: "a b", away: "c", strict: "FIRST 1 (b)"},
+		{wish: "FIRST 1 (p, a)", listed: "a", streams: "b", away: "a c", strict: "FIRST 1 (a)", prefer: "FIRST 1 (b)"},
+		{wish: "FIRST 1 (p, a)", listed: "b", streams: "a b", strict: "FIRST 1 (a)"},
+		{wish: "ANY 1 (p)", streams: "a b c", strict: "ANY 1 (a, b, c)"},
+		{wish: "ANY 5 (*)", streams: "a b c", strict: "ANY 3 (a, b, c)"},
+	} {
+		wish, err := ParseWish(c.wish)
+		require.NoError(t, err)
+		for _, prefer := range []bool{false, true} {
+			want := c.strict
+			if prefer && c.prefer != "" {
+				want = c.prefer
+			}
+			rule := Company{
+				Primary: "p", Others: []string{"a", "b", "c"}, Wish: wish, Prefer: prefer, Sure: !c.unsure,
+				Listed: strings.Fields(c.listed), Streams: strings.Fields(c.streams), Away: strings.Fields(c.away),
+			}.Rule()
+			assert.Equal(t, want, strings.ReplaceAll(wish.Setting(rule), `"`, ""), "%+v, prefer %t", c, prefer)
+		}
+	}
+}
+
+func TestAnEarlierPrimarysRuleDoesNotStandForGoingOnAlone(t *testing.T) {
+	r, err := ParseRecord("serial=9 timeline=1 node=n3 sync=n3:1:n2 sync=n1:1:n3")
+	require.NoError(t, err)
+	kept, changed := r.Keep(r.Sync[0], AloneRule("n3"), 0, nil)
+	assert.True(t, changed)
+	assert.True(t, kept.Alone())
+}

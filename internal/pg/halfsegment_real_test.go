@@ -1,0 +1,49 @@
+//go:build realpg
+
+package pg
+
+import (
+	"fmt"
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+// The primary is lost when it has sent a segment to the end, and a record goes on in the next one.
+func TestRealHalfSegment(t *testing.T) {
+	p, s := family(t, "a", "b", "c")
+	a, b, c := s[0], s[1], s[2]
+	const segment = 16 << 20
+	p.sql("BEGIN; SET LOCAL synchronous_commit = off; CREATE TABLE public.awake(); COMMIT") // wakes the process that writes full pages
+	at := uint64(p.position().LSN)
+	inNextPage := (segment-at%segment)*(walPage-24)/walPage + 3000 // without the pages' headers
+	_, err := ask(t.Context(), p.open(), fmt.Sprintf("BEGIN; SELECT pg_logical_emit_message(false, 'pages', repeat('x', %d))", inNextPage))
+	require.NoError(t, err) // the last page waits for the end of the transaction
+	for _, standby := range s {
+		standby.wait("a segment has been received", func() bool { return standby.status().HasHalfSegment() })
+	}
+	p.stop(Immediate)
+	a.promote()
+	others := map[string]*server{"b": b, "c": c}
+	for name, standby := range others {
+		standby.redirect(a, name)
+		standby.waitLogged("is ahead of the WAL flush position of this server")
+		require.False(t, standby.askPrimary().AtHalf, "another start does not help yet")
+	}
+	// One of them has received the new timeline's first segment before, as far as it went.
+	first := must(os.ReadFile(c.data(fmt.Sprintf("pg_wal/00000001%016X", at/segment))))
+	clear(first[uint64(must(a.History(2)).Parent().End)%segment:])
+	c.plant(fmt.Sprintf("pg_wal/00000002%016X", at/segment), string(first))
+
+	require.NoError(t, a.open().SwitchSegment(t.Context()))
+	a.write()
+	b.waitGone() // by a PANIC
+	c.wait("it is to be started again", func() bool { return c.askPrimary().AtHalf })
+	c.stop(Fast)
+	for name, standby := range others {
+		standby.start()
+		a.waitStreaming(name)
+		require.False(t, standby.askPrimary().AtHalf)
+	}
+}

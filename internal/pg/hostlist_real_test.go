@@ -1,0 +1,49 @@
+//go:build realpg
+
+package pg
+
+import (
+	"context"
+	"net"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// After a failover the first host of a list may be the lost one.
+func TestRealSilentHostLeavesTimeForTheNext(t *testing.T) {
+	primary := newPrimary(t).start()
+	standby := newStandby(t, primary, "b").start()
+	sockets := primary.file("socket")
+	silent, err := net.Listen("unix", sockets+"/.s.PGSQL.77")
+	require.NoError(t, err)
+	defer silent.Close()
+	require.NoError(t, os.Chmod(silent.Addr().String(), 0o777))
+	standby.asks("host=" + sockets + "," + sockets + " port=77,5432")
+	ctx, cancel := context.WithTimeout(t.Context(), 6*time.Second)
+	defer cancel()
+	u, err := standby.AskPrimary(ctx)
+	require.NoError(t, err)
+	require.True(t, u.LetsStream())
+}
+
+// A node that has itself in its list, and refuses itself, never comes to the primary.
+func TestRealHostThatRefusesEndsTheList(t *testing.T) {
+	primary := newPrimary(t).start()
+	standby := newStandby(t, primary, "b")
+	standby.plant("pg_hba.conf", "local all all peer\nlocal replication all reject\n")
+	standby.start()
+	standby.asks("host=" + standby.file("socket") + "," + primary.file("socket"))
+	require.Contains(t, standby.askPrimary().Refusal, "pg_hba.conf")
+}
+
+// What another standby answers to a receiver that looks for the primary is no sign of an old primary's life.
+func TestRealSenderInAListIsAStandby(t *testing.T) {
+	_, s := family(t, "a", "b")
+	s[0].asks("host=" + s[1].file("socket") + " target_session_attrs=read-write")
+	standby, err := s[0].SenderIsStandby(t.Context(), s[1].file("socket")+"/.s.PGSQL.5432")
+	require.NoError(t, err)
+	require.True(t, standby)
+}
