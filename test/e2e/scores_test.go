@@ -19,11 +19,15 @@ func TestScoresFollowTheStandbys(t *testing.T) {
 	primary, first, second := c.before.primary, c.before.standbys[0], c.before.standbys[1]
 	require.Equal(t, map[string]int{primary: 1001, first: 1000, second: 990}, c.scores())
 
+	// The primary keeps the silent connection until the lag has been seen: the order of standbys changes once in 15 s at most.
+	c.sql(primary, "alter system set wal_sender_timeout = '1h'")
+	c.sql(primary, "select pg_reload_conf()")
 	require.NoError(t, c.BlockPort(c.ctx, primary, first, pgPort))
 	c.sql(primary, "create table fill as select repeat(md5(i::text), 32) from generate_series(1, 4096) i") // 4 MiB
 	c.monitor(primary, "Promoted")
 	c.awaitScores(map[string]int{primary: 1001, first: 990, second: 1000})
-	// The connection ends after wal_sender_timeout, 5 s here.
+	c.sql(primary, "alter system reset wal_sender_timeout")
+	c.sql(primary, "select pg_reload_conf()")
 	c.awaitScores(map[string]int{primary: 1001, first: -1000, second: 1000})
 
 	require.NoError(t, c.Unblock(c.ctx, primary))
@@ -55,11 +59,11 @@ func (c *cluster) scores() map[string]int {
 	return scores
 }
 
-// awaitScores waits for a monitor that finds the connection gone and one after that.
+// awaitScores waits longer than the standbys' order is kept, and than a silent connection lasts.
 func (c *cluster) awaitScores(want map[string]int) {
 	c.t.Helper()
-	const senderTimeout = 5 * time.Second
-	c.await(fmt.Sprint("scores ", want), 2*senderTimeout+3*promotedInterval, func() error {
+	const orderKept = 15 * time.Second
+	c.await(fmt.Sprint("scores ", want), 2*orderKept, func() error {
 		if got := c.scores(); !assert.ObjectsAreEqual(want, got) {
 			return fmt.Errorf("they are %v", got)
 		}
