@@ -1,7 +1,7 @@
 version: "2"
 
 run:
-  timeout: 5m
+  timeout: 20m
   allow-serial-runners: true # waits for the other instead of failing
   # Files behind these tags are part of the project and are linted like the rest.
   build-tags: [lab, realpg, cookbook, matrix]

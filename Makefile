@@ -167,7 +167,7 @@ lab-test: root build failpoint-agent packages ## end-to-end tests in the lab, an
 
 # SLICE names some of the slices; "make matrix SLICE=list" lists them.
 .PHONY: matrix
-matrix: root host-tools build ## the tests on other releases of Debian, PostgreSQL and Pacemaker, beside PAF and earlier releases (root, hours); SLICE names some
+matrix: root host-tools build failpoint-agent ## the tests on other releases of Debian, PostgreSQL and Pacemaker, beside PAF and earlier releases (root, hours); SLICE names some
 	$(BUILD) -o bin/demo ./test/cmd/demo
 	$(BUILD) -o bin/faults ./test/cmd/faults
 	GO="$(GO)" tools/matrix.sh $(SLICE)
@@ -175,7 +175,7 @@ matrix: root host-tools build ## the tests on other releases of Debian, PostgreS
 # TASKS names some of the cookbook's tasks by a pattern; only these are done then.
 .PHONY: cookbook
 cookbook: root host-tools build ## do what the cookbook says, and the quick start for EL and the migration, in the lab (root, 20 min)
-	$(GO) test -tags lab,cookbook -count=1 -v -timeout 40m -run '$(if $(TASKS),^TestCookbook$$,.)' ./test/pages
+	$(GO) test -tags lab,cookbook -count=1 -v -timeout $(TEST_TIMEOUT) -run '$(if $(TASKS),^TestCookbook$$,.)' ./test/pages
 
 # For tests alone: it can be told to die at a named step.
 .PHONY: failpoint-agent

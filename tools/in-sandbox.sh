@@ -5,7 +5,7 @@
 # go test calls this in the package's directory, with the binary and its arguments. The checkout is seen in there under
 # the same path, read-only.
 #
-# PGSQLMS_SUITE is the tree's Debian release, bookworm if it is not set. PGSQLMS_BINDIR has the programs of another
+# PGSQLMS_SUITE is the tree's Debian release, this machine's if it is not set. PGSQLMS_BINDIR has the programs of another
 # PostgreSQL on this machine, which is then tested instead of the tree's.
 set -eu
 
@@ -21,7 +21,6 @@ else
 fi
 
 exec "$checkout/bin/lab" sandbox \
-	-suite "${PGSQLMS_SUITE:-bookworm}" \
 	-bind "$checkout:$checkout" \
 	-bind "$(dirname "$binary"):/tested" \
 	-dir "$PWD" \

@@ -13,9 +13,9 @@ slices() {
 		echo "postgresql-$major"
 	done
 	for release in $releases; do
-		echo "$release-create $release-e2e $release-demo $release-faults"
+		echo "$release-create $release-quickstart $release-e2e $release-demo $release-faults"
 	done
-	echo 'paf older pacemaker postgresql-upgrade arm64'
+	echo 'paf older pacemaker postgresql-minor postgresql-upgrade arm64'
 }
 
 # tests TAGS PACKAGE PATTERN: in the cluster's lab, to their end or their own bounds
@@ -25,12 +25,14 @@ tests() {
 
 play() {
 	case $1 in
+	postgresql-minor) tests lab,matrix ./test/pages '^TestMinorUpgradeOfPostgreSQL$' ;;
 	postgresql-upgrade) tests lab,matrix ./test/pages '^TestMajorUpgradeOfPostgreSQL$' ;;
 	postgresql-*) GO="$go" tools/postgresql.sh "${1#postgresql-}" tools/realpg.sh ;;
+	*-quickstart) PGSQLMS_SUITE=${1%-quickstart} tests lab ./test/pages '^TestQuickStartDebian$' ;;
 	*-create) PGSQLMS_SUITE=${1%-create} tests lab ./test/e2e '^TestResourcesCreatedAsInTheQuickStart$' ;;
 	*-e2e) PGSQLMS_SUITE=${1%-e2e} tests lab ./test/e2e . ;;
 	*-demo) bin/demo -suite "${1%-demo}" ;;
-	*-faults) bin/faults -suite "${1%-faults}" -mode sync ;;
+	*-faults) bin/faults -suite "${1%-faults}" -name "${1%-faults}" -mode sync -brief ${FAULTSFLAGS:-} ;;
 	paf) tests lab,matrix ./test/mixed '^TestFromPAFAndBack$' ;;
 	older) tests lab,matrix ./test/mixed '^TestUpgradeAndDowngrade$' ;;
 	pacemaker) tests lab,matrix ./test/mixed '^TestPacemakerIsUpgradedNodeByNode$' ;;

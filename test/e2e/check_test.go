@@ -61,6 +61,7 @@ func TestCheckMends(t *testing.T) {
 	primary, standby := c.before.primary, c.before.standbys[0]
 	on := c.any()
 	require.Empty(t, c.findings(on))
+	c.shell(t, withDBus)
 	clone := lab.CloneResource
 	slot := "select pg_create_physical_replication_slot('unused', true)"
 	for _, trap := range []struct {

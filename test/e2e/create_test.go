@@ -119,7 +119,7 @@ func beginBare(t *testing.T, nodes int) *cluster {
 	ctx, cancel := context.WithTimeout(interrupted, lab.Patience(3*testBound))
 	t.Cleanup(cancel)
 	l, err := lab.Up(ctx, lab.Config{
-		Name: labName() + "b", Suite: os.Getenv(envSuite), Nodes: nodes, Agent: agentUnderTest(t), NoResources: true, Sync: nodes > 1, Tied: true,
+		Name: labName() + "b", Nodes: nodes, Agent: agentUnderTest(t), NoResources: true, Sync: nodes > 1, Tied: true,
 	}, nil)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, l.Down(context.WithoutCancel(ctx))) })

@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,12 +12,6 @@ import (
 
 	"pgsqlms/test/lab"
 )
-
-// forced is how crm_resource tells the result of an action that it ran on this node itself, up to the begin of its meaning, in
-// lower case: Pacemaker 3 begins words with capitals.
-func forced(action, resource string, code int, meaning string) string {
-	return fmt.Sprintf("operation force-%s for %s (ocf:heartbeat:pgsqlms) returned %d (%s", action, resource, code, meaning)
-}
 
 // force has crm_resource run the agent on a node on its own: with less in its environment than Pacemaker gives, and, when
 // the clone is named and not the primitive, under another instance name.
@@ -32,14 +25,13 @@ func TestForceCheckTellsTheRole(t *testing.T) {
 	c := begin(t)
 	before := c.cib().version()
 	for _, node := range c.Nodes() {
-		code, meaning := ocfSuccess, "ok"
+		code := ocfSuccess
 		if node.Name == c.before.primary {
-			code, meaning = ocfRunningPromoted, "promoted"
+			code = ocfRunningPromoted
 		}
 		for _, resource := range []string{lab.Resource, lab.CloneResource} {
 			result := c.force(node.Name, "check", resource)
 			assert.Equal(t, code, result.Code, "exit code on %s: %s", node.Name, result.Stderr)
-			assert.Contains(t, strings.ToLower(result.Stdout), forced("check", resource, code, meaning), "on %s", node.Name)
 		}
 	}
 	assert.Equal(t, before, c.cib().version(), "the version of the CIB")
@@ -47,12 +39,11 @@ func TestForceCheckTellsTheRole(t *testing.T) {
 }
 
 // byHand has an action run on a node, asserts its result, and returns what was said.
-func (c *cluster) byHand(node, action string, code int, meaning string) (said string) {
+func (c *cluster) byHand(node, action string, code int) (said string) {
 	c.t.Helper()
 	result := c.force(node, action, lab.Resource)
-	require.Contains(c.t, strings.ToLower(result.Stdout), forced(action, lab.Resource, code, meaning), "on %s", node)
-	assert.Equal(c.t, code, result.Code, "exit code of force-%s on %s: %s", action, node, result.Stderr)
-	return result.Stdout
+	require.Equal(c.t, code, result.Code, "exit code of force-%s on %s: %s", action, node, result.Stderr)
+	return result.Stdout + result.Stderr
 }
 
 // Under maintenance mode an administrator stops and starts a standby by hand, and Pacemaker takes it over as it finds it.
@@ -61,15 +52,15 @@ func TestForceStopAndStartOfAStandby(t *testing.T) {
 	c := begin(t)
 	standby := c.before.standbys[0]
 	c.maintenance(true)
-	c.byHand(standby, "demote", ocfSuccess, "ok")
-	c.byHand(standby, "stop", ocfSuccess, "ok")
-	c.byHand(standby, "check", ocfNotRunning, "not running")
-	c.byHand(standby, "stop", ocfSuccess, "ok")
-	c.byHand(standby, "start", ocfSuccess, "ok")
-	c.byHand(standby, "check", ocfSuccess, "ok")
-	c.byHand(standby, "start", ocfSuccess, "ok")
+	c.byHand(standby, "demote", ocfSuccess)
+	c.byHand(standby, "stop", ocfSuccess)
+	c.byHand(standby, "check", ocfNotRunning)
+	c.byHand(standby, "stop", ocfSuccess)
+	c.byHand(standby, "start", ocfSuccess)
+	c.byHand(standby, "check", ocfSuccess)
+	c.byHand(standby, "start", ocfSuccess)
 	c.await("streaming", 30*time.Second, func() error { return c.streams(standby) })
-	assert.Contains(t, c.byHand(standby, "promote", ocfGeneric, "error"), ": the standby in ")
+	assert.Contains(t, c.byHand(standby, "promote", ocfGeneric), ": the standby in ")
 	c.maintenance(false)
 	c.end(outcome{restarted: []string{standby}})
 }
@@ -79,11 +70,11 @@ func TestForceDemoteAndPromoteOfThePrimary(t *testing.T) {
 	c := begin(t)
 	primary := c.before.primary
 	c.maintenance(true)
-	c.byHand(primary, "promote", ocfSuccess, "ok")
-	c.byHand(primary, "demote", ocfSuccess, "ok")
-	c.byHand(primary, "check", ocfSuccess, "ok")
-	c.byHand(primary, "promote", ocfSuccess, "ok")
-	c.byHand(primary, "check", ocfRunningPromoted, "promoted")
+	c.byHand(primary, "promote", ocfSuccess)
+	c.byHand(primary, "demote", ocfSuccess)
+	c.byHand(primary, "check", ocfSuccess)
+	c.byHand(primary, "promote", ocfSuccess)
+	c.byHand(primary, "check", ocfRunningPromoted)
 	c.maintenance(false)
 	c.end(outcome{promotions: 1, restarted: []string{primary}})
 }

@@ -39,9 +39,11 @@ func (c *cluster) monitorsRun(node string, n int) {
 func (c *cluster) monitorsSeen(ask *pgconn.PgConn, n int) {
 	c.t.Helper()
 	sessions := func() int {
-		result := ask.ExecParams(c.ctx, "select sessions from pg_stat_database where datname = current_database()", nil, nil, nil, nil).Read()
-		require.NoError(c.t, result.Err)
-		count, err := strconv.Atoi(string(result.Rows[0][0]))
+		// PostgreSQL 13 counts commits only, of which a monitor makes two.
+		results, err := ask.Exec(c.ctx, `begin; select coalesce((to_jsonb(d) ->> 'sessions')::bigint, xact_commit / 2)
+			from pg_stat_database d where datname = current_database(); rollback`).ReadAll()
+		require.NoError(c.t, err)
+		count, err := strconv.Atoi(string(results[1].Rows[0][0]))
 		require.NoError(c.t, err)
 		return count
 	}
@@ -74,4 +76,12 @@ func (c *cluster) connect(ctx context.Context, node string) (*pgconn.PgConn, err
 	}
 	c.t.Cleanup(func() { _ = conn.Close(context.WithoutCancel(ctx)) })
 	return conn, nil
+}
+
+// The CIB loses the attributes of all nodes, as by the return of one that had stood still. The primary stays.
+func TestLostScoresDemoteNobody(t *testing.T) {
+	c := begin(t)
+	c.run(c.any(), "cibadmin", "--delete-all", "--force", "--xpath", "//transient_attributes")
+	c.settled()
+	c.end(outcome{})
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -91,7 +90,7 @@ func TestTwoNodesWithoutOne(t *testing.T) {
 	ctx, cancel := context.WithTimeout(interrupted, lab.Patience(2*testBound))
 	t.Cleanup(cancel)
 	l, err := lab.Up(ctx, lab.Config{
-		Name: labName() + "b", Nodes: 2, Suite: os.Getenv(envSuite), Agent: agentUnderTest(t), Sync: true, Tied: true,
+		Name: labName() + "b", Nodes: 2, Agent: agentUnderTest(t), Sync: true, Tied: true,
 		Params: map[string]string{"sync": "prefer"}, FenceReboot: -1,
 	}, nil)
 	require.NoError(t, err)

@@ -83,8 +83,10 @@ func (p *Play) shortTimeout(ctx context.Context, length time.Duration) error {
 	if err := p.hold(ctx, length); err != nil {
 		return err
 	}
-	_, err = p.Lab.SQL(ctx, p.Primary, "set statement_timeout = 0; alter role postgres reset statement_timeout")
-	return err
+	return lab.Await(ctx, 15*time.Second, 100*time.Millisecond, func(ctx context.Context) error { // the first statement has 1 ms, too
+		_, err := p.Lab.SQL(ctx, p.Primary, "set statement_timeout = 0; alter role postgres reset statement_timeout")
+		return err
+	})
 }
 
 // hangCommits cuts the standbys off from replication. With asynchronous replication nothing hangs.

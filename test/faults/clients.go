@@ -1,8 +1,10 @@
 package faults
 
 import (
+	"context"
 	"fmt"
 	"net"
+	"sync/atomic"
 	"time"
 
 	"pgsqlms/test/lab"
@@ -13,6 +15,9 @@ import (
 const (
 	table  = "pgsqlms_writes"
 	pgPort = 5432
+
+	// DefaultEvery is the time between two rows at the virtual IP.
+	DefaultEvery = 5 * time.Millisecond
 )
 
 // Load is how hard the clients write.
@@ -39,27 +44,30 @@ type clients struct {
 // startClients begins to write: one writer at the virtual IP; to each node's own address two, one from the client's
 // machine, and one from within the node, whose session a cut cable does not reach and who waits a minute for an answer;
 // and the load.
-func startClients(l *lab.Lab, load Load) (*clients, error) {
+func startClients(l *lab.Lab, load Load, every time.Duration) (*clients, error) {
 	// Ids count up from the clock's microseconds: far more than there are rows, so plays never share one.
 	epoch := time.Now()
 	c := &clients{firstID: epoch.UnixMicro()}
 	c.config = writer.Config{
 		Name: "vip", Address: net.JoinHostPort("vip", fmt.Sprint(pgPort)), Dial: l.Dialer(lab.Client),
-		NodeSQL: scenario.NodeSQL, Table: table, IDs: writer.IDsAfter(c.firstID), Epoch: epoch,
+		NodeSQL: scenario.NodeSQL, Table: table, IDs: writer.IDsAfter(c.firstID), Epoch: epoch, Every: every, Retry: 2 * every,
 	}
 	configs := []writer.Config{}
 	for _, n := range l.Nodes() {
 		pinned := c.config
 		pinned.Name, pinned.Address = n.Name, net.JoinHostPort(n.Addr, fmt.Sprint(pgPort))
 		pinned.Pinned, pinned.Quiet = true, true
-		pinned.Every, pinned.Retry = 20*time.Millisecond, 50*time.Millisecond
+		pinned.Every, pinned.Retry = 4*every, 10*every
 		inside := pinned
 		inside.Name, inside.Dial, inside.StatementTimeout = n.Name+"-inside", l.Dialer(n.Name), time.Minute
 		configs = append(configs, pinned, inside)
 	}
+	if l.Config().HostList {
+		c.config.Dial = inTurn(l)
+	}
 	for i := range load.Writers {
 		config := c.config
-		config.Name, config.Every, config.Payload = fmt.Sprintf("load%d", i+1), load.Every, load.Payload
+		config.Name, config.Every, config.Payload = fmt.Sprintf("load%d", i+1), load.Every*every/DefaultEvery, load.Payload
 		configs = append(configs, config)
 	}
 	var err error
@@ -75,6 +83,23 @@ func startClients(l *lab.Lab, load Load) (*clients, error) {
 		c.others = append(c.others, w)
 	}
 	return c, nil
+}
+
+// inTurn is for a cluster without a virtual IP: each connection goes to the next node, and a writer leaves one that refuses its rows.
+func inTurn(l *lab.Lab) writer.Dial {
+	var turn atomic.Uint64
+	dial, nodes := l.Dialer(lab.Client), l.Nodes()
+	return func(ctx context.Context, network, _ string) (net.Conn, error) {
+		node := nodes[turn.Add(1)%uint64(len(nodes))]
+		return dial(ctx, network, net.JoinHostPort(node.Addr, fmt.Sprint(pgPort)))
+	}
+}
+
+// stored reads back from a node what was written.
+func (c *clients) stored(ctx context.Context, l *lab.Lab, node string) (map[int64]struct{}, error) {
+	config := c.config
+	config.Address, config.Dial = net.JoinHostPort(node, fmt.Sprint(pgPort)), l.Dialer(lab.Client)
+	return writer.Stored(ctx, config, c.firstID)
 }
 
 // stop ends all writing. The history of all includes the virtual IP's.

@@ -12,7 +12,7 @@ func skewedClocks() Fault {
 		Variants: []string{"power loss", "switchover"},
 		Spoils:   true,
 		Prepare: func(ctx context.Context, p *Play) error {
-			p.skew = map[string]time.Duration{p.Standbys[0]: time.Hour, p.Standbys[1]: -time.Hour}
+			p.skew = map[string]time.Duration{p.Standbys[0]: time.Hour, p.lastStandby(): -time.Hour}
 			for _, node := range p.Standbys {
 				if err := p.Lab.SkewClock(ctx, node, p.skew[node]); err != nil {
 					return err

@@ -34,8 +34,10 @@ func fullDisk() Fault {
 			if err := p.fillUntilPromotion(ctx); err != nil {
 				return err
 			}
-			if err := p.awaitWrites(ctx, time.Now(), 60*time.Second); err != nil {
-				return err
+			if !p.shape().oneConfirmer(p.Mode) { // a standby that runs is waited for, also with a full disk
+				if err := p.awaitWrites(ctx, time.Now(), 60*time.Second); err != nil {
+					return err
+				}
 			}
 			if err := p.hold(ctx, 2*p.monitor()); err != nil {
 				return err

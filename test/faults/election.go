@@ -50,7 +50,7 @@ const refused = 5
 func lossOfMajority() Fault {
 	return Fault{
 		ID: "F10", Title: "the primary and one of two synchronous standbys die together", Must: "synchronous: no promotion until a vote that settles it is back; asynchronous: at once",
-		Prepare: ignoreQuorum, Restore: heedQuorum,
+		Prepare: ignoreQuorum, Restore: heedQuorum, Fits: threeNodes,
 		Play: func(ctx context.Context, p *Play) error {
 			left, confirmed := p.Standbys[0], p.Standbys[1]
 			p.Allow = losing(p)
@@ -152,7 +152,7 @@ func staleStandby() Fault {
 		Must:     "it is never promoted, and says for whom it waits",
 		Modes:    []Mode{Sync},
 		Variants: []string{"it lost its power", "it was stopped"},
-		Prepare:  ignoreQuorum, Restore: heedQuorum,
+		Prepare:  ignoreQuorum, Restore: heedQuorum, Fits: threeNodes,
 		Play: func(ctx context.Context, p *Play) error {
 			stale, other := p.Standbys[0], p.Standbys[1]
 			p.Allow = losing(p)
@@ -245,7 +245,7 @@ func forkedStandby() Fault {
 	return Fault{
 		ID: "F13", Title: "a cut-off standby promoted by hand and written to, reconnected; the primary's node destroyed, after that or before",
 		Must:     "the forked higher timeline loses every election, and neither serves nor follows",
-		Variants: []string{oneAhead, threeAhead, startedLate},
+		Variants: []string{oneAhead, threeAhead, startedLate}, Fits: threeNodes,
 		Play: func(ctx context.Context, p *Play) error {
 			forked, other := p.Standbys[0], p.Standbys[1]
 			p.Allow = p.forking(forked, other)
@@ -294,6 +294,9 @@ func (p *Play) meetFork(ctx context.Context, forked string) (lost time.Time, err
 		if err := p.powerLoss(ctx, p.Primary); err != nil {
 			return lost, err
 		}
+		if err := p.awaitCoordinator(ctx, p.lastStandby()); err != nil {
+			return lost, err
+		}
 		return lost, join()
 	}
 	if err := join(); err != nil {
@@ -303,6 +306,18 @@ func (p *Play) meetFork(ctx context.Context, forked string) (lost time.Time, err
 		return lost, err
 	}
 	return time.Now(), p.powerLoss(ctx, p.Primary)
+}
+
+// awaitCoordinator waits until a node that is alone knows it. Pacemaker 2.1.5 takes a dead node for online, and does not
+// fence it, if one that joins in the seconds after its death becomes the coordinator.
+func (p *Play) awaitCoordinator(ctx context.Context, node string) error {
+	return lab.Await(ctx, 30*time.Second, 500*time.Millisecond, func(ctx context.Context) error {
+		status, err := p.Lab.Status(ctx)
+		if err == nil && (status.DC != node || len(status.Online) > 1) {
+			err = fmt.Errorf("the coordinator is %q, and online are %v", status.DC, status.Online)
+		}
+		return err
+	})
 }
 
 // forking is what a forked standby allows, and demands.
@@ -384,15 +399,28 @@ func coldStartNames() []string {
 	return names
 }
 
+// byRoles names the nodes of a cold start's order, as far as the cluster has them.
+func (p *Play) byRoles(order [3]int) (nodes []string) {
+	roles := append([]string{p.Primary}, p.Standbys...)
+	for _, role := range order {
+		if role < len(roles) {
+			nodes = append(nodes, roles[role])
+		}
+	}
+	return nodes
+}
+
 // lossOfAll is a power cut in the whole room.
 func lossOfAll() Fault {
 	return Fault{
 		ID: "F17", Title: "all nodes lose their power in mid-load, and are started in some order, one left out", Must: "the rules of the election, no person",
 		Variants: coldStartNames(),
+		Fits: func(s Shape, variant string) bool { // of two nodes, each waits for the other
+			return !s.pair() || !coldStarts[slices.Index(coldStartNames(), variant)].leftOut
+		},
 		Play: func(ctx context.Context, p *Play) error {
 			c := coldStarts[slices.Index(coldStartNames(), p.Variant)]
-			roles := append([]string{p.Primary}, p.Standbys...)
-			order := []string{roles[c.order[0]], roles[c.order[1]], roles[c.order[2]]}
+			order := p.byRoles(c.order)
 			first := slices.Contains(order[:2], p.Primary) // then nobody has to do without what it holds
 			p.Allow = Allowance{
 				AsyncLoss: !first, Promotions: Exactly(1), Starts: each(3, order...), Fencings: each(2, order...),

@@ -11,7 +11,7 @@ type done struct {
 	Step
 	Node    string // the primary for AllNodes
 	Primary string // of that moment
-	joined  bool   // another node has left the cluster and come back meanwhile, or may have
+	joined  bool   // another node has left the cluster and come back meanwhile, or an instance has failed, or may have
 }
 
 // nodes are those that a step is done to.
@@ -53,7 +53,7 @@ func (s Step) effect() effect {
 }
 
 // effect is what the step explains beside the others. Where a node joins, each controller writes to its attribute manager, and
-// ends for good without an answer (seen on Pacemaker 2.1.5): its node is fenced.
+// ends for good without an answer (seen on Pacemaker 2.1.5): its node is fenced. So does the coordinator, which counts failures there.
 func (d done) effect() effect {
 	if d.Kind == stepStopManager && d.joined {
 		return effects[stepPowerLoss]
@@ -61,11 +61,22 @@ func (d done) effect() effect {
 	return d.Step.effect()
 }
 
-// joinedBy marks the steps during which another one takes a node out of the cluster.
+// joinedBy marks the steps during which another one takes a node out of the cluster, or has an instance fail.
 func joinedBy(steps []done) []done {
 	steps = slices.Clone(steps)
 	for i := range steps {
-		steps[i].joined = slices.ContainsFunc(steps, func(s done) bool { return effects[s.Kind].away && s.Step != steps[i].Step })
+		steps[i].joined = slices.ContainsFunc(steps, func(s done) bool { return effects[s.Kind].starts > 0 && s.Step != steps[i].Step })
+	}
+	return steps
+}
+
+// onBothSides is for two nodes: when they lose sight of each other, each has a quorum, and may be the one that fences.
+func onBothSides(steps []done) []done {
+	steps = slices.Clone(steps)
+	for i, s := range steps {
+		if slices.Contains([]string{stepCut, stepSilentCut, stepFreeze, stepLosePackets}, s.Kind) {
+			steps[i].Target = AllNodes
+		}
 	}
 	return steps
 }
@@ -116,6 +127,9 @@ func (p Plan) allowance(all []string, steps []done) Allowance {
 		Whole: 2*streamTime + p.Reboot + p.Fencing,
 	}
 	steps = joinedBy(steps)
+	if len(all) == 2 {
+		steps = onBothSides(steps)
+	}
 	for _, s := range steps {
 		a.addStep(s, all)
 	}

@@ -26,6 +26,8 @@ type Fault struct {
 	Variants []string
 	Every    bool     // one round plays all of them
 	SyncOnly []string // those of them that are left out with asynchronous replication
+	// Fits, if set, says whether a variant can be played on such a cluster.
+	Fits func(s Shape, variant string) bool
 	// Prepare, if set, is done before the clients write and before anything counts.
 	Prepare func(ctx context.Context, p *Play) error
 	// Play injects and waits until the cluster has dealt with it. It returns a Breach for what the cluster did wrong, and

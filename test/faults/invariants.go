@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/wal"
+	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 	"pgsqlms/test/writer"
 )
@@ -285,7 +286,7 @@ func wholeAgain(e Evidence, a Allowance, f *Finding) {
 	}
 	if e.Started > 0 {
 		f.Figure += fmt.Sprintf(", Pacemaker started by hand on %d", e.Started)
-		if !e.Frozen {
+		if !e.ToldLate {
 			f.breach("Pacemaker ended for good on %d of the nodes and was started by hand, which nothing in this scenario explains", e.Started)
 		}
 	}
@@ -307,8 +308,15 @@ func wholeAgain(e Evidence, a Allowance, f *Finding) {
 // writing have 300 ms each, on a busy machine a little more.
 const underWay = 2 * time.Second
 
+// abandonedFencing is how long Pacemaker waits for a node that was lost while it fenced another one (TIMEOUT_MULTIPLY_FACTOR in
+// fenced_remote.c). Only then another one fences.
+const abandonedFencing = fencingTimeout * 12 / 10
+
 // inTime is I6.
 func inTime(e Evidence, a Allowance, f *Finding) {
+	if slices.ContainsFunc(e.Fencings, func(f lab.Fencing) bool { return f.Abandoned }) {
+		a.Serve += abandonedFencing
+	}
 	gap := writer.WriteGap(e.VIP, e.VIP.At(e.Fault))
 	f.Figure = fmt.Sprintf("gap %.1f of %.0f s, whole %.1f of %.0f s", gap.Length().Seconds(), a.Serve.Seconds(), e.Whole.Seconds(), a.Whole.Seconds())
 	switch {

@@ -260,7 +260,7 @@ func TestFigureOfPacemakerStartedByHand(t *testing.T) {
 	e, a := good()
 	e.Started = 1
 	require.Len(t, breachesOf(e, a), 1, "no node was frozen")
-	e.Frozen = true
+	e.ToldLate = true
 	require.Empty(t, breachesOf(e, a))
 	assert.Equal(t, "all streamed, Pacemaker started by hand on 1", Check(e, a)[4].Figure)
 }
@@ -356,4 +356,13 @@ func TestAllowed(t *testing.T) {
 			assert.Empty(t, breachesOf(e, a))
 		})
 	}
+}
+
+// A node that is lost while it fences another one holds the cluster up as long as Pacemaker waits for it.
+func TestAFencerThatWasLost(t *testing.T) {
+	e, a := good()
+	a.Serve = 4 * time.Second
+	require.Len(t, breachesOf(e, a), 1)
+	e.Fencings = append(e.Fencings, lab.Fencing{Asked: noon("12:00:03.000"), Answered: noon("12:00:03.500"), Victim: "n1", By: "n3", Error: "gone", Abandoned: true})
+	require.Empty(t, breachesOf(e, a))
 }

@@ -41,7 +41,7 @@ func TestSample(t *testing.T) {
 	ctx, cancel := lab.UntilInterrupted(context.Background())
 	defer cancel()
 	r := NewRunner(Options{
-		Agent: agentUnderTest(t), Name: fmt.Sprintf("f%d", os.Getpid()%1_000_000), Suite: lab.DefaultSuite,
+		Agent: agentUnderTest(t), Name: fmt.Sprintf("f%d", os.Getpid()%1_000_000), Suite: lab.DefaultSuite(),
 		Monitor: 3 * time.Second, Size: Size{Switchovers: 3, ReplayMB: 50}, Say: func(text string) { t.Log(text) },
 	})
 	defer func() { assert.NoError(t, r.Close(ctx)) }()

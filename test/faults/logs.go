@@ -136,6 +136,8 @@ var (
 	voteLine = regexp.MustCompile(`pgsqlms\(\S+\)\[\d+\]:.*: (this node votes|.*this node is the candidate).*WAL up to ([0-9A-F]+/[0-9A-F]+) on timeline (\d+)`)
 	// resultLine has the status up to the reason or the parts that the executor adds behind a bar.
 	resultLine = regexp.MustCompile(`Result of (\S+) operation for pgsqld on (\S+): ([^(|]*(?:\(failed\))?)(.*)$`)
+	// reasonLine follows that in Pacemaker 2.0.
+	reasonLine = regexp.MustCompile(`-pgsqld_([a-z]+)_\d+:\d+ \[ .*ocf-exit-reason:(.*?)(\\n| \]|$)`)
 )
 
 // fencedLine is what Pacemaker says on a node that is told that it was fenced just now. It ends then, and systemd leaves it
@@ -148,7 +150,7 @@ var (
 
 // harmless are the results that are no failures. That nothing runs is no news to a probe, and for a recurring monitor it
 // is a plain fact.
-var harmless = regexp.MustCompile(`^(ok|promoted|degraded( promoted| master)?|not running|Cancelled|master|0|7|8|190|191)$`)
+var harmless = regexp.MustCompile(`(?i)^(ok|promoted|degraded( promoted| master)?|not running|Cancelled|master|0|7|8|190|191)$`)
 
 // parsePacemaker adds what Pacemaker's log tells, to which the agent writes as well. Its lines have no year: near is
 // an instant less than half a year away.
@@ -174,6 +176,15 @@ func (n *NodeLog) parsePacemaker(text string, near time.Time) {
 		if m := resultLine.FindStringSubmatch(line); m != nil {
 			n.addResult(at, m)
 		}
+		if m := reasonLine.FindStringSubmatch(line); m != nil {
+			n.addReason(m[1], m[2])
+		}
+	}
+}
+
+func (n *NodeLog) addReason(operation, reason string) {
+	if last := len(n.Failures) - 1; last >= 0 && n.Failures[last].Operation == operation && n.Failures[last].Reason == "" {
+		n.Failures[last].Reason = reason
 	}
 }
 
@@ -192,7 +203,7 @@ func (n *NodeLog) addVote(at time.Time, m []string) {
 
 func (n *NodeLog) addResult(at time.Time, m []string) {
 	status := strings.TrimSpace(m[3])
-	if status == "not running" && m[1] == "monitor" {
+	if strings.EqualFold(status, "not running") && m[1] == "monitor" {
 		n.Down = append(n.Down, at)
 	}
 	if harmless.MatchString(status) {

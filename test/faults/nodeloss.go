@@ -88,6 +88,8 @@ func cutOfNode() Fault {
 	return Fault{
 		ID: "F6", Title: "the primary cut off, sessions open", Must: "the majority fences it and promotes",
 		Variants: []string{"carrier lost", "carrier stays"},
+		Prepare:  func(ctx context.Context, p *Play) error { return p.delayFencing(ctx, p.Standbys[0]+":15s") },
+		Restore:  func(ctx context.Context, p *Play) error { return p.delayFencing(ctx, "0s") },
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = losing(p)
 			p.Allow.Starts = each(2, p.Primary) // as a standby when it loses quorum, and after its reboot
@@ -108,6 +110,14 @@ func cutOfNode() Fault {
 			return p.inject("the network of "+p.Primary+" is mended", func() error { return p.Lab.Heal(ctx, p.Primary) })
 		},
 	}
+}
+
+// delayFencing decides which of two nodes is left when each asks for the other one's fencing.
+func (p *Play) delayFencing(ctx context.Context, delay string) error {
+	if !p.shape().pair() {
+		return nil
+	}
+	return p.anywhere(ctx, "crm_resource", "--resource", lab.FenceResource, "--set-parameter", "pcmk_delay_base", "--parameter-value", delay)
 }
 
 // failingFencing keeps the majority from knowing whether the primary is dead.

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/writer"
 )
@@ -40,7 +41,7 @@ type Play struct {
 	found    []Breach
 	diverged []Divergence
 	rebuilt  time.Duration  // spent on rebuilding nodes
-	frozen   bool           // a node was frozen
+	toldLate bool           // as in Evidence
 	armed    string         // what the failpoint's file says
 	started  map[string]int // how often Pacemaker of a node was started after it had ended for good
 }
@@ -92,6 +93,9 @@ func (p *Play) nodes() []string {
 	}
 	return names
 }
+
+// lastStandby had the lowest promotion score.
+func (p *Play) lastStandby() string { return p.Standbys[len(p.Standbys)-1] }
 
 // monitor is the promoted role's monitor interval.
 func (p *Play) monitor() time.Duration { return p.stand.monitor() }
@@ -201,9 +205,10 @@ func (p *Play) awaitPromotion(ctx context.Context, after time.Time, bound time.D
 
 // awaitWrites waits until a row that was sent after an instant is acknowledged through the virtual IP.
 func (p *Play) awaitWrites(ctx context.Context, after time.Time, bound time.Duration) error {
-	bounded, cancel := context.WithTimeout(ctx, bound)
-	defer cancel()
-	a, err := p.clients.vip.AwaitAck(bounded, after)
+	if err := p.awaitConfirmer(ctx); err != nil {
+		return err
+	}
+	a, err := p.awaitAck(ctx, after, bound)
 	if err != nil {
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -212,6 +217,27 @@ func (p *Play) awaitWrites(ctx context.Context, after time.Time, bound time.Dura
 	}
 	p.note("writes are acknowledged, by %s", a.Node)
 	return nil
+}
+
+// awaitAck waits for the first such row. If all other nodes have diverged, a primary that may not go on alone acknowledges
+// nothing: they are rebuilt, and that time is not counted. Whether they were allowed to diverge is for I5 to say.
+func (p *Play) awaitAck(ctx context.Context, after time.Time, bound time.Duration) (writer.Attempt, error) {
+	await := func() (writer.Attempt, error) {
+		ctx, cancel := context.WithTimeout(ctx, bound)
+		defer cancel()
+		return p.clients.vip.AwaitAck(ctx, after)
+	}
+	began := time.Now()
+	a, err := await()
+	if err == nil || p.Mode != Sync || p.shape().KeepList == metadata.SyncPrefer || len(p.behindNow(ctx).diverged()) != len(p.Standbys) {
+		return a, err
+	}
+	p.note("nobody can confirm a commit: all other nodes have diverged")
+	if _, err := p.whole(ctx); err != nil {
+		return a, err
+	}
+	p.Allow.Serve += time.Since(began)
+	return await()
 }
 
 // nobodyPromoted watches for a length of time that no node begins a timeline.
@@ -235,9 +261,10 @@ func (p *Play) nobodyPromoted(ctx context.Context, length time.Duration, but ...
 
 // served waits, after everything that Play did, for writes that are acknowledged.
 func (p *Play) served(ctx context.Context) error {
-	bounded, cancel := context.WithTimeout(ctx, max(p.Allow.Serve, 10*time.Second)+30*time.Second)
-	defer cancel()
-	if _, err := p.clients.vip.AwaitAck(bounded, p.injected); err != nil {
+	if err := p.awaitConfirmer(ctx); err != nil {
+		return err
+	}
+	if _, err := p.awaitAck(ctx, p.injected, max(p.Allow.Serve, 10*time.Second)+30*time.Second); err != nil {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -248,12 +275,12 @@ func (p *Play) served(ctx context.Context) error {
 
 // gather collects the evidence. What cannot be had is missing in it, and the checks say so.
 func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
-	e := Evidence{Mode: p.Mode, Fault: p.fault, Before: p.Primary, VIP: vip, All: all, Diverged: p.diverged, Started: len(p.started), Frozen: p.frozen}
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	e := Evidence{Mode: p.Mode, Fault: p.fault, Before: p.Primary, VIP: vip, All: all, Diverged: p.diverged, Started: len(p.started), ToldLate: p.toldLate}
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second+replayBound)
 	defer cancel()
 	e.After, _ = p.Lab.Primary(ctx) // without one there is nothing to read either, and that is a breach
 	if e.After != "" {
-		if stored, err := writer.Stored(ctx, p.clients.config, p.clients.firstID); err == nil {
+		if stored, err := p.clients.stored(ctx, p.Lab, e.After); err == nil {
 			e.Stored = stored
 		}
 		e.Copies, e.Unread = p.copies(ctx, e.After)
@@ -261,6 +288,9 @@ func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
 		e.Unread = []string{"there is no primary"}
 	}
 	e.Fencings = p.fencings()
+	for node := range p.started { // only who was fenced can have been told so late
+		e.ToldLate = e.ToldLate && slices.ContainsFunc(e.Fencings, func(f lab.Fencing) bool { return f.Victim == node })
+	}
 	e.Logs = p.logs()
 	e.Found = p.found // what comparing has found is among it
 	return e
@@ -338,13 +368,15 @@ func (p *Play) standbysCopy(ctx context.Context, node, end string) (Copy, error)
 	return p.copyOf(ctx, node)
 }
 
+const replayBound = 3 * time.Minute
+
 // awaitReplay waits as long as the replay goes on: a standby that was started again may have gigabytes to read.
 func (p *Play) awaitReplay(ctx context.Context, node, lsn string) error {
 	const standsStill = 15 * time.Second
 	ctx, giveUp := context.WithCancelCause(ctx)
 	defer giveUp(nil)
 	last, moved := "", time.Now()
-	return lab.Await(ctx, 3*time.Minute, 100*time.Millisecond, func(ctx context.Context) error {
+	return lab.Await(ctx, replayBound, 100*time.Millisecond, func(ctx context.Context) error {
 		out, err := p.Lab.SQL(ctx, node, fmt.Sprintf("select pg_last_wal_replay_lsn() >= '%s', pg_last_wal_replay_lsn()", lsn))
 		done, at, _ := strings.Cut(out, "|")
 		switch {

@@ -20,6 +20,7 @@ func Random(plan Plan) Fault {
 		ID: "random", Title: "steps drawn by chance", Modes: []Mode{plan.Mode}, Bound: 12 * time.Minute,
 		Prepare: func(_ context.Context, p *Play) error {
 			p.Load, p.Steady = plan.Load, plan.Steady
+			p.toldLate = plan.Reboot <= time.Second
 			return nil
 		},
 		Play: func(ctx context.Context, p *Play) error {
@@ -122,7 +123,7 @@ func target(nodes []string, primary string, t Target) string {
 }
 
 func (p *Play) freeze(ctx context.Context, node string) error {
-	p.frozen = true
+	p.toldLate = true
 	return p.Lab.Freeze(ctx, node)
 }
 

@@ -9,12 +9,18 @@ import (
 	"pgsqlms/test/lab"
 )
 
+// Variants of F22: who starts the old primary.
+const (
+	byTheCluster = "started by the cluster"
+	thenByHand   = "then started by hand, as a standby"
+)
+
 // divergedConfirmer is an old primary that has more WAL than the new one, none of it the new one's. PostgreSQL's WAL receiver tells
 // at first how far it has replayed, on whatever timeline: a primary that hears it takes its own commits for confirmed.
 func divergedConfirmer() Fault {
 	return Fault{
 		ID: "F22", Title: "the old primary returns diverged, the other standby blocked, a commit hanging", Must: "the commit goes on hanging",
-		Modes: []Mode{Sync},
+		Modes: []Mode{Sync}, Variants: []string{byTheCluster, thenByHand}, Fits: threeNodes,
 		Play: func(ctx context.Context, p *Play) error {
 			old := p.Primary
 			p.Allow = losing(p)
@@ -83,7 +89,14 @@ func (p *Play) returnToHangingCommit(ctx context.Context, old, primary, blocked 
 	if err := p.boot(ctx, old); err != nil {
 		return err
 	}
-	if err := p.goesOnHanging(ctx, commit, old, primary); err != nil {
+	err = p.goesOnHanging(ctx, commit, old, primary)
+	if len(p.logOf(old).Starts) > 0 {
+		p.breached(I4, "PostgreSQL of %s was started, although its WAL has left the primary's history", old)
+	}
+	if err == nil && p.Variant == thenByHand {
+		err = p.startByHand(ctx, commit, old, primary)
+	}
+	if err != nil {
 		return err
 	}
 	if err := p.inject("replication mended", func() error { return p.Lab.Unblock(ctx, primary) }); err != nil {
@@ -95,6 +108,21 @@ func (p *Play) returnToHangingCommit(ctx context.Context, old, primary, blocked 
 	case <-time.After(30 * time.Second):
 		return breach(I6, "the commit still hangs 30 s after %s can confirm it", blocked)
 	}
+}
+
+// startByHand does what the agent has refused. PostgreSQL connects to the primary by itself.
+func (p *Play) startByHand(ctx context.Context, commit <-chan error, old, primary string) error {
+	p.Allow.Starts[old]++
+	if err := p.Lab.WriteFile(old, p.Lab.PGData()+"/standby.signal", nil, 0o600, "postgres"); err != nil {
+		return err
+	}
+	if err := p.inject("PostgreSQL of "+old+" started by hand", func() error { return p.Lab.PgCtl(ctx, old, "start") }); err != nil {
+		return err
+	}
+	if err := p.goesOnHanging(ctx, commit, old, primary); err != nil {
+		return err
+	}
+	return p.Lab.PgCtl(ctx, old, "stop")
 }
 
 // hangingCommit begins a commit on a node that nobody can confirm, and returns when it waits. The channel tells how it ended.
@@ -154,7 +182,7 @@ func lyingFencing() Fault {
 	const early = 10 * time.Second
 	return Fault{
 		ID: "F23", Title: "the fence device says \"done\" 10 s too early, only Corosync's network cut", Must: "no acknowledged row is lost, no two nodes acknowledge",
-		Modes: []Mode{Sync}, Variants: []string{untilPower, untilNoQuorum},
+		Modes: []Mode{Sync}, Variants: []string{untilPower, untilNoQuorum}, Fits: threeNodes,
 		Prepare: func(ctx context.Context, p *Play) error {
 			if p.Variant != untilPower {
 				return nil

@@ -24,9 +24,9 @@ func cutReplication() Fault {
 			standbys := p.Standbys[:1]
 			if p.Variant == "every standby" {
 				standbys = p.Standbys
-				if p.Mode == Sync {
-					p.Allow.Serve += length
-				}
+			}
+			if p.Mode == Sync && len(standbys) == len(p.Standbys) {
+				p.Allow.Serve += length
 			}
 			err := p.cutReplication(ctx, standbys, length)
 			p.noVotes()
@@ -65,6 +65,7 @@ func restartedStandbys() Fault {
 	return Fault{
 		ID: "F12", Title: "the standbys restarted, then the primary's node destroyed", Must: "no deadlock, the right winner",
 		Variants: []string{"they stream again", "they do not stream yet", "they do not stream yet, and one lags", stoodStill},
+		Fits:     func(s Shape, variant string) bool { return !s.pair() || variant != stoodStill },
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = losing(p)
 			if p.Variant == stoodStill {
@@ -252,7 +253,7 @@ func dirtyMemory() Fault {
 				return err
 			}
 			_, err := p.awaitPromotion(ctx, began, p.Allow.Serve+30*time.Second)
-			if err == nil {
+			if err == nil && !p.shape().oneConfirmer(p.Mode) { // going on alone needs the checkpointer, and so does a new copy
 				err = p.awaitWrites(ctx, time.Now(), p.Allow.Serve)
 			}
 			for _, standby := range p.Standbys {

@@ -70,14 +70,14 @@ func (p *Play) moveTakenBack(ctx context.Context) error {
 
 // demotions counts those that Pacemaker has seen succeed on a node.
 func (p *Play) demotions(node string) int {
-	return strings.Count(p.logged(node, logPacemaker), "Result of demote operation for pgsqld on "+node+": ok")
+	return strings.Count(strings.ToLower(p.logged(node, logPacemaker)), "result of demote operation for pgsqld on "+node+": ok")
 }
 
 // mutedCandidate keeps the best standby from telling anybody anything: attributes are how votes and scores travel.
 func mutedCandidate() Fault {
 	return Fault{
 		ID: "F26", Title: "the candidate's attribute manager stopped by a signal, then the primary's node destroyed",
-		Must: "another candidate is found, and the hung one is not chosen again and again",
+		Must: "another candidate is found, and the hung one is not chosen again and again", Fits: threeNodes,
 		Play: func(ctx context.Context, p *Play) error {
 			candidate := p.Standbys[0]
 			p.Allow = losing(p)

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,19 +16,22 @@ import (
 
 // Options say what is run on what.
 type Options struct {
-	Agent    string // as lab.Config takes it
-	Name     string // of the lab
-	Suite    string
-	Monitor  time.Duration // interval of the promoted role's monitor; the other role's is a second longer
-	Modes    []Mode
-	KeepList string // the agent's parameter sync, with replication always synchronous; empty to leave it out
-	Nodes    int    // 3
-	Rounds   int    // how often each scenario is played in each mode
-	Seed     uint64
-	Size     Size
-	HostList bool   // as in lab.Config
-	Evidence string // a directory, made when something has to be kept
-	Say      func(string)
+	Agent     string // as lab.Config takes it
+	Name      string // of the lab
+	Suite     string
+	Monitor   time.Duration // interval of the promoted role's monitor; the other role's is a second longer
+	Every     time.Duration // between two rows at the virtual IP; the other writers go by it
+	Modes     []Mode
+	KeepList  string // the agent's parameter sync, with replication always synchronous; empty to leave it out
+	Wish      string // its parameter sync_standbys
+	Nodes     int    // 3
+	Rounds    int    // how often each scenario is played in each mode
+	Seed      uint64
+	Size      Size
+	HostList  bool   // as in lab.Config
+	RestToken bool   // the same
+	Evidence  string // a directory, made when something has to be kept
+	Say       func(string)
 }
 
 // Run is one scenario played once, as it is reported.
@@ -84,6 +88,8 @@ type Runner struct {
 	kept    int // failures kept so far
 }
 
+const fencingTimeout = 90 * time.Second
+
 // NewRunner makes a runner. Close takes its cluster away.
 func NewRunner(o Options) *Runner {
 	if o.Say == nil {
@@ -92,13 +98,13 @@ func NewRunner(o Options) *Runner {
 	config := lab.Config{
 		Name: o.Name, Suite: o.Suite, Agent: o.Agent, Ops: operations(o.Agent, o.Monitor),
 		// The default, 60 s, would end a fencing that takes a minute.
-		Props: map[string]string{"stonith-timeout": "180s"},
+		Props: map[string]string{"stonith-timeout": fmt.Sprintf("%ds", fencingTimeout/time.Second)},
 		// As in most places WAL is archived: a shutdown waits for the archiver.
 		PGConf: map[string]string{"archive_mode": "on", "archive_command": "/bin/true"},
-		Tied:   true, HostList: o.HostList, Nodes: o.Nodes,
+		Tied:   true, HostList: o.HostList, RestToken: o.RestToken, Nodes: o.Nodes,
 	}
 	if o.KeepList != "" {
-		config.Params = map[string]string{metadata.Sync: o.KeepList}
+		config.Params = map[string]string{metadata.Sync: o.KeepList, metadata.SyncStandbys: o.Wish}
 	}
 	return &Runner{options: o, stand: &stand{config: config, say: o.Say, make: lab.Up}}
 }
@@ -164,7 +170,7 @@ func (r *Runner) course(ctx context.Context, f Fault, p *Play, run *Run) {
 		return
 	}
 	run.Before = p.Primary
-	clients, err := startClients(p.Lab, p.Load)
+	clients, err := startClients(p.Lab, p.Load, cmp.Or(r.options.Every, DefaultEvery))
 	if err != nil {
 		run.Error = err.Error()
 		return

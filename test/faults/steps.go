@@ -87,14 +87,23 @@ var thereDemoted = []string{"start-signal", "start-launched"}
 // keptListOnly are the failpoints that no agent comes by without the parameter sync.
 var keptListOnly = []string{"monitor-list", "monitor-listed"}
 
+// comesBy says whether an agent can be brought to a variant's failpoint on such a cluster.
+func comesBy(s Shape, variant string) bool {
+	switch point := killingOf(variant).point; point {
+	case pointHold: // a kept list loses the standby that its trigger takes out of service
+		return !s.pair() && s.KeepList == ""
+	case pointAside, pointBoth, pointSkipped:
+		return !s.pair()
+	default:
+		return s.KeepList != "" || !slices.Contains(keptListOnly, point)
+	}
+}
+
 // stepsOf are the variants for each failpoint. The agent is not killed in a start or a stop: Pacemaker bans the node for the one
 // and fences it for the other, whatever the agent does. A demotion that is killed at the same place is neither.
 func stepsOf(names []string) []string {
 	var variants []string
 	for _, name := range names {
-		if slices.Contains(keptListOnly, name) {
-			continue
-		}
 		inStart := strings.HasPrefix(name, "start-")
 		if !inStart && !strings.HasPrefix(name, "stop-") {
 			variants = append(variants, killing{point: name, what: killAgent}.String())
@@ -111,7 +120,7 @@ func stepsOf(names []string) []string {
 func everyStep(binary string, names []string) Fault {
 	return Fault{
 		ID: StepsID, Title: "the agent killed, and its node, at every step of promote, demote and notify", Must: "always converges",
-		Variants: stepsOf(names), Every: true,
+		Variants: stepsOf(names), Every: true, Fits: comesBy,
 		// Nobody waits for a vote otherwise, so that the agent does not come by.
 		SyncOnly: stepsOf(slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name != pointHold })),
 		Prepare:  func(_ context.Context, p *Play) error { return p.Lab.InstallAgent(binary) },

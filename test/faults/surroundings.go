@@ -90,7 +90,9 @@ func (p *Play) loseAmidTrouble(ctx context.Context) error {
 	if _, err := p.awaitPromotion(ctx, began, p.Allow.Serve+45*time.Second); err != nil {
 		return err
 	}
-	if err := p.awaitWrites(ctx, time.Now(), 30*time.Second); err != nil {
+	if p.shape().pair() && p.Mode == Sync { // a primary that cannot be asked does not go on alone either
+		p.Allow.Serve += streamTime
+	} else if err := p.awaitWrites(ctx, time.Now(), 30*time.Second); err != nil {
 		return err
 	}
 	return p.boot(ctx, p.Primary)

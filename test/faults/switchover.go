@@ -113,7 +113,9 @@ func (p *Play) unsafeSwitchover(ctx context.Context, target string) error {
 	if _, err := p.awaitPromotion(ctx, began, 60*time.Second); err != nil {
 		return err
 	}
-	if err := p.awaitWrites(ctx, time.Now(), 60*time.Second); err != nil {
+	if p.shape().pair() && p.Mode == Sync { // commits wait for the starved one, which connects anew afterwards
+		p.Allow.Serve = max(p.Allow.Serve, time.Since(began)+promoteTime)
+	} else if err := p.awaitWrites(ctx, time.Now(), 60*time.Second); err != nil {
 		return err
 	}
 	if err := p.Lab.ClearMove(ctx, target); err != nil {

@@ -47,8 +47,14 @@ func (p *Play) triggersOf(ctx context.Context, k killing) []trigger {
 	if k.within == demotion { // after a crash or a power loss nobody is demoted who goes on
 		return everyday[:1]
 	}
+	if slices.Contains(notInASwitchover, k.point) {
+		return everyday[1:]
+	}
 	return everyday
 }
+
+// notInASwitchover are failpoints for which none has to be tried: nobody votes in it, nor is anybody stopped and started.
+var notInASwitchover = []string{"start-begin", "start-up", "vote-promised", "vote-halted", "notify-voted", "stop-begin", "stop-down"}
 
 // triggers are those of every day, a switchover first.
 func (p *Play) triggers(ctx context.Context) []trigger {
@@ -107,6 +113,9 @@ func (p *Play) lossWithoutAVoter(ctx context.Context) trigger {
 func (p *Play) lossWithTheArchive(ctx context.Context) trigger {
 	configure := func(more map[string]string) error { return p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, more)) }
 	return trigger{"power loss of the primary, and of the archive", func() error {
+		if err := p.useArchiveAgain(ctx); err != nil {
+			return err
+		}
 		hangs := fmt.Sprintf("test $(date +%%%%s) -lt %d && %s", time.Now().Add(40*time.Second).Unix(), hangingRestore) // %% is a percent sign
 		return errors.Join(configure(map[string]string{"restore_command": hangs}), p.losePrimary(ctx, p.Primary))
 	}, func() error {
@@ -115,6 +124,21 @@ func (p *Play) lossWithTheArchive(ctx context.Context) trigger {
 		}
 		return nil
 	}, 60 * time.Second}
+}
+
+// useArchiveAgain restarts the standbys that an earlier play has left running without restore_command.
+func (p *Play) useArchiveAgain(ctx context.Context) error {
+	for _, node := range p.Standbys {
+		source, err := p.Lab.SQL(ctx, node, "select source from pg_settings where name = 'restore_command'")
+		if err == nil && source == "command line" {
+			p.Allow.Starts[node]++
+			err = errors.Join(p.Lab.StopCluster(ctx, node), p.Lab.StartCluster(ctx, node), p.ready(ctx))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // rebuildWait is the time for a fenced node to come back, which lossOfTwoInTurn makes 45 s, and to be found diverged.

@@ -32,6 +32,21 @@ func (p *Play) whole(ctx context.Context) (time.Duration, error) {
 	return took(), err
 }
 
+// awaitConfirmer is for two nodes of which neither goes on alone: no commit is acknowledged before both are there, rebuilt if need be.
+// That time has a budget of its own.
+func (p *Play) awaitConfirmer(ctx context.Context) error {
+	if p.fault.IsZero() || !p.shape().waitsForReturn(p.Mode) {
+		return nil
+	}
+	began := time.Now()
+	_, err := p.whole(ctx)
+	p.Allow.Serve += time.Since(began)
+	if err != nil && ctx.Err() == nil {
+		return breach(I5, "%v", err)
+	}
+	return err
+}
+
 // mend does what Pacemaker leaves to a person. Who looked diverged before, and does again, is rebuilt: it may have been about to
 // follow. It gives those that look so now.
 func (p *Play) mend(ctx context.Context, suspects map[string]bool) (seen map[string]bool, err error) {

@@ -58,10 +58,14 @@ func (c cib) configuration() string {
 	}
 	b.WriteString("</nodes><resources>" + c.fenceDevice())
 	if !c.cfg.NoResources {
-		b.WriteString(c.clone() + c.vip())
+		b.WriteString(c.clone())
+	}
+	hasVIP := !c.cfg.NoResources && !c.cfg.HostList
+	if hasVIP {
+		b.WriteString(c.vip())
 	}
 	b.WriteString("</resources><constraints>")
-	if !c.cfg.NoResources {
+	if hasVIP {
 		b.WriteString(c.constraints())
 	}
 	b.WriteString(c.cfg.Constraints + "</constraints><rsc_defaults>")

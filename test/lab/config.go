@@ -62,6 +62,7 @@ type Config struct {
 	Sync       bool          // synchronous replication, ANY 1 of all nodes
 	SyncNames  string        // synchronous_standby_names, when Sync's is not wanted
 	Token      time.Duration // corosync's token timeout: 1 s
+	RestToken  bool          // the token rests after 3 idle rounds, not 30: those are most of what Corosync costs the processors
 	ExactToken bool          // Token is what is in effect: without corosync's 650 ms more for every node above two
 	DCDeadtime time.Duration // 5 s
 
@@ -78,7 +79,7 @@ type Config struct {
 
 	PGConf map[string]string // postgresql.conf settings, added to or replacing the lab's
 	NoSync bool              // fsync=off, for tests that only care about the cluster
-	// HostList has standbys find the primary by a list of all nodes, and not by the virtual address.
+	// HostList leaves the virtual address out. Standbys find the primary by a list of the other nodes.
 	HostList bool
 	// Patient leaves PostgreSQL the time-outs of its connections that it has by itself, but for what the quick starts set.
 	Patient bool
@@ -147,7 +148,7 @@ func ownOps() []Op {
 func (c Config) withDefaults() Config {
 	def(&c.Name, "lab")
 	def(&c.Nodes, 3)
-	def(&c.Suite, DefaultSuite)
+	def(&c.Suite, DefaultSuite())
 	def(&c.Agent, AgentPAF)
 	def(&c.Token, time.Second)
 	def(&c.DCDeadtime, 5*time.Second)
@@ -178,7 +179,7 @@ func (c Config) validate() error {
 		return fmt.Errorf("%d nodes: expected 1 to 9", c.Nodes)
 	}
 	if !suiteRule.MatchString(c.Suite) {
-		return fmt.Errorf("suite %q: expected the name of a Debian release, such as %s", c.Suite, DefaultSuite)
+		return fmt.Errorf("suite %q: expected the name of a Debian release, such as %s", c.Suite, DefaultSuite())
 	}
 	if slices.Contains(packagedAgents, c.Agent) {
 		return nil

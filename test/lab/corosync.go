@@ -27,7 +27,7 @@ logging {
 
 quorum {
 	provider: corosync_votequorum
-`, c.Name, c.Token.Milliseconds(), tokenCoefficient(c))
+`, c.Name, c.Token.Milliseconds(), tokenCoefficient(c)+idleRounds(c))
 	if len(nodes) == 2 {
 		b.WriteString("\ttwo_node: 1\n")
 	}
@@ -43,6 +43,13 @@ quorum {
 func tokenCoefficient(c Config) string {
 	if c.ExactToken {
 		return "\ttoken_coefficient: 0\n"
+	}
+	return ""
+}
+
+func idleRounds(c Config) string {
+	if c.RestToken {
+		return "\tseqno_unchanged_const: 3\n"
 	}
 	return ""
 }

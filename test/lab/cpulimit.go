@@ -22,6 +22,10 @@ import (
 // what is measured takes.
 const cpuPeriod = 10 * time.Millisecond
 
+// realTimeRuntime is how many microseconds of each second the nodes' Corosyncs may run before everybody else. Where the
+// kernel counts that by group (CONFIG_RT_GROUP_SCHED), a group that has none takes no such process in.
+const realTimeRuntime = "200000"
+
 // LimitCPU gives all nodes together so many percent of the machine's processors from now on. 100 takes the limit away. What
 // is run from outside, by Exec, has no limit in the hierarchy of v1.
 func (l *Lab) LimitCPU(percent int) error {
@@ -46,6 +50,9 @@ func (l *Lab) LimitCPU(percent int) error {
 		return old.write("cpu.cfs_quota_us", "-1")
 	}
 	err = errors.Join(old.create(), old.write("cpu.cfs_period_us", fmt.Sprint(period)), old.write("cpu.cfs_quota_us", fmt.Sprint(quota)))
+	if exists(filepath.Join(dir, "cpu.rt_runtime_us")) {
+		err = errors.Join(err, old.write("cpu.rt_runtime_us", realTimeRuntime))
+	}
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ var (
 // Requirements says what this machine lacks to run a lab, one thing per line;
 // nothing when all is there.
 func Requirements() []string {
-	missing := sandboxRequirements(treeDir(DefaultSuite, nil))
+	missing := sandboxRequirements(treeDir(DefaultSuite(), nil))
 	missing = append(missing, commandsMissing(labNeeds)...)
 	if dir, err := cgroupMount(); err != nil {
 		missing = append(missing, err.Error())

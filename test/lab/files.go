@@ -120,8 +120,9 @@ func (l *Lab) installFile(node string, b []byte) error {
 	})
 }
 
-func (l *Lab) eachNode(fn func(Node) error) error {
-	nodes := l.Nodes()
+func (l *Lab) eachNode(fn func(Node) error) error { return each(l.Nodes(), fn) }
+
+func each(nodes []Node, fn func(Node) error) error {
 	errs := make([]error, len(nodes))
 	done := make(chan int)
 	for i, n := range nodes {

@@ -63,7 +63,7 @@ func (l *Lab) cib() cib { return cib{cfg: l.plan.Config, facts: l.plan.Facts, no
 
 func (l *Lab) node(name string) (Node, error) {
 	var names []string
-	for _, n := range l.Nodes() {
+	for _, n := range l.plan.machines() {
 		if n.Name == name {
 			return n, nil
 		}

@@ -216,7 +216,7 @@ func TestFailedUpTellsWhereTheLogsAre(t *testing.T) {
 }
 
 func TestTreeIsNotWrittenTo(t *testing.T) {
-	tree, err := Tree(testContext(t), DefaultSuite, nil)
+	tree, err := Tree(testContext(t), DefaultSuite(), nil)
 	require.NoError(t, err)
 	for _, path := range []string{"usr/sbin/fence_lab", "etc/corosync/corosync.conf.new", "root/mark"} {
 		require.False(t, exists(filepath.Join(tree, path)), path)

@@ -23,7 +23,7 @@ func (l *Lab) CollectLogs(dir string) error {
 	for _, f := range []string{"powerd.log", "fencings.jsonl", "lab.json"} {
 		errs = append(errs, copyIfThere(filepath.Join(l.dir, f), filepath.Join(dir, f)))
 	}
-	for _, n := range l.Nodes() {
+	for _, n := range l.plan.machines() {
 		to := filepath.Join(dir, n.Name)
 		errs = append(errs, copyIfThere(filepath.Join(nodeDir(l.dir, n.Name), "console.log"), filepath.Join(to, "console.log")))
 		for _, path := range logsOfNode {

@@ -33,6 +33,9 @@ type machine struct {
 	gen   int // counts the times that the power was switched
 }
 
+// sharedDir stands for a file server that all nodes have mounted.
+func sharedDir(labDir string) string { return filepath.Join(labDir, "shared") }
+
 func newMachine(labDir string, p plan, n Node) *machine {
 	dir := nodeDir(labDir, n.Name)
 	return &machine{
@@ -47,12 +50,13 @@ func newMachine(labDir string, p plan, n Node) *machine {
 			Binds: []Bind{
 				{Host: filepath.Join(dir, "data"), Inside: "/var/lib/postgresql", Write: true},
 				{Host: filepath.Join(labDir, "bin"), Inside: filepath.Dir(helperPath)},
+				{Host: sharedDir(labDir), Inside: "/srv/shared", Write: true},
 				{Host: powerDir(labDir), Inside: powerDirInNode},
 			},
 		},
 		net:    network{p.Config.Name},
 		cgroup: nodeCgroup(p, n.Name),
-		boots:  systemOf(p.Config.Agent).services(),
+		boots:  systemOf(p.Config.Agent).services(p, n),
 		filter: func(ctx context.Context, script string) error {
 			return (&Lab{dir: labDir, plan: p}).nft(ctx, n.Name, script)
 		},
@@ -97,6 +101,11 @@ func (m *machine) start(ctx context.Context, services bool) error {
 	}
 	if m.cut == "silent" {
 		if err := m.net.isolate(ctx, m.node.Name); err != nil {
+			return err
+		}
+	}
+	if m.cut == "peers" {
+		if err := m.net.part(ctx, m.node.Name, true); err != nil {
 			return err
 		}
 	}
@@ -236,6 +245,11 @@ func (m *machine) cable(ctx context.Context, op string) error {
 		if m.power {
 			return m.net.isolate(ctx, m.node.Name)
 		}
+	case "part":
+		m.cut = "peers"
+		if m.power {
+			return m.net.part(ctx, m.node.Name, true)
+		}
 	case "clustercut":
 		m.cut = "corosync"
 		if m.power {
@@ -273,6 +287,8 @@ func (m *machine) restoreCable(ctx context.Context) error {
 		return m.net.portUp(ctx, m.node.Name)
 	case was == "silent":
 		return m.net.join(ctx, m.node.Name)
+	case was == "peers":
+		return m.net.part(ctx, m.node.Name, false)
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 	"time"
@@ -41,6 +42,7 @@ func TestNodes(t *testing.T) {
 	t.Run("fencing kills and then answers", func(t *testing.T) { testFencingKills(t, l) })
 	t.Run("fencing can be answered too early", func(t *testing.T) { testFencingEarly(t, l) })
 	t.Run("a fenced node comes back", func(t *testing.T) { testReboot(t, l) })
+	t.Run("a part of the processors", func(t *testing.T) { testPartOfProcessors(t, l) })
 	t.Run("power", func(t *testing.T) { testPower(t, l) })
 	t.Run("stop and start of the cluster", func(t *testing.T) { testStopStart(t, l) })
 
@@ -70,6 +72,28 @@ func testExec(t *testing.T, l *Lab) {
 	res, err = l.Exec(ctx, "n1", ExecOptions{}, "sh", "-c", "kill -9 $$")
 	require.NoError(t, err)
 	require.Equal(t, 137, res.Code)
+}
+
+// testPartOfProcessors is about Corosync, too, which runs in real time and which not every cgroup takes in.
+func testPartOfProcessors(t *testing.T, l *Lab) {
+	ctx := testContext(t)
+	_, err := l.Run(ctx, "n1", "sh", "-c", "timeout 10 sh -c 'while :; do :; done' >/dev/null 2>&1 &")
+	require.NoError(t, err)
+	const percent = 10
+	require.NoError(t, l.LimitCPU(percent))
+	defer func() { require.NoError(t, l.LimitCPU(100)) }()
+
+	dir, err := cgroupDir(l.Config().Name)
+	require.NoError(t, err)
+	before, err := cgroup(dir).cpuUsed()
+	require.NoError(t, err)
+	const watched = time.Second
+	began := time.Now()
+	time.Sleep(watched) // what is measured is the use in this time
+	after, err := cgroup(dir).cpuUsed()
+	require.NoError(t, err)
+	share := float64(after-before) / float64(time.Since(began)) / float64(runtime.NumCPU())
+	require.Less(t, share, 2*percent/100.0, "of all processors")
 }
 
 func testExecBound(t *testing.T, l *Lab) {
@@ -219,6 +243,18 @@ func testCables(t *testing.T, l *Lab) {
 	require.Equal(t, PowerState{Powered: true, Cut: "cut"}, p["n3"])
 	require.NoError(t, l.Heal(ctx, "n3"))
 	reachSoon(t, l, "n1", "n3:7002")
+
+	require.NoError(t, l.Part(ctx))
+	require.Equal(t, "1", carrier())
+	require.False(t, reach(t, l, "n1", "n3:7002"))
+	require.True(t, reach(t, l, Client, "n3:7002"))
+	require.NoError(t, l.Heal(ctx, "n3"))
+	reachSoon(t, l, "n1", "n3:7002")
+	listen(t, l, "n2", "7002")
+	require.False(t, reach(t, l, "n1", "n2:7002"), "the others are parted as before")
+	require.NoError(t, l.Heal(ctx, "n1"))
+	require.NoError(t, l.Heal(ctx, "n2"))
+	reachSoon(t, l, "n1", "n2:7002")
 }
 
 func testBlockPort(t *testing.T, l *Lab) {

@@ -13,8 +13,8 @@ import (
 // pacemaker is a promotable clone in a Pacemaker cluster: the agent under test, or PAF.
 type pacemaker struct{}
 
-func (pacemaker) packages() []string { return nil }
-func (pacemaker) services() string   { return "all" }
+func (pacemaker) packages() []string         { return nil }
+func (pacemaker) services(plan, Node) string { return "all" }
 
 func (pacemaker) steps(l *Lab) []step {
 	return []step{{"corosync", l.startCorosync}, {"pacemaker", l.startPacemaker}, {"resources", l.loadResources}}

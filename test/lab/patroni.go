@@ -14,7 +14,8 @@ import (
 	"time"
 )
 
-// patroni is Patroni on every node, with an etcd of as many members beside it.
+// patroni is Patroni on every node, with an etcd of as many members beside it,
+// or of one member on a host of its own.
 // No node is fenced. The clients' address is moved by Patroni's own callback.
 type patroni struct{}
 
@@ -35,6 +36,22 @@ type PatroniConfig struct {
 	RetryTimeout  time.Duration // 3 s
 	EtcdHeartbeat time.Duration // 100 ms
 	EtcdElection  time.Duration // 1 s
+	// EtcdApart has etcd on a host that is no node, with one member, and not on
+	// each node: with two nodes it has no majority left when one is lost.
+	EtcdApart bool
+}
+
+// etcdHost is etcd's host where it has one of its own.
+var etcdHost = Node{Name: "etcd", ID: 89, Addr: netPrefix + "99"}
+
+func (p plan) etcdApart() bool { return p.Config.Agent == AgentPatroni && p.Config.Patroni.EtcdApart }
+
+// etcdMembers are the machines that etcd runs on.
+func (p plan) etcdMembers() []Node {
+	if p.etcdApart() {
+		return []Node{etcdHost}
+	}
+	return p.nodes()
 }
 
 func (p PatroniConfig) withDefaults() PatroniConfig {
@@ -67,11 +84,23 @@ func (p PatroniConfig) settings(sync bool) map[string]string {
 	for _, name := range []string{"ttl", "loop_wait", "retry_timeout", "primary_start_timeout", "synchronous_mode"} {
 		s[name] = fmt.Sprint(d[name])
 	}
+	if p.EtcdApart {
+		s["etcd"] = "on a host of its own"
+	}
 	return s
 }
 
 func (patroni) packages() []string { return []string{"etcd-server", "patroni", "python3-etcd"} }
-func (patroni) services() string   { return "peer" }
+
+func (patroni) services(p plan, n Node) string {
+	switch {
+	case !p.etcdApart():
+		return "peer"
+	case n == etcdHost:
+		return "etcd"
+	}
+	return "patroni"
+}
 
 func (p patroni) steps(l *Lab) []step {
 	return []step{
@@ -81,9 +110,9 @@ func (p patroni) steps(l *Lab) []step {
 }
 
 // etcdConf and patroniConf are JSON, which YAML is a superset of.
-func etcdConf(c Config, nodes []Node, n Node) map[string]any {
+func etcdConf(c Config, hosts []Node, n Node) map[string]any {
 	var members []string
-	for _, m := range nodes {
+	for _, m := range hosts {
 		members = append(members, m.Name+"="+peerURL(m))
 	}
 	return map[string]any{
@@ -99,9 +128,9 @@ func etcdConf(c Config, nodes []Node, n Node) map[string]any {
 func peerURL(n Node) string   { return "http://" + n.Addr + ":" + etcdPeerPort }
 func clientURL(n Node) string { return "http://" + n.Addr + ":" + etcdPort }
 
-func patroniConf(f treeFacts, nodes []Node, n Node) map[string]any {
+func patroniConf(f treeFacts, etcd []Node, n Node) map[string]any {
 	var hosts []string
-	for _, m := range nodes {
+	for _, m := range etcd {
 		hosts = append(hosts, m.Addr+":"+etcdPort)
 	}
 	rest := n.Addr + ":" + patroniPort
@@ -133,8 +162,8 @@ func (patroni) equip(l *Lab, n Node) error {
 		return err
 	}
 	for path, conf := range map[string]map[string]any{
-		"/etc/etcd.yml":           etcdConf(l.plan.Config, l.Nodes(), n),
-		"/etc/patroni/config.yml": patroniConf(l.plan.Facts, l.Nodes(), n),
+		"/etc/etcd.yml":           etcdConf(l.plan.Config, l.plan.etcdMembers(), n),
+		"/etc/patroni/config.yml": patroniConf(l.plan.Facts, l.plan.etcdMembers(), n),
 	} {
 		text, err := json.MarshalIndent(conf, "", "  ")
 		if err != nil {
@@ -148,7 +177,8 @@ func (patroni) equip(l *Lab, n Node) error {
 }
 
 func (p patroni) startEtcd(ctx context.Context, l *Lab) error {
-	err := l.eachNode(func(n Node) error {
+	members := l.plan.etcdMembers()
+	err := each(members, func(n Node) error {
 		_, err := l.Run(ctx, n.Name, helperPath, cmdServices, "etcd")
 		return err
 	})
@@ -156,7 +186,7 @@ func (p patroni) startEtcd(ctx context.Context, l *Lab) error {
 		return err
 	}
 	return Await(ctx, 30*time.Second, 100*time.Millisecond, func(context.Context) error {
-		return l.eachNode(func(n Node) error {
+		return each(members, func(n Node) error {
 			var health struct{ Health string }
 			if err := l.ask(ctx, n, http.MethodGet, etcdPort, "/health", nil, &health); err != nil {
 				return err
@@ -273,11 +303,11 @@ type etcdStatus struct {
 	Leader string `json:"leader"`
 }
 
-// etcdLeader is the node whose etcd leads: with it the others lose the time of
+// etcdLeader is the machine whose etcd leads: with it the others lose the time of
 // an election. "" when none says so.
 func (l *Lab) etcdLeader(ctx context.Context, s *Status) string {
-	for _, n := range l.Nodes() {
-		if p := s.Nodes[n.Name]; !p.Powered || p.Frozen {
+	for _, n := range l.plan.etcdMembers() {
+		if p, isNode := s.Nodes[n.Name]; isNode && (!p.Powered || p.Frozen) {
 			continue
 		}
 		short, cancel := context.WithTimeout(ctx, 3*time.Second)

@@ -24,7 +24,8 @@ const (
 func pgConf(c Config, f treeFacts, nodes []Node, n Node) string {
 	upstream := vipAddr
 	if c.HostList {
-		upstream = strings.Join(namesOf(nodes), ",") + " target_session_attrs=read-write"
+		others := slices.DeleteFunc(namesOf(nodes), func(name string) bool { return name == n.Name })
+		upstream = strings.Join(others, ",") + " target_session_attrs=read-write tcp_user_timeout=3000"
 	}
 	patience := conninfoPatience
 	if c.Patient {

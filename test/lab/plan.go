@@ -24,6 +24,14 @@ type plan struct {
 
 func (p plan) nodes() []Node { return nodesOf(p.Config.Nodes) }
 
+// machines are all that have power: the nodes, and the host of Patroni's etcd where that is none of them.
+func (p plan) machines() []Node {
+	if p.etcdApart() {
+		return append(p.nodes(), etcdHost)
+	}
+	return p.nodes()
+}
+
 func planFile(labDir string) string { return filepath.Join(labDir, "lab.json") }
 
 func (p plan) write(labDir string) error {

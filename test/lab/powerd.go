@@ -3,6 +3,7 @@ package lab
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net"
 	"os"
@@ -39,7 +40,7 @@ func powerdMain(dir string) error {
 	}
 	d := &powerd{dir: dir, plan: p, net: network{p.Config.Name}, nodes: map[string]*machine{}}
 	d.fencing.Reboot = p.Config.FenceReboot
-	for _, n := range p.nodes() {
+	for _, n := range p.machines() {
 		d.nodes[n.Name] = newMachine(dir, p, n)
 	}
 	if err := os.MkdirAll(powerDir(dir), 0o755); err != nil {
@@ -78,7 +79,7 @@ func (d *powerd) serve(conn net.Conn) {
 		rep.Error = err.Error()
 	}
 	if req.By != "" && (req.Op == "off" || req.Op == "reboot") {
-		d.record(Fencing{Asked: asked, Answered: time.Now(), Victim: req.Node, By: req.By, Action: req.Op, Error: rep.Error, Early: early})
+		d.record(Fencing{Asked: asked, Answered: time.Now(), Victim: req.Node, By: req.By, Action: req.Op, Error: rep.Error, Early: early, Abandoned: errors.Is(err, errAskerGone)})
 	}
 	if req.Op != "status" {
 		logf("%s %s by %q after %v: %s", req.Op, req.Node, req.By, time.Since(asked).Round(time.Millisecond), orOK(err))
@@ -134,7 +135,7 @@ func (d *powerd) switchNode(ctx context.Context, m *machine, req powerRequest) e
 		}
 		d.onLater(m)
 		return nil
-	case "cut", "silentcut", "clustercut", "heal":
+	case "cut", "silentcut", "clustercut", "part", "heal":
 		return m.cable(ctx, req.Op)
 	case "freeze", "thaw":
 		return m.setFrozen(ctx, req.Op == "freeze")
@@ -178,7 +179,7 @@ func (d *powerd) fencingMode(conn net.Conn) (early time.Duration, err error) {
 	defer cancel(nil)
 	go func() {
 		_, err := conn.Read(make([]byte, 1)) // there is nothing more to read: it ends with the connection
-		cancel(fmt.Errorf("the one who asked is gone: %w", err))
+		cancel(fmt.Errorf("%w: %w", errAskerGone, err))
 	}()
 	if err := Pause(ctx, mode.Delay); err != nil {
 		return 0, err
@@ -188,6 +189,8 @@ func (d *powerd) fencingMode(conn net.Conn) (early time.Duration, err error) {
 	}
 	return mode.Early, nil
 }
+
+var errAskerGone = errors.New("the one who asked is gone")
 
 func (d *powerd) setFencing(m FencingMode) {
 	d.mu.Lock()

@@ -12,7 +12,7 @@ import (
 // The power switch answers one JSON request per connection.
 
 type powerRequest struct {
-	Op   string // on, off, reboot, status, cut, silentcut, clustercut, heal, freeze, thaw, fencing, autostart
+	Op   string // on, off, reboot, status, cut, silentcut, clustercut, part, heal, freeze, thaw, fencing, autostart
 	Node string
 	// By is the node whose fence agent asks; empty for the lab itself. Only
 	// requests with it are fencings, and fail or are delayed as a test wishes.
@@ -34,7 +34,7 @@ type powerReply struct {
 // PowerState is what the power switch knows about a node.
 type PowerState struct {
 	Powered bool
-	Cut     string // "", "cut", "silent", or "corosync" where only the cluster's own network is cut
+	Cut     string // "", "cut", "silent", "corosync" where only the cluster's own network is cut, or "peers" where clients reach it
 	Frozen  bool
 }
 
@@ -58,6 +58,8 @@ type Fencing struct {
 	Action   string // off or reboot
 	Error    string // why it was refused; empty when the victim is dead
 	Early    bool   // the device said so before it was
+	// Abandoned says that the one who asked was gone before the answer, perhaps dead. Pacemaker waits for it all the same.
+	Abandoned bool
 }
 
 // powerCall asks the power switch that listens on socket.

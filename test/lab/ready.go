@@ -51,7 +51,7 @@ func (l *Lab) waitReady(ctx context.Context, whole bool) error {
 				return nil
 			}
 		}
-		if Pause(ctx, 150*time.Millisecond) != nil {
+		if Pause(ctx, Patience(150*time.Millisecond)) != nil { // each look costs the nodes some processes
 			return l.notReady(time.Since(start), whole)
 		}
 	}
@@ -80,7 +80,8 @@ func (l *Lab) databasesReady(ctx context.Context) bool {
 	return primaries == 1 && streaming == standbys
 }
 
-// notReady is the error of a wait that is over: it looks once more, in full.
+// notReady is the error of a wait that is over: it looks once more, in full. There is none if that finds the cluster ready:
+// on a busy machine one look can take longer than a short wait.
 func (l *Lab) notReady(after time.Duration, whole bool) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 15*time.Second)
 	defer cancel()
@@ -91,7 +92,7 @@ func (l *Lab) notReady(after time.Duration, whole bool) error {
 		missing = s.missing(whole)
 	}
 	if len(missing) == 0 {
-		missing = []string{"nothing any more: it became ready just after the time was over"}
+		return nil
 	}
 	return fmt.Errorf("the lab %s is not ready after %.1f s; missing:\n  %s\nlook at it with: lab status --name %s; logs below %s",
 		l.plan.Config.Name, after.Seconds(), strings.Join(missing, "\n  "), l.plan.Config.Name, l.dir)
@@ -122,7 +123,7 @@ func (s *Status) missing(whole bool) []string {
 			continue
 		}
 		out = append(out, n.missing(name)...)
-		if n.SQL == "primary" && !n.HasVIP {
+		if n.SQL == "primary" && !n.HasVIP && !s.withoutVIP {
 			say("the VIP on the primary %s", name)
 		}
 	}

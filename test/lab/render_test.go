@@ -115,7 +115,7 @@ func TestPgConf(t *testing.T) {
 	require.Contains(t, text, "log_statement = 'it''s'\n")
 	require.NotContains(t, text, "fsync")
 	listed := pgConf(Config{HostList: true}, f, nodes, nodes[0])
-	require.Contains(t, listed, "host=n1,n2,n3 target_session_attrs=read-write port=5432 ")
+	require.Contains(t, listed, "host=n2,n3 target_session_attrs=read-write tcp_user_timeout=3000 port=5432 ")
 	async := pgConf(Config{NoSync: true}, treeFacts{PostgreSQL: 12}, nodes, nodes[0])
 	require.NotContains(t, async, "synchronous_standby_names")
 	require.Contains(t, async, "wal_keep_segments")

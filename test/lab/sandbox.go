@@ -46,7 +46,7 @@ func RunInTree(ctx context.Context, s Sandbox, argv ...string) (int, error) {
 	if len(argv) == 0 {
 		return 0, errors.New("sandbox: no command given")
 	}
-	def(&s.Suite, DefaultSuite)
+	def(&s.Suite, DefaultSuite())
 	if missing := sandboxRequirements(treeDir(s.Suite, nil)); len(missing) > 0 {
 		return 0, requirementsError(missing)
 	}

@@ -26,7 +26,8 @@ type Status struct {
 	Fencings    int
 
 	system         system // that knows what of this keeps it from being ready
-	wantsCandidate bool   // some standby must be one that the system would promote
+	withoutVIP     bool
+	wantsCandidate bool // some standby must be one that the system would promote
 }
 
 // NodeStatus is one node's part of a Status.
@@ -51,7 +52,7 @@ func (l *Lab) Status(ctx context.Context) (*Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.system = l.system()
+	s.system, s.withoutVIP = l.system(), l.plan.Config.HostList
 	s.system.look(ctx, l, s)
 	f, err := l.Fencings()
 	s.Fencings = len(f)

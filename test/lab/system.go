@@ -28,7 +28,7 @@ func PackagedAgents() []string { return slices.Clone(packagedAgents) }
 // address of the clients are the same for all systems; so are the faults.
 type system interface {
 	packages() []string                          // of Debian, beyond those of every tree
-	services() string                            // what a node starts when it is powered, see servicesMain
+	services(p plan, n Node) string              // what a machine starts when it is powered, see servicesMain
 	equip(l *Lab, n Node) error                  // writes a node's configuration
 	steps(l *Lab) []step                         // brings it up, once the databases are there
 	look(ctx context.Context, l *Lab, s *Status) // adds what its own tools say
@@ -84,7 +84,9 @@ func (l *Lab) Settings() map[string]string {
 			s["monitor "+op.Role] = fmt.Sprintf("%s (timeout %s)", ms(op.Interval), ms(op.Timeout))
 		}
 	}
-	maps.Copy(s, c.RscMeta)
+	for _, more := range []map[string]string{c.RscMeta, c.Props, c.Params} {
+		maps.Copy(s, more)
+	}
 	if c.Agent == AgentShell {
 		for _, name := range []string{"rep_mode", "restart_on_promote", "xlog_check_count"} {
 			s[name] = l.ResourceParams()[name]

@@ -16,9 +16,6 @@ import (
 	"time"
 )
 
-// DefaultSuite is the Debian release of the nodes unless told.
-const DefaultSuite = "bookworm"
-
 // treeRecipe is part of a tree's name in the cache: raise it when the steps
 // below change, so that trees made by the old steps are not taken for new ones.
 const treeRecipe = "1"
@@ -43,7 +40,7 @@ func treeDir(suite string, more []string) string {
 // packages it is a tree of its own, so that the usual one does not grow.
 func Tree(ctx context.Context, suite string, progress func(string), more ...string) (string, error) {
 	if !suiteRule.MatchString(suite) {
-		return "", fmt.Errorf("suite %q: expected the name of a Debian release, such as %s", suite, DefaultSuite)
+		return "", fmt.Errorf("suite %q: expected the name of a Debian release, such as %s", suite, DefaultSuite())
 	}
 	dir := treeDir(suite, more)
 	if exists(dir) {
@@ -63,7 +60,7 @@ func Tree(ctx context.Context, suite string, progress func(string), more ...stri
 	if missing := sandboxRequirements(dir); len(missing) > 0 {
 		return "", requirementsError(missing)
 	}
-	b := &treeBuild{suite: suite, dir: dir + ".tmp", packages: slices.Concat(treePackages, more), say: quiet(progress)}
+	b := &treeBuild{suite: suite, dir: dir + ".tmp", more: more, say: quiet(progress)}
 	if err := b.run(ctx); err != nil {
 		_ = os.RemoveAll(b.dir)
 		return "", fmt.Errorf("making the Debian tree of %s: %w", suite, err)
@@ -76,7 +73,7 @@ func Tree(ctx context.Context, suite string, progress func(string), more ...stri
 
 type treeBuild struct {
 	suite, dir string
-	packages   []string
+	more       []string // packages beyond the lab's own
 	say        func(string)
 }
 
@@ -87,18 +84,14 @@ func (b *treeBuild) run(ctx context.Context) error {
 	}
 	b.say(fmt.Sprintf("making the Debian tree of %s once, 0.8 GB in %s", b.suite, cacheRoot()))
 	apt := hostAPT(ctx)
-	args := []string{"--variant=minbase", b.suite, b.dir}
-	if apt.mirror != "" {
-		args = append(args, apt.mirror)
-	}
-	if err := b.step(ctx, apt.env(), "debootstrap", args...); err != nil {
+	if err := b.base(ctx, apt); err != nil {
 		return err
 	}
 	secrets, err := b.prepare(apt)
 	if err != nil {
 		return err
 	}
-	args = append([]string{"-c", installScript, "sh", b.dir}, b.packages...)
+	args := slices.Concat([]string{"-c", installScript, "sh", b.dir}, treePackages, b.more)
 	if err := b.step(ctx, append(apt.env(), "DEBIAN_FRONTEND=noninteractive", "LC_ALL=C.UTF-8"), "/bin/sh", args...); err != nil {
 		return err
 	}
@@ -109,6 +102,22 @@ func (b *treeBuild) run(ctx context.Context) error {
 	}
 	b.say(fmt.Sprintf("tree of %s made in %.0f s", b.suite, time.Since(start).Seconds()))
 	return nil
+}
+
+// base makes what the packages are installed into. A copy of the usual tree has most of them already.
+func (b *treeBuild) base(ctx context.Context, apt aptSettings) error {
+	if len(b.more) > 0 {
+		usual, err := Tree(ctx, b.suite, b.say)
+		if err != nil {
+			return err
+		}
+		return b.step(ctx, nil, "cp", "--archive", "--reflink=auto", usual, b.dir)
+	}
+	args := []string{"--variant=minbase", b.suite, b.dir}
+	if apt.mirror != "" {
+		args = append(args, apt.mirror)
+	}
+	return b.step(ctx, apt.env(), "debootstrap", args...)
 }
 
 // installScript is given the tree and the packages.
@@ -264,12 +273,8 @@ func aptValue(dump, key string) string {
 // hostMirror is the mirror of the host's own release. It serves other releases
 // of the same distribution just as well.
 func hostMirror() string {
-	osRelease, err := os.ReadFile("/etc/os-release")
-	if err != nil || !regexp.MustCompile(`(?m)^ID="?debian"?$`).Match(osRelease) {
-		return ""
-	}
-	m := regexp.MustCompile(`(?m)^VERSION_CODENAME="?(\w+)"?$`).FindSubmatch(osRelease)
-	if m == nil {
+	suite := hostSuite()
+	if suite == "" {
 		return ""
 	}
 	for _, f := range append([]string{"/etc/apt/sources.list"}, glob("/etc/apt/sources.list.d/*.list", "/etc/apt/sources.list.d/*.sources")...) {
@@ -277,7 +282,7 @@ func hostMirror() string {
 		if err != nil {
 			continue
 		}
-		if mirror := mirrorIn(string(text), string(m[1])); mirror != "" {
+		if mirror := mirrorIn(string(text), suite); mirror != "" {
 			return mirror
 		}
 	}

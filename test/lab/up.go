@@ -119,7 +119,7 @@ func (l *Lab) build(ctx context.Context) error {
 }
 
 func (l *Lab) startNodes(ctx context.Context) error {
-	if err := os.MkdirAll(filepath.Join(l.dir, "bin"), 0o755); err != nil {
+	if err := errors.Join(os.MkdirAll(filepath.Join(l.dir, "bin"), 0o755), os.MkdirAll(sharedDir(l.dir), 0o755)); err != nil {
 		return err
 	}
 	if err := copySelf(l.helper()); err != nil {
@@ -135,7 +135,7 @@ func (l *Lab) startNodes(ctx context.Context) error {
 	if err := l.startPowerd(); err != nil {
 		return err
 	}
-	return l.eachNode(func(n Node) error {
+	return each(l.plan.machines(), func(n Node) error {
 		if err := l.Boot(ctx, n.Name); err != nil {
 			return err
 		}

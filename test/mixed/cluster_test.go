@@ -45,10 +45,7 @@ func newCluster(t *testing.T, other string, config lab.Config, states int) *clus
 	t.Cleanup(cancel)
 	ctx, cancel = context.WithTimeout(ctx, lab.Patience(time.Duration(states)*stateBound))
 	t.Cleanup(cancel)
-	config.Name, config.Sync, config.Tied = os.Getenv("PGSQLMS_LAB"), true, true
-	if config.Suite == "" {
-		config.Suite = os.Getenv("PGSQLMS_SUITE")
-	}
+	config.Name, config.Sync, config.Tied, config.RestToken = os.Getenv("PGSQLMS_LAB"), true, true, true
 	if config.Name == "" {
 		config.Name = fmt.Sprintf("m%d", os.Getpid()%1_000_000)
 	}

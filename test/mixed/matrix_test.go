@@ -18,6 +18,7 @@ func TestUpgradeAndDowngrade(t *testing.T) {
 	c := newOlder(t, 5)
 	c.thereAndBack(func() {
 		c.survives()
+		c.allTell()
 		c.waits()
 	})
 }

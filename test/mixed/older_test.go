@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -24,6 +25,26 @@ func TestUpgradeHalfWay(t *testing.T) {
 	c := newOlder(t, 1)
 	c.exchange(c.with(c.other), newest)
 	c.survives()
+	c.allTell()
+}
+
+// allTell has the commands of each node read what both agents have written: record, attributes and journal.
+func (c *cluster) allTell() {
+	c.t.Helper()
+	primary, err := c.Primary(c.ctx)
+	require.NoError(c.t, err)
+	for _, n := range c.Nodes() {
+		for command, field := range map[string]string{"status": "upstream", "history": "to"} {
+			names := regexp.MustCompile(`"` + field + `": *"` + primary + `"`)
+			require.NoError(c.t, lab.Await(c.ctx, lab.Patience(time.Minute), time.Second, func(ctx context.Context) error {
+				said, err := c.Run(ctx, n.Name, c.Agent(), command, "--output", "json")
+				if err == nil && !names.MatchString(said) {
+					err = fmt.Errorf("%s is not named in %s", primary, said)
+				}
+				return err
+			}), "%s of %s", command, c.has[n.Name])
+		}
+	}
 }
 
 // newOlder is a cluster of the last release.

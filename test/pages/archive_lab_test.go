@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/test/lab"
+	"pgsqlms/test/released"
 )
 
 // store is the machine with the archive. Its PostgreSQL is never the primary.
@@ -26,6 +28,8 @@ type archiveTool struct {
 	backup  string // there
 	restore string // there: makes $new from the backup, to be recovered up to $target
 	after   string // there: before a restore
+	cron    string // there: again and again
+	refuses bool   // a file that it has
 }
 
 // With Postgres' own settings a restored server needs where its WAL is, and where to stop.
@@ -38,7 +42,7 @@ touch $new/recovery.signal`
 
 var archiveTools = []archiveTool{
 	{
-		name:    "test and cp",
+		name: "test and cp", refuses: true,
 		set:     `su postgres -c 'mkdir -p /var/lib/postgresql/archive'`,
 		command: `ssh ` + store + ` "test ! -f archive/%f && cat > archive/%f.part && mv archive/%f.part archive/%f" < %p`,
 		backup:  `su postgres -c "pg_basebackup -h $vip -U replicator -D /var/lib/postgresql/backup -c fast"`,
@@ -85,11 +89,37 @@ archiver = on
 END`,
 		command: `barman-wal-archive -U barman ` + store + ` main %p`,
 		backup:  `su barman -c 'barman cron; barman switch-wal --force --archive main; barman backup --wait main'`,
+		cron:    `su barman -c 'barman archive-wal main'`, // until then it refuses a file that it has
 		after:   `su barman -c 'barman archive-wal main'`,
-		restore: `su barman -c "barman recover --get-wal --target-tli latest --target-time '$target' --target-action promote main latest /var/lib/barman/new"
-mv /var/lib/barman/new $new; sed -i 's,sudo -u barman,ssh barman@` + store + `,' $new/postgresql.auto.conf`,
+		restore: barmanRecover,
+	},
+	{
+		name: "Barman with a slot",
+		set: `cat > /etc/barman.d/main.conf <<END
+[main]
+backup_directory = /var/lib/barman/streamed
+description = main
+conninfo = host=$vip user=postgres dbname=postgres
+streaming_conninfo = host=$vip user=replicator
+backup_method = postgres
+streaming_archiver = on
+slot_name = barman
+create_slot = auto
+END`,
+		command: "true",
+		// Its receiver is ended then, and misses all that follows until the failover is over.
+		backup:  barmanStreams + `su barman -c 'rm -f ~/streamed/incoming/*; barman backup --wait main; barman receive-wal --stop main'`,
+		after:   barmanStreams,
+		restore: barmanRecover,
 	},
 }
+
+// barmanStreams does what cron does, until Barman has all WAL.
+const barmanStreams = `su barman -c 'for try in 1 2 3 4; do barman cron; barman switch-wal --force --archive --archive-timeout 15 main && exit; done; exit 1'
+`
+
+const barmanRecover = `su barman -c "barman recover --get-wal --target-tli latest --target-time '$target' --target-action promote main latest /var/lib/barman/new"
+mv /var/lib/barman/new $new; sed -i 's,sudo -u barman,ssh barman@` + store + `,' $new/postgresql.auto.conf`
 
 // The archiver is held up, the primary writes, and its node is lost. What had not been archived by then is in the archive after the
 // failover: a restore from there reaches a moment before and one after it.
@@ -101,18 +131,72 @@ func TestArchiveHasNoHole(t *testing.T) {
 	r.firstIsPrimary()
 	r.as("n1", "crm_resource --ban -r "+lab.CloneResource+" --promoted --node "+store+" || crm_resource --ban -r "+lab.CloneResource+" --master --node "+store)
 	r.letIn()
+	t.Run("diverged", r.rejoinArchives)
 	for _, tool := range archiveTools {
 		t.Run(tool.name, func(t *testing.T) { r.hasNoHole(t, tool) })
 	}
-	t.Run("diverged", r.rejoinArchives)
+	t.Run("PostgreSQL alone", r.hasAHole)
+}
+
+// hasAHole has the same happen under the first release, which leaves the archive to PostgreSQL.
+func (r *reader) hasAHole(t *testing.T) {
+	r.within(t)
+	first := filepath.Join(t.TempDir(), "pgsqlms")
+	require.NoError(t, released.Build(r.ctx, released.First, first))
+	require.NoError(t, r.InstallAgent(first))
+	r.archiveBy(archiveTools[0])
+	old := r.primary(t)
+	r.as(old, "touch /tmp/hold")
+	var held []string
+	for range 4 {
+		name, err := r.SQL(r.ctx, old, "begin; create table held (); drop table held; commit; select pg_walfile_name(pg_switch_wal())")
+		require.NoError(t, err)
+		held = append(held, name)
+	}
+	_, err := r.SQL(r.ctx, old, "create table received ()") // a standby has them all
+	require.NoError(t, err)
+	require.NoError(t, r.KillNode(r.ctx, old))
+	require.NoError(t, r.await([]string{"elsewhere " + old}))
+	now, err := r.Primary(r.ctx)
+	require.NoError(t, err)
+	later, err := r.SQL(r.ctx, now, "select pg_walfile_name(pg_switch_wal())")
+	require.NoError(t, err)
+	require.NoError(t, lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
+		_, err := r.Run(ctx, store, "test", "-f", "/var/lib/postgresql/archive/"+later)
+		return err
+	}))
+	for _, name := range held {
+		r.as(store, "test ! -e /var/lib/postgresql/archive/"+name)
+	}
+	t.Logf("the archive has %s, and lacks %v", later, held)
+}
+
+// within has failures count for a subtest, until it ends.
+func (r *reader) within(t *testing.T) {
+	outer := r.t
+	r.t = t
+	t.Cleanup(func() { r.t = outer })
+}
+
+// archivesAgain gives the archive a segment that it has.
+func (r *reader) archivesAgain(tool archiveTool, primary string) {
+	name, err := r.SQL(r.ctx, primary, "select last_archived_wal from pg_stat_archiver")
+	require.NoError(r.t, err)
+	line := strings.NewReplacer("%p", "pg_wal/"+name, "%f", name).Replace(tool.command)
+	require.NoError(r.t, lab.Await(r.ctx, askBound, time.Second, func(ctx context.Context) error { // pgBackRest takes one at a time
+		r.as(store, tool.cron)
+		res, err := r.Exec(ctx, primary, lab.ExecOptions{Dir: r.PGData()}, "su", "postgres", "-c", line)
+		if err == nil && tool.refuses != (res.Code != 0) {
+			err = fmt.Errorf("exit code %d: %s%s", res.Code, res.Stdout, res.Stderr)
+		}
+		return err
+	}))
 }
 
 // rejoinArchives has a primary write what no other node gets, and what it cannot archive. It comes back diverged, and rejoin gives that
 // to the archive before it changes the data.
 func (r *reader) rejoinArchives(t *testing.T) {
-	outer := r.t
-	r.t = t
-	defer func() { r.t = outer }()
+	r.within(t)
 	r.archiveBy(archiveTools[0])
 	old, err := r.Primary(r.ctx)
 	require.NoError(t, err)
@@ -166,9 +250,7 @@ func (r *reader) letIn() {
 }
 
 func (r *reader) hasNoHole(t *testing.T, tool archiveTool) {
-	outer := r.t
-	r.t = t
-	defer func() { r.t = outer }()
+	r.within(t)
 	r.archiveBy(tool)
 	old, err := r.Primary(r.ctx)
 	require.NoError(t, err)
@@ -190,7 +272,8 @@ func (r *reader) hasNoHole(t *testing.T, tool archiveTool) {
 		return at
 	}
 	write("archived")
-	r.archived(old)
+	r.archived(tool, old)
+	r.archivesAgain(tool, old)
 	r.as(old, "touch /tmp/hold")
 	for n := range 4 {
 		write(fmt.Sprintf("held up %d", n))
@@ -206,7 +289,7 @@ func (r *reader) hasNoHole(t *testing.T, tool archiveTool) {
 	write("after the last moment")
 	now, err := r.Primary(r.ctx)
 	require.NoError(t, err)
-	r.archived(now)
+	r.archived(tool, now)
 	r.as(store, tool.after)
 	require.Equal(t, "archived,held up 0,held up 1,held up 2,held up 3", r.restored(tool, before))
 	require.Equal(t, "archived,held up 0,held up 1,held up 2,held up 3,after the first moment,after the failover", r.restored(tool, after))
@@ -220,14 +303,16 @@ func (r *reader) words(script string) string {
 // unarchivedSQL names what a primary has completed, on whatever timeline, and the archive has not.
 const unarchivedSQL = `select string_agg(w.name, ' ' order by w.name) from pg_ls_waldir() w
 where w.name ~ '^[0-9A-F]{24}$' and w.name < pg_walfile_name(pg_current_wal_lsn())
+  and not exists (select from pg_ls_waldir() l where l.name > w.name and substr(l.name, 9) = substr(w.name, 9)) -- its timeline was left
   and not exists (select from pg_ls_archive_statusdir() s where s.name = w.name || '.done')`
 
 // archived waits until the archive has all that a primary has written.
-func (r *reader) archived(primary string) {
+func (r *reader) archived(tool archiveTool, primary string) {
 	r.t.Helper()
 	_, err := r.SQL(r.ctx, primary, "select pg_switch_wal()")
 	require.NoError(r.t, err)
-	err = lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
+	err = lab.Await(r.ctx, stateBound, 4*time.Second, func(ctx context.Context) error {
+		r.as(store, tool.cron)
 		left, err := r.SQL(ctx, primary, unarchivedSQL)
 		if err == nil && left != "" {
 			err = errors.New("not archived: " + left)

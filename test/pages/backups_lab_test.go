@@ -16,6 +16,8 @@ import (
 // vault is the machine with the backups.
 const vault = "n4"
 
+const localRepository = "pgBackRest without a backup machine"
+
 // pgBackRest and Barman, set up as the page says, archive from and back up whichever node is the primary. A standby is made from
 // each of their backups.
 func TestBackups(t *testing.T) {
@@ -25,13 +27,16 @@ func TestBackups(t *testing.T) {
 	})
 	r.firstIsPrimary()
 	r.servesBackups()
-	for _, one := range []struct{ task, restores string }{{"pgBackRest", "pgBackRest"}, {"Barman with rsync", "Barman"}, {"Barman with a slot", ""}} {
+	for _, one := range []struct{ task, restores string }{
+		{"pgBackRest", "pgBackRest"}, {localRepository, "pgBackRest"}, {"Barman with rsync", "Barman"}, {"Barman with a slot", ""},
+	} {
 		t.Run(one.task, func(t *testing.T) {
-			outer := r.t
-			r.t = t
-			defer func() { r.t = outer }()
+			r.within(t)
 			if one.restores == "" {
 				r.archivesNothing()
+			}
+			if r.primary(t) != "n1" { // where the page has it
+				require.NoError(t, r.takesRole(r.ctx, "n1"))
 			}
 			r.tryTask("backups.md", one.task)
 			r.backUp(one.task)
@@ -57,23 +62,47 @@ func (r *reader) archivesNothing() {
 	for _, n := range r.Nodes() {
 		r.as(n.Name, `echo "archive_command = 'true'" >> /etc/postgresql/15/main/postgresql.conf; su postgres -c "psql -qAtc 'select pg_reload_conf()'"`)
 	}
+	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) error { // one may be on its way
+		_, err := r.Run(ctx, r.primary(r.t), "/bin/sh", "-c", "! ls "+r.PGData()+"/pg_wal/archive_status/*.ready")
+		return err
+	}))
 	r.as(vault, "rm -f /var/lib/barman/main/incoming/*")
 }
 
 // backUp does what is done every night, against whoever is the primary: it may take a while to have an archive again.
 func (r *reader) backUp(task string) {
 	r.t.Helper()
+	if task == localRepository {
+		r.backUpLocally()
+		return
+	}
 	script := "su - postgres -c 'pgbackrest --stanza=main backup'"
 	if strings.HasPrefix(task, "Barman") {
 		script = "su - barman -c 'barman cron; barman switch-wal --force --archive main; barman check main && barman backup --wait main'"
 	}
 	var said string
 	err := lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) (err error) {
-		said, err = r.Run(ctx, vault, "/bin/sh", "-c", script)
+		if said, err = r.Run(ctx, vault, "/bin/sh", "-c", script); err != nil {
+			r.t.Log(said, err)
+		}
 		return err
 	})
 	require.NoError(r.t, err)
 	r.t.Log(lastLine(said))
+}
+
+// backUpLocally has every node run the page's nightly job, and wants one backup more.
+func (r *reader) backUpLocally() {
+	r.t.Helper()
+	primary := r.primary(r.t)
+	backups := func() int {
+		said, err := r.Run(r.ctx, primary, "su", "-", "postgres", "-c", "pgbackrest info --output=json")
+		require.NoError(r.t, err)
+		return strings.Count(said, `"label":`)
+	}
+	before := backups()
+	r.tryTask("backups.md", localRepository)
+	require.Equal(r.t, before+1, backups())
 }
 
 // standbyFromBackup makes a new copy without the primary: in a new directory, and in the old one.

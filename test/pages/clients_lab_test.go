@@ -53,6 +53,15 @@ func TestClients(t *testing.T) {
 		r.awaitHealth("n1")
 		r.scraped("n1")
 	})
+	t.Run("maintenance without Pacemaker", func(t *testing.T) {
+		r.as("n1", "crm_attribute --name maintenance-mode --update true")
+		require.NoError(t, lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
+			_, err := r.Run(ctx, "n1", "sh", "-c", `curl -s http://n1:8008/patroni | grep '"pause":true'`)
+			return err
+		}))
+		r.as("n1", "systemctl stop pacemaker; pkill -KILL -f '^/usr/sbin/pgsqlms http$'") // as after its ten minutes
+		r.awaitHealth("n1")
+	})
 }
 
 // gaps has clients write by each way while something befalls the cluster, and tells for how long they could not.

@@ -69,7 +69,7 @@ type reader struct {
 // newReader brings up a lab of its own.
 func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	t.Setenv("PGPASSWORD", password) // for the lab's own questions to the databases
-	ctx, cancel := context.WithTimeout(interrupted, testBound)
+	ctx, cancel := context.WithTimeout(interrupted, lab.Patience(testBound))
 	t.Cleanup(cancel)
 	agent, err := filepath.Abs("../../bin/pgsqlms")
 	require.NoError(t, err)
@@ -95,13 +95,19 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 		"fence_ipmilan ip=10.0.0.1 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab",
 		"fence_ipmilan ip=10.0.0.2 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab",
 		"fence_ipmilan ip=10.0.0.3 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab"}
+	for _, name := range []string{"postgresql/15", "postgresql-15", "postgresql@15", "pgsql-15", "pgsql/15", "15/main", "15/new", "15 main", "15 new"} {
+		r.pair = append(r.pair, name, strings.Replace(name, "15", r.major(), 1))
+	}
 	r.here = strings.NewReplacer(r.pair...)
 	for _, n := range l.Nodes() {
-		require.NoError(t, l.WriteFile(n.Name, "/usr/bin/systemctl", []byte(systemctl), 0o755, ""))
+		require.NoError(t, l.WriteFile(n.Name, "/usr/bin/systemctl", []byte(r.here.Replace(systemctl)), 0o755, ""))
 	}
 	require.NoError(t, l.InstallAgent(agent))
 	return r
 }
+
+// major is the version of the nodes' PostgreSQL. The pages have 15.
+func (r *reader) major() string { return filepath.Base(filepath.Dir(r.PGBin())) }
 
 // end keeps the logs of a test that failed, and takes the lab away.
 func (r *reader) end() {
@@ -131,7 +137,7 @@ func (r *reader) debian() {
 // enterpriseLinux leaves Enterprise Linux's paths, behind which are Debian's programs, no cluster, and pcsd.
 func (r *reader) enterpriseLinux() {
 	for _, n := range r.Nodes() {
-		require.NoError(r.t, r.WriteFile(n.Name, "/usr/pgsql-15/bin/postgresql-15-setup", []byte(setupEL), 0o755, ""))
+		require.NoError(r.t, r.WriteFile(n.Name, r.here.Replace("/usr/pgsql-15/bin/postgresql-15-setup"), []byte(r.here.Replace(setupEL)), 0o755, ""))
 		r.as(n.Name, "rm -rf /var/lib/postgresql/* /etc/postgresql; "+
 			"for f in /usr/lib/postgresql/15/bin/*; do ln -s $f /usr/pgsql-15/bin/; done; "+
 			"install -d -o postgres -g postgres /var/lib/pgsql /var/lib/pgsql/15; "+
@@ -143,7 +149,7 @@ func (r *reader) enterpriseLinux() {
 // as runs a script on a node that has to succeed, and is no page's.
 func (r *reader) as(node, script string) {
 	r.t.Helper()
-	res, err := r.Exec(r.ctx, node, lab.ExecOptions{}, "/bin/sh", "-ec", script)
+	res, err := r.Exec(r.ctx, node, lab.ExecOptions{}, "/bin/sh", "-ec", r.here.Replace(script))
 	require.NoError(r.t, err)
 	require.Zero(r.t, res.Code, "on %s: %s\n%s%s", node, script, res.Stdout, res.Stderr)
 }
@@ -157,9 +163,7 @@ func (r *reader) try(page string) {
 // tryTask goes through what stands under one heading.
 func (r *reader) tryTask(page, task string) {
 	r.t.Helper()
-	found := false
-	r.tryAbout(page, func(t string) bool { found = found || t == task; return t == task })
-	require.True(r.t, found, "docs/%s has no task %q with steps", page, task)
+	r.tryAbout(page, func(t string) bool { return t == task })
 }
 
 // tryAbout goes through those parts of a page whose heading it is told to.
@@ -167,10 +171,9 @@ func (r *reader) tryAbout(page string, about func(task string) bool) {
 	r.t.Helper()
 	steps, err := parse(read(r.t, "docs/"+page))
 	require.NoError(r.t, err)
+	steps = slices.DeleteFunc(steps, func(s step) bool { return !about(s.task) })
+	require.NotEmpty(r.t, steps, "docs/%s has no such task with steps", page)
 	for _, s := range steps {
-		if !about(s.task) {
-			continue
-		}
 		start := time.Now()
 		err := r.do(s)
 		if err == nil && s.kind != "shows" {
@@ -417,9 +420,10 @@ start() {
 			n=$((n + 1)); [ $n -lt 60 ] || exit 1; sleep 0.5
 		done ;;
 	pgsqlms-http.socket) # as the units say
+		install -d -o postgres -m 0700 /run/pgsqlms-http
 		setsid sh -c 'while :; do
 			setpriv --reuid postgres --regid postgres --groups postgres,haclient --bounding-set=-all --no-new-privs \
-				systemd-socket-activate -l 8008 /usr/sbin/pgsqlms http
+				systemd-socket-activate -E RUNTIME_DIRECTORY=/run/pgsqlms-http -l 8008 /usr/sbin/pgsqlms http
 			sleep 1
 		done' >/dev/null 2>&1 </dev/null & ;;
 	haproxy) haproxy -D -f /etc/haproxy/haproxy.cfg ;;

@@ -22,6 +22,7 @@ func TestMajorUpgradeOfPostgreSQL(t *testing.T) {
 	r.here = strings.NewReplacer(slices.Concat([]string{
 		"/usr/lib/postgresql/15/bin/pg_upgrade -B /usr/lib/postgresql/15/bin", "/usr/lib/postgresql/17/bin/pg_upgrade -B /usr/lib/postgresql/17/bin",
 		"bindir=/usr/lib/postgresql/15/bin", "bindir=/usr/lib/postgresql/17/bin",
+		"postgresql/15/new", "postgresql/17/main", "postgresql@15-new", "postgresql@17-main", "postgresql-15-new", "postgresql-17-main",
 		"15/new", "17/main", "15 new", "17 main", "15-new", "17-main",
 	}, r.pair)...)
 	r.tryTask("cookbook.md", "Major upgrade of PostgreSQL")

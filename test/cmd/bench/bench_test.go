@@ -115,7 +115,7 @@ func TestParse(t *testing.T) {
 	assert.Equal(t, "patroni on trixie at 25 %", o.agents[2].peer("patroni"))
 	for _, args := range [][]string{
 		{"-cpu", "0"}, {"-cpu", "101"}, {"-settings", "other"}, {"-instances", "0"}, {"-nodes", "x"}, {"-detection", "2s"}, {"-detection", "3500ms"}, {"-dirty-mb", "0"},
-		{"-turns", "4"}, {"-turns", "0"}, {"-turns", "x"}, {"-agents", "paf,paf"}, {"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-what", ""}, {"rest"}, {"-unknown"},
+		{"-turns", "4"}, {"-turns", "0"}, {"-turns", "x"}, {"-patience", "0"}, {"-head-start", "1500ms"}, {"-agents", "paf,paf"}, {"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-what", ""}, {"rest"}, {"-unknown"},
 	} {
 		_, err := parse(args, io.Discard)
 		assert.Error(t, err, "%v", args)
@@ -160,6 +160,13 @@ func sampleReport() *report {
 		gap := 1 + 0.1*float64(nodes-2)
 		r.Growth = append(r.Growth, faultFigures{What: whatSwitchover, Agent: "pgsqlms", Nodes: nodes, Measured: true, Gap: gap,
 			Split: map[string]float64{"notify": gap / 2, "stop": gap / 2}})
+	}
+	r.TwoNodes = []twoNodesFigures{
+		{Run: 1, Turn: 1, What: "standby-lost", Agent: "pgsqlms", Before: "n1", After: "n1", Judged: true, Steps: []stepFigure{{scenario.StepFault, true, 3.25}}},
+		{Run: 1, Turn: 1, What: "standby-lost", Agent: "paf", Before: "n1", After: "n1", Judged: true,
+			Steps: []stepFigure{{scenario.StepFault, false, 60.01}, {scenario.StepBothBack, true, 12.5}}},
+		{Run: 1, Turn: 1, What: "network-cut", Agent: "paf", Before: "n1", Steps: []stepFigure{{scenario.StepFault, false, 60.01}}, Error: "not whole"},
+		{Run: 1, Turn: 1, What: "primary-lost", Agent: "paf", Error: "never ready"},
 	}
 	for i := range r.Faults {
 		r.Faults[i].Run, r.Faults[i].Turn = 1, max(1, r.Faults[i].Turn)

@@ -13,6 +13,8 @@
 //     min, 10 GB of disk, 13 GB of memory (-dirty-mb scales both)
 //   - bin/bench -what light -settings equal -n 3: once more with detection made equal; 40 min
 //   - bin/bench -what instances -n 1 -agents bin/pgsqlms,paf: 1, 5, 10, 20 instances on one node; 12 min
+//   - bin/bench -what two-nodes -n 1 -agents bin/pgsqlms,paf,pgsql,patroni: a cluster of two nodes that loses one, both, or the
+//     network between them; 10 min an agent
 //   - bin/bench -what growth -n 3 -agents bin/pgsqlms,paf -for 3h: 2, 3, 5, 8 nodes; 50 min an agent
 //
 // -json FILE saves every single figure, -markdown FILE what is printed, -svg FILE a plot of the write gaps, which names
@@ -208,6 +210,27 @@
 // asynchronous replication (of two nodes one would be left, with nobody to confirm its commits), and prints the gap,
 // the part of it that is the election (notify, agent, promote, cluster), and what each node more costs: the slope of
 // the line of least squares through the medians.
+//
+// # Two nodes
+//
+// -what two-nodes plays what a third node is spared: the standby's node is lost, the primary's, both in each order, and the network
+// between them, each on a cluster that is whole. Beside the client at the VIP one writes to each node's own address: that shows two
+// primaries. Replication is synchronous as each system has it for two nodes: this agent with sync=prefer, Patroni with
+// synchronous_mode, ocf:heartbeat:pgsql with rep_mode=sync. PAF has nothing for it, and keeps ANY 1. After a failover its old primary
+// does not start until a person has given it new data, which is not played: how long that takes is the data's size.
+//
+//   - A node that is lost stays without power, also when it is fenced, until writes are acknowledged again, or for -patience at
+//     most. The node that is left writes for 5 s more, so that there is something to lose.
+//   - When both are lost, the one that was lost last has the newest data. Once it gets its power back first, and once (-stale) the
+//     other one does; the second follows after -patience, if nobody can write by then. With ocf:heartbeat:pgsql a person removes the
+//     lock that it leaves where the primary was, if that is still so.
+//   - When the network between the nodes is cut, clients reach both for 30 s more. What is fenced meanwhile boots into that.
+//
+// Under Pacemaker corosync has two_node, and so wait_for_all: a node that boots alone waits for the other one, whatever the agent. The
+// fencing of the primary's node is delayed (priority-fencing-delay, -head-start), so that not each node fences the other. The
+// default, 15 s, is the cookbook's, and part of each gap in which the primary is lost. Patroni's etcd is one member on a third host
+// that is never lost: with one on each node there would be no majority without the other node. A third host for corosync's quorum
+// (corosync-qnetd) would be the same for Pacemaker; it is not measured.
 //
 // # Budgets
 //

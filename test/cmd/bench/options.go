@@ -37,11 +37,12 @@ var (
 	heavy = []string{whatSwitchoverLoad, whatKillPGDirty, whatKillNodeClean, whatKillNodeDirty, whatKillNodeBacklog}
 	// apart are what needs clusters of its own kind.
 	apart      = []string{whatInstances, whatGrowth}
-	everything = slices.Concat(light, heavy, apart)
+	twoNodes   = whatsOf(twoNodesFaults)
+	everything = slices.Concat(light, heavy, apart, twoNodes)
 )
 
 // groups are the short names for several things.
-var groups = map[string][]string{"light": light, "heavy": heavy, "all": everything}
+var groups = map[string][]string{"light": light, "heavy": heavy, "two-nodes": twoNodes, "all": everything}
 
 // Settings that an agent is measured with.
 const (
@@ -111,6 +112,8 @@ type options struct {
 	suite     string
 	name      string
 	sync      bool
+	patience  time.Duration // with writes, where two nodes are lost
+	headStart time.Duration // of the primary's node, where each of two fences the other
 }
 
 func parse(args []string, stderr io.Writer) (options, error) {
@@ -119,7 +122,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&from, "from", "", "comma-separated: files that -json wrote; measure nothing, and print and save what is in all of them")
-	flags.StringVar(&what, "what", "light", "comma-separated, of "+strings.Join(everything, ", ")+"; or light (the first four), heavy (the next four), all")
+	flags.StringVar(&what, "what", "light", "comma-separated, of "+strings.Join(everything, ", ")+"; or light (the first four), heavy (the next five), two-nodes (the last seven), all")
 	flags.IntVar(&o.n, "n", 3, "turns for each agent: so many of each fault")
 	flags.StringVar(&turns, "turns", "", "comma-separated: play only these of the -n turns, and the others in another run; all unless given")
 	flags.IntVar(&o.monitors, "monitors", 10, "monitors in each turn, for each role")
@@ -135,11 +138,9 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags.IntVar(&o.replayMB, "replay-mb", 3072, "WAL that the primary of "+whatKillPGDirty+" has to replay")
 	flags.StringVar(&instances, "instances", "1,5,10,20", "how many instances on one node")
 	flags.StringVar(&nodes, "nodes", "2,3,5,8", "how many nodes")
-	flags.StringVar(&o.json, "json", "", "write all figures to this file, anew after each; the directory is made")
-	flags.StringVar(&o.markdown, "markdown", "", "write what is printed to this file, too")
-	flags.StringVar(&o.svg, "svg", "", "plot the write gaps to this file")
-	flags.StringVar(&o.logs, "logs", "", "keep the nodes' logs of turns that failed below this directory")
-	flags.StringVar(&o.suite, "suite", lab.DefaultSuite, "the Debian release that the nodes run")
+	o.twoNodesFlags(flags)
+	o.outputFlags(flags)
+	flags.StringVar(&o.suite, "suite", lab.DefaultSuite(), "the Debian release that the nodes run")
 	flags.StringVar(&o.name, "name", "bench", "the lab's name")
 	flags.BoolVar(&o.sync, "sync", true, "synchronous replication, ANY 1")
 	if err := flags.Parse(args); err != nil {
@@ -166,10 +167,25 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	return o, errors.Join(errs[:]...)
 }
 
+func (o *options) twoNodesFlags(flags *flag.FlagSet) {
+	flags.DurationVar(&o.patience, "patience", time.Minute, "with two-nodes, how long writes are waited for after each step")
+	flags.DurationVar(&o.headStart, "head-start", 15*time.Second, "with two-nodes, priority-fencing-delay: whole seconds, more than a fencing takes")
+}
+
+func (o *options) outputFlags(flags *flag.FlagSet) {
+	flags.StringVar(&o.json, "json", "", "write all figures to this file, anew after each; the directory is made")
+	flags.StringVar(&o.markdown, "markdown", "", "write what is printed to this file, too")
+	flags.StringVar(&o.svg, "svg", "", "plot the write gaps to this file")
+	flags.StringVar(&o.logs, "logs", "", "keep the nodes' logs of turns that failed below this directory")
+}
+
 // bounds refuses numbers that nothing can be measured with.
 func (o options) bounds() error {
 	if min(o.n, o.monitors, o.dirtyMB, o.loadMB, o.backlogMB, o.replayMB) < 1 {
 		return errors.New("-n, -monitors, -dirty-mb, -load-mb, -backlog-mb, -replay-mb: want at least 1")
+	}
+	if o.patience < time.Second || o.headStart < time.Second || o.headStart%time.Second != 0 {
+		return errors.New("-patience, -head-start: want at least 1s, and whole seconds for -head-start")
 	}
 	if o.detection < 3*time.Second || o.detection%time.Second != 0 {
 		return fmt.Errorf("-detection %s: want whole seconds, at least 3: Patroni and etcd take no less", o.detection)
@@ -221,7 +237,7 @@ func chosen(list string) ([]string, error) {
 		case slices.Contains(everything, name):
 			names = append(names, name)
 		default:
-			return nil, fmt.Errorf("-what %q: want some of %s, or light, heavy, all", name, strings.Join(everything, ", "))
+			return nil, fmt.Errorf("-what %q: want some of %s, or light, heavy, two-nodes, all", name, strings.Join(everything, ", "))
 		}
 	}
 	return among(everything, names), nil
@@ -253,7 +269,7 @@ func agentsOf(list, settings, suite string, shares []int) ([]agent, error) {
 					return nil, err
 				}
 				a := agent{Path: found, Settings: kind, CPU: share % 100}
-				if suite != lab.DefaultSuite {
+				if suite != lab.DefaultSuite() {
 					a.Suite = suite
 				}
 				name := filepath.Base(path)

@@ -25,6 +25,7 @@ type report struct {
 	Monitors  []monitorFigures             `json:"monitors"`
 	Instances []instancesFigure            `json:"instances,omitempty"`
 	Growth    []faultFigures               `json:"growth,omitempty"`
+	TwoNodes  []twoNodesFigures            `json:"two_nodes,omitempty"`
 }
 
 // row is one line of the summary: one figure of one agent.
@@ -178,7 +179,7 @@ func (r *report) text() string {
 	}
 	b.WriteString("\n" + scenario.Table(header, cells))
 	for _, text := range []func() string{r.budgetsText, r.lossText, r.coordinatorText, r.splitText, r.spentText, r.instancesText, r.growthText,
-		r.settingsText, r.versionsText, r.preparedText, r.complaintsText} {
+		r.twoNodesText, r.settingsText, r.versionsText, r.preparedText, r.complaintsText, r.twoNodesComplaints} {
 		b.WriteString(text())
 	}
 	return b.String()

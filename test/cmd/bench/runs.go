@@ -172,6 +172,10 @@ func (r *report) join(more report) error {
 		f.Run += before
 		r.Growth = append(r.Growth, f)
 	}
+	for _, f := range more.TwoNodes {
+		f.Run += before
+		r.TwoNodes = append(r.TwoNodes, f)
+	}
 	for _, m := range more.Monitors {
 		m.Run += before
 		r.Monitors = append(r.Monitors, m)

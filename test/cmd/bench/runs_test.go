@@ -62,6 +62,8 @@ func TestRunsAreJoined(t *testing.T) {
 	assert.Equal(t, 2, all.Faults[19].Run)
 	assert.Len(t, all.Monitors, 4)
 	assert.Len(t, all.Growth, 6)
+	assert.Len(t, all.TwoNodes, 8)
+	assert.Equal(t, 2, all.TwoNodes[7].Run)
 	assert.Len(t, all.Instances, 2)
 	_, err = joined(nil, []string{saved, first})
 	assert.ErrorContains(t, err, "is joined already: bench -json a.json")

@@ -27,7 +27,8 @@ func (s *series) run(ctx context.Context) error {
 	parts := []struct {
 		what []string
 		do   func(context.Context, int, agent, []string) []error
-	}{{light, s.turn}, {heavy, s.heavyTurn}, {[]string{whatInstances}, s.instancesTurn}, {[]string{whatGrowth}, s.growthTurn}}
+	}{{light, s.turn}, {heavy, s.heavyTurn}, {[]string{whatInstances}, s.instancesTurn}, {[]string{whatGrowth}, s.growthTurn},
+		{twoNodes, s.twoNodesTurn}}
 	for _, turn := range s.options.turns {
 		for _, part := range parts {
 			for _, a := range s.options.agents {
@@ -222,6 +223,9 @@ func (s *series) measure(ctx context.Context, c *cluster, what string) error {
 			s.report.Monitors = append(s.report.Monitors, sample)
 		}
 		return err
+	}
+	if slices.Contains(twoNodes, what) {
+		return s.playTwoNodes(ctx, c, what)
 	}
 	sample, err := s.play(ctx, c, what)
 	if c.nodes > 0 {

@@ -71,7 +71,7 @@ func TestWithoutTheNodesDebian(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
 	t.Setenv("PGSQLMS_LAB_CACHE", filepath.Join(file, "cache"))
 	var out bytes.Buffer
-	d := &demo{options: options{suite: lab.DefaultSuite}, out: &out, progress: newProgress(&out)}
+	d := &demo{options: options{suite: lab.DefaultSuite()}, out: &out, progress: newProgress(&out)}
 	assert.Equal(t, exitFailed, d.run(t.Context()))
 	assert.Contains(t, out.String(), "Failed: tree cache: ")
 	assert.NotContains(t, out.String(), "write gap")

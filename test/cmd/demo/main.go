@@ -60,7 +60,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags := flag.NewFlagSet("demo", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&o.agent, "agent", "bin/pgsqlms", "the agent to show: a file, or \""+lab.AgentPAF+"\" for PAF's from the Debian package")
-	flags.StringVar(&o.suite, "suite", lab.DefaultSuite, "the Debian release that the nodes run")
+	flags.StringVar(&o.suite, "suite", lab.DefaultSuite(), "the Debian release that the nodes run")
 	flags.StringVar(&o.name, "name", "demo", "the lab's name")
 	if err := flags.Parse(args); err != nil {
 		return o, err

@@ -23,6 +23,8 @@ type options struct {
 	nodes      int
 	rounds     int
 	seed       uint64
+	every      time.Duration
+	wish       string
 	monitor    time.Duration
 	size       faults.Size
 	variant    string
@@ -32,9 +34,11 @@ type options struct {
 	json       string
 	evidence   string
 	suite      string
+	restToken  bool
 	hostList   bool
 	name       string
 	list       bool
+	brief      bool
 }
 
 // comparing says that PAF takes part: what it does wrong is a result, and no failure of the run.
@@ -61,24 +65,17 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	}
 	flags.IntVar(&o.rounds, "n", 1, "how often each scenario is played in each mode")
 	flags.StringVar(&mode, "mode", "both", "sync (ANY 1), async or both")
-	flags.StringVar(&o.keepList, "sync", "", "the agent's parameter sync, "+metadata.SyncStrict+" or "+metadata.SyncPrefer+"; replication is synchronous then")
-	flags.IntVar(&o.nodes, "nodes", 3, "of the cluster; with 2 the random mode only")
 	flags.Uint64Var(&o.seed, "seed", 0, "what chance begins with, and which variant of a scenario is the first; 0: the clock's")
 	flags.StringVar(&agents, "agents", "bin/pgsqlms", "comma-separated: files, or "+lab.AgentPAF+" for PAF's from the Debian package")
-	flags.DurationVar(&o.monitor, "monitor", time.Second, "interval of the promoted role's monitor")
-	flags.IntVar(&o.size.Switchovers, "switchovers", 20, "how many F18 makes")
-	flags.IntVar(&o.size.ReplayMB, "replay", 300, "MB of WAL that F14 leaves to be replayed")
-	flags.IntVar(&o.size.WALMB, "wal", 3000, "MB of WAL since the last checkpoint in F24")
 	flags.StringVar(&o.variant, "variant", "", "only those variants of the scenarios whose name contains this")
 	flags.IntVar(&o.runs, "runs", 0, "the random mode: so many runs, each with a seed of its own, the first with -seed")
 	flags.DurationVar(&o.length, "for", 0, "the random mode: begin no further run after this time")
 	flags.StringVar(&o.failpoints, "failpoints", "bin/pgsqlms-failpoint", "the agent built with -tags failpoint, for "+faults.StepsID)
 	flags.StringVar(&o.json, "json", "", "write the result to this file")
 	flags.StringVar(&o.evidence, "evidence", "", "keep what failed below this directory (default: a new one in the temporary directory)")
-	flags.StringVar(&o.suite, "suite", lab.DefaultSuite, "the Debian release that the nodes run")
-	flags.BoolVar(&o.hostList, "host-list", false, "standbys find the primary by a list of all nodes, and not by the virtual address")
-	flags.StringVar(&o.name, "name", "faults", "the lab's name")
 	flags.BoolVar(&o.list, "list", false, "tell what scenarios there are")
+	o.clusterFlags(flags)
+	o.sizeFlags(flags)
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
@@ -103,6 +100,25 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	return o, err
 }
 
+func (o *options) clusterFlags(flags *flag.FlagSet) {
+	flags.StringVar(&o.keepList, "sync", "", "the agent's parameter sync, "+metadata.SyncStrict+" or "+metadata.SyncPrefer+"; replication is synchronous then")
+	flags.IntVar(&o.nodes, "nodes", 3, "of the cluster; with 2, scenarios that need a second standby are left out")
+	flags.DurationVar(&o.monitor, "monitor", time.Second, "interval of the promoted role's monitor")
+	flags.StringVar(&o.wish, "sync-standbys", "", "the agent's parameter sync_standbys, for the random mode")
+	flags.StringVar(&o.suite, "suite", lab.DefaultSuite(), "the Debian release that the nodes run")
+	flags.BoolVar(&o.hostList, "host-list", false, "no virtual address: standbys and clients find the primary by a list of nodes")
+	flags.StringVar(&o.name, "name", "faults", "the lab's name")
+	flags.BoolVar(&o.restToken, "rest-token", false, "Corosync's token rests sooner, which leaves processors for other labs")
+}
+
+func (o *options) sizeFlags(flags *flag.FlagSet) {
+	flags.DurationVar(&o.every, "every", faults.DefaultEvery, "between two rows of the first writer; more leaves processors for other labs")
+	flags.IntVar(&o.size.Switchovers, "switchovers", 20, "how many F18 makes")
+	flags.IntVar(&o.size.ReplayMB, "replay", 300, "MB of WAL that F14 leaves to be replayed")
+	flags.IntVar(&o.size.WALMB, "wal", 3000, "MB of WAL since the last checkpoint in F24")
+	flags.BoolVar(&o.brief, "brief", false, "one step of "+faults.StepsID+" a round, and at most 3 switchovers and 600 MB of WAL")
+}
+
 // checkBounds looks at the numbers, and at what cannot be asked for together.
 func (o options) checkBounds(named int) error {
 	switch {
@@ -110,8 +126,10 @@ func (o options) checkBounds(named int) error {
 		return fmt.Errorf("-n, -switchovers, -replay and -wal have to be 1 at least, -monitor 1s")
 	case o.random() && (named > 0 || o.runs < 0 || o.length < 0):
 		return fmt.Errorf("-runs %d, -for %s: the random mode takes no names of scenarios, and no negative bounds", o.runs, o.length)
-	case o.nodes < 2, o.nodes == 2 && !o.random():
-		return fmt.Errorf("-nodes %d: the scenarios need three nodes, the random mode two", o.nodes)
+	case o.every <= 0:
+		return fmt.Errorf("-every %s: want more than nothing", o.every)
+	case o.nodes < 2:
+		return fmt.Errorf("-nodes %d: want 2 at least", o.nodes)
 	}
 	return lab.CheckName(o.name)
 }
@@ -128,12 +146,27 @@ func (o *options) complete(ctx context.Context, out io.Writer) error {
 	if o.faults, err = faults.OnlyVariants(o.faults, o.variant); err != nil {
 		return err
 	}
+	if o.brief {
+		o.shorten()
+	}
+	var leftOut []string
+	if o.faults, leftOut = (faults.Shape{Nodes: o.nodes, KeepList: o.keepList}).Playable(o.faults); len(leftOut) > 0 {
+		fmt.Fprintf(out, "left out, because they need another -nodes or -sync: %s\n", strings.Join(leftOut, " "))
+	}
 	for _, agent := range o.agents {
 		if faults.Plays(o.faultsOf(agent), o.modes, o.rounds) > 0 {
 			return nil
 		}
 	}
 	return fmt.Errorf("there is nothing to play of %s in mode %v with %s", strings.Join(faults.IDs(o.faults), " "), o.modes, strings.Join(o.agents, ", "))
+}
+
+// shorten leaves one play of each kind of fault. The WAL is still more than a crashed primary replays where it was.
+func (o *options) shorten() {
+	o.size.Switchovers, o.size.WALMB = min(o.size.Switchovers, 3), min(o.size.WALMB, 600)
+	for i := range o.faults {
+		o.faults[i].Every = false
+	}
 }
 
 // withFailpoints completes F19 with what the agent's own binary says. Where that cannot be had it is left out, and says why; who

@@ -73,7 +73,7 @@ func upFlags(c *call) {
 }
 
 func suiteFlag(c *call) {
-	c.fs.StringVar(&c.opts.cfg.Suite, "suite", lab.DefaultSuite, "Debian release of the nodes")
+	c.fs.StringVar(&c.opts.cfg.Suite, "suite", lab.DefaultSuite(), "Debian release of the nodes")
 }
 
 func waitFlags(c *call) {
