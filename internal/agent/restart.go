@@ -101,7 +101,7 @@ func (a *agent) restartedWithin(d time.Duration) bool {
 // mayRestartInPlace says whether a crashed primary is to be started in place.
 func (a *agent) mayRestartInPlace(ctx context.Context) bool {
 	m := readMemory(a.memoryFile())
-	if a.restartedWithin(restartInterval) || cmp.Or(m.AfterCrash, a.conf.AfterCrash) == metadata.AfterCrashFailover {
+	if a.isReplaced() || a.restartedWithin(restartInterval) || cmp.Or(m.AfterCrash, a.conf.AfterCrash) == metadata.AfterCrashFailover {
 		return false
 	}
 	if cmp.Or(m.StartsWith, a.startsWith()) != a.startsWith() {

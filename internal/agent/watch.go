@@ -10,6 +10,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
@@ -41,8 +43,11 @@ func (a *agent) watchPostmaster(ctx context.Context) {
 		return
 	}
 	lock, err := a.lockWatch()
-	if err != nil {
-		return // there is one
+	if err != nil { // there is one
+		if a.installedSinceWatcher() {
+			_ = a.endHolder(watchAction) // the next monitor starts one of this program
+		}
+		return
 	}
 	_ = os.Remove(a.deathFile()) // under the lock: it is no watcher's claim
 	_ = lock.Chmod(0o600)        // see claimOrAwait
@@ -50,6 +55,26 @@ func (a *agent) watchPostmaster(ctx context.Context) {
 	if err := a.leaveProcess(ctx, watchAction); err != nil {
 		a.log.Debugf("a dead postmaster is noticed by the monitors only: %v", err)
 	}
+}
+
+// installedSinceWatcher says that this program's file has changed since the watcher was started: that one restarts nothing any more.
+func (a *agent) installedSinceWatcher() bool {
+	var program, lock unix.Stat_t
+	if unix.Stat(a.self, &program) != nil || unix.Lstat(a.watchLock(), &lock) != nil {
+		return false
+	}
+	return lock.Ctim.Nano() < program.Ctim.Nano() && program.Ctim.Nano() < time.Now().UnixNano()
+}
+
+// isReplaced says that another file has taken the place of the program that runs. It may be PAF, or an earlier release, whose
+// actions do not wait for a server that the watcher starts.
+func (a *agent) isReplaced() bool {
+	running, err := os.Stat("/proc/self/exe")
+	if err != nil || a.self == "" {
+		return false
+	}
+	installed, err := os.Stat(a.self)
+	return err != nil || !os.SameFile(running, installed)
 }
 
 // lockWatch takes the lock that a watcher holds as long as it lives.
@@ -89,7 +114,7 @@ func (a *agent) watchTillEnd(ctx context.Context) ocf.ExitCode {
 	var counting sync.WaitGroup
 	defer counting.Wait()
 	for {
-		restarted, err := a.watchOne(ctx)
+		restarted, err := a.watchOne(ctx, &counting)
 		if err != nil {
 			a.log.Infof("the end of the postmaster is left to the monitors: %v", err)
 		}
@@ -101,7 +126,7 @@ func (a *agent) watchTillEnd(ctx context.Context) ocf.ExitCode {
 }
 
 // watchOne watches the postmaster that runs now, and says whether another one took its place.
-func (a *agent) watchOne(ctx context.Context) (restarted bool, err error) {
+func (a *agent) watchOne(ctx context.Context, counting *sync.WaitGroup) (restarted bool, err error) {
 	postmaster, err := a.db.Watch()
 	if err != nil {
 		return false, err
@@ -111,6 +136,7 @@ func (a *agent) watchOne(ctx context.Context) (restarted bool, err error) {
 	if err := postmaster.Ended(ctx); err != nil {
 		return false, err
 	}
+	counting.Wait() // else the death before would be counted into this one's report
 	ctx, cancel := context.WithTimeout(ctx, judgeWait)
 	defer cancel()
 	return a.dealWithDeath(ctx, postmaster)
@@ -152,6 +178,7 @@ const countPause = time.Second
 
 // countRestart has Pacemaker count a crash on which it need not act.
 func (a *agent) countRestart() {
+	defer a.log.Rest() // the watcher may wait for months
 	time.Sleep(countPause)
 	ctx, cancel := context.WithTimeout(context.Background(), judgeWait)
 	defer cancel()

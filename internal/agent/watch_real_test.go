@@ -219,3 +219,14 @@ func TestRealDeathWithoutRoomForAClaim(t *testing.T) {
 	require.NoError(t, a.claimRestart(), "the next watcher may")
 	require.ErrorIs(t, a.claimRestart(), fs.ErrExist)
 }
+
+// Its successor may be PAF, whose stop would not wait for the server that is being started.
+func TestRealNoRestartByAProgramThatWasReplaced(t *testing.T) {
+	a := realInstance{realAgent(t, "")}
+	a.promoted(t)
+	a.down(t, pg.Kill)
+	a.self = "/proc/self/exe"
+	require.True(t, a.mayRestartInPlace(t.Context()))
+	a.self = "/bin/sh"
+	require.False(t, a.mayRestartInPlace(t.Context()))
+}

@@ -46,3 +46,15 @@ func TestASecondDeathPutsTheFirstOnesCountRight(t *testing.T) {
 	require.NoError(t, a.reportDeath(t.Context()))
 	require.Len(t, cluster.countedOnce, 1)
 }
+
+func TestAWatcherOfAnotherProgramIsToldByItsAge(t *testing.T) {
+	a, _ := newTestAgent(nil)
+	a.runDir = t.TempDir()
+	a.self = a.path(".program")
+	require.NoError(t, os.WriteFile(a.self, nil, 0o600))
+	require.NoError(t, os.WriteFile(a.watchLock(), nil, 0o600))
+	require.False(t, a.installedSinceWatcher())
+	require.Eventually(t, func() bool { // times of files go in steps
+		return os.Chmod(a.self, 0o700) == nil && a.installedSinceWatcher()
+	}, time.Minute, pollEvery)
+}

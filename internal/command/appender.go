@@ -122,6 +122,18 @@ func (a *Appender) Close() {
 	}
 }
 
+// Rest ends the program, which holds the file. The next write starts another one.
+func (a *Appender) Rest() {
+	if !a.take() {
+		return
+	}
+	defer a.release()
+	if a.pipe != nil {
+		a.pipe.Close()
+		a.opening, a.slow, a.appending = nil, false, appending{}
+	}
+}
+
 // take is bounded for who ends the process while another goroutine is in here.
 func (a *Appender) take() bool {
 	select {

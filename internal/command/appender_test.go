@@ -26,6 +26,24 @@ func TestAppenderAppends(t *testing.T) {
 	assert.Equal(t, "before\none\ntwo\n", string(text))
 }
 
+func TestAppenderAtRestHoldsNoFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "log")
+	a := NewAppender(path, 10*time.Second)
+	for _, line := range []string{"one\n", "two\n"} {
+		require.NoError(t, a.Write(line))
+		program := a.program
+		a.Rest()
+		select {
+		case <-program.Done():
+		case <-time.After(time.Minute):
+			t.Fatal("the program runs on")
+		}
+	}
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	assert.Equal(t, "one\ntwo\n", string(text))
+}
+
 func TestAppenderWithoutAWordStartsNothing(t *testing.T) {
 	a := NewAppender("/nonexistent/log", time.Second)
 	a.Close()

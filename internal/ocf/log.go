@@ -59,6 +59,13 @@ func (l *Logger) Close() {
 	}
 }
 
+// Rest lets go of the file until the next line.
+func (l *Logger) Rest() {
+	if l.file != nil {
+		l.file.Rest()
+	}
+}
+
 // The severities of syslog (RFC 5424, 6.2.1) that resource-agents uses.
 const (
 	severityErr     = 3
