@@ -232,3 +232,59 @@ func TestRealWALAfterTheVoteRefusesThePromotion(t *testing.T) {
 	require.ErrorAs(t, a.lookAgain(t.Context(), vote, nil, nil), &refusal)
 	require.Equal(t, reasonMoved.Name, refusal.Name)
 }
+
+// The last primary is promoted again, by what this node remembers. It goes on streaming only if that is so, and it can follow.
+func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
+	old, primary := divergedPair(t)
+	old.configure(t, "primary_conninfo = 'host=/nowhere'\n")
+	require.NoError(t, old.startStandby(t.Context()))
+	require.Eventually(t, func() bool { s, err := old.standing(t.Context()); return err == nil && s.Whole() }, time.Minute, pollEvery)
+	old.req = recurringMonitor()
+	old.req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}
+	h, err := old.history(2)
+	require.NoError(t, err)
+	of := func(node string) string { return (*election.Record)(nil).Promoted(node, h, election.Rule{}).String() }
+	for name, c := range map[string]struct {
+		remembered, record string
+		halts              bool
+	}{
+		"it is so":                   {of("c"), of("c"), false},
+		"another was promoted since": {of("c"), of("a"), true},
+		"it has left that log":       {finalRecord(t, primary, "c"), finalRecord(t, primary, "c"), true},
+	} {
+		old.endPromise()
+		old.remember(func(m *memory) { m.Record = c.remembered })
+		old.crm.(*fakeCluster).property = c.record
+		require.NoError(t, old.beforePromote(t.Context()), name)
+		_, bound := old.promised()
+		assert.Equal(t, c.halts, bound, name)
+	}
+	old.endPromise()
+}
+
+// Nobody votes in a switchover, so nothing else would keep it from the new primary.
+func TestRealDivergedStartInASwitchover(t *testing.T) {
+	old, primary := divergedPair(t)
+	old.crm.(*fakeCluster).property = finalRecord(t, primary, "c")
+	old.req = ocf.ParseRequest([]string{"start"}, []string{
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_notify_start_uname=b",
+		"OCF_RESKEY_CRM_meta_notify_master_uname=c", "OCF_RESKEY_CRM_meta_notify_demote_uname=c", "OCF_RESKEY_CRM_meta_notify_promote_uname=a",
+	}, time.Now())
+	require.Equal(t, election.Switchover, old.transition().Kind)
+	require.ErrorContains(t, old.refuseLeft(t.Context()), "diverged: left timeline ")
+}
+
+// Of gigabytes only the beginning is read in time.
+func TestRealALongLogIsReadAtTheFork(t *testing.T) {
+	old, primary := divergedPair(t)
+	record, err := election.ParseRecord(finalRecord(t, primary, "c"))
+	require.NoError(t, err)
+	held, h, err := old.onDisk(t.Context())
+	require.NoError(t, err)
+	left := leftAt(&record, h, held.End)
+	require.NotNil(t, left)
+	held.End, held.Read = left.Left, false
+	held.End.LSN -= 8
+	require.Nil(t, leftAt(&record, h, held.End))
+	require.NotNil(t, leftAt(&record, h, old.endPastFork(t.Context(), &record, h, held)))
+}

@@ -92,14 +92,32 @@ func (a *agent) leftRecord(ctx context.Context) *pg.Divergence {
 
 // diskLeftRecord says the same of all WAL that is here, replayed or not. It needs no SQL.
 func (a *agent) diskLeftRecord(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, watchWait)
-	defer cancel()
-	record, err := a.record(ctx)
+	record, err := a.recordSoon(ctx)
 	if err != nil || record == nil {
 		return false
 	}
-	held, h, err := a.onDisk(ctx)
-	return err == nil && leftAt(record, h, held.End) != nil
+	wait, cancel := context.WithTimeout(ctx, watchWait)
+	defer cancel()
+	held, h, err := a.onDisk(wait)
+	return err == nil && leftAt(record, h, a.endPastFork(ctx, record, h, held)) != nil
+}
+
+// endPastFork is the end of a log, as far as it matters. One that is too long to be read in time is read at the place where the
+// record's lineage leaves its timeline.
+func (a *agent) endPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.Standing) wal.Position {
+	if held.Read || record == nil {
+		return held.End
+	}
+	fork, found := wal.Fork(record.History, h)
+	if !found || fork.Timeline == record.History.Timeline || fork.LSN < held.End.LSN {
+		return held.End
+	}
+	ctx, cancel := context.WithTimeout(ctx, watchWait/2)
+	defer cancel()
+	if end := a.db.EndAfter(ctx, fork); end.Timeline == fork.Timeline && end.LSN > fork.LSN {
+		return end
+	}
+	return held.End
 }
 
 // leftAt is where a log that follows h and is at p left the record's lineage, nil where it
@@ -129,11 +147,12 @@ func (a *agent) refuseLeft(ctx context.Context) error {
 	if err != nil {
 		a.log.Warnf("the primary is asked whether this node can follow it, as the cluster's record cannot be read: %v", err)
 	}
-	at, left, known := record.LeftFor(promoted, h, held.End)
+	end := a.endPastFork(ctx, record, h, held)
+	at, left, known := record.LeftFor(promoted, h, end)
 	if known && !left && held.Read {
 		return nil
 	}
-	return a.refuseUnlessFollows(ctx, held, promoted, divergence(at, left, held.End))
+	return a.refuseUnlessFollows(ctx, held, promoted, divergence(at, left, end))
 }
 
 // divergence describes a log that ends at p and left the primary's log at another place. It is nil if
@@ -164,11 +183,11 @@ func (a *agent) refuseUnlessFollows(ctx context.Context, held pg.Standing, promo
 	return nil
 }
 
-// primariesNow are the nodes that are promoted, and stay so, by what Pacemaker tells of the
-// transition. To a start by hand it tells nothing, and is asked.
+// primariesNow are the nodes that are promoted, and stay so or hand all their WAL over, by what Pacemaker tells of the
+// transition. Before any other promotion there is a vote. To a start by hand Pacemaker tells nothing, and is asked.
 func (a *agent) primariesNow(ctx context.Context) []string {
 	if a.req.Notify.Present() {
-		if !a.primaryStays() {
+		if !a.primaryStays() && a.transition().Kind != election.Switchover {
 			return nil
 		}
 		return a.req.Notify.Promoted

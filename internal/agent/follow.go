@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )
@@ -107,8 +108,8 @@ func (a *agent) meet(ctx context.Context, p promise, up pg.Upstream) {
 		diverged, known = a.believes(ctx, up, a.req.Notify.Promote)
 	}
 	if known && !diverged {
+		a.endPromise() // first: clients wait for it, and the log starts a program
 		a.log.Infof("there is a new primary: the WAL receiver goes on")
-		a.endPromise()
 		return
 	}
 	a.log.Warnf("this node cannot follow the new primary, and does not connect to it")
@@ -125,6 +126,8 @@ func (a *agent) endReplay(ctx context.Context) bool {
 	if !a.replaysYet() {
 		return false
 	}
+	ctx, cancel := context.WithTimeout(ctx, promiseWait)
+	defer cancel()
 	if err := a.db.Shutdown(ctx, pg.Immediate); err != nil {
 		a.log.Warnf("the server that replays a diverged log cannot be ended: %v", err)
 	}
@@ -138,7 +141,7 @@ func (a *agent) endInVain(given promise) {
 	if !a.stands(given) {
 		return
 	}
-	if given.Renewed < mostRenewals && a.promotionBegun(ctx) {
+	if a.promotionGoesOn(ctx, given.Renewed) {
 		given.Given, given.Renewed = time.Now(), given.Renewed+1
 		if a.note(given) == nil {
 			a.followLater(ctx)
@@ -153,16 +156,26 @@ func (a *agent) endInVain(given promise) {
 	}
 }
 
-// promotionBegun says whether the cluster's record tells of another node's promotion that was begun
-// since this one voted, and not of its end: the new primary may have much to replay.
-func (a *agent) promotionBegun(ctx context.Context) bool {
-	votes, err := a.presentVotes(ctx, []string{a.req.Node()})
-	if err != nil || len(votes) == 0 {
-		return false
-	}
+// promotionGoesOn says whether the cluster's record tells of another node's promotion that was begun, and not of its end: the
+// new primary may have much to replay. For a minute it is enough that it was begun since this node voted. After that, and
+// without a vote, Pacemaker has to hold that node for promoted.
+func (a *agent) promotionGoesOn(ctx context.Context, renewed int) bool {
 	record, err := a.recordSoon(ctx)
-	if err != nil || record == nil || len(record.Next) == 0 || record.Serial <= votes[0].Serial {
+	if err != nil || record == nil || len(record.Next) == 0 || renewed >= renewalsWhilePromoted {
 		return false
 	}
-	return record.Next[len(record.Next)-1].Rule.Primary != a.req.Node()
+	node := record.Next[len(record.Next)-1].Rule.Primary
+	if node == a.req.Node() {
+		return false
+	}
+	if renewed < mostRenewals {
+		if votes, _ := a.presentVotes(ctx, []string{a.req.Node()}); len(votes) > 0 && record.Serial > votes[0].Serial {
+			return true
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	defer cancel()
+	state, _ := a.crm.State(ctx)
+	i, found := state.On(a.req.Instance, node)
+	return found && !i.Failed && (i.Role == crm.RolePromoted || i.Pending == crm.Promoting)
 }

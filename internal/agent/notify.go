@@ -149,17 +149,33 @@ func (a *agent) beforePromote(ctx context.Context) error {
 	if a.staysHalted() { // from an earlier vote, until its log has been compared
 		release = func() {}
 	}
-	if err := a.haltReceiverForVote(ctx); err != nil {
-		release()
-		a.withdraw(ctx)
-		return fmt.Errorf("this node cannot vote: %w", err)
+	halt := func() error {
+		err := a.haltReceiverForVote(ctx)
+		if err != nil {
+			release()
+			a.withdraw(ctx)
+			return fmt.Errorf("this node cannot vote: %w", err)
+		}
+		return nil
+	}
+	spared := a.candidateWasLast() // by what this node remembers, which may be of a promotion before
+	if !spared {
+		if err := halt(); err != nil {
+			return err
+		}
 	}
 	if self == t.Candidate {
 		return a.stepAside(ctx, self, t)
 	}
 	vote, record, err := a.ownVote(ctx, self)
-	if record.PromotedLast(t.Candidate) { // what this node remembered was of a promotion before
+	switch {
+	case err == nil && mayStreamOn(record, t.Candidate, vote):
 		release()
+	case spared:
+		if err := halt(); err != nil {
+			return err
+		}
+		vote, _, err = a.ownVote(ctx, self)
 	}
 	if err != nil { // the receiver stays halted: it may hold more than the winner, and is compared with that one first
 		a.withdraw(ctx)

@@ -36,8 +36,10 @@ const (
 	// its end has begun by then.
 	takenBackWait = promiseWait / 5
 
-	// mostRenewals bounds the wait for a promotion that has begun.
-	mostRenewals = 5
+	// mostRenewals bounds the wait for a promotion that has begun, and renewalsWhilePromoted that for one which Pacemaker
+	// has not given up: it goes on as long as its replay makes progress.
+	mostRenewals          = 5
+	renewalsWhilePromoted = int(24 * time.Hour / promiseWait)
 )
 
 // forgotten tells whether the promise is older than any may become: the process that should have ended it has not done so.
@@ -69,9 +71,6 @@ func (a *agent) note(p promise) error {
 // nothing to halt, nor has a standby that still replays what it found at its start. If the promise cannot be written
 // down, nothing is halted, because no process would end that. Then a commit can be lost only if fencing has lied.
 func (a *agent) haltReceiverForVote(ctx context.Context) error {
-	if a.candidateWasLast() {
-		return nil
-	}
 	given := promise{Given: time.Now()}
 	if a.note(given) != nil {
 		return nil
@@ -98,13 +97,19 @@ func (a *agent) candidateWasLast() bool {
 	return err == nil && record.PromotedLast(a.transition().Candidate)
 }
 
+// mayStreamOn says that a voter need not be halted: the candidate was the primary last, and the voter has not left its log.
+func mayStreamOn(record *election.Record, candidate string, v election.Vote) bool {
+	_, left, _ := record.LeftFor([]string{candidate}, v.History, v.Position)
+	return record.PromotedLast(candidate) && !left
+}
+
 // keepReceiverHalted gives the promise again if it has ended or was never given: the promotion of a
 // candidate may come long after its notification.
 func (a *agent) keepReceiverHalted(ctx context.Context) error {
 	if a.transition().Kind == election.Switchover {
 		return nil // the old primary has told where its WAL ends
 	}
-	if p, bound := a.promised(); bound && within(p.Given, promiseFresh) {
+	if p, bound := a.promised(); bound && within(p.Given, promiseFresh) || a.candidateWasLast() {
 		return nil
 	}
 	return a.haltReceiverForVote(ctx)
@@ -156,6 +161,7 @@ func (a *agent) endUnlessLeft(ctx context.Context, p promise) bool {
 	case left:
 		p.Diverged = true
 		_ = a.note(p)
+		a.endReplay(ctx)
 	default:
 		a.endPromise()
 		return true

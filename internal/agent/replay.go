@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -229,7 +230,7 @@ func (a *agent) replayGoesOn(ctx context.Context, segment uint64) bool {
 		return within(m.ReplayFileSince, replayStands)
 	}
 	now := time.Now()
-	if m.ReplayFirstSeen.IsZero() {
+	if m.ReplayFirstSeen.IsZero() && !filepath.IsAbs(file) {
 		m.ReplayFirstSeen = now
 		m.ReplayLeftFirst, _ = a.db.ToReplay(ctx, file, segment)
 	}
@@ -292,6 +293,9 @@ func (a *agent) longReplay(ctx context.Context, segment uint64) (left uint64, lo
 // replayText says how far the replay is, and how long it will still take at the pace it had.
 func (a *agent) replayText(ctx context.Context, segment uint64) string {
 	m := a.remembered()
+	if filepath.IsAbs(m.Replays) {
+		return "replays its WAL when all files are written to the disk, now " + m.Replays
+	}
 	left, err := a.db.ToReplay(ctx, m.Replays, segment)
 	if err != nil {
 		return fmt.Sprintf("replays its WAL, now %s", m.Replays)

@@ -4,6 +4,9 @@ package agent
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -11,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -139,4 +143,29 @@ func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
 	}, time.Minute, 3*time.Second)
 	require.NoError(t, <-started)
 	require.True(t, a.replays)
+}
+
+// Before it replays anything, a crashed server has each file written to the disk: minutes, where there are very many.
+func TestRealWritingAllFilesIsProgress(t *testing.T) {
+	a := realInstance{realAgent(t, "fsync = on\n")}
+	many := filepath.Join(a.conf.DataDir, "many")
+	require.NoError(t, command.AsUser(a.conf.user, func() error {
+		err := os.Mkdir(many, 0o700)
+		for n := 0; n < 5000 && err == nil; n++ {
+			err = os.WriteFile(filepath.Join(many, strconv.Itoa(n)), nil, 0o600)
+		}
+		return err
+	}))
+	require.Eventually(t, func() bool { // on a busy machine one start may be over unseen
+		a.down(t, pg.Immediate)
+		server, err := a.db.Launch(t.Context())
+		require.NoError(t, err)
+		for ended := false; !ended && a.db.PostmasterStatus() != pg.StatusReady; ended, _ = server.Exited() {
+			if a.replayGoesOn(t.Context(), 16<<20) && strings.HasPrefix(a.remembered().Replays, many) {
+				return true
+			}
+		}
+		return false
+	}, 2*time.Minute, pollEvery)
+	require.Contains(t, a.replayText(t.Context(), 16<<20), "when all files are written to the disk")
 }

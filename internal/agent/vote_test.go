@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/wal"
@@ -108,18 +109,25 @@ func TestAPromiseLastsAsLongAsThePromotion(t *testing.T) {
 	for name, c := range map[string]struct {
 		next    string
 		renewed int
+		is      crm.Instance // c, to Pacemaker
 		lasts   bool
 	}{
-		"begun":      {" next=c:0:2@0/1F4", 0, true},
-		"for long":   {" next=c:0:2@0/1F4", mostRenewals, false},
-		"its own":    {" next=b:0:2@0/1F4", 0, false},
-		"none begun": {"", 0, false},
+		"begun":              {" next=c:0:2@0/1F4", 0, crm.Instance{}, true},
+		"for long":           {" next=c:0:2@0/1F4", mostRenewals, crm.Instance{}, false},
+		"a long action":      {" next=c:0:2@0/1F4", mostRenewals, crm.Instance{Pending: crm.Promoting}, true},
+		"a long replay":      {" next=c:0:2@0/1F4", mostRenewals, crm.Instance{Role: crm.RolePromoted}, true},
+		"one that failed":    {" next=c:0:2@0/1F4", mostRenewals, crm.Instance{Role: crm.RolePromoted, Failed: true}, false},
+		"one without an end": {" next=c:0:2@0/1F4", renewalsWhilePromoted, crm.Instance{Role: crm.RolePromoted}, false},
+		"its own":            {" next=b:0:2@0/1F4", 0, crm.Instance{}, false},
+		"none begun":         {"", 0, crm.Instance{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a, cluster := agentWithoutServer(t)
 			cluster.private = map[string]string{"b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4", "b lsn_location-pgsqld": "2#500"}
 			cluster.property = "serial=4 timeline=2 node=a sync=a:0" + c.next
+			c.is.Resource, c.is.Node = "pgsqld", "c"
+			cluster.state.Instances = []crm.Instance{c.is}
 			require.NoError(t, a.note(promise{Given: time.Now().Add(-promiseWait), Renewed: c.renewed}))
 			given, _ := a.promised()
 			a.endInVain(given)

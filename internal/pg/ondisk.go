@@ -39,6 +39,17 @@ func (i *Instance) standingOf(ctx context.Context, c ControlData) (Standing, err
 	return s, nil
 }
 
+// EndAfter is how far pg_wal goes on from a place at which a record may begin, as far as that is read in time. It is that place
+// where nothing follows.
+func (i *Instance) EndAfter(ctx context.Context, from wal.Position) wal.Position {
+	c, err := i.Control(ctx)
+	if err != nil {
+		return from
+	}
+	end, _ := i.localEnd(ctx, Standing{End: from, Replayed: from}, c.Segment)
+	return end
+}
+
 // AskPrimaryFirst is AskPrimary for an instance that does not run: it asks whether the log on
 // its disk is on the timelines of the server that the configuration names as its primary,
 // before it connects to that by itself. held is StandingOnDisk. It does not ask to stream.
