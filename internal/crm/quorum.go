@@ -18,6 +18,8 @@ const (
 type Quorum struct {
 	Flags    []string
 	Expected int // votes of all nodes and of a qdevice; zero where it was not said
+	Total    int // those of them that are there
+	Needed   int // for a quorum; one with two_node
 }
 
 // Has says whether one of these flags is set.
@@ -38,6 +40,11 @@ func (c *Cluster) Quorum(ctx context.Context) (q Quorum, err error) {
 		switch strings.TrimSpace(name) {
 		case "Expected votes":
 			q.Expected = number(strings.TrimSpace(value))
+		case "Total votes":
+			q.Total = number(strings.TrimSpace(value))
+		case "Quorum":
+			votes, _, _ := strings.Cut(strings.TrimSpace(value), " ") // "Activity blocked" may follow
+			q.Needed = number(votes)
 		case "Flags":
 			q.Flags, found = strings.Fields(value), true
 		}

@@ -11,8 +11,8 @@ import (
 // Both outputs are those of Corosync 3.1.7, of a cluster of two with and without two_node.
 func TestQuorum(t *testing.T) {
 	for script, want := range map[string]Quorum{
-		"printf 'Votequorum information\n----\nExpected votes:   2\nFlags:            2Node Quorate WaitForAll \n'": {[]string{"2Node", "Quorate", "WaitForAll"}, 2},
-		"printf 'Quorum:           2 Activity blocked\nFlags:            \n'; exit 2":                               {[]string{}, 0},
+		"printf 'Votequorum information\n----\nExpected votes:   2\nTotal votes:      2\nQuorum:           1  \nFlags:            2Node Quorate WaitForAll \n'": {[]string{"2Node", "Quorate", "WaitForAll"}, 2, 2, 1},
+		"printf 'Quorum:           2 Activity blocked\nFlags:            \n'; exit 2":                                                                           {[]string{}, 0, 0, 2},
 	} {
 		dir := t.TempDir()
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "corosync-quorumtool"), []byte("#!/bin/sh\n"+script+"\n"), 0o755))

@@ -3,14 +3,16 @@ package operator
 import (
 	"slices"
 
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
 )
 
-// failoverReady says whether the loss of the primary's node would be followed by a promotion without anybody's help: a
-// standby can be promoted, a lost node can be fenced, and the standbys' votes alone tell where every acknowledged commit is.
+// failoverReady says whether the loss of the primary's node would be followed by a promotion without anybody's help: the
+// others keep a quorum, a standby can be promoted, a lost node can be fenced, and the standbys' votes alone tell where every
+// acknowledged commit is.
 func failoverReady(d *diagnosis.Diagnosis) bool {
-	if !d.Live() || d.Primary == "" || len(d.AgainstAll()) > 0 || d.Has(diagnosis.FencingOff) || d.Has(diagnosis.NoFenceDevice) {
+	if !d.Live() || d.Primary == "" || len(d.AgainstAll()) > 0 || d.Has(diagnosis.FencingOff) || d.Has(diagnosis.NoFenceDevice) || !quorumRemains(d) {
 		return false
 	}
 	var voters []string
@@ -25,6 +27,25 @@ func failoverReady(d *diagnosis.Diagnosis) bool {
 	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
 	_, unguarded := d.GuardOff()
 	return able && (err != nil || unguarded || !record.Synchronous() || record.SettledBy(voters))
+}
+
+// quorumRemains says whether Pacemaker goes on without the primary's node, which is taken to have one vote. Corosync's figures
+// allow for two_node and a qdevice. A tie breaker does not count, because it may be the primary's node.
+func quorumRemains(d *diagnosis.Diagnosis) bool {
+	if d.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore {
+		return true
+	}
+	if q := d.Corosync; q.Total > 0 && q.Needed > 0 {
+		return q.Total-1 >= q.Needed
+	}
+	left := 0
+	for _, n := range d.State.Nodes {
+		if n.Online && !n.Remote && n.Name != d.Primary {
+			left++
+		}
+	}
+	// Two nodes are taken to have two_node or a qdevice: pgsqlms check warns of those that have neither.
+	return left*2 > d.State.Members() || d.HasTwoNodes() && left == 1
 }
 
 // writable says whether clients can write, as far as anybody knows.

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"encoding/json"
+	"fmt"
 	"os"
 	"regexp"
 	"slices"
@@ -96,6 +97,38 @@ func TestFailoverReady(t *testing.T) {
 		f := situations(t)["healthy"]
 		c.change(&f)
 		require.Equal(t, c.want, failoverReady(diagnosis.Of(f)), name)
+	}
+}
+
+// Without a quorum the nodes that are left neither fence nor promote.
+func TestFailoverNeedsQuorum(t *testing.T) {
+	for name, c := range map[string]struct {
+		nodes         int // of which n1 and n2 are online
+		total, needed int // Corosync's votes; zero if it does not answer
+		policy        string
+		want          bool
+	}{
+		"two of three":                  {3, 2, 2, "stop", false},
+		"two of three, Corosync silent": {3, 0, 0, "stop", false},
+		"two of three, ignored":         {3, 2, 2, "ignore", true},
+		"the third runs Corosync alone": {3, 3, 2, "stop", true},
+		"two":                           {2, 2, 2, "stop", false},
+		"two, ignored":                  {2, 2, 2, "ignore", true},
+		"two_node":                      {2, 2, 1, "stop", true},
+		"two and a qdevice":             {2, 3, 2, "stop", true},
+		"two, Corosync silent":          {2, 0, 0, "stop", true},
+	} {
+		f := situations(t)["healthy"]
+		withoutN3(&f)
+		f.Resource.Params, f.CIB.Properties[crm.NoQuorumProperty] = map[string]string{"sync_guard": "false"}, c.policy
+		f.State.Nodes = []crm.Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}, {Name: "n3"}}[:c.nodes]
+		w := newMoving(t)
+		w.tool("corosync-quorumtool", fmt.Sprintf(`printf 'Total votes: %d\nQuorum: %d\nFlags: Quorate\n'`, c.total, c.needed))
+		d := diagnosis.Of(f)
+		text := w.m.c.prometheus(t.Context(), survey.NewSurveyor(w.m.c.Environ, ""), d)
+		require.Contains(t, text, fmt.Sprintf(`pgsqlms_failover_ready{resource="pgsqld"} %v`, number(c.want)), name)
+		_, said := nagiosVerdict(d, viewStatus(d))
+		require.Equal(t, !c.want, strings.Contains(said, "without n1 the other nodes have no quorum"), name)
 	}
 }
 

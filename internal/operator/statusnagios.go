@@ -42,6 +42,7 @@ func (c *call) nagios(ctx context.Context, s survey.Surveyor) (ExitCode, error) 
 	if err != nil {
 		return c.nagiosUnknown(err), nil
 	}
+	s.AskCorosync(ctx, &found)
 	d := diagnosis.Of(found)
 	v := viewStatus(d)
 	code, said := nagiosVerdict(d, v)
@@ -79,6 +80,9 @@ func nagiosVerdict(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
 		code, said[0], remarks = nagiosWarning, said[0]+", and no other node could take its place", v.Notices
 	case !v.Well:
 		code = nagiosWarning
+	}
+	if writes && !ready && !quorumRemains(d) { // no problem or notice says it
+		said = append(said, "without "+d.Primary+" the other nodes have no quorum: corosync-quorumtool")
 	}
 	for _, one := range remarks {
 		said = append(said, strings.TrimPrefix(one.Node+": "+one.Text, ": "))

@@ -47,6 +47,7 @@ func (c *call) prometheus(ctx context.Context, s survey.Surveyor, d *diagnosis.D
 	if d.Live() && d.PromotedNode() == "" {
 		s.AskVotes(ctx, &d.Survey)
 	}
+	s.AskCorosync(ctx, &d.Survey)
 	return prometheusText(d, viewStatus(d), c.Version)
 }
 

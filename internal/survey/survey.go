@@ -63,6 +63,8 @@ type Survey struct {
 	ArchiveGaps map[string]string // by node: what the archive lacks, as a primary has told; two names of WAL files
 
 	Votes map[string]string // ballots by node; nil where they were not asked for
+
+	Corosync crm.Quorum // zero where it was not asked for, or not told
 }
 
 // Answer is what one instance said.
@@ -165,6 +167,13 @@ func (s Surveyor) askPacemaker(ctx context.Context, f *Survey) {
 	}
 	if f.Node == "" {
 		f.Node = nameByHost(f.CIB.NodeNames)
+	}
+}
+
+// AskCorosync adds Corosync's votes, of which Pacemaker tells only whether they are enough.
+func (s Surveyor) AskCorosync(ctx context.Context, f *Survey) {
+	if f.StateErr == nil {
+		f.Corosync, _ = Bounded(ctx, s.ToolWait(), s.Cluster.Quorum) // without an answer, Pacemaker's nodes are counted
 	}
 }
 
