@@ -10,18 +10,29 @@ const (
 	databasePatience = 5 * time.Second
 )
 
+// headPatience is how long a standby that does not stream goes by the primary's last known position although a primary may run.
+// Pacemaker takes seconds to miss a primary, and the standby to find the next one: its readers must not be thrown out for that.
+const headPatience = 15 * time.Second
+
+// maintenancePatience is how long maintenance mode is believed without Pacemaker and without the standbys, enough for a reboot of
+// one. The other nodes may have ended that mode and promoted one of them, and they do not fence a node that has left in order.
+const maintenancePatience = 5 * time.Minute
+
 func lately(now, asked time.Time, patience time.Duration) bool {
 	age := now.Sub(asked)
 	return age >= 0 && age < patience
 }
 
 // At is what of a look still counts at a moment. Under maintenance mode Pacemaker promotes no other node, so neither a
-// quorum nor Pacemaker is needed.
+// quorum nor Pacemaker is needed, as long as the standbys show that none of them was promoted.
 func (l Look) At(now time.Time) Look {
 	if !lately(now, l.Database.Asked, databasePatience) {
 		l.Database = Database{}
 	}
-	l.answers = l.Cluster.Maintenance || lately(now, l.Cluster.Asked, clusterPatience)
+	c := l.Cluster
+	heard := lately(now, c.Asked, clusterPatience)
+	l.answers = heard || c.Maintenance
+	l.counts = heard || c.Maintenance && (lately(now, c.Asked, maintenancePatience) || lately(now, l.Database.Followed, maintenancePatience))
 	return l
 }
 
@@ -29,7 +40,7 @@ func (l Look) At(now time.Time) Look {
 // taking the role from it, and the cluster has a quorum.
 func (l Look) IsPrimary() bool {
 	d, c := l.Database, l.Cluster
-	return d.Running && d.Ours && !c.Leaving && l.answers && (c.Quorum || c.Maintenance)
+	return d.Running && d.Ours && !c.Leaving && l.counts && (c.Quorum || c.Maintenance)
 }
 
 // IsReplica says whether clients may read here.
@@ -38,7 +49,7 @@ func (l Look) IsReplica() bool { return l.Database.Running && l.Database.Standby
 // IsSync says whether commits may wait for this standby, by whichever kind of synchronous_standby_names.
 func (l Look) IsSync() bool { return l.IsReplica() && l.Database.Streams && l.Cluster.Confirms }
 
-// lag is how much of the primary's WAL is not at a place of this standby's. Of one that streams from nobody it is not known.
+// lag is how much of the primary's WAL is not at a place of this standby's. Without a head that counts it is not known.
 func (l Look) lag(replayed bool) (bytes uint64, known bool) {
 	d := l.Database
 	at := d.Receive

@@ -3,6 +3,8 @@ package health
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"pgsqlms/internal/crm"
@@ -17,7 +19,8 @@ import (
 type Look struct {
 	Cluster  Cluster
 	Database Database
-	answers  bool // what Pacemaker said counts
+	answers  bool // Pacemaker does, or need not
+	counts   bool // what it said of the primary
 }
 
 // Cluster is what Pacemaker says of this node.
@@ -25,6 +28,7 @@ type Cluster struct {
 	Asked       time.Time         `json:"asked,omitzero"`
 	Named       time.Time         `json:"named,omitzero"` // when the node's name was asked for
 	Node        string            `json:"node"`
+	Nodes       []string          `json:"nodes"` // all of the cluster
 	Resource    string            `json:"resource"`
 	Clone       string            `json:"clone"`
 	Parameters  map[string]string `json:"parameters"` // by which the instance is found
@@ -44,12 +48,23 @@ type Database struct {
 	End     wal.Position `json:"end"`  // of a primary
 
 	Streams bool    `json:"streams"`
-	Head    wal.LSN `json:"head"`    // how far the primary was, as the standby has last heard; zero if it streams from nobody
+	Head    wal.LSN `json:"head"`    // how far the primary was, as the standby has last heard; zero if that does not count
 	Receive wal.LSN `json:"receive"` //
 	Replay  wal.LSN `json:"replay"`  //
 	Paused  bool    `json:"paused"`
 
 	Standbys []Standby `json:"standbys"`
+
+	// What one look hands to the next.
+	Heard     Heard     `json:"heard,omitzero"`
+	Followers []string  `json:"followers"`         // the nodes that have streamed from this primary since Pacemaker last answered
+	Followed  time.Time `json:"followed,omitzero"` // when all of them last did
+}
+
+// Heard is the last that a standby knows of its primary's WAL.
+type Heard struct {
+	End     wal.Position `json:"end"`
+	Current time.Time    `json:"current"` // when it was last known that no primary is further
 }
 
 // Standby is one that streams from this node.
@@ -98,14 +113,67 @@ func (l Looker) Database(ctx context.Context, c Cluster, last Database) Database
 		return last
 	}
 	d.Asked = asked
+	return l.after(ctx, c, last, d)
+}
+
+// after adds to a look what still counts of the one before.
+func (l Looker) after(ctx context.Context, c Cluster, last, d Database) Database {
+	d.noteFollowers(c, last)
+	switch {
+	case !d.Standby:
+	case d.Head != 0:
+		d.Heard = Heard{wal.Position{Timeline: d.End.Timeline, LSN: d.Head}, d.Asked}
+	case lately(d.Asked, last.Heard.Current, headPatience): // after that it is lost: a primary may have written meanwhile
+		d.Heard, d.Head = last.Heard, max(last.Heard.End.LSN, d.Receive)
+		if !lately(d.Asked, d.Heard.Current, vacancyFor) && l.vacant(ctx, c, d.Heard.End.Timeline) {
+			d.Heard.Current = d.Asked
+		}
+	}
 	return d
+}
+
+// vacancyFor is how long Pacemaker is not asked again whether there is a primary: it is busy with the failover.
+const vacancyFor = 3 * time.Second
+
+// vacant says whether no primary runs, and none has followed that of a timeline. Without a quorum, or under maintenance mode, one
+// may run that Pacemaker does not see.
+func (l Looker) vacant(ctx context.Context, c Cluster, t wal.Timeline) bool {
+	record, err := election.ParseRecord(c.Record)
+	if err != nil || record.History.Timeline != t || c.Maintenance {
+		return false
+	}
+	state, err := survey.Bounded(ctx, survey.ToolWait, l.Surveyor.Cluster.State)
+	f := survey.Survey{State: state, Resource: crm.Resource{Name: c.Resource}}
+	return err == nil && state.Quorum && f.PromotedNode() == ""
+}
+
+// noteFollowers looks for the proof that no other node was promoted. One standby is not enough, because it may go on streaming
+// from here after the promotion of another. A client such as pg_receivewal proves nothing.
+func (d *Database) noteFollowers(c Cluster, last Database) {
+	d.Followed = last.Followed
+	if !c.Asked.After(last.Asked) {
+		d.Followers = slices.Clone(last.Followers)
+	}
+	streams := func(node string) bool {
+		return slices.ContainsFunc(d.Standbys, func(s Standby) bool {
+			return strings.EqualFold(s.Name, node) && (s.State == "streaming" || s.State == "catchup")
+		})
+	}
+	for _, node := range c.Nodes {
+		if node != c.Node && streams(node) && !slices.Contains(d.Followers, node) {
+			d.Followers = append(d.Followers, node)
+		}
+	}
+	if d.Ours && len(d.Followers) > 0 && !slices.ContainsFunc(d.Followers, func(node string) bool { return !streams(node) }) {
+		d.Followed = d.Asked
+	}
 }
 
 func clusterOf(f survey.Survey, named time.Time) Cluster {
 	r, text := f.Resource, f.CIB.Record(f.Resource.Name)
 	record, err := election.ParseRecord(text)
 	return Cluster{
-		Asked: f.Taken, Named: named, Node: f.Node, Resource: r.Name, Clone: r.Clone, Parameters: r.Params,
+		Asked: f.Taken, Named: named, Node: f.Node, Nodes: f.CIB.NodeNames, Resource: r.Name, Clone: r.Clone, Parameters: r.Params,
 		Record:      text,
 		Confirms:    err == nil && record.WaitsFor(f.Node),
 		Quorum:      f.CIB.Quorum || f.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore,

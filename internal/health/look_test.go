@@ -1,10 +1,13 @@
 package health
 
 import (
+	"encoding/json"
 	"os"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -51,5 +54,86 @@ func TestCluster(t *testing.T) {
 		}
 		require.True(t, clusterIn(t, "n1", begun).Leaving, action)
 		require.False(t, clusterIn(t, "n2", begun).Leaving, action)
+	}
+}
+
+// shelved is a look as the next process reads it.
+func shelved(t *testing.T, d Database) Database {
+	t.Helper()
+	text, err := json.Marshal(d)
+	require.NoError(t, err)
+	return read[Database](text)
+}
+
+// A standby keeps its readers through a failover, and loses them if it is cut off from a primary that lives.
+func TestLagWithoutStream(t *testing.T) {
+	text, err := os.ReadFile("../crm/testdata/healthy.mon.xml")
+	require.NoError(t, err)
+	lives := string(text)
+	gone := strings.NewReplacer(`role="Promoted"`, `role="Unpromoted"`, `role="Master"`, `role="Slave"`).Replace(lives)
+	const same, next = "serial=1 timeline=3 node=n1", "serial=2 timeline=4 node=n3"
+	type phase struct {
+		mon, record string
+		seconds     int
+		want        bool // at its end
+	}
+	for name, phases := range map[string][]phase{
+		"failover":                 {{lives, same, 8, true}, {gone, same, 40, true}, {lives, next, 8, true}, {lives, next, 8, false}},
+		"cut off":                  {{lives, same, 15, false}, {gone, same, 5, false}},
+		"cut off from the cluster": {{strings.Replace(gone, `with_quorum="true"`, `with_quorum="false"`, 1), same, 15, false}},
+		"a later timeline":         {{gone, next, 15, false}},
+		"Pacemaker is silent":      {{"", same, 15, false}},
+	} {
+		dir := t.TempDir()
+		mon := filepath.Join(dir, "mon")
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "crm_mon"), []byte("#!/bin/sh\nexec /bin/cat '"+mon+"'\n"), 0o755))
+		looker, l := Looker{Surveyor: survey.NewSurveyor([]string{"HA_SBIN_DIR=" + dir}, "")}, standbyNode()
+		d := l.Database
+		l.Database = looker.after(t.Context(), l.Cluster, Database{}, d)
+		d.Streams, d.Head, d.End.Timeline = false, 0, 0
+		for n, p := range phases {
+			require.NoError(t, os.WriteFile(mon, []byte(p.mon), 0o600))
+			for range p.seconds {
+				d.Asked = d.Asked.Add(time.Second)
+				l.Cluster.Asked, l.Cluster.Record = d.Asked, p.record
+				l.Database = shelved(t, looker.after(t.Context(), l.Cluster, l.Database, d))
+			}
+			enough, little := uint64(1<<20), uint64(1)
+			require.Equal(t, p.want, replica(l.At(d.Asked), question{lag: &enough}), "%s, phase %d", name, n)
+			require.False(t, replica(l.At(d.Asked), question{lag: &little}), "%s: it has not replayed all", name)
+			require.False(t, ready(l.At(d.Asked), question{}), "%s: it does not stream", name)
+		}
+	}
+}
+
+// Pacemaker is stopped here under maintenance mode, which the other nodes may end.
+func TestPrimaryWithoutPacemaker(t *testing.T) {
+	for name, c := range map[string]struct {
+		before, since []string // who streams
+		want          bool
+	}{
+		"its standbys stream":        {[]string{"n2", "n3"}, []string{"n2", "n3"}, true},
+		"one was down before":        {[]string{"n3"}, []string{"n3"}, true},
+		"a backup has ended":         {[]string{"n2", "barman"}, []string{"n2"}, true},
+		"one may have been promoted": {[]string{"n2", "n3"}, []string{"n3"}, false},
+		"none streams":               {[]string{"n2", "n3"}, nil, false},
+		"a backup alone":             {[]string{"barman"}, []string{"barman"}, false},
+	} {
+		l := primaryNode()
+		l.Cluster.Nodes, l.Cluster.Maintenance = clusterIn(t, "n1", func(text string) string { return text }).Nodes, true
+		look := func(after time.Duration, names []string) bool {
+			d := primaryNode().Database
+			d.Asked = now.Add(after)
+			for _, one := range names {
+				d.Standbys = append(d.Standbys, Standby{Name: one, State: "streaming"})
+			}
+			l.Database = shelved(t, Looker{}.after(t.Context(), l.Cluster, l.Database, d))
+			return l.At(d.Asked).IsPrimary()
+		}
+		require.True(t, look(0, c.before), name)
+		require.True(t, look(maintenancePatience-time.Second, c.since), name)
+		require.Equal(t, c.want, look(maintenancePatience, c.since), name)
+		require.Equal(t, c.want, look(time.Hour, c.since), name)
+		require.Equal(t, c.want, look(time.Hour+time.Minute, nil), "%s: a standby may be restarted", name)
 	}
 }

@@ -81,8 +81,11 @@ func TestPaths(t *testing.T) {
 		"PostgreSQL is slow": {changed(primaryNode(), func(l *Look) { l.Database.Asked = now.Add(-databasePatience + 1) }), "", [][]string{writes, reads, {"/health", "/liveness", "/readiness"}}},
 		"PostgreSQL hangs":   {changed(primaryNode(), func(l *Look) { l.Database.Asked = now.Add(-databasePatience) }), "", [][]string{{"/liveness"}}},
 		"maintenance mode without Pacemaker": {changed(primaryNode(), func(l *Look) {
-			l.Cluster.Asked, l.Cluster.Quorum, l.Cluster.Maintenance = now.Add(-time.Hour), false, true
+			l.Cluster.Asked, l.Cluster.Quorum, l.Cluster.Maintenance = now.Add(-maintenancePatience+1), false, true
 		}), "", [][]string{writes, reads, {"/health", "/liveness", "/readiness"}}},
+		"maintenance mode may have ended": {changed(primaryNode(), func(l *Look) {
+			l.Cluster.Asked, l.Cluster.Maintenance = now.Add(-maintenancePatience), true
+		}), "", [][]string{{"/health", "/liveness"}}},
 	} {
 		want := slices.Concat(c.want...)
 		slices.Sort(want)
