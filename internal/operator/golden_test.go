@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"context"
 	"flag"
 	"os"
 	"path/filepath"
@@ -13,7 +14,10 @@ import (
 var update = flag.Bool("update", false, "write the golden files anew: go test ./internal/operator -update, and read the difference")
 
 func TestMain(m *testing.M) {
-	time.Local = time.UTC // times are shown in the machine's zone
+	time.Local = time.UTC                                // times are shown in the machine's zone
+	if len(os.Args) > 1 && os.Args[1] == keepPoolsName { // the commands start their own program for the pools
+		os.Exit(int(Run(context.Background(), Process{Args: os.Args[1:], Environ: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr})))
+	}
 	os.Exit(m.Run())
 }
 

@@ -46,6 +46,7 @@ type poolTask struct {
 	Resource  string   `json:"resource"`
 	Target    string   `json:"target"`
 	Followers []string `json:"followers"`
+	InPlace   bool     `json:"in_place"` // the target is the primary, and is restarted
 }
 
 // poolReport is what it says: once when it waits for its task, once when the pools are paused, or cannot be, and once when they
@@ -198,6 +199,12 @@ func poolTrouble(p *pool.Pool, why error) (found, expected, todo string) {
 func (k *poolKeeper) awaitPrimary(left context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(left), pausedAtMost-k.now().Sub(k.began))
 	defer cancel()
+	if k.InPlace { // Pacemaker sees nothing of such a restart, so only the command knows when it is over
+		select {
+		case <-left.Done():
+		case <-ctx.Done():
+		}
+	}
 	var quiet time.Time // since when another primary than the target has had its role, and nothing was under way
 	for ctx.Err() == nil {
 		state, err := survey.Bounded(ctx, survey.PatientTool, k.crm.State)

@@ -26,7 +26,7 @@ func restartCommand() subcommand {
 			var o restartChoices
 			o.flags(f, "check, say what would be done, and do nothing")
 			f.BoolVar(&o.pending, "pending", false, "only instances with settings that wait for a restart, or with a newer PostgreSQL installed")
-			f.Func("pool", "have the clients of the PgBouncer at `conninfo` wait during the switchover; may be repeated", func(s string) error {
+			f.Func("pool", "have the clients of the PgBouncer at `conninfo` wait for the primary's restart; may be repeated", func(s string) error {
 				o.conninfos = append(o.conninfos, s)
 				return nil
 			})
@@ -112,6 +112,7 @@ func (r *restarter) look(ctx context.Context) (survey.RestartFacts, restartPlan,
 			continue
 		}
 		if plan := planRestart(f, r.o); !plan.Refused || r.o.dryRun || !idle.wait(ctx, found) {
+			plan.withPools(ctx, r.o.pools, found.CIB)
 			return f, plan, nil
 		}
 	}

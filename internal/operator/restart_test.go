@@ -2,6 +2,8 @@ package operator
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -166,4 +168,48 @@ func TestRestartStopsNoPrimary(t *testing.T) {
 		require.Error(t, err)
 		require.Equal(t, stops, strings.Contains(w.calls(), "cibadmin --modify"), "%s: %v", node, err)
 	}
+}
+
+// The pools are checked before the first standby is restarted, and in a dry run.
+func TestRestartChecksPools(t *testing.T) {
+	w := newMoving(t)
+	cib, err := os.ReadFile(filepath.Join(w.dir, "now.cib"))
+	require.NoError(t, err)
+	w.write("now.cib", strings.NewReplacer("/var/run/postgresql", w.dir, "/var/lib/postgresql", w.dir, "/usr/lib/postgresql", w.dir).Replace(string(cib))) // not this machine's server
+	for node, checked := range map[string]bool{"n1": true, "n3": false} {
+		pools, err := openPools([]string{"host=" + t.TempDir() + " user=admin"}) // nobody listens there
+		require.NoError(t, err)
+		o := restartChoices{consent: consent{dryRun: true}, nodes: []string{node}, pools: pools}
+		_, p, err := newRestarter(w.m.c, survey.NewSurveyor(w.m.c.Environ, "pgsqld"), o).look(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, checked, slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool { return f.Check == "pool" && f.Level == diagnosis.LevelError }), node)
+
+		f := restartable(t)
+		p = planRestart(f, o)
+		p.withPools(t.Context(), pools, f.CIB)
+		require.Equal(t, checked, p.Refused, node)
+	}
+}
+
+// The agent is not asked for a restart in place before the pools hold their clients.
+func TestRestartInPlacePausesFirst(t *testing.T) {
+	w := newMoving(t)
+	w.tool("attrd_updater", "exit 1")
+	pools, err := openPools([]string{"host=" + t.TempDir() + " user=admin"}) // nobody listens there
+	require.NoError(t, err)
+	r := newRestarter(w.m.c, survey.NewSurveyor(w.m.c.Environ, "pgsqld"), restartChoices{pools: pools})
+	found := situations(t)["healthy"]
+	found.Instance.Instance = nil // no checkpoint is made
+	require.ErrorContains(t, r.inPlaceHeld(t.Context(), found, &instanceRestart{Node: "n1"}), "n1 was not restarted: PgBouncer at")
+	require.NoFileExists(t, filepath.Join(w.dir, "calls"), "no tool of Pacemaker was run")
+}
+
+// Pacemaker shows the primary all through a restart in place, which must not let the clients go on.
+func TestPoolsWaitForRestartInPlace(t *testing.T) {
+	k := newPoolKeeper(newMoving(t).m.c, poolTask{Resource: "pgsqld", Target: "n1", InPlace: true}, nil)
+	left, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	k.awaitPrimary(left)
+	require.Error(t, left.Err())
+	require.Less(t, time.Since(k.began), pausedAtMost)
 }

@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/console"
@@ -21,6 +22,31 @@ func (r *restarter) inPlace(ctx context.Context, i *instanceRestart) error {
 	if err != nil {
 		return err
 	}
+	return r.inPlaceHeld(ctx, found, i)
+}
+
+// inPlaceHeld has the clients of the pools wait from before the request on: the agent may heed it at any moment.
+func (r *restarter) inPlaceHeld(ctx context.Context, found survey.Survey, i *instanceRestart) error {
+	m := newMover(r.c, r.s, found, switchoverView{switchoverPlan: switchoverPlan{From: i.Node, Target: i.Node, pools: r.o.pools}})
+	m.began = r.began
+	if err := m.holdClients(ctx); err != nil {
+		r.v.Pools = m.v.Pools
+		return fmt.Errorf("%s was not restarted: %w", i.Node, err)
+	}
+	if m.held == nil {
+		return r.askAgent(ctx, found, i, func() {})
+	}
+	err := r.askAgent(ctx, found, i, m.held.letGo)
+	m.held.letGo()
+	r.v.Pools = <-m.held.resumed // bounded by what the pools are waited for
+	if n := slices.IndexFunc(r.v.Pools, func(p pausedPool) bool { return p.Error != "" }); n >= 0 && err == nil {
+		return fmt.Errorf("%s was not resumed", r.v.Pools[n].Name)
+	}
+	return err
+}
+
+// askAgent makes the request and waits. It calls back once the new server accepts writes.
+func (r *restarter) askAgent(ctx context.Context, found survey.Survey, i *instanceRestart, back func()) error {
 	before := found.ReportOf(i.Node)
 	if before == nil {
 		return fmt.Errorf("%s was not restarted: PostgreSQL there has not answered", i.Node)
@@ -39,7 +65,7 @@ func (r *restarter) inPlace(ctx context.Context, i *instanceRestart) error {
 	if err := r.s.Cluster.SetPrivate(ctx, i.Node, name, fmt.Sprintf("%d@%d", before.Started.UnixMicro(), r.c.now().Unix())); err != nil {
 		return err
 	}
-	if err := r.awaitPrimaryBack(ctx, found, i.Node); err != nil {
+	if err := r.awaitPrimaryBack(ctx, found, i.Node, back); err != nil {
 		return err
 	}
 	stopAsking()
@@ -72,7 +98,7 @@ func (r *restarter) runsOf(ctx context.Context, found survey.Survey, node string
 }
 
 // awaitPrimaryBack waits until a new server runs as the primary, and as many standbys confirm commits as before.
-func (r *restarter) awaitPrimaryBack(ctx context.Context, was survey.Survey, node string) error {
+func (r *restarter) awaitPrimaryBack(ctx context.Context, was survey.Survey, node string, back func()) error {
 	bounded, cancel := context.WithTimeout(ctx, inPlaceWait)
 	defer cancel()
 	before, need := was.ReportOf(node), confirming(was)
@@ -92,9 +118,11 @@ func (r *restarter) awaitPrimaryBack(ctx context.Context, was survey.Survey, nod
 		case now.InRecovery:
 			missing = "it is a standby"
 		case confirming(found) < need:
+			back() // commits wait for the standbys by themselves
 			missing = "fewer standbys confirm commits than before"
 		}
 		if missing == "" {
+			back()
 			return nil
 		}
 		if f, failed := newFailure(was.State, found.State, was.Resource.Name, node); failed {

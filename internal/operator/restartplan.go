@@ -2,6 +2,7 @@ package operator
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,9 +10,11 @@ import (
 	"time"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pool"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -25,6 +28,8 @@ type restartPlan struct {
 	Done      bool               `json:"nothing_to_do"`
 	Instances []instanceRestart  `json:"instances"` // in the order of their restarts
 	Steps     []string           `json:"steps"`
+
+	along []string // what moves with the role
 }
 
 // instanceRestart is an instance that is to be restarted.
@@ -74,6 +79,7 @@ func planRestart(f survey.RestartFacts, o restartChoices) restartPlan {
 		var move diagnosis.Switchover
 		in.Diagnosis, move = diagnosis.OfSwitchover(f.Survey, "")
 		in.From, in.Target, p.plan.Target = move.From, move.Target, move.Target
+		p.plan.along = move.Along
 	}
 	in.conditions()
 	p.plan.Checks = append(in.Checks.InOrder(switchoverChecks), p.plan.Checks...)
@@ -83,6 +89,25 @@ func planRestart(f survey.RestartFacts, o restartChoices) restartPlan {
 		p.steps()
 	}
 	return p.plan
+}
+
+// withPools checks the pools before any instance is restarted. They are needed for the primary alone.
+func (p *restartPlan) withPools(ctx context.Context, pools []*pool.Pool, cib crm.CIB) {
+	n := slices.IndexFunc(p.Instances, func(i instanceRestart) bool { return i.Primary })
+	if len(pools) == 0 || n < 0 {
+		return
+	}
+	names := checkPools(ctx, &p.Checks, pools, cib.Addresses(p.along))
+	if p.Refused = p.Checks.Count(diagnosis.LevelError) > 0; p.Refused {
+		p.Steps = []string{}
+		return
+	}
+	during := "during the switchover"
+	if p.Instances[n].InPlace {
+		during = "until the next monitor on " + p.From + " has restarted the primary"
+	}
+	p.Steps = slices.Insert(p.Steps, n, fmt.Sprintf("%s: the clients wait %s, at most %s; if their transactions take more than %s, the command ends here",
+		names, during, console.Duration(pausedAtMost), console.Duration(pauseWait)))
 }
 
 // moves says whether the primary's role has to move.

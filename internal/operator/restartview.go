@@ -27,7 +27,7 @@ type restartView struct {
 	Seconds    float64      `json:"seconds,omitempty"`
 	GapSeconds *float64     `json:"without_primary_seconds"`
 	GapSource  string       `json:"without_primary_measured,omitempty"`
-	Pools      []pausedPool `json:"pools,omitempty"` // that were paused during the switchover
+	Pools      []pausedPool `json:"pools,omitempty"` // that were paused while the primary was restarted
 	ToDo       string       `json:"to_do,omitempty"`
 	GoOn       string       `json:"go_on,omitempty"` // the command that does the rest
 }

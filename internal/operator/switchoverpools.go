@@ -41,13 +41,26 @@ func openPools(conninfos []string) (pools []*pool.Pool, err error) {
 	return pools, nil
 }
 
-// withPools adds to a plan what is known of the pools, and what becomes of their clients. A pool that is asked at an address that
-// moves along could not be resumed: another one would answer there, and this one hold its clients until somebody notices.
+// withPools adds to a plan what is known of the pools, and what becomes of their clients.
 func (p *switchoverPlan) withPools(ctx context.Context, pools []*pool.Pool, moving []string) {
 	if len(pools) == 0 || p.Done {
 		return
 	}
 	p.pools = pools
+	names := checkPools(ctx, &p.Checks, pools, moving)
+	if p.Refused = p.Checks.Count(diagnosis.LevelError) > 0; p.Refused {
+		p.Steps = []string{}
+		return
+	}
+	hold := fmt.Sprintf("%s: the clients wait once their transactions are done; if that takes more than %s, nothing else is done",
+		names, console.Duration(pauseWait))
+	resume := fmt.Sprintf("the clients go on as soon as %s accepts writes, or after %s, also if this command is killed", p.Target, console.Duration(pausedAtMost))
+	p.Steps = append(append([]string{hold}, p.Steps...), resume)
+}
+
+// checkPools adds a finding for each pool, and returns their names. A pool that is asked at an address that moves along could not
+// be resumed: another one would answer there, and this one hold its clients until somebody notices.
+func checkPools(ctx context.Context, checks *diagnosis.Findings, pools []*pool.Pool, moving []string) string {
 	troubles := make([]error, len(pools))
 	var all sync.WaitGroup
 	for n, one := range pools {
@@ -65,16 +78,9 @@ func (p *switchoverPlan) withPools(ctx context.Context, pools []*pool.Pool, movi
 		if troubles[n] != nil {
 			found, expected, todo = poolTrouble(one, troubles[n])
 		}
-		p.Checks.Add("pool", "", troubles[n] == nil, diagnosis.LevelError, found, expected, todo)
+		checks.Add("pool", "", troubles[n] == nil, diagnosis.LevelError, found, expected, todo)
 	}
-	if p.Refused = p.Checks.Count(diagnosis.LevelError) > 0; p.Refused {
-		p.Steps = []string{}
-		return
-	}
-	hold := fmt.Sprintf("%s: the clients wait once their transactions are done; if that takes more than %s, nothing else is done",
-		strings.Join(names, ", "), console.Duration(pauseWait))
-	resume := fmt.Sprintf("the clients go on as soon as %s accepts writes, or after %s, also if this command is killed", p.Target, console.Duration(pausedAtMost))
-	p.Steps = append(append([]string{hold}, p.Steps...), resume)
+	return strings.Join(names, ", ")
 }
 
 var errMoves = errors.New("its address moves with the role")
@@ -89,13 +95,13 @@ type heldPools struct {
 	resumed  chan []pausedPool
 }
 
-// holdClients has all pools paused before the role moves. The error says why they are not.
+// holdClients has all pools paused before the role moves, or the primary is restarted where it is. The error says why they are not.
 func (m *mover) holdClients(ctx context.Context) error {
 	if len(m.v.pools) == 0 {
 		return nil
 	}
 	m.checkpoint(ctx)
-	task := poolTask{Resource: m.found.Resource.Name, Target: m.v.Target, Followers: m.v.Followers}
+	task := poolTask{Resource: m.found.Resource.Name, Target: m.v.Target, Followers: m.v.Followers, InPlace: m.v.From == m.v.Target}
 	for _, p := range m.v.pools {
 		task.Pools = append(task.Pools, p.Conninfo)
 	}
