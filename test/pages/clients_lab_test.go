@@ -38,6 +38,11 @@ func TestClients(t *testing.T) {
 	r.try("clients.md")
 	r.awaitHealth("n1")
 	r.scraped("n1")
+	r.awaitNagios(0, "PGSQLMS OK - n1 is the primary")
+	r.as("n1", "crm_attribute --name maintenance-mode --update true")
+	r.awaitNagios(1, "PGSQLMS WARNING - n1 is the primary, and no other node could take its place")
+	r.as("n1", "crm_attribute --name maintenance-mode --delete")
+	r.awaitNagios(0, "PGSQLMS OK - n1 is the primary")
 
 	t.Run("asked often", r.askedOften)
 	t.Run("pool", r.heldClients)
@@ -49,9 +54,11 @@ func TestClients(t *testing.T) {
 		r.scraped("n2")
 	})
 	t.Run("lost node", func(t *testing.T) {
+		reads := r.readSession(t)
 		r.gaps(t, func(ctx context.Context) error { return r.KillNode(ctx, "n2") })
 		r.awaitHealth("n1")
 		r.scraped("n1")
+		assert.NoError(t, reads(), "a session through the read port outlasts the failover")
 	})
 	t.Run("maintenance without Pacemaker", func(t *testing.T) {
 		r.as("n1", "crm_attribute --name maintenance-mode --update true")
@@ -101,6 +108,46 @@ func (r *reader) gaps(t *testing.T, befalls func(context.Context) error) {
 		assert.False(t, gap.Open)
 	}
 	t.Logf("list of hosts: no write for %.2f s", listed(fault).Seconds())
+}
+
+// readSession opens a session through HAProxy's read port to the standby that is not promoted. What it returns reads in it.
+func (r *reader) readSession(t *testing.T) func() error {
+	t.Helper()
+	// HAProxy takes the standbys in turn, and the first statement fails on the other one.
+	const script = `until [ -e /tmp/reading ]; do
+		psql -qAt -h localhost -p 5001 -U postgres -v ON_ERROR_STOP=1 -c "select 1 / (current_setting('lab.node') = '` + balancer + `')::int" \
+			-c '\! touch /tmp/reading; until [ -e /tmp/read ]; do sleep 0.2; done' -c "select 'still here'" || sleep 0.2
+	done`
+	ctx, cancel := context.WithTimeout(r.ctx, 4*stateBound)
+	t.Cleanup(cancel)
+	done := make(chan error, 1)
+	go func() {
+		res, err := r.Exec(ctx, balancer, lab.ExecOptions{Env: []string{"PGPASSWORD=" + password}}, "/bin/sh", "-c", script)
+		if err == nil && !strings.Contains(res.Stdout, "still here") {
+			err = errors.New(res.Stderr)
+		}
+		done <- err
+	}()
+	require.NoError(t, lab.Await(ctx, stateBound, lookEvery, func(ctx context.Context) error {
+		_, err := r.Run(ctx, balancer, "test", "-e", "/tmp/reading")
+		return err
+	}))
+	return func() error {
+		r.as(balancer, "touch /tmp/read")
+		return <-done
+	}
+}
+
+// awaitNagios waits until the plugin ends with a code, and its line begins with a text.
+func (r *reader) awaitNagios(code int, begins string) {
+	r.t.Helper()
+	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) error {
+		res, err := r.Exec(ctx, "n1", lab.ExecOptions{}, "/bin/sh", "-c", "pgsqlms status --output nagios")
+		if err == nil && (res.Code != code || !strings.HasPrefix(res.Stdout, begins)) {
+			err = fmt.Errorf("found %d and %q, expected %d and %q", res.Code, res.Stdout, code, begins)
+		}
+		return err
+	}))
 }
 
 // askedOften has a node answer 200 requests a second, each over a connection of its own, as load balancers ask. Its database hears
