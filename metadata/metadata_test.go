@@ -36,6 +36,8 @@ func TestParametersAreThoseOfPAF(t *testing.T) {
 		{"sync", "", TypeString, false},            // nor is this
 		{"sync_standbys", "", TypeString, false},
 		{"repair", "off", TypeString, false},
+		{"repair_attempts", "3", TypeInteger, false},
+		{"repair_keep", "2", TypeInteger, false},
 		{"slots", "false", TypeBoolean, false},
 	}, got)
 }

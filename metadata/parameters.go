@@ -18,6 +18,8 @@ const (
 	Sync             = "sync"
 	SyncStandbys     = "sync_standbys"
 	Repair           = "repair"
+	RepairAttempts   = "repair_attempts"
+	RepairKeep       = "repair_keep"
 	Slots            = "slots"
 )
 
@@ -48,7 +50,7 @@ const RepairProcess = "repair-standby"
 // Parameters returns the agent's parameters in the order in which they are shown.
 func Parameters() []Parameter { return slices.Clone(parameters) }
 
-// Names, types and defaults are those of PAF, so that an existing resource keeps its meaning; sync_guard, after_crash, sync, repair and slots are new.
+// Names, types and defaults are those of PAF, so that an existing resource keeps its meaning; those from sync_guard to slots are new.
 var parameters = []Parameter{
 	{
 		Name: SystemUser, Type: TypeString, Default: "postgres",
@@ -146,10 +148,21 @@ var parameters = []Parameter{
 		Short: "Repair a diverged or lost standby without a person: off, rewind or copy",
 		Long: `A standby that holds WAL which the primary does not have, or lacks WAL that the primary has removed, can never follow ` +
 			`again. With off, it waits for pgsqlms rejoin. rewind: the agent runs pg_rewind as that command does. copy: also pg_basebackup, ` +
-			`if pg_rewind cannot help. It tries at most three times in 24 hours, on one node of the cluster at a time, and only if there is ` +
-			`room for the old data beside the new ones. The old data of two repairs are kept: of the last one, and of the last before it ` +
-			`that had WAL of its own. Those of other repairs are removed, with what only that node had; data that pgsqlms rejoin ` +
-			`has kept for a person stay.`,
+			`if pg_rewind cannot help. It repairs one node of the cluster at a time, and only if there is room for the old data beside the ` +
+			`new ones. repair_attempts limits how often it tries, and repair_keep how many old data directories stay.`,
+	},
+	{
+		Name: RepairAttempts, Type: TypeInteger, Default: "3",
+		Short: "With repair: the most repairs of one node in 24 hours",
+		Long: `At least 1. Repairs that have failed count, too. If a node needs more, the agent gives up, and the standby waits for ` +
+			`pgsqlms rejoin.`,
+	},
+	{
+		Name: RepairKeep, Type: TypeInteger, Default: "2",
+		Short: "With repair: how many old data directories a node keeps",
+		Long: `At least 1: the old data of the last repair always stay. After a repair the agent removes those beyond this number, with ` +
+			`what only that node had. It removes first those without WAL of their own, then the oldest. Data that pgsqlms rejoin has kept ` +
+			`for a person stay, and do not count. If the value cannot be read, nothing is removed.`,
 	},
 	{
 		Name: Slots, Type: TypeBoolean, Default: "false",

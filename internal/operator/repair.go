@@ -218,8 +218,13 @@ func (r *repairer) set(ctx context.Context, found foundToRepair, text string) {
 
 // removeOld removes what earlier repairs have kept, but for the last ones.
 func (r *repairer) removeOld(found foundToRepair, last past.Entry) {
+	p := survey.Parameters(found.Resource)
+	if p.IsWrong(metadata.RepairKeep) { // a mistyped number may be meant to keep more than the default does
+		r.log.Infof("repair: old data stay: the parameter %s cannot be read", metadata.RepairKeep)
+		return
+	}
 	there, err := found.Instance.Instance.OldData()
-	for _, path := range superfluous(there, append(found.journal, last)) {
+	for _, path := range superfluous(there, append(found.journal, last), p.RepairKeep) {
 		r.log.Infof("repair: removes %s, which an earlier repair has kept", path)
 		if err = found.Instance.Instance.RemoveOldData(path); err != nil {
 			break

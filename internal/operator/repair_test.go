@@ -3,6 +3,7 @@ package operator
 import (
 	"bytes"
 	"context"
+	"os"
 	"path/filepath"
 	"testing"
 	"time"
@@ -45,6 +46,12 @@ func TestRepairIsBounded(t *testing.T) {
 			}
 		}
 	}
+	allowing := func(most string, ages ...time.Duration) func(*foundToRepair) {
+		return func(f *foundToRepair) {
+			f.Resource.Params[metadata.RepairAttempts] = most
+			attempts(ages...)(f)
+		}
+	}
 	lost := func(f *foundToRepair) {
 		f.Upstream.Divergence, f.Upstream.Cause, f.Upstream.Refusal = nil, pg.CauseRemoved, "requested WAL segment has already been removed"
 	}
@@ -63,7 +70,9 @@ func TestRepairIsBounded(t *testing.T) {
 		"maintenance mode":         {metadata.RepairCopy, func(f *foundToRepair) { f.State.Maintenance = true }, false, false, "maintenance mode is on"},
 		"no primary":               {metadata.RepairCopy, func(f *foundToRepair) { f.Source, f.State.Instances, f.FromErr = "", nil, survey.ErrNotAsked }, false, false, "expected one primary"},
 		"this node is the primary": {metadata.RepairCopy, func(f *foundToRepair) { f.Source = f.Node }, false, true, ""},
-		"three attempts":           {metadata.RepairCopy, attempts(23*time.Hour, 2*time.Hour, time.Hour), false, true, "3 times within 24 h"},
+		"three attempts":           {metadata.RepairCopy, attempts(23*time.Hour, 2*time.Hour, time.Hour), false, true, "repair_attempts=3 allows no further repair within 24 h"},
+		"one is allowed":           {metadata.RepairCopy, allowing("1", time.Hour), false, true, "repair_attempts=1 allows"},
+		"four are allowed":         {metadata.RepairCopy, allowing("4", 3*time.Hour, 2*time.Hour, time.Hour), true, false, ""},
 		"the first is too old":     {metadata.RepairCopy, attempts(25*time.Hour, 2*time.Hour, time.Hour), true, false, ""},
 		"another node": {metadata.RepairCopy, func(f *foundToRepair) {
 			f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n2"), Node: "n2"}}
@@ -154,11 +163,28 @@ func TestRepairKeepsOldData(t *testing.T) {
 		journal = append(journal, attempt(time.Time{}, past.Repair{Ended: true, Kept: path}))
 	}
 	there := []string{"/d.1", "/d.2", "/d.3", "/d.4", "/d.5"}
-	require.Equal(t, []string{"/d.1", "/d.2"}, superfluous(there, journal), "/d.3 is a person's")
-	require.Empty(t, superfluous(there[2:], journal))
+	require.Equal(t, []string{"/d.1", "/d.2"}, superfluous(there, journal, 2), "/d.3 is a person's")
+	require.Empty(t, superfluous(there[2:], journal, 2))
 	journal[0].Diverged = &past.Divergence{Bytes: 1}
-	require.Equal(t, []string{"/d.2", "/d.4"}, superfluous(there, journal), "what is in /d.1 is nowhere else")
-	require.Empty(t, superfluous(there, nil), "without a journal nobody knows whose they are")
+	require.Equal(t, []string{"/d.2", "/d.4"}, superfluous(there, journal, 2), "what is in /d.1 is nowhere else")
+	require.Empty(t, superfluous(there, nil, 2), "without a journal nobody knows whose they are")
+}
+
+func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
+	for keep, left := range map[string]int{"": 2, "1": 1, "3": 3, "1O": 4} {
+		w, r, found := repairing(t)
+		found.Resource.Params[metadata.RepairKeep] = keep
+		for _, day := range []string{"01", "02", "03"} {
+			kept := w.data + ".before-rejoin-202001" + day + "T120000Z"
+			require.NoError(t, os.Mkdir(kept, 0o700))
+			found.journal = append(found.journal, attempt(time.Time{}, past.Repair{Ended: true, Kept: kept}))
+		}
+		require.Equal(t, repairVerdict{over: true}, r.repair(t.Context(), found), w.out.String())
+		there, err := found.Instance.Instance.OldData()
+		require.NoError(t, err)
+		require.Len(t, there, left, "repair_keep=%s", keep)
+		require.Contains(t, there, w.r.v.Kept)
+	}
 }
 
 // What only this node had is named wherever the repair is told.

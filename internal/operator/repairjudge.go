@@ -8,15 +8,12 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/past"
+	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
 
-// The bounds of repairs without a person. The parameter's description names them.
-const (
-	mostRepairs   = 3 // within repairsWithin
-	repairsWithin = 24 * time.Hour
-	keptRepairs   = 2 // the old data of so many are kept
-)
+// repairsWithin is the time in which the parameter repair_attempts counts them. Its description names it.
+const repairsWithin = 24 * time.Hour
 
 // repairVerdict is what a look at a node comes to.
 type repairVerdict struct {
@@ -28,6 +25,7 @@ type repairVerdict struct {
 // judgeRepair says whether a node's data may be repaired without a person now.
 func judgeRepair(allowed string, f foundToRepair, now time.Time) repairVerdict {
 	interrupted := interruptedRepair(f.journal)
+	tried, most := past.RepairsSince(f.journal, now.Add(-repairsWithin)), survey.Parameters(f.Resource).RepairAttempts
 	switch {
 	case allowed == metadata.RepairOff, f.plan.Nothing, f.Source != "" && f.Source == f.Node:
 		return repairVerdict{over: true}
@@ -41,8 +39,8 @@ func judgeRepair(allowed string, f foundToRepair, now time.Time) repairVerdict {
 		return repairVerdict{over: true, why: f.plan.Ailment}
 	case allowed == metadata.RepairRewind && f.plan.Way == diagnosis.ByClone:
 		return repairVerdict{over: true, why: "pg_rewind cannot help (" + f.plan.WhyClone + "), and repair=rewind allows nothing else"}
-	case past.RepairsSince(f.journal, now.Add(-repairsWithin)) >= mostRepairs:
-		return repairVerdict{over: true, why: fmt.Sprintf("it was tried %d times within 24 h%s", mostRepairs, lastFailure(f.journal))}
+	case tried >= most:
+		return repairVerdict{over: true, why: fmt.Sprintf("%s=%d allows no further repair within 24 h%s", metadata.RepairAttempts, most, lastFailure(f.journal))}
 	}
 	if other := rejoinElsewhere(f.CIB, f.Node); other != "" {
 		return repairVerdict{why: "a rejoin of " + other + " is under way, or was interrupted"}
@@ -87,14 +85,14 @@ func rejoinElsewhere(cib crm.CIB, node string) string {
 // superfluous are those of the old data that repairs have kept, but for the last ones. Among the earlier ones those go first that
 // had not diverged: what is in them the primary has, too. What pgsqlms rejoin has kept for a person is none of them, nor
 // anything that the journal does not name.
-func superfluous(there []string, journal []past.Entry) (paths []string) {
+func superfluous(there []string, journal []past.Entry, keep int) (paths []string) {
 	var ours []past.Entry
 	for _, e := range past.Repairs(journal) {
 		if slices.Contains(there, e.Repair.Kept) {
 			ours = append(ours, e)
 		}
 	}
-	if len(ours) <= keptRepairs {
+	if len(ours) <= keep {
 		return nil
 	}
 	earlier := ours[:len(ours)-1]
@@ -107,7 +105,7 @@ func superfluous(there []string, journal []past.Entry) (paths []string) {
 		}
 		return 0
 	})
-	for _, e := range earlier[:len(ours)-keptRepairs] {
+	for _, e := range earlier[:len(ours)-keep] {
 		paths = append(paths, e.Repair.Kept)
 	}
 	return paths

@@ -13,22 +13,24 @@ import (
 
 // Parameters are the resource's. A value that is wrong is replaced by its default, a path excepted.
 type Parameters struct {
-	SystemUser   string
-	BinDir       string
-	PGData       string
-	DataDir      string
-	Host         string
-	Port         int
-	Template     string
-	StartOpts    string
-	MaxLag       uint64
-	SyncGuard    bool
-	AfterCrash   string // a value of the parameter after_crash
-	Sync         string // a value of the parameter sync; empty where PostgreSQL's setting is not the agent's
-	SyncStandbys string
-	Repair       string // a value of the parameter repair
-	Slots        bool
-	Wrong        []Wrong
+	SystemUser     string
+	BinDir         string
+	PGData         string
+	DataDir        string
+	Host           string
+	Port           int
+	Template       string
+	StartOpts      string
+	MaxLag         uint64
+	SyncGuard      bool
+	AfterCrash     string // a value of the parameter after_crash
+	Sync           string // a value of the parameter sync; empty where PostgreSQL's setting is not the agent's
+	SyncStandbys   string
+	Repair         string // a value of the parameter repair
+	RepairAttempts int
+	RepairKeep     int
+	Slots          bool
+	Wrong          []Wrong
 }
 
 // Wrong is a parameter whose value cannot be used.
@@ -61,8 +63,15 @@ func Read(values func(name string) string) Parameters {
 	p.AfterCrash = p.choice(metadata.AfterCrash, get(metadata.AfterCrash), metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover)
 	p.Sync = p.choice(metadata.Sync, get(metadata.Sync), "", metadata.SyncStrict, metadata.SyncPrefer)
 	p.Repair = p.choice(metadata.Repair, get(metadata.Repair), metadata.RepairOff, metadata.RepairRewind, metadata.RepairCopy)
+	p.RepairAttempts = p.count(metadata.RepairAttempts, get(metadata.RepairAttempts))
+	p.RepairKeep = p.count(metadata.RepairKeep, get(metadata.RepairKeep))
 	p.readSlots(get(metadata.Slots))
 	return p
+}
+
+// IsWrong says whether a parameter's value cannot be used.
+func (p *Parameters) IsWrong(name string) bool {
+	return slices.ContainsFunc(p.Wrong, func(w Wrong) bool { return w.Name == name })
 }
 
 func (p *Parameters) wrong(name, value string) { p.Wrong = append(p.Wrong, Wrong{name, value}) }
@@ -111,6 +120,16 @@ func (p *Parameters) choice(name, value string, of ...string) string {
 		return of[0]
 	}
 	return value
+}
+
+// count is a whole number from 1 on, or else the parameter's default.
+func (p *Parameters) count(name, value string) int {
+	n, err := strconv.ParseUint(value, 10, 31)
+	if err != nil || n == 0 {
+		p.wrong(name, value)
+		n, _ = strconv.ParseUint(metadata.Default(name), 10, 31)
+	}
+	return int(n)
 }
 
 // What is no boolean makes no slots.
