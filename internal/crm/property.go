@@ -28,8 +28,11 @@ func (c *Cluster) Property(ctx context.Context, resource string) (value string, 
 // SetProperty writes the durable record of a resource. Pacemaker then breaks off a
 // running transition and computes a new one.
 func (c *Cluster) SetProperty(ctx context.Context, resource, value string) error {
-	_, err := c.run(ctx, "crm_attribute", "-t", "crm_config", "-s", propertySet,
-		"-n", PropertyName(resource), "-v", value)
+	return c.setLasting(ctx, PropertyName(resource), value)
+}
+
+func (c *Cluster) setLasting(ctx context.Context, name, value string) error {
+	_, err := c.run(ctx, "crm_attribute", "-t", "crm_config", "-s", propertySet, "-n", name, "-v", value)
 	return err
 }
 

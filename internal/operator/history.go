@@ -58,7 +58,7 @@ func (v historyView) text(s console.Style) string {
 	} else {
 		s.Table(&b, historyHeading, historyRight, rows)
 	}
-	section(s, &b, "Repairs of "+v.AskedOn+" without a person", console.Plain, v.repairRemarks())
+	section(s, &b, "Repairs without a person", console.Plain, v.repairRemarks())
 	var notes []remark
 	for _, text := range v.footnotes() {
 		notes = append(notes, remark{Text: text})

@@ -17,7 +17,7 @@ type historyView struct {
 	AskedOn    string          `json:"asked_on"`
 	Resource   string          `json:"resource"`
 	Promotions []promotionView `json:"promotions"` // the oldest first
-	Repairs    []repairView    `json:"repairs"`    // of this node without a person, the oldest first
+	Repairs    []repairView    `json:"repairs"`    // without a person: all of this node and the last five of each other one, the oldest first
 	Log        *logSpan        `json:"log"`        // the agent's journal on this node; null: there is none
 	Notes      []string        `json:"notes"`      // what could not be read, and why
 }
@@ -47,7 +47,8 @@ type promotionView struct {
 
 // historyOf makes the view. It does no input and output.
 func historyOf(f survey.Past) historyView {
-	v := historyView{AskedOn: f.Node, Resource: f.Resource.Name, Promotions: []promotionView{}, Repairs: repairsOf(f.Journal), Notes: []string{}}
+	v := historyView{AskedOn: f.Node, Resource: f.Resource.Name, Promotions: []promotionView{}, Notes: []string{}}
+	v.Repairs = repairsOf(past.KnownRepairs(f.CIB, f.Resource.Name, f.Journal))
 	for _, p := range f.Sources().Promotions() {
 		v.Promotions = append(v.Promotions, promotionViewOf(p))
 	}

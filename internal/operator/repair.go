@@ -3,6 +3,7 @@ package operator
 import (
 	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"path/filepath"
@@ -21,7 +22,7 @@ import (
 
 // Where the parameter repair allows it, the agent leaves a process that repairs a diverged or lost standby. It does what
 // `pgsqlms rejoin --yes --checkpoint` does, within the bounds of judgeRepair, and waits while somebody or something is in
-// the way. What it does is in the log, the journal and the node's status, and the hooks of the alerts are told.
+// the way. What it does is in the log, the journal, the CIB and the node's status, and the hooks of the alerts are told.
 
 const (
 	// repairPatience is how long one such process waits for what is in its way.
@@ -175,6 +176,11 @@ func (r *repairer) repair(ctx context.Context, found foundToRepair) repairVerdic
 	if err := past.Append(r.journal, entry); err != nil {
 		r.log.Infof("repair: the journal cannot be written: %v", err)
 	}
+	if entry.Repair != nil {
+		if err := r.noteInCIB(ctx, found, entry); err != nil {
+			r.log.Infof("repair: pgsqlms history on other nodes does not show this repair: %v", err)
+		}
+	}
 	if w.v.Outcome != outcomeDone {
 		return repairVerdict{why: cmp.Or(w.v.Reason, string(w.v.Outcome))}
 	}
@@ -182,6 +188,22 @@ func (r *repairer) repair(ctx context.Context, found foundToRepair) repairVerdic
 	r.tell(ctx, found, repairEvent{kind: eventRepaired, entry: entry})
 	r.removeOld(found, entry)
 	return repairVerdict{over: true}
+}
+
+// noteInCIB tells all nodes of this node's last repairs. It adds to what the CIB has, since the journal may be that of a
+// new disk, and takes along what an earlier call could not write.
+func (r *repairer) noteInCIB(ctx context.Context, found foundToRepair, last past.Entry) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*survey.PatientTool) // an interrupted repair is noted, too
+	defer cancel()
+	cib, err := r.s.Cluster.CIB(ctx)
+	if err != nil {
+		return err
+	}
+	if !cib.Quorum { // a write makes this copy of the CIB look newer, and it could replace the one with the later record
+		return errors.New("this node has no quorum")
+	}
+	known := past.KnownRepairs(cib, found.Resource.Name, append(found.journal, last))
+	return r.s.Cluster.SetRepairs(ctx, found.Resource.Name, found.Node, past.RepairNotes(known, found.Node))
 }
 
 // giveUp says that a person has to come.

@@ -5,11 +5,13 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/ocf"
@@ -127,6 +129,55 @@ func TestRepairMakesNewData(t *testing.T) {
 	require.Contains(t, w.out.String(), "162472 bytes of WAL after 0/1742228 on timeline 2 are not the primary's; the old data are kept in "+w.r.v.Kept)
 }
 
+// Another node's history has the repair, and what the CIB had of this node before its journal began.
+func TestRepairIsNotedInTheCIB(t *testing.T) {
+	const name = "pgsqlms.repairs-pgsqld-on-n1"
+	w, r, found := repairing(t)
+	cib, err := os.ReadFile(filepath.Join(w.dir, "cib"))
+	require.NoError(t, err)
+	const set = `<cluster_property_set id="pgsqlms-lineage">`
+	with := func(value string) string {
+		return strings.Replace(string(cib), set, set+`<nvpair id="r" name="`+name+`" value="`+value+`"/>`, 1)
+	}
+	w.write("cib", with("node=n1 time=2020-01-01T12:00:00Z way=rewind ended=true reason=no+room"))
+	w.tool("crm_attribute", `printf %s "$8" > "$d/noted"`)
+	require.Equal(t, repairVerdict{over: true}, r.repair(t.Context(), found), w.out.String())
+	require.Contains(t, w.calls(), "crm_attribute -t crm_config -s pgsqlms-lineage -n "+name+" -v ")
+	require.Equal(t, 1, strings.Count(w.calls(), "crm_attribute "), "the record is not written")
+
+	noted, err := os.ReadFile(filepath.Join(w.dir, "noted"))
+	require.NoError(t, err)
+	f := survey.Past{Survey: captured(t, "diverged", "n2")}
+	record := f.CIB.Record("pgsqld")
+	f.CIB, err = crm.ParseCIB(with(string(noted)))
+	require.NoError(t, err)
+	require.Equal(t, record, f.CIB.Record("pgsqld"))
+	v := historyOf(f)
+	require.Len(t, v.Repairs, 2)
+	lost := uint64(162472)
+	require.Equal(t, repairView{At: v.Repairs[1].At, Node: "n1", Way: "clone", Streams: true, Left: "0/1742228", LostBytes: &lost, Kept: w.r.v.Kept}, v.Repairs[1])
+	require.Regexp(t, `n1: 2020-01-0.*, rewind: failed: no room`, v.text(console.Style{Columns: console.LeastColumns}))
+
+	f.Journal, err = past.Read(r.journal, r.recent)
+	require.NoError(t, err)
+	require.Len(t, historyOf(f).Repairs, 2, "the repaired node has it from both, and shows it once")
+}
+
+func TestRepairSucceedsWithoutItsNote(t *testing.T) {
+	w, r, found := repairing(t)
+	w.tool("crm_attribute", "echo refused >&2; exit 1")
+	require.Equal(t, repairVerdict{over: true}, r.repair(t.Context(), found), w.out.String())
+	require.Regexp(t, "does not show this repair: .*refused", w.out.String())
+}
+
+func TestRepairIsNotNotedWithoutQuorum(t *testing.T) {
+	w, r, found := repairing(t)
+	w.write("cib", `<cib have-quorum="0"><configuration/></cib>`)
+	w.tool("crm_attribute", "")
+	require.ErrorContains(t, r.noteInCIB(t.Context(), found, attempt(time.Now(), past.Repair{})), "no quorum")
+	require.NotContains(t, w.calls(), "crm_attribute")
+}
+
 // One that fails is counted, one that another rejoin or a change has prevented is not.
 func TestRepairCountsItsAttempts(t *testing.T) {
 	attempts := func(change func(*rejoining)) int {
@@ -203,7 +254,7 @@ func TestRepairIsTold(t *testing.T) {
 	require.NoError(t, past.Append(path, e))
 	journal, err := past.Read(path, path+".recent")
 	require.NoError(t, err)
-	all := repairsOf(journal)
+	all := repairsOf(past.Repairs(journal))
 	require.Len(t, all, 1, "the end takes the place of the beginning")
 	require.Equal(t, uint64(162472), *all[0].LostBytes)
 	remarks := historyView{Repairs: all}.repairRemarks()

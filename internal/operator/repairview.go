@@ -7,21 +7,22 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// repairView is new data that the agent has made for this node without a person, or has tried to.
+// repairView is new data that the agent has made for a node without a person, or has tried to.
 type repairView struct {
 	At        time.Time `json:"time"`
+	Node      string    `json:"node"`                    // whose data were repaired
 	Way       string    `json:"way"`                     // as in rewind
 	Streams   bool      `json:"streams"`                 // the standby streamed again
 	Reason    string    `json:"reason,omitempty"`        // why it did not
-	Left      string    `json:"lsn,omitempty"`           // where this node's log left the primary's
-	LostBytes *uint64   `json:"wal_lost_bytes"`          // that only this node had; null if it had not diverged
-	Kept      string    `json:"old_data_kept,omitempty"` // where the old data were put
+	Left      string    `json:"lsn,omitempty"`           // where that node's log left the primary's
+	LostBytes *uint64   `json:"wal_lost_bytes"`          // that only that node had; null if it had not diverged
+	Kept      string    `json:"old_data_kept,omitempty"` // where the old data were put on that node
 }
 
-func repairsOf(journal []past.Entry) []repairView {
+func repairsOf(repairs []past.Entry) []repairView {
 	all := []repairView{}
-	for _, e := range past.Repairs(journal) {
-		v := repairView{At: e.Time, Way: e.Repair.Way, Streams: e.Repair.Streams, Reason: e.Text, Kept: e.Repair.Kept}
+	for _, e := range repairs {
+		v := repairView{At: e.Time, Node: e.Node, Way: e.Repair.Way, Streams: e.Repair.Streams, Reason: e.Text, Kept: e.Repair.Kept}
 		if e.Diverged != nil {
 			v.Left, v.LostBytes = e.Diverged.Left.LSN.String(), &e.Diverged.Bytes
 		}
@@ -47,7 +48,7 @@ func (v historyView) repairRemarks() (all []remark) {
 		if one.Kept != "" {
 			text += "; old data: " + one.Kept
 		}
-		all = append(all, remark{Text: text})
+		all = append(all, remark{Node: one.Node, Text: text})
 	}
 	return all
 }

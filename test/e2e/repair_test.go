@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -22,6 +23,7 @@ const repairHookText = "#!/bin/sh\necho $(id -un) $PGSQLMS_EVENT $PGSQLMS_NODE $
 
 // shownRepair is of `pgsqlms history --output json` what the test looks at.
 type shownRepair struct {
+	Node    string
 	Way     string
 	Streams bool
 	Lost    uint64 `json:"wal_lost_bytes"`
@@ -71,6 +73,13 @@ func TestRepairWithoutAPerson(t *testing.T) {
 	assert.NotZero(t, last.Lost)
 	require.NotEmpty(t, last.Kept)
 	assert.Contains(t, c.told(result.Before), fmt.Sprintf("hacluster repaired %s %d %s", result.Before, last.Lost, last.Kept))
+	c.await("another node's history has the repair", 30*time.Second, func() error {
+		elsewhere, err := c.repairsShown(c.ctx, result.After, result.Before)
+		if err == nil && !slices.Contains(elsewhere, last) {
+			err = fmt.Errorf("repairs: %+v, expected %+v", elsewhere, last)
+		}
+		return err
+	})
 	c.keptDataOf(result.Before, last.Kept, "(in production|shut down)")
 	c.streamsWith(result.Before)
 	c.mendParameter(metadata.Repair)
@@ -106,12 +115,17 @@ func TestRepairOfALostStandby(t *testing.T) {
 }
 
 // repairsOf are those that a node's agent has made without a person.
-func (c *cluster) repairsOf(ctx context.Context, node string) (repairs []shownRepair, err error) {
-	text, err := c.Run(ctx, node, c.Agent(), "history", "--output", "json")
+func (c *cluster) repairsOf(ctx context.Context, node string) ([]shownRepair, error) {
+	return c.repairsShown(ctx, node, node)
+}
+
+// repairsShown are those of a node that the history on a node has.
+func (c *cluster) repairsShown(ctx context.Context, on, node string) ([]shownRepair, error) {
+	text, err := c.Run(ctx, on, c.Agent(), "history", "--output", "json")
 	if err != nil {
 		return nil, err
 	}
 	var history struct{ Repairs []shownRepair }
 	err = json.NewDecoder(strings.NewReader(text)).Decode(&history)
-	return history.Repairs, err
+	return slices.DeleteFunc(history.Repairs, func(r shownRepair) bool { return r.Node != node }), err
 }
