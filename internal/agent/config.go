@@ -59,13 +59,15 @@ func readConfig(ctx context.Context, r ocf.Request, logs string) config {
 
 // wrongParameters has the reasons that parameters are refused for, but for the paths.
 var wrongParameters = map[string]ocf.Reason{
-	metadata.PGPort:     reasonPort,
-	metadata.MaxLag:     reasonMaxLag,
-	metadata.SyncGuard:  reasonSyncGuard,
-	metadata.AfterCrash: reasonAfterCrash,
-	metadata.Sync:       reasonSync,
-	metadata.Repair:     reasonRepair,
-	metadata.Slots:      reasonSlots,
+	metadata.PGPort:         reasonPort,
+	metadata.MaxLag:         reasonMaxLag,
+	metadata.SyncGuard:      reasonSyncGuard,
+	metadata.AfterCrash:     reasonAfterCrash,
+	metadata.Sync:           reasonSync,
+	metadata.Repair:         reasonRepair,
+	metadata.RepairAttempts: reasonRepairAttempts,
+	metadata.RepairKeep:     reasonRepairKeep,
+	metadata.Slots:          reasonSlots,
 }
 
 func (c *config) problem(e *ocf.Error) { c.problems = append(c.problems, e) }

@@ -49,6 +49,16 @@ var (
 		Text: "parameter repair: found %q, expected off, rewind or copy",
 		Help: "set repair to one of the three, or leave it out",
 	})
+	reasonRepairAttempts = listed(ocf.Reason{
+		Name: "repair-attempts", Code: ocf.ErrConfigured,
+		Text: "parameter repair_attempts: found %q, expected a whole number, at least 1",
+		Help: "set repair_attempts to a number such as 3, or leave it out",
+	})
+	reasonRepairKeep = listed(ocf.Reason{
+		Name: "repair-keep", Code: ocf.ErrConfigured,
+		Text: "parameter repair_keep: found %q, expected a whole number, at least 1",
+		Help: "set repair_keep to a number such as 2, or leave it out",
+	})
 	reasonSlots = listed(ocf.Reason{
 		Name: "slots", Code: ocf.ErrConfigured,
 		Text: "parameter slots: found %q, expected true or false",

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/command"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
 	"pgsqlms/metadata"
 )
@@ -17,25 +16,6 @@ import (
 // lostAgain is how long after one such process the monitors of a lost standby start another one: the last one may have
 // given up.
 const lostAgain = time.Hour
-
-// The reasons for which the bounds of a repair are refused.
-func init() {
-	wrongParameters[metadata.RepairAttempts] = reasonRepairAttempts
-	wrongParameters[metadata.RepairKeep] = reasonRepairKeep
-}
-
-var (
-	reasonRepairAttempts = listed(ocf.Reason{
-		Name: "repair-attempts", Code: ocf.ErrConfigured,
-		Text: "parameter repair_attempts: found %q, expected a whole number, at least 1",
-		Help: "set repair_attempts to a number such as 3, or leave it out",
-	})
-	reasonRepairKeep = listed(ocf.Reason{
-		Name: "repair-keep", Code: ocf.ErrConfigured,
-		Text: "parameter repair_keep: found %q, expected a whole number, at least 1",
-		Help: "set repair_keep to a number such as 2, or leave it out",
-	})
-)
 
 // repairLater starts that process, unless there is one.
 func (a *agent) repairLater(ctx context.Context) {
