@@ -312,8 +312,7 @@ func (l *leftLog) doubt(h wal.History, last string) error {
 	return l.a.db.MarkLogFiles(doubtful, pg.Unmarked)
 }
 
-// settle has the archiver take what the archive lacks. The old primary archived one file after the other: so the archive has
-// all before a certain file, and nothing from there on.
+// settle has the archiver take what the archive lacks.
 func (l *leftLog) settle(ctx context.Context, t wal.Timeline) error {
 	h, err := l.a.history(t)
 	if err != nil {
@@ -332,16 +331,17 @@ func (l *leftLog) settle(ctx context.Context, t wal.Timeline) error {
 		l.a.log.Debugf("%s of the last timeline are left to the archiver: %v", filesText(names), err)
 		l.a.rememberNow(func(m *memory) { m.ArchiveFailed = time.Now() })
 	}
-	if has > 0 {
-		l.a.log.Warnf("the archive refuses %s of the last timeline, and takes others: they are taken for archived", filesText(names[:has]))
+	rest := slices.DeleteFunc(names, func(name string) bool { return slices.Contains(has, name) })
+	if len(has) > 0 {
+		l.a.log.Warnf("the archive refuses %s of the last timeline, and takes others: they are taken for archived", filesText(has))
 	}
-	if has < len(names) && err == nil {
-		l.a.log.Infof("%s of the last timeline, which the last primary may not have archived, are archived here", filesText(names[has:]))
+	if len(rest) > 0 && err == nil {
+		l.a.log.Infof("%s of the last timeline, which the last primary may not have archived, are archived here", filesText(rest))
 	}
-	if err := l.a.db.MarkLogFiles(names[:has], pg.ArchiveDone); err != nil {
+	if err := l.a.db.MarkLogFiles(has, pg.ArchiveDone); err != nil {
 		return err
 	}
-	if err := l.a.db.ArchiveRest(names[has:]); err != nil {
+	if err := l.a.db.ArchiveRest(rest); err != nil {
 		return err
 	}
 	return l.a.db.WakeArchiver()
@@ -359,12 +359,54 @@ var (
 	errArchiveMoody = errors.New("the archive took a file that it had refused")
 )
 
-// refused is how many of the files the archive refuses because it has them: the first ones. An archive that takes the first
-// takes all, and gets them in their order.
-func (l *leftLog) refused(ctx context.Context, h wal.History, names []string) (int, error) {
+// refused are the files that the archive refuses because it has them. With an error, they are those found until then.
+func (l *leftLog) refused(ctx context.Context, h wal.History, names []string) ([]string, error) {
 	if err := l.a.db.MarkLogFiles(names, pg.Unmarked); err != nil {
-		return 0, err
+		return nil, err
 	}
+	var histories, others []string
+	for _, name := range names {
+		if (pg.LogFile{Name: name}).IsHistory() {
+			histories = append(histories, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	has, err := l.refusedHistories(ctx, h, histories)
+	if err != nil || len(others) == 0 {
+		return has, err
+	}
+	first, err := l.refusedFirst(ctx, h, others)
+	return slices.Sorted(slices.Values(append(has, others[:first]...))), err
+}
+
+// refusedHistories offers each by itself: PostgreSQL archives a history before any segment that waits, so its place among the
+// names says nothing. It does so twice, because the archive may have been away the first time.
+func (l *leftLog) refusedHistories(ctx context.Context, h wal.History, names []string) ([]string, error) {
+	for range 2 {
+		var refused []string
+		for _, name := range names {
+			taken, err := l.offer(ctx, name)
+			if err != nil {
+				return nil, err
+			}
+			if !taken {
+				refused = append(refused, name)
+			}
+		}
+		if names = refused; len(names) == 0 {
+			break
+		}
+		if err := l.takesOthers(ctx, h); err != nil {
+			return nil, err
+		}
+	}
+	return names, nil
+}
+
+// refusedFirst is how many of the segments the archive has. The old primary archived one after the other: so the archive has
+// all before a certain one, and nothing from there on. An archive that takes the first takes all, and gets them in their order.
+func (l *leftLog) refusedFirst(ctx context.Context, h wal.History, names []string) (int, error) {
 	taken, err := l.offer(ctx, names[0])
 	if taken || err != nil {
 		return 0, err

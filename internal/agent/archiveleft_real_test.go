@@ -90,3 +90,66 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 		})
 	}
 }
+
+// archiving is a primary on timeline 2 whose archive refuses what it has, and has all that was written.
+func archiving(t *testing.T) (a realInstance, archive string) {
+	t.Helper()
+	a = newRealAgent(t)
+	archive = filepath.Join(a.conf.Host, "archive")
+	require.NoError(t, os.Mkdir(archive, 0o777))
+	require.NoError(t, os.Chmod(archive, 0o777))
+	a.run(t, "initdb", "-D", a.conf.DataDir, "-A", "peer", "--no-sync", "--no-locale", "--wal-segsize=1")
+	a.configure(t, "listen_addresses = ''\nshared_buffers = 4MB\narchive_mode = on\nwal_keep_size = '1GB'\n"+
+		"archive_command = 'test ! -f "+archive+"/%f && cp %p "+archive+"/%f'\n")
+	require.NoError(t, a.startStandby(t.Context()))
+	a.promoted(t)
+	a.req = recurringMonitor()
+	return a, archive
+}
+
+func (a realInstance) archivesAll(t *testing.T) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		return a.db.WakeArchiver() == nil && a.sql(t, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") == "0"
+	}, 2*time.Minute, pollEvery, "nothing holds up the archiver")
+}
+
+func (a realInstance) promotedAgain(t *testing.T) {
+	t.Helper()
+	a.down(t, pg.Fast)
+	a.req = recurringMonitor()
+	require.NoError(t, a.startStandby(t.Context()))
+	a.promoted(t)
+}
+
+// PostgreSQL archives a history before older segments. So after two promotions the archive may have it, and lack those.
+func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
+	a, archive := archiving(t)
+	var lacks []string
+	for range 2 {
+		for range 2 {
+			a.sql(t, "CREATE TABLE written (); DROP TABLE written")
+			lacks = append(lacks, a.sql(t, "SELECT pg_walfile_name(pg_switch_wal())"))
+		}
+		a.promotedAgain(t)
+	}
+	a.promotedAgain(t)
+	a.archivesAll(t)
+	const has = "00000003.history"
+	lacks = append(lacks, "00000004.history")
+	for _, name := range lacks {
+		require.NoError(t, os.Remove(filepath.Join(archive, name)))
+	}
+	require.NoError(t, a.db.MarkLogFiles(append([]string{has}, lacks...), pg.Unmarked))
+	a.remember(func(m *memory) { m.ArchiveOf = 5 })
+
+	_, err := a.archiveLeft(t.Context())
+	require.NoError(t, err)
+	done, err := a.db.IsArchived(has)
+	require.NoError(t, err)
+	require.True(t, done, "the archiver would try it before any other file, and for ever")
+	a.archivesAll(t)
+	for _, name := range lacks {
+		require.FileExists(t, filepath.Join(archive, name))
+	}
+}

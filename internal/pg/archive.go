@@ -49,10 +49,13 @@ func timelineOfFile(name string) wal.Timeline {
 // IsLog says whether a file is a complete segment or a history, as a standby has them too. Others are a primary's own.
 func (f LogFile) IsLog() bool {
 	_, err := wal.TimelineOfSegment(f.Name)
-	return err == nil || strings.HasSuffix(f.Name, ".history")
+	return err == nil || f.IsHistory()
 }
 
-// LogFiles are those of a history, in the order in which PostgreSQL archives them: the segments that are complete, the
+// IsHistory says whether a file is the history of a timeline.
+func (f LogFile) IsHistory() bool { return strings.HasSuffix(f.Name, ".history") }
+
+// LogFiles are those of a history, in the order of their names: the segments that are complete, the
 // histories, and whatever else has a mark.
 func (i *Instance) LogFiles(h wal.History) (files []LogFile, err error) {
 	err = i.asUser(func() error {
