@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"sort"
@@ -117,13 +118,40 @@ func (a *agent) tellGap(ctx context.Context, from, to string) {
 	a.rememberNow(func(m *memory) { m.ArchiveGap = to })
 }
 
+// inheritGaps has a new primary look after the gaps that earlier ones have told, because only a primary sees a backup. Asked
+// here, it costs the monitors nothing.
+func (a *agent) inheritGaps(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, promotionWatched)
+	defer cancel()
+	told, err := a.crm.PrivateOfAll(ctx, crm.ArchiveGapAttribute(a.req.Instance))
+	if err != nil {
+		a.log.Debugf("it is not known whether an earlier primary has found a gap in the archive: %v", err)
+		return
+	}
+	last := ""
+	for _, gap := range told {
+		_, to, _ := strings.Cut(gap, " ")
+		if _, err := wal.TimelineOfSegment(to); err == nil {
+			last = max(last, to)
+		}
+	}
+	a.rememberNow(func(m *memory) { m.ArchiveGap = last })
+}
+
 // closeGap is for a monitor: after a backup that began later nobody needs what is missing. A backup from a primary leaves a file.
 func (a *agent) closeGap(ctx context.Context, files []pg.LogFile) {
 	after := a.remembered().ArchiveGap
 	if after == "" || !slices.ContainsFunc(files, func(f pg.LogFile) bool { return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:] }) {
 		return
 	}
-	if err := a.crm.DeletePrivate(ctx, a.req.Node(), crm.ArchiveGapAttribute(a.req.Instance)); err == nil {
+	ctx, cancel := context.WithTimeout(ctx, scoreWait)
+	defer cancel()
+	name := crm.ArchiveGapAttribute(a.req.Instance)
+	told, err := a.crm.PrivateOfAll(ctx, name)
+	if err == nil {
+		err = forEach(slices.Collect(maps.Keys(told)), func(node string) error { return a.crm.DeletePrivate(ctx, node, name) })
+	}
+	if err == nil {
 		a.remember(func(m *memory) { m.ArchiveGap = "" })
 	}
 }
@@ -283,6 +311,7 @@ func (l *leftLog) review(ctx context.Context, t wal.Timeline, told map[string]st
 	if err := l.doubt(h, last); err != nil {
 		return err
 	}
+	l.a.inheritGaps(ctx)
 	if last == "" {
 		l.a.log.Infof("it is not known what the last primary had archived: all WAL of its timeline that is here is archived again")
 	} else if files, err := l.a.db.LogFiles(h); err == nil {

@@ -153,3 +153,26 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 		require.FileExists(t, filepath.Join(archive, name))
 	}
 }
+
+// The warning of a gap ends with a backup, also from another node than the one that has told it, and after a restart.
+func TestRealBackupClosesAGapOfAnotherPrimary(t *testing.T) {
+	a, _ := archiving(t)
+	cluster := a.crm.(*fakeCluster)
+	cluster.private["a archive-gap-pgsqld"] = "000000010000000000000001 000000010000000000000002"
+	cluster.private["b archived-pgsqld"] = "00000002.history"
+	_, err := a.archiveLeft(t.Context())
+	require.NoError(t, err)
+	a.forget()
+	monitor := func() {
+		a.req = recurringMonitor()
+		a.remember(func(m *memory) { m.ArchiveSeen = time.Time{} })
+		a.followArchive(t.Context(), 2)
+	}
+	monitor()
+	require.Contains(t, cluster.private, "a archive-gap-pgsqld")
+
+	a.run(t, "pg_basebackup", "-D", filepath.Join(a.conf.Host, "backup"), "-c", "fast", "--no-sync")
+	monitor()
+	require.NotContains(t, cluster.private, "a archive-gap-pgsqld")
+	require.Empty(t, a.remembered().ArchiveGap, "so later monitors ask nothing")
+}

@@ -106,7 +106,7 @@ type archiveMemory struct {
 	ArchiveTold   string       `json:"archiveTold,omitempty"`
 	ArchiveToldAt time.Time    `json:"archiveToldAt,omitzero"`
 	ArchiveOf     wal.Timeline `json:"archiveOf,omitempty"`    // begun here, and what the archive may lack from before is marked
-	ArchiveGap    string       `json:"archiveGap,omitempty"`   // the first file after what it lacks
+	ArchiveGap    string       `json:"archiveGap,omitempty"`   // the first file after what it lacks, whichever node has told that
 	ArchiveFailed time.Time    `json:"archiveFailed,omitzero"` // when it last took nothing, also of another timeline
 }
 
@@ -129,7 +129,10 @@ type scoreboard struct {
 
 // keptByStart is the part of it that a start does not forget.
 func (m memory) keptByStart() memory {
-	return memory{Trouble: m.Trouble, Subject: m.Subject, Shown: m.Shown, Restarted: m.Restarted, SteppedBack: m.SteppedBack, NextStart: m.NextStart, archiveMemory: archiveMemory{ArchiveOf: m.ArchiveOf}, listMemory: listMemory{InTouch: m.InTouch}}
+	return memory{
+		Trouble: m.Trouble, Subject: m.Subject, Shown: m.Shown, Restarted: m.Restarted, SteppedBack: m.SteppedBack, NextStart: m.NextStart,
+		archiveMemory: archiveMemory{ArchiveOf: m.ArchiveOf, ArchiveGap: m.ArchiveGap}, listMemory: listMemory{InTouch: m.InTouch},
+	}
 }
 
 // within says whether t lies in the last d. A time in the future, after the clock was
