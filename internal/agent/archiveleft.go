@@ -405,7 +405,7 @@ func (l *leftLog) refused(ctx context.Context, h wal.History, names []string) ([
 	if err != nil || len(others) == 0 {
 		return has, err
 	}
-	first, err := l.refusedFirst(ctx, h, others)
+	first, err := l.refusedFirst(ctx, h, others, len(has) > 0)
 	return slices.Sorted(slices.Values(append(has, others[:first]...))), err
 }
 
@@ -434,24 +434,28 @@ func (l *leftLog) refusedHistories(ctx context.Context, h wal.History, names []s
 }
 
 // refusedFirst is how many of the segments the archive has. The old primary archived one after the other: so the archive has
-// all before a certain one, and nothing from there on. An archive that takes the first takes all, and gets them in their order.
-func (l *leftLog) refusedFirst(ctx context.Context, h wal.History, names []string) (int, error) {
-	taken, err := l.offer(ctx, names[0])
-	if taken || err != nil {
-		return 0, err
+// all before a certain one, and nothing from there on. An archive that has refused nothing so far, and takes the first, takes
+// all and gets them in their order.
+func (l *leftLog) refusedFirst(ctx context.Context, h wal.History, names []string, refuses bool) (has int, err error) {
+	taken := false
+	if !refuses {
+		if taken, err = l.offer(ctx, names[0]); taken || err != nil {
+			return 0, err
+		}
+		if err := l.takesOthers(ctx, h); err != nil {
+			return 0, err
+		}
+		has = 1
 	}
-	if err := l.takesOthers(ctx, h); err != nil {
-		return 0, err
-	}
-	var failed error
-	has := 1 + sort.Search(len(names)-1, func(n int) bool {
-		if failed == nil {
-			taken, failed = l.offer(ctx, names[n+1])
+	untried := names[has:]
+	has += sort.Search(len(untried), func(n int) bool {
+		if err == nil {
+			taken, err = l.offer(ctx, untried[n])
 		}
 		return taken
 	})
-	if failed != nil {
-		return 0, failed
+	if err != nil || has == 0 {
+		return 0, err
 	}
 	if taken, err = l.offer(ctx, names[has-1]); taken { // it failed for another reason before
 		return 0, errArchiveMoody
