@@ -176,3 +176,30 @@ func TestRealBackupClosesAGapOfAnotherPrimary(t *testing.T) {
 	require.NotContains(t, cluster.private, "a archive-gap-pgsqld")
 	require.Empty(t, a.remembered().ArchiveGap, "so later monitors ask nothing")
 }
+
+// While the archive fails, the primary keeps what waits for it, and a standby does not. The commands can see that.
+func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
+	a, _ := archiving(t)
+	a.down(t, pg.Fast)
+	b := a.copied(t)
+	a.configure(t, "archive_command = 'false'\n")
+	b.configure(t, "primary_conninfo = 'host="+a.conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
+		map[bool]string{true: "wal_keep_segments", false: "wal_keep_size"}[b.before13(t)]+" = 0\n")
+	require.NoError(t, a.startStandby(t.Context()))
+	a.promoted(t)
+	require.NoError(t, b.startStandby(t.Context()))
+	lacks := func() bool {
+		r, err := a.db.Report(t.Context())
+		w, _ := b.db.Waits(t.Context())
+		return err == nil && r.Backlog != nil && w.Lacks(r.Backlog.Oldest)
+	}
+	require.False(t, lacks())
+	for range 3 {
+		a.sql(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
+	}
+	a.sql(t, "CHECKPOINT")
+	require.Eventually(t, func() bool {
+		b.sql(t, "CHECKPOINT")
+		return lacks()
+	}, 2*time.Minute, pollEvery)
+}

@@ -246,6 +246,10 @@ var examples = map[Code]func(*cluster){
 	archivingFails: func(f *cluster) {
 		f.report("n1", func(r *pg.Report) { r.Backlog = &pg.Backlog{Files: 3, Since: time.Hour, Fails: true} })
 	},
+	UnarchivedNotKept: func(f *cluster) {
+		f.report("n1", func(r *pg.Report) { r.Backlog = &pg.Backlog{Files: 9, Fails: true, Oldest: "000000020000000000000017"} })
+		f.waits("n3", pg.Waits{KeepsFrom: "00000002000000000000001A"})
+	},
 	"archive-gap": func(f *cluster) {
 		f.ArchiveGaps = map[string]string{"n1": "000000020000000000000017 00000002000000000000001A"}
 	},

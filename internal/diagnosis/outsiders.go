@@ -26,6 +26,9 @@ const (
 	// ArchivingStuck is the code of an archiver for which a shutdown would wait.
 	ArchivingStuck Code = "archiving-stuck"
 
+	// UnarchivedNotKept is the code of a standby that lacks WAL which the primary has not archived.
+	UnarchivedNotKept Code = "unarchived-not-kept"
+
 	archivingFails Code = "archiving-fails"
 )
 
@@ -34,6 +37,7 @@ var outsiderConditions = []Condition{
 		OfNode: func(d *Diagnosis, v *Node) []Case { return d.archiving(v, false) }},
 	{Code: archivingFails, Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck, Blocks: warnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) []Case { return d.archiving(v, true) }},
+	{Code: UnarchivedNotKept, Check: "archiving", Level: LevelWarning, Shown: InCheck, Blocks: BlocksMoveTo, OfNode: (*Diagnosis).unarchivedNotKept},
 	{Code: "archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			from, to, told := strings.Cut(d.ArchiveGaps[v.Name], " ")
@@ -92,4 +96,17 @@ func (d *Diagnosis) archiving(v *Node, fails bool) []Case {
 		found[0].Level = LevelError
 	}
 	return found
+}
+
+// unarchivedNotKept finds a standby whose promotion would leave a gap in the archive: it cannot archive what it lacks, and the
+// old primary removes that as a standby. An archiver that keeps up gets its files away during the shutdown.
+func (d *Diagnosis) unarchivedNotKept(v *Node) []Case {
+	if v.Name == d.Primary || d.upstream == nil || d.upstream.Backlog == nil {
+		return nil
+	}
+	b, w := d.upstream.Backlog, d.Waits[v.Name]
+	return reportIf((b.Fails || b.Since > archiveBehind) && w.Lacks(b.Oldest),
+		fmt.Sprintf("%s has not archived WAL from %s on, and %s has WAL only from %s on", d.Primary, b.Oldest, v.Name, w.KeepsFrom),
+		"all WAL that is not archived also on "+v.Name+": otherwise its promotion leaves a gap in the archive",
+		"repair archiving on "+d.Primary+" (PostgreSQL's log there says what fails), and wait until the archive has caught up")
 }

@@ -48,3 +48,36 @@ func TestSwitchoverNamesWhoHoldsItUp(t *testing.T) {
 		}
 	}
 }
+
+// The old primary removes as a standby what it has not archived, so the target must have all of that.
+func TestSwitchoverLeavesNoGapInTheArchive(t *testing.T) {
+	const older, oldest, later = "000000020000000000000016", "000000020000000000000017", "000000020000000000000018"
+	fails := pg.Backlog{Files: 9, Since: time.Hour, Fails: true, Oldest: oldest}
+	for name, c := range map[string]struct {
+		backlog       pg.Backlog
+		target, other string // their oldest segments
+		refused       bool
+	}{
+		"the target has removed it":         {fails, later, older, true},
+		"its timeline does not count":       {fails, "000000010000000000000018", older, true},
+		"the target has it":                 {fails, oldest, older, false},
+		"only another one has removed it":   {fails, older, later, false},
+		"the target does not say":           {fails, "", later, false},
+		"no segment waits":                  {pg.Backlog{Files: 1, Since: time.Hour, Fails: true}, later, later, false},
+		"the shutdown gets it all archived": {pg.Backlog{Files: 2, Since: time.Second, Oldest: oldest}, later, later, false},
+	} {
+		f := situations(t)["healthy"]
+		f.Waits = map[string]pg.Waits{"n2": {KeepsFrom: c.target}, "n3": {KeepsFrom: c.other}}
+		primary := f.Others["n1"]
+		primary.Report.Backlog = &c.backlog
+		f.Others["n1"] = primary
+		p := planSwitchover(f, "n2")
+		require.Equal(t, c.refused, p.Refused, name)
+		for _, one := range p.Checks {
+			if one.Level == diagnosis.LevelError {
+				require.Contains(t, one.Found, oldest, name)
+				require.Contains(t, one.ToDo, "to move the role all the same: crm_resource", name)
+			}
+		}
+	}
+}

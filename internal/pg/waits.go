@@ -14,7 +14,20 @@ type Waits struct {
 	Queries []Session  // for which the replay of a standby waits
 
 	SlowRestore bool // restore_command did not answer within RestoreAnswer; known of the local instance only
+
+	// KeepsFrom is the oldest segment of a standby that leaves archiving to the primary; empty if it is not known.
+	KeepsFrom string
 }
+
+// Lacks says whether the standby has removed a segment, or never had it. PostgreSQL removes by the number, whatever the timeline.
+func (w Waits) Lacks(segment string) bool {
+	return len(segment) > 8 && len(w.KeepsFrom) > 8 && segment[8:] < w.KeepsFrom[8:]
+}
+
+// keepsFromSQL leaves out archive_mode=always, with which a standby removes nothing that it has not archived.
+const keepsFromSQL = `SELECT name FROM pg_catalog.pg_ls_waldir()
+WHERE pg_catalog.pg_is_in_recovery() AND pg_catalog.current_setting('archive_mode') = 'on' AND name ~ '^[0-9A-F]{24}$'
+ORDER BY pg_catalog.substr(name, 9) COLLATE "C" LIMIT 1`
 
 // silentFor is more than a receiver that reads takes to answer what it is sent.
 const silentFor = 3 * time.Second
@@ -27,6 +40,9 @@ func (c *Conn) Waits(ctx context.Context) (w Waits, err error) {
 	if w.Silent, err = c.listeners(ctx, audienceSQL+` WHERE r.sent_lsn > r.flush_lsn AND pg_catalog.clock_timestamp() - r.reply_time > interval '`+
 		strconv.Itoa(int(silentFor.Seconds()))+` seconds'`); err != nil {
 		return w, err
+	}
+	if r, err := c.single(ctx, keepsFromSQL, 1); err == nil {
+		w.KeepsFrom = r.text(0)
 	}
 	tables, err := c.query(ctx, replayWaitsSQL)
 	if err != nil || len(tables) != 1 || len(tables[0]) == 0 {
