@@ -97,7 +97,7 @@ func (a *agent) leaveReplaying(ctx context.Context, wasPrimary bool) {
 		m.WasPrimary, m.NotStreaming = wasPrimary, true // the first monitor after the replay looks for a primary
 		m.Replays, m.ReplayFileSince = file, time.Now()
 	})
-	a.log.Infof("PostgreSQL replays %s and goes on with that: the start has succeeded", file)
+	a.log.Infof("PostgreSQL recovers from a crash, is at %s and goes on with that: the start has succeeded", file)
 	a.watchReplay(ctx)
 	scores, err := a.readScores(ctx, []string{a.req.Node()})
 	switch {

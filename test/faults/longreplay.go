@@ -48,6 +48,9 @@ func longReplay() Fault {
 		Play: func(ctx context.Context, p *Play) error {
 			replay := time.Duration(p.Size.WALMB) * perMB
 			p.Allow = Allowance{Serve: promoteTime, Whole: streamTime + replay, Starts: map[string]int{}, Fencings: map[string]int{}}
+			if p.shape().oneConfirmer(p.Mode) { // a standby that runs is waited for, also while it replays
+				p.Allow.Serve += replay
+			}
 			began := time.Now()
 			err := p.crashBefore(ctx, replay)
 			if err != nil || p.Variant == replayStandby {
@@ -58,7 +61,7 @@ func longReplay() Fault {
 				return err
 			}
 			p.note("%s is promoted", to)
-			return p.awaitWrites(ctx, time.Now(), 60*time.Second)
+			return p.awaitWrites(ctx, time.Now(), p.Allow.Serve+60*time.Second)
 		},
 	}
 }
