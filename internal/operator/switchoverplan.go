@@ -115,7 +115,7 @@ func (p *planner) conditions() {
 		if slices.Contains([]string{"", "node", "managed"}, f.Check) {
 			f.Check = map[bool]string{true: "primary", false: "target"}[one.About == p.From]
 		}
-		if (one.Code == diagnosis.ArchivingStuck || one.Code == diagnosis.UnarchivedNotKept) && p.Target != "" {
+		if slices.Contains([]diagnosis.Code{diagnosis.ArchivingStuck, diagnosis.UnarchivedNotKept}, one.Code) && p.Target != "" {
 			f.ToDo += "; to move the role all the same: " + moveCommand(p.Survey, p.Target, moveLifetime(switchoverBound(p.Resource), 0))
 		}
 		p.Checks = append(p.Checks, f)
