@@ -35,6 +35,9 @@ contents:
   - src: packaging/pgsqlms-http.service
     dst: /usr/lib/systemd/system/pgsqlms-http.service
     file_info: {mode: 0644}
+  - src: packaging/pgsqlms-http@.service
+    dst: /usr/lib/systemd/system/pgsqlms-http@.service
+    file_info: {mode: 0644}
   - src: packaging/pgsqlms-grafana.json
     dst: /usr/share/doc/pgsqlms/grafana.json
     file_info: {mode: 0644}

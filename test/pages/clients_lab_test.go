@@ -30,10 +30,10 @@ const balancer = "n3"
 func TestClients(t *testing.T) {
 	r := newReader(t, "w", lab.Config{Sync: true, Constraints: neverPrimary(balancer), Packages: []string{"haproxy", "pgbouncer", "prometheus", "systemd", "curl"}})
 	r.firstIsPrimary()
-	for _, unit := range []string{"pgsqlms-http.socket", "pgsqlms-http.service"} {
+	for _, unit := range []string{"pgsqlms-http.socket", "pgsqlms-http.service", "pgsqlms-http@.service"} {
 		require.NoError(t, r.WriteFile(balancer, "/usr/lib/systemd/system/"+unit, []byte(read(t, "packaging/"+unit)), 0o644, ""))
 	}
-	r.as(balancer, "systemd-analyze verify --man=no pgsqlms-http.socket pgsqlms-http.service")
+	r.as(balancer, "systemd-analyze verify --man=no pgsqlms-http.socket pgsqlms-http.service pgsqlms-http@one.service")
 	r.knowsPasswords()
 	r.try("clients.md")
 	r.awaitHealth("n1")
@@ -45,6 +45,7 @@ func TestClients(t *testing.T) {
 	r.awaitNagios(0, "PGSQLMS OK - n1 is the primary")
 
 	t.Run("asked often", r.askedOften)
+	t.Run("a process for each connection", r.eachConnection)
 	t.Run("pool", r.heldClients)
 	r.firstIsPrimary()
 	r.as(balancer, "sed -i 's/^pool_mode = .*/pool_mode = transaction\\nignore_startup_parameters = statement_timeout/' /etc/pgbouncer/pgbouncer.ini; systemctl restart pgbouncer")
@@ -148,6 +149,21 @@ func (r *reader) awaitNagios(code int, begins string) {
 		}
 		return err
 	}))
+}
+
+// eachConnection has systemd's own program start pgsqlms as a socket with Accept=yes does.
+func (r *reader) eachConnection(t *testing.T) {
+	for node, want := range map[string]string{"n1": "200", "n2": "503"} {
+		r.as(node, `setsid -f timeout 120 setpriv --reuid postgres --regid postgres --groups haclient \
+			systemd-socket-activate --accept --inetd -l 8009 /usr/sbin/pgsqlms http </dev/null >/dev/null 2>&1`)
+		require.NoError(t, lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
+			code, err := r.Run(ctx, balancer, "curl", "-s", "-o", "/dev/null", "-w", "%{http_code}", "http://"+node+":8009/primary")
+			if err == nil && code != want {
+				err = fmt.Errorf("%s answers %s, expected %s", node, code, want)
+			}
+			return err
+		}))
+	}
 }
 
 // askedOften has a node answer 200 requests a second, each over a connection of its own, as load balancers ask. Its database hears

@@ -5,6 +5,7 @@ package pages
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -42,6 +43,23 @@ func (r *reader) heldClients(t *testing.T) {
 			require.Zero(t, res.Code, res.Stdout+res.Stderr)
 			t.Log(lastLine(res.Stdout))
 		}
+		ended()
+	})
+	t.Run("two pools, and a restart in place", func(t *testing.T) {
+		for _, n := range r.Nodes() {
+			for _, sql := range []string{"alter system set max_connections = 90", "select pg_reload_conf()"} {
+				_, err := r.SQL(r.ctx, n.Name, sql)
+				require.NoError(t, err)
+			}
+		}
+		ended := r.bench(t)
+		res, err := r.Exec(r.ctx, balancer, lab.ExecOptions{Env: home},
+			"pgsqlms", "restart", "--pending", "--yes", "--output", "json", "--pool", rw, "--pool", strings.Replace(rw, "dbname=rw", "dbname=ro", 1))
+		require.NoError(t, err)
+		require.Zero(t, res.Code, res.Stdout+res.Stderr)
+		var said struct{ Pools []struct{ Name string } }
+		require.NoError(t, json.Unmarshal([]byte(res.Stdout), &said))
+		assert.Len(t, said.Pools, 2)
 		ended()
 	})
 	t.Run("killed", func(t *testing.T) {
