@@ -78,6 +78,7 @@ func mutedCandidate() Fault {
 	return Fault{
 		ID: "F26", Title: "the candidate's attribute manager stopped by a signal, then the primary's node destroyed",
 		Must: "another candidate is found, and the hung one is not chosen again and again", Fits: threeNodes,
+		Prepare: func(ctx context.Context, p *Play) error { return p.coordinatorLast(ctx) },
 		Play: func(ctx context.Context, p *Play) error {
 			candidate := p.Standbys[0]
 			p.Allow = losing(p)
@@ -108,6 +109,31 @@ func mutedCandidate() Fault {
 			return err
 		},
 	}
+}
+
+// coordinatorLast has Pacemaker's coordinator be neither the primary nor the best standby. One whose attribute manager hangs
+// decides nothing at all, and leaves the cluster after half a minute: no agent is asked then.
+func (p *Play) coordinatorLast(ctx context.Context) error {
+	status, err := p.Lab.Status(ctx)
+	if err != nil {
+		return err
+	}
+	if status.DC == p.Primary {
+		if err := p.Lab.Move(ctx, p.Standbys[0]); err != nil {
+			return err
+		}
+	}
+	return lab.Await(ctx, time.Minute, time.Second, func(ctx context.Context) error {
+		if err := p.look(ctx); err != nil || p.Standbys[1] == status.DC {
+			return err
+		}
+		for n, score := range []string{"990", "1000"} {
+			if err := p.anywhere(ctx, "attrd_updater", "-n", "master-"+lab.Resource, "-N", p.Standbys[n], "-U", score); err != nil {
+				return err
+			}
+		}
+		return fmt.Errorf("the coordinator %s is the best standby", status.DC)
+	})
 }
 
 // signalManager sends a signal to a node's attribute manager.
