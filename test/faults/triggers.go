@@ -105,7 +105,9 @@ func (p *Play) lossWithoutAVoter(ctx context.Context) trigger {
 			return nil
 		})
 		return errors.Join(err, p.losePrimary(ctx, p.Primary))
-	}, func() error { return p.anywhere(ctx, append(standby, "--delete")...) }, 45 * time.Second}
+	}, func() error { // there is no quorum while two nodes boot
+		return lab.Await(ctx, time.Minute, time.Second, func(ctx context.Context) error { return p.anywhere(ctx, append(standby, "--delete")...) })
+	}, 45 * time.Second}
 }
 
 // lossWithTheArchive has the candidate wait for a restore_command that brings nothing. It hangs for a while only: who is killed

@@ -64,6 +64,7 @@ type reader struct {
 	here *strings.Replacer // this lab's names for those of the pages
 	pair []string          // of which it is made: a name on a page, and what it is here
 	said string            // the output of the last block
+	last step              // that block
 }
 
 // newReader brings up a lab of its own.
@@ -188,10 +189,7 @@ func (r *reader) do(s step) error {
 	case "on":
 		return r.run(s)
 	case "shows":
-		if !strings.Contains(r.said, s.text) {
-			return fmt.Errorf("expected %q in\n%s", s.text, r.said)
-		}
-		return nil
+		return r.shows(s.text)
 	case "until":
 		return r.await(s.words)
 	case "fault":
@@ -203,9 +201,23 @@ func (r *reader) do(s step) error {
 	}
 }
 
+// shows wants a text in the last block's output. A question is asked again for that, too: HAProxy takes every server for
+// good until its first check.
+func (r *reader) shows(text string) error {
+	for end := time.Now().Add(askBound); !strings.Contains(r.said, text); {
+		if !r.last.asks || time.Now().After(end) {
+			return fmt.Errorf("expected %q in\n%s", text, r.said)
+		}
+		if err := errors.Join(lab.Pause(r.ctx, lookEvery), r.run(r.last)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // run runs a block. A question is asked again for a while: on a busy machine Pacemaker's tools may take longer than it waits.
 func (r *reader) run(s step) error {
-	r.said = ""
+	r.said, r.last = "", s
 	for _, node := range s.words {
 		said, err := r.block(node, s)
 		for end := time.Now().Add(askBound); s.asks && err != nil && time.Now().Before(end) && r.ctx.Err() == nil; {
