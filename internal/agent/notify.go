@@ -168,14 +168,15 @@ func (a *agent) beforePromote(ctx context.Context) error {
 		return a.stepAside(ctx, self, t)
 	}
 	vote, record, err := a.ownVote(ctx, self)
-	switch {
-	case err == nil && mayStreamOn(record, t.Candidate, vote):
-		release()
-	case spared:
+	free := func() bool { return err == nil && mayStreamOn(record, t.Candidate, vote) }
+	if spared && !free() {
 		if err := halt(); err != nil {
 			return err
 		}
-		vote, _, err = a.ownVote(ctx, self)
+		vote, record, err = a.ownVote(ctx, self)
+	}
+	if free() {
+		release()
 	}
 	if err != nil { // the receiver stays halted: it may hold more than the winner, and is compared with that one first
 		a.withdraw(ctx)
