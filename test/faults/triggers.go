@@ -168,6 +168,9 @@ func (p *Play) lossOfTwoInTurn(ctx context.Context) trigger {
 		if err := errors.Join(p.Lab.BlockPort(ctx, next, p.Primary, pgPort), p.awaitPower(ctx, p.Primary), p.setFailpoint(ctx, p.armed)); err != nil {
 			return err
 		}
+		if killingOf(p.Variant).what == killNode { // a third node is lost meanwhile, and there is no quorum
+			p.Allow.Serve += away
+		}
 		if err := p.Lab.SetFencing(ctx, lab.FencingMode{Reboot: away}); err != nil {
 			return err
 		}
