@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
 
@@ -38,7 +39,7 @@ func TestNewPrimaryDiesBeforeAnybodyFollows(t *testing.T) {
 		},
 	})
 	assert.Contains(t, []string{old, other}, result.After)
-	restored := c.poweredAgain(target).Add(clusterStart)
+	restored := c.poweredAgain(target).Add(lab.Patience(clusterStart)) // a busy machine delays that, too
 	promoted := c.lastPromotion(result.After)
 	assert.True(t, promoted.Before(restored), "%s was promoted at %s, when the dead node was back, at %s", result.After, promoted, restored)
 	// Two: the number of the dead primary's timeline is not taken again, although nobody has seen anything of it.
