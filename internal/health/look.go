@@ -189,6 +189,8 @@ func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, e
 		return ofControl(ctx, i, c)
 	case pg.IsTimeout(err), errors.Is(err, survey.ErrHangs):
 		return Database{}, err
+	case err != nil && isOnlyClosedToUs(ctx, i, err):
+		return ofControl(ctx, i, c)
 	case err != nil:
 		return Database{}, nil //nolint:nilerr // it does not serve, which is an answer
 	}
@@ -215,7 +217,14 @@ func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, e
 	return d, nil
 }
 
-// ofControl takes the role of an instance that has no connection left from pg_control.
+// isOnlyClosedToUs says that a server which has refused the connection is ready for its clients: its socket is gone, say, or
+// pg_hba.conf wants a password.
+func isOnlyClosedToUs(ctx context.Context, i survey.Instance, refused error) bool {
+	status, err := i.PostmasterStatus(ctx)
+	return err == nil && status == pg.StatusReady && !pg.IsStartingUp(refused)
+}
+
+// ofControl takes the role of an instance that does not let this program in from pg_control.
 func ofControl(ctx context.Context, i survey.Instance, c Cluster) (Database, error) {
 	control, err := i.Control(ctx)
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
 )
 
 // failoverReady says whether the loss of the primary's node would be followed by a promotion without anybody's help: the
@@ -51,6 +52,8 @@ func quorumRemains(d *diagnosis.Diagnosis) bool {
 // writable says whether clients can write, as far as anybody knows.
 func writable(d *diagnosis.Diagnosis) bool {
 	return d.Primary != "" && !slices.ContainsFunc(d.Nodes, func(n diagnosis.Node) bool {
-		return n.Name == d.Primary && n.State != diagnosis.StateRunning
+		// One that runs and turns this program away, as without its socket, does not hang.
+		closedToUs := n.Name == d.Node && n.State == diagnosis.StateSilent && (pg.IsRefused(d.Local.Err) || pg.IsAuth(d.Local.Err))
+		return n.Name == d.Primary && n.State != diagnosis.StateRunning && !closedToUs
 	}) && !d.Has(diagnosis.CommitsHang) && !d.Has(diagnosis.TwoPrimaries)
 }

@@ -117,6 +117,9 @@ func askOf[S, T any](ctx context.Context, i Instance, question func(*pg.Instance
 // The questions, by the names that they have in package pg. Whoever asks the instance asks here: without the
 // bound a question could take for ever.
 
+func (i Instance) PostmasterStatus(ctx context.Context) (pg.PostmasterStatus, error) {
+	return look(ctx, i, func(of *pg.Instance) (pg.PostmasterStatus, error) { return of.PostmasterStatus(), nil })
+}
 func (i Instance) Report(ctx context.Context) (pg.Report, error) {
 	return askWith(ctx, i, (*pg.Instance).Report)
 }

@@ -44,6 +44,14 @@ func TestClients(t *testing.T) {
 	r.as("n1", "crm_attribute --name maintenance-mode --delete")
 	r.awaitNagios(0, "PGSQLMS OK - n1 is the primary")
 
+	t.Run("a primary without its socket", func(t *testing.T) {
+		const socket = "/var/run/postgresql/.s.PGSQL.5432"
+		r.as("n1", "mv "+socket+" "+socket+".away")
+		r.awaitNagios(1, "PGSQLMS WARNING - n1 is the primary")
+		r.as("n1", `printf 'GET /primary HTTP/1.0\r\n\r\n' | RUNTIME_DIRECTORY=$(mktemp -d) pgsqlms http | grep '^HTTP/1.0 200 '`)
+		r.as("n1", "mv "+socket+".away "+socket+"; crm_resource --cleanup -r "+lab.Resource)
+		r.awaitNagios(0, "PGSQLMS OK - n1 is the primary")
+	})
 	t.Run("asked often", r.askedOften)
 	t.Run("a process for each connection", r.eachConnection)
 	t.Run("pool", r.heldClients)
