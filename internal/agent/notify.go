@@ -167,15 +167,14 @@ func (a *agent) beforePromote(ctx context.Context) error {
 	if self == t.Candidate {
 		return a.stepAside(ctx, self, t)
 	}
-	vote, record, err := a.ownVote(ctx, self)
-	free := func() bool { return err == nil && mayStreamOn(record, t.Candidate, vote) }
-	if spared && !free() {
+	vote, free, err := a.voteFor(ctx, t.Candidate)
+	if spared && !free {
 		if err := halt(); err != nil {
 			return err
 		}
-		vote, record, err = a.ownVote(ctx, self)
+		vote, free, err = a.voteFor(ctx, t.Candidate)
 	}
-	if free() {
+	if free {
 		release()
 	}
 	if err != nil { // the receiver stays halted: it may hold more than the winner, and is compared with that one first
@@ -188,6 +187,12 @@ func (a *agent) beforePromote(ctx context.Context) error {
 	}
 	failpoint.Hit("notify-voted")
 	return a.awaitVoteShown(ctx, vote)
+}
+
+// voteFor is this node's vote, and whether its WAL receiver may go on meanwhile.
+func (a *agent) voteFor(ctx context.Context, candidate string) (vote election.Vote, free bool, err error) {
+	vote, record, err := a.ownVote(ctx, a.req.Node())
+	return vote, err == nil && mayStreamOn(record, candidate, vote), err
 }
 
 // awaitVoteShown waits until both parts of a vote can be read back.
