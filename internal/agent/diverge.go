@@ -114,7 +114,7 @@ func (a *agent) endPastFork(ctx context.Context, record *election.Record, h wal.
 	}
 	ctx, cancel := context.WithTimeout(ctx, watchWait/2)
 	defer cancel()
-	if end := a.db.EndAfter(ctx, fork); end.Timeline == fork.Timeline && end.LSN > fork.LSN {
+	if end := a.db.EndAfter(ctx, fork); end != fork {
 		return end
 	}
 	return held.End

@@ -39,15 +39,25 @@ func (i *Instance) standingOf(ctx context.Context, c ControlData) (Standing, err
 	return s, nil
 }
 
-// EndAfter is how far pg_wal goes on from a place at which a record may begin, as far as that is read in time. It is that place
-// where nothing follows.
+// EndAfter is how far pg_wal goes on from a fork on the timeline that was left there, as far as that is read in time. It is the
+// fork where nothing follows.
 func (i *Instance) EndAfter(ctx context.Context, from wal.Position) wal.Position {
 	c, err := i.Control(ctx)
 	if err != nil {
 		return from
 	}
-	end, _ := i.localEnd(ctx, Standing{End: from, Replayed: from}, c.Segment)
+	end, _ := i.endAfter(ctx, from, c.Segment)
 	return end
+}
+
+// endAfter also says whether it is known that something follows, or that nothing does. What a standby has received of the next
+// timeline stands at the same places, and is no sign of a divergence.
+func (i *Instance) endAfter(ctx context.Context, fork wal.Position, segmentBytes uint64) (end wal.Position, known bool) {
+	end, read := i.localEnd(ctx, Standing{End: fork, Replayed: fork}, segmentBytes)
+	if end.Timeline != fork.Timeline {
+		return fork, true
+	}
+	return end, read || end != fork
 }
 
 // AskPrimaryFirst is AskPrimary for an instance that does not run: it asks whether the log on

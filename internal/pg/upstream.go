@@ -260,7 +260,9 @@ func (i *Instance) divergence(ctx context.Context, c *Conn, f follower, theirs w
 			if !d.Pending {
 				return d, true, nil
 			}
-			if goes, known := i.goesOn(ctx, f, left); goes || !known {
+			// A primary sends its log up to the end of a page, in the middle of a record, and one that is promoted begins its
+			// timeline where that record began: it was never replayed anywhere, and nobody misses it.
+			if whole, known := i.endAfter(ctx, left, f.segment); whole != left || !known {
 				d.Unread = !known
 				return d, true, nil
 			}
@@ -288,19 +290,11 @@ func (i *Instance) leavesLater(ctx context.Context, f follower, theirs wal.Histo
 	if !found || left.Timeline == theirs.Timeline || left.LSN < f.end.LSN {
 		return nil
 	}
-	end, _ := i.localEnd(ctx, Standing{End: left, Replayed: left}, f.segment)
-	if end.LSN <= left.LSN {
+	end, _ := i.endAfter(ctx, left, f.segment)
+	if end == left {
 		return nil
 	}
 	return &Divergence{Left: left, Bytes: uint64(end.LSN - left.LSN)}
-}
-
-// goesOn says whether a whole record follows left in what was received. A primary sends its
-// log up to the end of a page, in the middle of a record, and one that is promoted begins its
-// timeline where that record began: it was never replayed anywhere, and nobody misses it.
-func (i *Instance) goesOn(ctx context.Context, f follower, left wal.Position) (goes, known bool) {
-	end, read := i.localEnd(ctx, Standing{End: left, Replayed: left}, f.segment)
-	return end.LSN > left.LSN, read || end.LSN > left.LSN
 }
 
 // setBack judges a server whose log ends before what was replayed here. A primary

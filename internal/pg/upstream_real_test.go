@@ -262,6 +262,8 @@ func TestRealAskPrimaryWithHalfARecord(t *testing.T) {
 	a.write()
 	a.waitStreaming("b")
 	b.wait("it follows", func() bool { return b.position() == a.position() })
+	fork := wal.Position{Timeline: 1, LSN: left}
+	require.Equal(t, fork, b.EndAfter(t.Context(), fork), "what it has of the next timeline does not count")
 }
 
 // A server that is a standby itself may be late, and has lost nothing.
