@@ -13,11 +13,13 @@ import (
 )
 
 // An upgrade from the last release and the way back, one node after the other, the primary's last. In every state the
-// nodes change roles, a node is lost, and an election waits for a vote.
+// nodes change roles, a node is lost, PostgreSQL is killed, and an election waits for a vote.
 func TestUpgradeAndDowngrade(t *testing.T) {
 	c := newOlder(t, 5)
 	c.thereAndBack(func() {
 		c.survives()
+		c.play(scenario.KillPostgres())
+		c.forgetFailures()
 		c.allTell()
 		c.waits()
 	})

@@ -15,7 +15,7 @@ import (
 )
 
 // Clusters, scripts and monitoring that were made for an earlier release go on working with the newest: no parameter,
-// default, action, command, flag, JSON field or name of a reason is gone.
+// default, action, command, flag, JSON field or name of a reason is gone, and each reason ends with the code that it had.
 func TestNothingIsGone(t *testing.T) {
 	versions, err := Versions(t.Context())
 	if errors.Is(err, ErrNoHistory) {
@@ -35,14 +35,23 @@ func TestNothingIsGone(t *testing.T) {
 			require.NoError(t, Build(t.Context(), version, older))
 			had := slices.Concat(words(t, dir), commands(t, older), metadata(t, older))
 			require.Greater(t, len(had), 200, "parameters, flags, fields and reasons together")
-			gone := slices.DeleteFunc(had, func(s string) bool { return slices.Contains(now, s) })
+			gone := slices.DeleteFunc(had, func(s string) bool { return slices.Contains(now, s) || slices.Contains(corrected, s) })
 			require.Empty(t, gone)
 		})
 	}
 }
 
-// spoken are the words in the source that others rely on: JSON fields, and names of reasons.
-var spoken = regexp.MustCompile(`json:"\w+|ocf\.Reason\{\s+Name: "[a-z-]+"`)
+// corrected are wrong results of a release. The changelog names each.
+var corrected = []string{
+	`Name: "unreachable", Code: ocf.ErrGeneric`, // had a running PostgreSQL stopped
+}
+
+// spoken are the words in the source that others rely on: JSON fields, and names of reasons with their exit codes.
+var spoken = []*regexp.Regexp{
+	regexp.MustCompile(`json:"\w+`),
+	regexp.MustCompile(`ocf\.Reason\{\s+Name: "[a-z-]+"`),
+	regexp.MustCompile(`Name: "[a-z-]+", Code: ocf\.\w+`),
+}
 
 func words(t *testing.T, top string) (found []string) {
 	t.Helper()
@@ -51,7 +60,9 @@ func words(t *testing.T, top string) (found []string) {
 			return err
 		}
 		text, err := os.ReadFile(path)
-		found = append(found, spoken.FindAllString(string(text), -1)...)
+		for _, pattern := range spoken {
+			found = append(found, pattern.FindAllString(string(text), -1)...)
+		}
 		return err
 	})
 	require.NoError(t, err)
