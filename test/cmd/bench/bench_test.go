@@ -115,6 +115,7 @@ func TestParse(t *testing.T) {
 	assert.Equal(t, "patroni on trixie at 25 %", o.agents[2].peer("patroni"))
 	for _, args := range [][]string{
 		{"-cpu", "0"}, {"-cpu", "101"}, {"-settings", "other"}, {"-instances", "0"}, {"-nodes", "x"}, {"-detection", "2s"}, {"-detection", "3500ms"}, {"-dirty-mb", "0"},
+		{"-agents", "patroni", "-settings", "equal", "-suite", "trixie"},
 		{"-turns", "4"}, {"-turns", "0"}, {"-turns", "x"}, {"-patience", "0"}, {"-head-start", "1500ms"}, {"-agents", "paf,paf"}, {"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-what", ""}, {"rest"}, {"-unknown"},
 	} {
 		_, err := parse(args, io.Discard)

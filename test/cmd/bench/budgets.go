@@ -71,13 +71,10 @@ func (r *report) monitorBudgets(a agent) []budget {
 		peak := most(r.monitorStats(role, a.Name, func(m monitorFigures) float64 { return m.PeakMB }))
 		all = append(all, judged(what+"peak memory under 25 MB", a, peak, peak < 25, "%.1f MB", peak))
 	}
-	var shares []float64
-	for _, f := range r.Instances {
-		if f.Agent == a.Name {
-			shares = append(shares, (f.With-f.Without)/float64(f.Instances))
-		}
-	}
-	share := most(summarize(shares))
+	shares := r.monitorShares(a.Name)
+	share := most(shares)
+	// Both were measured with a monitor every second.
+	watching := ratio(shares, r.monitorShares(a.peer(lab.AgentPAF))) * primarysInterval(lab.AgentPAF) / primarysInterval(a.Path)
 	own := r.monitorStats("primary", a.Name, cpuSeconds)
 	ownShare := math.NaN()
 	if own.N > 0 {
@@ -85,7 +82,23 @@ func (r *report) monitorBudgets(a agent) []budget {
 	}
 	return append(all,
 		judged("a monitor every second under 1 % of a core: the agent's own", a, ownShare, ownShare < 0.01, "%.2f %%", 100*ownShare),
-		judged("the same with what Pacemaker and PostgreSQL do for it, an instance", a, share, share < 0.01, "%.2f %% at most", 100*share))
+		judged("the same with what Pacemaker and PostgreSQL do for it, an instance", a, share, share < 0.01, "%.2f %% at most", 100*share),
+		judged("watching a primary at the recommended interval: CPU below 0.1 of PAF's", a, watching, watching < 0.1, "%.2f", watching))
+}
+
+// monitorShares are the shares of a core that a monitor every second takes, with all that the node does for it.
+func (r *report) monitorShares(agent string) summary {
+	var shares []float64
+	for _, f := range r.Instances {
+		if f.Agent == agent {
+			shares = append(shares, (f.With-f.Without)/float64(f.Instances))
+		}
+	}
+	return summarize(shares)
+}
+
+func primarysInterval(agent string) float64 {
+	return lab.MonitorInterval(lab.RecommendedOps(agent), "Promoted").Seconds()
 }
 
 // most is the largest figure; NaN when there is none.
@@ -120,7 +133,7 @@ func (r *report) gapBudgets(a agent) []budget {
 		if f.Loss == nil || !f.Loss.complete() || f.Corosync == nil {
 			return 0, false
 		}
-		return f.Gap - f.Corosync.Token - f.Loss.fencing(), true
+		return f.Gap - f.Corosync.Token - f.Corosync.Consensus - f.Loss.fencing(), true
 	})))
 	dirty, clean := gap(whatKillNodeDirty, a.Name), gap(whatKillNodeClean, a.Name)
 	more := math.NaN()
@@ -128,10 +141,10 @@ func (r *report) gapBudgets(a agent) []budget {
 		more = dirty.Median - clean.Median
 	}
 	return append(all,
-		r.all(judged(fmt.Sprintf("postmaster killed: interval of the monitor + crash recovery + %.1f s at most", slack), a, crash, crash <= slack,
-			"%.2f s beside both at most", crash), whatKillPG),
-		r.all(judged(fmt.Sprintf("node lost: token + fencing + %.1f s at most", slack), a, loss, loss <= slack,
-			"%.2f s beside both at most", loss), whatKillNode),
+		r.all(judged(fmt.Sprintf("postmaster killed: interval of the monitor + crash recovery + %.1f s at most", crashSlack),
+			a, crash, crash <= crashSlack, "%.2f s beside both at most", crash), whatKillPG),
+		r.all(judged(fmt.Sprintf("node lost: token + consensus + fencing + %.1f s at most", lossSlack), a, loss, loss <= lossSlack,
+			"%.2f s beside these at most", loss), whatKillNode),
 		r.all(judged("node lost with dirty buffers on the voters: within 1 s of the one without", a, more, more <= 1,
 			"%+.2f s, %.0f MB dirty at least", more, r.leastDirty(a.Name)), whatKillNodeDirty, whatKillNodeClean))
 }

@@ -35,7 +35,8 @@ func TestBudgets(t *testing.T) {
 		"kill-pg-dirty: below 0.2 of paf":                                             "not measured: -",
 		"kill-node: below 0.6 of paf":                                                 "met: 0.50",
 		"postmaster killed: interval of the monitor + crash recovery + 1.5 s at most": "met: 1.00 s beside both at most",
-		"node lost: token + fencing + 1.5 s at most":                                  "met: 1.50 s beside both at most",
+		"node lost: token + consensus + fencing + 0.7 s at most":                      "met: 0.30 s beside these at most",
+		"watching a primary at the recommended interval: CPU below 0.1 of PAF's":      "not measured: -",
 		"node lost with dirty buffers on the voters: within 1 s of the one without":   "not met: +1.50 s, 2048 MB dirty at least",
 		"election of a switchover: less than 50 ms more a node":                       "not met: 50 ms",
 		"election of a kill-node: less than 50 ms more a node":                        "not measured: -",
@@ -55,6 +56,12 @@ func TestBudgetsAreJudgedByTheWorst(t *testing.T) {
 	r.Monitors = append(r.Monitors, monitorFigures{Agent: "pgsqlms", Role: "primary", CPU: 0.004, PeakMB: 25, Forks: 1})
 	assert.Equal(t, "not met: 25.0 MB", verdicts(r)["healthy monitor, primary: peak memory under 25 MB"])
 	assert.Equal(t, "not met: 1", verdicts(r)["healthy monitor, primary: no forked process"])
+}
+
+func TestWatchingIsComparedAtEachAgentsInterval(t *testing.T) {
+	r := sampleReport()
+	r.Instances = append(r.Instances, instancesFigure{Agent: "paf", Instances: 1, Without: 0.01, With: 0.25})
+	assert.Equal(t, "not met: 0.50", verdicts(r)["watching a primary at the recommended interval: CPU below 0.1 of PAF's"])
 }
 
 func TestPatroniIsComparedAtEqualSettings(t *testing.T) {

@@ -90,6 +90,7 @@
 // default. That is the leader key's ttl for Patroni, with retry_timeout as large as its rule (loop_wait + 2
 // retry_timeout at most ttl) allows; under Pacemaker it is corosync's token together with its consensus. Patroni's
 // later documentation has 20 s as the least ttl; 3.0.2 takes what it is given, and etcd grants leases from 2 s on.
+// Those of later Debian releases do not, so -suite trixie needs -detection 20s.
 // Patroni renews the key every loop_wait, so what it really waits is between the ttl less a second and the ttl.
 //
 // Patroni has no address of its own. Its users put haproxy in front, or have the address moved by vip-manager or by
@@ -157,7 +158,7 @@
 // the lost node was the coordinator itself, the others elect one instead, which takes about as long; under Patroni it
 // is etcd's leader. Which node that is, is chance: it is noted for each fault, and the medians are printed for both
 // cases. Then the cluster asks for the fencing and waits for its confirmation. The bench takes these instants from
-// Pacemaker's log, and prints the rest of the gap, which is to be at most 1.5 s.
+// Pacemaker's log, and prints the rest of the gap, which is to be at most 0.7 s.
 //
 // With the flag -json everything is saved: every single figure, and for each gap what the client saw in it, attempt by
 // attempt.
@@ -238,6 +239,7 @@
 // a healthy monitor at most 1/20 of PAF's CPU, no forked process, less than 25 MB; one every second less than 1 % of a
 // core; a switchover below 1.4 times the floor and 0.3 of PAF's; a killed postmaster below 0.2 of PAF's, and at most the
 // monitor's interval, the crash recovery (start, in the split) and 1.5 s; a lost node below 0.6 of PAF's, and at most
-// corosync's token, the fencing and 1.5 s; dirty buffers 1 s more than clean ones; an election less than 50 ms more a node;
+// corosync's token and consensus, the fencing and 0.7 s; dirty buffers 1 s more than clean ones; an election less than 50 ms
+// more a node; a primary's monitors below 0.1 of the CPU that PAF's take, each at its own interval (from -what instances);
 // and with equal settings below 0.8 of Patroni in switchovers and 0.9 in the rest. Ratios are of medians; what each fault has to keep is judged by the worst one.
 package main

@@ -47,7 +47,8 @@ func (r *report) lossText() string {
 		return ""
 	}
 	header := []string{"figure", "system", "turn", "DC lost", "write gap", "token", "consensus", "out of membership", "fencing asked", "confirmed",
-		"promoted", "VIP", "rest", fmt.Sprintf("rest <= %.1f s", slack), fmt.Sprintf("token + fencing + %.1f s", slack), "kept"}
+		"promoted", "VIP", "rest", fmt.Sprintf("rest <= %.1f s", lossSlack),
+		fmt.Sprintf("token + consensus + fencing + %.1f s", lossSlack), "kept"}
 	return "\nLoss of the primary's node, seconds after it. The token and the consensus are corosync's, in effect.\n" +
 		"The rest is what the gap has beside the time until the node is out of the membership, and the fencing.\n\n" +
 		scenario.Table(header, cells)
@@ -66,7 +67,7 @@ func (f faultFigures) lossCells() []string {
 	if !f.Loss.complete() {
 		return append(cells, "-", "-", "-", "-")
 	}
-	return append(cells, seconds(f.rest()), yes(f.rest() <= slack), seconds(f.budget(c)), yes(f.Gap <= f.budget(c)))
+	return append(cells, seconds(f.rest()), yes(f.rest() <= lossSlack), seconds(f.budget(c)), yes(f.Gap <= f.budget(c)))
 }
 
 // coordinatorText parts the losses of a node by whether the coordinator was lost with it: the others elect one first then.
@@ -97,7 +98,9 @@ func (r *report) coordinatorText() string {
 // rest is what is left of the gap without corosync and the fencing.
 func (f faultFigures) rest() float64 { return f.Gap - f.Loss.OutOfMembership - f.Loss.fencing() }
 
-func (f faultFigures) budget(c corosyncFigures) float64 { return c.Token + f.Loss.fencing() + slack }
+func (f faultFigures) budget(c corosyncFigures) float64 {
+	return c.Token + c.Consensus + f.Loss.fencing() + lossSlack
+}
 
 func seconds(s float64) string {
 	if s < 0 {

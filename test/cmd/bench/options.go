@@ -156,11 +156,12 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		o.from = strings.Split(from, ",")
 		return o, nil
 	}
-	var errs [6]error
+	var errs [7]error
 	o.what, errs[0] = chosen(what)
 	shares, err := numbers("cpu", cpus, 5, 100)
 	errs[5] = err
 	o.agents, errs[1] = agentsOf(agents, settings, o.suite, shares)
+	errs[6] = o.detectionIsEqual()
 	o.instances, errs[2] = numbers("instances", instances, 1, 20)
 	o.nodes, errs[3] = numbers("nodes", nodes, 2, 9)
 	o.turns, errs[4] = turnsOf(turns, o.n)
@@ -189,6 +190,19 @@ func (o options) bounds() error {
 	}
 	if o.detection < 3*time.Second || o.detection%time.Second != 0 {
 		return fmt.Errorf("-detection %s: want whole seconds, at least 3: Patroni and etcd take no less", o.detection)
+	}
+	return nil
+}
+
+// leastTTL is what Patroni raises a shorter ttl to by itself, in the Debian releases after 12.
+const leastTTL = 20 * time.Second
+
+// detectionIsEqual refuses a comparison in which Patroni would wait longer for a lost node than the others.
+func (o options) detectionIsEqual() error {
+	raises := !slices.Contains([]string{"bullseye", "bookworm"}, o.suite)
+	compared := slices.ContainsFunc(o.agents, func(a agent) bool { return a.Path == lab.AgentPatroni && a.Settings == equal })
+	if raises && compared && o.detection < leastTTL && slices.ContainsFunc(o.what, losesNode) {
+		return fmt.Errorf("-detection %s: the Patroni of %s waits at least %s for a lost node: give -detection %[3]s", o.detection, o.suite, leastTTL)
 	}
 	return nil
 }

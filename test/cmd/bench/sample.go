@@ -9,8 +9,11 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// slack is what may come on top of corosync and the fencing when a node is lost.
-const slack = 1.5
+// What may come on top of corosync and the fencing when a node is lost, and on top of the monitor and the recovery after a crash.
+const (
+	lossSlack  = 0.7
+	crashSlack = 1.5
+)
 
 // faultFigures is one fault under a writer. Times are seconds.
 type faultFigures struct {
