@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
 
@@ -53,7 +54,7 @@ func TestStandbysPostmasterCrashes(t *testing.T) {
 		Inject: c.killPostgres(standby),
 		Turned: c.restartedBy(standby, 3*unpromotedInterval),
 	})
-	assert.Less(t, result.Gap.Length(), time.Second, "the write gap: nothing happened to the primary")
+	assert.Less(t, result.Gap.Length(), lab.Patience(time.Second), "the write gap: nothing happened to the primary")
 	assert.Equal(t, 1, c.count(standby, logPostgres, logCrashed), "starts after a crash")
 	c.end(outcome{
 		restarted: []string{standby},

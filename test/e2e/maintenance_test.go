@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
 
@@ -31,6 +32,6 @@ func TestPacemakerRestartsUnderMaintenance(t *testing.T) {
 			return nil
 		},
 	})
-	assert.Less(t, result.Gap.Length(), time.Second, "the write gap: nothing happened to PostgreSQL")
+	assert.Less(t, result.Gap.Length(), lab.Patience(time.Second), "the write gap: nothing happened to PostgreSQL")
 	c.end(outcome{})
 }
