@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"strconv"
 	"testing"
@@ -26,6 +27,14 @@ func TestScoresFollowTheStandbys(t *testing.T) {
 	c.sql(primary, "create table fill as select repeat(md5(i::text), 32) from generate_series(1, 4096) i") // 4 MiB
 	c.monitor(primary, "Promoted")
 	c.awaitScores(map[string]int{primary: 1001, first: 990, second: 1000})
+	// A sender whose socket is full hangs in what it tells its client: that it ends, or before PostgreSQL 14 also after a reload.
+	// The next signal ends it.
+	c.await("the connection has ended", 10*time.Second, func() error {
+		if c.sql(primary, "select pg_terminate_backend(pid) from pg_stat_replication where application_name = '"+first+"'") != "" {
+			return errors.New("it is still there")
+		}
+		return nil
+	})
 	c.sql(primary, "alter system reset wal_sender_timeout")
 	c.sql(primary, "select pg_reload_conf()")
 	c.awaitScores(map[string]int{primary: 1001, first: -1000, second: 1000})
