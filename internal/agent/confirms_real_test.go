@@ -117,6 +117,10 @@ func TestRealDivergedStartConfirmsNothing(t *testing.T) {
 		})
 	}
 
+	// The record cannot be read, and the primary tells.
+	cluster.property = "serial=x"
+	require.ErrorContains(t, old.startAfterLook(t), "diverged: left timeline ")
+
 	// The primary cannot be asked, and the record tells.
 	cluster.property = finalRecord(t, primary, "c")
 	old.configure(t, "primary_conninfo = 'host=/nowhere'\n")

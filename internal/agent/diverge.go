@@ -114,7 +114,7 @@ func (a *agent) endPastFork(ctx context.Context, record *election.Record, h wal.
 	}
 	ctx, cancel := context.WithTimeout(ctx, watchWait/2)
 	defer cancel()
-	if end := a.db.EndAfter(ctx, fork); end != fork {
+	if end := a.db.EndAfter(ctx, fork, record.History); end != fork {
 		return end
 	}
 	return held.End
@@ -143,7 +143,9 @@ func (a *agent) refuseLeft(ctx context.Context) error {
 	if err != nil {
 		return nil //nolint:nilerr // PostgreSQL says better what is the matter with its files
 	}
-	record, err := a.recordSoon(ctx)
+	wait, cancel := context.WithTimeout(ctx, 3*watchWait) // a node that has just booted is busy
+	defer cancel()
+	record, err := a.record(wait)
 	if err != nil {
 		a.log.Warnf("the primary is asked whether this node can follow it, as the cluster's record cannot be read: %v", err)
 	}
@@ -170,10 +172,13 @@ func (a *agent) refuseUnlessFollows(ctx context.Context, held pg.Standing, promo
 	wait, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
 	up, err := a.db.AskPrimaryFirst(wait, held)
+	if d := up.Divergence; d != nil && !d.Pending {
+		if believed, known := a.believes(ctx, up, promoted); believed || !known && !up.Behind {
+			return a.diverged(ctx, *d)
+		}
+	}
 	switch {
-	case a.hasDiverged(wait, up, promoted...):
-		return a.diverged(ctx, *up.Divergence)
-	case compared(up, err) && up.Compared:
+	case compared(up, err) && up.Compared && up.Divergence == nil:
 		return nil
 	case left != nil:
 		return a.diverged(ctx, *left)

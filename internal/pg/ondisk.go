@@ -39,22 +39,22 @@ func (i *Instance) standingOf(ctx context.Context, c ControlData) (Standing, err
 	return s, nil
 }
 
-// EndAfter is how far pg_wal goes on from a fork on the timeline that was left there, as far as that is read in time. It is the
-// fork where nothing follows.
-func (i *Instance) EndAfter(ctx context.Context, from wal.Position) wal.Position {
+// EndAfter is how far pg_wal goes on from a fork in another way than theirs, as far as that is read in time. It is the fork
+// where nothing follows.
+func (i *Instance) EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position {
 	c, err := i.Control(ctx)
 	if err != nil {
 		return from
 	}
-	end, _ := i.endAfter(ctx, from, c.Segment)
+	end, _ := i.endAfter(ctx, from, theirs, c.Segment)
 	return end
 }
 
-// endAfter also says whether it is known that something follows, or that nothing does. What a standby has received of the next
-// timeline stands at the same places, and is no sign of a divergence.
-func (i *Instance) endAfter(ctx context.Context, fork wal.Position, segmentBytes uint64) (end wal.Position, known bool) {
+// endAfter also says whether it is known that something follows, or that nothing does. What a standby has received of their
+// next timeline stands at the same places, and is no sign of a divergence.
+func (i *Instance) endAfter(ctx context.Context, fork wal.Position, theirs wal.History, segmentBytes uint64) (end wal.Position, known bool) {
 	end, read := i.localEnd(ctx, Standing{End: fork, Replayed: fork}, segmentBytes)
-	if end.Timeline != fork.Timeline {
+	if end.Timeline != fork.Timeline && theirs.Contains(end) {
 		return fork, true
 	}
 	return end, read || end != fork

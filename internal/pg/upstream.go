@@ -262,7 +262,7 @@ func (i *Instance) divergence(ctx context.Context, c *Conn, f follower, theirs w
 			}
 			// A primary sends its log up to the end of a page, in the middle of a record, and one that is promoted begins its
 			// timeline where that record began: it was never replayed anywhere, and nobody misses it.
-			if whole, known := i.endAfter(ctx, left, f.segment); whole != left || !known {
+			if whole, known := i.endAfter(ctx, left, theirs, f.segment); whole != left || !known {
 				d.Unread = !known
 				return d, true, nil
 			}
@@ -290,7 +290,7 @@ func (i *Instance) leavesLater(ctx context.Context, f follower, theirs wal.Histo
 	if !found || left.Timeline == theirs.Timeline || left.LSN < f.end.LSN {
 		return nil
 	}
-	end, _ := i.endAfter(ctx, left, f.segment)
+	end, _ := i.endAfter(ctx, left, theirs, f.segment)
 	if end == left {
 		return nil
 	}

@@ -263,7 +263,9 @@ func TestRealAskPrimaryWithHalfARecord(t *testing.T) {
 	a.waitStreaming("b")
 	b.wait("it follows", func() bool { return b.position() == a.position() })
 	fork := wal.Position{Timeline: 1, LSN: left}
-	require.Equal(t, fork, b.EndAfter(t.Context(), fork), "what it has of the next timeline does not count")
+	require.Equal(t, fork, b.EndAfter(t.Context(), fork, must(a.History(2))), "what it has of the next timeline does not count")
+	other := wal.History{Timeline: 3, Ancestors: []wal.Ancestor{{Timeline: 1, End: left}}}
+	require.Greater(t, b.EndAfter(t.Context(), fork, other).LSN, left, "but for a primary that went another way")
 }
 
 // A server that is a standby itself may be late, and has lost nothing.
