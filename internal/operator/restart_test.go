@@ -213,3 +213,13 @@ func TestPoolsWaitForRestartInPlace(t *testing.T) {
 	require.Error(t, left.Err())
 	require.Less(t, time.Since(k.began), pausedAtMost)
 }
+
+func TestRestartPlanSaysThatThePrimaryMayGoOnAlone(t *testing.T) {
+	f := restartable(t)
+	f.Resource.Params["sync"] = "prefer"
+	changeReport(&f, "n1", func(r *pg.Report) {
+		r.SynchronousStandbyNames, r.Standbys = "ANY 1 (n2)", r.Standbys[:1]
+		r.Standbys[0].SyncState = "quorum"
+	})
+	require.Contains(t, strings.Join(planRestart(f, restartChoices{}).Steps, "\n"), "there is no failover until")
+}
