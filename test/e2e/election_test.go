@@ -97,7 +97,7 @@ func TestCancelledSwitchoverIsMadeWhenTheTargetStreams(t *testing.T) {
 	})
 	require.Equal(t, target, result.After)
 	c.end(outcome{
-		primary: target, promotions: 2, restarted: []string{primary, target},
+		primary: target, promotions: 2, maySkip: true, restarted: []string{primary, target},
 		failures: []string{`promote.* on ` + target + `: .*switchover cancelled`},
 	})
 }

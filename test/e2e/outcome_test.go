@@ -17,6 +17,7 @@ import (
 type outcome struct {
 	primary    string   // empty for the one from before
 	promotions int      // each begins one timeline
+	maySkip    bool     // one number is left out if a primary is demoted before its first monitor has written the record
 	restarted  []string // the nodes whose PostgreSQL was started again
 	fenced     []string // the nodes that were fenced, in order
 	failures   []string // regular expressions, one for each failed action that Pacemaker is to remember
@@ -32,7 +33,11 @@ func (c *cluster) end(want outcome) {
 		want.primary = c.before.primary
 	}
 	assert.Equal(c.t, want.primary, now.primary, "the primary")
-	assert.Equal(c.t, want.promotions, now.timeline-c.before.timeline, "the number of timelines begun")
+	begun := now.timeline - c.before.timeline
+	if want.maySkip && begun == want.promotions+1 {
+		begun--
+	}
+	assert.Equal(c.t, want.promotions, begun, "the number of timelines begun")
 	assert.Equal(c.t, c.sorted(want.restarted), c.restarted(now), "the nodes whose PostgreSQL was started again")
 	assert.Equal(c.t, c.before.constraints, now.constraints, "the location rules")
 	c.assertFencings(want.fenced)

@@ -56,9 +56,9 @@ func TestAStandbyThatWasAwayFollowsTheNextPrimary(t *testing.T) {
 			require.Equal(t, next, result.After)
 			if slots {
 				assert.Zero(t, c.count(away, logPostgres, removedSegment), "refusals for want of WAL")
+				c.withoutSlots()
 			}
 			c.mendParameter(metadata.SyncGuard)
-			c.withoutSlots()
 			require.NoError(t, c.ConfigurePostgres(c.ctx, nil))
 			c.end(outcome{primary: next, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before, away}})
 		})
