@@ -16,6 +16,8 @@ var attributes = []Attribute{
 	{"pgsqlms-RESOURCE", "property in the CIB, permanent", "[the record](election.md#words-used-here)"},
 	{"lsn_location-RESOURCE", "private node attribute", "the vote: timeline and end of WAL, in PAF's form"},
 	{"ballot-RESOURCE", "private node attribute", "the vote's history of the timeline"},
+	{"summons-RESOURCE", "private node attribute", "an election wants to know where the WAL of the stopped standby there ends"},
+	{"witness-RESOURCE", "private node attribute", "the answer to that"},
 	{"shutdown_lsn-RESOURCE", "private node attribute", "where the WAL of a demoted primary ended"},
 	{"archived-RESOURCE", "private node attribute", "the WAL file up to which the archive has all"},
 	{"archive-gap-RESOURCE", "private node attribute", "the first WAL file that the archive lacks, and the first one after the gap"},

@@ -42,6 +42,7 @@ type Cluster interface {
 	Property(ctx context.Context, resource string) (value string, ok bool, err error)
 	PropertyAt(ctx context.Context, node, resource string) (value string, err error)
 	PreferThisCIB(ctx context.Context) error
+	Probe(ctx context.Context, resource, node string) error
 	Quorum(ctx context.Context) (crm.Quorum, error)
 	SetProperty(ctx context.Context, resource, value string) error
 	SetStatus(ctx context.Context, node, resource, text string) error

@@ -35,7 +35,11 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 			status, err = a.look(ctx)
 		}
 		if err != nil {
-			return a.unheard(ctx, err, found)
+			code, err := a.unheard(ctx, err, found)
+			if code == ocf.NotRunning && a.req.Probe() {
+				a.testify(ctx)
+			}
+			return code, err
 		}
 	}
 	return a.heard(ctx, status)

@@ -106,6 +106,9 @@ func (a *agent) nominateAmong(ctx context.Context, v election.Vacancy, scores ma
 	v.Votes = append(v.Votes, votes...)
 	n := election.Nominate(v)
 	if n.Node == "" {
+		n = a.withWitnesses(ctx, v, n)
+	}
+	if n.Node == "" {
 		return notice{n.Subject(), n.Reason}, nil
 	}
 	if score, scored := scores[n.Node]; scored && a.lagged(score) && !n.Outcome.Settled && !a.reachesEnd(ctx, v, n.Node) {

@@ -173,6 +173,8 @@ type evidence struct {
 	votes []election.Vote
 	asked error // what went wrong with the votes
 
+	witnesses []election.Vote // stopped standbys that this node has summoned
+
 	// Where the WAL of the old primary ended, zero where it said nothing, by now.
 	end      wal.Position
 	endAsked error
@@ -190,6 +192,7 @@ func (a *agent) gather(ctx context.Context, self string, t election.Transition) 
 func (a *agent) gatherWith(ctx context.Context, self string, t election.Transition, votes func(context.Context, []string) ([]election.Vote, error)) (e evidence) {
 	var running sync.WaitGroup
 	running.Go(func() { e.end, e.endAsked = a.endOf(ctx, t.OldPrimary) })
+	running.Go(func() { e.witnesses = a.witnesses(ctx, self, append([]string{t.OldPrimary}, t.Voters...)) })
 	e.votes, e.asked = votes(ctx, without(t.Voters, self))
 	running.Wait()
 	return e
@@ -321,9 +324,9 @@ func (a *agent) outcome(ctx context.Context, me election.Vote, record *election.
 	if told.endAsked != nil {
 		a.log.Infof("the end of the WAL of %s is not known: %v", t.OldPrimary, told.endAsked)
 	}
-	votes, end := told.votes, told.end
+	votes, end := slices.Concat(told.votes, told.witnesses), told.end
 	if t.Kind == election.Handover && end.Timeline == me.Position.Timeline {
-		votes = append(slices.Clone(votes), election.Vote{
+		votes = append(votes, election.Vote{
 			Node: t.OldPrimary, Position: end, History: me.History, Serial: me.Serial, Witness: true,
 		})
 	}

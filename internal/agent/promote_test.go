@@ -25,6 +25,7 @@ import (
 // makes of them, and of their absence.
 type fakeCluster struct {
 	preferred int // how often PreferThisCIB was called
+	probed    []string
 
 	mu       sync.Mutex
 	private  map[string]string // "node name"
@@ -164,6 +165,11 @@ func (f *fakeCluster) PropertyAt(_ context.Context, node, _ string) (string, err
 		return "", f.failing
 	}
 	return f.property, f.failing
+}
+
+func (f *fakeCluster) Probe(_ context.Context, _, node string) error {
+	f.probed = append(f.probed, node)
+	return f.failing
 }
 
 func (f *fakeCluster) PreferThisCIB(context.Context) error {

@@ -149,7 +149,7 @@ func (a *agent) clearTrouble(ctx context.Context) {
 	}
 	voted := m.Voted && !a.withdraw(ctx)
 	a.remember(func(m *memory) {
-		m.Voted, m.WasPrimary, m.NotStreaming = voted, false, false
+		m.Voted, m.WasPrimary, m.NotStreaming, m.Summoned = voted, false, false, time.Time{}
 		m.NoPrimaryCount, m.NotStreamingCount, m.PrimaryUnreachableCount, m.PrimaryAcceptsCount = 0, 0, 0, 0
 		m.countSameReplay(nil)
 	})

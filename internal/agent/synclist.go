@@ -159,12 +159,8 @@ func (a *agent) company(ctx context.Context, self string, ready []string, have e
 func (a *agent) standbyNodes(s crm.State, self string, listed ...string) []crm.Node {
 	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return n.Name == self || n.Remote })
 	allowed := slices.DeleteFunc(slices.Clone(others), func(n crm.Node) bool {
-		banned := slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
-			clone := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == a.req.Instance && i.Clone == b.Resource })
-			return b.Node == n.Name && !b.Promoted && b.Score <= -crm.Infinity && (clone || b.Resource == a.req.Instance)
-		})
 		_, runs := s.On(a.req.Instance, n.Name)
-		return banned && !runs && !slices.Contains(listed, n.Name)
+		return a.isBanned(s, n.Name) && !runs && !slices.Contains(listed, n.Name)
 	})
 	if len(allowed) < a.conf.wish.Need { // a ban does not lower the number that is wished for
 		return others

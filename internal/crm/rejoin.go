@@ -53,3 +53,9 @@ func (c *Cluster) Cleanup(ctx context.Context, resource, node string) error {
 	_, err := c.run(ctx, "crm_resource", "--cleanup", "--resource", resource, "--node", node)
 	return err
 }
+
+// Probe has Pacemaker look at a resource on a node, also where it may not run. It forgets the failures there, too.
+func (c *Cluster) Probe(ctx context.Context, resource, node string) error {
+	_, err := c.run(ctx, "crm_resource", "--refresh", "--resource", resource, "--node", node)
+	return err
+}

@@ -1,0 +1,172 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+)
+
+// A standby that is stopped on purpose gives no vote, but its files tell where its WAL ends. What it said at its stop would
+// not do: somebody may have started it by hand since, and it has confirmed commits then. So its files are read when the
+// primary is gone. Pacemaker runs no action on a stopped instance but a probe. The node that leads an election which waits
+// leaves a summons for that node and asks for a probe, which answers.
+
+// summonsStands is how long the answers to a summons count. An election that still waits then summons again.
+const summonsStands = time.Minute
+
+// answerTo stands in an answer between the ballot and the summons.
+const answerTo = " summons="
+
+// summons is what the answers have to name, or empty if this node has summoned nobody since it lost its primary.
+func (a *agent) summons(self string) string {
+	at := a.remembered().Summoned
+	if !within(at, summonsStands) {
+		return ""
+	}
+	return fmt.Sprintf("%s@%d", self, at.UnixMilli())
+}
+
+// withWitnesses is for a nomination that has come to nothing. Answers count for the node that has summoned, and for no other.
+func (a *agent) withWitnesses(ctx context.Context, v election.Vacancy, n election.Nomination) election.Nomination {
+	self := v.Votes[0].Node
+	awaited := slices.DeleteFunc(slices.Clone(v.Members), func(node string) bool {
+		return !slices.ContainsFunc(n.Outcome.Awaits, func(w election.Wait) bool { return slices.Contains(w.Of, node) })
+	})
+	if n.Outcome.Leader != self || len(awaited) == 0 {
+		return n
+	}
+	if a.summons(self) == "" {
+		if err := a.summon(ctx, self, awaited); err != nil {
+			a.log.Infof("it could not be asked where the WAL of stopped standbys ends: %v", err)
+		}
+		return n
+	}
+	var voters []string
+	for _, vote := range v.Votes {
+		voters = append(voters, vote.Node)
+	}
+	v.Votes = append(slices.Clone(v.Votes), a.witnesses(ctx, self, voters)...)
+	if again := election.Nominate(v); again.Outcome.Leader == self {
+		return again
+	}
+	return n
+}
+
+// summon asks those of the nodes that are stopped on purpose. Nobody is asked as long as a primary may run.
+func (a *agent) summon(ctx context.Context, self string, nodes []string) error {
+	s, err := a.crm.State(ctx)
+	if err != nil || !s.Quorum || slices.ContainsFunc(s.Nodes, func(n crm.Node) bool { return n.Unclean }) ||
+		slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == a.req.Instance && i.Role == crm.RolePromoted }) {
+		return err
+	}
+	away := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return !slices.Contains(nodes, n.Name) || !a.isAway(s, n) })
+	if len(away) == 0 {
+		return nil
+	}
+	a.rememberNow(func(m *memory) { m.Summoned = time.Now() })
+	err = forEach(away, func(n crm.Node) error {
+		a.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", n.Name)
+		if err := a.crm.SetPrivate(ctx, n.Name, a.attribute(attrSummons), a.summons(self)); err != nil {
+			return err
+		}
+		return a.crm.Probe(ctx, a.req.Instance, n.Name)
+	})
+	if err != nil {
+		a.remember(func(m *memory) { m.Summoned = time.Time{} })
+	}
+	return err
+}
+
+// isAway says that a node's instance is stopped because somebody wants that. One that has failed there is not probed: Pacemaker
+// would forget the failure.
+func (a *agent) isAway(s crm.State, n crm.Node) bool {
+	i, runs := s.On(a.req.Instance, n.Name)
+	failed := slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == n.Name && f.Resource() == a.req.Instance })
+	stopped := !runs || i.Role == crm.RoleStopped && !i.UnderWay()
+	return n.Online && !n.Maintenance && stopped && !failed && (n.Standby || a.isBanned(s, n.Name))
+}
+
+// isBanned says that a constraint keeps the instance from a node.
+func (a *agent) isBanned(s crm.State, node string) bool {
+	return slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
+		clone := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == a.req.Instance && i.Clone == b.Resource })
+		return b.Node == node && !b.Promoted && b.Score <= -crm.Infinity && (clone || b.Resource == a.req.Instance)
+	})
+}
+
+// witnesses are the answers to this node's summons, but for those of nodes that run an instance by now.
+func (a *agent) witnesses(ctx context.Context, self string, running []string) (votes []election.Vote) {
+	summons := a.summons(self)
+	if summons == "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	defer cancel()
+	answers, err := a.crm.PrivateOfAll(ctx, a.attribute(attrWitness))
+	if err != nil {
+		a.log.Infof("it is not known where the WAL of stopped standbys ends: %v", err)
+	}
+	for node, answer := range answers {
+		ballot, to, _ := strings.Cut(answer, answerTo)
+		if v, err := election.ParseBallot(node, ballot); err == nil && v.Witness && to == summons && !slices.Contains(running, node) {
+			votes = append(votes, v)
+		}
+	}
+	slices.SortFunc(votes, func(x, y election.Vote) int { return strings.Compare(x.Node, y.Node) })
+	return votes
+}
+
+// testify is for a probe that has found the instance stopped. Whatever goes wrong, the election goes on waiting.
+func (a *agent) testify(ctx context.Context) {
+	self := a.req.Node()
+	if standby, err := a.db.StandbySignal(); self == "" || err != nil || !standby {
+		return
+	}
+	ctx, cancel := part(ctx, lookPart)
+	defer cancel()
+	wait, cancelWait := context.WithTimeout(ctx, attributeWait)
+	defer cancelWait()
+	summons, summoned, err := a.crm.Private(wait, self, a.attribute(attrSummons))
+	if err != nil || !summoned {
+		return
+	}
+	_ = a.crm.DeletePrivate(wait, self, a.attribute(attrSummons)) // else the next probe answers once more
+	v, err := a.testimony(ctx, self)
+	if err == nil {
+		a.log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s", shown(v.Position))
+		err = a.crm.SetPrivate(ctx, self, a.attribute(attrWitness), v.Ballot()+answerTo+summons)
+	}
+	if err != nil {
+		a.log.Warnf("an election waits for this node, and its files do not tell how much WAL it holds: %v; let Pacemaker start PostgreSQL here", err)
+	}
+}
+
+// testimony is what the files hold. Those that are being replaced may say less than the node has confirmed.
+func (a *agent) testimony(ctx context.Context, self string) (v election.Vote, err error) {
+	record, err := a.record(ctx)
+	if err != nil {
+		return v, err
+	}
+	held, diskErr := a.db.StandingOnDisk(ctx)
+	rejoin, rejoinErr := a.db.UnfinishedRejoin()
+	restored, labelErr := a.db.BackupLabel()
+	switch err := errors.Join(diskErr, rejoinErr, labelErr); {
+	case err != nil:
+		return v, err
+	case rejoin != "" || restored:
+		return v, errors.New("they are being replaced, or are a backup that has not run yet")
+	case !held.Read:
+		return v, errors.New("the end of the WAL was not reached in time")
+	case record == nil:
+		return v, errors.New("the cluster has no record")
+	}
+	v, err = a.voteOf(self, held)
+	v.Serial, v.Witness = record.Serial, true
+	return v, err
+}

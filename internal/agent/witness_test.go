@@ -1,0 +1,78 @@
+package agent
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
+)
+
+// waitsForC is b, whose election waits for c. That is in standby mode, and a, the primary, is lost.
+func waitsForC(t *testing.T) (cluster *fakeCluster, a *agent, nominee func() string) {
+	t.Helper()
+	a, cluster = newTestAgent(map[string]string{})
+	a.remember(func(m *memory) { m.NotStreaming = true })
+	cluster.state = crm.State{
+		Quorum:    true,
+		Nodes:     []crm.Node{{Name: "a"}, {Name: "b", Online: true}, {Name: "c", Online: true, Standby: true}},
+		Instances: []crm.Instance{{Resource: "pgsqld", Clone: "pgsqld-clone", Node: "b", Role: crm.RoleUnpromoted}},
+	}
+	record, err := election.ParseRecord("serial=7 timeline=1 node=a sync=a:1:b,c")
+	require.NoError(t, err)
+	me := election.Vote{Node: "b", Position: wal.Position{Timeline: 1, LSN: 0x2000}, History: record.History, Serial: 7}
+	v := election.Vacancy{Members: []string{"b", "c"}, Votes: []election.Vote{me}, Record: &record, Guard: true, Patient: true}
+	return cluster, a, func() string { return a.withWitnesses(t.Context(), v, election.Nominate(v)).Node }
+}
+
+func TestOnlyWhoIsStoppedOnPurposeIsSummoned(t *testing.T) {
+	for name, c := range map[string]struct {
+		change   func(*crm.State)
+		summoned bool
+	}{
+		"standby mode": {func(*crm.State) {}, true},
+		"a ban": {func(s *crm.State) {
+			s.Nodes[2].Standby, s.Bans = false, []crm.Ban{{Node: "c", Resource: "pgsqld-clone", Score: -crm.Infinity}}
+		}, true},
+		"about to start": {func(s *crm.State) { s.Nodes[2].Standby = false }, false},
+		"left alone":     {func(s *crm.State) { s.Nodes[2].Maintenance = true }, false},
+		"failed": {func(s *crm.State) {
+			s.Failures = []crm.Failure{{Operation: "pgsqld_start_0", Task: "start", Node: "c"}}
+		}, false},
+		"not stopped yet":           {func(s *crm.State) { s.Instances[0].Node = "c" }, false},
+		"the primary is not fenced": {func(s *crm.State) { s.Nodes[0].Unclean = true }, false},
+		"there is a primary":        {func(s *crm.State) { s.Instances[0].Role = crm.RolePromoted }, false},
+		"no quorum":                 {func(s *crm.State) { s.Quorum = false }, false},
+	} {
+		cluster, _, nominee := waitsForC(t)
+		c.change(&cluster.state)
+		require.Empty(t, nominee(), name)
+		require.Equal(t, c.summoned, len(cluster.probed) == 1, name)
+	}
+}
+
+func TestOnlyAnAnswerToThePresentSummonsCounts(t *testing.T) {
+	cluster, a, nominee := waitsForC(t)
+	require.Empty(t, nominee())
+	summons := cluster.private["c summons-pgsqld"]
+	answer := func(ballot, to string) string {
+		cluster.private["c witness-pgsqld"] = ballot + " witness=yes summons=" + to
+		return nominee()
+	}
+	const less = "serial=7 timeline=1 lsn=0/1000"
+	require.Empty(t, answer(less, "b@1"), "it may have run since")
+	require.Empty(t, answer("serial=6 timeline=1 lsn=0/1000", summons), "there was a primary since")
+	require.Empty(t, answer("serial=7 timeline=1 lsn=0/3000", summons), "it alone may hold commits")
+	require.Equal(t, "b", answer(less, summons))
+	require.Len(t, cluster.probed, 1)
+	require.Empty(t, a.witnesses(t.Context(), "b", []string{"c"}), "it runs by now")
+
+	a.clearTrouble(t.Context()) // b streams again
+	require.Empty(t, a.witnesses(t.Context(), "b", nil))
+	a.remember(func(m *memory) { m.Summoned = time.Now().Add(-summonsStands) })
+	require.Empty(t, nominee())
+	require.Len(t, cluster.probed, 2)
+}
