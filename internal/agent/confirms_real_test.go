@@ -257,11 +257,13 @@ func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
 		"it has left that log":       {finalRecord(t, primary, "c"), finalRecord(t, primary, "c"), true},
 	} {
 		old.endPromise()
-		old.remember(func(m *memory) { m.Record = c.remembered })
+		old.remember(func(m *memory) { m.Record, m.Voted = c.remembered, true })
 		old.crm.(*fakeCluster).property = c.record
 		require.NoError(t, old.beforePromote(t.Context()), name)
 		_, bound := old.promised()
 		assert.Equal(t, c.halts, bound, name)
+		old.clearTrouble(t.Context())
+		assert.NotEmpty(t, old.crm.(*fakeCluster).private["b ballot-pgsqld"], "%s: a monitor that finds it streaming leaves this vote", name)
 	}
 	old.endPromise()
 }

@@ -185,6 +185,8 @@ func (a *agent) beforePromote(ctx context.Context) error {
 	if err := a.publishVote(ctx, vote); err != nil {
 		return err
 	}
+	// A vote of its own accord is taken back by the monitor that finds it streaming, as it may from the candidate. This one is not.
+	a.remember(func(m *memory) { m.Voted = false })
 	failpoint.Hit("notify-voted")
 	return a.awaitVoteShown(ctx, vote)
 }
