@@ -46,7 +46,7 @@ func crashOfPostmaster() Fault {
 				return err
 			}
 			p.Allow.Promotions, p.Allow.Starts = Exactly(1), each(2, p.Primary)
-			p.Allow.Reasons = []string{`(monitor|asyncmon) on ` + p.Primary + `: .+`}
+			p.Allow.Reasons = []string{`monitor on ` + p.Primary + `: .+|asyncmon on ` + p.Primary}
 			began, err := inject()
 			if err != nil {
 				return err

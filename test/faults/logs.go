@@ -62,8 +62,10 @@ func (f Failure) String() string {
 // killedWord is what Pacemaker says itself of an action that was killed.
 var killedWord = regexp.MustCompile(`^Resource agent interrupted by `)
 
-// silent says that the agent gave no reason.
-func (f Failure) silent() bool { return f.Reason == "" || killedWord.MatchString(f.Reason) }
+// silent says that the agent gave no reason. A reported failure has Pacemaker's own, and none with 2.0.
+func (f Failure) silent() bool {
+	return f.Operation != "asyncmon" && (f.Reason == "" || killedWord.MatchString(f.Reason))
+}
 
 // configured are the results that blame the configuration or the node, in Pacemaker's words for OCF's codes 2 to 6 and for an
 // agent that is not there. They keep the instance off that node, or off all, until a person comes.
