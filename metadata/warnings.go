@@ -21,6 +21,8 @@ var warnings = []Warning{
 		"It was promoted by hand: [two primaries](troubleshooting.md#two-primaries)"},
 	{[]string{"the instance in ... is a primary on timeline ..., and whether the cluster has promoted it cannot be told"},
 		"The record or the scores could not be read: look at pacemaker-based and pacemaker-attrd"},
+	{[]string{"an election waits for this node, and its files do not tell how much WAL it holds"},
+		"PostgreSQL is [stopped on purpose](election.md#when-a-promotion-waits) here. End the node's standby mode or its ban, so that it votes"},
 	{[]string{"timeline ... has no history file in pg_wal"},
 		"The file was removed, and the record lacks the origin of that timeline. Copy it (`0000000B.history` for timeline 11) from another node or the archive"},
 	{[]string{"this node's standby was repaired without a person (...)"},

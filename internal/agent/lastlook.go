@@ -69,7 +69,7 @@ var errVotesGone = errors.New("another node has taken back the vote that it gave
 // taken back its vote before that may have confirmed more to the old primary; who looks at the record
 // later goes on with its promise.
 func (a *agent) votesStand(ctx context.Context, votes []election.Vote) error {
-	votes = slices.DeleteFunc(slices.Clone(votes), func(v election.Vote) bool { return v.Replays }) // it receives nothing yet
+	votes = slices.DeleteFunc(slices.Clone(votes), func(v election.Vote) bool { return v.Replays || v.Witness }) // it receives nothing
 	if a.transition().Kind == election.Switchover || len(votes) == 0 {
 		return nil
 	}

@@ -106,10 +106,10 @@ func (a *agent) nominateAmong(ctx context.Context, v election.Vacancy, scores ma
 	v.Votes = append(v.Votes, votes...)
 	n := election.Nominate(v)
 	if n.Node == "" {
-		n = a.withWitnesses(ctx, v, n)
+		n, err = a.withWitnesses(ctx, v, n)
 	}
 	if n.Node == "" {
-		return notice{n.Subject(), n.Reason}, nil
+		return notice{n.Subject(), n.Reason}, err
 	}
 	if score, scored := scores[n.Node]; scored && a.lagged(score) && !n.Outcome.Settled && !a.reachesEnd(ctx, v, n.Node) {
 		return notice{text: election.StatusNoneWithinLimit.Text(fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary", n.Node, score))}, nil

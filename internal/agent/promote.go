@@ -192,7 +192,9 @@ func (a *agent) gather(ctx context.Context, self string, t election.Transition) 
 func (a *agent) gatherWith(ctx context.Context, self string, t election.Transition, votes func(context.Context, []string) ([]election.Vote, error)) (e evidence) {
 	var running sync.WaitGroup
 	running.Go(func() { e.end, e.endAsked = a.endOf(ctx, t.OldPrimary) })
-	running.Go(func() { e.witnesses = a.witnesses(ctx, self, append([]string{t.OldPrimary}, t.Voters...)) })
+	running.Go(func() { // without them the election waits
+		e.witnesses, _ = a.witnesses(ctx, self, append([]string{t.OldPrimary}, t.Voters...))
+	})
 	e.votes, e.asked = votes(ctx, without(t.Voters, self))
 	running.Wait()
 	return e
@@ -307,7 +309,7 @@ func (a *agent) elect(ctx context.Context, me election.Vote, record *election.Re
 	a.tellOutcome(o)
 	switch {
 	case o.Winner == me.Node:
-		return told.votes, nil
+		return slices.Concat(told.votes, told.witnesses), nil
 	case o.Winner != "":
 		err := a.writeBoth(ctx, o.Winner, me.Node, a.losersScore(ctx, o.Winner, me.Node))
 		if o.Reigns {

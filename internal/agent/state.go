@@ -63,7 +63,9 @@ type memory struct {
 	PrimaryUnreachableCount int     `json:"silent,omitempty"`    // nobody answered at the primary's address
 	PrimaryAcceptsCount     int     `json:"willing,omitempty"`   // the primary would have let it stream
 
-	Summoned time.Time `json:"summoned,omitzero"` // when it asked stopped standbys where their WAL ends
+	Summoned    time.Time     `json:"summoned,omitzero"`      // when it asked stopped standbys where their WAL ends
+	SummonedFor time.Duration `json:"summoned_for,omitempty"` // how long their answers count
+	Testified   bool          `json:"testified,omitempty"`    // it is such a standby, and has answered
 
 	WasPrimary bool `json:"wasPrimary,omitempty"` // before it was started
 	Voted      bool `json:"voted,omitempty"`      // this node's vote may still be published

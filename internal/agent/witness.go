@@ -17,7 +17,7 @@ import (
 // primary is gone. Pacemaker runs no action on a stopped instance but a probe. The node that leads an election which waits
 // leaves a summons for that node and asks for a probe, which answers.
 
-// summonsStands is how long the answers to a summons count. An election that still waits then summons again.
+// summonsStands is how long the answers to a summons count, or three monitors long. An election that still waits then summons again.
 const summonsStands = time.Minute
 
 // answerTo stands in an answer between the ballot and the summons.
@@ -25,37 +25,39 @@ const answerTo = " summons="
 
 // summons is what the answers have to name, or empty if this node has summoned nobody since it lost its primary.
 func (a *agent) summons(self string) string {
-	at := a.remembered().Summoned
-	if !within(at, summonsStands) {
+	m := a.remembered()
+	if !within(m.Summoned, m.SummonedFor) {
 		return ""
 	}
-	return fmt.Sprintf("%s@%d", self, at.UnixMilli())
+	return fmt.Sprintf("%s@%d", self, m.Summoned.UnixMilli())
 }
 
 // withWitnesses is for a nomination that has come to nothing. Answers count for the node that has summoned, and for no other.
-func (a *agent) withWitnesses(ctx context.Context, v election.Vacancy, n election.Nomination) election.Nomination {
-	self := v.Votes[0].Node
+func (a *agent) withWitnesses(ctx context.Context, v election.Vacancy, n election.Nomination) (election.Nomination, error) {
+	me := v.Votes[0]
 	awaited := slices.DeleteFunc(slices.Clone(v.Members), func(node string) bool {
 		return !slices.ContainsFunc(n.Outcome.Awaits, func(w election.Wait) bool { return slices.Contains(w.Of, node) })
 	})
-	if n.Outcome.Leader != self || len(awaited) == 0 {
-		return n
+	// Of nodes that hold the same each takes itself for the leader, and a stopped node answers one.
+	another := slices.ContainsFunc(v.Votes, func(o election.Vote) bool {
+		return o.Node < me.Node && o.Position == me.Position && o.Serial == me.Serial && !o.Replays
+	})
+	if n.Outcome.Leader != me.Node || another || len(awaited) == 0 {
+		return n, nil
 	}
-	if a.summons(self) == "" {
-		if err := a.summon(ctx, self, awaited); err != nil {
-			a.log.Infof("it could not be asked where the WAL of stopped standbys ends: %v", err)
-		}
-		return n
+	if a.summons(me.Node) == "" {
+		return n, a.summon(ctx, me.Node, awaited)
 	}
 	var voters []string
 	for _, vote := range v.Votes {
 		voters = append(voters, vote.Node)
 	}
-	v.Votes = append(slices.Clone(v.Votes), a.witnesses(ctx, self, voters)...)
-	if again := election.Nominate(v); again.Outcome.Leader == self {
-		return again
+	witnesses, err := a.witnesses(ctx, me.Node, voters)
+	v.Votes = slices.Concat(v.Votes, witnesses)
+	if again := election.Nominate(v); again.Outcome.Leader == me.Node {
+		n = again
 	}
-	return n
+	return n, err
 }
 
 // summon asks those of the nodes that are stopped on purpose. Nobody is asked as long as a primary may run.
@@ -69,18 +71,15 @@ func (a *agent) summon(ctx context.Context, self string, nodes []string) error {
 	if len(away) == 0 {
 		return nil
 	}
-	a.rememberNow(func(m *memory) { m.Summoned = time.Now() })
-	err = forEach(away, func(n crm.Node) error {
+	// Also after an error the summons stands: the request may have gone out.
+	a.rememberNow(func(m *memory) { m.Summoned, m.SummonedFor = time.Now(), max(summonsStands, 3*a.req.Interval) })
+	return forEach(away, func(n crm.Node) error {
 		a.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", n.Name)
 		if err := a.crm.SetPrivate(ctx, n.Name, a.attribute(attrSummons), a.summons(self)); err != nil {
 			return err
 		}
 		return a.crm.Probe(ctx, a.req.Instance, n.Name)
 	})
-	if err != nil {
-		a.remember(func(m *memory) { m.Summoned = time.Time{} })
-	}
-	return err
 }
 
 // isAway says that a node's instance is stopped because somebody wants that. One that has failed there is not probed: Pacemaker
@@ -101,17 +100,14 @@ func (a *agent) isBanned(s crm.State, node string) bool {
 }
 
 // witnesses are the answers to this node's summons, but for those of nodes that run an instance by now.
-func (a *agent) witnesses(ctx context.Context, self string, running []string) (votes []election.Vote) {
+func (a *agent) witnesses(ctx context.Context, self string, running []string) (votes []election.Vote, err error) {
 	summons := a.summons(self)
 	if summons == "" {
-		return nil
+		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
 	answers, err := a.crm.PrivateOfAll(ctx, a.attribute(attrWitness))
-	if err != nil {
-		a.log.Infof("it is not known where the WAL of stopped standbys ends: %v", err)
-	}
 	for node, answer := range answers {
 		ballot, to, _ := strings.Cut(answer, answerTo)
 		if v, err := election.ParseBallot(node, ballot); err == nil && v.Witness && to == summons && !slices.Contains(running, node) {
@@ -119,7 +115,7 @@ func (a *agent) witnesses(ctx context.Context, self string, running []string) (v
 		}
 	}
 	slices.SortFunc(votes, func(x, y election.Vote) int { return strings.Compare(x.Node, y.Node) })
-	return votes
+	return votes, err
 }
 
 // testify is for a probe that has found the instance stopped. Whatever goes wrong, the election goes on waiting.
@@ -140,10 +136,23 @@ func (a *agent) testify(ctx context.Context) {
 	v, err := a.testimony(ctx, self)
 	if err == nil {
 		a.log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s", shown(v.Position))
+		a.rememberNow(func(m *memory) { m.Testified = true })
 		err = a.crm.SetPrivate(ctx, self, a.attribute(attrWitness), v.Ballot()+answerTo+summons)
 	}
 	if err != nil {
 		a.log.Warnf("an election waits for this node, and its files do not tell how much WAL it holds: %v; let Pacemaker start PostgreSQL here", err)
+	}
+}
+
+// recant is for a start, before PostgreSQL runs: from then on it may confirm more than the answer says.
+func (a *agent) recant(ctx context.Context) {
+	if !a.remembered().Testified {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	defer cancel()
+	if err := a.crm.DeletePrivate(ctx, a.req.Node(), a.attribute(attrWitness)); err != nil {
+		a.log.Infof("what this node said of its WAL could not be taken back: %v", err)
 	}
 }
 

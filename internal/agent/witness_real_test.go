@@ -32,6 +32,8 @@ func TestRealAStoppedStandbyTestifies(t *testing.T) {
 	}
 	want := election.Vote{Position: held.End, Serial: 7, Witness: true}
 	require.Equal(t, want.Ballot()+" summons=c@1", answer(true))
+	a.recant(t.Context())
+	require.Empty(t, cluster.private["b witness-pgsqld"], "before a start")
 	require.Empty(t, answer(false))
 
 	for _, sign := range []string{filepath.Join(a.conf.DataDir, "backup_label"), a.conf.DataDir + ".pgsqlms-rejoin"} {

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -12,7 +13,7 @@ import (
 )
 
 // waitsForC is b, whose election waits for c. That is in standby mode, and a, the primary, is lost.
-func waitsForC(t *testing.T) (cluster *fakeCluster, a *agent, nominee func() string) {
+func waitsForC(t *testing.T) (cluster *fakeCluster, a *agent, nominee func(others ...string) string) {
 	t.Helper()
 	a, cluster = newTestAgent(map[string]string{})
 	a.remember(func(m *memory) { m.NotStreaming = true })
@@ -25,7 +26,17 @@ func waitsForC(t *testing.T) (cluster *fakeCluster, a *agent, nominee func() str
 	require.NoError(t, err)
 	me := election.Vote{Node: "b", Position: wal.Position{Timeline: 1, LSN: 0x2000}, History: record.History, Serial: 7}
 	v := election.Vacancy{Members: []string{"b", "c"}, Votes: []election.Vote{me}, Record: &record, Guard: true, Patient: true}
-	return cluster, a, func() string { return a.withWitnesses(t.Context(), v, election.Nominate(v)).Node }
+	return cluster, a, func(others ...string) string {
+		v := v
+		for _, node := range others { // that hold the same
+			other := me
+			other.Node = node
+			v.Votes = append(slices.Clone(v.Votes), other)
+		}
+		n, err := a.withWitnesses(t.Context(), v, election.Nominate(v))
+		require.NoError(t, err)
+		return n.Node
+	}
 }
 
 func TestOnlyWhoIsStoppedOnPurposeIsSummoned(t *testing.T) {
@@ -68,11 +79,21 @@ func TestOnlyAnAnswerToThePresentSummonsCounts(t *testing.T) {
 	require.Empty(t, answer("serial=7 timeline=1 lsn=0/3000", summons), "it alone may hold commits")
 	require.Equal(t, "b", answer(less, summons))
 	require.Len(t, cluster.probed, 1)
-	require.Empty(t, a.witnesses(t.Context(), "b", []string{"c"}), "it runs by now")
+	running, err := a.witnesses(t.Context(), "b", []string{"c"})
+	require.NoError(t, err)
+	require.Empty(t, running, "it runs by now")
 
 	a.clearTrouble(t.Context()) // b streams again
-	require.Empty(t, a.witnesses(t.Context(), "b", nil))
+	require.Empty(t, a.summons("b"))
 	a.remember(func(m *memory) { m.Summoned = time.Now().Add(-summonsStands) })
 	require.Empty(t, nominee())
 	require.Len(t, cluster.probed, 2)
+}
+
+func TestOfTwoThatHoldTheSameOneSummons(t *testing.T) {
+	cluster, _, nominee := waitsForC(t)
+	require.Empty(t, nominee("aa"))
+	require.Empty(t, cluster.probed)
+	require.Empty(t, nominee("d"))
+	require.Len(t, cluster.probed, 1)
 }

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,22 +16,26 @@ import (
 	"pgsqlms/test/scenario"
 )
 
-// Commits wait for any one of two standbys. One is stopped; then the primary's node dies. What the primary acknowledged may
-// be on the stopped one alone, so the other is not promoted, and says for whom it waits. The dead node's return settles it,
-// and the promotion goes on by itself.
+// Commits wait for any one of two standbys. One is stopped, and its node in maintenance, so that its files are not read; then
+// the primary's node dies. What the primary acknowledged may be on the stopped one alone, so the other is not promoted, and
+// says for whom it waits. The dead node's return settles it, and the promotion goes on by itself.
 func TestPromotionWaitsForTheVoteThatSettlesIt(t *testing.T) {
 	c := begin(t)
 	old, left, stopped := c.before.primary, c.before.standbys[0], c.before.standbys[1]
 	either := strings.Join(c.sorted([]string{old, stopped}), " or ")
 	c.fencingTakes(fencingDelay)
 	var awaited time.Time
+	maintenance := func(ctx context.Context, change ...string) error {
+		_, err := c.Run(ctx, left, append([]string{"crm_attribute", "--node", stopped, "--name", "maintenance"}, change...)...)
+		return err
+	}
 	result := c.play(scenario.Scenario{
 		Name: "kill of the primary's node with too few votes left",
 		Inject: func(ctx context.Context, p *scenario.Play) error {
 			if err := c.standbyMode(stopped)(ctx, p); err != nil {
 				return err
 			}
-			if err := c.stoppedOn(stopped)(ctx, p); err != nil {
+			if err := errors.Join(c.stoppedOn(stopped)(ctx, p), maintenance(ctx, "--update", "on")); err != nil {
 				return err
 			}
 			return c.KillNode(ctx, old)
@@ -47,7 +52,9 @@ func TestPromotionWaitsForTheVoteThatSettlesIt(t *testing.T) {
 				return err
 			})
 		},
-		Mend: c.activeMode(stopped),
+		Mend: func(ctx context.Context, p *scenario.Play) error {
+			return errors.Join(maintenance(ctx, "--delete"), c.activeMode(stopped)(ctx, p))
+		},
 	})
 	assert.Contains(t, []string{old, left}, result.After)
 	promoted := c.lastPromotion(result.After)

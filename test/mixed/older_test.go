@@ -62,7 +62,7 @@ func newOlder(t *testing.T, states int) *cluster {
 }
 
 // waits has an election wait for a vote: a standby is stopped, then the primary's node is lost. What that acknowledged may
-// be on the stopped one alone, so the node that is left is not promoted before the lost one is back.
+// be on the stopped one alone, so the first promotion of the node that is left is refused.
 func (c *cluster) waits() {
 	c.t.Helper()
 	primary, err := c.Primary(c.ctx)
