@@ -215,7 +215,7 @@
 // # Two nodes
 //
 // -what two-nodes plays what a third node is spared: the standby's node is lost, the primary's, both in each order, and the network
-// between them, each on a cluster that is whole. Beside the client at the VIP one writes to each node's own address: that shows two
+// between them, each on a cluster that is synchronous again. Beside the client at the VIP one writes to each node's own address: that shows two
 // primaries. Replication is synchronous as each system has it for two nodes: this agent with sync=prefer, Patroni with
 // synchronous_mode, ocf:heartbeat:pgsql with rep_mode=sync. PAF has nothing for it, and keeps ANY 1. After a failover its old primary
 // does not start until a person has given it new data, which is not played: how long that takes is the data's size.

@@ -2,11 +2,15 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"pgsqlms/metadata"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 	"pgsqlms/test/writer"
@@ -101,12 +105,39 @@ func (s *series) playTwoNodes(ctx context.Context, c *cluster, what string) erro
 	if c.agent.Path == lab.AgentShell { // which leaves a lock where the primary was
 		steps = append(steps, scenario.ByHand())
 	}
+	if err := lab.Await(ctx, s.options.patience, time.Second, c.isSynchronous); err != nil {
+		return err
+	}
 	result, err := runner.RunSteps(ctx, fault.title, steps)
 	sample := twoNodesSample(what, result, err)
 	sample.Agent, sample.Turn, sample.Run = c.agent.Name, c.turn+1, 1
 	s.report.TwoNodes = append(s.report.TwoNodes, sample)
 	if err != nil && len(sample.Steps) > 0 {
 		err = fmt.Errorf("%w: %w", errFinding, err)
+	}
+	return err
+}
+
+// isSynchronous says what is missing until the standby may take the primary's place. It streams some seconds before.
+func (c *cluster) isSynchronous(ctx context.Context) error {
+	primary, err := c.Primary(ctx)
+	if err != nil {
+		return err
+	}
+	confirming, err := c.SQL(ctx, primary, "select count(*) from pg_stat_replication where sync_state in ('sync', 'quorum')")
+	if err != nil || confirming == "0" {
+		return errors.Join(errors.New("no standby confirms commits"), err)
+	}
+	if !c.agent.ours() {
+		return nil
+	}
+	text, err := c.Run(ctx, primary, "crm_attribute", "-t", "crm_config", "-n", crm.PropertyName(lab.Resource), "-G", "-q")
+	if err != nil {
+		return err
+	}
+	record, err := election.ParseRecord(strings.TrimSpace(text))
+	if err == nil && record.Alone() {
+		err = errors.New("the record says that the primary is alone")
 	}
 	return err
 }
