@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/metadata"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 	"pgsqlms/test/writer"
