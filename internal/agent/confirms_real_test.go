@@ -118,7 +118,7 @@ func TestRealDivergedStartConfirmsNothing(t *testing.T) {
 	}
 
 	// The record cannot be read, and the primary tells.
-	cluster.property = "serial=x"
+	old.conf.SyncGuard, cluster.property = true, "serial=x"
 	require.ErrorContains(t, old.startAfterLook(t), "diverged: left timeline ")
 
 	// The primary cannot be asked, and the record tells.
