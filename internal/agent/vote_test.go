@@ -174,3 +174,15 @@ func TestSwitchoverAsksForTimelinesOnly(t *testing.T) {
 	begun := &election.Record{Serial: 1, History: wal.History{Timeline: 7}, Next: []election.Attempt{{Rule: election.Rule{Primary: "c"}}}}
 	require.Equal(t, wal.Timeline(8), election.Taken(candidate, votes, begun))
 }
+
+// Two partitions have met again, each with a primary and a record of its own.
+func TestThePrimaryThatStaysLooksAtTheRecord(t *testing.T) {
+	a, cluster := agentWithoutServer(t)
+	a.remember(func(m *memory) { m.Record, m.Recorded = "serial=7 timeline=1 node=b", time.Now() })
+	cluster.property = "serial=7 timeline=1 node=c"
+	a.req.Notify = ocf.Notification{Active: []string{"b", "c"}, Promoted: []string{"b", "c"}, Demote: []string{"c"}}
+	a.doubtRecordIfOneOfTwo()
+	record, err := a.recordNow(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, "c", record.Node)
+}
