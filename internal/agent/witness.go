@@ -20,6 +20,10 @@ import (
 // summonsStands is how long the answers to a summons count, or three monitors long. An election that still waits then summons again.
 const summonsStands = time.Minute
 
+// probeAskedWait is what asking for a probe may take, which is more than a nomination has: if it is broken off, the election
+// waits until the summons has ended.
+const probeAskedWait = 4 * time.Second
+
 // answerTo stands in an answer between the ballot and the summons.
 const answerTo = " summons="
 
@@ -78,7 +82,9 @@ func (a *agent) summon(ctx context.Context, self string, nodes []string) error {
 		if err := a.crm.SetPrivate(ctx, n.Name, a.attribute(attrSummons), a.summons(self)); err != nil {
 			return err
 		}
-		return a.crm.Probe(ctx, a.req.Instance, n.Name)
+		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(probeAskedWait, time.Until(a.req.Deadline)/2))
+		defer cancel()
+		return a.crm.Probe(wait, a.req.Instance, n.Name)
 	})
 }
 
