@@ -28,7 +28,7 @@ func TestRealReplayPausedByASetting(t *testing.T) {
 	standby.wait("replay is paused", func() bool { return standby.report().ReplayPaused })
 	require.Equal(t, []string{"max_connections"}, Smaller(standby.report().Sizes, primary.report().Sizes))
 
-	standby.sql("SELECT pg_wal_replay_resume()")
+	_, _ = ask(t.Context(), standby.open(), "SELECT pg_wal_replay_resume()") // it may be gone before it has answered
 	standby.waitGone()
 }
 
