@@ -93,9 +93,13 @@ func TestExplainFailover(t *testing.T) {
 		}
 		return err
 	})
-	lost := c.shown(c.before.standbys[0], 1)
-	assert.Contains(t, fmt.Sprint(lost.Problems), "the node is lost and not fenced yet")
-	assert.Contains(t, fmt.Sprint(lost.Problems), "no client can write here")
+	c.await("status tells of it", 30*time.Second, func() error { // it does not wait for a Pacemaker that is busy
+		problems := fmt.Sprint(c.shown(c.before.standbys[0], 1).Problems)
+		if !strings.Contains(problems, "the node is lost and not fenced yet") || !strings.Contains(problems, "no client can write here") {
+			return fmt.Errorf("the problems are %s", problems)
+		}
+		return nil
+	})
 	for _, node := range c.before.standbys {
 		s := c.explained(node, 1)
 		assert.Empty(t, s.Primary)
