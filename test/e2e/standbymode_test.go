@@ -36,9 +36,10 @@ func (c *cluster) standbyMode(node string) step {
 	}
 }
 
+// activeMode asks on the node itself: another one may have just booted, with a CIB that is about to be replaced.
 func (c *cluster) activeMode(node string) step {
 	return func(ctx context.Context, _ *scenario.Play) error {
-		_, err := c.Run(ctx, c.any(), "crm_attribute", "--node", node, "--name", "standby", "--delete")
+		_, err := c.Run(ctx, node, "crm_attribute", "--node", node, "--name", "standby", "--delete")
 		return err
 	}
 }
