@@ -171,7 +171,7 @@ func (a *agent) standbyNodes(s crm.State, self string, listed ...string) []crm.N
 // noneComesBackUnknowing says whether a node that is away can neither run on, nor have a quorum without any that is here now: it would go by its
 // own copy of the record.
 func (a *agent) noneComesBackUnknowing(ctx context.Context, s crm.State) bool {
-	if !s.Fencing || !s.Quorum || slices.ContainsFunc(s.Nodes, func(n crm.Node) bool { return n.Unclean }) {
+	if !s.Fencing || !s.Settled() {
 		return false
 	}
 	here := 0

@@ -67,8 +67,7 @@ func (a *agent) withWitnesses(ctx context.Context, v election.Vacancy, n electio
 // summon asks those of the nodes that are stopped on purpose. Nobody is asked as long as a primary may run.
 func (a *agent) summon(ctx context.Context, self string, nodes []string) error {
 	s, err := a.crm.State(ctx)
-	if err != nil || !s.Quorum || slices.ContainsFunc(s.Nodes, func(n crm.Node) bool { return n.Unclean }) ||
-		slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == a.req.Instance && i.Role == crm.RolePromoted }) {
+	if err != nil || !s.Settled() || len(s.Promoted(a.req.Instance)) > 0 {
 		return err
 	}
 	away := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return !slices.Contains(nodes, n.Name) || !a.isAway(s, n) })

@@ -341,6 +341,11 @@ func (s State) Primaries(resource string) (nodes []string) {
 	return s.where(resource, func(i Instance) bool { return i.Role == RolePromoted && !i.Failed })
 }
 
+// Settled says that this partition has a quorum, and that each node which is lost has been fenced.
+func (s State) Settled() bool {
+	return s.Quorum && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Unclean })
+}
+
 func (s State) where(resource string, is func(Instance) bool) (nodes []string) {
 	for _, i := range s.Instances {
 		if i.Resource == resource && i.Node != "" && is(i) {
