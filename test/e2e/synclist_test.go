@@ -87,14 +87,7 @@ func recordIs(ctx context.Context, l *lab.Lab, primary string, standbys ...strin
 // Two nodes: the standby is lost, and writes go on. The primary is lost as well, and the other one is not promoted without it. When both are
 // back, the loss of the primary costs nothing again.
 func TestTwoNodesWithoutOne(t *testing.T) {
-	ctx, cancel := context.WithTimeout(interrupted, lab.Patience(2*testBound))
-	t.Cleanup(cancel)
-	l, err := lab.Up(ctx, lab.Config{
-		Name: labName() + "b", Nodes: 2, Agent: agentUnderTest(t), Sync: true, Tied: true,
-		Params: map[string]string{"sync": "prefer"}, FenceReboot: -1,
-	}, nil)
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, l.Down(context.WithoutCancel(ctx))) })
+	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "b", Nodes: 2, Params: map[string]string{"sync": "prefer"}})
 	await := func(what string, missing func() error) {
 		t.Helper()
 		require.NoError(t, awaitErr(ctx, what, time.Minute, missing))
@@ -150,6 +143,24 @@ func TestTwoNodesWithoutOne(t *testing.T) {
 
 	require.NoError(t, l.KillNode(ctx, primary))
 	writesOn(other, "in its place")
+	assertAllKept(ctx, t, clients, config)
+}
+
+// labWithoutReboots is a test's own cluster with synchronous replication, in which a node that is fenced stays off.
+func labWithoutReboots(t *testing.T, config lab.Config) (context.Context, *lab.Lab) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(interrupted, lab.Patience(2*testBound))
+	t.Cleanup(cancel)
+	config.Agent, config.Sync, config.Tied, config.FenceReboot = agentUnderTest(t), true, true, -1
+	l, err := lab.Up(ctx, config, nil)
+	require.NoError(t, err)
+	t.Cleanup(func() { assert.NoError(t, l.Down(context.WithoutCancel(ctx))) })
+	return ctx, l
+}
+
+// assertAllKept ends the writes. No acknowledged row may be lost, and no two nodes may have acknowledged at once.
+func assertAllKept(ctx context.Context, t *testing.T, clients *writer.Writer, config writer.Config) {
+	t.Helper()
 	history := clients.Stop()
 	stored, err := writer.Stored(ctx, config, 0)
 	require.NoError(t, err)

@@ -3,13 +3,11 @@
 package e2e
 
 import (
-	"context"
 	"errors"
 	"net"
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/test/lab"
@@ -20,11 +18,7 @@ import (
 // One of three nodes is in standby mode when the primary's is lost for good, and the list of standbys is written by hand. The
 // files of the stopped standby prove that it holds nothing more, and the other one is promoted.
 func TestStoppedStandbyIsAWitness(t *testing.T) {
-	ctx, cancel := context.WithTimeout(interrupted, lab.Patience(2*testBound))
-	t.Cleanup(cancel)
-	l, err := lab.Up(ctx, lab.Config{Name: labName() + "w", Agent: agentUnderTest(t), Sync: true, Tied: true, FenceReboot: -1}, nil)
-	require.NoError(t, err)
-	t.Cleanup(func() { assert.NoError(t, l.Down(context.WithoutCancel(ctx))) })
+	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "w"})
 	const primary, left, away = "n1", "n2", "n3"
 	config := writer.Config{Name: "vip", Address: net.JoinHostPort("vip", "5432"), Dial: l.Dialer(lab.Client), NodeSQL: scenario.NodeSQL}
 	clients, err := writer.Start(config)
@@ -61,11 +55,5 @@ func TestStoppedStandbyIsAWitness(t *testing.T) {
 	t.Logf("promoted after %s", time.Since(began).Round(100*time.Millisecond))
 	standbyMode("off")
 	acknowledges(left)
-
-	history := clients.Stop()
-	stored, err := writer.Stored(ctx, config, 0)
-	require.NoError(t, err)
-	verdict := writer.Judge(history, stored)
-	t.Logf("%d acknowledged", verdict.Acknowledged)
-	assert.Empty(t, verdict.Lost, "acknowledged rows that are lost")
+	assertAllKept(ctx, t, clients, config)
 }
