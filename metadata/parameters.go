@@ -112,11 +112,10 @@ var parameters = []Parameter{
 		Name: AfterCrash, Type: TypeString, Default: AfterCrashAuto,
 		Short: "After a crash of the primary: auto, recover or failover",
 		Long: `If PostgreSQL crashes on the primary and its node survives, it has to replay the WAL since its last checkpoint. ` +
-			`No client can write until the replay ends or a standby is promoted. auto: if the replay takes about 2 seconds ` +
-			`at most, PostgreSQL is started again where it was. If it takes longer, or for a second crash within 5 minutes, ` +
-			`the cluster takes over: the same node becomes the primary again if the replay takes about 10 seconds at most. ` +
-			`Otherwise a standby is promoted that is known to hold every acknowledged commit; without such a standby the ` +
-			`cluster waits for the replay. recover: as auto, but the cluster always waits for the replay. failover: a ` +
+			`No client can write until the replay ends or a standby is promoted. auto: with up to 500 MB to replay, ` +
+			`PostgreSQL is started again where it was; after a second crash within 5 minutes Pacemaker does that. ` +
+			`With more, a standby is promoted that is known to hold every acknowledged commit; without such a standby the ` +
+			`cluster waits for the replay. recover: it is started where it was, however much there is to replay. failover: a ` +
 			`standby is promoted at once if synchronous replication proves that it holds every acknowledged commit, and with ` +
 			`asynchronous replication in any case: commits that no standby has received are then lost. After a failover the ` +
 			`crashed node may hold WAL that the new primary does not have, and then needs pgsqlms rejoin.`,

@@ -23,9 +23,9 @@ const (
 	// replayHere is how long a start waits for the replay to end. A failover takes a few seconds, too.
 	replayHere = 5 * time.Second
 
-	// worthAFailover is how long a replay has to take for another node to take over. A node that was the primary may need
-	// a person afterwards, to rejoin it.
-	worthAFailover = 10 * time.Second
+	// worthAFailover is how many bytes of WAL there have to be to replay for another node to take over. With more,
+	// that is the quicker way (docs/performance.md).
+	worthAFailover = 500 << 20
 
 	// replayLook is the pause between two looks at what is replayed.
 	replayLook = 200 * time.Millisecond
@@ -67,9 +67,8 @@ func (a *agent) handsOver(ctx context.Context, control pg.ControlData) bool {
 		a.log.Infof("it is not known how much WAL there is to replay: %v", err)
 		return false
 	}
-	took := time.Duration(left) * time.Second / replayRate
-	a.log.Infof("the last primary has crashed and has %d MB of WAL to replay: %s at 50 MB/s", left>>20, took.Round(time.Second))
-	return took > worthAFailover
+	a.log.Infof("the last primary has crashed and has %d MB of WAL to replay: with more than %d MB another node takes over", left>>20, worthAFailover>>20)
+	return left > worthAFailover
 }
 
 // replayMoves is asked again and again by a start. It says whether the server has been seen to go from one file of the
@@ -269,7 +268,7 @@ func (a *agent) replaying(ctx context.Context, s observation) (ocf.ExitCode, err
 // here that one may: otherwise the replay would be begun again for nothing.
 func (a *agent) longReplay(ctx context.Context, segment uint64) (left uint64, long bool) {
 	left, err := a.db.ToReplay(ctx, a.remembered().Replays, segment)
-	if err != nil || a.conf.AfterCrash == metadata.AfterCrashRecover || !a.conf.SyncGuard || left <= uint64(worthAFailover/time.Second)*replayRate {
+	if err != nil || a.conf.AfterCrash == metadata.AfterCrashRecover || !a.conf.SyncGuard || left <= worthAFailover {
 		return left, false
 	}
 	record, err := a.record(ctx)

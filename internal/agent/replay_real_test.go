@@ -59,12 +59,22 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		}
 		return found
 	}
-	require.Equal(t, []bool{false, false, true}, decisions(crash(3)))
+	inPlace := func() (found []bool) {
+		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
+			a.conf.AfterCrash = value
+			found = append(found, a.mayRestartInPlace(t.Context()))
+		}
+		return found
+	}
+	const files = worthAFailover >> 24
+	require.Equal(t, []bool{false, false, true}, decisions(crash(files-3)))
+	require.Equal(t, []bool{true, true, false}, inPlace(), "what is not handed over does not go through Pacemaker")
 	_, err := a.db.Launch(t.Context())
 	require.NoError(t, err)
 	require.Eventually(t, func() bool { _, err := a.ask(t.Context()); return err == nil }, time.Minute, pollEvery)
-	control := crash(40)
+	control := crash(files + 3)
 	require.Equal(t, []bool{true, false, true}, decisions(control))
+	require.Equal(t, []bool{false, true, false}, inPlace())
 
 	// The same log, replayed by a primary that PostgreSQL itself has started again.
 	first := fmt.Sprintf("%08X%s", uint32(control.Timeline), wal.SegmentSuffix(control.Redo, control.Segment))

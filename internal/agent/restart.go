@@ -16,7 +16,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// A primary whose postmaster was killed, and that has little WAL to replay, is started again where it was, as
+// A primary whose postmaster was killed, and whose replay is not worth a failover, is started again where it was, as
 // PostgreSQL itself does after the crash of a backend. Pacemaker would demote, stop, start and promote it for
 // the same end, with a round of notifications between any two, and nobody can write meanwhile.
 //
@@ -28,13 +28,10 @@ const (
 	// restartClaim is the text of the death file as long as the watcher may still start the server.
 	restartClaim = "restart"
 
-	// restartReplay is how long the replay may take for a restart in place. A failover takes as long.
-	restartReplay = 2 * time.Second
-
 	// A second crash within restartInterval is left to Pacemaker, which may have a better node.
 	restartInterval = 5 * time.Minute
 
-	// restartWait bounds the wait for a server that the watcher starts. The watcher gives up before: a stop that fails
+	// restartWait bounds the wait for the watcher to launch a server. The watcher gives up before: a stop that fails
 	// has the node fenced.
 	restartWait = judgeWait + 5*time.Second
 )
@@ -42,25 +39,40 @@ const (
 // errRestarting says that the watcher has begun to start a server, and has not come to an end.
 var errRestarting = errors.New("the crashed PostgreSQL is being started again, and that hangs")
 
-// restartIfQuick starts a crashed primary again if its replay is short, and says whether it accepts connections.
+// restartIfQuick starts a crashed primary again if that is the quicker way, and says whether it accepts connections.
 func (a *agent) restartIfQuick(ctx context.Context) bool {
 	if !a.mayRestartInPlace(ctx) {
 		return false
 	}
-	err := a.restartInPlace(ctx)
+	server, err := a.launchInPlace(ctx)
+	if err == nil {
+		// No action waits for the replay, so it may outlast the watcher's time. The monitors see whether it makes progress.
+		replay, cancel := context.WithTimeout(context.WithoutCancel(ctx), replayWatched)
+		defer cancel()
+		err = a.awaitInPlace(replay, server)
+	}
 	if err != nil {
 		a.log.Warnf("the crashed primary could not be started in place: %v", err)
 	}
 	return err == nil
 }
 
-// restartInPlace starts a crashed primary again, and returns when it accepts connections. claimRestart has succeeded before.
+// restartInPlace starts a primary again, and returns when it accepts connections.
 func (a *agent) restartInPlace(ctx context.Context) error {
-	if err := a.noteRestart(); err != nil { // without the note it would start the server again and again
+	server, err := a.launchInPlace(ctx)
+	if err != nil {
 		return err
 	}
+	return a.awaitInPlace(ctx, server)
+}
+
+// launchInPlace returns when the actions can find the server. claimRestart has succeeded before.
+func (a *agent) launchInPlace(ctx context.Context) (*pg.Launched, error) {
+	if err := a.noteRestart(); err != nil { // without the note it would start the server again and again
+		return nil, err
+	}
 	if err := a.endOrphans(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	a.clearStaleLock()
 	a.prepareOutput()
@@ -73,10 +85,11 @@ func (a *agent) restartInPlace(ctx context.Context) error {
 		})
 	}
 	_ = os.Truncate(a.deathFile(), 0) // the actions find the server now
-	if err != nil {
-		return err
-	}
-	err = poll(ctx, pollEvery, func() (bool, error) {
+	return server, err
+}
+
+func (a *agent) awaitInPlace(ctx context.Context, server *pg.Launched) error {
+	err := poll(ctx, pollEvery, func() (bool, error) {
 		if ended, how := server.Exited(); ended {
 			return false, a.ended(how)
 		}
@@ -101,7 +114,8 @@ func (a *agent) restartedWithin(d time.Duration) bool {
 // mayRestartInPlace says whether a crashed primary is to be started in place.
 func (a *agent) mayRestartInPlace(ctx context.Context) bool {
 	m := readMemory(a.memoryFile())
-	if a.isReplaced() || a.restartedWithin(restartInterval) || cmp.Or(m.AfterCrash, a.conf.AfterCrash) == metadata.AfterCrashFailover {
+	afterCrash := cmp.Or(m.AfterCrash, a.conf.AfterCrash)
+	if a.isReplaced() || a.restartedWithin(restartInterval) || afterCrash == metadata.AfterCrashFailover {
 		return false
 	}
 	if cmp.Or(m.StartsWith, a.startsWith()) != a.startsWith() {
@@ -115,8 +129,11 @@ func (a *agent) mayRestartInPlace(ctx context.Context) bool {
 	if err != nil || control.State != pg.StateInProduction {
 		return false
 	}
+	if afterCrash == metadata.AfterCrashRecover {
+		return true
+	}
 	_, left, err := a.db.Backlog(ctx, control)
-	return err == nil && time.Duration(left)*time.Second/replayRate <= restartReplay
+	return err == nil && left <= worthAFailover
 }
 
 // startsWith are the parameters that a server is started with, of those that can be changed while it runs.

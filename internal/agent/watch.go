@@ -26,7 +26,7 @@ import (
 const watchAction = "watch-postmaster"
 
 const (
-	// judgeWait bounds what the watcher does after the postmaster's end.
+	// judgeWait bounds what the watcher does after the postmaster's end, but for the replay of a server that it has started.
 	judgeWait = 10 * time.Second
 
 	// recoveredAfter is how long after a report the recovery is taken for over.

@@ -85,6 +85,26 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 	require.Equal(t, []string{"b pgsqld"}, cluster.failed)
 }
 
+// A replay may take longer than the watcher has for its decision. The crash is counted all the same.
+func TestRealReplayInPlaceOutlastsTheWatchersTime(t *testing.T) {
+	a := realInstance{realAgent(t, "")}
+	a.promoted(t)
+	a.sql(t, "create table t as select generate_series(1, 300000)")
+	a.down(t, pg.Kill)
+	require.NoError(t, a.claimRestart())
+	ctx, cancel := context.WithCancel(t.Context())
+	go func() {
+		defer cancel()
+		_ = poll(ctx, time.Millisecond, func() (bool, error) {
+			claim, err := os.ReadFile(a.deathFile())
+			return len(claim) == 0, err
+		})
+	}()
+	require.True(t, a.restartIfQuick(ctx))
+	require.Error(t, ctx.Err(), "the time was over during the replay")
+	require.Equal(t, "300000", a.sql(t, "select count(*) from t"))
+}
+
 // While the watcher may start the server, no backend that is left makes an action believe that it has: one in its first
 // moment, or in its last, looks like a postmaster.
 func TestRealActionsWaitForTheServerItself(t *testing.T) {
