@@ -19,6 +19,7 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.takeOver(ctx); err != nil {
 		return refuse(reasonStop.Because(err, a.conf.DataDir, "a server that is being started"))
 	}
+	a.recant(ctx) // the next start would not know of it any more
 	a.forget()
 	if err := a.shutDown(ctx, stopSteps, a.newFarewell(ctx, a.audience(ctx), false)); err != nil {
 		return refuse(err)

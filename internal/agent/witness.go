@@ -78,11 +78,11 @@ func (a *agent) summon(ctx context.Context, self string, nodes []string) error {
 	a.rememberNow(func(m *memory) { m.Summoned, m.SummonedFor = time.Now(), max(summonsStands, 3*a.req.Interval) })
 	return forEach(away, func(n crm.Node) error {
 		a.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", n.Name)
-		if err := a.crm.SetPrivate(ctx, n.Name, a.attribute(attrSummons), a.summons(self)); err != nil {
-			return err
-		}
 		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(probeAskedWait, time.Until(a.req.Deadline)/2))
 		defer cancel()
+		if err := a.crm.SetPrivate(wait, n.Name, a.attribute(attrSummons), a.summons(self)); err != nil {
+			return err
+		}
 		return a.crm.Probe(wait, a.req.Instance, n.Name)
 	})
 }
@@ -149,7 +149,7 @@ func (a *agent) testify(ctx context.Context) {
 	}
 }
 
-// recant is for a start, before PostgreSQL runs: from then on it may confirm more than the answer says.
+// recant comes before PostgreSQL runs again: from then on it may confirm more than the answer says.
 func (a *agent) recant(ctx context.Context) {
 	if !a.remembered().Testified {
 		return
