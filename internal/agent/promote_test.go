@@ -145,6 +145,12 @@ func (f *fakeCluster) StepForward(context.Context, string, string) error {
 	return nil
 }
 
+func (f *fakeCluster) MayHaveLastingScores(context.Context, string) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return len(f.lasting) > 0 || f.failing != nil
+}
+
 func (f *fakeCluster) DeleteLastingScore(_ context.Context, node, _ string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -148,7 +148,10 @@ func (a *agent) takeBack(ctx context.Context) {
 		}
 		return err
 	})
-	ofPAF := forEach(m.Nodes, func(node string) error { return a.crm.DeleteLastingScore(ctx, node, a.req.Instance) })
+	var ofPAF error
+	if a.crm.MayHaveLastingScores(ctx, a.req.Instance) {
+		ofPAF = forEach(m.Nodes, func(node string) error { return a.crm.DeleteLastingScore(ctx, node, a.req.Instance) })
+	}
 	if err := errors.Join(private, ofPAF); err != nil {
 		a.log.Infof("the votes of the last promotion could not be taken back: %v", err)
 		if ctx.Err() != nil { // so many programs with each monitor would keep a busy machine busy

@@ -135,6 +135,7 @@ type scoreboard struct {
 func (m memory) keptByStart() memory {
 	return memory{
 		Trouble: m.Trouble, Subject: m.Subject, Shown: m.Shown, Restarted: m.Restarted, SteppedBack: m.SteppedBack, NextStart: m.NextStart,
+		Version:       m.Version,
 		archiveMemory: archiveMemory{ArchiveOf: m.ArchiveOf, ArchiveGap: m.ArchiveGap}, listMemory: listMemory{InTouch: m.InTouch},
 	}
 }

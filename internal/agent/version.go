@@ -6,8 +6,8 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// tellVersion tells the other nodes which version of this program runs here, once after a
-// start and after an upgrade: `pgsqlms check` on any of them compares. The attribute is
+// tellVersion tells the other nodes which version of this program runs here, once after
+// Pacemaker's start and after an upgrade: `pgsqlms check` on any of them compares. The attribute is
 // private, so that no transition comes of it. It is the monitors' business, as nothing waits
 // for those, and they remember what was told.
 func (a *agent) tellVersion(ctx context.Context) {

@@ -36,6 +36,13 @@ func (c *Cluster) setLasting(ctx context.Context, name, value string) error {
 	return err
 }
 
+// MayHaveLastingScores is false only if the CIB says that no node has a score for DeleteLastingScore. That is one program
+// instead of one for each node.
+func (c *Cluster) MayHaveLastingScores(ctx context.Context, resource string) bool {
+	_, err := c.run(ctx, "cibadmin", "--query", "--xpath", "/cib/configuration/nodes//nvpair[@name='"+ScoreAttribute(resource)+"']")
+	return !isAbsent(err)
+}
+
 // DeleteLastingScore removes a node's promotion score that outlives its reboots, as PAF
 // leaves them: it would count again whenever the node has no other one. None being
 // there is fine.
