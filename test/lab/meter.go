@@ -14,6 +14,7 @@ import (
 // Spent is what all of a lab's nodes have used together in some time.
 type Spent struct {
 	CPU      time.Duration
+	Agents   time.Duration // the part of CPU that resource agents took, with the programs that they waited for
 	Programs Executed
 	Tasks    int // processes and threads that were made
 }
@@ -24,10 +25,11 @@ type Executed map[string]map[string]int
 
 // Meter counts what a lab's nodes use. The kernel's tracer tells of programs that end too soon to be seen in /proc.
 type Meter struct {
-	nodes cgroup
-	cpu   time.Duration // used before
-	trace string        // an instance of the tracer's of its own
-	mount string        // where the tracer was mounted for it
+	nodes  cgroup
+	cpu    time.Duration            // used before
+	agents map[string]time.Duration // the same by each executor's children
+	trace  string                   // an instance of the tracer's of its own
+	mount  string                   // where the tracer was mounted for it
 }
 
 // StartMeter begins to count. The lab's power switch is counted with the nodes: it starts them.
@@ -41,6 +43,7 @@ func (l *Lab) StartMeter() (*Meter, error) {
 		m.endTrace()
 		return nil, fmt.Errorf("counting programs by the kernel's tracer: %w", err)
 	}
+	m.agents = m.nodes.agentsUsed()
 	m.cpu, err = m.nodes.cpuUsed()
 	return m, err
 }
@@ -51,8 +54,13 @@ func (m *Meter) Stop() (Spent, error) {
 	now, err := m.nodes.cpuUsed()
 	text, readErr := os.ReadFile(filepath.Join(m.trace, "trace"))
 	events := string(text)
+	var agents time.Duration
+	for pid, used := range m.nodes.agentsUsed() {
+		agents += used - m.agents[pid]
+	}
 	return Spent{
 		CPU:      now - m.cpu,
+		Agents:   agents,
 		Programs: executed(events),
 		Tasks:    strings.Count(events, ": sched_process_fork: "),
 	}, errors.Join(err, readErr)
@@ -110,6 +118,31 @@ func (c cgroup) cpuUsed() (time.Duration, error) {
 		return 0, fmt.Errorf("%s/cpu.stat: %w", c, err)
 	}
 	return time.Duration(µs) * time.Microsecond, nil
+}
+
+// agentsUsed is the CPU time of the children that have ended, for each executor in a cgroup or below it.
+func (c cgroup) agentsUsed() map[string]time.Duration {
+	used := map[string]time.Duration{}
+	pids, _ := c.pidsBelow() // a node that loses its power meanwhile has none
+	for _, pid := range pids {
+		stat, _ := os.ReadFile(filepath.Join("/proc", pid, "stat"))
+		if children, found := executorsChildren(string(stat)); found {
+			used[pid] = children
+		}
+	}
+	return used
+}
+
+// executorsChildren reads cutime and cstime of /proc/PID/stat, if that is an executor's. Linux counts them in 10 ms.
+func executorsChildren(stat string) (time.Duration, bool) {
+	_, rest, _ := strings.Cut(stat, "("+executor+") ")
+	fields := strings.Fields(rest)
+	if len(fields) < 15 {
+		return 0, false
+	}
+	var user, system time.Duration
+	_, err := fmt.Sscan(fields[13]+" "+fields[14], &user, &system)
+	return (user + system) * 10 * time.Millisecond, err == nil
 }
 
 // startTrace has the tracer follow the processes that there are in the lab, and their descendants.

@@ -2,6 +2,7 @@ package lab
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 )
@@ -21,4 +22,13 @@ func TestExecuted(t *testing.T) {
 	assert.Equal(t, Executed{
 		"pgsqlms": {"pgsqlms": 1, "crm_attribute": 1}, "IPaddr2": {"IPaddr2": 1}, "": {"sh": 2},
 	}, executed(events))
+}
+
+func TestExecutorsChildren(t *testing.T) {
+	const rest = ") S 90 90 90 0 -1 4194560 2051 310772 0 0 7 11 120 35 20 0 1 0 52071 49549312"
+	used, found := executorsChildren("101 (pacemaker-execd" + rest)
+	assert.True(t, found)
+	assert.Equal(t, 1550*time.Millisecond, used)
+	_, found = executorsChildren("102 (postgres" + rest)
+	assert.False(t, found)
 }

@@ -275,3 +275,17 @@ func TestFirstWith(t *testing.T) {
 	assert.Equal(t, "n1", firstWith(status, "standby"))
 	assert.Empty(t, firstWith(status, "witness"))
 }
+
+func TestAnAgentWithAParameter(t *testing.T) {
+	program, err := os.Executable()
+	require.NoError(t, err)
+	agents, err := agentsOf(program+","+program+":after_crash=recover", recommended, lab.DefaultSuite(), []int{100})
+	require.NoError(t, err)
+	assert.Equal(t, agents[0].Name+" after_crash=recover", agents[1].Name)
+	assert.Empty(t, options{}.configOf(agents[0]).Params)
+	assert.Equal(t, map[string]string{"after_crash": "recover"}, options{}.configOf(agents[1]).Params)
+	for _, wrong := range []string{program + ":after_crash", program + ":=x", "patroni:ttl=5"} {
+		_, err := agentsOf(wrong, recommended, lab.DefaultSuite(), []int{100})
+		assert.ErrorContains(t, err, "want FILE:NAME=VALUE", wrong)
+	}
+}

@@ -13,6 +13,9 @@ import (
 func (o options) configOf(a agent) lab.Config {
 	c := lab.Config{Name: o.name, Suite: o.suite, Agent: a.Path, Sync: o.sync,
 		ReadyTimeout: 3 * time.Minute} // how long it takes is no figure
+	if name, value, set := strings.Cut(a.Param, "="); set {
+		c.Params = map[string]string{name: value}
+	}
 	if a.Settings != equal {
 		c.Patient = a.ours()
 		return c

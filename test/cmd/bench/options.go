@@ -53,7 +53,8 @@ const (
 // agent is one of those compared.
 type agent struct {
 	Name     string `json:"name"`
-	Path     string `json:"path"` // as lab.Config.Agent takes it
+	Path     string `json:"path"`            // as lab.Config.Agent takes it
+	Param    string `json:"param,omitempty"` // NAME=VALUE of its resource
 	Settings string `json:"settings"`
 	CPU      int    `json:"cpu,omitempty"`   // percent of the machine's processors that its nodes have together from a fault on; 0 for all
 	Suite    string `json:"suite,omitempty"` // the Debian release of its nodes, if that is not the lab's own choice
@@ -127,7 +128,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags.StringVar(&turns, "turns", "", "comma-separated: play only these of the -n turns, and the others in another run; all unless given")
 	flags.IntVar(&o.monitors, "monitors", 10, "monitors in each turn, for each role")
 	flags.StringVar(&agents, "agents", "bin/pgsqlms,"+strings.Join(lab.PackagedAgents(), ","),
-		"comma-separated: files, or of "+strings.Join(lab.PackagedAgents(), ", ")+" ("+lab.AgentHand+": by hand, the floor)")
+		"comma-separated: files, also as FILE:NAME=VALUE with a parameter, or of "+strings.Join(lab.PackagedAgents(), ", ")+" ("+lab.AgentHand+": by hand, the floor)")
 	flags.StringVar(&settings, "settings", recommended, "comma-separated: "+recommended+", "+equal)
 	flags.StringVar(&cpus, "cpu", "100", "comma-separated: how many percent of the machine's processors all nodes have together from a fault on")
 	flags.DurationVar(&o.detection, "detection", 5*time.Second, "with equal settings, how long a lost node is waited for; monitors are run every second")
@@ -277,28 +278,41 @@ func agentsOf(list, settings, suite string, shares []int) ([]agent, error) {
 			if kind != recommended && kind != equal {
 				return nil, fmt.Errorf("-settings %q: want %s or %s", kind, recommended, equal)
 			}
-			for _, path := range strings.Split(list, ",") {
-				found, err := lab.FindAgent(path)
+			for _, named := range strings.Split(list, ",") {
+				a, err := agentOf(named, kind, suite, share)
 				if err != nil {
 					return nil, err
 				}
-				a := agent{Path: found, Settings: kind, CPU: share % 100}
-				if suite != lab.DefaultSuite() {
-					a.Suite = suite
-				}
-				name := filepath.Base(path)
-				if found == lab.AgentHand {
-					name, a.Settings = floorName, recommended
-				}
-				a.Name = a.peer(name)
 				switch {
 				case !slices.ContainsFunc(agents, func(b agent) bool { return b.Name == a.Name }):
 					agents = append(agents, a)
-				case found != lab.AgentHand || kind == recommended:
+				case a.Path != lab.AgentHand || kind == recommended:
 					return nil, fmt.Errorf("-agents: two are called %q", a.Name)
 				}
 			}
 		}
 	}
 	return agents, nil
+}
+
+// agentOf reads one of -agents, as in paf or bin/pgsqlms:after_crash=recover.
+func agentOf(named, settings, suite string, share int) (agent, error) {
+	path, param, hasParam := strings.Cut(named, ":")
+	found, err := lab.FindAgent(path)
+	if err != nil {
+		return agent{}, err
+	}
+	a := agent{Path: found, Param: param, Settings: settings, CPU: share % 100}
+	if hasParam && (!a.ours() || strings.Index(param, "=") < 1) {
+		return agent{}, fmt.Errorf("-agents %q: want FILE:NAME=VALUE", named)
+	}
+	if suite != lab.DefaultSuite() {
+		a.Suite = suite
+	}
+	name := strings.TrimSpace(filepath.Base(path) + " " + param)
+	if found == lab.AgentHand {
+		name, a.Settings = floorName, recommended
+	}
+	a.Name = a.peer(name)
+	return a, nil
 }

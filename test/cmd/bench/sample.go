@@ -50,6 +50,7 @@ type faultFigures struct {
 // spentFigures is what all nodes together used from the fault until all streamed again.
 type spentFigures struct {
 	CPU      float64      `json:"cpu"`
+	Agents   float64      `json:"agents_cpu,omitempty"` // the part of it that Pacemaker's resource agents took
 	Programs lab.Executed `json:"programs"`
 	Tasks    int          `json:"tasks"` // processes and threads made
 }
@@ -102,7 +103,7 @@ func faultSample(what string, r scenario.Result, err error) faultFigures {
 	f.Dirty, f.Backlog = r.Dirty, r.Backlog
 	f.Transitions, f.Rounds, f.Coordinator = r.Transitions, r.Rounds, r.Coordinator
 	if r.Spent != nil {
-		f.Spent = &spentFigures{CPU: r.Spent.CPU.Seconds(), Programs: r.Spent.Programs, Tasks: r.Spent.Tasks}
+		f.Spent = &spentFigures{CPU: r.Spent.CPU.Seconds(), Agents: r.Spent.Agents.Seconds(), Programs: r.Spent.Programs, Tasks: r.Spent.Tasks}
 	}
 	if r.Split != nil {
 		f.Split = map[string]float64{}

@@ -9,6 +9,7 @@ func (r *report) spentText() string {
 		func(f faultFigures) float64 { return float64(f.Spent.programs(address)) },
 		func(f faultFigures) float64 { return float64(f.Spent.Tasks) },
 		func(f faultFigures) float64 { return f.Spent.CPU },
+		func(f faultFigures) float64 { return f.Spent.Agents },
 		func(f faultFigures) float64 { return float64(f.Transitions) },
 		func(f faultFigures) float64 { return float64(f.Rounds) },
 	}
@@ -28,14 +29,15 @@ func (r *report) spentText() string {
 				}
 			}
 			if len(medians) == len(kinds) {
-				cells = append(cells, []string{what, a.Name, count(medians[0]), count(medians[1]), count(medians[2]), seconds(medians[3]), count(medians[4]), count(medians[5])})
+				cells = append(cells, []string{what, a.Name, count(medians[0]), count(medians[1]), count(medians[2]),
+					seconds(medians[3]), seconds(medians[4]), count(medians[5]), count(medians[6])})
 			}
 		}
 	}
 	if len(cells) == 0 {
 		return ""
 	}
-	header := []string{"figure", "system", "programs", "programs of the address", "processes and threads", "CPU", "transitions", "rounds of notifications"}
+	header := []string{"figure", "system", "programs", "programs of the address", "processes and threads", "CPU", "CPU of the agents", "transitions", "rounds of notifications"}
 	return "\nWhat it cost all nodes together, medians: programs, processes and CPU from the fault until all nodes streamed, the rest\n" +
 		"until the gap's end.\n\n" + scenario.Table(header, cells)
 }
