@@ -21,8 +21,11 @@ func TestPrimarysNodeInStandbyMode(t *testing.T) {
 	result := c.play(scenario.Scenario{
 		Name:   "standby mode for the primary's node",
 		Inject: c.standbyMode(node),
-		Turned: c.stoppedOn(node),
-		Mend:   c.activeMode(node),
+		Turned: func(ctx context.Context, p *scenario.Play) error {
+			defer c.awaitWatchers(node, 0)
+			return c.stoppedOn(node)(ctx, p)
+		},
+		Mend: c.activeMode(node),
 	})
 	assert.Contains(t, c.before.standbys, result.After)
 	assert.Zero(t, c.count(node, logPostgres, logCrashed), "starts of the old primary after a crash")
