@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/wal"
 )
 
 // The primary is lost when it has sent a segment to the end, and a record goes on in the next one.
@@ -16,7 +18,7 @@ func TestRealHalfSegment(t *testing.T) {
 	a, b, c := s[0], s[1], s[2]
 	const segment = 16 << 20
 	p.sql("BEGIN; SET LOCAL synchronous_commit = off; CREATE TABLE public.awake(); COMMIT") // wakes the process that writes full pages
-	at := uint64(p.position().LSN)
+	at := uint64(must(wal.ParseLSN(p.sql("SELECT pg_current_wal_insert_lsn()")))) // that commit may not be written yet
 	inNextPage := (segment-at%segment)*(walPage-24)/walPage + 3000 // without the pages' headers
 	_, err := ask(t.Context(), p.open(), fmt.Sprintf("BEGIN; SELECT pg_logical_emit_message(false, 'pages', repeat('x', %d))", inNextPage))
 	require.NoError(t, err) // the last page waits for the end of the transaction
@@ -28,7 +30,7 @@ func TestRealHalfSegment(t *testing.T) {
 	others := map[string]*server{"b": b, "c": c}
 	for name, standby := range others {
 		standby.redirect(a, name)
-		standby.waitLogged("is ahead of the WAL flush position of this server")
+		standby.waitLogged("is ahead of the ") // the primary refuses; the receiver of 18.6 waits for it
 		require.False(t, standby.askPrimary().AtHalf, "another start does not help yet")
 	}
 	// One of them has received the new timeline's first segment before, as far as it went.
