@@ -112,7 +112,7 @@ var parameters = []Parameter{
 		Name: AfterCrash, Type: TypeString, Default: AfterCrashAuto,
 		Short: "After a crash of the primary: auto, recover or failover",
 		Long: `If PostgreSQL crashes on the primary and its node survives, it has to replay the WAL since its last checkpoint. ` +
-			`No client can write until the replay ends or a standby is promoted. auto: with up to 500 MB to replay, ` +
+			`No client can write until the replay ends or a standby is promoted. auto: with up to 500 MB to replay, or without a standby, ` +
 			`PostgreSQL is started again where it was; after a second crash within 5 minutes Pacemaker does that. ` +
 			`With more, a standby is promoted that is known to hold every acknowledged commit; without such a standby the ` +
 			`cluster waits for the replay. recover: it is started where it was, however much there is to replay. failover: a ` +

@@ -221,10 +221,13 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 // not stood for long.
 func (a *agent) replayGoesOn(ctx context.Context, segment uint64) bool {
 	file, err := a.db.Replaying()
-	if err != nil || file == "" {
+	if err != nil {
 		return false
 	}
 	m := a.remembered()
+	if file == "" { // no file of the log is open during the checkpoint that ends a replay
+		return within(m.ReplayFileSince, replayStands)
+	}
 	if file == m.Replays && !m.ReplayFileSince.IsZero() {
 		return within(m.ReplayFileSince, replayStands)
 	}

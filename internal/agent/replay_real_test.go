@@ -75,6 +75,12 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	control := crash(files + 3)
 	require.Equal(t, []bool{true, false, true}, decisions(control))
 	require.Equal(t, []bool{false, true, false}, inPlace())
+	a.rememberNow(func(m *memory) {
+		m.Scores = map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}
+	})
+	require.Equal(t, []bool{true, true, false}, inPlace(), "no standby could take over")
+	a.rememberNow(func(m *memory) { m.Scores = map[string]int{"b": election.ScorePrimary, "c": election.ScoreBest} })
+	require.Equal(t, []bool{false, true, false}, inPlace())
 
 	// The same log, replayed by a primary that PostgreSQL itself has started again.
 	first := fmt.Sprintf("%08X%s", uint32(control.Timeline), wal.SegmentSuffix(control.Redo, control.Segment))
@@ -153,6 +159,19 @@ func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
 	}, time.Minute, 3*time.Second)
 	require.NoError(t, <-started)
 	require.True(t, a.replays)
+}
+
+// The checkpoint at the end of a replay has as long as one file of the log.
+func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
+	a := realInstance{realAgent(t, "")}
+	a.down(t, pg.Fast) // no process has a file of the log open
+	require.False(t, a.replayGoesOn(t.Context(), 16<<20), "no replay was seen")
+	a.remember(func(m *memory) {
+		m.Replays, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-replayStands/2)
+	})
+	require.True(t, a.replayGoesOn(t.Context(), 16<<20))
+	a.remember(func(m *memory) { m.ReplayFileSince = time.Now().Add(-replayStands) })
+	require.False(t, a.replayGoesOn(t.Context(), 16<<20))
 }
 
 // Before it replays anything, a crashed server has each file written to the disk: minutes, where there are very many.

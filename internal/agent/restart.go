@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"slices"
 	"time"
@@ -39,11 +40,8 @@ const (
 // errRestarting says that the watcher has begun to start a server, and has not come to an end.
 var errRestarting = errors.New("the crashed PostgreSQL is being started again, and that hangs")
 
-// restartIfQuick starts a crashed primary again if that is the quicker way, and says whether it accepts connections.
-func (a *agent) restartIfQuick(ctx context.Context) bool {
-	if !a.mayRestartInPlace(ctx) {
-		return false
-	}
+// recoverInPlace starts a crashed primary again, and says whether it accepts connections.
+func (a *agent) recoverInPlace(ctx context.Context) bool {
 	server, err := a.launchInPlace(ctx)
 	if err == nil {
 		// No action waits for the replay, so it may outlast the watcher's time. The monitors see whether it makes progress.
@@ -68,6 +66,7 @@ func (a *agent) restartInPlace(ctx context.Context) error {
 
 // launchInPlace returns when the actions can find the server. claimRestart has succeeded before.
 func (a *agent) launchInPlace(ctx context.Context) (*pg.Launched, error) {
+	defer func() { _ = os.Truncate(a.deathFile(), 0) }() // the actions find the server then, or none is coming
 	if err := a.noteRestart(); err != nil { // without the note it would start the server again and again
 		return nil, err
 	}
@@ -84,7 +83,6 @@ func (a *agent) launchInPlace(ctx context.Context) (*pg.Launched, error) {
 			return ended || a.db.PostmasterStatus() != pg.StatusNone, nil
 		})
 	}
-	_ = os.Truncate(a.deathFile(), 0) // the actions find the server now
 	return server, err
 }
 
@@ -129,11 +127,18 @@ func (a *agent) mayRestartInPlace(ctx context.Context) bool {
 	if err != nil || control.State != pg.StateInProduction {
 		return false
 	}
-	if afterCrash == metadata.AfterCrashRecover {
+	if afterCrash == metadata.AfterCrashRecover || m.nobodyFollowed(a.req.Node()) {
 		return true
 	}
 	_, left, err := a.db.Backlog(ctx, control)
 	return err == nil && left <= worthAFailover
+}
+
+// nobodyFollowed says that the primary's last monitor found no standby that could be promoted.
+func (s scoreboard) nobodyFollowed(self string) bool {
+	others := maps.Clone(s.Scores)
+	delete(others, self)
+	return len(s.Scores) > 0 && !anyPositive(others)
 }
 
 // startsWith are the parameters that a server is started with, of those that can be changed while it runs.

@@ -153,21 +153,45 @@ func (a *agent) dealWithDeath(ctx context.Context, postmaster *pg.Watched) (rest
 	if errors.Is(claimErr, fs.ErrExist) {
 		return false, nil
 	}
-	state, err := a.crm.State(ctx)
-	i, found := state.On(a.req.Instance, a.req.Node())
-	if err != nil || !found || !i.Managed || i.UnderWay() {
+	unmeant, primary, err := a.judgeDeath(ctx)
+	if !unmeant {
 		return false, errors.Join(err, os.Remove(a.deathFile()))
 	}
 	if claimErr != nil {
 		a.log.Infof("the crashed PostgreSQL is left to Pacemaker: %v", claimErr)
 	}
-	restarted = claimErr == nil && state.Quorum && i.Role == crm.RolePromoted && a.restartIfQuick(ctx)
+	if claimErr == nil && primary && a.mayRestartInPlace(ctx) {
+		return a.restartOrReport(ctx)
+	}
+	if a.isTakenOver() {
+		return false, nil
+	}
+	return false, a.reportDeath(ctx)
+}
+
+// judgeDeath says whether Pacemaker takes the instance for running and is to act on it, and whether it has it as the primary
+// of a partition with a quorum.
+func (a *agent) judgeDeath(ctx context.Context) (unmeant, primary bool, err error) {
+	state, err := a.crm.State(ctx)
+	i, found := state.On(a.req.Instance, a.req.Node())
+	return err == nil && found && i.Managed && !i.UnderWay(), state.Quorum && i.Role == crm.RolePromoted, err
+}
+
+// restartOrReport tells Pacemaker only of a server that has not come back.
+func (a *agent) restartOrReport(ctx context.Context) (restarted bool, err error) {
+	restarted = a.recoverInPlace(ctx)
 	if a.isTakenOver() {
 		return false, nil
 	}
 	if restarted {
 		a.log.Warnf("the postmaster of %s was killed: PostgreSQL was started again where it was", a.conf.DataDir)
 		return true, os.Remove(a.deathFile())
+	}
+	// The replay may have taken long, and a person may have ended it.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), judgeWait)
+	defer cancel()
+	if unmeant, _, err := a.judgeDeath(ctx); !unmeant || a.isTakenOver() {
+		return false, err
 	}
 	return false, a.reportDeath(ctx)
 }

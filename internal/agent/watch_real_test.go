@@ -85,24 +85,61 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 	require.Equal(t, []string{"b pgsqld"}, cluster.failed)
 }
 
-// A replay may take longer than the watcher has for its decision. The crash is counted all the same.
+// A replay may take longer than the watcher has for its decision.
 func TestRealReplayInPlaceOutlastsTheWatchersTime(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.promoted(t)
 	a.sql(t, "create table t as select generate_series(1, 300000)")
 	a.down(t, pg.Kill)
 	require.NoError(t, a.claimRestart())
-	ctx, cancel := context.WithCancel(t.Context())
-	go func() {
-		defer cancel()
-		_ = poll(ctx, time.Millisecond, func() (bool, error) {
-			claim, err := os.ReadFile(a.deathFile())
-			return len(claim) == 0, err
-		})
-	}()
-	require.True(t, a.restartIfQuick(ctx))
-	require.Error(t, ctx.Err(), "the time was over during the replay")
+	require.True(t, a.recoverInPlace(overOnceLaunched{t.Context(), a.deathFile()}))
 	require.Equal(t, "300000", a.sql(t, "select count(*) from t"))
+}
+
+// overOnceLaunched is a time that ends when the watcher gives up its claim.
+type overOnceLaunched struct {
+	context.Context //nolint:containedctx // it is one
+	deathFile       string
+}
+
+func (o overOnceLaunched) Err() error {
+	if claim, _ := os.ReadFile(o.deathFile); len(claim) == 0 {
+		return context.DeadlineExceeded
+	}
+	return o.Context.Err()
+}
+
+// After a restart in place that has failed, Pacemaker is asked anew: somebody may have taken the instance out of its hands.
+func TestRealFailedRestartIsJudgedAnew(t *testing.T) {
+	for name, managed := range map[string]bool{"managed": true, "in maintenance mode by then": false} {
+		t.Run(name, func(t *testing.T) {
+			a := realInstance{realAgent(t, "")}
+			a.promoted(t)
+			a.configure(t, "shared_buffers = 'much'\n")
+			cluster := a.crm.(*fakeCluster)
+			a.crm = &changingCluster{fakeCluster: cluster, managed: []bool{true, managed}}
+			postmaster, err := a.db.Watch()
+			require.NoError(t, err)
+			defer postmaster.Close()
+			a.down(t, pg.Kill)
+			restarted, err := a.dealWithDeath(t.Context(), postmaster)
+			require.NoError(t, err)
+			require.False(t, restarted)
+			require.Equal(t, managed, len(cluster.failed) == 1)
+		})
+	}
+}
+
+// changingCluster has a primary on b, and says for each question whether that is managed.
+type changingCluster struct {
+	*fakeCluster
+	managed []bool
+}
+
+func (c *changingCluster) State(context.Context) (crm.State, error) {
+	i := crm.Instance{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: c.managed[0]}
+	c.managed = c.managed[1:]
+	return crm.State{Quorum: true, Instances: []crm.Instance{i}}, nil
 }
 
 // While the watcher may start the server, no backend that is left makes an action believe that it has: one in its first

@@ -22,8 +22,11 @@ func TestPrimarysNodeInStandbyMode(t *testing.T) {
 		Name:   "standby mode for the primary's node",
 		Inject: c.standbyMode(node),
 		Turned: func(ctx context.Context, p *scenario.Play) error {
-			defer c.awaitWatchers(node, 0)
-			return c.stoppedOn(node)(ctx, p)
+			if err := c.stoppedOn(node)(ctx, p); err != nil {
+				return err
+			}
+			assert.Empty(t, c.watchers(node), "watchers after a stop")
+			return nil
 		},
 		Mend: c.activeMode(node),
 	})

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -17,16 +18,17 @@ func (c *cluster) watchers(node string) []string {
 	return strings.Fields(c.try(node, "pgrep", "--full", "^[^ ]*/pgsqlms watch-postmaster$").Stdout)
 }
 
-// awaitWatchers waits until a node has so many.
-func (c *cluster) awaitWatchers(node string, want int) (pids []string) {
+// watcher waits until a node has just one.
+func (c *cluster) watcher(node string) string {
 	c.t.Helper()
+	var pids []string
 	c.await("watchers on "+node, 5*unpromotedInterval, func() error {
-		if pids = c.watchers(node); len(pids) != want {
-			return fmt.Errorf("found %v, expected %d", pids, want)
+		if pids = c.watchers(node); len(pids) != 1 {
+			return fmt.Errorf("found %v, expected one", pids)
 		}
 		return nil
 	})
-	return pids
+	return pids[0]
 }
 
 // Each instance has one watcher, which costs next to nothing and is in nobody's way. One that is killed is replaced, and
@@ -34,13 +36,13 @@ func (c *cluster) awaitWatchers(node string, want int) (pids []string) {
 func TestOneSmallWatcher(t *testing.T) {
 	c := begin(t)
 	for _, node := range c.before.standbys {
-		c.awaitWatchers(node, 1)
+		c.watcher(node)
 	}
 	node := c.before.primary
-	killed := c.awaitWatchers(node, 1)[0]
+	killed := c.watcher(node)
 	c.run(node, "kill", "-9", killed)
 	c.monitorsRun(node, 2)
-	pid := c.awaitWatchers(node, 1)[0]
+	pid := c.watcher(node)
 	require.NotEqual(t, killed, pid)
 
 	of := func(script string) string {
@@ -52,10 +54,15 @@ func TestOneSmallWatcher(t *testing.T) {
 		return n
 	}
 	const ticks = "awk '{ print $14 + $15 }' stat"
-	before := number(ticks)
-	c.monitorsRun(node, 3)
+	c.await("a watcher that uses no CPU through three monitors", 30*time.Second, func() error {
+		before := number(ticks)
+		c.monitorsRun(node, 3)
+		if used := number(ticks) - before; used > 0 { // it may still have been starting
+			return fmt.Errorf("it has used %d ms", 10*used)
+		}
+		return nil
+	})
 	assert.Equal(t, []string{pid}, c.watchers(node), "the monitors leave it alone")
-	assert.LessOrEqual(t, number(ticks)-before, 1, "CPU, in 10 ms")
 	assert.Less(t, number("awk '/^RssAnon/ { print $2 }' status"), 3<<10, "memory of its own, in kB")
 	assert.Equal(t, pid, of("awk '{ print $6 }' stat"), "its session, which no action's end reaches")
 	assert.Equal(t, "/", of("readlink cwd"))
