@@ -144,14 +144,30 @@ func (c *cluster) survives() {
 	primary, err := c.Primary(c.ctx)
 	require.NoError(c.t, err)
 	unlike := c.with(c.unlike(c.has[primary]))
-	c.play(scenario.Switchover(unlike))
-	c.play(scenario.Switchover(primary))
+	c.switchover(unlike)
+	c.switchover(primary)
 	loss := scenario.KillNode()
 	if c.Config().FenceReboot < 0 { // an administrator repairs the node before it comes back
 		loss.Mend = func(ctx context.Context, p *scenario.Play) error { return c.Rebuild(ctx, p.Primary) }
 	}
-	c.play(loss)
+	result := c.play(loss)
+	for _, f := range result.Fencings {
+		require.Equal(c.t, primary, f.Victim, "who was fenced")
+	}
+	require.Subset(c.t, []string{primary}, result.Repaired, "who could not follow")
 	c.forgetFailures()
+}
+
+// switchover wants nothing but the role to change.
+func (c *cluster) switchover(to string) {
+	c.t.Helper()
+	result := c.play(scenario.Switchover(to))
+	require.Equal(c.t, to, result.After)
+	require.Empty(c.t, result.Fencings)
+	require.Empty(c.t, result.Repaired)
+	s, err := c.Status(c.ctx)
+	require.NoError(c.t, err)
+	require.Empty(c.t, s.Failures)
 }
 
 func (c *cluster) unlike(agent string) string {

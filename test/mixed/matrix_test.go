@@ -9,20 +9,27 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/test/lab"
+	"pgsqlms/test/released"
 	"pgsqlms/test/scenario"
 )
 
-// An upgrade from the last release and the way back, one node after the other, the primary's last. In every state the
+// An upgrade from each release and the way back, one node after the other, the primary's last. In every state the
 // nodes change roles, a node is lost, PostgreSQL is killed, and an election waits for a vote.
 func TestUpgradeAndDowngrade(t *testing.T) {
-	c := newOlder(t, 5)
-	c.thereAndBack(func() {
-		c.survives()
-		c.play(scenario.KillPostgres())
-		c.forgetFailures()
-		c.allTell()
-		c.waits()
-	})
+	versions, err := released.Versions(t.Context())
+	require.NoError(t, err)
+	for _, version := range versions {
+		t.Run(version, func(t *testing.T) {
+			c := newOlder(t, version, 5)
+			c.thereAndBack(func() {
+				c.survives()
+				c.play(scenario.KillPostgres())
+				c.forgetFailures()
+				c.allTell()
+				c.waits()
+			})
+		})
+	}
 }
 
 // The same from PAF and back to it, whose elections wait for nobody.
@@ -58,6 +65,6 @@ func (c *cluster) primaryHas(agent string) {
 	primary, err := c.Primary(c.ctx)
 	require.NoError(c.t, err)
 	if c.has[primary] != agent {
-		c.play(scenario.Switchover(c.with(agent)))
+		c.switchover(c.with(agent))
 	}
 }

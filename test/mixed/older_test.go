@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
-	"strings"
+	"slices"
 	"testing"
 	"time"
 
@@ -22,7 +22,12 @@ import (
 // A cluster in the middle of an upgrade from the last release: one standby has the newest agent. It changes roles with the
 // older ones, and survives the loss of the primary's node.
 func TestUpgradeHalfWay(t *testing.T) {
-	c := newOlder(t, 1)
+	versions, err := released.Versions(t.Context())
+	if errors.Is(err, released.ErrNoHistory) {
+		t.Skip(err)
+	}
+	require.NoError(t, err)
+	c := newOlder(t, versions[len(versions)-1], 1)
 	c.exchange(c.with(c.other), newest)
 	c.survives()
 	c.allTell()
@@ -35,34 +40,33 @@ func (c *cluster) allTell() {
 	require.NoError(c.t, err)
 	for _, n := range c.Nodes() {
 		for command, field := range map[string]string{"status": "upstream", "history": "to"} {
-			names := regexp.MustCompile(`"` + field + `": *"` + primary + `"`)
+			names := regexp.MustCompile(`"` + field + `": *"([^"]+)"`)
 			require.NoError(c.t, lab.Await(c.ctx, lab.Patience(time.Minute), time.Second, func(ctx context.Context) error {
 				said, err := c.Run(ctx, n.Name, c.Agent(), command, "--output", "json")
-				if err == nil && !names.MatchString(said) {
-					err = fmt.Errorf("%s is not named in %s", primary, said)
+				named := names.FindAllStringSubmatch(said, -1)
+				if err == nil && (len(named) == 0 || named[len(named)-1][1] != primary) {
+					err = fmt.Errorf("%s is not the last one named in %s", primary, said)
 				}
 				return err
 			}), "%s of %s", command, c.has[n.Name])
 		}
+		said, err := c.Run(c.ctx, n.Name, c.Agent(), "explain", "--output", "json")
+		require.NoError(c.t, err, "explain of %s", c.has[n.Name])
+		require.Contains(c.t, said, `"`+primary+`"`)
 	}
 }
 
-// newOlder is a cluster of the last release.
-func newOlder(t *testing.T, states int) *cluster {
+// newOlder is a cluster of a release.
+func newOlder(t *testing.T, version string, states int) *cluster {
 	t.Helper()
-	versions, err := released.Versions(t.Context())
-	if errors.Is(err, released.ErrNoHistory) {
-		t.Skip(err)
-	}
-	require.NoError(t, err)
-	last := versions[len(versions)-1]
 	file := filepath.Join(t.TempDir(), "pgsqlms")
-	require.NoError(t, released.Build(t.Context(), last, file))
-	return newCluster(t, "the agent of "+last, lab.Config{Agent: file}, states)
+	require.NoError(t, released.Build(t.Context(), version, file))
+	return newCluster(t, "the agent of "+version, lab.Config{Agent: file}, states)
 }
 
 // waits has an election wait for a vote: a standby is stopped, then the primary's node is lost. What that acknowledged may
-// be on the stopped one alone, so the first promotion of the node that is left is refused.
+// be on the stopped one alone, so the first promotion of the node that is left is refused. The lost node stays off until there is a
+// primary, so that its vote decides nothing.
 func (c *cluster) waits() {
 	c.t.Helper()
 	primary, err := c.Primary(c.ctx)
@@ -84,16 +88,21 @@ func (c *cluster) waits() {
 			if err != nil {
 				return err
 			}
-			return c.KillNode(ctx, primary)
+			return errors.Join(c.SetFencing(ctx, lab.FencingMode{Reboot: -1}), c.KillNode(ctx, primary))
 		},
-		Turned: func(ctx context.Context, _ *scenario.Play) error {
-			return c.await(ctx, left+" waits", func(s *lab.Status) bool {
-				return strings.Contains(strings.Join(s.Failures, "\n"), "promote_0 on "+left)
-			})
+		Turned: func(ctx context.Context, p *scenario.Play) error {
+			refused := regexp.MustCompile("promote_0 on " + left + ": .*waits for")
+			if err := c.await(ctx, left+" waits", func(s *lab.Status) bool { return slices.ContainsFunc(s.Failures, refused.MatchString) }); err != nil {
+				return err
+			}
+			if _, err := c.Run(ctx, left, "crm_attribute", "--node", stopped, "--name", "standby", "--delete"); err != nil {
+				return err
+			}
+			_, err := p.Writer.AwaitAck(ctx, time.Now())
+			return err
 		},
 		Mend: func(ctx context.Context, _ *scenario.Play) error {
-			_, err := c.Run(ctx, left, "crm_attribute", "--node", stopped, "--name", "standby", "--delete")
-			return err
+			return errors.Join(c.SetFencing(ctx, lab.FencingMode{Reboot: c.Config().FenceReboot}), c.Boot(ctx, primary))
 		},
 	})
 	c.forgetFailures()
