@@ -15,7 +15,7 @@ slices() {
 	for release in $releases; do
 		echo "$release-create $release-quickstart $release-e2e $release-demo $release-faults"
 	done
-	echo 'paf older pacemaker postgresql-minor postgresql-upgrade arm64'
+	echo 'paf older pacemaker postgresql-minor postgresql-upgrade arm64 release'
 }
 
 # tests TAGS PACKAGE PATTERN: in the cluster's lab, to their end or their own bounds
@@ -36,6 +36,7 @@ play() {
 	paf) tests lab,matrix ./test/mixed '^TestFromPAFAndBack$' ;;
 	older) tests lab,matrix ./test/mixed '^TestUpgradeAndDowngrade$' ;;
 	pacemaker) tests lab,matrix ./test/mixed '^TestPacemakerIsUpgradedNodeByNode$' ;;
+	release) GO="$go" tools/release-twice.sh ;;
 	arm64) GO="$go" tools/arm64.sh ;;
 	*) echo "no slice $1, expected some of:" $(slices) >&2; return 2 ;;
 	esac
