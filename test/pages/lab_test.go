@@ -99,6 +99,9 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	for _, name := range []string{"postgresql/15", "postgresql-15", "postgresql@15", "pgsql-15", "pgsql/15", "15/main", "15/new", "15 main", "15 new"} {
 		r.pair = append(r.pair, name, strings.Replace(name, "15", r.major(), 1))
 	}
+	if l.Config().Suite == "bullseye" { // as the quick start says for Debian 11
+		r.pair = append(r.pair, "role=Unpromoted", "role=Slave", "role=Promoted", "role=Master", "-clone:Promoted", "-clone:Master")
+	}
 	r.here = strings.NewReplacer(r.pair...)
 	for _, n := range l.Nodes() {
 		require.NoError(t, l.WriteFile(n.Name, "/usr/bin/systemctl", []byte(r.here.Replace(systemctl)), 0o755, ""))
