@@ -67,7 +67,7 @@ func (a *agent) restartInPlace(ctx context.Context) error {
 // launchInPlace returns when the actions can find the server. claimRestart has succeeded before.
 func (a *agent) launchInPlace(ctx context.Context) (*pg.Launched, error) {
 	defer func() { _ = os.Truncate(a.deathFile(), 0) }() // the actions find the server then, or none is coming
-	if err := a.noteRestart(); err != nil { // without the note it would start the server again and again
+	if err := a.noteRestart(); err != nil {              // without the note it would start the server again and again
 		return nil, err
 	}
 	if err := a.endOrphans(ctx); err != nil {
