@@ -66,14 +66,11 @@ func (a *agent) carryOut(ctx context.Context, p *promotion) (err error) {
 	if p.before, err = a.db.NewestTimeline(); err != nil {
 		return err
 	}
-	archives := p.mayArchive(ctx)
 	if err := a.order(ctx, p); err != nil {
 		return err
 	}
 	a.background.Go(func() { a.ordered(ctx) })
-	if archives {
-		a.background.Go(func() { a.archiveLater(ctx) })
-	}
+	a.background.Go(func() { a.archiveLater(ctx) })
 	failpoint.Hit("promote-told")
 	return a.seeThrough(ctx, p)
 }

@@ -52,15 +52,6 @@ func (p *promotion) close() {
 	}
 }
 
-// mayArchive is false only for an instance that says that it archives nothing.
-func (p *promotion) mayArchive(ctx context.Context) bool {
-	if p.conn == nil {
-		return true
-	}
-	archives, err := p.conn.Archives(ctx)
-	return archives || err != nil
-}
-
 // order tells PostgreSQL to promote.
 func (a *agent) order(ctx context.Context, p *promotion) error {
 	err := a.db.Promote(ctx)
