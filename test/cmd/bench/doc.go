@@ -33,6 +33,8 @@
 //	bin/bench -what switchover,kill-pg,kill-node -cpu 100,50,25 -n 1 -agents bin/pgsqlms,paf,hand -json out/paf.json
 //	bin/bench -what switchover-load,kill-pg-dirty -settings equal -cpu 100,25 -n 1 -agents bin/pgsqlms,patroni -json out/load.json
 //
+// FILE:NAME=VALUE among the agents is that file with a parameter set, as in bin/pgsqlms:after_crash=recover.
+//
 // # In slices
 //
 // All of it takes longer than most have a machine for. -turns plays some of the -n turns, and -from joins what several
