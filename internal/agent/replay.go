@@ -226,7 +226,7 @@ func (a *agent) replayGoesOn(ctx context.Context, segment uint64) bool {
 	}
 	m := a.remembered()
 	if file == "" { // no file of the log is open during the checkpoint that ends a replay
-		return within(m.ReplayFileSince, replayStands)
+		return within(m.ReplayFileSince, replayStands) || a.restartedWithin(replayStands)
 	}
 	if file == m.Replays && !m.ReplayFileSince.IsZero() {
 		return within(m.ReplayFileSince, replayStands)

@@ -172,6 +172,8 @@ func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
 	require.True(t, a.replayGoesOn(t.Context(), 16<<20))
 	a.remember(func(m *memory) { m.ReplayFileSince = time.Now().Add(-replayStands) })
 	require.False(t, a.replayGoesOn(t.Context(), 16<<20))
+	require.NoError(t, a.noteRestart())
+	require.True(t, a.replayGoesOn(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")
 }
 
 // Before it replays anything, a crashed server has each file written to the disk: minutes, where there are very many.

@@ -187,6 +187,9 @@ func (a *agent) restartOrReport(ctx context.Context) (restarted bool, err error)
 		a.log.Warnf("the postmaster of %s was killed: PostgreSQL was started again where it was", a.conf.DataDir)
 		return true, os.Remove(a.deathFile())
 	}
+	if a.postmasterRuns() {
+		return false, nil // the monitors see whether it makes progress
+	}
 	// The replay may have taken long, and a person may have ended it.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), judgeWait)
 	defer cancel()
