@@ -194,3 +194,15 @@ func TestRealPreferredCIB(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, record)
 }
+
+// A score that PAF has left for ever is found, and no other resource's.
+func TestRealLastingScores(t *testing.T) {
+	cluster, _ := cibFile(t, `<primitive id="p" class="ocf" provider="heartbeat" type="pgsqlms"/>`, "<constraints/>")
+	require.False(t, cluster.MayHaveLastingScores(t.Context(), "p"))
+	file := strings.TrimPrefix(cluster.env[0], "CIB_file=")
+	text, err := os.ReadFile(file)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(string(text), `name="disk"`, `name="master-p"`, 1)), 0o644))
+	require.True(t, cluster.MayHaveLastingScores(t.Context(), "p"))
+	require.False(t, cluster.MayHaveLastingScores(t.Context(), "other"))
+}
