@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs a command with a PostgreSQL of another major version for the tests: tools/postgresql.sh MAJOR COMMAND...
 #
-# 13, 15 and 17 are those of Debian's releases, in the lab's trees. The others are from conda-forge, and stay in
+# 15 is that of Debian 12, in the lab's tree. The others are from conda-forge, and stay in
 # .cache/postgresql-MAJOR: that needs micromamba.
 set -eu
 
@@ -9,22 +9,15 @@ set -eu
 major=$1
 shift
 
-case $major in
-13) suite=bullseye ;;
-15) suite=bookworm ;;
-17) suite=trixie ;;
-*) suite= ;;
-esac
-if [ -n "$suite" ]; then
-	export PGSQLMS_SUITE="$suite"
-	exec "$@"
-fi
+# The tests of Pacemaker's tools among them are written for that release's.
+export PGSQLMS_SUITE=bookworm
+[ "$major" != 15 ] || exec "$@"
 
 here=$(cd "$(dirname "$0")/.." && pwd -P)
 dir=$(mkdir -p "$here/.cache" && cd "$here/.cache" && pwd -P)/postgresql-$major
 if [ ! -x "$dir/bin/postgres" ]; then
 	command -v micromamba >/dev/null || {
-		echo "$0: PostgreSQL $major is in no Debian release of the lab, and micromamba, which gets it from conda-forge, is not" \
+		echo "$0: PostgreSQL $major is not in Debian 12, and micromamba, which gets it from conda-forge, is not" \
 			"installed; https://mamba.readthedocs.io has it. Or set PGSQLMS_BINDIR to the programs of your own, and run make realpg" >&2
 		exit 1
 	}
