@@ -38,6 +38,8 @@ type Cluster interface {
 	SetScore(ctx context.Context, node, resource string, score int) error
 	StepBack(ctx context.Context, clone, node string, until time.Time) error
 	StepForward(ctx context.Context, clone, node string) error
+	KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error
+	LetCrashedStart(ctx context.Context, clone, node string) error
 	MayHaveLastingScores(ctx context.Context, resource string) bool
 	DeleteLastingScore(ctx context.Context, node, resource string) error
 	Property(ctx context.Context, resource string) (value string, ok bool, err error)

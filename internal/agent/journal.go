@@ -46,13 +46,13 @@ func newJournal(req ocf.Request, write func(past.Entry)) *journal {
 }
 
 // changes says whether an action belongs to the past of the cluster however it ends. Before a
-// start every node is notified, and has nothing to say of it.
+// start and after a promotion every node is notified, and has nothing to say of it.
 func changes(req ocf.Request) bool {
 	switch req.Action {
 	case metadata.Start, metadata.Stop, metadata.Promote, metadata.Demote:
 		return true
 	case metadata.Notify:
-		return req.Notify.Phase() != "pre-start"
+		return req.Notify.Phase() != "pre-start" && req.Notify.Phase() != postPromote
 	}
 	return false
 }

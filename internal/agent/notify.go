@@ -17,6 +17,9 @@ import (
 // prePromote is the phase of the vote.
 const prePromote = "pre-promote"
 
+// postPromote is the phase after which the virtual IP of a switchover arrives.
+const postPromote = "post-promote"
+
 // postStop is the phase in which a primary that keeps its list of standbys learns that one is gone.
 const postStop = "post-stop"
 
@@ -25,6 +28,7 @@ var phases = map[string]func(*agent, context.Context) error{
 	"pre-start":  (*agent).beforeStart,
 	"pre-demote": (*agent).beforeDemote,
 	prePromote:   (*agent).beforePromote,
+	postPromote:  (*agent).afterPromote,
 	postStop:     (*agent).afterStop,
 }
 
@@ -37,6 +41,9 @@ func idle(r ocf.Request) bool {
 	phase := r.Notify.Phase()
 	if phase == prePromote { // in a switchover nobody votes
 		return r.Notify.Problem() == nil && election.Classify(lists(r.Notify)).Kind == election.Switchover
+	}
+	if phase == postPromote {
+		return !mayCascade(r)
 	}
 	if keeps, _ := r.Param(metadata.Sync); phase == postStop {
 		return keeps == "" || !slices.Contains(r.Notify.Promoted, r.Node())

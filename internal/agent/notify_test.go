@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Of the notifications that a switchover waits for only the one before the demotion has something to do.
+// Of the notifications that a switchover waits for only the one before the demotion has something to do, and the standbys' last.
 func TestIdleNotifications(t *testing.T) {
 	const prefix = "OCF_RESKEY_CRM_meta_notify_"
 	request := func(action, kind, operation string, more ...string) ocf.Request {
@@ -27,6 +27,8 @@ func TestIdleNotifications(t *testing.T) {
 		{"notify", "post", "demote", true, nil},
 		{"notify", "pre", "stop", true, nil},
 		{"notify", "post", "promote", true, nil},
+		{"notify", "post", "promote", false, []string{prefix + "promote_uname=c"}},
+		{"notify", "post", "promote", true, []string{prefix + "promote_uname=c", prefix + "stop_uname=a"}}, // no switchover
 		{"notify", "pre", "demote", false, nil},
 		{"notify", "pre", "start", false, nil},
 		{"notify", "pre", "promote", true, nil},

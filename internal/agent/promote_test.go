@@ -43,6 +43,7 @@ type fakeCluster struct {
 	behind string // the node whose own CIB lacks the record
 
 	steppedBack string // clone and node
+	keptDown    string // the same
 
 	toCIB       time.Duration // what the attribute manager needs to write a score there
 	written     time.Time     // the last one
@@ -143,6 +144,22 @@ func (f *fakeCluster) StepBack(_ context.Context, clone, node string, _ time.Tim
 func (f *fakeCluster) StepForward(context.Context, string, string) error {
 	f.steppedBack = ""
 	return nil
+}
+
+func (f *fakeCluster) KeepCrashedDown(_ context.Context, clone, node string, _ time.Time) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.keptDown = clone + " " + node
+	return f.failing
+}
+
+func (f *fakeCluster) LetCrashedStart(context.Context, string, string) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.failing == nil {
+		f.keptDown = ""
+	}
+	return f.failing
 }
 
 func (f *fakeCluster) MayHaveLastingScores(context.Context, string) bool {

@@ -23,10 +23,6 @@ const (
 	// replayHere is how long a start waits for the replay to end. A failover takes a few seconds, too.
 	replayHere = 5 * time.Second
 
-	// worthAFailover is how many bytes of WAL there have to be to replay for another node to take over. With more,
-	// that is the quicker way (docs/performance.md).
-	worthAFailover = 500 << 20
-
 	// replayLook is the pause between two looks at what is replayed.
 	replayLook = 200 * time.Millisecond
 

@@ -59,28 +59,32 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		}
 		return found
 	}
-	inPlace := func() (found []bool) {
+	ways := func(m memory) (found []way) {
+		a.rememberNow(func(now *memory) { *now = m })
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
-			a.conf.AfterCrash = value
-			found = append(found, a.mayRestartInPlace(t.Context()))
+			a.conf.AfterCrash, a.conf.SyncGuard = value, true
+			found = append(found, a.quickestWay(t.Context(), promotedOn("b")))
 		}
 		return found
 	}
-	const files = worthAFailover >> 24
-	require.Equal(t, []bool{false, false, true}, decisions(crash(files-3)))
-	require.Equal(t, []bool{true, true, false}, inPlace(), "what is not handed over does not go through Pacemaker")
-	_, err := a.db.Launch(t.Context())
-	require.NoError(t, err)
-	require.Eventually(t, func() bool { _, err := a.ask(t.Context()); return err == nil }, time.Minute, pollEvery)
-	control := crash(files + 3)
+	again := func() {
+		_, err := a.db.Launch(t.Context())
+		require.NoError(t, err)
+		require.Eventually(t, func() bool { _, err := a.ask(t.Context()); return err == nil }, time.Minute, pollEvery)
+	}
+	unproved := memory{scoreboard: followedByTwo().scoreboard}
+	crash(worthAHandover>>24 - 3)
+	require.Equal(t, []way{inPlace, inPlace, byStandby}, ways(followedByTwo()))
+	again()
+	require.Equal(t, []bool{false, false, true}, decisions(crash(worthAFailover>>24-3)))
+	require.Equal(t, []way{byStandby, inPlace, byStandby}, ways(followedByTwo()))
+	require.Equal(t, []way{inPlace, inPlace, byPacemaker}, ways(unproved), "Pacemaker would only start it again")
+	again()
+	control := crash(worthAFailover>>24 + 3)
 	require.Equal(t, []bool{true, false, true}, decisions(control))
-	require.Equal(t, []bool{false, true, false}, inPlace())
-	a.rememberNow(func(m *memory) {
-		m.Scores = map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}
-	})
-	require.Equal(t, []bool{true, true, false}, inPlace(), "no standby could take over")
-	a.rememberNow(func(m *memory) { m.Scores = map[string]int{"b": election.ScorePrimary, "c": election.ScoreBest} })
-	require.Equal(t, []bool{false, true, false}, inPlace())
+	require.Equal(t, []way{byPacemaker, inPlace, byPacemaker}, ways(unproved))
+	alone := memory{scoreboard: scoreboard{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}}}
+	require.Equal(t, []way{inPlace, inPlace, byPacemaker}, ways(alone), "no standby could take over")
 
 	// The same log, replayed by a primary that PostgreSQL itself has started again.
 	first := fmt.Sprintf("%08X%s", uint32(control.Timeline), wal.SegmentSuffix(control.Redo, control.Segment))

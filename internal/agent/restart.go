@@ -1,11 +1,9 @@
 package agent
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io/fs"
-	"maps"
 	"os"
 	"slices"
 	"time"
@@ -14,7 +12,6 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
-	"pgsqlms/metadata"
 )
 
 // A primary whose postmaster was killed, and whose replay is not worth a failover, is started again where it was, as
@@ -108,41 +105,6 @@ func (a *agent) restartedWithin(d time.Duration) bool {
 	info, err := os.Lstat(a.restartedFile())
 	return err == nil && within(info.ModTime(), d)
 }
-
-// mayRestartInPlace says whether a crashed primary is to be started in place.
-func (a *agent) mayRestartInPlace(ctx context.Context) bool {
-	m := readMemory(a.memoryFile())
-	afterCrash := cmp.Or(m.AfterCrash, a.conf.AfterCrash)
-	if a.isReplaced() || a.restartedWithin(restartInterval) || afterCrash == metadata.AfterCrashFailover {
-		return false
-	}
-	if cmp.Or(m.StartsWith, a.startsWith()) != a.startsWith() {
-		return false // Pacemaker starts it with the present parameters
-	}
-	standby, err := a.db.StandbySignal()
-	if err != nil || standby {
-		return false
-	}
-	control, err := a.db.Control(ctx)
-	if err != nil || control.State != pg.StateInProduction {
-		return false
-	}
-	if afterCrash == metadata.AfterCrashRecover || m.nobodyFollowed(a.req.Node()) {
-		return true
-	}
-	_, left, err := a.db.Backlog(ctx, control)
-	return err == nil && left <= worthAFailover
-}
-
-// nobodyFollowed says that the primary's last monitor found no standby that could be promoted.
-func (s scoreboard) nobodyFollowed(self string) bool {
-	others := maps.Clone(s.Scores)
-	delete(others, self)
-	return len(s.Scores) > 0 && !anyPositive(others)
-}
-
-// startsWith are the parameters that a server is started with, of those that can be changed while it runs.
-func (a *agent) startsWith() string { return a.conf.BinDir + " " + a.conf.StartOpts }
 
 // claimRestart creates the death file for the watcher, in one step with its text: an empty one would be taken for an
 // action's. After any error the watcher may start nothing. fs.ErrExist says that another process deals with the death.

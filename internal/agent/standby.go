@@ -361,6 +361,7 @@ func (a *agent) primaryStays() bool {
 // standbyResult is a monitor's result for an instance in recovery.
 func (a *agent) standbyResult(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	a.stepForward(ctx)
+	a.cutCascade(ctx, status)
 	if err := a.watch(ctx, status); err != nil {
 		return refuse(err)
 	}

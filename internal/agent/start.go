@@ -16,7 +16,8 @@ import (
 // a promotion and by nothing else. A crashed primary replays its own WAL first.
 func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("start-begin")
-	a.recallStepBack(ctx)
+	a.recallConstraints(ctx)
+	a.letStart(ctx)
 	if err := a.validateAll(ctx); err != nil {
 		return refuse(err)
 	}

@@ -18,6 +18,10 @@ type memory struct {
 	Promoted time.Time `json:"promoted,omitzero"`
 	Voters   []string  `json:"voters,omitempty"`
 
+	// The last switchover to another node, and the nodes that ran an instance then; see cutCascade.
+	Switched time.Time `json:"switched,omitzero"`
+	Peers    []string  `json:"peers,omitempty"`
+
 	// This primary may still write to the WAL segment in which it has left another node's log; see leaveFork.
 	AtFork bool `json:"atFork,omitempty"`
 	AtHalf bool `json:"atHalf,omitempty"` // and the other standbys may wait for the next one

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io/fs"
 	"os"
-	"slices"
 	"time"
 
 	"pgsqlms/internal/crm"
@@ -65,9 +64,9 @@ func (a *agent) stepForward(ctx context.Context) {
 	a.remember(func(m *memory) { m.SteppedBack = "" })
 }
 
-// recallStepBack is for the first start after a boot. The node has then forgotten that it stepped back, and its monitors
+// recallConstraints is for the first start after a boot. The node has then forgotten that it stepped back or was kept down, and
 // would leave the constraint in place.
-func (a *agent) recallStepBack(ctx context.Context) {
+func (a *agent) recallConstraints(ctx context.Context) {
 	if _, err := os.Lstat(string(a.memoryFile())); !errors.Is(err, fs.ErrNotExist) || a.req.Node() == "" {
 		return
 	}
@@ -78,9 +77,13 @@ func (a *agent) recallStepBack(ctx context.Context) {
 		return // the constraint ends by itself
 	}
 	resource, _ := cib.Resource(a.req.Instance)
-	id := crm.StepBackID(resource.Clone, a.req.Node())
-	if slices.ContainsFunc(cib.Locations, func(l crm.Location) bool { return l.ID == id }) {
-		a.remember(func(m *memory) { m.SteppedBack = resource.Clone })
+	for _, l := range cib.Locations {
+		switch l.ID {
+		case crm.StepBackID(resource.Clone, a.req.Node()):
+			a.remember(func(m *memory) { m.SteppedBack = resource.Clone })
+		case crm.CrashedID(resource.Clone, a.req.Node()):
+			_ = os.WriteFile(a.keptDownFile(), []byte(resource.Clone), 0o600) // else it stays, and has no effect any more
+		}
 	}
 }
 

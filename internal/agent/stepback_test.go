@@ -40,12 +40,12 @@ func stepsBackAndForth(t *testing.T, transition election.Transition) {
 
 	a.runDir = t.TempDir()
 	a.rememberNow(func(m *memory) { m.Trouble = "something" })
-	a.recallStepBack(t.Context())
+	a.recallConstraints(t.Context())
 	a.stepForward(t.Context())
 	assert.Equal(t, "somebody else's", cluster.steppedBack, "there was no boot")
 	cluster.steppedBack = "pgsqld-clone b"
 	a.memoryFile().remove()
-	a.recallStepBack(t.Context())
+	a.recallConstraints(t.Context())
 	a.stepForward(t.Context())
 	assert.Empty(t, cluster.steppedBack)
 }

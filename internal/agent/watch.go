@@ -142,7 +142,7 @@ func (a *agent) watchOne(ctx context.Context, counting *sync.WaitGroup) (restart
 	return a.dealWithDeath(ctx, postmaster)
 }
 
-// dealWithDeath starts a primary again whose postmaster was killed, or tells Pacemaker. One that was shut down, by
+// dealWithDeath takes the quickest way for a primary whose postmaster was killed, or tells Pacemaker. One that was shut down, by
 // whomever, is left to the monitors: it may be back in a moment.
 func (a *agent) dealWithDeath(ctx context.Context, postmaster *pg.Watched) (restarted bool, err error) {
 	killed, err := a.db.LeftLock(postmaster.PID)
@@ -153,28 +153,34 @@ func (a *agent) dealWithDeath(ctx context.Context, postmaster *pg.Watched) (rest
 	if errors.Is(claimErr, fs.ErrExist) {
 		return false, nil
 	}
-	unmeant, primary, err := a.judgeDeath(ctx)
+	state, unmeant, err := a.judgeDeath(ctx)
 	if !unmeant {
 		return false, errors.Join(err, os.Remove(a.deathFile()))
 	}
 	if claimErr != nil {
 		a.log.Infof("the crashed PostgreSQL is left to Pacemaker: %v", claimErr)
 	}
-	if claimErr == nil && primary && a.mayRestartInPlace(ctx) {
-		return a.restartOrReport(ctx)
+	instance, _ := state.On(a.req.Instance, a.req.Node())
+	way := byPacemaker
+	if claimErr == nil && state.Quorum && instance.Role == crm.RolePromoted {
+		way = a.quickestWay(ctx, state)
 	}
-	if a.isTakenOver() {
+	switch {
+	case way == inPlace:
+		return a.restartOrReport(ctx)
+	case a.isTakenOver():
 		return false, nil
+	case way == byStandby:
+		return false, a.handOver(ctx, instance.Clone)
 	}
 	return false, a.reportDeath(ctx)
 }
 
-// judgeDeath says whether Pacemaker takes the instance for running and is to act on it, and whether it has it as the primary
-// of a partition with a quorum.
-func (a *agent) judgeDeath(ctx context.Context) (unmeant, primary bool, err error) {
-	state, err := a.crm.State(ctx)
+// judgeDeath says whether Pacemaker takes the instance for running and is to act on it.
+func (a *agent) judgeDeath(ctx context.Context) (state crm.State, unmeant bool, err error) {
+	state, err = a.crm.State(ctx)
 	i, found := state.On(a.req.Instance, a.req.Node())
-	return err == nil && found && i.Managed && !i.UnderWay(), state.Quorum && i.Role == crm.RolePromoted, err
+	return state, err == nil && found && i.Managed && !i.UnderWay(), err
 }
 
 // restartOrReport tells Pacemaker only of a server that has not come back.
@@ -193,7 +199,7 @@ func (a *agent) restartOrReport(ctx context.Context) (restarted bool, err error)
 	// The replay may have taken long, and a person may have ended it.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), judgeWait)
 	defer cancel()
-	if unmeant, _, err := a.judgeDeath(ctx); !unmeant || a.isTakenOver() {
+	if _, unmeant, err := a.judgeDeath(ctx); !unmeant || a.isTakenOver() {
 		return false, err
 	}
 	return false, a.reportDeath(ctx)
@@ -207,7 +213,11 @@ const countPause = time.Second
 func (a *agent) countRestart() {
 	defer a.log.Rest() // the watcher may wait for months
 	time.Sleep(countPause)
-	ctx, cancel := context.WithTimeout(context.Background(), judgeWait)
+	a.countCrash(context.Background())
+}
+
+func (a *agent) countCrash(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, judgeWait)
 	defer cancel()
 	if err := a.crm.CountFailure(ctx, a.req.Node(), a.req.Instance); err != nil {
 		a.log.Infof("Pacemaker does not count that the postmaster was killed: %v", err)

@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/metadata"
 )
 
 // A killed postmaster is reported once, and only where Pacemaker is to act on it.
@@ -231,9 +232,9 @@ func TestRealNoRestartWithOldParameters(t *testing.T) {
 	a.promoted(t)
 	a.down(t, pg.Kill)
 	a.rememberNow(func(m *memory) { m.StartsWith = a.startsWith() })
-	require.True(t, a.mayRestartInPlace(t.Context()))
+	require.Equal(t, inPlace, a.quickestWay(t.Context(), crm.State{}))
 	a.conf.StartOpts = "-c work_mem=8MB"
-	require.False(t, a.mayRestartInPlace(t.Context()))
+	require.Equal(t, byPacemaker, a.quickestWay(t.Context(), crm.State{}))
 }
 
 // A restart that cannot be noted would be followed by another one at each crash.
@@ -283,7 +284,27 @@ func TestRealNoRestartByAProgramThatWasReplaced(t *testing.T) {
 	a.promoted(t)
 	a.down(t, pg.Kill)
 	a.self = "/proc/self/exe"
-	require.True(t, a.mayRestartInPlace(t.Context()))
+	require.Equal(t, inPlace, a.quickestWay(t.Context(), crm.State{}))
 	a.self = "/bin/sh"
-	require.False(t, a.mayRestartInPlace(t.Context()))
+	require.Equal(t, byPacemaker, a.quickestWay(t.Context(), crm.State{}))
+}
+
+// The watcher itself takes the way by a standby: Pacemaker hears of no failure, and the server stays down.
+func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
+	a := realInstance{realAgent(t, "")}
+	a.promoted(t)
+	a.conf.SyncGuard, a.conf.AfterCrash = true, metadata.AfterCrashFailover
+	a.rememberNow(func(m *memory) { *m = followedByTwo() })
+	cluster := &takingOver{fakeCluster: a.crm.(*fakeCluster), then: promotedOn("a")}
+	a.crm = cluster
+	postmaster, err := a.db.Watch()
+	require.NoError(t, err)
+	defer postmaster.Close()
+	a.down(t, pg.Kill)
+	restarted, err := a.dealWithDeath(t.Context(), postmaster)
+	require.NoError(t, err)
+	require.False(t, restarted || a.postmasterRuns())
+	require.Equal(t, "pgsqld-clone b", cluster.was)
+	require.Empty(t, cluster.failed)
+	require.Empty(t, cluster.keptDown)
 }

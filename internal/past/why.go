@@ -45,6 +45,8 @@ func (g Reign) Ended(s crm.State, resource string) (cause election.Cause, subjec
 		return election.CauseFenced, ""
 	case failed != "":
 		return election.CauseFailed, failed
+	case g.keptDown(s, resource):
+		return election.CauseFailed, crm.ReportedTask
 	case known && (node.Shutdown || !node.Online):
 		return election.CauseShutdown, ""
 	case known && node.Standby:
@@ -61,6 +63,14 @@ func (g Reign) failed(s crm.State, resource string) (task string) {
 		}
 	}
 	return task
+}
+
+// keptDown says that the agent has found the primary's postmaster killed, and lets a standby take over without a failed action.
+func (g Reign) keptDown(s crm.State, resource string) bool {
+	return slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
+		ours := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == resource && i.Clone == b.Resource })
+		return ours && b.Node == g.From && crm.IsCrashed(b.ID)
+	})
 }
 
 func (g Reign) fenced(s crm.State) bool {

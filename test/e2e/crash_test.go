@@ -3,10 +3,13 @@
 package e2e
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
@@ -37,6 +40,33 @@ func TestPrimarysPostmasterCrashes(t *testing.T) {
 		restarted:  []string{primary},
 		failures:   []string{killed(primary, "primary")},
 	})
+}
+
+// With much to replay a standby takes over, and the crashed instance is started only after that. No action fails, unless a
+// monitor finds the death first: so it comes right after one. Nobody writes, so that the old primary can follow.
+func TestStandbyTakesOverFromACrashedPrimary(t *testing.T) {
+	c := begin(t)
+	old := c.before.primary
+	c.sql(old, "checkpoint")
+	c.sql(old, strings.Repeat("select pg_logical_emit_message(false, 'filler', ''), pg_switch_wal();", 15))
+	end := c.sql(old, "select pg_current_wal_lsn()")
+	c.await("everything replayed", time.Minute, func() error {
+		if n := c.sql(old, "select count(*) from pg_stat_replication where replay_lsn < '"+end+"'"); n != "0" {
+			return fmt.Errorf("%s standbys are behind", n)
+		}
+		return nil
+	})
+	c.monitorsRun(old, 1)
+	require.NoError(t, c.KillPostgres(c.ctx, old))
+	require.NoError(t, c.restartedBy(old, time.Minute)(c.ctx, nil))
+	require.NoError(t, c.WaitWhole(c.ctx))
+	now := c.look().primary
+	require.NotEqual(t, old, now)
+	assert.True(t, c.postgresLogged(now, logPromoted).Before(c.postgresLogged(old, logCrashed)), "the promotion comes before the start")
+	assert.Contains(t, c.command(now, "history").Stdout, "PostgreSQL of "+old+" was killed")
+	assert.Contains(t, c.command(now, "status", "--output", "json").Stdout, `"restarted-after-crash"`)
+	c.end(outcome{primary: now, promotions: 1, restarted: []string{old}})
+	c.forgetFailures()
 }
 
 // killed is the failed action of an instance whose postmaster was killed: the agent reports it, or a monitor comes first.

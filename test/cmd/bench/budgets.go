@@ -52,6 +52,7 @@ func (r *report) budgets() []budget {
 		case a.Settings == recommended:
 			all = append(all, r.monitorBudgets(a)...)
 			all = append(all, r.gapBudgets(a)...)
+			all = append(all, r.programBudgets(a)...)
 			all = append(all, r.growthBudgets(a)...)
 		default:
 			all = append(all, r.patroniBudgets(a)...)
@@ -147,6 +148,28 @@ func (r *report) gapBudgets(a agent) []budget {
 			"%.2f s beside these at most", loss), whatKillNode),
 		r.all(judged("node lost with dirty buffers on the voters: within 1 s of the one without", a, more, more <= 1,
 			"%+.2f s, %.0f MB dirty at least", more, r.leastDirty(a.Name)), whatKillNodeDirty, whatKillNodeClean))
+}
+
+// programBudgets are half of what the agent of commit 43b5798 started here, the address's programs included.
+func (r *report) programBudgets(a agent) []budget {
+	var all []budget
+	for _, goal := range []struct {
+		what     string
+		released int
+	}{{whatSwitchover, 169}, {whatKillPG, 119}, {whatKillNode, 343}} {
+		counts := summarize(r.over(goal.what, a.Name, func(f faultFigures) (float64, bool) {
+			if f.Spent == nil {
+				return 0, false
+			}
+			return float64(f.Spent.others() + f.Spent.programs(address)), true
+		}))
+		n := math.NaN()
+		if counts.N > 0 {
+			n = counts.Median
+		}
+		all = append(all, judged(fmt.Sprintf("%s: %d programs at most", goal.what, goal.released/2), a, n, n <= float64(goal.released/2), "%.0f", n))
+	}
+	return all
 }
 
 // all does not let a budget be met where one of the faults it is of was never over.

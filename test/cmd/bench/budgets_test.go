@@ -38,6 +38,9 @@ func TestBudgets(t *testing.T) {
 		"node lost: token + consensus + fencing + 0.7 s at most":                      "met: 0.30 s beside these at most",
 		"watching a primary at the recommended interval: CPU below 0.1 of PAF's":      "not measured: -",
 		"node lost with dirty buffers on the voters: within 1 s of the one without":   "not met: +1.50 s, 2048 MB dirty at least",
+		"switchover: 84 programs at most":                                             "not measured: -",
+		"kill-pg: 59 programs at most":                                                "not measured: -",
+		"kill-node: 171 programs at most":                                             "not measured: -",
 		"election of a switchover: less than 50 ms more a node":                       "not met: 50 ms",
 		"election of a kill-node: less than 50 ms more a node":                        "not measured: -",
 	}, verdicts(sampleReport()))
@@ -83,4 +86,13 @@ func TestTheCoordinatorsShare(t *testing.T) {
 	f.Coordinator = "n2"
 	assert.False(t, f.coordinatorLost())
 	assert.False(t, faultFigures{}.coordinatorLost())
+}
+
+func TestTheAddressCountsForTheBudgetOfPrograms(t *testing.T) {
+	for own, want := range map[int]string{37: "met: 59", 38: "not met: 60"} {
+		r := sampleReport()
+		r.Faults = append(r.Faults, faultFigures{What: whatKillPG, Agent: "pgsqlms", Measured: true,
+			Spent: &spentFigures{Programs: lab.Executed{"pgsqlms": {"crm_mon": own}, address: {"ip": 22}}}})
+		assert.Equal(t, want, verdicts(r)["kill-pg: 59 programs at most"])
+	}
 }

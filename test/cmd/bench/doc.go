@@ -243,5 +243,6 @@
 // monitor's interval, the crash recovery (start, in the split) and 1.5 s; a lost node below 0.6 of PAF's, and at most
 // corosync's token and consensus, the fencing and 0.7 s; dirty buffers 1 s more than clean ones; an election less than 50 ms
 // more a node; a primary's monitors below 0.1 of the CPU that PAF's take, each at its own interval (from -what instances);
+// half of the programs that the agent of commit 43b5798 started;
 // and with equal settings below 0.8 of Patroni in switchovers and 0.9 in the rest. Ratios are of medians; what each fault has to keep is judged by the worst one.
 package main

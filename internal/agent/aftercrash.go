@@ -1,0 +1,101 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"maps"
+	"slices"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/metadata"
+)
+
+// way is how clients get a primary again after its postmaster was killed.
+type way string
+
+const (
+	inPlace     way = "in place"     // the watcher starts it again, see recoverInPlace
+	byStandby   way = "by a standby" // it stays down until another node is promoted, see handOver
+	byPacemaker way = "by Pacemaker" // it is demoted, stopped and started, and votes in the election
+)
+
+// How many bytes of WAL there have to be to replay for another node to be the quicker way (docs/performance.md).
+const (
+	worthAHandover = 200 << 20 // where the standbys' votes are enough
+	worthAFailover = 500 << 20 // where Pacemaker starts the crashed instance first
+)
+
+// quickestWay is the watcher's choice. It asks the cluster nothing more: the last monitor has left what it needs. A wrong
+// choice costs time and no commit, because the election has the last word.
+func (a *agent) quickestWay(ctx context.Context, s crm.State) way {
+	control, crashed := a.crashedPrimary(ctx)
+	if !crashed || a.isReplaced() {
+		return byPacemaker
+	}
+	m := readMemory(a.memoryFile())
+	_, left, err := a.db.Backlog(ctx, control)
+	var handover, restart bool
+	switch cmp.Or(m.AfterCrash, a.conf.AfterCrash) {
+	case metadata.AfterCrashFailover:
+		handover = true
+	case metadata.AfterCrashRecover:
+		restart = true
+	default:
+		handover = err == nil && left > worthAHandover
+		restart = err == nil && left <= worthAFailover || m.nobodyFollowed(a.req.Node())
+	}
+	if handover && a.standbysSuffice(m, s) {
+		return byStandby
+	}
+	if restart && a.mayRestart(m) {
+		return inPlace
+	}
+	return byPacemaker
+}
+
+// crashedPrimary says whether a start of these files would be a primary's crash recovery.
+func (a *agent) crashedPrimary(ctx context.Context) (pg.ControlData, bool) {
+	if standby, err := a.db.StandbySignal(); err != nil || standby {
+		return pg.ControlData{}, false
+	}
+	control, err := a.db.Control(ctx)
+	return control, err == nil && control.State == pg.StateInProduction
+}
+
+// mayRestart leaves a second crash to Pacemaker, and a start with parameters that the watcher does not have.
+func (a *agent) mayRestart(m memory) bool {
+	return !a.restartedWithin(restartInterval) && cmp.Or(m.StartsWith, a.startsWith()) == a.startsWith()
+}
+
+// startsWith are the parameters that a server is started with, of those that can be changed while it runs.
+func (a *agent) startsWith() string { return a.conf.BinDir + " " + a.conf.StartOpts }
+
+// nobodyFollowed says that the primary's last monitor found no standby that could be promoted.
+func (s scoreboard) nobodyFollowed(self string) bool {
+	others := maps.Clone(s.Scores)
+	delete(others, self)
+	return len(s.Scores) > 0 && !anyPositive(others)
+}
+
+// standbysSuffice says that an election needs no vote of this node, and that Pacemaker has a candidate for it.
+func (a *agent) standbysSuffice(m memory, s crm.State) bool {
+	record, err := election.ParseRecord(m.Record)
+	if err != nil || !a.conf.SyncGuard || !record.PromotedLast(a.req.Node()) {
+		return false
+	}
+	var voters []string
+	for node, score := range m.Scores {
+		if i, _ := s.On(a.req.Instance, node); score >= 0 && i.Role == crm.RoleUnpromoted && i.Managed && !i.Failed && !i.UnderWay() {
+			voters = append(voters, node)
+		}
+	}
+	return record.SettledBy(voters) && slices.ContainsFunc(voters, func(node string) bool { return a.mayBePromoted(s, node) })
+}
+
+// mayBePromoted says that no constraint speaks against the promoted role on a node.
+func (a *agent) mayBePromoted(s crm.State, node string) bool {
+	i, _ := s.On(a.req.Instance, node)
+	return !slices.ContainsFunc(s.Bans, func(b crm.Ban) bool { return b.Node == node && (b.Resource == i.Clone || b.Resource == i.Resource) })
+}

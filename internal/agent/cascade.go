@@ -1,0 +1,66 @@
+package agent
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+)
+
+// In a switchover the old primary is a standby before the virtual IP leaves it, so other nodes may connect to it once more.
+// When the address has gone, neither end hears of that. The WAL receiver waits for its keepalives. The walsender comes to the
+// end of the old timeline, and spins at a full core until wal_sender_timeout (seen on 15). The next monitors end both.
+
+// cascadeFor is how long after a switchover the monitors look for such connections. By then PostgreSQL has given them up.
+const cascadeFor = time.Minute
+
+// mayCascade says whether a notification is of a switchover to another node.
+func mayCascade(r ocf.Request) bool {
+	t := election.Classify(lists(r.Notify))
+	return t.Kind == election.Switchover && t.Candidate != "" && t.Candidate != r.Node()
+}
+
+// afterPromote only leaves a note: the start of the virtual IP waits for it.
+func (a *agent) afterPromote(context.Context) error {
+	a.remember(func(m *memory) { m.Switched, m.Peers = time.Now(), a.transition().Voters })
+	return nil
+}
+
+// cutCascade is for a standby's monitor. Once it streams and the primary answers, the address has arrived and no more of them come.
+func (a *agent) cutCascade(ctx context.Context, status pg.Status) {
+	m := a.remembered()
+	if !a.req.Recurring() || !within(m.Switched, cascadeFor) {
+		return
+	}
+	if len(status.Standbys) > 0 {
+		a.endSendersTo(ctx, m.Peers)
+	}
+	if !status.Streams() {
+		return
+	}
+	wait, cancel := context.WithTimeout(ctx, a.askWait())
+	defer cancel()
+	up, err := a.db.AskPrimary(wait)
+	if err != nil {
+		return
+	}
+	if up.LetsStream() && up.Timeline > status.Receiver.Timeline {
+		a.reconnect(ctx, up.Address)
+	}
+	a.remember(func(m *memory) { m.Switched, m.Peers = time.Time{}, nil })
+}
+
+// endSendersTo leaves all others alone: a backup or a replica outside the cluster may stream from a standby.
+func (a *agent) endSendersTo(ctx context.Context, nodes []string) {
+	for pid, listener := range a.audience(ctx) {
+		if !slices.Contains(nodes, listener.Name) {
+			continue
+		}
+		if err := a.db.EndSender(pg.Worker{PID: pid}); err != nil {
+			a.log.Infof("the connection that %s made during the switchover is left to PostgreSQL: %v", listener.Name, err)
+		}
+	}
+}

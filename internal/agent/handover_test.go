@@ -1,0 +1,166 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"os"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+)
+
+// followedByTwo is what the monitors of b remember while its commits wait for a or c.
+func followedByTwo() memory {
+	return memory{
+		Record:     "serial=2 timeline=2 node=b from=1@0/1000 sync=b:1:a,c",
+		scoreboard: scoreboard{Scores: map[string]int{"a": election.ScoreBest, "b": election.ScorePrimary, "c": election.ScoreBest}},
+	}
+}
+
+// promotedOn is Pacemaker's word of a healthy cluster of a, b and c.
+func promotedOn(primary string) crm.State {
+	s := crm.State{Quorum: true}
+	for _, node := range []string{"a", "b", "c"} {
+		i := crm.Instance{Resource: "pgsqld", Clone: "pgsqld-clone", Node: node, Role: crm.RoleUnpromoted, Managed: true}
+		if node == primary {
+			i.Role = crm.RolePromoted
+		}
+		s.Instances = append(s.Instances, i)
+	}
+	return s
+}
+
+// takingOver is a cluster whose primary is b until that is kept down.
+type takingOver struct {
+	*fakeCluster
+	then    crm.State
+	was     string // what was kept down
+	refuses error
+}
+
+func (c *takingOver) KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error {
+	c.was = clone + " " + node
+	return errors.Join(c.fakeCluster.KeepCrashedDown(ctx, clone, node, until), c.refuses)
+}
+
+func (c *takingOver) State(context.Context) (crm.State, error) {
+	if c.was == "" {
+		return promotedOn("b"), nil
+	}
+	return c.then, nil
+}
+
+func TestACrashedPrimaryIsKeptDownOnlyWhereTheStandbysSuffice(t *testing.T) {
+	banned := func(nodes ...string) func(*memory, *crm.State) {
+		return func(_ *memory, s *crm.State) {
+			for _, node := range nodes {
+				s.Bans = append(s.Bans, crm.Ban{Resource: "pgsqld-clone", Node: node, Score: -crm.Infinity, Promoted: true})
+			}
+		}
+	}
+	record := func(text string) func(*memory, *crm.State) {
+		return func(m *memory, _ *crm.State) { m.Record = "serial=2 timeline=2 " + text }
+	}
+	for name, c := range map[string]struct {
+		change  func(*memory, *crm.State)
+		suffice bool
+	}{
+		"both stream":              {func(*memory, *crm.State) {}, true},
+		"one may not be promoted":  {banned("a"), true},
+		"none may be promoted":     {banned("a", "c"), false},
+		"one does not stream":      {func(m *memory, _ *crm.State) { m.Scores["a"] = election.ScoreNotConnected }, false},
+		"one has failed":           {func(_ *memory, s *crm.State) { s.Instances[0].Failed = true }, false},
+		"one is being stopped":     {func(_ *memory, s *crm.State) { s.Instances[0].Pending = crm.Stopping }, false},
+		"one is gone":              {func(_ *memory, s *crm.State) { s.Instances = s.Instances[1:] }, false},
+		"asynchronous":             {record("node=b from=1@0/1000 sync=b:0"), false},
+		"alone":                    {record("node=b from=1@0/1000 sync=b:1:b"), false},
+		"another primary's record": {record("node=a from=1@0/1000 sync=a:1:c"), false},
+		"no record":                {func(m *memory, _ *crm.State) { m.Record = "" }, false},
+	} {
+		a, _ := newTestAgent(nil)
+		m, s := followedByTwo(), promotedOn("b")
+		c.change(&m, &s)
+		assert.Equal(t, c.suffice, a.standbysSuffice(m, s), name)
+		a.conf.SyncGuard = false
+		assert.False(t, a.standbysSuffice(m, s), "%s, without the guard", name)
+	}
+}
+
+// However the takeover ends, the instance may start again, and its crash is counted once.
+func TestACrashedPrimaryIsLetStart(t *testing.T) {
+	for name, c := range map[string]struct {
+		primary, failedOn string
+		age, after        time.Duration // of the failure, of the constraint
+		counted           int
+	}{
+		"a standby serves":          {primary: "a", after: handoverLook, counted: 1},
+		"its promotion is refused":  {failedOn: "a", after: handoverLook, counted: 1},
+		"nobody is promoted":        {after: handoverWait, counted: 1},
+		"an old failure of another": {failedOn: "a", age: time.Hour, after: handoverWait, counted: 1},
+		"Pacemaker does nothing":    {primary: "b", after: handoverWait, counted: 1},
+		"a monitor has reported it": {primary: "a", failedOn: "b", after: handoverLook},
+		"an old failure of its own": {primary: "a", failedOn: "b", age: time.Hour, after: handoverLook, counted: 1},
+	} {
+		t.Run(name, inBubble(func(t *testing.T) {
+			a, fake := newTestAgent(nil)
+			cluster := &takingOver{fakeCluster: fake, then: promotedOn(c.primary)}
+			if c.failedOn != "" {
+				cluster.then.Failures = []crm.Failure{{Operation: "pgsqld_promote_0", Task: "promote", Node: c.failedOn, At: time.Now().Add(-c.age)}}
+			}
+			a.crm, a.runDir = cluster, t.TempDir()
+			began := time.Now()
+			require.NoError(t, a.handOver(t.Context(), "pgsqld-clone"))
+			assert.Equal(t, c.after, time.Since(began))
+			assert.Equal(t, "pgsqld-clone b", cluster.was)
+			assert.Empty(t, cluster.keptDown)
+			assert.Len(t, cluster.counted, c.counted)
+			assert.Empty(t, cluster.failed)
+			by, err := os.ReadFile(a.deathFile())
+			require.NoError(t, err)
+			assert.Equal(t, watchAction, string(by), "no action waits for a restart, and no monitor reports it at once")
+		}))
+	}
+}
+
+// Of a write that has failed nobody knows whether it was done.
+func TestWithoutTheConstraintTheDeathIsReported(t *testing.T) {
+	a, fake := newTestAgent(nil)
+	a.crm, a.runDir = &takingOver{fakeCluster: fake, refuses: errors.New("timed out")}, t.TempDir()
+	require.NoError(t, a.handOver(t.Context(), "pgsqld-clone"))
+	assert.Equal(t, []string{"b pgsqld"}, fake.failed)
+	assert.Empty(t, fake.keptDown)
+}
+
+func TestAStartRemovesTheConstraintThatAWatcherHasLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, cluster := newTestAgent(nil)
+		start := func() {
+			_, err := a.start(t.Context())
+			require.Error(t, err, "there are no data")
+		}
+		a.openInstance()
+		a.runDir = t.TempDir()
+		require.NoError(t, a.keepDown(t.Context(), "pgsqld-clone"))
+		cluster.failing = errors.New("no answer")
+		start()
+		require.NotEmpty(t, cluster.keptDown)
+		cluster.failing = nil
+		start()
+		assert.Empty(t, cluster.keptDown, "the next one tries again")
+
+		require.NoError(t, a.keepDown(t.Context(), "pgsqld-clone"))
+		a.runDir = t.TempDir()
+		var err error
+		cluster.cib, err = crm.ParseCIB(`<cib><configuration><resources><clone id="pgsqld-clone"><primitive id="pgsqld" type="pgsqlms"/></clone></resources>
+			<constraints><rsc_location id="pgsqlms-crashed-pgsqld-clone-on-b" rsc="pgsqld-clone"/></constraints></configuration></cib>`)
+		require.NoError(t, err)
+		start()
+		assert.Empty(t, cluster.keptDown, "after a boot")
+	})
+}
