@@ -116,7 +116,7 @@ var parameters = []Parameter{
 			`PostgreSQL is started again where it was; after a second crash within 5 minutes Pacemaker does that. ` +
 			`With more, a standby is promoted that is known to hold every acknowledged commit; without such a standby the ` +
 			`cluster waits for the replay. If only the crashed node's own WAL can prove that, as with asynchronous replication, ` +
-			`the limit is 500 MB. recover: it is started where it was, however much there is to replay. failover: a ` +
+			`or if the new primary would lack standbys to confirm its commits, as with two nodes, the limit is 500 MB. recover: it is started where it was, however much there is to replay. failover: a ` +
 			`standby is promoted at once if synchronous replication proves that it holds every acknowledged commit, and with ` +
 			`asynchronous replication in any case: commits that no standby has received are then lost. After a failover the ` +
 			`crashed node may hold WAL that the new primary does not have, and then needs pgsqlms rejoin.`,

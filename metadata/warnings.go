@@ -111,7 +111,7 @@ var warnings = []Warning{
 	{[]string{"the postmaster of ... was killed: a standby takes over"},
 		"That is quicker than the replay. If this node has diverged then, [rejoin it](cookbook.md#rejoin-a-diverged-node). `dmesg` shows whether memory was short"},
 	{[]string{"the constraint ... could not be removed"},
-		"It ends by itself within a minute, and the next start removes it. Look at pacemaker-based"},
+		"It ends by itself, and the next start removes it. If the instance stays down, `pgsqlms check` has the command. Look at pacemaker-based"},
 	{[]string{"the postmaster of ... was killed: Pacemaker is told"},
 		"Pacemaker recovers the instance, or promotes another node. `dmesg` shows whether the kernel killed it for lack of memory"},
 	{[]string{"the postmaster of ... is gone, waiting for", "...: it is started once more"},

@@ -27,8 +27,8 @@ const (
 	worthAFailover = 500 << 20 // where Pacemaker starts the crashed instance first
 )
 
-// quickestWay is the watcher's choice. It asks the cluster nothing more: the last monitor has left what it needs. A wrong
-// choice costs time and no commit, because the election has the last word.
+// quickestWay is the watcher's choice. The last monitor has left most of what it needs. A wrong choice
+// costs time and no commit, because the election has the last word.
 func (a *agent) quickestWay(ctx context.Context, s crm.State) way {
 	control, crashed := a.crashedPrimary(ctx)
 	if !crashed || a.isReplaced() {
@@ -46,7 +46,7 @@ func (a *agent) quickestWay(ctx context.Context, s crm.State) way {
 		handover = err == nil && left > worthAHandover
 		restart = err == nil && left <= worthAFailover || m.nobodyFollowed(a.req.Node())
 	}
-	if handover && a.standbysSuffice(m, s) {
+	if handover && a.standbysSuffice(ctx, m, s) {
 		return byStandby
 	}
 	if restart && a.mayRestart(m) {
@@ -79,8 +79,9 @@ func (s scoreboard) nobodyFollowed(self string) bool {
 	return len(s.Scores) > 0 && !anyPositive(others)
 }
 
-// standbysSuffice says that an election needs no vote of this node, and that Pacemaker has a candidate for it.
-func (a *agent) standbysSuffice(m memory, s crm.State) bool {
+// standbysSuffice says that the cluster can do without this node, which may come back diverged: the election needs no vote of
+// its, Pacemaker has a candidate, and enough standbys are left to confirm that one's commits.
+func (a *agent) standbysSuffice(ctx context.Context, m memory, s crm.State) bool {
 	record, err := election.ParseRecord(m.Record)
 	if err != nil || !a.conf.SyncGuard || !record.PromotedLast(a.req.Node()) {
 		return false
@@ -91,7 +92,18 @@ func (a *agent) standbysSuffice(m memory, s crm.State) bool {
 			voters = append(voters, node)
 		}
 	}
-	return record.SettledBy(voters) && slices.ContainsFunc(voters, func(node string) bool { return a.mayBePromoted(s, node) })
+	return record.SettledBy(voters) &&
+		!slices.ContainsFunc(record.Sync, func(r election.Rule) bool { return r.Need >= len(voters) }) &&
+		slices.ContainsFunc(voters, func(node string) bool { return a.mayBePromoted(s, node) }) &&
+		a.runThisAgent(ctx, voters)
+}
+
+// runThisAgent says that none of the nodes has PAF, which would promote whoever is there.
+func (a *agent) runThisAgent(ctx context.Context, nodes []string) bool {
+	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	defer cancel()
+	versions, err := a.crm.PrivateOfAll(ctx, crm.VersionAttribute(a.req.Instance))
+	return err == nil && !slices.ContainsFunc(nodes, func(node string) bool { return versions[node] == "" })
 }
 
 // mayBePromoted says that no constraint speaks against the promoted role on a node.

@@ -38,7 +38,7 @@ func (a *agent) cutCascade(ctx context.Context, status pg.Status) {
 	if len(status.Standbys) > 0 {
 		a.endSendersTo(ctx, m.Peers)
 	}
-	if !status.Streams() {
+	if _, halted := a.promised(); halted || !status.Streams() { // a vote's promise holds the receiver where it is
 		return
 	}
 	wait, cancel := context.WithTimeout(ctx, a.askWait())

@@ -129,7 +129,8 @@ func (a *agent) demoteStopped(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.endOrphans(ctx); err != nil {
 		return refuse(err)
 	}
-	if a.stoppedNext() {
+	// A transition may be older than the constraint. One with a fencing names only the fenced node as stopped (2.1.5).
+	if a.stoppedNext() || a.isKeptDown() {
 		a.publishStopped(ctx)
 		return ocf.Success, nil
 	}

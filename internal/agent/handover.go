@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/metadata"
 )
 
 // Pacemaker starts a failed instance again before it promotes any node, and that start and its replay hold the election up.
@@ -28,36 +29,41 @@ const (
 // keptDownFile has the clone's name as long as there may be such a constraint.
 func (a *agent) keptDownFile() string { return a.path(".keptdown") }
 
+func (a *agent) isKeptDown() bool {
+	_, err := os.Lstat(a.keptDownFile())
+	return err == nil
+}
+
 // handOver has a standby promoted, and then lets the crashed instance start.
 func (a *agent) handOver(ctx context.Context, clone string) error {
 	began := time.Now()
-	afterwards := context.WithoutCancel(ctx)
-	defer a.letStart(afterwards)
-	if err := a.keepDown(ctx, clone); err != nil {
+	err := a.keepDown(ctx, clone)
+	ctx = context.WithoutCancel(ctx)
+	defer a.insistOnStart(ctx, clone) // also after an error: the constraint may have been made
+	if err != nil {
 		a.log.Infof("the crashed PostgreSQL cannot be kept down while a standby takes over: %v", err)
-		if a.isTakenOver() {
-			return nil
-		}
-		return a.reportDeath(ctx)
+		return a.reportIfUnmeant(ctx)
 	}
 	a.log.Warnf("the postmaster of %s was killed: a standby takes over, and PostgreSQL is started here after that", a.conf.DataDir)
-	if s := a.awaitSuccessor(afterwards, began); !a.failedSince(s, began, func(f crm.Failure) bool { return f.Node == a.req.Node() }) {
-		a.countCrash(afterwards) // else a monitor has had it counted
+	if s := a.awaitSuccessor(ctx, began); !a.failedSince(s, began, func(f crm.Failure) bool { return f.Node == a.req.Node() }) {
+		a.countCrash(ctx) // else a monitor has had it counted
 	}
 	return nil
 }
 
+// keepDown gives up the watcher's claim last. Until then every action waits, so the constraint meets no server that was started meanwhile.
 func (a *agent) keepDown(ctx context.Context, clone string) error {
-	if err := os.WriteFile(a.keptDownFile(), []byte(clone), 0o600); err != nil {
-		return err
+	err := os.WriteFile(a.keptDownFile(), []byte(clone), 0o600)
+	if err == nil {
+		err = a.crm.KeepCrashedDown(ctx, clone, a.req.Node(), time.Now().Add(keptDownFor))
 	}
-	if err := os.WriteFile(a.deathFile(), []byte(watchAction), 0o600); err != nil { // see isReported
-		return err
+	if err != nil {
+		return errors.Join(err, os.Truncate(a.deathFile(), 0))
 	}
-	return a.crm.KeepCrashedDown(ctx, clone, a.req.Node(), time.Now().Add(keptDownFor))
+	return os.WriteFile(a.deathFile(), []byte(watchAction), 0o600) // see isReported
 }
 
-// awaitSuccessor waits until another node serves or its promotion has failed, and gives Pacemaker's last answer.
+// awaitSuccessor waits until another node serves or a promotion has come to nothing, and gives Pacemaker's last answer.
 func (a *agent) awaitSuccessor(ctx context.Context, began time.Time) (last crm.State) {
 	ctx, cancel := context.WithTimeout(ctx, handoverWait)
 	defer cancel()
@@ -68,8 +74,9 @@ func (a *agent) awaitSuccessor(ctx context.Context, began time.Time) (last crm.S
 			return false, nil //nolint:nilerr // it is asked again
 		}
 		last = s
-		serves := len(without(s.Primaries(a.req.Instance), a.req.Node())) > 0 && len(s.UnderWay("")) == 0
-		return serves || a.failedSince(s, began, func(f crm.Failure) bool { return f.Node != a.req.Node() }), nil
+		serves := len(without(s.Primaries(a.req.Instance), a.req.Node())) > 0
+		refused := a.failedSince(s, began, func(f crm.Failure) bool { return f.Task == metadata.Promote })
+		return (serves || refused) && len(s.UnderWay("")) == 0, nil
 	})
 	return last
 }
@@ -81,18 +88,35 @@ func (a *agent) failedSince(s crm.State, since time.Time, such func(crm.Failure)
 	})
 }
 
-// letStart takes the constraint away. A start does so, too: the watcher may have been killed.
-func (a *agent) letStart(ctx context.Context) {
-	clone, err := os.ReadFile(a.keptDownFile())
-	if err != nil {
-		return
+// insistOnStart tries again and again to take the constraint away: the coordinator's clock may be behind, by which it ends.
+func (a *agent) insistOnStart(ctx context.Context, clone string) {
+	ctx, cancel := context.WithTimeout(ctx, 2*keptDownFor)
+	defer cancel()
+	var last error
+	_ = poll(ctx, handoverLook, func() (bool, error) {
+		last = a.removeKeptDown(ctx, clone)
+		return last == nil, nil
+	})
+	if last != nil {
+		a.log.Warnf("the constraint %s could not be removed: %v", crm.CrashedID(clone, a.req.Node()), last)
 	}
+}
+
+// letStart is for a start: a watcher that was killed has left its constraint, which has ended.
+func (a *agent) letStart(ctx context.Context) {
+	if clone, err := os.ReadFile(a.keptDownFile()); err == nil {
+		if err := a.removeKeptDown(ctx, string(clone)); err != nil {
+			a.log.Infof("the next start removes the constraint %s: %v", crm.CrashedID(string(clone), a.req.Node()), err)
+		}
+	}
+}
+
+func (a *agent) removeKeptDown(ctx context.Context, clone string) error {
 	ctx, cancel := context.WithTimeout(ctx, judgeWait)
 	defer cancel()
-	if err = a.crm.LetCrashedStart(ctx, string(clone), a.req.Node()); err == nil {
-		err = os.Remove(a.keptDownFile())
+	err := a.crm.LetCrashedStart(ctx, clone, a.req.Node())
+	if err == nil {
+		_ = os.Remove(a.keptDownFile()) // a start may have done so
 	}
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		a.log.Warnf("the constraint %s could not be removed: %v", crm.CrashedID(string(clone), a.req.Node()), err)
-	}
+	return err
 }

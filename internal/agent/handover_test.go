@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -23,6 +24,11 @@ func followedByTwo() memory {
 	}
 }
 
+// withoutPAF are the attributes of standbys that run this agent.
+func withoutPAF() map[string]string {
+	return map[string]string{"a version-pgsqld": "1", "c version-pgsqld": "1"}
+}
+
 // promotedOn is Pacemaker's word of a healthy cluster of a, b and c.
 func promotedOn(primary string) crm.State {
 	s := crm.State{Quorum: true}
@@ -39,14 +45,19 @@ func promotedOn(primary string) crm.State {
 // takingOver is a cluster whose primary is b until that is kept down.
 type takingOver struct {
 	*fakeCluster
-	then    crm.State
-	was     string // what was kept down
-	refuses error
+	then  crm.State
+	was   string // what was kept down
+	hangs bool
 }
 
 func (c *takingOver) KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error {
 	c.was = clone + " " + node
-	return errors.Join(c.fakeCluster.KeepCrashedDown(ctx, clone, node, until), c.refuses)
+	err := c.fakeCluster.KeepCrashedDown(ctx, clone, node, until)
+	if c.hangs {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return err
 }
 
 func (c *takingOver) State(context.Context) (crm.State, error) {
@@ -79,30 +90,35 @@ func TestACrashedPrimaryIsKeptDownOnlyWhereTheStandbysSuffice(t *testing.T) {
 		"one is being stopped":     {func(_ *memory, s *crm.State) { s.Instances[0].Pending = crm.Stopping }, false},
 		"one is gone":              {func(_ *memory, s *crm.State) { s.Instances = s.Instances[1:] }, false},
 		"asynchronous":             {record("node=b from=1@0/1000 sync=b:0"), false},
+		"commits need both":        {record("node=b from=1@0/1000 sync=b:2:a,c"), false},
 		"alone":                    {record("node=b from=1@0/1000 sync=b:1:b"), false},
 		"another primary's record": {record("node=a from=1@0/1000 sync=a:1:c"), false},
 		"no record":                {func(m *memory, _ *crm.State) { m.Record = "" }, false},
 	} {
-		a, _ := newTestAgent(nil)
+		a, cluster := newTestAgent(withoutPAF())
 		m, s := followedByTwo(), promotedOn("b")
 		c.change(&m, &s)
-		assert.Equal(t, c.suffice, a.standbysSuffice(m, s), name)
+		assert.Equal(t, c.suffice, a.standbysSuffice(t.Context(), m, s), name)
 		a.conf.SyncGuard = false
-		assert.False(t, a.standbysSuffice(m, s), "%s, without the guard", name)
+		assert.False(t, a.standbysSuffice(t.Context(), m, s), "%s, without the guard", name)
+		a.conf.SyncGuard = true
+		delete(cluster.private, "c version-pgsqld")
+		assert.False(t, a.standbysSuffice(t.Context(), m, s), "%s, with PAF", name)
 	}
 }
 
 // However the takeover ends, the instance may start again, and its crash is counted once.
 func TestACrashedPrimaryIsLetStart(t *testing.T) {
 	for name, c := range map[string]struct {
-		primary, failedOn string
-		age, after        time.Duration // of the failure, of the constraint
-		counted           int
+		primary, failedOn, task string
+		age, after              time.Duration // of the failure, of the constraint
+		counted                 int
 	}{
 		"a standby serves":          {primary: "a", after: handoverLook, counted: 1},
 		"its promotion is refused":  {failedOn: "a", after: handoverLook, counted: 1},
 		"nobody is promoted":        {after: handoverWait, counted: 1},
 		"an old failure of another": {failedOn: "a", age: time.Hour, after: handoverWait, counted: 1},
+		"a standby's monitor fails": {failedOn: "c", task: "monitor", after: handoverWait, counted: 1},
 		"Pacemaker does nothing":    {primary: "b", after: handoverWait, counted: 1},
 		"a monitor has reported it": {primary: "a", failedOn: "b", after: handoverLook},
 		"an old failure of its own": {primary: "a", failedOn: "b", age: time.Hour, after: handoverLook, counted: 1},
@@ -111,7 +127,8 @@ func TestACrashedPrimaryIsLetStart(t *testing.T) {
 			a, fake := newTestAgent(nil)
 			cluster := &takingOver{fakeCluster: fake, then: promotedOn(c.primary)}
 			if c.failedOn != "" {
-				cluster.then.Failures = []crm.Failure{{Operation: "pgsqld_promote_0", Task: "promote", Node: c.failedOn, At: time.Now().Add(-c.age)}}
+				task := cmp.Or(c.task, "promote")
+				cluster.then.Failures = []crm.Failure{{Operation: "pgsqld_" + task + "_0", Task: task, Node: c.failedOn, At: time.Now().Add(-c.age)}}
 			}
 			a.crm, a.runDir = cluster, t.TempDir()
 			began := time.Now()
@@ -130,11 +147,34 @@ func TestACrashedPrimaryIsLetStart(t *testing.T) {
 
 // Of a write that has failed nobody knows whether it was done.
 func TestWithoutTheConstraintTheDeathIsReported(t *testing.T) {
-	a, fake := newTestAgent(nil)
-	a.crm, a.runDir = &takingOver{fakeCluster: fake, refuses: errors.New("timed out")}, t.TempDir()
-	require.NoError(t, a.handOver(t.Context(), "pgsqld-clone"))
-	assert.Equal(t, []string{"b pgsqld"}, fake.failed)
-	assert.Empty(t, fake.keptDown)
+	synctest.Test(t, func(t *testing.T) {
+		a, fake := newTestAgent(nil)
+		a.crm, a.runDir = &takingOver{fakeCluster: fake, then: promotedOn("b"), hangs: true}, t.TempDir()
+		require.NoError(t, a.claimDeath(restartClaim))
+		time.AfterFunc(judgeWait/2, func() {
+			by, _ := os.ReadFile(a.deathFile())
+			assert.Equal(t, restartClaim, string(by), "actions wait as long as the constraint may still come")
+		})
+		ctx, cancel := context.WithTimeout(t.Context(), judgeWait)
+		defer cancel()
+		require.NoError(t, a.handOver(ctx, "pgsqld-clone"))
+		assert.Equal(t, []string{"b pgsqld"}, fake.failed)
+		assert.Empty(t, fake.keptDown)
+	})
+}
+
+func TestTheWatcherTriesAgainToRemoveItsConstraint(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, cluster := newTestAgent(nil)
+		cluster.keptDown, cluster.failing = "pgsqld-clone b", errors.New("no answer")
+		time.AfterFunc(keptDownFor, func() {
+			cluster.mu.Lock()
+			defer cluster.mu.Unlock()
+			cluster.failing = nil
+		})
+		a.insistOnStart(t.Context(), "pgsqld-clone")
+		assert.Empty(t, cluster.keptDown)
+	})
 }
 
 func TestAStartRemovesTheConstraintThatAWatcherHasLeft(t *testing.T) {

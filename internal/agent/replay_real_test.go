@@ -60,7 +60,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		return found
 	}
 	ways := func(m memory) (found []way) {
-		a.rememberNow(func(now *memory) { *now = m })
+		require.NoError(t, a.memoryFile().replace(m))
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
 			a.conf.AfterCrash, a.conf.SyncGuard = value, true
 			found = append(found, a.quickestWay(t.Context(), promotedOn("b")))
@@ -72,6 +72,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		require.NoError(t, err)
 		require.Eventually(t, func() bool { _, err := a.ask(t.Context()); return err == nil }, time.Minute, pollEvery)
 	}
+	a.crm.(*fakeCluster).private = withoutPAF()
 	unproved := memory{scoreboard: followedByTwo().scoreboard}
 	crash(worthAHandover>>24 - 3)
 	require.Equal(t, []way{inPlace, inPlace, byStandby}, ways(followedByTwo()))

@@ -196,13 +196,17 @@ func (a *agent) restartOrReport(ctx context.Context) (restarted bool, err error)
 	if a.postmasterRuns() {
 		return false, nil // the monitors see whether it makes progress
 	}
-	// The replay may have taken long, and a person may have ended it.
+	return false, a.reportIfUnmeant(ctx)
+}
+
+// reportIfUnmeant is for a way that has failed. It may have taken long, and a person or Pacemaker may have acted meanwhile.
+func (a *agent) reportIfUnmeant(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), judgeWait)
 	defer cancel()
 	if _, unmeant, err := a.judgeDeath(ctx); !unmeant || a.isTakenOver() {
-		return false, err
+		return err
 	}
-	return false, a.reportDeath(ctx)
+	return a.reportDeath(ctx)
 }
 
 // countPause comes before a restart in place is counted. Clients can write when a standby is connected again, and each

@@ -296,7 +296,7 @@ func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
 	a.conf.SyncGuard, a.conf.AfterCrash = true, metadata.AfterCrashFailover
 	a.rememberNow(func(m *memory) { *m = followedByTwo() })
 	cluster := &takingOver{fakeCluster: a.crm.(*fakeCluster), then: promotedOn("a")}
-	a.crm = cluster
+	a.crm, cluster.private = cluster, withoutPAF()
 	postmaster, err := a.db.Watch()
 	require.NoError(t, err)
 	defer postmaster.Close()
@@ -307,4 +307,9 @@ func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
 	require.Equal(t, "pgsqld-clone b", cluster.was)
 	require.Empty(t, cluster.failed)
 	require.Empty(t, cluster.keptDown)
+
+	require.NoError(t, a.keepDown(t.Context(), "pgsqld-clone"))
+	_, err = a.demote(t.Context())
+	require.NoError(t, err)
+	require.False(t, a.postmasterRuns(), "the demotion of a switchover that was under way leaves it down")
 }

@@ -96,11 +96,11 @@ func (a *agent) isAway(s crm.State, n crm.Node) bool {
 	return n.Online && !n.Maintenance && stopped && !failed && (n.Standby || a.isBanned(s, n.Name))
 }
 
-// isBanned says that a constraint keeps the instance from a node.
+// isBanned says that a constraint keeps the instance from a node. A crashed primary is started in a moment, and votes then.
 func (a *agent) isBanned(s crm.State, node string) bool {
 	return slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
 		clone := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == a.req.Instance && i.Clone == b.Resource })
-		return b.Node == node && !b.Promoted && b.Score <= -crm.Infinity && (clone || b.Resource == a.req.Instance)
+		return b.Node == node && !b.Promoted && !crm.IsCrashed(b.ID) && b.Score <= -crm.Infinity && (clone || b.Resource == a.req.Instance)
 	})
 }
 

@@ -48,6 +48,9 @@ func TestOnlyWhoIsStoppedOnPurposeIsSummoned(t *testing.T) {
 		"a ban": {func(s *crm.State) {
 			s.Nodes[2].Standby, s.Bans = false, []crm.Ban{{Node: "c", Resource: "pgsqld-clone", Score: -crm.Infinity}}
 		}, true},
+		"kept down after a crash": {func(s *crm.State) {
+			s.Nodes[2].Standby, s.Bans = false, []crm.Ban{{ID: crm.CrashedID("pgsqld-clone", "c"), Node: "c", Resource: "pgsqld-clone", Score: -crm.Infinity}}
+		}, false},
 		"about to start": {func(s *crm.State) { s.Nodes[2].Standby = false }, false},
 		"left alone":     {func(s *crm.State) { s.Nodes[2].Maintenance = true }, false},
 		"failed": {func(s *crm.State) {

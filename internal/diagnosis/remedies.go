@@ -106,7 +106,7 @@ func Removal(l crm.Location, r crm.Resource) string {
 	case crm.IsHalt(l.ID):
 		return "leave it: it is of a pgsqlms restart, which removes it; if that was killed, it ends by itself within minutes"
 	case crm.IsCrashed(l.ID):
-		return "leave it: PostgreSQL has crashed there, and is started when a standby has taken over; it ends by itself within a minute"
+		return "wait: PostgreSQL has crashed there, and is started when a standby has taken over; if it stays for a minute: " + Deletion(l.ID)
 	case l.Rule && l.Score < 0:
 		return "leave it, it ends by itself; repair what its rule checks: crm_mon -1A, and cibadmin --query --xpath \"//rsc_location[@id='" + l.ID + "']\""
 	}

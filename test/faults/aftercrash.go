@@ -83,10 +83,14 @@ func (p *Play) keptDown() string {
 	return fmt.Sprintf(`cibadmin --query --xpath "//rsc_location[@id='%s']"`, crm.CrashedID(lab.CloneResource, p.Primary))
 }
 
-// killWatcherWhileKeptDown leaves the constraint to its own end. There is none if a monitor has found the death first.
+// killWatcherWhileKeptDown leaves the constraint to its own end. There is none with two nodes, or if a monitor has found the death first.
 func (p *Play) killWatcherWhileKeptDown(ctx context.Context) error {
+	if p.script(ctx, p.Primary, "for i in $(seq 20); do "+p.keptDown()+" && exit; done; exit 1") != nil {
+		p.note("%s is not kept down, so its watcher is left alone", p.Primary)
+		return nil //nolint:nilerr // the rest is played without
+	}
 	return p.inject("kill -9 of the watcher of "+p.Primary, func() error {
-		return p.script(ctx, p.Primary, "for i in $(seq 20); do if "+p.keptDown()+"; then pkill -9 --full '/pgsqlms watch-postmaster$' || true; break; fi; done")
+		return p.script(ctx, p.Primary, "pkill -9 --full '/pgsqlms watch-postmaster$'")
 	})
 }
 
