@@ -33,6 +33,11 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 		return of.sql(t, "SELECT pid FROM pg_stat_replication WHERE state = 'streaming' AND application_name = '"+name+"'")
 	}
 	await := func(what string, is func() bool) { require.Eventually(t, is, time.Minute, connectEvery, what) }
+	stays := func(why, pid string) {
+		for began := time.Now(); time.Since(began) < 500*time.Millisecond; {
+			require.Equal(t, pid, sender(primary, "c"), why)
+		}
+	}
 	monitor := func(i realInstance, afterSwitchover bool) {
 		i.req = recurringMonitor()
 		if afterSwitchover {
@@ -58,7 +63,7 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	require.NoError(t, os.Rename(address+".new", address))
 	require.NoError(t, standby.note(promise{Given: time.Now()}))
 	monitor(standby, true)
-	require.Never(t, func() bool { return sender(primary, "c") != "" }, 500*time.Millisecond, connectEvery, "it has voted since")
+	stays("it has voted since", "")
 	standby.promises().remove()
 	monitor(standby, true)
 	await("it streams from the new primary", func() bool { return sender(primary, "c") != "" })
@@ -70,5 +75,5 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	})
 	toStandby = sender(primary, "c")
 	monitor(standby, true)
-	require.Never(t, func() bool { return sender(primary, "c") != toStandby }, 300*time.Millisecond, connectEvery, "who follows is left alone")
+	stays("who follows is left alone", toStandby)
 }
