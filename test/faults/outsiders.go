@@ -17,7 +17,7 @@ const (
 	outsiderExtra  = 10 * time.Second // what such a wait may cost beyond the usual time
 	stuckCommand   = "sleep 400"
 	hangingRestore = "sleep 20; exit 1"
-	hangingCalls   = 4 * 20 * time.Second // for a segment and a timeline, before and after the new one is known
+	hangingCalls   = 7 * 20 * time.Second // two before it connects, three for the history of the new timeline, two for its segment
 )
 
 // outsiders are waited for by a shutdown or a promotion of PostgreSQL's, although nothing depends on them.
