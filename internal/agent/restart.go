@@ -32,6 +32,10 @@ const (
 	// restartWait bounds the wait for the watcher to launch a server. The watcher gives up before: a stop that fails
 	// has the node fenced.
 	restartWait = judgeWait + 5*time.Second
+
+	// claimWait is how long a monitor leaves a death for the watcher to find, and claimPart how much of its time at most.
+	claimWait = 2 * time.Second
+	claimPart = 0.25
 )
 
 // errRestarting says that the watcher has begun to start a server, and has not come to an end.
@@ -185,9 +189,32 @@ func (a *agent) findServer(ctx context.Context) (found pg.Processes, back bool, 
 	if err != nil || found.Postmaster != 0 {
 		return found, false, err
 	}
+	a.letWatcherClaim(ctx)
 	if err := a.claimOrAwait(ctx); err != nil {
 		return found, false, err
 	}
 	found, err = a.db.Processes()
 	return found, found.Postmaster != 0, err
+}
+
+// letWatcherClaim keeps a monitor from taking a death away from the watcher, whose ways are quicker than Pacemaker's. A killed
+// postmaster looks gone as soon as its exit begins, and the watcher is woken only when the kernel has freed its memory.
+func (a *agent) letWatcherClaim(ctx context.Context) {
+	if killed, _ := a.db.HasLock(); !killed || !a.req.Recurring() {
+		return
+	}
+	ctx, cancelPart := part(ctx, claimPart)
+	defer cancelPart()
+	ctx, cancel := context.WithTimeout(ctx, claimWait)
+	defer cancel()
+	_ = poll(ctx, pollEvery, func() (bool, error) {
+		if _, err := os.Lstat(a.deathFile()); err == nil {
+			return true, nil
+		}
+		lock, err := a.lockWatch()
+		if err == nil {
+			lock.Close()
+		}
+		return err == nil, nil // there is no watcher
+	})
 }

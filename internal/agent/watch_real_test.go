@@ -4,6 +4,7 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -155,6 +156,26 @@ func TestRealActionsWaitForTheServerItself(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	require.ErrorIs(t, a.claimOrAwait(ctx), errRestarting)
+}
+
+// A monitor may see a death before the watcher is woken. It leaves it to one that lives, but not for ever.
+func TestRealAMonitorLeavesADeathToTheWatcher(t *testing.T) {
+	a := realInstance{realAgent(t, "")}
+	a.down(t, pg.Kill)
+	a.req = recurringMonitor()
+	watcher, err := a.lockWatch()
+	require.NoError(t, err)
+	defer watcher.Close()
+	claimed := make(chan error, 1)
+	time.AfterFunc(claimWait/10, func() { claimed <- errors.Join(a.claimRestart(), os.Truncate(a.deathFile(), 0)) })
+	_, _, err = a.findServer(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, <-claimed)
+
+	require.NoError(t, os.Remove(a.deathFile()))
+	_, _, err = a.findServer(t.Context())
+	require.NoError(t, err)
+	require.ErrorIs(t, a.claimRestart(), fs.ErrExist, "a watcher that hangs has lost its turn")
 }
 
 // No action says that a killed server is down as long as the watcher may start it.

@@ -42,8 +42,8 @@ func TestPrimarysPostmasterCrashes(t *testing.T) {
 	})
 }
 
-// With much to replay a standby takes over, and the crashed instance is started only after that. No action fails, unless a
-// monitor finds the death first: so it comes right after one. Nobody writes, so that the old primary can follow.
+// With much to replay a standby takes over, and the crashed instance is started only after that. No action fails.
+// Nobody writes, so that the old primary can follow.
 func TestStandbyTakesOverFromACrashedPrimary(t *testing.T) {
 	c := begin(t)
 	old := c.before.primary
@@ -56,7 +56,7 @@ func TestStandbyTakesOverFromACrashedPrimary(t *testing.T) {
 		}
 		return nil
 	})
-	c.monitorsRun(old, 1)
+	c.watcher(old)
 	require.NoError(t, c.KillPostgres(c.ctx, old))
 	require.NoError(t, c.restartedBy(old, time.Minute)(c.ctx, nil))
 	require.NoError(t, c.WaitWhole(c.ctx))

@@ -83,7 +83,7 @@ func (p *Play) keptDown() string {
 	return fmt.Sprintf(`cibadmin --query --xpath "//rsc_location[@id='%s']"`, crm.CrashedID(lab.CloneResource, p.Primary))
 }
 
-// killWatcherWhileKeptDown leaves the constraint to its own end. There is none with two nodes, or if a monitor has found the death first.
+// killWatcherWhileKeptDown leaves the constraint to its own end. There is none with two nodes.
 func (p *Play) killWatcherWhileKeptDown(ctx context.Context) error {
 	if p.script(ctx, p.Primary, "for i in $(seq 20); do "+p.keptDown()+" && exit; done; exit 1") != nil {
 		p.note("%s is not kept down, so its watcher is left alone", p.Primary)
