@@ -153,11 +153,7 @@ func (a *agent) claimOrAwait(ctx context.Context) error {
 		}
 		// A watcher that was killed has left its claim. The lock is free when it is gone, and when the server that
 		// it was about to execute runs.
-		lock, err := a.lockWatch()
-		if err == nil {
-			lock.Close()
-		}
-		return err == nil, nil
+		return a.watchLockIsFree(), nil
 	})
 	if err != nil {
 		return errRestarting
@@ -211,10 +207,6 @@ func (a *agent) letWatcherClaim(ctx context.Context) {
 		if _, err := os.Lstat(a.deathFile()); err == nil {
 			return true, nil
 		}
-		lock, err := a.lockWatch()
-		if err == nil {
-			lock.Close()
-		}
-		return err == nil, nil // there is no watcher
+		return a.watchLockIsFree(), nil
 	})
 }

@@ -80,6 +80,15 @@ func (a *agent) isReplaced() bool {
 // lockWatch takes the lock that a watcher holds as long as it lives.
 func (a *agent) lockWatch() (*os.File, error) { return command.TryLock(a.watchLock()) }
 
+// watchLockIsFree says that no watcher lives.
+func (a *agent) watchLockIsFree() bool {
+	lock, err := a.lockWatch()
+	if err == nil {
+		lock.Close()
+	}
+	return err == nil
+}
+
 func (a *agent) watchLock() string { return a.path(".watch") }
 
 // deathFile is the path of a file that is created by the process that reports the postmaster's death, or causes it.
