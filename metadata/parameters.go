@@ -115,8 +115,9 @@ var parameters = []Parameter{
 			`No client can write until the replay ends or a standby is promoted. auto: with up to 200 MB to replay, or without a standby, ` +
 			`PostgreSQL is started again where it was; after a second crash within 5 minutes Pacemaker does that. ` +
 			`With more, a standby is promoted that is known to hold every acknowledged commit; without such a standby the ` +
-			`cluster waits for the replay. If only the crashed node's own WAL can prove that, as with asynchronous replication, ` +
-			`or if the new primary would lack standbys to confirm its commits, as with two nodes, the limit is 500 MB. recover: it is started where it was, however much there is to replay. failover: a ` +
+			`cluster waits for the replay. The limit is 500 MB with asynchronous replication, and whenever the standbys ` +
+			`are too few to elect a primary and confirm its commits, as with two nodes. ` +
+			`recover: it is started where it was, however much there is to replay. failover: a ` +
 			`standby is promoted at once if synchronous replication proves that it holds every acknowledged commit, and with ` +
 			`asynchronous replication in any case: commits that no standby has received are then lost. After a failover the ` +
 			`crashed node may hold WAL that the new primary does not have, and then needs pgsqlms rejoin.`,
