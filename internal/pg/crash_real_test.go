@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -230,10 +231,15 @@ func TestRealPromotingUnheard(t *testing.T) {
 	primary := newPrimary(t).start()
 	s := newStandby(t, primary, "b").start()
 	primary.waitStreaming("b")
+	receiver := s.process("walreceiver")
 	s.freeze(s.process("startup"))
 	require.NoError(t, s.Promote(t.Context()))
 	require.True(t, must(s.StandbySignal()))
 	require.True(t, must(s.Promoting(t.Context())))
+	// Shutdown wakes the startup process at once, which may then hear the order before the postmaster has told it to end.
+	// The postmaster tells the WAL receiver after it.
+	signal(t, s.processes().Postmaster, syscall.SIGINT)
+	s.wait("the WAL receiver has ended", func() bool { return !slices.Contains(s.processes().Children, receiver) })
 	s.stop(Fast)
 	require.Equal(t, StateShutDownRecovery, s.state())
 	s.start()
