@@ -28,14 +28,13 @@ func recoveryOfB() ocf.Notification {
 	return ocf.Notification{Active: []string{"b", "c"}, Promoted: b, Unpromoted: []string{"c"}, Demote: b, Stop: b, Start: b, Promote: b}
 }
 
-// Each file of the log counts, however little is written in it.
 func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	a := realInstance{realAgent(t, "max_wal_size = '16GB'\ncheckpoint_timeout = '1h'\nwal_keep_size = '1GB'\n")}
 	a.promoted(t)
 	a.sql(t, "CHECKPOINT; CREATE TABLE t(i int)")
 	a.req.Notify = recoveryOfB()
 	crash := func(files int) pg.ControlData {
-		a.sql(t, strings.Repeat("INSERT INTO t VALUES (1); SELECT pg_switch_wal();", files))
+		a.sql(t, strings.Repeat("SELECT pg_logical_emit_message(false, 'filler', repeat('x', 1 << 20)) FROM generate_series(1, 16);", files))
 		end := a.sql(t, "INSERT INTO t VALUES (1); SELECT pg_current_wal_flush_lsn()")
 		a.down(t, pg.Immediate)
 		control, err := a.db.Control(t.Context())
@@ -74,14 +73,18 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	}
 	a.crm.(*fakeCluster).private = withoutPAF()
 	unproved := memory{scoreboard: followedByTwo().scoreboard}
-	crash(worthAHandover>>24 - 3)
+	a.sql(t, strings.Repeat("INSERT INTO t VALUES (1); SELECT pg_switch_wal();", 6)) // as archive_timeout leaves them
+	control := crash(worthAHandover>>24 - 3)
+	_, left, err := a.db.Backlog(t.Context(), control)
+	require.NoError(t, err)
+	require.InDelta(t, (worthAHandover>>24-3)<<24, left, 1<<20, "files that are all but empty count for next to nothing")
 	require.Equal(t, []way{inPlace, inPlace, byStandby}, ways(followedByTwo()))
 	again()
 	require.Equal(t, []bool{false, false, true}, decisions(crash(worthAFailover>>24-3)))
 	require.Equal(t, []way{byStandby, inPlace, byStandby}, ways(followedByTwo()))
 	require.Equal(t, []way{inPlace, inPlace, byPacemaker}, ways(unproved), "Pacemaker would only start it again")
 	again()
-	control := crash(worthAFailover>>24 + 3)
+	control = crash(worthAFailover>>24 + 3)
 	require.Equal(t, []bool{true, false, true}, decisions(control))
 	require.Equal(t, []way{byPacemaker, inPlace, byPacemaker}, ways(unproved))
 	alone := memory{scoreboard: scoreboard{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}}}

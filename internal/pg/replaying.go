@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"syscall"
@@ -99,7 +100,7 @@ func (i *Instance) ToReplay(ctx context.Context, file string, segment uint64) (b
 	high, _ := strconv.ParseUint(file[8:16], 16, 32)
 	low, _ := strconv.ParseUint(file[16:24], 16, 32)
 	start := wal.LSN(high<<32 + low*segment)
-	end, err := i.lastFile(ctx, wal.History{Timeline: t}, start, segment)
+	end, err := i.lastFile(ctx, wal.History{Timeline: t}, start, segment, func(*records, wal.LSN) {})
 	return uint64(end.LSN - start), err
 }
 
@@ -110,16 +111,31 @@ func (i *Instance) Backlog(ctx context.Context, c ControlData) (end wal.Position
 		return end, 0, fmt.Errorf("%s does not say where a replay begins", i.path("global/pg_control"))
 	}
 	history := i.newestFrom(wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint})
-	end, err = i.lastFile(ctx, history, c.Redo-c.Redo%wal.LSN(c.Segment), c.Segment)
+	before := uint64(c.Redo) % c.Segment
+	end, err = i.lastFile(ctx, history, c.Redo-wal.LSN(before), c.Segment, func(r *records, file wal.LSN) { bytes += r.filled(file) })
 	if err != nil || end.LSN < c.Redo {
 		return wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint}, 0, err
 	}
-	return end, uint64(end.LSN - c.Redo), nil
+	return end, bytes - min(before, bytes), nil
+}
+
+// filled is how many bytes of the file that begins there belong to the log, in whole pages. With archive_timeout most files
+// may be all but empty: behind a switch their pages are zeros (CopyXLogRecordToWAL in xlog.c).
+func (r *records) filled(file wal.LSN) uint64 {
+	unused := func(page int) bool {
+		_, _, err := r.header(file + wal.LSN(page)*walPage)
+		return err != nil
+	}
+	pages := int(r.segment / walPage)
+	if !unused(pages - 1) {
+		return r.segment
+	}
+	return uint64(sort.Search(pages, unused)) * walPage
 }
 
 // lastFile is the end of the last file of the log, given the beginning of one of them. Each file says on its first page
-// where it belongs; those that are there for later use name another place.
-func (i *Instance) lastFile(ctx context.Context, h wal.History, start wal.LSN, segment uint64) (end wal.Position, err error) {
+// where it belongs; those that are there for later use name another place. visit is called for each file of the log.
+func (i *Instance) lastFile(ctx context.Context, h wal.History, start wal.LSN, segment uint64, visit func(*records, wal.LSN)) (end wal.Position, err error) {
 	end = wal.Position{Timeline: h.Timeline, LSN: start}
 	err = i.asUser(func() error {
 		files := &logFiles{ctx: ctx, dir: i.path("pg_wal"), segment: segment, history: h}
@@ -129,6 +145,7 @@ func (i *Instance) lastFile(ctx context.Context, h wal.History, start wal.LSN, s
 			if _, _, err := r.header(end.LSN); err != nil {
 				return ctx.Err() // else the log ends before
 			}
+			visit(r, end.LSN)
 			end = wal.Position{Timeline: files.timeline, LSN: end.LSN + wal.LSN(segment)}
 		}
 	})
