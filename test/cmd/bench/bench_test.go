@@ -141,7 +141,7 @@ func sampleReport() *report {
 			Split: map[string]float64{"stop": 0.2, "client": 0.1, "standby": 0.2}, Transitions: 2},
 		{What: whatSwitchover, Agent: floorName, Measured: true, Gap: 0.25, Before: "n1", Dirty: map[string]float64{"n2": 7, "n1": 9}},
 		{What: whatSwitchover, Agent: "paf", Measured: true, Gap: 2},
-		{What: whatKillPG, Agent: "pgsqlms", Measured: true, Gap: 17, Interval: 15, Split: map[string]float64{"start": 1}},
+		{What: whatKillPG, Agent: "pgsqlms", Measured: true, Gap: 2.04, Interval: 15, Split: map[string]float64{"start": 1.04, "detection": 0.04}},
 		{What: whatKillNode, Agent: "pgsqlms", Measured: true, Gap: 3, Before: "n1", Coordinator: "n1", Corosync: corosync,
 			Loss: &lossFigure{OutOfMembership: 1.5, FenceAsked: 1.6, FenceConfirmed: 2.1, Promoted: 2.5, VIP: 2.8}},
 		{What: whatKillNode, Agent: "paf", Measured: true, Gap: 6, Before: "n1", Coordinator: "n2", Corosync: corosync,

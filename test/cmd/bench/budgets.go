@@ -48,11 +48,12 @@ func (r *report) budgets() []budget {
 	var all []budget
 	for _, a := range r.Agents {
 		switch {
-		case !a.ours():
+		case !a.ours(), a.Name == a.peer(releasedName):
 		case a.Settings == recommended:
 			all = append(all, r.monitorBudgets(a)...)
 			all = append(all, r.gapBudgets(a)...)
 			all = append(all, r.programBudgets(a)...)
+			all = append(all, r.cpuBudgets(a)...)
 			all = append(all, r.growthBudgets(a)...)
 		default:
 			all = append(all, r.patroniBudgets(a)...)
@@ -128,8 +129,9 @@ func (r *report) gapBudgets(a agent) []budget {
 		all = append(all, r.all(judged(text, a, q, q < goal.below, "%.2f", q), goal.what))
 	}
 	crash := most(summarize(r.over(whatKillPG, a.Name, func(f faultFigures) (float64, bool) {
-		return f.Gap - f.Interval - f.Split["start"], f.Split != nil
+		return f.Gap - f.Split["start"], f.Split != nil
 	})))
+	known := most(summarize(r.over(whatKillPG, a.Name, func(f faultFigures) (float64, bool) { return f.Split["detection"], f.Split != nil })))
 	loss := most(summarize(r.over(whatKillNode, a.Name, func(f faultFigures) (float64, bool) {
 		if f.Loss == nil || !f.Loss.complete() || f.Corosync == nil {
 			return 0, false
@@ -142,8 +144,9 @@ func (r *report) gapBudgets(a agent) []budget {
 		more = dirty.Median - clean.Median
 	}
 	return append(all,
-		r.all(judged(fmt.Sprintf("postmaster killed: interval of the monitor + crash recovery + %.1f s at most", crashSlack),
-			a, crash, crash <= crashSlack, "%.2f s beside both at most", crash), whatKillPG),
+		r.all(judged(fmt.Sprintf("postmaster killed: crash recovery + %.1f s at most", crashSlack),
+			a, crash, crash <= crashSlack, "%.2f s beside it at most", crash), whatKillPG),
+		r.all(judged("postmaster killed: acted on within 50 ms", a, known, known <= 0.05, "%.0f ms at most", known*1000), whatKillPG),
 		r.all(judged(fmt.Sprintf("node lost: token + consensus + fencing + %.1f s at most", lossSlack), a, loss, loss <= lossSlack,
 			"%.2f s beside these at most", loss), whatKillNode),
 		r.all(judged("node lost with dirty buffers on the voters: within 1 s of the one without", a, more, more <= 1,
@@ -168,6 +171,28 @@ func (r *report) programBudgets(a agent) []budget {
 			n = counts.Median
 		}
 		all = append(all, judged(fmt.Sprintf("%s: %d programs at most", goal.what, goal.released/2), a, n, n <= float64(goal.released/2), "%.0f", n))
+	}
+	return all
+}
+
+// releasedName is what the file of the agent of commit 43b5798 has to be called, to be compared with.
+const releasedName = "released"
+
+// cpuBudgets are half of what the nodes spend with the first release. Unlike a count of programs, that has to be measured on
+// the same machine.
+func (r *report) cpuBudgets(a agent) []budget {
+	var all []budget
+	for _, what := range []string{whatSwitchover, whatKillPG, whatKillNode} {
+		cpu := func(agent string) summary {
+			return summarize(r.over(what, agent, func(f faultFigures) (float64, bool) {
+				if f.Spent == nil {
+					return 0, false
+				}
+				return f.Spent.CPU, true
+			}))
+		}
+		q := ratio(cpu(a.Name), cpu(a.peer(releasedName)))
+		all = append(all, judged(what+": at most half of the first release's CPU", a, q, q <= 0.5, "%.2f", q))
 	}
 	return all
 }

@@ -19,43 +19,48 @@ func verdicts(r *report) map[string]string {
 
 func TestBudgets(t *testing.T) {
 	assert.Equal(t, map[string]string{
-		"healthy monitor, primary: CPU at most 1/20 of PAF's":                         "met: 1/25",
-		"healthy monitor, primary: no forked process":                                 "met: 0",
-		"healthy monitor, primary: peak memory under 25 MB":                           "met: 10.0 MB",
-		"healthy monitor, standby: CPU at most 1/20 of PAF's":                         "not measured: -",
-		"healthy monitor, standby: no forked process":                                 "not measured: -",
-		"healthy monitor, standby: peak memory under 25 MB":                           "not measured: -",
-		"a monitor every second under 1 % of a core: the agent's own":                 "met: 0.40 %",
-		"the same with what Pacemaker and PostgreSQL do for it, an instance":          "met: 0.80 % at most",
-		"switchover: below 1.4 of floor":                                              "not met: 2.00",
-		"switchover-load: below 1.4 of floor":                                         "not measured: -",
-		"switchover: below 0.3 of paf":                                                "met: 0.25",
-		"switchover-load: below 0.3 of paf":                                           "not measured: -",
-		"kill-pg: below 0.2 of paf":                                                   "not measured: -",
-		"kill-pg-dirty: below 0.2 of paf":                                             "not measured: -",
-		"kill-node: below 0.6 of paf":                                                 "met: 0.50",
-		"postmaster killed: interval of the monitor + crash recovery + 1.5 s at most": "met: 1.00 s beside both at most",
-		"node lost: token + consensus + fencing + 0.7 s at most":                      "met: 0.30 s beside these at most",
-		"watching a primary at the recommended interval: CPU below 0.1 of PAF's":      "not measured: -",
-		"node lost with dirty buffers on the voters: within 1 s of the one without":   "not met: +1.50 s, 2048 MB dirty at least",
-		"switchover: 84 programs at most":                                             "not measured: -",
-		"kill-pg: 59 programs at most":                                                "not measured: -",
-		"kill-node: 171 programs at most":                                             "not measured: -",
-		"election of a switchover: less than 50 ms more a node":                       "not met: 50 ms",
-		"election of a kill-node: less than 50 ms more a node":                        "not measured: -",
+		"healthy monitor, primary: CPU at most 1/20 of PAF's":                       "met: 1/25",
+		"healthy monitor, primary: no forked process":                               "met: 0",
+		"healthy monitor, primary: peak memory under 25 MB":                         "met: 10.0 MB",
+		"healthy monitor, standby: CPU at most 1/20 of PAF's":                       "not measured: -",
+		"healthy monitor, standby: no forked process":                               "not measured: -",
+		"healthy monitor, standby: peak memory under 25 MB":                         "not measured: -",
+		"a monitor every second under 1 % of a core: the agent's own":               "met: 0.40 %",
+		"the same with what Pacemaker and PostgreSQL do for it, an instance":        "met: 0.80 % at most",
+		"switchover: below 1.4 of floor":                                            "not met: 2.00",
+		"switchover-load: below 1.4 of floor":                                       "not measured: -",
+		"switchover: below 0.3 of paf":                                              "met: 0.25",
+		"switchover-load: below 0.3 of paf":                                         "not measured: -",
+		"kill-pg: below 0.2 of paf":                                                 "not measured: -",
+		"kill-pg-dirty: below 0.2 of paf":                                           "not measured: -",
+		"kill-node: below 0.6 of paf":                                               "met: 0.50",
+		"postmaster killed: crash recovery + 1.5 s at most":                         "met: 1.00 s beside it at most",
+		"node lost: token + consensus + fencing + 0.7 s at most":                    "met: 0.30 s beside these at most",
+		"watching a primary at the recommended interval: CPU below 0.1 of PAF's":    "not measured: -",
+		"node lost with dirty buffers on the voters: within 1 s of the one without": "not met: +1.50 s, 2048 MB dirty at least",
+		"switchover: 84 programs at most":                                           "not measured: -",
+		"postmaster killed: acted on within 50 ms":                                  "met: 40 ms at most",
+		"switchover: at most half of the first release's CPU":                       "not measured: -",
+		"kill-pg: at most half of the first release's CPU":                          "not measured: -",
+		"kill-node: at most half of the first release's CPU":                        "not measured: -",
+		"kill-pg: 59 programs at most":                                              "not measured: -",
+		"kill-node: 171 programs at most":                                           "not measured: -",
+		"election of a switchover: less than 50 ms more a node":                     "not met: 50 ms",
+		"election of a kill-node: less than 50 ms more a node":                      "not measured: -",
 	}, verdicts(sampleReport()))
 }
 
 // What each fault has to keep is judged by the worst, and the worst is one that was never over.
 func TestBudgetsAreJudgedByTheWorst(t *testing.T) {
 	r := sampleReport()
-	const crash = "postmaster killed: interval of the monitor + crash recovery + 1.5 s at most"
+	const crash = "postmaster killed: crash recovery + 1.5 s at most"
 	r.Faults = append(r.Faults, faultFigures{What: whatKillPG, Agent: "pgsqlms", Gap: 90, Interval: 15, Split: map[string]float64{}})
-	assert.Equal(t, "not met: 1.00 s beside both at most, and 1 without an end", verdicts(r)[crash])
+	assert.Equal(t, "not met: 1.00 s beside it at most, and 1 without an end", verdicts(r)[crash])
 	r.Faults = r.Faults[:len(r.Faults)-1]
-	assert.Equal(t, "met: 1.00 s beside both at most", verdicts(r)[crash])
-	r.Faults = append(r.Faults, faultFigures{What: whatKillPG, Agent: "pgsqlms", Measured: true, Gap: 18, Interval: 15, Split: map[string]float64{}})
-	assert.Equal(t, "not met: 3.00 s beside both at most", verdicts(r)[crash])
+	assert.Equal(t, "met: 1.00 s beside it at most", verdicts(r)[crash])
+	r.Faults = append(r.Faults, faultFigures{What: whatKillPG, Agent: "pgsqlms", Measured: true, Gap: 3, Split: map[string]float64{"detection": 0.06}})
+	assert.Equal(t, "not met: 3.00 s beside it at most", verdicts(r)[crash])
+	assert.Equal(t, "not met: 60 ms at most", verdicts(r)["postmaster killed: acted on within 50 ms"])
 	r.Monitors = append(r.Monitors, monitorFigures{Agent: "pgsqlms", Role: "primary", CPU: 0.004, PeakMB: 25, Forks: 1})
 	assert.Equal(t, "not met: 25.0 MB", verdicts(r)["healthy monitor, primary: peak memory under 25 MB"])
 	assert.Equal(t, "not met: 1", verdicts(r)["healthy monitor, primary: no forked process"])
@@ -94,5 +99,18 @@ func TestTheAddressCountsForTheBudgetOfPrograms(t *testing.T) {
 		r.Faults = append(r.Faults, faultFigures{What: whatKillPG, Agent: "pgsqlms", Measured: true,
 			Spent: &spentFigures{Programs: lab.Executed{"pgsqlms": {"crm_mon": own}, address: {"ip": 22}}}})
 		assert.Equal(t, want, verdicts(r)["kill-pg: 59 programs at most"])
+	}
+}
+
+func TestCPUIsComparedWithTheFirstRelease(t *testing.T) {
+	for cpu, want := range map[float64]string{2: "met: 0.50", 3: "not met: 0.75"} {
+		r := sampleReport()
+		r.Agents = append(r.Agents, agent{Name: releasedName, Path: "/x/released", Settings: recommended})
+		r.Faults = append(r.Faults,
+			faultFigures{What: whatKillPG, Agent: "pgsqlms", Measured: true, Spent: &spentFigures{CPU: cpu}},
+			faultFigures{What: whatKillPG, Agent: releasedName, Measured: true, Transitions: 2, Rounds: 7,
+				Spent: &spentFigures{CPU: 4, Agents: 1, Tasks: 300, Programs: lab.Executed{"pgsqlms": {"crm_mon": 97}, address: {"ip": 22}}}})
+		assert.Equal(t, want, verdicts(r)["kill-pg: at most half of the first release's CPU"])
+		assert.Regexp(t, `kill-pg[ |]+released[ |]+97[ |]+22[ |]+300[ |]+4\.00[ s|]+1\.00[ s|]+2[ |]+7`, r.spentText())
 	}
 }
