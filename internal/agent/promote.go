@@ -58,6 +58,7 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("promote-writes")
 	a.rememberPromotion()
 	a.leaveFork(ctx, p.conn)
+	a.watchPostmaster(ctx)
 	return ocf.Success, nil
 }
 

@@ -182,7 +182,7 @@ func (a *agent) dealWithDeath(ctx context.Context, postmaster *pg.Watched) (rest
 	case way == byStandby:
 		return false, a.handOver(ctx, instance.Clone)
 	}
-	return false, a.reportDeath(ctx)
+	return false, a.reportOrLeave(ctx, state)
 }
 
 // judgeDeath says whether Pacemaker takes the instance for running and is to act on it.
@@ -212,10 +212,25 @@ func (a *agent) restartOrReport(ctx context.Context) (restarted bool, err error)
 func (a *agent) reportIfUnmeant(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), judgeWait)
 	defer cancel()
-	if _, unmeant, err := a.judgeDeath(ctx); !unmeant || a.isTakenOver() {
+	state, unmeant, err := a.judgeDeath(ctx)
+	if !unmeant || a.isTakenOver() {
 		return err
 	}
-	return a.reportDeath(ctx)
+	return a.reportOrLeave(ctx, state)
+}
+
+// reportOrLeave leaves a death to the next monitor if a report, counted twice, would reach migration-threshold one failure
+// too soon. The instance would stay down, and no monitor would run to put the count right.
+func (a *agent) reportOrLeave(ctx context.Context, s crm.State) error {
+	left := s.FailuresLeft(a.req.Instance, a.req.Node())
+	_, err := os.Lstat(a.reportedFile())
+	uncorrected := err == nil // one of the failures counted may be none
+	if left != 2 && (left != 1 || !uncorrected) {
+		return a.reportDeath(ctx)
+	}
+	a.log.Warnf("the postmaster of %s was killed: the next monitor reports it, since migration-threshold is near", a.conf.DataDir)
+	a.correctCount(ctx)
+	return os.WriteFile(a.deathFile(), nil, 0o600) // a monitor does not wait for the watcher any longer
 }
 
 // countPause comes before a restart in place is counted. Clients can write when a standby is connected again, and each

@@ -334,3 +334,18 @@ func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, a.postmasterRuns(), "the demotion of a switchover that was under way leaves it down")
 }
+
+// The first monitor of the new role may be far away.
+func TestRealAPromotionSeesToAWatcher(t *testing.T) {
+	a := realAgent(t, "")
+	a.self = filepath.Join(t.TempDir(), "agent")
+	require.NoError(t, os.WriteFile(a.self, []byte("#!/bin/sh\n: >\"$0.$1\"\n"), 0o700))
+	a.req = ocf.ParseRequest([]string{metadata.Promote}, []string{
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000",
+		"OCF_RESKEY_CRM_meta_notify_unpromoted_uname=b", "OCF_RESKEY_CRM_meta_notify_promote_uname=b",
+	}, time.Now())
+	code, err := a.promote(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, ocf.Success, code)
+	require.Eventually(t, func() bool { _, err := os.Stat(a.self + "." + watchAction); return err == nil }, time.Minute, pollEvery)
+}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/crm"
 )
 
 // The fail count is left alone as long as Pacemaker recovers the instance, and put right once.
@@ -45,6 +47,25 @@ func TestASecondDeathPutsTheFirstOnesCountRight(t *testing.T) {
 	require.Empty(t, cluster.countedOnce)
 	require.NoError(t, a.reportDeath(t.Context()))
 	require.Len(t, cluster.countedOnce, 1)
+}
+
+func TestNoReportThatWouldReachTheThresholdTooSoon(t *testing.T) {
+	for _, c := range []struct {
+		left                  int
+		uncorrected, reported bool
+	}{{3, false, true}, {3, true, true}, {2, false, false}, {2, true, false}, {1, false, true}, {1, true, false}} {
+		a, cluster := newTestAgent(nil)
+		a.runDir = t.TempDir()
+		require.NoError(t, os.WriteFile(a.deathFile(), []byte(restartClaim), 0o600))
+		if c.uncorrected {
+			require.NoError(t, os.WriteFile(a.reportedFile(), []byte("1"), 0o600))
+		}
+		state := crm.State{Counts: []crm.Count{{Resource: a.req.Instance, Node: a.req.Node(), Left: c.left}}}
+		require.NoError(t, a.reportOrLeave(t.Context(), state))
+		require.Equal(t, c.reported, len(cluster.failed) == 1, "%+v", c)
+		require.Equal(t, c.reported, a.isReported(), "%+v", c)
+		require.Equal(t, c.uncorrected, len(cluster.countedOnce) == 1, "%+v", c)
+	}
 }
 
 func TestAWatcherOfAnotherProgramIsToldByItsAge(t *testing.T) {

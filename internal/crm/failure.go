@@ -3,8 +3,38 @@ package crm
 import (
 	"context"
 	"strconv"
+	"strings"
 	"time"
+
+	"github.com/beevik/etree"
 )
+
+// Count is how near a resource on a node is to its migration-threshold.
+type Count struct {
+	Resource string
+	Node     string
+	Left     int // with so many more failures Pacemaker takes it off the node
+}
+
+func (s *State) readCounts(root *etree.Element) {
+	for _, e := range root.FindElements("./node_history/node/resource_history") {
+		if threshold, _ := parseScore(attr(e, "migration-threshold")); threshold > 0 {
+			failures, _ := parseScore(attr(e, "fail-count"))
+			resource, _, _ := strings.Cut(attr(e, "id"), ":")
+			s.Counts = append(s.Counts, Count{Resource: resource, Node: attr(e.Parent(), "name"), Left: threshold - failures})
+		}
+	}
+}
+
+// FailuresLeft is with how many more failures Pacemaker takes a resource off a node; Infinity where it has no threshold.
+func (s State) FailuresLeft(resource, node string) int {
+	for _, c := range s.Counts {
+		if c.Resource == resource && c.Node == node {
+			return c.Left
+		}
+	}
+	return Infinity
+}
 
 // ReportedTask is the task under which Pacemaker remembers a failure that it was told of.
 const ReportedTask = "asyncmon"

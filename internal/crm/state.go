@@ -24,6 +24,7 @@ type State struct {
 	Nodes       []Node
 	Instances   []Instance
 	Failures    []Failure
+	Counts      []Count
 	Fencings    []Fencing
 	Bans        []Ban // of the location constraints with a negative score that are in effect
 }
@@ -212,6 +213,7 @@ func ParseState(text string) (State, error) {
 	for _, e := range root.FindElements("./failures/failure") {
 		s.Failures = append(s.Failures, readFailure(e))
 	}
+	s.readCounts(root)
 	for _, e := range root.FindElements("./fence_history/fence_event") {
 		if attr(e, "action") == "on" { // unfencing: it lets a node use shared storage
 			continue

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -55,12 +56,26 @@ func (c *cluster) obey(node, todo string) {
 	require.Zero(c.t, result.Code, "%s%s", result.Stdout, result.Stderr)
 }
 
+// assertNoticedAfter holds what a check says of a lost node against corosync.conf: three nodes add 650 ms to the token, and the
+// consensus takes 1.2 times as long again.
+func (c *cluster) assertNoticedAfter(node string) {
+	c.t.Helper()
+	token, err := strconv.ParseFloat(strings.TrimSpace(c.run(node, "awk", `$1 == "token:" { print $2 }`, "/etc/corosync/corosync.conf")), 64)
+	require.NoError(c.t, err)
+	var shown struct {
+		Noticed float64 `json:"lost_node_noticed_after"`
+	}
+	require.NoError(c.t, json.Unmarshal([]byte(c.command(node, "check", "--output", "json").Stdout), &shown))
+	assert.InDelta(c.t, (token+650)*2.2/1000, shown.Noticed, 0.01)
+}
+
 // Each trap is found in a running cluster, and what the check says to do about it mends it.
 func TestCheckMends(t *testing.T) {
 	c := begin(t)
 	primary, standby := c.before.primary, c.before.standbys[0]
 	on := c.any()
 	require.Empty(t, c.findings(on))
+	c.assertNoticedAfter(on)
 	c.shell(t, withDBus)
 	clone := lab.CloneResource
 	slot := "select pg_create_physical_replication_slot('unused', true)"

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -48,7 +49,7 @@ func TestStandbyTakesOverFromACrashedPrimary(t *testing.T) {
 	c := begin(t)
 	old := c.before.primary
 	c.sql(old, "checkpoint")
-	c.sql(old, strings.Repeat("select pg_logical_emit_message(false, 'filler', ''), pg_switch_wal();", 15))
+	c.sql(old, "select count(pg_logical_emit_message(true, 'filler', repeat('x', 1 << 20))) from generate_series(1, 220)")
 	end := c.sql(old, "select pg_current_wal_lsn()")
 	c.await("everything replayed", time.Minute, func() error {
 		if n := c.sql(old, "select count(*) from pg_stat_replication where replay_lsn < '"+end+"'"); n != "0" {
@@ -90,4 +91,35 @@ func TestStandbysPostmasterCrashes(t *testing.T) {
 		restarted: []string{standby},
 		failures:  []string{killed(standby, "standby")},
 	})
+}
+
+// Pacemaker 2.1.5 counts a reported failure twice. The second death here would then reach the threshold, and keep the standby down.
+func TestEachDeathCountsOnce(t *testing.T) {
+	c := begin(t)
+	standby := c.before.standbys[0]
+	threshold := []string{"crm_resource", "--meta", "--resource", lab.Resource}
+	c.run(standby, append(threshold, "--set-parameter", "migration-threshold", "--parameter-value", "3")...)
+	c.settled()
+	for range 2 {
+		c.watcher(standby)
+		was := c.sql(standby, "select pg_postmaster_start_time()")
+		require.NoError(t, c.KillPostgres(c.ctx, standby))
+		c.await("a new postmaster", time.Minute, func() error {
+			now, err := c.SQL(c.ctx, standby, "select pg_postmaster_start_time()")
+			if err == nil && now == was {
+				return errors.New("it is the old one")
+			}
+			return err
+		})
+		require.NoError(t, c.WaitWhole(c.ctx))
+	}
+	c.await("a fail count of 2", time.Minute, func() error {
+		xml := c.run(standby, "crm_mon", "--output-as=xml", "--node", standby)
+		if !strings.Contains(xml, `migration-threshold="3" fail-count="2"`) {
+			return errors.New(xml)
+		}
+		return nil
+	})
+	c.run(standby, append(threshold, "--delete-parameter", "migration-threshold")...)
+	c.end(outcome{restarted: []string{standby}, failures: []string{killed(standby, "standby")}})
 }

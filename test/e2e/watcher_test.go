@@ -69,5 +69,13 @@ func TestOneSmallWatcher(t *testing.T) {
 	for _, file := range strings.Fields(of("readlink fd/*")) {
 		assert.Regexp(t, `^(/dev/null|anon_inode:.*|pidfd:.*|/sys/fs/cgroup/.*|/run/resource-agents/.*\.watch)$`, file)
 	}
+
+	c.run(node, "touch", "/usr/lib/ocf/resource.d/heartbeat/pgsqlms")
+	c.await("a new watcher after an upgrade", 5*unpromotedInterval, func() error {
+		if pids := c.watchers(node); len(pids) != 1 || pids[0] == pid {
+			return fmt.Errorf("found %v, expected one other than %s", pids, pid)
+		}
+		return nil
+	})
 	c.end(outcome{})
 }
