@@ -91,7 +91,7 @@ func opensDirectory(fdinfo string) bool {
 	return err == nil && flags&syscall.O_DIRECTORY != 0
 }
 
-// ToReplay is how many bytes of the log pg_wal holds from that file on, to the file in which the log ends.
+// ToReplay is how many bytes of the log pg_wal holds from that file on.
 func (i *Instance) ToReplay(ctx context.Context, file string, segment uint64) (bytes uint64, err error) {
 	t, err := wal.TimelineOfSegment(file)
 	if err != nil || wal.SegmentSuffix(0, segment) == "" {
@@ -100,8 +100,8 @@ func (i *Instance) ToReplay(ctx context.Context, file string, segment uint64) (b
 	high, _ := strconv.ParseUint(file[8:16], 16, 32)
 	low, _ := strconv.ParseUint(file[16:24], 16, 32)
 	start := wal.LSN(high<<32 + low*segment)
-	end, err := i.lastFile(ctx, wal.History{Timeline: t}, start, segment, func(*records, wal.LSN) {})
-	return uint64(end.LSN - start), err
+	_, bytes, err = i.lastFile(ctx, wal.History{Timeline: t}, start, segment)
+	return bytes, err
 }
 
 // Backlog is what a server that crashed has to replay: the bytes from the last checkpoint's redo location on, and
@@ -112,7 +112,7 @@ func (i *Instance) Backlog(ctx context.Context, c ControlData) (end wal.Position
 	}
 	history := i.newestFrom(wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint})
 	before := uint64(c.Redo) % c.Segment
-	end, err = i.lastFile(ctx, history, c.Redo-wal.LSN(before), c.Segment, func(r *records, file wal.LSN) { bytes += r.filled(file) })
+	end, bytes, err = i.lastFile(ctx, history, c.Redo-wal.LSN(before), c.Segment)
 	if err != nil || end.LSN < c.Redo {
 		return wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint}, 0, err
 	}
@@ -134,8 +134,8 @@ func (r *records) filled(file wal.LSN) uint64 {
 }
 
 // lastFile is the end of the last file of the log, given the beginning of one of them. Each file says on its first page
-// where it belongs; those that are there for later use name another place. visit is called for each file of the log.
-func (i *Instance) lastFile(ctx context.Context, h wal.History, start wal.LSN, segment uint64, visit func(*records, wal.LSN)) (end wal.Position, err error) {
+// where it belongs; those that are there for later use name another place. bytes is what the files hold of the log.
+func (i *Instance) lastFile(ctx context.Context, h wal.History, start wal.LSN, segment uint64) (end wal.Position, bytes uint64, err error) {
 	end = wal.Position{Timeline: h.Timeline, LSN: start}
 	err = i.asUser(func() error {
 		files := &logFiles{ctx: ctx, dir: i.path("pg_wal"), segment: segment, history: h}
@@ -145,9 +145,9 @@ func (i *Instance) lastFile(ctx context.Context, h wal.History, start wal.LSN, s
 			if _, _, err := r.header(end.LSN); err != nil {
 				return ctx.Err() // else the log ends before
 			}
-			visit(r, end.LSN)
+			bytes += r.filled(end.LSN)
 			end = wal.Position{Timeline: files.timeline, LSN: end.LSN + wal.LSN(segment)}
 		}
 	})
-	return end, err
+	return end, bytes, err
 }
