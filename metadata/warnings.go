@@ -112,7 +112,7 @@ var warnings = []Warning{
 		"That is quicker than the replay. If this node has diverged then, [rejoin it](cookbook.md#rejoin-a-diverged-node). `dmesg` shows whether memory was short"},
 	{[]string{"the constraint ... could not be removed"},
 		"It ends by itself, and the next start removes it. If the instance stays down, `pgsqlms check` has the command. Look at pacemaker-based"},
-	{[]string{"the postmaster of ... was killed: Pacemaker is told"},
+	{[]string{"the postmaster of ... was killed: Pacemaker is told", "the postmaster of ... was killed: the next monitor reports it"},
 		"Pacemaker recovers the instance, or promotes another node. `dmesg` shows whether the kernel killed it for lack of memory"},
 	{[]string{"the postmaster of ... is gone, waiting for", "...: it is started once more"},
 		"The postmaster was killed: by the kernel for lack of memory (`dmesg`), or by a person"},

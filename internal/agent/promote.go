@@ -45,6 +45,7 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 		return a.promoteAgain(ctx, status)
 	}
 	if err := a.prepare(ctx, status); err != nil {
+		a.correctCount(ctx) // or this failure and one that is counted twice could reach migration-threshold
 		return refuse(err)
 	}
 	failpoint.Hit("promote-decided")

@@ -247,6 +247,7 @@ func (a *agent) countRestart() {
 func (a *agent) countCrash(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, judgeWait)
 	defer cancel()
+	a.correctCount(ctx) // of a death just before, which could not be told from this one afterwards
 	if err := a.crm.CountFailure(ctx, a.req.Node(), a.req.Instance); err != nil {
 		a.log.Infof("Pacemaker does not count that the postmaster was killed: %v", err)
 	}

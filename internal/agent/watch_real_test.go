@@ -349,3 +349,11 @@ func TestRealAPromotionSeesToAWatcher(t *testing.T) {
 	require.Equal(t, ocf.Success, code)
 	require.Eventually(t, func() bool { _, err := os.Stat(a.self + "." + watchAction); return err == nil }, time.Minute, pollEvery)
 }
+
+func TestRealARefusedPromotionPutsTheCountRight(t *testing.T) {
+	a := realAgent(t, "")
+	require.NoError(t, os.WriteFile(a.reportedFile(), []byte("2"), 0o600))
+	_, err := a.promote(t.Context())
+	require.Error(t, err, "Pacemaker has named no voters")
+	require.Equal(t, []int{2}, a.crm.(*fakeCluster).countedOnce)
+}

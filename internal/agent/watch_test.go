@@ -49,6 +49,14 @@ func TestASecondDeathPutsTheFirstOnesCountRight(t *testing.T) {
 	require.Len(t, cluster.countedOnce, 1)
 }
 
+func TestACrashThatIsOnlyCountedPutsTheCountRightFirst(t *testing.T) {
+	a, cluster := newTestAgent(nil)
+	a.runDir = t.TempDir()
+	require.NoError(t, a.reportDeath(t.Context()))
+	a.countCrash(t.Context())
+	require.Len(t, cluster.countedOnce, 1)
+}
+
 func TestNoReportThatWouldReachTheThresholdTooSoon(t *testing.T) {
 	for _, c := range []struct {
 		left                  int
