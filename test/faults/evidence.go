@@ -53,7 +53,7 @@ type Evidence struct {
 	Copies   []Copy             // what the nodes hold that are the primary or stream from it, the primary first
 	Diverged []Divergence       // nodes that could not follow
 	Started  int                // nodes whose Pacemaker had ended for good and was started by hand
-	ToldLate bool               // a node may hear of its own fencing: it was frozen, or boots within a second
+	ToldLate bool               // a node may hear of its own fencing: it was frozen, boots within a second, or the device lied
 	Unread   []string           // why a node that was to be compared was not
 	Whole    time.Duration      // from the end of the injection until all nodes streamed
 	WholeErr string             // what was missing when the wait was over; empty when all is well

@@ -265,6 +265,14 @@ func TestFigureOfPacemakerStartedByHand(t *testing.T) {
 	assert.Equal(t, "all streamed, Pacemaker started by hand on 1", Check(e, a)[4].Figure)
 }
 
+func TestWhoHearsOfItsOwnFencing(t *testing.T) {
+	fencings := []lab.Fencing{{Victim: "n1", Early: true}, {Victim: "n2"}}
+	assert.True(t, hearsOfFencing("n1", fencings, false), "it lived when the device answered")
+	assert.False(t, hearsOfFencing("n2", fencings, false))
+	assert.True(t, hearsOfFencing("n2", fencings, true))
+	assert.False(t, hearsOfFencing("n3", fencings, true), "it was not fenced")
+}
+
 // What is allowed is no breach.
 func TestAllowed(t *testing.T) {
 	for name, change := range map[string]func(*Evidence, *Allowance){

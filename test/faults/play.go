@@ -275,7 +275,7 @@ func (p *Play) served(ctx context.Context) error {
 
 // gather collects the evidence. What cannot be had is missing in it, and the checks say so.
 func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
-	e := Evidence{Mode: p.Mode, Fault: p.fault, Before: p.Primary, VIP: vip, All: all, Diverged: p.diverged, Started: len(p.started), ToldLate: p.toldLate}
+	e := Evidence{Mode: p.Mode, Fault: p.fault, Before: p.Primary, VIP: vip, All: all, Diverged: p.diverged, Started: len(p.started)}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second+replayBound)
 	defer cancel()
 	e.After, _ = p.Lab.Primary(ctx) // without one there is nothing to read either, and that is a breach
@@ -288,12 +288,18 @@ func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
 		e.Unread = []string{"there is no primary"}
 	}
 	e.Fencings = p.fencings()
-	for node := range p.started { // only who was fenced can have been told so late
-		e.ToldLate = e.ToldLate && slices.ContainsFunc(e.Fencings, func(f lab.Fencing) bool { return f.Victim == node })
+	e.ToldLate = true
+	for node := range p.started {
+		e.ToldLate = e.ToldLate && hearsOfFencing(node, e.Fencings, p.toldLate)
 	}
 	e.Logs = p.logs()
 	e.Found = p.found // what comparing has found is among it
 	return e
+}
+
+// hearsOfFencing says whether a node can have been told that it was fenced: it came back soon, or the device answered while it lived.
+func hearsOfFencing(node string, fencings []lab.Fencing, backSoon bool) bool {
+	return slices.ContainsFunc(fencings, func(f lab.Fencing) bool { return f.Victim == node && (backSoon || f.Early) })
 }
 
 // fencings are those since the beginning.
