@@ -153,13 +153,13 @@ func (r *report) gapBudgets(a agent) []budget {
 			"%+.2f s, %.0f MB dirty at least", more, r.leastDirty(a.Name)), whatKillNodeDirty, whatKillNodeClean))
 }
 
-// programBudgets are half of what the agent of commit 43b5798 started here, the address's programs included.
+// programBudgets are half of what the agent of commit 43b5798 started, the address's programs included: medians of three turns.
 func (r *report) programBudgets(a agent) []budget {
 	var all []budget
 	for _, goal := range []struct {
 		what     string
 		released int
-	}{{whatSwitchover, 169}, {whatKillPG, 119}, {whatKillNode, 343}} {
+	}{{whatSwitchover, 165}, {whatKillPG, 117}, {whatKillNode, 150}} {
 		counts := summarize(r.over(goal.what, a.Name, func(f faultFigures) (float64, bool) {
 			if f.Spent == nil {
 				return 0, false

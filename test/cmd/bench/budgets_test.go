@@ -38,13 +38,13 @@ func TestBudgets(t *testing.T) {
 		"node lost: token + consensus + fencing + 0.7 s at most":                    "met: 0.30 s beside these at most",
 		"watching a primary at the recommended interval: CPU below 0.1 of PAF's":    "not measured: -",
 		"node lost with dirty buffers on the voters: within 1 s of the one without": "not met: +1.50 s, 2048 MB dirty at least",
-		"switchover: 84 programs at most":                                           "not measured: -",
+		"switchover: 82 programs at most":                                           "not measured: -",
 		"postmaster killed: acted on within 50 ms":                                  "met: 40 ms at most",
 		"switchover: at most half of the first release's CPU":                       "not measured: -",
 		"kill-pg: at most half of the first release's CPU":                          "not measured: -",
 		"kill-node: at most half of the first release's CPU":                        "not measured: -",
-		"kill-pg: 59 programs at most":                                              "not measured: -",
-		"kill-node: 171 programs at most":                                           "not measured: -",
+		"kill-pg: 58 programs at most":                                              "not measured: -",
+		"kill-node: 75 programs at most":                                            "not measured: -",
 		"election of a switchover: less than 50 ms more a node":                     "not met: 50 ms",
 		"election of a kill-node: less than 50 ms more a node":                      "not measured: -",
 	}, verdicts(sampleReport()))
@@ -94,11 +94,11 @@ func TestTheCoordinatorsShare(t *testing.T) {
 }
 
 func TestTheAddressCountsForTheBudgetOfPrograms(t *testing.T) {
-	for own, want := range map[int]string{37: "met: 59", 38: "not met: 60"} {
+	for own, want := range map[int]string{36: "met: 58", 37: "not met: 59"} {
 		r := sampleReport()
 		r.Faults = append(r.Faults, faultFigures{What: whatKillPG, Agent: "pgsqlms", Measured: true,
 			Spent: &spentFigures{Programs: lab.Executed{"pgsqlms": {"crm_mon": own}, address: {"ip": 22}}}})
-		assert.Equal(t, want, verdicts(r)["kill-pg: 59 programs at most"])
+		assert.Equal(t, want, verdicts(r)["kill-pg: 58 programs at most"])
 	}
 }
 

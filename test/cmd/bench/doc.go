@@ -185,7 +185,8 @@
 //   - cluster: nothing, in between: Pacemaker's own work. By hand: the lab's
 //
 // Beside the parts stands how many transitions Pacemaker calculated from the fault until the gap's end: one more is
-// another look at everything, and often another round of notifications.
+// another look at everything, and often another round of notifications. The rounds are counted from a line that only
+// Pacemaker 2 logs.
 //
 // Pacemaker's log has milliseconds; an agent's first and last milliseconds count as agent, the time that Pacemaker
 // needs to start it too. Patroni has only PostgreSQL's part.
