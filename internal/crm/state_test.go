@@ -80,7 +80,6 @@ func TestParseStateOfTrouble(t *testing.T) {
 	require.False(t, found)
 }
 
-// Unfencing lets a node use shared storage, and ends nothing.
 func TestFailuresLeft(t *testing.T) {
 	require.Equal(t, 5, stateOf(t, "healthy.mon.xml").FailuresLeft("pgsqld", "n1"))
 	require.Equal(t, 4, stateOf(t, "killpg.mon.xml").FailuresLeft("pgsqld", "n1"))
@@ -88,6 +87,7 @@ func TestFailuresLeft(t *testing.T) {
 	require.Equal(t, Infinity, stateOf(t, "killpg.mon.xml").FailuresLeft("pgsqld", "n4"))
 }
 
+// Unfencing lets a node use shared storage, and ends nothing.
 func TestUnfencingIsNoFencing(t *testing.T) {
 	s, err := ParseState(`<pacemaker-result><fence_history>
 		<fence_event action="on" target="n1" status="success" completed="2026-11-21 14:04:52Z"/>

@@ -160,12 +160,7 @@ func (r *report) programBudgets(a agent) []budget {
 		what     string
 		released int
 	}{{whatSwitchover, 165}, {whatKillPG, 117}, {whatKillNode, 150}} {
-		counts := summarize(r.over(goal.what, a.Name, func(f faultFigures) (float64, bool) {
-			if f.Spent == nil {
-				return 0, false
-			}
-			return float64(f.Spent.others() + f.Spent.programs(address)), true
-		}))
+		counts := r.spent(goal.what, a.Name, func(f faultFigures) float64 { return float64(f.Spent.others() + f.Spent.programs(address)) })
 		n := math.NaN()
 		if counts.N > 0 {
 			n = counts.Median
@@ -184,12 +179,7 @@ func (r *report) cpuBudgets(a agent) []budget {
 	var all []budget
 	for _, what := range []string{whatSwitchover, whatKillPG, whatKillNode} {
 		cpu := func(agent string) summary {
-			return summarize(r.over(what, agent, func(f faultFigures) (float64, bool) {
-				if f.Spent == nil {
-					return 0, false
-				}
-				return f.Spent.CPU, true
-			}))
+			return r.spent(what, agent, func(f faultFigures) float64 { return f.Spent.CPU })
 		}
 		q := ratio(cpu(a.Name), cpu(a.peer(releasedName)))
 		all = append(all, judged(what+": at most half of the first release's CPU", a, q, q <= 0.5, "%.2f", q))

@@ -2,6 +2,16 @@ package main
 
 import "pgsqlms/test/scenario"
 
+// spent sums up a figure of those faults of a kind for which it is known what they cost.
+func (r *report) spent(what, agent string, of func(faultFigures) float64) summary {
+	return summarize(r.over(what, agent, func(f faultFigures) (float64, bool) {
+		if f.Spent == nil {
+			return 0, false
+		}
+		return of(f), true
+	}))
+}
+
 // spentText tells what each fault cost the nodes, as medians. These figures hardly depend on the machine.
 func (r *report) spentText() string {
 	kinds := []func(faultFigures) float64{
@@ -18,13 +28,7 @@ func (r *report) spentText() string {
 		for _, a := range r.Agents {
 			medians := make([]float64, 0, len(kinds))
 			for _, kind := range kinds {
-				s := summarize(r.over(what, a.Name, func(f faultFigures) (float64, bool) {
-					if f.Spent == nil {
-						return 0, false
-					}
-					return kind(f), true
-				}))
-				if s.N > 0 {
+				if s := r.spent(what, a.Name, kind); s.N > 0 {
 					medians = append(medians, s.Median)
 				}
 			}
