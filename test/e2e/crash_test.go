@@ -102,15 +102,9 @@ func TestEachDeathCountsOnce(t *testing.T) {
 	c.settled()
 	for range 2 {
 		c.watcher(standby)
-		was := c.sql(standby, "select pg_postmaster_start_time()")
+		was := c.sql(standby, startedSQL)
 		require.NoError(t, c.KillPostgres(c.ctx, standby))
-		c.await("a new postmaster", time.Minute, func() error {
-			now, err := c.SQL(c.ctx, standby, "select pg_postmaster_start_time()")
-			if err == nil && now == was {
-				return errors.New("it is the old one")
-			}
-			return err
-		})
+		require.NoError(t, c.restartedSince(c.ctx, standby, was, time.Minute))
 		require.NoError(t, c.WaitWhole(c.ctx))
 	}
 	c.await("a fail count of 2", time.Minute, func() error {

@@ -40,14 +40,19 @@ func (c *cluster) killPostgres(node string) step {
 // restartedBy waits until a node's PostgreSQL is another one than at the test's begin, and answers.
 func (c *cluster) restartedBy(node string, bound time.Duration) step {
 	return func(ctx context.Context, _ *scenario.Play) error {
-		return awaitErr(ctx, "PostgreSQL of "+node+" started again", bound, func() error {
-			started, err := c.SQL(ctx, node, startedSQL)
-			if err == nil && started == c.before.started[node] {
-				err = fmt.Errorf("it runs since %s", started)
-			}
-			return err
-		})
+		return c.restartedSince(ctx, node, c.before.started[node], bound)
 	}
+}
+
+// restartedSince waits until a node's PostgreSQL answers, and has another start time than that.
+func (c *cluster) restartedSince(ctx context.Context, node, was string, bound time.Duration) error {
+	return awaitErr(ctx, "PostgreSQL of "+node+" started again", bound, func() error {
+		started, err := c.SQL(ctx, node, startedSQL)
+		if err == nil && started == was {
+			err = fmt.Errorf("it runs since %s", started)
+		}
+		return err
+	})
 }
 
 // quiesce stops all writing, until the primary dies, and returns when the standbys that receive have all there is. What a

@@ -70,7 +70,7 @@ func TestOneSmallWatcher(t *testing.T) {
 		assert.Regexp(t, `^(/dev/null|anon_inode:.*|pidfd:.*|/sys/fs/cgroup/.*|/run/resource-agents/.*\.watch)$`, file)
 	}
 
-	c.run(node, "touch", "/usr/lib/ocf/resource.d/heartbeat/pgsqlms")
+	c.run(node, "touch", c.Agent())
 	c.await("a new watcher after an upgrade", 5*unpromotedInterval, func() error {
 		if pids := c.watchers(node); len(pids) != 1 || pids[0] == pid {
 			return fmt.Errorf("found %v, expected one other than %s", pids, pid)
