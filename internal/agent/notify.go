@@ -39,8 +39,8 @@ func idle(r ocf.Request) bool {
 		return false
 	}
 	phase := r.Notify.Phase()
-	if phase == prePromote { // in a switchover nobody votes
-		return r.Notify.Problem() == nil && election.Classify(lists(r.Notify)).Kind == election.Switchover
+	if phase == prePromote { // in a switchover nobody votes; for the stops see noteStops
+		return r.Notify.Problem() == nil && len(r.Notify.Stop) == 0 && election.Classify(lists(r.Notify)).Kind == election.Switchover
 	}
 	if phase == postPromote {
 		return !mayCascade(r)
@@ -150,12 +150,20 @@ func (a *agent) connectToPrimary(ctx context.Context) (*pg.Conn, error) {
 	return conn, nil
 }
 
-// beforePromote is the vote: where this node's WAL ends. The candidate looks whether it
-// should be one. In a switchover it needs the old primary's word only.
+// beforePromote prepares the election. A switchover has none: it needs the old primary's word only.
 func (a *agent) beforePromote(ctx context.Context) error {
 	if err := a.req.Notify.Problem(); err != nil {
 		return err
 	}
+	noted := a.noteStops()
+	if a.transition().Kind == election.Switchover {
+		return noted
+	}
+	return errors.Join(noted, a.castVote(ctx))
+}
+
+// castVote tells where this node's WAL ends. The candidate looks whether it should be one.
+func (a *agent) castVote(ctx context.Context) error {
 	self, t := a.req.Node(), a.transition()
 	if !slices.Contains(t.Voters, self) {
 		return nil

@@ -31,6 +31,7 @@ const (
 func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("promote-begin")
 	defer a.background.Wait()
+	a.completeStops()
 	conn, status, err := a.candidate(ctx)
 	if err != nil {
 		conn = nil

@@ -9,6 +9,13 @@ type Lists struct {
 	Start, Stop, Promote, Demote []string
 }
 
+// Completes says that the other lists are of the same transition, and lack at most some of its stops.
+func (l Lists) Completes(other Lists) bool {
+	return slices.Equal(l.Active, other.Active) && slices.Equal(l.Promoted, other.Promoted) && slices.Equal(l.Start, other.Start) &&
+		slices.Equal(l.Promote, other.Promote) && slices.Equal(l.Demote, other.Demote) &&
+		!slices.ContainsFunc(other.Stop, func(node string) bool { return !slices.Contains(l.Stop, node) })
+}
+
 // Kind says what a promotion comes from.
 type Kind int
 
