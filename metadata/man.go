@@ -100,7 +100,7 @@ func writeOperationsExample(p *page) {
 		}
 	}
 	p.example(lines + "    promotable\n" +
-		"pcs -f pg.xml resource meta pgsqld-clone notify=true\n" +
+		"pcs -f pg.xml resource meta pgsqld-clone notify=true resource-stickiness=2000\n" +
 		"pcs cluster cib-push pg.xml\n")
 }
 

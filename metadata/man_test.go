@@ -19,7 +19,7 @@ func TestAgentManualNamesEverything(t *testing.T) {
 	require.Contains(t, manual, ".SH REPORTING FAULTS\n"+roff(FaultReport)+"\n")
 	require.Contains(t, manual, "    op monitor role=Promoted interval=1s timeout=10s \\e\n")
 	// In one step: without notify the agent refuses to start.
-	require.Contains(t, manual, "    promotable\npcs \\-f pg.xml resource meta pgsqld\\-clone notify=true\npcs cluster cib\\-push pg.xml\n")
+	require.Contains(t, manual, "    promotable\npcs \\-f pg.xml resource meta pgsqld\\-clone notify=true resource\\-stickiness=2000\npcs cluster cib\\-push pg.xml\n")
 	require.Contains(t, manual, "\n/var/log/pgsqlms/RESOURCE.log\n")
 }
 

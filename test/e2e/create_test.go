@@ -27,7 +27,7 @@ const (
         op start timeout=60s op stop timeout=60s op promote timeout=30s op demote timeout=120s \
         op monitor interval=1s timeout=10s role=Promoted op monitor interval=2s timeout=10s role=Unpromoted \
         op notify timeout=60s promotable
-    pcs -f pg.xml resource meta pgsqld-clone notify=true
+    pcs -f pg.xml resource meta pgsqld-clone notify=true resource-stickiness=2000
     pcs -f pg.xml resource create pgsql-ip ocf:heartbeat:IPaddr2 ip=192.0.2.10 cidr_netmask=24 op monitor interval=10s
     pcs -f pg.xml constraint colocation add pgsql-ip with Promoted pgsqld-clone
     pcs -f pg.xml constraint order promote pgsqld-clone then start pgsql-ip symmetrical=false kind=Mandatory
@@ -42,7 +42,7 @@ const (
         op promote timeout=30s interval=0 op demote timeout=120s interval=0 \
         op monitor interval=1s timeout=10s role=Promoted op monitor interval=2s timeout=10s role=Unpromoted \
         op notify timeout=60s interval=0
-    clone pgsqld-clone pgsqld meta promotable=true notify=true
+    clone pgsqld-clone pgsqld meta promotable=true notify=true resource-stickiness=2000
     primitive pgsql-ip IPaddr2 params ip=192.0.2.10 cidr_netmask=24 op monitor interval=10s
     colocation ip-with-primary inf: pgsql-ip pgsqld-clone:Promoted
     order promote-then-ip Mandatory: pgsqld-clone:promote pgsql-ip:start symmetrical=false

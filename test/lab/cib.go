@@ -80,8 +80,15 @@ func (c cib) fenceDevice() string {
 		`</primitive>`
 }
 
+// cloneStickiness is that of the quick starts, above any promotion score.
+const cloneStickiness = "2000"
+
 func (c cib) clone() string {
-	meta := merged(map[string]string{"notify": "true", "promotable": "true", "promoted-max": "1"}, c.cfg.CloneMeta)
+	meta := map[string]string{"notify": "true", "promotable": "true", "promoted-max": "1"}
+	if c.cfg.Agent != AgentPAF && c.cfg.Agent != AgentShell { // these are set up as their own documentation says
+		meta["resource-stickiness"] = cloneStickiness
+	}
+	meta = merged(meta, c.cfg.CloneMeta)
 	var ops strings.Builder
 	for _, op := range c.cfg.Ops {
 		op.Role = c.role(op.Role)

@@ -68,7 +68,7 @@ type Config struct {
 
 	Params    map[string]string // of the PostgreSQL resource; added to or replacing the defaults
 	Ops       []Op              // default: RecommendedOps
-	CloneMeta map[string]string // added to notify=true, promotable=true, promoted-max=1
+	CloneMeta map[string]string // added to notify=true, promotable=true, promoted-max=1, and for pgsqlms the quick starts' stickiness
 	RscMeta   map[string]string // resource defaults; default: stickiness 10, migration-threshold 5
 	Props     map[string]string // cluster properties, added to the lab's
 	// NoResources leaves the cluster with a fence device only, so that a test can

@@ -1,0 +1,47 @@
+package lab
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// The published figures are measured in a patient lab. A new user gets them only as long as the quick starts set the same.
+func TestQuickStartsSetWhatIsMeasured(t *testing.T) {
+	c := Config{Agent: "/pgsqlms", Patient: true}.withDefaults()
+	nodes := nodesOf(3)
+	measured := corosyncConf(c, nodes) + pgConf(c, treeFacts{PostgreSQL: 15}, nodes, nodes[0])
+	for _, op := range c.Ops {
+		if op.Name == "monitor" {
+			measured += fmt.Sprintf("op monitor interval=%s timeout=%s role=%s\n", op.Interval, op.Timeout, op.Role)
+		}
+	}
+	for _, name := range []string{"quickstart-debian.md", "quickstart-el.md"} {
+		page, err := os.ReadFile("../../docs/" + name)
+		require.NoError(t, err)
+		assert.Equal(t, timings(measured), timings(string(page)), name)
+		assert.Contains(t, string(page), "pgsqld-clone notify=true resource-stickiness="+cloneStickiness+"\n", name)
+	}
+	assert.Len(t, timings(measured), 5, "the token, two monitors, and two settings of a standby's connection")
+}
+
+var (
+	timing  = regexp.MustCompile(`\b(token\w*|consensus|wal_\w+_(?:timeout|interval)|keepalives_\w+)(?:: | = |=)'?(\w+)`)
+	monitor = regexp.MustCompile(`op monitor interval=\w+ timeout=\w+ role=\w+`)
+)
+
+// timings are the settings in a text that decide how soon a fault is noticed and a standby is back.
+func timings(text string) map[string]bool {
+	found := map[string]bool{}
+	for _, m := range timing.FindAllStringSubmatch(text, -1) {
+		found[m[1]+"="+m[2]] = true
+	}
+	for _, op := range monitor.FindAllString(text, -1) {
+		found[op] = true
+	}
+	return found
+}
