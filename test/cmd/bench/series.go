@@ -132,7 +132,7 @@ func untilDone(ctx context.Context, what []string, onCluster func(left []string)
 	return failed
 }
 
-// withLab does something with a fresh lab, keeps its logs if that fails, and takes it down.
+// withLab does something with a fresh lab, keeps its logs, and takes it down.
 func (s *series) withLab(ctx context.Context, turn int, a agent, config lab.Config, do func(*cluster) error) error {
 	c := &cluster{turn: turn, agent: a, nodes: config.Nodes,
 		say: func(text string) { s.progress(fmt.Sprintf("turn %d of %d, %s: %s", turn+1, s.options.n, a.Name, text)) }}
@@ -154,10 +154,7 @@ func (s *series) withLab(ctx context.Context, turn int, a agent, config lab.Conf
 	if err == nil {
 		err = do(c)
 	}
-	if err != nil {
-		return errors.Join(err, s.keepLogs(c))
-	}
-	return nil
+	return errors.Join(err, s.keepLogs(c))
 }
 
 // replaced brings a lab up. One of that name that is there already was left by a cluster that could not be taken down, of
@@ -203,7 +200,7 @@ func (s *series) describe(ctx context.Context, c *cluster) error {
 	return nil
 }
 
-// keepLogs saves what the nodes logged in a turn that failed.
+// keepLogs saves what the nodes logged, also in a turn that went well: only the logs tell why one was slow.
 func (s *series) keepLogs(c *cluster) error {
 	if s.options.logs == "" {
 		return nil
