@@ -48,7 +48,7 @@ func (r *Result) measure(ctx context.Context, l *lab.Lab) {
 	for _, node := range l.Nodes() {
 		log, until := l.ReadLog(node.Name, pacemakerLog), r.History.Epoch.Add(r.Gap.To)
 		r.Transitions += transitions(log, r.Fault, until)
-		r.Rounds += rounds(log, r.Fault, until)
+		r.Rounds = max(r.Rounds, notifications(log, r.Fault, until))
 	}
 }
 

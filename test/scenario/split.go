@@ -269,22 +269,14 @@ func transitions(log string, since, until time.Time) int {
 	return n
 }
 
-// rounds counts the rounds of notifications: in each, the DC has all nodes run the same one.
-func rounds(log string, since, until time.Time) int {
-	n, last := 0, ""
+// notifications counts those that a node ran, by its Pacemaker's log. An instance that runs throughout gets one in each round.
+func notifications(log string, since, until time.Time) int {
+	n := 0
+	var reader pacemakerlog.Reader
 	for line := range strings.Lines(log) {
-		_, after, found := strings.Cut(line, "Initiating notify operation ")
-		if !found {
-			if strings.Contains(line, "Calculated transition ") {
-				last = ""
-			}
-			continue
-		}
-		if !loggedWithin(line, since, until) {
-			continue
-		}
-		if name, _, _ := strings.Cut(after, " "); name != last {
-			n, last = n+1, name
+		e, found := reader.Read(line)
+		if found && e.Kind == pacemakerlog.Begun && partOf(e.Operation, e.Resource) == "notify" && loggedWithin(line, since, until) {
+			n++
 		}
 	}
 	return n

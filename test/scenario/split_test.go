@@ -146,14 +146,14 @@ Nov 21 08:35:12.000 n1 pacemaker-schedulerd[67] (pcmk__log_transition_summary) 	
 	assert.Equal(t, 2, transitions(log, atSecond(9.5), atSecond(11)))
 }
 
-func TestRounds(t *testing.T) {
-	const log = `Nov 21 08:35:09.000 n1 pacemaker-controld  [68] (execute_rsc_action) 	notice: Initiating notify operation pgsqld_pre_notify_demote_0 on n2 | action 1
-Nov 21 08:35:10.000 n1 pacemaker-controld  [68] (execute_rsc_action) 	notice: Initiating notify operation pgsqld_pre_notify_demote_0 on n2 | action 1
-Nov 21 08:35:10.000 n1 pacemaker-controld  [68] (execute_rsc_action) 	notice: Initiating notify operation pgsqld_pre_notify_demote_0 locally on n1 | action 2
-Nov 21 08:35:10.100 n1 pacemaker-controld  [68] (execute_rsc_action) 	notice: Initiating demote operation pgsqld_demote_0 locally on n1 | action 3
-Nov 21 08:35:10.200 n1 pacemaker-controld  [68] (execute_rsc_action) 	notice: Initiating notify operation pgsqld_post_notify_demote_0 on n2 | action 4
-Nov 21 08:35:10.300 n1 pacemaker-schedulerd[67] (pcmk__log_transition_summary) 	notice: Calculated transition 8, saving inputs in /var/lib/pacemaker/pengine/pe-input-8.bz2
-Nov 21 08:35:10.400 n1 pacemaker-controld  [68] (execute_rsc_action) 	notice: Initiating notify operation pgsqld_post_notify_demote_0 on n2 | action 4
+func TestNotifications(t *testing.T) {
+	const log = `Nov 21 08:35:09.000 n1 pacemaker-controld  [68] (do_lrm_rsc_op) 	notice: Requesting local execution of notify operation for pgsqld on n1 | transition_key=1
+Nov 21 08:35:10.000 n1 pacemaker-controld  [68] (do_lrm_rsc_op) 	notice: Requesting local execution of notify operation for pgsqld on n1 | transition_key=1
+Nov 21 08:35:10.050 n1 pacemaker-execd     [65] (log_finished) 	info: pgsqld notify (call 18, PID 572) exited with status 0 (execution time 49ms)
+Nov 21 08:35:10.100 n1 pacemaker-controld  [68] (do_lrm_rsc_op) 	notice: Requesting local execution of demote operation for pgsqld on n1 | transition_key=1
+Nov 21 08:35:10.150 n1 pacemaker-controld  [68] (do_lrm_rsc_op) 	notice: Requesting local execution of notify operation for another on n1 | transition_key=1
+Nov 21 08:35:10.200 n1 pacemaker-controld  [68] (do_lrm_rsc_op) 	notice: Requesting local execution of notify operation for pgsqld on n1 | transition_key=1
+Nov 21 08:35:12.000 n1 pacemaker-controld  [68] (do_lrm_rsc_op) 	notice: Requesting local execution of notify operation for pgsqld on n1 | transition_key=1
 `
-	assert.Equal(t, 3, rounds(log, atSecond(9.5), atSecond(11)))
+	assert.Equal(t, 2, notifications(log, atSecond(9.5), atSecond(11)))
 }

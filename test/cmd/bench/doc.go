@@ -18,7 +18,7 @@
 //   - bin/bench -what growth -n 3 -agents bin/pgsqlms,paf -for 3h: 2, 3, 5, 8 nodes; 50 min an agent
 //
 // -json FILE saves every single figure, -markdown FILE what is printed, -svg FILE a plot of the write gaps, which names
-// the command that made it, -logs DIR the nodes' logs of turns that failed. All are written anew after each figure, in
+// the command that made it, -logs DIR the nodes' logs of every turn. All are written anew after each figure, in
 // one step: a run that is stopped leaves what it has. make bench gives all four, below OUT, a new directory in
 // bench-out unless it is named; with BENCHFLAGS it gives flags on.
 //
@@ -185,8 +185,8 @@
 //   - cluster: nothing, in between: Pacemaker's own work. By hand: the lab's
 //
 // Beside the parts stands how many transitions Pacemaker calculated from the fault until the gap's end: one more is
-// another look at everything, and often another round of notifications. The rounds are counted from a line that only
-// Pacemaker 2 logs.
+// another look at everything, and often another round of notifications. The rounds are the notifications of the node
+// that had most.
 //
 // Pacemaker's log has milliseconds; an agent's first and last milliseconds count as agent, the time that Pacemaker
 // needs to start it too. Patroni has only PostgreSQL's part.
