@@ -83,12 +83,16 @@ func (c cib) fenceDevice() string {
 // cloneStickiness is that of the quick starts, above any promotion score.
 const cloneStickiness = "2000"
 
-func (c cib) clone() string {
-	meta := map[string]string{"notify": "true", "promotable": "true", "promoted-max": "1"}
-	if c.cfg.Agent != AgentPAF && c.cfg.Agent != AgentShell { // these are set up as their own documentation says
-		meta["resource-stickiness"] = cloneStickiness
+// cloneMeta is what the clone has beyond that of any promotable one. Other agents are set up as their own documentation says.
+func (c Config) cloneMeta() map[string]string {
+	if c.Agent == AgentPAF || c.Agent == AgentShell {
+		return c.CloneMeta
 	}
-	meta = merged(meta, c.cfg.CloneMeta)
+	return merged(map[string]string{"resource-stickiness": cloneStickiness}, c.CloneMeta)
+}
+
+func (c cib) clone() string {
+	meta := merged(map[string]string{"notify": "true", "promotable": "true", "promoted-max": "1"}, c.cfg.cloneMeta())
 	var ops strings.Builder
 	for _, op := range c.cfg.Ops {
 		op.Role = c.role(op.Role)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -24,7 +25,7 @@ func TestQuickStartsSetWhatIsMeasured(t *testing.T) {
 		page, err := os.ReadFile("../../docs/" + name)
 		require.NoError(t, err)
 		assert.Equal(t, timings(measured), timings(string(page)), name)
-		assert.Contains(t, string(page), "pgsqld-clone notify=true resource-stickiness="+cloneStickiness+"\n", name)
+		assert.Equal(t, strings.Count(string(page), "notify=true"), strings.Count(string(page), "notify=true resource-stickiness="+cloneStickiness+"\n"), name)
 	}
 	assert.Len(t, timings(measured), 5, "the token, two monitors, and two settings of a standby's connection")
 }

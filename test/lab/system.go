@@ -87,6 +87,9 @@ func (l *Lab) Settings() map[string]string {
 	for _, more := range []map[string]string{c.RscMeta, c.Props, c.Params} {
 		maps.Copy(s, more)
 	}
+	for name, value := range c.cloneMeta() {
+		s[name+" of the clone"] = value
+	}
 	if c.Agent == AgentShell {
 		for _, name := range []string{"rep_mode", "restart_on_promote", "xlog_check_count"} {
 			s[name] = l.ResourceParams()[name]
