@@ -95,6 +95,8 @@ type agent struct {
 	journal *journal
 	lost    election.Loss // what the election says that this node lacks
 
+	stopsInDoubt bool // more nodes may be stopped than the lists say, see completeStops
+
 	// endsWithShutdown is db's, by itself for the tests of a promotion without one.
 	endsWithShutdown func(context.Context, wal.Position) (bool, error)
 }

@@ -16,6 +16,7 @@ import (
 // cluster a second shutdown, and a crashed one a second crash recovery.
 func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("demote-begin")
+	a.completeStops()
 	if err := a.takeOver(ctx); err != nil {
 		return refuse(reasonAsk.Because(err, a.conf.DataDir))
 	}
@@ -129,8 +130,7 @@ func (a *agent) demoteStopped(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.endOrphans(ctx); err != nil {
 		return refuse(err)
 	}
-	// A transition may be older than the constraint. One with a fencing names only the fenced node as stopped (2.1.5).
-	if a.stoppedNext() || a.isKeptDown() {
+	if a.stoppedNext() || a.isKeptDown() { // a transition may be older than the constraint
 		a.publishStopped(ctx)
 		return ocf.Success, nil
 	}

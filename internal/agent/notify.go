@@ -39,8 +39,9 @@ func idle(r ocf.Request) bool {
 		return false
 	}
 	phase := r.Notify.Phase()
-	if phase == prePromote { // in a switchover nobody votes; for the stops see noteStops
-		return r.Notify.Problem() == nil && len(r.Notify.Stop) == 0 && election.Classify(lists(r.Notify)).Kind == election.Switchover
+	if phase == prePromote { // in a switchover nobody votes
+		notesStops := len(r.Notify.Stop) > 0 && slices.Contains(r.Notify.Promote, r.Node())
+		return r.Notify.Problem() == nil && !notesStops && election.Classify(lists(r.Notify)).Kind == election.Switchover
 	}
 	if phase == postPromote {
 		return !mayCascade(r)
@@ -66,6 +67,7 @@ func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 // beforeDemote is for what a demotion and a promotion would have to wait for, as long as
 // clients can still write.
 func (a *agent) beforeDemote(ctx context.Context) error {
+	noted := a.noteStops(a.req.Notify.Demote)
 	a.findCauseLater(ctx)
 	a.doubtRecordIfOneOfTwo()
 	role := a.keepRole(ctx)
@@ -73,7 +75,7 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 	checkpoint := sideBySide(
 		func() { vote = a.voteForPAF(ctx, a.req.Node()) },
 		func() error { return a.checkpoint(ctx) })
-	return errors.Join(role, vote, checkpoint)
+	return errors.Join(noted, role, vote, checkpoint)
 }
 
 // doubtRecordIfOneOfTwo has the next monitor of a primary that stays, while another one is demoted, look at the record. The CIB may
@@ -155,7 +157,7 @@ func (a *agent) beforePromote(ctx context.Context) error {
 	if err := a.req.Notify.Problem(); err != nil {
 		return err
 	}
-	noted := a.noteStops()
+	noted := a.noteStops(a.req.Notify.Promote)
 	if a.transition().Kind == election.Switchover {
 		return noted
 	}

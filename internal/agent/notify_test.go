@@ -34,6 +34,7 @@ func TestIdleNotifications(t *testing.T) {
 		{"notify", "pre", "promote", true, nil},
 		{"notify", "pre", "promote", false, []string{prefix + "stop_uname=a"}}, // no switchover
 		{"notify", "pre", "promote", false, []string{prefix + "stop_uname=c"}}, // a switchover, and a stop beside it
+		{"notify", "pre", "promote", true, []string{prefix + "stop_uname=d", prefix + "promote_uname=c"}},
 		{"stop", "post", "demote", false, nil},
 	} {
 		assert.Equal(t, c.idle, idle(request(c.action, c.kind, c.operation, c.more...)), "%+v", c)

@@ -260,6 +260,9 @@ func (a *agent) cancel(ctx context.Context, me election.Vote, reason *ocf.Error)
 // mayFollowSilent is for an old primary that published nothing, as PAF does not: its
 // last record was the checkpoint of its shutdown, so the candidate's must be one.
 func (a *agent) mayFollowSilent(ctx context.Context, me election.Vote, old string, silence error) error {
+	if a.stopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
+		return a.cancel(ctx, me, reasonMaybeFenced.Because(silence, old, a.runDir))
+	}
 	complete, err := a.endsWithShutdown(ctx, me.Position)
 	wait, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()

@@ -383,6 +383,11 @@ var (
 		Text: "switchover cancelled: the old primary %s did not say where its WAL ends within %s, and the WAL of this node, up to %s, does not end with a shutdown checkpoint",
 		Help: "look at the log of the old primary's demotion, and at pacemaker-attrd on both nodes",
 	})
+	reasonMaybeFenced = listed(ocf.Reason{
+		Name: "switchover-or-fenced", Code: ocf.ErrGeneric,
+		Text: "switchover cancelled: the old primary %s did not say where its WAL ends, and may have been fenced: found no note of the notification in %s, expected one",
+		Help: "if it is lost, an election follows by itself. See with df whether that directory has room",
+	})
 	reasonRecord = listed(ocf.Reason{
 		Name: "record", Code: ocf.ErrGeneric,
 		Text: "the promotion cannot be written into the cluster's configuration",

@@ -6,34 +6,33 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// In a transition with a fencing, Pacemaker 2.1.5 names one fenced node to promote as the only one that is stopped. Its
-// notifications have them all. If the old primary is left out, its loss looks like a switchover, in which no votes are
-// counted. So the notification before a promotion leaves its lists to the candidate.
+// In a transition with a fencing, Pacemaker 2.1.5 names one fenced node to demote and promote as the only one that is
+// stopped. Its notifications have them all. If the old primary is left out, its loss looks like a switchover, in which no
+// votes are counted. So the notification before such an action leaves its lists to the node that acts.
 
 func (a *agent) stopsFile() file { return file(a.path(".stops")) }
 
-// noteStops is for that notification. It comes before every promotion, so what an earlier one has left is never read.
-func (a *agent) noteStops() error {
+// noteStops is for that notification. acting are the nodes on which the action runs.
+func (a *agent) noteStops(acting []string) error {
 	l := lists(a.req.Notify)
-	if !slices.Contains(l.Promote, a.req.Node()) {
+	if len(l.Stop) == 0 || !slices.Contains(acting, a.req.Node()) {
 		return nil
 	}
-	a.stopsFile().remove()
-	if len(l.Stop) < 2 {
-		return nil
-	}
+	a.stopsFile().remove() // of a transition that was broken off, should there be no room for this one's
 	return a.stopsFile().replace(l)
 }
 
-// completeStops gives a promotion the list of stops that its notification had.
+// completeStops gives an action the list of stops that its notification had.
 func (a *agent) completeStops() {
 	told := lists(a.req.Notify)
 	var noted election.Lists
-	if len(told.Stop) != 1 || a.stopsFile().read(&noted) != nil {
-		return
-	}
+	err := a.stopsFile().read(&noted)
 	a.stopsFile().remove()
-	if noted.Completes(told) {
+	switch {
+	case len(told.Stop) != 1:
+	case err == nil && noted.Completes(told):
 		a.req.Notify.Stop = noted.Stop
+	default:
+		a.stopsInDoubt = true
 	}
 }

@@ -1,7 +1,9 @@
 package agent
 
 import (
+	"context"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -9,43 +11,72 @@ import (
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/wal"
 )
+
+// nextAction gives the agent on b its next action, with lists of Pacemaker's.
+func nextAction(a *agent, action string, lists ...string) {
+	env := []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}
+	for _, list := range append(lists, "active_uname=c a b") {
+		env = append(env, "OCF_RESKEY_CRM_meta_notify_"+list)
+	}
+	a.req = ocf.ParseRequest([]string{action}, env, time.Now())
+}
 
 // The lists are those of Pacemaker 2.1.5 when it fences the primary a and the standby c, and promotes b.
 func TestAPromotionLearnsOfStopsFromItsNotification(t *testing.T) {
-	const prefix = "OCF_RESKEY_CRM_meta_notify_"
+	roles := []string{"promoted_uname=a", "unpromoted_uname=c b", "demote_uname=a", "promote_uname=b"}
 	lost := election.Transition{Kind: election.Handover, Candidate: "b", OldPrimary: "a", Voters: []string{"b"}}
 	moved := election.Transition{Kind: election.Switchover, Candidate: "b", OldPrimary: "a", Voters: []string{"b", "a"}}
 	for name, c := range map[string]struct {
 		notified [][]string // one after the other
 		want     election.Transition
+		doubt    bool
 	}{
-		"both are lost":                 {[][]string{{"stop_uname=c a"}}, lost},
-		"a switchover beside a fencing": {[][]string{{"stop_uname=c"}}, moved},
-		"the same, after one broke off": {[][]string{{"stop_uname=c a"}, {"stop_uname=c"}}, moved},
-		"of another transition":         {[][]string{{"stop_uname=c a", "start_uname=a"}}, moved},
-		"of other stops":                {[][]string{{"stop_uname=d a"}}, moved},
+		"both are lost":                 {[][]string{{"stop_uname=c a"}}, lost, false},
+		"a switchover beside a fencing": {[][]string{{"stop_uname=c"}}, moved, false},
+		"the same, after one broke off": {[][]string{{"stop_uname=c a"}, {"stop_uname=c"}}, moved, false},
+		"of another transition":         {[][]string{{"stop_uname=c a", "start_uname=a"}}, moved, true},
+		"of other stops":                {[][]string{{"stop_uname=d a"}}, moved, true},
+		"no note":                       {nil, moved, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, _ := agentWithoutServer(t)
-			ask := func(action string, more ...string) {
-				env := []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}
-				for _, list := range append(more, "active_uname=c a b", "promoted_uname=a", "unpromoted_uname=c b", "demote_uname=a", "promote_uname=b") {
-					env = append(env, prefix+list)
-				}
-				a.req = ocf.ParseRequest([]string{action}, env, time.Now())
-			}
 			for _, more := range c.notified {
-				ask("notify", append(more, "type=pre", "operation=promote")...)
+				nextAction(a, "notify", append(append(more, roles...), "type=pre", "operation=promote")...)
 				require.False(t, idle(a.req))
 				_, err := a.notify(t.Context())
 				require.NoError(t, err)
 			}
-			ask("promote", "stop_uname=c")
+			nextAction(a, "promote", append(roles, "stop_uname=c")...)
 			_, err := a.promote(t.Context())
 			require.Error(t, err, "there is no PostgreSQL")
 			assert.Equal(t, c.want, a.transition())
+			assert.Equal(t, c.doubt, a.stopsInDoubt)
 			assert.NoFileExists(t, string(a.stopsFile()))
 		})
 	}
+}
+
+// The primary b has crashed while c is fenced. A start would have the clients wait for its replay.
+func TestADemotionLearnsOfItsOwnStopFromItsNotification(t *testing.T) {
+	roles := []string{"promoted_uname=b", "unpromoted_uname=c a", "demote_uname=b", "promote_uname=a"}
+	a, _ := agentWithoutServer(t)
+	nextAction(a, "notify", append(roles, "stop_uname=c b", "type=pre", "operation=demote")...)
+	_, err := a.notify(t.Context())
+	require.NoError(t, err)
+	nextAction(a, "demote", append(roles, "stop_uname=c")...)
+	_, err = a.demote(t.Context())
+	assert.NoError(t, err, "a start would fail: there are no data")
+}
+
+func TestAShutdownCheckpointIsNoProofIfThePrimaryMayBeFenced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, cluster := newTestAgent(map[string]string{})
+		a.endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
+		a.stopsInDoubt = true
+		require.ErrorContains(t, decide(a, switchover), "may have been fenced")
+		cluster.private["a shutdown_lsn-pgsqld"] = "2#500"
+		assert.NoError(t, decide(a, switchover), "its own word is one")
+	})
 }
