@@ -53,6 +53,13 @@ func (a *agent) promised() (p promise, bound bool) {
 	return p, err == nil
 }
 
+// hasJustVoted says that the process of a vote waits for the new primary, and will compare the logs. A monitor that asked, too,
+// would wait for the virtual IP, whose start waits for a notification, which waits for that monitor.
+func (a *agent) hasJustVoted() bool {
+	p, bound := a.promised()
+	return bound && !p.Diverged && p.Renewed == 0 && within(p.Given, promiseFresh)
+}
+
 // stands says whether this node is still bound by the given promise, and not by a later one.
 func (a *agent) stands(given promise) bool {
 	p, bound := a.promised()

@@ -68,6 +68,9 @@ func (a *agent) watch(ctx context.Context, status pg.Status) error {
 		return nil
 	}
 	if waiting.text == "" {
+		if a.hasJustVoted() {
+			return nil
+		}
 		a.remember(func(m *memory) {
 			m.NoPrimaryCount, m.NotStreamingCount = 0, m.NotStreamingCount+1
 			m.countSameReplay(status.Replay)

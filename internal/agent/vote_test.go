@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
 
@@ -185,4 +186,28 @@ func TestThePrimaryThatStaysLooksAtTheRecord(t *testing.T) {
 	record, err := a.recordNow(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, "c", record.Node)
+}
+
+// Until the virtual IP is there the question would be waited out, and Pacemaker starts the address after this monitor only.
+func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
+	for name, c := range map[string]struct {
+		promise promise
+		asks    bool
+	}{
+		"just voted":            {promise{Given: time.Now()}, false},
+		"no primary has come":   {promise{Given: time.Now().Add(-promiseFresh)}, true},
+		"a long promotion":      {promise{Given: time.Now(), Renewed: 1}, true},
+		"it cannot be followed": {promise{Given: time.Now(), Diverged: true}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, cluster := agentWithoutServer(t)
+			a.req = ocf.ParseRequest([]string{"monitor"}, []string{
+				"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=2000"}, time.Now())
+			cluster.scores["c"] = election.ScoreBest
+			a.remember(func(m *memory) { m.NotStreaming = true })
+			require.NoError(t, a.note(c.promise))
+			require.NoError(t, a.watch(t.Context(), pg.Status{InRecovery: true}))
+			assert.Equal(t, c.asks, a.remembered().PrimaryUnreachableCount > 0)
+		})
+	}
 }
