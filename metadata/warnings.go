@@ -147,7 +147,7 @@ var warnings = []Warning{
 	{[]string{"postmaster.pid is left as it is"},
 		"PostgreSQL may refuse to start, and says why in its log"},
 	{[]string{"notification ...: ..."},
-		"The vote or the checkpoint of that phase failed, with the cause behind the colon. What came of it is in the reason of the next failed action"},
+		"The vote, the checkpoint or the note of that phase failed, with the cause behind the colon. What came of it is in the reason of the next failed action"},
 	{[]string{"alert: the cluster's record does not tell of the", "alert: ...; using ..."},
 		"[The hook](alerts.md) was given less, or the default of `hook_timeout`"},
 	{[]string{"promoted by hand: no node was asked whether it holds more WAL"},
