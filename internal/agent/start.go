@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -57,8 +59,29 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 		a.yield(ctx)
 		return ocf.Success, nil
 	}
+	a.askAgain(ctx)
 	a.firstScore(ctx, wasPrimary)
 	return ocf.Success, nil
+}
+
+// askAgain is for an instance whose promotion has failed when no other node had a score. Pacemaker starts it again without
+// promoting it, and looks anew only when something changes. So its score does.
+func (a *agent) askAgain(ctx context.Context) {
+	n, self := a.req.Notify, a.req.Node()
+	if !slices.Contains(n.Promoted, self) || len(n.Promote) > 0 {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	defer cancel()
+	scores, err := a.readScores(ctx, n.Active)
+	own := scores[self]
+	delete(scores, self)
+	if err == nil && own == election.ScorePrimary && !anyPositive(scores) {
+		err = a.crm.SetScore(ctx, self, a.req.Instance, election.ScoreFirstStart)
+	}
+	if err != nil {
+		a.log.Infof("Pacemaker may not try another promotion until the monitors ask for one: %v", err)
+	}
 }
 
 // startRunning is start on an instance that is up: success when it is a standby, and is

@@ -1,0 +1,31 @@
+package agent
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/election"
+)
+
+func TestAStartAfterAFailedPromotionHasPacemakerLookAgain(t *testing.T) {
+	const primary, held = election.ScorePrimary, election.ScoreHeld
+	for name, c := range map[string]struct {
+		lists            []string
+		own, other, want int
+	}{
+		"nobody else has a score":  {[]string{"promoted_uname=b"}, primary, held, election.ScoreFirstStart},
+		"another node has one":     {[]string{"promoted_uname=b"}, primary, election.ScoreBest, primary},
+		"it is promoted again":     {[]string{"promoted_uname=b", "promote_uname=b"}, primary, held, primary},
+		"it was not promoted":      {nil, primary, held, primary},
+		"the election has to wait": {[]string{"promoted_uname=b"}, held, held, held},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, cluster := newTestAgent(map[string]string{})
+			nextAction(a, "start", c.lists...)
+			cluster.scores = map[string]int{"b": c.own, "c": c.other}
+			a.askAgain(t.Context())
+			assert.Equal(t, map[string]int{"b": c.want, "c": c.other}, cluster.scores)
+		})
+	}
+}
