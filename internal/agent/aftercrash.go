@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 
 	"pgsqlms/internal/crm"
@@ -74,9 +73,7 @@ func (a *agent) startsWith() string { return a.conf.BinDir + " " + a.conf.StartO
 
 // nobodyFollowed says that the primary's last monitor found no standby that could be promoted.
 func (s scoreboard) nobodyFollowed(self string) bool {
-	others := maps.Clone(s.Scores)
-	delete(others, self)
-	return len(s.Scores) > 0 && !anyPositive(others)
+	return len(s.Scores) > 0 && !anyPositiveBeside(s.Scores, self)
 }
 
 // standbysSuffice says that the cluster can do without this node, which may come back diverged: the election needs no vote of

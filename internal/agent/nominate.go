@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -95,6 +96,13 @@ func anyPositive(scores map[string]int) bool {
 		}
 	}
 	return false
+}
+
+// anyPositiveBeside says whether another node than this one could be promoted.
+func anyPositiveBeside(scores map[string]int, self string) bool {
+	others := maps.Clone(scores)
+	delete(others, self)
+	return anyPositive(others)
 }
 
 // nominateAmong counts the votes that stand with this node's own, the only one in v.

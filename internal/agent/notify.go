@@ -40,8 +40,7 @@ func idle(r ocf.Request) bool {
 	}
 	phase := r.Notify.Phase()
 	if phase == prePromote { // in a switchover nobody votes
-		notesStops := len(r.Notify.Stop) > 0 && slices.Contains(r.Notify.Promote, r.Node())
-		return r.Notify.Problem() == nil && !notesStops && election.Classify(lists(r.Notify)).Kind == election.Switchover
+		return r.Notify.Problem() == nil && !hasStopsToNote(r, r.Notify.Promote) && election.Classify(lists(r.Notify)).Kind == election.Switchover
 	}
 	if phase == postPromote {
 		return !mayCascade(r)

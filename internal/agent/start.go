@@ -74,9 +74,7 @@ func (a *agent) askAgain(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
 	scores, err := a.readScores(ctx, n.Active)
-	own := scores[self]
-	delete(scores, self)
-	if err == nil && own == election.ScorePrimary && !anyPositive(scores) {
+	if err == nil && scores[self] == election.ScorePrimary && !anyPositiveBeside(scores, self) {
 		err = a.crm.SetScore(ctx, self, a.req.Instance, election.ScoreFirstStart)
 	}
 	if err != nil {

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
 )
 
 // In a transition with a fencing, Pacemaker 2.1.5 names one fenced node to demote and promote as the only one that is
@@ -12,14 +13,18 @@ import (
 
 func (a *agent) stopsFile() file { return file(a.path(".stops")) }
 
-// noteStops is for that notification. acting are the nodes on which the action runs.
+// hasStopsToNote says whether a notification has any for this node. acting are the nodes on which the action runs.
+func hasStopsToNote(r ocf.Request, acting []string) bool {
+	return len(r.Notify.Stop) > 0 && slices.Contains(acting, r.Node())
+}
+
+// noteStops is for that notification.
 func (a *agent) noteStops(acting []string) error {
-	l := lists(a.req.Notify)
-	if len(l.Stop) == 0 || !slices.Contains(acting, a.req.Node()) {
+	if !hasStopsToNote(a.req, acting) {
 		return nil
 	}
 	a.stopsFile().remove() // of a transition that was broken off, should there be no room for this one's
-	return a.stopsFile().replace(l)
+	return a.stopsFile().replace(lists(a.req.Notify))
 }
 
 // completeStops gives an action the list of stops that its notification had.
