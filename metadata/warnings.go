@@ -52,6 +52,8 @@ var warnings = []Warning{
 		"That node took no part in an election, or its vote was not understood. Its own log says why"},
 	{[]string{"PostgreSQL (postmaster ...) runs but did not answer the monitor"},
 		"The cause is at the end of the line. `too many clients`: use a pool or raise `max_connections`. `pg_hba.conf`: it needs `local` and `peer` for `system_user`. No answer in time: load"},
+	{[]string{"PostgreSQL is killed, and these end only when its storage answers"},
+		"The processes are in state D, and can do no harm. [The primary's storage hangs](troubleshooting.md#the-primarys-storage-hangs)"},
 	{[]string{"PostgreSQL (postmaster ...) refuses connections"},
 		"One of its processes crashed, and PostgreSQL recovers by itself. Its log says why"},
 	{[]string{"the WAL receiver was halted for a vote, and no process has woken it", "the WAL receiver goes on at the next monitor only"},

@@ -82,6 +82,7 @@ type agent struct {
 	memory recollection
 
 	wayIn    string   // what is wrong with the way on which the instance is asked; empty for nothing
+	stalled  string   // what is wrong with the primary's storage; empty for nothing
 	replays  bool     // the instance that was started lets nobody in yet, and makes progress
 	handover bool     // the start need not wait for the end of the replay, see handsOver
 	environ  []string // of the action

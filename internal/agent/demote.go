@@ -21,6 +21,9 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 		return refuse(reasonAsk.Because(err, a.conf.DataDir))
 	}
 	a.forget()
+	if a.storageHung() {
+		return a.demoteHung(ctx)
+	}
 	processes, err := a.db.Processes()
 	if err != nil {
 		return refuse(reasonAsk.Because(err, a.conf.DataDir))

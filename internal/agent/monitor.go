@@ -24,6 +24,9 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	for _, problem := range a.conf.problems {
 		a.log.Warnf("%s", problem.Error())
 	}
+	if _, remain := a.killedRemain(); remain {
+		return ocf.NotRunning, nil
+	}
 	a.endForgotten(ctx)
 	status, err := a.look(ctx)
 	if err != nil {
@@ -35,6 +38,9 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 			status, err = a.look(ctx)
 		}
 		if err != nil {
+			if hung := a.storageUnheard(ctx, err, found); hung != nil {
+				return refuse(hung)
+			}
 			code, err := a.unheard(ctx, err, found)
 			if code == ocf.NotRunning && a.req.Probe() {
 				a.testify(ctx)
@@ -48,6 +54,9 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 // heard is for an instance that has answered.
 func (a *agent) heard(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	a.answered()
+	if err := a.storageHeard(ctx, status); err != nil {
+		return refuse(err)
+	}
 	if a.req.Recurring() {
 		a.watchPostmaster(ctx)
 		a.storeJournalLater(ctx)
@@ -79,7 +88,7 @@ func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, err
 	}
 	a.noteTouch()
 	a.remember(func(m *memory) { m.AfterCrash, m.StartsWith = a.conf.AfterCrash, a.startsWith() })
-	if time.Since(began) < scoreWait { // otherwise the cluster does not answer
+	if time.Since(began) < scoreWait && a.remembered().Stall.Looks < 2 { // otherwise the cluster or the storage does not answer
 		a.trouble(ctx, "")
 		a.tellVersion(ctx)
 		a.tellNextStart(ctx)

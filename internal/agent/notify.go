@@ -99,7 +99,7 @@ const (
 // shutdown has little left to write. One that took long is followed by another one, as long
 // as half of the action's time is left and another node waits for the role.
 func (a *agent) checkpoint(ctx context.Context) error {
-	if !slices.Contains(a.req.Notify.Demote, a.req.Node()) {
+	if !slices.Contains(a.req.Notify.Demote, a.req.Node()) || a.storageHung() {
 		return nil
 	}
 	conn, err := a.connectToPrimary(ctx)

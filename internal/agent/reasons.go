@@ -260,6 +260,16 @@ var (
 		Text: "PostgreSQL does not answer (postmaster %d, %s)",
 		Help: "Pacemaker recovers it; look for a stopped process, a full disk, or storage that hangs",
 	})
+	reasonStorage = listed(ocf.Reason{
+		Name: "storage-hangs", Code: ocf.ErrArgs,
+		Text: election.StatusStorageHangs.Text(": the primary wrote no WAL for %s while process %d waited for its disk"),
+		Help: repairStorage + "; then crm_resource --cleanup -r RESOURCE --node NODE",
+	})
+	reasonStorageStill = listed(ocf.Reason{
+		Name: "storage-still-hangs", Code: ocf.ErrGeneric,
+		Text: "PostgreSQL is not started while its storage hangs: %s",
+		Help: repairStorage + ", or reboot the node; then crm_resource --cleanup -r RESOURCE --node NODE",
+	})
 	reasonStarting = listed(ocf.Reason{
 		Name: "starting", Code: ocf.ErrGeneric,
 		Text: "PostgreSQL (postmaster %d) still refuses connections after %s",

@@ -171,7 +171,7 @@ func (a *agent) trouble(ctx context.Context, text string) { a.show(ctx, notice{t
 // costs none: the attribute ends with Pacemaker, and what is remembered of it does not.
 func (a *agent) show(ctx context.Context, n notice) {
 	if n.text == "" {
-		n = notice{text: a.wayIn}
+		n = notice{text: cmp.Or(a.stalled, a.wayIn)}
 	}
 	n.subject = cmp.Or(n.subject, n.text)
 	text, m := n.text, a.remembered()

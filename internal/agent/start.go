@@ -20,6 +20,9 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("start-begin")
 	a.recallConstraints(ctx)
 	a.letStart(ctx)
+	if err := a.refuseHung(); err != nil {
+		return refuse(err)
+	}
 	if err := a.validateAll(ctx); err != nil {
 		return refuse(err)
 	}

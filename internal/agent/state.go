@@ -45,6 +45,8 @@ type memory struct {
 	Misses  int `json:"misses,omitempty"`
 	Refused int `json:"refused,omitempty"`
 
+	Stall stall `json:"stall,omitzero"` // of a primary's storage
+
 	// The replay of a server that lets nobody in yet: its file of the log and since when it is at that file;
 	// when a monitor first saw it replay, and how many bytes were left then.
 	Replays         string    `json:"replays,omitempty"`

@@ -21,6 +21,9 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	a.recant(ctx) // the next start would not know of it any more
 	a.forget()
+	if a.storageHung() {
+		return a.stopHung(ctx)
+	}
 	if err := a.shutDown(ctx, stopSteps, a.newFarewell(ctx, a.audience(ctx), false)); err != nil {
 		return refuse(err)
 	}

@@ -33,6 +33,8 @@ var instanceConditions = []Condition{
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusRepair, "", "wait; its log says how far it is")
 		}},
+	{Code: storageHangs, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksMoveFrom,
+		OfNode: func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusStorageHangs, "", "") }},
 	{Code: agentStatus, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusOther, "", "") }},
 	{Code: "stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
@@ -245,10 +247,11 @@ const (
 	ElectionWaits   Code = "election-waits"
 	NoneWithinLimit Code = "none-within-limit"
 	UnderRepair     Code = "under-repair" // without a person
+	storageHangs    Code = "storage-hangs"
 	agentStatus     Code = "agent-status"
 )
 
-var agentCodes = []Code{Diverged, ElectionWaits, NoneWithinLimit, UnderRepair, agentStatus}
+var agentCodes = []Code{Diverged, ElectionWaits, NoneWithinLimit, UnderRepair, storageHangs, agentStatus}
 
 // muchToReplay is, in bytes, one WAL segment as PostgreSQL makes them: replaying it is a matter of a tenth of a second, so
 // less than that is not worth a word.

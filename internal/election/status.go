@@ -13,7 +13,8 @@ const (
 	StatusDiverged        StatusCode = "diverged"
 	StatusWaits           StatusCode = "waits for "                  // an election, for somebody's vote
 	StatusNoneWithinLimit StatusCode = "no standby is within maxlag" // the only one that could be promoted lags more
-	StatusRepair          StatusCode = "under repair"                // without a person, see the parameter repair
+	StatusStorageHangs    StatusCode = "storage hangs"
+	StatusRepair          StatusCode = "under repair" // without a person, see the parameter repair
 )
 
 // Text is a status with this code.
@@ -21,7 +22,7 @@ func (c StatusCode) Text(rest string) string { return string(c) + rest }
 
 // StatusCodeOf reads the code of a status.
 func StatusCodeOf(status string) StatusCode {
-	for _, code := range []StatusCode{StatusDiverged, StatusWaits, StatusNoneWithinLimit, StatusRepair} {
+	for _, code := range []StatusCode{StatusDiverged, StatusWaits, StatusNoneWithinLimit, StatusRepair, StatusStorageHangs} {
 		if strings.HasPrefix(status, string(code)) {
 			return code
 		}

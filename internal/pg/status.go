@@ -14,6 +14,7 @@ type Status struct {
 	// Of a primary.
 	Current                 wal.Position // how far it has written; zero on a standby
 	SynchronousStandbyNames string       // set on a standby too, without effect there
+	Waiters                 []Waiter     // its processes that wait for storage
 
 	// Of a standby. An LSN is nil where the server says NULL.
 	Receive      *wal.LSN  // the last received; a mere segment's start after a restart
@@ -79,13 +80,14 @@ SELECT role.standby,
        receiver.pid,
        receiver.status,
        receiver.received_tli,
-       receiver.latest_end_lsn
+       receiver.latest_end_lsn,
+       CASE WHEN NOT role.standby THEN ` + waitersSQL + ` END
 FROM role LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
 FROM pg_catalog.pg_stat_replication
 ORDER BY application_name, pid`
 
-const statusColumns = 11
+const statusColumns = 12
 
 // Status asks for the whole of it in one round trip.
 func (c *Conn) Status(ctx context.Context) (Status, error) {
@@ -115,6 +117,7 @@ func readStatusTables(self, standbys []row) (s Status, err error) {
 		err = s.readStandbySide(r)
 	} else {
 		s.Current, err = currentPosition(r)
+		s.Waiters = readWaiters(r.text(11))
 	}
 	if err != nil {
 		return Status{}, fmt.Errorf("the server's status: %w", err)

@@ -71,9 +71,9 @@ func (s *server) status() table {
 		if status := s.read("receiver"); status != "" {
 			receiver = []string{"4711", status, strconv.Itoa(s.control.Timeline), received}
 		}
-		return table{append([]string{"t", "", "", s.read("synchronous"), received, s.read("lsn"), "f"}, receiver...)}
+		return table{append([]string{"t", "", "", s.read("synchronous"), received, s.read("lsn"), "f"}, append(receiver, "")...)}
 	}
-	return table{{"f", s.read("lsn"), s.segment(), s.read("synchronous"), "", "", "", "", "", "", ""}}
+	return table{{"f", s.read("lsn"), s.segment(), s.read("synchronous"), "", "", "", "", "", "", "", s.read("waiters")}}
 }
 
 // standbys are pg_stat_replication: lines of name, state, sync_state and how far it has written.
