@@ -85,12 +85,12 @@ linters:
           files: ["**/internal/diagnosis/**", "!$test"]
           deny:
             - pkg: pgsqlms
-              desc: diagnosis uses survey, pg, crm, ocf, election, wal, metadata and console
+              desc: diagnosis uses survey, past, pg, crm, ocf, election, wal, metadata and console
             - pkg: os
               desc: a survey is all that a diagnosis knows
             - pkg: net
               desc: a survey is all that a diagnosis knows
-          allow: [pgsqlms/internal/survey, pgsqlms/internal/pg, pgsqlms/internal/crm, pgsqlms/internal/ocf, pgsqlms/internal/election, pgsqlms/internal/wal, pgsqlms/internal/console, pgsqlms/metadata]
+          allow: [pgsqlms/internal/survey, pgsqlms/internal/past, pgsqlms/internal/pg, pgsqlms/internal/crm, pgsqlms/internal/ocf, pgsqlms/internal/election, pgsqlms/internal/wal, pgsqlms/internal/console, pgsqlms/metadata]
         survey:
           list-mode: lax
           files: ["**/internal/survey/**", "!$test"]

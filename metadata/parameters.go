@@ -150,7 +150,8 @@ var parameters = []Parameter{
 		Long: `A standby that holds WAL which the primary does not have, or lacks WAL that the primary has removed, can never follow ` +
 			`again. With off, it waits for pgsqlms rejoin. rewind: the agent runs pg_rewind as that command does. copy: also pg_basebackup, ` +
 			`if pg_rewind cannot help. It repairs one node of the cluster at a time, and only if there is room for the old data beside the ` +
-			`new ones. repair_attempts limits how often it tries, and repair_keep how many old data directories stay.`,
+			`new ones. It never repairs a node that may hold acknowledged commits, such as a primary that ran without a standby: pgsqlms ` +
+			`status reports that as an error. repair_attempts limits how often it tries, and repair_keep how many old data directories stay.`,
 	},
 	{
 		Name: RepairAttempts, Type: TypeInteger, Default: "3",

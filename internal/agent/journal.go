@@ -121,8 +121,8 @@ func (j *journal) nominated(node string) {
 	j.tell(func(e *past.Entry) { e.Nominated = node })
 }
 
-func (j *journal) diverged(d pg.Divergence) {
-	j.tell(func(e *past.Entry) { e.Diverged = &past.Divergence{Left: d.Left, Bytes: d.Bytes} })
+func (j *journal) diverged(d past.Divergence) {
+	j.tell(func(e *past.Entry) { e.Diverged = &d })
 }
 
 // record keeps the cluster's record where it tells of a promotion that the one before does
@@ -152,18 +152,33 @@ func (a *agent) tellOutcome(o election.Outcome) {
 	a.lost = election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled}
 }
 
-// tellDiverged has the other nodes know how much this one holds that nobody else has.
-func (a *agent) tellDiverged(ctx context.Context, d pg.Divergence) {
+// tellDiverged has the other nodes know how much this one holds that nobody else has, and whether it ran without a standby.
+func (a *agent) tellDiverged(ctx context.Context, found pg.Divergence) {
+	d := past.Divergence{Left: found.Left, Bytes: found.Bytes, Alone: a.ranAlone(ctx)}
 	a.journal.diverged(d)
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := a.lastWord(ctx)
 	defer cancel()
 	self, err := a.nodeName(ctx)
+	if err == nil && a.keepsList() { // first: without it the divergence passes for a harmless one
+		err = a.crm.SetPrivate(ctx, self, crm.AloneAttribute(a.req.Instance), d.AloneText())
+	}
 	if err == nil {
-		err = a.crm.SetPrivate(ctx, self, crm.DivergedAttribute(a.req.Instance), past.Divergence{Left: d.Left, Bytes: d.Bytes}.String())
+		err = a.crm.SetPrivate(ctx, self, crm.DivergedAttribute(a.req.Instance), d.String())
 	}
 	if err != nil {
 		a.log.Debugf("the other nodes are not told what was lost: %v", err)
 	}
+}
+
+// ranAlone reads this node's own setting from its files, since a diverged instance may not run.
+func (a *agent) ranAlone(ctx context.Context) past.Alone {
+	if !a.keepsList() {
+		return past.NotAlone
+	}
+	ctx, cancel := a.lastWord(ctx)
+	defer cancel()
+	settings, err := a.db.Settings(ctx, listSetting)
+	return past.AloneBy(settings[listSetting], err)
 }
 
 // noteDown writes an entry where no storage can hold it up. An action is not worth less without it.

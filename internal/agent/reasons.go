@@ -371,7 +371,7 @@ var (
 	reasonDiverged = listed(ocf.Reason{
 		Name: "diverged", Code: ocf.ErrGeneric,
 		Text: election.StatusDiverged.Text(": left timeline %d at %s, %d bytes of WAL beyond it are not the primary's, in %s"),
-		Help: "run pgsqlms rejoin on this node",
+		Help: "run pgsqlms rejoin on this node; first save its rows if pgsqlms status says that it may hold acknowledged commits",
 	})
 	reasonAstray = listed(ocf.Reason{
 		Name: "astray", Code: ocf.ErrGeneric,

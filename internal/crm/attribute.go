@@ -58,3 +58,7 @@ func quotedText(s string) (text, rest string, ok bool) {
 // DivergedAttribute is the private node attribute that says where a node's log left the
 // cluster's, and how much of it nobody else has.
 func DivergedAttribute(resource string) string { return "diverged-" + resource }
+
+// AloneAttribute is the private node attribute that says of a diverged node that it ran without a standby. It is not a
+// part of DivergedAttribute, whose value older versions could not read then.
+func AloneAttribute(resource string) string { return "alone-" + resource }

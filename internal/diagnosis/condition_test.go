@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
@@ -171,6 +172,10 @@ var examples = map[Code]func(*cluster){
 	"node-in-maintenance": func(f *cluster) { f.member("n3", func(n *crm.Node) { n.Maintenance = true }) },
 	"node-leaving":        func(f *cluster) { f.member("n3", func(n *crm.Node) { n.Shutdown = true }) },
 
+	"commits-at-risk": func(f *cluster) {
+		f.tells("diverged: left timeline 2")
+		f.Diverged = map[string]past.Divergence{"n3": {Alone: past.WasAlone}}
+	},
 	"diverged":               func(f *cluster) { f.tells("diverged: left timeline 2") },
 	ElectionWaits:            func(f *cluster) { f.tells("waits for n1") },
 	UnderRepair:              func(f *cluster) { f.tells("under repair since 2026-11-21 14:25:15 UTC (rewind)") },

@@ -17,10 +17,8 @@ import (
 
 // instanceConditions are of the instance on a node. What the agent there says of it goes before what can be seen.
 var instanceConditions = []Condition{
-	{Code: Diverged, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
-		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return v.statusOf(election.StatusDiverged, "", "pgsqlms rejoin, on "+v.Name)
-		}},
+	{Code: Diverged, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).diverged},
+	{Code: commitsAtRisk, Level: LevelError, Shown: InStatus, OfNode: (*Diagnosis).commitsAtRisk},
 	{Code: ElectionWaits, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksFailover,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusWaits, "the election ", "start PostgreSQL on a node that it waits for, with the data it had; the promotion then goes on by itself")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 )
@@ -36,6 +37,9 @@ type Rejoin struct {
 	Keep      bool     `json:"keeps_old_data"`                   //
 	Bytes     uint64   `json:"bytes_to_copy_or_fetch,omitempty"` // about so many
 
+	Risk   past.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be among what would be lost
+	Unseen []string  `json:"-"`                         // nodes that do not stream: if they have diverged, too, most nodes have
+
 	FromBackup    pg.Backup `json:"-"` // where Backup has it from
 	Differs       bool      `json:"-"` // only what differs is restored: the old data become the new ones
 	NoRoom        bool      `json:"-"` // for old and new data side by side
@@ -59,6 +63,7 @@ type Wishes struct {
 // would stream.
 func (j *rejoinJudgement) repair() {
 	j.ailment()
+	j.risk()
 	j.upstreamSlot()
 	j.ownSlots()
 }

@@ -95,6 +95,10 @@ const mostReason = 44
 
 func (p promotionView) lostCell() console.Cell {
 	switch {
+	case p.Risk != "" && p.LostBytes != nil && p.LostOn != "":
+		return console.Cell{Text: console.Bytes(*p.LostBytes) + " of " + console.Clean(p.LostOn) + ", commits at risk", Color: console.Red}
+	case p.Risk != "":
+		return console.Cell{Text: "commits at risk", Color: console.Red}
 	case p.LostBytes != nil && *p.LostBytes == 0:
 		return console.Cell{Text: "nothing"}
 	case p.LostBytes != nil && p.LostOn != "":

@@ -40,7 +40,9 @@ type promotionView struct {
 	Reason    string       `json:"reason,omitempty"`
 	LostBytes *uint64      `json:"wal_lost_bytes"` // of the old primary's log that the new one did not have; null if not known
 	LostOn    string       `json:"wal_lost_on,omitempty"`
-	Settled   bool         `json:"acknowledged_commits_kept"` // false: not known here
+	Settled   bool         `json:"acknowledged_commits_kept"`    // false: not known here
+	Risk      past.Risk    `json:"commits_at_risk,omitempty"`    // why acknowledged commits may be missing
+	RiskOn    string       `json:"commits_at_risk_on,omitempty"` // the node that came back diverged, and may have held them
 	Lineage   bool         `json:"in_the_clusters_history"`
 	Skipped   bool         `json:"skipped,omitempty"` // never begun here: the number was left out, as another node may have begun it
 }
@@ -52,6 +54,7 @@ func historyOf(f survey.Past) historyView {
 	for _, p := range f.Sources().Promotions() {
 		v.Promotions = append(v.Promotions, promotionViewOf(p))
 	}
+	v.addRisks()
 	v.addNotes(f)
 	return v
 }
@@ -59,7 +62,7 @@ func historyOf(f survey.Past) historyView {
 func promotionViewOf(p past.Promotion) promotionView {
 	v := promotionView{
 		At: known(p.Time), AtMost: p.AtMost, From: p.From, To: p.To, Timeline: p.Timeline, Parent: p.Parent.Timeline,
-		LostOn: p.LostOn, Settled: p.Lost.Settled, Lineage: p.Lineage, Skipped: p.Skipped,
+		LostOn: p.LostOn, Settled: p.Lost.Settled, Lineage: p.Lineage, Skipped: p.Skipped, Risk: p.Risk, RiskOn: p.RiskOn,
 	}
 	if p.Skipped {
 		v.Reason = "number left out: another node may have it"
@@ -71,6 +74,15 @@ func promotionViewOf(p past.Promotion) promotionView {
 		v.LostBytes = &p.Lost.Bytes
 	}
 	return v
+}
+
+// addRisks names the promotions that a diverged node contradicts. They are notes, which explain shows, too.
+func (v *historyView) addRisks() {
+	for _, p := range v.Promotions {
+		if p.Risk != "" {
+			v.Notes = append(v.Notes, fmt.Sprintf("timeline %d may lack acknowledged commits that %s had when it came back diverged: %s", p.Timeline, p.RiskOn, p.Risk))
+		}
+	}
 }
 
 func (v *historyView) addNotes(f survey.Past) {
@@ -90,6 +102,9 @@ func (v *historyView) addNotes(f survey.Past) {
 	}
 	if f.FromDisk {
 		add("Pacemaker does not answer on this node: the record is from this node's copy of the CIB in %s, which may be old", crm.CIBFile)
+	}
+	if f.DivergedErr != nil {
+		add("it is not known whether a diverged node contradicts what is shown as lost: %v", f.DivergedErr)
 	}
 	if f.JournalErr != nil {
 		add("the agent's journal on this node cannot be read: %v", f.JournalErr)

@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
@@ -128,6 +129,7 @@ type foundToRepair struct {
 	plan    rejoinPlan
 	wishes  choices
 	journal []past.Entry
+	waited  time.Duration // since the process began
 }
 
 // look plans a rejoin, and judges whether it may be done without a person.
@@ -147,6 +149,7 @@ func (r *repairer) look(ctx context.Context) (found foundToRepair, now repairVer
 	if found.journal, err = past.Read(r.journal, r.recent); err != nil {
 		return found, repairVerdict{why: "the journal, which tells how often it was tried, cannot be read: " + console.FirstLine(err)}
 	}
+	found.waited = r.c.now().Sub(r.began)
 	return found, judgeRepair(allowed, found, r.c.now())
 }
 
@@ -208,8 +211,11 @@ func (r *repairer) noteInCIB(ctx context.Context, found foundToRepair, last past
 
 // giveUp says that a person has to come.
 func (r *repairer) giveUp(ctx context.Context, found foundToRepair, why string) {
-	r.log.Warnf("this node's standby is not repaired without a person: %s", why)
 	r.show(ctx, found, "; not repaired without a person: "+why)
+	if found.plan.Risk != "" {
+		why += ocf.HelpMark + diagnosis.SaveFirst(found.Node)
+	}
+	r.log.Warnf("this node's standby is not repaired without a person: %s", why)
 	r.tell(ctx, found, repairEvent{kind: eventNotRepaired, entry: past.Entry{Time: r.c.now(), Node: found.Node, Text: why, Diverged: found.divergence()}})
 }
 
@@ -221,7 +227,11 @@ func (r *repairer) show(ctx context.Context, found foundToRepair, why string) {
 	if election.StatusCodeOf(base) == election.StatusRepair {
 		base = ""
 	}
-	r.set(ctx, found, strings.TrimPrefix(cmp.Or(found.plan.Ailment, base)+why, "; ")+ocf.HelpMark+"pgsqlms rejoin on this node")
+	todo := "pgsqlms rejoin on this node"
+	if found.plan.Risk != "" {
+		todo = diagnosis.SaveFirst(found.Node)
+	}
+	r.set(ctx, found, strings.TrimPrefix(cmp.Or(found.plan.Ailment, base)+why, "; ")+ocf.HelpMark+todo)
 }
 
 // set gives the node a status, unless that is its last one.

@@ -3,8 +3,10 @@ package operator
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/past"
@@ -15,6 +17,10 @@ import (
 // repairsWithin is the time in which the parameter repair_attempts counts them. Its description names it.
 const repairsWithin = 24 * time.Hour
 
+// unseenWait is how long a repair waits for nodes that may yet be found diverged, as after a loss of power: the time for a
+// server to boot. It ends, because commits may hang until this node streams again.
+const unseenWait = 5 * time.Minute
+
 // repairVerdict is what a look at a node comes to.
 type repairVerdict struct {
 	do   bool   // the data are repaired now
@@ -24,7 +30,7 @@ type repairVerdict struct {
 
 // judgeRepair says whether a node's data may be repaired without a person now.
 func judgeRepair(allowed string, f foundToRepair, now time.Time) repairVerdict {
-	interrupted := interruptedRepair(f.journal)
+	interrupted, commits := interruptedRepair(f.journal), judgeCommits(f)
 	tried, most := past.RepairsSince(f.journal, now.Add(-repairsWithin)), survey.Parameters(f.Resource).RepairAttempts
 	switch {
 	case allowed == metadata.RepairOff, f.plan.Nothing, f.Source != "" && f.Source == f.Node:
@@ -35,8 +41,10 @@ func judgeRepair(allowed string, f foundToRepair, now time.Time) repairVerdict {
 		return repairVerdict{why: refusal(f.plan)}
 	case f.plan.OnlyRelease && !interrupted:
 		return repairVerdict{why: "the constraint of a person's pgsqlms rejoin is there"}
-	case !f.plan.Proved && (!interrupted || f.plan.Way != diagnosis.BySweep):
+	case !isJustified(f.plan, interrupted):
 		return repairVerdict{over: true, why: f.plan.Ailment}
+	case commits.why != "":
+		return commits
 	case allowed == metadata.RepairRewind && f.plan.Way == diagnosis.ByClone:
 		return repairVerdict{over: true, why: "pg_rewind cannot help (" + f.plan.WhyClone + "), and repair=rewind allows nothing else"}
 	case tried >= most:
@@ -46,6 +54,27 @@ func judgeRepair(allowed string, f foundToRepair, now time.Time) repairVerdict {
 		return repairVerdict{why: "a rejoin of " + other + " is under way, or was interrupted"}
 	}
 	return repairVerdict{do: true}
+}
+
+// isJustified says that the data are proved to be diverged or lost, or that only the remains of an interrupted repair are removed.
+func isJustified(p rejoinPlan, interrupted bool) bool {
+	return p.Proved || interrupted && p.Way == diagnosis.BySweep
+}
+
+// judgeCommits keeps a repair from data that may hold acknowledged commits: for good where that is found, and for now
+// where it cannot be told yet. It is zero where it has no objection.
+func judgeCommits(f foundToRepair) repairVerdict {
+	switch {
+	case f.plan.Risk != "" && f.Alone == past.AloneUnknown:
+		return repairVerdict{why: diagnosis.RiskText(f.plan.Risk)}
+	case f.plan.Risk != "":
+		return repairVerdict{over: true, why: diagnosis.RiskText(f.plan.Risk)}
+	case f.DivergedErr != nil:
+		return repairVerdict{why: "it is not known which other nodes have diverged: " + console.FirstLine(f.DivergedErr)}
+	case len(f.plan.Unseen) > 0 && f.waited < unseenWait:
+		return repairVerdict{why: fmt.Sprintf("no standby streams on %s: if the data there have diverged, too, this node may hold acknowledged commits", strings.Join(f.plan.Unseen, ", "))}
+	}
+	return repairVerdict{}
 }
 
 // interruptedRepair says whether the last repair has not come to its end, as after a loss of power.

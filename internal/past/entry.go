@@ -53,4 +53,5 @@ func (e Entry) End() time.Time { return e.Time.Add(e.Took) }
 type Divergence struct {
 	Left  wal.Position `json:"left"`
 	Bytes uint64       `json:"bytes"`
+	Alone Alone        `json:"alone,omitempty"`
 }

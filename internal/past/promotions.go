@@ -21,6 +21,7 @@ type Sources struct {
 	Files    []pg.HistoryFile      // of this node's timelines
 	Journal  []Entry               // of this node, the oldest first
 	Diverged map[string]Divergence // by node, as they say themselves now
+	Servers  []string              // the nodes that run PostgreSQL
 }
 
 // Promotion is a promotion of the resource: a timeline that was begun.
@@ -34,6 +35,8 @@ type Promotion struct {
 	Subject  string // of Cause
 	Lost     election.Loss
 	LostOn   string // the node that came back with what was lost
+	Risk     Risk   // why acknowledged commits may be missing, whatever the record says
+	RiskOn   string // the node that may hold them
 	Lineage  bool   // it is in the cluster's history
 	Skipped  bool   // the number was left out, as another node may have begun it
 }
@@ -69,6 +72,7 @@ func (s Sources) Promotions() []Promotion {
 		p.Lineage = shared && end == p.Parent.End && (lineage.IsAncestor(p.Timeline) || lineage.Timeline == p.Timeline)
 		promotions = append(promotions, *p)
 	}
+	h.doubt(promotions)
 	h.explainLast(promotions)
 	return promotions
 }

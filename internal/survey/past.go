@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,13 +25,19 @@ type Past struct {
 	JournalErr  error
 
 	recentJournal string // the entries that are not stored yet
-
-	Diverged map[string]past.Divergence // by node, as they say themselves
 }
 
 func (f *Past) Sources() past.Sources {
+	s := f.ClusterSources()
+	s.Files, s.Journal = f.Files, f.Journal
+	return s
+}
+
+// ClusterSources are those sources of the past that every node has alike.
+func (s *Survey) ClusterSources() past.Sources {
 	return past.Sources{
-		Node: f.Node, Taken: f.Taken, Resource: f.Resource, State: f.State, CIB: f.CIB, Files: f.Files, Journal: f.Journal, Diverged: f.Diverged,
+		Node: s.Node, Taken: s.Taken, Resource: s.Resource, State: s.State, CIB: s.CIB, Diverged: s.Diverged,
+		Servers: slices.DeleteFunc(s.NodeNames(), func(node string) bool { return s.KeptOffBy(node) != "" }),
 	}
 }
 
@@ -77,8 +84,8 @@ func (s Surveyor) ReadPast(ctx context.Context, found Survey, j Journals) Past {
 	defer cancel()
 	f.ReadFiles(ctx)
 	f.ReadJournal(ctx, &Hanging{}) // it may be on other storage than the data
-	if f.StateErr == nil {
-		f.Diverged = s.askDiverged(ctx, f.Resource.Name)
+	if f.StateErr == nil && f.Diverged == nil {
+		f.Diverged, f.DivergedErr = s.askDiverged(ctx, f.Resource.Name)
 	}
 	return f
 }
@@ -95,16 +102,20 @@ func (f *Past) ReadJournal(ctx context.Context, h *Hanging) {
 	f.Journal, f.JournalErr = within(ctx, h, f.JournalPath, func() ([]past.Entry, error) { return past.Read(f.JournalPath, f.recentJournal) })
 }
 
-// askDiverged asks the nodes whose log left the cluster's how much they hold.
-func (s Surveyor) askDiverged(ctx context.Context, resource string) map[string]past.Divergence {
+// askDiverged asks the nodes whose log left the cluster's how much they hold, and whether they ran without a standby.
+func (s Surveyor) askDiverged(ctx context.Context, resource string) (map[string]past.Divergence, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
 	defer cancel()
+	values, err := s.Cluster.PrivateOfAll(ctx, crm.DivergedAttribute(resource))
+	var alone map[string]string
+	if len(values) > 0 {
+		alone, err = s.Cluster.PrivateOfAll(ctx, crm.AloneAttribute(resource))
+	}
 	found := map[string]past.Divergence{}
-	values, _ := s.Cluster.PrivateOfAll(ctx, crm.DivergedAttribute(resource)) // what nobody tells is not known
 	for node, text := range values {
 		if d, ok := past.ParseDivergence(text); ok {
-			found[node] = d
+			found[node] = d.WithAlone(alone[node])
 		}
 	}
-	return found
+	return found, err
 }

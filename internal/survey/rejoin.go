@@ -10,6 +10,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -23,10 +24,11 @@ type RejoinFacts struct {
 	ProgramsErr error
 	Data        int // of the data
 	DataErr     error
-	Restore     string // restore_command; empty also where it could not be asked for
-	Slot        string // primary_slot_name
-	Archives    bool   // archive_mode is not off
-	SettingsErr error  // of these three
+	Restore     string     // restore_command; empty also where it could not be asked for
+	Slot        string     // primary_slot_name
+	Archives    bool       // archive_mode is not off
+	SettingsErr error      // of these three
+	Alone       past.Alone // by this node's own synchronous_standby_names
 	ToolsErr    error
 
 	DataDirState    pg.DataDirState
@@ -112,10 +114,13 @@ func (f *RejoinFacts) lookAtData(ctx context.Context, i Instance) {
 	f.ToolsErr = i.HasRejoinTools(ctx)
 	bounded, cancel := context.WithTimeout(ctx, dataWait)
 	defer cancel()
-	const restore, slot, archive = "restore_command", "primary_slot_name", "archive_mode"
-	settings, err := i.RejoinSettings(bounded, restore, slot, archive)
+	const restore, slot, archive, list = "restore_command", "primary_slot_name", "archive_mode", "synchronous_standby_names"
+	settings, err := i.RejoinSettings(bounded, restore, slot, archive, list)
 	f.Restore, f.Slot, f.SettingsErr = settings[restore], settings[slot], err
 	f.Archives = err == nil && settings[archive] != "off"
+	if Parameters(f.Resource).Sync != "" {
+		f.Alone = past.AloneBy(settings[list], err)
+	}
 }
 
 // askSource finds a way to the primary: by its node's name, or by the address in

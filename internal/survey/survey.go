@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 )
 
@@ -61,6 +62,9 @@ type Survey struct {
 	Next map[string]pg.NextStart // by node, where it was asked for: what its agent tells of the next start
 
 	ArchiveGaps map[string]string // by node: what the archive lacks, as a primary has told; two names of WAL files
+
+	Diverged    map[string]past.Divergence // by node, as they say themselves, also after a rejoin; nil where they were not asked
+	DivergedErr error
 
 	Votes map[string]string // ballots by node; nil where they were not asked for
 
@@ -125,6 +129,9 @@ func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
 				return s.Cluster.PrivateOfAll(ctx, crm.ArchiveGapAttribute(f.Resource.Name))
 			})
 		})
+	}
+	if f.StateErr == nil && len(f.ClusterSources().DivergedNow()) > 0 {
+		asked.Go(func() { f.Diverged, f.DivergedErr = s.askDiverged(ctx, f.Resource.Name) })
 	}
 	f.askLocal(ctx)
 	f.askNeighbours(ctx)

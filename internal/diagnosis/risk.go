@@ -1,0 +1,73 @@
+package diagnosis
+
+import (
+	"slices"
+
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/past"
+)
+
+// commitsAtRisk is the code of a diverged node that may hold acknowledged commits, see past.Risk.
+const commitsAtRisk Code = "commits-at-risk"
+
+// RiskText says what is found of such a node.
+func RiskText(risk past.Risk) string {
+	return "it may hold acknowledged commits that the primary lacks: " + string(risk)
+}
+
+// SaveFirst is what to do about it.
+func SaveFirst(node string) string {
+	return "save the rows that only " + node + " has (docs/troubleshooting.md#a-diverged-node-may-hold-acknowledged-commits); then pgsqlms rejoin, on " + node
+}
+
+// riskOf is empty for a node that is not diverged.
+func (d *Diagnosis) riskOf(v *Node) past.Risk {
+	if election.StatusCodeOf(v.status) != election.StatusDiverged {
+		return ""
+	}
+	return d.ClusterSources().RiskOf(v.Name)
+}
+
+// diverged advises a rejoin only where nothing speaks against it.
+func (d *Diagnosis) diverged(v *Node) []Case {
+	todo := "pgsqlms rejoin, on " + v.Name
+	switch {
+	case d.riskOf(v) != "":
+		todo = "keep its data until its rows are saved"
+	case d.DivergedErr != nil:
+		todo = "pgsqlms rejoin --dry-run, on " + v.Name + ": it is not known here whether the node may hold acknowledged commits"
+	}
+	return v.statusOf(election.StatusDiverged, "", todo)
+}
+
+func (d *Diagnosis) commitsAtRisk(v *Node) []Case {
+	risk := d.riskOf(v)
+	return reportIf(risk != "", RiskText(risk), "", SaveFirst(v.Name))
+}
+
+// risk warns of commits that new data would take away. It refuses nothing: a person decides.
+func (j *rejoinJudgement) risk() {
+	if j.diverged == nil {
+		return
+	}
+	sources, d := j.Diagnosis.ClusterSources(), past.Divergence{Left: j.diverged.Left, Bytes: j.diverged.Bytes, Alone: j.Alone}
+	if j.Risk = sources.Risk(j.Node, d); j.Risk != "" {
+		j.warn(commitsAtRisk, "commits", j.Node, RiskText(j.Risk), "only WAL that no client was told of", SaveFirst(j.Node))
+		return
+	}
+	if unseen := j.unseen(); sources.AreMost(slices.Concat(sources.CountAsDiverged(j.Node, d), unseen)) {
+		j.Unseen = unseen
+	}
+}
+
+// unseen are the other nodes that may yet be found diverged: they are to run a standby, and none streams there.
+func (j *rejoinJudgement) unseen() (nodes []string) {
+	for n := range j.Nodes {
+		v := &j.Nodes[n]
+		known := v.Name == j.Node || v.Name == j.Source || v.State == StateStreaming || v.State == StateCatchingUp || v.IsDiverged()
+		if !known && !j.meantToStop(v) {
+			nodes = append(nodes, v.Name)
+		}
+	}
+	return nodes
+}

@@ -1,0 +1,148 @@
+package operator
+
+import (
+	"errors"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/past"
+	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
+)
+
+// fork is the cluster in which n1 came back diverged, n3 is the primary and n2 streams.
+type fork struct {
+	record string // after the history
+	n1     past.Divergence
+	n2     bool // has diverged, too
+	others map[string]past.Divergence
+	notes  string // of the repairs of n2
+}
+
+const (
+	settledRecord = " sync=n3:1:n1,n2 past=3:1795271000:n1:n3:fenced:%:?+"
+	forcedRecord  = " sync=n3:1:n1,n2 past=3:1795271000:n1:n3:fenced:%:?-"
+)
+
+var unacknowledged = past.Divergence{Left: at(2, 0x1742228), Bytes: 162472}
+
+func (c fork) found(t *testing.T) (found foundToRepair) {
+	t.Helper()
+	text, err := os.ReadFile("../crm/testdata/diverged.cib.xml")
+	require.NoError(t, err)
+	cib := string(text)
+	replace := func(old, text string) {
+		require.Contains(t, cib, old)
+		cib = strings.Replace(cib, old, text, 1)
+	}
+	replace(" sync=n3:1:n1,n2", c.record)
+	if c.n2 {
+		const score = `<nvpair id="status-2-master-pgsqld"`
+		replace(score, `<nvpair id="x" name="pgsqld-status" value="diverged: left timeline 1"/>`+score)
+	}
+	if c.notes != "" {
+		const set = `<cluster_property_set id="pgsqlms-lineage">`
+		replace(set, set+`<nvpair id="r" name="`+crm.RepairsProperty("pgsqld", "n2")+`" value="`+c.notes+`"/>`)
+	}
+	return toRepair(t, metadata.RepairCopy, func(f *foundToRepair) {
+		f.CIB, err = crm.ParseCIB(cib)
+		require.NoError(t, err)
+		f.Diverged = map[string]past.Divergence{"n1": c.n1}
+		for node, d := range c.others {
+			f.Diverged[node] = d
+		}
+		f.Upstream.Divergence.Left, f.Alone = c.n1.Left, c.n1.Alone
+	})
+}
+
+// Automatic repair, rejoin, status and history agree on whether a diverged node may hold acknowledged commits.
+func TestCommitsAtRisk(t *testing.T) {
+	alone := unacknowledged
+	alone.Alone = past.WasAlone
+	const repaired = "node=n2 time=2020-01-01T12:00:00Z way=rewind ended=true streams=true diverged="
+	for name, c := range map[string]struct {
+		fork
+		risk string
+	}{
+		"settled":                {fork{record: settledRecord, n1: unacknowledged}, ""},
+		"asynchronous":           {fork{record: " sync=n3:0 past=3:1795271000:n1:n3:fenced:%:?-", n1: unacknowledged}, ""},
+		"another, older fork":    {fork{record: settledRecord, n1: unacknowledged, notes: repaired + "1#24387856#8"}, ""},
+		"alone":                  {fork{record: settledRecord, n1: alone}, "it ran without a standby"},
+		"forced":                 {fork{record: forcedRecord, n1: unacknowledged}, "no votes proved that n3 had them all"},
+		"most nodes":             {fork{record: settledRecord, n1: unacknowledged, n2: true}, "2 of the 3 nodes"},
+		"the other was repaired": {fork{record: settledRecord, n1: unacknowledged, notes: repaired + unacknowledged.String()}, "2 of the 3 nodes"},
+		"the other was rejoined": {fork{record: settledRecord, n1: unacknowledged, others: map[string]past.Divergence{"n2": unacknowledged}}, "2 of the 3 nodes"},
+		"the present timeline":   {fork{record: settledRecord, n1: past.Divergence{Left: at(3, 0x1742300), Bytes: 8}}, "the primary has lost WAL"},
+		"before the fork":        {fork{record: settledRecord, n1: past.Divergence{Left: at(2, 0x1742200), Bytes: 8}}, "the primary has lost WAL"},
+		"recovered with less":    {fork{record: " sync=n3:1:n1,n2 past=3:1795271000:n3:n3:recovered:%:0+", n1: unacknowledged}, "promoted again without that WAL"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			found, atRisk := c.found(t), c.risk != ""
+			is := judgeRepair(metadata.RepairCopy, found, found.Taken)
+			assert.Equal(t, [2]bool{!atRisk, atRisk}, [2]bool{is.do, is.over}, is.why)
+			assert.Contains(t, is.why, c.risk)
+
+			assert.False(t, found.plan.Refused)
+			assert.Equal(t, atRisk, slices.ContainsFunc(found.plan.Checks, func(f diagnosis.Finding) bool {
+				return f.Check == "commits" && f.Level == diagnosis.LevelWarning && strings.Contains(f.Found, c.risk)
+			}))
+
+			problems := assess(found.Survey).Problems
+			assert.Equal(t, atRisk, slices.ContainsFunc(problems, func(r remark) bool {
+				return r.Node == "n1" && r.Code == "commits-at-risk" && strings.Contains(r.Text, c.risk)
+			}), "%v", problems)
+			assert.Equal(t, !atRisk, slices.ContainsFunc(problems, func(r remark) bool { return r.ToDo == "pgsqlms rejoin, on n1" }))
+
+			history := historyOf(survey.Past{Survey: found.Survey})
+			last := history.Promotions[len(history.Promotions)-1]
+			contradicted := atRisk && c.n1.Left.Timeline == last.Parent
+			assert.Equal(t, !contradicted && strings.HasSuffix(c.record, "+"), last.Settled)
+			text := history.text(console.Style{Columns: console.LeastColumns})
+			assert.Equal(t, contradicted, strings.Contains(text, "commits at risk"), text)
+			assert.Equal(t, contradicted, strings.Contains(strings.Join(explainAll(survey.Past{Survey: found.Survey}, "", 1).Notes, ""), "may lack acknowledged commits"))
+		})
+	}
+}
+
+// The first node that is found diverged is not repaired while it is open whether most nodes are, and does not wait for ever.
+func TestRepairWaitsForNodesThatMayHaveDiverged(t *testing.T) {
+	found := fork{record: settledRecord, n1: unacknowledged}.found(t)
+	found.Others = map[string]survey.Answer{"n3": primaryAt(at(3, 0x1742340))}
+	found.plan = planRejoin(found.RejoinFacts, found.wishes)
+	is := judgeRepair(metadata.RepairCopy, found, found.Taken)
+	require.Equal(t, repairVerdict{why: is.why}, is)
+	require.Contains(t, is.why, "no standby streams on n2")
+	found.waited = unseenWait
+	require.True(t, judgeRepair(metadata.RepairCopy, found, found.Taken).do)
+}
+
+// What cannot be read is not taken for harmless, and is read again.
+func TestRepairWaitsForWhatIsUnknown(t *testing.T) {
+	unread := unacknowledged
+	unread.Alone = past.AloneBy("", os.ErrPermission)
+	unasked := fork{record: settledRecord, n1: unacknowledged}.found(t)
+	unasked.DivergedErr = errors.New("no answer")
+	for why, found := range map[string]foundToRepair{"cannot be read": fork{record: settledRecord, n1: unread}.found(t), "no answer": unasked} {
+		is := judgeRepair(metadata.RepairCopy, found, found.Taken)
+		require.Equal(t, repairVerdict{why: is.why}, is)
+		require.Contains(t, is.why, why)
+		require.False(t, slices.ContainsFunc(assess(found.Survey).Problems, func(r remark) bool { return r.ToDo == "pgsqlms rejoin, on n1" }), why)
+	}
+}
+
+// That a node ran alone at one fork says nothing of a later one.
+func TestAloneIsOfOneFork(t *testing.T) {
+	alone := unacknowledged
+	alone.Alone = past.WasAlone
+	require.Equal(t, alone, unacknowledged.WithAlone(alone.AloneText()))
+	require.Equal(t, unacknowledged.String(), alone.String(), "what older versions read")
+	require.Empty(t, past.Divergence{Left: at(3, 0x1742228)}.WithAlone(alone.AloneText()).Alone)
+}
