@@ -36,14 +36,15 @@ func (w Wait) IsWALLock() bool { return strings.HasPrefix(string(w), "lwlock/wal
 
 // waitersSQL lists "pid=wait" of the processes that wait for storage:
 //   - any that writes WAL, or waits for the lock to do so. Opening and renaming a segment have no wait event;
-//   - the WAL writer without a wait event, for the same reason;
+//   - the WAL writer, or a transaction that writes, without a wait event, for the same reason;
 //   - a session that writes a data file. If one file system has it all, a session may hang there before it has any WAL to write.
 const waitersSQL = `(
 SELECT pg_catalog.string_agg(pid || '=' || wait, ' ')
-FROM (SELECT pid, backend_type, COALESCE(pg_catalog.lower((wait_event_type || '/' || wait_event) COLLATE "C"), '') AS wait
+FROM (SELECT pid, backend_type, backend_xid,
+             COALESCE(pg_catalog.lower((wait_event_type || '/' || wait_event) COLLATE "C"), '') AS wait
       FROM pg_catalog.pg_stat_get_activity(NULL)) AS process
 WHERE wait IN ('io/walwrite', 'io/walsync', 'io/walinitwrite', 'io/walinitsync', 'lwlock/walwrite', 'lwlock/walwritelock')
-   OR backend_type = 'walwriter' AND wait = ''
+   OR (backend_type = 'walwriter' OR backend_xid IS NOT NULL) AND wait = ''
    OR backend_type = 'client backend' AND wait IN ('io/datafileextend', 'io/datafilewrite', 'io/slruwrite'))`
 
 // mostWaiters is how many are told. Where the storage hangs, any one of them shows it.
@@ -71,13 +72,15 @@ func readWaiters(text string) (found []Waiter) {
 	return found[:min(len(found), mostWaiters)]
 }
 
-// WithSwitches adds to each waiter what the kernel knows of it.
-func (i *Instance) WithSwitches(waiters []Waiter) []Waiter {
-	waiters = slices.Clone(waiters)
-	for n, w := range waiters {
-		waiters[n].Switches = i.scheduling(w.PID).switches
+// WithSwitches adds to each waiter what the kernel knows of it. One that is not known to wait for the WAL counts only in state D.
+func (i *Instance) WithSwitches(waiters []Waiter) (found []Waiter) {
+	for _, w := range waiters {
+		if s := i.scheduling(w.PID); s.blocked || w.Wait.isWALIO() || w.Wait.IsWALLock() {
+			w.Switches = s.switches
+			found = append(found, w)
+		}
 	}
-	return waiters
+	return found
 }
 
 // Blocked is for a server that cannot be asked: its processes in state D, and the Switches of its WAL writer.

@@ -33,7 +33,8 @@ func TestProcessesThatWaitForStorage(t *testing.T) {
 	waiters, walWriter := i.Blocked(Processes{Postmaster: 1, Children: []int{2, 3}})
 	require.Equal(t, []Waiter{{PID: 1, Switches: 11}, {PID: 3, Switches: 31}}, waiters)
 	require.EqualValues(t, 21, walWriter)
-	require.Equal(t, []Waiter{{PID: 2, Switches: 21}, {PID: 4}}, i.WithSwitches([]Waiter{{PID: 2}, {PID: 4}}))
+	require.Equal(t, []Waiter{{PID: 1, Switches: 11}, {PID: 4, Wait: "io/walsync"}},
+		i.WithSwitches([]Waiter{{PID: 1}, {PID: 2}, {PID: 4, Wait: "io/walsync"}}), "2 has no wait event, and is not in state D")
 
 	require.True(t, i.OnlyKilled(Processes{Orphans: []int{1}}))
 	require.False(t, i.OnlyKilled(Processes{SharedMemory: true}), "nothing is known of who uses it")
