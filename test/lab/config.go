@@ -81,6 +81,10 @@ type Config struct {
 	NoSync bool              // fsync=off, for tests that only care about the cluster
 	// HostList leaves the virtual address out. Standbys find the primary by a list of the other nodes.
 	HostList bool
+	// WALVolume puts pg_wal of the first node on a file system of its own, which FreezeVolume can make hang.
+	WALVolume bool
+	// OtherSite adds the machine OtherSite, for a PostgreSQL that is not the cluster's.
+	OtherSite bool
 	// Patient leaves PostgreSQL the time-outs of its connections that it has by itself, but for what the quick starts set.
 	Patient bool
 

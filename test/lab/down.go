@@ -37,6 +37,9 @@ func (l *Lab) remove(ctx context.Context, lock *fileLock) error {
 	if err != nil {
 		return err
 	}
+	if err := volumeOf(l.dir).thaw(); err != nil {
+		return err
+	}
 	// The power switch before the nodes, or it could power one again.
 	for _, c := range []string{filepath.Join(cg, "powerd"), cg} {
 		if err := cgroup(c).remove(ctx); err != nil {
@@ -48,6 +51,9 @@ func (l *Lab) remove(ctx context.Context, lock *fileLock) error {
 	}
 	if err := (network{name}).remove(ctx); err != nil {
 		return fmt.Errorf("network of the lab %s: %w", name, err)
+	}
+	if err := volumeOf(l.dir).unmount(); err != nil {
+		return err
 	}
 	if err := os.RemoveAll(filepath.Join(l.dir, "nodes")); err != nil {
 		return err

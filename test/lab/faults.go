@@ -120,6 +120,27 @@ add rule inet lab input iifname "eth0" numgen random mod 100 < %d drop
 `, percent))
 }
 
+// Separate drops all that passes between a node and some others. With it on each
+// node of one side, the network is split, and clients reach both sides. The
+// filter is gone when the node loses its power, and not before.
+func (l *Lab) Separate(ctx context.Context, node string, from []string) error {
+	var addrs []string
+	for _, name := range from {
+		other, err := l.node(name)
+		if err != nil {
+			return err
+		}
+		addrs = append(addrs, other.Addr)
+	}
+	return l.nft(ctx, node, fmt.Sprintf(`
+add table inet apart
+add chain inet apart input { type filter hook input priority 0; }
+add chain inet apart output { type filter hook output priority 0; }
+add rule inet apart input ip saddr { %[1]s } drop
+add rule inet apart output ip daddr { %[1]s } drop
+`, strings.Join(addrs, ", ")))
+}
+
 // Unblock removes all filters that BlockPort and Lose made on a node.
 func (l *Lab) Unblock(ctx context.Context, node string) error {
 	return l.nft(ctx, node, "add table inet lab\ndelete table inet lab\n")
@@ -333,6 +354,20 @@ func (l *Lab) stopDaemon(ctx context.Context, node, daemon string) error {
 		}
 		return nil
 	})
+}
+
+// KillCorosync kills -9 a node's corosync. Pacemaker ends there, and stops nothing.
+func (l *Lab) KillCorosync(node string) error {
+	all, err := l.processes(node)
+	if err != nil {
+		return err
+	}
+	for _, p := range all {
+		if name, _, _ := strings.Cut(p.title, " "); filepath.Base(name) == "corosync" {
+			return kill(unix.SIGKILL, p)
+		}
+	}
+	return fmt.Errorf("corosync does not run on %s", node)
 }
 
 // StartCluster starts corosync and Pacemaker on a node where they do not run.

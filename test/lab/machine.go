@@ -24,6 +24,7 @@ type machine struct {
 	net    network
 	cgroup cgroup
 	boots  string // what it starts when it starts something, see servicesMain
+	volume volume // empty if it has none
 	// filter sets packet filters in the machine.
 	filter func(ctx context.Context, script string) error
 
@@ -38,7 +39,7 @@ func sharedDir(labDir string) string { return filepath.Join(labDir, "shared") }
 
 func newMachine(labDir string, p plan, n Node) *machine {
 	dir := nodeDir(labDir, n.Name)
-	return &machine{
+	m := &machine{
 		node: n,
 		dir:  dir,
 		root: root{
@@ -61,6 +62,11 @@ func newMachine(labDir string, p plan, n Node) *machine {
 			return (&Lab{dir: labDir, plan: p}).nft(ctx, n.Name, script)
 		},
 	}
+	if p.hasVolume(n) {
+		m.root.Binds = append(m.root.Binds, Bind{Host: string(volumeOf(labDir)), Inside: volumeInNode, Write: true})
+		m.volume = volumeOf(labDir)
+	}
+	return m
 }
 
 const powerDirInNode = "/run/pgsqlms-lab"
@@ -217,6 +223,9 @@ func (m *machine) off(ctx context.Context, linked bool) error {
 // wipe kills what runs and takes the namespace and the cable away, and with
 // them the sockets that would speak up when the port is back.
 func (m *machine) wipe(ctx context.Context) error {
+	if err := m.volume.release(m.cgroup); err != nil {
+		return err
+	}
 	// Removed, not only emptied: a process that is started right in a cgroup which
 	// was once killed is killed as well, by kernels that mistake it for a late fork.
 	if err := m.cgroup.remove(ctx); err != nil {

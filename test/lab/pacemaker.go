@@ -13,8 +13,14 @@ import (
 // pacemaker is a promotable clone in a Pacemaker cluster: the agent under test, or PAF.
 type pacemaker struct{}
 
-func (pacemaker) packages() []string         { return nil }
-func (pacemaker) services(plan, Node) string { return "all" }
+func (pacemaker) packages() []string { return nil }
+
+func (pacemaker) services(_ plan, n Node) string {
+	if n == otherSite {
+		return ""
+	}
+	return "all"
+}
 
 func (pacemaker) steps(l *Lab) []step {
 	return []step{{"corosync", l.startCorosync}, {"pacemaker", l.startPacemaker}, {"resources", l.loadResources}}

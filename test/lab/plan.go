@@ -26,10 +26,14 @@ func (p plan) nodes() []Node { return nodesOf(p.Config.Nodes) }
 
 // machines are all that have power: the nodes, and the host of Patroni's etcd where that is none of them.
 func (p plan) machines() []Node {
+	machines := p.nodes()
 	if p.etcdApart() {
-		return append(p.nodes(), etcdHost)
+		machines = append(machines, etcdHost)
 	}
-	return p.nodes()
+	if p.Config.OtherSite {
+		machines = append(machines, otherSite)
+	}
+	return machines
 }
 
 func planFile(labDir string) string { return filepath.Join(labDir, "lab.json") }

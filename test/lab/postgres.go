@@ -15,12 +15,16 @@ func (l *Lab) setUpPostgres(ctx context.Context) error {
 	if err := l.makePrimary(ctx, nodes[0].Name); err != nil {
 		return err
 	}
-	return l.eachNode(func(n Node) error {
+	err := l.eachNode(func(n Node) error {
 		if n.Name == nodes[0].Name {
 			return nil
 		}
 		return l.makeStandby(ctx, nodes[0].Name, n.Name)
 	})
+	if err != nil || !l.plan.hasVolume(nodes[0]) {
+		return err
+	}
+	return l.moveWALToVolume(ctx, nodes[0].Name)
 }
 
 func (l *Lab) makePrimary(ctx context.Context, node string) error {

@@ -128,6 +128,11 @@ func (l *Lab) startNodes(ctx context.Context) error {
 	if err := cgroup(l.plan.Cgroup).create(); err != nil {
 		return err
 	}
+	if l.plan.Config.WALVolume {
+		if err := volumeOf(l.dir).make(ctx); err != nil {
+			return err
+		}
+	}
 	net := network{l.plan.Config.Name}
 	if err := net.makeSwitch(ctx); err != nil {
 		return err
