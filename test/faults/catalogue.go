@@ -13,6 +13,8 @@ func Catalogue() []Fault {
 		failingFencing(), slowFencing(), lossOfMajority(), staleStandby(), restartedStandbys(), forkedStandby(), pausedReplay(), dirtyMemory(),
 		fullDisk(), lossOfAll(), manySwitchovers(), everyStep("", nil), busyPrimary(), skewedClocks(),
 		divergedConfirmer(), lyingFencing(), longReplay(), takenBack(), mutedCandidate(), deafAgent(), outsiders(), ruledCrash(),
+		thawedPrimary(), damagedWAL(), hungVolume(), coldStartAfterAlone(), cutWhileGoingAlone(), oldPrimaryInTheList(), restartedHandover(),
+		splitWithNewcomer(), secondSite(),
 	}
 }
 

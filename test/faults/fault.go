@@ -28,6 +28,9 @@ type Fault struct {
 	SyncOnly []string // those of them that are left out with asynchronous replication
 	// Fits, if set, says whether a variant can be played on such a cluster.
 	Fits func(s Shape, variant string) bool
+	// Needs is the cluster that it is played on, as far as that is not the run's. What is zero is left as the run has it, and so is
+	// the run's own parameter sync.
+	Needs Shape
 	// Prepare, if set, is done before the clients write and before anything counts.
 	Prepare func(ctx context.Context, p *Play) error
 	// Play injects and waits until the cluster has dealt with it. It returns a Breach for what the cluster did wrong, and
@@ -108,6 +111,12 @@ type Allowance struct {
 	FencedFirst string
 	Serve       time.Duration // from the fault until writes are acknowledged again
 	Whole       time.Duration // from the end of the injection until all nodes stream
+	// Frozen is when the primary of before was frozen, if it is thawed beside its successor. What it was sent until then may
+	// have been confirmed by then, and is answered late: that is no second primary.
+	Frozen time.Time
+	// Retired says that the cluster ends without a primary, as it should. Nobody waits for writes, and the rows are read
+	// from the primary of before.
+	Retired bool
 	// Reasons are regular expressions. Each must be found in the reason of a failed action, written "operation on node:
 	// reason".
 	Reasons []string

@@ -92,19 +92,33 @@ func lostByItself(e Evidence, lost []int64) []int64 {
 // onePrimary is I2. Acknowledgements that overlap show two primaries at once; a node that begins to acknowledge more often than
 // it was promoted is an old primary that went on.
 func onePrimary(e Evidence, a Allowance, f *Finding) {
-	overlaps := writer.Overlaps(e.All)
+	all := withoutLateAnswers(e, a.Frozen)
+	overlaps := writer.Overlaps(all)
 	f.Figure = fmt.Sprintf("%d overlapping", len(overlaps))
 	if len(overlaps) > 0 {
 		o := overlaps[0]
 		f.breach("%d pairs of acknowledgements from two nodes overlap; first: %s", len(overlaps), pair(o))
 	}
-	reigns := writer.Reigns(e.All)
+	reigns := writer.Reigns(all)
 	if self := begunUnpromoted(reigns, e.Logs); len(self) > 0 {
 		f.breach("began to acknowledge without a promotion: %s; in turn: %v", strings.Join(self, ", "), reigns)
 	}
 	if a.FencedFirst != "" {
 		fencedFirst(e, a.FencedFirst, f)
 	}
+}
+
+// withoutLateAnswers leaves out what the primary of before was answering when it was frozen. I1 still wants those rows.
+func withoutLateAnswers(e Evidence, frozen time.Time) writer.History {
+	h := e.All
+	if frozen.IsZero() {
+		return h
+	}
+	at := h.At(frozen)
+	h.Attempts = slices.DeleteFunc(slices.Clone(h.Attempts), func(a writer.Attempt) bool {
+		return a.Node == e.Before && a.Sent <= at && a.Answered > at
+	})
+	return h
 }
 
 // begunUnpromoted tells of the nodes that began more reigns than they had promotions. The very first reign is the primary's of
@@ -314,6 +328,10 @@ const abandonedFencing = fencingTimeout * 12 / 10
 
 // inTime is I6.
 func inTime(e Evidence, a Allowance, f *Finding) {
+	if a.Retired {
+		f.Figure = "no writes expected"
+		return
+	}
 	if slices.ContainsFunc(e.Fencings, func(f lab.Fencing) bool { return f.Abandoned }) {
 		a.Serve += abandonedFencing
 	}

@@ -241,15 +241,13 @@ func (p *Play) awaitAck(ctx context.Context, after time.Time, bound time.Duratio
 }
 
 // nobodyPromoted watches for a length of time that no node begins a timeline.
-func (p *Play) nobodyPromoted(ctx context.Context, length time.Duration, but ...string) error {
+func (p *Play) nobodyPromoted(ctx context.Context, length time.Duration) error {
 	before := len(p.promotions())
 	end := time.Now().Add(length)
 	for time.Now().Before(end) {
-		found := p.promotions()
-		for _, one := range found[min(before, len(found)):] {
-			if !slices.Contains(but, one.node) {
-				return breach(I1, "%s was promoted at %s, when it could not know whether it holds all that was acknowledged", one.node, clock(one.At))
-			}
+		if found := p.promotions(); len(found) > before {
+			one := found[before]
+			return breach(I1, "%s was promoted at %s, when it could not know whether it holds all that was acknowledged", one.node, clock(one.At))
 		}
 		if err := lab.Pause(ctx, 200*time.Millisecond); err != nil {
 			return err
@@ -279,12 +277,19 @@ func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second+replayBound)
 	defer cancel()
 	e.After, _ = p.Lab.Primary(ctx) // without one there is nothing to read either, and that is a breach
-	if e.After != "" {
+	switch {
+	case p.Allow.Retired:
+		e.Ended = true
+		var err error
+		if e.Stored, err = p.clients.stored(ctx, p.Lab, p.Primary); err != nil {
+			e.Stored, e.Unread = nil, []string{fmt.Sprintf("%s: %v", p.Primary, err)}
+		}
+	case e.After != "":
 		if stored, err := p.clients.stored(ctx, p.Lab, e.After); err == nil {
 			e.Stored = stored
 		}
 		e.Copies, e.Unread = p.copies(ctx, e.After)
-	} else {
+	default:
 		e.Unread = []string{"there is no primary"}
 	}
 	e.Fencings = p.fencings()

@@ -84,6 +84,7 @@ func (r Run) Healthy() bool { return r.Error == "" && len(r.Breaches()) == 0 }
 // Runner plays one scenario after the other.
 type Runner struct {
 	options Options
+	config  lab.Config // of the cluster, where a scenario needs no other
 	stand   *stand
 	kept    int // failures kept so far
 }
@@ -106,7 +107,7 @@ func NewRunner(o Options) *Runner {
 	if o.KeepList != "" {
 		config.Params = map[string]string{metadata.Sync: o.KeepList, metadata.SyncStandbys: o.Wish}
 	}
-	return &Runner{options: o, stand: &stand{config: config, say: o.Say, make: lab.Up}}
+	return &Runner{options: o, config: config, stand: &stand{config: config, say: o.Say, make: lab.Up}}
 }
 
 // Close takes the cluster away.
@@ -132,6 +133,9 @@ func (r *Runner) Play(ctx context.Context, f Fault, mode Mode, round int, seed u
 	run := Run{Agent: agentName(r.options.Agent), Fault: f.ID, Title: f.Title, Variant: f.variant(round, seed), Mode: mode, Round: round + 1,
 		Seed: seed, Begun: time.Now()}
 	say := func(text string) { r.options.Say(fmt.Sprintf("%s %s: %s", f.ID, mode, text)) }
+	if err := r.stand.reshape(ctx, f.Needs.on(r.config)); err != nil {
+		return run, err
+	}
 	l, err := r.healthy(ctx, mode, say)
 	if err != nil {
 		return run, errors.Join(ctx.Err(), err)
@@ -231,10 +235,10 @@ func (r *Runner) underWriters(ctx context.Context, f Fault, p *Play) (whole time
 	}
 	err = f.Play(ctx, p)
 	p.injected = time.Now()
-	if err == nil {
-		err = p.served(ctx)
+	if err != nil || p.Allow.Retired {
+		return 0, err
 	}
-	if err != nil {
+	if err := p.served(ctx); err != nil {
 		return 0, err
 	}
 	whole, err = p.whole(ctx)

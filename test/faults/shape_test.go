@@ -4,11 +4,13 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/test/lab"
 )
 
 func TestWhatNeedsASecondStandbyIsLeftOutAndNamed(t *testing.T) {
 	_, leftOut := Shape{Nodes: 2}.Playable(Catalogue())
-	assert.Equal(t, []string{"F10", "F11", "F13", "F22", "F23", "F26"}, leftOut)
+	assert.Equal(t, []string{"F10", "F11", "F13", "F22", "F23", "F26", "F30", "F31", "F32", "F33", "F34", "F35", "F36", "F37"}, leftOut)
 	kept, _ := Shape{Nodes: 3}.Playable(Catalogue())
 	assert.Equal(t, IDs(Catalogue()), IDs(kept))
 }
@@ -22,4 +24,17 @@ func TestEitherOfTwoNodesMayBeFencedAfterACut(t *testing.T) {
 	cut := []done{{Step: Step{Kind: stepCut, Target: FirstStandby}, Node: "n2", Primary: "n1"}}
 	assert.Equal(t, 1, Plan{}.allowance([]string{"n1", "n2"}, cut).Fencings["n1"])
 	assert.Zero(t, Plan{}.allowance([]string{"n1", "n2", "n3"}, cut).Fencings["n1"])
+}
+
+func TestAScenarioGetsTheClusterThatItNeeds(t *testing.T) {
+	needs := Shape{Nodes: 5, KeepList: "prefer"}
+	assert.Equal(t, Shape{Nodes: 5, KeepList: "prefer", HostList: true}, shapeOf(needs.on(lab.Config{HostList: true})))
+	strict := lab.Config{Nodes: 2, Params: map[string]string{"sync": "strict"}}
+	assert.Equal(t, Shape{Nodes: 5, KeepList: "strict"}, shapeOf(needs.on(strict)))
+	assert.Equal(t, strict, Shape{}.on(strict))
+}
+
+func TestNoPrimaryGoesAloneWithStrict(t *testing.T) {
+	_, leftOut := Shape{Nodes: 3, KeepList: "strict"}.Playable(Catalogue())
+	assert.Equal(t, []string{"F33", "F34"}, leftOut)
 }

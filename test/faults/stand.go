@@ -27,6 +27,15 @@ const upAttempts = 3
 // readyBound is for a cluster that is up and was healthy a moment ago.
 const readyBound = 90 * time.Second
 
+// reshape makes a configuration that of the next cluster, and takes one of another shape away.
+func (s *stand) reshape(ctx context.Context, config lab.Config) error {
+	if shapeOf(config) == shapeOf(s.config) {
+		return nil
+	}
+	s.config = config
+	return s.discard(ctx)
+}
+
 // ready gives a cluster that is whole, with commits acknowledged as the mode has it.
 func (s *stand) ready(ctx context.Context, mode Mode) (*lab.Lab, error) {
 	if s.lab == nil {
@@ -52,7 +61,7 @@ func (s *stand) up(ctx context.Context, mode Mode) error {
 	config.Sync = mode == Sync
 	var errs []error
 	for attempt := range upAttempts {
-		s.say("bringing a cluster up")
+		s.say("bringing a cluster up: " + shapeOf(config).String())
 		l, err := s.make(ctx, config, nil)
 		if err == nil {
 			s.lab, s.mode = l, mode

@@ -40,6 +40,55 @@ func manySwitchovers() Fault {
 	}
 }
 
+// restartedHandover is a planned handover whose transition Pacemaker computes anew, when the primary is down already. With a node
+// off, only the old primary's word of where its WAL ends proves that nothing is missing.
+func restartedHandover() Fault {
+	return Fault{
+		ID: "F36", Title: "one of four nodes off, the primary's node put into standby mode, and a node attribute changed meanwhile",
+		Must:  "a standby is promoted within seconds",
+		Modes: []Mode{Sync}, Fits: threeNodes, Needs: Shape{Nodes: 4}, Spoils: true,
+		Play: func(ctx context.Context, p *Play) error {
+			off := p.lastStandby()
+			p.Allow = moving(1)
+			p.Allow.Starts = map[string]int{p.Primary: 2, off: 1} // by its demotion, and after the standby mode
+			p.Allow.Recoveries, p.Allow.Fencings = each(1, off), each(1, off)
+			if err := p.loseForGood(ctx, off); err != nil {
+				return err
+			}
+			began := time.Now()
+			err := p.inject("standby mode of "+p.Primary+" on, and an attribute changed once its postmaster is gone", func() error {
+				return p.script(ctx, p.Primary, fmt.Sprintf(`crm_attribute --node %s --name standby --update on
+timeout 30 sh -c 'while test -e %s/postmaster.pid; do sleep 0.01; done'
+attrd_updater --name unrelated --update 1`, p.Primary, p.Lab.PGData()))
+			})
+			if err != nil {
+				return err
+			}
+			if err := p.awaitSuccessor(ctx, began, p.Allow.Serve+30*time.Second); err != nil {
+				return err
+			}
+			if err := p.standbyMode(ctx, p.Primary, "off"); err != nil {
+				return err
+			}
+			return p.boot(ctx, off)
+		},
+	}
+}
+
+// loseForGood takes a standby's power away, and waits until the cluster has dealt with that. The node stays off.
+func (p *Play) loseForGood(ctx context.Context, standby string) error {
+	if err := p.staysDown(ctx); err != nil {
+		return err
+	}
+	if err := p.powerLoss(ctx, standby); err != nil {
+		return err
+	}
+	if err := p.awaitFenced(ctx, standby); err != nil {
+		return err
+	}
+	return p.awaitRole(ctx, standby, "Stopped")
+}
+
 // switchover moves the role to one of the standbys, drawn by chance, and waits until the cluster is whole again.
 func (p *Play) switchover(ctx context.Context, unsafe bool) error {
 	if err := p.ready(ctx); err != nil {

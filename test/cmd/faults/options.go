@@ -196,12 +196,13 @@ func (o *options) withFailpoints(ctx context.Context, out io.Writer) error {
 
 func isSteps(f faults.Fault) bool { return f.ID == faults.StepsID }
 
-// faultsOf are those that are played with an agent: this project's with failpoints is not put in another one's place.
+// faultsOf are those that are played with an agent: this project's with failpoints is not put in another one's place, and
+// PAF keeps no list.
 func (o options) faultsOf(agent string) []faults.Fault {
 	if agent != lab.AgentPAF {
 		return o.faults
 	}
-	return slices.DeleteFunc(slices.Clone(o.faults), isSteps)
+	return slices.DeleteFunc(slices.Clone(o.faults), func(f faults.Fault) bool { return isSteps(f) || f.Needs.KeepList != "" })
 }
 
 // until is when the random mode begins no further run; the zero time for never.
