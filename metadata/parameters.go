@@ -120,7 +120,9 @@ var parameters = []Parameter{
 			`recover: it is started where it was, however much there is to replay. failover: a ` +
 			`standby is promoted at once if synchronous replication proves that it holds every acknowledged commit, and with ` +
 			`asynchronous replication in any case: commits that no standby has received are then lost. After a failover the ` +
-			`crashed node may hold WAL that the new primary does not have, and then needs pgsqlms rejoin.`,
+			`crashed node may hold WAL that the new primary does not have, and then needs pgsqlms rejoin. ` +
+			`With any value, the agent starts it where it was only if its WAL reaches what the standbys have flushed; it asks them ` +
+			`as pgsqlms status does. If the monitor has an on-fail other than restart, the crash is left to that monitor.`,
 	},
 	{
 		Name: Sync, Type: TypeString,

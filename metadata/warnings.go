@@ -108,6 +108,8 @@ var warnings = []Warning{
 		"PostgreSQL does not let the agent in: look at `pg_hba.conf`, the socket and the role of `system_user`"},
 	{[]string{"the postmaster of ... was killed: PostgreSQL was started again where it was"},
 		"Clients can write again. Find out who killed it: the kernel says so in its log if memory was short"},
+	{[]string{"the crashed primary is not started in place"},
+		"It is not proved that its WAL holds every commit, so an election decides. If the WAL is damaged, check the disk. If a standby refuses the connection, `pgsqlms check` says what `pg_hba.conf` lacks"},
 	{[]string{"the crashed primary could not be started in place"},
 		"Pacemaker recovers it, or promotes another node. PostgreSQL's log says why it did not start"},
 	{[]string{"the postmaster of ... was killed: a standby takes over"},

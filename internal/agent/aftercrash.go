@@ -3,6 +3,7 @@ package agent
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"pgsqlms/internal/crm"
@@ -27,7 +28,7 @@ const (
 )
 
 // quickestWay is the watcher's choice. The last monitor has left most of what it needs. A wrong choice
-// costs time and no commit, because the election has the last word.
+// costs time and no commit: a restart in place has its proof, and on the other ways the election has the last word.
 func (a *agent) quickestWay(ctx context.Context, s crm.State) way {
 	control, crashed := a.crashedPrimary(ctx)
 	if !crashed || a.isReplaced() {
@@ -48,8 +49,25 @@ func (a *agent) quickestWay(ctx context.Context, s crm.State) way {
 	if handover && a.standbysSuffice(ctx, m, s) {
 		return byStandby
 	}
-	if restart && a.mayRestart(m) {
+	if !restart || !a.mayRestart(m) {
+		return byPacemaker
+	}
+	return a.provedWay(ctx, control, m, s)
+}
+
+// provedWay is the restart in place if that loses nothing.
+func (a *agent) provedWay(ctx context.Context, control pg.ControlData, m memory, s crm.State) way {
+	err := a.endOrphans(ctx) // they may still write WAL, and send it
+	if err == nil {
+		proof := restartProof{self: a.req.Node(), guard: a.conf.SyncGuard, record: m.Record}
+		err = proveRestart(ctx, a.db, control, proof, runningStandbys(s, a.req.Instance, a.req.Node()))
+	}
+	if err == nil {
 		return inPlace
+	}
+	a.log.Warnf("the crashed primary is not started in place: %v", err)
+	if errors.Is(err, errWALShort) && a.standbysSuffice(ctx, m, s) { // it would lose the election, whatever after_crash says
+		return byStandby
 	}
 	return byPacemaker
 }

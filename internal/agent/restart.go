@@ -16,7 +16,7 @@ import (
 
 // A primary whose postmaster was killed, and whose replay is not worth a failover, is started again where it was, as
 // PostgreSQL itself does after the crash of a backend. Pacemaker would demote, stop, start and promote it for
-// the same end, with a round of notifications between any two, and nobody can write meanwhile.
+// the same end, with a round of notifications between any two, and nobody can write meanwhile. Its WAL has to be whole: see proveRestart.
 //
 // Nobody else may be promoted while this server might still come up. So one process alone deals with a death: the
 // first to create the death file. If that is the watcher, it may start the server, and every action waits until it

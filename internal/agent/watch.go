@@ -185,11 +185,24 @@ func (a *agent) dealWithDeath(ctx context.Context, postmaster *pg.Watched) (rest
 	return false, a.reportOrLeave(ctx, state)
 }
 
-// judgeDeath says whether Pacemaker takes the instance for running and is to act on it.
+// judgeDeath says whether Pacemaker takes the instance for running and is to act on it by a restart.
 func (a *agent) judgeDeath(ctx context.Context) (state crm.State, unmeant bool, err error) {
+	var cib crm.CIB
+	var unread error
+	var asked sync.WaitGroup
+	asked.Go(func() { cib, unread = a.crm.CIB(ctx) })
 	state, err = a.crm.State(ctx)
+	asked.Wait()
 	i, found := state.On(a.req.Instance, a.req.Node())
-	return state, err == nil && found && i.Managed && !i.UnderWay(), err
+	if err = errors.Join(err, unread); err != nil || !found || !i.Managed || i.UnderWay() {
+		return state, false, err
+	}
+	resource, _ := cib.Resource(a.req.Instance)
+	onFail := unusualOnFail(resource.Ops, i.Role)
+	if onFail != "" {
+		a.log.Warnf("the postmaster of %s was killed: the next monitor reports it, since that has on-fail=%s", a.conf.DataDir, onFail)
+	}
+	return state, onFail == "", nil
 }
 
 // restartOrReport tells Pacemaker only of a server that has not come back.
