@@ -120,6 +120,8 @@ type Allowance struct {
 	// Reasons are regular expressions. Each must be found in the reason of a failed action, written "operation on node:
 	// reason".
 	Reasons []string
+	// Unfit is a node on which PostgreSQL cannot run until a person has come. Its monitor may say so by a code that bans it.
+	Unfit string
 	// Silent allows actions to fail without a reason, because the scenario kills them.
 	Silent bool
 	// TimedOut allows actions to be ended by Pacemaker, because what the scenario does to the node keeps every process

@@ -42,6 +42,13 @@ func (p *Play) eachOf(nodes []string, do func(node string) error) error {
 	return errors.Join(all...)
 }
 
+// cleanUp has Pacemaker forget the failures on a node, as an administrator does who has removed their cause.
+func (p *Play) cleanUp(ctx context.Context, node string) error {
+	return p.inject("the failures on "+node+" cleaned up", func() error {
+		return p.anywhere(ctx, "crm_resource", "--cleanup", "--resource", lab.Resource, "--node", node)
+	})
+}
+
 // awaitStreaming waits until standbys receive WAL.
 func (p *Play) awaitStreaming(ctx context.Context, nodes ...string) error {
 	return lab.Await(ctx, 30*time.Second, 50*time.Millisecond, func(ctx context.Context) error {

@@ -424,7 +424,7 @@ func reasonsGiven(e Evidence, a Allowance, f *Finding) {
 	f.Figure = fmt.Sprintf("%d failed actions", len(all))
 	for _, failure := range all {
 		switch mute := slices.Contains(a.Mute, failure.Node); {
-		case failure.bans():
+		case failure.bans() && (failure.Node != a.Unfit || failure.Operation != "monitor"):
 			f.breach("an action failed with a code that bans the node for good: %s", failure)
 		case strings.HasPrefix(failure.Status, "Timed Out"):
 			if !a.TimedOut && !mute {

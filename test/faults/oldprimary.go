@@ -135,10 +135,7 @@ func oldPrimaryInTheList() Fault {
 			if err := p.powerLoss(ctx, old); err != nil {
 				return err
 			}
-			err := p.inject("the failure on "+late+" cleaned up", func() error {
-				return p.anywhere(ctx, "crm_resource", "--cleanup", "--resource", lab.Resource, "--node", late)
-			})
-			if err != nil {
+			if err := p.cleanUp(ctx, late); err != nil {
 				return err
 			}
 			if err := p.awaitWrites(ctx, time.Now(), streamTime); err != nil {

@@ -87,7 +87,7 @@ func zeroPage(file string, offset int64) error {
 const (
 	snapshotTime = 10 * time.Second // that is no reason for anything
 	reportTime   = 15 * time.Second // until pgsqlms status says so
-	hangTime     = 40 * time.Second // until a hanging primary is given up
+	hangTime     = 40 * time.Second // until clients write elsewhere
 )
 
 // hungVolume is a primary that answers every query and ends no commit. Its processes cannot be killed, so its node may have to be fenced.
@@ -99,7 +99,8 @@ func hungVolume() Fault {
 		Play: func(ctx context.Context, p *Play) (err error) {
 			defer func() { err = errors.Join(err, p.Lab.ThawVolume()) }()
 			p.Allow = losing(p)
-			p.Allow.FencedFirst, p.Allow.Serve = "", hangTime+promoteTime
+			p.Allow.FencedFirst, p.Allow.Serve, p.Allow.Unfit = "", hangTime, p.Primary
+			p.Allow.Reasons = []string{`monitor on ` + p.Primary + `: .*storage hangs`}
 			if err := p.snapshot(ctx); err != nil {
 				return err
 			}
@@ -110,7 +111,13 @@ func hungVolume() Fault {
 			if err := p.hangReported(ctx); err != nil {
 				return err
 			}
-			return p.awaitPromotionBeside(ctx, p.Primary, p.Allow.Serve+30*time.Second-time.Since(began))
+			if err := p.awaitSuccessor(ctx, began, p.Allow.Serve+30*time.Second-time.Since(began)); err != nil {
+				return err
+			}
+			if err := p.inject("the volume thawed", p.Lab.ThawVolume); err != nil {
+				return err
+			}
+			return p.cleanUp(ctx, p.Primary)
 		},
 	}
 }
