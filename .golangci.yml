@@ -64,8 +64,8 @@ linters:
           files: ["**/internal/agent/**", "!$test"]
           deny:
             - pkg: pgsqlms
-              desc: the agent uses ocf, parameters, past, pg, crm, election, wal, command, failpoint and metadata
-          allow: [pgsqlms/internal/ocf, pgsqlms/internal/pg, pgsqlms/internal/crm, pgsqlms/internal/election, pgsqlms/internal/wal, pgsqlms/internal/command, pgsqlms/internal/failpoint, pgsqlms/internal/past, pgsqlms/internal/parameters, pgsqlms/metadata]
+              desc: the agent uses ocf, parameters, past, recordfile, pg, crm, election, wal, command, failpoint and metadata
+          allow: [pgsqlms/internal/ocf, pgsqlms/internal/pg, pgsqlms/internal/crm, pgsqlms/internal/election, pgsqlms/internal/wal, pgsqlms/internal/command, pgsqlms/internal/failpoint, pgsqlms/internal/past, pgsqlms/internal/parameters, pgsqlms/internal/recordfile, pgsqlms/metadata]
         operator:
           list-mode: lax
           files: ["**/internal/operator/**", "!$test"]

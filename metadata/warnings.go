@@ -15,6 +15,12 @@ var warnings = []Warning{
 	{[]string{"the CIB has an older record of the cluster's timelines (...) than this node has seen"},
 		"A node that was cut off returned with an older configuration, and Pacemaker copied it to all nodes. The record is right again. " +
 			"Look whether constraints, parameters and properties were put back, too: `/var/lib/pacemaker/cib/cib-*.raw` are the earlier configurations"},
+	{[]string{"only the CIB keeps the cluster's record here", "a node may be promoted when the primary at ... no longer answers"},
+		"`/var/lib/pgsqlms` cannot be written to, or its disk hangs. Repair that: [an election relies on it](election.md#what-is-promised)"},
+	{[]string{"synchronous_standby_names is left as it is: the cluster's record has not been stored by"},
+		"The list gets longer or looser only after these standbys have confirmed. Look there whether the monitors run, and whether `/var/lib/pgsqlms` can be written to"},
+	{[]string{"this standby is sent WAL of timeline ... beyond ..., where the cluster has left it"},
+		"An old primary runs although it was reported as fenced: [switch its node off](troubleshooting.md#two-primaries). This standby may have confirmed commits of it"},
 	{[]string{"the record of the cluster's timelines cannot be restored"},
 		"Look at pacemaker-based. The next vote, start or monitor tries again"},
 	{[]string{"the instance in ... is a primary on timeline ..., but the cluster did not promote it"},

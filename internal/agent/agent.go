@@ -78,6 +78,8 @@ type agent struct {
 	crm  Cluster
 	node string // cached by nodeName
 
+	disk storage // of the record
+
 	runDir string // where what later actions need to know is left
 	memory recollection
 
@@ -94,6 +96,7 @@ type agent struct {
 	background sync.WaitGroup
 
 	journal *journal
+	term    election.Term // that the election has the promotion begin
 	lost    election.Loss // what the election says that this node lacks
 
 	stopsInDoubt bool // more nodes may be stopped than the lists say, see completeStops
@@ -139,6 +142,8 @@ func Run(ctx context.Context, p Process) ocf.ExitCode {
 		return ocf.Success
 	case past.StoreAction:
 		return storeJournal(p, req)
+	case storeAction:
+		return storeRecord(p, req)
 	case watchAction:
 		return newAgent(ctx, p, req, log).watchTillEnd(ctx)
 	case metadata.Methods:
@@ -171,6 +176,11 @@ func Run(ctx context.Context, p Process) ocf.ExitCode {
 		})
 	})
 	defer journal.end(code, err)
+	return conclude(req, log, code, err)
+}
+
+// conclude tells Pacemaker why an action has ended as it has, and gives the process's exit code.
+func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) ocf.ExitCode {
 	if err != nil && req.Action == metadata.Notify { // which always succeeds
 		log.Warnf("%v", err)
 		return ocf.Success
@@ -207,6 +217,7 @@ func newAgent(ctx context.Context, p Process, req ocf.Request, log *ocf.Logger) 
 		node:   req.Node(), environ: p.Environ, program: p.Version,
 	}
 	a.self, _ = os.Executable()
+	a.disk = diskStorage{recordFile(p.Environ, req.Instance), a.self, req.Instance}
 	a.openInstance()
 	return a
 }

@@ -10,6 +10,7 @@ const (
 	attrArchived = "archived"     // the last file of the log up to which the archive has all, told to every node by the primary
 	attrSlots    = "slots"        // a primary's: from where its slots keep WAL for each member; see slotPlaces
 	attrBallot   = "ballot"       // what a vote says of its node's timelines; election.Vote's Ballot
+	attrStored   = "stored"       // what a node has stored of the record, and whom it has voted for; see knowledge.go
 	attrSummons  = "summons"      // an election wants to know where the WAL of this stopped instance ends; see witness.go
 	attrWitness  = "witness"      // the answer
 

@@ -24,6 +24,12 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	if a.storageHung() {
 		return a.demoteHung(ctx)
 	}
+	defer a.background.Wait()
+	a.background.Go(func() { // the notification has done so, as a rule
+		if err := a.consentToMove(ctx); err != nil {
+			a.log.Infof("the promotion of another node may wait for this one's vote: %v", err)
+		}
+	})
 	processes, err := a.db.Processes()
 	if err != nil {
 		return refuse(reasonAsk.Because(err, a.conf.DataDir))

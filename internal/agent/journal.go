@@ -140,8 +140,11 @@ func (j *journal) record(before, now string) {
 func (a *agent) promotion(to string, before *election.Record) election.Promotion {
 	t := a.transition()
 	p := election.Promotion{Time: time.Now().Unix(), From: a.oldPrimary(t, before), To: to, Lost: a.lost}
-	if t.Kind == election.Switchover || t.Kind == election.Recovery { // it has proved to hold everything, or replayed its own
+	switch {
+	case t.Kind == election.Switchover: // it has proved to hold everything
 		p.Lost = election.Loss{Known: true, Settled: true}
+	case t.Kind == election.Recovery && (p.Lost.Settled || !before.Synchronous()): // it has replayed its own, and no voter holds more
+		p.Lost.Known, p.Lost.Settled = true, p.Lost.Settled || p.Lost.Bytes == 0
 	}
 	return p
 }
@@ -149,7 +152,7 @@ func (a *agent) promotion(to string, before *election.Record) election.Promotion
 // tellOutcome keeps what an election knows of what its winner lacks.
 func (a *agent) tellOutcome(o election.Outcome) {
 	a.journal.elected(o)
-	a.lost = election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled}
+	a.lost = election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
 }
 
 // tellDiverged has the other nodes know how much this one holds that nobody else has, and whether it ran without a standby.

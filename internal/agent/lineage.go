@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 	"time"
 
 	"pgsqlms/internal/crm"
@@ -16,58 +17,95 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The durable record says which timeline is the cluster's own, who began it, and which
-// standbys' acknowledgements count. It stands in the CIB, so that it outlives every
-// node. A promotion is noted in it before it begins, and the monitor of the primary that
-// Pacemaker has promoted keeps it up to date.
+// The record says which timeline is the cluster's own, who began it, and which standbys'
+// acknowledgements count. The CIB carries it, and each node stores it on its own disk. A promotion
+// is noted in it before it begins, and the monitor of the primary that Pacemaker has promoted keeps
+// it up to date.
 
 // record reads it; nil when there is none. One that cannot be read is an error while the
 // guard is on, since it may be all that speaks against a promotion.
 func (a *agent) record(ctx context.Context) (*election.Record, error) {
-	text, ok, err := a.crm.Property(ctx, a.req.Instance)
-	if err != nil || !ok {
+	text, _, err := a.crm.Property(ctx, a.req.Instance)
+	if err != nil {
 		return nil, err
 	}
-	r, err := election.ParseRecord(text)
+	r, err := a.inForce(ctx, text)
 	if err != nil && a.conf.SyncGuard {
 		return nil, fmt.Errorf("the cluster's record of its timelines cannot be read (correct it, or delete it with crm_attribute --type crm_config --name %s --delete): %w",
 			crm.PropertyName(a.req.Instance), err)
 	}
-	if err != nil {
-		return nil, nil //nolint:nilerr // without the guard it counts for nothing
+	return r, nil // without the guard one that cannot be read counts for nothing
+}
+
+// inForce is the record to go by, given the CIB's text. A newer one than this node has seen is
+// stored, and an older one replaced. A record that was deleted stays so.
+func (a *agent) inForce(ctx context.Context, text string) (*election.Record, error) {
+	if text == "" {
+		a.remember(func(m *memory) { m.Record, m.Recorded = "", time.Now() })
+		a.storeSeen(ctx, election.Stored.Deleted)
+		return nil, nil
 	}
-	known, put := a.putBack(ctx, &r)
-	if before := a.remembered().Record; !put && before != text {
+	present, err := election.ParseRecord(text)
+	if err != nil {
+		return nil, err
+	}
+	seen := a.stored()
+	if last, err := election.ParseRecord(a.remembered().Record); err == nil && !last.Version().Before(seen.Record.Version()) {
+		seen.Record = &last // an older agent has seen it, or the disk has failed
+	}
+	r, outdated := seen.InForce(present)
+	if own := seen.Record; a.wroteRules(own, &present) {
+		r, outdated = *own, true
+	}
+	if outdated {
+		a.putBack(ctx, present, r)
+	} else if before := a.remembered().Record; before != text {
 		a.journal.record(before, text)
 		a.remember(func(m *memory) { m.Record, m.Recorded = text, time.Now() })
 	}
-	return known, nil
+	if !a.leads(&r) || !a.stored().Record.SameReign(&r) || r.Revision == 0 { // a primary stores its own revisions when it acts on them
+		a.storeSeen(ctx, seeing(r))
+	}
+	return &r, nil
 }
 
-// putBack is the record in force, given the one that the CIB has, and whether that is an
-// older one than this node has seen, which is restored. A node that was cut off changes its CIB
-// when it elects itself coordinator, perhaps more often than those do that go on without
-// it; when it joins them again the CIB that was changed more often becomes everybody's
-// (seen on Pacemaker 2.1.5; the version is admin_epoch.epoch.num_updates). With the record
-// of before the last promotion, what was committed since would count for a fork.
-func (a *agent) putBack(ctx context.Context, present *election.Record) (*election.Record, bool) {
-	known, err := election.ParseRecord(a.remembered().Record)
-	if err != nil || !known.Supersedes(present) && !a.wroteRules(known, present) {
-		return present, false
+// storeSeen does not fail the reading of the record: whatever relies on the disk stores again.
+func (a *agent) storeSeen(ctx context.Context, change func(election.Stored) election.Stored) {
+	if _, err := a.store(ctx, change); err != nil {
+		a.log.Infof("%v", err)
 	}
-	a.log.Warnf("the CIB has an older record of the cluster's timelines (%s) than this node has seen, as after the return of a node that was cut off: it is restored to %s; look whether other settings were put back, too", present, known)
-	if err := a.crm.SetProperty(ctx, a.req.Instance, known.String()); err != nil {
+}
+
+// putBack replaces an older record in the CIB. A node that was cut off changes its CIB when it
+// elects itself coordinator, perhaps more often than those do that go on without it; when it
+// joins them again the CIB that was changed more often becomes everybody's (seen on Pacemaker
+// 2.1.5; the version is admin_epoch.epoch.num_updates).
+//
+// A standby that streams leaves rules without a revision alone: they may be the latest ones of
+// a primary with an older agent.
+func (a *agent) putBack(ctx context.Context, present, r election.Record) {
+	if present.Serial == r.Serial && present.Revision == 0 && a.req.Recurring() && !a.req.RolePromoted() && !a.remembered().NotStreaming {
+		return
+	}
+	a.log.Warnf("the CIB has an older record of the cluster's timelines (%s) than this node has seen, as after the return of a node that was cut off: it is restored to %s; look whether other settings were put back, too", present, r)
+	a.remember(func(m *memory) { m.Record = r.String() })
+	if err := a.crm.SetProperty(ctx, a.req.Instance, r.String()); err != nil {
 		a.log.Warnf("the record of the cluster's timelines cannot be restored: %v", err)
 	}
-	return &known, true
 }
 
 // wroteRules says whether the record in the CIB has other rules than this primary has written
 // in the reign that it names. Nobody else writes them, so they are of an older CIB.
-func (a *agent) wroteRules(known election.Record, present *election.Record) bool {
-	self := a.req.Node()
-	promoted := a.req.RolePromoted() || slices.Contains(a.req.Notify.Promoted, self)
-	return promoted && known.Node == self && known.SameReign(present) && known.WithoutPast().String() != present.WithoutPast().String()
+func (a *agent) wroteRules(known, present *election.Record) bool {
+	return known.SameReign(present) && a.leads(known) && present.Revision <= known.Revision &&
+		known.WithoutPast().String() != present.WithoutPast().String()
+}
+
+// leads says that this node is the record's primary, and that Pacemaker holds it for promoted.
+func (a *agent) leads(r *election.Record) bool { return a.isPromoted() && r.Node == a.req.Node() }
+
+func (a *agent) isPromoted() bool {
+	return a.req.RolePromoted() || slices.Contains(a.req.Notify.Promoted, a.req.Node())
 }
 
 // newer says whether a record supersedes another, both in writing.
@@ -98,19 +136,6 @@ func (a *agent) lookAtRecord(ctx context.Context) error {
 	return err
 }
 
-// noteRecord is for the monitor of a standby that streams: after a promotion it looks at
-// the record once, or again a minute later if the new primary has not written it by then.
-func (a *agent) noteRecord(ctx context.Context, t wal.Timeline) {
-	m := a.remembered()
-	if known, err := election.ParseRecord(m.Record); err == nil && known.History.Timeline == t || t == 0 || within(m.Recorded, verifyEvery) {
-		return
-	}
-	a.remember(func(m *memory) { m.Recorded = time.Now() })
-	if err := a.lookAtRecord(ctx); err != nil {
-		a.log.Infof("the cluster's record cannot be looked at: %v", err)
-	}
-}
-
 // keepRecord brings the durable record up to date, when it is this primary's to write.
 func (a *agent) keepRecord(ctx context.Context, self string, status pg.Status, h wal.History) error {
 	if !a.req.RolePromoted() {
@@ -119,6 +144,9 @@ func (a *agent) keepRecord(ctx context.Context, self string, status pg.Status, h
 	present, err := a.recordNow(ctx)
 	if err != nil {
 		return err
+	}
+	if present.Replaces(self, h) {
+		return errSuperseded
 	}
 	if a.keepsList() && !a.staysAsynchronous(ctx, status, present) {
 		return a.keepList(ctx, self, status, h, present, nil)
@@ -136,16 +164,31 @@ func (a *agent) keepRecord(ctx context.Context, self string, status pg.Status, h
 		if m.RuleHeldAt == 0 {
 			a.remember(func(m *memory) { m.RuleHeldAt = status.Current.LSN })
 		}
-		return nil
+	} else if err := a.writeRecord(ctx, present, &wanted, false); err != nil {
+		return err
 	}
-	return a.writeRecord(ctx, wanted)
+	return a.vouch(ctx, wanted)
 }
 
-// writeRecord makes it the cluster's.
-func (a *agent) writeRecord(ctx context.Context, wanted election.Record) error {
+// writeRecord makes wanted the cluster's, in the place of present, and gives it its version. This node has it on its disk first,
+// unless it only proposes a looser rule: one that never comes into force is not to outlast the node.
+func (a *agent) writeRecord(ctx context.Context, present, wanted *election.Record, proposes bool) error {
 	failpoint.Hit("monitor-record")
 	m := a.remembered()
-	a.tellCause(&wanted, m.Promoted)
+	if present == nil {
+		if last := a.lastSerial(ctx); last > 0 { // a node that is away may have seen more
+			wanted.Serial = max(last+1, wanted.InTerm(termByClock()).Serial)
+		}
+	}
+	if present.Version().Serial == wanted.Serial || a.keepsList() {
+		wanted.Revision++
+	}
+	a.tellCause(wanted, m.Promoted)
+	if !proposes || !a.stored().Record.SameReign(wanted) {
+		if _, err := a.storeOrWarn(ctx, seeing(*wanted)); err != nil {
+			return err
+		}
+	}
 	a.journal.record(m.Record, wanted.String())
 	a.log.Infof("the cluster's record of its timelines is now: %s", wanted)
 	// Remembered first: of a write that was given up nobody knows whether it was done, and
@@ -158,27 +201,39 @@ func (a *agent) writeRecord(ctx context.Context, wanted election.Record) error {
 	return nil
 }
 
-// recordNow is the record as it stands, or as it stood when it was last looked at. What
+// lastSerial is the highest serial that a node has stored of a record that was deleted, or cannot be read.
+func (a *agent) lastSerial(ctx context.Context) uint64 {
+	last := a.stored().LastSerial
+	known, _ := a.published(ctx) // this node's own is the latest one as a rule
+	for _, k := range known {
+		last = max(last, k.Version.Serial)
+	}
+	return last
+}
+
+// recordNow is the record as it stands, or as it stood when it was last looked at and the CIB has not changed since. What
 // cannot be read is replaced: this primary is the one to say what is so.
 func (a *agent) recordNow(ctx context.Context) (*election.Record, error) {
-	if !within(a.remembered().Recorded, verifyEvery) {
-		text, _, err := a.crm.Property(ctx, a.req.Instance)
-		if err != nil {
-			return nil, err
-		}
-		a.remember(func(m *memory) { m.Recorded = time.Now() })
-		if r, err := election.ParseRecord(text); err == nil {
-			if known, put := a.putBack(ctx, &r); put {
-				return known, nil
-			}
-		}
-		a.remember(func(m *memory) { m.Record = text })
+	if a.cibChanged() {
+		a.remember(func(m *memory) { m.Recorded = time.Time{} })
 	}
-	r, err := election.ParseRecord(a.remembered().Record)
+	if within(a.remembered().Recorded, verifyEvery) {
+		if r, err := election.ParseRecord(a.remembered().Record); err == nil {
+			return &r, nil
+		}
+		return nil, nil
+	}
+	text, _, err := a.crm.Property(ctx, a.req.Instance)
 	if err != nil {
-		return nil, nil //nolint:nilerr // see above
+		return nil, err
 	}
-	return &r, nil
+	r, err := a.inForce(ctx, text)
+	a.remember(func(m *memory) {
+		if m.Recorded = time.Now(); err != nil {
+			m.Record = text
+		}
+	})
+	return r, nil
 }
 
 // synchronous are the names of those that a commit may wait for.
@@ -256,48 +311,82 @@ func (a *agent) history(t wal.Timeline) (wal.History, error) {
 // election lose what was acknowledged, and a rule of before may be another setting's. An
 // empty setting is always understood, so this never stands in the way of asynchronous
 // replication.
-func (a *agent) begin(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, status pg.Status) error {
+func (a *agent) begin(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, known map[string]election.Knowledge, status pg.Status) error {
 	if err := a.lookAgain(ctx, me, votes, record); err != nil { // before anything is written down
+		return err
+	}
+	if err := a.refuseLivePrimary(ctx, me, votes, record, status); err != nil {
 		return err
 	}
 	rule, err := a.ruleOf(status.SynchronousStandbyNames, me.Node, a.req.Notify.Available, nil)
 	if err != nil && a.conf.SyncGuard {
 		return a.cancel(ctx, me, reasonSyncNames.Because(err, me.Node))
 	}
-	for t := me.Position.Timeline + 1; t <= election.Taken(me, votes, record); t++ {
+	if err := a.awaitConsent(ctx, record, me.Node, votes, known); err != nil {
+		return err
+	}
+	for t := me.Position.Timeline + 1; t <= max(election.Taken(me, votes, record), election.TakenBefore(a.term, record)); t++ {
 		if err := a.db.SkipTimeline(ctx, t); err != nil {
 			return reasonPromote.Because(err, a.conf.DataDir)
 		}
 		failpoint.Hit("promote-skipped")
 	}
 	a.background.Go(func() { a.preferSelf(ctx, me.Node, record) })
-	next, known := record.Promoting(me, rule)
-	next = next.Telling(a.promotion(me.Node, record))
-	if known {
+	next, recorded := record.Promoting(me, rule)
+	next = next.InTerm(max(a.term, a.termUnguarded(me, votes, record))).Telling(a.promotion(me.Node, record))
+	if recorded {
 		failpoint.Hit("promote-record")
 		if err := a.writeBegun(ctx, next); err != nil {
 			return reasonRecord.Because(err)
 		}
 	}
-	a.listForPromotion(ctx, rule)
+	if err := a.listForPromotion(ctx, rule, record); err != nil {
+		return reasonRecord.Because(err)
+	}
 	if err := a.votesStand(ctx, votes); err != nil {
 		return err
 	}
 	return a.lookAgain(ctx, me, votes, record)
 }
 
-// writeBegun writes the record of a promotion that is about to begin. Where the agent keeps the list, the last primary's may have
-// been a narrower one: no node that returns is to bring that back.
-func (a *agent) writeBegun(ctx context.Context, next election.Record) error {
-	if err := a.crm.SetProperty(ctx, a.req.Instance, next.String()); err != nil {
-		return err
-	}
-	// Else the first monitor may go on from the record before.
-	a.rememberNow(func(m *memory) { m.Record, m.Recorded = next.String(), time.Now() })
-	if !a.keepsList() {
+// awaitConsent refuses a promotion while nodes that have not heard of it could hold another election. known is what the nodes had
+// published when the promotion began; a vote tells the same, and may be later.
+func (a *agent) awaitConsent(ctx context.Context, record *election.Record, self string, votes []election.Vote, known map[string]election.Knowledge) error {
+	if !a.conf.SyncGuard || !record.Synchronous() {
 		return nil
 	}
-	return a.crm.PreferThisCIB(ctx)
+	if known == nil {
+		return reasonVotes.Because(errNoAnswer)
+	}
+	for _, v := range votes {
+		if v.Knowledge != nil {
+			known[v.Node] = *v.Knowledge
+		}
+	}
+	if nodes := record.Uninformed(self, known); len(nodes) > 0 {
+		return reasonUninformed.Because(a.hold(ctx, self), strings.Join(nodes, ", "))
+	}
+	return nil
+}
+
+// writeBegun writes the record of a promotion that is about to begin, to the disk and to the CIB. Where the agent keeps the list, the
+// CIB is made to outrank any that a node may bring back. That comes first: Pacemaker saves it with the next change only.
+func (a *agent) writeBegun(ctx context.Context, next election.Record) error {
+	var unstored error
+	err := sideBySide(
+		func() { _, unstored = a.storeOrWarn(ctx, seeing(next)) },
+		func() error {
+			if a.keepsList() {
+				if err := a.crm.PreferThisCIB(ctx); err != nil {
+					return err
+				}
+			}
+			return a.crm.SetProperty(ctx, a.req.Instance, next.String())
+		})
+	if err == nil { // else the first monitor may go on from the record before
+		a.rememberNow(func(m *memory) { m.Record, m.Recorded = next.String(), time.Now() })
+	}
+	return errors.Join(err, unstored)
 }
 
 // preferSelf gives this node the primary's score, and takes it from the old primary. One that

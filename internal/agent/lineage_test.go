@@ -58,7 +58,7 @@ func promotedMonitor() ocf.Request {
 func TestAnOlderRuleIsNotDroppedForAnotherLog(t *testing.T) {
 	const present = "serial=1 timeline=2 node=b from=1@0/1F4 sync=b:1:c"
 	const older = present + " sync=b:1:a"
-	for sent, want := range map[wal.LSN]string{500: older, 700: present} {
+	for sent, want := range map[wal.LSN]string{500: older, 700: "serial=1 timeline=2 node=b from=1@0/1F4 revision=1 sync=b:1:c"} {
 		a, cluster := newTestAgent(nil)
 		a.req = promotedMonitor()
 		cluster.property = older

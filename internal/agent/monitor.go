@@ -77,6 +77,9 @@ func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, err
 		}
 		return a.standbyResult(ctx, status)
 	}
+	if err := a.refuseSuperseded(ctx, status); err != nil {
+		return refuse(err)
+	}
 	a.leaveForkLate(ctx)
 	if a.leavesToNext() {
 		return ocf.RunningPromoted, nil

@@ -112,7 +112,14 @@ func (a *agent) nominateAmong(ctx context.Context, v election.Vacancy, scores ma
 		return waiting, err
 	}
 	v.Votes = append(v.Votes, votes...)
+	if v.Setup, err = a.setup(ctx, v.Record, v.Votes); err != nil {
+		return waiting, err
+	}
 	n := election.Nominate(v)
+	if n.Node == "" && len(n.Awaits) > 0 {
+		v.Votes = a.withStoppedPrimary(ctx, v)
+		n = election.Nominate(v)
+	}
 	if n.Node == "" {
 		n, err = a.withWitnesses(ctx, v, n)
 	}
@@ -131,6 +138,25 @@ func (a *agent) nominateAmong(ctx context.Context, v election.Vacancy, scores ma
 		}
 	}
 	return waiting, a.crm.SetScore(ctx, n.Node, a.req.Instance, election.ScoreFirstStart)
+}
+
+// withStoppedPrimary are the votes, and that of a primary which has handed over to this node.
+func (a *agent) withStoppedPrimary(ctx context.Context, v election.Vacancy) []election.Vote {
+	var voters []string
+	for _, vote := range v.Votes {
+		voters = append(voters, vote.Node)
+	}
+	if v.Record == nil || slices.Contains(voters, v.Record.Node) || !slices.Contains(v.Members, v.Record.Node) {
+		return v.Votes
+	}
+	var told evidence
+	_ = sideBySide( // without an answer the election goes on waiting
+		func() { told.known, _ = a.published(ctx) },
+		func() (err error) { told.ends, err = a.ends(ctx); return err })
+	if vote, found := told.stoppedPrimary(v.Votes[0], v.Record, voters); found {
+		return append(v.Votes, vote)
+	}
+	return v.Votes
 }
 
 // drawAttention takes back this node's score, which is given again next. After a failed promotion Pacemaker starts the

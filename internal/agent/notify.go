@@ -68,21 +68,12 @@ func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 func (a *agent) beforeDemote(ctx context.Context) error {
 	noted := a.noteStops(a.req.Notify.Demote)
 	a.findCauseLater(ctx)
-	a.doubtRecordIfOneOfTwo()
-	role := a.keepRole(ctx)
+	role := errors.Join(a.settleTwoPrimaries(ctx), a.keepRole(ctx))
 	var vote error
 	checkpoint := sideBySide(
-		func() { vote = a.voteForPAF(ctx, a.req.Node()) },
+		func() { vote = errors.Join(a.consentToMove(ctx), a.voteForPAF(ctx, a.req.Node())) },
 		func() error { return a.checkpoint(ctx) })
 	return errors.Join(noted, role, vote, checkpoint)
-}
-
-// doubtRecordIfOneOfTwo has the next monitor of a primary that stays, while another one is demoted, look at the record. The CIB may
-// have the other one's, by which that would not be found diverged.
-func (a *agent) doubtRecordIfOneOfTwo() {
-	if n, self := a.req.Notify, a.req.Node(); slices.Contains(n.Promoted, self) && !slices.Contains(n.Demote, self) {
-		a.remember(func(m *memory) { m.Recorded = time.Time{} })
-	}
 }
 
 const (

@@ -160,12 +160,17 @@ func (a *agent) endForgotten(ctx context.Context) {
 }
 
 // endUnlessLeft ends a promise after which no primary was met, and says whether it has. There may be one all the same, out of
-// reach so far: if the record says that this node has left its log, the receiver stays halted.
+// reach so far: if the record says that this node has left its log, the receiver stays halted. So it does
+// as long as it could meet the primary of before.
 func (a *agent) endUnlessLeft(ctx context.Context, p promise) bool {
 	left := !p.Ordered && a.diskLeftRecord(ctx)
+	var oldAnswers, oldMay bool
+	if !p.Ordered && !left {
+		oldAnswers, oldMay = a.mayMeetOldPrimary(ctx)
+	}
 	switch {
 	case !a.stands(p):
-	case left:
+	case left, oldAnswers, oldMay && !a.replaysYet():
 		p.Diverged = true
 		_ = a.note(p)
 		a.endReplay(ctx)
@@ -197,7 +202,8 @@ func (a *agent) refuseHalted(ctx context.Context) error {
 			return a.diverged(ctx, *d)
 		}
 	}
-	if err == nil && up.Compared && up.Divergence == nil && p.forgotten() { // until then there is nobody whom it could follow
+	follows := err == nil && up.Compared && up.Divergence == nil && !a.stored().Record.HasLeft(up.Timeline)
+	if follows && p.forgotten() { // until then there is nobody whom it could follow
 		a.endPromise()
 	}
 	return nil

@@ -158,7 +158,7 @@ func (a *agent) prepare(ctx context.Context, status pg.Status) error {
 	if err != nil {
 		return err
 	}
-	return a.begin(ctx, me, votes, record, status)
+	return a.begin(ctx, me, votes, record, told.known, status)
 }
 
 // mayPromoteByHand is for crm_resource --force-promote, where no other node can be
@@ -178,8 +178,10 @@ type evidence struct {
 
 	witnesses []election.Vote // stopped standbys that this node has summoned
 
-	// Where the WAL of the old primary ended, zero where it said nothing, by now.
-	end      wal.Position
+	known map[string]election.Knowledge // what the nodes have stored; nil where that could not be asked
+
+	// Where the WAL of each demoted primary ended, by now.
+	ends     map[string]wal.Position
 	endAsked error
 }
 
@@ -194,7 +196,12 @@ func (a *agent) gather(ctx context.Context, self string, t election.Transition) 
 
 func (a *agent) gatherWith(ctx context.Context, self string, t election.Transition, votes func(context.Context, []string) ([]election.Vote, error)) (e evidence) {
 	var running sync.WaitGroup
-	running.Go(func() { e.end, e.endAsked = a.endOf(ctx, t.OldPrimary) })
+	running.Go(func() { e.ends, e.endAsked = a.ends(ctx) })
+	running.Go(func() {
+		if known, err := a.published(ctx); err == nil {
+			e.known = known
+		}
+	})
 	running.Go(func() { // without them the election waits
 		e.witnesses, _ = a.witnesses(ctx, self, append([]string{t.OldPrimary}, t.Voters...))
 	})
@@ -280,8 +287,8 @@ func (a *agent) mayFollowSilent(ctx context.Context, me election.Vote, old strin
 // awaitEnd waits for what the old primary published in its demotion, where it has not been
 // told yet.
 func (a *agent) awaitEnd(ctx context.Context, me election.Vote, old string, told evidence) (end wal.Position, v election.Verdict, err error) {
-	if v = election.Compare(me.Position, told.end); told.end != (wal.Position{}) && v != election.Unknown {
-		return told.end, v, nil
+	if v = election.Compare(me.Position, told.ends[old]); v != election.Unknown {
+		return told.ends[old], v, nil
 	}
 	wait, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
@@ -310,12 +317,17 @@ func (a *agent) elect(ctx context.Context, me election.Vote, record *election.Re
 	if told.asked != nil {
 		return nil, reasonVotes.Because(told.asked)
 	}
-	o := a.outcome(ctx, me, record, t, told)
+	q, err := a.question(ctx, me, record, t, told)
+	if err != nil {
+		return nil, reasonVotes.Because(err)
+	}
+	o := election.Confirm(q)
 	a.log.Infof("%s", o)
 	a.tellOutcome(o)
 	switch {
 	case o.Winner == me.Node:
-		return slices.Concat(told.votes, told.witnesses), nil
+		a.term = o.Term
+		return q.Others, nil
 	case o.Winner != "":
 		err := a.writeBoth(ctx, o.Winner, me.Node, a.losersScore(ctx, o.Winner, me.Node))
 		if o.Reigns {
@@ -326,37 +338,86 @@ func (a *agent) elect(ctx context.Context, me election.Vote, record *election.Re
 	return nil, a.await(ctx, o)
 }
 
-// outcome is the election's. An old primary that was stopped cleanly counts as a voter
-// that cannot win.
-func (a *agent) outcome(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) election.Outcome {
-	if told.endAsked != nil {
-		a.log.Infof("the end of the WAL of %s is not known: %v", t.OldPrimary, told.endAsked)
+// termUnguarded is for an election that does not wait for votes. If this node has not followed the last primary to its end, that one
+// may have gone on through promotions of its own, and may come back with their record.
+func (a *agent) termUnguarded(me election.Vote, votes []election.Vote, r *election.Record) election.Term {
+	if r == nil || a.conf.SyncGuard && r.Synchronous() || a.transition().OldPrimary != "" || a.remembered().ToldOn == r.History.Timeline {
+		return 0
 	}
-	votes, end := slices.Concat(told.votes, told.witnesses), told.end
-	if t.Kind == election.Handover && end.Timeline == me.Position.Timeline {
-		votes = append(votes, election.Vote{
-			Node: t.OldPrimary, Position: end, History: me.History, Serial: me.Serial, Witness: true,
-		})
+	if slices.ContainsFunc(append([]election.Vote{me}, votes...), func(v election.Vote) bool { return v.Node == r.Successor() }) {
+		return 0
 	}
-	return election.Decide(election.Question{Candidate: me, Others: votes, Record: a.doubted(ctx, me.Node, record), OldPrimary: t.OldPrimary, End: end, Guard: a.conf.SyncGuard, Waiting: a.conf.waiting()})
+	return termByClock()
 }
 
-// endOf is where the WAL of an old primary ended that was stopped cleanly, zero when it
-// said nothing, as one that died.
-func (a *agent) endOf(ctx context.Context, old string) (wal.Position, error) {
-	if old == "" {
-		return wal.Position{}, nil
+// termByClock is later than any that votes have begun, and than one which was taken from the clock a minute ago.
+func termByClock() election.Term { return election.Term(time.Now().Unix() / 60) }
+
+// question is the election's. An old primary that was stopped cleanly counts as a voter
+// that cannot win.
+func (a *agent) question(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) (q election.Question, err error) {
+	if told.endAsked != nil {
+		a.log.Infof("the end of the WAL of the old primary is not known: %v", told.endAsked)
 	}
+	q = election.Question{
+		Candidate: me, Others: slices.Concat(told.votes, told.witnesses), Record: a.doubted(ctx, me.Node, record),
+		OldPrimary: t.OldPrimary, End: told.ends[t.OldPrimary], Guard: a.conf.SyncGuard, Waiting: a.conf.waiting(),
+	}
+	if t.Kind == election.Handover && q.End.Timeline == me.Position.Timeline {
+		q.Others = append(q.Others, told.voteByEnd(t.OldPrimary, me))
+	} else if v, found := told.stoppedPrimary(me, record, t.Voters); found && t.OldPrimary == "" {
+		q.Others, q.End = append(q.Others, v), v.Position
+	}
+	q.Setup, err = a.setup(ctx, record, append([]election.Vote{me}, q.Others...))
+	return q, err
+}
+
+// voteByEnd is the vote of an old primary that has published where its WAL ends, on the candidate's timeline.
+func (e evidence) voteByEnd(node string, me election.Vote) election.Vote {
+	v := election.Vote{Node: node, Position: e.ends[node], History: me.History, Serial: me.Serial, Witness: true}
+	if k, found := e.known[node]; found {
+		v.Knowledge = &k
+	}
+	return v
+}
+
+// shutdownRecord is more bytes than the record of a shutdown checkpoint takes, with the header of a page in between.
+const shutdownRecord = 256
+
+// stoppedPrimary is the vote of the record's primary after a handover whose transition was begun anew: Pacemaker names no old
+// primary then. It counts until another promotion has begun, and not if the candidate holds WAL from after that shutdown, as
+// when somebody has started the old primary by hand.
+func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, running []string) (election.Vote, bool) {
+	if record == nil || len(record.Next) > 0 || slices.Contains(running, record.Node) {
+		return election.Vote{}, false
+	}
+	end, k := e.ends[record.Node], e.known[record.Node]
+	valid := k.HasVotedFor(me.Node) && k.Version.Serial == record.Serial &&
+		end.Timeline == record.History.Timeline && end.Timeline == me.Position.Timeline && me.Position.LSN < end.LSN+shutdownRecord
+	return e.voteByEnd(record.Node, me), valid
+}
+
+// ends are the places where the WAL of old primaries ended that were stopped cleanly. One that died has said nothing.
+func (a *agent) ends(ctx context.Context) (map[string]wal.Position, error) {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	end, _, err := a.position(ctx, old, attrShutdown)
-	return end, err
+	texts, err := a.crm.PrivateOfAll(ctx, a.attribute(attrShutdown))
+	ends := map[string]wal.Position{}
+	for node, text := range texts {
+		if end, bad := wal.ParsePosition(text); bad == nil {
+			ends[node] = end
+		}
+	}
+	return ends, err
 }
 
 // await takes the promotion off Pacemaker's list until somebody comes back.
 func (a *agent) await(ctx context.Context, o election.Outcome) error {
 	a.trouble(ctx, o.String())
 	err := a.hold(ctx, a.node)
+	if len(o.Outside) > 0 {
+		return reasonFollowsOutside.Because(err, o)
+	}
 	if len(o.Replaying) > 0 {
 		return reasonAwaitsReplay.Because(err, o)
 	}

@@ -226,11 +226,15 @@ func inBubble(test func(*testing.T)) func(*testing.T) {
 }
 
 func newTestAgent(private map[string]string) (*agent, *fakeCluster) {
+	if private == nil {
+		private = map[string]string{}
+	}
 	cluster := &fakeCluster{private: private, scores: map[string]int{}, status: map[string]string{}}
 	log := ocf.NewLogger("pgsqlms", "pgsqld", nil, &bytes.Buffer{}, true)
 	req := ocf.ParseRequest([]string{"promote"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now())
 	a := &agent{req: req, log: log, crm: cluster, node: "b", conf: config{Parameters: parameters.Parameters{SyncGuard: true}}, runDir: "/dev/null"} // nothing is left for another one
+	a.disk = &fakeDisk{}
 	a.endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return false, nil }
 	return a, cluster
 }

@@ -342,6 +342,33 @@ var (
 		Help: "switch the old primary's node off by hand; then find out why its fence device reports success while the node runs " +
 			"(stonith_admin --history NODE, and its delay and power_wait parameters)",
 	})
+	reasonLivePrimary = listed(ocf.Reason{
+		Name: "primary-answers", Code: ocf.ErrGeneric,
+		Text: "not promoted: a primary answers at %s, where primary_conninfo leads; expected none",
+		Help: "if the cluster is to follow another site, set the clone's target-role to Unpromoted. " +
+			"To take over, stop that primary, and delete the record: crm_attribute --type crm_config --name pgsqlms-RESOURCE --delete",
+	})
+	reasonFollowsOutside = listed(ocf.Reason{
+		Name: "follows-outside", Code: ocf.ErrGeneric,
+		Text: "not promoted: %s",
+		Help: "if that primary is stopped for good, delete the record: crm_attribute --type crm_config --name pgsqlms-RESOURCE --delete; " +
+			"then name the node with the most WAL: attrd_updater -n master-RESOURCE -N NODE -U 1",
+	})
+	reasonSuperseded = listed(ocf.Reason{
+		Name: "superseded", Code: ocf.FailedPromoted,
+		Text: "%s was promoted while this primary ran on timeline %d: it is shut down",
+		Help: "find out why this node's fence device reported success while the node ran (stonith_admin --history NODE); then pgsqlms status",
+	})
+	reasonOldPrimaryAnswers = listed(ocf.Reason{
+		Name: "old-primary-answers", Code: ocf.ErrGeneric,
+		Text: "an old primary answers at %s, on timeline %d, which the cluster has left: this standby does not connect",
+		Help: "switch that node off by hand, and find out why its fencing did not; then crm_resource --cleanup -r RESOURCE --node NODE",
+	})
+	reasonUninformed = listed(ocf.Reason{
+		Name: "vote-not-stored", Code: ocf.ErrGeneric,
+		Text: "not promoted: %s stored no vote for this node under the present record, expected one",
+		Help: "look there at the log, and whether /var/lib/pgsqlms can be written to; the promotion is tried again",
+	})
 	reasonMoved = listed(ocf.Reason{
 		Name: "moved-after-vote", Code: ocf.ErrGeneric,
 		Text: "not promoted: this node voted with WAL up to %s, and has received WAL up to %s since: a primary still sends it",

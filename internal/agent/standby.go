@@ -39,11 +39,11 @@ var (
 // diverged one is an error: it serves what never was in the cluster's database, and
 // will not get better by waiting.
 func (a *agent) watch(ctx context.Context, status pg.Status) error {
+	a.followRecord(ctx, status)
 	if err := a.refuseHalted(ctx); err != nil {
 		return err
 	}
 	if status.Streams() && !a.staysHalted() {
-		a.noteRecord(ctx, status.Receiver.Timeline)
 		a.clearTrouble(ctx)
 		a.tellVersion(ctx)
 		a.prepareList(ctx, status)
@@ -212,6 +212,12 @@ func (a *agent) diagnoseStandby(ctx context.Context) error {
 	m := a.remembered()
 	if a.hasDiverged(ctx, up) {
 		return a.diverged(ctx, *up.Divergence)
+	}
+	if record := a.stored().Record; up.Timeline != 0 && record.HasLeft(up.Timeline) {
+		if _, reason := a.oldPrimaryAnswers(ctx, record); reason != nil {
+			a.trouble(ctx, ocf.Explain(reason))
+			return nil
+		}
 	}
 	if a.leaveSlot(ctx, up.Cause) {
 		return nil

@@ -44,6 +44,9 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.refuseLeft(ctx); err != nil {
 		return refuse(err)
 	}
+	if err := a.refuseOldPrimary(ctx, control); err != nil {
+		return refuse(err)
+	}
 	a.recant(ctx)
 	a.handover = a.handsOver(ctx, control)
 	if err := a.startStandby(ctx); err != nil {

@@ -8,8 +8,7 @@ import (
 
 // memory is what one action remembers for the next one on this node. All of it can
 // be lost at any time: it saves questions to the cluster, and decides nothing that
-// could cost data. (The record in it guards against one that the CIB has lost; who has
-// not seen it, or has forgotten it, votes by what the CIB has.)
+// could cost data. What must not be lost is in stored.go.
 type memory struct {
 	scoreboard
 
@@ -106,6 +105,7 @@ type memory struct {
 	NextProgram     string    `json:"nextProgram,omitempty"` // the installed file of which NextStart has the version
 
 	archiveMemory
+	knowledgeMemory
 	listMemory
 	slotsMemory
 }

@@ -43,7 +43,11 @@ func (a *agent) stepAside(ctx context.Context, self string, t election.Transitio
 	if err = cmp.Or(err, told.asked); err != nil || len(told.votes) < len(voters) {
 		return err
 	}
-	o := a.outcome(ctx, me, record, t, told)
+	q, err := a.question(ctx, me, record, t, told)
+	if err != nil {
+		return err
+	}
+	o := election.Decide(q)
 	if len(o.Replaying) > 0 && !slices.Contains(o.Replaying, self) {
 		a.trouble(ctx, o.String())
 		return errors.Join(a.hold(ctx, self), a.awaitScore(ctx, self, election.ScoreBannedHeld))

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,7 +35,12 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 		return refuse(err)
 	}
 	failpoint.Hit("stop-down")
-	a.withdraw(ctx)
+	_ = sideBySide(func() { a.withdraw(ctx) }, func() error {
+		if !slices.Contains(a.req.Notify.Start, a.req.Node()) { // through a restart the primary waits for its confirmation
+			a.markBroken(ctx)
+		}
+		return nil
+	})
 	return ocf.Success, nil
 }
 

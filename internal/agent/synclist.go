@@ -63,6 +63,8 @@ type listMemory struct {
 	ListUntold     time.Time `json:"listUntold,omitzero"`
 	ListUntoldSaid bool      `json:"listUntoldSaid,omitempty"`
 
+	ListAwaited time.Time `json:"listAwaited,omitzero"` // see tellUnconfirmed
+
 	// InTouch says that no other node can have been promoted that this one does not know of; see doubted.
 	InTouch bool `json:"inTouch,omitempty"`
 }
@@ -238,23 +240,37 @@ func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h w
 	at := flushed(status.Standbys, h.Parent().End)
 	at[self] = status.Current.LSN
 	record, changed := record.Keep(have, want, m.RuleHeldAt, at)
-	if begins || changed {
-		record.AloneSince = aloneSince(record)
-		if err := a.writeRecord(ctx, record); err != nil {
+	if changed = changed || begins || record.Revision == 0; changed {
+		if err := a.writeRules(ctx, present, &record, have.Loosens(want)); err != nil {
 			return err
 		}
+	}
+	if err := a.vouch(ctx, record); err != nil {
+		return err
 	}
 	if have.Same(want) {
 		switch {
 		case m.ListChanging, // what was written then would come into force with any reload
 			free && a.otherOrder(status.SynchronousStandbyNames, want):
 			asked = errors.Join(asked, a.changeList(ctx, want))
-		case !begins && !changed && m.RuleHeldAt == 0:
+		case !changed && m.RuleHeldAt == 0:
 			asked = errors.Join(asked, a.noteListHeld(ctx))
 		}
 		return asked
 	}
-	return a.moveList(ctx, have, want)
+	return a.moveList(ctx, record, have, want)
+}
+
+// writeRules writes the record of a list that the agent keeps. Before a looser rule the CIB is made to outrank any that a node may
+// bring back, for the sake of older agents, which store nothing. Pacemaker saves that with the record's change, and not by itself.
+func (a *agent) writeRules(ctx context.Context, present, wanted *election.Record, loosens bool) error {
+	if loosens {
+		if err := a.crm.PreferThisCIB(ctx); err != nil {
+			return err
+		}
+	}
+	wanted.AloneSince = aloneSince(*wanted)
+	return a.writeRecord(ctx, present, wanted, loosens)
 }
 
 // mayChangeList says no to a wish that cannot be read, unless the primary is alone. Any standby is better than none, so the
@@ -271,18 +287,40 @@ func (a *agent) otherOrder(setting string, want election.Rule) bool {
 	return matters && a.remembered().ListUntold.IsZero() && len(want.Of) > 0 && setting != a.conf.wish.Setting(want)
 }
 
-// moveList changes a primary's setting when the record knows both rules.
-func (a *agent) moveList(ctx context.Context, have, want election.Rule) error {
+// moveList changes a primary's setting when the record knows both rules. A looser one waits until no election can go by the older
+// rule alone: the standbys confirm with their next monitor, and a later monitor here comes back to it.
+func (a *agent) moveList(ctx context.Context, record election.Record, have, want election.Rule) error {
 	failpoint.Hit("monitor-list")
 	if have.Loosens(want) {
-		if err := a.crm.PreferThisCIB(ctx); err != nil { // a node that returns is not to bring the record of before
+		missing, err := a.unconfirmed(ctx, record, have, want)
+		if err != nil {
 			return err
 		}
-		if err := a.knownEverywhere(ctx, a.remembered().Record); err != nil {
+		if len(missing) > 0 {
+			a.tellUnconfirmed(strings.Join(missing, ", "))
+			return nil
+		}
+		if err := a.knownEverywhere(ctx, record.String()); err != nil {
+			return err
+		}
+		if _, err := a.storeOrWarn(ctx, seeing(record)); err != nil {
 			return err
 		}
 	}
+	a.remember(func(m *memory) { m.ListAwaited = time.Time{} })
 	return a.changeList(ctx, want)
+}
+
+// tellUnconfirmed warns, now and then, when confirmations take longer than some monitors.
+func (a *agent) tellUnconfirmed(nodes string) {
+	since := a.remembered().ListAwaited
+	if within(since, untoldWait) {
+		return
+	}
+	if within(since, 2*untoldWait) {
+		a.log.Warnf("synchronous_standby_names is left as it is: the cluster's record has not been stored by %s", nodes)
+	}
+	a.remember(func(m *memory) { m.ListAwaited = time.Now() })
 }
 
 // reignOf is the record of this primary's timeline, and whether it is a new one.
@@ -304,23 +342,14 @@ func aloneSince(r election.Record) uint64 {
 	return r.AloneSince
 }
 
-// knownEverywhere says whether every node of the partition has the record on its own: with one that is cut off in
-// this moment, another could be promoted by an older one.
+// knownEverywhere says whether every node of the partition has the record in its own copy of the CIB. It is all that a node with
+// an older agent goes by.
 func (a *agent) knownEverywhere(ctx context.Context, record string) error {
 	members, err := a.crm.Members(ctx)
 	if err != nil {
 		return err
 	}
-	return forEach(members, func(node string) error {
-		there, err := a.crm.PropertyAt(ctx, node, a.req.Instance)
-		if err == nil && there != record {
-			err = errors.New("it has another one")
-		}
-		if err != nil {
-			return fmt.Errorf("commits go on waiting until %s has the cluster's record: %w", node, err)
-		}
-		return nil
-	})
+	return forEach(members, func(node string) error { return a.hasCopy(ctx, node, record) })
 }
 
 // setList changes the setting of this node's instance.
@@ -419,6 +448,9 @@ func (a *agent) afterStop(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if present.Replaces(self, history) {
+		return errSuperseded
+	}
 	return a.keepList(ctx, self, status, history, present, stopped)
 }
 
@@ -462,14 +494,21 @@ func (a *agent) makeListReady(ctx context.Context, status pg.Status) error {
 }
 
 // listForPromotion sees to it that a new primary does not begin alone: its first monitor finds out whether it may.
-func (a *agent) listForPromotion(ctx context.Context, rule election.Rule) {
+// Only one that was alone before may stay so if its setting cannot be changed.
+func (a *agent) listForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
 	others := without(a.req.Notify.Available, rule.Primary)
 	if !a.keepsList() || !rule.IsAlone() || len(others) == 0 {
-		return
+		return nil
 	}
-	if err := a.setList(ctx, a.conf.wish.Rule(rule.Primary, others)); err != nil {
-		a.log.Warnf("this primary begins alone: %v", err)
+	err := a.setList(ctx, a.conf.wish.Rule(rule.Primary, others))
+	if err == nil {
+		return nil
 	}
+	if a.conf.SyncGuard && before.Synchronous() && (!before.Alone() || !before.PromotedLast(rule.Primary)) {
+		return fmt.Errorf("its synchronous_standby_names is empty, expected the other nodes: %w", err)
+	}
+	a.log.Warnf("this primary begins alone: %v", err)
+	return nil
 }
 
 // noteTouch is for every monitor that finds a primary, or a standby that streams.

@@ -266,15 +266,35 @@ func TestRealMistypedWishKeepsNoPrimaryAlone(t *testing.T) {
 	assert.True(t, a.mayChangeList(t.Context(), election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), "a may be lost next")
 }
 
-// The record of before would let the vote of one standby stand for commits that only the other one has.
-func TestRealALooserListOutranksAReturningCIB(t *testing.T) {
-	a, _, _ := alonePrimary(t, "")
+// A standby joins the list only when the listed one has stored the record that says so. Its copy of the CIB is not enough, nor is
+// it enough that it was cut off, or is being restarted.
+func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
+	a, monitor, alone := alonePrimary(t, "")
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollEvery)
 	cluster := a.crm.(*fakeCluster)
-	cluster.preferred = 0
-	two := election.Rule{Primary: "b", Need: 2, Of: []string{"a", "c"}}
-	one := election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}
-	require.NoError(t, a.moveList(t.Context(), two, one))
-	assert.Equal(t, 1, cluster.preferred)
-	require.NoError(t, a.moveList(t.Context(), one, election.Rule{Primary: "b", Need: 1, Of: two.Of}))
-	assert.Equal(t, 2, cluster.preferred, "a standby has come back")
+	before := a.stored().Record.Version()
+	history, err := a.history(2)
+	require.NoError(t, err)
+	setting := func(told string, change func(*crm.State)) string {
+		t.Helper()
+		cluster.state, cluster.private["a stored-pgsqld"], cluster.private["c keeps-list-pgsqld"] = threeNodes(change), told, "yes"
+		status, err := a.ask(t.Context())
+		require.NoError(t, err)
+		status.Standbys = standbys(status.Current.LSN, "a", "c")
+		a.remember(func(m *memory) { m.ListLooked = time.Time{} })
+		require.NoError(t, a.keepRecord(t.Context(), "b", status, history))
+		return a.sql(t, "SHOW synchronous_standby_names")
+	}
+	old := election.Knowledge{Version: before, Unbroken: true}.String()
+	assert.Equal(t, `ANY 1 ("a")`, setting(old, func(*crm.State) {}))
+	assert.Contains(t, cluster.property, "sync=b:1:a,c")
+	assert.Equal(t, 1, cluster.preferred, "no node with an older agent brings the record of before back")
+	assert.Equal(t, before, a.stored().Record.Version(), "what is only proposed is not stored")
+	assert.Equal(t, `ANY 1 ("a")`, setting(old, func(s *crm.State) { stoppedOn(s, "a") }))
+	assert.Equal(t, `ANY 1 ("a")`, setting("", func(s *crm.State) { off(s, true, "a") }))
+
+	record, err := election.ParseRecord(cluster.property)
+	require.NoError(t, err)
+	assert.Equal(t, `ANY 1 ("a", "c")`, setting(election.Knowledge{Version: record.Version()}.String(), func(*crm.State) {}))
+	assert.Equal(t, record.Version(), a.stored().Record.Version())
 }

@@ -186,7 +186,7 @@ func TestAPromotionOutranksAReturningCIBWhereTheListIsKept(t *testing.T) {
 	for mode, raised := range map[string]int{"": 0, metadata.SyncStrict: 1} {
 		a, cluster := newTestAgent(nil)
 		a.conf.Sync = mode
-		require.NoError(t, a.writeBegun(t.Context(), election.Record{Node: "b"}))
+		require.NoError(t, a.writeBegun(t.Context(), election.Record{Node: "b", History: wal.History{Timeline: 1}}))
 		assert.Equal(t, raised, cluster.preferred, "sync=%s", mode)
 	}
 }

@@ -11,40 +11,47 @@ import (
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
 )
 
 // ownVote is what this node holds, and the record that it was held against.
 func (a *agent) ownVote(ctx context.Context, self string) (election.Vote, *election.Record, error) {
 	var record *election.Record
+	var knowledge *election.Knowledge
 	var recordErr error
-	asked := make(chan struct{})
-	go func() {
-		defer close(asked)
-		wait, cancel := context.WithTimeout(ctx, attributeWait)
-		defer cancel()
-		record, recordErr = a.record(wait)
-	}()
-	s, err := a.standing(ctx)
-	<-asked
+	var s pg.Standing
+	err := sideBySide(
+		func() {
+			wait, cancel := context.WithTimeout(ctx, attributeWait)
+			defer cancel()
+			if record, recordErr = a.record(wait); recordErr == nil {
+				knowledge, recordErr = a.storeVote(ctx, record, a.votesFor()...)
+			}
+		},
+		func() (err error) { s, err = a.standing(ctx); return err })
+	var v election.Vote
 	switch {
 	case recordErr != nil:
 		return election.Vote{}, nil, recordErr
 	case pg.IsStartingUp(err):
-		v, err := a.replayingVote(ctx, self, record)
-		if record != nil {
-			v.Serial = record.Serial
-		}
-		return v, record, err
+		v, err = a.replayingVote(ctx, self, record)
 	case err != nil:
 		return election.Vote{}, nil, fmt.Errorf("the instance in %s: %w", a.conf.DataDir, err)
 	case !s.Whole():
 		return election.Vote{}, nil, fmt.Errorf("%w: it has replayed it up to %s", errReplaying, shown(s.Replayed))
+	default:
+		v, err = a.voteOf(self, s)
 	}
-	v, err := a.voteOf(self, s)
-	if record != nil {
-		v.Serial = record.Serial
-	}
+	v.Serial, v.Knowledge = record.Version().Serial, knowledge
 	return v, record, err
+}
+
+// votesFor is the candidate of the promotion that this action prepares or carries out. A vote of a node's own accord is for none.
+func (a *agent) votesFor() []string {
+	if a.req.Action == metadata.Promote || a.req.Action == metadata.Notify {
+		return a.req.Notify.Promote
+	}
+	return nil
 }
 
 // standing is what the instance says that it holds, or what its files say where it gives no

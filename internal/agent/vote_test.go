@@ -182,7 +182,7 @@ func TestThePrimaryThatStaysLooksAtTheRecord(t *testing.T) {
 	a.remember(func(m *memory) { m.Record, m.Recorded = "serial=7 timeline=1 node=b", time.Now() })
 	cluster.property = "serial=7 timeline=1 node=c"
 	a.req.Notify = ocf.Notification{Active: []string{"b", "c"}, Promoted: []string{"b", "c"}, Demote: []string{"c"}}
-	a.doubtRecordIfOneOfTwo()
+	require.NoError(t, a.settleTwoPrimaries(t.Context()))
 	record, err := a.recordNow(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, "c", record.Node)

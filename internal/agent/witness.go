@@ -126,6 +126,9 @@ func (a *agent) witnesses(ctx context.Context, self string, running []string) (v
 // testify is for a probe that has found the instance stopped. Whatever goes wrong, the election goes on waiting.
 func (a *agent) testify(ctx context.Context) {
 	self := a.req.Node()
+	if a.stored().Record.Synchronous() {
+		a.markBroken(ctx)
+	}
 	if standby, err := a.db.StandbySignal(); self == "" || err != nil || !standby {
 		return
 	}
@@ -138,7 +141,7 @@ func (a *agent) testify(ctx context.Context) {
 		return
 	}
 	_ = a.crm.DeletePrivate(wait, self, a.attribute(attrSummons)) // else the next probe answers once more
-	v, err := a.testimony(ctx, self)
+	v, err := a.testimony(ctx, self, summons[:max(0, strings.LastIndexByte(summons, '@'))])
 	if err == nil {
 		a.log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s", shown(v.Position))
 		a.rememberNow(func(m *memory) { m.Testified = true })
@@ -162,7 +165,7 @@ func (a *agent) recant(ctx context.Context) {
 }
 
 // testimony is what the files hold. Those that are being replaced may say less than the node has confirmed.
-func (a *agent) testimony(ctx context.Context, self string) (v election.Vote, err error) {
+func (a *agent) testimony(ctx context.Context, self, candidate string) (v election.Vote, err error) {
 	record, err := a.record(ctx)
 	if err != nil {
 		return v, err
@@ -180,7 +183,10 @@ func (a *agent) testimony(ctx context.Context, self string) (v election.Vote, er
 	case record == nil:
 		return v, errors.New("the cluster has no record")
 	}
-	v, err = a.voteOf(self, held)
+	if v, err = a.voteOf(self, held); err != nil {
+		return v, err
+	}
 	v.Serial, v.Witness = record.Serial, true
+	v.Knowledge, err = a.storeVote(ctx, record, candidate)
 	return v, err
 }

@@ -31,6 +31,7 @@ func TestRealAStoppedStandbyTestifies(t *testing.T) {
 		return cluster.private["b witness-pgsqld"]
 	}
 	want := election.Vote{Position: held.End, Serial: 7, Witness: true}
+	want.Knowledge = &election.Knowledge{Version: election.Version{Serial: 7}, VotedFor: election.Backed{"c": 1}}
 	require.Equal(t, want.Ballot()+" summons=c@1", answer(true))
 	a.recant(t.Context())
 	require.Empty(t, cluster.private["b witness-pgsqld"], "before a start")

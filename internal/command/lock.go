@@ -1,6 +1,7 @@
 package command
 
 import (
+	"errors"
 	"os"
 	"syscall"
 )
@@ -18,3 +19,6 @@ func TryLock(path string) (*os.File, error) {
 	}
 	return f, nil
 }
+
+// IsLocked says whether an error of TryLock means that another process holds the file.
+func IsLocked(err error) bool { return errors.Is(err, syscall.EWOULDBLOCK) }

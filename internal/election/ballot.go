@@ -41,6 +41,9 @@ type Vote struct {
 	// Replays marks a node whose server still replays its WAL. It can be promoted when it has
 	// come to the end.
 	Replays bool
+
+	// Knowledge is what the node has stored. It is nil in the vote of an older agent, and where nothing depends on it.
+	Knowledge *Knowledge
 }
 
 // Ballot is the vote in the form in which it is published, without the node, as in
@@ -62,6 +65,9 @@ func (v Vote) Ballot() string {
 	if v.Reigns {
 		b.WriteString(" primary=yes")
 	}
+	if v.Knowledge != nil {
+		b.WriteString(" " + v.Knowledge.String())
+	}
 	return b.String()
 }
 
@@ -80,6 +86,10 @@ func ParseBallot(node, s string) (Vote, error) {
 	}
 	primary, _ := l.text("primary", false)
 	v.Reigns = primary == "yes"
+	if _, found := l.text("stored", false); found {
+		k := l.knowledge()
+		v.Knowledge = &k
+	}
 	if l.err != nil {
 		return Vote{}, fmt.Errorf("the ballot of %s, %q: %w", node, clip(s), l.err)
 	}

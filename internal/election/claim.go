@@ -38,10 +38,38 @@ func (r *Record) Claims(node string, h wal.History) bool {
 // Reigns says whether node is the primary of now, as far as the record knows: nobody else has been told to promote since. An
 // old primary that somebody starts by hand, right after it was fenced, would otherwise take the role back from the new one.
 func (r *Record) Reigns(node string, h wal.History) bool {
-	if r != nil && len(r.Next) > 0 && !sameName(r.Next[len(r.Next)-1].Rule.Primary, node) {
+	if r != nil && len(r.Next) > 0 && !sameName(r.Successor(), node) {
 		return false
 	}
 	return r.Claims(node, h)
+}
+
+// Replaces says that the record proves a node, which runs as a primary on the timeline of h, to be the primary no longer:
+// another node has been told to promote since, or the cluster has gone on to another timeline.
+func (r *Record) Replaces(node string, h wal.History) bool {
+	switch {
+	case r == nil:
+		return false
+	case len(r.Next) > 0:
+		return !sameName(r.Successor(), node)
+	}
+	return r.History.Timeline >= h.Timeline && !r.History.Same(h)
+}
+
+// Successor is the node that was told to promote last.
+func (r *Record) Successor() string {
+	if len(r.Next) > 0 {
+		return r.Next[len(r.Next)-1].Rule.Primary
+	}
+	return r.Node
+}
+
+// HasLeft says that the cluster has gone on from a timeline. promoted are the nodes that Pacemaker holds for promoted: the end
+// of their promotion may not be written down yet.
+func (r *Record) HasLeft(t wal.Timeline, promoted ...string) bool {
+	return r != nil && (t < r.History.Timeline || slices.ContainsFunc(r.Next, func(a Attempt) bool {
+		return t <= a.At.Timeline && containsName(promoted, a.Rule.Primary)
+	}))
 }
 
 // Began is the timeline that node has begun, and written to, as the primary that the record
@@ -63,18 +91,19 @@ func (r *Record) Follows(v Vote) bool {
 	return Decide(Question{Candidate: v, Record: r}).Winner == v.Node
 }
 
-// Supersedes says whether r is a later state of the same cluster's record than other is:
-// of the timeline that other has, with more promotions begun from it, or of one that has
-// come out of it. The serial alone does not tell: a record that was deleted begins anew.
+// Supersedes says whether r is of a later promotion than other is. The serial tells, except that an older agent begins anew
+// with 1 after the record was deleted, as for a restore: r must then have come out of that record.
 func (r *Record) Supersedes(other *Record) bool {
-	if r == nil || other == nil || r.Serial <= other.Serial {
+	switch {
+	case r == nil || other == nil || r.Serial < other.Serial:
 		return false
-	}
-	if r.History.Same(other.History) {
-		return len(r.Next) > len(other.Next)
+	case r.Serial == other.Serial: // two nodes were promoted apart: either will do, if all nodes take the same
+		return r.Serial > 1 && r.Successor() > other.Successor()
+	case other.Serial > 1:
+		return true
 	}
 	before, found := r.History.Until(other.History.Timeline)
-	return found && before.Same(other.History)
+	return found && before.Same(other.History) && (len(r.Next) > 0 || r.History.Timeline > other.History.Timeline)
 }
 
 // SameReign says whether two records tell of the same promotion, whatever the rules.

@@ -83,7 +83,8 @@ func TestALaterStateOfTheRecord(t *testing.T) {
 		{"it was deleted, and written anew", done, "serial=1 timeline=6 node=n2 from=5@0/500,4@0/400,3@0/300 sync=n2:0", false},
 		{"deleted, and promoted by hand", done, "serial=1 timeline=7 node=n1 from=6@0/550,5@0/500,4@0/400,3@0/300 sync=n1:0", false},
 		{"a recovery to a point in time", done, "serial=1 timeline=6 node=n2 from=4@0/390,3@0/300 sync=n2:0", false},
-		{"the same number, begun elsewhere", done, "serial=2 timeline=5 node=n1 from=4@0/390,3@0/300 sync=n1:0", false},
+		{"the same number, begun elsewhere", done, "serial=1 timeline=5 node=n1 from=4@0/390,3@0/300 sync=n1:0", false},
+		{"a timeline that no other node received", done, "serial=6 timeline=5 node=n1 from=4@0/410,3@0/300 sync=n1:0", true},
 	} {
 		seen, err := ParseRecord(c.seen)
 		require.NoError(t, err, c.name)

@@ -29,6 +29,8 @@ type Question struct {
 
 	// Waiting says when to wait for a node that still replays its WAL.
 	Waiting Waiting
+
+	Setup Setup
 }
 
 // Outcome is what an election comes to.
@@ -51,6 +53,10 @@ type Outcome struct {
 	Ahead    []string // who holds more of the lineage than any that can be promoted
 
 	Replaying []string // the nodes whose replay is waited for
+	Outside   []string // the nodes that follow a primary outside the cluster: nobody wins
+
+	// Unproved says that the outcome takes the word of an older agent that the record is the newest one.
+	Unproved bool
 
 	// MayBeLost is how many bytes of the leader's timeline are known to have been
 	// written beyond what the leader holds.
@@ -64,6 +70,10 @@ type Outcome struct {
 	// cluster's, or how one came about.
 	Conflict string
 
+	// Term is the one that the promotion has to begin; zero where it stays in the record's. Confirm sets it.
+	Term Term
+
+	doubt   doubt
 	line    lineage
 	guarded bool
 	votes   []string // of whom
@@ -76,6 +86,7 @@ type Wait struct {
 	Primary string
 	Of      []string
 	Short   int
+	Doubt   Doubt
 }
 
 // Fork is a node that holds something which is not on the cluster's lineage.
@@ -202,6 +213,9 @@ func (c *count) awaitVotes(o *Outcome) {
 		} else if r.Need > 0 && len(o.Ahead) > 0 {
 			c.awaitMore(o, r, counted)
 		}
+	}
+	if len(o.Awaits) == 0 {
+		c.awaitUnrecorded(o, counted)
 	}
 }
 

@@ -14,9 +14,11 @@ func (o Outcome) String() string {
 	switch {
 	case o.Reigns:
 		return o.Winner + " runs as the primary already"
+	case len(o.Outside) > 0:
+		return "no node is promoted without an administrator: a primary outside the cluster has sent WAL to " + list(o.Outside)
 	case o.Winner != "":
 		said = append(said, o.won())
-		if o.Settled {
+		if o.Settled && !o.Unproved {
 			said = append(said, "every acknowledged commit is there")
 		}
 		said = append(said, o.loss(), o.unknownLoss())
@@ -61,6 +63,12 @@ func (o Outcome) because() string {
 	var said []string
 	for _, w := range o.Awaits {
 		switch {
+		case w.Doubt == LaterRecord:
+			said = append(said, list(w.Of)+" has stored a later record than the CIB has")
+		case w.Doubt == LaterRule:
+			said = append(said, nameText(w.Rule.Primary)+" may have acknowledged commits that the voters do not know of")
+		case w.Doubt == LaterTimeline:
+			said = append(said, nameText(w.Primary)+" may have begun a timeline that the record lacks")
 		case w.Rule.IsAlone():
 			said = append(said, fmt.Sprintf("%s may have acknowledged commits while no standby could confirm them", nameText(w.Rule.Primary)))
 		case w.Rule.Need > 0:

@@ -13,8 +13,8 @@ import (
 // Worlds in which the primary keeps its list of standbys itself, and may go on alone. There what a node does
 // not know can cost data: so each has its own copy of the record, which it keeps on disk, and elections need a quorum.
 
-// keeping is what such a world has besides.
-type keeping struct {
+// keptList is what such a world has besides.
+type keptList struct {
 	prefer  bool
 	wish    Wish
 	records []*Record // all that there ever were
@@ -33,7 +33,7 @@ type place struct {
 func newKeptWorld(t *rapid.T, prefer bool) *world {
 	w := newWorld(t, false)
 	wishes := []string{"", "", "ANY 2 (*)", "FIRST 2 (n3, *)", "FIRST 1 (n2, n1)"}
-	w.kept = &keeping{prefer: prefer, wish: Wish(parsed(rapid.SampledFrom(wishes).Draw(t, "wish")))}
+	w.kept = &keptList{prefer: prefer, wish: Wish(parsed(rapid.SampledFrom(wishes).Draw(t, "wish")))}
 	for _, m := range w.cluster() {
 		m.node = place{alive: true, met: true}
 		others := w.kept.wish.Rule(m.name, without(w.nodes, m.name))

@@ -53,7 +53,7 @@ type world struct {
 	// are no two with the same number in such a world.
 	paf bool
 
-	kept *keeping // where the primary keeps its list of standbys itself
+	kept *keptList // where the primary keeps its list of standbys itself
 
 	elections, promotions, refusals int
 }

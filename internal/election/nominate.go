@@ -19,6 +19,8 @@ type Vacancy struct {
 	// Waiting says when to wait for a node that still replays its WAL.
 	Waiting Waiting
 
+	Setup Setup
+
 	// WerePrimary are the members whose pg_control said, before they were started as
 	// standbys, that they were a primary. They matter only where there is no record.
 	WerePrimary []string
@@ -61,7 +63,7 @@ func Nominate(v Vacancy) Nomination {
 	votes := v.votes(node)
 	member := containsName(v.Members, node)
 	switch {
-	case !v.Patient || votes:
+	case !v.Patient || votes || len(n.Outcome.Outside) > 0:
 	case member:
 		return v.wait(n, node, fmt.Sprintf("%s was the primary and has not started its instance yet", node))
 	case n.Node == "" || !n.Outcome.Settled:
@@ -90,7 +92,7 @@ func (v Vacancy) byVotes() Nomination {
 			return rank(!sameName(a.Node, v.Record.Node)) - rank(!sameName(b.Node, v.Record.Node))
 		})
 	}
-	o := Decide(Question{Candidate: votes[0], Others: votes[1:], Record: v.Record, Guard: v.Guard, Waiting: v.Waiting})
+	o := Decide(Question{Candidate: votes[0], Others: votes[1:], Record: v.Record, Guard: v.Guard, Waiting: v.Waiting, Setup: v.Setup})
 	return Nomination{Node: o.Winner, Awaits: o.Awaits, Outcome: o, Reason: o.String()}
 }
 

@@ -26,6 +26,9 @@ type Record struct {
 	Node    string      // who was promoted, and began the timeline
 	History wal.History // of that timeline, MaxAncestors at most
 
+	// Revision counts the changes of the rules under one serial. A list that the agent keeps has one from the start.
+	Revision uint64
+
 	// Sync are the rules by which commits may have been acknowledged, the present one
 	// first, then older ones, the newest first. There are others while it is possible that nobody whom the
 	// present one asks holds what they let pass. All of them count.
@@ -58,7 +61,7 @@ func (r *Record) Promoting(winner Vote, rule Rule) (Record, bool) {
 		return Record{}, false
 	}
 	n := r.clone()
-	n.Serial++
+	n.Serial, n.Revision = n.Serial+1, 0
 	h, found := winner.History.Until(winner.Position.Timeline)
 	if !found {
 		h = wal.History{Timeline: winner.Position.Timeline}
@@ -170,6 +173,9 @@ func (r Record) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "serial=%d timeline=%d node=%s", r.Serial, r.History.Timeline, escape(r.Node))
 	writeHistory(&b, r.History)
+	if r.Revision != 0 {
+		fmt.Fprintf(&b, " revision=%d", r.Revision)
+	}
 	for _, rule := range r.Sync {
 		b.WriteString(" sync=" + rule.text())
 	}
@@ -191,7 +197,7 @@ var ErrRecord = errors.New("the cluster's record")
 // ParseRecord reads what String wrote, and passes over labels that it does not know.
 func ParseRecord(s string) (Record, error) {
 	l := readLabels(s, "sync", "next")
-	r := Record{Serial: l.number("serial", true), History: l.history()}
+	r := Record{Serial: l.number("serial", true), History: l.history(), Revision: l.number("revision", false)}
 	if node, found := l.text("node", true); found {
 		r.Node = l.name(node)
 	}

@@ -22,6 +22,9 @@ func Decide(q Question) Outcome {
 	if o, found := q.reigning(); found {
 		return o
 	}
+	if nodes := q.followingOutside(); len(nodes) > 0 {
+		return Outcome{Outside: nodes}
+	}
 	q = q.askedByReady()
 	late := q.replaying()
 	if len(late) == 0 {

@@ -108,9 +108,7 @@ func (r Rule) short(voters []string) int {
 }
 
 // missing are the standbys of the rule that are not among the voters.
-func (r Rule) missing(voters []string) []string {
-	return slices.DeleteFunc(slices.Clone(r.Of), func(n string) bool { return containsName(voters, n) })
-}
+func (r Rule) missing(voters []string) []string { return except(r.Of, voters...) }
 
 // covers says that whoever satisfies r satisfies o too, as far as commits go that were
 // acknowledged by o before and that r's primary holds: r asks all the nodes that o asked,
@@ -128,4 +126,19 @@ func (r Rule) covers(o Rule) bool {
 	}
 	mine, theirs := append([]string{r.Primary}, r.Of...), append([]string{o.Primary}, o.Of...)
 	return r.Need <= o.Need && subset(theirs, mine)
+}
+
+// union are the names of all lists, each once, in the order in which they come first.
+func union(lists ...[]string) (all []string) {
+	for _, name := range slices.Concat(lists...) {
+		if !containsName(all, name) {
+			all = append(all, name)
+		}
+	}
+	return all
+}
+
+// except are the names that are none of the others.
+func except(names []string, others ...string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(n string) bool { return containsName(others, n) })
 }

@@ -22,7 +22,7 @@ var mayImport = map[string][]string{
 
 	"internal/agent": {
 		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
-		"internal/failpoint", "internal/past", "internal/parameters",
+		"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile",
 	},
 	"internal/operator": {
 		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
@@ -38,6 +38,8 @@ var mayImport = map[string][]string{
 	},
 
 	"internal/past": {"internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command"},
+
+	"internal/recordfile": {"internal/election", "internal/command"},
 
 	"internal/pool": {"internal/pg"},
 

@@ -13,6 +13,7 @@ func pacemakerEnvironment(w *world) map[string]string {
 		"HA_RSCTMP":             w.run(),
 		"HA_LOGFILE":            w.log(),
 		"PGSQLMS_LOG_DIR":       w.output(),
+		"PGSQLMS_STATE_DIR":     w.path("state"),
 		"OCF_ROOT":              "/usr/lib/ocf",
 		"OCF_RA_VERSION_MAJOR":  "1",
 		"OCF_RA_VERSION_MINOR":  "1",

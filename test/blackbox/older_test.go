@@ -57,5 +57,6 @@ func cmdNode(w *world, args []string) error {
 	}
 	run := filepath.Join(w.run(), args[0])
 	w.env[meta("on_node")], w.env["HA_RSCTMP"] = args[0], run
+	w.env["PGSQLMS_STATE_DIR"] = filepath.Join(w.path("state"), args[0])
 	return errors.Join(os.MkdirAll(run, 0o755), w.setFact("node", args[0]))
 }

@@ -1,0 +1,82 @@
+package agent
+
+import (
+	"context"
+	"slices"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// All nodes of a cluster may follow a primary at another site. None of them is promoted then, and none when that primary no longer
+// answers: from here its loss looks like that of the link. Each node that finds such a primary stores that, until the record is
+// deleted or the cluster has a primary of its own.
+
+// outsideLooks is how many monitors in a row must find it. A node that was promoted by hand is stopped before.
+const outsideLooks = 2
+
+func followingOutside(s election.Stored) election.Stored {
+	s.FollowsOutside = s.Record != nil
+	return s
+}
+
+// lookForOutsider is for a standby that receives timeline t, of which no primary of the cluster has told. done is false where the
+// next monitor is to look again.
+func (a *agent) lookForOutsider(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
+	s, err := a.crm.State(ctx)
+	if err != nil {
+		return false, err
+	}
+	if len(s.Promoted(a.req.Instance)) > 0 {
+		a.remember(func(m *memory) { m.OutsideSeen = 0 })
+		_, err := a.store(ctx, func(s election.Stored) election.Stored { s.FollowsOutside = false; return s })
+		return true, err
+	}
+	last, _ := s.On(a.req.Instance, record.Successor())
+	ours := last.Role != crm.RoleUnpromoted && (t <= record.History.Timeline || len(record.Next) > 0) // it may have outlived its fencing
+	if ours || len(s.UnderWay(a.req.Instance)) > 0 || a.stored().FollowsOutside {
+		return a.stored().FollowsOutside, nil
+	}
+	server, err := a.db.FirstServer(ctx)
+	a.remember(func(m *memory) {
+		if m.OutsideSeen++; !server.Primary {
+			m.OutsideSeen = 0
+		}
+	})
+	if a.remembered().OutsideSeen < outsideLooks {
+		return false, err
+	}
+	a.log.Infof("this standby follows the primary at %s, which the cluster has not promoted: no node is promoted without an administrator", server.Address)
+	_, err = a.store(ctx, followingOutside)
+	return err == nil, err
+}
+
+// refuseLivePrimary is for the winner of an election that cannot tell by its halted WAL receiver alone whether a primary sends to
+// it: the last one is a standby again, or there is no record, or the record lacks the winner's timeline.
+func (a *agent) refuseLivePrimary(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, status pg.Status) error {
+	kind, back := a.transition().Kind, isBack(record, me, votes)
+	unrecorded := record != nil && len(record.Next) == 0 && me.Position.Timeline > record.History.Timeline
+	wait := silentWait // as a rule nothing is there, and clients wait
+	switch {
+	case kind == election.Switchover:
+		return nil
+	case unrecorded, back && status.Streams():
+		wait = watchWait
+	case a.transition().OldPrimary != "" || !back && record != nil:
+		return nil
+	}
+	asking, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	server, err := a.db.FirstServer(asking)
+	if err != nil || !server.Primary {
+		return nil //nolint:nilerr // none is known
+	}
+	if !slices.ContainsFunc(votes, func(v election.Vote) bool { return v.Reigns }) { // no node of the cluster says that it is this one
+		if _, err := a.store(ctx, followingOutside); err != nil {
+			a.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
+		}
+	}
+	return a.giveUp(ctx, reasonLivePrimary.With(server.Address))
+}

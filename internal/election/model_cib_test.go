@@ -1,0 +1,520 @@
+package election
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/wal"
+)
+
+// A world of up to five nodes whose CIB keeps no promise: a write may be lost, may reach the primary's minority only, and any
+// record that there ever was may come back at any time. Disks, acknowledgements and the oracle are those of world. It draws
+// from a seed of its own, so that a test can also expect a loss.
+
+// safeguard is one of the rules that the world can be played without.
+type safeguard string
+
+const (
+	storesRecord     safeguard = "each node stores the record"
+	storesVotes      safeguard = "each node stores its votes"
+	primaryVouches   safeguard = "only the primary's word makes a standby unbroken"
+	beginsTerms      safeguard = "an election that lacks a node begins a term"
+	confirmsLoosened safeguard = "a looser list waits for confirmations"
+)
+
+var safeguards = []safeguard{storesRecord, storesVotes, primaryVouches, beginsTerms, confirmsLoosened}
+
+// host is a node's power, its agent's disk and its attribute.
+type host struct {
+	on       bool
+	cut      bool // in a minority with the primary
+	stored   Stored
+	unbroken bool
+	proposed *Record // by a primary, which has not stored it
+}
+
+type lossyWorld struct {
+	*world
+	rng     *rand.Rand
+	keeping Keeping
+	lacks   []safeguard
+	hosts   map[*machine]*host
+
+	cib, minorityCIB Record
+	written          []Record
+
+	lost  string // what the oracle has found
+	alone int
+	story []string
+}
+
+func newLossyWorld(seed uint64, keeping Keeping, lacks ...safeguard) *lossyWorld {
+	rng := rand.New(rand.NewPCG(seed, uint64(keeping)))
+	w := &lossyWorld{
+		world: &world{acked: map[int]bool{}, nodes: names("n1", "n2", "n3", "n4", "n5")[:[]int{2, 3, 3, 4, 5, 5}[rng.IntN(6)]]},
+		rng:   rng, keeping: keeping, lacks: lacks, hosts: map[*machine]*host{},
+	}
+	wish := Wish(parsed([]string{"ANY 1 (*)", "ANY 1 (*)", "ANY 2 (*)"}[rng.IntN(3)]))
+	if keeping != Fixed {
+		w.kept = &keptList{prefer: keeping == Prefer, wish: wish}
+	}
+	for _, name := range w.nodes {
+		m := &machine{name: name, up: true, disk: []stored{{0, 1}}, setting: parsed(wish.Setting(wish.Rule(name, except(w.nodes, name))))}
+		w.machines, w.hosts[m] = append(w.machines, m), &host{on: true, unbroken: true}
+	}
+	w.primary = w.machines[0]
+	w.cib = (*Record)(nil).Promoted("n1", history(1), w.rule(w.primary))
+	w.cib.Revision, w.record = 1, ptr(w.cib)
+	w.written = []Record{w.cib}
+	for _, m := range w.machines {
+		w.look(m)
+	}
+	return w
+}
+
+func (w *lossyWorld) has(s safeguard) bool { return !slices.Contains(w.lacks, s) }
+func (w *lossyWorld) oneIn(n int) bool     { return w.rng.IntN(n) == 0 }
+
+func (w *lossyWorld) tell(format string, args ...any) {
+	w.story = append(w.story, fmt.Sprintf(format, args...))
+}
+
+// any is one of the machines that fit, or nil.
+func (w *lossyWorld) any(fits func(*machine, *host) bool) *machine {
+	fit := slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool { return !fits(m, w.hosts[m]) })
+	if len(fit) == 0 {
+		return nil
+	}
+	return fit[w.rng.IntN(len(fit))]
+}
+
+func (w *lossyWorld) cibOf(m *machine) *Record {
+	if w.hosts[m].cut {
+		return &w.minorityCIB
+	}
+	return &w.cib
+}
+
+// look is the record that a node goes by. It stores the CIB's, or writes its own back.
+func (w *lossyWorld) look(m *machine) Record {
+	h, cib := w.hosts[m], w.cibOf(m)
+	seen := h.stored
+	if m == w.primary && h.proposed != nil {
+		seen.Record = h.proposed
+	}
+	r, outdated := seen.InForce(*cib)
+	if outdated && w.oneIn(2) {
+		*cib = r
+	}
+	if m != w.primary || !h.stored.Record.SameReign(&r) {
+		h.stored = h.stored.Seeing(r)
+	}
+	return r
+}
+
+func (w *lossyWorld) writeRecord(m *machine, r Record, proposes bool) {
+	r = *w.published(r)
+	if h := w.hosts[m]; proposes {
+		h.proposed = &r
+	} else {
+		h.stored, h.proposed = h.stored.Seeing(r), nil
+	}
+	w.written, w.record, w.since = append(w.written, r), &r, 0
+	if !w.oneIn(3) || !w.has(storesRecord) { // an agent that stores nothing does not go on after a write that it cannot read back
+		*w.cibOf(m) = r
+	}
+	w.tell("%s writes %s", m.name, r.WithoutPast())
+}
+
+func (w *lossyWorld) knowledge(m *machine) *Knowledge {
+	if h := w.hosts[m]; h.on && w.has(storesRecord) {
+		k := h.stored.Knowledge(h.unbroken)
+		if m == w.primary && h.proposed != nil {
+			k.Version = h.proposed.Version()
+		}
+		return &k
+	}
+	return nil
+}
+
+// known is what the nodes publish.
+func (w *lossyWorld) known() map[string]Knowledge {
+	known := map[string]Knowledge{}
+	for _, m := range w.machines {
+		if k := w.knowledge(m); k != nil {
+			known[m.name] = *k
+		}
+	}
+	return known
+}
+
+func (w *lossyWorld) revertCIB() {
+	before := w.cib.Version()
+	if w.cib = w.written[max(0, len(w.written)-1-w.rng.IntN(5))]; w.cib.Version() != before {
+		w.tell("the CIB has %v", w.cib.Version())
+	}
+}
+
+func (w *lossyWorld) powerOff(m *machine) {
+	h := w.hosts[m]
+	w.lose(m)
+	h.on, h.cut, h.unbroken = false, false, false
+	if !w.has(storesRecord) {
+		h.stored = Stored{}
+	}
+	w.tell("%s is off", m.name)
+}
+
+func (w *lossyWorld) losePower() {
+	all := w.oneIn(3)
+	for _, m := range w.machines {
+		if w.hosts[m].on && (all || w.oneIn(4)) {
+			w.powerOff(m)
+		}
+	}
+}
+
+// loseItsPrimary: its node is lost, or only its PostgreSQL, which Pacemaker starts again.
+func (w *lossyWorld) loseItsPrimary() {
+	switch p := w.primary; {
+	case p == nil:
+	case w.oneIn(3) && !w.hosts[p].cut:
+		w.primary = nil
+		w.tell("%s crashes, and is started as a standby", p.name)
+	default:
+		w.powerOff(p)
+	}
+}
+
+func (w *lossyWorld) stopOne() {
+	if m := w.any(func(m *machine, _ *host) bool { return m.up && m != w.primary }); m != nil {
+		m.up, w.hosts[m].unbroken = false, false
+		w.tell("%s is stopped", m.name)
+	}
+}
+
+func (w *lossyWorld) startOne() {
+	if m := w.any(func(m *machine, _ *host) bool { return !m.up }); m != nil && (w.primary == nil || !w.hosts[w.primary].cut || w.hosts[m].cut) {
+		w.hosts[m].on, m.up = true, !w.oneIn(4)
+		w.tell("%s is on, and runs PostgreSQL: %v", m.name, m.up)
+	}
+}
+
+// split cuts the primary off, with one more node where that is a minority. It goes on until the others fence it.
+func (w *lossyWorld) split() {
+	if w.primary == nil || w.hosts[w.primary].cut {
+		return
+	}
+	w.hosts[w.primary].cut, w.minorityCIB = true, w.cib
+	if m := w.any(func(m *machine, h *host) bool { return h.on && !h.cut }); m != nil && len(w.nodes) == 5 {
+		w.hosts[m].cut = true
+	}
+	w.tell("%s is cut off", w.primary.name)
+}
+
+func (w *lossyWorld) streams(m *machine) bool {
+	p := w.primary
+	return p != nil && m != p && m.up && w.hosts[m].cut == w.hosts[p].cut && startsWith(p.disk, m.disk)
+}
+
+// commit: the primary writes, and some standbys take that over.
+func (w *lossyWorld) commit() {
+	p := w.primary
+	if p == nil {
+		return
+	}
+	w.writes(p, p.disk[len(p.disk)-1].timeline)
+	for _, m := range w.machines {
+		if w.streams(m) && !w.oneIn(3) {
+			m.disk = slices.Clone(p.disk)
+		}
+	}
+	before := len(w.acked)
+	w.acknowledge()
+	if len(w.acked) > before {
+		w.tell("%s acknowledges up to %d by %v", p.name, len(p.disk), w.rule(p))
+	}
+}
+
+func (w *lossyWorld) monitorStandbys() {
+	for _, m := range w.machines {
+		if !m.up || m == w.primary || w.oneIn(3) {
+			continue
+		}
+		r, h := w.look(m), w.hosts[m]
+		if !w.streams(m) || pathOf(m.disk).Timeline != r.History.Timeline {
+			continue
+		}
+		p := w.node(r.Node)
+		if k := w.knowledge(p); !w.has(primaryVouches) || k != nil && w.hosts[p].cut == h.cut && k.VouchesFor(h.stored.Record.Version()) {
+			h.stored, h.unbroken = h.stored.Confirmed(), true
+		}
+	}
+}
+
+func (w *lossyWorld) monitorPrimary() {
+	p := w.primary
+	if p == nil {
+		return
+	}
+	r, have, path := w.look(p), w.rule(p), pathOf(p.disk)
+	if r.Replaces(p.name, path) {
+		w.primary, p.up, w.hosts[p].unbroken = nil, false, false
+		w.tell("%s gives up for %v", p.name, r.Version())
+		return
+	}
+	if !r.Describes(p.name, path) || len(r.Next) > 0 {
+		r = r.Promoted(p.name, path, have)
+		r.Revision = 1
+		w.writeRecord(p, r, false)
+	}
+	h := w.hosts[p]
+	h.stored, h.unbroken = h.stored.Confirmed(), true
+	if w.keeping != Fixed {
+		w.keepItsList(p, r, have)
+	}
+}
+
+func (w *lossyWorld) keepItsList(p *machine, r Record, have Rule) {
+	flushed := map[string]wal.LSN{p.name: wal.LSN(len(p.disk))}
+	c := Company{Primary: p.name, Others: except(w.nodes, p.name), Listed: have.Listed(), Wish: w.kept.wish, Prefer: w.kept.prefer, Sure: true, IsAlone: have.IsAlone()}
+	var peers []Peer
+	for _, name := range c.Others {
+		m := w.node(name)
+		peer := Peer{Node: name}
+		if seen := w.hosts[m].cut == w.hosts[p].cut; seen {
+			peer.Away, peer.Knowledge, peer.HasCopy = !m.up, w.knowledge(m), true
+		}
+		if peer.Away || !m.up && w.oneIn(2) { // it was stopped before the split
+			c.Away = append(c.Away, name)
+		} else if w.streams(m) {
+			c.Streams, flushed[name] = append(c.Streams, name), wal.LSN(len(m.disk))
+		}
+		peers = append(peers, peer)
+	}
+	want := c.Rule()
+	r, changed := r.Keep(have, want, w.since, flushed)
+	if changed {
+		r.Revision++
+		w.writeRecord(p, r, have.Loosens(want))
+	}
+	switch {
+	case have.Same(want):
+		if !changed && w.since == 0 {
+			w.since = wal.LSN(len(p.disk))
+		}
+	case !w.has(confirmsLoosened) || have.MayChange(want, Unaware(r.Version(), peers)):
+		if have.Loosens(want) {
+			w.hosts[p].stored = w.hosts[p].stored.Seeing(r)
+		}
+		p.setting, w.since = parsed(w.kept.wish.Setting(want)), 0
+		if want.IsAlone() {
+			w.alone++
+		}
+	}
+}
+
+func (w *lossyWorld) voteOf(m *machine, candidate string) Vote {
+	r, h, path := w.look(m), w.hosts[m], pathOf(m.disk)
+	if w.has(storesVotes) && candidate != "" {
+		h.stored = h.stored.Voting(w.known(), candidate)
+	}
+	v := Vote{
+		Node: m.name, Position: wal.Position{Timeline: path.Timeline, LSN: wal.LSN(len(m.disk))}, History: path,
+		Serial: r.Serial, Witness: !m.up, Knowledge: w.knowledge(m),
+	}
+	v, err := ParseBallot(m.name, v.Ballot())
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// holdElection fences a minority first. Some nodes miss the notification, some vote without having heard of the candidate, and
+// some that are stopped are witnesses.
+func (w *lossyWorld) holdElection() {
+	on := 0
+	for _, m := range w.machines {
+		if w.hosts[m].cut {
+			w.powerOff(m)
+		}
+		if w.hosts[m].on {
+			on++
+		}
+	}
+	candidate := w.any(func(m *machine, _ *host) bool { return m.up })
+	if w.primary != nil || candidate == nil || on*2 <= len(w.nodes) && len(w.nodes) > 2 {
+		return
+	}
+	q := Question{Guard: true, Setup: Setup{w.keeping, w.nodes}}
+	for _, m := range w.machines {
+		switch {
+		case m == candidate, !w.hosts[m].on, w.oneIn(5), !m.up && w.oneIn(2):
+		case w.oneIn(8):
+			q.Others = append(q.Others, w.voteOf(m, ""))
+		default:
+			q.Others = append(q.Others, w.voteOf(m, candidate.name))
+		}
+	}
+	q.Candidate, q.Record = w.voteOf(candidate, candidate.name), ptr(w.look(candidate))
+	if !q.Record.NeedsNodes(append(q.Others, q.Candidate)) {
+		q.Setup.Nodes = nil
+	}
+	o := Confirm(q)
+	if !w.has(storesVotes) {
+		o = Decide(q)
+	}
+	w.elections++
+	if o.Winner == candidate.name {
+		w.tell("election by %v: %v", q.Record.Version(), o)
+		w.begin(candidate, q, o.Term)
+	}
+}
+
+// switchOver has no election: the target holds all that the old primary wrote.
+func (w *lossyWorld) switchOver() {
+	p := w.primary
+	target := w.any(func(m *machine, h *host) bool { return w.streams(m) && !h.cut })
+	if target == nil {
+		return
+	}
+	for _, m := range w.machines {
+		if m.up && !w.oneIn(5) {
+			w.voteOf(m, target.name)
+		}
+	}
+	target.disk, w.primary = slices.Clone(p.disk), nil
+	w.tell("switchover to %s", target.name)
+	w.begin(target, Question{Candidate: w.voteOf(target, target.name), Record: ptr(w.look(target))}, 0)
+}
+
+// begin is the promotion, which may break off before and after the record is written.
+func (w *lossyWorld) begin(m *machine, q Question, term Term) {
+	rule := w.rule(m)
+	if w.has(storesVotes) && len(q.Record.Uninformed(m.name, w.known())) > 0 || w.oneIn(10) {
+		return
+	}
+	for id := range w.acked {
+		if !slices.ContainsFunc(m.disk, func(b stored) bool { return b.id == id }) {
+			w.lost = fmt.Sprintf("%s is promoted without byte %d\n%s", m.name, id, w.picture(q))
+		}
+	}
+	r, _ := q.Record.Promoting(q.Candidate, rule)
+	if !w.has(beginsTerms) {
+		term = 0
+	}
+	w.writeRecord(m, r.InTerm(term), false)
+	if w.oneIn(10) {
+		return
+	}
+	if w.keeping != Fixed {
+		m.setting = parsed(w.kept.wish.Setting(w.kept.wish.Rule(m.name, except(w.nodes, m.name))))
+	}
+	w.writes(m, int(max(Taken(q.Candidate, q.Others, q.Record), TakenBefore(term, q.Record)))+1)
+	w.primary = m
+	w.promotions++
+}
+
+// rebuildOne gives a diverged standby the primary's data.
+func (w *lossyWorld) rebuildOne() {
+	p := w.primary
+	if p == nil || w.hosts[p].cut {
+		return
+	}
+	m := w.any(func(m *machine, _ *host) bool { return m.up && !startsWith(p.disk, m.disk) })
+	if m == nil || !ptr(w.look(m)).Reigns(p.name, pathOf(p.disk)) { // it does not believe another primary than the record's
+		return
+	}
+	m.disk, w.hosts[m].unbroken = slices.Clone(p.disk), false
+	w.tell("%s is rebuilt", m.name)
+}
+
+func (w *lossyWorld) play(steps int) {
+	actions := []func(){
+		w.commit, w.commit, w.commit, w.monitorPrimary, w.monitorPrimary, w.monitorPrimary, w.monitorStandbys, w.monitorStandbys,
+		w.holdElection, w.holdElection, w.holdElection, w.startOne, w.startOne, w.startOne, w.stopOne, w.revertCIB, w.revertCIB, w.rebuildOne,
+		func() {
+			[]func(){w.losePower, w.loseItsPrimary, w.loseItsPrimary, w.split, w.switchOver}[w.rng.IntN(5)]()
+		},
+	}
+	for range steps {
+		if actions[w.rng.IntN(len(actions))](); w.lost != "" {
+			return
+		}
+	}
+}
+
+// recover starts all nodes, and says whether a primary comes of that.
+func (w *lossyWorld) recover() bool {
+	for range 300 {
+		for _, m := range w.machines {
+			w.hosts[m].on, m.up = true, true
+		}
+		if w.holdElection(); w.primary != nil {
+			return true
+		}
+	}
+	return false
+}
+
+var lossyWorlds = flag.Uint64("worlds", 2000, "how many worlds with a CIB that loses writes are played of each kind")
+
+const lossySteps = 150
+
+func TestNoCommitIsLostWhateverTheCIBLoses(t *testing.T) {
+	for name, keeping := range map[string]Keeping{"fixed": Fixed, "strict": Strict, "prefer": Prefer} {
+		t.Run(name, func(t *testing.T) {
+			var elections, promotions, alone int
+			for seed := range *lossyWorlds {
+				w := newLossyWorld(seed, keeping)
+				w.play(lossySteps)
+				story := w.story
+				recovered := w.lost != "" || w.recover()
+				if w.lost != "" || !recovered {
+					t.Fatalf("seed %d:\n%s\n%s", seed, strings.Join(story, "\n"), cmp.Or(w.lost, "all nodes vote, and none is promoted\n"+w.picture(Question{})))
+				}
+				elections, promotions, alone = elections+w.elections, promotions+w.promotions, alone+w.alone
+			}
+			t.Logf("%d elections, %d promotions, alone %d times", elections, promotions, alone)
+			require.NotZero(t, promotions)
+			require.Equal(t, keeping == Prefer, alone > 0)
+		})
+	}
+}
+
+// firstLoss is the first seed with which a commit is lost.
+func firstLoss(keeping Keeping, lacks ...safeguard) (seed uint64, found bool) {
+	for seed := range uint64(100_000) {
+		w := newLossyWorld(seed, keeping, lacks...)
+		if w.play(lossySteps); w.lost != "" {
+			return seed, true
+		}
+	}
+	return 0, false
+}
+
+// An agent that trusts the CIB has none of the safeguards.
+func TestCommitsAreLostWhereTheCIBIsTrusted(t *testing.T) {
+	for _, keeping := range []Keeping{Fixed, Strict, Prefer} {
+		seed, found := firstLoss(keeping, safeguards...)
+		require.True(t, found, "keeping %d", keeping)
+		t.Logf("keeping %d: seed %d", keeping, seed)
+	}
+}
+
+func TestEachSafeguardIsNeeded(t *testing.T) {
+	for _, s := range safeguards {
+		seed, found := firstLoss(Prefer, s)
+		require.True(t, found, "no commit is lost without: %s", s)
+		t.Logf("without %q: seed %d", s, seed)
+	}
+}
+
+func ptr[T any](v T) *T { return &v }

@@ -1,0 +1,168 @@
+// Package recordfile keeps on a node's own disk what its elections rely on: the newest record that it has seen, and the votes
+// that it has given since. The rules are election.Stored's.
+package recordfile
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/election"
+)
+
+// DefaultDir is root's, and a purge of the package removes it. DirVariable in Pacemaker's environment names another one.
+const (
+	DefaultDir  = "/var/lib/pgsqlms"
+	DirVariable = "PGSQLMS_STATE_DIR"
+)
+
+// room is the least size of the file. On a full disk it can then be overwritten where it is.
+const room = 16 << 10
+
+// File is one resource's.
+type File struct {
+	Path string // on the disk
+
+	// Copy is in memory, below /run. It has what is known to be flushed, and is read without waiting for a disk.
+	Copy string
+}
+
+// content is the file's format.
+type content struct {
+	Record         string          `json:"record,omitempty"`
+	LastSerial     uint64          `json:"last_serial,omitempty"`
+	VotedFor       election.Backed `json:"voted_for,omitempty"`
+	FollowsOutside bool            `json:"follows_outside,omitempty"`
+}
+
+// Encode is the text of the file, which is the same for the same content.
+func Encode(s election.Stored) string {
+	c := content{LastSerial: s.LastSerial, VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside}
+	if s.Record != nil {
+		c.Record = s.Record.String()
+	}
+	text, _ := json.Marshal(c) // strings and numbers have no error
+	return string(text)
+}
+
+// Decode reads it.
+func Decode(text []byte) (election.Stored, error) {
+	var c content
+	if err := json.Unmarshal(text, &c); err != nil {
+		return election.Stored{}, err
+	}
+	s := election.Stored{LastSerial: c.LastSerial, VotedFor: c.VotedFor, FollowsOutside: c.FollowsOutside}
+	if c.Record != "" {
+		r, err := election.ParseRecord(c.Record)
+		if err != nil {
+			return election.Stored{}, err
+		}
+		s.Record = &r
+	}
+	return s, nil
+}
+
+// Read is what is stored. It is empty, without an error, on a node that has stored nothing yet.
+func (f File) Read() (election.Stored, error) {
+	if s, err := read(f.Copy); err == nil {
+		return s, nil
+	}
+	s, err := read(f.Path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return s, nil
+	case err != nil:
+		return s, fmt.Errorf("%s: %w", f.Path, err)
+	}
+	return s, nil
+}
+
+func read(path string) (election.Stored, error) {
+	opened, err := command.OpenOwn(path, os.O_RDONLY)
+	if err != nil {
+		return election.Stored{}, err
+	}
+	defer opened.Close()
+	text, err := io.ReadAll(io.LimitReader(opened, 64*room))
+	if err != nil {
+		return election.Stored{}, err
+	}
+	return Decode(text)
+}
+
+// ErrChanged says that another process has written the file since it was read, or is writing it.
+var ErrChanged = errors.New("another process writes it")
+
+// Replace writes after in the place of before, both as Encode has them, and returns when that is flushed. It may wait for a
+// disk that hangs, where no signal ends it: an action leaves it to a process of its own.
+func (f File) Replace(before, after string) error {
+	_ = os.MkdirAll(filepath.Dir(f.Copy), 0o755) // without it the file on the disk is read
+	if err := os.MkdirAll(filepath.Dir(f.Path), 0o755); err != nil {
+		return err
+	}
+	lock, err := command.TryLock(f.Path + ".lock")
+	if command.IsLocked(err) {
+		return ErrChanged
+	}
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	if present, _ := f.Read(); Encode(present) != before { // what cannot be read is replaced
+		return ErrChanged
+	}
+	f.keepCopy(before)
+	text := append([]byte(after), bytes.Repeat([]byte{' '}, max(0, room-len(after)))...)
+	if err := f.rename(text); err != nil && flush(f.Path, os.O_WRONLY, text) != nil {
+		return err
+	}
+	f.keepCopy(after)
+	return nil
+}
+
+// keepCopy leaves no copy rather than an old one.
+func (f File) keepCopy(text string) {
+	if command.ReplaceFile(f.Copy, []byte(text)) != nil {
+		_ = os.Remove(f.Copy)
+	}
+}
+
+// rename puts a new file in the old one's place, so that a loss of power leaves one of the two.
+func (f File) rename(text []byte) error {
+	_, unknown := os.Lstat(f.Path)
+	next, dir := f.Path+".new", filepath.Dir(f.Path)
+	defer os.Remove(next)
+	if err := flush(next, os.O_WRONLY|os.O_CREATE, text); err != nil {
+		return err
+	}
+	if err := os.Rename(next, f.Path); err != nil {
+		return err
+	}
+	if unknown != nil { // the directory may be new, too
+		return errors.Join(flushDirectory(dir), flushDirectory(filepath.Dir(dir)))
+	}
+	return flushDirectory(dir)
+}
+
+func flush(path string, flags int, text []byte) error {
+	opened, err := command.OpenOwn(path, flags)
+	if err != nil {
+		return err
+	}
+	_, err = opened.WriteAt(text, 0)
+	return errors.Join(err, opened.Truncate(int64(len(text))), opened.Sync(), opened.Close())
+}
+
+func flushDirectory(dir string) error {
+	opened, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(opened.Sync(), opened.Close())
+}
