@@ -35,6 +35,14 @@ func (a *agent) quickestWay(ctx context.Context, s crm.State) way {
 		return byPacemaker
 	}
 	m := readMemory(a.memoryFile())
+	if quickest := a.wayByReplay(ctx, control, m, s); quickest != inPlace {
+		return quickest
+	}
+	return a.provedWay(ctx, control, m, s)
+}
+
+// wayByReplay chooses by how much there is to replay, and by the parameter after_crash.
+func (a *agent) wayByReplay(ctx context.Context, control pg.ControlData, m memory, s crm.State) way {
 	_, left, err := a.db.Backlog(ctx, control)
 	var handover, restart bool
 	switch cmp.Or(m.AfterCrash, a.conf.AfterCrash) {
@@ -49,10 +57,10 @@ func (a *agent) quickestWay(ctx context.Context, s crm.State) way {
 	if handover && a.standbysSuffice(ctx, m, s) {
 		return byStandby
 	}
-	if !restart || !a.mayRestart(m) {
-		return byPacemaker
+	if restart && a.mayRestart(m) {
+		return inPlace
 	}
-	return a.provedWay(ctx, control, m, s)
+	return byPacemaker
 }
 
 // provedWay is the restart in place if that loses nothing.

@@ -59,10 +59,11 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		return found
 	}
 	ways := func(m memory) (found []way) {
-		require.NoError(t, a.memoryFile().replace(m))
+		control, crashed := a.crashedPrimary(t.Context())
+		require.True(t, crashed)
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
 			a.conf.AfterCrash, a.conf.SyncGuard = value, true
-			found = append(found, a.quickestWay(t.Context(), promotedOn("b")))
+			found = append(found, a.wayByReplay(t.Context(), control, m, promotedOn("b")))
 		}
 		return found
 	}
