@@ -106,6 +106,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		"asynchronous": {"b:0", metadata.AfterCrashAuto, election.ScoreBest, false},
 	} {
 		a.remember(func(m *memory) { *m = memory{Replays: first} })
+		a.disk = &fakeDisk{}
 		a.conf.AfterCrash, a.conf.SyncGuard = c.afterCrash, true
 		cluster.property = "serial=2 timeline=2 node=b from=1@0/1000 sync=" + c.sync
 		cluster.scores = map[string]int{"b": election.ScorePrimary, "c": c.ready}

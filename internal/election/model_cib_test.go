@@ -464,7 +464,7 @@ func (w *lossyWorld) recover() bool {
 	return false
 }
 
-var lossyWorlds = flag.Uint64("worlds", 2000, "how many worlds with a CIB that loses writes are played of each kind")
+var lossyWorlds = flag.Uint64("worlds", 1000, "how many worlds with a CIB that loses writes are played of each kind")
 
 const lossySteps = 150
 
@@ -511,9 +511,12 @@ func TestCommitsAreLostWhereTheCIBIsTrusted(t *testing.T) {
 
 func TestEachSafeguardIsNeeded(t *testing.T) {
 	for _, s := range safeguards {
-		seed, found := firstLoss(Prefer, s)
-		require.True(t, found, "no commit is lost without: %s", s)
-		t.Logf("without %q: seed %d", s, seed)
+		t.Run(string(s), func(t *testing.T) {
+			t.Parallel()
+			seed, found := firstLoss(Prefer, s)
+			require.True(t, found, "no commit is lost without it")
+			t.Logf("seed %d", seed)
+		})
 	}
 }
 

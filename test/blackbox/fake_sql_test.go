@@ -41,6 +41,8 @@ func (s *server) answer(backend *pgproto3.Backend, sql string, replication bool)
 		s.send(backend, s.status(), s.standbys())
 	case sql == "SELECT pg_catalog.pg_is_in_recovery()":
 		s.send(backend, table{{boolean(s.standby)}})
+	case sql == "SHOW transaction_read_only":
+		s.send(backend, table{{map[bool]string{true: "on", false: "off"}[s.standby]}})
 	case sql == "CHECKPOINT":
 		if long, ok := s.toldOf(serverName, "slow-checkpoint"); ok {
 			time.Sleep(duration(long))

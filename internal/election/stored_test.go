@@ -1,0 +1,135 @@
+package election
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/wal"
+)
+
+func recordOf(t *testing.T, text string) *Record {
+	t.Helper()
+	r, err := ParseRecord(text)
+	require.NoError(t, err)
+	return &r
+}
+
+func TestTheRecordInForce(t *testing.T) {
+	const reign = "serial=7 timeline=3 node=n1 from=2@0/200 "
+	for name, c := range map[string]struct{ stored, cib, want string }{
+		"the CIB has a later revision": {reign + "revision=1 sync=n1:1:n2", reign + "revision=2 sync=n1:1:n1", reign + "revision=2 sync=n1:1:n1"},
+		"it has lost one":              {reign + "revision=2 sync=n1:1:n1", reign + "revision=1 sync=n1:1:n2", reign + "revision=2 sync=n1:1:n1"},
+		"an older agent may have written it": {
+			reign + "revision=2 sync=n1:1:n2", reign + "sync=n1:1:n3", reign + "revision=2 sync=n1:1:n2 sync=n1:1:n3",
+		},
+		"it has lost a promotion": {reign + "sync=n1:0", "serial=5 timeline=2 node=n2 revision=9 sync=n2:0", reign + "sync=n1:0"},
+		"two were promoted apart": {"serial=7 timeline=3 node=n2 from=2@0/200 sync=n2:0", reign + "sync=n1:0", "serial=7 timeline=3 node=n2 from=2@0/200 sync=n2:0"},
+	} {
+		r, outdated := Stored{Record: recordOf(t, c.stored)}.InForce(*recordOf(t, c.cib))
+		assert.Equal(t, c.want, r.String(), name)
+		assert.Equal(t, c.want != c.cib, outdated, name)
+	}
+}
+
+func TestAVoteIsKeptUntilItsCandidatesRecordIsSeen(t *testing.T) {
+	const before = "timeline=1 node=n1 sync=n1:1:n2,n3"
+	s := Stored{}.Seeing(*recordOf(t, "serial=3 "+before)).Voting(nil, "n2").Voting(nil, "n3")
+	assert.Equal(t, Backed{"n2": 1, "n3": 2}, s.VotedFor)
+	assert.Equal(t, Backed{"n2": 1, "n3": 5}, s.Voting(map[string]Knowledge{"n1": {VotedFor: Backed{"n1": 4}}}, "n3").VotedFor, "another node's vote counts, too")
+	s = s.Seeing(*recordOf(t, "serial=4 "+before+" next=n2:1:n1,n3:1@0/100"))
+	assert.Equal(t, Backed{"n3": 2}, s.VotedFor)
+	assert.Equal(t, Stored{LastSerial: 4}, s.Deleted())
+}
+
+func TestKnowledgeIsReadAsItWasWritten(t *testing.T) {
+	k := Knowledge{Version: Version{17, 3}, VotedFor: Backed{"n2": 1, "a b": 2}, Unbroken: true, FollowsOutside: true}
+	require.Equal(t, "stored=17.3 for=a%20b:2,n2:1 unbroken=yes outside=yes", k.String())
+	read, err := ParseKnowledge(k.String() + " later=label")
+	require.NoError(t, err)
+	assert.Equal(t, k, read)
+	for _, bad := range []string{"", "unbroken=yes", "stored=17", "stored=1.x", "stored=1.0 for=n2", "stored=1.0 for=n2:0"} {
+		_, err := ParseKnowledge(bad)
+		assert.Error(t, err, bad)
+	}
+}
+
+// An election among n1, n2 and n3, which all hold the same WAL. The first voter is the candidate.
+func TestAnElectionDoubtsItsRecord(t *testing.T) {
+	const unbroken, broken, older = " stored=5.1 for=n2:1 unbroken=yes", " stored=5.1 for=n2:1", ""
+	for name, c := range map[string]struct {
+		keeping Keeping
+		votes   map[string]string
+		want    string
+		term    Term
+	}{
+		"both have run all along":             {Prefer, map[string]string{"n2": unbroken, "n3": unbroken}, "every acknowledged commit is there", 0},
+		"one was stopped":                     {Prefer, map[string]string{"n2": unbroken, "n3": broken}, "waits for n1; n1 may have acknowledged commits", 0},
+		"n1 cannot have gone on alone":        {Strict, map[string]string{"n2": broken, "n3": broken}, "every acknowledged commit is there", 1},
+		"nor with the administrator's list":   {Fixed, map[string]string{"n2": broken, "n3": broken}, "every acknowledged commit is there", 1},
+		"the last primary votes":              {Prefer, map[string]string{"n2": broken, "n1": broken}, "every acknowledged commit is there", 1},
+		"it has voted for the absent node":    {Prefer, map[string]string{"n2": broken, "n1": " stored=5.1 for=n2:2,n3:1"}, "waits for n3", 0},
+		"a voter has seen a later revision":   {Prefer, map[string]string{"n2": unbroken, "n3": " stored=5.2 for=n2:1 unbroken=yes"}, "n3 has stored a later record", 0},
+		"a vote was not stored":               {Fixed, map[string]string{"n2": unbroken, "n3": " stored=5.1 unbroken=yes"}, "waits for n1 or n3", 0},
+		"an older agent is believed":          {Prefer, map[string]string{"n2": unbroken, "n3": older}, "n2 holds the most WAL of n2 and n3: 0/100 on timeline 1.", 0},
+		"a voter has followed another site":   {Fixed, map[string]string{"n2": broken, "n1": broken, "n3": broken + " outside=yes"}, "outside the cluster has sent WAL to n3", 0},
+		"a silent candidate has a later term": {Fixed, map[string]string{"n2": broken, "n1": " stored=5.1 for=n2:2,n3:1"}, "waits for n3; n3 may have begun a timeline", 0},
+	} {
+		q := Question{
+			Record: recordOf(t, "serial=5 timeline=1 node=n1 revision=1 sync=n1:1:n2,n3"), Guard: true,
+			Setup: Setup{c.keeping, names("n1", "n2", "n3")},
+		}
+		for node, knowledge := range c.votes {
+			v, err := ParseBallot(node, "serial=5 timeline=1 lsn=0/100"+knowledge)
+			require.NoError(t, err, name)
+			if node == "n2" {
+				q.Candidate = v
+			} else {
+				q.Others = append(q.Others, v)
+			}
+		}
+		o := Confirm(q)
+		assert.Contains(t, o.String()+".", c.want, name)
+		assert.Equal(t, strings.Contains(c.want, "every") || strings.Contains(c.want, "holds the most"), o.Winner == "n2", name)
+		if o.Winner != "" {
+			assert.Equal(t, c.term, o.Term, name)
+			assert.Equal(t, c.votes["n3"] == older && len(c.votes["n1"]) == 0, o.Unproved, name)
+		}
+	}
+}
+
+func TestWhoKeepsACandidateFromItsPromotion(t *testing.T) {
+	r := recordOf(t, "serial=5 timeline=1 node=n1 revision=1 sync=n1:2:n2,n3")
+	deaf := Knowledge{Version: r.Version(), Unbroken: true}
+	voted := Knowledge{Version: r.Version(), Unbroken: true, VotedFor: Backed{"n2": 1}}
+	assert.Empty(t, r.Uninformed("n2", map[string]Knowledge{"n2": deaf, "n3": voted}))
+	assert.Equal(t, names("n3"), r.Uninformed("n2", map[string]Knowledge{"n3": deaf}), "its vote alone settles the rule")
+	assert.Empty(t, r.Uninformed("n2", map[string]Knowledge{"n3": {Version: r.Version()}}), "but not after a stop")
+	assert.Equal(t, names("n1"), r.Uninformed("n2", map[string]Knowledge{"n1": {Version: Version{7, 0}}}), "the record is out of date")
+}
+
+func TestAPrimaryThatTheRecordReplaces(t *testing.T) {
+	own := history(1).After(2, 0x100)
+	for record, want := range map[string]bool{
+		"serial=2 timeline=2 node=n1 from=1@0/100 sync=n1:0":                                                       false,
+		"serial=1 timeline=1 node=n2 sync=n2:0":                                                                    false,
+		"serial=1 timeline=1 node=n2 sync=n2:0 next=n3:0:1@0/100 next=n1:0:1@0/100":                                false,
+		"serial=3 timeline=2 node=n1 from=1@0/100 sync=n1:0 next=n2:0:2@0/200,1@0/100":                             true,
+		"serial=4 timeline=3 node=n2 from=2@0/200,1@0/100 sync=n2:0":                                               true,
+		"serial=4 timeline=2 node=n2 from=1@0/90 sync=n2:0":                                                        true,
+		"serial=5 timeline=3 node=n2 from=2@0/200,1@0/100 sync=n2:0 next=n3:0:3@0/300,2@0/200,1@0/100 past=0:0:::": true,
+	} {
+		assert.Equal(t, want, recordOf(t, record).Replaces("n1", own), record)
+	}
+	assert.False(t, (*Record)(nil).Replaces("n1", own))
+}
+
+func TestATimelineThatTheClusterHasLeft(t *testing.T) {
+	r := recordOf(t, "serial=3 timeline=2 node=n1 from=1@0/100 sync=n1:0 next=n2:0:2@0/200,1@0/100")
+	assert.True(t, r.HasLeft(1))
+	assert.False(t, r.HasLeft(2), "the promotion of n2 may have come to nothing")
+	assert.True(t, r.HasLeft(2, "n2"))
+	assert.False(t, r.HasLeft(wal.Timeline(3), "n2"))
+}
