@@ -15,8 +15,11 @@ import (
 	"strings"
 )
 
-// First is the commit that was in use before there were tags.
-const First = "43b5798dc996a1eb1fa5f8ace97919159675fae2"
+// The commits that were in use before there were tags.
+const (
+	First  = "43b5798dc996a1eb1fa5f8ace97919159675fae2"
+	Second = "54b205ea61840d5cfb6bb7b864a8bc32a5d3cb91"
+)
 
 // ErrNoHistory is that of a checkout which lacks the commits of releases.
 var ErrNoHistory = errors.New(`this checkout has no history, so no earlier release can be tested beside the newest; "git fetch --unshallow --tags" gets it`)
@@ -27,7 +30,7 @@ func Versions(ctx context.Context) ([]string, error) {
 		return nil, fmt.Errorf("%w (%w)", ErrNoHistory, err)
 	}
 	tags, err := git(ctx, "tag", "--list", "v[0-9]*", "--no-contains", "HEAD", "--merged", "HEAD", "--sort", "version:refname")
-	versions := []string{First}
+	versions := []string{First, Second}
 	for _, tag := range strings.Fields(string(tags)) {
 		if !strings.Contains(tag, "-") {
 			versions = append(versions, tag)
