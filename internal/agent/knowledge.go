@@ -199,7 +199,7 @@ func (a *agent) followRecord(ctx context.Context, status pg.Status) {
 // isInformed says that becomeInformed has nothing to do.
 func (a *agent) isInformed(t wal.Timeline) bool {
 	m, s := a.remembered(), a.stored()
-	return m.Told == a.knowledgeText(s.Knowledge(true)) && m.ToldOn == t && (within(m.ToldAt, verifyEvery) || !s.Record.Synchronous())
+	return m.Told == a.knowledgeText(s.Knowledge(true)) && m.ToldOn == t && (within(m.ToldAt, verifyEvery) || !s.Record.Synchronous() && !s.FollowsOutside)
 }
 
 // becomeInformed makes a standby unbroken that receives a timeline from the record's primary, if that one has no later record.
@@ -234,9 +234,9 @@ func (a *agent) askForWord(ctx context.Context, record *election.Record, t wal.T
 	if err != nil {
 		return false, err
 	}
-	if !vouched {
-		_, err := a.lookForOutsider(ctx, record, t)
-		return a.stored().FollowsOutside, err
+	if !vouched { // of another timeline than the record's no word comes before the record has changed
+		done, err := a.lookForOutsider(ctx, record, t)
+		return done && (t != record.History.Timeline || a.stored().FollowsOutside), err
 	}
 	if s, err = a.store(ctx, election.Stored.Confirmed); err == nil && s.Knowledge(true).String() != told.String() {
 		err = a.publish(ctx, s.Knowledge(true))
