@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"pgsqlms/metadata"
@@ -132,15 +133,31 @@ func cutWhileGoingAlone() Fault {
 			if err := p.awaitFenced(ctx, p.Primary); err != nil {
 				return err
 			}
-			if err := errors.Join(p.Lab.Heal(ctx, p.Primary), p.anywhere(ctx, "crm_resource", "--clear", "--resource", lab.CloneResource)); err != nil {
+			if err := errors.Join(p.Lab.Heal(ctx, p.Primary), p.letRun(ctx, out)); err != nil {
 				return err
 			}
-			if err := p.standbyMode(ctx, out, "off"); err != nil {
+			if err := p.promotedOnlyWithPrimary(ctx); err != nil {
 				return err
 			}
-			return p.promotedOnlyWithPrimary(ctx)
+			return p.changesKept(ctx, out)
 		},
 	}
+}
+
+// letRun clears the ban of one standby, and the standby mode of the other.
+func (p *Play) letRun(ctx context.Context, out string) error {
+	return errors.Join(p.anywhere(ctx, "crm_resource", "--clear", "--resource", lab.CloneResource), p.standbyMode(ctx, out, "off"))
+}
+
+// changesKept wants that what letRun did with a quorum has outlived the return of the node that had none. If not it is done again,
+// so that the other invariants can be checked.
+func (p *Play) changesKept(ctx context.Context, out string) error {
+	constraints, err := p.Lab.Run(ctx, p.Primary, "cibadmin", "--query", "--scope", "constraints")
+	if err != nil || !strings.Contains(constraints, "cli-ban-") {
+		return err
+	}
+	p.breached(I5, "the CIB that %s wrote without a quorum has replaced the majority's: a ban that was cleared is back", p.Primary)
+	return p.letRun(ctx, out)
 }
 
 // The files by which gate and the scenario tell each other how far they are.

@@ -119,7 +119,7 @@ func oldPrimaryInTheList() Fault {
 			p.Allow = losing(p)
 			p.Allow.Starts = each(1, p.nodes()...) // the successor is refused once, until the stopped standby is a witness
 			p.Allow.Serve += streamTime            // the successor has no standby until the old primary is off
-			p.Allow.Reasons = []string{`start on ` + late + `: .+`}
+			p.Allow.Reasons = []string{`start on ` + late + `: .*an old primary answers`}
 			if err := p.takeOut(ctx, late); err != nil {
 				return err
 			}
