@@ -270,9 +270,9 @@ func (a *agent) unconfirmed(ctx context.Context, record election.Record, have, w
 		return nil, err
 	}
 	var peers []election.Peer
-	for _, name := range have.Of {
-		node, member := s.Node(name)
-		if !member { // it has no vote
+	for _, node := range s.Nodes {
+		name := node.Name
+		if name == have.Primary || node.Remote {
 			continue
 		}
 		i, runs := s.On(a.req.Instance, name)

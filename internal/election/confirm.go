@@ -31,8 +31,11 @@ func Unaware(version Version, peers []Peer) (nodes []string) {
 }
 
 // MayChange says whether a primary's commits may go by want instead of r, although some nodes know r only: either their votes do
-// not settle r, or whatever votes settle r settle want, too.
+// not settle r, or whatever votes settle r settle want, too. It goes on alone only if there is no such node.
 func (r Rule) MayChange(want Rule, unaware []string) bool {
+	if want.IsAlone() {
+		return len(unaware) == 0
+	}
 	return !r.settledBy(unaware) || r.covers(want)
 }
 

@@ -83,7 +83,7 @@ func (c *count) doubt(trusting bool) doubt {
 // unrecorded are the rules by which absent nodes may have acknowledged commits although the record does not say so.
 func (d doubt) unrecorded() (rules []Rule) {
 	for _, node := range d.suspects() {
-		if d.keeping == Prefer {
+		if d.keeping == Prefer && len(d.unbroken) == 0 { // no primary goes on alone unless each unbroken node knows
 			rules = append(rules, AloneRule(node))
 		} else {
 			rules = append(rules, d.widest(node)...)
@@ -94,12 +94,7 @@ func (d doubt) unrecorded() (rules []Rule) {
 
 // suspects are the absent nodes that may have been a primary with a rule that the record lacks.
 func (d doubt) suspects() (found []string) {
-	for _, node := range silentCandidates(d.votes).Nodes() {
-		// It began with a list of standbys, which it did not loosen without the confirmation of an unbroken one.
-		if slices.ContainsFunc(d.widest(node), func(r Rule) bool { return !r.settledBy(d.unbroken) }) {
-			found = append(found, node)
-		}
-	}
+	found = silentCandidates(d.votes).Nodes()
 	if d.record.SettledBy(d.unbroken) {
 		return found
 	}

@@ -66,14 +66,15 @@ func TestAnElectionDoubtsItsRecord(t *testing.T) {
 		term    Term
 	}{
 		"both have run all along":             {Prefer, map[string]string{"n2": unbroken, "n3": unbroken}, "every acknowledged commit is there", 0},
-		"one was stopped":                     {Prefer, map[string]string{"n2": unbroken, "n3": broken}, "waits for n1; n1 may have acknowledged commits", 0},
+		"one has":                             {Prefer, map[string]string{"n2": unbroken, "n3": broken}, "every acknowledged commit is there", 1},
+		"both were stopped":                   {Prefer, map[string]string{"n2": broken, "n3": broken}, "waits for n1; n1 may have acknowledged commits", 0},
 		"n1 cannot have gone on alone":        {Strict, map[string]string{"n2": broken, "n3": broken}, "every acknowledged commit is there", 1},
 		"nor with the administrator's list":   {Fixed, map[string]string{"n2": broken, "n3": broken}, "every acknowledged commit is there", 1},
 		"the last primary votes":              {Prefer, map[string]string{"n2": broken, "n1": broken}, "every acknowledged commit is there", 1},
 		"it has voted for the absent node":    {Prefer, map[string]string{"n2": broken, "n1": " stored=5.1 for=n2:2,n3:1"}, "waits for n3", 0},
 		"a voter has seen a later revision":   {Prefer, map[string]string{"n2": unbroken, "n3": " stored=5.2 for=n2:1 unbroken=yes"}, "n3 has stored a later record", 0},
 		"a vote was not stored":               {Fixed, map[string]string{"n2": unbroken, "n3": " stored=5.1 unbroken=yes"}, "waits for n1 or n3", 0},
-		"an older agent is believed":          {Prefer, map[string]string{"n2": unbroken, "n3": older}, "n2 holds the most WAL of n2 and n3: 0/100 on timeline 1.", 0},
+		"an older agent is believed":          {Prefer, map[string]string{"n2": broken, "n3": older}, "n2 holds the most WAL of n2 and n3: 0/100 on timeline 1.", 1},
 		"a voter has followed another site":   {Fixed, map[string]string{"n2": broken, "n1": broken, "n3": broken + " outside=yes"}, "outside the cluster has sent WAL to n3", 0},
 		"a silent candidate has a later term": {Fixed, map[string]string{"n2": broken, "n1": " stored=5.1 for=n2:2,n3:1"}, "waits for n3; n3 may have begun a timeline", 0},
 	} {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )
 
@@ -112,7 +113,7 @@ func (p *Play) promotedOnlyWith(ctx context.Context, confirmed string) error {
 	if _, err := p.awaitPromotion(ctx, back, 60*time.Second); err != nil {
 		return err
 	}
-	if err := p.awaitWritesPossible(ctx); err != nil {
+	if err := p.awaitWritesPossible(ctx); err != nil || confirmed == p.Primary {
 		return err
 	}
 	return p.boot(ctx, p.Primary)
@@ -185,7 +186,14 @@ func staleStandby() Fault {
 			if err := p.showsAwaited(ctx, stale, p.Primary, other); err != nil {
 				return err
 			}
-			return p.promotedOnlyWith(ctx, other)
+			if p.shape().KeepList != metadata.SyncPrefer {
+				return p.promotedOnlyWith(ctx, other)
+			}
+			// Both standbys have booted: the primary may have gone on alone after them.
+			if err := p.boot(ctx, other); err != nil {
+				return err
+			}
+			return p.promotedOnlyWith(ctx, p.Primary)
 		},
 	}
 }
@@ -448,6 +456,9 @@ func lossOfAll() Fault {
 				if err := p.boot(ctx, node); err != nil {
 					return err
 				}
+			}
+			if c.leftOut && !first && p.shape().KeepList == metadata.SyncPrefer { // it may have gone on alone after the others
+				return p.promotedOnlyWith(ctx, p.Primary)
 			}
 			if _, err := p.awaitPromotion(ctx, began, 120*time.Second); err != nil {
 				return err
