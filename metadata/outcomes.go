@@ -77,7 +77,7 @@ var outcomes = []Outcome{
 	{Monitor, 2, "does not run, and there is no PostgreSQL data in the data directory, or its control file is damaged; or is a primary whose storage hangs"},
 	{Monitor, 4, "does not run, and the system user may not read the data directory"},
 	{Monitor, 5, "does not run, and PostgreSQL's programs are missing; a probe answers 7 instead"},
-	{Monitor, 7, "does not run and was shut down cleanly, or there is no data directory; or was killed because its storage hangs, which it still does"},
+	{Monitor, 7, "does not run and was shut down cleanly, or there is no data directory; or was killed for storage that still hangs"},
 	{Monitor, 8, "runs as the primary"},
 	{Monitor, 9, "is a primary that crashed"},
 	{Monitor, 190, "runs as a standby, and the agent cannot ask it as configured: the reason says why, and what repairs it"},

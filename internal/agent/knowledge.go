@@ -31,6 +31,8 @@ type knowledgeMemory struct {
 	ToldAt time.Time    `json:"toldAt,omitzero"`
 	ToldOn wal.Timeline `json:"toldOn,omitempty"`
 
+	Unstored string `json:"unstored,omitempty"` // why the last write to the disk has failed
+
 	OutsideSeen int `json:"outsideSeen,omitempty"` // monitors in a row that found a primary outside the cluster
 }
 
@@ -56,8 +58,7 @@ func (a *agent) published(ctx context.Context) (map[string]election.Knowledge, e
 		func() (err error) { texts, err = a.crm.PrivateOfAll(ctx, a.attribute(attrStored)); return err })
 	known := map[string]election.Knowledge{}
 	for node, text := range texts {
-		text, version, _ := strings.Cut(text, writtenBy)
-		if k, bad := election.ParseKnowledge(text); bad == nil && (versions[node] == "" || versions[node] == version) {
+		if k, valid := knowledgeIn(text, versions[node]); valid {
 			known[node] = k
 		}
 	}
@@ -67,12 +68,18 @@ func (a *agent) published(ctx context.Context) (map[string]election.Knowledge, e
 // ownKnowledge is what this node tells, if anything.
 func (a *agent) ownKnowledge(ctx context.Context) (election.Knowledge, error) {
 	text, _, err := a.crm.Private(ctx, a.req.Node(), a.attribute(attrStored))
-	text, version, _ := strings.Cut(text, writtenBy)
-	k, bad := election.ParseKnowledge(text)
-	if err != nil || bad != nil || version != a.program {
-		return election.Knowledge{}, err
+	k, _ := knowledgeIn(text, a.program)
+	return k, err
+}
+
+// knowledgeIn reads the attribute of a node whose agent has this version, if that is known.
+func knowledgeIn(text, version string) (k election.Knowledge, valid bool) {
+	text, writer, _ := strings.Cut(text, writtenBy)
+	if version != "" && version != writer {
+		return k, false
 	}
-	return k, nil
+	k, err := election.ParseKnowledge(text)
+	return k, err == nil
 }
 
 func (a *agent) knowledgeText(k election.Knowledge) string { return k.String() + writtenBy + a.program }

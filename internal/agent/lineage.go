@@ -279,7 +279,7 @@ func (a *agent) rightful(ctx context.Context, self string, h wal.History) bool {
 	if err == nil {
 		scores, err = a.readScores(ctx, others)
 	}
-	if err == nil && !anyPositive(scores) && (record == nil || len(record.Next) == 0 && !slices.Contains(others, record.Node)) {
+	if err == nil && !anyPositive(scores) && (record == nil || len(record.Next) == 0 && !record.Replaces(self, h) && !slices.Contains(others, record.Node)) {
 		return true
 	}
 	if err := cmp.Or(unread, err); err != nil {

@@ -66,6 +66,7 @@ func (a *agent) heard(ctx context.Context, status pg.Status) (ocf.ExitCode, erro
 		return a.byDetour(ctx, status)
 	}
 	a.degradeAgain()
+	a.wayIn = a.storeTrouble()
 	return a.report(ctx, status)
 }
 

@@ -22,6 +22,22 @@ func followingOutside(s election.Stored) election.Stored {
 	return s
 }
 
+// isUnrecorded says that no promotion in the record can have begun a timeline.
+func isUnrecorded(record *election.Record, t wal.Timeline) bool {
+	return record != nil && len(record.Next) == 0 && t > record.History.Timeline
+}
+
+// outsider asks where primary_conninfo leads, while the cluster has no primary. A primary there is outside the cluster. Where this
+// node is on a timeline that the record lacks, so is any server that answers and is no node: another site's standby, for instance.
+func (a *agent) outsider(ctx context.Context, unrecorded bool) (s pg.Server, outside bool) {
+	s, _ = a.db.FirstServer(ctx)
+	if s.Primary || !unrecorded || s.Address == "" {
+		return s, s.Primary
+	}
+	members, err := a.crm.Members(ctx)
+	return s, err == nil && !slices.ContainsFunc(members, func(node string) bool { return s.IsOn(ctx, node) })
+}
+
 // lookForOutsider is for a standby that receives timeline t, of which no primary of the cluster has told. done is false where the
 // next monitor is to look again.
 func (a *agent) lookForOutsider(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
@@ -39,16 +55,16 @@ func (a *agent) lookForOutsider(ctx context.Context, record *election.Record, t 
 	if ours || len(s.UnderWay(a.req.Instance)) > 0 || a.stored().FollowsOutside {
 		return a.stored().FollowsOutside, nil
 	}
-	server, err := a.db.FirstServer(ctx)
+	server, outside := a.outsider(ctx, isUnrecorded(record, t))
 	a.remember(func(m *memory) {
-		if m.OutsideSeen++; !server.Primary {
+		if m.OutsideSeen++; !outside {
 			m.OutsideSeen = 0
 		}
 	})
 	if a.remembered().OutsideSeen < outsideLooks {
-		return false, err
+		return false, nil
 	}
-	a.log.Infof("this standby follows the primary at %s, which the cluster has not promoted: no node is promoted without an administrator", server.Address)
+	a.log.Infof("this standby follows the server at %s, which the cluster has not promoted: no node is promoted without an administrator", server.Address)
 	_, err = a.store(ctx, followingOutside)
 	return err == nil, err
 }
@@ -56,22 +72,24 @@ func (a *agent) lookForOutsider(ctx context.Context, record *election.Record, t 
 // refuseLivePrimary is for the winner of an election that cannot tell by its halted WAL receiver alone whether a primary sends to
 // it: the last one is a standby again, or there is no record, or the record lacks the winner's timeline.
 func (a *agent) refuseLivePrimary(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, status pg.Status) error {
-	kind, back := a.transition().Kind, isBack(record, me, votes)
-	unrecorded := record != nil && len(record.Next) == 0 && me.Position.Timeline > record.History.Timeline
+	t, back := a.transition(), isBack(record, me, votes)
+	unrecorded := isUnrecorded(record, me.Position.Timeline)
 	wait := silentWait // as a rule nothing is there, and clients wait
 	switch {
-	case kind == election.Switchover:
+	case t.Kind == election.Switchover:
 		return nil
+	case unrecorded && t.OldPrimary == "": // the way to another site may be long
+		wait = 2 * attributeWait
 	case unrecorded, back && status.Streams():
 		wait = watchWait
-	case a.transition().OldPrimary != "" || !back && record != nil:
+	case t.OldPrimary != "" || !back && record != nil:
 		return nil
 	}
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	server, err := a.db.FirstServer(asking)
-	if err != nil || !server.Primary {
-		return nil //nolint:nilerr // none is known
+	server, outside := a.outsider(asking, unrecorded && t.OldPrimary == "")
+	if !outside {
+		return nil
 	}
 	if !slices.ContainsFunc(votes, func(v election.Vote) bool { return v.Reigns }) { // no node of the cluster says that it is this one
 		if _, err := a.store(ctx, followingOutside); err != nil {

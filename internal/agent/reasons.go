@@ -267,7 +267,7 @@ var (
 	})
 	reasonStorageStill = listed(ocf.Reason{
 		Name: "storage-still-hangs", Code: ocf.ErrGeneric,
-		Text: "PostgreSQL is not started while its storage hangs: %s",
+		Text: "PostgreSQL cannot run while its storage hangs: %s",
 		Help: repairStorage + ", or reboot the node; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
 	reasonStarting = listed(ocf.Reason{
@@ -344,7 +344,7 @@ var (
 	})
 	reasonLivePrimary = listed(ocf.Reason{
 		Name: "primary-answers", Code: ocf.ErrGeneric,
-		Text: "not promoted: a primary answers at %s, where primary_conninfo leads; expected none",
+		Text: "not promoted: a primary, or its standby, answers at %s, where primary_conninfo leads; expected none",
 		Help: "if the cluster is to follow another site, set the clone's target-role to Unpromoted. " +
 			"To take over, stop that primary, and delete the record: crm_attribute --type crm_config --name pgsqlms-RESOURCE --delete",
 	})
@@ -366,8 +366,8 @@ var (
 	})
 	reasonUninformed = listed(ocf.Reason{
 		Name: "vote-not-stored", Code: ocf.ErrGeneric,
-		Text: "not promoted: %s stored no vote for this node under the present record, expected one",
-		Help: "look there at the log, and whether /var/lib/pgsqlms can be written to; the promotion is tried again",
+		Text: "not promoted: %s stored no vote for this node, or a later record than the CIB has; expected such a vote",
+		Help: "the promotion is tried again; if it is refused again, see that the instance there runs, and look at that node's log",
 	})
 	reasonMoved = listed(ocf.Reason{
 		Name: "moved-after-vote", Code: ocf.ErrGeneric,

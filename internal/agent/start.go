@@ -41,6 +41,7 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 		return refuse(a.orLate(reasonControl.Because(err, a.conf.DataDir)))
 	}
 	wasPrimary := a.wasPrimary(control.State)
+	a.storeSeen(ctx, func(s election.Stored) election.Stored { return s.Of(control.SystemIdentifier) })
 	if err := a.refuseLeft(ctx); err != nil {
 		return refuse(err)
 	}

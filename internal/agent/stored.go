@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/recordfile"
+	"pgsqlms/metadata"
 )
 
 // Each node stores the newest record that it has seen, and its votes, on its own disk. A process of its own writes the file:
@@ -58,6 +59,7 @@ func storeRecord(p Process, req ocf.Request) ocf.ExitCode {
 // storage is this node's file.
 type storage interface {
 	Read() (election.Stored, error)
+	IsCopied() bool
 	Replace(ctx context.Context, before, after string) error
 }
 
@@ -94,7 +96,8 @@ func (a *agent) stored() election.Stored {
 	return s
 }
 
-// store changes it, and returns when that is flushed. After an error the result is what should have been stored.
+// store changes it, and returns when that is flushed. The first start after a boot also has it copied, so that no monitor reads the disk.
+// After an error the result is what should have been stored.
 func (a *agent) store(ctx context.Context, change func(election.Stored) election.Stored) (after election.Stored, err error) {
 	ctx, cancel := context.WithTimeout(ctx, storeWait)
 	defer cancel()
@@ -102,13 +105,17 @@ func (a *agent) store(ctx context.Context, change func(election.Stored) election
 	err = poll(ctx, pollEvery, func() (bool, error) {
 		before := a.stored()
 		after, last = change(before), nil
-		if from, to := recordfile.Encode(before), recordfile.Encode(after); from != to && a.req.Node() != "" { // a person's call changes nothing
-			last = a.disk.Replace(ctx, from, to)
+		if from, to := recordfile.Encode(before), recordfile.Encode(after); (from != to || !a.disk.IsCopied() && a.req.Action == metadata.Start) && a.req.Node() != "" { // a person's call changes nothing
+			if last = a.disk.Replace(ctx, from, to); last == nil {
+				a.remember(func(m *memory) { m.Unstored = "" })
+			}
 		}
 		return !errors.Is(last, recordfile.ErrChanged), nil
 	})
 	if err = cmp.Or(last, err); err != nil {
-		return after, fmt.Errorf("this node cannot store the record on its disk: %w", err)
+		err = fmt.Errorf("this node cannot store the record on its disk: %w", err)
+		a.remember(func(m *memory) { m.Unstored = err.Error() })
+		return after, err
 	}
 	return after, nil
 }
@@ -122,6 +129,14 @@ func (a *agent) storeOrWarn(ctx context.Context, change func(election.Stored) el
 		return s, nil
 	}
 	return s, err
+}
+
+// storeTrouble is the node's status while it cannot store the record, and gives no vote for that reason; otherwise it is empty.
+func (a *agent) storeTrouble() string {
+	if why := a.remembered().Unstored; why != "" && a.keepsList() {
+		return "gives no vote" + ocf.HelpMark + "repair this: " + why
+	}
+	return ""
 }
 
 func seeing(r election.Record) func(election.Stored) election.Stored {

@@ -22,6 +22,8 @@ func (d *fakeDisk) Read() (election.Stored, error) {
 	return d.stored, nil
 }
 
+func (d *fakeDisk) IsCopied() bool { return true }
+
 func (d *fakeDisk) Replace(_ context.Context, _, after string) (err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

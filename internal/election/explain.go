@@ -15,7 +15,7 @@ func (o Outcome) String() string {
 	case o.Reigns:
 		return o.Winner + " runs as the primary already"
 	case len(o.Outside) > 0:
-		return "no node is promoted without an administrator: a primary outside the cluster has sent WAL to " + list(o.Outside)
+		return "a primary outside the cluster has sent WAL to " + list(o.Outside) + ": only an administrator can have a node promoted"
 	case o.Winner != "":
 		said = append(said, o.won())
 		if o.Settled && !o.Unproved {

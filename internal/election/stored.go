@@ -31,6 +31,8 @@ func (v Version) Before(o Version) bool {
 type Stored struct {
 	Record *Record // the newest one that it has seen; nil for none, and after the record was deleted
 
+	System string // the system identifier of the node's data; empty until its instance is started
+
 	// LastSerial is the highest serial that it has seen, also of a record that was deleted. The next record goes on from there,
 	// so that a node which missed the deletion does not bring the old one back.
 	LastSerial uint64
@@ -77,7 +79,17 @@ func (s Stored) Seeing(r Record) Stored {
 }
 
 // Deleted is what the node stores once it has seen that the administrator has deleted the record.
-func (s Stored) Deleted() Stored { return Stored{LastSerial: s.LastSerial} }
+func (s Stored) Deleted() Stored { return Stored{System: s.System, LastSerial: s.LastSerial} }
+
+// Of is what the node stores for data with this system identifier. A record of other data is of another cluster, or of the time
+// before a major upgrade.
+func (s Stored) Of(system string) Stored {
+	if s.System != "" && s.System != system {
+		s = s.Deleted()
+	}
+	s.System = system
+	return s
+}
 
 // Voting is what the node stores before it votes for candidates. known is what the nodes publish: each candidate is allowed a
 // later term than any other one, so that all voters name the same.

@@ -3,6 +3,8 @@ package pg
 import (
 	"context"
 	"fmt"
+	"net"
+	"slices"
 
 	"pgsqlms/internal/wal"
 )
@@ -14,8 +16,19 @@ type Server struct {
 	Primary  bool
 }
 
+// IsOn says whether the server's host has this name, or an address of that name.
+func (s Server) IsOn(ctx context.Context, name string) bool {
+	host, _, err := net.SplitHostPort(s.Address)
+	if err != nil || host == name {
+		return err == nil
+	}
+	own, _ := net.DefaultResolver.LookupHost(ctx, host)
+	theirs, _ := net.DefaultResolver.LookupHost(ctx, name)
+	return slices.ContainsFunc(own, func(address string) bool { return slices.Contains(theirs, address) })
+}
+
 // FirstServer asks the server that this instance's WAL receiver would connect to what it is. It takes no replication slot, and
-// works while the instance is down.
+// works while the instance is down. A server that answers and refuses has its Address beside the error.
 func (i *Instance) FirstServer(ctx context.Context) (Server, error) {
 	settings, err := i.Settings(ctx, "primary_conninfo")
 	if err != nil {
@@ -29,12 +42,12 @@ func (i *Instance) FirstServer(ctx context.Context) (Server, error) {
 		return Server{}, err
 	}
 	if up.Refusal != "" {
-		return Server{}, fmt.Errorf("%s: %s", up.Address, up.Refusal)
+		return Server{Address: up.Address}, fmt.Errorf("%s: %s", up.Address, up.Refusal)
 	}
 	defer conn.Close()
 	end, err := conn.identify(ctx)
 	if err != nil {
-		return Server{}, err
+		return Server{Address: up.Address}, err
 	}
 	standby, err := conn.isStandby(ctx)
 	return Server{Address: up.Address, Timeline: end.Timeline, Primary: err == nil && !standby}, err

@@ -36,6 +36,7 @@ type File struct {
 // content is the file's format.
 type content struct {
 	Record         string          `json:"record,omitempty"`
+	System         string          `json:"system,omitempty"`
 	LastSerial     uint64          `json:"last_serial,omitempty"`
 	VotedFor       election.Backed `json:"voted_for,omitempty"`
 	FollowsOutside bool            `json:"follows_outside,omitempty"`
@@ -43,7 +44,7 @@ type content struct {
 
 // Encode is the text of the file, which is the same for the same content.
 func Encode(s election.Stored) string {
-	c := content{LastSerial: s.LastSerial, VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside}
+	c := content{System: s.System, LastSerial: s.LastSerial, VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside}
 	if s.Record != nil {
 		c.Record = s.Record.String()
 	}
@@ -57,7 +58,7 @@ func Decode(text []byte) (election.Stored, error) {
 	if err := json.Unmarshal(text, &c); err != nil {
 		return election.Stored{}, err
 	}
-	s := election.Stored{LastSerial: c.LastSerial, VotedFor: c.VotedFor, FollowsOutside: c.FollowsOutside}
+	s := election.Stored{System: c.System, LastSerial: c.LastSerial, VotedFor: c.VotedFor, FollowsOutside: c.FollowsOutside}
 	if c.Record != "" {
 		r, err := election.ParseRecord(c.Record)
 		if err != nil {
@@ -81,6 +82,12 @@ func (f File) Read() (election.Stored, error) {
 		return s, fmt.Errorf("%s: %w", f.Path, err)
 	}
 	return s, nil
+}
+
+// IsCopied says that Read does not have to go to the disk.
+func (f File) IsCopied() bool {
+	_, err := os.Lstat(f.Copy)
+	return err == nil
 }
 
 func read(path string) (election.Stored, error) {

@@ -90,7 +90,7 @@ const (
 	hangTime     = 40 * time.Second // until clients write elsewhere
 )
 
-// hungVolume is a primary that answers every query and ends no commit. Its processes cannot be killed, so its node may have to be fenced.
+// hungVolume is a primary that answers every query and ends no commit. Its processes cannot be killed.
 func hungVolume() Fault {
 	return Fault{
 		ID: "F32", Title: "the volume with the primary's pg_wal frozen for 10 s, then for good",
