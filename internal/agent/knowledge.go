@@ -49,20 +49,28 @@ func (a *agent) cibChanged() (changed bool) {
 
 // published is what the nodes tell.
 func (a *agent) published(ctx context.Context) (map[string]election.Knowledge, error) {
+	known, _, err := a.publishedOrReplaced(ctx)
+	return known, err
+}
+
+// publishedOrReplaced also names the nodes on which another agent has taken the place of the one that told.
+func (a *agent) publishedOrReplaced(ctx context.Context) (known map[string]election.Knowledge, replaced []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
 	var texts, versions map[string]string
 	var unasked error
-	err := sideBySide(
+	err = sideBySide(
 		func() { versions, unasked = a.crm.PrivateOfAll(ctx, crm.VersionAttribute(a.req.Instance)) },
 		func() (err error) { texts, err = a.crm.PrivateOfAll(ctx, a.attribute(attrStored)); return err })
-	known := map[string]election.Knowledge{}
+	known = map[string]election.Knowledge{}
 	for node, text := range texts {
 		if k, valid := knowledgeIn(text, versions[node]); valid {
 			known[node] = k
+		} else if _, wellFormed := knowledgeIn(text, ""); wellFormed {
+			replaced = append(replaced, node)
 		}
 	}
-	return known, errors.Join(err, unasked)
+	return known, replaced, errors.Join(err, unasked)
 }
 
 // ownKnowledge is what this node tells, if anything.
@@ -194,7 +202,13 @@ func (a *agent) followRecord(ctx context.Context, status pg.Status) {
 	ctx, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
 	record, err := a.record(ctx)
-	if err == nil && streams && !a.haltOnLeftTimeline(ctx, record, status) && !a.isInformed(status.Receiver.Timeline) {
+	switch {
+	case err != nil:
+	case !streams: // the primary waits for its confirmation all the same
+		if record.Synchronous() {
+			_, err = a.tellStored(ctx)
+		}
+	case !a.haltOnLeftTimeline(ctx, record, status) && !a.isInformed(status.Receiver.Timeline):
 		err = a.becomeInformed(ctx, record, status.Receiver.Timeline)
 	}
 	if err != nil {
@@ -223,6 +237,16 @@ func (a *agent) becomeInformed(ctx context.Context, record *election.Record, t w
 	return err
 }
 
+// tellStored brings the attribute up to date with the disk, and returns what it says then. It makes no node unbroken.
+func (a *agent) tellStored(ctx context.Context) (election.Knowledge, error) {
+	told, err := a.ownKnowledge(ctx)
+	k := a.stored().Knowledge(told.Unbroken)
+	if err == nil && k.String() != told.String() {
+		err = a.publishAndWait(ctx, k)
+	}
+	return k, err
+}
+
 // askForWord tells what this node has stored before it reads what the primary has: one of the two then sees the other's latest.
 // done is false where the next monitor is to ask again.
 func (a *agent) askForWord(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
@@ -230,10 +254,7 @@ func (a *agent) askForWord(ctx context.Context, record *election.Record, t wal.T
 	if !record.Synchronous() || s.Record.Version() != record.Version() {
 		return a.lookForOutsider(ctx, record, t)
 	}
-	told, err := a.ownKnowledge(ctx)
-	if k := s.Knowledge(told.Unbroken); err == nil && k.String() != told.String() {
-		err = a.publishAndWait(ctx, k)
-	}
+	told, err := a.tellStored(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -257,24 +278,42 @@ func (a *agent) primaryVouches(ctx context.Context, record *election.Record, t w
 	if len(record.Next) > 0 || record.History.Timeline != t {
 		return false, nil
 	}
-	known, err := a.published(ctx)
-	if k, found := known[record.Node]; err != nil || found || record.Revision != 0 {
+	known, replaced, err := a.publishedOrReplaced(ctx)
+	older := record.Revision == 0 || slices.Contains(replaced, record.Node)
+	if k, found := known[record.Node]; err != nil || found || !older {
 		return err == nil && k.VouchesFor(record.Version()), err
 	}
 	promoted, err := a.crm.Promoted(ctx, a.req.Instance)
 	return slices.Contains(promoted, record.Node), err
 }
 
+// confirmed says whether the setting may change from have to want. Where that takes longer than some monitors it warns, now and
+// then, and has stopped instances probed: their stop may not have got as far as markBroken.
+func (a *agent) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
+	missing, stopped, err := a.unconfirmed(ctx, record, have, want)
+	since := a.remembered().ListAwaited
+	if err != nil || len(missing) == 0 || within(since, untoldWait) {
+		return err == nil && len(missing) == 0, err
+	}
+	a.remember(func(m *memory) { m.ListAwaited = time.Now() })
+	if !within(since, 2*untoldWait) {
+		return false, nil
+	}
+	a.log.Warnf("synchronous_standby_names is left as it is: the cluster's record has not been stored by %s", strings.Join(missing, ", "))
+	return false, forEach(stopped, func(node string) error { return a.crm.Probe(ctx, a.req.Instance, node) })
+}
+
 // unconfirmed are the nodes whose confirmation of the record is missing before the setting may change from have to want.
-// Pacemaker is asked last: a node that it calls stopped then has heard of the record by the time it is unbroken again.
-func (a *agent) unconfirmed(ctx context.Context, record election.Record, have, want election.Rule) ([]string, error) {
+// stopped are those of them that a probe can ask. Pacemaker is asked last: a node that it calls stopped then has heard of the
+// record by the time it is unbroken again.
+func (a *agent) unconfirmed(ctx context.Context, record election.Record, have, want election.Rule) (missing, stopped []string, err error) {
 	known, err := a.published(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	s, err := a.crm.State(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var peers []election.Peer
 	for _, node := range s.Nodes {
@@ -286,15 +325,18 @@ func (a *agent) unconfirmed(ctx context.Context, record election.Record, have, w
 		p := election.Peer{Node: name, Away: !node.Unclean && !node.Pending && (!runs || i.Role == crm.RoleStopped && !i.UnderWay())}
 		if k, found := known[name]; found {
 			p.Knowledge = &k
+			if k.Unbroken && k.Version.Before(record.Version()) && a.isAway(s, node) {
+				stopped = append(stopped, name)
+			}
 		} else {
 			p.HasCopy = p.Away && !node.Online || node.Online && a.hasCopy(ctx, name, record.String()) == nil
 		}
 		peers = append(peers, p)
 	}
 	if unaware := election.Unaware(record.Version(), peers); !have.MayChange(want, unaware) {
-		return unaware, nil
+		return unaware, stopped, nil
 	}
-	return nil, nil
+	return nil, nil, nil
 }
 
 // hasCopy says whether a node's own copy of the CIB has the record.
@@ -321,6 +363,6 @@ func (a *agent) setup(ctx context.Context, record *election.Record, votes []elec
 	if err != nil {
 		return s, fmt.Errorf("it is not known which nodes the cluster has: %w", err)
 	}
-	s.Nodes = cib.NodeNames
+	s.Nodes = cib.DatabaseNodes(a.req.Instance)
 	return s, nil
 }

@@ -149,7 +149,7 @@ func (a *agent) withStoppedPrimary(ctx context.Context, v election.Vacancy) []el
 	if v.Record == nil || slices.Contains(voters, v.Record.Node) || !slices.Contains(v.Members, v.Record.Node) {
 		return v.Votes
 	}
-	var told evidence
+	told := evidence{votes: v.Votes}
 	_ = sideBySide( // without an answer the election goes on waiting
 		func() { told.known, _ = a.published(ctx) },
 		func() (err error) { told.ends, err = a.ends(ctx); return err })

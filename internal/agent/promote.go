@@ -364,7 +364,9 @@ func (a *agent) question(ctx context.Context, me election.Vote, record *election
 		OldPrimary: t.OldPrimary, End: told.ends[t.OldPrimary], Guard: a.conf.SyncGuard, Waiting: a.conf.waiting(),
 	}
 	if t.Kind == election.Handover && q.End.Timeline == me.Position.Timeline {
-		q.Others = append(q.Others, told.voteByEnd(t.OldPrimary, me))
+		if k := told.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.Prefers(me.Node, told.votes) {
+			q.Others = append(q.Others, told.voteByEnd(t.OldPrimary, me))
+		}
 	} else if v, found := told.stoppedPrimary(me, record, t.Voters); found && t.OldPrimary == "" {
 		q.Others, q.End = append(q.Others, v), v.Position
 	}
@@ -386,13 +388,13 @@ const shutdownRecord = 256
 
 // stoppedPrimary is the vote of the record's primary after a handover whose transition was begun anew: Pacemaker names no old
 // primary then. It counts until another promotion has begun, and not if the candidate holds WAL from after that shutdown, as
-// when somebody has started the old primary by hand.
+// when somebody has started the old primary by hand. Nor while another of its candidates is silent: it is summoned then.
 func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, running []string) (election.Vote, bool) {
 	if record == nil || len(record.Next) > 0 || slices.Contains(running, record.Node) {
 		return election.Vote{}, false
 	}
 	end, k := e.ends[record.Node], e.known[record.Node]
-	valid := k.HasVotedFor(me.Node) && k.Version.Serial == record.Serial &&
+	valid := k.Prefers(me.Node, e.votes) && k.Version.Serial == record.Serial &&
 		end.Timeline == record.History.Timeline && end.Timeline == me.Position.Timeline && me.Position.LSN < end.LSN+shutdownRecord
 	return e.voteByEnd(record.Node, me), valid
 }

@@ -36,7 +36,8 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	failpoint.Hit("stop-down")
 	_ = sideBySide(func() { a.withdraw(ctx) }, func() error {
-		if !slices.Contains(a.req.Notify.Start, a.req.Node()) { // through a restart the primary waits for its confirmation
+		// A restart may be broken off, and a primary would then wait for this node for ever.
+		if !slices.Contains(a.req.Notify.Start, a.req.Node()) || !a.staysInTouch() {
 			a.markBroken(ctx)
 		}
 		return nil

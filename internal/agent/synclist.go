@@ -63,7 +63,7 @@ type listMemory struct {
 	ListUntold     time.Time `json:"listUntold,omitzero"`
 	ListUntoldSaid bool      `json:"listUntoldSaid,omitempty"`
 
-	ListAwaited time.Time `json:"listAwaited,omitzero"` // see tellUnconfirmed
+	ListAwaited time.Time `json:"listAwaited,omitzero"` // see confirmed
 
 	// InTouch says that no other node can have been promoted that this one does not know of; see doubted.
 	InTouch bool `json:"inTouch,omitempty"`
@@ -241,7 +241,8 @@ func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h w
 	at[self] = status.Current.LSN
 	record, changed := record.Keep(have, want, m.RuleHeldAt, at)
 	if changed = changed || begins || record.Revision == 0; changed {
-		if err := a.writeRules(ctx, present, &record, have.Loosens(want)); err != nil {
+		record.AloneSince = aloneSince(record)
+		if err := a.writeRecord(ctx, present, &record, have.Loosens(want)); err != nil {
 			return err
 		}
 	}
@@ -259,18 +260,6 @@ func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h w
 		return asked
 	}
 	return a.moveList(ctx, record, have, want)
-}
-
-// writeRules writes the record of a list that the agent keeps. Before a looser rule the CIB is made to outrank any that a node may
-// bring back, for the sake of older agents, which store nothing. Pacemaker saves that with the record's change, and not by itself.
-func (a *agent) writeRules(ctx context.Context, present, wanted *election.Record, loosens bool) error {
-	if loosens {
-		if err := a.crm.PreferThisCIB(ctx); err != nil {
-			return err
-		}
-	}
-	wanted.AloneSince = aloneSince(*wanted)
-	return a.writeRecord(ctx, present, wanted, loosens)
 }
 
 // mayChangeList says no to a wish that cannot be read, unless the primary is alone. Any standby is better than none, so the
@@ -292,18 +281,13 @@ func (a *agent) otherOrder(setting string, want election.Rule) bool {
 func (a *agent) moveList(ctx context.Context, record election.Record, have, want election.Rule) error {
 	failpoint.Hit("monitor-list")
 	if have.Loosens(want) {
-		missing, err := a.unconfirmed(ctx, record, have, want)
-		if err != nil {
+		if confirmed, err := a.confirmed(ctx, record, have, want); !confirmed {
 			return err
-		}
-		if len(missing) > 0 {
-			a.tellUnconfirmed(strings.Join(missing, ", "))
-			return nil
 		}
 		if err := a.knownEverywhere(ctx, record.String()); err != nil {
 			return err
 		}
-		if _, err := a.storeOrWarn(ctx, seeing(record)); err != nil {
+		if err := a.makeLasting(ctx, record); err != nil {
 			return err
 		}
 	}
@@ -311,16 +295,15 @@ func (a *agent) moveList(ctx context.Context, record election.Record, have, want
 	return a.changeList(ctx, want)
 }
 
-// tellUnconfirmed warns, now and then, when confirmations take longer than some monitors.
-func (a *agent) tellUnconfirmed(nodes string) {
-	since := a.remembered().ListAwaited
-	if within(since, untoldWait) {
-		return
+// makeLasting stores a proposed record, and has the CIB outrank any that a node may bring back, for the sake of older agents,
+// which store nothing. Pacemaker saves that with the next change only, so the record is written once more. It must not come
+// earlier: the CIB of a primary that is cut off would replace what the administrator has changed since.
+func (a *agent) makeLasting(ctx context.Context, proposed election.Record) error {
+	if err := a.crm.PreferThisCIB(ctx); err != nil {
+		return err
 	}
-	if within(since, 2*untoldWait) {
-		a.log.Warnf("synchronous_standby_names is left as it is: the cluster's record has not been stored by %s", nodes)
-	}
-	a.remember(func(m *memory) { m.ListAwaited = time.Now() })
+	again := proposed
+	return a.writeRecord(ctx, &proposed, &again, false)
 }
 
 // reignOf is the record of this primary's timeline, and whether it is a new one.

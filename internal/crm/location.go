@@ -26,6 +26,7 @@ type Location struct {
 	rule      string // the rule's id, by which Pacemaker calls the constraint
 	scoreFrom string // the node attribute that has its score
 	pattern   string // of names of resources
+	unprobed  bool   // resource-discovery=never
 }
 
 // over tells whether the constraint has expired.
@@ -35,6 +36,7 @@ func readLocations(root *etree.Element) (found []Location) {
 	for _, e := range root.FindElements("./configuration/constraints/rsc_location") {
 		l := Location{ID: attr(e, "id"), Resource: attr(e, "rsc"), Node: attr(e, "node"), pattern: attr(e, "rsc-pattern")}
 		l.Role, l.Score = limited(attr(e, "role")), scoreOf(e)
+		l.unprobed = attr(e, "resource-discovery") == "never"
 		rules := e.SelectElements("rule")
 		if l.Node != "" && e.SelectAttr("score") != nil || len(rules) == 0 {
 			found = append(found, l.each(e)...)
@@ -127,6 +129,18 @@ func (c CIB) LocationsOf(r Resource) (found []Location) {
 		}
 	}
 	return found
+}
+
+// DatabaseNodes are the nodes but for those where Pacemaker neither starts a resource nor looks for it, such as one that is
+// there for the quorum only. Any other ban may be of a node that has data.
+func (c CIB) DatabaseNodes(resource string) []string {
+	r, _ := c.Resource(resource)
+	locations := c.LocationsOf(r)
+	return slices.DeleteFunc(slices.Clone(c.NodeNames), func(node string) bool {
+		return slices.ContainsFunc(locations, func(l Location) bool {
+			return l.Node == node && l.unprobed && !l.Rule && l.Role == "" && l.Score <= -Infinity
+		})
+	})
 }
 
 // matches says whether a pattern is for a resource: an extended regular expression, or after an

@@ -125,3 +125,14 @@ func TestStateKnowsWhenItWasAskedFor(t *testing.T) {
 	require.NoError(t, err)
 	require.WithinRange(t, s.Asked, before, time.Now())
 }
+
+func TestOnlyANodeThatIsNeverProbedHasNoDatabase(t *testing.T) {
+	c, err := ParseCIB(`<cib><configuration><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/><node id="3" uname="n3"/></nodes>
+<resources><clone id="pgsqld-clone"><primitive id="pgsqld" type="pgsqlms"/></clone></resources><constraints>
+<rsc_location id="a" rsc="pgsqld-clone" node="n1" score="100" resource-discovery="never"/>
+<rsc_location id="b" rsc="pgsqld-clone" node="n2" score="-INFINITY"/>
+<rsc_location id="c" rsc="pgsqld-clone" node="n3" score="-INFINITY" resource-discovery="never"/>
+</constraints></configuration></cib>`)
+	require.NoError(t, err)
+	require.Equal(t, []string{"n1", "n2"}, c.DatabaseNodes("pgsqld"))
+}

@@ -45,7 +45,7 @@ func (r *Record) Reigns(node string, h wal.History) bool {
 }
 
 // Replaces says that the record proves a node, which runs as a primary on the timeline of h, to be the primary no longer:
-// another node has been told to promote since, or the cluster has gone on to another timeline.
+// another node has been told to promote since, or has taken the cluster to another timeline.
 func (r *Record) Replaces(node string, h wal.History) bool {
 	switch {
 	case r == nil:
@@ -53,7 +53,7 @@ func (r *Record) Replaces(node string, h wal.History) bool {
 	case len(r.Next) > 0:
 		return !sameName(r.Successor(), node)
 	}
-	return r.History.Timeline >= h.Timeline && !r.History.Same(h)
+	return !sameName(r.Node, node) && r.History.Timeline >= h.Timeline && !r.History.Same(h)
 }
 
 // Successor is the node that was told to promote last.

@@ -119,6 +119,7 @@ func TestAPrimaryThatTheRecordReplaces(t *testing.T) {
 		"serial=1 timeline=1 node=n2 sync=n2:0 next=n3:0:1@0/100 next=n1:0:1@0/100":                                false,
 		"serial=3 timeline=2 node=n1 from=1@0/100 sync=n1:0 next=n2:0:2@0/200,1@0/100":                             true,
 		"serial=4 timeline=3 node=n2 from=2@0/200,1@0/100 sync=n2:0":                                               true,
+		"serial=4 timeline=3 node=n1 from=2@0/200,1@0/100 sync=n1:0":                                               false, // its own, of before pg_upgrade
 		"serial=4 timeline=2 node=n2 from=1@0/90 sync=n2:0":                                                        true,
 		"serial=5 timeline=3 node=n2 from=2@0/200,1@0/100 sync=n2:0 next=n3:0:3@0/300,2@0/200,1@0/100 past=0:0:::": true,
 	} {

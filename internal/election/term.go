@@ -79,6 +79,12 @@ func termFor(candidate string, votes []Vote) (t Term) {
 	return t
 }
 
+// Prefers says that a node's stored vote lets a candidate begin a later term than any other one that is not among the voters.
+// A primary that hands over gives all of them the same.
+func (k Knowledge) Prefers(candidate string, voters []Vote) bool {
+	return k.VotedFor[candidate] > k.VotedFor.without(append(nodesOf(voters), candidate)...).highest(0)
+}
+
 // needsTerm says whether an absent node may have written records that the voters have not seen.
 func (d doubt) needsTerm() bool {
 	begun := slices.ContainsFunc(d.record.Next, func(a Attempt) bool { return containsName(d.absent, a.Rule.Primary) })

@@ -418,6 +418,19 @@ func (p *Play) byRoles(order [3]int) (nodes []string) {
 	return nodes
 }
 
+// bootInTurn boots nodes some seconds apart.
+func (p *Play) bootInTurn(ctx context.Context, nodes []string) error {
+	for _, node := range nodes {
+		if err := lab.Pause(ctx, time.Duration(p.Rand.IntN(6000))*time.Millisecond); err != nil {
+			return err
+		}
+		if err := p.boot(ctx, node); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // lossOfAll is a power cut in the whole room.
 func lossOfAll() Fault {
 	return Fault{
@@ -446,16 +459,12 @@ func lossOfAll() Fault {
 				return err
 			}
 			began := time.Now()
-			for i, node := range order {
-				if i == 2 && c.leftOut {
-					break
-				}
-				if err := lab.Pause(ctx, time.Duration(p.Rand.IntN(6000))*time.Millisecond); err != nil {
-					return err
-				}
-				if err := p.boot(ctx, node); err != nil {
-					return err
-				}
+			booted := order
+			if c.leftOut {
+				booted = order[:2]
+			}
+			if err := p.bootInTurn(ctx, booted); err != nil {
+				return err
 			}
 			if c.leftOut && !first && p.shape().KeepList == metadata.SyncPrefer { // it may have gone on alone after the others
 				return p.promotedOnlyWith(ctx, p.Primary)

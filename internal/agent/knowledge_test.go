@@ -1,0 +1,72 @@
+package agent
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/metadata"
+)
+
+// monitoredWith is a recurring monitor on a node that has stored a record, which the CIB has, too.
+func monitoredWith(t *testing.T, node, record string, private map[string]string) (*agent, *fakeCluster, election.Record) {
+	t.Helper()
+	r, err := election.ParseRecord(record)
+	require.NoError(t, err)
+	a, c := newTestAgent(private)
+	a.node, a.conf.Sync = node, metadata.SyncPrefer
+	a.req = ocf.ParseRequest([]string{"monitor"}, []string{
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=2000",
+	}, time.Now())
+	a.disk = &fakeDisk{stored: election.Stored{}.Seeing(r)}
+	c.state, c.property = threeNodes(func(*crm.State) {}), record
+	return a, c, r
+}
+
+func TestAStandbyThatDoesNotStreamConfirmsARecord(t *testing.T) {
+	defer func(file string) { cibFile = file }(cibFile)
+	cibFile = t.TempDir()
+	a, c, _ := monitoredWith(t, "a", "serial=5 timeline=1 node=b revision=2 sync=b:1:a", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
+	c.property = "serial=5 timeline=1 node=b revision=3 sync=b:1:a,c"
+	a.followRecord(t.Context(), pg.Status{InRecovery: true})
+	assert.Equal(t, "stored=5.3 unbroken=yes agent=", c.private["a stored-pgsqld"])
+}
+
+func TestAStoppedStandbyThatIsUnbrokenIsProbed(t *testing.T) {
+	a, c, r := monitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
+	c.state = threeNodes(func(s *crm.State) { stoppedOn(s, "a", "c"); s.Nodes[0].Standby = true })
+	for _, probed := range [][]string{nil, {"a"}} {
+		confirmed, err := a.confirmed(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
+		require.NoError(t, err)
+		assert.False(t, confirmed)
+		assert.Equal(t, probed, c.probed)
+		a.remember(func(m *memory) { m.ListAwaited = m.ListAwaited.Add(-untoldWait) })
+	}
+}
+
+func TestPacemakerVouchesForAPrimaryWhoseAgentWasRolledBack(t *testing.T) {
+	for told, want := range map[string]bool{"stored=5.1 unbroken=yes agent=2.0": true, "": false} {
+		a, c, r := monitoredWith(t, "a", "serial=5 timeline=1 node=b revision=1 sync=b:1:a,c",
+			map[string]string{"b stored-pgsqld": told, "b " + crm.VersionAttribute("pgsqld"): "1.0"})
+		c.promoted = []string{"b"}
+		vouched, err := a.primaryVouches(t.Context(), &r, 1)
+		require.NoError(t, err)
+		assert.Equal(t, want, vouched, told)
+	}
+}
+
+func TestTheCIBIsPreferredOnlyWhenALooserListIsConfirmed(t *testing.T) {
+	a, c, r := monitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
+	require.NoError(t, a.moveList(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0]))
+	assert.Zero(t, c.preferred)
+
+	require.NoError(t, a.makeLasting(t.Context(), r))
+	assert.Equal(t, 1, c.preferred)
+	assert.Contains(t, c.property, "revision=4", "Pacemaker saves the CIB when it changes")
+}
