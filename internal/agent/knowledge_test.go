@@ -70,3 +70,23 @@ func TestTheCIBIsPreferredOnlyWhenALooserListIsConfirmed(t *testing.T) {
 	assert.Equal(t, 1, c.preferred)
 	assert.Contains(t, c.property, "revision=4", "Pacemaker saves the CIB when it changes")
 }
+
+func TestAnElectionThatWaitsOutranksTheCIBOfALostPrimary(t *testing.T) {
+	streamed := map[string]string{"a " + attrKeepsList + "-pgsqld": "yes"}
+	for name, c := range map[string]struct {
+		private map[string]string
+		state   func(*crm.State)
+		raised  int
+	}{
+		"it is fenced":         {streamed, func(s *crm.State) { off(s, false, "b") }, 1},
+		"it is not fenced yet": {streamed, func(s *crm.State) { off(s, true, "b") }, 0},
+		"after a cold start":   {nil, func(s *crm.State) { off(s, false, "b") }, 0},
+	} {
+		a, cluster, r := monitoredWith(t, "a", "serial=5 timeline=1 node=b revision=2 sync=b:1:a", c.private)
+		cluster.state = threeNodes(c.state)
+		for range 2 {
+			require.NoError(t, a.outrankLostPrimary(t.Context(), election.Vacancy{Members: []string{"a", "c"}, Votes: []election.Vote{{Node: "a"}}, Record: &r}))
+		}
+		assert.Equal(t, c.raised, cluster.preferred, name)
+	}
+}

@@ -63,7 +63,7 @@ func (a *agent) inForce(ctx context.Context, text string) (*election.Record, err
 		a.journal.record(before, text)
 		a.remember(func(m *memory) { m.Record, m.Recorded = text, time.Now() })
 	}
-	if !a.leads(&r) || !a.stored().Record.SameReign(&r) || r.Revision == 0 { // a primary stores its own revisions when it acts on them
+	if r.Node != a.req.Node() || !a.stored().Record.SameReign(&r) || r.Revision == 0 { // a primary stores its own revisions when it acts on them
 		a.storeSeen(ctx, seeing(r))
 	}
 	return &r, nil

@@ -124,7 +124,7 @@ func (a *agent) nominateAmong(ctx context.Context, v election.Vacancy, scores ma
 		n, err = a.withWitnesses(ctx, v, n)
 	}
 	if n.Node == "" {
-		return notice{n.Subject(), n.Reason}, err
+		return notice{n.Subject(), n.Reason}, errors.Join(err, a.outrankLostPrimary(ctx, v))
 	}
 	if score, scored := scores[n.Node]; scored && a.lagged(score) && !n.Outcome.Settled && !a.reachesEnd(ctx, v, n.Node) {
 		return notice{text: election.StatusNoneWithinLimit.Text(fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary", n.Node, score))}, nil
@@ -138,6 +138,26 @@ func (a *agent) nominateAmong(ctx context.Context, v election.Vacancy, scores ma
 		}
 	}
 	return waiting, a.crm.SetScore(ctx, n.Node, a.req.Instance, election.ScoreFirstStart)
+}
+
+// outrankLostPrimary does for an election that waits what a promotion does: the CIB of a primary that was cut off is not to replace
+// this one, and what the administrator changes meanwhile. Only a node that has streamed since it joined the cluster knows that its
+// CIB is not the older one.
+func (a *agent) outrankLostPrimary(ctx context.Context, v election.Vacancy) error {
+	if !a.keepsList() || v.Record == nil || slices.Contains(v.Members, v.Record.Node) || a.remembered().Outranked {
+		return nil
+	}
+	_, streamed, err := a.crm.Private(ctx, v.Votes[0].Node, a.attribute(attrKeepsList))
+	if err != nil || !streamed {
+		return err
+	}
+	s, err := a.crm.State(ctx)
+	if err != nil || !s.Settled() {
+		return err
+	}
+	err = a.crm.PreferThisCIB(ctx)
+	a.remember(func(m *memory) { m.Outranked = err == nil })
+	return err
 }
 
 // withStoppedPrimary are the votes, and that of a primary which has handed over to this node.

@@ -65,6 +65,8 @@ type listMemory struct {
 
 	ListAwaited time.Time `json:"listAwaited,omitzero"` // see confirmed
 
+	Outranked bool `json:"outranked,omitempty"` // see outrankLostPrimary
+
 	// InTouch says that no other node can have been promoted that this one does not know of; see doubted.
 	InTouch bool `json:"inTouch,omitempty"`
 }
@@ -496,8 +498,8 @@ func (a *agent) listForPromotion(ctx context.Context, rule election.Rule, before
 
 // noteTouch is for every monitor that finds a primary, or a standby that streams.
 func (a *agent) noteTouch() {
-	if a.keepsList() && a.req.Recurring() && !a.remembered().InTouch {
-		a.remember(func(m *memory) { m.InTouch = true })
+	if m := a.remembered(); a.keepsList() && a.req.Recurring() && (!m.InTouch || m.Outranked) {
+		a.remember(func(m *memory) { m.InTouch, m.Outranked = true, false })
 	}
 }
 

@@ -144,11 +144,11 @@ func (s Sources) DivergedNow() []string {
 	})
 }
 
-// leftWith are the nodes that left the same timeline, also those that have been repaired since: the first one may be
+// leftWith are the nodes that left the lineage at the same place, also those that have been repaired since: the first one may be
 // repaired before the second one is found.
 func (s Sources) leftWith(d Divergence) (nodes []string) {
 	for _, e := range s.divergences() {
-		if e.Diverged.Left.Timeline == d.Left.Timeline {
+		if e.Diverged.Left == d.Left {
 			nodes = append(nodes, e.Node)
 		}
 	}
