@@ -321,8 +321,7 @@ func (a *agent) unconfirmed(ctx context.Context, record election.Record, have, w
 		if name == have.Primary || node.Remote {
 			continue
 		}
-		i, runs := s.On(a.req.Instance, name)
-		p := election.Peer{Node: name, Away: !node.Unclean && !node.Pending && (!runs || i.Role == crm.RoleStopped && !i.UnderWay())}
+		p := election.Peer{Node: name, Away: a.isStopped(s, node)}
 		if k, found := known[name]; found {
 			p.Knowledge = &k
 			if k.Unbroken && k.Version.Before(record.Version()) && a.isAway(s, node) {
@@ -337,6 +336,12 @@ func (a *agent) unconfirmed(ctx context.Context, record election.Record, have, w
 		return unaware, stopped, nil
 	}
 	return nil, nil, nil
+}
+
+// isStopped says that Pacemaker is sure that no instance runs on a node.
+func (a *agent) isStopped(s crm.State, node crm.Node) bool {
+	i, runs := s.On(a.req.Instance, node.Name)
+	return !node.Unclean && !node.Pending && (!runs || i.Role == crm.RoleStopped && !i.UnderWay())
 }
 
 // hasCopy says whether a node's own copy of the CIB has the record.
