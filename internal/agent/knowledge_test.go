@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
 
@@ -88,5 +89,13 @@ func TestAnElectionThatWaitsOutranksTheCIBOfALostPrimary(t *testing.T) {
 			require.NoError(t, a.outrankLostPrimary(t.Context(), election.Vacancy{Members: []string{"a", "c"}, Votes: []election.Vote{{Node: "a"}}, Record: &r}))
 		}
 		assert.Equal(t, c.raised, cluster.preferred, name)
+	}
+}
+
+func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
+	for told, want := range map[string]wal.LSN{"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100} {
+		a, _, r := monitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": told})
+		a.remember(func(m *memory) { m.RuleHeldAt = 0x100 })
+		assert.Equal(t, want, a.heldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), told)
 	}
 }

@@ -241,7 +241,7 @@ func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h w
 	record, begins := reignOf(present, self, h, have)
 	at := flushed(status.Standbys, h.Parent().End)
 	at[self] = status.Current.LSN
-	record, changed := record.Keep(have, want, m.RuleHeldAt, at)
+	record, changed := record.Keep(have, want, a.heldSince(ctx, record, have), at)
 	if changed = changed || begins || record.Revision == 0; changed {
 		record.AloneSince = aloneSince(record)
 		if err := a.writeRecord(ctx, present, &record, have.Loosens(want)); err != nil {
@@ -262,6 +262,20 @@ func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h w
 		return asked
 	}
 	return a.moveList(ctx, record, have, want)
+}
+
+// heldSince is the place in the WAL from which on commits have gone by the list; zero keeps the earlier rules in the record. That
+// the primary was alone stays there until a standby is unbroken: no election would do without the primary before.
+func (a *agent) heldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
+	at := a.remembered().RuleHeldAt
+	if at == 0 || !record.Alone() || have.IsAlone() {
+		return at
+	}
+	known, err := a.published(ctx)
+	if err != nil || !slices.ContainsFunc(have.Of, func(node string) bool { k, tells := known[node]; return !tells || k.Unbroken }) {
+		return 0
+	}
+	return at
 }
 
 // mayChangeList says no to a wish that cannot be read, unless the primary is alone. Any standby is better than none, so the

@@ -288,7 +288,7 @@ func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 	old := election.Knowledge{Version: before, Unbroken: true}.String()
 	assert.Equal(t, `ANY 1 ("a")`, setting(old, func(*crm.State) {}))
 	assert.Contains(t, cluster.property, "sync=b:1:a,c")
-	assert.Equal(t, 1, cluster.preferred, "no node with an older agent brings the record of before back")
+	assert.Zero(t, cluster.preferred, "this primary may be cut off")
 	assert.Equal(t, before, a.stored().Record.Version(), "what is only proposed is not stored")
 	assert.Equal(t, `ANY 1 ("a")`, setting(old, func(s *crm.State) { stoppedOn(s, "a") }))
 	assert.Equal(t, `ANY 1 ("a")`, setting("", func(s *crm.State) { off(s, true, "a") }))
@@ -296,5 +296,6 @@ func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 	record, err := election.ParseRecord(cluster.property)
 	require.NoError(t, err)
 	assert.Equal(t, `ANY 1 ("a", "c")`, setting(election.Knowledge{Version: record.Version()}.String(), func(*crm.State) {}))
-	assert.Equal(t, record.Version(), a.stored().Record.Version())
+	assert.Equal(t, cluster.property, a.stored().Record.String())
+	assert.Equal(t, 1, cluster.preferred, "no node with an older agent brings the record of before back")
 }
