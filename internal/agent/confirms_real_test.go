@@ -86,6 +86,12 @@ func (a realInstance) startAfterLook(t *testing.T) error {
 	return a.startStandby(t.Context())
 }
 
+// knowsOnly puts a record into the CIB, and has the node forget those that it has seen.
+func (a realInstance) knowsOnly(record string) {
+	a.crm.(*fakeCluster).property, a.disk = record, &fakeDisk{}
+	a.remember(func(m *memory) { m.Record = "" })
+}
+
 func stillHangs(t *testing.T, ended <-chan struct{}) {
 	t.Helper()
 	select {
@@ -107,7 +113,7 @@ func TestRealDivergedStartConfirmsNothing(t *testing.T) {
 		"the record is of a primary of before": finalRecord(t, primary, "z"),
 	} {
 		t.Run(what, func(t *testing.T) {
-			cluster.property = record
+			old.knowsOnly(record)
 			err := old.startAfterLook(t)
 			require.ErrorContains(t, err, "diverged: left timeline ")
 			p, err := old.db.Processes()
@@ -122,7 +128,7 @@ func TestRealDivergedStartConfirmsNothing(t *testing.T) {
 	require.ErrorContains(t, old.startAfterLook(t), "diverged: left timeline ")
 
 	// The primary cannot be asked, and the record tells.
-	cluster.property = finalRecord(t, primary, "c")
+	old.knowsOnly(finalRecord(t, primary, "c"))
 	old.configure(t, "primary_conninfo = 'host=/nowhere'\n")
 	err := old.startAfterLook(t)
 	require.ErrorContains(t, err, "diverged: left timeline ")
@@ -257,8 +263,8 @@ func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
 		"it has left that log":       {finalRecord(t, primary, "c"), finalRecord(t, primary, "c"), true},
 	} {
 		old.endPromise()
+		old.knowsOnly(c.record)
 		old.remember(func(m *memory) { m.Record, m.Voted = c.remembered, true })
-		old.crm.(*fakeCluster).property = c.record
 		require.NoError(t, old.beforePromote(t.Context()), name)
 		_, bound := old.promised()
 		assert.Equal(t, c.halts, bound, name)

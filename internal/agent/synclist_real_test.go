@@ -50,6 +50,9 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	cluster.state = threeNodes(func(s *crm.State) { off(s, false, "a"); stoppedOn(s, "c") })
 	a.remember(func(m *memory) { m.ListStopped = map[string]time.Time{"c": time.Now().Add(-time.Minute)} })
 	cluster.behind = "c"
+	require.NoError(t, monitor())
+	assert.NotEmpty(t, setting(), "c has an older agent, which goes by its CIB")
+	cluster.private["c stored-pgsqld"] = election.Knowledge{}.String()
 	require.ErrorContains(t, monitor(), "commits go on waiting until c has the cluster's record")
 	assert.Equal(t, []election.Rule{election.AloneRule("b")}, rules(), "the record comes first")
 	assert.NotEmpty(t, setting())

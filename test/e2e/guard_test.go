@@ -61,7 +61,7 @@ func TestPromotionWaitsForTheVoteThatSettlesIt(t *testing.T) {
 	assert.True(t, promoted.After(awaited), "%s was promoted at %s, the refusal was seen at %s", result.After, promoted, awaited)
 	assert.True(t, promoted.After(c.poweredAgain(old)), "promoted before the node was back whose vote was awaited")
 	c.end(outcome{
-		primary: result.After, promotions: 1, fenced: []string{old}, restarted: []string{old, left, stopped},
+		primary: result.After, promotions: 1, maySkip: true, fenced: []string{old}, restarted: []string{old, left, stopped},
 		failures: []string{"promote_0 on " + left + ".*waits for " + either},
 	})
 }

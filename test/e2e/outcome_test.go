@@ -3,8 +3,10 @@
 package e2e
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -17,10 +19,22 @@ import (
 type outcome struct {
 	primary    string   // empty for the one from before
 	promotions int      // each begins one timeline
-	maySkip    bool     // one number is left out if a primary is demoted before its first monitor has written the record
+	maySkip    bool     // numbers that another node may have taken are left out
 	restarted  []string // the nodes whose PostgreSQL was started again
 	fenced     []string // the nodes that were fenced, in order
 	failures   []string // regular expressions, one for each failed action that Pacemaker is to remember
+}
+
+// timelinesBegun counts the promotions since the test's beginning in the history file of a node's timeline.
+func (c *cluster) timelinesBegun(node string, timeline int) (begun int) {
+	c.t.Helper()
+	for line := range strings.Lines(c.sql(node, fmt.Sprintf("select pg_read_file('pg_wal/%08X.history')", timeline))) {
+		var parent int
+		if _, err := fmt.Sscan(line, &parent); err == nil && parent >= c.before.timeline {
+			begun++
+		}
+	}
+	return begun
 }
 
 // end waits until the cluster is whole and ready, asserts what happened, and clears Pacemaker's memory of the failures
@@ -34,8 +48,8 @@ func (c *cluster) end(want outcome) {
 	}
 	assert.Equal(c.t, want.primary, now.primary, "the primary")
 	begun := now.timeline - c.before.timeline
-	if want.maySkip && begun == want.promotions+1 {
-		begun--
+	if want.maySkip {
+		begun = c.timelinesBegun(now.primary, now.timeline)
 	}
 	assert.Equal(c.t, want.promotions, begun, "the number of timelines begun")
 	assert.Equal(c.t, c.sorted(want.restarted), c.restarted(now), "the nodes whose PostgreSQL was started again")
