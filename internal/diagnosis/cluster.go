@@ -304,7 +304,11 @@ var pastConditions = []Condition{
 			if record.AloneSince != 0 {
 				text += " since " + console.Time(time.Unix(int64(record.AloneSince), 0))
 			}
-			return reportOn(record.Node, report(text+": until a standby has caught up, no other node can be promoted", "a standby that confirms commits", "bring a standby back"))
+			todo := "bring a standby back"
+			if d.Primary == "" {
+				todo = "bring " + record.Node + " back: a promotion without it would lose those commits"
+			}
+			return reportOn(record.Node, report(text+": until a standby has caught up, no other node can be promoted", "a standby that confirms commits", todo))
 		}},
 	{Code: "promotion-unfinished", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) (found []Case) {

@@ -394,3 +394,12 @@ func TestEachDifferenceHasItsCode(t *testing.T) {
 	}
 	assert.Len(t, codes, len(alikes))
 }
+
+func TestAPrimaryThatWasAloneIsToBeBroughtBack(t *testing.T) {
+	f := healthy(t)
+	examples["primary-alone"](f)
+	f.demoted()
+	found := Of(f.Survey).Select(func(one Case) bool { return one.Code == "primary-alone" })
+	require.Len(t, found, 1)
+	assert.Contains(t, found[0].ToDo, "bring n1 back")
+}
