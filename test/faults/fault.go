@@ -26,6 +26,7 @@ type Fault struct {
 	Variants []string
 	Every    bool     // one round plays all of them
 	SyncOnly []string // those of them that are left out with asynchronous replication
+	FullSize []string // the variants that need the full amount of data
 	// Fits, if set, says whether a variant can be played on such a cluster.
 	Fits func(s Shape, variant string) bool
 	// Needs is the cluster that it is played on, as far as that is not the run's. What is zero is left as the run has it, and so is

@@ -31,6 +31,7 @@ func longReplay() Fault {
 		Variants: []string{replayAll, replayPrimary, replayStandby, replayReturned, replayBackend},
 		// With asynchronous replication a crashed primary may alone hold the last commits.
 		SyncOnly: []string{replayAll, replayStandby, replayReturned, replayBackend},
+		FullSize: []string{replayBackend},        // more than 500 MB must be left when the monitor has waited for an answer
 		Bound:    30 * time.Minute, Spoils: true, // the WAL fills the disk
 		Prepare: func(ctx context.Context, p *Play) error {
 			if err := p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, fewCheckpoints)); err != nil {

@@ -164,8 +164,9 @@ func (o *options) complete(ctx context.Context, out io.Writer) error {
 // shorten leaves one play of each kind of fault. The WAL is still more than a crashed primary replays where it was.
 func (o *options) shorten() {
 	o.size.Switchovers, o.size.WALMB = min(o.size.Switchovers, 3), min(o.size.WALMB, 600)
-	for i := range o.faults {
+	for i, f := range o.faults {
 		o.faults[i].Every = false
+		o.faults[i].Variants = slices.DeleteFunc(slices.Clone(f.Variants), func(v string) bool { return slices.Contains(f.FullSize, v) })
 	}
 }
 
