@@ -154,7 +154,7 @@ func (a *agent) consentToMove(ctx context.Context) error {
 	return err
 }
 
-// markBroken is for an instance that stays down: the primary may go on without its confirmation from now on.
+// markBroken is for an instance that is down: the primary may go on without its confirmation from now on.
 func (a *agent) markBroken(ctx context.Context) {
 	if a.req.Node() == "" {
 		return
@@ -321,7 +321,7 @@ func (a *agent) unconfirmed(ctx context.Context, record election.Record, have, w
 		if name == have.Primary || node.Remote {
 			continue
 		}
-		p := election.Peer{Node: name, Away: a.isStopped(s, node)}
+		p := election.Peer{Node: name, Away: !node.Unclean && !node.Pending && s.IsStopped(a.req.Instance, name)}
 		if k, found := known[name]; found {
 			p.Knowledge = &k
 			if k.Unbroken && k.Version.Before(record.Version()) && a.isAway(s, node) {
@@ -336,12 +336,6 @@ func (a *agent) unconfirmed(ctx context.Context, record election.Record, have, w
 		return unaware, stopped, nil
 	}
 	return nil, nil, nil
-}
-
-// isStopped says that Pacemaker is sure that no instance runs on a node.
-func (a *agent) isStopped(s crm.State, node crm.Node) bool {
-	i, runs := s.On(a.req.Instance, node.Name)
-	return !node.Unclean && !node.Pending && (!runs || i.Role == crm.RoleStopped && !i.UnderWay())
 }
 
 // hasCopy says whether a node's own copy of the CIB has the record.

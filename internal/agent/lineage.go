@@ -97,13 +97,11 @@ func (a *agent) putBack(ctx context.Context, present, r election.Record) {
 // wroteRules says whether the record in the CIB has other rules than this primary has written
 // in the reign that it names. Nobody else writes them, so they are of an older CIB.
 func (a *agent) wroteRules(known, present *election.Record) bool {
-	return known.SameReign(present) && a.leads(known) && present.Revision <= known.Revision &&
+	return known.SameReign(present) && a.isPromoted() && known.Node == a.req.Node() && present.Revision <= known.Revision &&
 		known.WithoutPast().String() != present.WithoutPast().String()
 }
 
-// leads says that this node is the record's primary, and that Pacemaker holds it for promoted.
-func (a *agent) leads(r *election.Record) bool { return a.isPromoted() && r.Node == a.req.Node() }
-
+// isPromoted says that Pacemaker holds this node for promoted.
 func (a *agent) isPromoted() bool {
 	return a.req.RolePromoted() || slices.Contains(a.req.Notify.Promoted, a.req.Node())
 }

@@ -162,10 +162,7 @@ func (a *agent) outrankLostPrimary(ctx context.Context, v election.Vacancy) erro
 
 // withStoppedPrimary are the votes, and that of a primary which has handed over to this node.
 func (a *agent) withStoppedPrimary(ctx context.Context, v election.Vacancy) []election.Vote {
-	var voters []string
-	for _, vote := range v.Votes {
-		voters = append(voters, vote.Node)
-	}
+	voters := election.NodesOf(v.Votes)
 	if v.Record == nil || slices.Contains(voters, v.Record.Node) || !slices.Contains(v.Members, v.Record.Node) {
 		return v.Votes
 	}

@@ -344,7 +344,7 @@ func (a *agent) termUnguarded(me election.Vote, votes []election.Vote, r *electi
 	if r == nil || a.conf.SyncGuard && r.Synchronous() || a.transition().OldPrimary != "" || a.remembered().ToldOn == r.History.Timeline {
 		return 0
 	}
-	if slices.ContainsFunc(append([]election.Vote{me}, votes...), func(v election.Vote) bool { return v.Node == r.Successor() }) {
+	if me.Node == r.Successor() || slices.Contains(election.NodesOf(votes), r.Successor()) {
 		return 0
 	}
 	return termByClock()

@@ -87,7 +87,7 @@ func (a *agent) refuseOldPrimary(ctx context.Context, control pg.ControlData) er
 		record = a.stored().Record
 	}
 	promoted := without(a.req.Notify.Promoted, a.req.Node())
-	if !record.HasLeft(max(control.Timeline, control.MinRecovery.Timeline), promoted...) {
+	if !record.HasLeft(control.LatestTimeline(), promoted...) {
 		return nil
 	}
 	_, reason := a.oldPrimaryAnswers(ctx, record, promoted...)
@@ -104,7 +104,7 @@ func (a *agent) mayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 		return false, false
 	}
 	control, err := a.db.Control(ctx)
-	if err != nil || !record.HasLeft(max(control.Timeline, control.MinRecovery.Timeline)) {
+	if err != nil || !record.HasLeft(control.LatestTimeline()) {
 		return false, false
 	}
 	silent, reason := a.oldPrimaryAnswers(ctx, record)

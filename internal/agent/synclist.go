@@ -133,12 +133,11 @@ func (a *agent) company(ctx context.Context, self string, ready []string, have e
 	before, since := a.remembered().ListStopped, map[string]time.Time{}
 	for _, node := range a.standbyNodes(s, self, c.Listed...) {
 		c.Others = append(c.Others, node.Name)
-		instance, runs := s.On(a.req.Instance, node.Name)
 		switch {
 		case node.Unclean || node.Pending: // nobody knows yet
 		case !node.Online:
 			c.Away = append(c.Away, node.Name)
-		case runs && (instance.Role != crm.RoleStopped || instance.UnderWay()):
+		case !s.IsStopped(a.req.Instance, node.Name):
 			if slices.Contains(ready, node.Name) {
 				c.Streams = append(c.Streams, node.Name)
 			}

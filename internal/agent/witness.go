@@ -52,11 +52,7 @@ func (a *agent) withWitnesses(ctx context.Context, v election.Vacancy, n electio
 	if a.summons(me.Node) == "" {
 		return n, a.summon(ctx, me.Node, awaited)
 	}
-	var voters []string
-	for _, vote := range v.Votes {
-		voters = append(voters, vote.Node)
-	}
-	witnesses, err := a.witnesses(ctx, me.Node, voters)
+	witnesses, err := a.witnesses(ctx, me.Node, election.NodesOf(v.Votes))
 	v.Votes = slices.Concat(v.Votes, witnesses)
 	if again := election.Nominate(v); again.Outcome.Leader == me.Node {
 		n = again
@@ -90,10 +86,8 @@ func (a *agent) summon(ctx context.Context, self string, nodes []string) error {
 // isAway says that a node's instance is stopped because somebody wants that. One that has failed there is not probed: Pacemaker
 // would forget the failure.
 func (a *agent) isAway(s crm.State, n crm.Node) bool {
-	i, runs := s.On(a.req.Instance, n.Name)
 	failed := slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == n.Name && f.Resource() == a.req.Instance })
-	stopped := !runs || i.Role == crm.RoleStopped && !i.UnderWay()
-	return n.Online && !n.Maintenance && stopped && !failed && (n.Standby || a.isBanned(s, n.Name))
+	return n.Online && !n.Maintenance && s.IsStopped(a.req.Instance, n.Name) && !failed && (n.Standby || a.isBanned(s, n.Name))
 }
 
 // isBanned says that a constraint keeps the instance from a node. A crashed primary is started in a moment, and votes then.

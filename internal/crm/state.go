@@ -348,6 +348,12 @@ func (s State) Settled() bool {
 	return s.Quorum && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Unclean })
 }
 
+// IsStopped says that a node has no instance of a resource that runs, or is being started or stopped.
+func (s State) IsStopped(resource, node string) bool {
+	i, runs := s.On(resource, node)
+	return !runs || i.Role == RoleStopped && !i.UnderWay()
+}
+
 func (s State) where(resource string, is func(Instance) bool) (nodes []string) {
 	for _, i := range s.Instances {
 		if i.Resource == resource && i.Node != "" && is(i) {

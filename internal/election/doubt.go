@@ -76,7 +76,7 @@ func (c *count) doubt(trusting bool) doubt {
 	for _, rule := range d.record.rules() {
 		d.nodes = union(d.nodes, []string{rule.Primary}, rule.Of)
 	}
-	d.absent, d.unbroken = except(d.nodes, nodesOf(d.votes)...), unbroken(d.votes, trusting)
+	d.absent, d.unbroken = except(d.nodes, NodesOf(d.votes)...), unbroken(d.votes, trusting)
 	return d
 }
 

@@ -60,9 +60,10 @@ func candidates(votes []Vote) (all Backed) {
 }
 
 // silentCandidates are those of them that do not vote now.
-func silentCandidates(votes []Vote) Backed { return candidates(votes).without(nodesOf(votes)...) }
+func silentCandidates(votes []Vote) Backed { return candidates(votes).without(NodesOf(votes)...) }
 
-func nodesOf(votes []Vote) (nodes []string) {
+// NodesOf are the nodes that have given these votes.
+func NodesOf(votes []Vote) (nodes []string) {
 	for _, v := range votes {
 		nodes = append(nodes, v.Node)
 	}
@@ -82,7 +83,7 @@ func termFor(candidate string, votes []Vote) (t Term) {
 // Prefers says that a node's stored vote lets a candidate begin a later term than any other one that is not among the voters.
 // A primary that hands over gives all of them the same.
 func (k Knowledge) Prefers(candidate string, voters []Vote) bool {
-	return k.VotedFor[candidate] > k.VotedFor.without(append(nodesOf(voters), candidate)...).highest(0)
+	return k.VotedFor[candidate] > k.VotedFor.without(append(NodesOf(voters), candidate)...).highest(0)
 }
 
 // needsTerm says whether an absent node may have written records that the voters have not seen.

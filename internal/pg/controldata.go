@@ -63,6 +63,9 @@ type ControlData struct {
 	Segment uint64
 }
 
+// LatestTimeline is the last one that it names. Until the first checkpoint on a timeline, only the minimum recovery point does.
+func (c ControlData) LatestTimeline() wal.Timeline { return max(c.Timeline, c.MinRecovery.Timeline) }
+
 // The labels pg_controldata prints under LC_ALL=C, the same from 10 to 18.
 const (
 	labelState       = "Database cluster state"

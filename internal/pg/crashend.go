@@ -34,8 +34,7 @@ func (i *Instance) CrashEnd(ctx context.Context, c ControlData) (found CrashEnd,
 	if err != nil || c.Redo == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
 		return found, fmt.Errorf("%s does not say where a replay begins", i.path("global/pg_control"))
 	}
-	// Until the first checkpoint after a promotion, only the minimum recovery point names the new timeline.
-	history, err := i.knownHistory(max(c.Timeline, c.MinRecovery.Timeline))
+	history, err := i.knownHistory(c.LatestTimeline())
 	if err != nil {
 		return found, err
 	}
