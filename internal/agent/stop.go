@@ -35,6 +35,12 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 		return refuse(err)
 	}
 	failpoint.Hit("stop-down")
+	a.retire(ctx)
+	return ocf.Success, nil
+}
+
+// retire ends every stop: the other nodes are to rely on this instance no longer.
+func (a *agent) retire(ctx context.Context) {
 	_ = sideBySide(func() { a.withdraw(ctx) }, func() error {
 		// A restart may be broken off, and a primary would then wait for this node for ever.
 		if !slices.Contains(a.req.Notify.Start, a.req.Node()) || !a.staysInTouch() {
@@ -42,7 +48,6 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 		}
 		return nil
 	})
-	return ocf.Success, nil
 }
 
 // withdraw takes this node's vote back, and says whether it could: an instance that is

@@ -141,6 +141,6 @@ func (a *agent) stopHung(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.killHung(ctx); err != nil {
 		return refuse(err)
 	}
-	a.withdraw(ctx)
+	a.retire(ctx)
 	return ocf.Success, nil
 }
