@@ -155,12 +155,26 @@ func ParseControlData(output string) (ControlData, error) {
 	if r.err != nil {
 		return ControlData{}, fmt.Errorf("%w: %w", ErrControlUnreadable, r.err)
 	}
-	c.MinRecovery = minRecovery(r.values)
 	optional := labelReader{values: r.values}
 	c.Segment, _ = strconv.ParseUint(optional.text(labelSegment), 10, 64)
+	c.MinRecovery = minRecovery(r.values)
+	c.MinRecovery.LSN = beforePageHeader(c.MinRecovery.LSN, c.Segment)
 	c.Redo = optionalLSN(r.values, labelRedo)
 	c.SystemIdentifier = optional.text(labelSystem)
 	return c, nil
+}
+
+// beforePageHeader is the beginning of the page for a place right after its header, where no record ends. pg_rewind leaves such a
+// minimum recovery point if the primary's WAL ends with a page, and the data would pass for ahead of that primary.
+func beforePageHeader(at wal.LSN, segment uint64) wal.LSN {
+	page, header := at-at%walPage, wal.LSN(shortPageHeader)
+	if segment != 0 && uint64(page)%segment == 0 {
+		header = longPageHeader
+	}
+	if at == page+header {
+		return page
+	}
+	return at
 }
 
 func optionalLSN(values map[string][]string, label string) wal.LSN {

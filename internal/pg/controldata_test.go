@@ -175,3 +175,12 @@ func FuzzParseControlData(f *testing.F) {
 		}
 	})
 }
+
+// pg_rewind takes the primary's place for the next record, which on an empty page is after the header.
+func TestAPageHeaderIsNoWALToRecover(t *testing.T) {
+	for printed, want := range map[wal.LSN]wal.LSN{0x3000028: 0x3000000, 0x3002018: 0x3002000, 0x3002028: 0x3002028, 0x3000060: 0x3000060} {
+		c, err := ParseControlData(strings.ReplaceAll(controlSample, "16/46351A8", printed.String()))
+		require.NoError(t, err)
+		require.Equal(t, want, c.MinRecovery.LSN)
+	}
+}

@@ -132,7 +132,7 @@ func parseRejoinControl(basic ControlData, output string) (RejoinControl, error)
 	c := RejoinControl{
 		ControlData: basic, System: r.text("Database system identifier"),
 		Hints: r.text("wal_log_hints setting") == "on", Checksums: r.text("Data page checksum version") != "0",
-		Minimum: wal.Position{LSN: r.lsn("Minimum recovery ending location")},
+		Minimum: wal.Position{LSN: beforePageHeader(r.lsn("Minimum recovery ending location"), basic.Segment)},
 	}
 	if c.Minimum.LSN == 0 {
 		c.Minimum = wal.Position{}
