@@ -12,7 +12,7 @@ import (
 // has voted.
 func nominate(s *survey.Survey) election.Nomination {
 	_, off := s.GuardOff()
-	v := election.Vacancy{Guard: !off, Setup: election.Setup{Keeping: election.KeepingOf(s.Resource.Params[metadata.Sync]), Nodes: s.CIB.NodeNames}}
+	v := election.Vacancy{Guard: !off, Setup: election.Setup{Keeping: election.KeepingOf(s.Resource.Params[metadata.Sync]), Nodes: s.CIB.DatabaseNodes(s.Resource.Name)}}
 	for _, node := range s.State.Nodes {
 		if score, found := s.CIB.Score(node.Name, s.Resource.Name); found && score >= 0 {
 			return election.Nomination{}
