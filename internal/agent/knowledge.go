@@ -321,7 +321,7 @@ func (a *agent) unconfirmed(ctx context.Context, record election.Record, have, w
 		if name == have.Primary || node.Remote {
 			continue
 		}
-		p := election.Peer{Node: name, Away: !node.Unclean && !node.Pending && s.IsStopped(a.req.Instance, name)}
+		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(a.req.Instance, name)}
 		if k, found := known[name]; found {
 			p.Knowledge = &k
 			if k.Unbroken && k.Version.Before(record.Version()) && a.isAway(s, node) {

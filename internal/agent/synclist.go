@@ -134,7 +134,7 @@ func (a *agent) company(ctx context.Context, self string, ready []string, have e
 	for _, node := range a.standbyNodes(s, self, c.Listed...) {
 		c.Others = append(c.Others, node.Name)
 		switch {
-		case node.Unclean || node.Pending: // nobody knows yet
+		case !node.IsKnown():
 		case !node.Online:
 			c.Away = append(c.Away, node.Name)
 		case !s.IsStopped(a.req.Instance, node.Name):

@@ -348,6 +348,9 @@ func (s State) Settled() bool {
 	return s.Quorum && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Unclean })
 }
 
+// IsKnown says that Pacemaker knows what runs on a node: it is neither to be fenced nor joining.
+func (n Node) IsKnown() bool { return !n.Unclean && !n.Pending }
+
 // IsStopped says that a node has no instance of a resource that runs, or is being started or stopped.
 func (s State) IsStopped(resource, node string) bool {
 	i, runs := s.On(resource, node)
