@@ -31,7 +31,7 @@ const (
 // costs time and no commit: a restart in place has its proof, and on the other ways the election has the last word.
 func (a *agent) quickestWay(ctx context.Context, s crm.State) way {
 	control, crashed := a.crashedPrimary(ctx)
-	if !crashed || a.isReplaced() {
+	if !crashed || a.host.IsReplaced() {
 		return byPacemaker
 	}
 	m := readMemory(a.memoryFile())

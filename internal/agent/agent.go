@@ -6,57 +6,20 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"sync"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
-	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
-
-// Cluster is what the agent asks of Pacemaker.
-type Cluster interface {
-	Check() error
-	NodeName(ctx context.Context) (string, error)
-	Members(ctx context.Context) ([]string, error)
-	Private(ctx context.Context, node, name string) (value string, ok bool, err error)
-	SetPrivate(ctx context.Context, node, name, value string) error
-	DeletePrivate(ctx context.Context, node, name string) error
-	PrivateOfAll(ctx context.Context, name string) (values map[string]string, err error)
-	Scores(ctx context.Context, resource string, nodes []string) (scores map[string]int, err error)
-	StoredScore(ctx context.Context, node, resource string) (score int, ok bool, err error)
-	StoreAgain(ctx context.Context) error
-	SetScore(ctx context.Context, node, resource string, score int) error
-	StepBack(ctx context.Context, clone, node string, until time.Time) error
-	StepForward(ctx context.Context, clone, node string) error
-	KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error
-	LetCrashedStart(ctx context.Context, clone, node string) error
-	MayHaveLastingScores(ctx context.Context, resource string) bool
-	DeleteLastingScore(ctx context.Context, node, resource string) error
-	Property(ctx context.Context, resource string) (value string, ok bool, err error)
-	PropertyAt(ctx context.Context, node, resource string) (value string, err error)
-	PreferThisCIB(ctx context.Context) error
-	Probe(ctx context.Context, resource, node string) error
-	Quorum(ctx context.Context) (crm.Quorum, error)
-	SetProperty(ctx context.Context, resource, value string) error
-	SetStatus(ctx context.Context, node, resource, text string) error
-	Promoted(ctx context.Context, resource string) (nodes []string, err error)
-	State(ctx context.Context) (crm.State, error)
-	ReportedFailures(ctx context.Context, node, resource string) (int, error)
-	ReportFailure(ctx context.Context, node, resource string) error
-	CountFailure(ctx context.Context, node, resource string) error
-	CountOnce(ctx context.Context, node, resource string, before int) error
-	CIB(ctx context.Context) (crm.CIB, error)
-}
 
 // Process is what the agent is given by its process.
 type Process struct {
@@ -74,11 +37,13 @@ type agent struct {
 	req  ocf.Request
 	conf config
 	log  *ocf.Logger
-	db   *pg.Instance
-	crm  Cluster
+	db   system.Postgres
+	crm  system.Cluster
+	host system.Host
+	open func(pg.Config) system.Postgres
 	node string // cached by nodeName
 
-	disk storage // of the record
+	disk system.RecordFile // of the record
 
 	runDir string // where what later actions need to know is left
 	memory recollection
@@ -89,7 +54,6 @@ type agent struct {
 	handover bool     // the start need not wait for the end of the replay, see handsOver
 	environ  []string // of the action
 	program  string   // the version of this one
-	self     string   // its path, for processes that outlive the action; empty in tests
 
 	// background is what a promotion does in the cluster while PostgreSQL is promoted. The action
 	// waits for it before it ends.
@@ -100,9 +64,6 @@ type agent struct {
 	lost    election.Loss // what the election says that this node lacks
 
 	stopsInDoubt bool // more nodes may be stopped than the lists say, see completeStops
-
-	// endsWithShutdown is db's, by itself for the tests of a promotion without one.
-	endsWithShutdown func(context.Context, wal.Position) (bool, error)
 }
 
 type action func(*agent, context.Context) (ocf.ExitCode, error)
@@ -128,6 +89,11 @@ var actions = map[string]action{
 // Meta-data and methods are answered before any configuration is read.
 func Run(ctx context.Context, p Process) ocf.ExitCode {
 	dieBySignal()
+	return RunOn(ctx, system.Local(p.Environ), p)
+}
+
+// RunOn is Run in other surroundings than this machine's.
+func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	req := ocf.ParseRequest(p.Args, p.Environ, p.Started)
 	req.Began(time.Now())
 	log := ocf.NewLogger(metadata.Name, req.Instance, p.Environ, p.Stderr, p.Terminal)
@@ -141,11 +107,11 @@ func Run(ctx context.Context, p Process) ocf.ExitCode {
 		fmt.Fprint(p.Stdout, xml)
 		return ocf.Success
 	case past.StoreAction:
-		return storeJournal(p, req)
-	case storeAction:
-		return storeRecord(p, req)
+		return storeJournal(sys.Host, p, req)
+	case system.StoreRecordAction:
+		return system.StoreRecord(p.Environ, req.Instance, p.Stderr)
 	case watchAction:
-		return newAgent(ctx, p, req, log).watchTillEnd(ctx)
+		return newAgent(ctx, sys, p, req, log).watchTillEnd(ctx)
 	case metadata.Methods:
 		fmt.Fprintln(p.Stdout, strings.Join(metadata.MethodNames(), "\n"))
 		return ocf.Success
@@ -166,10 +132,10 @@ func Run(ctx context.Context, p Process) ocf.ExitCode {
 	}
 	ctx, cancel := context.WithDeadline(ctx, req.Deadline)
 	defer cancel()
-	journal := newJournal(req, noteDown(p, req, log))
+	journal := newJournal(req, noteDown(sys.Host, p, req, log))
 	code, err := inTime(req, func() (ocf.ExitCode, error) {
 		return contained(log, func() (ocf.ExitCode, error) {
-			a := newAgent(ctx, p, req, log)
+			a := newAgent(ctx, sys, p, req, log)
 			a.journal = journal
 			defer a.keepMemory()
 			return do(a, ctx)
@@ -208,16 +174,14 @@ func inTime(req ocf.Request, do func() (ocf.ExitCode, error)) (ocf.ExitCode, err
 	return code, err
 }
 
-func newAgent(ctx context.Context, p Process, req ocf.Request, log *ocf.Logger) *agent {
+func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger) *agent {
 	env := func(name string) string { return command.Variable(p.Environ, name) }
 	a := &agent{
-		req: req, conf: readConfig(ctx, req, env("PGSQLMS_LOG_DIR")), log: log,
-		crm:    crm.New(env("HA_SBIN_DIR"), p.Environ),
+		req: req, conf: readConfig(ctx, sys, req, env("PGSQLMS_LOG_DIR")), log: log,
+		crm: sys.Cluster, host: sys.Host, open: sys.Open, disk: sys.Host.RecordFile(req.Instance),
 		runDir: cmp.Or(env("HA_RSCTMP"), past.DefaultRecentDir),
 		node:   req.Node(), environ: p.Environ, program: p.Version,
 	}
-	a.self, _ = os.Executable()
-	a.disk = diskStorage{recordFile(p.Environ, req.Instance), a.self, req.Instance}
 	a.openInstance()
 	return a
 }
@@ -225,18 +189,11 @@ func newAgent(ctx context.Context, p Process, req ocf.Request, log *ocf.Logger) 
 // leaveProcess starts this program anew, for work that goes on when the action is over. env is added to
 // the action's environment.
 func (a *agent) leaveProcess(ctx context.Context, action string, env ...string) error {
-	if a.self == "" {
-		return errors.New("it is not known where this program is")
-	}
 	a.keepMemory() // which that process reads
-	_, err := command.Start(ctx, command.Cmd{Path: a.self, Args: []string{action}, Env: append(slices.Clone(a.environ), env...)})
-	return err
+	return a.host.Start(ctx, action, append(slices.Clone(a.environ), env...))
 }
 
-func (a *agent) openInstance() {
-	a.db = pg.New(a.conf.instance())
-	a.endsWithShutdown = a.db.EndsWithShutdown
-}
+func (a *agent) openInstance() { a.db = a.open(a.conf.instance()) }
 
 // refuse is how an action ends with an error that carries its exit code.
 func refuse(err error) (ocf.ExitCode, error) { return ocf.CodeOf(err), err }

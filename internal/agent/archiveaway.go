@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg"
 )
@@ -61,7 +62,7 @@ func (a *agent) useArchive(ctx context.Context) error {
 }
 
 // startAgain restarts a standby within an action.
-func (a *agent) startAgain(ctx context.Context, as *pg.Instance) error {
+func (a *agent) startAgain(ctx context.Context, as system.Postgres) error {
 	f := a.newFarewell(ctx, nil, true)
 	f.leastWait = 0
 	if err := a.shutDown(ctx, restartSteps, f); err != nil {

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -52,7 +52,7 @@ const (
 
 // archiveLater starts the process, unless there is one.
 func (a *agent) archiveLater(ctx context.Context) {
-	lock, err := command.TryLock(a.path(".archive"))
+	lock, err := a.host.TryLock(a.path(".archive"))
 	if err != nil {
 		return
 	}
@@ -66,10 +66,10 @@ func (a *agent) archiveLater(ctx context.Context) {
 // followArchive is for a primary's monitors. They tell how far the archive reaches, or see to it that it gets there.
 func (a *agent) followArchive(ctx context.Context, t wal.Timeline) {
 	m := a.remembered()
-	if !a.req.Recurring() || within(m.ArchiveSeen, archiveEvery) {
+	if !a.req.Recurring() || a.within(m.ArchiveSeen, archiveEvery) {
 		return
 	}
-	a.remember(func(m *memory) { m.ArchiveSeen = time.Now() })
+	a.remember(func(m *memory) { m.ArchiveSeen = a.host.Now() })
 	h, err := a.history(t)
 	if err != nil {
 		return
@@ -83,7 +83,7 @@ func (a *agent) followArchive(ctx context.Context, t wal.Timeline) {
 	last, left := reach(files, t)
 	switch {
 	case !archives(files, t):
-	case m.mayMissInArchive(t, left):
+	case m.mayMissInArchive(a.host, t, left):
 		a.archiveLater(ctx)
 	case len(left) == 0 && last != "":
 		a.tellReach(ctx, last)
@@ -91,8 +91,8 @@ func (a *agent) followArchive(ctx context.Context, t wal.Timeline) {
 }
 
 // mayMissInArchive says whether a primary on timeline t has to look after what was written before it.
-func (m memory) mayMissInArchive(t wal.Timeline, left []string) bool {
-	return within(m.Promoted, leftFor) && m.ArchiveOf != t || len(left) > 0 && !within(m.ArchiveFailed, archivePause)
+func (m memory) mayMissInArchive(clock system.Clock, t wal.Timeline, left []string) bool {
+	return system.Within(clock, m.Promoted, leftFor) && m.ArchiveOf != t || len(left) > 0 && !system.Within(clock, m.ArchiveFailed, archivePause)
 }
 
 // gap says what lies between the last file that the archive has and the first later one that is here.
@@ -160,7 +160,7 @@ func (a *agent) closeGap(ctx context.Context, files []pg.LogFile) {
 func (a *agent) tellReach(ctx context.Context, last string) {
 	m := a.remembered()
 	told := strings.Join(slices.Concat([]string{last}, m.Nodes, m.Ready), " ") // who was away has forgotten it
-	if m.ArchiveTold == told && within(m.ArchiveToldAt, toldAgainAfter) {
+	if m.ArchiveTold == told && a.within(m.ArchiveToldAt, toldAgainAfter) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, scoreWait)
@@ -170,7 +170,7 @@ func (a *agent) tellReach(ctx context.Context, last string) {
 		a.log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
 		return
 	}
-	a.remember(func(m *memory) { m.ArchiveTold, m.ArchiveToldAt = told, time.Now() })
+	a.remember(func(m *memory) { m.ArchiveTold, m.ArchiveToldAt = told, a.host.Now() })
 }
 
 // archives says whether a primary on timeline t archives: then its own files have marks.
@@ -221,7 +221,7 @@ func reach(files []pg.LogFile, t wal.Timeline) (last string, left []string) {
 
 // archiveLeft is the action of the process.
 func (a *agent) archiveLeft(ctx context.Context) (ocf.ExitCode, error) {
-	lock, err := command.TryLock(a.path(".archive"))
+	lock, err := a.host.TryLock(a.path(".archive"))
 	if err != nil {
 		return ocf.Success, nil //nolint:nilerr // there is another one
 	}
@@ -245,7 +245,7 @@ func (a *agent) archiveLeft(ctx context.Context) (ocf.ExitCode, error) {
 // leftLog is what was written on timelines that have been left.
 type leftLog struct {
 	a    *agent
-	conn *pg.Conn
+	conn system.Conn
 
 	seen []string // files that the standby had marked as archived
 }
@@ -370,7 +370,7 @@ func (l *leftLog) settle(ctx context.Context, t wal.Timeline) error {
 	has, err := l.refused(ctx, h, names)
 	if err != nil {
 		l.a.log.Debugf("%s of the last timeline are left to the archiver: %v", filesText(names), err)
-		l.a.rememberNow(func(m *memory) { m.ArchiveFailed = time.Now() })
+		l.a.rememberNow(func(m *memory) { m.ArchiveFailed = l.a.host.Now() })
 	}
 	rest := slices.DeleteFunc(names, func(name string) bool { return slices.Contains(has, name) })
 	if len(has) > 0 {
@@ -558,7 +558,7 @@ func (l *leftLog) await(ctx context.Context, done func(pg.Archived) (bool, error
 	defer cancel()
 	woken := time.Time{}
 	return poll(ctx, archiveLook, func() (bool, error) {
-		if !within(woken, archiveTries*time.Second) { // between its tries it pauses for a second
+		if time.Since(woken) >= archiveTries*time.Second { // between its tries it pauses for a second
 			woken = time.Now()
 			if err := l.a.db.WakeArchiver(); err != nil {
 				return false, err

@@ -190,7 +190,7 @@ func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
 	require.NoError(t, b.startStandby(t.Context()))
 	lacks := func() bool {
 		r, err := a.db.Report(t.Context())
-		w, _ := b.db.Waits(t.Context())
+		w, _ := pg.New(b.conf.instance()).Waits(t.Context())
 		backlog, _ := r.Backlog.Get()
 		from, _ := w.KeepsFrom.Get()
 		return err == nil && pg.Lacks(from, backlog.Oldest)

@@ -25,14 +25,14 @@ func mayCascade(r ocf.Request) bool {
 
 // afterPromote only leaves a note: the start of the virtual IP waits for it.
 func (a *agent) afterPromote(context.Context) error {
-	a.remember(func(m *memory) { m.Switched, m.Peers = time.Now(), a.transition().Voters })
+	a.remember(func(m *memory) { m.Switched, m.Peers = a.host.Now(), a.transition().Voters })
 	return nil
 }
 
 // cutCascade is for a standby's monitor. Once it streams and the primary answers, the address has arrived and no more of them come.
 func (a *agent) cutCascade(ctx context.Context, status pg.Status) {
 	m := a.remembered()
-	if !a.req.Recurring() || !within(m.Switched, cascadeFor) {
+	if !a.req.Recurring() || !a.within(m.Switched, cascadeFor) {
 		return
 	}
 	if len(status.Standbys) > 0 {

@@ -53,7 +53,7 @@ func needsCause(n ocf.Notification, self string) bool {
 }
 
 // causes is the file with the cause.
-func (a *agent) causes() file { return file(a.path("-cause.json")) }
+func (a *agent) causes() file { return a.file("-cause.json") }
 
 // foundCause is what that process has left, empty if it has found nothing.
 func (a *agent) foundCause() roleCause {
@@ -90,7 +90,7 @@ func (a *agent) findCause(ctx context.Context) (ocf.ExitCode, error) {
 
 func (a *agent) causeOf(ctx context.Context, t election.Transition) roleCause {
 	reign := past.Reign{From: t.OldPrimary, To: t.Candidate}
-	found := roleCause{From: t.OldPrimary, Asked: time.Now()}
+	found := roleCause{From: t.OldPrimary, Asked: a.host.Now()}
 	if t.Kind == election.Switchover {
 		if cib, err := a.crm.CIB(ctx); err == nil {
 			found.Cause, found.Subject = reign.Moved(cib, a.req.Instance)
@@ -100,7 +100,7 @@ func (a *agent) causeOf(ctx context.Context, t election.Transition) roleCause {
 		return found
 	}
 	if state, err := a.crm.State(ctx); err == nil {
-		reign.Until = time.Now().Add(time.Second) // a fencing may have ended meanwhile
+		reign.Until = a.host.Now().Add(time.Second) // a fencing may have ended meanwhile
 		if node, _ := state.Node(t.OldPrimary); node.Online && !node.Unclean {
 			state.Fencings = nil // it has come back from each of them
 		}
@@ -130,7 +130,7 @@ func (a *agent) reignBegan(ctx context.Context) time.Time {
 // has succeeded, and knows of no old primary any more. So it does after a switchover's demotion has failed.
 func (a *agent) oldPrimary(t election.Transition, record *election.Record) string {
 	found := a.foundCause()
-	recent := within(found.Asked, causeFor) && found.Asked.After(past.ReignBegan(record))
+	recent := a.within(found.Asked, causeFor) && found.Asked.After(past.ReignBegan(record))
 	resumed := slices.Contains([]election.Cause{election.CauseFenced, election.CauseMoved, election.CauseSwitched}, found.Cause)
 	if t.OldPrimary == "" && record != nil && found.From == record.Node && resumed && recent {
 		return found.From

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -71,6 +72,6 @@ func (a realInstance) reconfigure(t *testing.T) {
 	req := ocf.ParseRequest([]string{"monitor"}, []string{
 		"OCF_RESKEY_pgdata=" + a.conf.DataDir, "OCF_RESKEY_bindir=" + a.conf.BinDir, "OCF_RESKEY_pghost=" + a.conf.Host,
 	}, time.Now())
-	a.conf = readConfig(t.Context(), req, filepath.Dir(a.conf.logPath))
+	a.conf = readConfig(t.Context(), system.Local(nil), req, filepath.Dir(a.conf.logPath))
 	a.openInstance()
 }

@@ -5,12 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/user"
 	"path/filepath"
 	"slices"
-	"strconv"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -36,11 +34,11 @@ type config struct {
 	// Where user is not the parameter system_user: why, and whose data these are. runsAs is system_user
 	// then where it has a server there nevertheless.
 	noStart *ocf.Error
-	data    dataOwner
+	data    system.DataOwner
 	runsAs  *command.User
 }
 
-func readConfig(ctx context.Context, r ocf.Request, logs string) config {
+func readConfig(ctx context.Context, sys system.System, r ocf.Request, logs string) config {
 	value := func(name string) string { v, _ := r.Param(name); return v }
 	c := config{
 		Parameters: parameters.Read(value),
@@ -55,7 +53,7 @@ func readConfig(ctx context.Context, r ocf.Request, logs string) config {
 	}
 	wish, err := election.ParseWish(c.SyncStandbys)
 	c.wish, c.wrongWish = wish, err != nil
-	c.readUser(ctx)
+	c.readUser(ctx, sys)
 	return c
 }
 
@@ -113,25 +111,22 @@ func (c *config) waiting() election.Waiting {
 // answer. Without an answer there is still the owner of the data to act as.
 const userPart = 0.25
 
-// lookupUser is a variable for the test of a name service that hangs.
-var lookupUser = command.LookupUser
-
-func (c *config) readUser(ctx context.Context) {
+func (c *config) readUser(ctx context.Context, sys system.System) {
 	ctx, cancel := part(ctx, userPart)
 	defer cancel()
-	found, err := lookupUser(ctx, c.SystemUser)
-	data := ownerOf(c.DataDir)
+	found, err := sys.Host.LookupUser(ctx, c.SystemUser)
+	data := sys.Host.OwnerOf(c.DataDir)
 	switch {
 	case err != nil:
 		c.replaceUser(noUser(err, c.SystemUser), data)
-		c.user = c.actAs(ctx, c.trusted(data))
-	case data.there && data.owner.UID != 0 && data.owner.UID != found.UID && os.Geteuid() == 0:
+		c.user = c.actAs(ctx, sys.Host, c.trusted(data))
+	case data.There && data.Owner.UID != 0 && data.Owner.UID != found.UID && sys.Host.IsRoot():
 		c.replaceUser(reasonDataDirPerm.Because(fmt.Errorf("%s belongs to uid %d, expected %s (uid %d)",
-			c.DataDir, data.owner.UID, c.SystemUser, found.UID)), data)
+			c.DataDir, data.Owner.UID, c.SystemUser, found.UID)), data)
 		c.user = found
-		if data.planted == "" {
-			c.user = c.actAs(ctx, data.owner)
-			c.findServerOf(found)
+		if data.Planted == "" {
+			c.user = c.actAs(ctx, sys.Host, data.Owner)
+			c.findServerOf(sys, found)
 		}
 	default:
 		c.user = found
@@ -152,29 +147,29 @@ func noUser(err error, name string) *ocf.Error {
 // commits. It is asked, and ended, as what it was started as; what there is to read of the
 // data, their owner reads. Where it cannot be told it is taken to be there, so that nobody
 // says that nothing runs. Root has no server, as PostgreSQL itself sees to.
-func (c *config) findServerOf(user command.User) {
+func (c *config) findServerOf(sys system.System, user command.User) {
 	if user.UID == 0 {
 		return
 	}
 	i := c.instance()
 	i.RunsAs = &user
-	if found, err := pg.New(i).Processes(); err != nil || found.Running() {
+	if found, err := sys.Open(i).Processes(); err != nil || found.Running() {
 		c.runsAs = &user
 	}
 }
 
-func (c *config) replaceUser(why *ocf.Error, data dataOwner) {
+func (c *config) replaceUser(why *ocf.Error, data system.DataOwner) {
 	c.problem(why)
 	c.noStart, c.data = why, data
 }
 
 // trusted is the owner of the data, or root if a third user controls the path to them: then nothing
 // is run as that owner, and actAs takes the user nobody in root's place.
-func (c *config) trusted(data dataOwner) command.User {
-	if data.planted != "" {
+func (c *config) trusted(data system.DataOwner) command.User {
+	if data.Planted != "" {
 		return command.User{}
 	}
-	return data.owner
+	return data.Owner
 }
 
 // actAs is the owner of the data in the place of a system user that does not exist, or
@@ -186,15 +181,12 @@ func (c *config) trusted(data dataOwner) command.User {
 // yet: what may appear there is not to be touched with root's rights. Nor does an owner
 // to whose data a third user may have led us, see ownerOf. And nothing is started or set
 // up as a standby in another's place: a wrong parameter stops an instance at most.
-func (c *config) actAs(ctx context.Context, owner command.User) command.User {
-	if owner.UID == 0 && os.Geteuid() == 0 {
+func (c *config) actAs(ctx context.Context, users system.Users, owner command.User) command.User {
+	if owner.UID == 0 && users.IsRoot() {
 		owner.UID, owner.GID = nobody, nobody
 	}
-	account, err := user.LookupId(strconv.FormatUint(uint64(owner.UID), 10))
-	if err == nil {
-		if known, err := command.LookupUser(ctx, account.Username); err == nil && known.UID == owner.UID {
-			return known
-		}
+	if known, found := users.LookupUID(ctx, owner.UID); found {
+		return known
 	}
 	owner.Name, owner.Home = c.SystemUser, "/"
 	return owner

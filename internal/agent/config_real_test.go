@@ -24,11 +24,10 @@ func TestRealOwnerInTheUsersPlace(t *testing.T) {
 	require.NoError(t, os.Mkdir(data, 0o700))
 	require.NoError(t, os.Chown(data, victim, victim))
 	require.NoError(t, os.Symlink(data, link))
-	lookupUser = func(context.Context, string) (command.User, error) { return command.User{}, command.ErrUnknownUser }
-	t.Cleanup(func() { lookupUser = command.LookupUser })
+	sys := withNameService(func(context.Context) error { return command.ErrUnknownUser })
 	actor := func() uint32 {
 		req := ocf.ParseRequest([]string{"stop"}, []string{"OCF_RESKEY_pgdata=" + link}, time.Now())
-		c := readConfig(t.Context(), req, "")
+		c := readConfig(t.Context(), sys, req, "")
 		require.NotNil(t, c.noStart)
 		return c.user.UID
 	}

@@ -9,16 +9,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 )
-
-// nameService answers in the place of the machine's users.
-func nameService(t *testing.T, answer func(ctx context.Context) error) {
-	t.Helper()
-	lookupUser = func(ctx context.Context, _ string) (command.User, error) { return command.User{}, answer(ctx) }
-	t.Cleanup(func() { lookupUser = command.LookupUser })
-}
 
 func hang(ctx context.Context) error {
 	<-ctx.Done()
@@ -28,11 +22,10 @@ func hang(ctx context.Context) error {
 // A name service that hangs leaves most of an action's time: stop must be able to end
 // what runs.
 func TestNameServiceThatHangs(t *testing.T) {
-	nameService(t, hang)
 	ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
 	defer cancel()
 	req := ocf.ParseRequest([]string{"stop"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"}, time.Now())
-	c := readConfig(ctx, req, "")
+	c := readConfig(ctx, withNameService(hang), req, "")
 	assert.NoError(t, ctx.Err(), "nothing is left of the action's time")
 	require.Len(t, c.problems, 1)
 	assert.ErrorContains(t, c.problems[0], `no user "far"`)
@@ -48,12 +41,25 @@ func TestDemotionWithoutTheSystemUser(t *testing.T) {
 		answer func(context.Context) error
 		want   ocf.ExitCode
 	}{{hang, ocf.ErrGeneric}, {broken, ocf.ErrGeneric}, {unknown, ocf.ErrInstalled}} {
-		nameService(t, c.answer)
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		req := ocf.ParseRequest([]string{"demote"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"}, time.Now())
-		a := &agent{req: req, conf: readConfig(ctx, req, "")}
+		a := &agent{req: req, conf: readConfig(ctx, withNameService(c.answer), req, "")}
 		cancel()
 		assert.Equal(t, c.want, ocf.CodeOf(a.startStandby(t.Context())))
 		assert.Equal(t, c.want, ocf.CodeOf(a.validateAll(t.Context())), "nor does a start")
 	}
+}
+
+// nameService answers in the place of the machine's users.
+type nameService struct {
+	system.Host
+	answer func(context.Context) error
+}
+
+func (n nameService) LookupUser(ctx context.Context, _ string) (command.User, error) {
+	return command.User{}, n.answer(ctx)
+}
+
+func withNameService(answer func(context.Context) error) system.System {
+	return system.System{Host: nameService{localHost, answer}, Open: system.OpenLocal}
 }

@@ -54,7 +54,7 @@ func (a realInstance) commitsWait(t *testing.T) bool {
 	conn, err := a.db.Connect(t.Context())
 	require.NoError(t, err)
 	defer conn.Close()
-	at, err := a.db.CommitsWaitFrom(t.Context(), conn)
+	at, err := conn.CommitsWaitFrom(t.Context())
 	require.NoError(t, err)
 	return at != 0
 }

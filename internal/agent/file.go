@@ -2,35 +2,29 @@ package agent
 
 import (
 	"encoding/json"
-	"errors"
-	"io"
-	"os"
 	"path/filepath"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/past"
 )
 
-// file is the path of one that an action leaves for later ones on this node. It lies in
-// resource-agents' run-time directory, which does not survive a reboot.
-type file string
+// file is one that an action leaves for later ones on this node. It lies in resource-agents' run-time directory, which does
+// not survive a reboot.
+type file struct {
+	files system.Files
+	path  string
+}
 
 // path is that of the resource's file with this ending.
 func (a *agent) path(ending string) string {
 	return filepath.Join(a.runDir, "pgsqlms-"+past.FileName(a.req.Instance)+ending)
 }
 
-// maxFile is more bytes than the memory of the largest cluster has.
-const maxFile = 1 << 20
+func (a *agent) file(ending string) file { return file{a.host, a.path(ending)} }
 
 // read fills in what stands in the file.
 func (f file) read(into any) error {
-	opened, err := command.OpenOwn(string(f), os.O_RDONLY)
-	if err != nil {
-		return err
-	}
-	defer opened.Close()
-	data, err := io.ReadAll(io.LimitReader(opened, maxFile))
+	data, err := f.files.ReadFile(f.path)
 	if err != nil {
 		return err
 	}
@@ -42,10 +36,7 @@ func (f file) replace(content any) error {
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(filepath.Dir(string(f)), 0o755); err != nil {
-		return err
-	}
-	return command.ReplaceFile(string(f), data)
+	return f.files.ReplaceFile(f.path, data)
 }
 
 // overwrite writes into the file that is there: a full file system has no room for another one.
@@ -54,12 +45,7 @@ func (f file) overwrite(content any) error {
 	if err != nil {
 		return err
 	}
-	opened, err := command.OpenOwn(string(f), os.O_WRONLY)
-	if err != nil {
-		return err
-	}
-	_, err = opened.WriteAt(data, 0)
-	return errors.Join(err, opened.Truncate(int64(len(data))), opened.Close())
+	return f.files.OverwriteFile(f.path, data)
 }
 
-func (f file) remove() { _ = os.Remove(string(f)) }
+func (f file) remove() { _ = f.files.Remove(f.path) }

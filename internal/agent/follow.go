@@ -142,7 +142,7 @@ func (a *agent) endInVain(given promise) {
 		return
 	}
 	if a.promotionGoesOn(ctx, given.Renewed) {
-		given.Given, given.Renewed = time.Now(), given.Renewed+1
+		given.Given, given.Renewed = a.host.Now(), given.Renewed+1
 		if a.note(given) == nil {
 			a.followLater(ctx)
 			return

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/agent/system"
 )
 
 // A diverged instance that somebody starts by hand connects to the primary, and no agent is there to refuse it. Its WAL receiver
@@ -17,7 +17,7 @@ const forkWait = time.Second
 
 // leaveFork has a new primary begin the next segment. With AtHalf, the other standbys ask for that one before they stream at all,
 // see pg.Status.HasHalfSegment. Without a connection, or after a failure, a monitor does it.
-func (a *agent) leaveFork(ctx context.Context, conn *pg.Conn) {
+func (a *agent) leaveFork(ctx context.Context, conn system.Conn) {
 	if conn == nil || !a.remembered().AtFork {
 		return
 	}

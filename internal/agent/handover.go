@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"errors"
-	"os"
 	"slices"
 	"time"
 
@@ -30,13 +29,13 @@ const (
 func (a *agent) keptDownFile() string { return a.path(".keptdown") }
 
 func (a *agent) isKeptDown() bool {
-	_, err := os.Lstat(a.keptDownFile())
+	_, err := a.host.Stat(a.keptDownFile())
 	return err == nil
 }
 
 // handOver has a standby promoted, and then lets the crashed instance start.
 func (a *agent) handOver(ctx context.Context, clone string) error {
-	began := time.Now()
+	began := a.host.Now()
 	err := a.keepDown(ctx, clone)
 	ctx = context.WithoutCancel(ctx)
 	defer a.insistOnStart(ctx, clone) // also after an error: the constraint may have been made
@@ -53,14 +52,14 @@ func (a *agent) handOver(ctx context.Context, clone string) error {
 
 // keepDown gives up the watcher's claim last. Until then every action waits, so the constraint meets no server that was started meanwhile.
 func (a *agent) keepDown(ctx context.Context, clone string) error {
-	err := os.WriteFile(a.keptDownFile(), []byte(clone), 0o600)
+	err := a.host.WriteFile(a.keptDownFile(), []byte(clone))
 	if err == nil {
-		err = a.crm.KeepCrashedDown(ctx, clone, a.req.Node(), time.Now().Add(keptDownFor))
+		err = a.crm.KeepCrashedDown(ctx, clone, a.req.Node(), a.host.Now().Add(keptDownFor))
 	}
 	if err != nil {
-		return errors.Join(err, os.Truncate(a.deathFile(), 0))
+		return errors.Join(err, a.host.OverwriteFile(a.deathFile(), nil))
 	}
-	return os.WriteFile(a.deathFile(), []byte(watchAction), 0o600) // see isReported
+	return a.host.WriteFile(a.deathFile(), []byte(watchAction)) // see isReported
 }
 
 // awaitSuccessor waits until another node serves or a promotion has come to nothing, and gives Pacemaker's last answer.
@@ -104,7 +103,7 @@ func (a *agent) insistOnStart(ctx context.Context, clone string) {
 
 // letStart is for a start: a watcher that was killed has left its constraint, which has ended.
 func (a *agent) letStart(ctx context.Context) {
-	if clone, err := os.ReadFile(a.keptDownFile()); err == nil {
+	if clone, err := a.host.ReadFile(a.keptDownFile()); err == nil {
 		if err := a.removeKeptDown(ctx, string(clone)); err != nil {
 			a.log.Infof("the next start removes the constraint %s: %v", crm.CrashedID(string(clone), a.req.Node()), err)
 		}
@@ -116,7 +115,7 @@ func (a *agent) removeKeptDown(ctx context.Context, clone string) error {
 	defer cancel()
 	err := a.crm.LetCrashedStart(ctx, clone, a.req.Node())
 	if err == nil {
-		_ = os.Remove(a.keptDownFile()) // a start may have done so
+		_ = a.host.Remove(a.keptDownFile()) // a start may have done so
 	}
 	return err
 }

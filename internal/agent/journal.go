@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
@@ -144,7 +145,7 @@ func (j *journal) record(before, now string) {
 // promotion is what the cluster's record is to tell of the one that begins now.
 func (a *agent) promotion(to string, before *election.Record) election.Promotion {
 	t := a.transition()
-	p := election.Promotion{Time: time.Now().Unix(), From: a.oldPrimary(t, before), To: to, Lost: a.lost}
+	p := election.Promotion{Time: a.host.Now().Unix(), From: a.oldPrimary(t, before), To: to, Lost: a.lost}
 	switch {
 	case t.Kind == election.Switchover: // it has proved to hold everything
 		p.Lost = election.Loss{Known: true, Settled: true}
@@ -190,10 +191,10 @@ func (a *agent) ranAlone(ctx context.Context) past.Alone {
 }
 
 // noteDown writes an entry where no storage can hold it up. An action is not worth less without it.
-func noteDown(p Process, req ocf.Request, log *ocf.Logger) func(past.Entry) {
+func noteDown(journal system.Journal, p Process, req ocf.Request, log *ocf.Logger) func(past.Entry) {
 	recent := recentJournal(p.Environ, req)
 	return func(e past.Entry) {
-		if err := past.Note(recent, e); err != nil {
+		if err := journal.Note(recent, e); err != nil {
 			log.Debugf("history and explain will not know of this action: %v", err)
 		}
 	}
@@ -205,7 +206,7 @@ func recentJournal(environ []string, req ocf.Request) string {
 
 // storeJournalLater is for a monitor, after a role change.
 func (a *agent) storeJournalLater(ctx context.Context) {
-	if !past.ToStore(recentJournal(a.environ, a.req)) {
+	if !a.host.ToStore(recentJournal(a.environ, a.req)) {
 		return
 	}
 	if err := a.leaveProcess(ctx, past.StoreAction); err != nil {
@@ -214,9 +215,9 @@ func (a *agent) storeJournalLater(ctx context.Context) {
 }
 
 // storeJournal is the process that it starts.
-func storeJournal(p Process, req ocf.Request) ocf.ExitCode {
+func storeJournal(journal system.Journal, p Process, req ocf.Request) ocf.ExitCode {
 	dir := cmp.Or(command.Variable(p.Environ, past.DirVariable), past.DefaultDir)
-	if past.Store(recentJournal(p.Environ, req), past.Path(dir, req.Instance)) != nil {
+	if journal.Store(recentJournal(p.Environ, req), past.Path(dir, req.Instance)) != nil {
 		return ocf.ErrGeneric
 	}
 	return ocf.Success

@@ -124,7 +124,8 @@ func TestCauseOfAPromotion(t *testing.T) {
 			crm.CIB{}, election.CauseFailed, "monitor"},
 	} {
 		a := &agent{
-			crm: &fakeCluster{state: c.state, cib: c.cib}, log: ocf.NewLogger("pgsqlms", "pgsqld", nil, io.Discard, false),
+			host: localHost,
+			crm:  &fakeCluster{state: c.state, cib: c.cib}, log: ocf.NewLogger("pgsqlms", "pgsqld", nil, io.Discard, false),
 			req: ocf.Request{Instance: "pgsqld"}, runDir: t.TempDir(),
 		}
 		found := a.causeOf(t.Context(), election.Transition{Kind: c.kind, OldPrimary: "a", Candidate: "b"})
@@ -169,11 +170,11 @@ func TestCauseIsOfThisReign(t *testing.T) {
 		"failed now":                          {record, crm.State{Nodes: leaving, Failures: failed(time.Second, ocf.ErrGeneric)}, election.CauseFailed},
 		"degraded":                            {record, crm.State{Nodes: leaving, Failures: failed(time.Second, ocf.DegradedPromoted)}, election.CauseShutdown},
 	} {
-		a := &agent{crm: &fakeCluster{state: c.state, property: c.record}, req: ocf.Request{Instance: "pgsqld"}}
+		a := &agent{host: localHost, crm: &fakeCluster{state: c.state, property: c.record}, req: ocf.Request{Instance: "pgsqld"}}
 		assert.Equal(t, c.want, a.causeOf(t.Context(), election.Transition{Kind: election.Handover, OldPrimary: "a", Candidate: "b"}).Cause, name)
 	}
 
-	a := &agent{runDir: t.TempDir()}
+	a := &agent{host: localHost, runDir: t.TempDir()}
 	require.NoError(t, a.causes().replace(roleCause{From: "a", Asked: ago(10 * time.Minute), Cause: election.CauseFenced}))
 	before, err := election.ParseRecord(record)
 	require.NoError(t, err)
@@ -197,7 +198,7 @@ func TestScoresAreJournaled(t *testing.T) {
 			"OCF_RESKEY_CRM_meta_notify_demote_uname=" + c.demote,
 		}, time.Now())
 		var written []past.Entry
-		a := &agent{crm: &fakeCluster{scores: scores}, req: req, runDir: t.TempDir()}
+		a := &agent{host: localHost, crm: &fakeCluster{scores: scores}, req: req, runDir: t.TempDir()}
 		a.journal = newJournal(req, func(e past.Entry) { written = append(written, e) })
 		a.journal.end(a.findCause(t.Context()))
 		require.Len(t, written, 1, c)
@@ -209,7 +210,7 @@ func TestScoresAreJournaled(t *testing.T) {
 
 // A primary whose fencing succeeded at the second attempt is in no transition's list by the time of the promotion.
 func TestOldPrimaryOfALateFencing(t *testing.T) {
-	a := &agent{runDir: t.TempDir()}
+	a := &agent{host: localHost, runDir: t.TempDir()}
 	lost := roleCause{From: "a", Asked: time.Now(), Cause: election.CauseFenced}
 	require.NoError(t, a.causes().replace(lost))
 	assert.Equal(t, "a", a.oldPrimary(election.Transition{}, &election.Record{Node: "a"}))
@@ -224,7 +225,7 @@ func TestOldPrimaryOfALateFencing(t *testing.T) {
 // A primary whose demotion failed is in no list either of the transition that completes the switchover.
 func TestOldPrimaryOfAFailedDemotion(t *testing.T) {
 	for _, cause := range []election.Cause{election.CauseMoved, election.CauseSwitched} {
-		a := &agent{runDir: t.TempDir()}
+		a := &agent{host: localHost, runDir: t.TempDir()}
 		require.NoError(t, a.causes().replace(roleCause{From: "a", Asked: time.Now(), Cause: cause}))
 		r := election.Record{Past: []election.Promotion{{From: a.oldPrimary(election.Transition{}, &election.Record{Node: "a"}), To: "b"}}}
 		a.tellCause(&r, time.Now())

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -36,13 +35,10 @@ type knowledgeMemory struct {
 	OutsideSeen int `json:"outsideSeen,omitempty"` // monitors in a row that found a primary outside the cluster
 }
 
-// cibFile is a variable for tests.
-var cibFile = crm.CIBFile
-
 // cibChanged says whether Pacemaker has saved the CIB since it was last asked. It is a hint that costs no program.
 func (a *agent) cibChanged() (changed bool) {
-	if info, err := os.Stat(cibFile); err == nil {
-		a.remember(func(m *memory) { changed, m.CIBWritten = !m.CIBWritten.Equal(info.ModTime()), info.ModTime() })
+	if saved, err := a.host.CIBSaved(); err == nil {
+		a.remember(func(m *memory) { changed, m.CIBWritten = !m.CIBWritten.Equal(saved), saved })
 	}
 	return changed
 }
@@ -179,13 +175,13 @@ func (a *agent) vouch(ctx context.Context, record election.Record) error {
 	s, err := a.storeOrWarn(ctx, election.Stored.Confirmed)
 	k, m := s.Knowledge(true), a.remembered()
 	k.Version = record.Version()
-	if err != nil || m.Told == a.knowledgeText(k) && within(m.ToldAt, verifyEvery) {
+	if err != nil || m.Told == a.knowledgeText(k) && a.within(m.ToldAt, verifyEvery) {
 		return err
 	}
 	if err := a.publishAndWait(ctx, k); err != nil {
 		return err
 	}
-	a.remember(func(m *memory) { m.Told, m.ToldAt = a.knowledgeText(k), time.Now() })
+	a.remember(func(m *memory) { m.Told, m.ToldAt = a.knowledgeText(k), a.host.Now() })
 	return nil
 }
 
@@ -220,7 +216,7 @@ func (a *agent) followRecord(ctx context.Context, status pg.Status) {
 // isInformed says that becomeInformed has nothing to do.
 func (a *agent) isInformed(t wal.Timeline) bool {
 	m, s := a.remembered(), a.stored()
-	return m.Told == a.knowledgeText(s.Knowledge(true)) && m.ToldOn == t && (within(m.ToldAt, verifyEvery) || !s.Record.Synchronous() && !s.FollowsOutside)
+	return m.Told == a.knowledgeText(s.Knowledge(true)) && m.ToldOn == t && (a.within(m.ToldAt, verifyEvery) || !s.Record.Synchronous() && !s.FollowsOutside)
 }
 
 // becomeInformed makes a standby unbroken that receives a timeline from the record's primary, if that one has no later record.
@@ -231,7 +227,7 @@ func (a *agent) becomeInformed(ctx context.Context, record *election.Record, t w
 	}
 	if done {
 		a.remember(func(m *memory) {
-			m.Told, m.ToldAt, m.ToldOn = a.knowledgeText(a.stored().Knowledge(true)), time.Now(), t
+			m.Told, m.ToldAt, m.ToldOn = a.knowledgeText(a.stored().Knowledge(true)), a.host.Now(), t
 		})
 	}
 	return err
@@ -292,11 +288,11 @@ func (a *agent) primaryVouches(ctx context.Context, record *election.Record, t w
 func (a *agent) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
 	missing, stopped, err := a.unconfirmed(ctx, record, have, want)
 	since := a.remembered().ListAwaited
-	if err != nil || len(missing) == 0 || within(since, untoldWait) {
+	if err != nil || len(missing) == 0 || a.within(since, untoldWait) {
 		return err == nil && len(missing) == 0, err
 	}
-	a.remember(func(m *memory) { m.ListAwaited = time.Now() })
-	if !within(since, 2*untoldWait) {
+	a.remember(func(m *memory) { m.ListAwaited = a.host.Now() })
+	if !a.within(since, 2*untoldWait) {
 		return false, nil
 	}
 	a.log.Warnf("synchronous_standby_names is left as it is: the cluster's record has not been stored by %s", strings.Join(missing, ", "))

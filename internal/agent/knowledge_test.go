@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -31,9 +32,8 @@ func monitoredWith(t *testing.T, node, record string, private map[string]string)
 }
 
 func TestAStandbyThatDoesNotStreamConfirmsARecord(t *testing.T) {
-	defer func(file string) { cibFile = file }(cibFile)
-	cibFile = t.TempDir()
 	a, c, _ := monitoredWith(t, "a", "serial=5 timeline=1 node=b revision=2 sync=b:1:a", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
+	a.host = justSavedCIB{a.host}
 	c.property = "serial=5 timeline=1 node=b revision=3 sync=b:1:a,c"
 	a.followRecord(t.Context(), pg.Status{InRecovery: true})
 	assert.Equal(t, "stored=5.3 unbroken=yes agent=", c.private["a stored-pgsqld"])
@@ -99,3 +99,7 @@ func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
 		assert.Equal(t, want, a.heldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), told)
 	}
 }
+
+type justSavedCIB struct{ system.Host }
+
+func (justSavedCIB) CIBSaved() (time.Time, error) { return time.Now(), nil }

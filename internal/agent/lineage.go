@@ -42,7 +42,7 @@ func (a *agent) record(ctx context.Context) (*election.Record, error) {
 // stored, and an older one replaced. A record that was deleted stays so.
 func (a *agent) inForce(ctx context.Context, text string) (*election.Record, error) {
 	if text == "" {
-		a.remember(func(m *memory) { m.Record, m.Recorded = "", time.Now() })
+		a.remember(func(m *memory) { m.Record, m.Recorded = "", a.host.Now() })
 		a.storeSeen(ctx, election.Stored.Deleted)
 		return nil, nil
 	}
@@ -62,7 +62,7 @@ func (a *agent) inForce(ctx context.Context, text string) (*election.Record, err
 		a.putBack(ctx, present, r)
 	} else if before := a.remembered().Record; before != text {
 		a.journal.record(before, text)
-		a.remember(func(m *memory) { m.Record, m.Recorded = text, time.Now() })
+		a.remember(func(m *memory) { m.Record, m.Recorded = text, a.host.Now() })
 	}
 	if r.Node != a.req.Node() || !a.stored().Record.SameReign(&r) || r.Revision == 0 { // a primary stores its own revisions when it acts on them
 		a.storeSeen(ctx, seeing(r))
@@ -176,7 +176,7 @@ func (a *agent) writeRecord(ctx context.Context, present, wanted *election.Recor
 	m := a.remembered()
 	if present == nil {
 		if last := a.lastSerial(ctx); last > 0 { // a node that is away may have seen more
-			wanted.Serial = max(last+1, wanted.InTerm(termByClock()).Serial)
+			wanted.Serial = max(last+1, wanted.InTerm(a.termByClock()).Serial)
 		}
 	}
 	if present.Version().Serial == wanted.Serial || a.keepsList() {
@@ -196,7 +196,7 @@ func (a *agent) writeRecord(ctx context.Context, present, wanted *election.Recor
 	if err := a.crm.SetProperty(ctx, a.req.Instance, wanted.String()); err != nil {
 		return err
 	}
-	a.remember(func(m *memory) { m.Recorded = time.Now() })
+	a.remember(func(m *memory) { m.Recorded = a.host.Now() })
 	return nil
 }
 
@@ -216,7 +216,7 @@ func (a *agent) recordNow(ctx context.Context) (*election.Record, error) {
 	if a.cibChanged() {
 		a.remember(func(m *memory) { m.Recorded = time.Time{} })
 	}
-	if within(a.remembered().Recorded, verifyEvery) {
+	if a.within(a.remembered().Recorded, verifyEvery) {
 		if r, err := election.ParseRecord(a.remembered().Record); err == nil {
 			return &r, nil
 		}
@@ -228,7 +228,7 @@ func (a *agent) recordNow(ctx context.Context) (*election.Record, error) {
 	}
 	r, err := a.inForce(ctx, text)
 	a.remember(func(m *memory) {
-		if m.Recorded = time.Now(); err != nil {
+		if m.Recorded = a.host.Now(); err != nil {
 			m.Record = text
 		}
 	})
@@ -383,7 +383,7 @@ func (a *agent) writeBegun(ctx context.Context, next election.Record) error {
 			return a.crm.SetProperty(ctx, a.req.Instance, next.String())
 		})
 	if err == nil { // else the first monitor may go on from the record before
-		a.rememberNow(func(m *memory) { m.Record, m.Recorded = next.String(), time.Now() })
+		a.rememberNow(func(m *memory) { m.Record, m.Recorded = next.String(), a.host.Now() })
 	}
 	return errors.Join(err, unstored)
 }

@@ -30,7 +30,7 @@ func TestSwitchoverToWhoLeftTheTimelines(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, inBubble(func(t *testing.T) {
 			a, cluster := newTestAgent(map[string]string{"a shutdown_lsn-pgsqld": "3#2304"})
-			a.endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
+			a.db.(*fakeInstance).endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
 			me, err := election.ParseBallot("b", c.ballot)
 			require.NoError(t, err)
 			_, err = a.decide(t.Context(), me, &record, switchover, a.gather(t.Context(), "b", switchover))

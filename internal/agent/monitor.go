@@ -115,7 +115,7 @@ const (
 // agent keeps cannot wait: clients may wait for a standby in it that is gone.
 func (a *agent) leavesToNext() bool {
 	return a.req.RolePromoted() && a.req.Interval <= soon && !a.keepsList() &&
-		within(a.remembered().Promoted, beginning)
+		a.within(a.remembered().Promoted, beginning)
 }
 
 // lookPart is the part of an action's time that PostgreSQL gets to answer. The rest is

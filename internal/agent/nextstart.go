@@ -15,10 +15,10 @@ const nextStartEvery = 10 * time.Second
 // would change nothing, as after every start, no program is run.
 func (a *agent) tellNextStart(ctx context.Context) {
 	m := a.remembered()
-	if !a.req.Recurring() || within(m.NextStartLooked, nextStartEvery) {
+	if !a.req.Recurring() || a.within(m.NextStartLooked, nextStartEvery) {
 		return
 	}
-	a.remember(func(m *memory) { m.NextStartLooked = time.Now() })
+	a.remember(func(m *memory) { m.NextStartLooked = a.host.Now() })
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
 	next, err := a.nextStart(ctx)

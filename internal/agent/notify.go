@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
 	"pgsqlms/metadata"
 )
 
@@ -104,7 +104,7 @@ func (a *agent) checkpoint(ctx context.Context) error {
 }
 
 // checkpointOften leaves a shutdown little to write. another says whether there is time for one more.
-func checkpointOften(ctx context.Context, conn *pg.Conn, another func() bool) error {
+func checkpointOften(ctx context.Context, conn system.Conn, another func() bool) error {
 	for range checkpoints {
 		began := time.Now()
 		if err := conn.Checkpoint(ctx); err != nil {
@@ -124,7 +124,7 @@ func (a *agent) succeeded() bool {
 }
 
 // connectToPrimary gives up soon on one that hangs: the transition waits for it.
-func (a *agent) connectToPrimary(ctx context.Context) (*pg.Conn, error) {
+func (a *agent) connectToPrimary(ctx context.Context) (system.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, roleWait)
 	defer cancel()
 	conn, err := a.db.Connect(ctx)
@@ -197,7 +197,7 @@ func (a *agent) castVote(ctx context.Context) error {
 		a.withdraw(ctx)
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}
-	vote.Replays = vote.Replays || within(a.remembered().Yielded, yieldedFor)
+	vote.Replays = vote.Replays || a.within(a.remembered().Yielded, yieldedFor)
 	if err := a.publishVote(ctx, vote); err != nil {
 		return err
 	}

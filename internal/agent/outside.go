@@ -35,7 +35,7 @@ func (a *agent) outsider(ctx context.Context, unrecorded bool) (s pg.Server, out
 		return s, s.Primary
 	}
 	members, err := a.crm.Members(ctx)
-	return s, err == nil && !slices.ContainsFunc(members, func(node string) bool { return s.IsOn(ctx, node) })
+	return s, err == nil && !slices.ContainsFunc(members, func(node string) bool { return a.host.IsOn(ctx, s, node) })
 }
 
 // lookForOutsider is for a standby that receives timeline t, of which no primary of the cluster has told. done is false where the

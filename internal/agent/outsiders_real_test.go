@@ -45,7 +45,7 @@ func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
 func TestRealPromotionDoesNotWaitForTheArchive(t *testing.T) {
 	a := realInstance{realAgent(t, "restore_command = 'test -e hold && sleep 100; exit 1'\n")}
 	foreseen := func() bool {
-		w, err := a.db.Waits(t.Context())
+		w, err := pg.New(a.conf.instance()).Waits(t.Context())
 		return err == nil && w.SlowRestore == probe.Answered(true)
 	}
 	require.Eventually(t, func() bool { return !foreseen() }, time.Minute, pollEvery)
@@ -121,7 +121,7 @@ func TestRealConflictsAreFound(t *testing.T) {
 	found, err := conn.Conflicts(t.Context(), 0)
 	require.NoError(t, err)
 	require.Empty(t, found)
-	w, err := conn.Waits(t.Context())
+	w, err := pg.New(a.conf.instance()).Waits(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, pg.Waits{KeepsFrom: probe.Answered("")}, w)
 }

@@ -3,7 +3,7 @@ package agent
 import (
 	"context"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/agent/system"
 )
 
 // managedValue is what the agent last gave a setting of PostgreSQL that it manages, or found there. Without a record of it, a
@@ -22,7 +22,7 @@ type managedSetting struct {
 
 // changeManaged changes the setting. The old value is forgotten first: an action that is killed must not leave its own change
 // to be taken for somebody else's.
-func (a *agent) changeManaged(ctx context.Context, conn *pg.Conn, s managedSetting, value string) error {
+func (a *agent) changeManaged(ctx context.Context, conn system.Conn, s managedSetting, value string) error {
 	a.rememberNow(func(m *memory) { *s.in(m) = managedValue{} })
 	if err := conn.ChangeSetting(ctx, s.name, value); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 )
@@ -43,9 +44,11 @@ const (
 )
 
 // forgotten tells whether the promise is older than any may become: the process that should have ended it has not done so.
-func (p promise) forgotten() bool { return !within(p.Given, promiseWait+2*takenBackWait) }
+func (p promise) forgotten(clock system.Clock) bool {
+	return !system.Within(clock, p.Given, promiseWait+2*takenBackWait)
+}
 
-func (a *agent) promises() file { return file(a.path(".promise")) }
+func (a *agent) promises() file { return a.file(".promise") }
 
 // promised is the promise that this node is bound by, if it is.
 func (a *agent) promised() (p promise, bound bool) {
@@ -57,7 +60,7 @@ func (a *agent) promised() (p promise, bound bool) {
 // would wait for the virtual IP, whose start waits for a notification, which waits for that monitor.
 func (a *agent) hasJustVoted() bool {
 	p, bound := a.promised()
-	return bound && !p.Diverged && p.Renewed == 0 && within(p.Given, promiseFresh)
+	return bound && !p.Diverged && p.Renewed == 0 && a.within(p.Given, promiseFresh)
 }
 
 // stands says whether this node is still bound by the given promise, and not by a later one.
@@ -78,7 +81,7 @@ func (a *agent) note(p promise) error {
 // nothing to halt, nor has a standby that still replays what it found at its start. If the promise cannot be written
 // down, nothing is halted, because no process would end that. Then a commit can be lost only if fencing has lied.
 func (a *agent) haltReceiverForVote(ctx context.Context) error {
-	given := promise{Given: time.Now()}
+	given := promise{Given: a.host.Now()}
 	if a.note(given) != nil {
 		return nil
 	}
@@ -116,7 +119,7 @@ func (a *agent) keepReceiverHalted(ctx context.Context) error {
 	if a.transition().Kind == election.Switchover {
 		return nil // the old primary has told where its WAL ends
 	}
-	if p, bound := a.promised(); bound && within(p.Given, promiseFresh) || a.candidateWasLast() {
+	if p, bound := a.promised(); bound && a.within(p.Given, promiseFresh) || a.candidateWasLast() {
 		return nil
 	}
 	return a.haltReceiverForVote(ctx)
@@ -152,7 +155,7 @@ func (a *agent) ordered(ctx context.Context) {
 // endForgotten is for every monitor, also of an instance that does not answer: it ends a promise
 // that nobody has ended.
 func (a *agent) endForgotten(ctx context.Context) {
-	if p, bound := a.promised(); bound && !p.Diverged && p.forgotten() {
+	if p, bound := a.promised(); bound && !p.Diverged && p.forgotten(a.host) {
 		if a.endUnlessLeft(ctx, p) {
 			a.log.Warnf("the WAL receiver was halted for a vote, and no process has woken it: it goes on")
 		}
@@ -203,7 +206,7 @@ func (a *agent) refuseHalted(ctx context.Context) error {
 		}
 	}
 	follows := err == nil && up.Compared && up.Divergence == nil && !a.stored().Record.HasLeft(up.Timeline)
-	if follows && p.forgotten() { // until then there is nobody whom it could follow
+	if follows && p.forgotten(a.host) { // until then there is nobody whom it could follow
 		a.endPromise()
 	}
 	return nil

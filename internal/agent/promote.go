@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -85,7 +86,7 @@ const answerPart = 0.2
 // candidate connects to the instance that is to be promoted. One that starts up has until
 // the end of answerPart: when one of its backends dies, PostgreSQL ends all sessions and
 // recovers by itself, and a promotion that comes by then would fail for no reason.
-func (a *agent) candidate(ctx context.Context) (conn *pg.Conn, status pg.Status, err error) {
+func (a *agent) candidate(ctx context.Context) (conn system.Conn, status pg.Status, err error) {
 	ctx, cancel := part(ctx, answerPart)
 	defer cancel()
 	err = a.insistently(ctx, func() error {
@@ -270,7 +271,7 @@ func (a *agent) mayFollowSilent(ctx context.Context, me election.Vote, old strin
 	if a.stopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
 		return a.cancel(ctx, me, reasonMaybeFenced.Because(silence, old, a.runDir))
 	}
-	complete, err := a.endsWithShutdown(ctx, me.Position)
+	complete, err := a.db.EndsWithShutdown(ctx, me.Position)
 	wait, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
 	if vote, ok, _ := a.position(wait, old, attrVote); ok && election.Compare(me.Position, vote) == election.Incomplete {
@@ -347,11 +348,11 @@ func (a *agent) termUnguarded(me election.Vote, votes []election.Vote, r *electi
 	if me.Node == r.Successor() || slices.Contains(election.NodesOf(votes), r.Successor()) {
 		return 0
 	}
-	return termByClock()
+	return a.termByClock()
 }
 
 // termByClock is later than any that votes have begun, and than one which was taken from the clock a minute ago.
-func termByClock() election.Term { return election.Term(time.Now().Unix() / 60) }
+func (a *agent) termByClock() election.Term { return election.Term(a.host.Now().Unix() / 60) }
 
 // question is the election's. An old primary that was stopped cleanly counts as a voter
 // that cannot win.
@@ -454,7 +455,7 @@ func (a *agent) rememberPromotion() {
 		record, recorded, half := m.Record, m.Recorded, m.AtHalf
 		*m = m.keptByStart()
 		m.Record, m.Recorded, m.AtHalf = record, recorded, half
-		m.Promoted, m.Voters, m.Published = time.Now(), a.transition().Voters, true
+		m.Promoted, m.Voters, m.Published = a.host.Now(), a.transition().Voters, true
 		m.AtFork = half || a.req.Notify.Present() && a.transition().Kind.MayFork()
 	})
 }

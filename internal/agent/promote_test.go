@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -235,7 +236,8 @@ func newTestAgent(private map[string]string) (*agent, *fakeCluster) {
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now())
 	a := &agent{req: req, log: log, crm: cluster, node: "b", conf: config{Parameters: parameters.Parameters{SyncGuard: true}}, runDir: "/dev/null"} // nothing is left for another one
 	a.disk = &fakeDisk{}
-	a.endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return false, nil }
+	a.host, a.open = localHost, system.OpenLocal
+	a.db = &fakeInstance{endsWithShutdown: func(context.Context, wal.Position) (bool, error) { return false, nil }}
 	return a, cluster
 }
 
@@ -353,7 +355,7 @@ func TestSwitchoverNeedsTheOldPrimarysTimeline(t *testing.T) {
 		for _, published := range []map[string]string{{"a shutdown_lsn-pgsqld": "2#500"}, {}} {
 			t.Run(text, inBubble(func(t *testing.T) {
 				a, _ := newTestAgent(published)
-				a.endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
+				a.db.(*fakeInstance).endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
 				record, err := election.ParseRecord(text)
 				require.NoError(t, err)
 				me := candidate
@@ -373,11 +375,11 @@ func TestSwitchoverNeedsTheOldPrimarysTimeline(t *testing.T) {
 func TestSwitchoverFromPAF(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := newTestAgent(map[string]string{})
-		a.endsWithShutdown = func(_ context.Context, end wal.Position) (bool, error) {
+		a.db.(*fakeInstance).endsWithShutdown = func(_ context.Context, end wal.Position) (bool, error) {
 			return end == candidate.Position, nil
 		}
 		assert.NoError(t, decide(a, switchover))
-		a.endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, errors.New("no pg_waldump") }
+		a.db.(*fakeInstance).endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, errors.New("no pg_waldump") }
 		assert.ErrorContains(t, decide(a, switchover), "no pg_waldump")
 	})
 }
@@ -423,4 +425,17 @@ func TestGarbageAfterAFailureIsNoExcuse(t *testing.T) {
 		})
 		assert.NoError(t, decide(a, failover))
 	})
+}
+
+// localHost is this machine, on which no process can be started.
+var localHost = system.LocalHost("", nil)
+
+// fakeInstance answers the one question that an election has for PostgreSQL itself.
+type fakeInstance struct {
+	system.Postgres
+	endsWithShutdown func(context.Context, wal.Position) (bool, error)
+}
+
+func (f *fakeInstance) EndsWithShutdown(ctx context.Context, end wal.Position) (bool, error) {
+	return f.endsWithShutdown(ctx, end)
 }

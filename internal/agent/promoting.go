@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -35,7 +36,7 @@ const (
 
 // promotion is one under way, ordered by this action or by one before it.
 type promotion struct {
-	conn       *pg.Conn     // nil where the instance cannot be asked
+	conn       system.Conn  // nil where the instance cannot be asked
 	before     wal.Timeline // the newest one when it was ordered
 	ordered    bool         // PostgreSQL has been told
 	mayRestart bool

@@ -27,7 +27,7 @@ func (a *agent) leftToGoOn(p *promotion, err error) bool {
 		return false
 	}
 	a.rememberPromotion()
-	a.remember(func(m *memory) { m.Promoting, m.PromotingSince, m.PromotingFrom = w.Doing, time.Now(), p.before })
+	a.remember(func(m *memory) { m.Promoting, m.PromotingSince, m.PromotingFrom = w.Doing, a.host.Now(), p.before })
 	a.log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", a.conf.DataDir, w.Doing)
 	return true
 }
@@ -48,10 +48,10 @@ func (a *agent) promotes(ctx context.Context) (bool, error) {
 		return err == nil, nil
 	}
 	if p.doing.title != m.Promoting {
-		a.remember(func(m *memory) { m.Promoting, m.PromotingSince = p.doing.title, time.Now() })
+		a.remember(func(m *memory) { m.Promoting, m.PromotingSince = p.doing.title, a.host.Now() })
 		return true, nil
 	}
-	if !within(m.PromotingSince, stuckPromotion) {
+	if !a.within(m.PromotingSince, stuckPromotion) {
 		return false, reasonPromote.Because(errors.New("startup "+p.doing.title), a.conf.DataDir)
 	}
 	return true, nil

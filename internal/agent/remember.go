@@ -15,7 +15,7 @@ type recollection struct {
 	now    memory
 }
 
-func (a *agent) memoryFile() file { return file(a.path(".json")) }
+func (a *agent) memoryFile() file { return a.file(".json") }
 
 // readMemory returns an empty memory when there is none, or none that can be read.
 func readMemory(f file) memory {
@@ -55,7 +55,7 @@ func (a *agent) rememberNow(change func(*memory)) {
 // and nothing else.
 func (a *agent) keepMemory() {
 	if err := a.writeMemory(); err != nil {
-		a.log.Debugf("cannot write %s: %v", a.memoryFile(), err)
+		a.log.Debugf("cannot write %s: %v", a.memoryFile().path, err)
 	}
 }
 

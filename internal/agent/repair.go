@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/past"
 	"pgsqlms/metadata"
 )
@@ -22,7 +21,7 @@ func (a *agent) repairLater(ctx context.Context) {
 	if a.conf.Repair == metadata.RepairOff || a.req.Node() == "" { // a person runs the action
 		return
 	}
-	lock, err := command.TryLock(past.RepairLock(a.runDir, a.req.Instance))
+	lock, err := a.host.TryLock(past.RepairLock(a.runDir, a.req.Instance))
 	if err != nil {
 		return // there is one
 	}
@@ -35,10 +34,10 @@ func (a *agent) repairLater(ctx context.Context) {
 // repairLost is for the monitor of a standby whose next WAL the primary has removed, and which no archive helps.
 func (a *agent) repairLost(ctx context.Context) {
 	m := a.remembered()
-	if a.conf.Repair == metadata.RepairOff || m.NotStreamingCount < a.looksFor(settled) || within(m.RepairBegun, lostAgain) {
+	if a.conf.Repair == metadata.RepairOff || m.NotStreamingCount < a.looksFor(settled) || a.within(m.RepairBegun, lostAgain) {
 		return
 	}
-	a.remember(func(m *memory) { m.RepairBegun = time.Now() })
+	a.remember(func(m *memory) { m.RepairBegun = a.host.Now() })
 	a.repairLater(ctx)
 }
 

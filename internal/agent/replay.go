@@ -90,7 +90,7 @@ func (a *agent) leaveReplaying(ctx context.Context, wasPrimary bool) {
 	file, _ := a.db.Replaying()
 	a.remember(func(m *memory) {
 		m.WasPrimary, m.NotStreaming = wasPrimary, true // the first monitor after the replay looks for a primary
-		m.Replays, m.ReplayFileSince = file, time.Now()
+		m.Replays, m.ReplayFileSince = file, a.host.Now()
 	})
 	a.log.Infof("PostgreSQL recovers from a crash, is at %s and goes on with that: the start has succeeded", file)
 	a.watchReplay(ctx)
@@ -134,7 +134,7 @@ func (a *agent) stepDown(ctx context.Context) {
 // yield is for a crashed primary that is up again, where the parameter after_crash wants another node promoted. In that
 // election it votes as a node does that cannot be promoted yet; in any later one it is a candidate as the others are.
 func (a *agent) yield(ctx context.Context) {
-	a.remember(func(m *memory) { m.WasPrimary, m.NotStreaming, m.Yielded = true, true, time.Now() })
+	a.remember(func(m *memory) { m.WasPrimary, m.NotStreaming, m.Yielded = true, true, a.host.Now() })
 	a.log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)", a.conf.AfterCrash)
 	a.stepDown(ctx)
 }
@@ -222,12 +222,12 @@ func (a *agent) replayGoesOn(ctx context.Context, segment uint64) bool {
 	}
 	m := a.remembered()
 	if file == "" { // no file of the log is open during the checkpoint that ends a replay
-		return within(m.ReplayFileSince, replayStands) || a.restartedWithin(replayStands)
+		return a.within(m.ReplayFileSince, replayStands) || a.restartedWithin(replayStands)
 	}
 	if file == m.Replays && !m.ReplayFileSince.IsZero() {
-		return within(m.ReplayFileSince, replayStands)
+		return a.within(m.ReplayFileSince, replayStands)
 	}
-	now := time.Now()
+	now := a.host.Now()
 	if m.ReplayFirstSeen.IsZero() && !filepath.IsAbs(file) {
 		m.ReplayFirstSeen = now
 		m.ReplayLeftFirst, _ = a.db.ToReplay(ctx, file, segment)
@@ -300,7 +300,7 @@ func (a *agent) replayText(ctx context.Context, segment uint64) string {
 	}
 	text := fmt.Sprintf("replays its WAL, now %s: %d MB are left", m.Replays, left>>20)
 	if done := m.ReplayLeftFirst - left; m.ReplayLeftFirst > left && done > 0 {
-		text += fmt.Sprintf(", about %d s", int(time.Since(m.ReplayFirstSeen).Seconds()*float64(left)/float64(done)))
+		text += fmt.Sprintf(", about %d s", int(a.host.Now().Sub(m.ReplayFirstSeen).Seconds()*float64(left)/float64(done)))
 	}
 	return text
 }

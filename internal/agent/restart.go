@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
-
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
 )
 
@@ -66,9 +63,9 @@ func (a *agent) restartInPlace(ctx context.Context) error {
 }
 
 // launchInPlace returns when the actions can find the server. claimRestart has succeeded before.
-func (a *agent) launchInPlace(ctx context.Context) (*pg.Launched, error) {
-	defer func() { _ = os.Truncate(a.deathFile(), 0) }() // the actions find the server then, or none is coming
-	if err := a.noteRestart(); err != nil {              // without the note it would start the server again and again
+func (a *agent) launchInPlace(ctx context.Context) (system.Launched, error) {
+	defer func() { _ = a.host.OverwriteFile(a.deathFile(), nil) }() // the actions find the server then, or none is coming
+	if err := a.noteRestart(); err != nil {                         // without the note it would start the server again and again
 		return nil, err
 	}
 	if err := a.endOrphans(ctx); err != nil {
@@ -87,7 +84,7 @@ func (a *agent) launchInPlace(ctx context.Context) (*pg.Launched, error) {
 	return server, err
 }
 
-func (a *agent) awaitInPlace(ctx context.Context, server *pg.Launched) error {
+func (a *agent) awaitInPlace(ctx context.Context, server system.Launched) error {
 	err := poll(ctx, pollEvery, func() (bool, error) {
 		if ended, how := server.Exited(); ended {
 			return false, a.ended(how)
@@ -103,27 +100,27 @@ func (a *agent) awaitInPlace(ctx context.Context, server *pg.Launched) error {
 // restartedFile is the path of an empty file whose time is that of the last restart in place.
 func (a *agent) restartedFile() string { return a.path(".restarted") }
 
-func (a *agent) noteRestart() error { return os.WriteFile(a.restartedFile(), nil, 0o600) }
+func (a *agent) noteRestart() error { return a.host.WriteFile(a.restartedFile(), nil) }
 
 func (a *agent) restartedWithin(d time.Duration) bool {
-	info, err := os.Lstat(a.restartedFile())
-	return err == nil && within(info.ModTime(), d)
+	info, err := a.host.Stat(a.restartedFile())
+	return err == nil && a.within(info.Modified, d)
 }
 
 // claimRestart creates the death file for the watcher, in one step with its text: an empty one would be taken for an
 // action's. After any error the watcher may start nothing. fs.ErrExist says that another process deals with the death.
 func (a *agent) claimRestart() error {
 	text := a.path(".restart")
-	defer os.Remove(text)
-	err := os.WriteFile(text, []byte(restartClaim), 0o600)
+	defer a.host.Remove(text)
+	err := a.host.WriteFile(text, []byte(restartClaim))
 	if err == nil {
-		err = unix.Renameat2(unix.AT_FDCWD, text, unix.AT_FDCWD, a.deathFile(), unix.RENAME_NOREPLACE)
+		err = a.host.RenameNew(text, a.deathFile())
 	}
 	if err != nil {
 		return errors.Join(err, a.claimDeath(watchAction))
 	}
-	lock, err := os.Lstat(a.watchLock())
-	if err == nil && lock.Mode().Perm() == 0 {
+	lock, err := a.host.Stat(a.watchLock())
+	if err == nil && lock.Perm == 0 {
 		err = errForbidden
 	}
 	return err
@@ -140,15 +137,15 @@ func (a *agent) claimOrAwait(ctx context.Context) error {
 		return nil
 	}
 	if !errors.Is(err, fs.ErrExist) {
-		_ = os.Chmod(a.watchLock(), 0) // a full file system has room for that; on a read-only one the watcher claims nothing
+		_ = a.host.Chmod(a.watchLock(), 0) // a full file system has room for that; on a read-only one the watcher claims nothing
 	}
 	ctx, cancel := context.WithTimeout(ctx, restartWait)
 	defer cancel()
 	err = poll(ctx, pollEvery, func() (bool, error) {
-		if info, err := os.Lstat(a.deathFile()); err != nil || !command.IsOwn(info) {
+		if info, err := a.host.Stat(a.deathFile()); err != nil || !info.Own {
 			return true, nil //nolint:nilerr // the watcher has made none
 		}
-		if by, err := os.ReadFile(a.deathFile()); err == nil && string(by) != restartClaim {
+		if by, err := a.host.ReadFile(a.deathFile()); err == nil && string(by) != restartClaim {
 			return true, nil
 		}
 		// A watcher that was killed has left its claim. The lock is free when it is gone, and when the server that
@@ -164,17 +161,17 @@ func (a *agent) claimOrAwait(ctx context.Context) error {
 // takeOver is claimOrAwait for an action that ends the server, also one that the watcher has just started. It does not wait for
 // the shutdown of restartPrimary, which may take longer than restartWait: a stop that fails has the node fenced.
 func (a *agent) takeOver(ctx context.Context) error {
-	_ = a.endHolder(restartAction) // claimOrAwait finds out whether that holds it still
+	_ = a.host.EndLockHolder(a.watchLock(), restartAction) // claimOrAwait finds out whether that holds it still
 	err := a.claimOrAwait(ctx)
 	if err == nil {
-		_ = os.WriteFile(a.deathFile(), []byte(a.req.Action), 0o600)
+		_ = a.host.WriteFile(a.deathFile(), []byte(a.req.Action))
 	}
 	return err
 }
 
 // isTakenOver says to the watcher that an action ends the server.
 func (a *agent) isTakenOver() bool {
-	by, err := os.ReadFile(a.deathFile())
+	by, err := a.host.ReadFile(a.deathFile())
 	return err == nil && !slices.Contains([]string{"", restartClaim, watchAction}, string(by))
 }
 
@@ -204,7 +201,7 @@ func (a *agent) letWatcherClaim(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, claimWait)
 	defer cancel()
 	_ = poll(ctx, pollEvery, func() (bool, error) {
-		if _, err := os.Lstat(a.deathFile()); err == nil {
+		if _, err := a.host.Stat(a.deathFile()); err == nil {
 			return true, nil
 		}
 		return a.watchLockIsFree(), nil

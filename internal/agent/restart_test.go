@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 )
 
@@ -23,9 +24,9 @@ func TestADeathBelongsToOneProcess(t *testing.T) {
 	require.ErrorIs(t, a.claimRestart(), fs.ErrExist, "the watcher comes too late")
 	require.NoError(t, a.claimOrAwait(t.Context()), "another action does not wait for the first one")
 
-	for how, over := range map[string]func(watcher *os.File) error{
-		"the watcher has ended":       (*os.File).Close,
-		"the server has been started": func(*os.File) error { return os.Truncate(a.deathFile(), 0) },
+	for how, over := range map[string]func(watcher system.Lock) error{
+		"the watcher has ended":       system.Lock.Close,
+		"the server has been started": func(system.Lock) error { return os.Truncate(a.deathFile(), 0) },
 	} {
 		t.Run(how, func(t *testing.T) {
 			a.runDir = t.TempDir()

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -47,7 +44,7 @@ func (a *agent) restartIfAsked(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !isAskedFor(asked, report.Started, time.Now()) {
+	if !isAskedFor(asked, report.Started, a.host.Now()) {
 		return fmt.Errorf("a restart was asked for with %q, and not of this server, which has run since %d", asked, report.Started.UnixMicro())
 	}
 	a.log.Infof("pgsqlms restart asks for a restart of the primary in place")
@@ -71,7 +68,7 @@ func (a *agent) restartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	defer lock.Close()
 	// Under the lock it is no watcher's claim. It goes before Pacemaker is asked: an action that begins later makes its own,
 	// which stays.
-	_ = os.Remove(a.deathFile())
+	_ = a.host.Remove(a.deathFile())
 	state, err := a.crm.State(ctx)
 	i, found := state.On(a.req.Instance, a.req.Node())
 	if err != nil || !found || !state.Quorum || !i.Managed || i.UnderWay() || i.Role != crm.RolePromoted {
@@ -84,7 +81,7 @@ func (a *agent) restartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.claimRestart(); err != nil {
 		return refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
-	defer os.Remove(a.deathFile())
+	defer a.host.Remove(a.deathFile())
 	a.noteWayOut(ctx, wayOut)
 	f := a.newFarewell(ctx, a.audience(ctx), true)
 	f.leastWait = 0 // no client can write meanwhile, and the same server goes on with whoever is not waited for
@@ -135,31 +132,18 @@ func (a *agent) noteWayOut(ctx context.Context, text string) {
 		a.log.Infof("the node's status cannot be shown (%s): %v", text, err)
 		return
 	}
-	a.rememberNow(func(m *memory) { m.Trouble, m.Subject, m.Shown = text, text, time.Now() })
+	a.rememberNow(func(m *memory) { m.Trouble, m.Subject, m.Shown = text, text, a.host.Now() })
 }
 
 // takeWatch takes the watcher's lock, and ends the watcher for that. A monitor may start another one in between.
-func (a *agent) takeWatch(ctx context.Context) (lock *os.File, err error) {
+func (a *agent) takeWatch(ctx context.Context) (lock system.Lock, err error) {
 	err = poll(ctx, pollEvery, func() (bool, error) {
 		if lock, err = a.lockWatch(); err == nil {
 			return true, nil
 		}
-		return false, a.endHolder(watchAction)
+		return false, a.host.EndLockHolder(a.watchLock(), watchAction)
 	})
 	return lock, err
-}
-
-// endHolder ends the process that holds the watcher's lock, if it was started for that action.
-func (a *agent) endHolder(action string) error {
-	holder, err := command.LockHolder(a.watchLock())
-	if err != nil || holder == 0 {
-		return err
-	}
-	line, _ := os.ReadFile("/proc/" + strconv.Itoa(holder) + "/cmdline")
-	if slices.Contains(strings.Split(string(line), "\x00"), action) {
-		_ = syscall.Kill(holder, syscall.SIGTERM)
-	}
-	return nil
 }
 
 // checkpointBeforeRestart is for a primary that nobody takes over from meanwhile: there is time.

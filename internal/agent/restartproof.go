@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
@@ -43,7 +44,7 @@ type standbyEnd struct {
 }
 
 // proveRestart says why the crashed primary must not be started in place; nil if it may. No process of the server may run.
-func proveRestart(ctx context.Context, db *pg.Instance, control pg.ControlData, p restartProof, standbys []string) error {
+func proveRestart(ctx context.Context, db system.Postgres, control pg.ControlData, p restartProof, standbys []string) error {
 	ctx, cancel := context.WithTimeout(ctx, proofWait)
 	defer cancel()
 	local := sync.OnceValues(func() (pg.CrashEnd, error) {

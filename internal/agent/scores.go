@@ -107,10 +107,10 @@ func (a *agent) keepOrder(m *scoreboard, wanted map[string]int) map[string]int {
 	if !onlyOrder(m.Scores, wanted) {
 		return wanted
 	}
-	if within(m.Ordered, settled.span) {
+	if a.within(m.Ordered, settled.span) {
 		return maps.Clone(m.Scores)
 	}
-	m.Ordered = time.Now()
+	m.Ordered = a.host.Now()
 	return wanted
 }
 
@@ -135,7 +135,7 @@ func onlyOrder(have, want map[string]int) bool {
 // perhaps the primary's: so all of it is done again where learn sees a node appear.
 func (a *agent) takeBack(ctx context.Context) {
 	m := a.remembered()
-	if !m.Published || within(m.CutShort, verifyEvery) {
+	if !m.Published || a.within(m.CutShort, verifyEvery) {
 		return
 	}
 	private := forEach([][]string{{attrVote, attrBallot}, {attrShutdown}}, func(names []string) (err error) {
@@ -155,7 +155,7 @@ func (a *agent) takeBack(ctx context.Context) {
 	if err := errors.Join(private, ofPAF); err != nil {
 		a.log.Infof("the votes of the last promotion could not be taken back: %v", err)
 		if ctx.Err() != nil { // so many programs with each monitor would keep a busy machine busy
-			a.remember(func(m *memory) { m.CutShort = time.Now() })
+			a.remember(func(m *memory) { m.CutShort = a.host.Now() })
 		}
 		return
 	}
@@ -193,7 +193,7 @@ func (a *agent) learn(ctx context.Context, m *scoreboard, status pg.Status) (err
 	if !m.Verified.IsZero() && due {
 		a.storeLost(ctx, m.Scores)
 	}
-	m.Verified = time.Now()
+	m.Verified = a.host.Now()
 	// What an agent before this one has left is for the next monitor; what it has left on a
 	// node that was not there yet, for this one.
 	if a.req.Probe() || known != nil && joined(known, m.Nodes) {
@@ -206,7 +206,7 @@ func (a *agent) learn(ctx context.Context, m *scoreboard, status pg.Status) (err
 // have lost the score of a node that was fenced before it.
 func (a *agent) verifyDue(verified time.Time) bool {
 	calm := a.remembered().Promoted.Add(2 * connectGrace)
-	return !within(verified, verifyEvery) || verified.Before(calm) && time.Now().After(calm)
+	return !a.within(verified, verifyEvery) || verified.Before(calm) && a.host.Now().After(calm)
 }
 
 func joined(before, now []string) bool {
@@ -243,7 +243,7 @@ func (a *agent) situation(self string, status pg.Status, m memory, h wal.History
 		Primary: self, Current: status.Current.LSN, MaxLag: a.conf.MaxLag,
 		Nodes: m.Nodes, Previous: m.Scores,
 	}
-	if within(m.Promoted, connectGrace) {
+	if a.within(m.Promoted, connectGrace) {
 		s.Kept = m.Voters
 	}
 	if a.restartedWithin(connectGrace) {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
@@ -83,7 +84,7 @@ func (a *agent) slotsDue() bool {
 	if m.SlotsAwaited {
 		pause = slotsSoon
 	}
-	return !within(m.SlotsSeen, pause) || m.SlotsSeen.Before(m.Promoted) || !slices.Equal(m.SlotsReady, m.Ready)
+	return !a.within(m.SlotsSeen, pause) || m.SlotsSeen.Before(m.Promoted) || !slices.Equal(m.SlotsReady, m.Ready)
 }
 
 // followSlots is for a monitor: whatever goes wrong with the slots is a warning.
@@ -91,7 +92,7 @@ func (a *agent) followSlots(ctx context.Context, look slotsLook) {
 	if !a.slotsDue() {
 		return
 	}
-	a.remember(func(m *memory) { m.SlotsSeen, m.SlotsReady = time.Now(), m.Ready })
+	a.remember(func(m *memory) { m.SlotsSeen, m.SlotsReady = a.host.Now(), m.Ready })
 	ctx, cancel := context.WithTimeout(ctx, scoreWait)
 	defer cancel()
 	if err := a.withSlots(ctx, look); err != nil {
@@ -124,7 +125,7 @@ func (a *agent) withSlots(ctx context.Context, look slotsLook) error {
 // slotKeeper looks after the slots of this node's instance.
 type slotKeeper struct {
 	a    *agent
-	conn *pg.Conn
+	conn system.Conn
 	self string
 	has  pg.MemberSlots
 }
@@ -205,13 +206,13 @@ func neededFrom(standbys []pg.Standby, nodes []string, begin wal.LSN) map[string
 // tellSlots writes this node's private attribute, if there is something new.
 func (a *agent) tellSlots(ctx context.Context, self string, places slotPlaces) error {
 	text, m := places.String(), a.remembered()
-	if m.SlotsTold == text && within(m.SlotsToldAt, toldAgainAfter) {
+	if m.SlotsTold == text && a.within(m.SlotsToldAt, toldAgainAfter) {
 		return nil
 	}
 	if err := a.crm.SetPrivate(ctx, self, a.attribute(attrSlots), text); err != nil {
 		return err
 	}
-	a.remember(func(m *memory) { m.SlotsTold, m.SlotsToldAt = text, time.Now() })
+	a.remember(func(m *memory) { m.SlotsTold, m.SlotsToldAt = text, a.host.Now() })
 	return nil
 }
 

@@ -176,7 +176,7 @@ func (a *agent) show(ctx context.Context, n notice) {
 	n.subject = cmp.Or(n.subject, n.text)
 	text, m := n.text, a.remembered()
 	same := m.Trouble == text
-	if same && text == "" || text != "" && m.Subject == n.subject && within(m.Shown, shownFor) {
+	if same && text == "" || text != "" && m.Subject == n.subject && a.within(m.Shown, shownFor) {
 		return
 	}
 	ctx, cancel := a.lastWord(ctx)
@@ -192,7 +192,7 @@ func (a *agent) show(ctx context.Context, n notice) {
 	if text != "" && !same {
 		a.log.Warnf("%s", text)
 	}
-	a.remember(func(m *memory) { m.Trouble, m.Subject, m.Shown = text, n.subject, time.Now() })
+	a.remember(func(m *memory) { m.Trouble, m.Subject, m.Shown = text, n.subject, a.host.Now() })
 }
 
 // lastWord is a context for writing to the cluster's attributes at the end of an action, when the

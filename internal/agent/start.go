@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -190,7 +191,7 @@ func (a *agent) clearStaleLock() {
 
 // awaitStandby waits until the instance takes connections, by the status that the
 // postmaster writes into postmaster.pid, and asks it for its role.
-func (a *agent) awaitStandby(ctx context.Context, server *pg.Launched) error {
+func (a *agent) awaitStandby(ctx context.Context, server system.Launched) error {
 	moves, hangs := a.replayMoves(), a.archiveHangs()
 	err := poll(ctx, pollEvery, func() (bool, error) {
 		if ended, how := server.Exited(); ended {

@@ -3,6 +3,7 @@ package agent
 import (
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/wal"
 )
 
@@ -146,9 +147,5 @@ func (m memory) keptByStart() memory {
 	}
 }
 
-// within says whether t lies in the last d. A time in the future, after the clock was
-// set back, does not.
-func within(t time.Time, d time.Duration) bool {
-	age := time.Since(t)
-	return age >= 0 && age < d
-}
+// within says whether t lies in the last d.
+func (a *agent) within(t time.Time, d time.Duration) bool { return system.Within(a.host, t, d) }

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"pgsqlms/internal/agent/system"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -38,11 +40,11 @@ func TestMemoryOfAnotherVersion(t *testing.T) {
 		RuleHeldAt: 7, Promoting: "recovering", PromotingSince: at,
 		Replays: "000000020000000000000001", ReplayFileSince: at.Add(time.Second), ReplayFirstSeen: at.Add(2 * time.Second), ReplayLeftFirst: 8,
 	}
-	f := file(filepath.Join(t.TempDir(), "pgsqlms-pgsqld.json"))
-	require.NoError(t, os.WriteFile(string(f), []byte(text), 0o600))
+	f := file{localHost, filepath.Join(t.TempDir(), "pgsqlms-pgsqld.json")}
+	require.NoError(t, os.WriteFile(f.path, []byte(text), 0o600))
 	assert.Equal(t, m, readMemory(f))
 	require.NoError(t, f.replace(m))
-	written, err := os.ReadFile(string(f))
+	written, err := os.ReadFile(f.path)
 	require.NoError(t, err)
 	assert.JSONEq(t, text, string(written))
 }
@@ -50,8 +52,8 @@ func TestMemoryOfAnotherVersion(t *testing.T) {
 func TestMemoryThatCannotBeRead(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.runDir, a.req.Instance = t.TempDir(), "a/b"
-	assert.Equal(t, a.runDir, filepath.Dir(string(a.memoryFile())), "a resource's name is one part of the path")
-	require.NoError(t, os.WriteFile(string(a.memoryFile()), []byte("{"), 0o600))
+	assert.Equal(t, a.runDir, filepath.Dir(a.memoryFile().path), "a resource's name is one part of the path")
+	require.NoError(t, os.WriteFile(a.memoryFile().path, []byte("{"), 0o600))
 	assert.Equal(t, memory{}, a.remembered())
 }
 
@@ -70,7 +72,7 @@ func TestMemoryWithoutRoomForAnother(t *testing.T) {
 		a.remember(func(m *memory) { m.Misses = misses })
 		if misses == 1 {
 			require.Error(t, a.writeMemory(), "no file yet, and no room for one")
-			require.NoError(t, os.WriteFile(string(a.memoryFile()), []byte(strings.Repeat(" ", 500)), 0o600))
+			require.NoError(t, os.WriteFile(a.memoryFile().path, []byte(strings.Repeat(" ", 500)), 0o600))
 		}
 		require.NoError(t, a.writeMemory())
 		assert.Equal(t, memory{Misses: misses}, readMemory(a.memoryFile()))
@@ -80,19 +82,19 @@ func TestMemoryWithoutRoomForAnother(t *testing.T) {
 // Where others can write, nothing but a file of our own counts.
 func TestMemoryPlantedByOthers(t *testing.T) {
 	dir := t.TempDir()
-	f := file(filepath.Join(dir, "pgsqlms-pgsqld.json"))
+	f := file{localHost, filepath.Join(dir, "pgsqlms-pgsqld.json")}
 	theirs := filepath.Join(dir, "theirs")
 	text := []byte(`{"misses":7}`)
 	require.NoError(t, os.WriteFile(theirs, text, 0o600))
 	plant := map[string]func() error{
-		"link":      func() error { return os.Symlink(theirs, string(f)) },
-		"hard link": func() error { return os.Link(theirs, string(f)) },
-		"pipe":      func() error { return syscall.Mkfifo(string(f), 0o600) },
-		"directory": func() error { return os.Mkdir(string(f), 0o700) },
+		"link":      func() error { return os.Symlink(theirs, f.path) },
+		"hard link": func() error { return os.Link(theirs, f.path) },
+		"pipe":      func() error { return syscall.Mkfifo(f.path, 0o600) },
+		"directory": func() error { return os.Mkdir(f.path, 0o700) },
 	}
 	if os.Geteuid() == 0 { // who else could make a file of another's
 		plant["another user's"] = func() error {
-			return errors.Join(os.WriteFile(string(f), text, 0o644), os.Chown(string(f), 4711, 4711))
+			return errors.Join(os.WriteFile(f.path, text, 0o644), os.Chown(f.path, 4711, 4711))
 		}
 	}
 	for name, plant := range plant {
@@ -103,16 +105,16 @@ func TestMemoryPlantedByOthers(t *testing.T) {
 			found, err := os.ReadFile(theirs)
 			require.NoError(t, err)
 			assert.Equal(t, text, found)
-			require.NoError(t, os.Remove(string(f)))
+			require.NoError(t, os.Remove(f.path))
 		})
 	}
 }
 
 func TestWithinIgnoresTheFuture(t *testing.T) {
-	assert.True(t, within(time.Now().Add(-time.Second), time.Minute))
-	assert.False(t, within(time.Now().Add(-time.Hour), time.Minute))
-	assert.False(t, within(time.Now().Add(time.Hour), time.Minute), "the clock was set back")
-	assert.False(t, within(time.Time{}, time.Minute))
+	assert.True(t, system.Within(localHost, time.Now().Add(-time.Second), time.Minute))
+	assert.False(t, system.Within(localHost, time.Now().Add(-time.Hour), time.Minute))
+	assert.False(t, system.Within(localHost, time.Now().Add(time.Hour), time.Minute), "the clock was set back")
+	assert.False(t, system.Within(localHost, time.Time{}, time.Minute))
 }
 
 // The processes that an action leaves behind remember things beside the monitors.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
 	"time"
 
 	"pgsqlms/internal/crm"
@@ -34,7 +33,7 @@ func (a *agent) stepBack(ctx context.Context) {
 	}
 	resource, _ := cib.Resource(a.req.Instance)
 	if resource.Clone != "" {
-		err = a.crm.StepBack(ctx, resource.Clone, a.req.Node(), time.Now().Add(steppedBackFor))
+		err = a.crm.StepBack(ctx, resource.Clone, a.req.Node(), a.host.Now().Add(steppedBackFor))
 	}
 	if err != nil || resource.Clone == "" {
 		a.log.Warnf("Pacemaker may choose this node again, whose attribute manager does not answer: %v", err)
@@ -67,7 +66,7 @@ func (a *agent) stepForward(ctx context.Context) {
 // recallConstraints is for the first start after a boot. The node has then forgotten that it stepped back or was kept down, and
 // would leave the constraint in place.
 func (a *agent) recallConstraints(ctx context.Context) {
-	if _, err := os.Lstat(string(a.memoryFile())); !errors.Is(err, fs.ErrNotExist) || a.req.Node() == "" {
+	if _, err := a.host.Stat(a.memoryFile().path); !errors.Is(err, fs.ErrNotExist) || a.req.Node() == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
@@ -82,7 +81,7 @@ func (a *agent) recallConstraints(ctx context.Context) {
 		case crm.StepBackID(resource.Clone, a.req.Node()):
 			a.remember(func(m *memory) { m.SteppedBack = resource.Clone })
 		case crm.CrashedID(resource.Clone, a.req.Node()):
-			_ = os.WriteFile(a.keptDownFile(), []byte(resource.Clone), 0o600) // else it stays, and has no effect any more
+			_ = a.host.WriteFile(a.keptDownFile(), []byte(resource.Clone)) // else it stays, and has no effect any more
 		}
 	}
 }

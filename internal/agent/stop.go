@@ -181,10 +181,10 @@ func (a *agent) ownersDown(ctx context.Context) error {
 // with a system_user that is wrong, and who can lead us there can hide ours elsewhere.
 func (a *agent) othersDown() error {
 	d := a.conf.data
-	if d.planted == "" {
+	if d.Planted == "" {
 		return nil
 	}
-	pids, err := a.db.RunningAs(d.owner.UID)
+	pids, err := a.db.RunningAs(d.Owner.UID)
 	switch {
 	case err != nil:
 		return a.unlisted(err)
@@ -192,7 +192,7 @@ func (a *agent) othersDown() error {
 		return nil
 	}
 	return reasonStop.With(a.conf.DataDir, fmt.Sprintf("processes %s of uid %d, which system_user is not, and on the way there %s",
-		strings.Trim(fmt.Sprint(pids), "[]"), d.owner.UID, d.planted))
+		strings.Trim(fmt.Sprint(pids), "[]"), d.Owner.UID, d.Planted))
 }
 
 func (a *agent) unlisted(err error) error {

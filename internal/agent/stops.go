@@ -11,7 +11,7 @@ import (
 // stopped. Its notifications have them all. If the old primary is left out, its loss looks like a switchover, in which no
 // votes are counted. So the notification before such an action leaves its lists to the node that acts.
 
-func (a *agent) stopsFile() file { return file(a.path(".stops")) }
+func (a *agent) stopsFile() file { return a.file(".stops") }
 
 // hasStopsToNote says whether a notification has any for this node. acting are the nodes on which the action runs.
 func hasStopsToNote(r ocf.Request, acting []string) bool {

@@ -53,7 +53,7 @@ func TestAPromotionLearnsOfStopsFromItsNotification(t *testing.T) {
 			require.Error(t, err, "there is no PostgreSQL")
 			assert.Equal(t, c.want, a.transition())
 			assert.Equal(t, c.doubt, a.stopsInDoubt)
-			assert.NoFileExists(t, string(a.stopsFile()))
+			assert.NoFileExists(t, a.stopsFile().path)
 		})
 	}
 }
@@ -73,7 +73,7 @@ func TestADemotionLearnsOfItsOwnStopFromItsNotification(t *testing.T) {
 func TestAShutdownCheckpointIsNoProofIfThePrimaryMayBeFenced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := newTestAgent(map[string]string{})
-		a.endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
+		a.db.(*fakeInstance).endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
 		a.stopsInDoubt = true
 		require.ErrorContains(t, decide(a, switchover), "may have been fenced")
 		cluster.private["a shutdown_lsn-pgsqld"] = "2#500"

@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"fmt"
-	"os"
 	"time"
 
 	"pgsqlms/internal/election"
@@ -19,11 +18,11 @@ import (
 // killWait is what killed processes get to end, or to be found in state D.
 const killWait = 10 * time.Second
 
-func (a *agent) hungFile() file { return file(a.path(".hung")) }
+func (a *agent) hungFile() file { return a.file(".hung") }
 
 // storageHung says that a monitor has failed for the storage, and that no server has run well here since.
 func (a *agent) storageHung() bool {
-	_, err := os.Lstat(string(a.hungFile()))
+	_, err := a.host.Stat(a.hungFile().path)
 	return err == nil
 }
 

@@ -5,87 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
-	"strings"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/recordfile"
 	"pgsqlms/metadata"
 )
 
-// Each node stores the newest record that it has seen, and its votes, on its own disk. A process of its own writes the file:
-// one that waits for a hung disk cannot be ended, and Pacemaker would count the action as failed.
-
-// storeAction is the first argument of that process. It is no action of Pacemaker's.
-const storeAction = "store-record"
-
-// The variables in which it gets the file's content before and after.
-const (
-	storedBefore = "PGSQLMS_STORED_BEFORE"
-	storedAfter  = "PGSQLMS_STORED_AFTER"
-)
-
-// exitChanged is that process's exit code for recordfile.ErrChanged.
-const exitChanged = ocf.ErrArgs
-
 // storeWait bounds the wait for the disk.
 const storeWait = 2 * time.Second
-
-func recordFile(environ []string, resource string) recordfile.File {
-	name := past.FileName(resource) + ".record"
-	return recordfile.File{
-		Path: cmp.Or(command.Variable(environ, recordfile.DirVariable), recordfile.DefaultDir) + "/" + name,
-		Copy: cmp.Or(command.Variable(environ, "HA_RSCTMP"), past.DefaultRecentDir) + "/pgsqlms-" + name,
-	}
-}
-
-// storeRecord is that process.
-func storeRecord(p Process, req ocf.Request) ocf.ExitCode {
-	err := recordFile(p.Environ, req.Instance).Replace(command.Variable(p.Environ, storedBefore), command.Variable(p.Environ, storedAfter))
-	switch {
-	case err == nil:
-		return ocf.Success
-	case errors.Is(err, recordfile.ErrChanged):
-		return exitChanged
-	}
-	fmt.Fprintln(p.Stderr, err)
-	return ocf.ErrGeneric
-}
-
-// storage is this node's file.
-type storage interface {
-	Read() (election.Stored, error)
-	IsCopied() bool
-	Replace(ctx context.Context, before, after string) error
-}
-
-// diskStorage has the file written by a process of its own.
-type diskStorage struct {
-	recordfile.File
-	program, resource string
-}
-
-func (d diskStorage) Replace(ctx context.Context, before, after string) error {
-	result, err := command.Within(ctx, 0, func() (command.Result, error) {
-		return command.Run(ctx, command.Cmd{Path: d.program, Args: []string{storeAction}, Env: []string{
-			"OCF_RESOURCE_INSTANCE=" + d.resource, storedBefore + "=" + before, storedAfter + "=" + after,
-			recordfile.DirVariable + "=" + filepath.Dir(d.Path), "HA_RSCTMP=" + filepath.Dir(d.Copy),
-		}})
-	})
-	switch {
-	case err != nil:
-		return err
-	case result.Code == int(exitChanged):
-		return recordfile.ErrChanged
-	case result.Code != 0:
-		return errors.New(strings.TrimSpace(result.Stderr))
-	}
-	return nil
-}
 
 // stored is what this node has on its disk. A file that cannot be read counts as none.
 func (a *agent) stored() election.Stored {

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/metadata"
@@ -10,7 +11,7 @@ import (
 
 // whyWaiting is what is shown of an election without a winner. It names the nodes that the record has and the cluster has not,
 // where no vote can make up for them. Pacemaker is asked only if the nodes that are up could not settle it.
-func whyWaiting(ctx context.Context, cluster Cluster, v election.Vacancy, n election.Nomination) notice {
+func whyWaiting(ctx context.Context, cluster system.Cluster, v election.Vacancy, n election.Nomination) notice {
 	usual := notice{n.Subject(), n.Reason}
 	if len(n.Outcome.Awaits) == 0 || len(v.Record.Strangers(v.Members)) == 0 {
 		return usual

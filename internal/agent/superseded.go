@@ -118,7 +118,7 @@ func (a *agent) haltOnLeftTimeline(ctx context.Context, record *election.Record,
 		return false
 	}
 	left, found := record.History.SwitchPoint(status.Receiver.Timeline)
-	if !found || *status.Receiver.End <= left || a.note(promise{Given: time.Now(), Diverged: true}) != nil {
+	if !found || *status.Receiver.End <= left || a.note(promise{Given: a.host.Now(), Diverged: true}) != nil {
 		return false
 	}
 	_, err := a.db.HaltReceiver(ctx)

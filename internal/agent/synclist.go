@@ -102,14 +102,14 @@ func (a *agent) nextRule(ctx context.Context, self string, status pg.Status, rec
 	if len(wished) == len(listed) && !slices.ContainsFunc(wished, func(n string) bool { return !slices.Contains(listed, n) }) {
 		pause = listEvery
 	}
-	if len(stopped) == 0 && m.ListSeen == seen && within(m.ListLooked, pause) {
+	if len(stopped) == 0 && m.ListSeen == seen && a.within(m.ListLooked, pause) {
 		return have, nil
 	}
 	c, err := a.company(ctx, self, ready, have, stopped)
 	if err != nil {
 		return have, err
 	}
-	a.remember(func(m *memory) { m.ListSeen, m.ListLooked = seen, time.Now() })
+	a.remember(func(m *memory) { m.ListSeen, m.ListLooked = seen, a.host.Now() })
 	known, err := a.allKnowList(ctx, c.Streams)
 	if err != nil || !known {
 		return have, err
@@ -153,10 +153,10 @@ func (a *agent) company(ctx context.Context, self string, ready []string, have e
 		default:
 			first, seen := before[node.Name]
 			if !seen {
-				first = time.Now()
+				first = a.host.Now()
 			}
 			since[node.Name] = first
-			if slices.Contains(stopped, node.Name) || !within(first, stoppedWait) {
+			if slices.Contains(stopped, node.Name) || !a.within(first, stoppedWait) {
 				c.Away = append(c.Away, node.Name)
 			}
 		}
@@ -213,8 +213,8 @@ func (a *agent) allKnowList(ctx context.Context, nodes []string) (bool, error) {
 		a.remember(func(m *memory) { m.ListUntold, m.ListUntoldSaid = time.Time{}, false })
 		return true, nil
 	case m.ListUntold.IsZero():
-		a.remember(func(m *memory) { m.ListUntold = time.Now() })
-	case !within(m.ListUntold, untoldWait) && !m.ListUntoldSaid:
+		a.remember(func(m *memory) { m.ListUntold = a.host.Now() })
+	case !a.within(m.ListUntold, untoldWait) && !m.ListUntoldSaid:
 		a.log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync", strings.Join(untold, " and "))
 		a.remember(func(m *memory) { m.ListUntoldSaid = true })
 	}
@@ -251,7 +251,7 @@ func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h w
 	at[self] = status.Current.LSN
 	record, changed := record.Keep(have, want, a.heldSince(ctx, record, have), at)
 	if changed = changed || begins || record.Revision == 0; changed {
-		record.AloneSince = aloneSince(record)
+		record.AloneSince = aloneSince(record, a.host.Now())
 		if err := a.writeRecord(ctx, present, &record, have.Loosens(want)); err != nil {
 			return err
 		}
@@ -339,12 +339,12 @@ func reignOf(present *election.Record, self string, h wal.History, have election
 }
 
 // aloneSince is what a record is to say of since when its primary is alone.
-func aloneSince(r election.Record) uint64 {
+func aloneSince(r election.Record, now time.Time) uint64 {
 	switch {
 	case !r.Alone():
 		return 0
 	case r.AloneSince == 0:
-		return uint64(time.Now().Unix())
+		return uint64(now.Unix())
 	}
 	return r.AloneSince
 }
@@ -390,7 +390,7 @@ func (a *agent) watchList(status pg.Status) {
 // stillFixed says whether it is in vain to change the setting. PostgreSQL is asked only after a change has failed.
 func (a *agent) stillFixed(ctx context.Context) bool {
 	m := a.remembered()
-	return within(m.ListFixed, fixedFor) || (m.ListChanging || !m.ListFixed.IsZero()) && a.isListFixed(ctx)
+	return a.within(m.ListFixed, fixedFor) || (m.ListChanging || !m.ListFixed.IsZero()) && a.isListFixed(ctx)
 }
 
 // isListFixed asks PostgreSQL whether its command line has the setting, which outweighs whatever the agent changes.
@@ -410,7 +410,7 @@ func (a *agent) isListFixed(ctx context.Context) bool {
 	if a.remembered().ListFixed.IsZero() {
 		a.log.Infof("synchronous_standby_names is left as it is: start_opts sets it; pgsqlms status says what to do")
 	}
-	a.remember(func(m *memory) { m.ListFixed, m.ListChanging = time.Now(), false })
+	a.remember(func(m *memory) { m.ListFixed, m.ListChanging = a.host.Now(), false })
 	return true
 }
 
@@ -421,7 +421,7 @@ func (a *agent) noteListHeld(ctx context.Context) error {
 		return err
 	}
 	defer conn.Close()
-	at, err := a.db.CommitsWaitFrom(ctx, conn)
+	at, err := conn.CommitsWaitFrom(ctx)
 	a.remember(func(m *memory) { m.RuleHeldAt = at })
 	return err
 }

@@ -5,11 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
@@ -246,13 +244,10 @@ func (a *agent) checkTemplate(context.Context) error {
 // named pipe for ever.
 func (a *agent) checkPidFile(context.Context) error {
 	file := filepath.Join(a.conf.DataDir, "postmaster.pid")
-	return command.AsUser(a.conf.user, func() error {
-		info, err := os.Lstat(file)
-		if err == nil && !info.Mode().IsRegular() {
-			return reasonPidFile.With(file)
-		}
-		return nil
-	})
+	if mode, err := a.db.FileType(file); err == nil && !mode.IsRegular() {
+		return reasonPidFile.With(file)
+	}
+	return nil
 }
 
 // checkStandby wants to be able to make the instance a standby.
@@ -260,24 +255,11 @@ func (a *agent) checkStandby(context.Context) error {
 	if _, err := a.db.StandbySignal(); errors.Is(err, pg.ErrNotRegular) {
 		return reasonSignalFile.Because(err)
 	}
-	err := command.AsUser(a.conf.user, func() error { return mayWrite(a.conf.DataDir) })
+	err := a.db.CheckWritable()
 	if err != nil {
 		return reasonStandbySignal.Because(fmt.Errorf("%s may not write to %s: %w", a.conf.user.Name, a.conf.DataDir, err))
 	}
 	return nil
-}
-
-// Arguments of faccessat(2) that package syscall does not name: for the effective
-// user, and not for the real one, who is root.
-const (
-	accessWrite     = 0x2
-	accessSearch    = 0x1
-	accessEffective = 0x200
-	currentDir      = -0x64
-)
-
-func mayWrite(dir string) error {
-	return syscall.Faccessat(currentDir, dir, accessWrite|accessSearch, accessEffective)
 }
 
 // exists says whether there is a file of that name, or anything else.
@@ -285,10 +267,8 @@ func (a *agent) exists(file string) bool { return a.lstat(file) == nil }
 
 // lstat looks as the system user: the file is below its directory.
 func (a *agent) lstat(file string) error {
-	return command.AsUser(a.conf.user, func() error {
-		_, err := os.Lstat(file)
-		return err
-	})
+	_, err := a.db.FileType(file)
+	return err
 }
 
 // standbySignal says whether what runs was started as a standby and has not been
@@ -342,16 +322,7 @@ func (a *agent) checkSettingValues(ctx context.Context, settings map[string]stri
 // checkDataDirectory wants PostgreSQL to run where the agent looks after it. The
 // setting is never empty: without one it is the directory that postgres was given.
 func (a *agent) checkDataDirectory(setting string) error {
-	same := false
-	err := command.AsUser(a.conf.user, func() error {
-		used, err := os.Stat(setting)
-		if err != nil {
-			return err
-		}
-		ours, err := os.Stat(a.conf.DataDir)
-		same = err == nil && os.SameFile(used, ours)
-		return err
-	})
+	same, err := a.db.IsDataDir(setting)
 	if !same {
 		return reasonDataDirSetting.Because(err, setting, a.conf.DataDir)
 	}

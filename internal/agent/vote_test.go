@@ -39,7 +39,7 @@ func TestSwitchoverFromPAFThatHoldsMore(t *testing.T) {
 	for vote, refused := range map[string]bool{"2#500": false, "2#501": true} {
 		t.Run(vote, inBubble(func(t *testing.T) {
 			a, cluster := newTestAgent(map[string]string{"a lsn_location-pgsqld": vote})
-			a.endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
+			a.db.(*fakeInstance).endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
 			err := decide(a, switchover)
 			if !refused {
 				require.NoError(t, err)
@@ -53,7 +53,7 @@ func TestSwitchoverFromPAFThatHoldsMore(t *testing.T) {
 
 // The process of a vote that came to nothing leaves the promise of the next one alone.
 func TestPromiseOfALaterVote(t *testing.T) {
-	a := &agent{runDir: t.TempDir()}
+	a := &agent{host: localHost, runDir: t.TempDir()}
 	require.NoError(t, a.note(promise{Given: time.Now()}))
 	first, bound := a.promised()
 	require.True(t, bound)

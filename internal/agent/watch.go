@@ -4,19 +4,14 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"os"
-	"runtime/debug"
 	"strconv"
 	"sync"
 	"time"
 
-	"golang.org/x/sys/unix"
-
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
 )
 
 // Between two monitors nobody would notice that the postmaster has died. So a small process waits
@@ -45,41 +40,21 @@ func (a *agent) watchPostmaster(ctx context.Context) {
 	}
 	lock, err := a.lockWatch()
 	if err != nil { // there is one
-		if a.installedSinceWatcher() {
-			_ = a.endHolder(watchAction) // the next monitor starts one of this program
+		if a.host.InstalledSince(a.watchLock()) {
+			_ = a.host.EndLockHolder(a.watchLock(), watchAction) // the next monitor starts one of this program
 		}
 		return
 	}
-	_ = os.Remove(a.deathFile()) // under the lock: it is no watcher's claim
-	_ = lock.Chmod(0o600)        // see claimOrAwait
+	_ = a.host.Remove(a.deathFile()) // under the lock: it is no watcher's claim
+	_ = lock.Chmod(0o600)            // see claimOrAwait
 	lock.Close()
 	if err := a.leaveProcess(ctx, watchAction); err != nil {
 		a.log.Debugf("a dead postmaster is noticed by the monitors only: %v", err)
 	}
 }
 
-// installedSinceWatcher says that this program's file has changed since the watcher was started: that one restarts nothing any more.
-func (a *agent) installedSinceWatcher() bool {
-	var program, lock unix.Stat_t
-	if unix.Stat(a.self, &program) != nil || unix.Lstat(a.watchLock(), &lock) != nil {
-		return false
-	}
-	return lock.Ctim.Nano() < program.Ctim.Nano() && program.Ctim.Nano() < time.Now().UnixNano()
-}
-
-// isReplaced says that another file has taken the place of the program that runs. It may be PAF, or an earlier release, whose
-// actions do not wait for a server that the watcher starts.
-func (a *agent) isReplaced() bool {
-	running, err := os.Stat("/proc/self/exe")
-	if err != nil || a.self == "" {
-		return false
-	}
-	installed, err := os.Stat(a.self)
-	return err != nil || !os.SameFile(running, installed)
-}
-
 // lockWatch takes the lock that a watcher holds as long as it lives.
-func (a *agent) lockWatch() (*os.File, error) { return command.TryLock(a.watchLock()) }
+func (a *agent) lockWatch() (system.Lock, error) { return a.host.TryLock(a.watchLock()) }
 
 // watchLockIsFree says that no watcher lives.
 func (a *agent) watchLockIsFree() bool {
@@ -95,23 +70,12 @@ func (a *agent) watchLock() string { return a.path(".watch") }
 // deathFile is the path of a file that is created by the process that reports the postmaster's death, or causes it.
 func (a *agent) deathFile() string { return a.path(".death") }
 
-// claimDeath creates the death file: this process then deals with the postmaster's death. fs.ErrExist says that another one does.
-func (a *agent) claimDeath(by string) error {
-	f, err := os.OpenFile(a.deathFile(), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, _ = f.WriteString(by) // the file counts, also where there is no room for the text
-	_ = f.Close()
-	return nil
-}
-
 // isReported says that the watcher has just reported the death that a monitor finds. If it has not, the
 // monitor reports it.
 func (a *agent) isReported() bool {
-	by, err := os.ReadFile(a.deathFile())
-	info, missing := os.Lstat(a.deathFile())
-	return err == nil && missing == nil && string(by) == watchAction && within(info.ModTime(), reportedFor)
+	by, err := a.host.ReadFile(a.deathFile())
+	info, missing := a.host.Stat(a.deathFile())
+	return err == nil && missing == nil && string(by) == watchAction && a.within(info.Modified, reportedFor)
 }
 
 // watchTillEnd is the watcher. Nothing bounds its wait but the postmaster's life.
@@ -141,17 +105,17 @@ func (a *agent) watchOne(ctx context.Context, counting *sync.WaitGroup) (restart
 		return false, err
 	}
 	defer postmaster.Close()
-	debug.FreeOSMemory() // it may wait for months
+	a.host.ReleaseMemory() // it may wait for months
 	if err := postmaster.Ended(ctx); err != nil {
 		return false, err
 	}
-	died := time.Now()
+	died := a.host.Now()
 	counting.Wait() // else the death before would be counted into this one's report
 	ctx, cancel := context.WithTimeout(ctx, judgeWait)
 	defer cancel()
 	restarted, err = a.dealWithDeath(ctx, postmaster)
 	if restarted {
-		crash := past.Crash{Node: a.req.Node(), Time: died, Took: time.Since(died)}
+		crash := past.Crash{Node: a.req.Node(), Time: died, Took: a.host.Now().Sub(died)}
 		counting.Go(func() { a.countRestart(crash) })
 	}
 	return restarted, err
@@ -159,8 +123,8 @@ func (a *agent) watchOne(ctx context.Context, counting *sync.WaitGroup) (restart
 
 // dealWithDeath takes the quickest way for a primary whose postmaster was killed, or tells Pacemaker. One that was shut down, by
 // whomever, is left to the monitors: it may be back in a moment.
-func (a *agent) dealWithDeath(ctx context.Context, postmaster *pg.Watched) (restarted bool, err error) {
-	killed, err := a.db.LeftLock(postmaster.PID)
+func (a *agent) dealWithDeath(ctx context.Context, postmaster system.Watched) (restarted bool, err error) {
+	killed, err := a.db.LeftLock(postmaster.Pid())
 	if err != nil || !killed {
 		return false, err
 	}
@@ -170,7 +134,7 @@ func (a *agent) dealWithDeath(ctx context.Context, postmaster *pg.Watched) (rest
 	}
 	state, unmeant, err := a.judgeDeath(ctx)
 	if !unmeant {
-		return false, errors.Join(err, os.Remove(a.deathFile()))
+		return false, errors.Join(err, a.host.Remove(a.deathFile()))
 	}
 	if claimErr != nil {
 		a.log.Infof("the crashed PostgreSQL is left to Pacemaker: %v", claimErr)
@@ -219,7 +183,7 @@ func (a *agent) restartOrReport(ctx context.Context) (restarted bool, err error)
 	}
 	if restarted {
 		a.log.Warnf("the postmaster of %s was killed: PostgreSQL was started again where it was", a.conf.DataDir)
-		return true, os.Remove(a.deathFile())
+		return true, a.host.Remove(a.deathFile())
 	}
 	if a.postmasterRuns() {
 		return false, nil // the monitors see whether it makes progress
@@ -242,14 +206,14 @@ func (a *agent) reportIfUnmeant(ctx context.Context) error {
 // too soon. The instance would stay down, and no monitor would run to put the count right.
 func (a *agent) reportOrLeave(ctx context.Context, s crm.State) error {
 	left := s.FailuresLeft(a.req.Instance, a.req.Node())
-	_, err := os.Lstat(a.reportedFile())
+	_, err := a.host.Stat(a.reportedFile())
 	uncorrected := err == nil // one of the failures counted may be none
 	if left != 2 && (left != 1 || !uncorrected) {
 		return a.reportDeath(ctx)
 	}
 	a.log.Warnf("the postmaster of %s was killed: the next monitor reports it, since migration-threshold is near", a.conf.DataDir)
 	a.correctCount(ctx)
-	return os.WriteFile(a.deathFile(), nil, 0o600) // a monitor does not wait for the watcher any longer
+	return a.host.WriteFile(a.deathFile(), nil) // a monitor does not wait for the watcher any longer
 }
 
 // countPause comes before a restart in place is counted. Clients can write when a standby is connected again, and each
@@ -261,14 +225,14 @@ func (a *agent) countRestart(crash past.Crash) {
 	defer a.log.Rest() // the watcher may wait for months
 	time.Sleep(countPause)
 	a.countCrash(context.Background())
-	err := past.Note(past.RecentPath(a.runDir, a.req.Instance), crash.Entry())
+	err := a.host.Note(past.RecentPath(a.runDir, a.req.Instance), crash.Entry())
 	if err = errors.Join(err, noteCrash(a.crm, a.req.Instance, crash)); err != nil {
 		a.log.Infof("history and explain may not know on every node that the postmaster was killed: %v", err)
 	}
 }
 
 // noteCrash adds a crash to the attributes of all nodes, so that it is still known when its own node is gone.
-func noteCrash(cluster Cluster, resource string, crash past.Crash) error {
+func noteCrash(cluster system.Cluster, resource string, crash past.Crash) error {
 	ctx, cancel := context.WithTimeout(context.Background(), judgeWait)
 	defer cancel()
 	name := crm.CrashesAttribute(resource)
@@ -298,7 +262,7 @@ func (a *agent) reportDeath(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err // a monitor would believe that Pacemaker has been told
 	}
-	if err := os.WriteFile(a.deathFile(), []byte(watchAction), 0o600); err != nil {
+	if err := a.host.WriteFile(a.deathFile(), []byte(watchAction)); err != nil {
 		return err
 	}
 	a.log.Warnf("the postmaster of %s was killed: Pacemaker is told", a.conf.DataDir)
@@ -307,7 +271,7 @@ func (a *agent) reportDeath(ctx context.Context) error {
 	if err := a.crm.ReportFailure(ctx, a.req.Node(), a.req.Instance); err != nil || countErr != nil {
 		return errors.Join(err, countErr)
 	}
-	return os.WriteFile(a.reportedFile(), []byte(strconv.Itoa(before)), 0o600)
+	return a.host.WriteFile(a.reportedFile(), []byte(strconv.Itoa(before)))
 }
 
 // reportedFile is the path of a file with the fail count of before a report.
@@ -317,18 +281,18 @@ func (a *agent) reportedFile() string { return a.path(".reported") }
 // The change of an attribute breaks a transition off, and Pacemaker may then stop a healthy standby to
 // give its place in the clone to another node.
 func (a *agent) countOnce(ctx context.Context) {
-	if info, err := os.Lstat(a.reportedFile()); err == nil && time.Since(info.ModTime()) >= recoveredAfter {
+	if info, err := a.host.Stat(a.reportedFile()); err == nil && a.host.Now().Sub(info.Modified) >= recoveredAfter {
 		a.correctCount(ctx)
 	}
 }
 
 func (a *agent) correctCount(ctx context.Context) {
-	text, err := os.ReadFile(a.reportedFile())
+	text, err := a.host.ReadFile(a.reportedFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
 	if err == nil {
-		err = os.Remove(a.reportedFile())
+		err = a.host.Remove(a.reportedFile())
 	}
 	before, unread := strconv.Atoi(string(text))
 	if err == nil && unread == nil {
@@ -338,3 +302,6 @@ func (a *agent) correctCount(ctx context.Context) {
 		a.log.Infof("the fail count of %s may be higher by one than the failures: %v", a.req.Instance, err)
 	}
 }
+
+// claimDeath creates the death file: this process then deals with the postmaster's death. fs.ErrExist says that another one does.
+func (a *agent) claimDeath(by string) error { return a.host.CreateFile(a.deathFile(), []byte(by)) }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
@@ -73,7 +74,7 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 		postmaster, err := a.db.Watch()
 		require.NoError(t, err)
 		defer postmaster.Close()
-		require.NoError(t, syscall.Kill(postmaster.PID, syscall.SIGKILL))
+		require.NoError(t, syscall.Kill(postmaster.Pid(), syscall.SIGKILL))
 		require.NoError(t, postmaster.Ended(t.Context()))
 		restarted, err := a.dealWithDeath(t.Context(), postmaster)
 		require.NoError(t, err)
@@ -214,7 +215,7 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 	for delay := time.Duration(0); delay < 200*time.Millisecond; delay += 10 * time.Millisecond {
 		postmaster, err := a.db.Watch()
 		require.NoError(t, err)
-		require.NoError(t, syscall.Kill(postmaster.PID, syscall.SIGKILL))
+		require.NoError(t, syscall.Kill(postmaster.Pid(), syscall.SIGKILL))
 		require.NoError(t, postmaster.Ended(t.Context()))
 		watcher, err := a.lockWatch()
 		require.NoError(t, err)
@@ -310,9 +311,9 @@ func TestRealNoRestartByAProgramThatWasReplaced(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.promoted(t)
 	a.down(t, pg.Kill)
-	a.self = "/proc/self/exe"
+	a.host = system.LocalHost("/proc/self/exe", nil)
 	require.Equal(t, inPlace, a.quickestWay(t.Context(), crm.State{}))
-	a.self = "/bin/sh"
+	a.host = system.LocalHost("/bin/sh", nil)
 	require.Equal(t, byPacemaker, a.quickestWay(t.Context(), crm.State{}))
 }
 
@@ -344,8 +345,9 @@ func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
 // The first monitor of the new role may be far away.
 func TestRealAPromotionSeesToAWatcher(t *testing.T) {
 	a := realAgent(t, "")
-	a.self = filepath.Join(t.TempDir(), "agent")
-	require.NoError(t, os.WriteFile(a.self, []byte("#!/bin/sh\n: >\"$0.$1\"\n"), 0o700))
+	program := filepath.Join(t.TempDir(), "agent")
+	a.host = system.LocalHost(program, nil)
+	require.NoError(t, os.WriteFile(program, []byte("#!/bin/sh\n: >\"$0.$1\"\n"), 0o700))
 	a.req = ocf.ParseRequest([]string{metadata.Promote}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000",
 		"OCF_RESKEY_CRM_meta_notify_unpromoted_uname=b", "OCF_RESKEY_CRM_meta_notify_promote_uname=b",
@@ -353,7 +355,7 @@ func TestRealAPromotionSeesToAWatcher(t *testing.T) {
 	code, err := a.promote(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ocf.Success, code)
-	require.Eventually(t, func() bool { _, err := os.Stat(a.self + "." + watchAction); return err == nil }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { _, err := os.Stat(program + "." + watchAction); return err == nil }, time.Minute, pollEvery)
 }
 
 func TestRealARefusedPromotionPutsTheCountRight(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 )
 
@@ -79,11 +80,12 @@ func TestNoReportThatWouldReachTheThresholdTooSoon(t *testing.T) {
 func TestAWatcherOfAnotherProgramIsToldByItsAge(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.runDir = t.TempDir()
-	a.self = a.path(".program")
-	require.NoError(t, os.WriteFile(a.self, nil, 0o600))
+	program := a.path(".program")
+	a.host = system.LocalHost(program, nil)
+	require.NoError(t, os.WriteFile(program, nil, 0o600))
 	require.NoError(t, os.WriteFile(a.watchLock(), nil, 0o600))
-	require.False(t, a.installedSinceWatcher())
+	require.False(t, a.host.InstalledSince(a.watchLock()))
 	require.Eventually(t, func() bool { // times of files go in steps
-		return os.Chmod(a.self, 0o700) == nil && a.installedSinceWatcher()
+		return os.Chmod(program, 0o700) == nil && a.host.InstalledSince(a.watchLock())
 	}, time.Minute, pollEvery)
 }

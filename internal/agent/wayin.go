@@ -138,7 +138,7 @@ func (a *agent) whyKeptOut(s observation) *ocf.Error {
 // score of its own would be demoted.
 func (a *agent) keepScore(ctx context.Context) {
 	m := a.remembered()
-	if !a.req.RolePromoted() || within(m.Verified, verifyEvery) {
+	if !a.req.RolePromoted() || a.within(m.Verified, verifyEvery) {
 		return
 	}
 	self, err := a.nodeName(ctx)
@@ -155,7 +155,7 @@ func (a *agent) keepScore(ctx context.Context) {
 		a.log.Warnf("the promotion scores could not be brought up to date: %v", err)
 		return
 	}
-	m.Verified, m.Scores[self] = time.Now(), election.ScorePrimary
+	m.Verified, m.Scores[self] = a.host.Now(), election.ScorePrimary
 	a.remember(func(r *memory) { r.scoreboard = m.scoreboard })
 }
 

@@ -30,7 +30,7 @@ const answerTo = " summons="
 // summons is what the answers have to name, or empty if this node has summoned nobody since it lost its primary.
 func (a *agent) summons(self string) string {
 	m := a.remembered()
-	if !within(m.Summoned, m.SummonedFor) {
+	if !a.within(m.Summoned, m.SummonedFor) {
 		return ""
 	}
 	return fmt.Sprintf("%s@%d", self, m.Summoned.UnixMilli())
@@ -71,7 +71,7 @@ func (a *agent) summon(ctx context.Context, self string, nodes []string) error {
 		return nil
 	}
 	// Also after an error the summons stands: the request may have gone out.
-	a.rememberNow(func(m *memory) { m.Summoned, m.SummonedFor = time.Now(), max(summonsStands, 3*a.req.Interval) })
+	a.rememberNow(func(m *memory) { m.Summoned, m.SummonedFor = a.host.Now(), max(summonsStands, 3*a.req.Interval) })
 	return forEach(away, func(n crm.Node) error {
 		a.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", n.Name)
 		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(probeAskedWait, time.Until(a.req.Deadline)/2))

@@ -1,8 +1,7 @@
 // Package arch holds the architecture: which package may import which.
 //
 // The packages stand on floors, and imports go down only: cmd over agent and operator; operator over diagnosis and health over survey;
-// all of these over past and parameters, over pg and crm, over ocf, election, wal, command, console and metadata. The same table is in .golangci.yml for the linter; here it is an
-// ordinary test, so that it also holds where the linter is not at hand.
+// all of these over past and parameters, over pg and crm, over ocf, election, wal, command, console and metadata.
 package arch
 
 import (
@@ -22,7 +21,10 @@ var mayImport = map[string][]string{
 
 	"internal/agent": {
 		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
-		"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile",
+		"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/agent/system",
+	},
+	"internal/agent/system": {
+		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "internal/past", "internal/recordfile",
 	},
 	"internal/operator": {
 		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",

@@ -1,4 +1,4 @@
-package agent
+package system
 
 import (
 	"fmt"
@@ -11,11 +11,11 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// dataOwner is who the data directory belongs to, if it is there.
-type dataOwner struct {
-	there   bool
-	owner   command.User // no more than the numbers
-	planted string       // what of the path is in others' hands, in words; empty when nothing is
+// DataOwner is who the data directory belongs to, if it is there.
+type DataOwner struct {
+	There   bool
+	Owner   command.User // no more than the numbers
+	Planted string       // what of the path is in others' hands, in words; empty when nothing is
 }
 
 // maxLinks is how many links the kernel follows in one path (MAXSYMLINKS).
@@ -25,18 +25,18 @@ const maxLinks = 40
 // directory on the way, or may write to one, can lead it to any other user's data. So each
 // has to be root's or the owner's, as /var/lib/postgresql is that leads to /srv/pg: else
 // root, acting as the owner of what it finds, would be a third user's tool.
-func ownerOf(dir string) dataOwner {
+func ownerOf(dir string) DataOwner {
 	way, err := follow(dir)
 	if err != nil {
-		return dataOwner{}
+		return DataOwner{}
 	}
 	end := way[len(way)-1]
-	d := dataOwner{there: true, owner: command.User{UID: end.stat.Uid, GID: end.stat.Gid}}
+	d := DataOwner{There: true, Owner: command.User{UID: end.stat.Uid, GID: end.stat.Gid}}
 	for _, s := range way[:len(way)-1] {
 		if uid := s.stat.Uid; uid != 0 && uid != end.stat.Uid {
-			d.planted = fmt.Sprintf("%s belongs to uid %d", s.path, uid)
+			d.Planted = fmt.Sprintf("%s belongs to uid %d", s.path, uid)
 		} else if s.openToAll() {
-			d.planted = fmt.Sprintf("%s can be changed by everybody", s.path)
+			d.Planted = fmt.Sprintf("%s can be changed by everybody", s.path)
 		}
 	}
 	return d

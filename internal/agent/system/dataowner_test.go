@@ -1,4 +1,4 @@
-package agent
+package system
 
 import (
 	"os"
@@ -36,11 +36,11 @@ func TestWayToTheData(t *testing.T) {
 		"through/data":   in("open") + " can be changed by everybody",
 	} {
 		d := ownerOf(top + "/" + path)
-		assert.True(t, d.there, path)
-		assert.Equal(t, uint32(os.Geteuid()), d.owner.UID, path)
-		assert.Equal(t, planted, d.planted, path)
+		assert.True(t, d.There, path)
+		assert.Equal(t, uint32(os.Geteuid()), d.Owner.UID, path)
+		assert.Equal(t, planted, d.Planted, path)
 	}
 	for _, path := range []string{in("none"), in("loop"), in("loop/data"), top + "/a/data/none/..", "a/data", ""} {
-		assert.Equal(t, dataOwner{}, ownerOf(path), path)
+		assert.Equal(t, DataOwner{}, ownerOf(path), path)
 	}
 }

@@ -1,0 +1,43 @@
+package system
+
+import (
+	"context"
+	"time"
+
+	"pgsqlms/internal/crm"
+)
+
+// Cluster is what the agent asks of Pacemaker. crm.Cluster documents each method.
+type Cluster interface {
+	Check() error
+	NodeName(ctx context.Context) (string, error)
+	Members(ctx context.Context) ([]string, error)
+	Private(ctx context.Context, node, name string) (value string, ok bool, err error)
+	SetPrivate(ctx context.Context, node, name, value string) error
+	DeletePrivate(ctx context.Context, node, name string) error
+	PrivateOfAll(ctx context.Context, name string) (values map[string]string, err error)
+	Scores(ctx context.Context, resource string, nodes []string) (scores map[string]int, err error)
+	StoredScore(ctx context.Context, node, resource string) (score int, ok bool, err error)
+	StoreAgain(ctx context.Context) error
+	SetScore(ctx context.Context, node, resource string, score int) error
+	StepBack(ctx context.Context, clone, node string, until time.Time) error
+	StepForward(ctx context.Context, clone, node string) error
+	KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error
+	LetCrashedStart(ctx context.Context, clone, node string) error
+	MayHaveLastingScores(ctx context.Context, resource string) bool
+	DeleteLastingScore(ctx context.Context, node, resource string) error
+	Property(ctx context.Context, resource string) (value string, ok bool, err error)
+	PropertyAt(ctx context.Context, node, resource string) (value string, err error)
+	PreferThisCIB(ctx context.Context) error
+	Probe(ctx context.Context, resource, node string) error
+	Quorum(ctx context.Context) (crm.Quorum, error)
+	SetProperty(ctx context.Context, resource, value string) error
+	SetStatus(ctx context.Context, node, resource, text string) error
+	Promoted(ctx context.Context, resource string) (nodes []string, err error)
+	State(ctx context.Context) (crm.State, error)
+	ReportedFailures(ctx context.Context, node, resource string) (int, error)
+	ReportFailure(ctx context.Context, node, resource string) error
+	CountFailure(ctx context.Context, node, resource string) error
+	CountOnce(ctx context.Context, node, resource string, before int) error
+	CIB(ctx context.Context) (crm.CIB, error)
+}

@@ -1,0 +1,102 @@
+package system
+
+import (
+	"context"
+	"errors"
+	"os"
+	"runtime/debug"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/past"
+	"pgsqlms/internal/pg"
+)
+
+// Local is this machine. environ is the process's environment, in which Pacemaker names its directories.
+func Local(environ []string) System {
+	program, _ := os.Executable()
+	return System{
+		Host:    LocalHost(program, environ),
+		Cluster: crm.New(command.Variable(environ, "HA_SBIN_DIR"), environ),
+		Open:    OpenLocal,
+	}
+}
+
+// LocalHost is this machine's operating system. program is the path by which this program is started again.
+func LocalHost(program string, environ []string) Host {
+	return localHost{program: program, environ: environ}
+}
+
+type localHost struct {
+	localFiles
+	program string // the path of this one; empty if it is not known
+	environ []string
+}
+
+func (localHost) Now() time.Time { return time.Now() }
+
+func (h localHost) RecordFile(resource string) RecordFile {
+	return localRecordFile{recordFile(h.environ, resource), h.program, resource}
+}
+
+func (localHost) CIBSaved() (time.Time, error) {
+	info, err := os.Stat(crm.CIBFile)
+	if err != nil {
+		return time.Time{}, err
+	}
+	return info.ModTime(), nil
+}
+
+func (localHost) IsOn(ctx context.Context, server pg.Server, name string) bool {
+	return server.IsOn(ctx, name)
+}
+
+func (localHost) Note(recent string, e past.Entry) error { return past.Note(recent, e) }
+func (localHost) ToStore(recent string) bool             { return past.ToStore(recent) }
+func (localHost) Store(recent, journal string) error     { return past.Store(recent, journal) }
+
+func (h localHost) Start(ctx context.Context, argument string, environ []string) error {
+	if h.program == "" {
+		return errors.New("it is not known where this program is")
+	}
+	_, err := command.Start(ctx, command.Cmd{Path: h.program, Args: []string{argument}, Env: environ})
+	return err
+}
+
+func (localHost) EndLockHolder(path, argument string) error {
+	holder, err := command.LockHolder(path)
+	if err != nil || holder == 0 {
+		return err
+	}
+	line, _ := os.ReadFile("/proc/" + strconv.Itoa(holder) + "/cmdline")
+	if slices.Contains(strings.Split(string(line), "\x00"), argument) {
+		_ = syscall.Kill(holder, syscall.SIGTERM)
+	}
+	return nil
+}
+
+func (h localHost) InstalledSince(path string) bool {
+	var program, file unix.Stat_t
+	if unix.Stat(h.program, &program) != nil || unix.Lstat(path, &file) != nil {
+		return false
+	}
+	return file.Ctim.Nano() < program.Ctim.Nano() && program.Ctim.Nano() < time.Now().UnixNano()
+}
+
+func (h localHost) IsReplaced() bool {
+	running, err := os.Stat("/proc/self/exe")
+	if err != nil || h.program == "" {
+		return false
+	}
+	installed, err := os.Stat(h.program)
+	return err != nil || !os.SameFile(running, installed)
+}
+
+func (localHost) ReleaseMemory() { debug.FreeOSMemory() }

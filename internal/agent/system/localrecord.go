@@ -1,0 +1,76 @@
+package system
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/past"
+	"pgsqlms/internal/recordfile"
+)
+
+// Each node stores the newest record that it has seen, and its votes, on its own disk. A process of its own writes the file:
+// one that waits for a hung disk cannot be ended, and Pacemaker would count the action as failed.
+
+// StoreRecordAction is the first argument of that process. It is no action of Pacemaker's.
+const StoreRecordAction = "store-record"
+
+// The variables in which it gets the file's content before and after.
+const (
+	storedBefore = "PGSQLMS_STORED_BEFORE"
+	storedAfter  = "PGSQLMS_STORED_AFTER"
+)
+
+// exitChanged is that process's exit code for recordfile.ErrChanged.
+const exitChanged = ocf.ErrArgs
+
+func recordFile(environ []string, resource string) recordfile.File {
+	name := past.FileName(resource) + ".record"
+	return recordfile.File{
+		Path: cmp.Or(command.Variable(environ, recordfile.DirVariable), recordfile.DefaultDir) + "/" + name,
+		Copy: cmp.Or(command.Variable(environ, "HA_RSCTMP"), past.DefaultRecentDir) + "/pgsqlms-" + name,
+	}
+}
+
+// StoreRecord is that process.
+func StoreRecord(environ []string, resource string, stderr io.Writer) ocf.ExitCode {
+	err := recordFile(environ, resource).Replace(command.Variable(environ, storedBefore), command.Variable(environ, storedAfter))
+	switch {
+	case err == nil:
+		return ocf.Success
+	case errors.Is(err, recordfile.ErrChanged):
+		return exitChanged
+	}
+	fmt.Fprintln(stderr, err)
+	return ocf.ErrGeneric
+}
+
+// localRecordFile has the file written by a process of its own.
+type localRecordFile struct {
+	recordfile.File
+	program, resource string
+}
+
+func (d localRecordFile) Replace(ctx context.Context, before, after string) error {
+	result, err := command.Within(ctx, 0, func() (command.Result, error) {
+		return command.Run(ctx, command.Cmd{Path: d.program, Args: []string{StoreRecordAction}, Env: []string{
+			"OCF_RESOURCE_INSTANCE=" + d.resource, storedBefore + "=" + before, storedAfter + "=" + after,
+			recordfile.DirVariable + "=" + filepath.Dir(d.Path), "HA_RSCTMP=" + filepath.Dir(d.Copy),
+		}})
+	})
+	switch {
+	case err != nil:
+		return err
+	case result.Code == int(exitChanged):
+		return recordfile.ErrChanged
+	case result.Code != 0:
+		return errors.New(strings.TrimSpace(result.Stderr))
+	}
+	return nil
+}

@@ -1,0 +1,167 @@
+package system
+
+import (
+	"context"
+	"io/fs"
+	"time"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// Postgres is this node's instance. pg.Instance documents each method.
+type Postgres interface {
+	Installation
+	DataDirectory
+	Postmaster
+	Recovery
+	Upstream
+	WALArchive
+
+	Connect(ctx context.Context) (Conn, error)
+	WithSetting(name, value string) Postgres
+	Audience(ctx context.Context) ([]pg.Listener, error)
+	Checkup(ctx context.Context) (pg.Checkup, error)
+	NextSizes(ctx context.Context) (map[string]int, error)
+	ReleaseRows(ctx context.Context, slot string, catalogXmin uint64) error
+	Report(ctx context.Context) (pg.Report, error)
+}
+
+// Installation is the programs and the configuration.
+type Installation interface {
+	CheckBinaries() error
+	CheckVersion(ctx context.Context) error
+	ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error)
+	InstalledVersion(ctx context.Context) (string, error)
+	ReadConninfo(ctx context.Context, text string) (pg.Conninfo, error)
+	Replaced() (file string, err error)
+	SetBesides(name string) string
+	Settings(ctx context.Context, names ...string) (map[string]string, error)
+	Version() (int, error)
+}
+
+// DataDirectory is what the files tell, whether a server runs or not.
+type DataDirectory interface {
+	Backlog(ctx context.Context, c pg.ControlData) (end wal.Position, bytes uint64, err error)
+	BackupLabel() (bool, error)
+	CheckDataDir() error
+	Control(ctx context.Context) (pg.ControlData, error)
+	CrashEnd(ctx context.Context, c pg.ControlData) (found pg.CrashEnd, err error)
+	EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position
+	EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error)
+	History(t wal.Timeline) (wal.History, error)
+	NewestTimeline() (newest wal.Timeline, err error)
+	SetStandby(ctx context.Context) error
+	ShutdownEnd(ctx context.Context, c pg.ControlData) (end wal.Position, ok bool)
+	SkipTimeline(ctx context.Context, t wal.Timeline) error
+	StandbySignal() (bool, error)
+	StandingOnDisk(ctx context.Context) (pg.Standing, error)
+	UnfinishedRejoin() (found string, err error)
+	CheckWritable() error
+	FileType(path string) (fs.FileMode, error)
+	IsDataDir(path string) (bool, error)
+}
+
+// Postmaster is the server's processes.
+type Postmaster interface {
+	Launch(ctx context.Context) (Launched, error)
+	Watch() (Watched, error)
+	Blocked(p pg.Processes) (waiters []pg.Waiter, walWriter uint64)
+	ClearStaleLock() (bool, error)
+	EndPrograms(w pg.Worker, atOnce bool) error
+	EndSender(w pg.Worker) error
+	EndSlotSync(w pg.Worker) error
+	HasLock() (bool, error)
+	KillAll(p pg.Processes) error
+	KillOrphans(ctx context.Context) error
+	LeftLock(pid int) (bool, error)
+	OnlyKilled(p pg.Processes) bool
+	PostmasterStatus() pg.PostmasterStatus
+	Processes() (pg.Processes, error)
+	Reload(ctx context.Context) error
+	RunningAs(uid uint32) ([]int, error)
+	RunsWithout(name string) time.Duration
+	Shutdown(ctx context.Context, mode pg.ShutdownMode) error
+	WithSwitches(waiters []pg.Waiter) (found []pg.Waiter)
+	Workers() ([]pg.Worker, error)
+}
+
+// Recovery is a standby's replay, its WAL receiver and its promotion.
+type Recovery interface {
+	HaltReceiver(ctx context.Context) (halted bool, err error)
+	Promote(ctx context.Context) error
+	PromotedUnasked(ctx context.Context, before wal.Timeline) (bool, error)
+	Promoting(ctx context.Context) (bool, error)
+	PromotingUnasked() (bool, error)
+	PromotionHeard() (bool, error)
+	Recovers() (bool, error)
+	ReplayedOwn(ctx context.Context) (bool, error)
+	Replaying() (file string, err error)
+	RestartReceiver(ctx context.Context) (bool, error)
+	RestoreHangs(patience time.Duration) string
+	Restoring(lately time.Duration) (yes bool)
+	ResumeReceiver() error
+	StandbyUnasked(ctx context.Context) (bool, error)
+	Standing(ctx context.Context) (pg.Standing, error)
+	StillSent() (from string, err error)
+	ToReplay(ctx context.Context, file string, segment uint64) (bytes uint64, err error)
+}
+
+// Upstream is what the instance can ask of other servers, by its primary_conninfo.
+type Upstream interface {
+	AskPrimary(ctx context.Context) (pg.Upstream, error)
+	AskPrimaryAnyway(ctx context.Context) (pg.Upstream, error)
+	AskPrimaryFirst(ctx context.Context, held pg.Standing) (pg.Upstream, error)
+	AwaitPrimary(ctx context.Context) (u pg.Upstream, found bool, err error)
+	FirstServer(ctx context.Context) (pg.Server, error)
+	FlushedAt(ctx context.Context, c pg.Conninfo, system string) (wal.Position, error)
+	RecordLengthAt(ctx context.Context, c pg.Conninfo, begin wal.Position) (uint32, error)
+	SenderIsStandby(ctx context.Context, address string) (bool, error)
+}
+
+// WALArchive is the archiver, and the marks of the WAL files.
+type WALArchive interface {
+	Archive(ctx context.Context, names []string) (refused []string, err error)
+	ArchiveRest(names []string) error
+	IsArchived(name string) (bool, error)
+	LogFiles(h wal.History) (files []pg.LogFile, err error)
+	MarkLogFile(name string, mark pg.ArchiveMark) error
+	MarkLogFiles(names []string, mark pg.ArchiveMark) error
+	WakeArchiver() error
+}
+
+// Conn is a connection to the instance. pg.Conn documents each method.
+type Conn interface {
+	AdvanceSlot(ctx context.Context, name string, to wal.LSN) error
+	Archived(ctx context.Context) (a pg.Archived, err error)
+	Archives(ctx context.Context) (bool, error)
+	ChangeSetting(ctx context.Context, name, value string) error
+	Checkpoint(ctx context.Context) error
+	Close()
+	Conflicts(ctx context.Context, waited time.Duration) ([]pg.Session, error)
+	DropSlot(ctx context.Context, name string) error
+	EndConflict(ctx context.Context, s pg.Session, session bool) error
+	EndFirstSegment(ctx context.Context, began wal.LSN) error
+	EndSlotSyncSessions(ctx context.Context) (bool, error)
+	InRecovery(ctx context.Context) (bool, error)
+	MakeSlot(ctx context.Context, name string) error
+	MemberSlots(ctx context.Context) (m pg.MemberSlots, err error)
+	Status(ctx context.Context) (pg.Status, error)
+	SwitchSegment(ctx context.Context) error
+	SwitchSegmentIfSynchronous(ctx context.Context) error
+	CommitsWaitFrom(ctx context.Context) (wal.LSN, error)
+}
+
+// Launched is a server that was started and is not waited for, see pg.Launched.
+type Launched interface {
+	Exited() (bool, error)
+	Killed() bool
+	Pid() int
+}
+
+// Watched is a postmaster whose end can be waited for, see pg.Watched.
+type Watched interface {
+	Pid() int
+	Close()
+	Ended(ctx context.Context) error
+}

@@ -1,0 +1,42 @@
+package pg
+
+import (
+	"io/fs"
+	"os"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+)
+
+// FileType is the type of whatever has this path, as the system user sees it. A link is not followed.
+func (i *Instance) FileType(path string) (mode fs.FileMode, err error) {
+	err = i.asUser(func() error {
+		info, err := os.Lstat(path)
+		if err == nil {
+			mode = info.Mode().Type()
+		}
+		return err
+	})
+	return mode, err
+}
+
+// IsDataDir says whether a path leads to the data directory.
+func (i *Instance) IsDataDir(path string) (same bool, err error) {
+	err = i.asUser(func() error {
+		other, err := os.Stat(path)
+		if err != nil {
+			return err
+		}
+		ours, err := os.Stat(i.cfg.DataDir)
+		same = err == nil && os.SameFile(other, ours)
+		return err
+	})
+	return same, err
+}
+
+// CheckWritable says why the system user cannot create a file in the data directory.
+func (i *Instance) CheckWritable() error {
+	return i.asUser(func() error {
+		return syscall.Faccessat(unix.AT_FDCWD, i.cfg.DataDir, unix.W_OK|unix.X_OK, unix.AT_EACCESS)
+	})
+}
