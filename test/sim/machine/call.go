@@ -1,0 +1,178 @@
+package machine
+
+import (
+	"context"
+	"time"
+)
+
+// Kind says what a call costs, and what can hold it up.
+type Kind int
+
+// The kinds of call.
+const (
+	Syscall  Kind = iota // a look at /proc, a signal
+	Query                // a round trip to a server
+	Exec                 // another program is run
+	DataIO               // waits while Node.DataDisk hangs
+	SystemIO             // waits while Node.SystemDisk hangs
+	DataExec             // a program that reads the data directory: Exec and DataIO in one
+)
+
+var latencies = [...]struct{ low, high time.Duration }{
+	Syscall:  {20 * time.Microsecond, 200 * time.Microsecond},
+	Query:    {300 * time.Microsecond, 3 * time.Millisecond},
+	Exec:     {5 * time.Millisecond, 30 * time.Millisecond},
+	DataIO:   {50 * time.Microsecond, time.Millisecond},
+	SystemIO: {time.Millisecond, 10 * time.Millisecond},
+	DataExec: {5 * time.Millisecond, 30 * time.Millisecond},
+}
+
+// Call is one call of a process, as World.OnCall sees it.
+type Call struct {
+	Process *Process
+	Name    string // the method's, such as "SetScore"
+	Detail  string // its arguments
+}
+
+// Call is how each method of a model begins. It lets the time of the call pass. If it returns nil, the method takes effect, and has
+// the world to itself until it returns or waits. Otherwise the method returns the error, ErrKilled or ctx's, and changes nothing.
+// A method without a context passes p.Context(). Calls that a process makes at the same time must differ in name or detail.
+func (p *Process) Call(ctx context.Context, kind Kind, name, detail string) error {
+	if !p.Alive() {
+		return ErrKilled
+	}
+	key := p.record(name, detail)
+	if err := p.park(ctx, p.latency(kind, key), key, p.Node.diskOf(kind)); err != nil {
+		return err
+	}
+	if delay := p.announce(name, detail); delay > 0 || !p.Alive() || p.Node.frozen {
+		return p.park(ctx, delay, key, p.Node.diskOf(kind))
+	}
+	return nil
+}
+
+// Instant runs effect without letting time pass, unless the process is dead. It is for calls that the agent makes while it holds a
+// sync.Mutex or is in a sync.Once: synctest does not take a goroutine that waits for those as blocked, so time would stand still.
+// It runs on a frozen node, too. The effect must not wait.
+func (p *Process) Instant(name, detail string, effect func()) error {
+	if !p.Alive() {
+		return ErrKilled
+	}
+	p.Node.World.instant.Lock()
+	defer p.Node.World.instant.Unlock()
+	p.record(name, detail)
+	if p.announce(name, detail); !p.Alive() {
+		return ErrKilled
+	}
+	effect()
+	return nil
+}
+
+// Sleep lets d pass within a method, after Call.
+func (p *Process) Sleep(ctx context.Context, d time.Duration) error {
+	return p.park(ctx, d, p.key("sleep", ""), nil)
+}
+
+// Signal wakes those who wait for a change of a model. The zero value is ready for use.
+type Signal struct{ waiters []func() }
+
+// Notify has the waiters look at their conditions again, each in an event of its own.
+func (s *Signal) Notify() {
+	for _, wake := range s.waiters {
+		wake()
+	}
+	s.waiters = nil
+}
+
+// Await waits within a method, after Call, until done returns true. It asks at once, and after each Notify.
+func (p *Process) Await(ctx context.Context, s *Signal, done func() bool) error {
+	for !done() {
+		key, woken := p.key("await", ""), make(chan struct{})
+		s.waiters = append(s.waiters, func() {
+			if p.Alive() {
+				p.Node.After(p.latency(Syscall, key), func() { close(woken) })
+			}
+		})
+		if err := p.wait(ctx, woken, key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// park blocks until an event that is d ahead.
+func (p *Process) park(ctx context.Context, d time.Duration, key uint64, disk *Disk) error {
+	if !p.Alive() {
+		return ErrKilled
+	}
+	return p.wait(ctx, p.wakeAfter(d, key, disk), key)
+}
+
+func (p *Process) wakeAfter(d time.Duration, key uint64, disk *Disk) <-chan struct{} {
+	woken := make(chan struct{})
+	p.Node.World.set(d, &Timer{order: key, node: p.Node, boot: p.Node.boots, disk: disk, run: func() { close(woken) }})
+	return woken
+}
+
+// wait blocks until woken is closed. When ctx ends it returns in an event, too: many goroutines may share that deadline, and would
+// else go on in any order.
+func (p *Process) wait(ctx context.Context, woken <-chan struct{}, key uint64) error {
+	select {
+	case <-woken:
+		return nil
+	case <-p.gone:
+		return ErrKilled
+	case <-ctx.Done():
+	}
+	if !p.Alive() {
+		return ErrKilled
+	}
+	select {
+	case <-p.wakeAfter(p.latency(Syscall, key), key, nil):
+		return ctx.Err()
+	case <-p.gone:
+		return ErrKilled
+	}
+}
+
+// key identifies a call without regard to the order in which goroutines arrive. It is never 0.
+func (p *Process) key(name, detail string) uint64 {
+	w := p.Node.World
+	return hash(w.Seed^uint64(w.Elapsed())*0x9e3779b97f4a7c15, p.Node.Name, p.Name, name, detail) | 1<<63 //nolint:gosec // not negative
+}
+
+// record adds a call to the digest, and returns its key.
+func (p *Process) record(name, detail string) uint64 {
+	w, key := p.Node.World, p.key(name, detail)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.digest += key
+	return key
+}
+
+func (p *Process) announce(name, detail string) (delay time.Duration) {
+	w := p.Node.World
+	if w.Calls {
+		p.Node.Notef("    %s[%d] %s %s", p.Name, p.PID, name, detail)
+	}
+	if w.OnCall == nil {
+		return 0
+	}
+	return w.OnCall(Call{p, name, detail})
+}
+
+func (p *Process) latency(kind Kind, key uint64) time.Duration {
+	l := latencies[kind]
+	return (l.low + time.Duration(key%uint64(l.high-l.low))) * time.Duration(p.Node.Slowdown) //nolint:gosec // small and positive
+}
+
+func (n *Node) diskOf(kind Kind) *Disk {
+	switch kind {
+	case DataIO, DataExec:
+		return n.DataDisk
+	case SystemIO:
+		return n.SystemDisk
+	default:
+		return nil
+	}
+}

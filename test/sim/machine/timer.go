@@ -1,0 +1,84 @@
+package machine
+
+import (
+	"container/heap"
+	"time"
+)
+
+// Timer is an event that has not happened yet.
+type Timer struct {
+	at      time.Duration
+	order   uint64 // among the timers of one instant
+	run     func()
+	stopped bool
+
+	node *Node // if set, the timer waits while that is frozen, and is lost with its power
+	boot int
+	disk *Disk // if set, the timer waits while that hangs
+}
+
+// Stop keeps the timer from running. It may be called on nil, and after the timer has run.
+func (t *Timer) Stop() {
+	if t != nil {
+		t.stopped = true
+	}
+}
+
+// Pending reports whether the timer is still to run. It may be called on nil.
+func (t *Timer) Pending() bool { return t != nil && !t.stopped && !t.lost() }
+
+func (t *Timer) lost() bool { return t.node != nil && (!t.node.on || t.node.boots != t.boot) }
+
+func (t *Timer) fire() {
+	switch {
+	case t.lost():
+	case t.node != nil && t.node.frozen, t.disk != nil && t.disk.hung:
+		t.node.held = append(t.node.held, t)
+	default:
+		t.stopped = true
+		t.run()
+	}
+}
+
+// set puts a timer into the queue. One that has no order yet comes after those that were set before.
+func (w *World) set(d time.Duration, t *Timer) *Timer {
+	now := w.Elapsed()
+	t.at = now + max(d, 0)
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if t.order == 0 {
+		w.ordinal++
+		t.order = w.ordinal
+	}
+	heap.Push(&w.queue, t)
+	if t.at < w.alarmAt {
+		w.alarmAt = t.at
+		w.alarm.Reset(t.at - now)
+	}
+	return t
+}
+
+// queue is a heap of timers, the earliest first.
+type queue []*Timer
+
+func (q queue) Len() int      { return len(q) }
+func (q queue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
+
+func (q queue) Less(i, j int) bool {
+	if q[i].at != q[j].at {
+		return q[i].at < q[j].at
+	}
+	return q[i].order < q[j].order
+}
+
+func (q *queue) Push(x any) {
+	if t, ok := x.(*Timer); ok {
+		*q = append(*q, t)
+	}
+}
+
+func (q *queue) Pop() any {
+	last := (*q)[len(*q)-1]
+	*q = (*q)[:len(*q)-1]
+	return last
+}

@@ -1,0 +1,152 @@
+// Package machine is what the simulator's models stand on: simulated time, randomness from a seed, nodes, networks and
+// processes. It knows nothing of Pacemaker or PostgreSQL.
+//
+// A World lives in a testing/synctest bubble. It handles one event at a time, and begins the next one only when every goroutine
+// of the bubble is blocked. Models run in events alone: in the function of a timer or a watcher, or in a process between the return
+// of Process.Call and the return to the agent. So they need no locks, and a seed replays exactly.
+package machine
+
+import (
+	"container/heap"
+	"fmt"
+	"sync"
+	"testing/synctest"
+	"time"
+)
+
+// World is a set of nodes, their networks, and the queue of all that will happen.
+type World struct {
+	Seed  uint64
+	Nodes []*Node
+	// Corosync carries Pacemaker's messages, Data the connections to PostgreSQL. A partition cuts both.
+	Corosync, Data *Network
+	Timeline
+	// OnCall, if set, runs before a call takes effect. It may inject any fault, and returns by how much the call is delayed.
+	OnCall func(Call) time.Duration
+
+	began    time.Time
+	watchers []func(Change)
+	lastPID  int
+	instant  sync.Mutex // held during Process.Instant
+
+	mu      sync.Mutex // guards what follows, which the goroutines of a process reach at the same time
+	queue   queue
+	ordinal uint64
+	alarm   *time.Timer   // wakes Run
+	alarmAt time.Duration // negative unless Run sleeps
+	digest  uint64
+}
+
+// New makes a world of nodes n1, n2 and so on, all without power. It must be called in a synctest bubble.
+func New(seed uint64, nodes int) *World {
+	w := &World{Seed: seed, began: time.Now(), alarm: time.NewTimer(time.Hour), alarmAt: -1, lastPID: 1000}
+	w.Timeline.world = w
+	for i := range nodes {
+		n := &Node{World: w, Name: fmt.Sprintf("n%d", i+1), Index: i, Slowdown: 1}
+		n.DataDisk, n.SystemDisk = &Disk{node: n}, &Disk{node: n}
+		w.Nodes = append(w.Nodes, n)
+	}
+	w.Corosync, w.Data = newNetwork(w, "corosync"), newNetwork(w, "data")
+	return w
+}
+
+// Node returns the node of that name, or nil.
+func (w *World) Node(name string) *Node {
+	for _, n := range w.Nodes {
+		if n.Name == name {
+			return n
+		}
+	}
+	return nil
+}
+
+// Elapsed returns the simulated time since the world was made.
+func (w *World) Elapsed() time.Duration { return time.Since(w.began) }
+
+// Digest returns a hash of all calls that processes have made, with their arguments and times.
+func (w *World) Digest() uint64 { return w.digest }
+
+// After runs f when d has passed, whatever becomes of any node. Timers of one instant run in the order in which they were set.
+func (w *World) After(d time.Duration, f func()) *Timer { return w.set(d, &Timer{run: f}) }
+
+// Run handles events for the duration d.
+func (w *World) Run(d time.Duration) { w.RunUntil(d, func() bool { return false }) }
+
+// RunUntil handles events until done, which is asked after each, returns true, but no longer than limit. It returns done's answer.
+func (w *World) RunUntil(limit time.Duration, done func() bool) bool {
+	end := w.Elapsed() + limit
+	for {
+		synctest.Wait()
+		if done() {
+			return true
+		}
+		now := w.Elapsed()
+		switch t := w.next(now, end); {
+		case t != nil:
+			t.fire()
+		case now >= end:
+			return false
+		default:
+			<-w.alarm.C
+		}
+	}
+}
+
+// next removes the first timer that is due from the queue. If there is none, it sets the alarm and returns nil.
+func (w *World) next(now, end time.Duration) *Timer {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for len(w.queue) > 0 && w.queue[0].stopped {
+		heap.Pop(&w.queue)
+	}
+	w.alarmAt = end
+	if len(w.queue) > 0 {
+		if t := w.queue[0]; t.at <= now {
+			w.alarmAt = -1
+			heap.Pop(&w.queue)
+			return t
+		}
+		w.alarmAt = min(end, w.queue[0].at)
+	}
+	w.alarm.Reset(w.alarmAt - now)
+	return nil
+}
+
+// Close kills all processes and waits for their goroutines, as a bubble cannot end before. Watchers learn nothing of it.
+func (w *World) Close() {
+	for _, n := range w.Nodes {
+		for _, p := range n.processes {
+			p.die()
+		}
+	}
+	time.Sleep(48 * time.Hour) // longer than any time limit of the agent
+}
+
+// ChangeKind says what has happened to a node or a network.
+type ChangeKind int
+
+// The kinds of change.
+const (
+	Booted ChangeKind = iota
+	PoweredOff
+	Frozen
+	Thawed
+	ClockJumped
+	DiskChanged  // one of the node's disks has begun or ceased to hang
+	LinksChanged // in either network; there is no Node
+)
+
+// Change is what a watcher is told.
+type Change struct {
+	Kind ChangeKind
+	Node *Node
+}
+
+// Watch has f called after each change, within the event that makes it.
+func (w *World) Watch(f func(Change)) { w.watchers = append(w.watchers, f) }
+
+func (w *World) changed(kind ChangeKind, n *Node) {
+	for _, f := range w.watchers {
+		f(Change{kind, n})
+	}
+}
