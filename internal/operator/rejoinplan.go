@@ -23,23 +23,13 @@ type rejoinPlan struct {
 
 // planRejoin makes a plan of what was found.
 func planRejoin(f survey.RejoinFacts, o choices) rejoinPlan {
-	found, rejoin := diagnosis.OfRejoin(f, diagnosis.Wishes{Discard: o.discard, Clone: o.clone, Backup: o.fromBackup})
+	a := Assess(f, diagnosis.Wishes{Discard: o.discard, Clone: o.clone, Backup: o.fromBackup})
 	if o.onlyRewind {
-		rejoin.NoClone = cmp.Or(rejoin.NoClone, metadata.Repair+"="+metadata.RepairRewind+" allows none")
+		a.NoClone = cmp.Or(a.NoClone, metadata.Repair+"="+metadata.RepairRewind+" allows none")
 	}
-	p := rejoinPlan{Node: f.Node, Primary: f.Source, Checks: diagnosis.Findings{}, Rejoin: rejoin, Steps: []string{}}
-	for _, one := range found.Found {
-		switch {
-		case one.StopsRejoin(p.Node) && one.Level != diagnosis.LevelOK:
-			one.Level, p.Refused = diagnosis.LevelError, true
-		case !one.StopsRejoin(p.Node) && !one.TellsRejoin():
-			continue
-		}
-		p.Checks = append(p.Checks, one.Finding)
-	}
-	p.Checks = p.Checks.InOrder([]string{"pacemaker", "quorum", "maintenance", "promotable", "node", "transition", "managed"})
+	p := rejoinPlan{Node: f.Node, Primary: f.Source, Checks: a.Checks, Refused: a.Refused, Rejoin: a.Rejoin, Steps: []string{}}
 	if !p.Refused && !p.Nothing {
-		p.Steps = rejoinSteps{f, rejoin}.all()
+		p.Steps = rejoinSteps{f, a.Rejoin}.all()
 	}
 	return p
 }

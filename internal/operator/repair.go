@@ -22,7 +22,7 @@ import (
 )
 
 // Where the parameter repair allows it, the agent leaves a process that repairs a diverged or lost standby. It does what
-// `pgsqlms rejoin --yes --checkpoint` does, within the bounds of judgeRepair, and waits while somebody or something is in
+// `pgsqlms rejoin --yes --checkpoint` does, within the bounds of repair.Judge, and waits while somebody or something is in
 // the way. What it does is in the log, the journal, the CIB and the node's status, and the hooks of the alerts are told.
 
 const (
@@ -100,22 +100,22 @@ type repairer struct {
 func (r *repairer) run(ctx context.Context) ExitCode {
 	for pause := firstRepairPause; ; pause = min(2*pause, longestRepairPause) {
 		found, now := r.look(ctx)
-		if now.do {
+		if now.Repair {
 			now = r.repair(ctx, found)
 		} else if r.expire(ctx, found) {
-			now.over = false // what stood in the way may have been the constraint
+			now.Final = false // what stood in the way may have been the constraint
 		}
 		waited := r.c.now().Sub(r.began)
 		switch {
 		case ctx.Err() != nil:
 			return ExitUnknown
-		case now.over && now.why == "":
+		case now.Final && now.Reason == "":
 			return ExitWell
-		case now.over, waited > repairPatience:
-			r.giveUp(ctx, found, now.why)
+		case now.Final, waited > repairPatience:
+			r.giveUp(ctx, found, now.Reason)
 			return ExitWrong
 		case waited > repairDelayShown:
-			r.show(ctx, found, "; not repaired yet: "+now.why)
+			r.show(ctx, found, "; not repaired yet: "+now.Reason)
 		}
 		select {
 		case <-ctx.Done():
@@ -128,7 +128,7 @@ func (r *repairer) run(ctx context.Context) ExitCode {
 // expire removes the constraint of a repair that was interrupted and cannot be resumed now, as each repair does at its end. The agent
 // starts no data that are half-made or diverged. It says whether the constraint is gone.
 func (r *repairer) expire(ctx context.Context, found foundToRepair) bool {
-	if !leftByRepair(found) || found.FromDisk || !found.CIB.Quorum || found.Instance.Instance == nil { // of the quorum see noteInCIB
+	if !OwnsConstraint(found.Facts) || found.FromDisk || !found.CIB.Quorum || found.Instance.Instance == nil { // of the quorum see noteInCIB
 		return false
 	}
 	work, err := found.Instance.LockRejoin()
@@ -149,41 +149,39 @@ func (r *repairer) expire(ctx context.Context, found foundToRepair) bool {
 
 // foundToRepair is what a look has found, and the plan that a rejoin would have.
 type foundToRepair struct {
-	survey.RejoinFacts
-	plan    rejoinPlan
-	wishes  choices
-	journal []past.Entry
-	waited  time.Duration // since the process began
+	Facts
+	plan   rejoinPlan
+	wishes choices
 }
 
 // look plans a rejoin, and judges whether it may be done without a person.
-func (r *repairer) look(ctx context.Context) (found foundToRepair, now repairVerdict) {
+func (r *repairer) look(ctx context.Context) (found foundToRepair, now Verdict) {
 	idle := &idleWait{cluster: r.s.Cluster, say: r.c.say}
 	var err error
 	found.wishes = choices{checkpoint: true}
 	found.RejoinFacts, found.plan, err = planForRejoin(ctx, r.s, found.wishes, r.c.now, idle)
 	if err != nil {
-		return found, repairVerdict{why: console.FirstLine(err)}
+		return found, Verdict{Reason: console.FirstLine(err)}
 	}
 	allowed := survey.Parameters(found.Resource).Repair
 	if allowed == metadata.RepairRewind {
 		found.wishes.onlyRewind = true
 		found.plan = planRejoin(found.RejoinFacts, found.wishes)
 	}
-	if found.journal, err = past.Read(r.journal, r.recent); err != nil {
-		return found, repairVerdict{why: "the journal, which tells how often it was tried, cannot be read: " + console.FirstLine(err)}
+	if found.Journal, err = past.Read(r.journal, r.recent); err != nil {
+		return found, Verdict{Reason: "the journal, which tells how often it was tried, cannot be read: " + console.FirstLine(err)}
 	}
-	found.waited = r.c.now().Sub(r.began)
-	return found, judgeRepair(allowed, found, r.c.now())
+	found.Elapsed = r.c.now().Sub(r.began)
+	return found, Judge(allowed, found.Facts, r.c.now())
 }
 
 // repair makes new data as a rejoin does, and says what comes next.
-func (r *repairer) repair(ctx context.Context, found foundToRepair) repairVerdict {
+func (r *repairer) repair(ctx context.Context, found foundToRepair) Verdict {
 	entry := past.Entry{
 		Time: r.c.now(), Node: found.Node, Action: past.RepairAction, Repair: &past.Repair{Way: string(found.plan.Way)}, Diverged: found.divergence(),
 	}
 	if err := past.Append(r.journal, entry); err != nil { // without it nobody would know how often it was tried
-		return repairVerdict{why: "the journal cannot be written: " + console.FirstLine(err)}
+		return Verdict{Reason: "the journal cannot be written: " + console.FirstLine(err)}
 	}
 	r.set(ctx, found, election.StatusRepair.Text(fmt.Sprintf(" since %s (%s)", console.Time(entry.Time), found.plan.Way)))
 	v := rejoinView{rejoinPlan: found.plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name}
@@ -209,12 +207,12 @@ func (r *repairer) repair(ctx context.Context, found foundToRepair) repairVerdic
 		}
 	}
 	if w.v.Outcome != outcomeDone {
-		return repairVerdict{why: cmp.Or(w.v.Reason, string(w.v.Outcome))}
+		return Verdict{Reason: cmp.Or(w.v.Reason, string(w.v.Outcome))}
 	}
 	r.log.Warnf("this node's standby was repaired without a person (%s): %s", entry.Repair.Way, repairText(entry))
 	r.tell(ctx, found, repairEvent{kind: eventRepaired, entry: entry})
 	r.removeOld(found, entry)
-	return repairVerdict{over: true}
+	return Verdict{Final: true}
 }
 
 // noteInCIB tells all nodes of this node's last repairs. It adds to what the CIB has, since the journal may be that of a
@@ -229,7 +227,7 @@ func (r *repairer) noteInCIB(ctx context.Context, found foundToRepair, last past
 	if !cib.Quorum { // a write makes this copy of the CIB look newer, and it could replace the one with the later record
 		return errors.New("this node has no quorum")
 	}
-	known := past.KnownRepairs(cib, found.Resource.Name, append(found.journal, last))
+	known := past.KnownRepairs(cib, found.Resource.Name, append(found.Journal, last))
 	return r.s.Cluster.SetRepairs(ctx, found.Resource.Name, found.Node, past.RepairNotes(known, found.Node))
 }
 
@@ -280,7 +278,7 @@ func (r *repairer) removeOld(found foundToRepair, last past.Entry) {
 		return
 	}
 	there, err := found.Instance.Instance.OldData()
-	for _, path := range superfluous(there, append(found.journal, last), p.RepairKeep) {
+	for _, path := range Superfluous(there, append(found.Journal, last), p.RepairKeep) {
 		r.log.Infof("repair: removes %s, which an earlier repair has kept", path)
 		if err = found.Instance.Instance.RemoveOldData(path); err != nil {
 			break

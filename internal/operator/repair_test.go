@@ -44,7 +44,7 @@ func TestRepairIsBounded(t *testing.T) {
 	attempts := func(ages ...time.Duration) func(*foundToRepair) {
 		return func(f *foundToRepair) {
 			for _, age := range ages {
-				f.journal = append(f.journal, attempt(now.Add(-age), ended))
+				f.Journal = append(f.Journal, attempt(now.Add(-age), ended))
 			}
 		}
 	}
@@ -87,12 +87,12 @@ func TestRepairIsBounded(t *testing.T) {
 		"only the constraint of the last allowed one is left": {metadata.RepairCopy, func(f *foundToRepair) {
 			f.Resource.Params[metadata.RepairAttempts], f.Upstream.Divergence = "1", nil
 			f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n1"), Resource: "pgsqld-clone", Node: "n1", Score: -crm.Infinity}}
-			f.journal = []past.Entry{attempt(now, past.Repair{})}
+			f.Journal = []past.Entry{attempt(now, past.Repair{})}
 		}, true, false, ""},
 		"a person's rejoin": {metadata.RepairCopy, func(f *foundToRepair) { f.DataDirState.Unfinished = true }, false, false, "a person's pgsqlms rejoin"},
 		"an interrupted one": {metadata.RepairCopy, func(f *foundToRepair) {
 			f.DataDirState.Unfinished = true
-			f.journal = []past.Entry{attempt(now, past.Repair{})}
+			f.Journal = []past.Entry{attempt(now, past.Repair{})}
 		}, true, false, ""},
 		"data that are gone": {metadata.RepairCopy, func(f *foundToRepair) {
 			f.DataDirState.Exists, f.Upstream.Divergence, f.DataErr, f.DiskErr = false, nil, pg.ErrDamaged, pg.ErrDamaged
@@ -101,9 +101,9 @@ func TestRepairIsBounded(t *testing.T) {
 		"lost, copy": {metadata.RepairCopy, lost, true, false, ""},
 	} {
 		found := toRepair(t, c.allowed, c.change)
-		is := judgeRepair(c.allowed, found, now)
-		require.Equal(t, [2]bool{c.do, c.over}, [2]bool{is.do, is.over}, "%s: %s", name, is.why)
-		require.Contains(t, is.why, c.why, name)
+		is := Judge(c.allowed, found.Facts, now)
+		require.Equal(t, [2]bool{c.do, c.over}, [2]bool{is.Repair, is.Final}, "%s: %s", name, is.Reason)
+		require.Contains(t, is.Reason, c.why, name)
 	}
 }
 
@@ -120,12 +120,12 @@ func repairing(t *testing.T) (w *rejoining, r *repairer, found foundToRepair) {
 		c: w.r.c, s: survey.NewSurveyor(w.r.c.Environ, "pgsqld"), log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
 		journal: journal, recent: journal + ".recent", rejoin: func(foundToRepair, rejoinView) *rejoiner { return w.r },
 	}
-	return w, r, foundToRepair{RejoinFacts: w.r.found, plan: w.r.v.rejoinPlan}
+	return w, r, foundToRepair{Facts: Facts{RejoinFacts: w.r.found}, plan: w.r.v.rejoinPlan}
 }
 
 func TestRepairMakesNewData(t *testing.T) {
 	w, r, found := repairing(t)
-	require.Equal(t, repairVerdict{over: true}, r.repair(t.Context(), found), w.out.String())
+	require.Equal(t, Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
 	w.released()
 	require.Contains(t, w.calls(), "under repair since ")
 	journal, err := past.Read(r.journal, r.recent)
@@ -162,7 +162,7 @@ func TestConstraintOfAnInterruptedRepairExpires(t *testing.T) {
 		found.CIB, err = r.s.Cluster.CIB(t.Context())
 		require.NoError(t, err)
 		if c.last != nil {
-			found.journal = []past.Entry{attempt(time.Now(), *c.last)}
+			found.Journal = []past.Entry{attempt(time.Now(), *c.last)}
 		}
 		if c.change != nil {
 			c.change(w, &found)
@@ -184,7 +184,7 @@ func TestRepairIsNotedInTheCIB(t *testing.T) {
 	}
 	w.write("cib", with("node=n1 time=2020-01-01T12:00:00Z way=rewind ended=true reason=no+room"))
 	w.tool("crm_attribute", `printf %s "$8" > "$d/noted"`)
-	require.Equal(t, repairVerdict{over: true}, r.repair(t.Context(), found), w.out.String())
+	require.Equal(t, Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
 	require.Contains(t, w.calls(), "crm_attribute -t crm_config -s pgsqlms-lineage -n "+name+" -v ")
 	require.Equal(t, 1, strings.Count(w.calls(), "crm_attribute "), "the record is not written")
 
@@ -209,7 +209,7 @@ func TestRepairIsNotedInTheCIB(t *testing.T) {
 func TestRepairSucceedsWithoutItsNote(t *testing.T) {
 	w, r, found := repairing(t)
 	w.tool("crm_attribute", "echo refused >&2; exit 1")
-	require.Equal(t, repairVerdict{over: true}, r.repair(t.Context(), found), w.out.String())
+	require.Equal(t, Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
 	require.Regexp(t, "does not show this repair: .*refused", w.out.String())
 }
 
@@ -227,8 +227,8 @@ func TestRepairCountsItsAttempts(t *testing.T) {
 		w, r, found := repairing(t)
 		change(w)
 		now := r.repair(t.Context(), found)
-		require.False(t, now.over)
-		require.NotEmpty(t, now.why)
+		require.False(t, now.Final)
+		require.NotEmpty(t, now.Reason)
 		w.asBefore()
 		journal, err := past.Read(r.journal, r.recent)
 		require.NoError(t, err)
@@ -257,11 +257,11 @@ func TestRepairKeepsOldData(t *testing.T) {
 		journal = append(journal, attempt(time.Time{}, past.Repair{Ended: true, Kept: path}))
 	}
 	there := []string{"/d.1", "/d.2", "/d.3", "/d.4", "/d.5"}
-	require.Equal(t, []string{"/d.1", "/d.2"}, superfluous(there, journal, 2), "/d.3 is a person's")
-	require.Empty(t, superfluous(there[2:], journal, 2))
+	require.Equal(t, []string{"/d.1", "/d.2"}, Superfluous(there, journal, 2), "/d.3 is a person's")
+	require.Empty(t, Superfluous(there[2:], journal, 2))
 	journal[0].Diverged = &past.Divergence{Bytes: 1}
-	require.Equal(t, []string{"/d.2", "/d.4"}, superfluous(there, journal, 2), "what is in /d.1 is nowhere else")
-	require.Empty(t, superfluous(there, nil, 2), "without a journal nobody knows whose they are")
+	require.Equal(t, []string{"/d.2", "/d.4"}, Superfluous(there, journal, 2), "what is in /d.1 is nowhere else")
+	require.Empty(t, Superfluous(there, nil, 2), "without a journal nobody knows whose they are")
 }
 
 func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
@@ -271,9 +271,9 @@ func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
 		for _, day := range []string{"01", "02", "03"} {
 			kept := w.data + ".before-rejoin-202001" + day + "T120000Z"
 			require.NoError(t, os.Mkdir(kept, 0o700))
-			found.journal = append(found.journal, attempt(time.Time{}, past.Repair{Ended: true, Kept: kept}))
+			found.Journal = append(found.Journal, attempt(time.Time{}, past.Repair{Ended: true, Kept: kept}))
 		}
-		require.Equal(t, repairVerdict{over: true}, r.repair(t.Context(), found), w.out.String())
+		require.Equal(t, Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
 		there, err := found.Instance.Instance.OldData()
 		require.NoError(t, err)
 		require.Len(t, there, left, "repair_keep=%s", keep)

@@ -14,77 +14,89 @@ import (
 	"pgsqlms/metadata"
 )
 
-// repairsWithin is the time in which the parameter repair_attempts counts them. Its description names it.
-const repairsWithin = 24 * time.Hour
+// attemptWindow is the period in which the parameter repair_attempts counts repairs. The parameter's description names it.
+const attemptWindow = 24 * time.Hour
 
-// unseenWait is how long a repair waits for nodes that may yet be found diverged, as after a loss of power: the time for a
-// server to boot. It ends, because commits may hang until this node streams again.
-const unseenWait = 5 * time.Minute
+// UnseenWait is how long a repair waits for nodes that may yet be found diverged, as after a power loss: the time for a
+// server to boot. It is bounded because commits may hang until this node streams again.
+const UnseenWait = 5 * time.Minute
 
-// repairVerdict is what a look at a node comes to.
-type repairVerdict struct {
-	do   bool   // the data are repaired now
-	over bool   // this process has nothing more to do
-	why  string // why not yet; or, at the end, why not at all
+// Facts are the input of Judge.
+type Facts struct {
+	survey.RejoinFacts
+	Journal []past.Entry  // this node's journal, which lists the earlier repairs
+	Elapsed time.Duration // since the repair process started
 }
 
-// judgeRepair says whether a node's data may be repaired without a person now.
-func judgeRepair(allowed string, f foundToRepair, now time.Time) repairVerdict {
-	interrupted, commits := interruptedRepair(f.journal), judgeCommits(f)
-	tried, most := past.RepairsSince(f.journal, now.Add(-repairsWithin)), survey.Parameters(f.Resource).RepairAttempts
+// Verdict is the result of Judge. If neither Repair nor Final is set, the caller waits and asks again.
+type Verdict struct {
+	Repair bool   // repair the data now
+	Final  bool   // the repair process has nothing more to do
+	Reason string // why not yet; with Final, why not at all, or empty if no repair is needed
+}
+
+// Judge decides whether a node's data may be repaired automatically now. mode is the value of the parameter repair.
+func Judge(mode string, f Facts, now time.Time) Verdict {
+	plan := Assess(f.RejoinFacts, diagnosis.Wishes{})
+	interrupted, commits := wasInterrupted(f.Journal), judgeCommits(f, plan)
+	tried, most := past.RepairsSince(f.Journal, now.Add(-attemptWindow)), survey.Parameters(f.Resource).RepairAttempts
 	switch {
-	case allowed == metadata.RepairOff, f.plan.Nothing, f.Source != "" && f.Source == f.Node:
-		return repairVerdict{over: true}
+	case mode == metadata.RepairOff, plan.Nothing, f.Source != "" && f.Source == f.Node:
+		return Verdict{Final: true}
 	case f.DataDirState.Unfinished && !interrupted:
-		return repairVerdict{why: "a person's pgsqlms rejoin works here, or was interrupted"}
-	case f.plan.Refused:
-		return repairVerdict{why: refusal(f.plan)}
-	case f.plan.OnlyRelease && !interrupted:
-		return repairVerdict{why: "the constraint of a person's pgsqlms rejoin is there"}
-	case !isJustified(f.plan, interrupted):
-		return repairVerdict{over: true, why: f.plan.Ailment}
-	case commits.why != "":
+		return Verdict{Reason: "a person's pgsqlms rejoin works here, or was interrupted"}
+	case plan.Refused:
+		return Verdict{Reason: refusal(plan)}
+	case plan.OnlyRelease && !interrupted:
+		return Verdict{Reason: "the constraint of a person's pgsqlms rejoin is there"}
+	case !isJustified(plan, interrupted):
+		return Verdict{Final: true, Reason: plan.Ailment}
+	case commits.Reason != "":
 		return commits
-	case allowed == metadata.RepairRewind && f.plan.Way == diagnosis.ByClone:
-		return repairVerdict{over: true, why: "pg_rewind cannot help (" + f.plan.WhyClone + "), and repair=rewind allows nothing else"}
-	case tried >= most && f.plan.Way != diagnosis.BySweep:
-		return repairVerdict{over: true, why: fmt.Sprintf("%s=%d allows no further repair within 24 h%s", metadata.RepairAttempts, most, lastFailure(f.journal))}
+	case mode == metadata.RepairRewind && plan.Way == diagnosis.ByClone:
+		return Verdict{Final: true, Reason: "pg_rewind cannot help (" + plan.WhyClone + "), and repair=rewind allows nothing else"}
+	case tried >= most && plan.Way != diagnosis.BySweep:
+		return Verdict{Final: true, Reason: fmt.Sprintf("%s=%d allows no further repair within 24 h%s",
+			metadata.RepairAttempts, most, lastFailure(f.Journal))}
 	}
 	if other := rejoinElsewhere(&f.Survey); other != "" {
-		return repairVerdict{why: "a rejoin of " + other + " is under way, or was interrupted"}
+		return Verdict{Reason: "a rejoin of " + other + " is under way, or was interrupted"}
 	}
-	return repairVerdict{do: true}
+	return Verdict{Repair: true}
 }
 
-// isJustified says that the data are proved to be diverged or lost, or that only the remains of an interrupted repair are removed.
-func isJustified(p rejoinPlan, interrupted bool) bool {
+// isJustified reports whether the data are proved to be diverged or lost, or only the remains of an interrupted repair
+// would be removed.
+func isJustified(p Assessment, interrupted bool) bool {
 	return p.Proved || interrupted && p.Way == diagnosis.BySweep
 }
 
-// judgeCommits keeps a repair from data that may hold acknowledged commits: for good where that is found, and for now
-// where it cannot be told yet. It is zero where it has no objection.
-func judgeCommits(f foundToRepair) repairVerdict {
+// judgeCommits refuses to repair data that may hold acknowledged commits: finally if a risk is found, and for now if
+// that is not known yet. It returns the zero Verdict if it has no objection.
+func judgeCommits(f Facts, plan Assessment) Verdict {
 	switch {
-	case f.plan.Risk != "" && f.Alone == past.AloneUnknown:
-		return repairVerdict{why: diagnosis.RiskText(f.plan.Risk)}
-	case f.plan.Risk != "":
-		return repairVerdict{over: true, why: diagnosis.RiskText(f.plan.Risk)}
+	case plan.Risk != "" && f.Alone == past.AloneUnknown:
+		return Verdict{Reason: diagnosis.RiskText(plan.Risk)}
+	case plan.Risk != "":
+		return Verdict{Final: true, Reason: diagnosis.RiskText(plan.Risk)}
 	case f.DivergedErr != nil:
-		return repairVerdict{why: "it is not known which other nodes have diverged: " + console.FirstLine(f.DivergedErr)}
-	case len(f.plan.Unseen) > 0 && f.waited < unseenWait:
-		return repairVerdict{why: fmt.Sprintf("no standby streams on %s: if the data there have diverged, too, this node may hold acknowledged commits", strings.Join(f.plan.Unseen, ", "))}
+		return Verdict{Reason: "it is not known which other nodes have diverged: " + console.FirstLine(f.DivergedErr)}
+	case len(plan.Unseen) > 0 && f.Elapsed < UnseenWait:
+		return Verdict{Reason: fmt.Sprintf(
+			"no standby streams on %s: if the data there have diverged, too, this node may hold acknowledged commits",
+			strings.Join(plan.Unseen, ", "))}
 	}
-	return repairVerdict{}
+	return Verdict{}
 }
 
-// interruptedRepair says whether the last repair has not come to its end, as after a loss of power.
-func interruptedRepair(journal []past.Entry) bool {
+// wasInterrupted reports whether the last repair did not end, as after a power loss.
+func wasInterrupted(journal []past.Entry) bool {
 	all := past.Repairs(journal)
 	return len(all) > 0 && !all[len(all)-1].Repair.Ended
 }
 
-// refusal is the first reason for which a rejoin refuses.
-func refusal(p rejoinPlan) string {
+// refusal returns the first reason for which a rejoin is refused.
+func refusal(p Assessment) string {
 	n := slices.IndexFunc(p.Checks, func(f diagnosis.Finding) bool { return f.Level == diagnosis.LevelError })
 	if n < 0 {
 		return "pgsqlms rejoin refuses"
@@ -92,7 +104,7 @@ func refusal(p rejoinPlan) string {
 	return p.Checks[n].Sentence() + ", expected " + p.Checks[n].Expected
 }
 
-// lastFailure is how the last attempt has ended; empty if it was none.
+// lastFailure describes why the last attempt failed; empty if there was none, or it did not fail.
 func lastFailure(journal []past.Entry) string {
 	all := past.Repairs(journal)
 	if len(all) == 0 || all[len(all)-1].Text == "" {
@@ -101,15 +113,15 @@ func lastFailure(journal []past.Entry) string {
 	return "; the last time: " + all[len(all)-1].Text
 }
 
-// leftByRepair says whether the constraint that bans this node is that of a repair: the last one has not brought the standby back.
-// Release 54b205e noted a repair as ended although it could not remove the constraint.
-func leftByRepair(f foundToRepair) bool {
-	all := past.Repairs(f.journal)
+// OwnsConstraint reports whether the constraint that bans this node was left by an automatic repair, that is, the last
+// one did not bring the standby back. Release 54b205e recorded a repair as ended although it could not remove the constraint.
+func OwnsConstraint(f Facts) bool {
+	all := past.Repairs(f.Journal)
 	return len(all) > 0 && !all[len(all)-1].Repair.Streams && f.CIB.HasRejoin(f.Resource.Clone, f.Node)
 }
 
-// rejoinElsewhere is a node other than this one whose data are made anew; empty for none. On a node that has left the cluster
-// nothing goes on, and it may never come back to remove its constraint.
+// rejoinElsewhere returns another node whose data are being rebuilt; empty for none. A node that has left the cluster does
+// not count: nothing runs there, and it may never come back to remove its constraint.
 func rejoinElsewhere(f *survey.Survey) string {
 	for _, l := range f.CIB.Locations {
 		if node, _ := f.State.Node(l.Node); crm.IsRejoin(l.ID) && l.Node != f.Node && node.Online {
@@ -119,13 +131,13 @@ func rejoinElsewhere(f *survey.Survey) string {
 	return ""
 }
 
-// superfluous are those of the old data that repairs have kept, but for the last ones. Among the earlier ones those go first that
-// had not diverged: what is in them the primary has, too. What pgsqlms rejoin has kept for a person is none of them, nor
-// anything that the journal does not name.
-func superfluous(there []string, journal []past.Entry, keep int) (paths []string) {
+// Superfluous returns those of the existing old data directories that exceed keep. The latest always stays. Of the others,
+// those that had not diverged go first, because the primary has all that is in them. Directories that pgsqlms rejoin kept
+// for a person, and any that the journal does not name, are never returned.
+func Superfluous(existing []string, journal []past.Entry, keep int) (paths []string) {
 	var ours []past.Entry
 	for _, e := range past.Repairs(journal) {
-		if slices.Contains(there, e.Repair.Kept) {
+		if slices.Contains(existing, e.Repair.Kept) {
 			ours = append(ours, e)
 		}
 	}
