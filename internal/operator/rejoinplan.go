@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/repair"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -23,7 +24,7 @@ type rejoinPlan struct {
 
 // planRejoin makes a plan of what was found.
 func planRejoin(f survey.RejoinFacts, o choices) rejoinPlan {
-	a := Assess(f, diagnosis.Wishes{Discard: o.discard, Clone: o.clone, Backup: o.fromBackup})
+	a := repair.Assess(f, diagnosis.Wishes{Discard: o.discard, Clone: o.clone, Backup: o.fromBackup})
 	if o.onlyRewind {
 		a.NoClone = cmp.Or(a.NoClone, metadata.Repair+"="+metadata.RepairRewind+" allows none")
 	}

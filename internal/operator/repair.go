@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/operator/repair"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -128,7 +129,7 @@ func (r *repairer) run(ctx context.Context) ExitCode {
 // expire removes the constraint of a repair that was interrupted and cannot be resumed now, as each repair does at its end. The agent
 // starts no data that are half-made or diverged. It says whether the constraint is gone.
 func (r *repairer) expire(ctx context.Context, found foundToRepair) bool {
-	if !OwnsConstraint(found.Facts) || found.FromDisk || !found.CIB.Quorum || found.Instance.Instance == nil { // of the quorum see noteInCIB
+	if !repair.OwnsConstraint(found.Facts) || found.FromDisk || !found.CIB.Quorum || found.Instance.Instance == nil { // of the quorum see noteInCIB
 		return false
 	}
 	work, err := found.Instance.LockRejoin()
@@ -149,19 +150,19 @@ func (r *repairer) expire(ctx context.Context, found foundToRepair) bool {
 
 // foundToRepair is what a look has found, and the plan that a rejoin would have.
 type foundToRepair struct {
-	Facts
+	repair.Facts
 	plan   rejoinPlan
 	wishes choices
 }
 
 // look plans a rejoin, and judges whether it may be done without a person.
-func (r *repairer) look(ctx context.Context) (found foundToRepair, now Verdict) {
+func (r *repairer) look(ctx context.Context) (found foundToRepair, now repair.Verdict) {
 	idle := &idleWait{cluster: r.s.Cluster, say: r.c.say}
 	var err error
 	found.wishes = choices{checkpoint: true}
 	found.RejoinFacts, found.plan, err = planForRejoin(ctx, r.s, found.wishes, r.c.now, idle)
 	if err != nil {
-		return found, Verdict{Reason: console.FirstLine(err)}
+		return found, repair.Verdict{Reason: console.FirstLine(err)}
 	}
 	allowed := survey.Parameters(found.Resource).Repair
 	if allowed == metadata.RepairRewind {
@@ -169,19 +170,19 @@ func (r *repairer) look(ctx context.Context) (found foundToRepair, now Verdict) 
 		found.plan = planRejoin(found.RejoinFacts, found.wishes)
 	}
 	if found.Journal, err = past.Read(r.journal, r.recent); err != nil {
-		return found, Verdict{Reason: "the journal, which tells how often it was tried, cannot be read: " + console.FirstLine(err)}
+		return found, repair.Verdict{Reason: "the journal, which tells how often it was tried, cannot be read: " + console.FirstLine(err)}
 	}
 	found.Elapsed = r.c.now().Sub(r.began)
-	return found, Judge(allowed, found.Facts, r.c.now())
+	return found, repair.Judge(allowed, found.Facts, r.c.now())
 }
 
 // repair makes new data as a rejoin does, and says what comes next.
-func (r *repairer) repair(ctx context.Context, found foundToRepair) Verdict {
+func (r *repairer) repair(ctx context.Context, found foundToRepair) repair.Verdict {
 	entry := past.Entry{
 		Time: r.c.now(), Node: found.Node, Action: past.RepairAction, Repair: &past.Repair{Way: string(found.plan.Way)}, Diverged: found.divergence(),
 	}
 	if err := past.Append(r.journal, entry); err != nil { // without it nobody would know how often it was tried
-		return Verdict{Reason: "the journal cannot be written: " + console.FirstLine(err)}
+		return repair.Verdict{Reason: "the journal cannot be written: " + console.FirstLine(err)}
 	}
 	r.set(ctx, found, election.StatusRepair.Text(fmt.Sprintf(" since %s (%s)", console.Time(entry.Time), found.plan.Way)))
 	v := rejoinView{rejoinPlan: found.plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name}
@@ -207,12 +208,12 @@ func (r *repairer) repair(ctx context.Context, found foundToRepair) Verdict {
 		}
 	}
 	if w.v.Outcome != outcomeDone {
-		return Verdict{Reason: cmp.Or(w.v.Reason, string(w.v.Outcome))}
+		return repair.Verdict{Reason: cmp.Or(w.v.Reason, string(w.v.Outcome))}
 	}
 	r.log.Warnf("this node's standby was repaired without a person (%s): %s", entry.Repair.Way, repairText(entry))
 	r.tell(ctx, found, repairEvent{kind: eventRepaired, entry: entry})
 	r.removeOld(found, entry)
-	return Verdict{Final: true}
+	return repair.Verdict{Final: true}
 }
 
 // noteInCIB tells all nodes of this node's last repairs. It adds to what the CIB has, since the journal may be that of a
@@ -278,7 +279,7 @@ func (r *repairer) removeOld(found foundToRepair, last past.Entry) {
 		return
 	}
 	there, err := found.Instance.Instance.OldData()
-	for _, path := range Superfluous(there, append(found.Journal, last), p.RepairKeep) {
+	for _, path := range repair.Superfluous(there, append(found.Journal, last), p.RepairKeep) {
 		r.log.Infof("repair: removes %s, which an earlier repair has kept", path)
 		if err = found.Instance.Instance.RemoveOldData(path); err != nil {
 			break

@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/operator/repair"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
@@ -101,7 +102,7 @@ func TestRepairIsBounded(t *testing.T) {
 		"lost, copy": {metadata.RepairCopy, lost, true, false, ""},
 	} {
 		found := toRepair(t, c.allowed, c.change)
-		is := Judge(c.allowed, found.Facts, now)
+		is := repair.Judge(c.allowed, found.Facts, now)
 		require.Equal(t, [2]bool{c.do, c.over}, [2]bool{is.Repair, is.Final}, "%s: %s", name, is.Reason)
 		require.Contains(t, is.Reason, c.why, name)
 	}
@@ -120,12 +121,12 @@ func repairing(t *testing.T) (w *rejoining, r *repairer, found foundToRepair) {
 		c: w.r.c, s: survey.NewSurveyor(w.r.c.Environ, "pgsqld"), log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
 		journal: journal, recent: journal + ".recent", rejoin: func(foundToRepair, rejoinView) *rejoiner { return w.r },
 	}
-	return w, r, foundToRepair{Facts: Facts{RejoinFacts: w.r.found}, plan: w.r.v.rejoinPlan}
+	return w, r, foundToRepair{Facts: repair.Facts{RejoinFacts: w.r.found}, plan: w.r.v.rejoinPlan}
 }
 
 func TestRepairMakesNewData(t *testing.T) {
 	w, r, found := repairing(t)
-	require.Equal(t, Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
+	require.Equal(t, repair.Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
 	w.released()
 	require.Contains(t, w.calls(), "under repair since ")
 	journal, err := past.Read(r.journal, r.recent)
@@ -184,7 +185,7 @@ func TestRepairIsNotedInTheCIB(t *testing.T) {
 	}
 	w.write("cib", with("node=n1 time=2020-01-01T12:00:00Z way=rewind ended=true reason=no+room"))
 	w.tool("crm_attribute", `printf %s "$8" > "$d/noted"`)
-	require.Equal(t, Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
+	require.Equal(t, repair.Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
 	require.Contains(t, w.calls(), "crm_attribute -t crm_config -s pgsqlms-lineage -n "+name+" -v ")
 	require.Equal(t, 1, strings.Count(w.calls(), "crm_attribute "), "the record is not written")
 
@@ -209,7 +210,7 @@ func TestRepairIsNotedInTheCIB(t *testing.T) {
 func TestRepairSucceedsWithoutItsNote(t *testing.T) {
 	w, r, found := repairing(t)
 	w.tool("crm_attribute", "echo refused >&2; exit 1")
-	require.Equal(t, Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
+	require.Equal(t, repair.Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
 	require.Regexp(t, "does not show this repair: .*refused", w.out.String())
 }
 
@@ -257,11 +258,11 @@ func TestRepairKeepsOldData(t *testing.T) {
 		journal = append(journal, attempt(time.Time{}, past.Repair{Ended: true, Kept: path}))
 	}
 	there := []string{"/d.1", "/d.2", "/d.3", "/d.4", "/d.5"}
-	require.Equal(t, []string{"/d.1", "/d.2"}, Superfluous(there, journal, 2), "/d.3 is a person's")
-	require.Empty(t, Superfluous(there[2:], journal, 2))
+	require.Equal(t, []string{"/d.1", "/d.2"}, repair.Superfluous(there, journal, 2), "/d.3 is a person's")
+	require.Empty(t, repair.Superfluous(there[2:], journal, 2))
 	journal[0].Diverged = &past.Divergence{Bytes: 1}
-	require.Equal(t, []string{"/d.2", "/d.4"}, Superfluous(there, journal, 2), "what is in /d.1 is nowhere else")
-	require.Empty(t, Superfluous(there, nil, 2), "without a journal nobody knows whose they are")
+	require.Equal(t, []string{"/d.2", "/d.4"}, repair.Superfluous(there, journal, 2), "what is in /d.1 is nowhere else")
+	require.Empty(t, repair.Superfluous(there, nil, 2), "without a journal nobody knows whose they are")
 }
 
 func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
@@ -273,7 +274,7 @@ func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
 			require.NoError(t, os.Mkdir(kept, 0o700))
 			found.Journal = append(found.Journal, attempt(time.Time{}, past.Repair{Ended: true, Kept: kept}))
 		}
-		require.Equal(t, Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
+		require.Equal(t, repair.Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
 		there, err := found.Instance.Instance.OldData()
 		require.NoError(t, err)
 		require.Len(t, there, left, "repair_keep=%s", keep)

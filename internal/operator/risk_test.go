@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/repair"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -86,7 +87,7 @@ func TestCommitsAtRisk(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			found, atRisk := c.found(t), c.risk != ""
-			is := Judge(metadata.RepairCopy, found.Facts, found.Taken)
+			is := repair.Judge(metadata.RepairCopy, found.Facts, found.Taken)
 			assert.Equal(t, [2]bool{!atRisk, atRisk}, [2]bool{is.Repair, is.Final}, is.Reason)
 			assert.Contains(t, is.Reason, c.risk)
 
@@ -117,11 +118,11 @@ func TestRepairWaitsForNodesThatMayHaveDiverged(t *testing.T) {
 	found := fork{record: settledRecord, n1: unacknowledged}.found(t)
 	found.Others = map[string]survey.Answer{"n3": primaryAt(at(3, 0x1742340))}
 	found.plan = planRejoin(found.RejoinFacts, found.wishes)
-	is := Judge(metadata.RepairCopy, found.Facts, found.Taken)
-	require.Equal(t, Verdict{Reason: is.Reason}, is)
+	is := repair.Judge(metadata.RepairCopy, found.Facts, found.Taken)
+	require.Equal(t, repair.Verdict{Reason: is.Reason}, is)
 	require.Contains(t, is.Reason, "no standby streams on n2")
-	found.Elapsed = UnseenWait
-	require.True(t, Judge(metadata.RepairCopy, found.Facts, found.Taken).Repair)
+	found.Elapsed = repair.UnseenWait
+	require.True(t, repair.Judge(metadata.RepairCopy, found.Facts, found.Taken).Repair)
 }
 
 // What cannot be read is not taken for harmless, and is read again.
@@ -131,8 +132,8 @@ func TestRepairWaitsForWhatIsUnknown(t *testing.T) {
 	unasked := fork{record: settledRecord, n1: unacknowledged}.found(t)
 	unasked.DivergedErr = errors.New("no answer")
 	for why, found := range map[string]foundToRepair{"cannot be read": fork{record: settledRecord, n1: unread}.found(t), "no answer": unasked} {
-		is := Judge(metadata.RepairCopy, found.Facts, found.Taken)
-		require.Equal(t, Verdict{Reason: is.Reason}, is)
+		is := repair.Judge(metadata.RepairCopy, found.Facts, found.Taken)
+		require.Equal(t, repair.Verdict{Reason: is.Reason}, is)
 		require.Contains(t, is.Reason, why)
 		require.False(t, slices.ContainsFunc(assess(found.Survey).Problems, func(r remark) bool { return r.ToDo == "pgsqlms rejoin, on n1" }), why)
 	}

@@ -29,8 +29,10 @@ var mayImport = map[string][]string{
 	"internal/operator": {
 		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 		"internal/past", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
+		"internal/operator/repair",
 	},
-	"internal/health": {"internal/survey", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command"},
+	"internal/operator/repair": {"internal/diagnosis", "internal/survey", "internal/past", "internal/crm", "internal/console", "metadata"},
+	"internal/health":          {"internal/survey", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command"},
 	"internal/diagnosis": {
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
 	},
@@ -84,8 +86,9 @@ var onlyIn = map[string][]string{
 
 // never names what a package must do without, for a reason of its own.
 var never = map[string][]string{
-	"internal/election":  {"os", "time", "net"}, // decisions: no input and output, no clock
-	"internal/diagnosis": {"os", "net"},         // a survey is all that it knows
+	"internal/operator/repair": {"os", "net"},         // the simulator calls it
+	"internal/election":        {"os", "time", "net"}, // decisions: no input and output, no clock
+	"internal/diagnosis":       {"os", "net"},         // a survey is all that it knows
 }
 
 // imported is one import as it stands in a file.

@@ -1,4 +1,6 @@
-package operator
+// Package repair decides how a diverged or lost standby would be repaired, and whether that may happen automatically.
+// It does no I/O: package operator collects the facts and does the work.
+package repair
 
 import (
 	"fmt"

@@ -1,4 +1,4 @@
-package operator
+package repair
 
 import (
 	"pgsqlms/internal/diagnosis"
