@@ -38,7 +38,7 @@ type Call struct {
 // the world to itself until it returns or waits. Otherwise the method returns the error, ErrKilled or ctx's, and changes nothing.
 // A method without a context passes p.Context(). Calls that a process makes at the same time must differ in name or detail.
 func (p *Process) Call(ctx context.Context, kind Kind, name, detail string) error {
-	if !p.Alive() {
+	if !p.mayCall() {
 		return ErrKilled
 	}
 	key := p.record(name, detail)
@@ -53,19 +53,29 @@ func (p *Process) Call(ctx context.Context, kind Kind, name, detail string) erro
 
 // Instant runs effect without letting time pass, unless the process is dead. It is for calls that the agent makes while it holds a
 // sync.Mutex or is in a sync.Once: synctest does not take a goroutine that waits for those as blocked, so time would stand still.
-// It runs on a frozen node, too. The effect must not wait.
+// It runs on a frozen node, too, and World.OnCall does not see it. The effect must not wait.
 func (p *Process) Instant(name, detail string, effect func()) error {
-	if !p.Alive() {
+	if !p.mayCall() {
 		return ErrKilled
 	}
 	p.Node.World.instant.Lock()
 	defer p.Node.World.instant.Unlock()
 	p.record(name, detail)
-	if p.announce(name, detail); !p.Alive() {
-		return ErrKilled
-	}
+	p.trace(name, detail)
 	effect()
 	return nil
+}
+
+// KillAtNextCall has the process killed after the call that is under way has taken effect, and before it does anything else.
+func (p *Process) KillAtNextCall() { p.doomed = true }
+
+func (p *Process) mayCall() bool {
+	if p.doomed {
+		p.Node.World.instant.Lock()
+		defer p.Node.World.instant.Unlock()
+		p.Kill()
+	}
+	return p.Alive()
 }
 
 // Sleep lets d pass within a method, after Call.
@@ -138,7 +148,7 @@ func (p *Process) wait(ctx context.Context, woken <-chan struct{}, key uint64) e
 // key identifies a call without regard to the order in which goroutines arrive. It is never 0.
 func (p *Process) key(name, detail string) uint64 {
 	w := p.Node.World
-	return hash(w.Seed^uint64(w.Elapsed())*0x9e3779b97f4a7c15, p.Node.Name, p.Name, name, detail) | 1<<63 //nolint:gosec // not negative
+	return hash(w.Seed^uint64(w.Elapsed())*0x9e3779b97f4a7c15, p.Node.Name, p.Name, name, detail) | 1<<63
 }
 
 // record adds a call to the digest, and returns its key.
@@ -150,11 +160,15 @@ func (p *Process) record(name, detail string) uint64 {
 	return key
 }
 
-func (p *Process) announce(name, detail string) (delay time.Duration) {
-	w := p.Node.World
-	if w.Calls {
+func (p *Process) trace(name, detail string) {
+	if p.Node.World.Calls {
 		p.Node.Notef("    %s[%d] %s %s", p.Name, p.PID, name, detail)
 	}
+}
+
+func (p *Process) announce(name, detail string) (delay time.Duration) {
+	w := p.Node.World
+	p.trace(name, detail)
 	if w.OnCall == nil {
 		return 0
 	}
@@ -163,7 +177,7 @@ func (p *Process) announce(name, detail string) (delay time.Duration) {
 
 func (p *Process) latency(kind Kind, key uint64) time.Duration {
 	l := latencies[kind]
-	return (l.low + time.Duration(key%uint64(l.high-l.low))) * time.Duration(p.Node.Slowdown) //nolint:gosec // small and positive
+	return (l.low + time.Duration(key%uint64(l.high-l.low))) * time.Duration(p.Node.Slowdown)
 }
 
 func (n *Node) diskOf(kind Kind) *Disk {

@@ -17,9 +17,10 @@ type Process struct {
 	Name string // the action, such as "monitor" or "watch-postmaster"
 	PID  int
 
-	ctx    context.Context //nolint:containedctx // it is the life of the process
+	ctx    context.Context
 	cancel context.CancelFunc
 	dead   atomic.Bool
+	doomed bool // see KillAtNextCall
 	gone   chan struct{}
 	onExit []func(Exit)
 }

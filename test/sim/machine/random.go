@@ -10,7 +10,7 @@ type Rand struct{ *rand.Rand }
 
 // NewRand returns the stream that a seed and a name stand for.
 func NewRand(seed uint64, name string) *Rand {
-	return &Rand{rand.New(rand.NewPCG(seed, hash(seed, name)))} //nolint:gosec // it has to replay
+	return &Rand{rand.New(rand.NewPCG(seed, hash(seed, name)))}
 }
 
 // Rand returns a new stream. With one for each purpose and node, a fault that is left out changes little else.
