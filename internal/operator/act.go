@@ -15,14 +15,10 @@ import (
 	"pgsqlms/internal/diagnosis"
 )
 
-// What switchover and rejoin have in common: both say what they will do, ask, do it under a
-// constraint that is removed whatever happens, and say what came of it.
-
 const (
-	constraintWait = 20 * time.Second       // for a constraint to be made, or a failure to be forgotten
-	clearWait      = 30 * time.Second       // for a constraint to be removed, tried again and again
-	againWait      = time.Second            // between two attempts to remove it
-	lookEvery      = 500 * time.Millisecond // crm_mon costs some 50 ms of one processor
+	constraintWait = 20 * time.Second // for a constraint to be made, or a failure to be forgotten
+	clearWait      = 30 * time.Second // for a constraint to be removed, tried again and again
+	againWait      = time.Second      // between two attempts to remove it
 )
 
 // consent is what the command line says of the question whether to do it.
@@ -51,13 +47,6 @@ func outliveReaders() (stop func()) {
 	unheeded := make(chan os.Signal, 1)
 	signal.Notify(unheeded, syscall.SIGPIPE, syscall.SIGTSTP)
 	return func() { signal.Stop(unheeded) }
-}
-
-// tell is for a step that was done, and says how long after the begin.
-func (c *call) tell(began time.Time, step string) {
-	if c.output == outputText {
-		fmt.Fprintf(c.Stdout, "%7.1f s  %s\n", c.now().Sub(began).Seconds(), console.Clean(step))
-	}
 }
 
 // say is for what a person should know before anything is done.

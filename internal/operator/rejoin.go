@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/survey"
 )
@@ -41,38 +42,56 @@ func rejoin(ctx context.Context, c *call, a consent, o choices) (ExitCode, error
 }
 
 func rejoinBy(ctx context.Context, c *call, a consent, o choices, s survey.Surveyor) (ExitCode, error) {
-	idle := &idleWait{cluster: s.Cluster, say: c.say}
-	if a.dryRun {
+	return runProcedure(ctx, c, a, &rejoinProcedure{c: c, s: s, o: o, dryRun: a.dryRun})
+}
+
+// rejoinProcedure is the procedure of pgsqlms rejoin.
+type rejoinProcedure struct {
+	c      *call
+	s      survey.Surveyor
+	o      choices
+	dryRun bool
+
+	found survey.RejoinFacts
+	v     rejoinView
+}
+
+func (p *rejoinProcedure) plan(ctx context.Context) (outcome, error) {
+	idle := &idleWait{cluster: p.s.Cluster, say: p.c.say}
+	if p.dryRun {
 		idle = nil
 	}
-	facts, plan, err := planForRejoin(ctx, s, o, c.now, idle)
-	v := rejoinView{
-		rejoinPlan: rejoinPlan{Node: facts.Node, Primary: facts.Source, Checks: diagnosis.Findings{}, Steps: []string{}},
-		Taken:      facts.Taken, Resource: facts.Resource.Clone, primitive: facts.Resource.Name, DryRun: a.dryRun,
+	facts, plan, err := planForRejoin(ctx, p.s, p.o, p.c.now, idle)
+	p.found = facts
+	p.v = rejoinView{
+		rejoinPlan: plan, Taken: facts.Taken, Resource: facts.Resource.Clone, primitive: facts.Resource.Name, DryRun: p.dryRun,
 	}
 	switch {
 	case errors.Is(err, survey.ErrHangs):
-		return v.undone(c, outcomeFailed, ExitUnknown, err.Error())
+		p.v.rejoinPlan = rejoinPlan{Node: facts.Node, Primary: facts.Source, Checks: diagnosis.Findings{}, Steps: []string{}}
+		p.v.idle, p.v.Reason = true, err.Error()
+		return outcomeFailed, nil
 	case err != nil:
-		return ExitUnknown, err
+		return proceed, err
+	case plan.Nothing:
+		return outcomeNothing, nil
+	case plan.Refused:
+		return outcomeRefused, nil
 	}
-	v.rejoinPlan = plan
-	if c.output == outputText {
-		fmt.Fprint(c.Stdout, v.planText(c.style()))
-	}
-	switch {
-	case v.Nothing:
-		return v.end(c, outcomeNothing, ExitWell)
-	case v.Refused:
-		return v.end(c, outcomeRefused, ExitWrong)
-	case a.dryRun:
-		return v.end(c, outcomeDryRun, ExitWell)
-	}
-	if !a.yes && !confirmed(ctx, c) {
-		return v.end(c, outcomeDeclined, ExitUnknown)
-	}
-	return newRejoiner(c, s, o, facts, v).carryOut(ctx)
+	return proceed, nil
 }
+
+func (p *rejoinProcedure) planText(s console.Style) string { return p.v.planText(s) }
+
+// recheck leaves the check to rejoiner.carryOut. That makes it under the lock of the data directory, and also without a
+// confirmation, because another rejoin may have run in between.
+func (p *rejoinProcedure) recheck(context.Context) (outcome, error) { return proceed, nil }
+
+func (p *rejoinProcedure) carryOut(ctx context.Context) (ExitCode, error) {
+	return newRejoiner(p.c, p.s, p.o, p.found, p.v).carryOut(ctx)
+}
+
+func (p *rejoinProcedure) end(o outcome) (ExitCode, error) { return p.v.end(p.c, o) }
 
 // planForRejoin looks, and plans. What Pacemaker has under way keeps it from refusing until that has had its time: right
 // after a failure there always is something.
@@ -103,9 +122,6 @@ func planOnce(ctx context.Context, s survey.Surveyor, o choices, now time.Time) 
 	}
 	return facts, planRejoin(facts, o), nil
 }
-
-// errNothingDone says that a command has ended before it did anything.
-var errNothingDone = errors.New("interrupted, nothing was done")
 
 // lookForRejoin looks at the cluster, at this node's data and at the primary. An error that
 // wraps survey.ErrHangs says that the data do not answer, which is no damage that new ones would mend.

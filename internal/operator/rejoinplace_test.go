@@ -203,7 +203,7 @@ func TestRejoinWaitsAsLongAsACheckpointTakes(t *testing.T) {
 		20 * time.Minute: {45 * time.Minute, time.Hour},
 		24 * time.Hour:   {48*time.Hour + 5*time.Minute, 48*time.Hour + 5*time.Minute},
 	} {
-		r := rejoiner{c: &call{}}
+		r := rejoiner{runner: newRunner(&call{})}
 		r.found.Upstream.CheckpointTimeout = timeout
 		require.Equal(t, want, [2]time.Duration{r.checkpointWait(), r.copyStall()}, timeout)
 		r.checkpoint = true

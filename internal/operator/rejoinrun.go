@@ -34,15 +34,13 @@ const atOnce = "--checkpoint asks for it at once"
 
 // rejoiner carries a repair out.
 type rejoiner struct {
-	c     *call
+	runner
 	crm   *crm.Cluster
 	found survey.RejoinFacts
 	v     rejoinView
 
 	checkpoint bool // the primary is asked for one at once
 
-	began time.Time
-	every time.Duration // between two looks
 	meter console.Meter
 	work  *pg.Rejoin
 	clean bool          // the data were shut down
@@ -64,7 +62,7 @@ type rejoiner struct {
 }
 
 func newRejoiner(c *call, s survey.Surveyor, o choices, found survey.RejoinFacts, v rejoinView) *rejoiner {
-	r := &rejoiner{c: c, crm: s.Cluster, checkpoint: o.checkpoint, found: found, v: v, every: lookEvery}
+	r := &rejoiner{runner: newRunner(c), crm: s.Cluster, checkpoint: o.checkpoint, found: found, v: v}
 	r.askSource = func(ctx context.Context) (pg.Source, error) {
 		return r.found.Instance.AskSource(ctx, r.found.From, wal.Position{}, wal.Position{})
 	}
@@ -88,17 +86,15 @@ func newRejoiner(c *call, s survey.Surveyor, o choices, found survey.RejoinFacts
 // carryOut keeps Pacemaker away, makes new data, and lets Pacemaker in again, on every way
 // out: that part runs on when ctx has ended.
 func (r *rejoiner) carryOut(ctx context.Context) (ExitCode, error) {
-	stop := outliveReaders()
+	stop := r.begin()
 	defer stop()
-
-	r.began = r.c.now()
 	var err error
 	if r.work, err = r.found.Instance.LockRejoin(); err != nil {
-		return r.v.undone(r.c, outcomeFailed, ExitUnknown, err.Error())
+		return r.v.undone(r.c, outcomeFailed, err.Error())
 	}
 	defer r.work.Close()
-	if o, code := r.lookAgain(ctx); o != "" {
-		return r.v.undone(r.c, o, code, r.v.Reason)
+	if o := r.lookAgain(ctx); o != proceed {
+		return r.v.undone(r.c, o, r.v.Reason)
 	}
 	uninterrupted := context.WithoutCancel(ctx)
 	r.c.constraint.Store(&activeConstraint{constraint: r.v.constraint(), remove: r.releaseOnce, byHand: r.v.clearByHand(), rest: "whatever it has made in " + r.work.Dir() +
@@ -110,62 +106,62 @@ func (r *rejoiner) carryOut(ctx context.Context) (ExitCode, error) {
 	}
 	r.meter.End()
 	r.release(uninterrupted)
-	o, code := r.ending(ctx, err)
-	r.v.Seconds = r.c.now().Sub(r.began).Seconds()
-	return r.v.end(r.c, o, code)
+	o := r.ending(ctx, err)
+	r.v.Seconds = r.seconds()
+	return r.v.end(r.c, o)
 }
 
 // ending is how it has come out; once the new data are in place, after the wait for them to
 // stream.
-func (r *rejoiner) ending(ctx context.Context, err error) (outcome, ExitCode) {
+func (r *rejoiner) ending(ctx context.Context, err error) outcome {
 	r.v.Left = r.work.Left()
 	switch {
 	case ctx.Err() != nil && !r.ready:
 		r.v.Reason = "interrupted"
-		return outcomeInterrupted, ExitUnknown
+		return outcomeInterrupted
 	case err != nil:
 		r.v.Reason = err.Error()
-		return outcomeFailed, ExitUnknown
+		return outcomeFailed
 	case !r.v.Cleared:
 		r.v.Reason = "the constraint keeps Pacemaker from starting it"
-		return outcomeNotStreaming, ExitWrong
+		return outcomeNotStreaming
 	}
 	err = r.bringUp(ctx)
 	switch {
 	case err == nil:
-		return outcomeDone, ExitWell
+		return outcomeDone
 	case ctx.Err() != nil:
 		r.v.Reason, r.v.Placed = "interrupted", r.v.Used != ""
-		return outcomeInterrupted, ExitUnknown
+		return outcomeInterrupted
 	}
 	r.v.Reason = err.Error()
-	return outcomeNotStreaming, ExitWrong
+	return outcomeNotStreaming
 }
 
 // lookAgain looks at everything once more, under the lock: the question may have been answered
 // hours after it was asked, and another rejoin may have been here. What was planned is done if
 // it is still what there is to do; else the outcome says what has become of it.
-func (r *rejoiner) lookAgain(ctx context.Context) (o outcome, code ExitCode) {
+func (r *rejoiner) lookAgain(ctx context.Context) outcome {
 	r.say("checks again that nothing has changed")
 	was := r.v.rejoinPlan
 	found, now, err := r.look(ctx)
 	switch {
 	case ctx.Err() != nil:
 		r.v.Reason = "interrupted"
-		return outcomeInterrupted, ExitUnknown
+		return outcomeInterrupted
 	case err != nil:
 		r.v.Reason = err.Error()
-		return outcomeFailed, ExitUnknown
+		return outcomeFailed
 	}
 	r.found, r.v.rejoinPlan = found, now
 	switch changed := was.changedTo(now); {
 	case now.Nothing:
-		return outcomeNothing, ExitWell
+		return outcomeNothing
 	case changed != "":
 		r.v.Reason = "by now " + changed + "; run it again"
-		return outcomeRefused, ExitWrong
+		return outcomeRefused
 	}
-	return "", ExitWell
+	return proceed
 }
 
 // changedTo says what of a plan is another in a later one: nobody has said yes to that.
@@ -292,41 +288,29 @@ func (r *rejoiner) giveUp(why error) error {
 func (r *rejoiner) awaitStopped(ctx context.Context) error {
 	resource := r.found.Resource
 	wait := timeoutOf(resource, metadata.Stop) + 2*timeoutOf(resource, metadata.Notify) + settleWait
-	bounded, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	for {
-		var missing string
-		state, err := r.state(bounded)
-		processes, runErr := r.found.Instance.Processes(bounded)
-		placed, runs := state.On(resource.Name, r.v.Node)
-		switch {
+	missing, err := r.await(ctx, wait, func(ctx context.Context) (missing, fatal error) {
+		state, err := r.state(ctx)
+		processes, runErr := r.found.Instance.Processes(ctx)
+		switch placed, runs := state.On(resource.Name, r.v.Node); {
 		case err != nil:
-			missing = console.FirstLine(err)
+			return err, nil
 		case runs && placed.Role != crm.RoleStopped:
-			missing = "Pacemaker holds it for " + string(placed.Role)
+			return errors.New("Pacemaker holds it for " + string(placed.Role)), nil
 		case runErr != nil:
-			missing = console.FirstLine(runErr)
+			return runErr, nil
 		case processes.Running():
-			missing = fmt.Sprintf("postmaster %d, orphans %v", processes.Postmaster, processes.Orphans)
-		default:
-			r.say("PostgreSQL does not run here")
-			if err := r.stillPrimary(state); err != nil {
-				return fmt.Errorf("%w; nothing was done", err)
-			}
-			return nil
+			return fmt.Errorf("postmaster %d, orphans %v", processes.Postmaster, processes.Orphans), nil
 		}
-		if err := r.pause(bounded); err != nil {
-			return fmt.Errorf("PostgreSQL was not stopped here within %s: %s", console.Duration(wait), missing)
+		r.say("PostgreSQL does not run here")
+		if err := r.stillPrimary(state); err != nil {
+			return nil, fmt.Errorf("%w; nothing was done", err)
 		}
+		return nil, nil
+	})
+	if missing != nil {
+		return fmt.Errorf("PostgreSQL was not stopped here within %s: %s", console.Duration(wait), console.FirstLine(missing))
 	}
-}
-
-func (r *rejoiner) pause(ctx context.Context) error {
-	select {
-	case <-ctx.Done():
-	case <-time.After(r.every):
-	}
-	return ctx.Err()
+	return err
 }
 
 func (r *rejoiner) state(ctx context.Context) (crm.State, error) {
@@ -365,7 +349,7 @@ func (r *rejoiner) sourceStands(ctx context.Context) error {
 	case s.System != was.System:
 		return fmt.Errorf("%s has system identifier %s, expected %s", r.v.Primary, s.System, was.System)
 	case s.End.Timeline != was.End.Timeline:
-		return fmt.Errorf("%s writes timeline %d, expected %d: it was promoted again", r.v.Primary, s.End.Timeline, was.End.Timeline)
+		return r.promotedAgain(s.End.Timeline)
 	}
 	return nil
 }
@@ -413,38 +397,40 @@ func (r *rejoiner) cloneInstead(ctx context.Context, why error) error {
 // It ends when the primary is no longer the one of the plan, or does not answer for a
 // while: this node is kept down meanwhile.
 func (r *rejoiner) awaitCheckpoint(ctx context.Context) error {
-	bounded, cancel := context.WithTimeout(ctx, r.checkpointWait())
-	defer cancel()
-	told, answered := false, r.c.now()
-	for {
-		look, stop := context.WithTimeout(bounded, survey.SourceWait)
-		source, err := r.askRewind(look)
-		stop()
-		switch {
+	announced, answered := false, r.c.now()
+	var check condition
+	check = func(ctx context.Context) (missing, fatal error) {
+		switch source, err := survey.Bounded(ctx, survey.SourceWait, r.askRewind); {
 		case err != nil:
-			if err := r.silent(bounded, err, r.c.now().Sub(answered)); err != nil {
-				return err
-			}
+			return err, r.silent(ctx, err, r.c.now().Sub(answered))
 		case source.Timeline != r.found.Upstream.End.Timeline:
-			return fmt.Errorf("%s writes timeline %d, expected %d: it was promoted again", r.v.Primary, source.Timeline, r.found.Upstream.End.Timeline)
+			return nil, r.promotedAgain(source.Timeline)
 		case source.Settled():
-			return nil
-		case !told:
-			told = true
-			if asked, err := r.askCheckpoint(bounded, source); asked || err != nil {
-				if err != nil {
-					return err
-				}
-				continue
+			return nil, nil
+		case !announced:
+			announced = true
+			asked, err := r.askCheckpoint(ctx, source)
+			if err != nil {
+				return nil, err
+			}
+			if asked { // the checkpoint is complete, so there is no need to pause
+				return check(ctx)
 			}
 		}
-		if err == nil {
-			answered = r.c.now()
-		}
-		if r.pause(bounded) != nil {
-			return r.hintAtOnce(fmt.Errorf("%s has made no checkpoint on its timeline within %s", r.v.Primary, console.Duration(r.checkpointWait())))
-		}
+		answered = r.c.now()
+		return errNotYet, nil
 	}
+	wait := r.checkpointWait()
+	missing, err := r.await(ctx, wait, check)
+	if missing != nil {
+		return r.hintAtOnce(fmt.Errorf("%s has made no checkpoint on its timeline within %s", r.v.Primary, console.Duration(wait)))
+	}
+	return err
+}
+
+// promotedAgain returns the error for a primary that is on another timeline than in the plan.
+func (r *rejoiner) promotedAgain(timeline wal.Timeline) error {
+	return fmt.Errorf("%s writes timeline %d, expected %d: it was promoted again", r.v.Primary, timeline, r.found.Upstream.End.Timeline)
 }
 
 // checkpointWait is for the primary's checkpoint. One may be under way, and the next begins
@@ -674,25 +660,28 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 	over := time.AfterFunc(wait, cancel)
 	defer over.Stop()
 	var replayed wal.LSN
-	for {
-		doubt, missing := r.streaming(bounded)
-		if last := r.last.Report; r.v.Backup != "" && r.last.OK() && last.Replay > replayed { // from the archive, which may take hours
+	missing, err := r.poll(bounded, func(ctx context.Context) (missing, fatal error) {
+		doubt, missing := r.streaming(ctx)
+		// Replay from the archive may take hours, so progress extends the wait.
+		if last := r.last.Report; r.v.Backup != "" && r.last.OK() && last.Replay > replayed {
 			replayed = last.Replay
 			over.Reset(wait)
 		}
 		if missing == nil {
 			r.say("%s", strings.TrimSuffix("it streams; "+doubt, "; "))
-			return nil
+			return nil, nil
 		}
-		if state, err := r.state(bounded); err == nil && r.c.now().Sub(cleaned) > settleWait {
-			if f, failed := failureOn(state, resource.Name, r.v.Node); failed {
-				return fmt.Errorf("%s failed: %s", f.Operation, cmp.Or(f.Reason, f.Text))
+		if state, err := r.state(ctx); err == nil && r.c.now().Sub(cleaned) > settleWait {
+			if f, failed := newFailure(crm.State{}, state, resource.Name, r.v.Node); failed {
+				return nil, fmt.Errorf("%s failed: %s", f.Operation, cmp.Or(f.Reason, f.Text))
 			}
 		}
-		if r.pause(bounded) != nil {
-			return fmt.Errorf("not within %s: %w%s", console.Duration(wait), missing, r.whyNot(ctx))
-		}
+		return missing, nil
+	})
+	if missing != nil {
+		return fmt.Errorf("not within %s: %w%s", console.Duration(wait), missing, r.whyNot(ctx))
 	}
+	return err
 }
 
 // whyNot is what the primary says to a standby that runs and does not stream; empty if nothing.
@@ -712,15 +701,6 @@ func (r *rejoiner) whyNot(ctx context.Context) string {
 	return ""
 }
 
-func failureOn(state crm.State, resource, node string) (crm.Failure, bool) {
-	for _, f := range state.Failures {
-		if f.Resource() == resource && f.Node == node {
-			return f, true
-		}
-	}
-	return crm.Failure{}, false
-}
-
 // streaming says what is missing for the instance to be a standby that streams from the
 // primary, by the rule by which one is left alone (survey.RejoinFacts.Streams); of one that does,
 // what could not be looked at.
@@ -738,7 +718,8 @@ func (r *rejoiner) streaming(ctx context.Context) (doubt string, missing error) 
 	return now.StreamsAgain()
 }
 
+// say prints a step, after it has ended the line of a progress bar.
 func (r *rejoiner) say(format string, args ...any) {
 	r.meter.End()
-	r.c.tell(r.began, fmt.Sprintf(format, args...))
+	r.runner.say(format, args...)
 }

@@ -49,8 +49,7 @@ func (v rejoinView) planText(s console.Style) string {
 	if v.Primary != "" && v.Primary != v.Node {
 		title += " to " + v.Primary
 	}
-	fmt.Fprintf(&b, "%s: %s\n\n", s.Paint(console.Clean(v.Resource), console.Bold), console.Clean(title))
-	writeFindings(s, &b, v.Checks)
+	writePlanHead(s, &b, v.Resource, title, v.Checks)
 	if len(v.Steps) == 0 {
 		return b.String()
 	}
@@ -68,19 +67,16 @@ func (v rejoinView) planText(s console.Style) string {
 }
 
 // end shows the outcome and returns the exit code.
-func (v *rejoinView) end(c *call, o outcome, code ExitCode) (ExitCode, error) {
+func (v *rejoinView) end(c *call, o outcome) (ExitCode, error) {
 	v.Outcome = o
 	v.ToDo = v.todo()
-	if err := c.print(v, v.endText); err != nil {
-		return ExitUnknown, err
-	}
-	return code, nil
+	return printOutcome(c, o, v, v.endText)
 }
 
 // undone ends a rejoin that has done nothing, and says why.
-func (v *rejoinView) undone(c *call, o outcome, code ExitCode, why string) (ExitCode, error) {
+func (v *rejoinView) undone(c *call, o outcome, why string) (ExitCode, error) {
 	v.idle, v.Reason = true, why
-	return v.end(c, o, code)
+	return v.end(c, o)
 }
 
 func (v rejoinView) todo() string {

@@ -2,11 +2,10 @@ package operator
 
 import (
 	"context"
-	"errors"
 	"flag"
-	"fmt"
 	"time"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/pool"
 	"pgsqlms/internal/survey"
 )
@@ -26,10 +25,7 @@ func restartCommand() subcommand {
 			var o restartChoices
 			o.flags(f, "check, say what would be done, and do nothing")
 			f.BoolVar(&o.pending, "pending", false, "only instances with settings that wait for a restart, or with a newer PostgreSQL installed")
-			f.Func("pool", "have the clients of the PgBouncer at `conninfo` wait for the primary's restart; may be repeated", func(s string) error {
-				o.conninfos = append(o.conninfos, s)
-				return nil
-			})
+			poolFlag(f, &o.conninfos, "for the primary's restart")
 			return func(ctx context.Context, c *call) (ExitCode, error) { return restart(ctx, c, o) }
 		},
 	}
@@ -55,43 +51,41 @@ func restart(ctx context.Context, c *call, o restartChoices) (ExitCode, error) {
 	o.nodes = c.args
 	s := survey.NewSurveyor(c.Environ, c.resource)
 	s.Patient = true
-	r := newRestarter(c, s, o)
+	return runProcedure(ctx, c, o.consent, newRestarter(c, s, o))
+}
+
+func (r *restarter) plan(ctx context.Context) (outcome, error) {
 	found, plan, err := r.look(ctx)
-	if ctx.Err() != nil {
-		return ExitUnknown, errors.New("interrupted, nothing was done")
+	if err := surveyError(ctx, err); err != nil {
+		return proceed, err
 	}
-	if err != nil {
-		return ExitUnknown, err
-	}
-	r.v = restartView{restartPlan: plan, Taken: found.Taken, Resource: found.Resource.Clone, DryRun: o.dryRun, primitive: found.Resource.Name, choices: o}
-	if c.output == outputText {
-		fmt.Fprint(c.Stdout, r.v.planText(c.style()))
+	r.v = restartView{
+		restartPlan: plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name,
+		DryRun: r.o.dryRun, choices: r.o,
 	}
 	switch {
 	case plan.Refused:
-		return r.v.end(c, outcomeRefused, ExitWrong)
+		return outcomeRefused, nil
 	case plan.Done:
-		return r.v.end(c, outcomeNothing, ExitWell)
-	case o.dryRun:
-		return r.v.end(c, outcomeDryRun, ExitWell)
-	case o.yes:
-		return r.carryOut(ctx)
-	case !confirmed(ctx, c):
-		return r.v.end(c, outcomeDeclined, ExitUnknown)
+		return outcomeNothing, nil
 	}
-	// The answer may have come hours after the look.
-	_, now, err := r.look(ctx)
-	if ctx.Err() != nil {
-		return ExitUnknown, errors.New("interrupted, nothing was done")
-	}
-	if err != nil {
-		return ExitUnknown, fmt.Errorf("%w; nothing was done", err)
-	}
-	if r.v.Reason = now.changedFrom(plan); r.v.Reason != "" {
-		return r.v.end(c, outcomeRefused, ExitWrong)
-	}
-	return r.carryOut(ctx)
+	return proceed, nil
 }
+
+func (r *restarter) planText(s console.Style) string { return r.v.planText(s) }
+
+func (r *restarter) recheck(ctx context.Context) (outcome, error) {
+	_, now, err := r.look(ctx)
+	if err := surveyError(ctx, err); err != nil {
+		return proceed, err
+	}
+	if r.v.Reason = now.changedFrom(r.v.restartPlan); r.v.Reason != "" {
+		return outcomeRefused, nil
+	}
+	return proceed, nil
+}
+
+func (r *restarter) end(o outcome) (ExitCode, error) { return r.v.end(r.c, o) }
 
 // toldWait is how long the agents get to tell of new values: their monitors look every ten seconds.
 const toldWait = 15 * time.Second

@@ -153,7 +153,7 @@ func TestRestartEnding(t *testing.T) {
 			v.Reason, v.ToDo = "n2 did not come back: pgsqld_start_0 failed: a reason", "repair that; "+diagnosis.Cleanup("pgsqld", "n2")
 		}
 		w := newMoving(t)
-		_, err := v.end(w.m.c, c.outcome, ExitWell)
+		_, err := v.end(w.m.c, c.outcome)
 		require.NoError(t, err)
 		require.Equal(t, c.goOn, v.GoOn, name)
 		golden(t, "restart/"+name+".txt", w.out.String())

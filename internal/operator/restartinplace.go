@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -99,38 +100,36 @@ func (r *restarter) runsOf(ctx context.Context, found survey.Survey, node string
 
 // awaitPrimaryBack waits until a new server runs as the primary, and as many standbys confirm commits as before.
 func (r *restarter) awaitPrimaryBack(ctx context.Context, was survey.Survey, node string, back func()) error {
-	bounded, cancel := context.WithTimeout(ctx, inPlaceWait)
-	defer cancel()
 	before, need := was.ReportOf(node), confirming(was)
-	for {
-		found, err := r.s.Look(bounded, r.c.now())
-		missing := ""
-		now := found.ReportOf(node)
-		switch {
+	missing, err := r.await(ctx, inPlaceWait, func(ctx context.Context) (missing, fatal error) {
+		found, err := r.s.Look(ctx, r.c.now())
+		switch now := found.ReportOf(node); {
 		case err != nil:
-			missing = console.FirstLine(err)
+			missing = err
 		case found.PromotedNode() != "" && found.PromotedNode() != node:
-			return fmt.Errorf("%s was promoted instead of a restart of %s", found.PromotedNode(), node)
+			return nil, fmt.Errorf("%s was promoted instead of a restart of %s", found.PromotedNode(), node)
 		case now == nil:
-			missing = "it does not answer"
+			missing = errors.New("it does not answer")
 		case now.Started.Equal(before.Started):
-			missing = "the agent there has not restarted it; its log says why"
+			missing = errors.New("the agent there has not restarted it; its log says why")
 		case now.InRecovery:
-			missing = "it is a standby"
+			missing = errors.New("it is a standby")
 		case confirming(found) < need:
 			back() // commits wait for the standbys by themselves
-			missing = "fewer standbys confirm commits than before"
-		}
-		if missing == "" {
+			missing = errFewerStandbys
+		default:
 			back()
-			return nil
+			return nil, nil
 		}
 		if f, failed := newFailure(was.State, found.State, was.Resource.Name, node); failed {
 			r.v.ToDo = "repair that; " + diagnosis.Cleanup(was.Resource.Name, node)
-			return fmt.Errorf("%s did not come back: %s failed: %s", node, f.Operation, f.Reason)
+			return nil, fmt.Errorf("%s did not come back: %s failed: %s", node, f.Operation, f.Reason)
 		}
-		if r.pause(bounded); bounded.Err() != nil {
-			return fmt.Errorf("%s was not restarted as a primary within %s: %s", node, console.Duration(inPlaceWait), missing)
-		}
+		return missing, nil
+	})
+	if missing != nil {
+		return fmt.Errorf("%s was not restarted as a primary within %s: %s",
+			node, console.Duration(inPlaceWait), console.FirstLine(missing))
 	}
+	return err
 }

@@ -18,23 +18,20 @@ import (
 
 // restarter carries restarts out.
 type restarter struct {
-	c     *call
-	s     survey.Surveyor
-	o     restartChoices
-	v     restartView
-	began time.Time
-	every time.Duration // between two looks
+	runner
+	s survey.Surveyor
+	o restartChoices
+	v restartView
 }
 
 func newRestarter(c *call, s survey.Surveyor, o restartChoices) *restarter {
-	return &restarter{c: c, s: s, o: o, every: lookEvery}
+	return &restarter{runner: newRunner(c), s: s, o: o}
 }
 
 // carryOut restarts one instance after the other, and stops at the first trouble.
 func (r *restarter) carryOut(ctx context.Context) (ExitCode, error) {
-	stop := outliveReaders()
+	stop := r.begin()
 	defer stop()
-	r.began = r.c.now()
 	var err error
 	for n := range r.v.Instances {
 		i := &r.v.Instances[n]
@@ -50,17 +47,17 @@ func (r *restarter) carryOut(ctx context.Context) (ExitCode, error) {
 			break
 		}
 	}
-	r.v.Seconds = r.c.now().Sub(r.began).Seconds()
+	r.v.Seconds = r.seconds()
 	r.v.Primary = r.primary(context.WithoutCancel(ctx))
 	switch {
 	case err == nil:
-		return r.v.end(r.c, outcomeDone, ExitWell)
+		return r.end(outcomeDone)
 	case ctx.Err() != nil:
 		r.v.Reason = "interrupted"
-		return r.v.end(r.c, outcomeInterrupted, ExitUnknown)
+		return r.end(outcomeInterrupted)
 	}
 	r.v.Reason = err.Error()
-	return r.v.end(r.c, outcomeStopped, ExitWrong)
+	return r.end(outcomeStopped)
 }
 
 func (r *restarter) primary(ctx context.Context) string {
@@ -92,30 +89,25 @@ func (r *restarter) standby(ctx context.Context, i *instanceRestart) error {
 
 // ready looks before an instance is restarted, and waits for what passes by itself, as a standby that replays what the primary
 // had written by then: a setting that got smaller there is in the WAL, and counts where it is replayed.
-func (r *restarter) ready(ctx context.Context, i *instanceRestart) (survey.Survey, error) {
-	bounded, cancel := context.WithTimeout(ctx, readyWait)
-	defer cancel()
+func (r *restarter) ready(ctx context.Context, i *instanceRestart) (found survey.Survey, err error) {
 	var written wal.LSN
-	for {
-		found, err := r.s.Look(bounded, r.c.now())
-		if err == nil {
-			err = r.against(found, i)
+	missing, _ := r.await(ctx, readyWait, func(ctx context.Context) (missing, fatal error) {
+		if found, missing = r.s.Look(ctx, r.c.now()); missing == nil {
+			missing = r.against(found, i)
 		}
-		if primary, own := found.ReportOf(r.v.From), found.ReportOf(i.Node); err == nil && primary != nil && own != nil && own.InRecovery && !own.ReplayPaused {
-			if written == 0 {
-				written = primary.End.LSN
-			}
-			if own.Replay < written {
-				err = fmt.Errorf("it has replayed up to %s, and the primary had written up to %s", own.Replay, written)
-			}
+		primary, own := found.ReportOf(r.v.From), found.ReportOf(i.Node)
+		if missing != nil || primary == nil || own == nil || !own.InRecovery || own.ReplayPaused {
+			return missing, nil
 		}
-		if err == nil {
-			return found, nil
+		if written = cmp.Or(written, primary.End.LSN); own.Replay < written {
+			return fmt.Errorf("it has replayed up to %s, and the primary had written up to %s", own.Replay, written), nil
 		}
-		if r.pause(bounded); bounded.Err() != nil {
-			return found, fmt.Errorf("%s was not restarted: %w", i.Node, err)
-		}
+		return nil, nil
+	})
+	if missing != nil {
+		return found, fmt.Errorf("%s was not restarted: %w", i.Node, missing)
 	}
+	return found, nil
 }
 
 // readyWait is how long the cluster gets to be ready for the next restart. A standby that was restarted has its promotion score
@@ -187,55 +179,49 @@ const haltWait = 90 * time.Second
 
 // awaitHalted waits until Pacemaker stops the instance.
 func (r *restarter) awaitHalted(ctx context.Context, resource, node string) error {
-	bounded, cancel := context.WithTimeout(ctx, haltWait)
-	defer cancel()
-	for {
-		state, err := survey.Bounded(bounded, survey.PatientTool, r.s.Cluster.State)
-		if err == nil {
-			if placed, runs := state.On(resource, node); !runs || placed.Role == crm.RoleStopped || placed.Pending == crm.Stopping {
-				return nil
-			}
+	missing, _ := r.await(ctx, haltWait, func(ctx context.Context) (missing, fatal error) {
+		state, err := survey.Bounded(ctx, survey.PatientTool, r.s.Cluster.State)
+		if placed, runs := state.On(resource, node); runs && placed.Role != crm.RoleStopped && placed.Pending != crm.Stopping {
+			return errNotYet, nil
 		}
-		if r.pause(bounded); bounded.Err() != nil {
-			return fmt.Errorf("Pacemaker did not stop PostgreSQL on %s within %s", node, console.Duration(haltWait)) //nolint:staticcheck // a name
-		}
+		return err, nil
+	})
+	if missing != nil {
+		return fmt.Errorf("Pacemaker did not stop PostgreSQL on %s within %s", node, console.Duration(haltWait)) //nolint:staticcheck // a name
 	}
+	return nil
 }
 
 // awaitBack waits until an instance that was restarted streams, and as many standbys confirm commits as before.
 func (r *restarter) awaitBack(ctx context.Context, was survey.Survey, i *instanceRestart) error {
 	wait := restartBound(was)
-	bounded, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
 	before, need := was.ReportOf(i.Node), confirming(was)
-	for {
-		found, err := r.s.Look(bounded, r.c.now())
-		var missing string
+	missing, err := r.await(ctx, wait, func(ctx context.Context) (missing, fatal error) {
+		found, err := r.s.Look(ctx, r.c.now())
 		if err != nil {
-			missing = console.FirstLine(err)
-		} else {
-			if f, failed := newFailure(was.State, found.State, was.Resource.Name, i.Node); failed {
-				r.v.ToDo = "repair that; " + diagnosis.Cleanup(was.Resource.Name, i.Node)
-				return fmt.Errorf("%s did not come back: %s failed: %s", i.Node, f.Operation, cmp.Or(f.Reason, f.Text))
-			}
-			missing = notBack(found, i.Node)
-			now := found.ReportOf(i.Node)
-			switch {
-			case missing != "":
-			case before != nil && now != nil && now.Started.Equal(before.Started):
-				missing = "it has not been restarted"
-			case !i.Primary && confirming(found) < need:
-				missing = "fewer standbys confirm commits than before"
-			}
+			return err, nil
 		}
-		if missing == "" {
-			return nil
+		if f, failed := newFailure(was.State, found.State, was.Resource.Name, i.Node); failed {
+			r.v.ToDo = "repair that; " + diagnosis.Cleanup(was.Resource.Name, i.Node)
+			return nil, fmt.Errorf("%s did not come back: %s failed: %s", i.Node, f.Operation, cmp.Or(f.Reason, f.Text))
 		}
-		if r.pause(bounded); bounded.Err() != nil {
-			return fmt.Errorf("%s did not come back within %s: %s", i.Node, console.Duration(wait), missing)
+		switch state, now := notBack(found, i.Node), found.ReportOf(i.Node); {
+		case state != "":
+			missing = errors.New(state)
+		case before != nil && now != nil && now.Started.Equal(before.Started):
+			missing = errors.New("it has not been restarted")
+		case !i.Primary && confirming(found) < need:
+			missing = errFewerStandbys
 		}
+		return missing, nil
+	})
+	if missing != nil {
+		return fmt.Errorf("%s did not come back within %s: %s", i.Node, console.Duration(wait), console.FirstLine(missing))
 	}
+	return err
 }
+
+var errFewerStandbys = errors.New("fewer standbys confirm commits than before")
 
 // notBack is what a restarted instance lacks to be a standby that streams; empty for nothing.
 func notBack(found survey.Survey, node string) string {
@@ -299,32 +285,20 @@ func (r *restarter) move(ctx context.Context, i *instanceRestart) error {
 }
 
 // readyToMove waits until the checks of a switchover find nothing in its way.
-func (r *restarter) readyToMove(ctx context.Context) (survey.Survey, switchoverPlan, error) {
-	bounded, cancel := context.WithTimeout(ctx, readyWait)
-	defer cancel()
-	for {
-		found, plan, err := lookForSwitchover(bounded, r.c, r.s, "", r.o.pools, nil)
-		switch {
-		case err != nil:
+func (r *restarter) readyToMove(ctx context.Context) (found survey.Survey, plan switchoverPlan, err error) {
+	missing, _ := r.await(ctx, readyWait, func(ctx context.Context) (missing, fatal error) {
+		switch found, plan, missing = lookForSwitchover(ctx, r.c, r.s, "", r.o.pools, nil); {
+		case missing != nil:
 		case plan.From != r.v.From:
-			err = fmt.Errorf("the primary is %s, and it was %s", console.OrUnknown(plan.From, true), r.v.From)
+			missing = fmt.Errorf("the primary is %s, and it was %s", console.OrUnknown(plan.From, true), r.v.From)
 		case plan.Refused:
 			n := slices.IndexFunc(plan.Checks, func(f diagnosis.Finding) bool { return f.Level == diagnosis.LevelError })
-			err = errors.New(plan.Checks[n].Sentence())
-		default:
-			return found, plan, nil
+			missing = errors.New(plan.Checks[n].Sentence())
 		}
-		if r.pause(bounded); bounded.Err() != nil {
-			return found, plan, fmt.Errorf("the role was not moved: %w", err)
-		}
+		return missing, nil
+	})
+	if missing != nil {
+		return found, plan, fmt.Errorf("the role was not moved: %w", missing)
 	}
+	return found, plan, nil
 }
-
-func (r *restarter) pause(ctx context.Context) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(r.every):
-	}
-}
-
-func (r *restarter) say(format string, args ...any) { r.c.tell(r.began, fmt.Sprintf(format, args...)) }

@@ -1,7 +1,6 @@
 package operator
 
 import (
-	"fmt"
 	"strings"
 	"time"
 
@@ -40,8 +39,7 @@ func (v restartView) planText(s console.Style) string {
 	if names := v.nodes(false); len(names) > 0 {
 		title = "restart of " + strings.Join(names, ", ")
 	}
-	fmt.Fprintf(&b, "%s: %s\n\n", s.Paint(console.Clean(v.Resource), console.Bold), console.Clean(title))
-	writeFindings(s, &b, v.Checks)
+	writePlanHead(s, &b, v.Resource, title, v.Checks)
 	if len(v.Steps) > 0 {
 		s.Steps(&b, v.Steps)
 	}
@@ -59,7 +57,7 @@ func (v restartView) nodes(restarted bool) (names []string) {
 }
 
 // end shows the outcome and returns the exit code.
-func (v *restartView) end(c *call, o outcome, code ExitCode) (ExitCode, error) {
+func (v *restartView) end(c *call, o outcome) (ExitCode, error) {
 	v.Outcome = o
 	if left := v.nodes(false); len(left) > 0 && (o == outcomeStopped || o == outcomeInterrupted) {
 		v.GoOn = "pgsqlms restart " + shell.Line(left...)
@@ -67,10 +65,7 @@ func (v *restartView) end(c *call, o outcome, code ExitCode) (ExitCode, error) {
 			v.GoOn = strings.Join(append([]string{"pgsqlms restart --pending"}, v.choices.nodes...), " ")
 		}
 	}
-	if err := c.print(v, v.endText); err != nil {
-		return ExitUnknown, err
-	}
-	return code, nil
+	return printOutcome(c, o, v, v.endText)
 }
 
 func (v restartView) endText(s console.Style) string {

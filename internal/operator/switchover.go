@@ -3,7 +3,6 @@ package operator
 import (
 	"bufio"
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"slices"
@@ -32,10 +31,7 @@ func switchoverCommand() subcommand {
 			var a consent
 			var conninfos []string
 			a.flags(f, "check, say what would be done, and do nothing")
-			f.Func("pool", "have the clients of the PgBouncer at `conninfo` wait meanwhile; may be repeated", func(s string) error {
-				conninfos = append(conninfos, s) // it is read later: package flag would quote what is wrong with it
-				return nil
-			})
+			poolFlag(f, &conninfos, "meanwhile")
 			return func(ctx context.Context, c *call) (ExitCode, error) { return switchover(ctx, c, a, conninfos) }
 		},
 	}
@@ -58,14 +54,68 @@ func switchover(ctx context.Context, c *call, a consent, conninfos []string) (Ex
 	}
 	s := survey.NewSurveyor(c.Environ, c.resource)
 	s.Patient = true
-	return decide(ctx, c, a, s, target, func(ctx context.Context, target string) (survey.Survey, switchoverPlan, error) {
+	look := func(ctx context.Context, target string) (survey.Survey, switchoverPlan, error) {
 		idle := &idleWait{cluster: s.Cluster, any: true, say: c.say}
 		if a.dryRun {
 			idle = nil
 		}
 		return lookForSwitchover(ctx, c, s, target, pools, idle)
-	})
+	}
+	return runProcedure(ctx, c, a, &switchoverProcedure{c: c, s: s, target: target, dryRun: a.dryRun, look: look})
 }
+
+// switchoverProcedure is the procedure of pgsqlms switchover.
+type switchoverProcedure struct {
+	c      *call
+	s      survey.Surveyor
+	target string // from the command line; empty for the best standby
+	dryRun bool
+	look   func(ctx context.Context, target string) (survey.Survey, switchoverPlan, error)
+
+	found survey.Survey
+	v     switchoverView
+}
+
+func (p *switchoverProcedure) plan(ctx context.Context) (outcome, error) {
+	found, plan, err := p.look(ctx, p.target)
+	if err := surveyError(ctx, err); err != nil {
+		return proceed, err
+	}
+	p.found = found
+	p.v = switchoverView{
+		switchoverPlan: plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name, DryRun: p.dryRun,
+	}
+	switch {
+	case plan.Refused:
+		return outcomeRefused, nil
+	case plan.Done:
+		p.v.Primary = plan.From
+		return outcomeNothing, nil
+	}
+	return proceed, nil
+}
+
+func (p *switchoverProcedure) planText(s console.Style) string { return p.v.planText(s) }
+
+// recheck plans for the target that was confirmed, even if another standby has the best score by now.
+func (p *switchoverProcedure) recheck(ctx context.Context) (outcome, error) {
+	found, plan, err := p.look(ctx, p.v.Target)
+	if err := surveyError(ctx, err); err != nil {
+		return proceed, err
+	}
+	p.v.Reason = plan.changedFrom(p.v.switchoverPlan)
+	p.found, p.v.switchoverPlan, p.v.Taken = found, plan, found.Taken
+	if p.v.Refused = p.v.Reason != ""; p.v.Refused {
+		return outcomeRefused, nil
+	}
+	return proceed, nil
+}
+
+func (p *switchoverProcedure) carryOut(ctx context.Context) (ExitCode, error) {
+	return newMover(p.c, p.s, p.found, p.v).carryOut(ctx)
+}
+
+func (p *switchoverProcedure) end(o outcome) (ExitCode, error) { return p.v.end(p.c, o) }
 
 // lookForSwitchover looks at the cluster and plans a switchover. An empty target stands for the best standby.
 func lookForSwitchover(ctx context.Context, c *call, s survey.Surveyor, target string, pools []*pool.Pool, idle *idleWait) (survey.Survey, switchoverPlan, error) {
@@ -109,51 +159,6 @@ func (p *switchoverPlan) refuseAfterFailover(from string) {
 	p.Checks.Add("primary", "", false, diagnosis.LevelError, p.From+" has become the primary while the command waited",
 		"the primary that there was", "pgsqlms switchover NODE, if another node is to have the role")
 	p.Refused, p.Steps = true, []string{}
-}
-
-// decide shows the plan that a look makes, asks, and has it carried out if it still is the
-// one that was agreed to.
-func decide(ctx context.Context, c *call, a consent, s survey.Surveyor, target string, look func(context.Context, string) (survey.Survey, switchoverPlan, error)) (ExitCode, error) {
-	found, plan, err := look(ctx, target)
-	if ctx.Err() != nil {
-		return ExitUnknown, errors.New("interrupted, nothing was done")
-	}
-	if err != nil {
-		return ExitUnknown, err
-	}
-	v := switchoverView{switchoverPlan: plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name, DryRun: a.dryRun}
-	if c.output == outputText {
-		fmt.Fprint(c.Stdout, v.planText(c.style()))
-	}
-	switch {
-	case v.Refused:
-		return v.end(c, outcomeRefused, ExitWrong)
-	case v.Done:
-		v.Primary = v.From
-		return v.end(c, outcomeNothing, ExitWell)
-	case a.dryRun:
-		return v.end(c, outcomeDryRun, ExitWell)
-	}
-	if a.yes {
-		return newMover(c, s, found, v).carryOut(ctx)
-	}
-	if !confirmed(ctx, c) {
-		return v.end(c, outcomeDeclined, ExitUnknown)
-	}
-	// The answer may have come hours after the look.
-	found, plan, err = look(ctx, v.Target)
-	if ctx.Err() != nil {
-		return ExitUnknown, errors.New("interrupted, nothing was done")
-	}
-	if err != nil {
-		return ExitUnknown, fmt.Errorf("%w; nothing was done", err)
-	}
-	v.Reason = plan.changedFrom(v.switchoverPlan)
-	v.switchoverPlan, v.Taken = plan, found.Taken
-	if v.Refused = v.Reason != ""; v.Refused {
-		return v.end(c, outcomeRefused, ExitWrong)
-	}
-	return newMover(c, s, found, v).carryOut(ctx)
 }
 
 // changedFrom says what speaks against carrying out what was agreed to; empty for nothing.
@@ -203,13 +208,11 @@ const (
 
 // mover carries a switchover out.
 type mover struct {
-	c     *call
+	runner
 	crm   *crm.Cluster
 	found survey.Survey
 	v     switchoverView
-	began time.Time
-	every time.Duration // between two looks
-	moved time.Time     // when the target was first seen with the role, and with the best score
+	moved time.Time // when the target was first seen with the role, and with the best score
 	said  progress
 	held  *heldPools // nil for none
 
@@ -218,20 +221,21 @@ type mover struct {
 }
 
 func newMover(c *call, s survey.Surveyor, found survey.Survey, v switchoverView) *mover {
-	return &mover{c: c, crm: s.Cluster, found: found, v: v, every: lookEvery, followerWait: followerWait, settleWait: quietWait, said: progress{
-		found: found, resource: found.Resource.Name, from: v.From, target: v.Target, followers: v.Followers, before: found.State.Failures,
-	}}
+	return &mover{
+		runner: newRunner(c), crm: s.Cluster, found: found, v: v, followerWait: followerWait, settleWait: quietWait,
+		said: progress{
+			found: found, resource: found.Resource.Name, from: v.From, target: v.Target, followers: v.Followers, before: found.State.Failures,
+		},
+	}
 }
 
 // carryOut moves the role, and says what came of it.
 func (m *mover) carryOut(ctx context.Context) (ExitCode, error) {
-	stop := outliveReaders()
+	stop := m.begin()
 	defer stop()
-
-	m.began = m.c.now()
 	if err := m.holdClients(ctx); err != nil {
 		m.v.Refused, m.v.Reason = true, err.Error()
-		return m.v.end(m.c, outcomeRefused, ExitWrong)
+		return m.v.end(m.c, outcomeRefused)
 	}
 	m.move(ctx)
 	return m.finish()
@@ -242,7 +246,7 @@ func (m *mover) move(ctx context.Context) {
 	asked, stopAsking := context.WithCancel(ctx)
 	defer stopAsking()
 	gap := startGap(asked, m.c, m.askers(ctx))
-	m.say("asks Pacemaker to move the role to " + m.v.Target)
+	m.say("asks Pacemaker to move the role to %s", m.v.Target)
 
 	m.c.constraint.Store(&activeConstraint{constraint: crm.MoveID(m.found.Resource.Clone), remove: m.removeOnce, byHand: m.v.clearByHand()})
 	// Killed half-way it may have made the constraint or not, so Ctrl-C does not end it.
@@ -255,18 +259,19 @@ func (m *mover) move(ctx context.Context) {
 	} else {
 		m.v.Outcome, m.v.Reason = m.wait(ctx)
 	}
-	m.v.Seconds = m.c.now().Sub(m.began).Seconds()
+	m.v.Seconds = m.seconds()
 	if m.held != nil {
 		m.held.letGo()
 	}
 	m.removeConstraint(uninterrupted)
-	switch m.v.Outcome {
-	case outcomeCancelled:
+	moved := m.v.Outcome == outcomeDone || m.v.Outcome == outcomeUnfollowed
+	switch {
+	case ctx.Err() != nil:
+	case m.v.Outcome == outcomeCancelled:
 		m.awaitReturn(ctx)
-	case outcomeDone, outcomeUnfollowed:
+	case moved:
 		m.awaitQuiet(ctx)
 	}
-	moved := m.v.Outcome == outcomeDone || m.v.Outcome == outcomeUnfollowed
 	if known := m.last(uninterrupted); known && moved && m.v.Cleared && m.v.Primary != m.v.Target {
 		m.v.Outcome = outcomeReturned
 	}
@@ -278,22 +283,24 @@ func (m *mover) move(ctx context.Context) {
 }
 
 // wait looks until the role is where it should be, has been refused, or the bound is over.
-func (m *mover) wait(ctx context.Context) (outcome, string) {
-	bounded, cancel := context.WithTimeout(ctx, m.v.Bound)
-	defer cancel()
-	for {
-		if state, err := m.look(bounded); err == nil {
-			if o, reason := m.outcomeOf(bounded, state); o != "" {
-				return o, reason
-			}
+func (m *mover) wait(ctx context.Context) (o outcome, reason string) {
+	missing, _ := m.await(ctx, m.v.Bound, func(ctx context.Context) (missing, fatal error) {
+		state, err := m.look(ctx)
+		if err != nil {
+			return err, nil
 		}
-		switch m.pause(bounded); {
-		case ctx.Err() != nil:
-			return outcomeInterrupted, "interrupted"
-		case bounded.Err() != nil:
-			return outcomeTimeout, fmt.Sprintf("not done within %s", console.Duration(m.v.Bound))
+		if o, reason = m.outcomeOf(ctx, state); o == proceed {
+			return errNotYet, nil
 		}
+		return nil, nil
+	})
+	switch {
+	case missing == nil:
+		return o, reason
+	case ctx.Err() != nil:
+		return outcomeInterrupted, "interrupted"
 	}
+	return outcomeTimeout, fmt.Sprintf("not done within %s", console.Duration(m.v.Bound))
 }
 
 // outcomeOf is what a look means; empty where it is to be waited on.
@@ -309,7 +316,7 @@ func (m *mover) outcomeOf(ctx context.Context, state crm.State) (outcome, string
 		return outcomeCancelled, m.said.blamed(state, reason)
 	}
 	if !m.said.moved(state) || m.moved.IsZero() && !m.isBest(ctx) {
-		return "", ""
+		return proceed, ""
 	}
 	if m.moved.IsZero() {
 		m.moved = m.c.now()
@@ -322,14 +329,7 @@ func (m *mover) outcomeOf(ctx context.Context, state crm.State) (outcome, string
 		m.v.NotStarted = missing
 		return outcomeUnfollowed, fmt.Sprintf("%s did not start there within %s", strings.Join(missing, ", "), console.Duration(m.followerWait))
 	}
-	return "", ""
-}
-
-func (m *mover) pause(ctx context.Context) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(m.every):
-	}
+	return proceed, ""
 }
 
 // look asks Pacemaker once, and says what is new.
@@ -339,7 +339,7 @@ func (m *mover) look(ctx context.Context) (crm.State, error) {
 		return state, err
 	}
 	for _, line := range m.said.advance(state, m.c.now()) {
-		m.say(line)
+		m.say("%s", line)
 	}
 	return state, nil
 }
@@ -368,23 +368,19 @@ func (m *mover) removeOnce(ctx context.Context) error {
 
 // awaitReturn waits, after a refusal, until some node is promoted again.
 func (m *mover) awaitReturn(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, m.v.Bound)
-	defer cancel()
-	for ctx.Err() == nil {
-		if state, err := m.look(ctx); err == nil && len(state.Primaries(m.found.Resource.Name)) > 0 {
-			return
+	_, _ = m.await(ctx, m.v.Bound, func(ctx context.Context) (missing, fatal error) {
+		if state, err := m.look(ctx); err != nil || len(state.Primaries(m.found.Resource.Name)) == 0 {
+			return errNotYet, nil
 		}
-		m.pause(ctx)
-	}
+		return nil, nil
+	})
 }
 
 // awaitQuiet waits, once the constraint is gone, until there is one primary and nothing is
 // under way: a preference may give the role to another node now.
 func (m *mover) awaitQuiet(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, m.v.Bound)
-	defer cancel()
-	var since time.Time // the first of the quiet looks in a row: a slow one alone is none
-	for ctx.Err() == nil {
+	var since time.Time // the first of the idle results in a row; a single slow query does not count as a period
+	_, _ = m.await(ctx, m.v.Bound, func(ctx context.Context) (missing, fatal error) {
 		state, err := m.look(ctx)
 		switch now := m.c.now(); {
 		case err != nil || m.said.busy(state) || len(state.Primaries(m.found.Resource.Name)) != 1:
@@ -392,10 +388,10 @@ func (m *mover) awaitQuiet(ctx context.Context) {
 		case since.IsZero():
 			since = now
 		case now.Sub(since) >= m.settleWait:
-			return
+			return nil, nil
 		}
-		m.pause(ctx)
-	}
+		return errNotYet, nil
+	})
 }
 
 // last says who is the primary in the end, and whether that is known.
@@ -407,16 +403,12 @@ func (m *mover) last(ctx context.Context) (known bool) {
 	return err == nil
 }
 
-func (m *mover) say(line string) { m.c.tell(m.began, line) }
-
+// finish prints the outcome. A constraint or a paused pool that is left behind makes the exit code ExitWrong.
 func (m *mover) finish() (ExitCode, error) {
-	code := ExitWrong
-	held := slices.ContainsFunc(m.v.Pools, func(p pausedPool) bool { return p.Error != "" })
-	switch {
-	case m.v.Outcome == outcomeDone && m.v.Cleared && !held:
-		code = ExitWell
-	case m.v.Outcome == outcomeFailed, m.v.Outcome == outcomeInterrupted, m.v.Outcome == outcomeTimeout:
-		code = ExitUnknown
+	code, err := m.v.end(m.c, m.v.Outcome)
+	paused := slices.ContainsFunc(m.v.Pools, func(p pausedPool) bool { return p.Error != "" })
+	if code == ExitWell && (!m.v.Cleared || paused) {
+		code = ExitWrong
 	}
-	return m.v.end(m.c, m.v.Outcome, code)
+	return code, err
 }

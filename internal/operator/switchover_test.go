@@ -332,6 +332,12 @@ func (w *moving) plan(stdout, stderr io.Writer) {
 	w.m.every, w.m.settleWait = 10*time.Millisecond, 50*time.Millisecond
 }
 
+// run runs the whole command, with look in place of the survey.
+func (w *moving) run(a consent, look func(context.Context, string) (survey.Survey, switchoverPlan, error)) (ExitCode, error) {
+	c := w.m.c
+	return runProcedure(w.t.Context(), c, a, &switchoverProcedure{c: c, s: survey.NewSurveyor(c.Environ, ""), look: look})
+}
+
 // mon is now.mon with a change.
 func (w *moving) mon(how func(*etree.Document)) string {
 	w.t.Helper()
@@ -601,10 +607,9 @@ func TestSwitchoverLooksAgainAfterTheAnswer(t *testing.T) {
 		}, outcomeRefused, "since you were asked, n3: constraint cli-prefer-pgsqld-clone wants the role Promoted on n3 (INFINITY)"},
 	} {
 		w := newMoving(t)
-		c1 := w.m.c
-		c1.Stdin = strings.NewReader("yes\n")
+		w.m.c.Stdin = strings.NewReader("yes\n")
 		looks := 0
-		code, err := decide(t.Context(), c1, consent{}, survey.NewSurveyor(c1.Environ, ""), "", func(_ context.Context, target string) (survey.Survey, switchoverPlan, error) {
+		code, err := w.run(consent{}, func(_ context.Context, target string) (survey.Survey, switchoverPlan, error) {
 			f := situations(t)["healthy"]
 			if looks++; looks == 2 {
 				require.Equal(t, "n2", target, "what was agreed to")
@@ -626,7 +631,7 @@ func TestSwitchoverLooksAgainAfterTheAnswer(t *testing.T) {
 	}
 	w := newMoving(t)
 	looks := 0
-	_, err := decide(t.Context(), w.m.c, consent{yes: true}, survey.NewSurveyor(w.m.c.Environ, ""), "", func(_ context.Context, target string) (survey.Survey, switchoverPlan, error) {
+	_, err := w.run(consent{yes: true}, func(_ context.Context, target string) (survey.Survey, switchoverPlan, error) {
 		looks++
 		f := situations(t)["healthy"]
 		return f, planSwitchover(f, target), nil

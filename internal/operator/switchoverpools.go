@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -27,6 +28,14 @@ const (
 	// keeperWork is more than it takes for anything that it has to do.
 	keeperWork = pauseWait + pausedAtMost + 2*resumeWait
 )
+
+// poolFlag declares --pool. Its values are parsed later, because package flag would quote a wrong one, password included.
+func poolFlag(f *flag.FlagSet, conninfos *[]string, when string) {
+	f.Func("pool", "have the clients of the PgBouncer at `conninfo` wait "+when+"; may be repeated", func(s string) error {
+		*conninfos = append(*conninfos, s)
+		return nil
+	})
+}
 
 // openPools reads the connection strings of --pool.
 func openPools(conninfos, environ []string) (pools []*pool.Pool, err error) {
@@ -170,7 +179,7 @@ func (m *mover) checkpoint(ctx context.Context) {
 		return struct{}{}, err
 	})
 	if err != nil {
-		m.say("no checkpoint before the pause, which may take longer for that: " + console.FirstLine(err))
+		m.say("no checkpoint before the pause, which may take longer for that: %s", console.FirstLine(err))
 	}
 }
 

@@ -14,6 +14,8 @@ import (
 type outcome string
 
 const (
+	proceed outcome = "" // none yet: the command goes on
+
 	outcomeRefused     outcome = "refused"      // a check says no; nothing was done
 	outcomeNothing     outcome = "nothing"      // the target is the primary already
 	outcomeDryRun      outcome = "dry run"      // nothing was done
@@ -27,6 +29,31 @@ const (
 	outcomeTimeout     outcome = "timeout"      //
 	outcomeInterrupted outcome = "interrupted"  //
 )
+
+// exitCode returns the exit code of a command that ends with this outcome.
+func (o outcome) exitCode() ExitCode {
+	switch o {
+	case outcomeDone, outcomeNothing, outcomeDryRun:
+		return ExitWell
+	case outcomeDeclined, outcomeFailed, outcomeTimeout, outcomeInterrupted:
+		return ExitUnknown
+	}
+	return ExitWrong
+}
+
+// printOutcome prints the view of a procedure that has ended, and returns the exit code.
+func printOutcome[V switchoverView | restartView | rejoinView](c *call, o outcome, v *V, text func(console.Style) string) (ExitCode, error) {
+	if err := c.print(v, text); err != nil {
+		return ExitUnknown, err
+	}
+	return o.exitCode(), nil
+}
+
+// writePlanHead writes the title of a plan and its checks.
+func writePlanHead(s console.Style, b *strings.Builder, resource, title string, checks diagnosis.Findings) {
+	fmt.Fprintf(b, "%s: %s\n\n", s.Paint(console.Clean(resource), console.Bold), console.Clean(title))
+	writeFindings(s, b, checks)
+}
 
 // switchoverView is what `pgsqlms switchover` shows, and its JSON.
 type switchoverView struct {
@@ -72,8 +99,7 @@ func (v switchoverView) planText(s console.Style) string {
 	if v.Target != "" {
 		title = fmt.Sprintf("from %s to %s", console.OrUnknown(v.From, true), v.Target)
 	}
-	fmt.Fprintf(&b, "%s: switchover %s\n\n", s.Paint(console.Clean(v.Resource), console.Bold), console.Clean(title))
-	writeFindings(s, &b, v.Checks)
+	writePlanHead(s, &b, v.Resource, "switchover "+title, v.Checks)
 	if len(v.Steps) == 0 {
 		return b.String()
 	}
@@ -83,13 +109,10 @@ func (v switchoverView) planText(s console.Style) string {
 }
 
 // end shows the outcome and returns the exit code.
-func (v *switchoverView) end(c *call, o outcome, code ExitCode) (ExitCode, error) {
+func (v *switchoverView) end(c *call, o outcome) (ExitCode, error) {
 	v.Outcome = o
 	v.ToDo = v.todo()
-	if err := c.print(v, v.endText); err != nil {
-		return ExitUnknown, err
-	}
-	return code, nil
+	return printOutcome(c, o, v, v.endText)
 }
 
 func (v switchoverView) todo() string {
