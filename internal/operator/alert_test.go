@@ -7,6 +7,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -142,17 +143,19 @@ func TestAlertsSideBySide(t *testing.T) {
 
 // A mark that another process holds is waited for, not for ever, and never passed over.
 func TestMarkIsHeldByAnother(t *testing.T) {
-	a := newAlerting(t, recordBegun, recordEnded)
-	_, err := a.markOnce(t.Context(), "/hook", roleChange{ids: []string{"one"}})
-	require.NoError(t, err)
-	marks, err := os.ReadDir(a.marks)
-	require.NoError(t, err)
-	other, err := os.Open(filepath.Join(a.marks, marks[0].Name()))
-	require.NoError(t, err)
-	defer other.Close()
-	require.NoError(t, syscall.Flock(int(other.Fd()), syscall.LOCK_EX))
-	_, err = a.markOnce(t.Context(), "/hook", roleChange{ids: []string{"two"}})
-	require.ErrorContains(t, err, "held by another process")
+	synctest.Test(t, func(t *testing.T) {
+		a := newAlerting(t, recordBegun, recordEnded)
+		_, err := a.markOnce(t.Context(), "/hook", roleChange{ids: []string{"one"}})
+		require.NoError(t, err)
+		marks, err := os.ReadDir(a.marks)
+		require.NoError(t, err)
+		other, err := os.Open(filepath.Join(a.marks, marks[0].Name()))
+		require.NoError(t, err)
+		defer other.Close()
+		require.NoError(t, syscall.Flock(int(other.Fd()), syscall.LOCK_EX))
+		_, err = a.markOnce(t.Context(), "/hook", roleChange{ids: []string{"two"}})
+		require.ErrorContains(t, err, "held by another process")
+	})
 }
 
 // An alert that comes after the new primary's first monitor takes the old primary from what the record tells of

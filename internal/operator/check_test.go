@@ -45,7 +45,7 @@ func answerOf[T any](t *testing.T, r probe.Result[T]) T {
 func wellSetUp(t *testing.T) survey.CheckFacts {
 	f := survey.CheckFacts{
 		Detection: probe.Answered(crm.Detection{Token: time.Second, Consensus: 1200 * time.Millisecond}),
-		Survey:    situations(t)["healthy"], Version: "v1", AppName: "n2", Checkups: map[string]survey.Checkup{}, Replication: map[string]survey.ReplicationTest{},
+		Survey:    situation(t, "healthy"), Version: "v1", AppName: "n2", Checkups: map[string]survey.Checkup{}, Replication: map[string]survey.ReplicationTest{},
 		Fencers:  map[string]probe.Result[[]string]{"n1": probe.Answered([]string{"fencing"}), "n3": probe.Answered([]string{"fencing"})},
 		Versions: probe.Answered(map[string]string{"n1": "v1", "n3": "v1"}), Hosts: "10.77.0.100", SelfTried: true, SelfErr: &pgconn.PgError{Code: "28000"},
 		Space: []pg.Space{{Path: "/data", Free: 60 << 30, Total: 100 << 30}}, Units: probe.Answered(map[string]string{"postgresql.service": "disabled", "postgresql@15-main.service": "enabled-runtime"}),
@@ -95,7 +95,7 @@ func badlySetUp(t *testing.T) survey.CheckFacts {
 
 // barelyKnown is a node without Pacemaker, PostgreSQL and systemd.
 func barelyKnown(t *testing.T) survey.CheckFacts {
-	return survey.CheckFacts{Survey: situations(t)["nothing"], Version: "v1", ConninfoErr: errNobody, SpaceErr: errors.New("/data: permission denied"), Units: probe.Failed[map[string]string](survey.ErrNoSystemd)}
+	return survey.CheckFacts{Survey: situation(t, "nothing"), Version: "v1", ConninfoErr: errNobody, SpaceErr: errors.New("/data: permission denied"), Units: probe.Failed[map[string]string](survey.ErrNoSystemd)}
 }
 
 func TestCheckOfEachSituation(t *testing.T) {

@@ -75,11 +75,6 @@ func explanations(t *testing.T) map[string]survey.Past {
 	down.Others["n2"] = primaryAt(at(4, 0x175EB40), streamingAt("n1", 0x175EB40))
 	down.Others["n1"] = standbyAt(at(4, 0x175EB40))
 
-	quorum := explained(t, "lost", "n2", "")
-	quorum.State.Quorum = false
-	for n := range quorum.State.Instances {
-		quorum.State.Instances[n].Role = crm.RoleUnpromoted
-	}
 	stopped := explained(t, "healthy", "n1", "")
 	stopped.Resource.Meta["target-role"] = "Unpromoted"
 	for n := range stopped.State.Instances {
@@ -90,8 +85,17 @@ func explanations(t *testing.T) map[string]survey.Past {
 	return map[string]survey.Past{
 		"switchover": switchover, "failover": failover, "failover-elsewhere": elsewhere, "fencing-fails": fencing,
 		"guard": guard, "beyond-maxlag": limit, "promotion-failed": refused, "guard-elsewhere": guardElsewhere, "recovered": recovered, "role-banned": banned, "diverged": diverged,
-		"no-pacemaker": down, "no-quorum": quorum, "target-role": stopped,
+		"no-pacemaker": down, "no-quorum": withoutQuorum(t), "target-role": stopped,
 	}
+}
+
+func withoutQuorum(t *testing.T) survey.Past {
+	f := explained(t, "lost", "n2", "")
+	f.State.Quorum = false
+	for n := range f.State.Instances {
+		f.State.Instances[n].Role = crm.RoleUnpromoted
+	}
+	return f
 }
 
 func TestExplainEachSituation(t *testing.T) {
@@ -185,7 +189,7 @@ func TestExplainCountsVotes(t *testing.T) {
 func TestExplainRules(t *testing.T) {
 	const rule = `<rsc_location id="net" rsc="pgsqld-clone"><rule id="net-rule" score="-INFINITY" role="Promoted" boolean-op="or">` +
 		`<expression id="net-1" attribute="pingd" operation="lt" value="1"/><expression id="net-2" attribute="pingd" operation="not_defined"/></rule></rsc_location>`
-	f := survey.Past{Survey: situations(t)["healthy"], FilesErr: survey.ErrNotAsked}
+	f := survey.Past{Survey: situation(t, "healthy"), FilesErr: survey.ErrNotAsked}
 	f.CIB = cibWith(t, "healthy", "</constraints>", rule+"</constraints>")
 	v := explainAll(f, "n3", 0)
 	require.Empty(t, v.Nodes[0].Because)
@@ -204,7 +208,7 @@ func TestExplainRules(t *testing.T) {
 
 // What draws the primary's address draws the primary.
 func TestExplainWhatDrawsThePrimary(t *testing.T) {
-	f := survey.Past{Survey: situations(t)["healthy"], FilesErr: survey.ErrNotAsked}
+	f := survey.Past{Survey: situation(t, "healthy"), FilesErr: survey.ErrNotAsked}
 	require.Empty(t, explainAll(f, "", 0).Because)
 	f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsql-vip", Resource: "pgsql-vip", Node: "n2", Score: crm.Infinity}}
 	because := explainAll(f, "", 0).Because
@@ -245,7 +249,7 @@ func TestWithoutQuorum(t *testing.T) {
 	for policy, says := range map[string]string{
 		"stop": "so Pacemaker stops what runs in it", "freeze": "so Pacemaker leaves what runs", "demote": "so Pacemaker demotes the primary", "ignore": "and Pacemaker goes on all the same", "fence": "so Pacemaker fences its nodes", "suicide": "so Pacemaker fences its nodes",
 	} {
-		f := explanations(t)["no-quorum"]
+		f := withoutQuorum(t)
 		f.CIB.Properties[crm.NoQuorumProperty] = policy
 		var told []string
 		for _, one := range assess(f.Survey).Problems {
@@ -269,7 +273,7 @@ func TestWithoutQuorum(t *testing.T) {
 
 // A primary that has died, or hangs, is not said to be well until Pacemaker notices.
 func TestExplainOfAPrimaryThatDoesNotAnswer(t *testing.T) {
-	f := survey.Past{Survey: situations(t)["healthy"], FilesErr: survey.ErrNotAsked}
+	f := survey.Past{Survey: situation(t, "healthy"), FilesErr: survey.ErrNotAsked}
 	require.Equal(t, ExitWell, explainAll(f, "", 0).exitCode(true))
 	f.Others["n1"], f.ByAddress = silent(errSlow), silent(errSlow)
 	v := explainAll(f, "", 0)
@@ -280,14 +284,14 @@ func TestExplainOfAPrimaryThatDoesNotAnswer(t *testing.T) {
 	f.Others["n1"] = silent(errPgHba)
 	require.Equal(t, ExitWell, explainAll(f, "", 0).exitCode(true), "it is there, and does not let this node ask")
 
-	own := survey.Past{Survey: situations(t)["healthy"], FilesErr: survey.ErrNotAsked}
+	own := survey.Past{Survey: situation(t, "healthy"), FilesErr: survey.ErrNotAsked}
 	own.Node, own.Local = "n1", silent(errNobody)
 	require.Equal(t, ExitWrong, explainAll(own, "", 0).exitCode(true))
 }
 
 // No node of the old names can be started, so neither command advises that.
 func TestRenamedNodesAreNamedAsTheCause(t *testing.T) {
-	f := situations(t)["primary-down"]
+	f := situation(t, "primary-down")
 	f.State = captured(t, "healthy", "n2").State
 	eachInstance(&f, "pgsqld", func(i *crm.Instance) { i.Role = crm.RoleUnpromoted })
 	f.CIB.Properties[crm.PropertyName("pgsqld")] = "serial=1 timeline=2 node=a from=1@0/1742110 sync=a:1:b,c"

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -78,6 +79,7 @@ func newHangingNode(t *testing.T) (fakeTools, *hanging) {
 // Where this node's storage hangs, the rest is shown all the same, in the usual time; and
 // the next look does not wait for what is known to hang.
 func TestStatusOnStorageThatHangs(t *testing.T) {
+	t.Parallel()
 	w, h := newHangingNode(t)
 	var out bytes.Buffer
 	c := &call{Process: Process{Environ: []string{"HA_SBIN_DIR=" + w.dir}, Stdout: &out, Stderr: &out}, output: outputText, now: time.Now}
@@ -105,46 +107,53 @@ func TestStatusOnStorageThatHangs(t *testing.T) {
 
 // A check, whose questions are asked side by side, is as long as its bound.
 func TestCheckOnStorageThatHangs(t *testing.T) {
-	h := newHanging(t)
-	f := situations(t)["healthy"]
-	f.Instance = h.instanceOn(t, t.TempDir())
-	h.still.Store(true)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	facts := survey.ForCheck(ctx, crm.New(t.TempDir(), nil), f, "v1")
-	require.ErrorIs(t, facts.SpaceErr, survey.ErrHangs)
-	require.ErrorIs(t, facts.ConninfoErr, survey.ErrHangs)
-	require.ErrorIs(t, facts.Checkups["n2"].Err, survey.ErrHangs)
-	require.True(t, viewCheck(facts).Unknown > 0)
+	synctest.Test(t, func(t *testing.T) {
+		h := newHanging(t)
+		f := situation(t, "healthy")
+		f.Instance = h.instanceOn(t, t.TempDir())
+		h.still.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer cancel()
+		facts := survey.ForCheck(ctx, crm.New(t.TempDir(), nil), f, "v1")
+		require.ErrorIs(t, facts.SpaceErr, survey.ErrHangs)
+		require.ErrorIs(t, facts.ConninfoErr, survey.ErrHangs)
+		require.ErrorIs(t, facts.Checkups["n2"].Err, survey.ErrHangs)
+		require.True(t, viewCheck(facts).Unknown > 0)
+	})
 }
 
 func TestHistoryOnStorageThatHangs(t *testing.T) {
-	h := newHanging(t)
-	f := survey.Past{Survey: captured(t, "healthy", "n2")}
-	f.Instance = h.instanceOn(t, t.TempDir())
-	h.still.Store(true)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	f.ReadFiles(ctx)
-	require.ErrorIs(t, f.FilesErr, survey.ErrHangs)
-	require.Contains(t, strings.Join(historyOf(f).Notes, "\n"), "the timelines' history files on this node cannot be read")
+	synctest.Test(t, func(t *testing.T) {
+		h := newHanging(t)
+		f := survey.Past{Survey: captured(t, "healthy", "n2")}
+		f.Instance = h.instanceOn(t, t.TempDir())
+		h.still.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer cancel()
+		f.ReadFiles(ctx)
+		require.ErrorIs(t, f.FilesErr, survey.ErrHangs)
+		require.Contains(t, strings.Join(historyOf(f).Notes, "\n"), "the timelines' history files on this node cannot be read")
+	})
 }
 
 // The journal may be on other storage than the data, and is given up by itself.
 func TestJournalOnStorageThatHangs(t *testing.T) {
-	h := newHanging(t)
-	f := survey.Past{Survey: captured(t, "healthy", "n2"), JournalPath: "/hangs/pgsqld.journal"}
-	h.still.Store(true)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	f.ReadJournal(ctx, &h.Hanging)
-	require.ErrorIs(t, f.JournalErr, survey.ErrHangs)
-	require.Contains(t, strings.Join(historyOf(f).Notes, "\n"), "the agent's journal on this node cannot be read: /hangs/pgsqld.journal: no answer within ")
+	synctest.Test(t, func(t *testing.T) {
+		h := newHanging(t)
+		f := survey.Past{Survey: captured(t, "healthy", "n2"), JournalPath: "/hangs/pgsqld.journal"}
+		h.still.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer cancel()
+		f.ReadJournal(ctx, &h.Hanging)
+		require.ErrorIs(t, f.JournalErr, survey.ErrHangs)
+		require.Contains(t, strings.Join(historyOf(f).Notes, "\n"), "the agent's journal on this node cannot be read: /hangs/pgsqld.journal: no answer within ")
+	})
 }
 
 // The storage stops answering once the constraint is made: it is removed, and Ctrl-C is
 // heard.
 func TestRejoinOnStorageThatHangs(t *testing.T) {
+	t.Parallel()
 	w := newRejoining(t)
 	h := newHanging(t)
 	w.r.found.Instance.Hanging = &h.Hanging
@@ -173,21 +182,24 @@ func TestRejoinOnStorageThatHangs(t *testing.T) {
 
 // Data that do not answer are no damaged ones: nothing is planned about them.
 func TestRejoinOfDataThatDoNotAnswer(t *testing.T) {
-	h := newHanging(t)
-	f := situations(t)["diverged"]
-	f.Instance = h.instanceOn(t, t.TempDir())
-	f.State.Instances = nil
-	require.NoError(t, (&survey.RejoinFacts{Survey: f}).Hangs())
-	h.still.Store(true)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
-	defer cancel()
-	facts := survey.ForRejoin(ctx, f)
-	require.ErrorIs(t, facts.Hangs(), survey.ErrHangs)
-	require.ErrorIs(t, facts.DataDirStateErr, survey.ErrHangs)
+	synctest.Test(t, func(t *testing.T) {
+		h := newHanging(t)
+		f := situation(t, "diverged")
+		f.Instance = h.instanceOn(t, t.TempDir())
+		f.State.Instances = nil
+		require.NoError(t, (&survey.RejoinFacts{Survey: f}).Hangs())
+		h.still.Store(true)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
+		defer cancel()
+		facts := survey.ForRejoin(ctx, f)
+		require.ErrorIs(t, facts.Hangs(), survey.ErrHangs)
+		require.ErrorIs(t, facts.DataDirStateErr, survey.ErrHangs)
+	})
 }
 
 // It says so where a script looks for it.
 func TestRejoinOfDataThatDoNotAnswerInJSON(t *testing.T) {
+	t.Parallel()
 	w, h := newHangingNode(t)
 	var out bytes.Buffer
 	c := &call{Process: Process{Environ: []string{"HA_SBIN_DIR=" + w.dir}, Stdout: &out, Stderr: &out}, output: outputJSON, now: time.Now}
@@ -205,6 +217,7 @@ func TestRejoinOfDataThatDoNotAnswerInJSON(t *testing.T) {
 
 // The measure of the gap is given up too; the role has moved, and the constraint goes.
 func TestSwitchoverOnStorageThatHangs(t *testing.T) {
+	t.Parallel()
 	w := newMoving(t)
 	h := newHanging(t)
 	w.tool("postgres", "echo host=127.0.0.1 port=1")

@@ -4,6 +4,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -24,7 +25,7 @@ func busySurvey(t *testing.T, resource string) (survey.Survey, *crm.Cluster) {
 	w.write("idle", string(mon))
 	w.write("busy", busy)
 	w.tool("crm_mon", `if [ "$(grep -c crm_mon "$d/calls")" -le 2 ]; then cat "$d/busy"; else cat "$d/idle"; fi`)
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	f.State, err = crm.ParseState(busy)
 	require.NoError(t, err)
 	require.Len(t, f.State.UnderWay(resource), 1)
@@ -33,45 +34,49 @@ func busySurvey(t *testing.T, resource string) (survey.Survey, *crm.Cluster) {
 
 // Right after a failure Pacemaker is always at work: a command waits for that, says so once, and looks again.
 func TestCommandsWaitForPacemaker(t *testing.T) {
-	busy, cluster := busySurvey(t, "pgsqld")
-	var said []string
-	idle := &idleWait{cluster: cluster, say: func(line string) { said = append(said, line) }}
-	looks := 0
-	idle.look(t.Context(), func() (survey.Survey, bool) {
-		looks++
-		return busy, looks < 3 // it may be seen idle in between
+	synctest.Test(t, func(t *testing.T) {
+		busy, cluster := busySurvey(t, "pgsqld")
+		var said []string
+		idle := &idleWait{cluster: cluster, say: func(line string) { said = append(said, line) }}
+		looks := 0
+		idle.look(t.Context(), func() (survey.Survey, bool) {
+			looks++
+			return busy, looks < 3 // it may be seen idle in between
+		})
+		require.Equal(t, 3, looks)
+		require.Len(t, said, 1)
+		require.Contains(t, said[0], "waits for Pacemaker, for 1 m 0 s at most: pgsqld on ")
+		require.Contains(t, said[0], ": Stopping")
 	})
-	require.Equal(t, 3, looks)
-	require.Len(t, said, 1)
-	require.Contains(t, said[0], "waits for Pacemaker, for 1 m 0 s at most: pgsqld on ")
-	require.Contains(t, said[0], ": Stopping")
 }
 
 func TestCommandsWaitForWhatIsInTheirWay(t *testing.T) {
-	other, cluster := busySurvey(t, "pgsql-vip")
-	for name, c := range map[string]struct {
-		idle    *idleWait
-		refused bool
-		looks   int
-	}{
-		"a dry run does not wait":       {nil, true, 1},
-		"nothing is in the way":         {&idleWait{cluster: cluster, any: true}, false, 1},
-		"rejoin: another resource":      {&idleWait{cluster: cluster}, true, 1},
-		"the time is over":              {&idleWait{cluster: cluster, any: true, until: time.Now()}, true, 1},
-		"it goes on until time is over": {&idleWait{cluster: crm.New(t.TempDir(), nil), any: true, until: time.Now().Add(time.Second)}, true, 2},
-	} {
-		looks := 0
-		c.idle.look(t.Context(), func() (survey.Survey, bool) {
-			looks++
-			return other, c.refused
-		})
-		require.Equal(t, c.looks, looks, name)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		other, cluster := busySurvey(t, "pgsql-vip")
+		for name, c := range map[string]struct {
+			idle    *idleWait
+			refused bool
+			looks   int
+		}{
+			"a dry run does not wait":       {nil, true, 1},
+			"nothing is in the way":         {&idleWait{cluster: cluster, any: true}, false, 1},
+			"rejoin: another resource":      {&idleWait{cluster: cluster}, true, 1},
+			"the time is over":              {&idleWait{cluster: cluster, any: true, until: time.Now()}, true, 1},
+			"it goes on until time is over": {&idleWait{cluster: crm.New(t.TempDir(), nil), any: true, until: time.Now().Add(time.Second)}, true, 2},
+		} {
+			looks := 0
+			c.idle.look(t.Context(), func() (survey.Survey, bool) {
+				looks++
+				return other, c.refused
+			})
+			require.Equal(t, c.looks, looks, name)
+		}
+	})
 }
 
 // What was waited for may have been a failover: the role does not move on from there, unless to where it was told.
 func TestSwitchoverAfterAFailover(t *testing.T) {
-	plan := planSwitchover(situations(t)["healthy"], "")
+	plan := planSwitchover(situation(t, "healthy"), "")
 	require.False(t, plan.Refused)
 	plan.refuseAfterFailover(plan.From)
 	require.False(t, plan.Refused)

@@ -95,7 +95,7 @@ func TestFailoverReady(t *testing.T) {
 			f.Resource.Params = map[string]string{"sync_guard": "false"}
 		}},
 	} {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		c.change(&f)
 		require.Equal(t, c.want, failoverReady(diagnosis.Of(f)), name)
 	}
@@ -119,7 +119,7 @@ func TestFailoverNeedsQuorum(t *testing.T) {
 		"two and a qdevice":             {2, 3, 2, "stop", true},
 		"two, Corosync silent":          {2, 0, 0, "stop", true},
 	} {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		withoutN3(&f)
 		f.Resource.Params, f.CIB.Properties[crm.NoQuorumProperty] = map[string]string{"sync_guard": "false"}, c.policy
 		f.State.Nodes = []crm.Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}, {Name: "n3"}}[:c.nodes]

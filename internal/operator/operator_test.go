@@ -7,6 +7,7 @@ import (
 	"os/user"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 	"unicode/utf8"
@@ -101,7 +102,7 @@ func tools(t *testing.T, cib string) []string {
 	for name, script := range map[string]string{
 		"cibadmin": "cat <<'END'\n" + cib + "\nEND", "crm_mon": "exit 102", "crm_node": "echo n1",
 	} {
-		require.NoError(t, os.WriteFile(filepath.Join(sbin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
+		require.NoError(t, writeProgram(filepath.Join(sbin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 	}
 	return []string{"HA_SBIN_DIR=" + sbin}
 }
@@ -132,10 +133,11 @@ func TestWhichResource(t *testing.T) {
 
 // A cluster that does not answer is not waited for.
 func TestSurveyIsBounded(t *testing.T) {
+	t.Parallel()
 	environ := tools(t, "")
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
 	for _, name := range []string{"cibadmin", "crm_mon", "crm_node"} {
-		require.NoError(t, os.WriteFile(filepath.Join(sbin, name), []byte("#!/bin/sh\nexec sleep 1000\n"), 0o755))
+		require.NoError(t, writeProgram(filepath.Join(sbin, name), []byte("#!/bin/sh\nexec sleep 1000\n"), 0o755))
 	}
 	began := time.Now()
 	s := survey.NewSurveyor(environ, "")
@@ -171,12 +173,13 @@ func TestInterrupted(t *testing.T) {
 
 // A look that is broken off does not count: a watch ends with the exit code of the one before.
 func TestWatchEndsAsItsLastLook(t *testing.T) {
+	t.Parallel()
 	cib, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
 	require.NoError(t, err)
 	environ := tools(t, string(cib))
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
 	script := "#!/bin/sh\ncd '" + sbin + "'\nif [ -e looked ]; then touch again; exec sleep 1000; fi\ntouch looked; exit 102\n"
-	require.NoError(t, os.WriteFile(filepath.Join(sbin, "crm_mon"), []byte(script), 0o755))
+	require.NoError(t, writeProgram(filepath.Join(sbin, "crm_mon"), []byte(script), 0o755))
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
 		for !fileExists(filepath.Join(sbin, "again")) && ctx.Err() == nil {
@@ -193,20 +196,26 @@ func TestWatchEndsAsItsLastLook(t *testing.T) {
 
 // Where a switchover or a check is asked for, tools that are slow are waited for; status says how long it has waited.
 func TestSlowPacemakerIsWaitedFor(t *testing.T) {
+	t.Parallel()
 	mon, err := os.ReadFile("../crm/testdata/healthy.mon.xml")
 	require.NoError(t, err)
 	cib, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
 	require.NoError(t, err)
 	environ := tools(t, string(cib))
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
-	require.NoError(t, os.WriteFile(filepath.Join(sbin, "crm_mon"), []byte("#!/bin/sh\nsleep 2\ncat <<'END'\n"+string(mon)+"\nEND\n"), 0o755))
-	for _, args := range [][]string{{"status"}, {"check", "--verbose"}, {"switchover", "n2", "--dry-run"}} {
-		name, patient := args[0], args[0] != "status"
-		got := runs(t, environ, args...)
+	require.NoError(t, writeProgram(filepath.Join(sbin, "crm_mon"), []byte("#!/bin/sh\nsleep 2\ncat <<'END'\n"+string(mon)+"\nEND\n"), 0o755))
+	var status, check, move, rejoin ran
+	var all sync.WaitGroup // each of them waits for crm_mon
+	all.Go(func() { status = runs(t, environ, "status") })
+	all.Go(func() { check = runs(t, environ, "check", "--verbose") })
+	all.Go(func() { move = runs(t, environ, "switchover", "n2", "--dry-run") })
+	all.Go(func() { rejoin = runs(t, environ, "rejoin", "--dry-run") })
+	all.Wait()
+	for name, got := range map[string]ran{"status": status, "check": check, "switchover": move} {
+		patient := name != "status"
 		require.Equal(t, !patient, strings.Contains(got.out, "Pacemaker has not answered on this node within 1.2 s"), got.out)
 		require.NotContains(t, got.out, "Pacemaker does not answer", name)
 		require.Equal(t, patient, strings.Contains(got.out, "quorum yes"), got.out)
 	}
-	got := runs(t, environ, "rejoin", "--dry-run")
-	require.Contains(t, got.out, "quorum yes", got)
+	require.Contains(t, rejoin.out, "quorum yes", rejoin)
 }

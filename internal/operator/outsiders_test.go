@@ -28,7 +28,7 @@ func TestSwitchoverNamesWhoHoldsItUp(t *testing.T) {
 		"query":           {map[string]pg.Waits{"n2": {Queries: []pg.Session{{PID: 7, Name: "report"}}}}, pg.Backlog{}, "queries", false},
 		"query elsewhere": {map[string]pg.Waits{"n3": {Queries: []pg.Session{{PID: 7, Name: "report"}}}}, pg.Backlog{}, "", false},
 	} {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		f.Waits = map[string]probe.Result[pg.Waits]{}
 		for node, w := range c.waits {
 			f.Waits[node] = probe.Answered(w)
@@ -70,7 +70,7 @@ func TestSwitchoverLeavesNoGapInTheArchive(t *testing.T) {
 		"no segment waits":                  {pg.Backlog{Files: 1, Since: time.Hour, Fails: true}, later, later, false},
 		"the shutdown gets it all archived": {pg.Backlog{Files: 2, Since: time.Second, Oldest: oldest}, later, later, false},
 	} {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		f.Waits = map[string]probe.Result[pg.Waits]{
 			"n2": probe.Answered(pg.Waits{KeepsFrom: probe.Answered(c.target)}), "n3": probe.Answered(pg.Waits{KeepsFrom: probe.Answered(c.other)}),
 		}

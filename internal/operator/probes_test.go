@@ -244,7 +244,7 @@ func TestEveryProbeOfARejoin(t *testing.T) {
 }
 
 func TestNoFailoverByARecordThatCannotBeRead(t *testing.T) {
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	require.True(t, failoverReady(diagnosis.Of(f)))
 	f.CIB.Properties[crm.PropertyName("pgsqld")] = "?"
 	require.False(t, failoverReady(diagnosis.Of(f)))

@@ -31,7 +31,7 @@ func TestFailoverReadyWithoutRoot(t *testing.T) {
 		s := survey.NewSurveyor([]string{"HA_SBIN_DIR=" + dir}, "")
 		s.Patient, s.CorosyncFile = true, filepath.Join(dir, "corosync.conf")
 		require.NoError(t, os.WriteFile(s.CorosyncFile, []byte(c.conf), 0o644))
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		(&call{uid: func() int { return c.uid }}).askForMetrics(t.Context(), s, &f)
 		d := diagnosis.Of(f)
 		require.Equal(t, c.ready, strings.Contains(prometheusText(d, viewStatus(d), "1"), ready), name)

@@ -34,7 +34,7 @@ const gigabyte = 1 << 30
 func divergedFacts(t *testing.T) survey.RejoinFacts {
 	t.Helper()
 	f := survey.RejoinFacts{
-		Survey: situations(t)["diverged"], Source: "n3", Programs: 15, Data: 15, End: at(2, 0x1769cd0), AskedErr: survey.ErrNotAsked,
+		Survey: situation(t, "diverged"), Source: "n3", Programs: 15, Data: 15, End: at(2, 0x1769cd0), AskedErr: survey.ErrNotAsked,
 		DataDirState: pg.DataDirState{
 			DataDir: "/var/lib/postgresql/15/main", Work: "/var/lib/postgresql/15/main.pgsqlms-rejoin", Exists: true, Writable: true,
 			Size: 3 * gigabyte, Sized: true, Free: 20 * gigabyte,
@@ -55,7 +55,7 @@ func divergedFacts(t *testing.T) survey.RejoinFacts {
 func standbyFacts(t *testing.T) survey.RejoinFacts {
 	t.Helper()
 	f := divergedFacts(t)
-	f.Survey = situations(t)["healthy"]
+	f.Survey = situation(t, "healthy")
 	f.Local.Report.Receiver = nil
 	f.Source, f.AskedErr, f.Asked.Compared = "n1", nil, true
 	f.Upstream = pg.Source{System: "7001", Major: 15, End: at(2, 0x1742228), History: wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x1742110}}}}
@@ -320,7 +320,7 @@ func rejoins(t *testing.T) map[string]rejoinCase {
 	})
 	standby("alone", choices{}, func(f *survey.RejoinFacts) { f.AskedErr = errSlow })
 	standby("on-the-primary", choices{}, func(f *survey.RejoinFacts) {
-		f.Survey = situations(t)["lagging"]
+		f.Survey = situation(t, "lagging")
 		f.Node, f.FromErr = "n1", survey.ErrNotAsked
 	})
 	return all
@@ -887,7 +887,8 @@ func TestRejoinLooksAgainAtAll(t *testing.T) {
 
 // The same rule says before and afterwards whether a standby streams.
 func TestRejoinedStreams(t *testing.T) {
-	base := rejoins(t)["streaming"].facts
+	base := standbyFacts(t)
+	base.Local = standbyAt(at(2, 0x1742228))
 	for name, c := range map[string]struct {
 		change func(f *survey.RejoinFacts)
 		doubt  string

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -21,7 +22,7 @@ import (
 // restartable is a healthy cluster whose instances have settings that a change can wait for, seen on n2; n1 is the primary.
 func restartable(t *testing.T) survey.RestartFacts {
 	t.Helper()
-	f := survey.RestartFacts{Survey: situations(t)["healthy"], Version: "v1", Versions: probe.Answered(map[string]string{"n1": "v1", "n2": "v1", "n3": "v1"})}
+	f := survey.RestartFacts{Survey: situation(t, "healthy"), Version: "v1", Versions: probe.Answered(map[string]string{"n1": "v1", "n2": "v1", "n3": "v1"})}
 	f.Next = probe.Answered(map[string]pg.NextStart{})
 	for _, node := range []string{"n1", "n2", "n3"} {
 		changeReport(&f, node, func(r *pg.Report) {
@@ -162,18 +163,19 @@ func TestRestartEnding(t *testing.T) {
 
 // A node that has become the primary since the last look is not stopped.
 func TestRestartStopsNoPrimary(t *testing.T) {
-	for node, stops := range map[string]bool{"n1": false, "n2": true} {
-		w := newMoving(t)
-		r := newRestarter(w.m.c, survey.NewSurveyor(w.m.c.Environ, "pgsqld"), restartChoices{})
-		r.every = time.Millisecond
-		found := situations(t)["healthy"]
-		found.State.DC = ""                                            // whose clock is not asked for
-		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // nothing is stopped here
-		err := r.halt(ctx, found, node)
-		cancel()
-		require.Error(t, err)
-		require.Equal(t, stops, strings.Contains(w.calls(), "cibadmin --modify"), "%s: %v", node, err)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		for node, stops := range map[string]bool{"n1": false, "n2": true} {
+			w := newMoving(t)
+			r := newRestarter(w.m.c, survey.NewSurveyor(w.m.c.Environ, "pgsqld"), restartChoices{})
+			found := situation(t, "healthy")
+			found.State.DC = ""                                            // whose clock is not asked for
+			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // nothing is stopped here
+			err := r.halt(ctx, found, node)
+			cancel()
+			require.Error(t, err)
+			require.Equal(t, stops, strings.Contains(w.calls(), "cibadmin --modify"), "%s: %v", node, err)
+		}
+	})
 }
 
 // The pools are checked before the first standby is restarted, and in a dry run.
@@ -204,7 +206,7 @@ func TestRestartInPlacePausesFirst(t *testing.T) {
 	pools, err := openPools([]string{"host=" + t.TempDir() + " user=admin"}, nil) // nobody listens there
 	require.NoError(t, err)
 	r := newRestarter(w.m.c, survey.NewSurveyor(w.m.c.Environ, "pgsqld"), restartChoices{pools: pools})
-	found := situations(t)["healthy"]
+	found := situation(t, "healthy")
 	found.Instance.Instance = nil // no checkpoint is made
 	require.ErrorContains(t, r.inPlaceHeld(t.Context(), found, &instanceRestart{Node: "n1"}), "n1 was not restarted: PgBouncer at")
 	require.NoFileExists(t, filepath.Join(w.dir, "calls"), "no tool of Pacemaker was run")
@@ -212,12 +214,14 @@ func TestRestartInPlacePausesFirst(t *testing.T) {
 
 // Pacemaker shows the primary all through a restart in place, which must not let the clients go on.
 func TestPoolsWaitForRestartInPlace(t *testing.T) {
-	k := newPoolKeeper(newMoving(t).m.c, poolTask{Resource: "pgsqld", Target: "n1", InPlace: true}, nil)
-	left, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	k.awaitPrimary(left)
-	require.Error(t, left.Err())
-	require.Less(t, time.Since(k.began), pausedAtMost)
+	synctest.Test(t, func(t *testing.T) {
+		k := newPoolKeeper(newMoving(t).m.c, poolTask{Resource: "pgsqld", Target: "n1", InPlace: true}, nil)
+		left, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		k.awaitPrimary(left)
+		require.Error(t, left.Err())
+		require.Less(t, time.Since(k.began), pausedAtMost)
+	})
 }
 
 func TestRestartPlanSaysThatThePrimaryMayGoOnAlone(t *testing.T) {

@@ -91,57 +91,91 @@ var (
 	errUnnamed = errors.New("n2:5432: lookup n2: no such host")
 )
 
-// What each situation looks like, asked on one node.
+// situationBuilders build the survey of each situation, as seen from one node.
+var situationBuilders = map[string]func(*testing.T) survey.Survey{
+	"healthy": healthyCluster, "maintenance": inMaintenanceMode, "lagging": laggingStandby, "primary-down": lostPrimary,
+	"diverged": divergedOldPrimary, "no-pacemaker": withoutPacemaker, "nothing": nothingAnswers, "banned": bannedStandby,
+	"crashed": crashedPrimary, "by-hand": promotedByHand, "hanging-commits": hangingCommits, "demoted": justDemoted,
+}
+
+// situation builds one survey, which the test may change.
+func situation(t *testing.T, name string) survey.Survey {
+	t.Helper()
+	require.Contains(t, situationBuilders, name)
+	return situationBuilders[name](t)
+}
+
+// situations builds all surveys. That parses two dozen XML documents, so a test that needs one calls situation.
 func situations(t *testing.T) map[string]survey.Survey {
 	t.Helper()
-	healthy := captured(t, "healthy", "n2")
-	healthy.Local = standbyAt(at(2, 0x1742228))
-	healthy.Others["n1"] = primaryAt(at(2, 0x1742228), streamingAt("n2", 0x1742228), streamingAt("n3", 0x1742228))
-	healthy.Others["n3"] = standbyAt(at(2, 0x1742228))
+	all := map[string]survey.Survey{}
+	for name, build := range situationBuilders {
+		all[name] = build(t)
+	}
+	return all
+}
 
-	maintenance := captured(t, "maint", "n1")
-	maintenance.Local = primaryAt(at(2, 0x1742228), streamingAt("n2", 0x1742228), streamingAt("n3", 0x1742228))
-	maintenance.Others["n2"] = silent(errUnnamed)
-	maintenance.Others["n3"] = silent(errPgHba)
+func healthyCluster(t *testing.T) survey.Survey {
+	f := captured(t, "healthy", "n2")
+	f.Local = standbyAt(at(2, 0x1742228))
+	f.Others["n1"] = primaryAt(at(2, 0x1742228), streamingAt("n2", 0x1742228), streamingAt("n3", 0x1742228))
+	f.Others["n3"] = standbyAt(at(2, 0x1742228))
+	return f
+}
 
-	lagging := captured(t, "healthy", "n1")
+func inMaintenanceMode(t *testing.T) survey.Survey {
+	f := captured(t, "maint", "n1")
+	f.Local = primaryAt(at(2, 0x1742228), streamingAt("n2", 0x1742228), streamingAt("n3", 0x1742228))
+	f.Others["n2"] = silent(errUnnamed)
+	f.Others["n3"] = silent(errPgHba)
+	return f
+}
+
+func laggingStandby(t *testing.T) survey.Survey {
+	f := captured(t, "healthy", "n1")
 	far := streamingAt("n3", 0x1742228)
 	far.State, far.Replay, far.ReplayLag = "catchup", lsn(0x1000000), length(83*time.Second)
-	lagging.Local = primaryAt(at(2, 0x5F742228), streamingAt("n2", 0x5F742228), far)
-	lagging.Others["n2"] = standbyAt(at(2, 0x5F742228))
-	lagging.Others["n3"] = standbyAt(at(2, 0x1742228))
-	restart := lagging.Others["n3"].Report
+	f.Local = primaryAt(at(2, 0x5F742228), streamingAt("n2", 0x5F742228), far)
+	f.Others["n2"] = standbyAt(at(2, 0x5F742228))
+	f.Others["n3"] = standbyAt(at(2, 0x1742228))
+	restart := f.Others["n3"].Report
 	restart.PendingRestart, restart.ReplayPaused = []string{"max_connections", "shared_buffers"}, true
-	lagging.Others["n3"] = survey.Answer{Report: restart}
+	f.Others["n3"] = survey.Answer{Report: restart}
+	return f
+}
 
-	down := captured(t, "lost", "n2")
-	down.Local = standbyAt(at(2, 0x1742228))
-	down.Local.Report.Receiver = nil
-	down.Others["n1"] = silent(errSlow)
-	down.Others["n3"] = silent(errSlow)
-	down.ByAddress = silent(errSlow)
+func lostPrimary(t *testing.T) survey.Survey {
+	f := captured(t, "lost", "n2")
+	f.Local = standbyAt(at(2, 0x1742228))
+	f.Local.Report.Receiver = nil
+	f.Others["n1"] = silent(errSlow)
+	f.Others["n3"] = silent(errSlow)
+	f.ByAddress = silent(errSlow)
+	return f
+}
 
-	diverged := captured(t, "diverged", "n1")
-	diverged.Local, diverged.Control.State = silent(errNobody), pg.StateShutDown
-	diverged.Others["n3"] = primaryAt(at(3, 0x1742340), streamingAt("n2", 0x1742340))
-	diverged.Others["n2"] = standbyAt(at(3, 0x1742340))
+func divergedOldPrimary(t *testing.T) survey.Survey {
+	f := captured(t, "diverged", "n1")
+	f.Local, f.Control.State = silent(errNobody), pg.StateShutDown
+	f.Others["n3"] = primaryAt(at(3, 0x1742340), streamingAt("n2", 0x1742340))
+	f.Others["n2"] = standbyAt(at(3, 0x1742340))
+	return f
+}
 
-	noPacemaker := onDisk(t, "n3")
-	noPacemaker.Local, noPacemaker.Control.State = silent(errNobody), pg.StateShutDownRecovery
-	noPacemaker.Others["n1"] = standbyAt(at(4, 0x175EB40))
-	noPacemaker.Others["n2"] = primaryAt(at(4, 0x175EB40), streamingAt("n1", 0x175EB40))
+func withoutPacemaker(t *testing.T) survey.Survey {
+	f := onDisk(t, "n3")
+	f.Local, f.Control.State = silent(errNobody), pg.StateShutDownRecovery
+	f.Others["n1"] = standbyAt(at(4, 0x175EB40))
+	f.Others["n2"] = primaryAt(at(4, 0x175EB40), streamingAt("n1", 0x175EB40))
+	return f
+}
 
-	nothing := onDisk(t, "n3")
-	nothing.Local = silent(errSlow)
-	nothing.Processes.Postmaster = 4711
-	nothing.Others["n1"], nothing.Others["n2"], nothing.ByAddress = silent(errSlow), silent(errSlow), silent(errSlow)
-
-	return map[string]survey.Survey{
-		"healthy": healthy, "maintenance": maintenance, "lagging": lagging, "primary-down": down, "diverged": diverged,
-		"no-pacemaker": noPacemaker, "nothing": nothing,
-		"banned": bannedStandby(t), "crashed": crashedPrimary(t), "by-hand": promotedByHand(t), "hanging-commits": hangingCommits(t),
-		"demoted": justDemoted(t),
-	}
+func nothingAnswers(t *testing.T) survey.Survey {
+	f := onDisk(t, "n3")
+	f.Local = silent(errSlow)
+	f.Processes.Postmaster = 4711
+	f.Others["n1"], f.Others["n2"], f.ByAddress = silent(errSlow), silent(errSlow), silent(errSlow)
+	return f
 }
 
 func bannedStandby(t *testing.T) survey.Survey {
@@ -250,7 +284,7 @@ func TestStatusOfWhoFollowsAnother(t *testing.T) {
 			f.Local = silent(errSlow)
 		}, ""},
 	} {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		c.change(&f)
 		var found []string
 		for _, p := range assess(f).Problems {
@@ -323,7 +357,7 @@ func TestStatusAsJSON(t *testing.T) {
 // A name that a standby has chosen, and a reason, are shown without what they could do to
 // a terminal.
 func TestStatusShowsNothingThatActs(t *testing.T) {
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	f.CIB.Properties["cluster-name"] = "a\x1b[31mb"
 	f.Others["n1"].Report.Standbys[0].State = "\x1b]0;title\a"
 	f.Local.Report.PendingRestart = []string{"x\x1b[2Jy\nz"}
@@ -333,7 +367,7 @@ func TestStatusShowsNothingThatActs(t *testing.T) {
 }
 
 func TestColorsAreForTerminals(t *testing.T) {
-	v := assess(situations(t)["lagging"])
+	v := assess(situation(t, "lagging"))
 	for name, c := range map[string]struct {
 		p      Process
 		colors bool

@@ -27,7 +27,7 @@ func texts(remarks []remark) (all []string) {
 
 // A role that PostgreSQL does not tell who streams makes no trouble of that.
 func TestStatusWithoutPgMonitor(t *testing.T) {
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	for _, node := range []string{"n1", "n3"} {
 		other := f.Others[node]
 		other.Report.Blind, other.Report.Receiver, other.Report.Standbys = "replicator", nil, nil
@@ -83,7 +83,7 @@ func TestStatusOfWhatIsBesideTheInstances(t *testing.T) {
 		}, "", "keeps it from n2"},
 		"guard": {func(f *survey.Survey) { f.Resource.Params["sync_guard"] = "false" }, "", "sync_guard=false"},
 	} {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		c.change(&f)
 		v := assess(f)
 		problems, notices := texts(v.Problems), texts(v.Notices)
@@ -118,7 +118,7 @@ func TestStatusOfANodeThatIsGone(t *testing.T) {
 		diagnosis.StateUnclean: func(n *crm.Node) { n.Online, n.Unclean = false, true },
 		diagnosis.StateOffline: func(n *crm.Node) { n.Online = false },
 	} {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		gone(&f, how)
 		v := assess(f)
 		require.Equal(t, want, state(v))
@@ -131,25 +131,25 @@ func TestStatusOfANodeThatIsGone(t *testing.T) {
 		"the node":     func(f *survey.Survey) { gone(f, func(n *crm.Node) { n.Maintenance = true }) },
 		"the resource": func(f *survey.Survey) { f.Resource.Meta["is-managed"] = "false" },
 	} {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		gone(&f, func(n *crm.Node) { n.Online = false })
 		left(&f)
 		v := assess(f)
 		require.Equal(t, diagnosis.StateStreaming, state(v), "PostgreSQL runs on without Pacemaker, which leaves alone %s", name)
 		require.NotContains(t, strings.Join(texts(v.Problems), "\n"), "commits hang", name)
 	}
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	answers := f.Others["n3"]
 	gone(&f, func(n *crm.Node) { n.Unclean = true })
 	f.Others["n3"] = answers
 	require.Equal(t, diagnosis.StateStreaming, state(assess(f)), "it says so itself")
-	f = situations(t)["healthy"]
+	f = situation(t, "healthy")
 	gone(&f, func(n *crm.Node) { n.Online = false })
 	primary := f.Others["n1"]
 	primary.Report.Standbys[1].ApplicationName = "N3"
 	require.Contains(t, strings.Join(texts(assess(f).Problems), "\n"), "the connections of N3 are dead", "PostgreSQL takes no notice of case there")
 
-	f = situations(t)["healthy"]
+	f = situation(t, "healthy")
 	for n := range f.State.Nodes {
 		if f.State.Nodes[n].Name == "n1" { // its instance answers, by whatever way
 			f.State.Nodes[n].Unclean = true
@@ -162,7 +162,7 @@ func TestStatusOfANodeThatIsGone(t *testing.T) {
 func TestStatusOfAStandbyOfAStandby(t *testing.T) {
 	text, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
 	require.NoError(t, err)
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	f.CIB, err = crm.ParseCIB(strings.Replace(string(text), `name="master-pgsqld" value="990"`, `name="master-pgsqld" value="-1000"`, 1))
 	require.NoError(t, err)
 	notices := strings.Join(texts(assess(f).Notices), "\n")
@@ -189,7 +189,7 @@ func TestStatusOfWhatWasToldToStop(t *testing.T) {
 		"its target-role is Stopped": func(f *survey.Survey) { f.Resource.Meta["target-role"] = "Stopped" },
 		"stop-all-resources":         func(f *survey.Survey) { f.CIB.Properties["stop-all-resources"] = "true" },
 	} {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		f.Local, f.Others = silent(errNobody), map[string]survey.Answer{"n1": silent(errNobody), "n3": silent(errNobody)}
 		f.State.Instances = slices.DeleteFunc(f.State.Instances, func(i crm.Instance) bool { return i.Resource == "pgsqld" || i.Resource == "pgsql-vip" })
 		change(&f)
@@ -221,7 +221,7 @@ func TestStatusOnASmallTerminal(t *testing.T) {
 func TestStatusAfterACleanup(t *testing.T) {
 	text, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
 	require.NoError(t, err)
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	eachInstance(&f, "pgsqld", func(i *crm.Instance) {
 		if i.Node == "n1" {
 			i.Role, i.Node = crm.RoleStopped, ""
@@ -242,7 +242,7 @@ func TestStatusAfterACleanup(t *testing.T) {
 // who follows another server.
 func TestStatusOfAReceiverThatHangs(t *testing.T) {
 	of := func(silent time.Duration) diagnosis.Node {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		f.Others["n1"] = primaryAt(at(2, 0x1742228), streamingAt("n2", 0x1742228))
 		f.Others["n3"].Report.Receiver.Silent = &silent
 		v := assess(f)
@@ -257,7 +257,7 @@ func TestStatusOfAReceiverThatHangs(t *testing.T) {
 
 // Pacemaker starts an instance on a remote node, too, unless it is kept off.
 func TestStatusOfARemoteNode(t *testing.T) {
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	f.State.Nodes = append(slices.Clone(f.State.Nodes), crm.Node{Name: "far", Online: true, Remote: true})
 	require.Contains(t, strings.Join(texts(assess(f).Notices), "\n"), "far: a remote node, and nothing keeps pgsqld from it")
 	require.Len(t, f.OpenRemotes(), 1)

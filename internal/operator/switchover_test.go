@@ -58,7 +58,7 @@ func TestSwitchoverInstances(t *testing.T) {
 			"leaving":     {func(_ *crm.Instance, n *crm.Node) { n.Shutdown = true }, "pgsqlms status, once it is back"},
 			"lost":        {func(_ *crm.Instance, n *crm.Node) { n.Unclean = true }, "wait for the fencing: crm_mon -1 -m 3"},
 		} {
-			f := situations(t)["healthy"]
+			f := situation(t, "healthy")
 			change(f.State, node, c.change)
 			p := planSwitchover(f, "n2")
 			require.Equal(t, c.todo != "", p.Refused, "%s: %s", check, name)
@@ -74,7 +74,7 @@ func TestSwitchoverInstances(t *testing.T) {
 			require.Contains(t, todos, c.todo, "%s: %s", check, name)
 		}
 	}
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	change(f.State, "n2", func(i *crm.Instance, _ *crm.Node) { *i = crm.Instance{} })
 	require.True(t, planSwitchover(f, "n2").Refused, "none runs there")
 }
@@ -92,7 +92,7 @@ func change(s crm.State, node string, how func(*crm.Instance, *crm.Node)) {
 }
 
 func TestSwitchoverTargets(t *testing.T) {
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	p := planSwitchover(f, "")
 	require.Equal(t, []string{"n1", "n2"}, []string{p.From, p.Target}, "the best score")
 	require.Equal(t, "crm_resource --move --resource pgsqld-clone --promoted --node n2 --lifetime PT1080S", p.Command)
@@ -103,14 +103,14 @@ func TestSwitchoverTargets(t *testing.T) {
 	change(f.State, "n1", func(_ *crm.Instance, n *crm.Node) { n.Unclean = true })
 	lost := planSwitchover(f, "n1")
 	require.Equal(t, [2]bool{true, false}, [2]bool{lost.Refused, lost.Done}, "it is the primary by Pacemaker's word, and lost")
-	f = situations(t)["healthy"]
+	f = situation(t, "healthy")
 	f.State.Failures = []crm.Failure{{Operation: "x_monitor_0", Task: "monitor", Node: "n3"}}
 	require.True(t, planSwitchover(f, "n1").Done, "nothing of that takes the role away")
-	f = situations(t)["healthy"]
+	f = situation(t, "healthy")
 	f.State.Version = "2.0.3-4b1f869f0f"
 	require.Contains(t, planSwitchover(f, "n3").Command, "--master --node n3")
 
-	lagging := situations(t)["lagging"]
+	lagging := situation(t, "lagging")
 	require.True(t, planSwitchover(lagging, "n3").Refused)
 
 	broken := map[string]func(*survey.Survey){
@@ -127,7 +127,7 @@ func TestSwitchoverTargets(t *testing.T) {
 		"transition": func(f *survey.Survey) { f.State.Instances[0].Pending = "Starting" },
 	}
 	for check, breaks := range broken {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		breaks(&f)
 		p := planSwitchover(f, "n2")
 		require.True(t, p.Refused, check)
@@ -135,23 +135,23 @@ func TestSwitchoverTargets(t *testing.T) {
 			require.False(t, finding.Level == diagnosis.LevelError && finding.Check != check, "%s: %v", check, finding)
 		}
 	}
-	f = situations(t)["healthy"]
+	f = situation(t, "healthy")
 	f.CIB.Locations = []crm.Location{{ID: "mine", Resource: "pgsql-vip", Node: "n2", Score: -crm.Infinity}}
 	require.True(t, planSwitchover(f, "n2").Refused, "the address would run nowhere")
 	require.False(t, planSwitchover(f, "n3").Refused)
 	eachInstance(&f, "pgsql-vip", func(i *crm.Instance) { i.Role, i.Node = crm.RoleStopped, "" })
 	require.False(t, planSwitchover(f, "n2").Refused, "it is stopped on purpose")
-	f = situations(t)["healthy"]
+	f = situation(t, "healthy")
 	f.CIB.Colocations = append(slices.Clone(f.CIB.Colocations), crm.Colocation{ID: "again", Resource: "pgsql-vip", With: "pgsqld-clone", WithRole: crm.RolePromoted, Score: crm.Infinity})
 	f.CIB.Locations = []crm.Location{{ID: "ip", Resource: "pgsql-vip", Node: "n1", Score: 1}}
 	require.Zero(t, planSwitchover(f, "n2").Checks.Count(diagnosis.LevelWarning), "two colocations of one address count once")
-	f = situations(t)["healthy"]
+	f = situation(t, "healthy")
 	f.CIB.Colocations = append(slices.Clone(f.CIB.Colocations), crm.Colocation{ID: "site", Resource: "vip-b", With: "pgsqld-clone", WithRole: crm.RolePromoted, Score: crm.Infinity})
 	f.CIB.Locations = []crm.Location{{ID: "a", Resource: "pgsql-vip", Node: "n2", Score: -crm.Infinity}, {ID: "b", Resource: "vip-b", Node: "n1", Score: -crm.Infinity}}
 	require.False(t, planSwitchover(f, "n2").Refused, "the other site's address comes up there")
 	f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "c", Resource: "vip-b", Node: "n2", Score: -crm.Infinity})
 	require.True(t, planSwitchover(f, "n2").Refused)
-	f = situations(t)["healthy"]
+	f = situation(t, "healthy")
 	f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsqld-clone", Resource: "pgsqld-clone", Node: "n3", Score: crm.Infinity}}
 	require.True(t, planSwitchover(f, "n2").Refused, "a move of somebody else's would be replaced")
 	f.CIB.Locations[0].Rule, f.CIB.Locations[0].Until = true, time.Unix(1000, 0)
@@ -197,7 +197,7 @@ func TestSwitchoverAgainstAPreference(t *testing.T) {
 		"of another resource":         {[]crm.Location{{ID: "other", Resource: "other", Node: "n1", Score: 50}}, diagnosis.LevelOK, []string{"none in the way"}},
 		"of nobody that is told":      {[]crm.Location{{ID: "r", Resource: "pgsqld-clone", Rule: true, Score: 100}}, diagnosis.LevelOK, []string{"none in the way"}},
 	} {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		f.CIB.Locations = c.locations
 		p := planSwitchover(f, "n2")
 		require.Equal(t, c.want == diagnosis.LevelError, p.Refused, name)
@@ -219,7 +219,7 @@ func TestSwitchoverAgainstAPreference(t *testing.T) {
 
 // Where the nodes let each other in for replication only, the primary's node alone knows how far its standbys are.
 func TestSwitchoverWithoutSQL(t *testing.T) {
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	for node := range f.Others {
 		f.Others[node] = silent(errPgHba)
 	}
@@ -277,7 +277,7 @@ func TestSwitchoverFencing(t *testing.T) {
 			f.CIB.Properties["stonith-watchdog-timeout"], f.CIB.Properties["have-watchdog"] = "10s", "false"
 		}, diagnosis.QuickStart + ", step 4"},
 	} {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		c.change(&f)
 		p := planSwitchover(f, "n2")
 		require.Equal(t, c.todo != "", p.Refused, name)
@@ -325,7 +325,7 @@ esac`)
 // plan makes the mover.
 func (w *moving) plan(stdout, stderr io.Writer) {
 	c := &call{Process: Process{Environ: []string{"HA_SBIN_DIR=" + w.dir}, Stdout: stdout, Stderr: stderr}, output: outputText, now: time.Now}
-	f := situations(w.t)["healthy"]
+	f := situation(w.t, "healthy")
 	v := switchoverView{switchoverPlan: planSwitchover(f, "n2"), Resource: "pgsqld-clone", primitive: "pgsqld"}
 	require.False(w.t, v.Refused)
 	w.m = newMover(c, survey.NewSurveyor(c.Environ, c.resource), f, v)
@@ -425,12 +425,12 @@ func TestSwitchoverWithoutItsFollower(t *testing.T) {
 	require.Less(t, w.m.v.Seconds, w.m.v.Bound.Seconds()/2)
 	w.cleared()
 
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	require.Equal(t, []string{"pgsql-vip"}, planSwitchover(f, "n2").Followers)
 	f.State, err = crm.ParseState(stopped(string(mon)))
 	require.NoError(t, err)
 	require.Empty(t, planSwitchover(f, "n2").Followers, "stopped on purpose")
-	f = situations(t)["healthy"]
+	f = situation(t, "healthy")
 	f.CIB.Colocations[0].Score = 100
 	require.Empty(t, planSwitchover(f, "n2").Followers, "it may run elsewhere")
 }
@@ -586,8 +586,9 @@ case $(wc -l <"$d/looks") in 1) cat "$d/moved.mon";; 2|3) cat "$d/back.mon";; *)
 
 // The answer to the question may come hours after the look: what was agreed to is done, or nothing.
 func TestSwitchoverLooksAgainAfterTheAnswer(t *testing.T) {
+	t.Parallel()
 	moved := func(t *testing.T) survey.Survey {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		change(f.State, "n1", func(i *crm.Instance, _ *crm.Node) { i.Role = crm.RoleUnpromoted })
 		change(f.State, "n3", func(i *crm.Instance, _ *crm.Node) { i.Role = crm.RolePromoted })
 		f.Others["n1"], f.Others["n3"] = f.Others["n3"], f.Others["n1"]
@@ -598,10 +599,10 @@ func TestSwitchoverLooksAgainAfterTheAnswer(t *testing.T) {
 		outcome outcome
 		reason  string
 	}{
-		"the same":        {func(t *testing.T) survey.Survey { return situations(t)["healthy"] }, outcomeDone, ""},
+		"the same":        {func(t *testing.T) survey.Survey { return situation(t, "healthy") }, outcomeDone, ""},
 		"another primary": {moved, outcomeRefused, "the primary was n1 when you were asked, and is n3 now"},
 		"somebody's move": {func(t *testing.T) survey.Survey {
-			f := situations(t)["healthy"]
+			f := situation(t, "healthy")
 			f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsqld-clone", Resource: "pgsqld-clone", Node: "n3", Score: crm.Infinity, Role: crm.RolePromoted}}
 			return f
 		}, outcomeRefused, "since you were asked, n3: constraint cli-prefer-pgsqld-clone wants the role Promoted on n3 (INFINITY)"},
@@ -610,7 +611,7 @@ func TestSwitchoverLooksAgainAfterTheAnswer(t *testing.T) {
 		w.m.c.Stdin = strings.NewReader("yes\n")
 		looks := 0
 		code, err := w.run(consent{}, func(_ context.Context, target string) (survey.Survey, switchoverPlan, error) {
-			f := situations(t)["healthy"]
+			f := situation(t, "healthy")
 			if looks++; looks == 2 {
 				require.Equal(t, "n2", target, "what was agreed to")
 				f = c.then(t)
@@ -633,7 +634,7 @@ func TestSwitchoverLooksAgainAfterTheAnswer(t *testing.T) {
 	looks := 0
 	_, err := w.run(consent{yes: true}, func(_ context.Context, target string) (survey.Survey, switchoverPlan, error) {
 		looks++
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		return f, planSwitchover(f, target), nil
 	})
 	require.NoError(t, err)

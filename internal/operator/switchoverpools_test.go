@@ -15,7 +15,7 @@ import (
 func TestPoolAtAnAddressThatMoves(t *testing.T) {
 	text, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
 	require.NoError(t, err)
-	f := situations(t)["healthy"]
+	f := situation(t, "healthy")
 	f.CIB, err = crm.ParseCIB(strings.ReplaceAll(string(text), "10.77.0.100", "127.0.0.1"))
 	require.NoError(t, err)
 	moves, err := pool.New("host=127.0.0.1 port=1 user=admin", nil)

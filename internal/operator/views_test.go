@@ -28,7 +28,7 @@ func TestCommandsAgree(t *testing.T) {
 			f.CIB.Locations = []crm.Location{{ID: "x", Resource: "pgsqld-clone", Node: "n3", Role: crm.RolePromoted, Score: -crm.Infinity}}
 		},
 	} {
-		f := situations(t)["healthy"]
+		f := situation(t, "healthy")
 		change(&f)
 		all[name] = f
 	}
