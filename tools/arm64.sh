@@ -23,5 +23,5 @@ cat "$dir/said"
 [ $code = 5 ] || { echo "$0: validate-all ended with $code, expected 5 for programs that are not there" >&2; exit 1; }
 
 # The election is played by its cases alone: the model of it draws thousands of worlds, which takes an emulator hours.
-"$go" test -exec "$emulator" ./internal/wal ./internal/ocf ./internal/parameters ./internal/past ./internal/pg ./internal/crm
+"$go" test -exec "$emulator" ./internal/wal ./internal/ocf ./internal/parameters ./internal/past ./internal/pg/... ./internal/crm
 "$go" test -exec "$emulator" -run "Scenarios|Record|Rule" ./internal/election

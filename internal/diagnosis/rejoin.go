@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
 )
@@ -128,7 +129,7 @@ func (j *rejoinJudgement) source() {
 	if j.FromErr == nil {
 		found = fmt.Sprintf("%s accepts replication from this node", j.Source)
 	}
-	if errors.Is(j.FromErr, pg.ErrConfigurationGone) {
+	if errors.Is(j.FromErr, rejoin.ErrConfigurationGone) {
 		dir := j.DataDirState.DataDir
 		j.fail("configuration-gone", "configuration", "", found, "postgresql.conf with primary_conninfo, which says how to reach "+j.Source,
 			"put postgresql.conf, postgresql.auto.conf, pg_hba.conf and pg_ident.conf of this node, or "+j.Source+"'s with this node's name in primary_conninfo, into "+dir+" as "+j.Instance.User.Name+", and run it again")

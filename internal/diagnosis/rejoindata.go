@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 )
 
@@ -40,14 +41,14 @@ type Rejoin struct {
 	Risk   past.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be among what would be lost
 	Unseen []string  `json:"-"`                         // nodes that do not stream: if they have diverged, too, most nodes have
 
-	FromBackup    pg.Backup `json:"-"` // where Backup has it from
-	Differs       bool      `json:"-"` // only what differs is restored: the old data become the new ones
-	NoRoom        bool      `json:"-"` // for old and new data side by side
-	NoClone       string    `json:"-"` // why there cannot be a new copy instead of a rewind that fails; empty if there can
-	LostSlotsText []string  `json:"-"` // what is said of the lost slots
-	BySize        bool      `json:"-"` // the plan goes by the size of the primary
-	Proved        bool      `json:"-"` // the primary was asked: the data have diverged, or lack WAL that it has removed
-	OnlyRelease   bool      `json:"-"` // nothing but the constraint of a rejoin that was killed is in the way
+	FromBackup    rejoin.Backup `json:"-"` // where Backup has it from
+	Differs       bool          `json:"-"` // only what differs is restored: the old data become the new ones
+	NoRoom        bool          `json:"-"` // for old and new data side by side
+	NoClone       string        `json:"-"` // why there cannot be a new copy instead of a rewind that fails; empty if there can
+	LostSlotsText []string      `json:"-"` // what is said of the lost slots
+	BySize        bool          `json:"-"` // the plan goes by the size of the primary
+	Proved        bool          `json:"-"` // the primary was asked: the data have diverged, or lack WAL that it has removed
+	OnlyRelease   bool          `json:"-"` // nothing but the constraint of a rejoin that was killed is in the way
 
 	wishes Wishes
 }

@@ -8,14 +8,14 @@ import (
 	"strings"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/shell"
 )
 
 // tools refuses a connection that they cannot be given, and a backup that cannot be found.
 func (j *rejoinJudgement) tools() {
 	if j.wishes.Backup {
-		found, err := pg.BackupOf(j.Restore)
+		found, err := rejoin.BackupOf(j.Restore)
 		j.FromBackup, j.Backup = found, found.Tool
 		j.must("backup-unknown", "backup", err == nil, "restore_command: "+cmp.Or(console.FirstLine(err), "of "+j.Backup), "pgbackrest ... archive-get, or barman-wal-restore",
 			"set it in postgresql.conf on every node, or leave --from-backup out")
@@ -81,7 +81,7 @@ func (j *rejoinJudgement) room() {
 func (j *rejoinJudgement) lookedAt() bool {
 	var unreadable *fs.PathError
 	err := j.DataDirStateErr
-	return j.DataDirState.DataDir != "" && (err == nil || errors.As(err, &unreadable) && !errors.Is(err, pg.ErrMountsUnknown))
+	return j.DataDirState.DataDir != "" && (err == nil || errors.As(err, &unreadable) && !errors.Is(err, rejoin.ErrMountsUnknown))
 }
 
 // ownFiles refuses this node's own files that the system user could not copy, or not remove.

@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
 )
 
 // The check of the slot by which this node's instance is to stream, and where its name is set.
@@ -115,7 +116,7 @@ func (j *rejoinJudgement) ownSlots() {
 	if j.Way != ByRewind && j.Way != ByClone {
 		return
 	}
-	kinds := map[pg.SlotKind][]string{}
+	kinds := map[rejoin.SlotKind][]string{}
 	for _, slot := range j.DataDirState.Slots {
 		if j.isKept(slot.Name) {
 			continue
@@ -124,12 +125,12 @@ func (j *rejoinJudgement) ownSlots() {
 		kinds[slot.Kind] = append(kinds[slot.Kind], slot.Name)
 	}
 	for _, one := range []struct {
-		kind       pg.SlotKind
+		kind       rejoin.SlotKind
 		what, anew string
 	}{
-		{pg.SlotPhysical, "physical replication slots", "make each anew, once this node streams, with " + MakeSlot(j.Resource, j.Node, "NAME", "")},
-		{pg.SlotLogical, "logical replication slots", "a slot that is synced from the primary comes back by itself; any other must be made anew by the program that uses it"},
-		{pg.SlotUnknown, "other replication slots", "their kind cannot be read; each must be made anew by the program that uses it"},
+		{rejoin.SlotPhysical, "physical replication slots", "make each anew, once this node streams, with " + MakeSlot(j.Resource, j.Node, "NAME", "")},
+		{rejoin.SlotLogical, "logical replication slots", "a slot that is synced from the primary comes back by itself; any other must be made anew by the program that uses it"},
+		{rejoin.SlotUnknown, "other replication slots", "their kind cannot be read; each must be made anew by the program that uses it"},
 	} {
 		if names := kinds[one.kind]; len(names) > 0 {
 			j.LostSlotsText = append(j.LostSlotsText, fmt.Sprintf("the %s of %s itself: %s; %s", one.what, j.Node, strings.Join(names, ", "), one.anew))

@@ -24,6 +24,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 )
@@ -35,7 +36,7 @@ func divergedFacts(t *testing.T) survey.RejoinFacts {
 	t.Helper()
 	f := survey.RejoinFacts{
 		Survey: situation(t, "diverged"), Source: "n3", Programs: 15, Data: 15, End: at(2, 0x1769cd0), AskedErr: survey.ErrNotAsked,
-		DataDirState: pg.DataDirState{
+		DataDirState: pgrejoin.DataDirState{
 			DataDir: "/var/lib/postgresql/15/main", Work: "/var/lib/postgresql/15/main.pgsqlms-rejoin", Exists: true, Writable: true,
 			Size: 3 * gigabyte, Sized: true, Free: 20 * gigabyte,
 		},
@@ -121,7 +122,7 @@ func rejoins(t *testing.T) map[string]rejoinCase {
 	diverged("unremovable", choices{}, func(f *survey.RejoinFacts) { f.DataDirState.Unremovable = f.DataDirState.DataDir + "/conf.d" })
 	diverged("unremovable-discard", choices{discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.Unremovable = f.DataDirState.DataDir + "/conf.d" })
 	diverged("mounts-unknown", choices{}, func(f *survey.RejoinFacts) {
-		f.DataDirStateErr = errors.Join(pg.ErrMountsUnknown, &os.PathError{Op: "open", Path: "/var/lib/postgresql/15/main/x", Err: os.ErrPermission})
+		f.DataDirStateErr = errors.Join(pgrejoin.ErrMountsUnknown, &os.PathError{Op: "open", Path: "/var/lib/postgresql/15/main/x", Err: os.ErrPermission})
 	})
 	diverged("strange", choices{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Strange, f.DataErr, f.DiskErr = true, pg.ErrDamaged, pg.ErrDamaged
@@ -194,7 +195,7 @@ func rejoins(t *testing.T) map[string]rejoinCase {
 	})
 	diverged("no-configuration", choices{}, func(f *survey.RejoinFacts) {
 		f.DiskErr, f.DataErr, f.DataDirState.Empty, f.DataDirState.Size = pg.ErrDamaged, pg.ErrDamaged, true, 0
-		f.FromErr = fmt.Errorf("%w: there is no /var/lib/postgresql/15/main/postgresql.conf", pg.ErrConfigurationGone)
+		f.FromErr = fmt.Errorf("%w: there is no /var/lib/postgresql/15/main/postgresql.conf", pgrejoin.ErrConfigurationGone)
 	})
 	diverged("own-unreadable", choices{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.OwnErr = &os.PathError{Op: "open", Path: "/var/lib/postgresql/15/main/server.key", Err: os.ErrPermission}
@@ -270,7 +271,7 @@ func rejoins(t *testing.T) map[string]rejoinCase {
 		})
 	}
 	slots("slot", choices{}, func(f *survey.RejoinFacts) {
-		f.DataDirState.Slots = []pg.OwnSlot{{Name: "cdc", Kind: pg.SlotLogical}, {Name: "n2", Kind: pg.SlotPhysical}, {Name: "n3", Kind: pg.SlotPhysical}, {Name: "x", Kind: pg.SlotUnknown}}
+		f.DataDirState.Slots = []pgrejoin.OwnSlot{{Name: "cdc", Kind: pgrejoin.SlotLogical}, {Name: "n2", Kind: pgrejoin.SlotPhysical}, {Name: "n3", Kind: pgrejoin.SlotPhysical}, {Name: "x", Kind: pgrejoin.SlotUnknown}}
 	})
 	slots("slot-missing", choices{}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Slots = f.UpstreamSQL.Slots[1:] })
 	slots("slot-lost-clone", choices{clone: true}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Slots[0].Status = pg.SlotLost })
@@ -316,7 +317,7 @@ func rejoins(t *testing.T) map[string]rejoinCase {
 	})
 	standby("slot-streaming-clone", choices{clone: true}, func(f *survey.RejoinFacts) {
 		f.Local, f.Slot, f.UpstreamSQL.Slots = standbyAt(at(2, 0x1742228)), "n2", []pg.Slot{{Name: "n2", Active: true, Status: "extended"}}
-		f.DataDirState.Slots = []pg.OwnSlot{{Name: "n1", Kind: pg.SlotPhysical}}
+		f.DataDirState.Slots = []pgrejoin.OwnSlot{{Name: "n1", Kind: pgrejoin.SlotPhysical}}
 	})
 	standby("alone", choices{}, func(f *survey.RejoinFacts) { f.AskedErr = errSlow })
 	standby("on-the-primary", choices{}, func(f *survey.RejoinFacts) {
@@ -773,7 +774,7 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 		shown := map[string]any{}
 		require.NoError(t, json.Unmarshal(w.out.Bytes(), &shown), w.out.String())
 		require.Equal(t, "failed", shown["outcome"])
-		require.Contains(t, shown["reason"], pg.ErrRejoining.Error())
+		require.Contains(t, shown["reason"], pgrejoin.ErrRejoining.Error())
 	})
 }
 
@@ -853,7 +854,7 @@ func TestRejoinLooksAgainAfterTheQuestion(t *testing.T) {
 		w := newRejoining(t)
 		w.r.look = func(context.Context) (survey.RejoinFacts, rejoinPlan, error) {
 			_, err := w.r.found.Instance.LockRejoin()
-			require.ErrorIs(t, err, pg.ErrRejoining, "nobody else begins meanwhile")
+			require.ErrorIs(t, err, pgrejoin.ErrRejoining, "nobody else begins meanwhile")
 			p := w.r.v.rejoinPlan
 			err = c.now(&p)
 			return w.r.found, p, err

@@ -15,6 +15,7 @@ import (
 
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 )
 
 // newRejoiningInPlace is a node whose data were not shut down, and are rewound where they are.
@@ -163,7 +164,7 @@ echo "pg_rewind: error: server closed the connection unexpectedly" >&2; exit 1`)
 	p, err := w.r.found.Instance.DataDirState(t.Context())
 	require.NoError(t, err)
 	require.False(t, p.Exists)
-	require.Equal(t, pg.Elsewhere{WALLink: "/wal/15", Tablespaces: 1}, p.Elsewhere)
+	require.Equal(t, pgrejoin.Elsewhere{WALLink: "/wal/15", Tablespaces: 1}, p.Elsewhere)
 	require.Positive(t, p.Left)
 	f := w.r.found
 	f.DataDirState, f.DiskErr, f.DataErr = p, pg.ErrDamaged, pg.ErrDamaged

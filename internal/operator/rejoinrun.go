@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
@@ -42,7 +43,7 @@ type rejoiner struct {
 	checkpoint bool // the primary is asked for one at once
 
 	meter console.Meter
-	work  *pg.Rejoin
+	work  *pgrejoin.Rejoin
 	clean bool          // the data were shut down
 	ready bool          // the new data are in place
 	last  survey.Answer // of the instance with the new data
@@ -379,7 +380,7 @@ func (r *rejoiner) rewindable(ctx context.Context) error {
 // or stands still, is no reason: the data are as good as they were, and a copy would have
 // nowhere to come from.
 func (r *rejoiner) cloneInstead(ctx context.Context, why error) error {
-	if ctx.Err() != nil || errors.Is(why, pg.ErrConnectionLost) || errors.Is(why, pg.ErrStalled) {
+	if ctx.Err() != nil || errors.Is(why, pgrejoin.ErrConnectionLost) || errors.Is(why, pgrejoin.ErrStalled) {
 		return why
 	}
 	if r.v.NoClone != "" {
@@ -509,7 +510,7 @@ func (r *rejoiner) make(ctx context.Context) error {
 	r.say("pg_basebackup copies %s to %s%s", r.v.Primary, r.work.Dir(), r.checkpointText())
 	r.meter.Start("fetched")
 	if err := r.work.BaseBackup(ctx, r.found.From, r.checkpoint, r.copyStall(), r.meter.Tell); err != nil {
-		if errors.Is(err, pg.ErrStalled) && r.meter.Done == 0 {
+		if errors.Is(err, pgrejoin.ErrStalled) && r.meter.Done == 0 {
 			return r.hintAtOnce(err)
 		}
 		return err

@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/operator/repair"
 	"pgsqlms/internal/past"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -278,10 +279,10 @@ func (r *repairer) removeOld(found foundToRepair, last past.Entry) {
 		r.log.Infof("repair: old data stay: the parameter %s cannot be read", metadata.RepairKeep)
 		return
 	}
-	there, err := found.Instance.Instance.OldData()
+	there, err := pgrejoin.Of(found.Instance.Instance).OldData()
 	for _, path := range repair.Superfluous(there, append(found.Journal, last), p.RepairKeep) {
 		r.log.Infof("repair: removes %s, which an earlier repair has kept", path)
-		if err = found.Instance.Instance.RemoveOldData(path); err != nil {
+		if err = pgrejoin.Of(found.Instance.Instance).RemoveOldData(path); err != nil {
 			break
 		}
 	}

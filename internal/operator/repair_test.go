@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/operator/repair"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -275,7 +276,7 @@ func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
 			found.Journal = append(found.Journal, attempt(time.Time{}, past.Repair{Ended: true, Kept: kept}))
 		}
 		require.Equal(t, repair.Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
-		there, err := found.Instance.Instance.OldData()
+		there, err := pgrejoin.Of(found.Instance.Instance).OldData()
 		require.NoError(t, err)
 		require.Len(t, there, left, "repair_keep=%s", keep)
 		require.Contains(t, there, w.r.v.Kept)

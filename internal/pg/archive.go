@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
 
@@ -59,7 +59,7 @@ func (f LogFile) IsHistory() bool { return strings.HasSuffix(f.Name, ".history")
 // histories, and whatever else has a mark.
 func (i *Instance) LogFiles(h wal.History) (files []LogFile, err error) {
 	err = i.asUser(func() error {
-		marks, err := listNames(i.path(archiveStatus))
+		marks, err := safefile.ListNames(i.path(archiveStatus))
 		if err != nil {
 			return err
 		}
@@ -71,7 +71,7 @@ func (i *Instance) LogFiles(h wal.History) (files []LogFile, err error) {
 				}
 			}
 		}
-		names, err := listNames(i.path("pg_wal"))
+		names, err := safefile.ListNames(i.path("pg_wal"))
 		if err != nil {
 			return err
 		}
@@ -137,7 +137,7 @@ func (i *Instance) ArchiveRest(names []string) error {
 // markFile runs as the system user.
 func markFile(path string, mark ArchiveMark) error {
 	if mark != Unmarked {
-		f, err := openRegular(path+string(mark), os.O_CREATE|os.O_WRONLY, 0o600)
+		f, err := safefile.Open(path+string(mark), os.O_CREATE|os.O_WRONLY, 0o600)
 		if err != nil {
 			return err
 		}
@@ -187,16 +187,4 @@ func (c *Conn) Archived(ctx context.Context) (a Archived, err error) {
 		a.Failures, err = strconv.Atoi(r.text(1))
 	}
 	return a, err
-}
-
-// WakeArchiver has the archiver look for files to archive, as PostgreSQL does when a segment is complete. By itself it looks
-// once a minute.
-func (i *Instance) WakeArchiver() error {
-	workers, err := i.Workers()
-	for _, w := range workers {
-		if w.Kind == Archiver {
-			err = errors.Join(err, i.tell(syscall.SIGUSR1, w.PID))
-		}
-	}
-	return err
 }

@@ -23,9 +23,7 @@ func TestRealArchiveWithoutAServer(t *testing.T) {
 		names = append(names, s.sql("SELECT pg_walfile_name(pg_switch_wal())"))
 	}
 	s.stop(Immediate)
-	state, err := s.DataDirState(t.Context())
-	require.NoError(t, err)
-	require.Equal(t, names, state.Unarchived)
+	require.Equal(t, names, Unarchived(s.data("")))
 
 	refused, err := s.Archive(t.Context(), names)
 	require.NoError(t, err)
@@ -36,9 +34,7 @@ func TestRealArchiveWithoutAServer(t *testing.T) {
 	refused, err = s.Archive(t.Context(), names)
 	require.NoError(t, err)
 	require.Equal(t, names[:1], refused)
-	state, err = s.DataDirState(t.Context())
-	require.NoError(t, err)
-	require.Equal(t, names[:1], state.Unarchived, "what was taken is marked")
+	require.Equal(t, names[:1], Unarchived(s.data("")), "what was taken is marked")
 	require.FileExists(t, archive+"/"+names[2])
 
 	s.configure("archive_command = ''")

@@ -41,7 +41,7 @@ func TestLogFiles(t *testing.T) {
 		{"00000002.history", ArchiveDone}, {segment("2", "5"), ArchiveReady},
 	}, files)
 	require.Equal(t, wal.Timeline(1), files[2].Timeline())
-	require.Equal(t, []string{segment("1", "5") + ".partial", segment("2", "5")}, unarchived(i.cfg.DataDir))
+	require.Equal(t, []string{segment("1", "5") + ".partial", segment("2", "5")}, Unarchived(i.cfg.DataDir))
 
 	for _, mark := range []ArchiveMark{ArchiveReady, ArchiveDone, ArchiveDone, Unmarked} {
 		require.NoError(t, i.MarkLogFile(segment("1", "4"), mark))

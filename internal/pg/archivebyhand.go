@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/safefile"
 )
 
 // archivePatience is what archive_command gets for one file.
@@ -21,9 +22,9 @@ var ErrNoArchiveCommand = errors.New("there is no archive_command")
 // nameLetters are those of the names that PostgreSQL archives (VALID_XFN_CHARS in pgarch.h), each once.
 const nameLetters = "0123456789ABCDEF.abcehikloprstuy"
 
-// unarchived are the files in a data directory that its server had to archive and has not. It runs as the system user.
-func unarchived(dir string) (names []string) {
-	marks, _ := listNames(filepath.Join(dir, archiveStatus))
+// Unarchived are the files in a data directory that its server had to archive and has not. It runs as the system user.
+func Unarchived(dir string) (names []string) {
+	marks, _ := safefile.ListNames(filepath.Join(dir, archiveStatus))
 	for _, mark := range marks {
 		if name, found := strings.CutSuffix(mark, string(ArchiveReady)); found && timelineOfFile(name) != 0 && strings.Trim(name, nameLetters) == "" {
 			names = append(names, name)
@@ -74,7 +75,7 @@ func (i *Instance) archiveFile(ctx context.Context, line, name string) (taken bo
 func (i *Instance) runForFile(ctx context.Context, line, name, path string) (done bool, err error) {
 	line = strings.NewReplacer("%%", "%", "%p", path, "%f", name, "%r", strings.Repeat("0", 24)).Replace(line)
 	result, err := command.Run(ctx, command.Cmd{
-		Path: "/bin/sh", Args: []string{"-c", line}, Dir: i.cfg.DataDir, User: &i.cfg.User, Inherited: i.serverEnvironment(),
+		Path: "/bin/sh", Args: []string{"-c", line}, Dir: i.cfg.DataDir, User: &i.cfg.User, Inherited: i.cfg.ServerEnvironment(),
 	})
 	return err == nil && result.Code == 0, err
 }

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"pgsqlms/internal/command"
 )
 
 const (
@@ -46,7 +48,7 @@ func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, er
 			}
 			wait = askEvery
 		}
-		_ = pause(ctx, wait)
+		_ = command.Pause(ctx, wait)
 	}
 	return Upstream{}, false, nil
 }

@@ -8,6 +8,9 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"pgsqlms/internal/pg/process"
+	"pgsqlms/internal/pg/safefile"
 )
 
 // ErrBinary says that a program of PostgreSQL, or the directory that should
@@ -24,14 +27,14 @@ const (
 
 // serverProgram is the server's own: postgres, or where there is none the first that goes by
 // another of its names.
-func (i *Instance) serverProgram() string {
-	for _, name := range serverPrograms {
-		path := filepath.Join(i.cfg.BinDir, name)
+func (c Config) serverProgram() string {
+	for _, name := range process.ServerPrograms {
+		path := filepath.Join(c.BinDir, name)
 		if _, err := os.Stat(path); err == nil {
 			return path
 		}
 	}
-	return filepath.Join(i.cfg.BinDir, serverPrograms[0])
+	return filepath.Join(c.BinDir, process.ServerPrograms[0])
 }
 
 // CheckBinaries checks that BinDir holds postgres, pg_ctl and pg_controldata
@@ -44,7 +47,7 @@ func (i *Instance) CheckBinaries() error {
 			return fmt.Errorf("%w: %s is not a directory %s can reach", ErrBinary, i.cfg.BinDir, i.cfg.User.Name)
 		}
 		for _, name := range []string{"postgres", "pg_ctl", "pg_controldata"} {
-			if err := checkExecutable(i.tool(name)); err != nil {
+			if err := CheckExecutable(i.cfg.Program(name)); err != nil {
 				return err
 			}
 		}
@@ -55,14 +58,14 @@ func (i *Instance) CheckBinaries() error {
 // checkServerName refuses a server whose processes would not be known for one: it would be
 // started, and never be stopped.
 func (i *Instance) checkServerName() error {
-	path := i.serverProgram()
-	if program := linkless(path, maxLinks); !isServerProgram(program) {
-		return fmt.Errorf("%w: %s leads to %s, expected a program called %s", ErrBinary, path, program, strings.Join(serverPrograms, ", "))
+	path := i.cfg.serverProgram()
+	if program := safefile.Resolve(path); !process.IsServerProgram(program) {
+		return fmt.Errorf("%w: %s leads to %s, expected a program called %s", ErrBinary, path, program, strings.Join(process.ServerPrograms, ", "))
 	}
 	return nil
 }
 
-func checkExecutable(path string) error {
+func CheckExecutable(path string) error {
 	info, err := os.Stat(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("%w: %s does not exist", ErrBinary, path)
@@ -71,7 +74,7 @@ func checkExecutable(path string) error {
 		return fmt.Errorf("%w: %w", ErrBinary, err)
 	}
 	if !info.Mode().IsRegular() {
-		return fmt.Errorf("%w: %s is %s, expected a program", ErrBinary, path, kind(info.Mode()))
+		return fmt.Errorf("%w: %s is %s, expected a program", ErrBinary, path, safefile.Kind(info.Mode()))
 	}
 	if err := syscall.Faccessat(currentDir, path, accessExecute, accessEffective); err != nil {
 		return fmt.Errorf("%w: %s cannot be executed: %w", ErrBinary, path, err)

@@ -3,7 +3,7 @@ package pg
 import (
 	"context"
 	"fmt"
-	"path/filepath"
+	"strconv"
 	"time"
 
 	"pgsqlms/internal/wal"
@@ -57,8 +57,11 @@ func (i *Instance) CommitsWaitFrom(ctx context.Context, conn *Conn) (wal.LSN, er
 		return 0, err
 	}
 	// One that was woken by the change, and has had no processor since, is still said to wait.
-	status, err := readStatus(filepath.Join(i.proc, checkpointer[0][0].text(0)))
-	if err != nil || !status.sleeps() {
+	pid, err := strconv.Atoi(checkpointer[0][0].text(0))
+	if err != nil {
+		return 0, err
+	}
+	if sleeps, err := i.Sleeps(pid); err != nil || !sleeps {
 		return 0, err
 	}
 	r, err := conn.single(ctx, "SELECT pg_catalog.pg_current_wal_lsn()", 1)

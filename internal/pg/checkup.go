@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
 	"time"
 
@@ -187,28 +186,6 @@ func identify(ctx context.Context, c *Conn) (system string, err error) {
 	defer c.Close()
 	r, err := c.single(ctx, "IDENTIFY_SYSTEM", 1)
 	return r.text(0), err
-}
-
-// OldData are the directories beside the data directory in which a rejoin has kept the data
-// that were there before it, the oldest first.
-func (i *Instance) OldData() (found []string, err error) {
-	err = i.asUser(func() error {
-		dir, err := i.realDataDir()
-		if err != nil {
-			return err
-		}
-		entries, err := os.ReadDir(filepath.Dir(dir))
-		if err != nil {
-			return err
-		}
-		for _, e := range entries { // in the order of their names, which end with the time
-			if e.IsDir() && strings.HasPrefix(e.Name(), filepath.Base(dir)+keptSuffix) {
-				found = append(found, filepath.Join(filepath.Dir(dir), e.Name()))
-			}
-		}
-		return nil
-	})
-	return found, err
 }
 
 // Space is how much room there is on a file system.

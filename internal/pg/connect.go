@@ -3,26 +3,20 @@ package pg
 import (
 	"context"
 	"crypto/tls"
-	"fmt"
 	"net"
 	"path/filepath"
 	"strconv"
-	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/pg/conninfo"
 )
 
 const (
-	// database is the one every cluster has for administration.
-	database = "postgres"
 	// templateDatabase is the one that no cluster can do without.
 	templateDatabase = "template1"
-	applicationName  = "pgsqlms"
-	// maxMessage caps what is taken from the server in one message, in bytes.
-	maxMessage = 16 << 20
 	// goodbye bounds the sending of the closing message.
 	goodbye = time.Second
 )
@@ -97,11 +91,11 @@ func (i *Instance) connConfig() (*pgconn.Config, error) {
 		return nil, err
 	}
 	config.Host, config.Port = i.cfg.Host, uint16(i.cfg.Port)
-	config.Database, config.User = database, i.runner().Name
+	config.Database, config.User = conninfo.Database, i.runner().Name
 	config.RuntimeParams = i.runtimeParams()
 	config.Fallbacks = nil
-	config.MaxProtocolMessageBodyLen = maxMessage
-	if config.Password, err = i.password(); err != nil {
+	config.MaxProtocolMessageBodyLen = conninfo.MaxMessage
+	if config.Password, err = i.Client().LocalPassword(i.cfg.Host, i.cfg.Port); err != nil {
 		return nil, err
 	}
 	if i.overSocket() {
@@ -127,7 +121,7 @@ func preferTLS(config *pgconn.Config) {
 // it is known to exist.
 func (i *Instance) runtimeParams() map[string]string {
 	params := map[string]string{
-		"application_name":              applicationName,
+		"application_name":              conninfo.ApplicationName,
 		"client_encoding":               "UTF8",
 		"client_min_messages":           "error",
 		"default_transaction_isolation": "read committed",
@@ -156,34 +150,5 @@ func addressOf(host string, port int) string {
 }
 
 func (i *Instance) dialSocket(ctx context.Context, _, path string) (net.Conn, error) {
-	return i.dialAsUser(ctx, path, i.checkPeer)
-}
-
-// dialAsUser connects to a socket as the system user. check judges who listens there,
-// before a byte is sent.
-func (i *Instance) dialAsUser(ctx context.Context, path string, check func(*syscall.Ucred) error) (net.Conn, error) {
-	for {
-		conn, peer, err := i.dialOnce(path)
-		if err == nil {
-			if err = check(peer); err == nil {
-				return conn, nil
-			}
-			conn.Close()
-			return nil, fmt.Errorf("%s: %w", path, err)
-		}
-		if !backlogFull(err) {
-			return nil, err
-		}
-		if err := pause(ctx, backlogStep); err != nil {
-			return nil, fmt.Errorf("the server does not take connections from its queue: %w", err)
-		}
-	}
-}
-
-func (i *Instance) dialOnce(path string) (conn net.Conn, peer *syscall.Ucred, err error) {
-	err = i.asRunner(func() error {
-		conn, peer, err = connectSocket(path)
-		return err
-	})
-	return conn, peer, err
+	return i.Client().DialSocket(ctx, path, i.checkPeer)
 }

@@ -17,6 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/wal"
 )
 
@@ -43,7 +45,7 @@ func TestRealIgnoresTheEnvironment(t *testing.T) {
 	} {
 		t.Setenv(name, value)
 	}
-	require.Equal(t, applicationName, s.sql("SHOW application_name"))
+	require.Equal(t, conninfo.ApplicationName, s.sql("SHOW application_name"))
 	for name, value := range map[string]string{ // the first connection has removed them
 		"PGOPTIONS": "-c statement_timeout=1", "PGSERVICE": "missing", "PGSSLMODE": "nonsense",
 	} {
@@ -133,8 +135,8 @@ func TestRealPhasesWithoutConnections(t *testing.T) {
 	t.Run("a standby that is not consistent", func(t *testing.T) {
 		primary := newPrimary(t).start()
 		s := newServer(t)
-		require.NoError(t, tool("pg_basebackup", "-D", s.file("data"), "-h", primary.file("socket"), "-c", "fast", "--no-sync", "-X", "stream"))
-		s.configure(s.basics()...)
+		require.NoError(t, here.Tool("pg_basebackup", "-D", s.file("data"), "-h", primary.file("socket"), "-c", "fast", "--no-sync", "-X", "stream"))
+		s.configure(pgtest.Basics(s.file("socket"))...)
 		require.NoError(t, s.SetStandby(t.Context()))
 		s.cutLogAfterCheckpoint()
 		label, err := s.BackupLabel()

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/textparse"
+	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
 
@@ -94,7 +96,7 @@ const (
 func (i *Instance) Control(ctx context.Context) (ControlData, error) {
 	c, err := i.controlOnce(ctx)
 	for n := 0; n < tornReads && errors.Is(err, ErrControlCRC); n++ {
-		if pauseErr := pause(ctx, tornReadWait); pauseErr != nil {
+		if pauseErr := command.Pause(ctx, tornReadWait); pauseErr != nil {
 			break
 		}
 		c, err = i.controlOnce(ctx)
@@ -107,7 +109,7 @@ func (i *Instance) Control(ctx context.Context) (ControlData, error) {
 
 func (i *Instance) controlOnce(ctx context.Context) (ControlData, error) {
 	out, err := command.Run(ctx, command.Cmd{
-		Path: i.tool("pg_controldata"),
+		Path: i.cfg.Program("pg_controldata"),
 		Args: []string{"-D", i.cfg.DataDir},
 		User: &i.cfg.User,
 	})
@@ -127,18 +129,6 @@ func warnsOfCRC(output string) bool {
 	return strings.Contains(strings.ToLower(output), crcWarning)
 }
 
-// pause waits, unless ctx ends first.
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
 // ParseControlData reads what pg_controldata prints under LC_ALL=C. Lines are
 // found by their labels; a label that is missing, stands there twice, or has
 // a value that cannot be understood is an error. Its errors wrap ErrControlCRC
@@ -147,7 +137,7 @@ func ParseControlData(output string) (ControlData, error) {
 	if warnsOfCRC(output) {
 		return ControlData{}, ErrControlCRC
 	}
-	r := labelReader{values: labelled(output)}
+	r := labelReader{values: textparse.Labelled(output)}
 	c := ControlData{State: State(r.text(labelState)), Checkpoint: r.lsn(labelCheckpoint), Timeline: r.timeline(labelTimeline)}
 	if r.err == nil && !c.State.known() {
 		r.fail(labelState, "no state of PostgreSQL")
@@ -158,23 +148,10 @@ func ParseControlData(output string) (ControlData, error) {
 	optional := labelReader{values: r.values}
 	c.Segment, _ = strconv.ParseUint(optional.text(labelSegment), 10, 64)
 	c.MinRecovery = minRecovery(r.values)
-	c.MinRecovery.LSN = beforePageHeader(c.MinRecovery.LSN, c.Segment)
+	c.MinRecovery.LSN = walfile.BeforePageHeader(c.MinRecovery.LSN, c.Segment)
 	c.Redo = optionalLSN(r.values, labelRedo)
 	c.SystemIdentifier = optional.text(labelSystem)
 	return c, nil
-}
-
-// beforePageHeader is the beginning of the page for a place right after its header, where no record ends. pg_rewind leaves such a
-// minimum recovery point if the primary's WAL ends with a page, and the data would pass for ahead of that primary.
-func beforePageHeader(at wal.LSN, segment uint64) wal.LSN {
-	page, header := at-at%walPage, wal.LSN(shortPageHeader)
-	if segment != 0 && uint64(page)%segment == 0 {
-		header = longPageHeader
-	}
-	if at == page+header {
-		return page
-	}
-	return at
 }
 
 func optionalLSN(values map[string][]string, label string) wal.LSN {
@@ -197,18 +174,6 @@ func minRecovery(values map[string][]string) wal.Position {
 	return p
 }
 
-// labelled collects the values that follow each label.
-func labelled(output string) map[string][]string {
-	values := map[string][]string{}
-	for line := range strings.Lines(output) {
-		label, value, found := strings.Cut(line, ":")
-		if found {
-			values[label] = append(values[label], strings.TrimSpace(value))
-		}
-	}
-	return values
-}
-
 // labelReader takes values out by label and remembers the first thing wrong.
 type labelReader struct {
 	values map[string][]string
@@ -217,7 +182,7 @@ type labelReader struct {
 
 func (r *labelReader) fail(label, reason string) {
 	if r.err == nil {
-		r.err = fmt.Errorf("%q: found %q, %s", label, clip(strings.Join(r.values[label], ", ")), reason)
+		r.err = fmt.Errorf("%q: found %q, %s", label, textparse.Clip(strings.Join(r.values[label], ", ")), reason)
 	}
 }
 

@@ -256,7 +256,8 @@ func TestRealPidFileOfAnotherHost(t *testing.T) {
 	other := newPrimary(t).start()
 	theirs := string(must(os.ReadFile(other.data("postmaster.pid"))))
 	lines := strings.Split(theirs, "\n")
-	lines[pidFileLineShared] = "  4711         0" // a key of its own; the ID may be anybody's
+	const sharedMemoryLine = 6
+	lines[sharedMemoryLine] = "  4711         0" // a key of its own; the ID may be anybody's
 	theirs = strings.Join(lines, "\n")
 	mine := newPrimary(t)
 	for what, text := range map[string]string{

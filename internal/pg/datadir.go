@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"syscall"
 
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/shell"
 )
 
@@ -81,7 +82,7 @@ func (i *Instance) statDirectory(path string) (info fs.FileInfo, err error) {
 	case err != nil:
 		return nil, err
 	case !info.IsDir():
-		return nil, fmt.Errorf("%w: %s is %s", ErrNotDirectory, path, kind(info.Mode()))
+		return nil, fmt.Errorf("%w: %s is %s", ErrNotDirectory, path, safefile.Kind(info.Mode()))
 	}
 	return info, nil
 }

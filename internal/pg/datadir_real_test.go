@@ -13,6 +13,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/safefile"
 )
 
 // secret is a file of root's that no test may get at.
@@ -41,7 +43,7 @@ func plantings(t *testing.T, path string) map[string]func() {
 	for what, plant := range all {
 		all[what] = func() {
 			plant()
-			require.NoError(t, os.Lchown(path, int(here.user.UID), int(here.user.GID)))
+			require.NoError(t, os.Lchown(path, int(here.User.UID), int(here.User.GID)))
 		}
 	}
 	return all
@@ -54,13 +56,13 @@ func TestRealPlantedVersion(t *testing.T) {
 		require.NoError(t, os.RemoveAll(path))
 		plant()
 		_, err := s.Version()
-		require.ErrorIs(t, err, ErrNotRegular, what)
+		require.ErrorIs(t, err, safefile.ErrNotRegular, what)
 	}
 	require.NoError(t, os.RemoveAll(path))
 	s.plant("PG_VERSION", "")
 	require.NoError(t, os.Truncate(path, 1<<40))
 	_, err := s.Version()
-	require.ErrorIs(t, err, ErrTooLarge)
+	require.ErrorIs(t, err, safefile.ErrTooLarge)
 }
 
 func TestRealVersionFile(t *testing.T) {
@@ -89,7 +91,7 @@ func TestRealCheckVersionAndBinaries(t *testing.T) {
 	s := newPrimary(t)
 	require.NoError(t, s.CheckBinaries())
 	require.NoError(t, s.CheckVersion(t.Context()))
-	s.plant("PG_VERSION", strconv.Itoa(here.major+1)+"\n")
+	s.plant("PG_VERSION", strconv.Itoa(here.Major+1)+"\n")
 	require.ErrorIs(t, s.CheckVersion(t.Context()), ErrVersionMismatch)
 
 	s.cfg.BinDir = "/nowhere"
@@ -98,13 +100,13 @@ func TestRealCheckVersionAndBinaries(t *testing.T) {
 	require.NoError(t, os.Mkdir(s.cfg.BinDir, 0o755))
 	require.ErrorContains(t, s.CheckBinaries(), "postgres does not exist")
 	for _, name := range []string{"postgres", "pg_ctl", "pg_controldata"} {
-		require.NoError(t, os.WriteFile(s.tool(name), nil, 0o755))
+		require.NoError(t, os.WriteFile(s.cfg.Program(name), nil, 0o755))
 	}
 	require.NoError(t, s.CheckBinaries())
-	require.NoError(t, os.Chmod(s.tool("pg_ctl"), 0o700)) // root's
+	require.NoError(t, os.Chmod(s.cfg.Program("pg_ctl"), 0o700)) // root's
 	require.ErrorContains(t, s.CheckBinaries(), "pg_ctl cannot be executed")
-	require.NoError(t, os.Remove(s.tool("pg_ctl")))
-	require.NoError(t, os.Mkdir(s.tool("pg_ctl"), 0o755))
+	require.NoError(t, os.Remove(s.cfg.Program("pg_ctl")))
+	require.NoError(t, os.Mkdir(s.cfg.Program("pg_ctl"), 0o755))
 	require.ErrorContains(t, s.CheckBinaries(), "pg_ctl is a directory")
 	require.NoError(t, os.Chmod(s.cfg.BinDir, 0o700))
 	require.ErrorIs(t, s.CheckBinaries(), ErrBinary)
@@ -127,6 +129,7 @@ func TestRealCheckDataDir(t *testing.T) {
 	link := s.file("link")
 	require.NoError(t, os.Symlink(s.file("data"), link))
 	s.cfg.PGData, s.cfg.DataDir = link, link
+	s.Instance = New(s.cfg)
 	require.NoError(t, s.CheckDataDir())
 	for path, want := range map[string]error{
 		s.file("none"): ErrDataDirMissing, s.file("log"): ErrNotDirectory, s.file("loop"): ErrNotDirectory,
@@ -136,6 +139,7 @@ func TestRealCheckDataDir(t *testing.T) {
 		require.NoError(t, os.WriteFile(s.file("log"), nil, 0o600))
 		os.Symlink(s.file("loop"), s.file("loop"))
 		s.cfg.PGData, s.cfg.DataDir = path, path
+		s.Instance = New(s.cfg)
 		require.ErrorIs(t, s.CheckDataDir(), want, path)
 	}
 	s.cfg.DataDir, s.cfg.PGData = s.file("data"), s.file("conf")
@@ -156,7 +160,7 @@ func TestRealSetStandby(t *testing.T) {
 	}
 	info, err := os.Lstat(path)
 	require.NoError(t, err)
-	require.Equal(t, here.user.UID, info.Sys().(*syscall.Stat_t).Uid)
+	require.Equal(t, here.User.UID, info.Sys().(*syscall.Stat_t).Uid)
 	require.Equal(t, fs.FileMode(0o600), info.Mode())
 
 	require.NoError(t, os.Chmod(s.file("data"), 0o750))
@@ -169,9 +173,9 @@ func TestRealSetStandby(t *testing.T) {
 	for what, plant := range plantings(t, path) {
 		require.NoError(t, os.RemoveAll(path))
 		plant()
-		require.ErrorIs(t, s.SetStandby(t.Context()), ErrNotRegular, what)
+		require.ErrorIs(t, s.SetStandby(t.Context()), safefile.ErrNotRegular, what)
 		_, err = s.StandbySignal()
-		require.ErrorIs(t, err, ErrNotRegular, what)
+		require.ErrorIs(t, err, safefile.ErrNotRegular, what)
 	}
 	require.NoFileExists(t, "/nowhere")
 	require.NoError(t, os.RemoveAll(path))
@@ -199,7 +203,7 @@ func TestRealPlantedHistory(t *testing.T) {
 		require.NoError(t, os.RemoveAll(path))
 		plant()
 		_, err := s.History(2)
-		require.ErrorIs(t, err, ErrNotRegular, what)
+		require.ErrorIs(t, err, safefile.ErrNotRegular, what)
 	}
 	_, err = s.History(3)
 	require.ErrorIs(t, err, fs.ErrNotExist)

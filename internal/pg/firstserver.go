@@ -7,9 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
-	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/wal"
 )
 
@@ -41,7 +38,11 @@ func (i *Instance) FirstServer(ctx context.Context) (Server, error) {
 	if strings.TrimSpace(settings["primary_conninfo"]) == "" {
 		return Server{}, fmt.Errorf("%w: it is empty", ErrConninfo)
 	}
-	configs, err := configsDespiteMistakes(ctx, i, settings["primary_conninfo"])
+	c, err := i.Client().ReadLeniently(ctx, settings["primary_conninfo"], i.libpqMajor())
+	if err != nil {
+		return Server{}, err
+	}
+	configs, err := i.configs(ctx, c)
 	if err != nil {
 		return Server{}, err
 	}
@@ -59,22 +60,4 @@ func (i *Instance) FirstServer(ctx context.Context) (Server, error) {
 	}
 	standby, err := conn.isStandby(ctx)
 	return Server{Address: up.Address, Timeline: end.Timeline, Primary: err == nil && !standby}, err
-}
-
-// configsDespiteMistakes is configsOf, also where libpq refuses the string for a mistake that leaves clear which server is meant.
-// A primary there is no less alive for that. And the WAL receiver may still have the setting of before, or get a corrected one.
-func configsDespiteMistakes(ctx context.Context, i *Instance, text string) ([]*pgconn.Config, error) {
-	read, err := i.ReadConninfo(ctx, text)
-	if err == nil {
-		return i.configs(ctx, read)
-	}
-	values, misspelt := read.values.Mended()
-	mended, still := i.ReadConninfo(ctx, libpq.Format(values))
-	if still != nil || mended.Host() == "" {
-		return nil, conninfoError{err}
-	}
-	if misspelt && mended.values["require_auth"] == "" { // as in At: the keyword may have been sslmode
-		mended.values["require_auth"] = "!password"
-	}
-	return i.configs(ctx, mended)
 }

@@ -10,6 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/wal"
 )
 
@@ -26,7 +28,7 @@ func (i *Instance) ConfiguredConninfo(ctx context.Context) (Conninfo, error) {
 	if err != nil {
 		return Conninfo{}, err
 	}
-	c, err := i.usableConninfo(ctx, text)
+	c, err := i.UsableConninfo(ctx, text)
 	if err == nil && c.Empty() {
 		err = errors.New("primary_conninfo is empty")
 	}
@@ -68,11 +70,11 @@ func (c *Conn) awaitNoReceiver(ctx context.Context, system string) error {
 		case err != nil:
 			return err
 		case r.text(1) != system:
-			return fmt.Errorf("found the system identifier %s, expected %s", clip(r.text(1)), system)
+			return fmt.Errorf("found the system identifier %s, expected %s", textparse.Clip(r.text(1)), system)
 		case !r.bool(0):
 			return nil
 		}
-		_ = pause(ctx, receiverLook) // the next question fails then
+		_ = command.Pause(ctx, receiverLook) // the next question fails then
 	}
 }
 

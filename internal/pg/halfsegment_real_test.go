@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
 
@@ -19,7 +20,7 @@ func TestRealHalfSegment(t *testing.T) {
 	const segment = 16 << 20
 	p.sql("BEGIN; SET LOCAL synchronous_commit = off; CREATE TABLE public.awake(); COMMIT") // wakes the process that writes full pages
 	at := uint64(must(wal.ParseLSN(p.sql("SELECT pg_current_wal_insert_lsn()"))))           // that commit may not be written yet
-	inNextPage := (segment-at%segment)*(walPage-24)/walPage + 3000                          // without the pages' headers
+	inNextPage := (segment-at%segment)*(walfile.PageSize-24)/walfile.PageSize + 3000        // without the pages' headers
 	_, err := ask(t.Context(), p.open(), fmt.Sprintf("BEGIN; SELECT pg_logical_emit_message(false, 'pages', repeat('x', %d))", inNextPage))
 	require.NoError(t, err) // the last page waits for the end of the transaction
 	for _, standby := range s {

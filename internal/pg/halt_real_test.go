@@ -4,12 +4,17 @@ package pg
 
 import (
 	"context"
+	"fmt"
+	"os"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/pgtest"
 )
 
 // synchronousPair is a primary whose commits wait for its standby, which streams.
@@ -43,7 +48,7 @@ func (s *server) commits(within time.Duration) bool {
 // A standby whose receiver was halted confirms nothing, also when that wakes up and ends; the next one does.
 func TestRealHaltedReceiverConfirmsNothing(t *testing.T) {
 	primary, standby := synchronousPair(t)
-	require.True(t, primary.commits(patience))
+	require.True(t, primary.commits(pgtest.Patience))
 
 	halted, err := standby.HaltReceiver(t.Context())
 	require.NoError(t, err)
@@ -56,21 +61,18 @@ func TestRealHaltedReceiverConfirmsNothing(t *testing.T) {
 	assert.Equal(t, before.End, after.End)
 
 	// The receiver wakes up while nobody can start another one: it ends, and has taken nothing in.
-	found, err := standby.recoveryProcesses()
-	require.NoError(t, err)
-	signal(t, found.startup, syscall.SIGSTOP)
-	signal(t, found.receiver, syscall.SIGCONT)
-	standby.wait("the receiver ends", func() bool {
-		now, err := standby.recoveryProcesses()
-		return err == nil && now.receiver == 0
-	})
+	startup, receiver := standby.titled("startup"), standby.titled("walreceiver")
+	require.NotContains(t, []int{startup, receiver}, 0)
+	signal(t, startup, syscall.SIGSTOP)
+	signal(t, receiver, syscall.SIGCONT)
+	standby.wait("the receiver ends", func() bool { return standby.titled("walreceiver") == 0 })
 	after, err = standby.Standing(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, before.End, after.End)
 
 	began := time.Now()
 	require.NoError(t, standby.ResumeReceiver())
-	require.True(t, primary.commits(patience))
+	require.True(t, primary.commits(pgtest.Patience))
 	t.Logf("confirms again after %s", time.Since(began))
 }
 
@@ -78,10 +80,7 @@ func TestRealHaltedReceiverConfirmsNothing(t *testing.T) {
 func TestRealHaltedWithoutAReceiver(t *testing.T) {
 	primary, standby := synchronousPair(t)
 	primary.stop(Fast)
-	standby.wait("the receiver ends", func() bool {
-		now, err := standby.recoveryProcesses()
-		return err == nil && now.receiver == 0
-	})
+	standby.wait("the receiver ends", func() bool { return standby.titled("walreceiver") == 0 })
 	halted, err := standby.HaltReceiver(t.Context())
 	require.NoError(t, err)
 	require.True(t, halted)
@@ -103,7 +102,7 @@ func TestRealHaltedWithoutAReceiver(t *testing.T) {
 // One that is sent WAL without a pause is halted as well.
 func TestRealHaltUnderLoad(t *testing.T) {
 	primary, standby := synchronousPair(t)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), pgtest.Patience)
 	defer cancel()
 	writers := make(chan struct{})
 	for range 3 {
@@ -136,4 +135,14 @@ func TestRealHaltUnderLoad(t *testing.T) {
 	for range 3 {
 		<-writers
 	}
+}
+
+// titled returns the child of the postmaster whose title begins with that word, or 0.
+func (s *server) titled(word string) int {
+	for _, pid := range s.processes().Children {
+		if title, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); strings.HasPrefix(string(title), "postgres: "+word) {
+			return pid
+		}
+	}
+	return 0
 }

@@ -5,12 +5,10 @@ package pg
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sort"
 	"strconv"
 	"strings"
 	"syscall"
@@ -20,68 +18,20 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/safefile"
 )
 
 // These tests start real servers. They run as root, because acting as another
 // user is half of what they test, and they fail where PostgreSQL is missing: a
 // suite that skips itself proves nothing.
 
-// patience bounds every wait of a test for something to come about.
-const patience = 60 * time.Second
-
 const serverPort = 5432 // of the sockets' names; nothing listens on TCP
 
-// machine is what the tests find on the machine.
-type machine struct {
-	bin      string
-	major    int
-	user     command.User
-	template string // a data directory fresh from initdb
-}
-
-var here machine
+var here pgtest.Machine
 
 func TestMain(m *testing.M) {
-	os.Exit(run(m))
-}
-
-func run(m *testing.M) int {
-	dir, err := os.MkdirTemp("", "pgsqlms-pg-")
-	if err == nil {
-		defer os.RemoveAll(dir)
-		err = prepare(dir)
-	}
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "the tests with a real PostgreSQL cannot run:", err)
-		return 1
-	}
-	return m.Run()
-}
-
-func prepare(dir string) (err error) {
-	if os.Geteuid() != 0 {
-		return errors.New("expected to run as root")
-	}
-	if here.bin, err = findBin(); err != nil {
-		return err
-	}
-	if here.user, err = command.LookupUser(context.Background(), "postgres"); err != nil {
-		return err
-	}
-	if err = errors.Join(os.Chmod(dir, 0o755), os.Chown(dir, int(here.user.UID), int(here.user.GID))); err != nil {
-		return err
-	}
-	here.template = filepath.Join(dir, "template")
-	here.user.Home = dir // none of the machine's own password files
-	if err = tool("initdb", "-D", here.template, "-A", "peer", "--no-sync", "--no-locale", "-E", "UTF8"); err != nil {
-		return err
-	}
-	version, err := os.ReadFile(filepath.Join(here.template, "PG_VERSION"))
-	if here.major, _ = strconv.Atoi(strings.TrimSpace(string(version))); err != nil || here.major < 18 {
-		return err
-	}
-	return tool("pg_checksums", "--disable", "--no-sync", "-D", here.template) // which are on since 18
+	os.Exit(here.Run(m))
 }
 
 // reloadRedirects is why many tests need more than PostgreSQL 12.
@@ -90,37 +40,9 @@ const reloadRedirects = "a reload changes primary_conninfo"
 // since skips a test of what PostgreSQL does from this version on.
 func since(t *testing.T, major int, what string) {
 	t.Helper()
-	if here.major < major {
-		t.Skipf("PostgreSQL %d: %s from %d on", here.major, what, major)
+	if here.Major < major {
+		t.Skipf("PostgreSQL %d: %s from %d on", here.Major, what, major)
 	}
-}
-
-// findBin is PGSQLMS_BINDIR, or the highest version below /usr/lib/postgresql.
-func findBin() (string, error) {
-	if dir := os.Getenv("PGSQLMS_BINDIR"); dir != "" {
-		return dir, nil
-	}
-	found, err := filepath.Glob("/usr/lib/postgresql/*/bin")
-	if err != nil || len(found) == 0 {
-		return "", errors.New("no PostgreSQL below /usr/lib/postgresql, and PGSQLMS_BINDIR is not set")
-	}
-	version := func(n int) int {
-		v, _ := strconv.Atoi(filepath.Base(filepath.Dir(found[n])))
-		return v
-	}
-	sort.Slice(found, func(a, b int) bool { return version(a) > version(b) })
-	return found[0], nil
-}
-
-// tool runs one of PostgreSQL's programs as the system user.
-func tool(name string, args ...string) error {
-	out, err := command.Run(context.Background(), command.Cmd{
-		Path: filepath.Join(here.bin, name), Args: args, User: &here.user,
-	})
-	if err == nil && out.Code != 0 {
-		err = fmt.Errorf("%s exited with %d: %s", name, out.Code, out.Stderr)
-	}
-	return err
 }
 
 // server is an instance with a directory of its own.
@@ -141,8 +63,8 @@ func newServer(t *testing.T, change ...func(*Config)) *server {
 	require.NoError(t, os.Mkdir(s.file("socket"), 0o755))
 	s.own(dir, s.file("socket"))
 	config := Config{
-		BinDir: here.bin, PGData: s.file("data"), Host: s.file("socket"), Port: serverPort,
-		User: here.user, LogPath: s.file("log"),
+		BinDir: here.Bin, PGData: s.file("data"), Host: s.file("socket"), Port: serverPort,
+		User: here.User, LogPath: s.file("log"),
 	}
 	for _, c := range change {
 		c(&config)
@@ -158,16 +80,16 @@ func (s *server) data(name string) string { return filepath.Join(s.dir, "data", 
 func (s *server) own(paths ...string) {
 	s.t.Helper()
 	for _, path := range paths {
-		require.NoError(s.t, os.Lchown(path, int(here.user.UID), int(here.user.GID)))
+		require.NoError(s.t, os.Lchown(path, int(here.User.UID), int(here.User.GID)))
 	}
 }
 
 func (s *server) kill() {
 	if s.t.Failed() {
-		log, _ := readRegular(s.file("log"), maxLargeFile) // a test may have planted something there
+		log, _ := safefile.Read(s.file("log"), safefile.MaxLarge) // a test may have planted something there
 		s.t.Logf("log of %s:\n%s", s.dir, tail(string(log), 40))
 	}
-	end := time.Now().Add(patience)
+	end := time.Now().Add(pgtest.Patience)
 	for time.Now().Before(end) {
 		found, err := s.Processes()
 		if err == nil && !found.Running() {
@@ -184,7 +106,7 @@ func (s *server) kill() {
 // removeSharedMemory removes the segment a killed server leaves to its
 // successor, which it will not have.
 func (s *server) removeSharedMemory() {
-	file, err := s.readPidFile()
+	file, err := s.ReadPidFile()
 	if err == nil && file.Shared.ID >= 0 {
 		exec.Command("ipcrm", "-m", strconv.Itoa(file.Shared.ID)).Run() // it may be gone
 	}
@@ -198,38 +120,16 @@ func tail(text string, lines int) string {
 // configure appends lines to postgresql.conf.
 func (s *server) configure(lines ...string) {
 	s.t.Helper()
-	for i, line := range lines {
-		if size, ok := strings.CutPrefix(line, "wal_keep_size = "); ok && here.major < 13 {
-			lines[i] = "wal_keep_segments = " + map[string]string{"0": "0", "1GB": "64"}[size]
-		}
-	}
-	f, err := os.OpenFile(s.data("postgresql.conf"), os.O_APPEND|os.O_WRONLY, 0)
-	require.NoError(s.t, err)
-	defer f.Close()
-	_, err = fmt.Fprintln(f, strings.Join(lines, "\n"))
-	require.NoError(s.t, err)
-}
-
-// basics are every server's settings.
-func (s *server) basics() []string {
-	return []string{
-		"listen_addresses = ''",
-		"unix_socket_directories = '" + s.file("socket") + "'",
-		"fsync = off",
-		"shared_buffers = 4MB",
-		"hot_standby = on",
-		"wal_level = replica",
-		"wal_retrieve_retry_interval = 100ms",
-	}
+	require.NoError(s.t, here.Configure(s.data("postgresql.conf"), lines...))
 }
 
 // newPrimary is a stopped instance, fresh from initdb.
 func newPrimary(t *testing.T, change ...func(*Config)) *server {
 	t.Helper()
 	s := newServer(t, change...)
-	out, err := exec.Command("cp", "-a", here.template, s.file("data")).CombinedOutput()
+	out, err := exec.Command("cp", "-a", here.Template, s.file("data")).CombinedOutput()
 	require.NoError(t, err, string(out))
-	s.configure(s.basics()...)
+	s.configure(pgtest.Basics(s.file("socket"))...)
 	return s
 }
 
@@ -237,8 +137,8 @@ func newPrimary(t *testing.T, change ...func(*Config)) *server {
 func newStandby(t *testing.T, of *server, name string) *server {
 	t.Helper()
 	s := newServer(t)
-	require.NoError(t, tool("pg_basebackup", "-D", s.file("data"), "-h", of.file("socket"), "-c", "fast", "--no-sync", "-X", "stream"))
-	s.configure(s.basics()...)
+	require.NoError(t, here.Tool("pg_basebackup", "-D", s.file("data"), "-h", of.file("socket"), "-c", "fast", "--no-sync", "-X", "stream"))
+	s.configure(pgtest.Basics(s.file("socket"))...)
 	s.follow(of, name)
 	require.NoError(t, s.SetStandby(t.Context()))
 	return s
@@ -246,7 +146,7 @@ func newStandby(t *testing.T, of *server, name string) *server {
 
 func (s *server) follow(of *server, name string) {
 	s.configure(fmt.Sprintf("primary_conninfo = 'host=%s port=%d user=%s application_name=%s'",
-		of.file("socket"), serverPort, here.user.Name, name))
+		of.file("socket"), serverPort, here.User.Name, name))
 }
 
 // start launches the server and waits until it takes connections.
@@ -280,18 +180,7 @@ func (s *server) waitGone() {
 
 func (s *server) wait(what string, condition func() bool) {
 	s.t.Helper()
-	waitFor(s.t, what, condition)
-}
-
-func waitFor(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	end := time.Now().Add(patience)
-	for !condition() {
-		if time.Now().After(end) {
-			t.Fatalf("waited %s for nothing: %s", patience, what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
+	pgtest.WaitFor(s.t, what, condition)
 }
 
 // open connects, and closes at the end of the test.

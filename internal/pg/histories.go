@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
 
@@ -49,7 +50,7 @@ func (i *Instance) HistoryFiles() (files []HistoryFile, err error) {
 func (i *Instance) historyFile(t wal.Timeline) (file HistoryFile, found bool) {
 	file.History.Timeline = t
 	path := i.path(historyPath(t))
-	f, err := openRegular(path, os.O_RDONLY, 0)
+	f, err := safefile.Open(path, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return file, false
 	}
@@ -64,7 +65,7 @@ func (i *Instance) historyFile(t wal.Timeline) (file HistoryFile, found bool) {
 		return file, true
 	}
 	file.Modified = info.ModTime()
-	text, err := readRegular(path, maxLargeFile)
+	text, err := safefile.Read(path, safefile.MaxLarge)
 	if err == nil {
 		file.History, err = wal.ParseHistory(t, string(text))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
 
@@ -49,5 +50,5 @@ func TestHistoryFiles(t *testing.T) {
 		require.Error(t, files[n].Err, "a damaged file, a link, a pipe")
 		require.False(t, files[n].Skipped)
 	}
-	require.ErrorIs(t, files[5].Err, ErrNotRegular)
+	require.ErrorIs(t, files[5].Err, safefile.ErrNotRegular)
 }

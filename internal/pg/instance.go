@@ -2,9 +2,9 @@ package pg
 
 import (
 	"path/filepath"
-	"syscall"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/process"
 )
 
 // Config says where an instance is and how it is run.
@@ -27,11 +27,9 @@ type Config struct {
 
 // Instance is one PostgreSQL instance.
 type Instance struct {
-	cfg  Config
-	proc string // where the proc file system is mounted
+	*process.Table // its processes
 
-	// stat is stat(2), by itself for the tests of a file system that does not answer.
-	stat func(path string, info *syscall.Stat_t) error
+	cfg Config
 }
 
 // New describes an instance. It looks at nothing yet.
@@ -39,14 +37,9 @@ func New(c Config) *Instance {
 	if c.DataDir == "" {
 		c.DataDir = c.PGData
 	}
-	return &Instance{cfg: c, proc: "/proc", stat: syscall.Stat}
-}
-
-// with is another instance of the same machine.
-func (i *Instance) with(c Config) *Instance {
-	other := *i
-	other.cfg = c
-	return &other
+	i := &Instance{cfg: c}
+	i.Table = process.NewTable(c.DataDir, c.User, i.runner())
+	return i
 }
 
 // runner is whose the server's processes are. A server is asked as that user.
@@ -57,15 +50,27 @@ func (i *Instance) runner() command.User {
 	return i.cfg.User
 }
 
-func (i *Instance) asRunner(fn func() error) error { return command.AsUser(i.runner(), fn) }
-
 // path is that of a file in the data directory.
 func (i *Instance) path(name string) string { return filepath.Join(i.cfg.DataDir, name) }
 
-// tool is the path of one of PostgreSQL's programs.
-func (i *Instance) tool(name string) string {
+// Program is the path of one of PostgreSQL's programs.
+func (c Config) Program(name string) string {
 	if name == "postgres" {
-		return i.serverProgram()
+		return c.serverProgram()
 	}
-	return filepath.Join(i.cfg.BinDir, name)
+	return filepath.Join(c.BinDir, name)
+}
+
+// Config returns the configuration that the instance was made with.
+func (i *Instance) Config() Config { return i.cfg }
+
+// Aside is the instance with its data in another directory, for a look at data that a rejoin
+// has moved.
+func (i *Instance) Aside(dir string) *Instance {
+	c := i.cfg
+	if c.PGData == c.DataDir {
+		c.PGData = dir
+	}
+	c.DataDir = dir
+	return New(c)
 }

@@ -6,19 +6,16 @@ import (
 	"strings"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
-
-// walPage is XLOG_BLCKSZ, the page size of the write-ahead log in every packaged
-// PostgreSQL.
-const walPage = 8192
 
 // EndsWithShutdown says whether the last record of the log, which ends at end, is the
 // checkpoint of a clean shutdown. Only the last two pages are read; the last one alone
 // when the one before is in a segment that is no longer there.
 func (i *Instance) EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error) {
 	before := twoPagesBefore(end.LSN)
-	for _, start := range []wal.LSN{before, before + walPage} {
+	for _, start := range []wal.LSN{before, before + walfile.PageSize} {
 		var record string
 		if record, err = i.lastRecord(ctx, start, end); err == nil {
 			return isShutdownCheckpoint(record), nil
@@ -29,7 +26,7 @@ func (i *Instance) EndsWithShutdown(ctx context.Context, end wal.Position) (shut
 
 func (i *Instance) lastRecord(ctx context.Context, start wal.LSN, end wal.Position) (string, error) {
 	result, err := command.Run(ctx, command.Cmd{
-		Path: i.tool("pg_waldump"), User: &i.cfg.User,
+		Path: i.cfg.Program("pg_waldump"), User: &i.cfg.User,
 		Args: []string{
 			"--path=" + i.path("pg_wal"), fmt.Sprintf("--timeline=%d", end.Timeline), "--start=" + start.String(),
 		},
@@ -49,10 +46,10 @@ func (i *Instance) lastRecord(ctx context.Context, start wal.LSN, end wal.Positi
 // goes on from there to the next whole record, and ends, with an error, where the log
 // does.
 func twoPagesBefore(end wal.LSN) wal.LSN {
-	if end <= 2*walPage {
-		return walPage
+	if end <= 2*walfile.PageSize {
+		return walfile.PageSize
 	}
-	return (end-1)/walPage*walPage - walPage
+	return (end-1)/walfile.PageSize*walfile.PageSize - walfile.PageSize
 }
 
 func lastLine(output string) string {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
 
@@ -23,7 +24,7 @@ func TestIsShutdownCheckpoint(t *testing.T) {
 func TestTwoPagesBefore(t *testing.T) {
 	assert.Equal(t, wal.LSN(0x3002000), twoPagesBefore(0x3006000), "the last byte is on the page before")
 	assert.Equal(t, wal.LSN(0x3004000), twoPagesBefore(0x3006001))
-	assert.Equal(t, wal.LSN(walPage), twoPagesBefore(100))
+	assert.Equal(t, wal.LSN(walfile.PageSize), twoPagesBefore(100))
 }
 
 func FuzzIsShutdownCheckpoint(f *testing.F) {

@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/safefile"
 )
 
 // Launched is a server that was started and is not waited for.
@@ -83,8 +84,8 @@ func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 		offset, _ = log.Seek(0, io.SeekEnd) // at worst an earlier start's error is told
 	}
 	process, err := command.Start(ctx, command.Cmd{
-		Path: i.tool("postgres"), Args: args, User: &i.cfg.User, Dir: i.cfg.DataDir,
-		Stdout: log, Stderr: log, Inherited: i.serverEnvironment(),
+		Path: i.cfg.Program("postgres"), Args: args, User: &i.cfg.User, Dir: i.cfg.DataDir,
+		Stdout: log, Stderr: log, Inherited: i.cfg.ServerEnvironment(),
 	})
 	if err != nil {
 		return nil, err
@@ -98,7 +99,7 @@ func (i *Instance) openLog() (log *os.File, err error) {
 		return nil, nil
 	}
 	err = i.asUser(func() error {
-		log, err = openRegular(i.cfg.LogPath, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
+		log, err = safefile.Open(i.cfg.LogPath, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 		return err
 	})
 	return log, err

@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
 
@@ -39,7 +41,7 @@ func TestRealLaunchedServerIsOnItsOwn(t *testing.T) {
 	require.NotContains(t, string(environment), "OCF_")
 	info, err := os.Stat(s.file("log"))
 	require.NoError(t, err)
-	require.Equal(t, here.user.UID, info.Sys().(*syscall.Stat_t).Uid)
+	require.Equal(t, here.User.UID, info.Sys().(*syscall.Stat_t).Uid)
 	ended, _ := launched.Exited()
 	require.False(t, ended)
 	s.stop(Fast)
@@ -72,7 +74,7 @@ func TestRealLaunchedServerGivesUp(t *testing.T) {
 	require.NoError(t, err)
 	select {
 	case <-launched.Done():
-	case <-time.After(patience):
+	case <-time.After(pgtest.Patience):
 		t.Fatal("it did not end")
 	}
 	ended, how := launched.Exited()
@@ -158,7 +160,7 @@ func TestRealPlantedLog(t *testing.T) {
 		require.NoError(t, os.RemoveAll(s.file("log")))
 		plant()
 		_, err := s.Launch(t.Context())
-		require.ErrorIs(t, err, ErrNotRegular, what)
+		require.ErrorIs(t, err, safefile.ErrNotRegular, what)
 	}
 	require.NoError(t, os.RemoveAll(s.file("log")))
 	s.cfg.LogPath = ""

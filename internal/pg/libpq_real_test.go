@@ -22,6 +22,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/pgtest"
 )
 
 // These tests give the same connection string to psql and to this package. Both connect to a mirror, which asks for a password
@@ -41,7 +42,7 @@ func newMirror(t *testing.T) *mirror {
 		require.NoError(t, os.Mkdir(dir, 0o700))
 		m.own(dir)
 	}
-	m.put("data/PG_VERSION", fmt.Sprintln(here.major), 0o600)
+	m.put("data/PG_VERSION", fmt.Sprintln(here.Major), 0o600)
 	m.put(".pgpass", "127.0.0.1:*:*:*:by address\nlocalhost:*:replication:rep:by name\n*:*:*:*:of home\n", 0o600)
 	tcp := must(net.Listen("tcp", "127.0.0.1:0"))
 	m.port = tcp.Addr().(*net.TCPAddr).Port
@@ -129,12 +130,12 @@ const heedsHome = 15
 
 // byLibpq runs psql where the WAL receiver runs, and as its user.
 func (m *mirror) byLibpq(conninfo string) (outcome, said string) {
-	before, env := m.calls.Load(), []string{"PGDATABASE=" + walReceiverDatabase}
-	if here.major < heedsHome {
+	before, env := m.calls.Load(), []string{"PGDATABASE=replication"}
+	if here.Major < heedsHome {
 		env = append(env, "PGPASSFILE="+m.file(".pgpass"), "PGSERVICEFILE="+m.file(".pg_service.conf"))
 	}
 	out, err := command.Run(m.t.Context(), command.Cmd{
-		Path: m.tool("psql"), Args: []string{"-X", "-w", "-d", conninfo, "-c", ""}, User: &m.cfg.User, Dir: m.cfg.DataDir, Env: env,
+		Path: m.cfg.Program("psql"), Args: []string{"-X", "-w", "-d", conninfo, "-c", ""}, User: &m.cfg.User, Dir: m.cfg.DataDir, Env: env,
 	})
 	require.NoError(m.t, err)
 	if m.calls.Load() == before {
@@ -144,7 +145,7 @@ func (m *mirror) byLibpq(conninfo string) (outcome, said string) {
 }
 
 func (m *mirror) byUs(conninfo string) (outcome string, err error) {
-	ctx, cancel := context.WithTimeout(m.t.Context(), patience)
+	ctx, cancel := context.WithTimeout(m.t.Context(), pgtest.Patience)
 	defer cancel()
 	c, err := m.ReadConninfo(ctx, conninfo)
 	if err != nil {
@@ -292,11 +293,11 @@ func TestRealConninfoMeansWhatLibpqMakesOfIt(t *testing.T) {
 }
 
 func TestRealServiceOfTheSystem(t *testing.T) {
-	if !strings.HasPrefix(here.bin, "/usr/lib/postgresql/") {
+	if !strings.HasPrefix(here.Bin, "/usr/lib/postgresql/") {
 		t.Skip("the directory for configuration of that installation is outside of the sandbox")
 	}
 	m := newMirror(t)
-	path := filepath.Join(systemDirs(t.Context(), m.Instance)[0], "pg_service.conf")
+	path := filepath.Join(m.Client().SystemDirs(t.Context())[0], "pg_service.conf")
 	require.NoFileExists(t, path)
 	t.Cleanup(func() { os.Remove(path) })
 	require.NoError(t, os.WriteFile(path, []byte("[ha]\nuser=of the system\n[both]\nuser=of the system\npassword=not added\n"), 0o644))

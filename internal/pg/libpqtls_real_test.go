@@ -93,7 +93,7 @@ func TestRealServerCertificatesAsLibpqJudgesThem(t *testing.T) {
 		"expired":             issue(host, ca, func(c *x509.Certificate) { c.NotAfter = time.Now().Add(-time.Minute) }),
 		"for clients":         issue(host, ca, func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth} }),
 	}
-	if here.major >= 15 { // an older libpq does not look at addresses
+	if here.Major >= 15 { // an older libpq does not look at addresses
 		certificates["address as Common Name"] = issue("127.0.0.1", ca, names("other"))
 		certificates["address"] = issue(host, ca, func(c *x509.Certificate) { c.IPAddresses = []net.IP{net.IPv4(127, 0, 0, 1)} })
 	}
@@ -112,7 +112,7 @@ func TestRealServerCertificatesAsLibpqJudgesThem(t *testing.T) {
 	}
 	m.shows(certificates["Common Name"])
 	require.True(t, m.compareTLS("host="+host+" sslmode=verify-full sslrootcert=roots"))
-	if here.major >= 13 {
+	if here.Major >= 13 {
 		require.True(t, m.compareTLS("sslmode=require ssl_max_protocol_version=tlsv1.2"))
 	}
 	const unnamed = "hostaddr=127.0.0.1 port=%d sslmode=verify-full sslrootcert=roots"
@@ -138,14 +138,14 @@ func TestRealClientCertificatesAsLibpqReadsThem(t *testing.T) {
 		"sslcert=cert sslkey=key": true, "sslcert=cert sslkey=der": true, "sslcert=both sslkey=both": true, "sslcert=missing sslkey=missing": true,
 		"sslkey=key": true, "sslcert=cert": false, "sslcert=cert sslkey=open": false, "sslcert=key sslkey=key": false,
 	}
-	if here.major >= 13 {
+	if here.Major >= 13 {
 		cases["sslcert=cert sslkey=locked sslpassword=sesame"], cases["sslcert=cert sslkey=locked sslpassword=wrong"] = true, false
 	}
 	for more, want := range cases {
 		assert.Equal(t, want, m.compareTLS("sslmode=require "+more), more)
 		assert.Equal(t, want, m.compareTLS("sslmode=prefer "+more), more)
 	}
-	if here.major < heedsHome {
+	if here.Major < heedsHome {
 		return
 	}
 	m.put(".postgresql/postgresql.key", inPEM("EC PRIVATE KEY", key), 0o600)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"pgsqlms/internal/pattern"
 	"pgsqlms/internal/wal"
 )
 
@@ -178,3 +179,10 @@ func (i *Instance) ReleaseRows(ctx context.Context, slot string, catalogXmin uin
 
 // literal is a text in SQL, for a session with standard_conforming_strings.
 func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
+
+// slotName is what PostgreSQL takes for the name of a slot, and of its directory
+// (ReplicationSlotValidateName in slot.c). While it makes one it has another name for it.
+var slotName = pattern.New(`^[a-z0-9_]{1,63}$`)
+
+// IsSlotName says whether a slot can have the name.
+func IsSlotName(name string) bool { return slotName.MatchString(name) }

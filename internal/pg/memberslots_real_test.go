@@ -31,7 +31,7 @@ func TestRealInvalidatedSlotIsLostWhileItIsUsed(t *testing.T) {
 // PostgreSQL ignores a catalog_xmin with another epoch than its own.
 func TestRealCatalogXminHasItsEpoch(t *testing.T) {
 	s := newPrimary(t)
-	require.NoError(t, tool("pg_resetwal", "--epoch=7", "-D", s.file("data")))
+	require.NoError(t, here.Tool("pg_resetwal", "--epoch=7", "-D", s.file("data")))
 	s.start().sql("SELECT pg_create_physical_replication_slot('pgsqlms_b', true)")
 	xid, err := strconv.ParseUint(s.sql("SELECT txid_current()"), 10, 64)
 	require.NoError(t, err)

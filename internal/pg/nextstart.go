@@ -77,7 +77,7 @@ func (i *Instance) NextSizes(ctx context.Context) (map[string]int, error) {
 // Replaced names the file of the program that is installed, if it is another one than the postmaster runs, as after an upgrade of
 // the package. Another upgrade gives another name.
 func (i *Instance) Replaced() (file string, err error) {
-	lock, err := i.readPidFile()
+	lock, err := i.ReadPidFile()
 	if err != nil {
 		return "", err
 	}
@@ -85,7 +85,7 @@ func (i *Instance) Replaced() (file string, err error) {
 	if err != nil {
 		return "", err
 	}
-	installed, err := os.Stat(i.tool("postgres"))
+	installed, err := os.Stat(i.cfg.Program("postgres"))
 	if err != nil || os.SameFile(runs, installed) {
 		return "", err
 	}
@@ -95,12 +95,12 @@ func (i *Instance) Replaced() (file string, err error) {
 
 // InstalledVersion is that of the installed program, in the words of Report.
 func (i *Instance) InstalledVersion(ctx context.Context) (string, error) {
-	out, err := command.Run(ctx, command.Cmd{Path: i.tool("postgres"), Args: []string{"--version"}, User: &i.cfg.User})
+	out, err := command.Run(ctx, command.Cmd{Path: i.cfg.Program("postgres"), Args: []string{"--version"}, User: &i.cfg.User})
 	if err != nil {
 		return "", err
 	}
 	if _, err := parseVersionOutput(out.Stdout); err != nil {
-		return "", fmt.Errorf("%s --version: %w", i.tool("postgres"), err)
+		return "", fmt.Errorf("%s --version: %w", i.cfg.Program("postgres"), err)
 	}
 	_, version, _ := strings.Cut(command.FirstLine(out.Stdout), ") ")
 	return version, nil

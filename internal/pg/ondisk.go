@@ -3,6 +3,7 @@ package pg
 import (
 	"context"
 	"fmt"
+	"strconv"
 
 	"pgsqlms/internal/wal"
 )
@@ -84,4 +85,23 @@ func (i *Instance) offlineFollower(ctx context.Context, held Standing) (follower
 		conninfo: settings["primary_conninfo"], systemIdentifier: c.SystemIdentifier, segment: c.Segment,
 		replayed: held.End, end: held.End, complete: held.Read, offline: true,
 	}, nil
+}
+
+// CrashEnd reads pg_wal as a crash recovery does: from the REDO location of the last checkpoint, record by record, up to the
+// first one that is not valid. No process of the server may run.
+func (i *Instance) CrashEnd(ctx context.Context, c ControlData) (found CrashEnd, err error) {
+	system, err := strconv.ParseUint(c.SystemIdentifier, 10, 64)
+	if err != nil || c.Redo == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
+		return found, fmt.Errorf("%s does not say where a replay begins", i.path("global/pg_control"))
+	}
+	history, err := i.knownHistory(c.LatestTimeline())
+	if err != nil {
+		return found, err
+	}
+	err = i.asUser(func() (err error) {
+		found, err = i.walDir(history, c.Segment).CrashEnd(ctx, system, c.Redo)
+		return err
+	})
+	found.End.Timeline = history.Timeline
+	return found, err
 }

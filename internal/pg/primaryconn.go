@@ -4,16 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
-
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/libpq"
 )
 
 // connectPrimary connects to one of the servers that primary_conninfo names, the
@@ -69,54 +63,13 @@ type severalErrors struct{ joined error }
 func (e severalErrors) Error() string { return strings.ReplaceAll(e.joined.Error(), "\n", "; ") }
 func (e severalErrors) Unwrap() error { return e.joined }
 
-// walReceiverDatabase is the name under which libpq looks for the password of a
-// connection for replication.
-const walReceiverDatabase = "replication"
-
 // configsOf are the connections that a primary_conninfo asks for. Its errors wrap ErrConninfo.
 func (i *Instance) configsOf(ctx context.Context, text string) ([]*pgconn.Config, error) {
-	c, err := i.usableConninfo(ctx, text)
+	c, err := i.UsableConninfo(ctx, text)
 	if err != nil {
 		return nil, err
 	}
 	return i.configs(ctx, c)
-}
-
-// primaryConfigs are the connections for replication that the values ask for, in their order. Nothing in this process's
-// environment counts; the files are those of the system user, read as that user. See libpq.Client.Configs for what is left out.
-func (i *Instance) primaryConfigs(ctx context.Context, values libpq.Values) ([]*pgconn.Config, error) {
-	configs, err := libpqClient(ctx, i).Configs(withKeptFiles(i, values), walReceiverDatabase)
-	if err != nil {
-		return nil, conninfoError{err}
-	}
-	for _, config := range configs {
-		maps.Copy(config.RuntimeParams, map[string]string{
-			"replication": "true", "application_name": applicationName, "client_encoding": "UTF8", "client_min_messages": "error",
-		})
-		config.MaxProtocolMessageBodyLen = maxMessage
-		config.DialFunc = i.primaryDialer(ctx, values["requirepeer"])
-		config.ValidateConnect = wantedRole(values["target_session_attrs"])
-	}
-	return configs, nil
-}
-
-// primaryDialer connects as the system user, which a server on this machine sees.
-func (i *Instance) primaryDialer(ctx context.Context, requirePeer string) pgconn.DialFunc {
-	return func(dialing context.Context, network, address string) (net.Conn, error) {
-		if network != "unix" {
-			return (&net.Dialer{}).DialContext(dialing, network, address)
-		}
-		return i.dialAsUser(dialing, address, func(peer *syscall.Ucred) error {
-			if requirePeer == "" {
-				return nil
-			}
-			wanted, err := command.LookupUser(ctx, requirePeer)
-			if err == nil && wanted.UID != peer.Uid {
-				err = fmt.Errorf("requirepeer specifies %q, but the server belongs to uid %d", requirePeer, peer.Uid)
-			}
-			return err
-		})
-	}
 }
 
 // wantedRole is target_session_attrs. What a session may write is taken from the

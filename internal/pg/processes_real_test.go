@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/safefile"
 )
 
 func TestRealProcessesOfARunningServer(t *testing.T) {
@@ -44,6 +46,7 @@ func TestRealProcessesThroughALink(t *testing.T) {
 	link := s.file("link")
 	require.NoError(t, os.Symlink(s.file("data"), link))
 	s.cfg.PGData, s.cfg.DataDir = link, link
+	s.Instance = New(s.cfg)
 	require.NotZero(t, s.processes().Postmaster)
 }
 
@@ -131,7 +134,7 @@ func TestRealReusedProcessID(t *testing.T) {
 	_, rest, _ := strings.Cut(string(left), "\n")
 
 	sleep := exec.Command("/bin/sleep", "1000")
-	sleep.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: here.user.UID, Gid: here.user.GID}}
+	sleep.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: here.User.UID, Gid: here.User.GID}}
 	sleep.Dir = s.file("data")
 	require.NoError(t, sleep.Start())
 	defer func() { sleep.Process.Kill(); sleep.Wait() }()
@@ -144,7 +147,7 @@ func TestRealReusedProcessID(t *testing.T) {
 		require.Equal(t, Processes{}, s.processes(), what)
 		require.Equal(t, StatusNone, s.PostmasterStatus(), what)
 		require.NoError(t, s.Shutdown(t.Context(), Kill), what)
-		require.NoError(t, s.tell(syscall.SIGKILL, pid), what)
+		require.NoError(t, s.Signal(syscall.SIGKILL, pid), what)
 		require.Error(t, s.Reload(t.Context()), what)
 	}
 	require.NotZero(t, other.processes().Postmaster, "a stranger was killed")
@@ -203,7 +206,7 @@ func TestRealClearStaleLock(t *testing.T) {
 		require.NoError(t, os.RemoveAll(s.data("postmaster.pid")))
 		plant()
 		_, err = s.ClearStaleLock()
-		require.ErrorIs(t, err, ErrNotRegular, what)
+		require.ErrorIs(t, err, safefile.ErrNotRegular, what)
 	}
 }
 
@@ -249,6 +252,7 @@ func (s *server) throughLinks() {
 	require.NoError(s.t, os.Symlink(s.dir, s.file("parent")))
 	require.NoError(s.t, os.Symlink("data", s.file("link")))
 	s.cfg.PGData, s.cfg.DataDir = s.file("parent/link"), s.file("parent/link")
+	s.Instance = New(s.cfg)
 }
 
 // A directory the user may no longer enter does not hide what runs in it.
@@ -268,7 +272,7 @@ func TestRealDataDirectoryOutOfReach(t *testing.T) {
 // processes. The helper below is this test again, in a process without it.
 func TestRealProcessesWithoutTheCapability(t *testing.T) {
 	if dir := os.Getenv("PGSQLMS_TEST_DATADIR"); dir != "" {
-		found, err := New(Config{PGData: dir, User: here.user}).Processes()
+		found, err := New(Config{PGData: dir, User: here.User}).Processes()
 		fmt.Printf("found %d %v\n", found.Postmaster, err)
 		return
 	}
@@ -306,7 +310,7 @@ func TestRealOtherProgramsInTheDataDirectory(t *testing.T) {
 	s := newPrimary(t)
 	shell := exec.Command("/bin/sleep", "1000")
 	shell.Dir = s.file("data")
-	shell.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: here.user.UID, Gid: here.user.GID}}
+	shell.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: here.User.UID, Gid: here.User.GID}}
 	require.NoError(t, shell.Start())
 	defer func() { shell.Process.Kill(); shell.Wait() }()
 	require.Equal(t, Processes{}, s.processes())
@@ -332,9 +336,9 @@ func TestRealReplacedProgram(t *testing.T) {
 		require.NoError(t, os.Chmod(dir, 0o755))
 	}
 	for _, dir := range []string{"lib", "share"} { // which some builds look for beside the program
-		require.NoError(t, os.Symlink(filepath.Join(filepath.Dir(here.bin), dir), filepath.Join(top, dir)))
+		require.NoError(t, os.Symlink(filepath.Join(filepath.Dir(here.Bin), dir), filepath.Join(top, dir)))
 	}
-	out, err := exec.Command("cp", filepath.Join(here.bin, "postgres"), filepath.Join(bin, "postgres")).CombinedOutput()
+	out, err := exec.Command("cp", filepath.Join(here.Bin, "postgres"), filepath.Join(bin, "postgres")).CombinedOutput()
 	require.NoError(t, err, string(out))
 	s := newPrimary(t, func(c *Config) { c.BinDir = bin })
 	s.start()

@@ -22,7 +22,7 @@ func (i *Instance) Promote(ctx context.Context) error {
 		i.resumeReplay(ctx)
 	}
 	out, err := command.Run(ctx, command.Cmd{
-		Path: i.tool("pg_ctl"),
+		Path: i.cfg.Program("pg_ctl"),
 		Args: []string{"-D", i.cfg.DataDir, "-W", "promote"},
 		User: &i.cfg.User,
 	})
@@ -104,4 +104,14 @@ func (i *Instance) resumeReplay(ctx context.Context) {
 	}
 	defer c.Close()
 	_, _ = c.query(ctx, "SELECT pg_catalog.pg_wal_replay_resume()")
+}
+
+// PromotionHeard says whether an instance that was told to promote will ask for no other WAL
+// receiver: the order is taken, or lies before its startup process, which is stopped.
+func (i *Instance) PromotionHeard() (bool, error) {
+	if stopped, pending, err := i.PromoteSignal(); stopped || err != nil {
+		return pending, err
+	}
+	waits, err := i.fileExists(promoteFile)
+	return !waits, err
 }

@@ -2,11 +2,6 @@ package pg
 
 import (
 	"context"
-	"path/filepath"
-	"slices"
-	"strconv"
-	"strings"
-	"time"
 
 	"pgsqlms/internal/wal"
 )
@@ -44,19 +39,5 @@ func (i *Instance) NewestTimeline() (newest wal.Timeline, err error) {
 func (i *Instance) WithSetting(name, value string) *Instance {
 	other := i.cfg
 	other.StartOpts += " -c " + name + "='" + value + "'"
-	return i.with(other)
-}
-
-// RunsWithout is for how long a server has run that was started with a setting which is empty on its command
-// line; 0 is for one that was not.
-func (i *Instance) RunsWithout(name string) time.Duration {
-	found, err := i.Processes()
-	if err != nil || found.Postmaster == 0 {
-		return 0
-	}
-	text, err := readRegular(filepath.Join(i.proc, strconv.Itoa(found.Postmaster), "cmdline"), maxLargeFile)
-	if err != nil || !slices.Contains(strings.Split(string(text), "\x00"), name+"=") {
-		return 0
-	}
-	return i.runsFor(found.Postmaster)
+	return New(other)
 }

@@ -28,7 +28,7 @@ func (i *Instance) endReceiver(ctx context.Context, which string) (bool, error) 
 	if err != nil || !slices.Contains(found.Children, pid) {
 		return false, err
 	}
-	return true, i.tell(syscall.SIGTERM, pid)
+	return true, i.Signal(syscall.SIGTERM, pid)
 }
 
 // receiver is the process that a query finds, zero where it finds none.

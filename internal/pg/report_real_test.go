@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/wal"
 )
 
@@ -32,7 +34,7 @@ func TestRealReport(t *testing.T) {
 	require.False(t, p.InRecovery)
 	require.Equal(t, wal.Timeline(1), p.End.Timeline)
 	require.NotEmpty(t, p.System)
-	require.WithinDuration(t, time.Now(), p.Started, patience)
+	require.WithinDuration(t, time.Now(), p.Started, pgtest.Patience)
 	require.Empty(t, p.PendingRestart)
 	require.Len(t, p.Standbys, 1)
 	require.Equal(t, "b", p.Standbys[0].ApplicationName)
@@ -103,7 +105,7 @@ func TestRealReportAt(t *testing.T) {
 	require.Equal(t, socket, c.Host())
 	primary.plant("pg_hba.conf", "local all postgres peer\nlocal all rep password\n")
 	require.NoError(t, primary.Reload(t.Context()))
-	c.values["password"] = "open'sesame"
+	c = conninfo.New(map[string]string{"host": c.Host(), "user": c.Value("user"), "password": "open'sesame"})
 	_, err = standby.ReportAt(t.Context(), c)
 	require.NoError(t, err, "the address that the administrator named may have it in clear")
 	_, err = standby.ReportAt(t.Context(), c.At(socket))
@@ -121,7 +123,7 @@ func TestRealCheckup(t *testing.T) {
 		require.Contains(t, c.Settings, name)
 	}
 	changed := "max_slot_wal_keep_size"
-	if here.major < 13 {
+	if here.Major < 13 {
 		changed = "wal_keep_segments"
 	}
 	primary.sql("ALTER SYSTEM SET " + changed + " = 99")
@@ -200,25 +202,6 @@ func TestRealReportToARoleThatMayNotSee(t *testing.T) {
 		r, err = standby.ReportAt(t.Context(), c)
 		return err == nil && r.Blind == "" && len(r.Standbys) == 1
 	})
-}
-
-// What a rejoin has kept is found beside the data, and nothing else is.
-func TestRealOldData(t *testing.T) {
-	s := newServer(t)
-	for _, name := range []string{"data.before-rejoin-20261121T175230Z", "data.before-rejoin-20261120T175230Z", "data.bak", "other.before-rejoin-20261121T175230Z"} {
-		require.NoError(t, os.Mkdir(s.file(name), 0o700))
-	}
-	require.NoError(t, os.WriteFile(s.file("data.before-rejoin-file"), nil, 0o600))
-	found, err := s.OldData()
-	require.NoError(t, err)
-	kept := []string{s.file("data.before-rejoin-20261120T175230Z"), s.file("data.before-rejoin-20261121T175230Z")}
-	require.Equal(t, kept, found)
-
-	require.NoError(t, os.Symlink(s.file("data"), s.file("link")))
-	s.cfg.DataDir = s.file("link")
-	found, err = s.OldData()
-	require.NoError(t, err)
-	require.Equal(t, kept, found, "behind a link")
 }
 
 // A tablespace that is not there hides no other file system.

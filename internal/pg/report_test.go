@@ -1,13 +1,11 @@
 package pg
 
 import (
-	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/wal"
 )
 
@@ -90,24 +88,4 @@ func TestUnixTimeToTheMicrosecond(t *testing.T) {
 	} {
 		require.Equal(t, time.UnixMicro(want), unixTime(answer(text), 0), text)
 	}
-}
-
-func TestConninfoAtAnotherHost(t *testing.T) {
-	values, err := libpq.Parse("host=vip,vip2 hostaddr=10.0.0.1,10.0.0.2 port=5433,5434 user=rep password=sesame " +
-		"application_name=n1 target_session_attrs=read-write sslmode=verify-full")
-	require.NoError(t, err)
-	c := Conninfo{values: values}
-	require.Equal(t, "10.0.0.1,10.0.0.2", c.Host())
-	require.Equal(t, "n1", c.ApplicationName())
-	at := c.At("n2")
-	require.Equal(t, libpq.Values{
-		"host": "n2", "port": "5433", "user": "rep", "password": "sesame", "application_name": "n1", "sslmode": "verify-full",
-		"require_auth": "!password",
-	}, at.values)
-	require.Equal(t, "10.0.0.1,10.0.0.2", c.Host(), "the original is as it was")
-	require.Equal(t, "n2", at.Host())
-	for _, format := range []string{"%v", "%+v", "%#v", "%s"} {
-		require.NotContains(t, fmt.Sprintf(format, c), "sesame")
-	}
-	require.True(t, Conninfo{}.Empty())
 }

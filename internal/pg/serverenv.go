@@ -7,11 +7,11 @@ import (
 	"pgsqlms/internal/libpq"
 )
 
-// serverEnvironment is what pg_ctl gives to a server that it starts: its caller's environment,
+// ServerEnvironment is what pg_ctl gives to a server that it starts: its caller's environment,
 // with PGDATA. archive_command and restore_command live in it, and find their programs and
 // their settings by it. libpq's variables are left out: by them a standby would connect
 // in another way than its configuration says.
-func (i *Instance) serverEnvironment() []string {
+func (c Config) ServerEnvironment() []string {
 	env := slices.DeleteFunc(command.Inherited(), libpq.IsVariable)
-	return append(env, "PGDATA="+i.cfg.PGData)
+	return append(env, "PGDATA="+c.PGData)
 }

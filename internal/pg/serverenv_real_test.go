@@ -11,6 +11,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/conninfo"
 )
 
 // A backup tool in /usr/local/bin, with its settings in the environment of the service, archives
@@ -31,14 +33,14 @@ func TestRealArchiveCommandOfAnAdministrator(t *testing.T) {
 	require.FileExists(t, filepath.Join(s.dir, "s3-"+name))
 	seen, err := os.ReadFile(s.file("seen"))
 	require.NoError(t, err)
-	require.Equal(t, s.file("data")+" "+here.user.Home+" \n", string(seen))
+	require.Equal(t, s.file("data")+" "+here.User.Home+" \n", string(seen))
 }
 
 // speakGerman has servers that are started from now on do so. C.UTF-8 is a locale that every
 // machine has, and gettext takes LANGUAGE into account for it.
 func (s *server) speakGerman() {
 	s.t.Helper()
-	config, err := exec.Command(filepath.Join(here.bin, "pg_config"), "--configure").Output()
+	config, err := exec.Command(filepath.Join(here.Bin, "pg_config"), "--configure").Output()
 	require.NoError(s.t, err)
 	if !strings.Contains(string(config), "--enable-nls") {
 		s.t.Skip("this PostgreSQL was built without translations")
@@ -111,10 +113,10 @@ func TestRealLinkedSecrets(t *testing.T) {
 	for link, to := range map[string]string{".pgpass": "kept.pass", ".postgresql/postgresql.crt": "kept.crt", ".postgresql/postgresql.key": "kept.key"} {
 		require.NoError(t, os.Symlink(s.file(to), s.file(link)))
 	}
-	password, err := s.password()
+	password, err := s.Client().LocalPassword(s.cfg.Host, s.cfg.Port)
 	require.NoError(t, err)
 	require.Equal(t, "open", password, "under the path of its socket, as libpq looks it up")
-	configs, err := s.primaryConfigs(t.Context(), map[string]string{"host": "127.0.0.1", "sslmode": "require"})
+	configs, err := s.configs(t.Context(), conninfo.New(map[string]string{"host": "127.0.0.1", "sslmode": "require"}))
 	require.NoError(t, err)
 	require.NotNil(t, configs[0].TLSConfig.GetClientCertificate)
 }
@@ -124,13 +126,13 @@ func TestRealServerOfAnotherName(t *testing.T) {
 	s := newPrimary(t)
 	bin := s.file("bin")
 	require.NoError(t, os.Mkdir(bin, 0o755))
-	text, err := os.ReadFile(filepath.Join(here.bin, "postgres"))
+	text, err := os.ReadFile(filepath.Join(here.Bin, "postgres"))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "edb-postgres"), text, 0o755))
 	for _, name := range []string{"pg_ctl", "pg_controldata"} {
-		require.NoError(t, os.Symlink(filepath.Join(here.bin, name), filepath.Join(bin, name)))
+		require.NoError(t, os.Symlink(filepath.Join(here.Bin, name), filepath.Join(bin, name)))
 	}
-	prefix := filepath.Dir(here.bin) // from which a server goes to its libraries
+	prefix := filepath.Dir(here.Bin) // from which a server goes to its libraries
 	require.NoError(t, os.Symlink(filepath.Join(prefix, "lib"), s.file("lib")))
 	require.NoError(t, os.Symlink(strings.Replace(prefix, "/usr/lib/", "/usr/share/", 1), s.file("share")))
 	s.cfg.BinDir = bin

@@ -2,6 +2,8 @@ package pg
 
 import (
 	"strings"
+
+	"pgsqlms/internal/pg/safefile"
 )
 
 const autoConf = "postgresql.auto.conf"
@@ -16,7 +18,7 @@ func (i *Instance) SetBesides(name string) string {
 	if err == nil && inOptions(options, name) {
 		return "start_opts"
 	}
-	text, err := i.readFile(autoConf, maxLargeFile)
+	text, err := i.readFile(autoConf, safefile.MaxLarge)
 	if err != nil || !inAutoConf(string(text), name) {
 		return ""
 	}

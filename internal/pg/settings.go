@@ -9,6 +9,8 @@ import (
 	"sync"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/serverlog"
+	"pgsqlms/internal/pg/shellwords"
 )
 
 // Settings asks `postgres -C` for the values a start would use, with pgdata's
@@ -45,16 +47,16 @@ func first(errs []error) error {
 }
 
 func (i *Instance) setting(ctx context.Context, name string) (string, error) {
-	args, err := i.serverArgs("-c", englishOnly, "-C", name)
+	args, err := i.serverArgs("-c", serverlog.EnglishOnly, "-C", name)
 	if err != nil {
 		return "", err
 	}
-	out, err := command.Run(ctx, command.Cmd{Path: i.tool("postgres"), Args: args, User: &i.cfg.User})
+	out, err := command.Run(ctx, command.Cmd{Path: i.cfg.Program("postgres"), Args: args, User: &i.cfg.User})
 	if err != nil {
 		return "", fmt.Errorf("cannot find out setting %s: %w", name, err)
 	}
 	if out.Code != 0 {
-		return "", &GaveUpError{Said: cmp.Or(complaint(out.Stderr), fmt.Sprintf("postgres -C %s ended with exit code %d", name, out.Code))}
+		return "", &GaveUpError{Said: cmp.Or(serverlog.Complaint(out.Stderr), fmt.Sprintf("postgres -C %s ended with exit code %d", name, out.Code))}
 	}
 	// The answer ends with a newline. On a machine so busy that the program was at its end
 	// before its output was read, there may be less of it, or nothing.
@@ -73,4 +75,18 @@ func (i *Instance) serverArgs(more ...string) ([]string, error) {
 	}
 	args := append([]string{"-D", i.cfg.PGData}, options...)
 	return append(args, more...), nil
+}
+
+// SplitOptions splits start_opts into arguments by the rules of the shell for
+// words, quotes and backslashes. No shell ever sees them: what one would
+// expand or act on, $ and ` outside single quotes, ; & | < > ( ) and line ends
+// outside any, and ~ and # at the beginning of a word, is refused instead of
+// being taken in another meaning than an administrator expects. * and ? stand
+// for themselves, as they do in a shell when no file matches.
+func SplitOptions(s string) ([]string, error) {
+	words, err := shellwords.Split(s)
+	if err != nil {
+		return nil, fmt.Errorf("start_opts: %w", err)
+	}
+	return words, nil
 }

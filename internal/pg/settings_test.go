@@ -32,3 +32,8 @@ func TestSettingsThatAreNotWhole(t *testing.T) {
 		assert.Equal(t, want, settings["data_directory"])
 	}
 }
+
+func TestSplitOptionsNamesTheParameter(t *testing.T) {
+	_, err := SplitOptions("-c a=$x")
+	require.ErrorContains(t, err, "start_opts: at character 6: ")
+}

@@ -6,6 +6,7 @@ import (
 	"os"
 	"slices"
 
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
 
@@ -38,7 +39,7 @@ func (i *Instance) SkipTimeline(_ context.Context, t wal.Timeline) error {
 
 // createHistory writes what, cut short by a crash, still is a remark, or nothing.
 func (i *Instance) createHistory(t wal.Timeline) error {
-	return i.createOnce(i.path(historyPath(t)), fmt.Sprintf(
+	return safefile.CreateOnce(i.cfg.DataDir, i.path(historyPath(t)), fmt.Sprintf(
 		"# pgsqlms: another node began timeline %d, which is not known here. No timeline of this node may have that\n"+
 			"# number. While there is no history file of a higher number, a standby does not start with this file.\n", t))
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
 
@@ -90,7 +91,7 @@ func TestRealSkipTimeline(t *testing.T) {
 	require.Equal(t, wal.Timeline(1), b.standing().End.Timeline)
 	info, err := os.Lstat(b.data("pg_wal/00000002.history"))
 	require.NoError(t, err)
-	require.Equal(t, here.user.UID, info.Sys().(*syscall.Stat_t).Uid)
+	require.Equal(t, here.User.UID, info.Sys().(*syscall.Stat_t).Uid)
 	require.Equal(t, os.FileMode(0o600), info.Mode())
 
 	// The promotion does not come about, and the standby is started again.
@@ -173,7 +174,7 @@ func TestRealSkipTimelineInTheWay(t *testing.T) {
 	require.NoError(t, os.Symlink("/etc/passwd", s.data("pg_wal/00000004.history")))
 	require.NoError(t, os.Mkdir(s.data("pg_wal/00000005.history"), 0o777))
 	for _, timeline := range []wal.Timeline{3, 4, 5} {
-		require.ErrorIs(t, s.SkipTimeline(t.Context(), timeline), ErrNotRegular)
+		require.ErrorIs(t, s.SkipTimeline(t.Context(), timeline), safefile.ErrNotRegular)
 	}
 	require.NoFileExists(t, "/etc/pgsqlms-planted")
 	require.Error(t, s.SkipTimeline(t.Context(), 1))

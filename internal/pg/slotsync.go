@@ -2,14 +2,10 @@ package pg
 
 import (
 	"context"
-	"syscall"
 )
 
 // A promotion waits until nothing copies logical slots from the primary any more (ShutDownSlotSync in slotsync.c). Up to 17.9
 // and 18.3 it does not interrupt a process that waits for the primary, and a primary that is lost in silence never answers.
-
-// EndSlotSync tells the slot sync worker to end, as pg_terminate_backend() does. The slots that it has copied stay.
-func (i *Instance) EndSlotSync(w Worker) error { return i.tell(syscall.SIGTERM, w.PID) }
 
 // On a standby, only pg_sync_replication_slots() has a session wait for this event.
 const endSlotSyncSessionsSQL = `

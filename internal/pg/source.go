@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"strconv"
 	"strings"
 	"syscall"
@@ -14,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/wal"
 )
 
@@ -123,7 +122,7 @@ func majorOf(version string) (int, error) {
 	digits := version[:len(version)-len(strings.TrimLeft(version, "0123456789"))]
 	major, err := parseMajor(digits)
 	if err != nil {
-		return 0, fmt.Errorf("the server's version is %q, expected something like 15.6", clip(version))
+		return 0, fmt.Errorf("the server's version is %q, expected something like 15.6", textparse.Clip(version))
 	}
 	return major, nil
 }
@@ -264,62 +263,4 @@ func (i *Instance) CheckpointAt(ctx context.Context, c Conninfo) error {
 	}
 	defer conn.Close()
 	return conn.Checkpoint(ctx)
-}
-
-// requireAuthMajor is the first version whose libpq knows require_auth.
-const requireAuthMajor = 16
-
-// ErrWithheld says that a connection string has a secret that PostgreSQL's own programs take
-// in their arguments only, where every user of the machine can read it.
-var ErrWithheld = errors.New("pg_rewind and pg_basebackup take it in their arguments only, where everybody can read it")
-
-// Withheld names such a secret; its error wraps ErrWithheld. libpq has environment variables
-// for passwords of roles, and none for that of a client's key (PQconninfoOptions in fe-connect.c).
-func (c Conninfo) Withheld() error {
-	if c.values["sslpassword"] != "" {
-		return fmt.Errorf("sslpassword in primary_conninfo: %w", ErrWithheld)
-	}
-	if name := c.values.Misplaced(); name != "" {
-		return fmt.Errorf("a password within %s in primary_conninfo: %w", name, ErrWithheld)
-	}
-	return nil
-}
-
-// libpq is a connection string for PostgreSQL's own programs, without the password, and
-// the environment that has it: other users cannot read a process's environment, and can
-// read its arguments. Its errors wrap ErrConninfo or ErrWithheld.
-func (i *Instance) libpq(ctx context.Context, c Conninfo, database string, major int) (dsn string, env []string, err error) {
-	if err := c.Withheld(); err != nil {
-		return "", nil, err
-	}
-	configs, err := i.primaryConfigs(ctx, c.values)
-	if err != nil {
-		return "", nil, err
-	}
-	if len(configs) == 1 { // with several servers each may have its own, which libpq looks up
-		if database != "" {
-			err = i.makeOrdinary(ctx, configs[0], c.values)
-		}
-		if configs[0].Password != "" {
-			env = []string{"PGPASSWORD=" + configs[0].Password}
-		}
-	} else if c.values["password"] != "" {
-		env = []string{"PGPASSWORD=" + c.values["password"]}
-	}
-	values := libpq.Values{}
-	maps.Copy(values, withKeptFiles(i, c.values))
-	for _, name := range []string{"password", "dbname", "replication", "service", "servicefile"} { // the service's values are among them
-		delete(values, name)
-	}
-	if major < requireAuthMajor {
-		delete(values, "require_auth")
-	}
-	values["application_name"] = applicationName
-	if values["user"] == "" {
-		values["user"] = i.runner().Name
-	}
-	if database != "" {
-		values["dbname"] = database
-	}
-	return libpq.Format(values), env, err
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/wal"
 )
 
@@ -110,8 +111,8 @@ func TestRealPositionWithoutAWALSender(t *testing.T) {
 // A role of one's own may have no more rights than to log in.
 func TestRealPositionWithoutTheRightToReplicate(t *testing.T) {
 	s := newServer(t)
-	require.NoError(t, tool("initdb", "-D", s.file("data"), "-U", "admin", "-A", "trust", "--no-sync", "--no-locale"))
-	s.configure(s.basics()...)
+	require.NoError(t, here.Tool("initdb", "-D", s.file("data"), "-U", "admin", "-A", "trust", "--no-sync", "--no-locale"))
+	s.configure(pgtest.Basics(s.file("socket"))...)
 	s.cfg.User.Name = "admin"
 	s.start()
 	s.sql("CREATE ROLE postgres LOGIN")

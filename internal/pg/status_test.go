@@ -98,7 +98,7 @@ func TestNewestSegment(t *testing.T) {
 
 func TestVersions(t *testing.T) {
 	for text, want := range map[string]int{"12": 12, "13\n": 13, "15\n": 15, "18\n": 18, "100\n": 100} {
-		got, err := parseVersionFile(text)
+		got, err := ParseVersionFile(text)
 		require.NoError(t, err, text)
 		require.Equal(t, want, got)
 	}
@@ -108,7 +108,7 @@ func TestVersions(t *testing.T) {
 		"": ErrVersionGarbage, "\n": ErrVersionGarbage, "15\n\n": ErrVersionGarbage, "x": ErrVersionGarbage, "1e1": ErrVersionGarbage,
 		"9.x": ErrVersionGarbage, "+15": ErrVersionGarbage, "15\x00": ErrVersionGarbage, strings.Repeat("9", 9999): ErrVersionGarbage,
 	} {
-		_, err := parseVersionFile(text)
+		_, err := ParseVersionFile(text)
 		require.ErrorIs(t, err, want, "%q", text)
 		require.Less(t, len(err.Error()), 300)
 	}
@@ -127,7 +127,7 @@ func FuzzParseVersion(f *testing.F) {
 	f.Add("15\n")
 	f.Add("9.6\n")
 	f.Fuzz(func(t *testing.T, text string) {
-		if major, err := parseVersionFile(text); err == nil && (major < oldestMajor || major > 9999) {
+		if major, err := ParseVersionFile(text); err == nil && (major < oldestMajor || major > 9999) {
 			t.Fatalf("%q gave %d", text, major)
 		}
 		_, _ = parseVersionOutput(text)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
 
@@ -19,7 +20,7 @@ func (i *Instance) History(t wal.Timeline) (wal.History, error) {
 		return wal.History{Timeline: 1}, nil
 	}
 	name := historyPath(t)
-	text, err := i.readFile(name, maxLargeFile)
+	text, err := i.readFile(name, safefile.MaxLarge)
 	if err != nil {
 		return wal.History{}, err
 	}
@@ -35,7 +36,7 @@ func historyPath(t wal.Timeline) string { return filepath.Join("pg_wal", t.Histo
 
 // historyFiles are the timelines of which pg_wal has the history, in rising order.
 func (i *Instance) historyFiles() ([]wal.Timeline, error) {
-	names, err := listNames(i.path("pg_wal"))
+	names, err := safefile.ListNames(i.path("pg_wal"))
 	if err != nil {
 		return nil, err
 	}
@@ -95,7 +96,7 @@ func (i *Instance) newestStored(end wal.LSN, segmentBytes uint64) (wal.Timeline,
 	}
 	var names []string
 	err := i.asUser(func() (err error) {
-		names, err = listNames(i.path("pg_wal"))
+		names, err = safefile.ListNames(i.path("pg_wal"))
 		return err
 	})
 	if err != nil {
@@ -113,14 +114,4 @@ func newestSegment(names []string, suffix string) (newest wal.Timeline) {
 		}
 	}
 	return newest
-}
-
-// listNames lists a directory, and does not wait for the writer of a pipe in its place.
-func listNames(path string) ([]string, error) {
-	d, err := openDirectory(path)
-	if err != nil {
-		return nil, err
-	}
-	defer d.Close()
-	return d.Readdirnames(-1)
 }

@@ -22,7 +22,7 @@ func (i *Instance) TryStart(ctx context.Context) (trial StartTrial, err error) {
 	if err != nil {
 		return trial, err
 	}
-	if c, err := i.usableConninfo(ctx, text); err == nil { // what libpq refuses is told by whoever connects
+	if c, err := i.UsableConninfo(ctx, text); err == nil { // what libpq refuses is told by whoever connects
 		trial.Named, trial.ApplicationName = true, c.ApplicationName()
 	}
 	return trial, nil

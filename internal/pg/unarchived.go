@@ -55,9 +55,9 @@ func (c ClusterLog) shares(name string) bool {
 	return !ends || segment < wal.SegmentSuffix(end, c.Segment)
 }
 
-// segmentSize is that of the first of these files that is a segment, for data without pg_control; 0 for none. It runs as the
+// SegmentSize is that of the first of these files that is a segment, for data without pg_control; 0 for none. It runs as the
 // system user.
-func segmentSize(dir string, names []string) uint64 {
+func SegmentSize(dir string, names []string) uint64 {
 	for _, name := range names {
 		if _, err := wal.TimelineOfSegment(name); err != nil {
 			continue

@@ -35,10 +35,9 @@ func TestRealRestoreDoesNotFollowDivergedWAL(t *testing.T) {
 	old.configure(archives)
 
 	control, source := old.compared()
-	state, err := old.DataDirState(t.Context())
-	require.NoError(t, err)
-	require.Equal(t, control.Segment, state.Segment)
-	shared, _ := ClusterLog{History: source.History, Segment: state.Segment, Left: source.Divergence.Left}.Split(state.Unarchived)
+	names := Unarchived(old.data(""))
+	require.Equal(t, control.Segment, SegmentSize(old.data(""), names))
+	shared, _ := ClusterLog{History: source.History, Segment: control.Segment, Left: source.Divergence.Left}.Split(names)
 	refused, err := old.Archive(t.Context(), shared)
 	require.NoError(t, err)
 	require.Empty(t, refused)

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/wal"
 )
 
@@ -74,10 +75,6 @@ type Divergence struct {
 	// Unread says of pending bytes that they could not be read in time: they may be half a record, which nobody misses.
 	Unread bool
 }
-
-// ErrConninfo says that primary_conninfo cannot be used from here, though
-// PostgreSQL itself may be able to.
-var ErrConninfo = errors.New("primary_conninfo cannot be used to ask the primary")
 
 // LetsStream says whether the server would let this standby stream, and it would follow.
 func (u Upstream) LetsStream() bool { return u.Refusal == "" && u.Divergence == nil }
@@ -212,7 +209,7 @@ func (i *Instance) ask(ctx context.Context, c *Conn, f follower, u *Upstream) er
 	}
 	if found := r.text(0); found != f.systemIdentifier {
 		u.Refusal = fmt.Sprintf("database system identifier differs between the primary and standby (the primary's is %s, the standby's %s)",
-			clip(found), f.systemIdentifier)
+			textparse.Clip(found), f.systemIdentifier)
 		u.Foreign = true
 		return nil
 	}

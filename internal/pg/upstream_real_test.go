@@ -23,6 +23,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
 
@@ -109,7 +111,7 @@ func TestRealAskPrimaryParameters(t *testing.T) {
 		"host=" + socket + " target_session_attrs=standby": "target_session_attrs=standby",
 		"host=" + socket + " requirepeer=root":             "requirepeer",
 	} {
-		if here.major < 14 && strings.HasSuffix(conninfo, "=standby") { // that libpq refuses it
+		if here.Major < 14 && strings.HasSuffix(conninfo, "=standby") { // that libpq refuses it
 			continue
 		}
 		standby.asks(conninfo + ` password=open\'sesame`)
@@ -252,7 +254,7 @@ func TestRealAskPrimaryWithHalfARecord(t *testing.T) {
 	require.NoError(t, err) // the last page waits for the end of the transaction
 	b.wait("full pages have been received", func() bool {
 		at := b.standing().End.LSN
-		return at > begun && at%walPage == 0
+		return at > begun && at%walfile.PageSize == 0
 	})
 	p.stop(Immediate)
 	a.promote()
@@ -384,7 +386,7 @@ func TestRealAskPrimaryThatRefuses(t *testing.T) {
 	require.NoError(t, syscall.Mkfifo(standby.file("pipe"), 0o666))
 	require.NoError(t, os.Chmod(standby.file("pipe"), 0o666))
 	standby.asks("host=x sslmode=verify-ca sslrootcert=" + standby.file("pipe"))
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), pgtest.Patience)
 	defer cancel()
 	_, err = standby.AskPrimary(ctx)
 	require.ErrorContains(t, err, "pipe is not a regular file")
@@ -440,8 +442,8 @@ func TestRealAskPrimaryOfAnotherSystem(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()
 	other := newServer(t)
-	require.NoError(t, tool("initdb", "-D", other.file("data"), "-A", "peer", "--no-sync", "--no-locale"))
-	other.configure(other.basics()...)
+	require.NoError(t, here.Tool("initdb", "-D", other.file("data"), "-A", "peer", "--no-sync", "--no-locale"))
+	other.configure(pgtest.Basics(other.file("socket"))...)
 	other.start()
 	standby.asks("host=" + other.file("socket"))
 	u := standby.askPrimary()
@@ -539,8 +541,8 @@ func TestRealAskPrimaryOverTLS(t *testing.T) {
 	primary.start()
 	primary.sql("CREATE ROLE rep LOGIN REPLICATION")
 	standby := newServer(t)
-	require.NoError(t, tool("pg_basebackup", "-D", standby.file("data"), "-h", primary.file("socket"), "-p", itoa(port), "-c", "fast", "-X", "stream"))
-	standby.configure(append(standby.basics(), "port = 5432", "ssl = off", "listen_addresses = ''")...)
+	require.NoError(t, here.Tool("pg_basebackup", "-D", standby.file("data"), "-h", primary.file("socket"), "-p", itoa(port), "-c", "fast", "-X", "stream"))
+	standby.configure(append(pgtest.Basics(standby.file("socket")), "port = 5432", "ssl = off", "listen_addresses = ''")...)
 	require.NoError(t, standby.SetStandby(t.Context()))
 	standby.start()
 	standby.cfg.User.Home = standby.dir

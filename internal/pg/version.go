@@ -10,6 +10,8 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pattern"
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/textparse"
 )
 
 // What Version and CheckVersion find wrong, for errors.Is.
@@ -29,7 +31,7 @@ const oldestMajor = 12
 // ErrVersionMissing, ErrVersionGarbage, ErrVersionUnsupported or
 // ErrNotRegular.
 func (i *Instance) Version() (int, error) {
-	text, err := i.readFile("PG_VERSION", maxSmallFile)
+	text, err := i.readFile("PG_VERSION", safefile.MaxSmall)
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := i.statDirectory(i.cfg.DataDir); err != nil {
 			return 0, err
@@ -42,20 +44,20 @@ func (i *Instance) Version() (int, error) {
 		}
 		return 0, err
 	}
-	major, err := parseVersionFile(string(text))
+	major, err := ParseVersionFile(string(text))
 	if err != nil {
 		return 0, fmt.Errorf("%s: %w", i.path("PG_VERSION"), err)
 	}
 	return major, nil
 }
 
-// parseVersionFile reads "15", or "9.6" as it was before version 10.
-func parseVersionFile(text string) (int, error) {
+// ParseVersionFile reads "15", or "9.6" as it was before version 10.
+func ParseVersionFile(text string) (int, error) {
 	text = strings.TrimSuffix(text, "\n")
 	digits, minor, old := strings.Cut(text, ".")
 	major, err := parseMajor(digits)
 	if err != nil || (old && !isNumber(minor)) {
-		return 0, fmt.Errorf("%w: found %q, expected a number such as 15", ErrVersionGarbage, clip(text))
+		return 0, fmt.Errorf("%w: found %q, expected a number such as 15", ErrVersionGarbage, textparse.Clip(text))
 	}
 	if major < oldestMajor || old {
 		return 0, fmt.Errorf("%w: found %s, expected %d or later", ErrVersionUnsupported, text, oldestMajor)
@@ -75,17 +77,17 @@ func (i *Instance) CheckVersion(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	out, err := command.Run(ctx, command.Cmd{Path: i.tool("postgres"), Args: []string{"--version"}, User: &i.cfg.User})
+	out, err := command.Run(ctx, command.Cmd{Path: i.cfg.Program("postgres"), Args: []string{"--version"}, User: &i.cfg.User})
 	if err != nil {
 		return err
 	}
 	program, err := parseVersionOutput(out.Stdout)
 	if err != nil {
-		return fmt.Errorf("%s --version: %w", i.tool("postgres"), err)
+		return fmt.Errorf("%s --version: %w", i.cfg.Program("postgres"), err)
 	}
 	if program != data {
 		return fmt.Errorf("%w: %s is version %d, the data in %s is of version %d",
-			ErrVersionMismatch, i.tool("postgres"), program, i.cfg.DataDir, data)
+			ErrVersionMismatch, i.cfg.Program("postgres"), program, i.cfg.DataDir, data)
 	}
 	return nil
 }
@@ -93,7 +95,7 @@ func (i *Instance) CheckVersion(ctx context.Context) error {
 func parseVersionOutput(text string) (int, error) {
 	m := versionOutput.FindStringSubmatch(command.FirstLine(text))
 	if m == nil {
-		return 0, fmt.Errorf("found %q, expected something like \"postgres (PostgreSQL) 15.6\"", clip(text))
+		return 0, fmt.Errorf("found %q, expected something like \"postgres (PostgreSQL) 15.6\"", textparse.Clip(text))
 	}
 	return parseMajor(m[1])
 }
@@ -116,11 +118,11 @@ func isNumber(s string) bool {
 	return s != "" && len(s) <= 4 && strings.Trim(s, "0123456789") == ""
 }
 
-// clip shortens what is quoted in an error: the input may be anything.
-func clip(s string) string {
-	const most = 64
-	if len(s) <= most {
-		return s
+// ProgramVersion is the major version of the programs in BinDir.
+func (i *Instance) ProgramVersion(ctx context.Context) (int, error) {
+	out, err := command.Run(ctx, command.Cmd{Path: i.cfg.Program("postgres"), Args: []string{"--version"}, User: &i.cfg.User})
+	if err != nil {
+		return 0, err
 	}
-	return s[:most] + "..."
+	return parseVersionOutput(out.Stdout)
 }

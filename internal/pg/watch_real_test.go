@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/pgtest"
 )
 
 // Only a postmaster that was killed leaves its lock behind, and its end is known at once.
@@ -26,7 +28,7 @@ func TestRealWatch(t *testing.T) {
 			s.stop(mode)
 			select {
 			case <-ended:
-			case <-time.After(patience):
+			case <-time.After(pgtest.Patience):
 				require.Fail(t, "the end of the postmaster was not noticed")
 			}
 			found, err := s.LeftLock(w.PID)

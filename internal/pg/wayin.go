@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"pgsqlms/internal/pg/process"
 )
 
 // Detour is the way by which an instance was asked that does not listen where Host and Port of
@@ -30,7 +32,7 @@ func (i *Instance) byDetour(ctx context.Context, more map[string]string, first e
 	for _, d := range i.listens() {
 		other := i.cfg
 		other.Host, other.Port = d.Host, d.Port
-		c, err := i.with(other).connectTo(ctx, more)
+		c, err := New(other).connectTo(ctx, more)
 		switch {
 		case err == nil:
 			c.detour = &d
@@ -44,11 +46,11 @@ func (i *Instance) byDetour(ctx context.Context, more map[string]string, first e
 
 // listens are the addresses of the running server but the configured one, its socket first.
 func (i *Instance) listens() (ways []Detour) {
-	file, err := i.readPidFile()
+	file, err := i.ReadPidFile()
 	if err != nil || file.PID == 0 || file.Port == 0 {
 		return nil
 	}
-	if ours, err := i.isOurs(file.PID); err != nil || !ours {
+	if ours, err := i.Owns(file.PID); err != nil || !ours {
 		return nil
 	}
 	for _, host := range []string{i.socketDir(file), localHost(file.Listen)} {
@@ -61,7 +63,7 @@ func (i *Instance) listens() (ways []Detour) {
 
 // socketDir is absolute. Where a socket has no file, its name begins with an @, and no directory is
 // told.
-func (i *Instance) socketDir(file pidFile) string {
+func (i *Instance) socketDir(file process.PidFile) string {
 	switch dir := file.SocketDir; {
 	case dir == "", strings.HasPrefix(dir, "@"):
 		return ""

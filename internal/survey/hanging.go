@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/wal"
 )
 
@@ -139,10 +140,10 @@ func (i Instance) RejoinControl(ctx context.Context) (pg.RejoinControl, error) {
 	return askWith(ctx, i, (*pg.Instance).RejoinControl)
 }
 func (i Instance) RejoinConninfo(ctx context.Context) (pg.Conninfo, error) {
-	return askWith(ctx, i, (*pg.Instance).RejoinConninfo)
+	return ask(ctx, i, func(of *pg.Instance) (pg.Conninfo, error) { return rejoin.Of(of).Conninfo(ctx) })
 }
-func (i Instance) DataDirState(ctx context.Context) (pg.DataDirState, error) {
-	return askWith(ctx, i, (*pg.Instance).DataDirState)
+func (i Instance) DataDirState(ctx context.Context) (rejoin.DataDirState, error) {
+	return ask(ctx, i, func(of *pg.Instance) (rejoin.DataDirState, error) { return rejoin.Of(of).State(ctx) })
 }
 func (i Instance) AskPrimary(ctx context.Context) (pg.Upstream, error) {
 	return askWith(ctx, i, (*pg.Instance).AskPrimary)
@@ -187,7 +188,7 @@ func (i Instance) RejoinVersion(ctx context.Context) (int, error) {
 	return look(ctx, i, (*pg.Instance).RejoinVersion)
 }
 func (i Instance) OldData(ctx context.Context) ([]string, error) {
-	return look(ctx, i, (*pg.Instance).OldData)
+	return look(ctx, i, func(of *pg.Instance) ([]string, error) { return rejoin.Of(of).OldData() })
 }
 func (i Instance) Space(ctx context.Context) ([]pg.Space, error) {
 	return look(ctx, i, (*pg.Instance).Space)
@@ -221,14 +222,14 @@ func (i Instance) StoppedEnd(ctx context.Context, c pg.RejoinControl) (replayed,
 }
 
 func (i Instance) RejoinSettings(ctx context.Context, names ...string) (map[string]string, error) {
-	return ask(ctx, i, func(of *pg.Instance) (map[string]string, error) { return of.RejoinSettings(ctx, names...) })
+	return ask(ctx, i, func(of *pg.Instance) (map[string]string, error) { return rejoin.Of(of).Settings(ctx, names...) })
 }
 
 func (i Instance) HasRejoinTools(ctx context.Context) error {
-	_, err := look(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.HasRejoinTools() })
+	_, err := look(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, rejoin.Of(of).HasTools() })
 	return err
 }
 
-func (i Instance) LockRejoin() (*pg.Rejoin, error) {
-	return look(context.Background(), i, func(of *pg.Instance) (*pg.Rejoin, error) { return of.LockRejoin() })
+func (i Instance) LockRejoin() (*rejoin.Rejoin, error) {
+	return look(context.Background(), i, func(of *pg.Instance) (*rejoin.Rejoin, error) { return rejoin.Of(of).Lock() })
 }

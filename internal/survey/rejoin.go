@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/wal"
 )
 
@@ -31,7 +32,7 @@ type RejoinFacts struct {
 	Alone       past.Alone // by this node's own synchronous_standby_names
 	ToolsErr    error
 
-	DataDirState    pg.DataDirState
+	DataDirState    rejoin.DataDirState
 	DataDirStateErr error
 	Disk            pg.RejoinControl // this node's pg_control, running or not
 	DiskErr         error

@@ -30,15 +30,18 @@ var mayImport = map[string][]string{
 		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 		"internal/past", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
 		"internal/operator/repair",
+		"internal/pg/rejoin",
 	},
 	"internal/operator/repair": {"internal/diagnosis", "internal/survey", "internal/past", "internal/crm", "internal/console", "metadata"},
 	"internal/health":          {"internal/survey", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command"},
 	"internal/diagnosis": {
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
+		"internal/pg/rejoin",
 	},
 	"internal/survey": {
 		"internal/parameters", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata", "internal/pattern",
 		"internal/console",
+		"internal/pg/rejoin",
 	},
 
 	"internal/past": {"internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command"},
@@ -47,7 +50,23 @@ var mayImport = map[string][]string{
 
 	"internal/pool": {"internal/libpq", "internal/command", "internal/pg"},
 
-	"internal/pg":  {"internal/libpq", "internal/command", "internal/wal", "internal/pattern"},
+	"internal/pg": {
+		"internal/pg/conninfo", "internal/pg/process", "internal/pg/walfile", "internal/pg/safefile", "internal/pg/serverlog",
+		"internal/pg/shellwords", "internal/pg/textparse", "internal/libpq", "internal/command", "internal/wal", "internal/pattern",
+	},
+	"internal/pg/rejoin": {
+		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords",
+		"internal/command", "internal/pattern",
+	},
+	"internal/pg/conninfo":   {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern"},
+	"internal/pg/process":    {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},
+	"internal/pg/walfile":    {"internal/pg/safefile", "internal/wal"},
+	"internal/pg/safefile":   {"internal/command"},
+	"internal/pg/serverlog":  {"internal/command"},
+	"internal/pg/shellwords": nil,
+	"internal/pg/textparse":  nil,
+	"internal/pg/pgtest":     {"internal/command"}, // for tests only
+
 	"internal/crm": {"internal/ocf", "internal/command", "internal/pattern"},
 
 	"internal/parameters": {"internal/ocf", "metadata"},
@@ -77,7 +96,7 @@ var forAll = []string{"internal/probe", "internal/secret", "internal/shell"}
 var onlyIn = map[string][]string{
 	"os/exec":                         {"internal/command"},
 	"regexp":                          {"internal/pattern", "internal/crm", "metadata"}, // read the output of programs, never our own words
-	"github.com/jackc/pgx":            {"internal/pg", "internal/pool", "internal/libpq"},
+	"github.com/jackc/pgx":            {"internal/pg", "internal/pg/conninfo", "internal/pool", "internal/libpq"},
 	"github.com/beevik/etree":         {"internal/crm"},
 	"github.com/stretchr/testify":     nil,
 	"github.com/rogpeppe/go-internal": nil,

@@ -1,0 +1,148 @@
+// Package conninfo holds connection settings: it reads primary_conninfo as the WAL receiver's libpq does, and turns it into
+// settings for pgconn and for PostgreSQL's client programs. The caller opens the connections.
+package conninfo
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"syscall"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/libpq"
+)
+
+const (
+	// Database is the database that every cluster has for administration.
+	Database = "postgres"
+	// ApplicationName is the application_name of all our connections.
+	ApplicationName = "pgsqlms"
+	// MaxMessage limits the size of one message from a server, in bytes.
+	MaxMessage = 16 << 20
+)
+
+// Client is the WAL receiver of one instance, seen as a libpq client: who it is, and where it finds its files.
+type Client struct {
+	Owner   command.User // runs the programs in BinDir
+	Runner  command.User // runs the server, so files are read and sockets are opened as this user
+	BinDir  string
+	DataDir string // relative paths start here
+
+	// Locate maps the path of a file that the settings name to where that file is now.
+	Locate func(path string) string
+}
+
+func (cl Client) asRunner(fn func() error) error { return command.AsUser(cl.Runner, fn) }
+
+// walReceiverDatabase is the name under which libpq looks for the password of a
+// connection for replication.
+const walReceiverDatabase = "replication"
+
+// primaryConfigs are the connections for replication that the values ask for, in their order. Nothing in this process's
+// environment counts; the files are those of the system user, read as that user. See libpq.Client.Configs for what is left out.
+func (cl Client) primaryConfigs(ctx context.Context, values libpq.Values) ([]*pgconn.Config, error) {
+	configs, err := cl.libpqClient(ctx).Configs(values.WithPaths(cl.Locate), walReceiverDatabase)
+	if err != nil {
+		return nil, conninfoError{err}
+	}
+	for _, config := range configs {
+		maps.Copy(config.RuntimeParams, map[string]string{
+			"replication": "true", "application_name": ApplicationName, "client_encoding": "UTF8", "client_min_messages": "error",
+		})
+		config.MaxProtocolMessageBodyLen = MaxMessage
+		config.DialFunc = cl.primaryDialer(ctx, values["requirepeer"])
+	}
+	return configs, nil
+}
+
+// primaryDialer connects as the system user, which a server on this machine sees.
+func (cl Client) primaryDialer(ctx context.Context, requirePeer string) pgconn.DialFunc {
+	return func(dialing context.Context, network, address string) (net.Conn, error) {
+		if network != "unix" {
+			return (&net.Dialer{}).DialContext(dialing, network, address)
+		}
+		return cl.DialSocket(dialing, address, func(peer *syscall.Ucred) error {
+			if requirePeer == "" {
+				return nil
+			}
+			wanted, err := command.LookupUser(ctx, requirePeer)
+			if err == nil && wanted.UID != peer.Uid {
+				err = fmt.Errorf("requirepeer specifies %q, but the server belongs to uid %d", requirePeer, peer.Uid)
+			}
+			return err
+		})
+	}
+}
+
+// Configs are the connections that a Conninfo asks for. Its errors wrap ErrConninfo.
+func (cl Client) Configs(ctx context.Context, c Conninfo) ([]*pgconn.Config, error) {
+	configs, err := cl.primaryConfigs(ctx, c.values)
+	if err != nil {
+		return nil, err
+	}
+	if c.moving != "" {
+		for _, config := range configs {
+			config.DialFunc = fromOwnAddress(config.DialFunc, c.moving)
+		}
+	}
+	return configs, nil
+}
+
+// MakeOrdinary makes a connection for replication one for SQL. A password for that
+// database goes before the one for replication, which the configuration already has.
+func (cl Client) MakeOrdinary(ctx context.Context, config *pgconn.Config, c Conninfo) error {
+	config.Database = Database
+	delete(config.RuntimeParams, "replication")
+	config.RuntimeParams["search_path"] = "pg_catalog"
+	config.RuntimeParams["statement_timeout"] = "0"
+	password, err := cl.libpqClient(ctx).Password(c.values.WithPaths(cl.Locate), config)
+	if password != "" {
+		config.Password = password
+	}
+	return err
+}
+
+// requireAuthMajor is the first version whose libpq knows require_auth.
+const requireAuthMajor = 16
+
+// ForProgram is a connection string for PostgreSQL's own programs, without the password, and
+// the environment that has it: other users cannot read a process's environment, and can
+// read its arguments. Its errors wrap ErrConninfo or ErrWithheld.
+func (cl Client) ForProgram(ctx context.Context, c Conninfo, database string, major int) (dsn string, env []string, err error) {
+	if err := c.Withheld(); err != nil {
+		return "", nil, err
+	}
+	configs, err := cl.primaryConfigs(ctx, c.values)
+	if err != nil {
+		return "", nil, err
+	}
+	if len(configs) == 1 { // with several servers each may have its own, which libpq looks up
+		if database != "" {
+			err = cl.MakeOrdinary(ctx, configs[0], c)
+		}
+		if configs[0].Password != "" {
+			env = []string{"PGPASSWORD=" + configs[0].Password}
+		}
+	} else if c.values["password"] != "" {
+		env = []string{"PGPASSWORD=" + c.values["password"]}
+	}
+	values := libpq.Values{}
+	maps.Copy(values, c.values.WithPaths(cl.Locate))
+	for _, name := range []string{"password", "dbname", "replication", "service", "servicefile"} { // the service's values are among them
+		delete(values, name)
+	}
+	if major < requireAuthMajor {
+		delete(values, "require_auth")
+	}
+	values["application_name"] = ApplicationName
+	if values["user"] == "" {
+		values["user"] = cl.Runner.Name
+	}
+	if database != "" {
+		values["dbname"] = database
+	}
+	return libpq.Format(values), env, err
+}

@@ -1,0 +1,108 @@
+package conninfo
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"pgsqlms/internal/libpq"
+)
+
+// Conninfo is how this instance reaches a primary: its primary_conninfo, taken apart, with what its service
+// adds. It may hold a password, so it prints nothing of itself.
+type Conninfo struct {
+	values libpq.Values
+	moving string // of a Conninfo by At: the one host before, which goes with the primary
+}
+
+// String hides what is in it.
+func (c Conninfo) String() string { return "primary_conninfo" }
+
+// GoString hides what is in it, for %#v.
+func (c Conninfo) GoString() string { return c.String() }
+
+// Empty says that none is set.
+func (c Conninfo) Empty() bool { return len(c.values) == 0 }
+
+// Host is the host or list of hosts in it; empty for the local socket.
+func (c Conninfo) Host() string {
+	if host := c.values["hostaddr"]; host != "" {
+		return host
+	}
+	return c.values["host"]
+}
+
+// ApplicationName is the name by which a primary knows this standby.
+func (c Conninfo) ApplicationName() string { return c.values["application_name"] }
+
+// TargetSessionAttrs is which of several hosts libpq takes; empty for any.
+func (c Conninfo) TargetSessionAttrs() string { return c.values["target_session_attrs"] }
+
+// Database is the dbname in it, which only the copying of logical slots needs.
+func (c Conninfo) Database() string { return c.values["dbname"] }
+
+// At is the same for the server on another host: same user, port and trust. A server
+// that asks for the password in clear is refused there, unless require_auth says
+// otherwise: the administrator named the primary's address, and not this one.
+func (c Conninfo) At(host string) Conninfo {
+	values := maps.Clone(c.values)
+	values["host"] = host
+	delete(values, "hostaddr")
+	delete(values, "target_session_attrs")
+	values["port"], _, _ = strings.Cut(values["port"], ",")
+	if values["require_auth"] == "" {
+		values["require_auth"] = "!password"
+	}
+	at := Conninfo{values: values}
+	if before := c.Host(); !strings.Contains(before, ",") && !strings.HasPrefix(before, "/") {
+		at.moving = before
+	}
+	return at
+}
+
+// ErrWithheld says that a connection string has a secret that PostgreSQL's own programs take
+// in their arguments only, where every user of the machine can read it.
+var ErrWithheld = errors.New("pg_rewind and pg_basebackup take it in their arguments only, where everybody can read it")
+
+// Withheld names such a secret; its error wraps ErrWithheld. libpq has environment variables
+// for passwords of roles, and none for that of a client's key (PQconninfoOptions in fe-connect.c).
+func (c Conninfo) Withheld() error {
+	if c.values["sslpassword"] != "" {
+		return fmt.Errorf("sslpassword in primary_conninfo: %w", ErrWithheld)
+	}
+	if name := c.values.Misplaced(); name != "" {
+		return fmt.Errorf("a password within %s in primary_conninfo: %w", name, ErrWithheld)
+	}
+	return nil
+}
+
+// ErrConninfo says that primary_conninfo cannot be used from here, though
+// PostgreSQL itself may be able to.
+var ErrConninfo = errors.New("primary_conninfo cannot be used to ask the primary")
+
+// IsConninfoRefused says that libpq refuses primary_conninfo. Other errors leave open whether PostgreSQL can use it.
+func IsConninfoRefused(err error) bool { return errors.Is(err, libpq.ErrRefused) }
+
+// conninfoError marks an error as ErrConninfo.
+type conninfoError struct{ error }
+
+func (e conninfoError) Is(target error) bool { return target == ErrConninfo }
+
+func (e conninfoError) Unwrap() error { return e.error }
+
+func (e conninfoError) Error() string {
+	if IsConninfoRefused(e.error) {
+		return "libpq refuses primary_conninfo: " + e.error.Error()
+	}
+	return ErrConninfo.Error() + ": " + e.error.Error()
+}
+
+// New returns a Conninfo with these keywords and values.
+func New(values libpq.Values) Conninfo { return Conninfo{values: values} }
+
+// Value returns the value of a keyword, which may be a secret.
+func (c Conninfo) Value(keyword string) string { return c.values[keyword] }
+
+// Unusable marks an error of Client.Read as ErrConninfo.
+func Unusable(err error) error { return conninfoError{err} }

@@ -1,0 +1,104 @@
+package conninfo
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/pattern"
+	"pgsqlms/internal/pg/safefile"
+)
+
+// Read reads a primary_conninfo as this instance's WAL receiver would. With an error the result has what could be read,
+// and must not be used to connect. See IsConninfoRefused.
+//
+// libpq is at least of the server's version. Debian has one libpq for all versions, which may be newer and know more. So which
+// one it is, is asked where that of the server's version would refuse.
+func (cl Client) Read(ctx context.Context, text string, major int) (Conninfo, error) {
+	client := cl.libpqClient(ctx)
+	client.Version = major
+	values, err := client.Read(text)
+	if IsConninfoRefused(err) {
+		linked, askErr := cl.libpqVersion(ctx)
+		if askErr != nil {
+			return Conninfo{values: values}, fmt.Errorf("%s, unless libpq is newer: %w", err.Error(), askErr)
+		}
+		if linked > client.Version {
+			client.Version = linked
+			values, err = client.Read(text)
+		}
+	}
+	return Conninfo{values: values}, err
+}
+
+// libpqClient is the WAL receiver as a client of libpq. It runs in the data directory, and without libpq's variables; see
+// serverEnvironment.
+func (cl Client) libpqClient(ctx context.Context) libpq.Client {
+	return libpq.Client{
+		User: cl.Runner.Name, Home: cl.Runner.Home, Dir: cl.DataDir,
+		SystemDirs: func() []string { return cl.SystemDirs(ctx) },
+		As: func(do func() error) error {
+			_, err := command.Within(ctx, 0, func() (struct{}, error) { return struct{}{}, cl.asRunner(do) })
+			if errors.Is(err, command.ErrGivenUp) {
+				return ctx.Err()
+			}
+			return err
+		},
+	}
+}
+
+// SystemDirs names where the server looks for the service file of all users. Not every installation has pg_config.
+func (cl Client) SystemDirs(ctx context.Context) []string {
+	out, err := command.Run(ctx, command.Cmd{Path: filepath.Join(cl.BinDir, "pg_config"), Args: []string{"--sysconfdir"}, User: &cl.Owner})
+	if dir := command.FirstLine(out.Stdout); err == nil && out.Code == 0 && filepath.IsAbs(dir) {
+		return []string{dir}
+	}
+	return libpq.UsualSystemDirs()
+}
+
+var (
+	// linkedLibpq is a line of what ld.so(8) lists.
+	linkedLibpq = pattern.New(`(?m)^\s*libpq\.so\S* => (/.*) \(0x`)
+
+	// libpqFile is the name behind the links, as libpq.so.5.15, or Red Hat's libpq.so.private15-5.15.
+	libpqFile = pattern.New(`5\.([0-9]{2,4})$`)
+)
+
+// libpqVersion is the major version of the libpq that PostgreSQL's programs load; 0 where they have it built in.
+func (cl Client) libpqVersion(ctx context.Context) (int, error) {
+	out, err := command.Run(ctx, command.Cmd{
+		Path: filepath.Join(cl.BinDir, "pg_basebackup"), Args: []string{"--version"}, User: &cl.Owner, Env: []string{"LD_TRACE_LOADED_OBJECTS=1"},
+	})
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, command.ErrNotRun) {
+		return 0, err
+	}
+	if line := linkedLibpq.FindStringSubmatch(out.Stdout); line != nil {
+		if name := libpqFile.FindStringSubmatch(safefile.Resolve(line[1])); name != nil {
+			return strconv.Atoi(name[1])
+		}
+	}
+	return 0, nil
+}
+
+// ReadLeniently is Read, also where libpq refuses the string for a mistake that leaves clear which server is meant.
+// A primary there is no less alive for that. And the WAL receiver may still have the setting of before, or get a corrected one.
+func (cl Client) ReadLeniently(ctx context.Context, text string, major int) (Conninfo, error) {
+	read, err := cl.Read(ctx, text, major)
+	if err == nil {
+		return read, nil
+	}
+	values, misspelt := read.values.Mended()
+	mended, still := cl.Read(ctx, libpq.Format(values), major)
+	if still != nil || mended.Host() == "" {
+		return Conninfo{}, conninfoError{err}
+	}
+	if misspelt && mended.values["require_auth"] == "" { // as in At: the keyword may have been sslmode
+		mended.values["require_auth"] = "!password"
+	}
+	return mended, nil
+}

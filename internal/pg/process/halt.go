@@ -1,0 +1,284 @@
+package process
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/hex"
+	"errors"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/textparse"
+)
+
+// A standby that has said how much WAL it holds must not confirm more of it to the primary
+// of before. Its WAL receiver is stopped by a signal where it waits, with its end already
+// ordered: it confirms nothing, nobody starts another one beside it, and whoever wakes it,
+// ends it. Where none runs, the startup process is stopped instead, since that asks for one.
+// Neither needs SQL, nor leaves anything behind when the node dies.
+
+const (
+	// haltWait bounds the attempts to find the process where it waits. One that is sent much
+	// is busy most of the time.
+	haltWait = time.Second
+
+	// busyWait is how long a WAL receiver may be busy before it is ended instead. The startup
+	// process asks for the next one after wal_retrieve_retry_interval.
+	busyWait = haltWait / 4
+
+	// requestWait is how long the postmaster may take to start a receiver it was asked for.
+	requestWait = 10 * time.Millisecond
+)
+
+// errBusy says that a process was not found waiting.
+var errBusy = errors.New("the WAL receiver could not be halted: it is never idle")
+
+// HaltReceiver makes a standby confirm no more WAL to anybody, until ResumeReceiver. One
+// whose startup process still replays asks for no receiver before it has come to the end:
+// there is nothing to halt yet, and it returns false.
+func (t *Table) HaltReceiver(ctx context.Context) (halted bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, haltWait)
+	defer cancel()
+	ended := false
+	for began := time.Now(); ; {
+		r, err := t.recoveryProcesses()
+		if err != nil {
+			return false, err
+		}
+		if halted, err = t.haltOnce(r); halted || err != nil || r.startup == 0 {
+			return halted, err
+		}
+		if r.receiver != 0 && !ended && time.Since(began) > busyWait {
+			ended = true
+			err = t.Signal(syscall.SIGTERM, r.receiver)
+		}
+		if err == nil {
+			err = command.Pause(ctx, time.Millisecond)
+		}
+		if err != nil && r.receiver == 0 {
+			return false, nil // it replays
+		}
+		if err != nil {
+			return false, errBusy
+		}
+	}
+}
+
+// haltOnce tries once to halt the WAL receiver, or the startup process, which would start one, and tells whether it did.
+func (t *Table) haltOnce(r recoveryProcesses) (bool, error) {
+	if r.receiver != 0 {
+		idle, err := t.stopIdle(r.receiver)
+		if !idle || err != nil {
+			return false, err
+		}
+		return true, t.Signal(syscall.SIGTERM, r.receiver) // it hears of it when it wakes up
+	}
+	if r.startup == 0 {
+		return false, nil
+	}
+	idle, err := t.stopIdle(r.startup)
+	if !idle || err != nil {
+		return false, err
+	}
+	time.Sleep(requestWait)
+	if now, err := t.recoveryProcesses(); err != nil || now.receiver != 0 { // asked for a moment before
+		return false, errors.Join(err, t.Signal(syscall.SIGCONT, r.startup))
+	}
+	return true, nil
+}
+
+// Recovers says whether a startup process runs: the instance is a standby, or on its way up.
+func (t *Table) Recovers() (bool, error) {
+	r, err := t.recoveryProcesses()
+	return r.startup != 0, err
+}
+
+// ResumeReceiver wakes what HaltReceiver has stopped. The receiver ends then, and the
+// startup process starts another one.
+func (t *Table) ResumeReceiver() error {
+	r, err := t.recoveryProcesses()
+	if err != nil {
+		return err
+	}
+	return t.Signal(syscall.SIGCONT, r.stopped...)
+}
+
+// recoveryProcesses are the process numbers of a standby's startup process and WAL receiver, 0 for none.
+type recoveryProcesses struct {
+	startup, receiver int
+	stopped           []int // those of them that a signal has stopped
+}
+
+func (t *Table) recoveryProcesses() (r recoveryProcesses, err error) {
+	found, err := t.Processes()
+	if err != nil {
+		return r, err
+	}
+	for _, pid := range found.Children {
+		switch kind, _ := parseTitle(t.title(pid)); kind {
+		case Startup:
+			r.startup = pid
+		case walreceiver:
+			r.receiver = pid
+		default:
+			continue
+		}
+		if slices.Contains(found.Frozen, pid) {
+			r.stopped = append(r.stopped, pid)
+		}
+	}
+	return r, nil
+}
+
+// stopIdle stops a process, if that waits for something to come: then it holds no lock that
+// a session could need, and has flushed what it was sent. Another one goes on.
+func (t *Table) stopIdle(pid int) (idle bool, err error) {
+	base := filepath.Join(t.proc, strconv.Itoa(pid))
+	before, err := readStatus(base)
+	if err != nil {
+		return false, nil //nolint:nilerr // it is gone
+	}
+	if before.stopped() {
+		return true, nil
+	}
+	if before.state != 'S' {
+		return false, nil
+	}
+	if err := t.Signal(syscall.SIGSTOP, pid); err != nil {
+		return false, err
+	}
+	for range 100 { // the signal is there at once, the state a moment later
+		now, err := readStatus(base)
+		if err != nil {
+			return false, nil //nolint:nilerr // it is gone
+		}
+		if now.stopped() && waitsForEvents(base) {
+			return true, nil
+		}
+		if now.stopped() {
+			break
+		}
+		time.Sleep(100 * time.Microsecond)
+	}
+	return false, t.Signal(syscall.SIGCONT, pid)
+}
+
+// waitsForEvents says whether a stopped process was in the system call in which PostgreSQL
+// waits for its latch and its sockets. Where the kernel does not tell, it slept a moment
+// ago, and that has to do.
+func waitsForEvents(base string) bool {
+	text, err := os.ReadFile(base + "/syscall")
+	if err != nil {
+		return true
+	}
+	call, _, _ := strings.Cut(strings.TrimSpace(string(text)), " ")
+	return slices.Contains(eventCalls[runtime.GOARCH], call)
+}
+
+// eventCalls are the numbers of epoll_wait, where there is one, and epoll_pwait.
+var eventCalls = map[string][]string{"amd64": {"232", "281"}, "arm64": {"22"}}
+
+// awaitsSignal says whether a signal was sent to a stopped process.
+func (t *Table) awaitsSignal(pid int, signal syscall.Signal) bool {
+	text, err := os.ReadFile(filepath.Join(t.proc, strconv.Itoa(pid), "status"))
+	if err != nil {
+		return false
+	}
+	for _, label := range []string{"SigPnd", "ShdPnd"} {
+		for _, value := range textparse.Labelled(string(text))[label] {
+			set, err := strconv.ParseUint(value, 16, 64)
+			if err == nil && set&(1<<(signal-1)) != 0 {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// StillSent says whether a server has sent this standby something since its WAL receiver was
+// halted, over a connection that is open: it waits to be read. Its name is where the sender is.
+func (t *Table) StillSent() (from string, err error) {
+	r, err := t.recoveryProcesses()
+	if err != nil || r.receiver == 0 || !slices.Contains(r.stopped, r.receiver) {
+		return "", err
+	}
+	base := filepath.Join(t.proc, strconv.Itoa(r.receiver))
+	sockets, err := openSockets(base)
+	if err != nil {
+		return "", err
+	}
+	for _, table := range []string{"tcp", "tcp6"} {
+		text, err := os.ReadFile(filepath.Join(base, "net", table))
+		if err != nil {
+			continue // a kernel without IPv6
+		}
+		if from := unread(string(text), sockets); from != "" {
+			return from, nil
+		}
+	}
+	return "", nil
+}
+
+// openSockets are the inodes of a process's sockets.
+func openSockets(base string) ([]string, error) {
+	names, err := safefile.ListNames(base + "/fd")
+	var inodes []string
+	for _, name := range names {
+		target, err := os.Readlink(base + "/fd/" + name)
+		if inode, found := strings.CutPrefix(target, "socket:["); err == nil && found {
+			inodes = append(inodes, strings.TrimSuffix(inode, "]"))
+		}
+	}
+	return inodes, err
+}
+
+// unread finds, in the kernel's table of connections, one of the sockets for which something
+// waits, and the other end of it. See proc(5), /proc/net/tcp.
+func unread(table string, inodes []string) string {
+	const established, remote, state, queues, inode = "01", 2, 3, 4, 9
+	for line := range strings.Lines(table) {
+		f := strings.Fields(line)
+		if len(f) <= inode || f[state] != established || !slices.Contains(inodes, f[inode]) {
+			continue
+		}
+		_, received, _ := strings.Cut(f[queues], ":")
+		if n, err := strconv.ParseUint(received, 16, 64); err == nil && n > 0 {
+			return kernelAddress(f[remote])
+		}
+	}
+	return ""
+}
+
+// kernelAddress reads an address as the kernel's table has it: words in the machine's order,
+// in hexadecimal digits, and the port.
+func kernelAddress(s string) string {
+	host, port, _ := strings.Cut(s, ":")
+	digits, err := hex.DecodeString(host)
+	number, portErr := strconv.ParseUint(port, 16, 16)
+	if err != nil || portErr != nil || len(digits)%4 != 0 {
+		return s
+	}
+	for n := 0; n < len(digits); n += 4 {
+		binary.NativeEndian.PutUint32(digits[n:], binary.BigEndian.Uint32(digits[n:]))
+	}
+	address, _ := netip.AddrFromSlice(digits)
+	return netip.AddrPortFrom(address.Unmap(), uint16(number)).String()
+}
+
+// PromoteSignal reports whether the startup process is stopped, and if so whether the signal to promote is pending for it.
+func (t *Table) PromoteSignal() (stopped, pending bool, err error) {
+	r, err := t.recoveryProcesses()
+	if err != nil || r.startup == 0 || !slices.Contains(r.stopped, r.startup) {
+		return false, false, err
+	}
+	return true, t.awaitsSignal(r.startup, syscall.SIGUSR2), nil
+}

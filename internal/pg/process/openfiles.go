@@ -1,0 +1,90 @@
+package process
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"pgsqlms/internal/wal"
+)
+
+// Replaying is the file of the log that a running server replays, empty where none can be told. While it
+// recovers from a crash it lets nobody in, and its startup process is the only one that has a file
+// of pg_wal open. Once a WAL receiver writes, that one's file is the later of the two.
+//
+// Before the first one it has the kernel write each file of the data to the disk (SyncDataDirectory in fd.c), which takes
+// minutes where there are very many. Meanwhile it is the absolute path of the one at which it is.
+func (t *Table) Replaying() (file string, err error) {
+	found, err := t.Processes()
+	if err != nil {
+		return "", err
+	}
+	look := func() error {
+		for _, pid := range found.Children {
+			if open := t.openSegment(pid); open != "" && (file == "" || open[8:] < file[8:]) {
+				file = open
+			}
+		}
+		for _, pid := range found.Children {
+			if kind, _ := parseTitle(t.title(pid)); file == "" && kind == Startup {
+				file = t.walkedTo(pid)
+			}
+		}
+		return nil
+	}
+	if err = look(); file == "" {
+		err = t.asRunner(look) // where root may not look, as in a container
+	}
+	return file, err
+}
+
+func (t *Table) openSegment(pid int) string {
+	dir := filepath.Join(t.proc, strconv.Itoa(pid), "fd")
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return ""
+	}
+	for _, e := range entries {
+		path, err := os.Readlink(filepath.Join(dir, e.Name()))
+		if err != nil {
+			continue
+		}
+		if _, err := wal.TimelineOfSegment(filepath.Base(path)); err == nil {
+			return filepath.Base(path)
+		}
+	}
+	return ""
+}
+
+// walkedTo is the deepest path that a process has open which goes through a directory, and empty for any other process.
+func (t *Table) walkedTo(pid int) (path string) {
+	base := filepath.Join(t.proc, strconv.Itoa(pid))
+	entries, _ := os.ReadDir(filepath.Join(base, "fd"))
+	var open, directories []string
+	for _, e := range entries {
+		if target, err := os.Readlink(filepath.Join(base, "fd", e.Name())); err == nil {
+			open = append(open, target)
+			if opensDirectory(filepath.Join(base, "fdinfo", e.Name())) {
+				directories = append(directories, target)
+			}
+		}
+	}
+	for _, target := range open {
+		if len(target) > len(path) && slices.ContainsFunc(directories, func(d string) bool { return strings.HasPrefix(target, d) }) {
+			path = target
+		}
+	}
+	return path
+}
+
+// opensDirectory reads the flags of an open file, see proc_pid_fdinfo(5). The file itself is not touched.
+func opensDirectory(fdinfo string) bool {
+	text, _ := os.ReadFile(fdinfo)
+	var position, flags uint64
+	_, err := fmt.Sscanf(string(text), "pos: %d\nflags: %o", &position, &flags)
+	return err == nil && flags&syscall.O_DIRECTORY != 0
+}

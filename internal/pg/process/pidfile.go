@@ -1,0 +1,104 @@
+package process
+
+import (
+	"strconv"
+	"strings"
+
+	"pgsqlms/internal/pg/safefile"
+)
+
+// PostmasterStatus is the status word in postmaster.pid.
+type PostmasterStatus string
+
+// The status words the postmaster writes (pidfile.h, since PostgreSQL 10).
+const (
+	StatusNone     PostmasterStatus = ""
+	StatusStarting PostmasterStatus = "starting"
+	StatusStopping PostmasterStatus = "stopping"
+	StatusReady    PostmasterStatus = "ready"
+	StatusStandby  PostmasterStatus = "standby" // up, but takes no connections: hot_standby is off
+)
+
+// PidFile is what postmaster.pid says. Lines that are missing, as in a file
+// the postmaster has only begun to write, leave zero values.
+type PidFile struct {
+	PID     int    // of the postmaster, or of a single-user server
+	DataDir string // its data directory, as it was started with it, made absolute
+	Port    int
+	Shared  sharedMemory
+	Status  PostmasterStatus
+
+	SocketDir string // the first of its Unix sockets' directories; empty for none
+	Listen    string // the first of listen_addresses that it could use; empty for none
+}
+
+// The lines of postmaster.pid, counted from zero (pidfile.h).
+const (
+	pidFileLinePID     = 0
+	pidFileLineDataDir = 1
+	pidFileLinePort    = 3
+	pidFileLineSocket  = 4
+	pidFileLineListen  = 5
+	pidFileLineShared  = 6
+	pidFileLineStatus  = 7
+)
+
+// parsePidFile reads postmaster.pid. It never fails: what cannot be read says
+// nothing, and everything it says is checked against the processes.
+func parsePidFile(text string) PidFile {
+	lines := strings.Split(text, "\n")
+	line := func(n int) string {
+		if n < len(lines) {
+			return strings.TrimSpace(lines[n])
+		}
+		return ""
+	}
+	port, _ := strconv.ParseUint(line(pidFileLinePort), 10, 16)
+	return PidFile{
+		PID:       parsePid(line(pidFileLinePID)),
+		DataDir:   line(pidFileLineDataDir),
+		Port:      int(port),
+		Shared:    parseSharedLine(line(pidFileLineShared)),
+		Status:    parseStatus(line(pidFileLineStatus)),
+		SocketDir: line(pidFileLineSocket),
+		Listen:    line(pidFileLineListen),
+	}
+}
+
+// parsePid reads a process ID. A single-user server writes its own negated.
+func parsePid(s string) int {
+	pid, err := strconv.ParseInt(strings.TrimPrefix(s, "-"), 10, 32)
+	if err != nil || pid < 1 {
+		return 0
+	}
+	return int(pid)
+}
+
+func parseStatus(s string) PostmasterStatus {
+	switch word := PostmasterStatus(s); word {
+	case StatusStarting, StatusStopping, StatusReady, StatusStandby:
+		return word
+	}
+	return StatusNone
+}
+
+// ReadPidFile reads postmaster.pid as the system user.
+func (t *Table) ReadPidFile() (PidFile, error) {
+	text, err := safefile.ReadAs(t.owner, t.path("postmaster.pid"), safefile.MaxSmall)
+	return parsePidFile(string(text)), err
+}
+
+// PostmasterStatus is the status word in postmaster.pid, of a postmaster that
+// is there: a file left over from a crash still says "ready", and gives
+// StatusNone here, as does one that cannot be read. It starts no process, and
+// so is what to wait on in short steps.
+func (t *Table) PostmasterStatus() PostmasterStatus {
+	file, err := t.ReadPidFile()
+	if err != nil || file.PID == 0 {
+		return StatusNone
+	}
+	if ours, err := t.Owns(file.PID); err != nil || !ours {
+		return StatusNone
+	}
+	return file.Status
+}

@@ -1,0 +1,30 @@
+// Package process finds the server processes of one data directory, from /proc and postmaster.pid, and signals them. It needs
+// neither a connection nor PostgreSQL's programs, so it works while the server starts, shuts down or hangs.
+package process
+
+import (
+	"path/filepath"
+	"syscall"
+
+	"pgsqlms/internal/command"
+)
+
+// Table is the part of the kernel's process table that belongs to one data directory. It keeps no state: each method looks anew.
+type Table struct {
+	dataDir string
+	owner   command.User // owns the data directory
+	runner  command.User // runs the server; differs from owner if the data changed hands under a running server
+
+	// Tests replace these two.
+	proc string                                        // mount point of the proc file system
+	stat func(path string, info *syscall.Stat_t) error // stat(2)
+}
+
+// NewTable returns the table for a data directory that belongs to owner, and whose server runs as runner.
+func NewTable(dataDir string, owner, runner command.User) *Table {
+	return &Table{dataDir: dataDir, owner: owner, runner: runner, proc: "/proc", stat: syscall.Stat}
+}
+
+func (t *Table) asUser(fn func() error) error   { return command.AsUser(t.owner, fn) }
+func (t *Table) asRunner(fn func() error) error { return command.AsUser(t.runner, fn) }
+func (t *Table) path(name string) string        { return filepath.Join(t.dataDir, name) }

@@ -1,0 +1,76 @@
+package process
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// A Watched postmaster can be waited for, although it is no child of this process.
+type Watched struct {
+	PID  int
+	file *os.File
+}
+
+// Watch holds on to the postmaster that runs now. It needs Linux 5.3.
+func (t *Table) Watch() (*Watched, error) {
+	lock, err := t.ReadPidFile()
+	if err != nil {
+		return nil, err
+	}
+	// The number is held on to before it is looked at, so that it cannot become another process's.
+	fd, err := unix.PidfdOpen(lock.PID, 0)
+	if err == nil {
+		err = unix.SetNonblock(fd, true) // Go waits without a thread for files that do not block
+	}
+	if err != nil {
+		return nil, fmt.Errorf("process %d of postmaster.pid cannot be watched: %w", lock.PID, err)
+	}
+	w := &Watched{PID: lock.PID, file: os.NewFile(uintptr(fd), "postmaster")}
+	if ours, err := t.Owns(lock.PID); err != nil || !ours {
+		w.Close()
+		return nil, errors.Join(fmt.Errorf("process %d of postmaster.pid is no postmaster of %s", lock.PID, t.dataDir), err)
+	}
+	return w, nil
+}
+
+// Close lets go of the postmaster.
+func (w *Watched) Close() { w.file.Close() }
+
+// Ended waits for the postmaster's end, without any work meanwhile.
+func (w *Watched) Ended(ctx context.Context) error {
+	stop := context.AfterFunc(ctx, w.Close)
+	defer stop()
+	conn, err := w.file.SyscallConn()
+	if err != nil {
+		return err
+	}
+	err = conn.Read(func(fd uintptr) bool { // the kernel calls it readable once the process has ended
+		ready, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
+		return err == nil && ready > 0
+	})
+	return errors.Join(ctx.Err(), err)
+}
+
+// LeftLock says whether a postmaster that has ended left its postmaster.pid behind. It removes
+// the file at every shutdown, also at an immediate one: only one that was killed leaves it.
+func (t *Table) LeftLock(pid int) (bool, error) {
+	lock, err := t.ReadPidFile()
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return lock.PID == pid, err
+}
+
+// HasLock says whether there is a postmaster.pid.
+func (t *Table) HasLock() (bool, error) {
+	_, err := t.ReadPidFile()
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return err == nil, err
+}

@@ -1,0 +1,240 @@
+package process
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+
+	"pgsqlms/internal/pg/safefile"
+)
+
+// WorkerKind is what a child of the postmaster does for the server, in the word that it
+// puts first into its title.
+type WorkerKind string
+
+// Those for which a shutdown or a promotion may have to wait.
+const (
+	Archiver  WorkerKind = "archiver"  // runs archive_command
+	Startup   WorkerKind = "startup"   // replays, and runs restore_command
+	Walsender WorkerKind = "walsender" // sends WAL to a standby, or to anybody else
+	SlotSync  WorkerKind = "slotsync"  // copies logical slots from the primary
+)
+
+const walreceiver WorkerKind = "walreceiver"
+
+// Worker is one such process, as /proc shows it: no connection is needed, and none is to be had
+// while the server shuts down.
+type Worker struct {
+	PID      int
+	Kind     WorkerKind
+	Doing    string    // the rest of its title: of a walsender the user, the address and the place
+	Programs []Program // what it has started and waits for
+}
+
+// Program is a process below a server process. Of its arguments nothing is told: they may
+// hold a password.
+type Program struct {
+	PID  int
+	Name string
+}
+
+// Names are the names of its programs, for a message.
+func (w Worker) Names() string {
+	var names []string
+	for _, p := range w.Programs {
+		if !slices.Contains(names, p.Name) {
+			names = append(names, p.Name)
+		}
+	}
+	return strings.Join(names, ", ")
+}
+
+// Workers are the archiver, the startup process, the walsenders and the slot sync worker that run now.
+func (t *Table) Workers() ([]Worker, error) {
+	found, err := t.Processes()
+	if err != nil {
+		return nil, err
+	}
+	var workers []Worker
+	for _, pid := range found.Children {
+		if kind, doing := parseTitle(t.title(pid)); slices.Contains([]WorkerKind{Archiver, Startup, Walsender, SlotSync}, kind) {
+			workers = append(workers, Worker{PID: pid, Kind: kind, Doing: doing})
+		}
+	}
+	if len(workers) == 0 {
+		return nil, nil
+	}
+	below, err := t.childrenOfAll()
+	if err != nil {
+		return nil, err
+	}
+	for n, w := range workers {
+		workers[n].Programs = t.programs(below, w.PID)
+	}
+	return workers, nil
+}
+
+// parseTitle reads the title of a child of the postmaster's, as set_ps_display() and init_ps_display() in
+// ps_status.c make it: the name of the cluster where it has one, what the process is, and what it does.
+// kind is empty for a session. That shows its user first, who may have any name, and then whence it is
+// connected; so does a walsender behind its own name.
+func parseTitle(title string) (kind WorkerKind, doing string) {
+	text, ours := strings.CutPrefix(strings.TrimRight(title, "\x00 "), childTitle)
+	if n := strings.LastIndex(text, ": "); n >= 0 {
+		text = text[n+2:]
+	}
+	first, rest, _ := strings.Cut(text, " ")
+	isOrigin := func(word string) bool { return word == "[local]" || strings.HasSuffix(word, ")") }
+	if !ours || first != string(Walsender) && slices.ContainsFunc(strings.Fields(rest), isOrigin) {
+		return "", ""
+	}
+	return WorkerKind(first), strings.TrimSpace(rest)
+}
+
+// maxTitle is more than the title of a worker has.
+const maxTitle = 1024
+
+func (t *Table) title(pid int) string {
+	text, _ := safefile.Read(filepath.Join(t.proc, strconv.Itoa(pid), "cmdline"), safefile.MaxLarge)
+	return string(text[:min(len(text), maxTitle)])
+}
+
+// childrenOfAll has the children of every process of the machine.
+func (t *Table) childrenOfAll() (map[int][]int, error) {
+	pids, err := listPids(t.proc)
+	if err != nil {
+		return nil, fmt.Errorf("cannot list the processes: %w", err)
+	}
+	below := map[int][]int{}
+	for _, pid := range pids {
+		if status, err := readStatus(filepath.Join(t.proc, strconv.Itoa(pid))); err == nil && !status.dead() {
+			below[status.parent] = append(below[status.parent], pid)
+		}
+	}
+	return below, nil
+}
+
+// programs are the processes that descend from one, the nearest first.
+func (t *Table) programs(below map[int][]int, pid int) (found []Program) {
+	next := slices.Clone(below[pid])
+	for len(next) > 0 && len(found) < maxPrograms {
+		child := next[0]
+		next = append(next[1:], below[child]...)
+		name, err := os.ReadFile(filepath.Join(t.proc, strconv.Itoa(child), "comm"))
+		if err == nil {
+			found = append(found, Program{PID: child, Name: strings.TrimSpace(string(name))})
+		}
+	}
+	return found
+}
+
+// maxPrograms is more than a command of PostgreSQL's starts.
+const maxPrograms = 100
+
+// EndSender tells a walsender to end: its client loses the connection, and nothing else. It is
+// told as pg_terminate_backend() does.
+func (t *Table) EndSender(w Worker) error { return t.Signal(syscall.SIGTERM, w.PID) }
+
+// EndPrograms ends what a worker has started, at once or as it likes to end. A worker whose
+// command was ended by a signal takes that for its own: an archiver ends, and leaves the file
+// to be archived later; a startup process takes the whole standby down with it
+// (pgarch_archiveXlog in pgarch.c, RestoreArchivedFile in xlogarchive.c).
+func (t *Table) EndPrograms(w Worker, atOnce bool) error {
+	signal := syscall.SIGTERM
+	if atOnce {
+		signal = syscall.SIGKILL
+	}
+	var failed []error
+	for _, p := range slices.Backward(w.Programs) { // the shell last: without it, nobody could tell whose its children are
+		failed = append(failed, t.tellProgram(signal, p.PID, w.PID))
+	}
+	return errors.Join(failed...)
+}
+
+// tellProgram signals a process as long as it descends from a worker of this data directory,
+// by a handle that was taken before that was looked at, as in tellOne.
+func (t *Table) tellProgram(signal syscall.Signal, pid, worker int) error {
+	handle, err := os.FindProcess(pid)
+	if err != nil {
+		return err
+	}
+	defer handle.Release() //nolint:errcheck // only forgets the handle
+	ours, err := t.Owns(worker)
+	if err != nil || !ours || !t.isBelow(pid, worker) {
+		return err
+	}
+	err = handle.Signal(signal)
+	if err != nil && !errors.Is(err, os.ErrProcessDone) {
+		return fmt.Errorf("cannot send signal %d (%s) to process %d: %w", int(signal), signal, pid, err)
+	}
+	return nil
+}
+
+func (t *Table) isBelow(pid, ancestor int) bool {
+	for range maxPrograms {
+		status, err := readStatus(filepath.Join(t.proc, strconv.Itoa(pid)))
+		if err != nil || status.parent <= 1 {
+			return false
+		}
+		if pid = status.parent; pid == ancestor {
+			return true
+		}
+	}
+	return false
+}
+
+// ticksPerSecond is the kernel's unit in which /proc tells times (USER_HZ, see time(7)).
+const ticksPerSecond = 100
+
+// RunsFor is how long ago a process was started, 0 if it is gone.
+func (t *Table) RunsFor(pid int) time.Duration {
+	const startTime = 22 - 3 // behind the name, which may hold spaces and ends with the last bracket
+	text, _ := os.ReadFile(filepath.Join(t.proc, strconv.Itoa(pid), "stat"))
+	now, _ := os.ReadFile(filepath.Join(t.proc, "uptime"))
+	fields, times := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:])), strings.Fields(string(now))
+	if len(fields) <= startTime || len(times) == 0 {
+		return 0
+	}
+	started, err := strconv.ParseFloat(fields[startTime], 64)
+	up, upErr := strconv.ParseFloat(times[0], 64)
+	if err != nil || upErr != nil {
+		return 0
+	}
+	return time.Duration((up - started/ticksPerSecond) * float64(time.Second))
+}
+
+// WakeArchiver has the archiver look for files to archive, as PostgreSQL does when a segment is complete. By itself it looks
+// once a minute.
+func (t *Table) WakeArchiver() error {
+	workers, err := t.Workers()
+	for _, w := range workers {
+		if w.Kind == Archiver {
+			err = errors.Join(err, t.Signal(syscall.SIGUSR1, w.PID))
+		}
+	}
+	return err
+}
+
+// EndSlotSync tells the slot sync worker to end, as pg_terminate_backend() does. The slots that it has copied stay.
+func (t *Table) EndSlotSync(w Worker) error { return t.Signal(syscall.SIGTERM, w.PID) }
+
+// RunsWithout is for how long a server has run that was started with a setting which is empty on its command
+// line; 0 is for one that was not.
+func (t *Table) RunsWithout(name string) time.Duration {
+	found, err := t.Processes()
+	if err != nil || found.Postmaster == 0 {
+		return 0
+	}
+	text, err := safefile.Read(filepath.Join(t.proc, strconv.Itoa(found.Postmaster), "cmdline"), safefile.MaxLarge)
+	if err != nil || !slices.Contains(strings.Split(string(text), "\x00"), name+"=") {
+		return 0
+	}
+	return t.RunsFor(found.Postmaster)
+}

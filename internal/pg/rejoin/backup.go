@@ -1,0 +1,221 @@
+package rejoin
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/shellwords"
+)
+
+// A Backup is where a copy of the data can be had without the primary.
+type Backup struct {
+	Tool string // its name, for people
+
+	program string
+	tool    backupTool
+	silent  bool // it tells of no progress
+}
+
+// backupTool knows the commands of a program that restores backups.
+type backupTool interface {
+	// hasBackup says with an error that there is none to restore.
+	hasBackup(askTool) error
+	delta(askTool) (deltaRestore, error)
+	restoreArgs(restoreTarget) []string
+}
+
+// askTool runs the program with these arguments, and returns its output.
+type askTool func(args []string) (string, error)
+
+// deltaRestore says whether a program restores into a directory with data, and then fetches only what differs.
+type deltaRestore struct {
+	possible bool
+	byOption bool // it has to be told so
+}
+
+// restoreTarget is where a backup is restored to.
+type restoreTarget struct {
+	dir, user, node string
+	delta           deltaRestore
+}
+
+// ErrNoBackup says what restore_command is not: a command of a program that also restores whole backups.
+var ErrNoBackup = errors.New("neither pgbackrest nor barman-wal-restore")
+
+// BackupOf finds the backups beside the archive from which restore_command reads.
+func BackupOf(restoreCommand string) (Backup, error) {
+	words, err := shellwords.Split(restoreCommand)
+	if err != nil {
+		return Backup{}, fmt.Errorf("%w: %w", ErrNoBackup, err)
+	}
+	for n, word := range words {
+		switch filepath.Base(word) {
+		case "pgbackrest":
+			return Backup{Tool: "pgBackRest", program: word, tool: readPgBackRest(words[n+1:])}, nil
+		case "barman-wal-restore":
+			tool, err := readBarman(words[n+1:])
+			if err != nil {
+				return Backup{}, err
+			}
+			return Backup{Tool: "Barman", program: "ssh", tool: tool, silent: true}, nil
+		}
+	}
+	return Backup{}, ErrNoBackup
+}
+
+const (
+	// silentWait bounds a program that tells of no progress.
+	silentWait = 24 * time.Hour
+
+	// catalogWait bounds a question for the backups that there are.
+	catalogWait = 5 * time.Minute
+)
+
+// FindBackup says with an error that no backup could be restored. It is asked before old data are removed for one.
+func (r *Rejoin) FindBackup(ctx context.Context, b Backup) error {
+	if err := b.tool.hasBackup(r.asker(ctx, b)); err != nil {
+		return fmt.Errorf("%s shows no backup to restore, and the old data were not removed for it: %w", b.Tool, err)
+	}
+	return nil
+}
+
+func (r *Rejoin) asker(ctx context.Context, b Backup) askTool {
+	return func(args []string) (string, error) {
+		program, err := r.data.found(b.program)
+		if err != nil {
+			return "", err
+		}
+		ctx, cancel := context.WithTimeout(ctx, catalogWait)
+		defer cancel()
+		out, err := command.Run(ctx, command.Cmd{Path: program, Args: args, User: &r.data.cfg.User, Inherited: r.data.cfg.ServerEnvironment()})
+		if err == nil && out.Code != 0 {
+			err = fmt.Errorf("%s ended with exit code %d: %s", filepath.Base(program), out.Code, command.FirstLine(cmp.Or(out.Stderr, out.Stdout)))
+		}
+		return out.Stdout, err
+	}
+}
+
+// Restore makes the new data from a backup. After Take only what differs is fetched, if the program can do that; and if it
+// fails before it has changed anything, the data are as whole as they were. The program is ended when it has said nothing
+// for so long.
+func (r *Rejoin) Restore(ctx context.Context, b Backup, node string, stall time.Duration) error {
+	program, err := r.data.found(b.program)
+	if err != nil {
+		return err
+	}
+	to := restoreTarget{dir: filepath.Join(r.work, newData), user: r.data.cfg.User.Name, node: node}
+	if to.delta, err = r.deltaOf(ctx, b, to.dir); err != nil {
+		return err
+	}
+	var before string
+	err = r.data.asUser(func() (err error) {
+		before, err = r.clearForRestore(to)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	if b.silent {
+		stall = silentWait
+	}
+	said, err := r.data.runWatched(ctx, program, b.tool.restoreArgs(to), nil, stall, listen)
+	if said.failed && before != "" {
+		err = errors.Join(err, r.data.asUser(func() error {
+			if fingerprint(to.dir) != before {
+				return nil
+			}
+			return r.mark()
+		}))
+	}
+	return err
+}
+
+// deltaOf says whether the restore can begin with data that were taken. Otherwise they have to go, so a backup must be there.
+// pgBackRest takes no directory without PG_VERSION.
+func (r *Rejoin) deltaOf(ctx context.Context, b Backup, dir string) (delta deltaRestore, err error) {
+	var taken, versioned bool
+	err = r.data.asUser(func() error {
+		_, missing := os.Lstat(filepath.Join(dir, "PG_VERSION"))
+		taken, versioned = isWhole(r.work), missing == nil
+		return nil
+	})
+	if err != nil || !taken {
+		return delta, err
+	}
+	if versioned {
+		if delta, err = b.tool.delta(r.asker(ctx, b)); err != nil || delta.possible {
+			return delta, err
+		}
+	}
+	return delta, r.FindBackup(ctx, b)
+}
+
+// clearForRestore leaves a directory that the program accepts, and returns the fingerprint of the data in it, if there are any.
+// It runs as the system user.
+func (r *Rejoin) clearForRestore(to restoreTarget) (string, error) {
+	if !to.delta.possible {
+		if err := r.removeNew(); err != nil {
+			return "", err
+		}
+		return "", os.Mkdir(to.dir, 0o700)
+	}
+	// A server that was lost has left this file, which pgBackRest takes for one that runs. Take has seen that none does.
+	if err := os.Remove(filepath.Join(to.dir, "postmaster.pid")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", err
+	}
+	return fingerprint(to.dir), r.unmark()
+}
+
+// fingerprint changes when a file below a directory is made, removed or written to. It is empty if that cannot be told.
+func fingerprint(dir string) string {
+	sum := sha256.New()
+	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		var s syscall.Stat_t
+		if err == nil && !entry.IsDir() {
+			err = syscall.Lstat(path, &s)
+		}
+		fmt.Fprintf(sum, "%q %d %d %d\n", path, s.Ino, s.Size, s.Ctim.Nano())
+		return err
+	})
+	if err != nil {
+		return ""
+	}
+	return hex.EncodeToString(sum.Sum(nil))
+}
+
+// found is the path of a program that restore_command would find.
+func (d *DataDir) found(name string) (string, error) {
+	if filepath.IsAbs(name) {
+		return name, nil
+	}
+	for _, dir := range filepath.SplitList(command.Variable(d.cfg.ServerEnvironment(), "PATH")) {
+		if path := filepath.Join(dir, name); filepath.IsAbs(path) && d.asUser(func() error { return pg.CheckExecutable(path) }) == nil {
+			return path, nil
+		}
+	}
+	return "", fmt.Errorf("%w: %s is not in the PATH", pg.ErrBinary, name)
+}
+
+// listen reads what a restore says. Every line is a sign of life. Those of pgBackRest's progress would hide its error.
+func listen(output *os.File, alive func()) (said toolOutput) {
+	lines := bufio.NewScanner(output)
+	for lines.Split(splitLines); lines.Scan(); alive() {
+		if line := lines.Text(); !strings.Contains(line, " INFO: ") && !strings.Contains(line, " DETAIL: ") {
+			said.keep(strings.TrimSpace(line))
+		}
+	}
+	return said
+}

@@ -1,0 +1,57 @@
+package rejoin
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// Where the backups are is taken from the command that reads the archive beside them.
+func TestBackupOf(t *testing.T) {
+	const (
+		restores = " --pg1-path=/new --type=standby --delta --log-level-console=detail restore"
+		ssh      = "Barman: ssh -tt -o BatchMode=yes "
+		recovers = " recover --get-wal --remote-ssh-command 'ssh postgres@n1' main latest /new"
+		plain    = ssh + "barman@backup barman" + recovers
+		withPort = ssh + "-p 2222 barman@backup barman" + recovers
+	)
+	for restore, want := range map[string]string{
+		`pgbackrest --stanza=main archive-get %f "%p"`:                                       "pgBackRest: pgbackrest --stanza=main" + restores,
+		`/opt/pgbackrest --repo=2 --stanza 'my db' archive-get --archive-async %f %p`:        "pgBackRest: /opt/pgbackrest --repo=2 --stanza=my db" + restores,
+		`pgbackrest --no-config --stanza main --repo1-storage-verify-tls archive-get %f %p`:  "pgBackRest: pgbackrest --no-config --stanza=main --repo1-storage-verify-tls" + restores,
+		`pgbackrest --cmd-ssh=/opt/ssh archive-get --no-repo1-storage-verify-tls %f %p`:      "pgBackRest: pgbackrest --cmd-ssh=/opt/ssh --no-repo1-storage-verify-tls" + restores,
+		`barman-wal-restore backup main %f %p`:                                               plain,
+		`barman-wal-restore -p 4 backup main %f %p`:                                          plain,
+		`barman-wal-restore -Pzp4 -s 5 --spool-dir /tmp/x backup main %f %p --parallel 2 -j`: plain,
+		`barman-wal-restore --keep-compression --partial --sleep=1 -- backup main %f %p`:     plain,
+		`barman-wal-restore -P -U barman --port 2222 backup main %f %p -p 4`:                 withPort,
+		`barman-wal-restore --port=2222 backup main %f %p`:                                   withPort,
+		`barman-wal-restore backup --por 2222 main %f %p`:                                    withPort,
+		`barman-wal-restore -c '/etc/my barman.conf' backup main %f %p`:                      ssh + "barman@backup barman --config '/etc/my barman.conf'" + recovers,
+		`barman-wal-restore --config=~/barman.conf backup main %f %p`:                        ssh + "barman@backup barman --config ~/barman.conf" + recovers,
+		`barman-wal-restore -Ub backup main %f %p`:                                           ssh + "b@backup barman" + recovers,
+		`barman-wal-restore -PU b backup main %f %p`:                                         ssh + "b@backup barman" + recovers,
+		`barman-wal-restore --user=b backup "it's" %f %p`:                                    ssh + "b@backup barman" + strings.Replace(recovers, "main", `'it'\''s'`, 1),
+
+		`/usr/bin/barman-wal-restore -U b -P backup ma'"'"in %f %p`: ``,
+		`barman-wal-restore --par 4 backup main %f %p`:              ``,
+		`barman-wal-restore --new=1 backup main %f %p`:              ``,
+		`barman-wal-restore -Px backup main %f %p`:                  ``,
+		`barman-wal-restore backup main %f %p --port`:               ``,
+		`barman-wal-restore backup %f %p`:                           ``,
+		`cp /archive/%f %p`:                                         ``,
+		`test -e /x && pgbackrest archive-get %f %p`:                ``,
+		``: ``,
+	} {
+		b, err := BackupOf(restore)
+		if want == "" {
+			require.ErrorIs(t, err, ErrNoBackup, restore)
+			continue
+		}
+		require.NoError(t, err, restore)
+		args := b.tool.restoreArgs(restoreTarget{dir: "/new", user: "postgres", node: "n1"})
+		assert.Equal(t, want, b.Tool+": "+b.program+" "+strings.Join(args, " "), restore)
+	}
+}

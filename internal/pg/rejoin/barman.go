@@ -1,0 +1,144 @@
+package rejoin
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/shell"
+)
+
+// barman is Barman on its own machine, which is reached by ssh as barman-wal-restore does it.
+type barman struct {
+	user, host, port string
+	config           string // the file, on that machine
+	server           string
+}
+
+// walRestoreOption is one of barman-wal-restore's.
+type walRestoreOption struct {
+	long, short string
+	hasValue    bool
+}
+
+// walRestoreOptions are those of Barman 3.17 (parse_arguments in clients/walrestore.py).
+var walRestoreOptions = []walRestoreOption{
+	{"--user", "-U", true}, {"--port", "", true}, {"--config", "-c", true},
+	{"--sleep", "-s", true}, {"--parallel", "-p", true}, {"--spool-dir", "", true},
+	{"--partial", "-P", false}, {"--gzip", "-z", false}, {"--bzip2", "-j", false}, {"--keep-compression", "", false}, {"--test", "-t", false},
+}
+
+// readBarman reads the arguments of barman-wal-restore.
+func readBarman(words []string) (barman, error) {
+	line := walRestoreLine{rest: words, values: map[string]string{"--user": "barman"}}
+	for len(line.rest) > 0 {
+		if err := line.step(); err != nil {
+			return barman{}, fmt.Errorf("%w: barman-wal-restore: %w", ErrNoBackup, err)
+		}
+	}
+	if len(line.places) != 4 {
+		return barman{}, fmt.Errorf("%w: barman-wal-restore has %d arguments beside its options, expected the host, the server, %%f and %%p", ErrNoBackup, len(line.places))
+	}
+	return barman{user: line.values["--user"], port: line.values["--port"], config: line.values["--config"], host: line.places[0], server: line.places[1]}, nil
+}
+
+// walRestoreLine is read as Python's argparse does: a long option may be abbreviated, and short ones may be written together.
+type walRestoreLine struct {
+	rest   []string
+	values map[string]string // by the long names
+	places []string
+}
+
+func (l *walRestoreLine) step() error {
+	word := l.rest[0]
+	l.rest = l.rest[1:]
+	switch {
+	case word == "--":
+		l.places, l.rest = append(l.places, l.rest...), nil
+	case strings.HasPrefix(word, "--"):
+		name, value, given := strings.Cut(word, "=")
+		found := slices.DeleteFunc(slices.Clone(walRestoreOptions), func(o walRestoreOption) bool { return !strings.HasPrefix(o.long, name) })
+		if len(found) != 1 {
+			return fmt.Errorf("option %q is not known", name)
+		}
+		return l.take(found[0], value, given)
+	case len(word) > 1 && word[0] == '-':
+		return l.short(word[:2], word[2:])
+	default:
+		l.places = append(l.places, word)
+	}
+	return nil
+}
+
+// short reads an option of one letter. What follows in its word is its value, or more options.
+func (l *walRestoreLine) short(name, more string) error {
+	n := slices.IndexFunc(walRestoreOptions, func(o walRestoreOption) bool { return o.short == name })
+	switch {
+	case n < 0:
+		return fmt.Errorf("option %q is not known", name)
+	case !walRestoreOptions[n].hasValue && more != "":
+		return l.short("-"+more[:1], more[1:])
+	}
+	return l.take(walRestoreOptions[n], strings.TrimPrefix(more, "="), more != "")
+}
+
+// take notes an option's value, which is the next word unless it was given.
+func (l *walRestoreLine) take(o walRestoreOption, value string, given bool) error {
+	if o.hasValue && !given {
+		if len(l.rest) == 0 {
+			return fmt.Errorf("option %s has no value", o.long)
+		}
+		value, l.rest = l.rest[0], l.rest[1:]
+	}
+	l.values[o.long] = value
+	return nil
+}
+
+// ssh are the arguments of ssh for a command of Barman's.
+func (b barman) ssh(words ...string) []string {
+	args := []string{"-o", "BatchMode=yes"}
+	if b.port != "" {
+		args = append(args, "-p", b.port)
+	}
+	line := "barman "
+	if file, inHome := strings.CutPrefix(b.config, "~/"); inHome { // barman-wal-restore leaves it to the shell there
+		line += "--config ~/" + shell.Word(file) + " "
+	} else if b.config != "" {
+		line += shell.Line("--config", b.config) + " "
+	}
+	return append(args, b.user+"@"+b.host, line+shell.Line(words...))
+}
+
+func (b barman) hasBackup(ask askTool) error {
+	_, err := ask(b.ssh("show-backup", b.server, "latest"))
+	return err
+}
+
+// delta goes by the version. 3.15 refuses a directory that is not empty, and later ones do so without --delta-restore
+// (BackupManager.recover in backup.py).
+func (b barman) delta(ask askTool) (deltaRestore, error) {
+	text, err := ask(b.ssh("--version"))
+	if err != nil {
+		return deltaRestore{}, err
+	}
+	for line := range strings.Lines(text) { // a login script may have written the first ones
+		version := make([]int, 2)
+		if _, err := fmt.Sscanf(line, "%d.%d", &version[0], &version[1]); err != nil {
+			continue
+		}
+		order := slices.Compare(version, []int{3, 15})
+		return deltaRestore{possible: order != 0, byOption: order > 0}, nil
+	}
+	return deltaRestore{}, nil
+}
+
+// restoreArgs have Barman's machine copy the last backup to this node, as the system user.
+func (b barman) restoreArgs(to restoreTarget) []string {
+	words := []string{"recover", "--get-wal"}
+	if to.delta.byOption {
+		words = append(words, "--delta-restore")
+	}
+	words = append(words, "--remote-ssh-command", "ssh "+shell.Word(to.user)+"@"+shell.Word(to.node), b.server, "latest", to.dir)
+	// With a terminal, the far end notices when this one is gone, and does not go on with the copy.
+	return append([]string{"-tt"}, b.ssh(words...)...)
+}

@@ -1,0 +1,98 @@
+package rejoin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/safefile"
+)
+
+// DataDir is the data directory of one instance, with what rejoins have left beside it.
+type DataDir struct {
+	db   *pg.Instance
+	cfg  pg.Config
+	proc string // mount point of the proc file system; tests replace it
+}
+
+// Of returns the data directory of an instance. It does no I/O.
+func Of(db *pg.Instance) *DataDir { return &DataDir{db: db, cfg: db.Config(), proc: "/proc"} }
+
+func (d *DataDir) asUser(fn func() error) error { return command.AsUser(d.cfg.User, fn) }
+func (d *DataDir) path(name string) string      { return filepath.Join(d.cfg.DataDir, name) }
+
+// createSignal creates standby.signal. It runs as the system user.
+func (d *DataDir) createSignal() error {
+	return safefile.CreateOnce(d.cfg.DataDir, d.path(pg.StandbySignalFile), "")
+}
+
+// ErrConfigurationGone says that this node's configuration was in the data directory, and is
+// not there any more: nothing says how the primary is reached.
+var ErrConfigurationGone = errors.New("this node's configuration is gone")
+
+// Conninfo is Conninfo, with Settings.
+func (d *DataDir) Conninfo(ctx context.Context) (pg.Conninfo, error) {
+	const name = "primary_conninfo"
+	c, err := d.db.Conninfo(ctx)
+	if err == nil {
+		return c, nil
+	}
+	settings, err := d.Settings(ctx, name)
+	if err != nil {
+		return pg.Conninfo{}, err
+	}
+	return d.db.UsableConninfo(ctx, settings[name])
+}
+
+// Settings is Settings; where the data directory, and the configuration in it, are gone
+// with a rejoin that was broken off, they are those of the files that were put aside. Where
+// there is no configuration at all its error wraps ErrConfigurationGone.
+func (d *DataDir) Settings(ctx context.Context, names ...string) (map[string]string, error) {
+	settings, err := d.db.Settings(ctx, names...)
+	if err == nil || d.cfg.PGData != d.cfg.DataDir {
+		return settings, err
+	}
+	work, findErr := d.db.UnfinishedRejoin()
+	if findErr != nil || work == "" {
+		return nil, d.configurationGone(err)
+	}
+	aside := d.cfg
+	aside.PGData = filepath.Join(work, ownFiles)
+	settings, asideErr := pg.New(aside).Settings(ctx, names...)
+	if asideErr != nil {
+		return nil, err
+	}
+	return settings, nil
+}
+
+// configurationGone looks whether that is why the configuration cannot be read: there is no
+// file of it, and start_opts name no other one.
+func (d *DataDir) configurationGone(err error) error {
+	const file = "postgresql.conf"
+	lookErr := d.asUser(func() error {
+		_, err := os.Lstat(filepath.Join(d.cfg.PGData, file))
+		return err
+	})
+	if !errors.Is(lookErr, fs.ErrNotExist) || strings.Contains(d.cfg.StartOpts, "config_file") {
+		return err
+	}
+	return fmt.Errorf("%w: there is no %s", ErrConfigurationGone, filepath.Join(d.cfg.PGData, file))
+}
+
+// HasTools says which of the programs that a rejoin needs is missing.
+func (d *DataDir) HasTools() error {
+	return d.asUser(func() error {
+		for _, name := range []string{"pg_basebackup", "pg_rewind"} {
+			if err := pg.CheckExecutable(d.cfg.Program(name)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}

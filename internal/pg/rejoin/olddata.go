@@ -1,0 +1,50 @@
+package rejoin
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// RemoveOldData removes a directory in which a rejoin has kept old data: one of OldData, and nothing else.
+func (d *DataDir) RemoveOldData(path string) error {
+	there, err := d.OldData()
+	if err != nil {
+		return err
+	}
+	if !slices.Contains(there, path) {
+		return fmt.Errorf("%s is not removed: it holds no old data of %s", path, d.cfg.DataDir)
+	}
+	mounted, err := d.mounts()
+	if err != nil {
+		return err
+	}
+	if found := within(mounted, path); len(found) > 0 {
+		return fmt.Errorf("%w: %s; nothing was removed", ErrMounted, strings.Join(found, ", "))
+	}
+	return d.asUser(func() error { return os.RemoveAll(path) })
+}
+
+// OldData are the directories beside the data directory in which a rejoin has kept the data
+// that were there before it, the oldest first.
+func (d *DataDir) OldData() (found []string, err error) {
+	err = d.asUser(func() error {
+		dir, err := d.cfg.RealDataDir()
+		if err != nil {
+			return err
+		}
+		entries, err := os.ReadDir(filepath.Dir(dir))
+		if err != nil {
+			return err
+		}
+		for _, e := range entries { // in the order of their names, which end with the time
+			if e.IsDir() && strings.HasPrefix(e.Name(), filepath.Base(dir)+keptSuffix) {
+				found = append(found, filepath.Join(filepath.Dir(dir), e.Name()))
+			}
+		}
+		return nil
+	})
+	return found, err
+}

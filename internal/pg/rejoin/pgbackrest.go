@@ -1,0 +1,61 @@
+package rejoin
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// pgBackRest has the options of archive-get that say where the backups are, and how they are reached.
+type pgBackRest struct{ options []string }
+
+// ofRepository begin these options.
+var ofRepository = []string{"--stanza", "--config", "--no-config", "--repo", "--no-repo", "--reset-repo", "--cmd-ssh"}
+
+// readPgBackRest reads the arguments of restore_command.
+func readPgBackRest(words []string) (p pgBackRest) {
+	for n, word := range words {
+		if !slices.ContainsFunc(ofRepository, func(start string) bool { return strings.HasPrefix(word, start) }) {
+			continue
+		}
+		if !strings.Contains(word, "=") && n+1 < len(words) && isOptionValue(words[n+1]) {
+			word += "=" + words[n+1]
+		}
+		p.options = append(p.options, word)
+	}
+	return p
+}
+
+// isOptionValue tells a value from what may follow an option that has none.
+func isOptionValue(word string) bool {
+	return word != "archive-get" && !strings.HasPrefix(word, "-") && !strings.HasPrefix(word, "%")
+}
+
+func (p pgBackRest) hasBackup(ask askTool) error {
+	text, err := ask(append(slices.Clone(p.options), "--output=json", "--log-level-console=off", "info"))
+	if err != nil {
+		return err
+	}
+	var stanzas []struct {
+		Backup []struct{}
+		Status struct{ Message string }
+	}
+	if err := json.Unmarshal([]byte(text), &stanzas); err != nil {
+		return fmt.Errorf("pgbackrest info: %w", err)
+	}
+	switch {
+	case len(stanzas) == 0:
+		return errors.New("pgbackrest info shows no stanza")
+	case len(stanzas[0].Backup) == 0:
+		return fmt.Errorf("pgbackrest info says: %s", stanzas[0].Status.Message)
+	}
+	return nil
+}
+
+func (pgBackRest) delta(askTool) (deltaRestore, error) { return deltaRestore{possible: true}, nil }
+
+func (p pgBackRest) restoreArgs(to restoreTarget) []string {
+	return append(slices.Clone(p.options), "--pg1-path="+to.dir, "--type=standby", "--delta", "--log-level-console=detail", "restore")
+}

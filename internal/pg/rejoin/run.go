@@ -1,0 +1,150 @@
+package rejoin
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pattern"
+)
+
+// ErrStalled says that a program of PostgreSQL's has told of no progress for too long.
+var ErrStalled = errors.New("no progress")
+
+// Progress takes how much is done, in bytes, and of how much; the latter is 0 while it is
+// not known, and may grow.
+type Progress func(done, total uint64)
+
+func contains(lines []string, text string) bool {
+	return slices.ContainsFunc(lines, func(line string) bool { return strings.Contains(line, text) })
+}
+
+// progressLine is how pg_basebackup and pg_rewind tell of theirs.
+var progressLine = pattern.New(`^\s*(\d+)/(\d+) kB \(\d+%\)`)
+
+// maxTail is how many lines of a program's output are kept, the last ones.
+const maxTail = 20
+
+// toolOutput is what a program has said.
+type toolOutput struct {
+	tail    []string // the last lines, without those of progress
+	working bool     // it has said that it begins with its work, see saysBegins
+	whole   bool     // it was read to its end
+	failed  bool     // the program itself ended with an error
+}
+
+// keep adds a line to the tail.
+func (o *toolOutput) keep(line string) {
+	if line != "" {
+		o.tail = append(o.tail, line)
+		o.tail = o.tail[max(0, len(o.tail)-maxTail):]
+	}
+}
+
+// saysBegins is what pg_rewind says under --progress, from 12 to 18, when it has looked at
+// everything and has changed nothing yet: "this is the point of no return" in pg_rewind.c.
+const saysBegins = "need to copy"
+
+// ErrConnectionLost says that a program could not connect to the server, or lost the
+// connection, or was thrown out. That says nothing about the data.
+var ErrConnectionLost = errors.New("the connection to the server failed")
+
+// connectionTrouble are libpq's words for it, from 12 to 18, and how the server's last
+// message begins.
+var connectionTrouble = []string{
+	"could not connect to server", "connection to server", "server closed the connection", "no connection to the server", "connection pointer is NULL",
+	"could not receive data from server", "could not send data to server", "could not translate host name", "SSL error", "SSL SYSCALL error",
+	"timeout expired", "terminating connection", "FATAL:",
+}
+
+// runTool runs one of PostgreSQL's programs, and hands its progress on. Only that counts as a sign of life. The error also
+// wraps ErrConnectionLost where the program's words are of that.
+func (d *DataDir) runTool(ctx context.Context, name string, args, env []string, stall time.Duration, told Progress) (toolOutput, error) {
+	said, err := d.runWatched(ctx, d.cfg.Program(name), args, env, stall, func(output *os.File, alive func()) toolOutput { return follow(output, alive, told) })
+	if said.failed && slices.ContainsFunc(connectionTrouble, func(words string) bool { return contains(said.tail, words) }) {
+		err = fmt.Errorf("%w: %w", ErrConnectionLost, err)
+	}
+	return said, err
+}
+
+// runWatched runs a program as the system user. It is ended when it has given no sign of life for so long, which wraps
+// ErrStalled. read reads what it says, and tells of those signs. The error has the program's own words.
+func (d *DataDir) runWatched(ctx context.Context, path string, args, env []string, stall time.Duration, read func(output *os.File, alive func()) toolOutput) (toolOutput, error) {
+	name := filepath.Base(path)
+	reading, writing, err := os.Pipe()
+	if err != nil {
+		return toolOutput{whole: true}, err
+	}
+	defer reading.Close()
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	watch := time.AfterFunc(stall, func() { cancel(fmt.Errorf("%s: %w for %s", name, ErrStalled, stall)) })
+	defer watch.Stop()
+	output := make(chan toolOutput, 1)
+	go func() { output <- read(reading, func() { watch.Reset(stall) }) }()
+	out, err := command.Run(ctx, command.Cmd{
+		Path: path, Args: args, User: &d.cfg.User, Stdout: writing, Stderr: writing,
+		Inherited: d.cfg.ServerEnvironment(), Env: append([]string{"LC_ALL=C"}, env...), // pg_rewind runs restore_command
+	})
+	writing.Close()
+	_ = reading.SetReadDeadline(time.Now().Add(outputWait))
+	said := <-output
+	switch {
+	case errors.Is(context.Cause(ctx), ErrStalled):
+		return said, context.Cause(ctx)
+	case err == nil && out.Code != 0:
+		said.failed = true
+		err = fmt.Errorf("%s ended with exit code %d: %s", name, out.Code, strings.Join(said.tail, "; "))
+	}
+	return said, err
+}
+
+// outputWait is for the output of a program that has ended and has left something running,
+// which still has the pipe: what is in that is read at once.
+const outputWait = time.Second
+
+// follow reads a program's output to its end.
+func follow(output *os.File, alive func(), told Progress) (said toolOutput) {
+	text := bufio.NewScanner(output)
+	text.Split(splitLines)
+	last := ""
+	for text.Scan() {
+		line := strings.TrimSpace(text.Text())
+		m := progressLine.FindStringSubmatch(line)
+		if said.working = said.working || m != nil || strings.Contains(line, saysBegins); m == nil {
+			said.keep(line)
+			continue
+		}
+		if m[1] != last { // one that stands is told of again and again
+			last = m[1]
+			alive()
+		}
+		if told != nil {
+			done, _ := strconv.ParseUint(m[1], 10, 53)
+			total, _ := strconv.ParseUint(m[2], 10, 53)
+			told(done<<10, total<<10)
+		}
+	}
+	said.whole = text.Err() == nil
+	return said
+}
+
+// splitLines splits at line ends and at carriage returns.
+func splitLines(data []byte, atEOF bool) (advance int, token []byte, err error) {
+	if n := bytes.IndexAny(data, "\r\n"); n >= 0 {
+		return n + 1, data[:n], nil
+	}
+	if atEOF && len(data) > 0 {
+		return len(data), data, nil
+	}
+	return 0, nil, nil
+}

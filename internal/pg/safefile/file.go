@@ -1,0 +1,197 @@
+package safefile
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"pgsqlms/internal/command"
+)
+
+// Largest size, in bytes, of what is read from the data directory. PostgreSQL
+// writes far less; whatever is larger, somebody else has put there.
+const (
+	MaxSmall = 16 << 10 // PG_VERSION, postmaster.pid
+	MaxLarge = 1 << 20  // history files, recovery templates, password files
+)
+
+// ErrNotRegular says that something else than a plain file has a file's name.
+var ErrNotRegular = errors.New("not a regular file")
+
+// ErrTooLarge says that a file is larger than PostgreSQL would ever write it.
+var ErrTooLarge = errors.New("larger than expected")
+
+// Read reads a plain file of at most that many bytes. It neither
+// follows a link in the last place of the path nor waits for a FIFO's writer.
+func Read(path string, most int64) ([]byte, error) {
+	f, err := Open(path, os.O_RDONLY, 0)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return readAtMost(f, most)
+}
+
+func readAtMost(f *os.File, most int64) ([]byte, error) {
+	data, err := io.ReadAll(io.LimitReader(f, most+1))
+	if err != nil {
+		return nil, err
+	}
+	if int64(len(data)) > most {
+		return nil, fmt.Errorf("%s: %w, at most %d bytes", f.Name(), ErrTooLarge, most)
+	}
+	return data, nil
+}
+
+// Open opens a plain file, and nothing else.
+func Open(path string, flags int, mode fs.FileMode) (*os.File, error) {
+	f, err := os.OpenFile(path, flags|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, mode)
+	if err != nil {
+		return nil, refused(path, err)
+	}
+	return onlyRegular(f)
+}
+
+func onlyRegular(f *os.File) (*os.File, error) {
+	info, err := f.Stat()
+	if err != nil {
+		f.Close()
+		return nil, err
+	}
+	if !info.Mode().IsRegular() {
+		f.Close()
+		return nil, NotRegular(f.Name())
+	}
+	return f, nil
+}
+
+// OpenDirectory opens a directory, and waits for nothing that stands in its place.
+func OpenDirectory(path string) (*os.File, error) {
+	return os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NONBLOCK, 0)
+}
+
+// refused says why a file could not be opened. A link, a directory, a socket or
+// a device each gives an error of its own, which says less than what it is.
+func refused(path string, err error) error {
+	if info, statErr := os.Lstat(path); statErr == nil && !info.Mode().IsRegular() {
+		return NotRegular(path)
+	}
+	return err
+}
+
+// NotRegular names what was found. It is looked at again for the text only.
+func NotRegular(path string) error {
+	info, err := os.Lstat(path)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, ErrNotRegular)
+	}
+	return fmt.Errorf("%s is %s: %w; remove it", path, Kind(info.Mode()), ErrNotRegular)
+}
+
+func Kind(mode fs.FileMode) string {
+	switch {
+	case mode&fs.ModeSymlink != 0:
+		return "a symbolic link"
+	case mode.IsDir():
+		return "a directory"
+	case mode&fs.ModeNamedPipe != 0:
+		return "a named pipe"
+	case mode&fs.ModeSocket != 0:
+		return "a socket"
+	case mode.IsRegular():
+		return "a regular file"
+	}
+	return "a device"
+}
+
+// ListNames lists a directory, and does not wait for the writer of a pipe in its place.
+func ListNames(path string) ([]string, error) {
+	d, err := OpenDirectory(path)
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	return d.Readdirnames(-1)
+}
+
+// SyncDirectory writes a directory to disk, so that new names and renames in it survive a crash.
+func SyncDirectory(dir string) error {
+	d, err := OpenDirectory(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(d.Sync(), d.Close())
+}
+
+// maxLinks is how many links are followed from the data directory's name, as the kernel
+// itself gives up after 40.
+const maxLinks = 40
+
+// linkless follows the links of a path as far as they lead; its end may be missing. So the
+// kernel names the directory of a process.
+func linkless(path string, links int) string {
+	if dir := filepath.Dir(path); dir != path {
+		path = filepath.Join(linkless(dir, links), filepath.Base(path))
+	}
+	target, err := os.Readlink(path)
+	if err != nil || links == 0 {
+		return path
+	}
+	if !filepath.IsAbs(target) {
+		target = filepath.Join(filepath.Dir(path), target)
+	}
+	return linkless(target, links-1)
+}
+
+// CreateOnce makes a file with that text, and leaves one that is already there as
+// it is. That may be so new that it is not on disk yet.
+func CreateOnce(dataDir, path, text string) error {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode(dataDir))
+	switch {
+	case errors.Is(err, fs.ErrExist):
+		f, err = Open(path, os.O_RDONLY, 0)
+	case err == nil:
+		if _, err = f.WriteString(text); err != nil {
+			f.Close()
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return settle(f)
+}
+
+// settle puts a file and its entry in its directory on disk.
+func settle(f *os.File) error {
+	if err := errors.Join(f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return SyncDirectory(filepath.Dir(f.Name()))
+}
+
+// fileMode is 0600, with the group's reading where the data directory grants
+// it, as the server itself creates its files.
+func fileMode(dataDir string) fs.FileMode {
+	info, err := os.Stat(dataDir)
+	if err != nil {
+		return 0o600
+	}
+	return 0o600 | info.Mode().Perm()&0o040
+}
+
+// ReadAs reads a regular file of at most that many bytes with the credentials of user.
+func ReadAs(user command.User, path string, most int64) (data []byte, err error) {
+	err = command.AsUser(user, func() error {
+		data, err = Read(path, most)
+		return err
+	})
+	return data, err
+}
+
+// Resolve follows the symbolic links in a path as far as they lead; the last component may be missing. The kernel names a
+// process's working directory the same way.
+func Resolve(path string) string { return linkless(path, maxLinks) }

@@ -1,0 +1,23 @@
+package serverlog
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+)
+
+func TestComplaint(t *testing.T) {
+	for want, output := range map[string]string{
+		"bad thing": "2026-01-01 LOG:  x\n2026-01-01 00:00:00 GMT [1] FATAL:  bad thing\nHINT:  y\n",
+		"first":     "first\nsecond\n",
+		"":          "",
+		`syntax error in file "a" line 3 (configuration file "a" contains errors)`: "LOG:  skipping missing configuration file \"b\"\n" +
+			"LOG:  syntax error in file \"a\" line 3, near token \"s3cret\"\nFATAL:  configuration file \"a\" contains errors\n",
+		"could not locate a valid checkpoint record": "LOG:  invalid record length\nPANIC:  could not locate a valid checkpoint record\n" +
+			"FATAL:  the database system is starting up\nDETAIL:  Not yet.\nLOG:  statement: select 'FATAL:  no'\n",
+		"recovery aborted: max_connections = 5 is lower": "FATAL:  recovery aborted\nDETAIL:  max_connections = 5 is lower.\n" +
+			"FATAL:  invalid connection string syntax: missing \"=\" after \"s3cret\"\n",
+	} {
+		assert.Equal(t, want, Complaint(output))
+	}
+}

@@ -1,0 +1,109 @@
+//go:build realpg
+
+package pg
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/conninfo"
+)
+
+// Only what the files themselves say makes data damaged, and not that they cannot be read.
+func TestRealRejoinKnowsDamage(t *testing.T) {
+	s := newPrimary(t)
+	control := s.data("global/pg_control")
+	text, err := os.ReadFile(control)
+	require.NoError(t, err)
+	broken := append([]byte{}, text...)
+	broken[100] ^= 0xff
+	ask := func() error { _, err := s.RejoinControl(t.Context()); return err }
+	for name, content := range map[string][]byte{"checksum": broken, "short": text[:100], "empty": nil} {
+		require.NoError(t, os.WriteFile(control, content, 0o600))
+		require.ErrorIs(t, ask(), ErrDamaged, name)
+	}
+	require.NoError(t, os.Remove(control))
+	require.ErrorIs(t, ask(), ErrDamaged)
+	require.NoError(t, os.WriteFile(control, text, 0o600)) // root's
+	require.NoError(t, os.Chmod(control, 0o600))
+	err = ask()
+	require.Error(t, err)
+	require.NotErrorIs(t, err, ErrDamaged)
+	s.own(control)
+	require.NoError(t, ask())
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err = s.RejoinControl(ended)
+	require.NotErrorIs(t, err, ErrDamaged)
+
+	require.NoError(t, os.Chown(s.data("PG_VERSION"), 0, 0))
+	require.NoError(t, os.Chmod(s.data("PG_VERSION"), 0o600))
+	_, err = s.RejoinVersion()
+	require.Error(t, err)
+	require.NotErrorIs(t, err, ErrDamaged)
+	require.NoError(t, os.Remove(s.data("PG_VERSION")))
+	_, err = s.RejoinVersion()
+	require.ErrorIs(t, err, ErrDamaged)
+}
+
+// A role that may not see slots may have all that pg_rewind needs.
+func TestRealRewindSourceWithoutSlots(t *testing.T) {
+	primary := newPrimary(t)
+	primary.plant("pg_hba.conf", "local all postgres peer\nlocal all rep trust\n")
+	primary.start()
+	primary.sql("CREATE ROLE rep LOGIN; REVOKE SELECT ON pg_catalog.pg_replication_slots FROM PUBLIC")
+	from := conninfo.New(map[string]string{"host": primary.file("socket"), "port": fmt.Sprint(serverPort), "user": "rep"})
+	source, err := primary.AskRewindSource(t.Context(), from)
+	require.NoError(t, err)
+	require.True(t, source.FullPageWrites && source.Settled())
+	require.True(t, IsNoPrivilege(source.SlotsErr), "%v", source.SlotsErr)
+	require.Empty(t, source.Slots)
+}
+
+// What pg_basebackup needs of the primary is known before the old data go, and is given back.
+func TestRealTryBackup(t *testing.T) {
+	primary := newPrimary(t)
+	primary.configure("max_wal_senders = 2", "max_replication_slots = 1")
+	primary.start()
+	from := primary.conninfoTo(primary)
+	for range 20 { // each as if it were the first
+		require.NoError(t, primary.TryBackup(t.Context(), from))
+	}
+	require.Equal(t, "0", primary.sql("SELECT count(*) FROM pg_catalog.pg_replication_slots"))
+	taken, err := primary.replication(t.Context(), from)
+	require.NoError(t, err)
+	require.ErrorContains(t, primary.TryBackup(t.Context(), from), "a second connection for replication: ")
+	taken.Close()
+	primary.sql("SELECT pg_catalog.pg_create_physical_replication_slot('taken')")
+	require.ErrorContains(t, primary.TryBackup(t.Context(), from), "a temporary replication slot: ")
+}
+
+func (s *server) conninfo() Conninfo {
+	s.t.Helper()
+	c, err := s.Conninfo(s.t.Context())
+	require.NoError(s.t, err)
+	return c
+}
+
+// compared asks the server that primary_conninfo names where this one, which does not run, stands.
+func (s *server) compared() (RejoinControl, Source) {
+	s.t.Helper()
+	control, err := s.RejoinControl(s.t.Context())
+	require.NoError(s.t, err)
+	replayed, end := s.StoppedEnd(s.t.Context(), control)
+	source, err := s.AskSource(s.t.Context(), s.conninfo(), replayed, end)
+	require.NoError(s.t, err)
+	require.Equal(s.t, control.System, source.System)
+	require.Equal(s.t, 5*time.Minute, source.CheckpointTimeout)
+	return control, source
+}
+
+// conninfoTo is one for a server itself.
+func (s *server) conninfoTo(of *server) Conninfo {
+	return conninfo.New(map[string]string{"host": of.file("socket"), "port": fmt.Sprint(serverPort), "user": here.User.Name})
+}

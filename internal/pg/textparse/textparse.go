@@ -1,0 +1,25 @@
+// Package textparse has the helpers shared by the parsers of program output and /proc files.
+package textparse
+
+import "strings"
+
+// Labelled collects the values that follow each label.
+func Labelled(output string) map[string][]string {
+	values := map[string][]string{}
+	for line := range strings.Lines(output) {
+		label, value, found := strings.Cut(line, ":")
+		if found {
+			values[label] = append(values[label], strings.TrimSpace(value))
+		}
+	}
+	return values
+}
+
+// Clip shortens what is quoted in an error: the input may be anything.
+func Clip(s string) string {
+	const most = 64
+	if len(s) <= most {
+		return s
+	}
+	return s[:most] + "..."
+}

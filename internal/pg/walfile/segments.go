@@ -1,0 +1,116 @@
+package walfile
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/wal"
+)
+
+// logFiles reads the pages of the log out of pg_wal's files. It follows one
+// history: as the server does, it takes a segment from the newest timeline that
+// has a file of it, and going forward never an older one again.
+type logFiles struct {
+	ctx     context.Context //nolint:containedctx // of one reading
+	dir     string
+	segment uint64
+	history wal.History
+
+	file     *os.File
+	start    wal.LSN // of the segment opened last
+	timeline wal.Timeline
+
+	buffer [PageSize]byte
+	loaded wal.LSN // the page in the buffer; zero for none
+}
+
+// end is where the last whole record ends, and its timeline; and why no more
+// followed, which is errEndOfLog at the end. Before replayed it found nothing.
+func (f *logFiles) end(replayed wal.LSN) (wal.Position, error) {
+	r := &records{page: f.page, segment: f.segment}
+	err := r.seek(replayed)
+	if err != nil {
+		return wal.Position{}, fmt.Errorf("the log replayed is not there: %s", err) //nolint:errorlint // it is no end
+	}
+	for err == nil {
+		err = r.next()
+	}
+	return wal.Position{Timeline: min(f.history.At(r.at), f.timeline), LSN: r.at}, err
+}
+
+func (f *logFiles) page(start wal.LSN) ([]byte, error) {
+	if start == f.loaded && f.loaded != 0 {
+		return f.buffer[:], nil
+	}
+	if err := f.ctx.Err(); err != nil {
+		return nil, err
+	}
+	within := start % wal.LSN(f.segment)
+	if f.file == nil || f.start != start-within {
+		if err := f.open(start - within); err != nil {
+			return nil, err
+		}
+	}
+	f.loaded = 0
+	_, err := f.file.ReadAt(f.buffer[:], int64(within))
+	if errors.Is(err, io.EOF) { // a file cut short
+		return nil, ErrEnd
+	}
+	if err != nil {
+		return nil, err
+	}
+	f.loaded = start
+	return f.buffer[:], nil
+}
+
+func (f *logFiles) open(start wal.LSN) error {
+	f.close()
+	oldest := f.timeline
+	if start < f.start { // going back
+		oldest = 0
+	}
+	for _, t := range f.timelinesOf(start) {
+		if t < oldest {
+			break
+		}
+		name := fmt.Sprintf("%08X%s", uint32(t), wal.SegmentSuffix(start, f.segment))
+		file, err := safefile.Open(filepath.Join(f.dir, name), os.O_RDONLY, 0)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		f.file, f.start, f.timeline = file, start, t
+		return nil
+	}
+	return ErrEnd
+}
+
+// timelinesOf are those that have begun before the end of the segment, the
+// newest first.
+func (f *logFiles) timelinesOf(start wal.LSN) []wal.Timeline {
+	end := start + wal.LSN(f.segment)
+	timelines := []wal.Timeline{f.history.Timeline}
+	for _, a := range slices.Backward(f.history.Ancestors) {
+		if a.End >= end { // the one after it begins beyond
+			timelines = nil
+		}
+		timelines = append(timelines, a.Timeline)
+	}
+	return timelines
+}
+
+func (f *logFiles) close() {
+	if f.file != nil {
+		f.file.Close()
+		f.file = nil
+	}
+}

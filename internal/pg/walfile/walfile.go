@@ -1,0 +1,54 @@
+// Package walfile reads the segment files in pg_wal, record by record, to find where the WAL ends. It needs no server.
+//
+// It uses the credentials of the calling thread: call it within command.AsUser.
+package walfile
+
+import (
+	"context"
+
+	"pgsqlms/internal/wal"
+)
+
+// Dir is a pg_wal directory, read along one timeline history.
+type Dir struct {
+	Path    string
+	Segment uint64 // size of a segment in bytes
+	History wal.History
+}
+
+func (d Dir) files(ctx context.Context) *logFiles {
+	return &logFiles{ctx: ctx, dir: d.Path, segment: d.Segment, history: d.History}
+}
+
+// End reads on from the record that ends at from, and returns the end of the last complete record. The error says why reading
+// stopped, and is ErrEnd at the end of the WAL.
+func (d Dir) End(ctx context.Context, from wal.LSN) (wal.Position, error) {
+	files := d.files(ctx)
+	defer files.close()
+	return files.end(from)
+}
+
+// CrashEnd returns where a crash recovery that starts at redo would end. system is the system identifier that the page headers
+// must have. The timeline of the result is not set.
+func (d Dir) CrashEnd(ctx context.Context, system uint64, redo wal.LSN) (CrashEnd, error) {
+	files := d.files(ctx)
+	defer files.close()
+	pages := &validPages{read: files.page, system: system, segment: d.Segment, history: d.History}
+	return replayEnd(&records{page: pages.page, segment: d.Segment}, redo)
+}
+
+// LastFile returns the end of the last segment of the WAL, and how many bytes of WAL there are from the segment that begins at
+// start. The first page of each file holds its address; a file recycled for later use holds another address.
+func (d Dir) LastFile(ctx context.Context, start wal.LSN) (end wal.Position, bytes uint64, err error) {
+	files := d.files(ctx)
+	defer files.close()
+	r := &records{page: files.page, segment: d.Segment}
+	end = wal.Position{Timeline: d.History.Timeline, LSN: start}
+	for {
+		if _, _, err := r.header(end.LSN); err != nil {
+			return end, bytes, ctx.Err() // otherwise the WAL ends before this segment
+		}
+		bytes += r.filled(end.LSN)
+		end = wal.Position{Timeline: files.timeline, LSN: end.LSN + wal.LSN(d.Segment)}
+	}
+}
