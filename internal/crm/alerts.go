@@ -1,12 +1,12 @@
 package crm
 
-// Alert is a program that Pacemaker runs for events, with one of its recipients.
+// Alert is a Pacemaker alert agent together with one of its recipients.
 type Alert struct {
 	Path, Recipient string
 	Options         map[string]string // instance attributes
 }
 
-// Alerts are those of the configuration, one for each recipient.
+// Alerts returns the configured alerts, one entry per recipient.
 func (c CIB) Alerts() (found []Alert) {
 	if c.root == nil {
 		return nil

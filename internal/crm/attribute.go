@@ -2,12 +2,11 @@ package crm
 
 import "strings"
 
-// parseAttribute finds the values of one attribute in the answer of attrd_updater -Q, by
-// node: lines of the form
+// parseAttribute returns the values of one attribute by node, from the output of attrd_updater -Q. Its lines have the form
 //
 //	name="lsn_location-pgsqld" host="n1" value="1#50331648"
 //
-// After a deletion the value is empty, and it is left out.
+// A deleted attribute has an empty value, and is left out.
 func parseAttribute(output, name string) map[string]string {
 	values := map[string]string{}
 	for _, line := range strings.Split(output, "\n") {
@@ -19,8 +18,8 @@ func parseAttribute(output, name string) map[string]string {
 	return values
 }
 
-// parseFields reads label="text" pairs. Since 2.1.8 a quotation mark in the text is
-// escaped with a backslash; before, nothing was.
+// parseFields parses label="text" pairs. Since Pacemaker 2.1.8 a quotation mark in the text is escaped with a backslash;
+// earlier releases escape nothing.
 func parseFields(line string) (map[string]string, bool) {
 	fields := map[string]string{}
 	rest := strings.TrimSpace(line)
@@ -55,10 +54,10 @@ func quotedText(s string) (text, rest string, ok bool) {
 	return "", "", false
 }
 
-// DivergedAttribute is the private node attribute that says where a node's log left the
-// cluster's, and how much of it nobody else has.
+// DivergedAttribute returns the name of the private node attribute that says where a node's WAL diverged from the
+// cluster's, and how much WAL only that node has.
 func DivergedAttribute(resource string) string { return "diverged-" + resource }
 
-// AloneAttribute is the private node attribute that says of a diverged node that it ran without a standby. It is not a
-// part of DivergedAttribute, whose value older versions could not read then.
+// AloneAttribute returns the name of the private node attribute that says that a diverged node ran without a standby. It
+// is separate from DivergedAttribute, whose value older versions could otherwise not parse.
 func AloneAttribute(resource string) string { return "alone-" + resource }

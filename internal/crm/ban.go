@@ -9,8 +9,8 @@ import (
 	"github.com/beevik/etree"
 )
 
-// banUntil makes a constraint that keeps a clone from a node, or its promoted role alone, and ends by itself at a time by the
-// coordinator's clock. It returns when Pacemaker has it.
+// banUntil creates a constraint that keeps a clone, or only its promoted role, off a node. The constraint expires at
+// until, by the DC's clock. It returns once the CIB has the constraint.
 func (c *Cluster) banUntil(ctx context.Context, id, clone, node string, role Role, until time.Time) error {
 	doc := etree.NewDocument()
 	add := func(to *etree.Element, tag string, attributes ...string) *etree.Element {
@@ -39,7 +39,7 @@ func (c *Cluster) banUntil(ctx context.Context, id, clone, node string, role Rol
 	return err
 }
 
-// unban takes a constraint away. One that is not there is fine.
+// unban removes a location constraint. A missing one is not an error.
 func (c *Cluster) unban(ctx context.Context, id string) error {
 	if strings.ContainsAny(id, `'"`) { // XPath has no escape for them
 		return fmt.Errorf("the name %q has a quotation mark in it", id)

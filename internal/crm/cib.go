@@ -19,53 +19,53 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// CIB is the cluster information base: the configuration, and with Pacemaker up what
-// each node has reported.
+// CIB is the cluster information base: the configuration and, while Pacemaker runs, the status that each node has
+// reported.
 type CIB struct {
 	Written    time.Time // when the configuration was last changed
-	Quorum     bool      // as the coordinator last saw it
+	Quorum     bool      // as the DC last saw it
 	Properties map[string]string
-	NodeNames  []string // of the cluster's own nodes that are configured: not of remote ones
+	NodeNames  []string // the configured cluster nodes, without remote nodes
 	Resources  []Resource
 	Locations  []Location
 
-	Colocations []Colocation // those of two resources; sets are not read
-	Orders      []Order      // the same
-	OrderSets   []string     // ids of those that order sets of resources
+	Colocations []Colocation // those between two resources; resource sets are not read
+	Orders      []Order      // likewise
+	OrderSets   []string     // ids of the order constraints with resource sets
 
-	ColocationSets []string // ids of those that colocate sets of resources
+	ColocationSets []string // ids of the colocation constraints with resource sets
 
 	FenceDevices []FenceDevice
-	prioritized  bool // a resource has a priority
+	prioritized  bool // some resource has a priority
 
 	root    *etree.Element
-	partial bool      // it has no state: it is a node's copy
-	now     time.Time // by this node's clock, for rules
+	partial bool      // there is no status section, as in a node's copy on disk
+	now     time.Time // this node's time, for evaluating rules
 
-	groups         map[string][]string          // members by the group's name
-	nodeIDs        map[string]string            // names by the cluster's own ids
-	nodeAttributes map[string]map[string]string // by node: those that last
-	transient      map[string]map[string]string // by node: those until its reboot
+	groups         map[string][]string          // members by group name
+	nodeIDs        map[string]string            // node names by node id
+	nodeAttributes map[string]map[string]string // permanent attributes by node
+	transient      map[string]map[string]string // transient attributes by node
 	history        []Operation
-	defaults       map[string]string // of all resources' meta attributes
+	defaults       map[string]string // meta attributes from rsc_defaults
 }
 
-// Operation is the last action of its kind on one node, as far as Pacemaker remembers.
+// Operation is an entry of Pacemaker's operation history: the last action of its kind on one node.
 type Operation struct {
 	Node     string
 	Resource string
 	Task     string // as in promote
 	Interval time.Duration
 	Code     int
-	Pending  bool // under way
-	Done     bool // by the agent, with that code
-	Failed   bool // by its code, or with none of the agent's: it ran out of time, or could not be run
+	Pending  bool // still running
+	Done     bool // the agent finished, with Code
+	Failed   bool // Code is a failure, or the action timed out or could not be run
 	Reason   string
-	At       time.Time // when the result was first had
+	At       time.Time // when the result was first reported
 	Took     time.Duration
 }
 
-// CIB asks for the live one. Without a cluster on this node that is an error.
+// CIB queries the live CIB. It fails if the cluster does not run on this node.
 func (c *Cluster) CIB(ctx context.Context) (CIB, error) {
 	out, err := c.run(ctx, "cibadmin", "--query")
 	if err != nil {
@@ -77,15 +77,13 @@ func (c *Cluster) CIB(ctx context.Context) (CIB, error) {
 // CIBFile is where every node keeps its copy of the configuration.
 const CIBFile = "/var/lib/pacemaker/cib/cib.xml"
 
-// maxCIB is more bytes than the CIB of any cluster has.
+// maxCIB limits how many bytes are read. No real CIB is that large.
 const maxCIB = 64 << 20
 
-// CIBOnDisk reads this node's copy of the configuration, which is there without
-// Pacemaker too. It may be older than the cluster's, and has no state in it. Root or
-// hacluster may read it.
+// CIBOnDisk reads this node's copy of the configuration, which exists even when Pacemaker is down. It may be older than
+// the cluster's, and has no status section. Root and hacluster may read it.
 func CIBOnDisk(path string) (CIB, error) {
-	// The directory is hacluster's: a link in the file's place is not followed, and the
-	// writer of a pipe not waited for.
+	// The directory belongs to hacluster, so do not follow a symbolic link, and do not block on a FIFO.
 	f, err := os.OpenFile(path, os.O_RDONLY|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
 	if err != nil {
 		return CIB{}, err
@@ -109,8 +107,8 @@ func CIBOnDisk(path string) (CIB, error) {
 	return cib, nil
 }
 
-// ParseCIB reads a CIB's XML, of Pacemaker 2.0 and later. What is missing is left zero; a
-// text that is no such XML is an error.
+// ParseCIB parses the XML of a CIB from Pacemaker 2.0 or later. Missing parts are left zero; any other kind of text is an
+// error.
 func ParseCIB(text string) (CIB, error) {
 	root, err := rootOf(text, "cib")
 	if err != nil {
@@ -126,7 +124,7 @@ func ParseCIB(text string) (CIB, error) {
 	r.addFirst(c.Properties, "cluster_property_set", "cib-bootstrap-options", root.FindElement("./configuration/crm_config"))
 	for _, e := range root.FindElements("./configuration/nodes/node") {
 		name := attr(e, "uname")
-		// Pacemaker names the type of those that it has made an entry for, and compares it so.
+		// Pacemaker sets this type on the entries that it creates for remote nodes, and compares it in this way.
 		if !strings.EqualFold(attr(e, "type"), "remote") {
 			c.NodeNames = append(c.NodeNames, name)
 		}
@@ -142,7 +140,7 @@ func ParseCIB(text string) (CIB, error) {
 	return c, nil
 }
 
-// reader reads what the configuration comes to on a node; with no name, where none is meant.
+// reader returns a reader that evaluates the configuration for node, or for no particular node if the name is empty.
 func (c CIB) reader(node string) reader {
 	r := reader{root: c.root, at: circumstances{now: c.now, partial: c.partial}}
 	if node == "" {
@@ -162,7 +160,7 @@ func (c CIB) reader(node string) reader {
 	return r
 }
 
-// On is a resource as it is configured for one node: rules may give it other parameters there.
+// On returns the resource as it is configured for one node: rules may give it other parameters there.
 func (c CIB) On(node string, r Resource) Resource {
 	if !r.ByRule || c.root == nil {
 		return r
@@ -207,7 +205,7 @@ func readOperation(node, resource string, e *etree.Element) Operation {
 		Reason: attr(e, "exit-reason"), At: seconds(attr(e, "last-rc-change")),
 		Took: time.Duration(number(attr(e, "exec-time"))) * time.Millisecond,
 	}
-	switch attr(e, "op-status") { // as pcmk_exec_status has them
+	switch attr(e, "op-status") { // values of pcmk_exec_status
 	case "-1":
 		op.Pending = true
 	case "", "1": // cancelled
@@ -219,7 +217,7 @@ func readOperation(node, resource string, e *etree.Element) Operation {
 	return op
 }
 
-// expected says whether a code is what an operation may find.
+// expected reports whether code is a normal result of the operation.
 func expected(task string, code ocf.ExitCode) bool {
 	return code == ocf.Success || task == "monitor" && (code == ocf.NotRunning || code == ocf.RunningPromoted)
 }
@@ -230,8 +228,7 @@ func setOnce(values map[string]string, name, value string) {
 	}
 }
 
-// Attribute is a node's attribute. One that lasts until the node's reboot wins over one
-// for ever, as it does for Pacemaker.
+// Attribute returns a node attribute. As in Pacemaker, a transient one overrides a permanent one.
 func (c CIB) Attribute(node, name string) (string, bool) {
 	if v, found := c.transient[node][name]; found {
 		return v, true
@@ -240,7 +237,7 @@ func (c CIB) Attribute(node, name string) (string, bool) {
 	return v, found
 }
 
-// Score is a node's promotion score; ok is false when it has none.
+// Score returns a node's promotion score; ok is false if it has none.
 func (c CIB) Score(node, resource string) (score int, ok bool) {
 	text, found := c.Attribute(node, ScoreAttribute(resource))
 	if !found {
@@ -250,15 +247,13 @@ func (c CIB) Score(node, resource string) (score int, ok bool) {
 	return score, err == nil
 }
 
-// Status is what the agent says is the matter with a node's instance; empty when nothing
-// is.
+// Status returns the problem that the agent reports for a node's instance, or "" if there is none.
 func (c CIB) Status(node, resource string) string {
 	text, _ := c.Attribute(node, StatusAttribute(resource))
 	return text
 }
 
-// FailCount is how often a resource has failed on a node, in all its operations, as far
-// as Pacemaker has not forgotten; Infinity at most.
+// FailCount returns the sum of a resource's fail counts on a node over all operations, at most Infinity.
 func (c CIB) FailCount(node, resource string) (sum int) {
 	for name, value := range c.transient[node] {
 		rest, found := strings.CutPrefix(name, "fail-count-")
@@ -273,32 +268,30 @@ func (c CIB) FailCount(node, resource string) (sum int) {
 	return sum
 }
 
-// MigrationThreshold is the number of failures on a node after which Pacemaker takes a
-// resource away from it; 0 for never.
+// MigrationThreshold returns after how many failures on a node Pacemaker moves the resource away, or 0 for never.
 func (c CIB) MigrationThreshold(r Resource) int {
 	n, _ := parseScore(cmp.Or(r.Meta["migration-threshold"], c.defaults["migration-threshold"]))
 	return max(n, 0)
 }
 
-// Record is the durable record of a resource, as election.ParseRecord reads it; empty
-// when there is none.
+// Record returns the text of a resource's record for election.ParseRecord, or "" if there is none.
 func (c CIB) Record(resource string) string { return c.Properties[PropertyName(resource)] }
 
-// NodeOfID is the name of the node that has that id; empty if none has.
+// NodeOfID returns the name of the node with that id, or "" if there is none.
 func (c CIB) NodeOfID(id string) string { return c.nodeIDs[id] }
 
-// fencingNames are those of the property that says whether the cluster may fence, the newest
-// first, which wins (cluster_options in Pacemaker's options.c).
+// fencingNames are the names of the property that enables fencing. The newest comes first, and takes precedence
+// (cluster_options in Pacemaker's options.c).
 var fencingNames = []string{"fencing-enabled", "stonith-enabled", "stonith_enabled"}
 
-// Fencing says whether the cluster may fence; it does unless told otherwise.
+// Fencing reports whether fencing is enabled, which is the default.
 func (c CIB) Fencing() bool {
 	value, found := c.Properties[c.FencingProperty()]
 	return !found || ocf.IsTrue(value)
 }
 
-// FencingProperty is the name under which Fencing is set, or where it is not the one that
-// every release of Pacemaker knows.
+// FencingProperty returns the name under which fencing is configured. If it is not, it returns the name that every
+// Pacemaker release knows.
 func (c CIB) FencingProperty() string {
 	for _, name := range fencingNames {
 		if _, found := c.Properties[name]; found {
@@ -308,9 +301,8 @@ func (c CIB) FencingProperty() string {
 	return "stonith-enabled"
 }
 
-// WatchdogFencing says whether nodes fence themselves by their watchdogs, as with SBD that
-// has no shared disk: without a fence resource. The time that the others wait for it may be
-// left to Pacemaker, by a negative one.
+// WatchdogFencing reports whether nodes fence themselves by their watchdogs, without a fence resource, as with diskless
+// SBD. A negative timeout counts too: it lets Pacemaker choose how long the other nodes wait.
 func (c CIB) WatchdogFencing() bool {
 	wait, newer := c.Properties["fencing-watchdog-timeout"]
 	if !newer {
@@ -321,9 +313,8 @@ func (c CIB) WatchdogFencing() bool {
 	return ok && d > 0 && ocf.IsTrue(c.Properties["have-watchdog"])
 }
 
-// Last is the newest of the actions of that name on a node; ok is false when Pacemaker
-// remembers none. It keeps the last action of each kind, and forgets a promote when a
-// demote, stop or start follows.
+// Last returns the newest action of that name on a node; ok is false if the history has none. Pacemaker keeps the last
+// action of each kind, and forgets a promote when a demote, stop or start follows.
 func (c CIB) Last(resource, node, task string) (last Operation, ok bool) {
 	for _, op := range c.history {
 		if op.Resource == resource && op.Node == node && op.Task == task && !op.At.Before(last.At) {
@@ -333,20 +324,20 @@ func (c CIB) Last(resource, node, task string) (last Operation, ok bool) {
 	return last, ok
 }
 
-// UnderWay says whether Pacemaker has begun an action of that name on a node, and has no result of it.
+// UnderWay reports whether an action of that name is pending on a node.
 func (c CIB) UnderWay(resource, node, task string) bool {
 	return slices.ContainsFunc(c.history, func(op Operation) bool {
 		return op.Pending && op.Resource == resource && op.Node == node && op.Task == task
 	})
 }
 
-// Seen says whether Pacemaker remembers any action of a resource on a node, a probe included. After
-// a cleanup it does not, until it has probed anew.
+// Seen reports whether the operation history has any action of a resource on a node, including a probe. After a cleanup it
+// has none until Pacemaker has probed again.
 func (c CIB) Seen(resource, node string) bool {
 	return slices.ContainsFunc(c.history, func(op Operation) bool { return op.Resource == resource && op.Node == node })
 }
 
-// Resource is the one of that name, by the primitive's or the clone's.
+// Resource looks up a resource by the name of its primitive or its clone.
 func (c CIB) Resource(name string) (Resource, bool) {
 	n := slices.IndexFunc(c.Resources, func(r Resource) bool { return r.Name == name || r.Clone == name })
 	if n < 0 {

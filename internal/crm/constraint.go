@@ -9,22 +9,22 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Colocation is a rule that a resource runs where another one does.
+// Colocation is a colocation constraint: Resource runs where With does.
 type Colocation struct {
 	ID       string
 	Resource string
 	With     string
-	WithRole Role // of the other one; empty for all
+	WithRole Role // the role of With; empty for any
 	Score    int
 }
 
-// Order is a rule that an action of a resource waits for one of another's.
+// Order is an order constraint: an action of Then waits for an action of First.
 type Order struct {
 	ID                 string
-	First, FirstAction string // the action is start where none is set
-	Then, ThenAction   string // the action is that of First where none is set
+	First, FirstAction string // the action defaults to start
+	Then, ThenAction   string // the action defaults to FirstAction
 	Symmetrical        bool   // the reverse holds for the opposite actions
-	Mandatory          bool   // false: only where both happen in one transition
+	Mandatory          bool   // if false, it applies only when both actions are in one transition
 }
 
 func (c *CIB) readRules(root *etree.Element) {
@@ -37,7 +37,7 @@ func (c *CIB) readRules(root *etree.Element) {
 	for _, e := range root.FindElements("./configuration/constraints/rsc_colocation") {
 		l := Colocation{ID: attr(e, "id"), Resource: attr(e, "rsc"), With: attr(e, "with-rsc"), WithRole: roleOf(attr(e, "with-rsc-role"))}
 		l.Score, _ = parseScore(attr(e, "score"))
-		if l.Resource == "" { // resource sets have none, and are not read
+		if l.Resource == "" { // a constraint with resource sets, which are not read
 			c.ColocationSets = append(c.ColocationSets, l.ID)
 			continue
 		}
@@ -62,8 +62,8 @@ func (c *CIB) readRules(root *etree.Element) {
 	}
 }
 
-// orderKind is mandatory, optional or serialize. Constraints of old have a score in its place, of
-// which zero is optional.
+// orderKind returns mandatory, optional or serialize. Old constraints have a score instead of a kind, where zero means
+// optional.
 func orderKind(e *etree.Element) string {
 	switch kind := strings.ToLower(attr(e, "kind")); kind {
 	case "optional", "serialize":
@@ -78,15 +78,14 @@ func orderKind(e *etree.Element) string {
 	return "mandatory"
 }
 
-// Followers are the resources that run where the promoted instance of r is, such as a
-// virtual IP: by a colocation with that role. Groups are given as their members.
+// Followers returns the resources that are colocated with the promoted instance of r, such as a virtual IP. A group is
+// replaced by its members.
 func (c CIB) Followers(r Resource) (names []string) { return c.followers(r, 1) }
 
-// Bound are the Followers that run nowhere else: by a colocation whose score is INFINITY.
+// Bound returns the Followers whose colocation has the score INFINITY, so that they run nowhere else.
 func (c CIB) Bound(r Resource) (names []string) { return c.followers(r, Infinity) }
 
-// WithPromoted are the colocations with the promoted instance of r that have that score at
-// least.
+// WithPromoted returns the colocations with the promoted instance of r whose score is at least least.
 func (c CIB) WithPromoted(r Resource, least int) (found []Colocation) {
 	for _, l := range c.Colocations {
 		if l.Score >= least && l.WithRole == RolePromoted && (l.With == r.Name || l.With == r.Clone) {
@@ -111,8 +110,7 @@ func (c CIB) followers(r Resource, least int) (names []string) {
 	return names
 }
 
-// GroupOf is the group of which a resource is a member, or else the resource itself: what
-// constraints are about.
+// GroupOf returns the name that constraints use for a resource: that of its group, or its own if it is in none.
 func (c CIB) GroupOf(resource string) string {
 	for name, members := range c.groups {
 		if slices.Contains(members, resource) {
@@ -122,10 +120,10 @@ func (c CIB) GroupOf(resource string) string {
 	return resource
 }
 
-// Group are the members of a group; nil where the name is none's.
+// Group returns the members of a group, or nil if there is no such group.
 func (c CIB) Group(name string) []string { return c.groups[name] }
 
-// Addresses are the virtual addresses among some resources: what the agents of addresses have for their parameter ip.
+// Addresses returns the parameter ip of each of the resources that has one, that is, their virtual addresses.
 func (c CIB) Addresses(resources []string) (found []string) {
 	r := c.reader("")
 	eachPrimitive(c.root, func(e, template *etree.Element) {

@@ -6,20 +6,20 @@ import (
 	"time"
 )
 
-// CrashedID is the id of the constraint that keeps a crashed primary down while a standby takes over.
+// CrashedID returns the id of the constraint that keeps a crashed primary down while a standby takes over.
 func CrashedID(clone, node string) string { return crashedPrefix + clone + "-on-" + node }
 
 const crashedPrefix = "pgsqlms-crashed-"
 
-// IsCrashed says whether an id is CrashedID's, or that of its rule, by which crm_mon names the ban.
+// IsCrashed reports whether id is a CrashedID, or the id of its rule, by which crm_mon names the ban.
 func IsCrashed(id string) bool { return strings.HasPrefix(id, crashedPrefix) }
 
-// KeepCrashedDown makes that constraint, which ends by itself at a time. Pacemaker begins to act on it at once.
+// KeepCrashedDown creates the constraint named by CrashedID, which expires at until. Pacemaker acts on it at once.
 func (c *Cluster) KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error {
 	return c.banUntil(ctx, CrashedID(clone, node), clone, node, "", until)
 }
 
-// LetCrashedStart takes the constraint of KeepCrashedDown away. One that is not there is fine.
+// LetCrashedStart removes the constraint of KeepCrashedDown. A missing one is not an error.
 func (c *Cluster) LetCrashedStart(ctx context.Context, clone, node string) error {
 	return c.unban(ctx, CrashedID(clone, node))
 }

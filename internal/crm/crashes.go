@@ -1,5 +1,5 @@
 package crm
 
-// CrashesAttribute is the private node attribute with the last crashes that were recovered in place, on any node. A property
-// would last longer, but to write one makes Pacemaker compute a transition.
+// CrashesAttribute returns the name of the private node attribute that lists the latest crashes, on any node, that were
+// recovered in place. A cluster property would last longer, but writing one makes Pacemaker compute a transition.
 func CrashesAttribute(resource string) string { return "crashes-" + resource }

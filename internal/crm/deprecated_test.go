@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// withCibadmin is a cluster of a feature set whose cibadmin lacks an option. called gives the arguments of the calls that it took.
+// withCibadmin returns a cluster with the given feature set, whose cibadmin lacks an option. called returns the arguments
+// of the calls that it accepted.
 func withCibadmin(t *testing.T, set, lacks string) (c *Cluster, called func() string) {
 	t.Helper()
 	sbin := t.TempDir()

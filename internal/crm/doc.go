@@ -1,8 +1,7 @@
-// Package crm asks the cluster's own tools: attrd_updater for node attributes and
-// promotion scores, crm_node for names and members. One short process a question,
-// each bounded by its context.
+// Package crm runs the tools of Pacemaker and Corosync, and parses their output: attrd_updater for node attributes and
+// promotion scores, crm_node for names and members, crm_mon and cibadmin for status and configuration. Each call is one
+// short process, bounded by its context.
 //
-// Attributes go through attrd_updater and not crm_attribute: it is in every Pacemaker
-// from 1.1 to 3.0 with the same options, talks to the attribute manager alone, and so
-// reads what was just written, which crm_attribute, reading the CIB, may not.
+// Attributes go through attrd_updater, not crm_attribute. It has the same options in every Pacemaker from 1.1 to 3.0, and
+// talks only to attrd, so it reads what was just written. crm_attribute reads the CIB, which may lag.
 package crm

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// Duration reads a timeout as Pacemaker does (crm_get_msec): a number, of which a fraction does not count, and a unit, of which
-// only the beginning counts. Without a unit the number is seconds.
+// Duration parses a timeout as Pacemaker does (crm_get_msec): a number, whose fraction is ignored, and a unit, of which
+// only the prefix counts. The default unit is seconds.
 func Duration(text string) (d time.Duration, ok bool) {
 	n, rest, ok := leadingNumber(strings.TrimSpace(text))
 	if !ok {
@@ -30,7 +30,8 @@ var durationUnits = []struct {
 	length time.Duration
 }{{"ms", time.Millisecond}, {"us", time.Microsecond}, {"s", time.Second}, {"m", time.Minute}, {"h", time.Hour}}
 
-// Interval reads an operation's interval as Pacemaker does (crm_parse_interval_spec): as a timeout, or in the form of ISO 8601.
+// Interval parses an operation's interval as Pacemaker does (crm_parse_interval_spec): as a timeout, or as an ISO 8601
+// duration.
 func Interval(text string) (d time.Duration, ok bool) {
 	rest, iso := strings.CutPrefix(text, "P")
 	if !iso {

@@ -9,11 +9,11 @@ import (
 	"github.com/beevik/etree"
 )
 
-// Count is how near a resource on a node is to its migration-threshold.
+// Count says how close a resource on a node is to its migration-threshold.
 type Count struct {
 	Resource string
 	Node     string
-	Left     int // with so many more failures Pacemaker takes it off the node
+	Left     int // after this many more failures Pacemaker moves it off the node
 }
 
 func (s *State) readCounts(root *etree.Element) {
@@ -26,7 +26,8 @@ func (s *State) readCounts(root *etree.Element) {
 	}
 }
 
-// FailuresLeft is with how many more failures Pacemaker takes a resource off a node; Infinity where it has no threshold.
+// FailuresLeft returns after how many more failures Pacemaker moves a resource off a node, or Infinity if there is no
+// threshold.
 func (s State) FailuresLeft(resource, node string) int {
 	for _, c := range s.Counts {
 		if c.Resource == resource && c.Node == node {
@@ -36,15 +37,15 @@ func (s State) FailuresLeft(resource, node string) int {
 	return Infinity
 }
 
-// ReportedTask is the task under which Pacemaker remembers a failure that it was told of.
+// ReportedTask is the task under which Pacemaker records a failure that was reported with crm_resource --fail.
 const ReportedTask = "asyncmon"
 
-// reportedCount is the attribute in which Pacemaker counts the failures that it was told of.
+// reportedCount returns the name of the fail count attribute for reported failures.
 func reportedCount(resource string) string {
 	return "fail-count-" + resource + "#" + ReportedTask + "_0"
 }
 
-// ReportedFailures is how many failures of an instance Pacemaker was told of.
+// ReportedFailures returns how many failures of an instance were reported to Pacemaker.
 func (c *Cluster) ReportedFailures(ctx context.Context, node, resource string) (int, error) {
 	value, found, err := c.Private(ctx, node, reportedCount(resource))
 	if err != nil || !found {
@@ -60,20 +61,20 @@ func (c *Cluster) ReportFailure(ctx context.Context, node, resource string) erro
 	return err
 }
 
-// CountOnce puts right that Pacemaker counts a reported failure twice (2.1.5: update_failcount runs for
-// each of the two entries in the history that a report changes). With migration-threshold the resource
-// would leave the node too soon. before is the count as it was.
+// CountOnce corrects the fail count after ReportFailure. Pacemaker counts a reported failure twice (2.1.5:
+// update_failcount runs for each of the two history entries that a report changes), so with migration-threshold the
+// resource would leave the node too soon. before is the count before the report.
 func (c *Cluster) CountOnce(ctx context.Context, node, resource string, before int) error {
 	count, err := c.ReportedFailures(ctx, node, resource)
-	if err != nil || count != before+2 { // it was counted once, or taken back
+	if err != nil || count != before+2 { // it was counted once, or has been cleared
 		return err
 	}
 	_, err = c.run(ctx, "attrd_updater", "-n", reportedCount(resource), "-N", node, "-U", strconv.Itoa(before+1))
 	return err
 }
 
-// CountFailure adds a failure that was mended without Pacemaker to those that it counts, so that crm_mon shows it
-// and migration-threshold heeds it.
+// CountFailure increments the fail count for a failure that was repaired without Pacemaker, so that crm_mon shows it and
+// migration-threshold applies.
 func (c *Cluster) CountFailure(ctx context.Context, node, resource string) error {
 	last := "last-failure-" + resource + "#" + ReportedTask + "_0"
 	_, err := c.run(ctx, "attrd_updater", "-n", last, "-N", node, "-U", strconv.FormatInt(time.Now().Unix(), 10))

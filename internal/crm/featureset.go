@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// featureSet is the version of what Pacemaker can do on the coordinator, which is the node with the oldest release. Pacemaker
-// passes it to each action. Elsewhere it is empty, and counts as the oldest.
+// featureSet is the CRM feature set of the DC, which is the node with the oldest release. Pacemaker passes it to each
+// action. Outside an action it is empty, and counts as the oldest.
 type featureSet []int
 
 const featureSetVariable = "OCF_RESKEY_crm_feature_set"

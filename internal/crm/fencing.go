@@ -15,8 +15,8 @@ type FenceDevice struct {
 	Params map[string]string
 }
 
-// Names says whether the device's own parameters name a node, as pacemaker-fenced(7) has them.
-// Of a device that names none its agent tells whom it can fence.
+// Names reports whether the device's parameters list node as a target; see pacemaker-fenced(7). For a device that lists
+// none, its fence agent decides which nodes it can fence.
 func (d FenceDevice) Names(node string) bool {
 	for _, name := range []string{"pcmk_host_list", "pcmk_host_map"} {
 		for _, target := range strings.FieldsFunc(d.Params[name], func(r rune) bool { return strings.ContainsRune(" \t\n,;", r) }) {
@@ -38,7 +38,7 @@ func (r reader) fenceDevices() (found []FenceDevice) {
 	return found
 }
 
-// hasPriority says whether any resource has one.
+// hasPriority reports whether any resource has the meta attribute priority.
 func (r reader) hasPriority() (found bool) {
 	eachPrimitive(r.root, func(e, template *etree.Element) {
 		found = found || isDelay(r.resource(e, template).Meta["priority"])
@@ -46,12 +46,12 @@ func (r reader) hasPriority() (found bool) {
 	return found
 }
 
-// delayParams delay a fencing by one device: the first two are Pacemaker's, see
-// pacemaker-fenced(7), the last one is the fence agents' own.
+// delayParams are the parameters that delay fencing by one device. The first two are Pacemaker's, see pacemaker-fenced(7);
+// the last belongs to the fence agents.
 var delayParams = []string{"pcmk_delay_base", "pcmk_delay_max", "delay"}
 
-// FencingDelays are what makes one node wait when two want to fence each other, as in delay=10s
-// of fence-n1. One by priority, of which no resource has any, is idle: it delays nothing.
+// FencingDelays returns the settings that make one node wait when two try to fence each other, as in "delay=10s of
+// fence-n1". It returns priority-fencing-delay as idle if no resource has a priority, since it then delays nothing.
 func (c CIB) FencingDelays() (delays []string, idle string) {
 	const property = "priority-fencing-delay"
 	if value := c.Properties[property]; isDelay(value) && c.prioritized {
@@ -69,8 +69,7 @@ func (c CIB) FencingDelays() (delays []string, idle string) {
 	return delays, idle
 }
 
-// isDelay says whether a text has a number in it that is not zero: delays may be given node by
-// node, as in n1:0;n2:10s.
+// isDelay reports whether text contains a number other than zero. Delays may be given per node, as in n1:0;n2:10s.
 func isDelay(text string) bool {
 	return slices.ContainsFunc(strings.Split(text, ";"), func(part string) bool {
 		if _, of, found := strings.Cut(part, ":"); found {
@@ -80,8 +79,8 @@ func isDelay(text string) bool {
 	})
 }
 
-// Fencers are the devices with which this node could fence another, as its fencer says: those
-// that no constraint keeps off this node, and whose parameters or agent name the other.
+// Fencers asks the local fencer which devices this node could use to fence node: those that no constraint keeps off this
+// node, and whose parameters or agent list the target.
 func (c *Cluster) Fencers(ctx context.Context, node string) (devices []string, err error) {
 	const tool = "stonith_admin"
 	out, err := c.run(ctx, tool, "--list", node, "--output-as=xml")

@@ -6,22 +6,22 @@ import (
 	"time"
 )
 
-// HaltID is the id of the constraint by which an instance is stopped to be started again. It is none of crm_resource's, so
-// that `crm_resource --clear` does not lift it half-way.
+// HaltID returns the id of the constraint that stops an instance for a restart. It is not one of crm_resource's ids, so
+// `crm_resource --clear` does not lift it halfway.
 func HaltID(clone, node string) string { return haltPrefix + clone + "-on-" + node }
 
 const haltPrefix = "pgsqlms-restart-"
 
-// IsHalt says whether a constraint's id is HaltID's.
+// IsHalt reports whether id is a HaltID.
 func IsHalt(id string) bool { return strings.HasPrefix(id, haltPrefix) }
 
-// Halt asks for a clone's instance on a node to be stopped. It is started again after GoOn, or at a time by the coordinator's
-// clock if nobody calls that.
+// Halt makes Pacemaker stop a clone's instance on a node. The instance is started again when the ban is lifted, or when it
+// expires at until, by the DC's clock.
 func (c *Cluster) Halt(ctx context.Context, clone, node string, until time.Time) error {
 	return c.banUntil(ctx, HaltID(clone, node), clone, node, "", until)
 }
 
-// GoOn takes the constraint of Halt away. One that is not there is fine.
+// GoOn removes the constraint named by HaltID. A missing one is not an error.
 func (c *Cluster) GoOn(ctx context.Context, clone, node string) error {
 	return c.unban(ctx, HaltID(clone, node))
 }

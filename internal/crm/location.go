@@ -9,27 +9,27 @@ import (
 	"github.com/beevik/etree"
 )
 
-// Location says where a resource may run: it prefers a node, keeps the resource from it, or both
-// depending on the state of things.
+// Location is a location constraint: it prefers a node for a resource or keeps the resource off it, possibly depending on
+// a rule.
 type Location struct {
-	ID       string // of the constraint, also where a rule in it is meant
+	ID       string // the constraint's id, even if this entry stands for one of its rules
 	Resource string // a resource's or a clone's name; empty for a pattern that is not resolved
-	Node     string // empty where a rule expression says which
-	Score    int    // Pacemaker's Infinity is a million
-	Role     Role   // RolePromoted for that role only; empty for all: one for a lower role holds for all
-	Rule     bool   // it is given by a rule, see InEffect
-	While    string // what the rule goes by, in words
+	Node     string // empty if a rule expression selects the nodes
+	Score    int    // INFINITY is 1000000
+	Role     Role   // RolePromoted, or empty for all roles: a constraint on a lower role applies to all
+	Rule     bool   // it comes from a rule, see InEffect
+	While    string // the rule's condition, for people
 
-	// Until is the end of a lifetime, as crm_resource --lifetime writes it; zero without one.
+	// Until is the end of the lifetime that crm_resource --lifetime sets, or zero if there is none.
 	Until time.Time
 
-	rule      string // the rule's id, by which Pacemaker calls the constraint
-	scoreFrom string // the node attribute that has its score
-	pattern   string // of names of resources
+	rule      string // the rule's id, by which Pacemaker names the constraint
+	scoreFrom string // the node attribute that supplies the score
+	pattern   string // rsc-pattern
 	unprobed  bool   // resource-discovery=never
 }
 
-// over tells whether the constraint has expired.
+// over reports whether the constraint has expired.
 func (l Location) over(now time.Time) bool { return !l.Until.IsZero() && !now.Before(l.Until) }
 
 func readLocations(root *etree.Element) (found []Location) {
@@ -42,7 +42,7 @@ func readLocations(root *etree.Element) (found []Location) {
 			found = append(found, l.each(e)...)
 			continue
 		}
-		for _, rule := range rules { // each is a constraint of its own to Pacemaker
+		for _, rule := range rules { // Pacemaker treats each rule as a constraint of its own
 			if rule = referred(root, rule); rule != nil {
 				found = append(found, l.by(rule).each(e)...)
 			}
@@ -51,7 +51,7 @@ func readLocations(root *etree.Element) (found []Location) {
 	return found
 }
 
-// by is the constraint as one of its rules has it.
+// by returns the constraint that one of its rules defines.
 func (l Location) by(rule *etree.Element) Location {
 	l.Rule, l.rule, l.scoreFrom = true, attr(rule, "id"), attr(rule, "score-attribute")
 	if role := attr(rule, "role"); role != "" {
@@ -67,8 +67,8 @@ func scoreOf(e *etree.Element) int {
 	return score
 }
 
-// limited is the role that a constraint is limited to: every instance was unpromoted before, so
-// that only the promoted role limits it (parse_location_role).
+// limited returns the role that a constraint is limited to. Only the promoted role limits it, because every instance is
+// unpromoted first (parse_location_role).
 func limited(role string) Role {
 	if roleOf(role) == RolePromoted {
 		return RolePromoted
@@ -76,7 +76,7 @@ func limited(role string) Role {
 	return ""
 }
 
-// each is a location for every resource of its sets; itself where it has none.
+// each returns one location for each resource in the constraint's sets, or l itself if it has no sets.
 func (l Location) each(e *etree.Element) (found []Location) {
 	for _, set := range e.SelectElements("resource_set") {
 		if role := attr(set, "role"); role != "" {
@@ -93,8 +93,7 @@ func (l Location) each(e *etree.Element) (found []Location) {
 	return found
 }
 
-// simpleNode is the node of a rule that does nothing but name one, as crm_resource --move
-// --lifetime and crmsh write them.
+// simpleNode returns the node of a rule that only names one, as crm_resource --move --lifetime and crmsh write it.
 func simpleNode(rule *etree.Element) string {
 	for _, e := range rule.SelectElements("expression") {
 		if attr(e, "attribute") == "#uname" && attr(e, "operation") == "eq" {
@@ -104,8 +103,8 @@ func simpleNode(rule *etree.Element) string {
 	return ""
 }
 
-// simpleEnd is the moment from which on a rule cannot hold; zero where there is none, or it
-// cannot be read. Expressions are joined by "and" unless a rule says otherwise.
+// simpleEnd returns the time from which a rule can no longer hold, or zero if there is none or it cannot be parsed.
+// Expressions are joined by "and" unless the rule says otherwise.
 func simpleEnd(rule *etree.Element) time.Time {
 	if op := attr(rule, "boolean-op"); op != "" && op != "and" {
 		return time.Time{}
@@ -118,7 +117,7 @@ func simpleEnd(rule *etree.Element) time.Time {
 	return time.Time{}
 }
 
-// LocationsOf are the constraints about a resource, by its own name or its clone's.
+// LocationsOf returns the location constraints of a resource, by its own name or its clone's.
 func (c CIB) LocationsOf(r Resource) (found []Location) {
 	for _, l := range c.Locations {
 		if l.Resource == "" && l.matches(r.Outer()) {
@@ -131,8 +130,8 @@ func (c CIB) LocationsOf(r Resource) (found []Location) {
 	return found
 }
 
-// DatabaseNodes are the nodes but for those where Pacemaker neither starts a resource nor looks for it, such as one that is
-// there for the quorum only. Any other ban may be of a node that has data.
+// DatabaseNodes returns the nodes that may have data. It leaves out those where Pacemaker neither starts nor probes the
+// resource, such as a node that only provides quorum. A node with any other ban may still have data.
 func (c CIB) DatabaseNodes(resource string) []string {
 	r, _ := c.Resource(resource)
 	locations := c.LocationsOf(r)
@@ -143,20 +142,20 @@ func (c CIB) DatabaseNodes(resource string) []string {
 	})
 }
 
-// matches says whether a pattern is for a resource: an extended regular expression, or after an
-// exclamation mark what it is not to match.
+// matches reports whether the constraint's rsc-pattern matches name. The pattern is an extended regular expression, which
+// a leading exclamation mark inverts.
 func (l Location) matches(name string) bool {
 	expression, inverted := strings.CutPrefix(l.pattern, "!")
 	compiled, err := regexp.CompilePOSIX(expression)
 	return l.pattern != "" && err == nil && compiled.MatchString(name) != inverted
 }
 
-// InEffect are the constraints about a resource that hold now. Of those that keep it from a node
-// Pacemaker tells all, whatever they are given by: the ones of a rule, which may hold for some
-// nodes only, are taken from there. Of those that prefer a node, rules are evaluated here; one
-// that cannot be is taken to hold, but for the end of a lifetime. That end is judged by the
-// clock of the node that was asked, as soon as it has come: the coordinator's clock may be
-// another, but whoever set it wanted no more.
+// InEffect returns the location constraints of a resource that apply now.
+//
+// Bans that come from a rule, and may apply to some nodes only, are taken from crm_mon, which lists all bans however they
+// are defined. Rules that prefer a node are evaluated here. One that cannot be evaluated is assumed to hold, unless its
+// lifetime has ended. That end is judged by the clock of the node that was queried: the DC's clock may differ, but whoever
+// set the lifetime wanted no more.
 func (c CIB) InEffect(s State, r Resource) (found []Location) {
 	for _, l := range c.LocationsOf(r) {
 		switch {
@@ -178,7 +177,7 @@ func (c CIB) InEffect(s State, r Resource) (found []Location) {
 	return found
 }
 
-// banned is the constraint of a ban. One by a rule has the rule's id.
+// banned returns the constraint behind a ban that crm_mon lists. A ban that comes from a rule has the rule's id.
 func (c CIB) banned(b Ban) Location {
 	l := Location{ID: b.ID}
 	if n := slices.IndexFunc(c.Locations, func(l Location) bool { return l.ID == b.ID || l.rule == b.ID }); n >= 0 {
@@ -191,7 +190,7 @@ func (c CIB) banned(b Ban) Location {
 	return l
 }
 
-// where are the nodes for which the rule of a preference holds.
+// where returns one location for each node on which the rule of the preference l holds.
 func (c CIB) where(l Location, now time.Time) (found []Location) {
 	var rule *etree.Element
 	if c.root != nil {

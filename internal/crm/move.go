@@ -8,31 +8,28 @@ import (
 	"time"
 )
 
-// MoveID is the id of the constraint that `crm_resource --move` makes for a resource.
-// There is one a resource: a second move replaces the first one's.
+// MoveID returns the id of the constraint that `crm_resource --move` creates. There is one per resource, so a second move
+// replaces the first.
 func MoveID(resource string) string { return "cli-prefer-" + resource }
 
-// IsMove says whether a constraint's id is of those that crm_resource makes, with --move
-// (cli-prefer) or with --ban (cli-ban).
+// IsMove reports whether id belongs to a constraint from crm_resource --move (cli-prefer) or --ban (cli-ban).
 func IsMove(id string) bool {
 	return strings.HasPrefix(id, "cli-prefer-") || strings.HasPrefix(id, "cli-ban-")
 }
 
-// MovePromoted asks for the promoted role of a promotable clone to be moved to a node: it
-// makes a location constraint, which takes back any that MoveID names, and returns. After
-// that lifetime, from now on by this node's clock, the constraint holds no more: the
-// coordinator judges it by its own clock. The version is Pacemaker's, as in State.Version.
+// MovePromoted asks Pacemaker to move the promoted role of a clone to a node, and does not wait for it. It creates the
+// location constraint named by MoveID, replacing any earlier one. The constraint expires after lifetime: the end is
+// computed with this node's clock, and checked with the DC's. version is Pacemaker's, as in State.Version.
 //
-// With a lifetime crm_resource writes a rule, and the role beside it, where Pacemaker does
-// not look for a rule's (generate_location_rule in pcmk_sched_location.c): the constraint
-// holds for the node whatever the role. A promotion goes by the sum of both
-// (add_sort_index_to_node_score in pcmk_sched_promotable.c), so the role moves all the same.
+// With a lifetime, crm_resource writes a rule and puts the role outside it, where Pacemaker ignores it
+// (generate_location_rule in pcmk_sched_location.c). The constraint therefore prefers the node for every role. Promotion
+// goes by the sum of both scores (add_sort_index_to_node_score in pcmk_sched_promotable.c), so the role moves anyway.
 func (c *Cluster) MovePromoted(ctx context.Context, clone, node, version string, lifetime time.Duration) error {
 	_, err := c.run(ctx, "crm_resource", MoveArguments(clone, node, version, lifetime)...)
 	return err
 }
 
-// MoveArguments are what MovePromoted gives to crm_resource.
+// MoveArguments returns the arguments that MovePromoted passes to crm_resource.
 func MoveArguments(clone, node, version string, lifetime time.Duration) []string {
 	role := "--promoted" // since 2.1.0
 	if old(version) {
@@ -42,7 +39,7 @@ func MoveArguments(clone, node, version string, lifetime time.Duration) []string
 	return []string{"--move", "--resource", clone, role, "--node", node, "--lifetime", fmt.Sprintf("PT%dS", seconds)}
 }
 
-// old says whether a version of Pacemaker is before 2.1. One that cannot be read is not.
+// old reports whether a Pacemaker version is older than 2.1. It is false for one that cannot be parsed.
 func old(version string) bool {
 	first, rest, _ := strings.Cut(version, ".")
 	second, _, _ := strings.Cut(rest, ".")
@@ -51,10 +48,9 @@ func old(version string) bool {
 	return err == nil && (major < 2 || major == 2 && minorErr == nil && minor < 1)
 }
 
-// Unmove takes back the constraint that MovePromoted made for that node, and no other:
-// `crm_resource --clear` would also lift a ban on the node, or a move that somebody else
-// has made since. The node is an attribute, or in the rule that a lifetime makes. One that is
-// not there is fine.
+// Unmove removes the constraint that MovePromoted created for that node, and no other: `crm_resource --clear` would also
+// lift a ban on the node, or a move that somebody else has made since. The constraint names the node in an attribute, or
+// in its rule if it has a lifetime. A missing one is not an error.
 func (c *Cluster) Unmove(ctx context.Context, clone, node string) error {
 	for _, name := range []string{clone, node} {
 		if strings.ContainsAny(name, `'"`) { // XPath has no escape for them

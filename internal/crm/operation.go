@@ -6,8 +6,8 @@ import (
 	"github.com/beevik/etree"
 )
 
-// operations are those of a primitive, and of its template those that the primitive has none
-// of its own for: with the same name, for the same role.
+// operations returns the operations of a primitive, plus those of its template that it does not override with one of the
+// same name and role.
 func (r reader) operations(e, template *etree.Element) (ops []*etree.Element) {
 	own := map[string]bool{}
 	for _, op := range r.listed(e) {
@@ -22,7 +22,7 @@ func (r reader) operations(e, template *etree.Element) (ops []*etree.Element) {
 	return ops
 }
 
-// listed are the operations below an element, whose list may be another one's.
+// listed returns the operations below an element, following an id-ref of the list.
 func (r reader) listed(e *etree.Element) []*etree.Element {
 	if e == nil {
 		return nil
@@ -37,8 +37,7 @@ func (r reader) listed(e *etree.Element) []*etree.Element {
 	return list.SelectElements("op")
 }
 
-// overrides is what an operation shares with the one of a template whose place it takes: the
-// role as it is spelled.
+// overrides returns the key by which an operation overrides one of a template: its name, and its role as it is spelled.
 func overrides(op *etree.Element) string {
 	role := attr(op, "role")
 	if r := roleOf(role); r == RoleStarted || r == RoleUnpromoted {
@@ -47,8 +46,7 @@ func overrides(op *etree.Element) string {
 	return attr(op, "name") + "-" + role
 }
 
-// operation reads one: its own attributes come first, then those in a set of its own, then the
-// defaults.
+// operation reads one operation. Its XML attributes take precedence, then its own attribute sets, then op_defaults.
 func (r reader) operation(op, e, template *etree.Element) Op {
 	r.at.node, r.at.agent, r.at.operation = nil, agentOf(e, template), attr(op, "name")
 	r.at.interval, _ = Interval(attr(op, "interval"))

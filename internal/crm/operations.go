@@ -2,11 +2,11 @@ package crm
 
 import "strings"
 
-// Operations are all actions that Pacemaker remembers, of any resource. It keeps the last one of
-// each kind on each node, and the last failure.
+// Operations returns the operation history of all resources. Pacemaker keeps the last action of each kind on each node,
+// and the last failure.
 func (c CIB) Operations() []Operation { return c.history }
 
-// primitiveName takes the instance number off a resource's name.
+// primitiveName strips the instance number from a resource's name.
 func primitiveName(name string) string {
 	name, _, _ = strings.Cut(name, ":")
 	return name

@@ -23,7 +23,7 @@ const (
 <node_state id="2" uname="n2" in_ccm="true" crmd="online" join="member" expected="member" crm-debug-origin="x"/></status></cib>`
 )
 
-// cibFile is a configuration where Pacemaker's tools find it, and as it is read here.
+// cibFile writes a configuration to a file for Pacemaker's tools, and also returns it as this package parses it.
 func cibFile(t *testing.T, resources, rest string) (*Cluster, CIB) {
 	t.Helper()
 	text := realBegin + resources + "</resources>" + rest + realStatus

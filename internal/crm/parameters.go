@@ -6,11 +6,11 @@ import (
 	"strings"
 )
 
-// Parameters are those that Pacemaker gives to a resource's agent on a node: its own word, with
-// all sets and rules. Releases before 2.1 cannot be asked, and the live cluster only.
+// Parameters asks Pacemaker for the parameters that it passes to a resource's agent on a node, with all sets and rules
+// evaluated. This needs a running cluster and release 2.1 or later.
 //
-// `crm_resource --get-parameter` has no word for one node of a clone. What its digests are
-// made of is all that an action gets.
+// `crm_resource --get-parameter` cannot answer for one node of a clone, so this reads the input of the digests, which is
+// everything that an action gets.
 func (c *Cluster) Parameters(ctx context.Context, resource, node string) (map[string]string, error) {
 	const tool = "crm_resource"
 	out, err := c.run(ctx, tool, "--digests", "--resource", resource, "--node", node, "--output-as=xml")

@@ -7,16 +7,15 @@ import (
 	"pgsqlms/internal/secret"
 )
 
-// propertySet is the id of the cluster_property_set in the CIB that holds what must
-// outlive every node: Pacemaker takes no notice of properties it does not know, and pcs
-// and crmsh show them with the others.
+// propertySet is the id of the cluster_property_set for values that must outlive every node. Pacemaker ignores properties
+// that it does not know, and pcs and crmsh show them with the others.
 const propertySet = "pgsqlms-lineage"
 
-// PropertyName is the name of the durable record of a resource.
+// PropertyName returns the name of the cluster property that holds a resource's record.
 func PropertyName(resource string) string { return "pgsqlms-" + resource }
 
-// Property is the durable record of a resource: a value in the CIB's configuration,
-// which every node has on disk. ok is false when there is none.
+// Property reads a resource's record from the CIB's configuration, which every node has on disk. ok is false if there is
+// none.
 func (c *Cluster) Property(ctx context.Context, resource string) (value string, ok bool, err error) {
 	out, err := c.run(ctx, "crm_attribute", "-t", "crm_config", "-s", propertySet,
 		"-n", PropertyName(resource), "-G", "-q")
@@ -27,8 +26,7 @@ func (c *Cluster) Property(ctx context.Context, resource string) (value string, 
 	return value, err == nil && value != "", err
 }
 
-// SetProperty writes the durable record of a resource. Pacemaker then breaks off a
-// running transition and computes a new one.
+// SetProperty writes a resource's record. Pacemaker then aborts a running transition and computes a new one.
 func (c *Cluster) SetProperty(ctx context.Context, resource, value string) error {
 	return c.setLasting(ctx, PropertyName(resource), value)
 }
@@ -38,16 +36,15 @@ func (c *Cluster) setLasting(ctx context.Context, name, value string) error {
 	return err
 }
 
-// MayHaveLastingScores is false only if the CIB says that no node has a score for DeleteLastingScore. That is one program
-// instead of one for each node.
+// MayHaveLastingScores returns false only if the CIB shows that no node has a permanent promotion score. That takes one
+// process instead of one per node.
 func (c *Cluster) MayHaveLastingScores(ctx context.Context, resource string) bool {
 	_, err := c.run(ctx, "cibadmin", "--query", "--xpath", "/cib/configuration/nodes//nvpair[@name='"+ScoreAttribute(resource)+"']")
 	return !isAbsent(err)
 }
 
-// DeleteLastingScore removes a node's promotion score that outlives its reboots, as PAF
-// leaves them: it would count again whenever the node has no other one. None being
-// there is fine.
+// DeleteLastingScore removes a node's permanent promotion score, as PAF leaves them behind. It would apply again whenever
+// the node has no transient one. A missing score is not an error.
 func (c *Cluster) DeleteLastingScore(ctx context.Context, node, resource string) error {
 	_, err := c.run(ctx, "crm_attribute", "-t", "nodes", "-N", node, "-n", ScoreAttribute(resource), "-D")
 	if isAbsent(err) {
@@ -56,11 +53,10 @@ func (c *Cluster) DeleteLastingScore(ctx context.Context, node, resource string)
 	return err
 }
 
-// StatusAttribute is the node attribute in which crm_mon -A shows what is the matter
-// with a node's instance.
+// StatusAttribute returns the name of the node attribute in which crm_mon -A shows a problem with the node's instance.
 func StatusAttribute(resource string) string { return resource + "-status" }
 
-// SetStatus sets it until the node's next reboot, or deletes it when text is empty.
+// SetStatus sets the status attribute until the node's next reboot, or deletes it if text is empty.
 func (c *Cluster) SetStatus(ctx context.Context, node, resource, text string) error {
 	action := "--update=" + plain(text)
 	if text == "" {
@@ -70,11 +66,11 @@ func (c *Cluster) SetStatus(ctx context.Context, node, resource, text string) er
 	return err
 }
 
-// maxStatus is as much as crm_mon shows on a line without breaking its table.
+// maxStatus is the longest status that crm_mon shows without breaking its table.
 const maxStatus = 240
 
-// plain leaves printable ASCII without quotes: releases of Pacemaker differ in what they
-// make of the rest. Passwords are hidden.
+// plain reduces text to printable ASCII without double quotes, because Pacemaker's releases differ in how they treat the
+// rest. It also hides passwords.
 func plain(text string) string {
 	text = strings.Map(func(r rune) rune {
 		switch {

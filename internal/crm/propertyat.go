@@ -14,8 +14,8 @@ var ErrNoQueryOfNode = errors.New("this Pacemaker's cibadmin has no option --nod
 // NoQueryOfNodeToDo is the remedy for ErrNoQueryOfNode.
 const NoQueryOfNodeToDo = "upgrade pgsqlms, or remove the parameter sync and set synchronous_standby_names yourself (docs/election.md)"
 
-// PropertyAt is the durable record of a resource as a node's own copy of the CIB has it. It waits for the
-// answer of that node, which has none while it is cut off.
+// PropertyAt reads a resource's record from one node's own copy of the CIB. It waits for that node's answer, which does
+// not come while the node is cut off.
 func (c *Cluster) PropertyAt(ctx context.Context, node, resource string) (string, error) {
 	const tool = "cibadmin"
 	if strings.ContainsAny(resource, `'"`) { // XPath has no escape for them
@@ -39,8 +39,8 @@ func (c *Cluster) PropertyAt(ctx context.Context, node, resource string) (string
 	return attr(root, "value"), nil
 }
 
-// PreferThisCIB makes this configuration count as newer than any that a node may bring along which is away now,
-// however often that one has been changed (cibadmin(8) names this way).
+// PreferThisCIB raises admin_epoch, so that this configuration counts as newer than any that an absent node may bring
+// back, however often that one was changed (the method is from cibadmin(8)).
 func (c *Cluster) PreferThisCIB(ctx context.Context) error {
 	increase := []string{"--modify", "--xml-text", `<cib admin_epoch="admin_epoch++"/>`}
 	if c.features.atLeast(scoreSince) { // without --score, "++" is deprecated

@@ -8,26 +8,26 @@ import (
 
 // Flags of Corosync's quorum, as corosync-quorumtool(8) shows them.
 const (
-	FlagTwoNode    = "2Node"          // either of two nodes goes on without the other
+	FlagTwoNode    = "2Node"          // either of two nodes has quorum without the other
 	FlagQdevice    = "Qdevice"        // a third vote decides between two halves
-	FlagTieBreaker = "AutoTieBreaker" // of two halves that with a named node goes on
-	FlagWaitForAll = "WaitForAll"     // a node that was started has no quorum before it has seen all others
+	FlagTieBreaker = "AutoTieBreaker" // in an even split, the half with a chosen node has quorum
+	FlagWaitForAll = "WaitForAll"     // after a start, a node has no quorum until it has seen all others
 )
 
-// Quorum is Corosync's.
+// Quorum is Corosync's vote count.
 type Quorum struct {
 	Flags    []string
-	Expected int // votes of all nodes and of a qdevice; zero where it was not said
-	Total    int // those of them that are there
-	Needed   int // for a quorum; one with two_node
+	Expected int // votes of all nodes and of a qdevice; zero if not reported
+	Total    int // votes that are present
+	Needed   int // votes needed for quorum; one with two_node
 }
 
-// Has says whether one of these flags is set.
+// Has reports whether one of these flags is set.
 func (q Quorum) Has(flags ...string) bool {
 	return slices.ContainsFunc(flags, func(flag string) bool { return slices.Contains(q.Flags, flag) })
 }
 
-// Quorum asks Corosync on this node. It answers without a quorum, too.
+// Quorum queries Corosync on this node. That works without quorum, too.
 func (c *Cluster) Quorum(ctx context.Context) (q Quorum, err error) {
 	const tool = "corosync-quorumtool"
 	result, err := c.result(ctx, tool, "-s")
@@ -63,12 +63,12 @@ const (
 	NoQuorumStop    = "stop"   // stops what runs
 	NoQuorumFreeze  = "freeze" // leaves what runs, starts and promotes nothing
 	NoQuorumDemote  = "demote" // demotes what is promoted, leaves what else runs, starts and promotes nothing
-	NoQuorumIgnore  = "ignore" // goes on
-	NoQuorumFence   = "fence"  // fences the nodes of that part
+	NoQuorumIgnore  = "ignore" // continues as if it had quorum
+	NoQuorumFence   = "fence"  // fences the nodes of the partition
 	NoQuorumSuicide = "suicide"
 )
 
-// NoQuorumPolicy is one of these values: what is none is taken for stop, as by Pacemaker.
+// NoQuorumPolicy returns the value of NoQuorumProperty. Like Pacemaker, it treats an unknown value as stop.
 func (c CIB) NoQuorumPolicy() string {
 	policy := strings.ToLower(c.Properties[NoQuorumProperty])
 	if !slices.Contains([]string{NoQuorumFreeze, NoQuorumDemote, NoQuorumIgnore, NoQuorumFence, NoQuorumSuicide}, policy) {

@@ -10,8 +10,8 @@ import (
 // CorosyncFile is Corosync's configuration, which every user may read.
 const CorosyncFile = "/etc/corosync/corosync.conf"
 
-// QuorumByFile counts Pacemaker's nodes as Corosync counts votes, for a user whom Corosync does not let in. That is an error if the
-// configuration has other votes than one for each node: whether a qdevice gives its vote, only Corosync knows.
+// QuorumByFile derives the vote count from corosync.conf and Pacemaker's node list, for a user who may not query Corosync.
+// It fails unless each node has exactly one vote: only Corosync knows whether a qdevice gives its vote.
 func QuorumByFile(path string, s State) (Quorum, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
@@ -42,7 +42,7 @@ func QuorumByFile(path string, s State) (Quorum, error) {
 	return q, nil
 }
 
-// changesVotes says whether a line of the configuration makes the votes other than one for each of so many nodes.
+// changesVotes reports whether a line of corosync.conf departs from one vote for each of the nodes.
 func changesVotes(name, value string, nodes int) bool {
 	switch name {
 	case "device{":

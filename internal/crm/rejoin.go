@@ -9,23 +9,22 @@ import (
 	"github.com/beevik/etree"
 )
 
-// RejoinID is the id of the constraint that keeps a clone from a node while its data there
-// are made anew. It is none of crm_resource's, so that `crm_resource --clear` does not
-// lift it half-way.
+// RejoinID returns the id of the constraint that keeps a clone off a node while its data there are rebuilt. It is not one
+// of crm_resource's ids, so `crm_resource --clear` does not lift it halfway.
 func RejoinID(clone, node string) string { return rejoinPrefix + clone + "-on-" + node }
 
 const rejoinPrefix = "pgsqlms-rejoin-"
 
-// IsRejoin says whether a constraint's id is RejoinID's.
+// IsRejoin reports whether id is a RejoinID.
 func IsRejoin(id string) bool { return strings.HasPrefix(id, rejoinPrefix) }
 
-// HasRejoin says whether a clone is kept from a node by the constraint that RejoinID names.
+// HasRejoin reports whether the CIB has the constraint named by RejoinID.
 func (c CIB) HasRejoin(clone, node string) bool {
 	return slices.ContainsFunc(c.Locations, func(l Location) bool { return l.ID == RejoinID(clone, node) })
 }
 
-// Keep asks for a clone to be stopped on a node, and not to be started there, until
-// Release: it makes the constraint that RejoinID names, and returns.
+// Keep makes Pacemaker stop a clone on a node and keep it stopped there. It creates the constraint named by RejoinID,
+// which does not expire, and does not wait for the stop.
 func (c *Cluster) Keep(ctx context.Context, clone, node string) error {
 	doc := etree.NewDocument()
 	e := doc.CreateElement("rsc_location")
@@ -40,7 +39,7 @@ func (c *Cluster) Keep(ctx context.Context, clone, node string) error {
 	return err
 }
 
-// Release takes back the constraint of Keep. One that is not there is fine.
+// Release removes the constraint named by RejoinID. A missing one is not an error.
 func (c *Cluster) Release(ctx context.Context, clone, node string) error {
 	for _, name := range []string{clone, node} {
 		if strings.ContainsAny(name, `'"`) { // XPath has no escape for them
@@ -54,13 +53,13 @@ func (c *Cluster) Release(ctx context.Context, clone, node string) error {
 	return err
 }
 
-// Cleanup has Pacemaker forget the failures of a resource on a node, and look again.
+// Cleanup makes Pacemaker forget the failures of a resource on a node, and probe it again.
 func (c *Cluster) Cleanup(ctx context.Context, resource, node string) error {
 	_, err := c.run(ctx, "crm_resource", "--cleanup", "--resource", resource, "--node", node)
 	return err
 }
 
-// Probe has Pacemaker look at a resource on a node, also where it may not run. It forgets the failures there, too.
+// Probe makes Pacemaker probe a resource on a node, even one where it may not run. It also clears the failures there.
 func (c *Cluster) Probe(ctx context.Context, resource, node string) error {
 	_, err := c.run(ctx, "crm_resource", "--refresh", "--resource", resource, "--node", node)
 	return err

@@ -9,21 +9,20 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// AgentType is the name under which the agent is installed, and which its resources have
-// for a type.
+// AgentType is the name under which the agent is installed, and so the type of its resources.
 const AgentType = "pgsqlms"
 
 // Resource is a resource of this agent, as it is configured.
 type Resource struct {
 	Name   string            // the primitive's
-	Clone  string            // empty where it is not cloned
-	Params map[string]string // those set, without the agent's defaults
-	Meta   map[string]string // those set, for all resources too
+	Clone  string            // empty if it is not cloned
+	Params map[string]string // only those that are set, without the agent's defaults
+	Meta   map[string]string // those that are set, including rsc_defaults
 	Origin map[string]Origin // where each of Meta is set
 	Ops    []Op
 
-	// ByRule says that a rule, or a set by reference, has a say in Params, and Undecided which of them it leaves open: what
-	// the rule goes by cannot be told here. Cluster.Parameters asks Pacemaker.
+	// ByRule means that a rule, or a set given by id-ref, affects Params. Undecided lists the parameters whose rule cannot
+	// be evaluated here; Cluster.Parameters asks Pacemaker for them.
 	ByRule    bool
 	Undecided []string
 }
@@ -35,27 +34,25 @@ type Origin int
 const (
 	OfClone Origin = iota
 	OfPrimitive
-	OfAll // resources, by rsc_defaults
+	OfAll // from rsc_defaults
 )
 
-// Op is one operation of a resource, as it is configured. Times are as the administrator
-// wrote them, as in 15s.
-// Where it does not say so itself, the defaults of all operations (op_defaults) hold for the
-// last three.
+// Op is one configured operation of a resource. Times are as the administrator wrote them, as in 15s. Timeout, OnFail and
+// Enabled fall back on op_defaults.
 type Op struct {
 	Name, Interval string
-	Role           Role // empty for all
+	Role           Role // empty for any role
 	Timeout        string
-	OnFail         string // empty for Pacemaker's own choice
-	Enabled        string // false: a monitor that is not run
+	OnFail         string // empty for Pacemaker's default
+	Enabled        string // "false" for a disabled monitor
 
-	// Own are the options that it says itself, by name, as they are spelled there: without
-	// the defaults, and without its id and its name.
+	// Own are the options that the operation sets itself, as they are spelled there. They exclude the defaults, its id and
+	// its name.
 	Own map[string]string
 }
 
-// Outer is the name by which the resource is moved, told its role and its meta attributes: the
-// clone's, or where it is not cloned its own.
+// Outer returns the name to use for moving the resource, or setting its role or meta attributes: the clone's, or its own
+// if it is not cloned.
 func (r Resource) Outer() string {
 	if r.Clone != "" {
 		return r.Clone
@@ -63,8 +60,8 @@ func (r Resource) Outer() string {
 	return r.Name
 }
 
-// Unset is the command that takes a meta attribute away where it is set: crm_resource looks at
-// the clone, and only --force makes it look at the primitive in it.
+// Unset returns the command that deletes a meta attribute from where it is set. crm_resource acts on the clone, and only
+// with --force on the primitive inside it.
 func (r Resource) Unset(name string) string {
 	switch {
 	case r.Origin[name] == OfAll:
@@ -75,7 +72,7 @@ func (r Resource) Unset(name string) string {
 	return "crm_resource --resource " + shell.Word(r.Outer()) + " --meta --delete-parameter " + shell.Word(name)
 }
 
-// Stickiness is the resource's resource-stickiness; 0 if it is not set, or is no score.
+// Stickiness returns the resource's resource-stickiness, or 0 if it is unset or not a score.
 func (r Resource) Stickiness() int {
 	score, err := parseScore(r.Meta["resource-stickiness"])
 	if err != nil {
@@ -84,7 +81,7 @@ func (r Resource) Stickiness() int {
 	return score
 }
 
-// Promotable says whether the resource is a promotable clone, in either spelling.
+// Promotable reports whether the resource is a promotable clone, in either spelling.
 func (r Resource) Promotable() bool { return r.Clone != "" && ocf.IsTrue(r.Meta["promotable"]) }
 
 // resources finds the primitives of this agent, in clones, in groups, and alone.
@@ -97,7 +94,7 @@ func (r reader) resources() (found []Resource) {
 	return found
 }
 
-// eachPrimitive gives each with the template that it is made from, which is nil for none.
+// eachPrimitive calls do for each primitive, with its template or nil.
 func eachPrimitive(root *etree.Element, do func(e, template *etree.Element)) {
 	resources := root.FindElement("./configuration/resources")
 	if resources == nil {
@@ -108,7 +105,7 @@ func eachPrimitive(root *etree.Element, do func(e, template *etree.Element)) {
 	}
 }
 
-// templateOf is the template that a primitive is made from; nil for none.
+// templateOf returns the template of a primitive, or nil if it has none.
 func templateOf(resources, e *etree.Element) *etree.Element {
 	return byID(resources.SelectElements("template"), attr(e, "template"))
 }
@@ -122,8 +119,7 @@ func byID(elements []*etree.Element, id string) *etree.Element {
 	return nil
 }
 
-// ofKind is what says of which agent a primitive is: its class or its type, which a template has
-// for those that are made from it.
+// ofKind returns a primitive's class, provider or type. It comes from the template if there is one.
 func ofKind(e, template *etree.Element, name string) string {
 	if template != nil {
 		return attr(template, name)
@@ -131,14 +127,14 @@ func ofKind(e, template *etree.Element, name string) string {
 	return attr(e, name)
 }
 
-// ofTheClone are the meta attributes that Pacemaker looks for at the clone only. All others
-// are each instance's, for which the primitive comes first.
+// ofTheClone are the meta attributes that Pacemaker reads only from the clone. For all others the primitive takes
+// precedence.
 var ofTheClone = []string{
 	"promotable", "notify", "interleave", "ordered", "globally-unique", "clone-max", "clone-min", "clone-node-max",
 	"promoted-max", "promoted-node-max", "master-max", "master-node-max",
 }
 
-// resource reads a primitive, and what it has from its template, its group and its clone.
+// resource reads a primitive, including what it inherits from its template, its group and its clone.
 func (r reader) resource(e, template *etree.Element) Resource {
 	found := Resource{Name: attr(e, "id"), Params: values{}, Meta: values{}, Origin: map[string]Origin{}}
 	levels := [][]*etree.Element{{template, e}}
@@ -152,7 +148,7 @@ func (r reader) resource(e, template *etree.Element) Resource {
 	for _, level := range levels {
 		found.Undecided = append(found.Undecided, r.add(found.Params, "instance_attributes", level...)...)
 		found.ByRule = found.ByRule || slices.ContainsFunc(r.sets("instance_attributes", "", level), func(set *etree.Element) bool { return set.SelectElement("rule") != nil })
-		for _, from := range level { // releases differ in what a set by reference is worth
+		for _, from := range level { // releases differ in how they treat a set given by id-ref
 			found.ByRule = found.ByRule || from != nil && from.FindElement("./instance_attributes[@id-ref]") != nil
 		}
 	}
@@ -163,7 +159,7 @@ func (r reader) resource(e, template *etree.Element) Resource {
 	return found
 }
 
-// meta reads the meta attributes of all levels, of which that many are below the clone.
+// meta reads the meta attributes of all levels. clone is the index of the clone's level.
 func (r reader) meta(found *Resource, levels [][]*etree.Element, clone int, e, template *etree.Element) {
 	r.at.node, r.at.agent = nil, agentOf(e, template)
 	take := func(set values, origin Origin, wanted func(name string) bool) {

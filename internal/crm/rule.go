@@ -11,17 +11,17 @@ import (
 	"pgsqlms/internal/pattern"
 )
 
-// Pacemaker lets a rule decide whether a set of values or a constraint counts. What is here
-// comes to the same answer (rules.c in libcrmcommon, before 2.1.8 in libpe_rules), or says
-// that it does not know: a guess could lead to another data directory.
+// Pacemaker uses rules to decide whether an attribute set or a constraint applies. This file gives the same answer
+// (rules.c in libcrmcommon, before 2.1.8 in libpe_rules), or says that it does not know: a guess could select the wrong
+// data directory.
 
-// verdict is what a rule comes to.
+// verdict is the result of evaluating a rule.
 type verdict int
 
 const (
 	fails verdict = iota
 	holds
-	undecided // Pacemaker can tell, and this program cannot
+	undecided // Pacemaker can evaluate it, but this program cannot
 )
 
 func verdictOf(ok bool) verdict {
@@ -31,21 +31,21 @@ func verdictOf(ok bool) verdict {
 	return fails
 }
 
-// circumstances are what rules go by.
+// circumstances is the input against which rules are evaluated.
 type circumstances struct {
 	now time.Time
 
-	// node has the attributes of the node that is meant; nil where a rule is asked without one,
-	// as for meta attributes: then no expression about a node holds.
+	// node has the node's attributes. It is nil if the rule is evaluated without a node, as for meta attributes; every
+	// node expression then fails.
 	node    map[string]string
-	partial bool // attributes that last until a reboot are not known
+	partial bool // transient attributes are unknown
 
-	agent     map[string]string // class, provider and type; nil where rules do not see them
-	operation string            // empty where none is meant
+	agent     map[string]string // class, provider and type; nil if rules cannot see them
+	operation string            // empty if no operation is meant
 	interval  time.Duration
 }
 
-// allowed says whether a set counts: it does unless its rule fails.
+// allowed evaluates whether an attribute set applies. One without a rule always does.
 func (c circumstances) allowed(root, set *etree.Element) verdict {
 	rule := set.SelectElement("rule")
 	if rule == nil {
@@ -93,7 +93,7 @@ func (c circumstances) condition(root, e *etree.Element) verdict {
 	return undecided
 }
 
-// attribute compares an attribute of the node.
+// attribute evaluates an expression on a node attribute.
 func (c circumstances) attribute(e *etree.Element) verdict {
 	if c.node == nil {
 		return fails
@@ -140,7 +140,7 @@ func ordered(order int, operation string) verdict {
 	return undecided
 }
 
-// kindOf is how two values are compared where the expression does not say it.
+// kindOf returns the type by which two values are compared, with Pacemaker's default if the expression gives none.
 func kindOf(kind, operation, a, b string) string {
 	switch {
 	case kind != "":
@@ -176,7 +176,7 @@ func (c circumstances) ofAgent(e *etree.Element) verdict {
 		}
 	}
 	if c.agent["provider"] != "" && e.SelectAttr("provider") == nil {
-		return undecided // releases before 2.1.8 have it fail
+		return undecided // it fails in releases before 2.1.8
 	}
 	return verdictOf(c.agent != nil)
 }
@@ -222,7 +222,7 @@ func (c circumstances) date(e *etree.Element) verdict {
 	return undecided
 }
 
-// endOf is the end of a range, which may be told by its length.
+// endOf returns the end of a date range, which may be given as a duration.
 func endOf(e *etree.Element, start time.Time, hasStart bool) (end time.Time, found, ok bool) {
 	end, found, ok = momentOf(e, "end")
 	length := e.SelectElement("duration")
@@ -233,8 +233,7 @@ func endOf(e *etree.Element, start time.Time, hasStart bool) (end time.Time, fou
 	return end, ok, ok
 }
 
-// ruleMoments are the forms in which the tools and their manuals write a moment. Pacemaker
-// knows more of ISO 8601.
+// ruleMoments are the time formats that the tools and their manuals use. Pacemaker accepts more of ISO 8601.
 var ruleMoments = []string{
 	time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 Z07:00", "2006-01-02T15:04:05", "2006-01-02 15:04:05",
 	"2006-01-02T15:04", "2006-01-02 15:04", "2006-01-02", "20060102T150405Z07:00", "20060102",
@@ -253,7 +252,7 @@ func momentOf(e *etree.Element, name string) (t time.Time, found, ok bool) {
 	return t, true, false
 }
 
-// after adds the parts of a duration to a moment.
+// after adds the parts of a duration element to t.
 func after(t time.Time, length *etree.Element) (end time.Time, ok bool) {
 	parts := map[string]int{}
 	for _, a := range length.Attr {
@@ -269,7 +268,7 @@ func after(t time.Time, length *etree.Element) (end time.Time, ok bool) {
 
 var span = pattern.New(`^([0-9]*)(-?)([0-9]*)$`)
 
-// spec is a pattern of the calendar, as in hours="9-16".
+// spec evaluates a date_spec, as in hours="9-16".
 func (c circumstances) spec(e *etree.Element) verdict {
 	if e == nil {
 		return undecided
@@ -287,7 +286,7 @@ func (c circumstances) spec(e *etree.Element) verdict {
 		found, known := parts[a.Key]
 		m := span.FindStringSubmatch(a.Value)
 		if !known || m == nil || m[1]+m[3] == "" {
-			return undecided // as the phase of the moon
+			return undecided // such as the phase of the moon
 		}
 		low, high := number(m[1]), number(m[3])
 		if m[2] == "" {

@@ -6,7 +6,7 @@ import (
 	"github.com/beevik/etree"
 )
 
-// ruleText is what a rule goes by, for an administrator to read.
+// ruleText describes a rule's condition for an administrator.
 func ruleText(rule *etree.Element) string {
 	word := " and "
 	if strings.EqualFold(attr(rule, "boolean-op"), "or") {

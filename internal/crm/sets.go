@@ -14,18 +14,17 @@ type reader struct {
 	at   circumstances
 }
 
-// values are what is set under each name.
+// values maps names to their values.
 type values map[string]string
 
-// add takes up the sets of that kind which stand below some elements, as one list: a template's
-// stand before those of the resource that is made from it. The set with the highest score
-// counts, among equals the later one, and what has a value already keeps it. It returns the
-// names whose value depends on a rule that cannot be decided here.
+// add merges into to the attribute sets of the given kind below parents. They form one list, in which a template's sets
+// come before those of its resource. The set with the highest score wins, and among equals the later one; a name that
+// already has a value keeps it. It returns the names whose value depends on a rule that cannot be evaluated here.
 func (r reader) add(to values, kind string, parents ...*etree.Element) (open []string) {
 	return r.addFirst(to, kind, "", parents...)
 }
 
-// addFirst is add, where the set of that id counts before all others.
+// addFirst is like add, but the set with the id first takes precedence over all others.
 func (r reader) addFirst(to values, kind, first string, parents ...*etree.Element) (open []string) {
 	settled := map[string]bool{}
 	for name := range to {
@@ -75,7 +74,7 @@ func (r reader) sets(kind, first string, parents []*etree.Element) (sets []*etre
 	return sets
 }
 
-// pairs are the names and values of a set. Either may be another pair's, named by id-ref.
+// pairs returns the names and values of a set. Either may come from another nvpair, by id-ref.
 func (r reader) pairs(set *etree.Element) (pairs [][2]string) {
 	for _, e := range set.SelectElements("nvpair") {
 		from := referred(r.root, e)
@@ -93,8 +92,7 @@ func (r reader) pairs(set *etree.Element) (pairs [][2]string) {
 	return pairs
 }
 
-// referred is the element itself, or the one of its kind that it names by id-ref; nil where
-// there is none of that id.
+// referred resolves the id-ref of an element. It returns e itself if it has none, and nil if the target does not exist.
 func referred(root, e *etree.Element) *etree.Element {
 	ref := attr(e, "id-ref")
 	if ref == "" {

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// Activity is something that was under way for a while.
+// Activity is a period during which something was in progress.
 type Activity struct {
-	Part     string // what it counts as
+	Part     string // the category that it counts for
 	From, To time.Time
 }
 
-// Spend puts every moment of a length of time down to one part: to the first of
-// precedence that was under way then, and where none was, to what idle says. The parts
-// add up to the whole; there are none where to is not after from.
+// Spend divides the time between from and to among categories. Each moment goes to the first category in precedence that
+// was active then, or to the one that idle returns if none was. The parts add up to the whole. The result is empty unless
+// to is after from.
 func Spend(all []Activity, precedence []string, from, to time.Time, idle func(at time.Time) string) map[string]time.Duration {
 	spent := map[string]time.Duration{}
 	if !to.After(from) {

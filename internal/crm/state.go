@@ -13,52 +13,52 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// State is the cluster as Pacemaker's scheduler sees it now: what crm_mon says.
+// State is the cluster status that crm_mon reports.
 type State struct {
-	DC          string // the designated coordinator's name, empty while there is none
-	Version     string // Pacemaker's, of the coordinator; empty if not told
+	DC          string // the DC's name; empty while there is none
+	Version     string // Pacemaker's version on the DC; empty if not reported
 	Quorum      bool
 	Fencing     bool // the property fencing-enabled, or stonith-enabled
 	Maintenance bool // the property maintenance-mode
 	LastChange  time.Time
-	Asked       time.Time // when it was asked for, by this node's clock; zero where it was read from a text
+	Asked       time.Time // when it was queried, by this node's clock; zero if it was only parsed
 	Nodes       []Node
 	Instances   []Instance
 	Failures    []Failure
 	Counts      []Count
 	Fencings    []Fencing
-	Bans        []Ban // of the location constraints with a negative score that are in effect
+	Bans        []Ban // the location constraints with a negative score that are in effect
 }
 
 // Node is one machine of the cluster.
 type Node struct {
 	Name        string
 	Online      bool
-	Standby     bool // told to run nothing
-	Maintenance bool // told to be left alone
-	Pending     bool // in the membership, but not yet, or no longer, in the cluster
+	Standby     bool // in standby mode
+	Maintenance bool // in maintenance mode
+	Pending     bool // a Corosync member on which Pacemaker has not joined yet, or has left
 	Unclean     bool // lost, and not fenced yet
-	Shutdown    bool // leaving
-	Remote      bool // runs no cluster of its own; Pacemaker starts instances there as on any other
+	Shutdown    bool // shutting down
+	Remote      bool // a Pacemaker Remote node; instances are started there as on any other
 }
 
-// Instance is one instance of a resource, a clone's or a plain one's.
+// Instance is one instance of a clone, or a plain resource.
 type Instance struct {
 	Resource string // the primitive's name, without :N
 	Clone    string // empty for a plain resource
 	Agent    string // as in ocf:heartbeat:pgsqlms
-	Node     string // empty where it runs nowhere
-	Role     Role   // the one that it has had until the action under way has succeeded
-	Managed  bool   // false: Pacemaker leaves it alone
+	Node     string // empty if it runs nowhere
+	Role     Role   // while an action is pending, the role from before it
+	Managed  bool   // false if Pacemaker leaves it alone
 	Failed   bool
 	Blocked  bool   // Pacemaker can do nothing more for it
-	Pending  string // the action under way, as in Promoting; empty mostly
+	Pending  string // the pending action, as in Promoting; usually empty
 }
 
-// UnderWay says that Pacemaker does something with the instance, other than to watch it.
+// UnderWay reports whether an action other than a monitor is pending on the instance.
 func (i Instance) UnderWay() bool { return i.Pending != "" && i.Pending != "Monitoring" }
 
-// UnderWay are the instances of a resource with which Pacemaker does something, or of all where the name is empty.
+// UnderWay returns the instances of a resource that have a pending action, or those of all resources if the name is empty.
 func (s State) UnderWay(resource string) (busy []Instance) {
 	for _, i := range s.Instances {
 		if i.UnderWay() && (resource == "" || i.Resource == resource) {
@@ -68,7 +68,7 @@ func (s State) UnderWay(resource string) (busy []Instance) {
 	return busy
 }
 
-// Actions names what is under way with each of the instances.
+// Actions describes the pending action of each instance.
 func Actions(busy []Instance) (names []string) {
 	for _, i := range busy {
 		names = append(names, i.Resource+" on "+i.Node+": "+i.Pending)
@@ -76,8 +76,8 @@ func Actions(busy []Instance) (names []string) {
 	return names
 }
 
-// What crm_mon says for a role while an action is under way (native_pending_state). Its field
-// "pending" tells of monitors only.
+// The roles that crm_mon shows while an action is pending (native_pending_state). Its attribute "pending" covers only
+// monitors.
 const (
 	Starting  = "Starting"
 	Stopping  = "Stopping"
@@ -86,7 +86,7 @@ const (
 	Migrating = "Migrating"
 )
 
-// settle parts an action that is under way from the role that the instance has meanwhile.
+// settle splits a transitional role into the pending action and the role that the instance has meanwhile.
 func (i *Instance) settle(promotable bool) {
 	running := RoleStarted
 	if promotable {
@@ -98,7 +98,7 @@ func (i *Instance) settle(promotable bool) {
 	}
 }
 
-// Role is what Pacemaker holds an instance for, in the words since 2.1.
+// Role is an instance's role according to Pacemaker, with the names in use since 2.1.
 type Role string
 
 // The roles of instances.
@@ -129,12 +129,12 @@ type Failure struct {
 	Node      string
 	Task      string // as in monitor
 	Code      int    // the action's exit code
-	Text      string // of the exit code, as in "not running"
+	Text      string // the meaning of the exit code, as in "not running"
 	Reason    string // the exit reason, at most 128 characters of it; may be empty
 	At        time.Time
 }
 
-// Resource is the name of the resource whose action failed.
+// Resource returns the name of the resource whose action failed.
 func (f Failure) Resource() string {
 	name, _, _ := strings.Cut(f.Operation, "_"+f.Task+"_")
 	if base, _, found := strings.Cut(name, ":"); found {
@@ -143,7 +143,7 @@ func (f Failure) Resource() string {
 	return name
 }
 
-// Fencing is one request to fence a node that Pacemaker remembers.
+// Fencing is one entry of Pacemaker's fencing history.
 type Fencing struct {
 	Action    string // as in reboot
 	Target    string
@@ -153,18 +153,17 @@ type Fencing struct {
 	Completed time.Time // zero while it is pending
 }
 
-// Ban is a location constraint that keeps a resource from a node, as Pacemaker has
-// evaluated it: rules, patterns and sets of resources included.
+// Ban is a location constraint that keeps a resource off a node, as Pacemaker has evaluated it, including rules, patterns
+// and resource sets.
 type Ban struct {
 	ID       string
 	Resource string
 	Node     string
 	Score    int  // below 0; -Infinity and less for never
-	Promoted bool // from the promoted role only
+	Promoted bool // it applies only to the promoted role
 }
 
-// State asks crm_mon. Without a cluster on this node that is a *ToolError, with the code
-// 102 mostly.
+// State runs crm_mon. If the cluster does not run on this node, it returns a *ToolError, usually with the code 102.
 func (c *Cluster) State(ctx context.Context) (State, error) {
 	asked := time.Now()
 	result, err := c.result(ctx, "crm_mon", "--output-as=xml")
@@ -183,7 +182,7 @@ func (c *Cluster) State(ctx context.Context) (State, error) {
 	return s, err
 }
 
-// complaintOf is what crm_mon says has gone wrong, which it writes as XML as well.
+// complaintOf returns the error message in crm_mon's XML output.
 func complaintOf(text string) string {
 	root, err := rootOf(text, "pacemaker-result")
 	if err != nil {
@@ -198,8 +197,8 @@ func complaintOf(text string) string {
 	return ""
 }
 
-// ParseState reads the XML of crm_mon, of Pacemaker 2.0.3 and later. What is missing is
-// left zero; a text that is no such XML is an error.
+// ParseState parses the XML of crm_mon from Pacemaker 2.0.3 or later. Missing parts are left zero; any other kind of text
+// is an error.
 func ParseState(text string) (State, error) {
 	root, err := rootOf(text, "pacemaker-result")
 	if err != nil {
@@ -237,7 +236,7 @@ func readBan(e *etree.Element) Ban {
 	}
 	var err error
 	if b.Score, err = parseScore(attr(e, "weight")); err != nil {
-		b.Score = -Infinity // what is listed keeps it away, and this is to be on the safe side
+		b.Score = -Infinity // anything listed is a ban, so assume the strongest
 	}
 	return b
 }
@@ -265,7 +264,7 @@ func readNode(e *etree.Element) Node {
 	}
 }
 
-// readInstances finds resources wherever they are: alone, in clones, in groups.
+// readInstances reads all resources, whether alone, in clones or in groups.
 func (s *State) readInstances(root *etree.Element) {
 	for _, e := range root.FindElements("./resources//resource") {
 		i := Instance{
@@ -298,7 +297,7 @@ func readFailure(e *etree.Element) Failure {
 	}
 }
 
-// Node is the one of that name.
+// Node looks up a node by name.
 func (s State) Node(name string) (Node, bool) {
 	n := slices.IndexFunc(s.Nodes, func(n Node) bool { return n.Name == name })
 	if n < 0 {
@@ -307,7 +306,7 @@ func (s State) Node(name string) (Node, bool) {
 	return s.Nodes[n], true
 }
 
-// Members is the number of the cluster's own nodes that Pacemaker knows, up or lost.
+// Members returns the number of cluster nodes, online or not, without remote nodes.
 func (s State) Members() (n int) {
 	for _, node := range s.Nodes {
 		if !node.Remote {
@@ -317,7 +316,7 @@ func (s State) Members() (n int) {
 	return n
 }
 
-// On is the instance of a resource on a node.
+// On returns the instance of a resource on a node.
 func (s State) On(resource, node string) (Instance, bool) {
 	n := slices.IndexFunc(s.Instances, func(i Instance) bool { return i.Resource == resource && i.Node == node })
 	if n < 0 {
@@ -326,33 +325,32 @@ func (s State) On(resource, node string) (Instance, bool) {
 	return s.Instances[n], true
 }
 
-// Promoted are the nodes on which Pacemaker holds a resource for promoted. One whose
-// promotion failed is among them until it is demoted; see Primaries.
+// Promoted returns the nodes on which Pacemaker considers a resource promoted. That includes one whose promotion failed,
+// until it is demoted; see Primaries.
 func (s State) Promoted(resource string) (nodes []string) {
 	return s.where(resource, func(i Instance) bool { return i.Role == RolePromoted })
 }
 
-// Promoted asks for State's Promoted.
+// Promoted runs crm_mon and returns State.Promoted.
 func (c *Cluster) Promoted(ctx context.Context, resource string) ([]string, error) {
 	s, err := c.State(ctx)
 	return s.Promoted(resource), err
 }
 
-// Primaries are those of Promoted on which the last operation did not fail, be it a
-// promotion.
+// Primaries returns those of Promoted whose last operation, which may be the promotion itself, did not fail.
 func (s State) Primaries(resource string) (nodes []string) {
 	return s.where(resource, func(i Instance) bool { return i.Role == RolePromoted && !i.Failed })
 }
 
-// Settled says that this partition has a quorum, and that each node which is lost has been fenced.
+// Settled reports whether this partition has quorum and every lost node has been fenced.
 func (s State) Settled() bool {
 	return s.Quorum && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Unclean })
 }
 
-// IsKnown says that Pacemaker knows what runs on a node: it is neither to be fenced nor joining.
+// IsKnown reports whether Pacemaker knows what runs on the node: it is neither unclean nor pending.
 func (n Node) IsKnown() bool { return !n.Unclean && !n.Pending }
 
-// IsStopped says that a node has no instance of a resource that runs, or is being started or stopped.
+// IsStopped reports whether a resource neither runs on a node nor is being started or stopped there.
 func (s State) IsStopped(resource, node string) bool {
 	i, runs := s.On(resource, node)
 	return !runs || i.Role == RoleStopped && !i.UnderWay()

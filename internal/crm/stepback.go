@@ -5,16 +5,16 @@ import (
 	"time"
 )
 
-// StepBackID is the id of the constraint that keeps the promoted role of a clone from a node whose attribute manager
-// does not answer. Promotion scores are of no use then: they go through that manager.
+// StepBackID returns the id of the constraint that keeps a clone's promoted role off a node whose attrd does not answer.
+// Promotion scores are useless then, because they go through attrd.
 func StepBackID(clone, node string) string { return "pgsqlms-unheard-" + clone + "-on-" + node }
 
-// StepBack makes that constraint, which ends by itself at a time. It returns when Pacemaker has it.
+// StepBack creates the constraint named by StepBackID, which expires at until. It returns once the CIB has the constraint.
 func (c *Cluster) StepBack(ctx context.Context, clone, node string, until time.Time) error {
 	return c.banUntil(ctx, StepBackID(clone, node), clone, node, RolePromoted, until)
 }
 
-// StepForward takes the constraint of StepBack away. One that is not there is fine.
+// StepForward removes the constraint named by StepBackID. A missing one is not an error.
 func (c *Cluster) StepForward(ctx context.Context, clone, node string) error {
 	return c.unban(ctx, StepBackID(clone, node))
 }

@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// Told is PrivateOfAll for those to whom no value means that all is well: an answer that cannot be read is an error.
+// Told is like PrivateOfAll, but output that cannot be parsed is an error. It is for callers to whom a missing value means
+// that all is well.
 func (c *Cluster) Told(ctx context.Context, name string) (map[string]string, error) {
 	out, err := c.run(ctx, "attrd_updater", "-n", name, "-A", "-p", "-Q")
 	if isAbsent(err) {

@@ -10,16 +10,17 @@ import (
 	"time"
 )
 
-// Detection is how long Corosync waits for a node that says nothing: the token, and then the consensus of the others.
+// Detection is how long Corosync takes to detect a lost node: the token timeout, and then the consensus timeout.
 type Detection struct {
 	Token     time.Duration
 	Consensus time.Duration
 }
 
-// Whole is after how long a lost node is out of the cluster.
+// Whole returns the time after which a lost node is out of the membership.
 func (d Detection) Whole() time.Duration { return d.Token + d.Consensus }
 
-// Detection asks Corosync on this node for the times in effect: it adds to the configured token for each node above two.
+// Detection queries Corosync on this node for the timeouts in effect. They differ from the configured ones: Corosync
+// extends the token timeout for each node beyond two.
 func (c *Cluster) Detection(ctx context.Context) (d Detection, err error) {
 	var asked sync.WaitGroup
 	var errs [2]error
@@ -41,7 +42,7 @@ func (c *Cluster) totem(ctx context.Context, name string) (time.Duration, error)
 	return ParseTotem(out)
 }
 
-// ParseTotem reads a time in what corosync-cmapctl says, as in "runtime.config.totem.token (u32) = 1000".
+// ParseTotem parses a time from the output of corosync-cmapctl, as in "runtime.config.totem.token (u32) = 1000".
 func ParseTotem(text string) (time.Duration, error) {
 	_, value, _ := strings.Cut(text, "=")
 	ms, err := strconv.Atoi(strings.TrimSpace(value))

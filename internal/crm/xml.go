@@ -9,7 +9,7 @@ import (
 	"github.com/beevik/etree"
 )
 
-// rootOf parses a document and expects a root of that name.
+// rootOf parses a document and returns its root, which must have the given name.
 func rootOf(text, name string) (*etree.Element, error) {
 	doc := etree.NewDocument()
 	if err := doc.ReadFromString(text); err != nil {
@@ -28,7 +28,7 @@ func rootOf(text, name string) (*etree.Element, error) {
 
 func attr(e *etree.Element, name string) string { return e.SelectAttrValue(name, "") }
 
-// number is zero for what is none.
+// number parses an integer, and returns zero for anything else.
 func number(s string) int {
 	n, err := strconv.ParseInt(s, 10, 32)
 	if err != nil {
@@ -37,7 +37,7 @@ func number(s string) int {
 	return int(n)
 }
 
-// seconds is a moment in Unix time; zero for what is none.
+// seconds parses a Unix time, and returns zero for anything else.
 func seconds(s string) time.Time {
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || n <= 0 || n > 1<<40 {
@@ -46,11 +46,10 @@ func seconds(s string) time.Time {
 	return time.Unix(n, 0)
 }
 
-// moments are the forms in which Pacemaker's releases print a time: with a zone, or as
-// ctime(3) in this machine's own one.
+// moments are the formats in which Pacemaker's releases print a time: with a zone, or as ctime(3) does in the local zone.
 var moments = []string{"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 Z07:00", time.ANSIC}
 
-// moment is zero for what cannot be read.
+// moment parses a time, and returns zero if it cannot.
 func moment(s string) time.Time {
 	for _, layout := range moments {
 		if t, err := time.ParseInLocation(layout, s, time.Local); err == nil {
@@ -60,12 +59,12 @@ func moment(s string) time.Time {
 	return time.Time{}
 }
 
-// again takes back the escaping that releases such as 2.1.5 do twice.
+// again undoes the second round of XML escaping that releases such as 2.1.5 apply.
 func again(s string) string { return entities.Replace(s) }
 
 var entities = strings.NewReplacer("&quot;", `"`, "&apos;", "'", "&lt;", "<", "&gt;", ">", "&amp;", "&")
 
-// clip shortens what is quoted in an error: the input may be anything.
+// clip shortens input that is quoted in an error, since it may have any length.
 func clip(s string) string {
 	const most = 64
 	if len(s) <= most {

@@ -15,7 +15,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// The codes of what keeps clients from writing, or would after the loss of a node.
+// The codes of conditions that keep clients from writing, now or after the loss of a node.
 const (
 	FencingOff    Code = "fencing-off"
 	NoFenceDevice Code = "no-fence-device"
@@ -23,7 +23,7 @@ const (
 	CommitsHang   Code = "commits-hang"
 )
 
-// clusterConditions are of the cluster as a whole.
+// clusterConditions concern the cluster as a whole.
 var clusterConditions = []Condition{
 	{Code: "pacemaker-silent", Check: "pacemaker", Level: LevelError, Shown: InStatus | InCheck,
 		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
@@ -118,7 +118,7 @@ var clusterConditions = []Condition{
 		Find: func(d *Diagnosis) []Case { return d.underWay(d.Resource.Name) }},
 }
 
-// underWay is what Pacemaker does at this moment with a resource, or with any where the name is empty.
+// underWay reports the pending actions of a resource, or of all resources if the name is empty.
 func (d *Diagnosis) underWay(resource string) []Case {
 	busy := crm.Actions(d.State.UnderWay(resource))
 	if !d.Live() {
@@ -130,7 +130,7 @@ func (d *Diagnosis) underWay(resource string) []Case {
 	return report(strings.Join(busy, ", "), "nothing under way", "crm_resource --wait")
 }
 
-// fenceDevices are those that run, each with its node, and those that do not.
+// fenceDevices returns the running fence devices, each with its node, and those that do not run.
 func (d *Diagnosis) fenceDevices() (up, down []string) {
 	for _, i := range d.State.Instances {
 		switch {
@@ -144,7 +144,7 @@ func (d *Diagnosis) fenceDevices() (up, down []string) {
 	return up, down
 }
 
-// fencingToDo is for a fencing that is under way, or has failed and was not overcome.
+// fencingToDo returns the remedy for a fencing that is pending, or has failed and still matters.
 func fencingToDo(f crm.Fencing) string {
 	if f.Status == "failed" {
 		return "repair the fence device; once the node is fenced or back: stonith_admin --cleanup --history " + shell.Word(f.Target)
@@ -152,7 +152,7 @@ func fencingToDo(f crm.Fencing) string {
 	return "stonith_admin --history " + shell.Word(f.Target) + " --verbose"
 }
 
-// primaryConditions are about who is the primary, and about what keeps all nodes from it.
+// primaryConditions concern which node is the primary, and what keeps all nodes from being promoted.
 var primaryConditions = []Condition{
 	{Code: TwoPrimaries, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
@@ -199,11 +199,11 @@ var primaryConditions = []Condition{
 		Find: func(d *Diagnosis) []Case { return reportOn(d.Primary, d.hangingCommits()) }},
 }
 
-// unpromoted says that Pacemaker has promoted nobody.
+// unpromoted reports whether Pacemaker answers and has promoted no node.
 func (d *Diagnosis) unpromoted() bool { return d.Live() && d.PromotedNode() == "" }
 
-// whyNobodyWrites is for a cluster without a primary: none is promoted, or what Pacemaker holds for promoted is lost, or
-// failed in it.
+// whyNobodyWrites explains a cluster without a primary: no node is promoted, or the promoted one is lost or failed in its
+// promotion.
 func (d *Diagnosis) whyNobodyWrites() string {
 	text := "no node is promoted: no client can write"
 	for _, name := range d.State.Promoted(d.Resource.Name) {
@@ -217,8 +217,8 @@ func (d *Diagnosis) whyNobodyWrites() string {
 	return text
 }
 
-// onePrimary is what to do about several primaries. Which one has the commits that count is for a person to say, unless
-// Pacemaker and the cluster's record name the same one.
+// onePrimary returns the remedy for several primaries. A person must decide whose commits count, unless Pacemaker and the
+// cluster's record name the same node.
 func (d *Diagnosis) onePrimary() string {
 	promoted := d.State.Promoted(d.Resource.Name)
 	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
@@ -229,7 +229,7 @@ func (d *Diagnosis) onePrimary() string {
 	return fmt.Sprintf("%s is the cluster's primary; save what was committed on %s, which Pacemaker stops; then pgsqlms rejoin there", promoted[0], others)
 }
 
-// hangingCommits says when commits wait for standbys that are not there.
+// hangingCommits reports commits that wait for standbys which are not connected.
 func (d *Diagnosis) hangingCommits() []Case {
 	if d.upstream == nil || d.upstream.Blind != "" || d.Primary == "" {
 		return nil
@@ -262,7 +262,7 @@ func (d *Diagnosis) hangingCommits() []Case {
 	return report(text, "", todo)
 }
 
-// pastConditions are what Pacemaker and the cluster's record remember.
+// pastConditions concern Pacemaker's failure history and the cluster's record.
 var pastConditions = []Condition{
 	{Code: "failed-actions", Check: "failed actions", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
@@ -325,13 +325,13 @@ var pastConditions = []Condition{
 		}},
 }
 
-// constraintConditions are rules of the administrator's, and what was switched off.
+// constraintConditions concern the administrator's constraints, and safeguards that were switched off.
 var constraintConditions = []Condition{
 	{Code: "constraint", Check: "constraints", Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case { return d.constraints(true) }},
 	{Code: "mild-constraint", Check: "constraints", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case { return d.constraints(false) }},
-	{Code: DrawsPrimary, Level: LevelWarning, // the role's own are in the last change
+	{Code: DrawsPrimary, Level: LevelWarning, // the role's own constraints are shown with the last role change
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, l := range d.FollowerConstraints() {
 				if name, of := NameOf(&d.Survey, l); l.Score >= crm.Infinity {
@@ -353,11 +353,12 @@ var constraintConditions = []Condition{
 		}},
 }
 
-// DrawsPrimary is the code of a constraint by which the primary goes where something else is to run.
+// DrawsPrimary is the code of a constraint on a colocated resource that pulls the primary to a node.
 const DrawsPrimary Code = "draws-primary"
 
-// constraints are those that keep the resource, or what runs with it, from a node, and those that crm_resource --move and
-// --ban have left. strong are the latter, and those that no score outweighs.
+// constraints reports the constraints that keep the resource, or one colocated with it, off a node, and those that
+// crm_resource --move and --ban have left. With strong it reports the latter and those that no score outweighs; without
+// it, the rest.
 func (d *Diagnosis) constraints(strong bool) (found []Case) {
 	for _, l := range d.AllConstraints() {
 		if l.Score >= 0 && !crm.IsMove(l.ID) || strong != (crm.IsMove(l.ID) || l.Score <= -crm.Infinity && (!l.Rule || d.Live())) {
@@ -380,7 +381,7 @@ func (d *Diagnosis) constraints(strong bool) (found []Case) {
 	return found
 }
 
-// blockedBy is what a constraint of the resource itself stands in the way of.
+// blockedBy returns what a constraint on the resource itself blocks.
 func (d *Diagnosis) blockedBy(l crm.Location) (b Blocks) {
 	score, _ := d.CIB.Score(l.Node, d.Resource.Name)
 	if crm.IsMove(l.ID) { // a new move would replace it

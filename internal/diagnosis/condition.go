@@ -8,29 +8,29 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// Code names a condition. Whoever looks for one goes by its code, never by its words.
+// Code identifies a condition. Programs look for the code, never for the text.
 type Code string
 
-// Condition is something that can be wrong, or worth knowing. All commands show what is found of the same list, so that
-// they cannot contradict each other.
+// Condition is something that can be wrong, or is worth knowing. All commands show findings from the same list of
+// conditions, so that they cannot contradict each other.
 type Condition struct {
 	Code   Code
 	Check  string // the name under which check, switchover and rejoin list it
-	Level  Level  // how bad it is, unless what is found says so itself
-	Shown  Shown  // by which commands, whatever it blocks
-	Blocks Blocks // what is not done while it is so
+	Level  Level  // the severity, unless the finding sets its own
+	Shown  Shown  // the commands that list it, whatever it blocks
+	Blocks Blocks // what is refused while it holds
 
-	Find   func(*Diagnosis) []Case        // looks at the cluster
-	OfNode func(*Diagnosis, *Node) []Case // looks at one node after the other
+	Find   func(*Diagnosis) []Case        // checks the cluster
+	OfNode func(*Diagnosis, *Node) []Case // checks each node in turn
 }
 
-// groups are all conditions, in the order in which status tells them.
+// groups returns all conditions, in the order in which status shows them.
 func groups() [][]Condition {
 	return [][]Condition{endsConditions, clusterConditions, primaryConditions, renamedConditions, nodeConditions, followerConditions, pastConditions, constraintConditions,
 		moveConditions, rejoinConditions, parameterConditions, slotConditions, listConditions, conninfoConditions, unansweredConditions, setupConditions}
 }
 
-// Codes are those of all conditions that commands list, in their order.
+// Codes returns the codes of all conditions that the given commands list, in order.
 func Codes(shown Shown) (codes []string) {
 	for _, group := range groups() {
 		for _, c := range group {
@@ -42,34 +42,34 @@ func Codes(shown Shown) (codes []string) {
 	return codes
 }
 
-// Shown are the commands that list a condition whatever it blocks.
+// Shown is the set of commands that list a condition, whatever it blocks.
 type Shown uint8
 
-// The commands that do.
+// The commands that can list a condition.
 const (
 	InStatus Shown = 1 << iota
 	InCheck
 )
 
-// Blocks is what a condition stands in the way of.
+// Blocks is the set of operations that a condition prevents.
 type Blocks uint16
 
-// What there is to stand in the way of.
+// The operations that a condition can prevent.
 const (
 	BlocksSwitchover Blocks = 1 << iota // any switchover, wherever it is found
-	BlocksMoveFrom                      // a switchover, where it is found on the primary's node
-	BlocksMoveTo                        // a switchover, where it is found on the target
+	BlocksMoveFrom                      // a switchover, if it is found on the primary's node
+	BlocksMoveTo                        // a switchover, if it is found on the target
 	BlocksPromotion                     // the promotion of the node, by a switchover or after a failure
 	BlocksFailover                      // the promotion of any node
-	BlocksRejoin                        // a rejoin of the node, or of any where it is the cluster's
-	warnsSwitchover                     // nothing, but it is worth knowing before a switchover
-	tellsRejoin                         // nothing, but it is told before a rejoin
+	BlocksRejoin                        // a rejoin of the node, or of any node if it concerns the cluster
+	warnsSwitchover                     // nothing, but it is shown as a warning before a switchover
+	tellsRejoin                         // nothing, but it is shown before a rejoin
 )
 
-// blocksUse is what is not done with an instance on which Pacemaker does not act.
+// blocksUse are the operations refused for an instance on which Pacemaker does not act.
 const blocksUse = BlocksMoveFrom | BlocksMoveTo | BlocksRejoin
 
-// Case is a condition that was found. At LevelOK it is one that was looked for, and all is as it should be.
+// Case is one finding of a condition. At LevelOK it means that the condition was checked, and all is well.
 type Case struct {
 	Finding
 	Code   Code
@@ -77,56 +77,56 @@ type Case struct {
 	Shown  Shown
 	Blocks Blocks
 
-	NotAsked bool // of what is unknown: no probe has failed, it just cannot be asked from here
+	NotAsked bool // with LevelUnknown: no probe failed, but it cannot be queried from here
 
-	place int // among the conditions
+	place int // the condition's index in the list
 }
 
-// StopsSwitchover says whether it stands in the way of a switchover from one node to another.
+// StopsSwitchover reports whether the finding prevents a switchover from one node to another.
 func (c Case) StopsSwitchover(from, to string) bool {
 	return c.Blocks&BlocksSwitchover != 0 ||
 		c.Blocks&BlocksMoveFrom != 0 && c.isAbout(from) ||
 		c.Blocks&(BlocksMoveTo|BlocksPromotion) != 0 && c.isAbout(to)
 }
 
-// WarnsOfSwitchover says whether it is worth knowing before a switchover from one node to another, although it stops none.
+// WarnsOfSwitchover reports whether the finding is shown as a warning before a switchover from one node to another.
 func (c Case) WarnsOfSwitchover(from, to string) bool {
 	return c.Blocks&warnsSwitchover != 0 && (c.About == "" || c.isAbout(from) || c.isAbout(to))
 }
 
-// StopsRejoin says whether it stands in the way of a rejoin of a node.
+// StopsRejoin reports whether the finding prevents a rejoin of node.
 func (c Case) StopsRejoin(node string) bool {
 	return c.Blocks&BlocksRejoin != 0 && (c.About == "" || c.isAbout(node))
 }
 
-// TellsRejoin says whether a rejoin shows it, although it does not stand in its way.
+// TellsRejoin reports whether a rejoin shows the finding even if it does not prevent the rejoin.
 func (c Case) TellsRejoin() bool { return c.Blocks&tellsRejoin != 0 }
 
 func (c Case) isAbout(node string) bool { return node != "" && c.About == node }
 
-// Diagnosis is what a survey comes to.
+// Diagnosis is the result of checking all conditions against a survey.
 type Diagnosis struct {
 	survey.CheckFacts
-	detailed bool             // it has what only a check asks
-	move     *Switchover      // that is planned; nil for none
-	rejoin   *rejoinJudgement // of one that is planned; nil for none
+	detailed bool             // it has the facts that only a check queries
+	move     *Switchover      // the planned switchover; nil if none
+	rejoin   *rejoinJudgement // the planned rejoin; nil if none
 
-	Primary   string     // the node with the primary, by PostgreSQL's word or Pacemaker's; empty for none
-	upstream  *pg.Report // the primary's own report; nil without
+	Primary   string     // the primary's node, according to PostgreSQL or Pacemaker; empty if none
+	upstream  *pg.Report // the primary's own report; nil if none
 	primaries []string   // the nodes whose instance says that it is a primary
 
 	Nodes []Node
 	Found []Case
 }
 
-// Of judges a survey.
+// Of diagnoses a survey.
 func Of(f survey.Survey) *Diagnosis {
 	d := &Diagnosis{CheckFacts: survey.CheckFacts{Survey: f}}
 	d.look()
 	return d
 }
 
-// OfCheck judges all that a check has asked.
+// OfCheck diagnoses the facts of a check.
 func OfCheck(f survey.CheckFacts) *Diagnosis {
 	d := &Diagnosis{CheckFacts: f, detailed: true}
 	d.look()
@@ -149,7 +149,8 @@ func (d *Diagnosis) look() {
 	}
 }
 
-// lookFor looks for a group's conditions of a node, or of the cluster where that is nil. place is that of the first one.
+// lookFor checks a group's conditions for node v, or for the cluster if v is nil. place is the index of the group's first
+// condition.
 func (d *Diagnosis) lookFor(group []Condition, place int, v *Node) {
 	for n, c := range group {
 		switch {
@@ -161,7 +162,7 @@ func (d *Diagnosis) lookFor(group []Condition, place int, v *Node) {
 	}
 }
 
-// add completes what was found by what its condition says.
+// add appends findings, and fills in their unset fields from the condition.
 func (d *Diagnosis) add(place int, c Condition, about string, found []Case) {
 	for _, one := range found {
 		one.Code, one.Shown, one.place = cmp.Or(one.Code, c.Code), c.Shown, place
@@ -174,7 +175,7 @@ func (d *Diagnosis) add(place int, c Condition, about string, found []Case) {
 	}
 }
 
-// Select are the findings of which is says so, in the order of the list, without what is well.
+// Select returns the findings that match is, in the order of the conditions. It leaves out those at LevelOK.
 func (d *Diagnosis) Select(is func(Case) bool) (found []Case) {
 	for _, one := range d.Found {
 		if one.Level != LevelOK && is(one) {
@@ -185,27 +186,27 @@ func (d *Diagnosis) Select(is func(Case) bool) (found []Case) {
 	return found
 }
 
-// Against are the findings that keep a node from being promoted.
+// Against returns the findings that keep a node from being promoted.
 func (d *Diagnosis) Against(node string) []Case {
 	return d.Select(func(one Case) bool { return one.Blocks&BlocksPromotion != 0 && one.About == node })
 }
 
-// AgainstAll are the findings that keep all nodes from it.
+// AgainstAll returns the findings that keep all nodes from being promoted.
 func (d *Diagnosis) AgainstAll() []Case {
 	return d.Select(func(one Case) bool { return one.Blocks&BlocksFailover != 0 })
 }
 
-// Has says whether a condition was found.
+// Has reports whether a condition was found.
 func (d *Diagnosis) Has(code Code) bool {
 	return slices.ContainsFunc(d.Found, func(one Case) bool { return one.Code == code && one.Level != LevelOK })
 }
 
-// report is a finding: what was found, what was expected, and the command that mends it.
+// report returns one finding: what was found, what was expected, and the remedy.
 func report(found, expected, todo string) []Case {
 	return []Case{{Finding: Finding{Found: found, Expected: expected, ToDo: todo}}}
 }
 
-// reportIf is as, where it is so.
+// reportIf returns a finding if the condition holds, and nil otherwise.
 func reportIf(is bool, found, expected, todo string) []Case {
 	if !is {
 		return nil
@@ -213,12 +214,12 @@ func reportIf(is bool, found, expected, todo string) []Case {
 	return report(found, expected, todo)
 }
 
-// asExpected says that what was looked for is as it should be.
+// asExpected returns a finding at LevelOK.
 func asExpected(found string) []Case {
 	return []Case{{Finding: Finding{Level: LevelOK, Found: found}}}
 }
 
-// reportOn says which node findings of the cluster are about.
+// reportOn marks findings as being about node, and returns them.
 func reportOn(node string, found []Case) []Case {
 	for n := range found {
 		found[n].About = node

@@ -21,7 +21,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// cluster is one in which all is well, asked on n2; n1 is the primary, and cib is what it is made from.
+// cluster is a survey of a healthy cluster, taken on n2. n1 is the primary, and cib is the XML behind it.
 type cluster struct {
 	survey.CheckFacts
 	t      *testing.T
@@ -46,7 +46,7 @@ func healthy(t *testing.T) *cluster {
 	return f
 }
 
-// write changes what the CIB says.
+// write replaces text in the CIB.
 func (f *cluster) write(old, text string) {
 	require.Contains(f.t, f.cib, old)
 	f.cib = strings.Replace(f.cib, old, text+old, 1)
@@ -89,13 +89,13 @@ func (f *cluster) instance(resource, node string, change func(*crm.Instance)) {
 	change(&f.State.Instances[n])
 }
 
-// gone has neither Pacemaker nor PostgreSQL on n3 answer.
+// gone makes neither Pacemaker nor PostgreSQL answer on n3.
 func (f *cluster) gone(change func(*crm.Node)) {
 	f.member("n3", change)
 	f.Others["n1"], f.Others["n3"] = leads("n2"), survey.Answer{Err: errSilent}
 }
 
-// idle has n3 run, and not stream.
+// idle makes n3 run without streaming.
 func (f *cluster) idle() {
 	f.Others["n1"] = leads("n2")
 	f.report("n3", func(r *pg.Report) { r.Receiver = nil })
@@ -106,7 +106,7 @@ func (f *cluster) stopped() {
 	f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Role = crm.RoleStopped })
 }
 
-// demoted has nobody be the primary.
+// demoted leaves the cluster without a primary.
 func (f *cluster) demoted() {
 	f.instance("pgsqld", "n1", func(i *crm.Instance) { i.Role = crm.RoleUnpromoted })
 	f.Others["n1"] = follows()
@@ -114,7 +114,7 @@ func (f *cluster) demoted() {
 
 func (f *cluster) alone() { f.StateErr, f.State = errSilent, crm.State{} }
 
-// tells has the agent on n3 say something, scored gives that node a promotion score.
+// tells sets the status that the agent on n3 publishes; scored sets that node's promotion score.
 func (f *cluster) tells(text string) {
 	f.write(`<nvpair id="status-3-master-pgsqld"`, `<nvpair id="x" name="pgsqld-status" value="`+text+`"/>`)
 }
@@ -126,7 +126,7 @@ func (f *cluster) scored(score string) {
 
 var errSilent = errors.New("no answer")
 
-// examples make each condition true, all but those of a check, which package operator tries.
+// examples make each condition true, except for those of check, which package operator tests.
 var examples = map[Code]func(*cluster){
 	"not-one-primary": (*cluster).demoted,
 	"no-target":       func(f *cluster) { f.Others["n1"] = leads() },
@@ -326,7 +326,7 @@ var examples = map[Code]func(*cluster){
 	"guard-off": func(f *cluster) { f.Resource.Params["sync_guard"] = "false" },
 }
 
-// behind has n3 lack in its data what it has received.
+// behind gives n3 received WAL that it has not replayed.
 func (f *cluster) behind() {
 	received, replayed := end+1<<30, wal.LSN(1)
 	f.Others["n1"].Report.Standbys[1].Flush, f.Others["n1"].Report.Standbys[1].Replay = &received, &replayed

@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A primary does not use its primary_conninfo. So a mistake in it shows only after a switchover, unless it is looked for.
+// A check primary_conninfo. A primary does not use it, so a mistake would otherwise show only after a switchover.
 var conninfoConditions = []Condition{
 	{Code: "conninfo-refused", Check: "primary_conninfo", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksMoveFrom,
 		Find: func(d *Diagnosis) []Case {
@@ -18,7 +18,8 @@ var conninfoConditions = []Condition{
 		}},
 }
 
-// refusedConninfo is why libpq refuses this node's primary_conninfo; nil if it is not known to. The other nodes are asked with it.
+// refusedConninfo returns why libpq rejects this node's primary_conninfo, or nil if it is not known to. The queries of the
+// other nodes use it, so their errors count too.
 func (d *Diagnosis) refusedConninfo() error {
 	errs := []error{d.ConninfoErr, d.ByAddress.Err}
 	for _, node := range slices.Sorted(maps.Keys(d.Others)) {

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// conninfoFails has all other nodes go unasked for a reason.
+// conninfoFails makes the queries of all other nodes fail with err.
 func (f *cluster) conninfoFails(err error) {
 	for node := range f.Others {
 		f.Others[node] = survey.Answer{Err: err}

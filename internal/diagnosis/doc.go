@@ -1,4 +1,4 @@
-// Package diagnosis knows each condition once: how it is found in a survey, what is said of it, what mends it, how bad it
-// is, and what it stands in the way of. The commands are views of its list (condition.go). A new condition is one more
-// entry there. It does no input and output, and has no clock.
+// Package diagnosis defines each condition once: how it is found in a survey, its message, its remedy, its severity, and
+// what it blocks. The commands are views of that list (condition.go), and a new condition is one more entry in it. The
+// package does no I/O, and has no clock.
 package diagnosis

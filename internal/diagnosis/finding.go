@@ -5,33 +5,33 @@ import (
 	"strings"
 )
 
-// Level is what a finding means.
+// Level is the severity of a finding.
 type Level string
 
 const (
 	LevelOK      Level = "ok"
-	LevelWarning Level = "warning" // it works, and may cost something one day
+	LevelWarning Level = "warning" // it works, but may cause trouble later
 	LevelError   Level = "error"   // it does not work, or is not safe
 	LevelUnknown Level = "unknown" // it cannot be told from here
 )
 
-// Finding is one thing that was looked at.
+// Finding is the result of one check.
 type Finding struct {
 	Check    string `json:"check"`
 	Level    Level  `json:"level"`
 	Node     string `json:"node,omitempty"`
 	Found    string `json:"found"`
-	Expected string `json:"expected,omitempty"` // empty if it was found
+	Expected string `json:"expected,omitempty"` // empty if all is as expected
 	ToDo     string `json:"to_do,omitempty"`    // a command that repairs it, or what to look at
 }
 
-// Sentence is what was found, after the name of its node.
+// Sentence returns what was found, prefixed with the node's name.
 func (f Finding) Sentence() string { return strings.TrimPrefix(f.Node+": "+f.Found, ": ") }
 
-// Findings collects what was looked at.
+// Findings is a list of check results.
 type Findings []Finding
 
-// Add is for what is as expected when ok is true, and at that level else.
+// Add appends a finding: at LevelOK if ok is true, and at level bad otherwise.
 func (f *Findings) Add(check, node string, ok bool, bad Level, found, expected, todo string) {
 	if ok {
 		*f = append(*f, Finding{check, LevelOK, node, found, "", ""})
@@ -49,7 +49,7 @@ func (f Findings) Count(l Level) (n int) {
 	return n
 }
 
-// InOrder sorts them by their checks; those of checks that are not named follow.
+// InOrder sorts the findings in the order of checks. Those of other checks come last.
 func (f Findings) InOrder(checks []string) Findings {
 	place := func(one Finding) int {
 		if n := slices.Index(checks, one.Check); n >= 0 {

@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// followerConditions are of what has to run where the primary does, and of remote nodes.
+// followerConditions concern the resources that are colocated with the primary, and remote nodes.
 var followerConditions = []Condition{
 	{Code: "remote-node", Check: "nodes", Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) (found []Case) {
@@ -51,11 +51,11 @@ var followerConditions = []Condition{
 	},
 }
 
-// Follower is a resource that is to run where the primary does, such as a virtual IP.
+// Follower is a resource that is colocated with the primary, such as a virtual IP.
 type Follower struct {
 	Name   string   `json:"name"`
 	Nodes  []string `json:"nodes"`  // where it runs
-	Failed bool     `json:"failed"` // or given up by Pacemaker
+	Failed bool     `json:"failed"` // failed or blocked
 
 	bound     bool // it may run nowhere else
 	pending   string
@@ -97,7 +97,8 @@ func (d *Diagnosis) FollowersOfPrimary() []Follower {
 	return all
 }
 
-// misplaced says of a follower that it is missing where the primary is. One that has failed, or is under way, is not.
+// misplaced reports whether a follower does not run on the primary's node. It is false for one that has failed, or has a
+// pending action.
 func (d *Diagnosis) misplaced(f Follower) bool {
 	promoted := d.PromotedNode()
 	return !f.Failed && f.pending == "" && promoted != "" && !slices.Equal(f.Nodes, []string{promoted})

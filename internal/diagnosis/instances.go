@@ -16,7 +16,8 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// instanceConditions are of the instance on a node. What the agent there says of it goes before what can be seen.
+// instanceConditions concern the instance on a node. The status that its agent publishes takes precedence over what can be
+// observed.
 var instanceConditions = []Condition{
 	{Code: Diverged, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).diverged},
 	{Code: commitsAtRisk, Level: LevelError, Shown: InStatus, OfNode: (*Diagnosis).commitsAtRisk},
@@ -30,7 +31,7 @@ var instanceConditions = []Condition{
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusRepair, "", "wait; its log says how far it is")
 		}},
-	{Code: "rejoin-unfinished", Level: LevelError, Shown: InStatus, // whether it still runs, only that node can tell
+	{Code: "rejoin-unfinished", Level: LevelError, Shown: InStatus, // only that node can tell whether the rejoin still runs
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return reportIf(d.CIB.HasRejoin(d.Resource.Clone, v.Name), "a repair of its data is under way, or was interrupted: until it is finished, PostgreSQL is kept from running there",
 				"", "pgsqlms rejoin, on "+v.Name+": it finishes an interrupted repair, and leaves a running one alone")
@@ -127,7 +128,7 @@ var instanceConditions = []Condition{
 			case v.State == StateSilent:
 				found[0].Blocks = BlocksPromotion
 			case v.State == StateStarting && v.isBeingStarted():
-				found[0].Level = LevelWarning // it passes by itself, or the start fails and is reported
+				found[0].Level = LevelWarning // either it passes, or the start fails and is reported
 			}
 			return found
 		}},
@@ -245,20 +246,20 @@ var instanceConditions = []Condition{
 		}},
 }
 
-// The codes of what an agent says itself: of an election that has no winner, and of anything else.
+// The codes for a status that an agent publishes itself.
 const (
 	Diverged        Code = "diverged"
 	ElectionWaits   Code = "election-waits"
 	NoneWithinLimit Code = "none-within-limit"
-	UnderRepair     Code = "under-repair" // without a person
+	UnderRepair     Code = "under-repair" // automatic repair
 	storageHangs    Code = "storage-hangs"
 	agentStatus     Code = "agent-status"
 )
 
 var agentCodes = []Code{Diverged, ElectionWaits, NoneWithinLimit, UnderRepair, storageHangs, agentStatus}
 
-// muchToReplay is, in bytes, one WAL segment as PostgreSQL makes them: replaying it is a matter of a tenth of a second, so
-// less than that is not worth a word.
+// muchToReplay is the replay backlog, in bytes, from which it is reported: one WAL segment of the default size. Replaying
+// that takes about a tenth of a second.
 const muchToReplay = 16 << 20
 
 // The codes of an instance that Pacemaker does not start again.
@@ -267,7 +268,8 @@ const (
 	instanceFailed  Code = "failed"
 )
 
-// WhyUnfit says why an instance on a node cannot have the role: the node is away, or Pacemaker has given the instance up.
+// WhyUnfit returns why the instance on a node cannot be the primary (the node is unavailable, or the instance is failed or
+// blocked), or "" if it can.
 func (d *Diagnosis) WhyUnfit(node string) string {
 	for _, one := range d.Found {
 		if one.Level != LevelOK && one.About == node && one.Blocks&BlocksMoveTo != 0 && (one.Check == "node" || one.Code == instanceBlocked || one.Code == instanceFailed) {
@@ -277,38 +279,40 @@ func (d *Diagnosis) WhyUnfit(node string) string {
 	return ""
 }
 
-// statusOf is what the agent there shows of its instance, after a subject, if it is of that kind. What the agent says to do
-// about it holds where todo is empty.
+// statusOf reports the status that the node's agent publishes, prefixed with subject, if it has the given code. If todo is
+// empty, the agent's own remedy is used.
 func (v *Node) statusOf(code election.StatusCode, subject, todo string) []Case {
 	what, help, _ := strings.Cut(v.status, ocf.HelpMark)
 	return reportIf(v.present && v.status != "" && election.StatusCodeOf(v.status) == code, subject+what, "", cmp.Or(todo, help))
 }
 
-// withoutStatus says that nobody but what can be seen of the instance tells what is the matter with it.
+// withoutStatus reports whether the node is present and its agent publishes no status, so that only observation shows what
+// is wrong.
 func (v *Node) withoutStatus() bool { return v.present && v.status == "" }
 
-// hasAnswered says that the instance itself has answered, and that its machine is there.
+// hasAnswered reports whether the node is present and its instance has answered.
 func (v *Node) hasAnswered() bool { return v.present && v.report != nil }
 
-// doesNotStream is a standby that does not stream, and was not started just now.
+// doesNotStream reports whether the instance is a standby that does not stream, and was not just started.
 func (d *Diagnosis) doesNotStream(v *Node) bool {
 	_, young := d.startedAgo(v)
 	return v.withoutStatus() && v.State == StateNotStreaming && !young
 }
 
-// canBeCompared says that Pacemaker's word about an instance can be held against PostgreSQL's own: nothing is under way.
+// canBeCompared reports whether Pacemaker's view of an instance can be compared with PostgreSQL's: both have answered, and
+// no action is pending.
 func (d *Diagnosis) canBeCompared(v *Node) bool {
 	return d.Live() && v.hasAnswered() && !v.placed.UnderWay()
 }
 
-// wasProbed says that Pacemaker has looked for an instance there since the last cleanup.
+// wasProbed reports whether Pacemaker has probed the instance since the last cleanup.
 func (d *Diagnosis) wasProbed(v *Node) bool { return v.runs || d.CIB.Seen(d.Resource.Name, v.Name) }
 
-// startTime is how long a standby that was just started, or demoted, may take to find the primary: twice the default of
-// wal_retrieve_retry_interval, after which it tries again.
+// startTime is how long a standby that was just started or demoted may take to connect to the primary: twice the default
+// of wal_retrieve_retry_interval, after which it retries.
 const startTime = 10 * time.Second
 
-// startedAgo says how long ago an instance was started, and whether that is so little that it may not stream yet.
+// startedAgo returns how long ago an instance was started, and whether that is so recent that it may not stream yet.
 func (d *Diagnosis) startedAgo(v *Node) (age time.Duration, young bool) {
 	if v.report == nil || v.report.Started.IsZero() {
 		return 0, false
@@ -317,12 +321,12 @@ func (d *Diagnosis) startedAgo(v *Node) (age time.Duration, young bool) {
 	return age, age >= 0 && age < startTime
 }
 
-// meantToStop says that somebody has told the instance not to run.
+// meantToStop reports whether the configuration keeps the instance stopped on purpose.
 func (d *Diagnosis) meantToStop(v *Node) bool {
 	return v.member.Standby || d.lastFailure(v.Name) == "" && (d.Bans(v.Name) || d.KeptOffBy(v.Name) != "" || d.ToldToStop())
 }
 
-// recovery is what there is to do about an instance that does not answer.
+// recovery returns the remedy for an instance that does not answer.
 func (d *Diagnosis) recovery(v *Node) string {
 	switch {
 	case v.State == StateStarting:
@@ -335,7 +339,8 @@ func (d *Diagnosis) recovery(v *Node) string {
 	return d.awaited(v, "read PostgreSQL's log; Pacemaker recovers it at its next monitor")
 }
 
-// awaited is what happens by itself to an instance that Pacemaker watches. Of another one it says that nobody does anything.
+// awaited returns comes, which says what Pacemaker will do, if Pacemaker monitors the instance. Otherwise it returns a
+// text saying that nothing will happen.
 func (d *Diagnosis) awaited(v *Node, comes string) string {
 	if d.Live() && !d.Maintained() && !v.member.Maintenance && v.runs && v.placed.Managed && !v.placed.Blocked {
 		return comes
@@ -343,7 +348,7 @@ func (d *Diagnosis) awaited(v *Node, comes string) string {
 	return "read PostgreSQL's log; nothing happens by itself, because Pacemaker does not watch this instance"
 }
 
-// lastFailure is the reason of the failed action that Pacemaker remembers of a node.
+// lastFailure returns ": " and the exit reason of a failed action on a node, or "" if there is none.
 func (d *Diagnosis) lastFailure(node string) string {
 	for _, f := range d.failuresOf(node) {
 		if f.Reason != "" {
@@ -353,7 +358,7 @@ func (d *Diagnosis) lastFailure(node string) string {
 	return ""
 }
 
-// failuresOf are the failed actions of the instance on a node that Pacemaker remembers.
+// failuresOf returns the failed actions of the instance on a node that Pacemaker remembers.
 func (d *Diagnosis) failuresOf(node string) (found []crm.Failure) {
 	for _, f := range d.State.Failures {
 		if f.Node == node && f.Resource() == d.Resource.Name {
@@ -363,7 +368,7 @@ func (d *Diagnosis) failuresOf(node string) (found []crm.Failure) {
 	return found
 }
 
-// failedTooOften is what Pacemaker counts against a node.
+// failedTooOften reports a fail count that keeps Pacemaker from starting the instance on a node.
 func (d *Diagnosis) failedTooOften(v *Node) []Case {
 	count, threshold := d.CIB.FailCount(v.Name, d.Resource.Name), d.CIB.MigrationThreshold(d.Resource)
 	if !v.present || v.placed.Blocked || count < crm.Infinity && (threshold == 0 || count < threshold) {
@@ -380,7 +385,8 @@ func (d *Diagnosis) failedTooOften(v *Node) []Case {
 	return report(text, "", "repair the cause, then "+Cleanup(d.Resource.Name, v.Name))
 }
 
-// restartedAfterCrash is for a failure that the agent has mended by itself: Pacemaker counts it, and lists no failed action.
+// restartedAfterCrash reports a crash that the agent has recovered by itself: Pacemaker has a fail count for it, but no
+// failed action.
 func (d *Diagnosis) restartedAfterCrash(v *Node) []Case {
 	count := d.CIB.FailCount(v.Name, d.Resource.Name)
 	return reportIf(count > 0 && len(d.failuresOf(v.Name)) == 0 && len(d.failedTooOften(v)) == 0,
@@ -415,7 +421,7 @@ var scoreConditions = []Condition{
 	ofScore("score-outdated", LevelWarning, func(d *Diagnosis, v *Node) bool {
 		return v.unseenByPrimary() && v.State == StateStreaming && !d.followsStandby(v)
 	}, "it did not stream when the primary last looked; its next monitor looks again", ""),
-	{Code: "score", Level: LevelWarning, Blocks: BlocksPromotion, // status says what is behind it
+	{Code: "score", Level: LevelWarning, Blocks: BlocksPromotion, // status shows the cause instead
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return reportIf(v.withoutStatus() && v.ScoreKnown && v.State == StateNotStreaming && v.score() < 0,
 				"promotion score "+v.scoreText()+": the primary did not find it streaming", "", "")
@@ -428,8 +434,8 @@ func ofScore(c Code, l Level, is func(*Diagnosis, *Node) bool, meaning, todo str
 	}}
 }
 
-// explainScore says what a score means, where nothing else does. It stands in the way only where the agent does not say
-// itself what is the matter.
+// explainScore reports what a promotion score means, unless another condition explains it. It blocks a promotion only if
+// the agent publishes no status of its own.
 func (v *Node) explainScore(is bool, meaning, todo string) []Case {
 	alone := v.Role != RoleNone && v.State != StateNotStreaming && v.State != stateDiverged
 	found := reportIf(is && v.present && v.ScoreKnown && alone, "promotion score "+v.scoreText()+": "+meaning, "", todo)
@@ -439,12 +445,12 @@ func (v *Node) explainScore(is bool, meaning, todo string) []Case {
 	return found
 }
 
-// unseenByPrimary says that the primary did not find the standby streaming from it.
+// unseenByPrimary reports whether the node's score shows that the primary did not see it streaming.
 func (v *Node) unseenByPrimary() bool {
 	return v.Score != nil && *v.Score < 0 && *v.Score > election.ScoreBanned && *v.Score != election.ScoreHeld && *v.Score != election.ScoreNotReady
 }
 
-// score is below zero for a node that has none, and none of those with a meaning.
+// score returns the node's promotion score. Without one it returns a negative value that has no special meaning.
 func (v *Node) score() int {
 	if v.Score == nil {
 		return -1 << 10
@@ -463,13 +469,14 @@ func (d *Diagnosis) followsStandby(v *Node) bool {
 	return d.Primary != "" && v.Upstream != d.Primary && slices.Contains(d.NodeNames(), v.Upstream)
 }
 
-// What the target of a switchover may lack. More than that is sent while the old primary shuts down, when nobody can write.
+// How far the target of a switchover may be behind. The rest would be sent while the old primary shuts down, when no
+// client can write.
 const (
-	mostLag      = 16 << 20  // bytes of WAL that its disk has not: one segment
+	mostLag      = 16 << 20  // bytes of WAL that it has not flushed: one segment
 	mostToReplay = 256 << 20 // bytes that a promotion would have to replay first
 )
 
-// targetConditions are what a switchover asks more than a failover does.
+// targetConditions are what a switchover requires beyond a failover.
 var targetConditions = []Condition{
 	{Code: "primary-not-running", Check: "primary", Level: LevelError, Blocks: BlocksMoveFrom,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
@@ -496,7 +503,7 @@ var targetConditions = []Condition{
 				return asExpected(console.Bytes(*v.LagBytes))
 			case v.LagBytes != nil:
 				lag = console.Bytes(*v.LagBytes)
-			case v.State != StateStreaming: // which says more
+			case v.State != StateStreaming: // target-not-streaming says more
 				return nil
 			}
 			return report("lag: "+lag, "at most "+console.Bytes(mostLag), d.AskThere("wait, or write less, until it has caught up"))
@@ -504,7 +511,7 @@ var targetConditions = []Condition{
 	{Code: "target-without-score", Check: "score", Level: LevelError, Blocks: BlocksMoveTo,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			switch text := "promotion score " + v.scoreText(); {
-			case v.Score == nil || *v.Score < 0: // which has a condition of its own
+			case v.Score == nil || *v.Score < 0: // another condition reports that
 				return nil
 			case *v.Score > 0:
 				return asExpected(text)
@@ -514,8 +521,8 @@ var targetConditions = []Condition{
 		}},
 }
 
-// AskThere is what to do where the primary does not let this node ask it, and with it what only the primary knows; todo in
-// any other case.
+// AskThere returns todo, unless the primary refuses this node's SQL queries. In that case it advises running the command
+// on the primary's node, since only the primary has the facts.
 func (d *Diagnosis) AskThere(todo string) string {
 	from := d.PromotedNode()
 	if from == "" || from == d.Node || d.ReportOf(from) != nil || d.Unreachable(from) {
@@ -524,9 +531,8 @@ func (d *Diagnosis) AskThere(todo string) string {
 	return "run the command on " + from + ", the primary's node, which cannot be asked by SQL from here; pgsqlms check says why"
 }
 
-// pausedReplay says why a standby's replay is paused, and what lets it go on. PostgreSQL pauses
-// it by itself where a setting is lower than the primary's: to resume it then shuts the standby
-// down, which can not be started before the setting is raised.
+// pausedReplay returns why a standby's replay is paused, and the remedy. PostgreSQL pauses replay by itself if a setting
+// is lower than the primary's. Resuming then shuts the standby down, and it cannot start until the setting is raised.
 func (d *Diagnosis) pausedReplay(v *Node) (found, todo string) {
 	found, resume := "replay is paused", psql(d.Resource, v.Name, "select pg_wal_replay_resume()")
 	standby, primary := v.report, d.upstream

@@ -8,7 +8,8 @@ import (
 // longestName is how many bytes PostgreSQL keeps of an application_name (NAMEDATALEN - 1).
 const longestName = 63
 
-// nameUnfit finds a node whose standby the primary cannot list under the node's name: it is then never seen to stream.
+// nameUnfit reports a node name that PostgreSQL would alter as an application_name. The primary would then never see that
+// node streaming.
 func (d *Diagnosis) nameUnfit(v *Node) []Case {
 	const result = ": the primary does not recognize this node's standby, so the node is not promoted, and no list of synchronous standbys can name it"
 	const todo = "give the node another name in the nodelist of corosync.conf, whatever its host name is, and the same application_name in its primary_conninfo"

@@ -6,8 +6,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// startRefused finds what keeps this node's instance, which runs, from being started again or demoted. The parameters are those of
-// all nodes, and mostly the files are, too: so nothing is restarted.
+// startRefused reports what would keep this node's running instance from being started again or demoted. All nodes share
+// the parameters, and usually the configuration files, so no node is restarted then.
 func (d *Diagnosis) startRefused() []Case {
 	const result = "PostgreSQL runs, but could not be started again: "
 	trial, err := d.Start.Get()
@@ -23,7 +23,7 @@ func (d *Diagnosis) startRefused() []Case {
 		"set application_name="+shell.Word(d.Node)+" in primary_conninfo, on "+d.Node))
 }
 
-// startUntried is for a trial that has not come to its end.
+// startUntried reports a trial start that did not finish.
 func (d *Diagnosis) startUntried() []Case {
 	if !d.Local.OK() || d.Has(wrongParameter) { // a wrong bindir or start_opts is the cause then
 		return nil

@@ -6,49 +6,48 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Node is a row of the table.
+// Node is one row of the status table.
 type Node struct {
 	Name  string `json:"node"`
 	Here  bool   `json:"here"`
 	Role  Role   `json:"role"`
-	Sync  string `json:"sync_state,omitempty"` // of a standby, as in pg_stat_replication
+	Sync  string `json:"sync_state,omitempty"` // for a standby, as in pg_stat_replication
 	State State  `json:"state"`
 
 	Timeline        wal.Timeline `json:"timeline,omitempty"`
 	LSN             string       `json:"lsn,omitempty"`
-	LagBytes        *uint64      `json:"lag_bytes"`       // of WAL that the primary has and this node's disk has not
-	ToReplayBytes   *uint64      `json:"to_replay_bytes"` // of WAL that was received and is not applied yet
+	LagBytes        *uint64      `json:"lag_bytes"`       // WAL that the primary has and this node has not flushed
+	ToReplayBytes   *uint64      `json:"to_replay_bytes"` // WAL that was received but not replayed yet
 	BehindSeconds   *float64     `json:"behind_seconds"`  // how old the data are that a reader sees here
 	Upstream        string       `json:"upstream,omitempty"`
 	Score           *int         `json:"promotion_score"`
-	ScoreKnown      bool         `json:"promotion_score_known"` // false: whether it has one cannot be told
+	ScoreKnown      bool         `json:"promotion_score_known"` // false if it is unknown whether the node has a score
 	PendingRestart  []string     `json:"pending_restart"`       // names of settings; null if not known
-	ArchivedSeconds *float64     `json:"archived_seconds"`      // since it has archived a WAL file; null where it archives none, or has not yet
+	ArchivedSeconds *float64     `json:"archived_seconds"`      // time since it last archived a WAL file; null if it does not archive, or has not yet
 	Asked           bool         `json:"asked"`                 // the instance itself has answered
 
 	member      crm.Node          // zero without Pacemaker
-	placed      crm.Instance      // the same
-	runs        bool              // by Pacemaker's word, placed says as what
-	present     bool              // its machine is in the cluster, as far as anybody knows
-	status      string            // what its agent shows of it
-	report      *pg.Report        // its own word; nil without
-	replication *pg.StandbyReport // as its upstream sees it; nil without
+	placed      crm.Instance      // likewise
+	runs        bool              // according to Pacemaker; instance has the role
+	present     bool              // the node is in the cluster, as far as is known
+	status      string            // the status that its agent publishes
+	report      *pg.Report        // the instance's own report; nil if none
+	replication *pg.StandbyReport // its row in its upstream's pg_stat_replication; nil if none
 }
 
-// IsDiverged says whether the node has WAL that the primary has not.
+// IsDiverged reports whether the node has WAL that the primary lacks.
 func (v *Node) IsDiverged() bool { return v.State == stateDiverged }
 
-// Role is what PostgreSQL says that the instance is, and where it did not say
-// anything, Pacemaker.
+// Role is the instance's role according to PostgreSQL, or to Pacemaker if PostgreSQL did not answer.
 type Role string
 
 const (
 	RolePrimary Role = "primary"
 	RoleStandby Role = "standby"
-	RoleNone    Role = "" // it does not run, or nobody can tell
+	RoleNone    Role = "" // it does not run, or its role is unknown
 )
 
-// State is one word or two for how the instance is.
+// State describes the instance in a word or two.
 type State string
 
 const (
@@ -56,7 +55,7 @@ const (
 	StateStreaming      State = "streaming"       //
 	StateCatchingUp     State = "catching up"     //
 	StateNotStreaming   State = "not streaming"   //
-	StateFollowsAnother State = "follows another" // streams from none of the cluster
+	StateFollowsAnother State = "follows another" // streams from a server outside the cluster
 	stateDiverged       State = "diverged"        //
 	StateStarting       State = "starting"        //
 	StateStopped        State = "stopped"         //

@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// nodeConditions are looked for on each node. Those of machines come first: of an instance on a machine that is not there
-// nothing more is said.
+// nodeConditions are checked for each node. Those about the machine come first, because nothing more is reported about the
+// instance on an absent machine.
 var nodeConditions = slices.Concat(machineConditions, instanceConditions, scoreConditions, targetConditions, outsiderConditions)
 
 var machineConditions = []Condition{
@@ -61,7 +61,8 @@ var machineConditions = []Condition{
 // NodeLost is the code of a node that waits to be fenced.
 const NodeLost Code = "node-lost"
 
-// lostNode tells how the fencing of a node goes: nothing that ran there goes on elsewhere before.
+// lostNode reports the progress of a lost node's fencing. Nothing that ran there is recovered elsewhere until that
+// succeeds.
 func (d *Diagnosis) lostNode(node string) []Case {
 	if !d.CIB.Fencing() {
 		return report("the node is lost, and fencing is off: Pacemaker cannot know whether it still writes", "online", "configure a fence device, then: "+fencingOn(d.CIB))

@@ -12,14 +12,15 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// Who is no part of the cluster, and would hold up a change of the primary all the same: the
-// archiver, somebody who receives WAL and takes none, queries on a standby.
+// This file covers what is not part of the cluster but can still delay a change of the primary: the archiver, a WAL
+// receiver that does not read, and queries on a standby.
 
 const (
-	// archiveBehind is how long a file may wait for archive_command before a shutdown waits for it, too.
+	// archiveBehind is how long a file may wait for archive_command before a shutdown is expected to wait for it, too.
 	archiveBehind = 10 * time.Second
 
-	// archiveLate is more than any burst of writes takes: what has waited for so long is missed by a restore, and fills the disk.
+	// archiveLate is longer than any burst of writes. WAL that has waited this long is missing from a restore, and fills
+	// the disk.
 	archiveLate = 5 * time.Minute
 )
 
@@ -60,7 +61,7 @@ var outsiderConditions = []Condition{
 			return found
 		}},
 	{Code: "restore-slow", Check: "archiving", Level: LevelWarning, Shown: InCheck, Blocks: warnsSwitchover,
-		Find: func(d *Diagnosis) []Case { // the nodes have one archive, so it concerns any target
+		Find: func(d *Diagnosis) []Case { // the nodes share one archive, so this concerns any target
 			waits, err := d.Waits[d.Node].Get()
 			if err != nil {
 				return nil
@@ -85,8 +86,8 @@ var outsiderConditions = []Condition{
 		}},
 }
 
-// archiving is what the archiver of the primary has not got away yet. One that fails is given up at a shutdown; for one that
-// hangs the shutdown waits.
+// archiving reports WAL that the primary has not archived yet. fails selects a failing archiver, which a shutdown
+// abandons, or a hanging one, for which a shutdown waits.
 func (d *Diagnosis) archiving(v *Node, fails bool) []Case {
 	if v.Name != d.Primary || v.report == nil {
 		return nil
@@ -107,8 +108,9 @@ func (d *Diagnosis) archiving(v *Node, fails bool) []Case {
 	return found
 }
 
-// unarchivedNotKept finds a standby whose promotion would leave a gap in the archive: it cannot archive what it lacks, and the
-// old primary removes that as a standby. An archiver that keeps up gets its files away during the shutdown.
+// unarchivedNotKept reports a standby whose promotion would leave a gap in the archive: it cannot archive WAL that it
+// lacks, and the old primary removes that WAL once it is a standby. An archiver that keeps up finishes its files during
+// the shutdown.
 func (d *Diagnosis) unarchivedNotKept(v *Node) []Case {
 	if v.Role != RoleStandby || d.upstream == nil {
 		return nil

@@ -21,7 +21,7 @@ const wrongParameter Code = "wrong-parameter"
 
 const parametersCheck = "parameters"
 
-// parameterConditions are what is wrong with what the administrator has told Pacemaker.
+// parameterConditions concern mistakes in the resource's configuration.
 var parameterConditions = []Condition{
 	{Code: wrongParameter, Check: parametersCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case { return append(d.onEachNode(wrongValues), d.wrongBinDir()...) }},
@@ -33,7 +33,8 @@ var parameterConditions = []Condition{
 	{Code: "node-name", Check: "application_name", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksPromotion, OfNode: (*Diagnosis).nameUnfit},
 }
 
-// onEachNode looks at the resource as each node has it, since a rule can give a node other parameters. What all nodes have is told once.
+// onEachNode applies look to the resource as each node sees it, since a rule can give a node other parameters. A finding
+// that all nodes share is reported once.
 func (d *Diagnosis) onEachNode(look func(crm.Resource) []Case) []Case {
 	found := look(d.Resource)
 	for _, node := range d.NodeNames() {
@@ -70,7 +71,7 @@ func wrongValues(r crm.Resource) (found []Case) {
 	return found
 }
 
-// wrongBinDir is a path without PostgreSQL's programs, as after a typo. The running instance does not need them.
+// wrongBinDir reports a bindir without PostgreSQL's programs, as after a typo. The running instance does not need them.
 func (d *Diagnosis) wrongBinDir() []Case {
 	const expected = "the directory of postgres and pg_ctl"
 	if !errors.Is(d.BinariesErr, pg.ErrBinary) {
@@ -80,7 +81,7 @@ func (d *Diagnosis) wrongBinDir() []Case {
 		expected, setParameter(d.Resource, metadata.BinDir, "VALUE")+", where VALUE is "+expected+"; or install PostgreSQL's server there"))
 }
 
-// unknownNames are parameters that nothing reads: crm_resource sets one of any name.
+// unknownNames reports parameters that nothing reads: crm_resource accepts any name.
 func unknownNames(r crm.Resource) (found []Case) {
 	for _, name := range slices.Sorted(maps.Keys(r.Params)) {
 		if parameters.IsKnown(name) {
@@ -96,8 +97,8 @@ func unknownNames(r crm.Resource) (found []Case) {
 	return found
 }
 
-// wrongMeta are the clone's meta attributes for which the agent refuses a start. Pacemaker then stops all instances.
-// check lists them one by one, and the condition not-promotable tells of a resource that is no promotable clone.
+// wrongMeta reports the clone's meta attributes for which the agent refuses to start. Pacemaker then stops all instances.
+// check lists them one by one, and the condition not-promotable covers a resource that is not a promotable clone.
 func (d *Diagnosis) wrongMeta() (found []Case) {
 	if !d.Resource.Promotable() {
 		return nil
@@ -112,7 +113,7 @@ func (d *Diagnosis) wrongMeta() (found []Case) {
 	return found
 }
 
-// setParameter is the command that gives a parameter a value.
+// setParameter returns the command that gives a parameter a value.
 func setParameter(r crm.Resource, name, value string) string {
 	return shell.Line("crm_resource", "-r", r.Name, "--set-parameter", name, "--parameter-value", value)
 }

@@ -16,7 +16,8 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// OfRejoin judges a survey, and what stands in the way of new data for this node besides. It plans how these would be made.
+// OfRejoin diagnoses a survey for a rejoin of this node. It also finds what prevents the rejoin, and plans how the new
+// data would be made.
 func OfRejoin(f survey.RejoinFacts, w Wishes) (*Diagnosis, Rejoin) {
 	d := &Diagnosis{CheckFacts: survey.CheckFacts{Survey: f.Survey}, rejoin: &rejoinJudgement{RejoinFacts: &f, Rejoin: &Rejoin{wishes: w}}}
 	d.rejoin.streaming, d.rejoin.doubt = f.Streams()
@@ -24,10 +25,10 @@ func OfRejoin(f survey.RejoinFacts, w Wishes) (*Diagnosis, Rejoin) {
 	return d, *d.rejoin.Rejoin
 }
 
-// rejoinLeft is the constraint that a rejoin before has left.
+// rejoinLeft is the code of a constraint that an earlier rejoin has left behind.
 const rejoinLeft Code = "rejoin-left"
 
-// rejoinConditions are of the primary from which new data would come, and of this node's instance and its data.
+// rejoinConditions concern the primary from which new data would come, and this node's instance and data.
 var rejoinConditions = []Condition{
 	{Code: rejoinLeft, Blocks: tellsRejoin, Find: ofRejoin((*rejoinJudgement).left)},
 	{Code: "source", Blocks: tellsRejoin, Find: ofRejoin((*rejoinJudgement).source)},
@@ -40,18 +41,18 @@ var rejoinConditions = []Condition{
 	{Code: "new-data", Blocks: tellsRejoin, Find: ofRepair((*rejoinJudgement).newData)},
 }
 
-// rejoinJudgement is a judgement with what a rejoin has looked at, and with the plan that it comes to.
+// rejoinJudgement is a checker that also has a rejoin's facts, and the plan that it builds.
 type rejoinJudgement struct {
 	judgement
 	*survey.RejoinFacts
 	*Rejoin
 
 	diverged  *pg.Divergence
-	streaming bool   // from the primary
-	doubt     string // of that, or why it is not believed
+	streaming bool   // the instance streams from the primary
+	doubt     string // what could not be checked about that, or why it is not believed
 }
 
-// ofRejoin looks only where a rejoin is planned. An error refuses it.
+// ofRejoin wraps a check so that it runs only if a rejoin is planned. A finding at LevelError prevents the rejoin.
 func ofRejoin(look func(*rejoinJudgement)) func(*Diagnosis) []Case {
 	return func(d *Diagnosis) []Case {
 		if d.rejoin == nil {
@@ -69,7 +70,7 @@ func ofRejoin(look func(*rejoinJudgement)) func(*Diagnosis) []Case {
 	}
 }
 
-// ofRepair looks only while nothing refuses the rejoin, and there is something to repair.
+// ofRepair is like ofRejoin, but the check runs only while nothing prevents the rejoin and there is something to repair.
 func ofRepair(look func(*rejoinJudgement)) func(*Diagnosis) []Case {
 	return func(d *Diagnosis) []Case {
 		refuses := func(one Case) bool { return one.Level != LevelOK && one.StopsRejoin(d.Node) }
@@ -80,7 +81,7 @@ func ofRepair(look func(*rejoinJudgement)) func(*Diagnosis) []Case {
 	}
 }
 
-// nothing is for a standby that streams, of which no new copy is asked for.
+// nothing recognizes a standby that streams and needs no repair, unless a new copy was requested.
 func (j *rejoinJudgement) nothing() {
 	if j.Nothing = j.streaming && !j.wishes.Clone && !j.Has(rejoinLeft); !j.Nothing {
 		return
@@ -91,7 +92,7 @@ func (j *rejoinJudgement) nothing() {
 	}
 }
 
-// newData is what has to be so for new data to be made, and to take the place of the old ones.
+// newData checks the requirements for making new data, and for replacing the old data with them.
 func (j *rejoinJudgement) newData() {
 	if j.Way != BySweep {
 		j.tools()
@@ -100,7 +101,7 @@ func (j *rejoinJudgement) newData() {
 	}
 }
 
-// must adds what refuses the repair when it is not ok.
+// must adds a finding that prevents the rejoin unless ok is true.
 func (j *rejoinJudgement) must(c Code, check string, ok bool, found, expected, todo string) {
 	j.add(c, check, "", ok, LevelError, found, expected, todo)
 }
@@ -114,7 +115,7 @@ func (j *rejoinJudgement) left() {
 	}
 }
 
-// source is the primary, from which the data come.
+// source checks the primary from which the data come.
 func (j *rejoinJudgement) source() {
 	primary, who := j.SourceNode(), j.WhoIsPromoted()
 	j.must("no-source", "primary", primary != "", "promoted: "+who, "one primary that is up, promoted by the cluster", "pgsqlms status")
@@ -151,7 +152,7 @@ func (j *rejoinJudgement) source() {
 	j.must("tools-missing", "programs", j.ToolsErr == nil, "pg_rewind and pg_basebackup: "+answered(j.ToolsErr), "both in "+j.Instance.BinDir, "install PostgreSQL's client package")
 }
 
-// WhoIsPromoted names the node with the role, and why no data are taken from it.
+// WhoIsPromoted names the promoted node and, if it cannot supply data, the reason.
 func (d *Diagnosis) WhoIsPromoted() string {
 	promoted := d.State.Promoted(d.Resource.Name)
 	if len(promoted) != 1 {
@@ -166,8 +167,7 @@ func (d *Diagnosis) WhoIsPromoted() string {
 	return promoted[0]
 }
 
-// commits refuses to stop a standby without which too few are left for the primary's commits
-// to go on: a copy takes hours.
+// commits refuses to stop a standby if too few would be left to confirm the primary's commits: a copy takes hours.
 func (j *rejoinJudgement) commits() {
 	const check = "synchronous"
 	if !j.streaming {
@@ -178,7 +178,7 @@ func (j *rejoinJudgement) commits() {
 		there = j.ByAddress
 	}
 	row := survey.RowOf(&there.Report, j.Node)
-	if !there.OK() || row == nil || row.State == "" { // which is not shown without the right to
+	if !there.OK() || row == nil || row.State == "" { // the state is hidden without the privilege to see it
 		level := LevelWarning
 		if record, err := election.ParseRecord(j.CIB.Record(j.Resource.Name)); err == nil && record.WaitsFor(j.Node) {
 			level = LevelError
@@ -198,7 +198,7 @@ func (j *rejoinJudgement) commits() {
 		}
 	}
 	rule, err := election.RuleFor(there.Report.SynchronousStandbyNames, j.Source, j.NodeNames(), waitedFor)
-	if err == nil && len(left) < len(waitedFor) { // else PostgreSQL would not have it, or this node does not count
+	if err == nil && len(left) < len(waitedFor) { // otherwise PostgreSQL would have rejected the setting, or this node does not count
 		j.must("commits-wait-for-node", check, len(left) >= rule.Need, fmt.Sprintf("commits wait for %d of %s; without %s these are left: %s", rule.Need, strings.Join(rule.Of, ", "), j.Node, console.OrNone(left)),
 			"enough standbys: without them, commits hang until this node streams again", "bring another standby back, or let the primary wait for fewer meanwhile (synchronous_standby_names, then reload)")
 	}
@@ -212,7 +212,7 @@ func versionsText(f *survey.RejoinFacts) string {
 	return fmt.Sprintf("programs %d, data %s, primary %d", f.Programs, data, f.Upstream.Major)
 }
 
-// instance is what has to be so of this node's.
+// instance checks that this node's instance may be rejoined.
 func (j *rejoinJudgement) instance() {
 	const check = "instance"
 	switch {
@@ -236,8 +236,8 @@ func (j *rejoinJudgement) instance() {
 	}
 }
 
-// readable refuses data that cannot be read just now, of which nobody knows whether they are
-// whole, nor whose they are. Only what the files themselves say makes them damaged.
+// readable refuses data that cannot be read just now, since it is unknown whether they are intact, and whose they are.
+// Only the contents of the files can show that they are damaged.
 func (j *rejoinJudgement) readable() {
 	if d := j.DataDirState; d.Contested != "" {
 		j.fail("data-contested", "data", "", "whole data are in "+d.Contested+", where a rejoin that was killed has left them, and "+d.DataDir+" has none and is not empty", "the data in their place, or no such directory",

@@ -12,56 +12,56 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// Way is how new data are made.
+// Way is the method by which new data are made.
 type Way string
 
-// The ways.
+// The methods.
 const (
 	ByRewind Way = "rewind" // pg_rewind
 	ByClone  Way = "clone"  // pg_basebackup
-	BySweep  Way = "sweep"  // nothing is made: what a rejoin has left behind is removed
+	BySweep  Way = "sweep"  // no new data: only the leftovers of an earlier rejoin are removed
 )
 
-// Rejoin is the repair of this node's data that is planned.
+// Rejoin is the plan for repairing this node's data.
 type Rejoin struct {
-	Nothing bool `json:"nothing_to_do"` // it streams
+	Nothing bool `json:"nothing_to_do"` // the standby streams
 
 	Ailment   string   `json:"found,omitempty"`                  // what is wrong with it
 	Lost      string   `json:"would_be_lost,omitempty"`          // what only this node has
-	LostBytes *uint64  `json:"would_be_lost_bytes,omitempty"`    // of WAL
-	LostSlots []string `json:"would_be_lost_slots,omitempty"`    // this node's own
+	LostBytes *uint64  `json:"would_be_lost_bytes,omitempty"`    // bytes of WAL
+	LostSlots []string `json:"would_be_lost_slots,omitempty"`    // this node's own replication slots
 	Way       Way      `json:"way,omitempty"`                    //
-	WhyClone  string   `json:"why_not_rewind,omitempty"`         // why pg_rewind cannot
+	WhyClone  string   `json:"why_not_rewind,omitempty"`         // why pg_rewind cannot be used
 	InPlace   bool     `json:"in_place"`                         // the data directory itself is rewound
 	Backup    string   `json:"backup,omitempty"`                 // the program that makes a new copy, if not pg_basebackup
-	DropFirst bool     `json:"removes_old_data_first"`           // for room
+	DropFirst bool     `json:"removes_old_data_first"`           // to make room
 	Keep      bool     `json:"keeps_old_data"`                   //
-	Bytes     uint64   `json:"bytes_to_copy_or_fetch,omitempty"` // about so many
+	Bytes     uint64   `json:"bytes_to_copy_or_fetch,omitempty"` // an estimate
 
 	Risk   past.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be among what would be lost
-	Unseen []string  `json:"-"`                         // nodes that do not stream: if they have diverged, too, most nodes have
+	Unseen []string  `json:"-"`                         // nodes that do not stream: if they have diverged too, most nodes have
 
-	FromBackup    rejoin.Backup `json:"-"` // where Backup has it from
-	Differs       bool          `json:"-"` // only what differs is restored: the old data become the new ones
-	NoRoom        bool          `json:"-"` // for old and new data side by side
-	NoClone       string        `json:"-"` // why there cannot be a new copy instead of a rewind that fails; empty if there can
-	LostSlotsText []string      `json:"-"` // what is said of the lost slots
-	BySize        bool          `json:"-"` // the plan goes by the size of the primary
-	Proved        bool          `json:"-"` // the primary was asked: the data have diverged, or lack WAL that it has removed
-	OnlyRelease   bool          `json:"-"` // nothing but the constraint of a rejoin that was killed is in the way
+	FromBackup    rejoin.Backup `json:"-"` // the source that Backup restores from
+	Differs       bool          `json:"-"` // a delta restore: the old data become the new ones
+	NoRoom        bool          `json:"-"` // old and new data do not fit side by side
+	NoClone       string        `json:"-"` // why a failed rewind cannot fall back on a new copy; empty if it can
+	LostSlotsText []string      `json:"-"` // the messages about the lost slots
+	BySize        bool          `json:"-"` // the plan depends on the size of the primary
+	Proved        bool          `json:"-"` // the primary confirmed that the data have diverged, or lack WAL that it has removed
+	OnlyRelease   bool          `json:"-"` // only the constraint of a killed rejoin is in the way
 
 	wishes Wishes
 }
 
-// Wishes are what somebody who asks for a rejoin wants.
+// Wishes are the options with which a rejoin was requested.
 type Wishes struct {
-	Discard bool // the old data are not to be kept
-	Clone   bool // a new copy, also where pg_rewind would do
-	Backup  bool // a new copy comes from a backup, not from the primary
+	Discard bool // do not keep the old data
+	Clone   bool // make a new copy even if pg_rewind would do
+	Backup  bool // take a new copy from a backup, not from the primary
 }
 
-// repair says what is wrong with the data, how new ones are made, what goes with the old ones, and by which slot new ones
-// would stream.
+// repair plans the repair: what is wrong with the data, how new data are made, what is lost with the old data, and which
+// slot the new data would stream from.
 func (j *rejoinJudgement) repair() {
 	j.ailment()
 	j.risk()
@@ -69,7 +69,7 @@ func (j *rejoinJudgement) repair() {
 	j.ownSlots()
 }
 
-// ailment says what is wrong with the data, and chooses the way.
+// ailment determines what is wrong with the data, and chooses the method.
 func (j *rejoinJudgement) ailment() {
 	s := j.Upstream
 	refusal := cmp.Or(s.Refusal, j.Asked.Refusal)
@@ -116,7 +116,8 @@ func (j *rejoinJudgement) ailment() {
 	}
 }
 
-// lost is what is said of a loss that a comparison has not found, or that there was none.
+// lost describes the loss when no divergence was found: the text none if the data were compared, and a warning if they
+// could not be.
 func (j *rejoinJudgement) lost(none string) string {
 	if why := j.notCompared(); why != "" {
 		return "what only this node has, if there is anything: its data could not be compared with the primary's (" + why + ")"
@@ -124,7 +125,7 @@ func (j *rejoinJudgement) lost(none string) string {
 	return none
 }
 
-// notCompared says why nobody knows whether the data have diverged; empty where that is known.
+// notCompared returns why it is unknown whether the data have diverged, or "" if that is known.
 func (j *rejoinJudgement) notCompared() string {
 	const strangers = "the timelines of this node and of the primary have nothing in common"
 	switch {
@@ -140,7 +141,7 @@ func (j *rejoinJudgement) notCompared() string {
 	return cmp.Or(j.Asked.Refusal, strangers)
 }
 
-// archiveMayHelp refuses a new copy of a standby that has not tried its archive to the end.
+// archiveMayHelp refuses a new copy of a standby that has not yet exhausted its archive, and reports whether it refused.
 func (j *rejoinJudgement) archiveMayHelp(refusal string) bool {
 	var todo string
 	switch {
@@ -158,8 +159,7 @@ func (j *rejoinJudgement) archiveMayHelp(refusal string) bool {
 	return true
 }
 
-// follows is for a standby that is neither diverged nor lost: what is wrong with it, new
-// data would not mend.
+// follows handles a standby that has neither diverged nor fallen too far behind: new data would not fix its problem.
 func (j *rejoinJudgement) follows(refusal string) {
 	why := j.notCompared()
 	if refusal == "" && j.leftBehind() {
@@ -179,8 +179,8 @@ func (j *rejoinJudgement) follows(refusal string) {
 		"pgsqlms status; "+Cleanup(j.Resource.Name, j.Node)+" tries it again; --clone copies all the same")
 }
 
-// leftBehind says whether a rejoin that was killed has left whole data, and has left behind
-// what keeps them from being started.
+// leftBehind reports whether a killed rejoin has left intact data, together with something that keeps them from being
+// started.
 func (j *rejoinJudgement) leftBehind() bool {
 	switch {
 	case j.DataDirState.Unfinished && !j.Stopped():
@@ -210,7 +210,7 @@ func (j *rejoinJudgement) damage() string {
 	return "damaged: " + console.FirstLine(j.DiskErr)
 }
 
-// notRewindable says why pg_rewind cannot repair what has diverged; empty if it can.
+// notRewindable returns why pg_rewind cannot repair the diverged data, or "" if it can.
 func (j *rejoinJudgement) notRewindable() string {
 	s := j.Upstream
 	switch {
@@ -235,8 +235,8 @@ func (j *rejoinJudgement) notRewindable() string {
 	return ""
 }
 
-// refuseSilence refuses to copy everything because the primary has not answered by SQL just now. What
-// another try would not mend is a reason why pg_rewind cannot be used.
+// refuseSilence refuses a full copy if the only reason for it is that the primary has not answered SQL just now. An error
+// that a retry would not fix is a valid reason against pg_rewind.
 func (j *rejoinJudgement) refuseSilence() {
 	if j.wishes.Clone || !j.mayAnswer() {
 		return
@@ -245,7 +245,7 @@ func (j *rejoinJudgement) refuseSilence() {
 		"try again; or a new copy: pgsqlms rejoin --clone")
 }
 
-// mayAnswer says of a primary that has not answered by SQL that it may the next time.
+// mayAnswer reports whether the primary's failure to answer SQL may be temporary.
 func (j *rejoinJudgement) mayAnswer() bool {
 	return pg.IsPassing(j.SQLErr) || errors.Is(j.SQLErr, survey.ErrHangs)
 }

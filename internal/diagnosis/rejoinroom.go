@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// tools refuses a connection that they cannot be given, and a backup that cannot be found.
+// tools refuses a connection that cannot be passed to pg_rewind or pg_basebackup, and a backup that cannot be found.
 func (j *rejoinJudgement) tools() {
 	if j.wishes.Backup {
 		found, err := rejoin.BackupOf(j.Restore)
@@ -25,8 +25,8 @@ func (j *rejoinJudgement) tools() {
 	}
 }
 
-// leftovers refuses what is to be removed and cannot be, or must not: of a volume that is
-// mounted there only the mount point would stay.
+// leftovers refuses leftovers that cannot or must not be removed: a volume that is mounted there would be emptied down to
+// its mount point.
 func (j *rejoinJudgement) leftovers() {
 	d := j.DataDirState
 	if j.OnlyRelease {
@@ -44,7 +44,7 @@ func (j *rejoinJudgement) leftovers() {
 	}
 }
 
-// room looks whether there is place for what is made, and for what is kept.
+// room checks that there is space for the new data, and for the old data that are kept.
 func (j *rejoinJudgement) room() {
 	d := j.DataDirState
 	const check = "directory"
@@ -76,8 +76,8 @@ func (j *rejoinJudgement) room() {
 	}
 }
 
-// lookedAt says whether what lies in the data directory's place is known, but for single files
-// that could not be read.
+// lookedAt reports whether the contents of the data directory's path are known, except for single files that could not be
+// read.
 func (j *rejoinJudgement) lookedAt() bool {
 	var unreadable *fs.PathError
 	err := j.DataDirStateErr
@@ -95,9 +95,9 @@ func (j *rejoinJudgement) ownFiles() {
 	}
 }
 
-// mounted refuses a data directory that is a mount point, which cannot be renamed, or has one
-// in it: the kernel moves a mount with the directory, so the volume would go with the old
-// data, and at the next boot cover what is in its place.
+// mounted refuses a data directory that is a mount point, which cannot be renamed, or that contains one. The kernel moves
+// a mount with its directory, so the volume would go with the old data, and at the next boot would hide what is in its
+// place.
 func (j *rejoinJudgement) mounted() {
 	const check = "directory"
 	d := j.DataDirState
@@ -113,8 +113,8 @@ func (j *rejoinJudgement) mounted() {
 	}
 }
 
-// volume refuses to make data in the place of a volume that is not mounted, and warns where
-// data are gone without a trace of them, as from a mount point.
+// volume refuses to create data in the place of a volume that is not mounted. It warns if the data are gone without a
+// trace, as they would be from an empty mount point.
 func (j *rejoinJudgement) volume() {
 	d := j.DataDirState
 	gone := !d.Exists && !d.Unfinished || d.Exists && d.Empty
@@ -136,7 +136,7 @@ func (j *rejoinJudgement) volume() {
 	j.warn("volume-doubtful", "volume", "", found, "data of PostgreSQL, unless the disk is a new one", "look whether a volume with whole data should be mounted there or above")
 }
 
-// cloneObstacle says why pg_basebackup cannot make a directory that takes this one's place.
+// cloneObstacle returns why pg_basebackup cannot create a directory to replace this one, or "" if it can.
 func (j *rejoinJudgement) cloneObstacle() string {
 	if j.SQLErr == nil && j.UpstreamSQL.Tablespaces > 0 {
 		return fmt.Sprintf("the primary has %s, for which pg_basebackup would need empty directories here", console.Plural(j.UpstreamSQL.Tablespaces, "tablespace"))
@@ -144,7 +144,7 @@ func (j *rejoinJudgement) cloneObstacle() string {
 	return j.elsewhere()
 }
 
-// elsewhere says what of the data is not in the data directory.
+// elsewhere describes the part of the data that is outside the data directory, or returns "".
 func (j *rejoinJudgement) elsewhere() string {
 	switch {
 	case j.DataDirState.WALLink != "":
@@ -155,12 +155,11 @@ func (j *rejoinJudgement) elsewhere() string {
 	return ""
 }
 
-// slack is what a copy needs beyond the size that was found: the WAL that is written
-// meanwhile, and what a rewind fetches.
+// slack is the space that a copy needs beyond the measured size: the WAL that is written meanwhile, and what a rewind
+// fetches.
 const slack = 256 << 20
 
-// roomInstead looks whether there is room for the new copy that takes the place of a rewind in
-// place that fails.
+// roomInstead checks that there is space for the new copy that replaces a failed rewind in place.
 func (j *rejoinJudgement) roomInstead() {
 	d := j.DataDirState
 	if j.NoClone != "" || !d.Sized {
@@ -174,8 +173,7 @@ func (j *rejoinJudgement) roomInstead() {
 	}
 }
 
-// copySize is that of a new copy, in bytes, or of the data here where the primary's is not
-// known.
+// copySize returns the size of a new copy in bytes. If the primary's size is unknown, it uses that of the local data.
 func (j *rejoinJudgement) copySize() (size uint64, known bool) {
 	j.BySize = true
 	if j.UpstreamSize > 0 {
@@ -198,7 +196,7 @@ func (j *rejoinJudgement) space() {
 	if !j.wishes.Discard && d.Exists {
 		todo += ", or: pgsqlms rejoin --discard-old"
 	}
-	need, free := j.Bytes+2*d.Own+slack, d.Free+d.Left // the own files are put aside, and copied back from there
+	need, free := j.Bytes+2*d.Own+slack, d.Free+d.Left // this node's own files are saved, and copied back from there
 	if !sized {
 		j.Bytes = 0
 		j.warn("room-unknown", "space", "", console.Bytes(free)+" are free; how much is needed is not known", "enough: on a full disk the copy fails, and nothing is changed", "")

@@ -10,14 +10,14 @@ import (
 	"pgsqlms/internal/pg/rejoin"
 )
 
-// The check of the slot by which this node's instance is to stream, and where its name is set.
+// The name of the check for this node's replication slot, and the remedy for an unusable slot name.
 const (
 	slotCheck   = "slot"
 	anotherSlot = "another " + SlotSetting + " in postgresql.conf on this node"
 )
 
-// upstreamSlot looks for the slot by which this node's instance is to stream: slots are not
-// replicated, and after a failover nobody may have made it. Without it new data would not stream.
+// upstreamSlot checks that the primary has the slot that this node's instance will stream from. Slots are not replicated,
+// so it may be missing after a failover, and the new data would then not stream.
 func (j *rejoinJudgement) upstreamSlot() {
 	if j.SettingsErr != nil {
 		j.warn("slot-setting-unread", slotCheck, "", SlotSetting+" is not known: "+console.FirstLine(j.SettingsErr), "a name that can be read: without that slot on "+j.Source+" "+j.streamer()+" would not stream", "")
@@ -27,7 +27,7 @@ func (j *rejoinJudgement) upstreamSlot() {
 		}
 		return
 	}
-	if j.Slot == "" || j.isKept(j.Slot) { // without which this node streams, too
+	if j.Slot == "" || j.isKept(j.Slot) { // this node streams even without a slot that the agent manages
 		return
 	}
 	n := slices.IndexFunc(j.UpstreamSQL.Slots, func(s pg.Slot) bool { return s.Name == j.Slot })
@@ -47,7 +47,7 @@ func (j *rejoinJudgement) upstreamSlot() {
 	}
 }
 
-// streamer is what is to stream by the slot.
+// streamer names, for messages, what will stream from the slot.
 func (j *rejoinJudgement) streamer() string {
 	if j.Way == BySweep {
 		return "this node"
@@ -63,7 +63,7 @@ func (j *rejoinJudgement) slotToStreamBy() string {
 	return "the slot of " + SlotSetting + ", by which " + j.streamer() + " " + verb + " to stream"
 }
 
-// badSlot refuses to make data that would not stream. Where none are made it only says so.
+// badSlot refuses to make data that would not stream. If no data are made, it only warns.
 func (j *rejoinJudgement) badSlot(c Code, found, expected, todo string) {
 	bad := LevelError
 	if j.Way == BySweep {
@@ -72,7 +72,7 @@ func (j *rejoinJudgement) badSlot(c Code, found, expected, todo string) {
 	j.add(c, slotCheck, "", false, bad, found, expected, todo)
 }
 
-// seenSlot judges the slot as the primary has it.
+// seenSlot checks the slot as the primary reports it.
 func (j *rejoinJudgement) seenSlot(found pg.Slot) {
 	here, lost := "slot "+j.Slot+" on "+j.Source, found.Lost() && !j.streaming
 	switch {
@@ -89,9 +89,9 @@ func (j *rejoinJudgement) seenSlot(found pg.Slot) {
 	}
 }
 
-// unseenSlot is for a primary that does not say by SQL which slots it has. What it says to
-// this node's instance may be of the slot. Only one that is invalidated, which nobody can use
-// any more, is to be dropped: any other may be somebody's place in the log.
+// unseenSlot handles a primary that does not list its slots over SQL. The error that it gave this node's instance may
+// concern the slot. The remedy drops only an invalidated slot, which nobody can use any more: any other may hold
+// somebody's position in the WAL.
 func (j *rejoinJudgement) unseenSlot(why error) {
 	said, create := j.Asked.Refusal, MakeSlot(j.Resource, j.Source, j.Slot, KeepFromNow)
 	var todo string
@@ -111,7 +111,7 @@ func (j *rejoinJudgement) unseenSlot(why error) {
 	j.badSlot("slot-refused", j.Source+" says: "+said, j.slotToStreamBy(), todo)
 }
 
-// ownSlots are lost whatever way is chosen: neither pg_rewind nor pg_basebackup leaves any.
+// ownSlots lists this node's slots that will be lost: neither pg_rewind nor pg_basebackup keeps any.
 func (j *rejoinJudgement) ownSlots() {
 	if j.Way != ByRewind && j.Way != ByClone {
 		return

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// ScoreText is a score as Pacemaker writes it.
+// ScoreText formats a score as Pacemaker does.
 func ScoreText(score int) string {
 	if score <= -crm.Infinity {
 		return "-INFINITY"
@@ -21,20 +21,20 @@ func ScoreText(score int) string {
 	return fmt.Sprint(score)
 }
 
-// Cleanup has Pacemaker forget the failures of a resource on a node.
+// Cleanup returns the command that clears the failures of a resource on a node.
 func Cleanup(resource, node string) string {
 	return "crm_resource --cleanup -r " + shell.Word(resource) + " --node " + shell.Word(node)
 }
 
-// Deletion takes away a constraint that crm_resource has not made.
+// Deletion returns the command that deletes a constraint which crm_resource did not create.
 func Deletion(id string) string {
 	return "pcs constraint delete " + shell.Word(id) + ", or crm configure delete " + shell.Word(id)
 }
 
-// manageInstances has Pacemaker manage the resource again, wherever it was told not to.
+// manageInstances returns the command that makes Pacemaker manage the resource again, wherever is-managed was set.
 func manageInstances(r crm.Resource) string { return r.Unset("is-managed") }
 
-// psql is a question or an order to the instance on a node, as a person gives it there.
+// psql returns the command with which a person runs sql on a node's instance.
 func psql(r crm.Resource, node, sql string) string {
 	p := survey.Parameters(r)
 	text := fmt.Sprintf(`psql -h %s -p %d -d postgres -c %s, as %s`, shell.Word(p.Host), p.Port, shell.Double(sql), p.SystemUser)
@@ -44,25 +44,25 @@ func psql(r crm.Resource, node, sql string) string {
 	return text
 }
 
-// KeepFromNow has a slot keep WAL from when it is made, and not from when it is first used.
+// KeepFromNow is the extra argument that makes a slot reserve WAL from its creation, not from its first use.
 const KeepFromNow = ", true"
 
-// MakeSlot is the command that makes a slot on a node; more is empty, or keepFromNow.
+// MakeSlot returns the command that creates a slot on a node. more is empty, or KeepFromNow.
 func MakeSlot(r crm.Resource, node, slot, more string) string {
 	return psql(r, node, fmt.Sprintf("select pg_create_physical_replication_slot('%s'%s)", slot, more))
 }
 
-// MakeSlotAnew empties a slot, or replaces one that has lost its WAL.
+// MakeSlotAnew returns the command that drops and recreates a slot, to release its WAL or to replace one that has lost it.
 func MakeSlotAnew(r crm.Resource, node, slot, more string) string {
 	return psql(r, node, fmt.Sprintf("select pg_drop_replication_slot('%s'); select pg_create_physical_replication_slot('%[1]s'%s)", slot, more))
 }
 
-// fencingOn is the command that switches fencing on.
+// fencingOn returns the command that switches fencing on.
 func fencingOn(c crm.CIB) string {
 	return "crm_attribute -n " + shell.Word(c.FencingProperty()) + " -v true"
 }
 
-// grantMonitor lets a role see who streams.
+// grantMonitor returns the command that lets a role see which standbys stream.
 func grantMonitor(r crm.Resource, primary, role string) string {
 	text := psql(r, primary, "grant pg_monitor to "+pg.RoleInSQL(role))
 	if primary == "" {
@@ -73,17 +73,17 @@ func grantMonitor(r crm.Resource, primary, role string) string {
 
 const lowerLetters = "abcdefghijklmnopqrstuvwxyz"
 
-// consistsOf says whether a name has only such letters, underscores and, but for the first place, digits: then it needs no
-// quotation marks (PostgreSQL, "Identifiers and Key Words"; syncrep_scanner.l).
+// consistsOf reports whether name has only the given letters, underscores and, except in the first place, digits. It then
+// needs no quotation marks (PostgreSQL, "Identifiers and Key Words"; syncrep_scanner.l).
 func consistsOf(name, letters string) bool {
 	const digits = "0123456789"
 	return strings.Trim(name, letters+"_"+digits) == "" && name != "" && !strings.Contains(digits, name[:1])
 }
 
-// QuickStart is where a package has the page that says how a cluster is set up.
+// QuickStart is where the package installs the page on setting up a cluster.
 const QuickStart = "docs/quickstart-debian.md (/usr/share/doc/pgsqlms)"
 
-// keepOff is the command that keeps the resource from a node for good, and its probes too.
+// keepOff returns the command that permanently keeps the resource, and its probes, off a node.
 func keepOff(r crm.Resource, node string) string {
 	of := r.Outer()
 	return "cibadmin --create --scope constraints --xml-text " +
@@ -94,8 +94,8 @@ func dropSlot(r crm.Resource, node, slot string) string {
 	return psql(r, node, "select pg_drop_replication_slot('"+slot+"')")
 }
 
-// Removal is what takes a constraint away. crm_resource knows those that it made itself. What
-// keeps it from a node by a rule, as for an address that the node does not reach, is to stay.
+// Removal returns the remedy for a constraint. crm_resource can clear those that it created. A ban by a rule, as for an
+// address that the node cannot reach, should stay.
 func Removal(l crm.Location, r crm.Resource) string {
 	switch {
 	case crm.IsMove(l.ID) && l.Node != "":
@@ -114,7 +114,7 @@ func Removal(l crm.Location, r crm.Resource) string {
 	return Deletion(l.ID)
 }
 
-// restartOn is the way to a restart that Pacemaker does not take for a failure. Without a node it is of all.
+// restartOn returns the command for a restart that Pacemaker does not treat as a failure. Without a node it restarts all.
 func restartOn(node string) string {
 	if node == "" {
 		return "pgsqlms restart"
@@ -122,8 +122,8 @@ func restartOn(node string) string {
 	return "pgsqlms restart " + shell.Word(node)
 }
 
-// NameOf names a constraint, and what it is about where that is not the resource itself; and
-// what it has to be removed from.
+// NameOf returns a constraint's name for messages, with its resource if that is a colocated one, and the resource from
+// which it must be removed.
 func NameOf(f *survey.Survey, l crm.Location) (name string, of crm.Resource) {
 	if l.Resource == "" || l.Resource == f.Resource.Name || l.Resource == f.Resource.Clone {
 		return l.ID, f.Resource
@@ -131,8 +131,7 @@ func NameOf(f *survey.Survey, l crm.Location) (name string, of crm.Resource) {
 	return l.ID + " of " + l.Resource + ", which runs with the primary,", crm.Resource{Name: l.Resource}
 }
 
-// notLive says that Pacemaker did not answer, and how long that was waited for. One that is
-// there and slow has not refused.
+// notLive describes a Pacemaker that did not answer. It distinguishes a timeout, with its length, from a refusal.
 func notLive(f *survey.Survey) string {
 	if errors.Is(f.StateErr, context.DeadlineExceeded) {
 		return "Pacemaker has not answered on this node within " + console.Duration(f.Waited)
@@ -163,7 +162,7 @@ func ConstraintText(l crm.Location) string {
 	return fmt.Sprintf("prefers %s on %s (%d)", what, node, l.Score)
 }
 
-// OnlyRole is the role to which a constraint is limited; empty for none.
+// OnlyRole returns the role to which a constraint is limited, or "" if there is none.
 func OnlyRole(l crm.Location) crm.Role {
 	if l.Role == crm.RolePromoted || l.Role == crm.RoleUnpromoted {
 		return l.Role
@@ -171,7 +170,7 @@ func OnlyRole(l crm.Location) crm.Role {
 	return ""
 }
 
-// noQuorum says what Pacemaker does in a part of the cluster that has no quorum.
+// noQuorum describes what Pacemaker does in a partition without quorum.
 func noQuorum(s *survey.Survey) string {
 	policy := s.CIB.NoQuorumPolicy()
 	text := map[string]string{
@@ -185,8 +184,8 @@ func noQuorum(s *survey.Survey) string {
 	return fmt.Sprintf("this part of the cluster has no quorum, %s (%s=%s)", text, crm.NoQuorumProperty, policy)
 }
 
-// quorumToDo is what to do about it. Whoever has Pacemaker ignore it has done so for two
-// nodes mostly, of which Corosync can let one go on by itself.
+// quorumToDo returns the remedy for lost quorum. Clusters that ignore quorum usually have two nodes, and for those
+// Corosync can let one continue by itself.
 func quorumToDo(s *survey.Survey) string {
 	if s.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore && s.HasTwoNodes() {
 		return twoNode + "; then " + quorumMatters
@@ -200,7 +199,7 @@ const (
 	quorumMatters = "crm_attribute -n " + crm.NoQuorumProperty + " -v " + crm.NoQuorumStop
 )
 
-// pacemakerToDo tells a Pacemaker that is down from one that hangs.
+// pacemakerToDo returns the remedy for a Pacemaker that is down, or for one that hangs.
 func pacemakerToDo(err error) string {
 	var tool *crm.ToolError
 	if errors.As(err, &tool) {
@@ -209,5 +208,5 @@ func pacemakerToDo(err error) string {
 	return "systemctl status pacemaker corosync"
 }
 
-// SlotSetting is where the slot is named by which a standby streams.
+// SlotSetting is the setting that names the slot from which a standby streams.
 const SlotSetting = "primary_slot_name"

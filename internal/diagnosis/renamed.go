@@ -12,7 +12,8 @@ var renamedConditions = []Condition{
 	{Code: RecordOfOtherNodes, Level: LevelError, Shown: InStatus, Blocks: BlocksFailover, Find: (*Diagnosis).recordOfOtherNodes},
 }
 
-// strangers are those nodes. A primary that runs writes the record anew.
+// strangers returns the nodes that the record makes an election wait for, but that the cluster does not have. There are
+// none while a primary runs, because it rewrites the record.
 func (d *Diagnosis) strangers() []string {
 	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
 	if _, off := d.GuardOff(); err != nil || off || !d.unpromoted() {
@@ -21,7 +22,8 @@ func (d *Diagnosis) strangers() []string {
 	return record.Strangers(d.CIB.NodeNames)
 }
 
-// recordOfOtherNodes does not advise to delete the record: without the guard, its timeline and the votes still decide.
+// recordOfOtherNodes reports such a record. It does not advise deleting it: without the guard, its timeline and the votes
+// still decide.
 func (d *Diagnosis) recordOfOtherNodes() []Case {
 	names := d.strangers()
 	return reportIf(len(names) > 0, "the election "+election.AwaitsStrangers(names), "",
@@ -29,7 +31,8 @@ func (d *Diagnosis) recordOfOtherNodes() []Case {
 			"; as soon as there is a primary: "+setParameter(d.Resource, metadata.SyncGuard, "true"))
 }
 
-// electionWaits is what an agent says of it, unless no node that it waits for can be started.
+// electionWaits reports an agent's status that an election waits. It advises starting an awaited node, unless the cluster
+// has no such node.
 func (d *Diagnosis) electionWaits(v *Node) []Case {
 	if len(d.strangers()) > 0 {
 		return v.statusOf(election.StatusWaits, "the election ", "pgsqlms explain")

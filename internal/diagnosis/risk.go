@@ -10,17 +10,17 @@ import (
 // commitsAtRisk is the code of a diverged node that may hold acknowledged commits, see past.Risk.
 const commitsAtRisk Code = "commits-at-risk"
 
-// RiskText says what is found of such a node.
+// RiskText returns the message for a node with that risk.
 func RiskText(risk past.Risk) string {
 	return "it may hold acknowledged commits that the primary lacks: " + string(risk)
 }
 
-// SaveFirst is what to do about it.
+// SaveFirst returns the remedy for a node that may have acknowledged commits.
 func SaveFirst(node string) string {
 	return "save the rows that only " + node + " has (docs/troubleshooting.md#a-diverged-node-may-hold-acknowledged-commits); then pgsqlms rejoin, on " + node
 }
 
-// riskOf is empty for a node that is not diverged.
+// riskOf returns the node's risk, which is empty if it has not diverged.
 func (d *Diagnosis) riskOf(v *Node) past.Risk {
 	if election.StatusCodeOf(v.status) != election.StatusDiverged {
 		return ""
@@ -28,7 +28,7 @@ func (d *Diagnosis) riskOf(v *Node) past.Risk {
 	return d.ClusterSources().RiskOf(v.Name)
 }
 
-// diverged advises a rejoin only where nothing speaks against it.
+// diverged reports a diverged node. It advises a rejoin only if no acknowledged commits may be lost by it.
 func (d *Diagnosis) diverged(v *Node) []Case {
 	todo := "pgsqlms rejoin, on " + v.Name
 	switch {
@@ -45,7 +45,7 @@ func (d *Diagnosis) commitsAtRisk(v *Node) []Case {
 	return reportIf(risk != "", RiskText(risk), "", SaveFirst(v.Name))
 }
 
-// risk warns of commits that new data would take away. It refuses nothing: a person decides.
+// risk warns of commits that a rejoin would discard. It refuses nothing: a person decides.
 func (j *rejoinJudgement) risk() {
 	if j.diverged == nil {
 		return
@@ -60,7 +60,8 @@ func (j *rejoinJudgement) risk() {
 	}
 }
 
-// unseen are the other nodes that may yet be found diverged: they are to run a standby, and none streams there.
+// unseen returns the other nodes that may yet turn out to have diverged: they should run a standby, but none streams
+// there.
 func (j *rejoinJudgement) unseen() (nodes []string) {
 	for n := range j.Nodes {
 		v := &j.Nodes[n]

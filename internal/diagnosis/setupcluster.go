@@ -16,14 +16,14 @@ import (
 	"pgsqlms/metadata"
 )
 
-// judgement collects what is to be said of the requirements of one kind.
+// judgement collects the findings of one group of checks.
 type judgement struct {
 	*Diagnosis
 	all []Case
 }
 
-// setup makes a condition of what is looked at for a check only: how the cluster and its instances are set up. Each
-// finding says itself how bad it is, and has a code of its own, unless all is as it should be.
+// setup returns a condition that only `pgsqlms check` evaluates, about how the cluster and its instances are set up. Each
+// finding sets its own level and, unless all is well, its own code.
 func setup(c Code, look func(*judgement)) Condition {
 	return Condition{Code: c, Shown: InCheck, Find: func(d *Diagnosis) []Case {
 		if !d.detailed {
@@ -62,7 +62,7 @@ var setupConditions = []Condition{
 	setup("repair-needs", (*judgement).repairNeeds),
 }
 
-// add is for what is as expected when ok is true, and at that level else.
+// add appends a finding: at LevelOK if ok is true, and at level bad otherwise.
 func (j *judgement) add(c Code, check, node string, ok bool, bad Level, found, expected, todo string) {
 	if ok {
 		j.pass(check, node, found)
@@ -87,32 +87,32 @@ func (j *judgement) unknown(c Code, check, node, found, todo string) {
 	j.add(c, check, node, false, LevelUnknown, found, "", todo)
 }
 
-// nodes are those that may run an instance: without those that a constraint keeps it from
-// for good, such as a third node that is there for the quorum only.
+// nodes returns the nodes that may run an instance. It leaves out those with a permanent ban, such as a third node that
+// only provides quorum.
 func (j *judgement) nodes() []string {
 	return slices.DeleteFunc(j.NodeNames(), func(node string) bool { return j.KeptOffBy(node) != "" && node != j.Node })
 }
 
-// others are the nodes but this one.
+// others returns nodes without this one.
 func (j *judgement) others() []string {
 	return slices.DeleteFunc(j.nodes(), func(node string) bool { return node == j.Node })
 }
 
-// checkup is what the instance on a node has said of its settings, if it has.
+// checkup returns the settings that a node's instance reported, and whether it answered.
 func (j *judgement) checkup(node string) (c survey.Checkup, answered bool) {
 	c, asked := j.Checkups[node]
 	return c, asked && c.Err == nil
 }
 
-// quorumPolicy looks for a cluster that is told to go on without a quorum.
+// quorumPolicy warns of a cluster that is told to continue without quorum.
 func (j *judgement) quorumPolicy() {
 	if j.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore && !j.needsTwoNode() {
 		j.warn("quorum-ignored", "quorum", "", crm.NoQuorumProperty+"="+crm.NoQuorumIgnore, "stop, the default: with ignore, a part of the cluster that is cut off goes on, and fences the others", quorumMatters)
 	}
 }
 
-// fenceable says of each other node whether this one could fence it. A device of a node is
-// mostly kept off that node, so no node can tell of itself.
+// fenceable checks for each other node whether this one could fence it. A node's device is usually banned from that node,
+// so no node can check this for itself.
 func (j *judgement) fenceable() {
 	const check = "fence devices"
 	for _, node := range j.NodesToFence() {
@@ -136,7 +136,8 @@ func (j *judgement) fenceable() {
 	}
 }
 
-// detection tells what Corosync's settings mean in seconds. Nobody can write meanwhile if the primary's node is lost.
+// detection reports how many seconds Corosync takes to detect a lost node. If that is the primary's node, no client can
+// write meanwhile.
 func (j *judgement) detection() {
 	const check = "lost node"
 	d, err := j.Detection.Get()
@@ -148,8 +149,8 @@ func (j *judgement) detection() {
 		d.Whole().Seconds(), d.Token.Seconds(), d.Consensus.Seconds()))
 }
 
-// twoNodes looks at what two nodes alone need: a majority when one is lost, and, as each has
-// one, somebody who waits before both fence each other.
+// twoNodes checks what a cluster of only two nodes needs: quorum when one is lost and, since both then have it, a delay so
+// that they do not fence each other at once.
 func (j *judgement) twoNodes() {
 	if !j.HasTwoNodes() {
 		return
@@ -165,7 +166,7 @@ func (j *judgement) twoNodes() {
 		j.fail("two-node-of-more", check, "", fmt.Sprintf("two_node, and %d expected votes", q.Expected), "2: one vote is a quorum, also for a part that has lost the others",
 			"take the nodes that no longer exist out of corosync.conf, on both nodes, then corosync-cfgtool -R: docs/cookbook.md, Remove a node")
 	case !j.needsTwoNode():
-	case ignore: // in this order: the policy alone would stop both
+	case ignore: // advise two_node first: changing only the policy would stop both nodes
 		j.warn("two-nodes-ignoring-quorum", check, "", "two nodes, flags "+console.OrNone(q.Flags)+", "+crm.NoQuorumProperty+"="+crm.NoQuorumIgnore,
 			"two_node: 1 in corosync.conf, or a qdevice, and stop, the default: Corosync says then which of the two goes on", quorumToDo(&j.Survey))
 	default:
@@ -183,14 +184,14 @@ func (j *judgement) twoNodes() {
 		fmt.Sprintf("crm_resource --meta -r %s -p priority -v 1; crm_attribute -n priority-fencing-delay -v 15s", shell.Word(j.Resource.Outer()))+cookbook)
 }
 
-// needsTwoNode says of two nodes, of which Corosync has told, that nothing lets one go on
-// without the other.
+// needsTwoNode reports whether the cluster has two nodes, and Corosync reports no setting that lets one continue without
+// the other.
 func (j *judgement) needsTwoNode() bool {
 	q, err := j.Quorum.Get()
 	return j.HasTwoNodes() && err == nil && !q.Has(crm.FlagTwoNode, crm.FlagQdevice, crm.FlagTieBreaker)
 }
 
-// clone looks at the meta attributes, in both spellings.
+// clone checks the clone's meta attributes, under their old and new names.
 func (j *judgement) clone() {
 	r := j.Resource
 	j.add("clone-not-promotable", "promotable", "", r.Promotable(), LevelError, "promotable="+console.OrUnset(r.Meta["promotable"]), "a promotable clone", QuickStart)
@@ -224,8 +225,9 @@ func (j *judgement) clone() {
 	}
 }
 
-// stickiness has to outweigh every promotion score: otherwise Pacemaker 2 gives the instance of a healthy standby to a node where
-// PostgreSQL is stopped and that has a higher score. That of the primitive goes before the clone's.
+// stickiness checks that resource-stickiness outweighs every promotion score. Otherwise Pacemaker 2 moves a healthy
+// standby's instance to a node with a higher score on which PostgreSQL is stopped. The primitive's value overrides the
+// clone's.
 func (j *judgement) stickiness() {
 	const name, enough = "resource-stickiness", "2000"
 	r := j.Resource
@@ -240,8 +242,8 @@ func (j *judgement) stickiness() {
 		"more than any promotion score, such as "+enough+": with less, Pacemaker 2 may restart a healthy standby when another node comes back", todo)
 }
 
-// operations are held against the meta-data: no timeout shorter, and no interval longer than
-// those that PAF suggests, which a cluster may have from there.
+// operations compares the configured operations with the meta-data. No timeout may be shorter, and no interval longer than
+// the ones PAF suggests, which a cluster may have inherited.
 func (j *judgement) operations() {
 	const check = "operations"
 	before := len(j.all)
@@ -269,7 +271,7 @@ func (j *judgement) operations() {
 	}
 }
 
-// slowMonitor says what a monitor costs that comes less often than it could.
+// slowMonitor describes the cost of a monitor whose interval is longer than recommended.
 func (j *judgement) slowMonitor() string {
 	for _, want := range metadata.Actions() {
 		if want.Name != metadata.Monitor {
@@ -283,7 +285,7 @@ func (j *judgement) slowMonitor() string {
 	return "; intervals as recommended"
 }
 
-// slowest is the longest interval of a monitor that is not complained of: PAF's for the role.
+// slowest returns the longest monitor interval that gives no warning: the one that PAF suggests for the role.
 func slowest(role metadata.Role) time.Duration {
 	if role == metadata.RolePromoted {
 		return 15 * time.Second
@@ -291,13 +293,13 @@ func slowest(role metadata.Role) time.Duration {
 	return 16 * time.Second
 }
 
-// operation adds what is wrong with one, which a command of pcs sets right.
+// operation adds a finding about an operation. mend is the pcs command that corrects it.
 func (j *judgement) operation(c Code, l Level, mend, found, expected string) {
 	j.add(c, "operations", "", false, l, found, expected, mend+", or crm configure edit "+shell.Word(j.Resource.Name))
 }
 
-// mended is the command that changes options of an operation, and leaves the others as they
-// are: pcs makes the operation anew, of what it is given. One without a value is left out.
+// mended returns the command that changes some options of an operation and keeps the others. It repeats them all, because
+// pcs recreates the operation from its arguments. An option without a value is left out.
 func (j *judgement) mended(op crm.Op, changes map[string]string) string {
 	all := maps.Clone(op.Own)
 	maps.Copy(all, changes)
@@ -306,7 +308,7 @@ func (j *judgement) mended(op crm.Op, changes map[string]string) string {
 
 func opName(a metadata.Action) string { return strings.TrimSpace(a.Name + " " + string(a.Role)) }
 
-// options are those that any operation has.
+// options checks the options that every operation has.
 func (j *judgement) options(want metadata.Action, op crm.Op) {
 	if d, ok := crm.Duration(op.Timeout); !ok || d < want.Timeout {
 		mend := j.mended(op, map[string]string{"timeout": recommended(want).Timeout})
@@ -314,14 +316,14 @@ func (j *judgement) options(want metadata.Action, op crm.Op) {
 	}
 	if op.OnFail == "ignore" || op.OnFail == "block" {
 		mend := j.mended(op, map[string]string{"on-fail": ""})
-		if op.Own["on-fail"] == "" { // it has it from the defaults of all operations
+		if op.Own["on-fail"] == "" { // it comes from op_defaults
 			mend = "crm_attribute --type op_defaults --name on-fail --delete"
 		}
 		j.operation("operation-on-fail", LevelError, mend, opName(want)+": on-fail="+op.OnFail, "on-fail not set: with this value, Pacemaker does nothing about a failure")
 	}
 }
 
-// monitor is about one of the two; intervals are those of the monitors before it.
+// monitor checks one of the two monitors. intervals are those of the monitors checked before.
 func (j *judgement) monitor(want metadata.Action, op crm.Op, intervals map[string]bool) {
 	if op.Enabled != "" && !ocf.IsTrue(op.Enabled) {
 		j.fail("monitor-disabled", "operations", "", opName(want)+" is disabled (enabled="+op.Enabled+")", "enabled: without it, no failure is noticed", "pcs resource manage "+shell.Word(j.Resource.Name)+" --monitor")
@@ -336,7 +338,7 @@ func (j *judgement) monitor(want metadata.Action, op crm.Op, intervals map[strin
 	intervals[d.String()] = true
 }
 
-// recommended is an operation as the meta-data have it.
+// recommended returns an operation as the meta-data recommend it.
 func recommended(a metadata.Action) crm.Op {
 	seconds := func(d time.Duration) string {
 		if d == 0 {
@@ -347,12 +349,12 @@ func recommended(a metadata.Action) crm.Op {
 	return crm.Op{Name: a.Name, Role: crm.Role(a.Role), Timeout: seconds(a.Timeout), Interval: seconds(a.Interval)}
 }
 
-// options are those of an operation by their names.
+// options returns an operation's options by name.
 func options(op crm.Op) map[string]string {
 	return map[string]string{"interval": op.Interval, "timeout": op.Timeout, "role": string(op.Role)}
 }
 
-// opCommand sets an operation's options to those that have a value here, and to no others.
+// opCommand returns the command that gives an operation exactly those options that have a value in all.
 func opCommand(resource, name string, all map[string]string) string {
 	text := "pcs resource update " + shell.Word(resource) + " op " + shell.Word(name)
 	order := []string{"interval", "timeout", "role"}
@@ -369,8 +371,7 @@ func opCommand(resource, name string, all map[string]string) string {
 	return text
 }
 
-// colocations looks for what would follow any instance, and not the primary, and for what
-// may stay behind.
+// colocations looks for resources that are colocated with any instance instead of the primary, or that may stay behind.
 func (j *judgement) colocations() {
 	const check = "constraints"
 	role := "Promoted"
@@ -394,8 +395,8 @@ func (j *judgement) colocations() {
 	}
 }
 
-// operationOf finds an operation by its name and role. A monitor without a role is the one of
-// unpromoted instances (pcmk__create_recurring_actions of Pacemaker's pcmk_sched_recurring.c).
+// operationOf finds an operation by its name and role. A monitor without a role is that of unpromoted instances
+// (pcmk__create_recurring_actions in Pacemaker's pcmk_sched_recurring.c).
 func operationOf(r crm.Resource, name, role string) (crm.Op, bool) {
 	for _, op := range r.Ops {
 		of := string(op.Role)
@@ -409,9 +410,9 @@ func operationOf(r crm.Resource, name, role string) (crm.Op, bool) {
 	return crm.Op{}, false
 }
 
-// orders looks at what lets a follower, such as a virtual IP, start after the promotion
-// and stop after the demotion. A symmetrical order turns the latter around: the address
-// goes first, and standbys that connect to it miss the old primary's last WAL.
+// orders checks the constraints that start a follower, such as a virtual IP, after the promotion and stop it after the
+// demotion. A symmetrical order reverses the latter: the address goes first, and standbys that connect to it miss the old
+// primary's last WAL.
 func (j *judgement) orders() {
 	for _, follower := range j.CIB.Followers(j.Resource) {
 		j.ordersOf(follower)
@@ -431,7 +432,7 @@ func (j *judgement) ordersOf(follower string) {
 		case !found:
 			j.fail("order-missing", check, "", "no order of "+want.first+" and "+want.then+" of "+follower, expected, pcs+", or "+crmsh)
 		default:
-			// pcs takes another one of the same two actions for a duplicate: the old one goes first.
+			// pcs rejects a second order of the same two actions as a duplicate, so delete the old one first.
 			text := fmt.Sprintf("%s: %s, then %s of %s, mandatory=%t, symmetrical=%t", o.ID, want.first, want.then, follower, o.Mandatory, o.Symmetrical)
 			j.add("order-wrong", check, "", o.Mandatory && !o.Symmetrical, LevelError, text, expected,
 				fmt.Sprintf("pcs constraint delete %s; %s, or crm configure delete %[1]s; %[3]s", shell.Word(o.ID), pcs, crmsh))
@@ -439,8 +440,7 @@ func (j *judgement) ordersOf(follower string) {
 	}
 }
 
-// orderOf finds an order of an action of the clone before one of the follower, or of a
-// group with it.
+// orderOf finds the constraint that orders an action of the clone before one of the follower, or of its group.
 func (j *judgement) orderOf(follower, firstAction, thenAction string) (crm.Order, bool) {
 	for _, o := range j.CIB.Orders {
 		ours := o.First == j.Resource.Clone || o.First == j.Resource.Name

@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// healthSocket looks whether load balancers get an answer from this node, where they are meant to. Without one they send it no
-// clients.
+// healthSocket checks that load balancers get an answer from this node, if the socket is enabled. Without one they send it
+// no clients.
 func (j *judgement) healthSocket() {
 	const (
 		check    = "health checks"

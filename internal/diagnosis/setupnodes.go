@@ -12,21 +12,21 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// alike is what has to be the same on all nodes: whoever is promoted brings its own.
+// alike is something that must be the same on all nodes, because a promoted node uses its own value.
 type alike struct {
 	name  string
-	of    func(pg.Checkup) string // empty where it is not known; nil for the setting of that name
+	of    func(pg.Checkup) string // returns "" if unknown; nil to read the setting called name
 	level Level
 	why   string
-	todo  string // of what is no setting by itself
-	code  Code   // of the finding, with the setting's name where it is empty
+	todo  string // the remedy, if it is not a single setting
+	code  Code   // the finding's code; derived from name if empty
 }
 
-// tooSmall is why the sizes of pg.Report have to be the same.
+// tooSmall is the reason why the settings in pg.Report.Sizes must be equal.
 const tooSmall = "once the node with the higher value is the primary, the others stop replaying, or do not start"
 
-// alikes are all of them. The time zone is none: PostgreSQL stores moments. Nor is
-// synchronous_standby_names, which has a check of its own.
+// alikes lists what must be the same on all nodes. The time zone need not be: PostgreSQL stores absolute times.
+// synchronous_standby_names has a check of its own.
 var alikes = []alike{
 	{name: "max_connections", level: LevelError, why: tooSmall},
 	{name: "max_locks_per_transaction", level: LevelError, why: tooSmall},
@@ -56,7 +56,7 @@ var alikes = []alike{
 	},
 }
 
-// logical leaves out what is wrong on any node by itself.
+// logical returns wal_level for the comparison. It leaves out minimal, which is reported for each node anyway.
 func logical(c pg.Checkup) string {
 	if level := c.Settings["wal_level"]; level != "minimal" {
 		return level
@@ -64,7 +64,7 @@ func logical(c pg.Checkup) string {
 	return ""
 }
 
-// libraries are compared as a set.
+// libraries returns shared_preload_libraries in a form that compares as a set.
 func libraries(c pg.Checkup) string {
 	text, known := c.Settings["shared_preload_libraries"]
 	if !known {
@@ -75,8 +75,8 @@ func libraries(c pg.Checkup) string {
 	return console.OrNone(slices.Compact(names))
 }
 
-// archiving is whether a node would archive as the primary. The command itself may name the
-// node, or hold a password.
+// archiving returns whether a node would archive as the primary. The command itself is not compared: it may name the node,
+// or contain a password.
 func archiving(c pg.Checkup) string {
 	mode, known := c.Settings["archive_mode"]
 	command := c.Settings["archive_command"]
@@ -91,7 +91,7 @@ func archiving(c pg.Checkup) string {
 	return "on"
 }
 
-// compareNodes holds the nodes against each other.
+// compareNodes compares the settings of the nodes with each other.
 func (j *judgement) compareNodes() {
 	before := len(j.all)
 	for _, one := range alikes {
@@ -107,7 +107,7 @@ func (j *judgement) compareNodes() {
 
 const nodesCheck = "nodes"
 
-// byValue has the nodes that answered by what they have, in order.
+// byValue groups the nodes that answered by the value that of returns, keeping their order.
 func (j *judgement) byValue(of func(pg.Checkup) string) map[string][]string {
 	found := map[string][]string{}
 	for _, node := range j.nodes() {
@@ -136,7 +136,7 @@ func (j *judgement) compare(one alike) {
 	j.add(cmp.Or(one.code, Code("nodes-differ-in-"+one.name)), nodesCheck, "", false, one.level, one.name+": "+strings.Join(all, ", "), "the same on all nodes: "+one.why, todo)
 }
 
-// whoHas is "n1 has", "n1 and n2 have".
+// whoHas returns "n1 has", or "n1 and n2 have".
 func whoHas(nodes []string) string {
 	if len(nodes) == 1 {
 		return nodes[0] + " has"
@@ -144,7 +144,7 @@ func whoHas(nodes []string) string {
 	return strings.Join(nodes[:len(nodes)-1], ", ") + " and " + nodes[len(nodes)-1] + " have"
 }
 
-// toldSmaller says that each node that differs has less than the primary, which notSmaller tells.
+// toldSmaller reports whether no node has a higher value than the primary. notSmaller then already reports any difference.
 func (j *judgement) toldSmaller(name string) bool {
 	primary, answered := j.checkup(j.Primary)
 	if !answered {
@@ -157,7 +157,7 @@ func (j *judgement) toldSmaller(name string) bool {
 	})
 }
 
-// sameSlot looks for standbys that would stream by one slot: only one of them can.
+// sameSlot looks for standbys that would stream from the same slot, which only one of them can.
 func (j *judgement) sameSlot() {
 	slots := j.byValue(func(c pg.Checkup) string { return c.Settings[SlotSetting] })
 	for _, slot := range slices.Sorted(maps.Keys(slots)) {
@@ -167,7 +167,7 @@ func (j *judgement) sameSlot() {
 		}
 		todo := make([]string, 0, len(nodes))
 		for _, node := range nodes {
-			if !strings.EqualFold(strings.ReplaceAll(node, "-", "_"), slot) { // whose it is by its name may keep it
+			if !strings.EqualFold(strings.ReplaceAll(node, "-", "_"), slot) { // the node that the slot is named after may keep it
 				todo = append(todo, j.set(node, SlotSetting))
 			}
 		}
@@ -176,8 +176,8 @@ func (j *judgement) sameSlot() {
 	}
 }
 
-// sameName looks for strangers who stream under a node's name. With synchronous replication
-// they acknowledge commits that the node does not have.
+// sameName looks for other servers that stream under a node's name. With synchronous replication they confirm commits that
+// the node does not have.
 func (j *judgement) sameName() {
 	primary := j.ReportOf(j.Primary)
 	if primary == nil {

@@ -24,7 +24,7 @@ import (
 
 func (j *judgement) checkOn(node string) string { return "pgsqlms check, on " + node }
 
-// compareVersions compares the servers, and this program, on all nodes.
+// compareVersions compares the versions of PostgreSQL, and of this program, on all nodes.
 func (j *judgement) compareVersions() {
 	const check = "versions"
 	var own string
@@ -65,12 +65,12 @@ func majorOf(version string) string {
 	return major
 }
 
-// names are those by which the primary knows its standbys.
+// names checks the application names by which the primary identifies its standbys.
 func (j *judgement) names() {
 	const check = "application_name"
 	todo := "set application_name=" + j.Node + " in primary_conninfo, on " + j.Node
 	switch {
-	case pg.IsConninfoRefused(j.ConninfoErr): // which is a condition of its own
+	case pg.IsConninfoRefused(j.ConninfoErr): // another condition reports that
 	case j.ConninfoErr != nil && !errors.Is(j.ConninfoErr, survey.ErrNoConninfo):
 		j.unknown("conninfo-unreadable", check, j.Node, "primary_conninfo cannot be read: "+console.FirstLine(j.ConninfoErr), "pgsqlms status")
 	case j.ConninfoErr != nil:
@@ -90,8 +90,8 @@ func (j *judgement) names() {
 	}
 }
 
-// leadsToOne is for a primary_conninfo that names nodes, and not all of them: it is in use on a
-// standby only, and shows itself after the next failover.
+// leadsToOne checks that primary_conninfo reaches the primary wherever it runs. One that names only some nodes fails after
+// the next failover, and only a standby uses it.
 func (j *judgement) leadsToOne() {
 	if j.ConninfoErr != nil {
 		return
@@ -110,7 +110,7 @@ func (j *judgement) leadsToOne() {
 		j.fail("conninfo-of-one-node", check, j.Node, "host="+j.Hosts+" does not lead to a primary on "+strings.Join(left, ", "), "an address that goes with the primary, or all other nodes with target_session_attrs=read-write",
 			"host in primary_conninfo, on "+j.Node)
 	case len(hosts) > 1 && !slices.Contains([]string{"read-write", "primary"}, j.Sessions):
-		bad := LevelWarning // each may be an address that goes with the primary
+		bad := LevelWarning // each host may be an address that moves with the primary
 		if slices.ContainsFunc(hosts, func(host string) bool { return slices.Contains(j.NodeNames(), host) }) {
 			bad = LevelError
 		}
@@ -121,8 +121,8 @@ func (j *judgement) leadsToOne() {
 	}
 }
 
-// selfTest looks whether this node would let itself in for replication. A standby whose
-// address for the primary is still, or already, its own would stream from itself.
+// selfTest checks that this node refuses a replication connection from itself. Otherwise a standby whose node still, or
+// already, has the primary's address would stream from itself.
 func (j *judgement) selfTest() {
 	const check = "replication"
 	switch {
@@ -137,7 +137,7 @@ func (j *judgement) selfTest() {
 	}
 }
 
-// replicationTests tell whether this node could be a standby of each other one.
+// replicationTests checks that this node could be a standby of each other node.
 func (j *judgement) replicationTests() {
 	const check = "replication"
 	local := j.ReportOf(j.Node)
@@ -159,14 +159,14 @@ func (j *judgement) replicationTests() {
 	}
 }
 
-// runsOn says whether an instance is meant to answer on a node: Pacemaker says that it runs
-// there, or cannot be asked.
+// runsOn reports whether an instance is expected to answer on a node: Pacemaker says that it runs there, or cannot be
+// queried.
 func (j *judgement) runsOn(node string) bool {
 	i, found := j.State.On(j.Resource.Name, node)
 	return j.StateErr != nil || found && i.Role != crm.RoleStopped
 }
 
-// letIn is what to look at where a connection fails.
+// letIn returns the remedy for a failed connection to node.
 func (j *judgement) letIn(node string, err error) string {
 	switch {
 	case pg.IsCertificate(err):
@@ -183,7 +183,7 @@ func (j *judgement) letIn(node string, err error) string {
 	return "look where the name " + node + " leads, and at pg_hba.conf there"
 }
 
-// settings are what an instance's configuration must have, or better had.
+// settings checks the required and recommended settings of each instance.
 func (j *judgement) settings() {
 	for _, node := range j.nodes() {
 		j.settingsOf(node)
@@ -231,8 +231,8 @@ func (j *judgement) settingsOf(node string) {
 	j.clock(node, c)
 }
 
-// archivingAndRights judges what a node tells with its settings: whether its archive works, and whether the role that
-// asked may see who streams.
+// archivingAndRights checks two things that a node reports with its settings: whether archiving works, and whether the
+// querying role may see which standbys stream.
 func (j *judgement) archivingAndRights(check, node string, c survey.Checkup) {
 	if c.Archiving != "" && !j.Has(archivingFails) {
 		j.warn("archive-fails", check, node, "archive_command has failed with "+c.Archiving+", and has not worked since", "an archive that works: all WAL since then is kept, until the disk is full", "read PostgreSQL's log on "+node)
@@ -243,8 +243,7 @@ func (j *judgement) archivingAndRights(check, node string, c survey.Checkup) {
 	}
 }
 
-// unasked is for a node whose instance could not be asked, for that reason, nil where nothing
-// was tried.
+// unasked reports a node whose instance could not be queried. err is the reason, or nil if no attempt was made.
 func (j *judgement) unasked(check, node string, err error) {
 	why := "nothing says how to connect, or it does not run"
 	if err != nil {
@@ -252,15 +251,14 @@ func (j *judgement) unasked(check, node string, err error) {
 	}
 	j.unknownOf("settings-unasked", check, node, "its settings, slots and clock cannot be asked for from here ("+why+")")
 	if test, tried := j.Replication[node]; err != nil && tried && test.Err == nil {
-		// That it lets this node in for replication says that it is there.
+		// It accepts this node's replication connection, so it is running.
 		j.warn("sql-refused", check, node, "it accepts replication from "+console.OrUnknown(j.Node, false)+", but no SQL: "+why,
 			"both: pg_rewind needs SQL, and so do the commands on every node but the primary's", "pg_hba.conf on "+node+": the line for the database postgres in "+QuickStart+"; then reload")
 	}
 }
 
-// notSmaller looks at the settings of which a standby needs as much as the primary has
-// (PostgreSQL, "Administrator's Overview" of hot standby): it stops replaying else, or does
-// not start.
+// notSmaller checks the settings that must be at least as high on a standby as on the primary (PostgreSQL,
+// "Administrator's Overview" of hot standby). Otherwise the standby stops replaying, or does not start.
 func (j *judgement) notSmaller(check, node string, s map[string]string) {
 	primary := j.Primary
 	p, answered := j.checkup(primary)
@@ -277,8 +275,8 @@ func (j *judgement) notSmaller(check, node string, s map[string]string) {
 	}
 }
 
-// What clocks may differ by. PostgreSQL and Pacemaker compare no clocks of two nodes; whoever
-// reads two logs does, and certificates and Kerberos have bounds of their own.
+// How much clocks may differ. PostgreSQL and Pacemaker never compare the clocks of two nodes, but a person who reads two
+// logs does, and certificates and Kerberos have their own limits.
 const (
 	clockWarning = 2 * time.Second
 	ClockError   = time.Minute
@@ -304,13 +302,13 @@ func (j *judgement) clock(node string, c survey.Checkup) {
 	j.add("clock", "clock", node, off-c.Doubt <= clockWarning, l, found, "less than "+console.Duration(clockWarning), "timedatectl; chronyc tracking")
 }
 
-// number is zero for what is none.
+// number parses an integer, and returns zero for anything else.
 func number(s string) int {
 	n, _ := strconv.Atoi(s)
 	return n
 }
 
-// synchronous looks at the names that commits wait for, on every node that was asked.
+// synchronous checks synchronous_standby_names on every node that answered.
 func (j *judgement) synchronous() {
 	const check = "synchronous"
 	const name = "synchronous_standby_names"
@@ -344,7 +342,7 @@ func (j *judgement) synchronous() {
 	}
 }
 
-// mayBeAlone looks at what a primary needs that is to go on alone when the standbys are lost.
+// mayBeAlone checks what a primary needs in order to continue alone when its standbys are lost.
 func (j *judgement) mayBeAlone(check, mode string) {
 	if mode != metadata.SyncPrefer {
 		return
@@ -381,14 +379,13 @@ func (j *judgement) synchronousNames(check, text, value string) {
 	}
 }
 
-// enough counts for each node how many there are to wait for once it is the primary, which
-// does not wait for itself.
+// enough checks that each node would have enough standbys to wait for as the primary. A primary does not wait for itself.
 func (j *judgement) enough(check, text, value, todo string) {
 	var none, all []string
 	for _, node := range j.nodes() {
 		rule, err := election.RuleFor(value, node, j.nodes(), nil)
 		switch {
-		case err != nil: // it was read before
+		case err != nil: // the caller has already parsed it
 		case len(rule.Of) < rule.Need:
 			none = append(none, node)
 		case len(rule.Of) == rule.Need:
@@ -405,10 +402,10 @@ func (j *judgement) enough(check, text, value, todo string) {
 	}
 }
 
-// keywords are the words of synchronous_standby_names that are no names.
+// keywords are the reserved words of synchronous_standby_names.
 var keywords = []string{"any", "first"}
 
-// quoted are names as synchronous_standby_names wants them.
+// quoted quotes names as synchronous_standby_names requires.
 func quoted(names []string) (all []string) {
 	for _, name := range names {
 		if !consistsOf(name, lowerLetters+strings.ToUpper(lowerLetters)) || slices.Contains(keywords, strings.ToLower(name)) {
@@ -419,13 +416,14 @@ func quoted(names []string) (all []string) {
 	return all
 }
 
-// restarts are the settings of those looked at here that are read at a start only.
+// restarts are those of the checked settings that take effect only at a server start.
 var restarts = []string{
 	"wal_level", "hot_standby", "max_wal_senders", "wal_log_hints", "max_connections", "max_locks_per_transaction",
 	"max_prepared_transactions", "max_worker_processes", "port", "data_checksums",
 }
 
-// set says where a setting is changed, and what makes it count. Without a node it is about all.
+// set returns the remedy for a setting: where to change it, and how to make it take effect. Without a node it applies to
+// all.
 func (j *judgement) set(node, name string) string {
 	text := "correct " + name + " in " + j.placeOf(node, name) + ", on " + cmp.Or(node, "each node") + "; then "
 	if slices.Contains(restarts, name) || strings.HasPrefix(name, "recovery_target") {
@@ -434,8 +432,8 @@ func (j *judgement) set(node, name string) string {
 	return text + psql(j.Resource, node, "select pg_reload_conf()")
 }
 
-// placeOf is where a setting has its value from. Another file than postgresql.conf is named
-// with its path: what is changed in postgresql.conf may count for nothing.
+// placeOf returns where a setting's value comes from. A file other than postgresql.conf is named with its path, because a
+// change in postgresql.conf may then have no effect.
 func (j *judgement) placeOf(node, name string) string {
 	const usual = "postgresql.conf"
 	place := j.Checkups[node].Places[name]
@@ -450,7 +448,7 @@ func (j *judgement) placeOf(node, name string) string {
 	return place
 }
 
-// keptWAL holds what the primary keeps for its standbys against what they lack.
+// keptWAL compares the WAL that the primary retains for its standbys with their lag.
 func (j *judgement) keptWAL() {
 	const check = "kept WAL"
 	for _, node := range j.nodes() {
@@ -466,8 +464,8 @@ func (j *judgement) keptWAL() {
 	}
 }
 
-// slots looks at those of one node: used by nobody, without the WAL that they were for, or
-// about to lose it. Those that a standby has from the primary PostgreSQL looks after itself.
+// slots checks one node's slots for those that are unused, have lost their WAL, or are about to. It skips slots that a
+// standby synchronizes from the primary, which PostgreSQL manages itself.
 func (j *judgement) slots(check, node string, c survey.Checkup) {
 	most := uint64(max(number(c.Settings[slotLimit]), 0)) << 20
 	for _, slot := range c.Slots {
@@ -485,7 +483,7 @@ func (j *judgement) slots(check, node string, c survey.Checkup) {
 	}
 }
 
-// slotBehind is about one that may soon lose the WAL that it keeps.
+// slotBehind reports a slot that may soon lose the WAL that it retains.
 func (j *judgement) slotBehind(check, node string, slot pg.Slot, most uint64) {
 	level := LevelWarning
 	if slot.Retained > most {
@@ -495,12 +493,13 @@ func (j *judgement) slotBehind(check, node string, slot pg.Slot, most uint64) {
 		"less than half of that: beyond it the slot is lost", "raise "+slotLimit+" in postgresql.conf on every node, then reload; and look what keeps the standby")
 }
 
-// isFine says whether an unused slot that the agent keeps needs nobody: the agent makes one on a standby anew.
+// isFine reports whether an unused slot that the agent manages needs no attention. On a standby the agent recreates a lost
+// one.
 func isFine(slot pg.Slot, onPrimary bool, most uint64) bool {
 	return slot.Lost() && !onPrimary || !slot.Lost() && slot.Retained <= most/2
 }
 
-// lostSlot is about one that nobody can go on by.
+// lostSlot reports an invalidated slot.
 func (j *judgement) lostSlot(check, node string, slot pg.Slot) {
 	switch {
 	case slot.Logical:
@@ -517,7 +516,7 @@ func (j *judgement) lostSlot(check, node string, slot pg.Slot) {
 	}
 }
 
-// ReasonOfSlot is PostgreSQL's name for why a slot is of no use any more, where it tells.
+// ReasonOfSlot returns PostgreSQL's reason for invalidating a slot, in parentheses, or "" if it gives none.
 func ReasonOfSlot(slot pg.Slot) string {
 	if slot.Reason == "" {
 		return ""
@@ -525,21 +524,21 @@ func ReasonOfSlot(slot pg.Slot) string {
 	return " (" + slot.Reason + ")"
 }
 
-// unused is about a slot that nobody uses: that of a standby which is away is dropped only
-// if it never comes back.
+// unused returns the expectation and the remedy for an inactive slot. The slot of an absent standby should be dropped only
+// if that standby never comes back.
 func (j *judgement) unused(node string, slot pg.Slot) (expected, todo string) {
 	drop := dropSlot(j.Resource, node, slot.Name)
 	var unasked []string
 	for _, other := range j.nodes() {
 		c, answered := j.checkup(other)
 		switch {
-		case other == node, slot.Logical: // which is no standby's
+		case other == node, slot.Logical: // no standby uses a logical slot
 		case !answered:
 			unasked = append(unasked, other)
 		case c.Settings["primary_slot_name"] != slot.Name:
 		case node == j.Primary:
 			return other + " to stream by it", "look why " + other + " does not: pgsqlms status; only if it never comes back, " + drop
-		default: // after a failover it is wanted here
+		default: // it will be needed here after a failover
 			return "a slot on a standby that keeps nothing: it fills the disk", MakeSlotAnew(j.Resource, node, slot.Name, "")
 		}
 	}
@@ -549,8 +548,8 @@ func (j *judgement) unused(node string, slot pg.Slot) (expected, todo string) {
 	return "no unused slot: it fills the disk", "only if the slot is not needed any more, " + drop
 }
 
-// slotOf looks for the slot by which a node's instance streams on all others: any of them may
-// be the primary, and PostgreSQL makes none by itself.
+// slotOf checks that the slot from which a node streams exists on all other nodes: any of them may become the primary, and
+// PostgreSQL creates none by itself.
 func (j *judgement) slotOf(check, node string, c survey.Checkup) {
 	slot := c.Settings["primary_slot_name"]
 	if slot == "" || j.isKept(slot) {
@@ -569,13 +568,13 @@ func (j *judgement) slotOf(check, node string, c survey.Checkup) {
 	}
 }
 
-// hasSlot says whether there is a slot of the name by which a standby can stream.
+// hasSlot reports whether there is a physical slot of that name.
 func hasSlot(c survey.Checkup, name string) bool {
 	return slices.ContainsFunc(c.Slots, func(s pg.Slot) bool { return s.Name == name && !s.Logical })
 }
 
-// bySlot says whether a slot of the primary keeps what a standby needs. Of a standby that
-// could not be asked for its slot any that is in use is taken for it.
+// bySlot reports whether a slot on the primary retains the WAL that a standby needs. If the standby could not be asked for
+// its slot, any active one counts.
 func (j *judgement) bySlot(standby string, primary survey.Checkup) bool {
 	if c, answered := j.checkup(standby); answered {
 		slot := c.Settings["primary_slot_name"]
@@ -614,7 +613,7 @@ func (j *judgement) keptFor(check, primary string, c survey.Checkup) {
 	}
 }
 
-// keepName is the setting of what is kept without slots.
+// keepName returns the name of the setting that retains WAL without slots.
 func keepName(s map[string]string) string {
 	if _, old := s["wal_keep_segments"]; old {
 		return "wal_keep_segments"
@@ -631,8 +630,7 @@ func keptBytes(s map[string]string) uint64 {
 	return uint64(max(number(s["wal_keep_segments"]), 0)) * uint64(max(number(s["wal_segment_size"]), 0))
 }
 
-// service looks whether PostgreSQL would start by itself at boot: perhaps as a second
-// primary.
+// service checks that PostgreSQL does not start by itself at boot, where it could become a second primary.
 func (j *judgement) service() {
 	const check = "service"
 	const what, todo = "whether PostgreSQL's own service is disabled", "systemctl is-enabled postgresql"
@@ -655,10 +653,10 @@ func (j *judgement) service() {
 	}
 }
 
-// keptData are the data of before a rejoin: each takes as much room as the database.
+// keptData warns of old data that a rejoin has kept: each copy is as large as the database.
 func (j *judgement) keptData() {
 	paths, err := j.OldData.Get()
-	if j.SpaceErr == nil { // which has the same cause
+	if j.SpaceErr == nil { // SpaceErr would have the same cause
 		j.unanswered("old-data-unasked", "free space", "whether data from before a rejoin are kept", err, "look beside the data directory")
 	}
 	for _, path := range paths {
@@ -666,7 +664,7 @@ func (j *judgement) keptData() {
 	}
 }
 
-// How full a file system may be, in percent of it that is free.
+// The minimum free space of a file system, in percent.
 const (
 	spaceWarning = 15
 	spaceError   = 5
@@ -699,9 +697,8 @@ func (j *judgement) freeSpace() {
 	}
 }
 
-// wayIn looks whether this node's agent can ask its instance, and where the agents of the others have
-// said that they cannot: all goes on without it, until the next start or promotion has to do
-// with less than it could know.
+// wayIn checks that this node's agent can connect to its instance, and shows where the other agents report that they
+// cannot. The cluster keeps running without that connection, but the next start or promotion has less information.
 func (j *judgement) wayIn() {
 	const check = "agent's connection"
 	switch d := j.Local.Report.Detour; {

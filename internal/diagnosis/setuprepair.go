@@ -7,8 +7,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// repairNeeds looks whether this node's data could be repaired without a person, where the parameter asks for that. What
-// pg_rewind needs of the settings is looked at anyway.
+// repairNeeds checks that this node's data could be repaired automatically, if the parameter repair asks for that. The
+// settings that pg_rewind needs are checked in any case.
 func (j *judgement) repairNeeds() {
 	const check = "repair"
 	n := j.Repair
@@ -27,7 +27,7 @@ func (j *judgement) repairNeeds() {
 	if err != nil || len(j.Space) == 0 {
 		return
 	}
-	free := j.Space[0].Free // of the data directory
+	free := j.Space[0].Free // on the data directory's file system
 	j.add("repair-room", check, j.Node, free > size+slack, LevelWarning, console.Bytes(free)+" are free for a repair",
 		fmt.Sprintf("about %s, for old and new data: without them %s does nothing", console.Bytes(size+slack), setting), "make room, or remove old data: pgsqlms check")
 }

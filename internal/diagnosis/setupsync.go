@@ -6,8 +6,8 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// queryOfNode looks whether Pacemaker can still be asked for a node's own copy of the CIB. The agent loosens the list of
-// standbys only after that.
+// queryOfNode checks that Pacemaker can still be asked for a node's own copy of the CIB. The agent needs that before it
+// loosens the list of standbys.
 func (j *judgement) queryOfNode() {
 	const check = "synchronous"
 	_, err := j.OwnCopy.Get()

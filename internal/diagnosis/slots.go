@@ -32,13 +32,13 @@ var slotConditions = []Condition{
 		}},
 }
 
-// keepsSlots says whether the agent makes slots for the nodes, and drops them.
+// keepsSlots reports whether the agent creates and drops slots for the nodes.
 func (d *Diagnosis) keepsSlots() bool { return survey.Parameters(d.Resource).Slots }
 
-// isKept says whether the agent looks after a slot.
+// isKept reports whether the agent manages the slot.
 func (d *Diagnosis) isKept(slot string) bool { return d.keepsSlots() && pg.IsMemberSlot(slot) }
 
-// lostInUse is about an invalidated slot by which a standby streams all the same, as PostgreSQL 16 and 17 allow.
+// lostInUse reports an invalidated slot from which a standby still streams, as PostgreSQL 16 and 17 allow.
 func (j *judgement) lostInUse(check, node string, slot pg.Slot) {
 	todo := "on its standby, empty " + SlotSetting + " and reload; " + MakeSlotAnew(j.Resource, node, slot.Name, KeepFromNow) + "; then set " + SlotSetting + " again"
 	if j.isKept(slot.Name) {
@@ -48,7 +48,7 @@ func (j *judgement) lostInUse(check, node string, slot pg.Slot) {
 		"a valid slot: otherwise the standby may lack WAL after its next absence", todo)
 }
 
-// logicalSlots looks whether the consumers of logical slots can go on after a failover.
+// logicalSlots checks that the consumers of logical slots can continue after a failover.
 func (j *judgement) logicalSlots() {
 	const check = "logical slots"
 	primary, answered := j.checkup(j.Primary)
@@ -90,7 +90,7 @@ func (j *judgement) logicalSlots() {
 	}
 }
 
-// copiesSlots looks at what a node needs to copy slots as a standby (PostgreSQL, "Replication Slot Synchronization").
+// copiesSlots checks what a node needs to synchronize slots as a standby (PostgreSQL, "Replication Slot Synchronization").
 func (j *judgement) copiesSlots(check, node string, c survey.Checkup, copied []string) {
 	for _, name := range []string{"sync_replication_slots", "hot_standby_feedback"} {
 		if c.Settings[name] != "on" {
@@ -116,8 +116,8 @@ func (j *judgement) copiesSlots(check, node string, c survey.Checkup, copied []s
 // standbySlots is the setting that names the physical slots for which a primary's logical slots wait.
 const standbySlots = "synchronized_standby_slots"
 
-// holdsBackConsumers looks whether a node, as the primary, would let a consumer get ahead of its standbys, or would send it nothing:
-// PostgreSQL waits for each slot that is named, also for one that nobody uses.
+// holdsBackConsumers checks whether a node, as the primary, would let a logical consumer get ahead of its standbys, or
+// would send it nothing: PostgreSQL waits for each named slot, even an unused one.
 func (j *judgement) holdsBackConsumers(check, node string, c survey.Checkup) {
 	named := strings.FieldsFunc(strings.ToLower(c.Settings[standbySlots]), func(r rune) bool { return r == ',' || r == '"' || unicode.IsSpace(r) })
 	setting := fmt.Sprintf("%s='%s'", standbySlots, c.Settings[standbySlots])
@@ -144,12 +144,13 @@ func (j *judgement) holdsBackConsumers(check, node string, c survey.Checkup) {
 	}
 }
 
-// isSlotOfAnother says whether another node streams by a slot of that name, as with two nodes that have one configuration.
+// isSlotOfAnother reports whether another node streams from a slot of that name, as with two nodes that share one
+// configuration.
 func (j *judgement) isSlotOfAnother(node, slot string) bool {
 	return slices.ContainsFunc(j.nodes(), func(other string) bool { return other != node && j.slotFor(other) == slot })
 }
 
-// slotFor is the physical slot by which a node streams, or would with slots=true.
+// slotFor returns the physical slot from which a node streams, or would with slots=true.
 func (j *judgement) slotFor(node string) string {
 	c, _ := j.checkup(node)
 	return cmp.Or(c.Settings[SlotSetting], pg.MemberSlot(node))

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// lookAtNodes looks at the cluster's own nodes, and at remote ones with an instance, or one that has failed.
+// lookAtNodes fills d.Nodes with the cluster nodes, and with the remote nodes that have a running or failed instance.
 func (d *Diagnosis) lookAtNodes() {
 	names := d.NodeNames()
 	for _, node := range d.State.Nodes {
@@ -27,7 +27,7 @@ func (d *Diagnosis) lookAtNodes() {
 	}
 }
 
-// lookAt says what the instance on a node is and how it is, by the word of whoever knows best.
+// lookAt determines the role and state of the instance on a node, from the most reliable source for each.
 func (d *Diagnosis) lookAt(name string) Node {
 	v := Node{Name: name, Here: name == d.Node, status: d.CIB.Status(name, d.Resource.Name), report: d.ReportOf(name)}
 	v.member, _ = d.State.Node(name)
@@ -61,17 +61,16 @@ func (d *Diagnosis) lookAt(name string) Node {
 	return v
 }
 
-// Live says that Pacemaker has answered.
+// Live reports whether Pacemaker has answered.
 func (d *Diagnosis) Live() bool { return d.StateErr == nil }
 
-// Maintained says whether the whole cluster is in maintenance mode.
+// Maintained reports whether the whole cluster is in maintenance mode.
 func (d *Diagnosis) Maintained() bool {
 	return d.State.Maintenance || ocf.IsTrue(d.CIB.Properties["maintenance-mode"])
 }
 
-// followsAnother says that a standby streams from somebody who is none of the cluster: neither the
-// primary nor any standby that was asked has a connection of it. Where one could not be
-// asked, that one may be it.
+// followsAnother reports whether a standby streams from a server outside the cluster: neither the primary nor any standby
+// has a connection from it. It is false if one of them could not be queried, since that one may be the upstream.
 func (d *Diagnosis) followsAnother(v *Node) bool {
 	if d.upstream == nil || d.upstream.Blind != "" || d.Primary == "" || v.replication != nil || v.report.Receiver == nil || v.report.Receiver.Status != "streaming" || receiverHangs(v.report) {
 		return false
@@ -85,18 +84,18 @@ func (d *Diagnosis) followsAnother(v *Node) bool {
 	return true
 }
 
-// longSilence is how long a server that is well says nothing at most: half of the default of
-// wal_sender_timeout, after which it asks whether its standby is there.
+// longSilence is the longest that a healthy server sends nothing: half the default of wal_sender_timeout, after which it
+// sends a keepalive.
 const longSilence = 30 * time.Second
 
-// receiverHangs says of a standby that its WAL receiver takes nothing any more, whatever it says of itself:
-// it hangs, or the connection is dead.
+// receiverHangs reports whether a standby's WAL receiver has stopped receiving, whatever status it shows: it hangs, or its
+// connection is dead.
 func receiverHangs(r *pg.Report) bool {
 	return r.Receiver != nil && r.Receiver.Silent != nil && *r.Receiver.Silent > longSilence+survey.LookWait
 }
 
-// streamingState is a standby's own word; its receiver does not tell whether it is
-// still behind, its upstream does.
+// streamingState returns a standby's state from its own report. Only its upstream's row shows whether it is still catching
+// up.
 func streamingState(r *pg.Report, row *pg.StandbyReport) State {
 	switch {
 	case r.Blind != "" && row == nil:
@@ -119,8 +118,7 @@ func connectionState(s string) State {
 	return State(s)
 }
 
-// localState is for this node's instance when it did not answer: by its processes and
-// pg_control.
+// localState returns the state of this node's instance when it did not answer, from its processes and pg_control.
 func (d *Diagnosis) localState(v *Node) State {
 	switch {
 	case pg.IsStartingUp(d.Local.Err), v.isBeingStarted() && pg.IsRefused(d.Local.Err):
@@ -137,12 +135,12 @@ func (d *Diagnosis) localState(v *Node) State {
 	return StateStopped
 }
 
-// position fills in where the instance is, and how far behind.
+// position fills in the instance's WAL position and lag.
 func (d *Diagnosis) position(v *Node) {
 	at, replayed := d.placeOf(v)
 	v.Timeline = at.Timeline
 	if v.report != nil && v.report.InRecovery && (v.report.Receiver == nil || v.report.Receiver.Status != "streaming") && v.replication == nil {
-		v.Timeline = 0 // what it has of pg_control is of its last restartpoint
+		v.Timeline = 0 // the timeline in pg_control is that of its last restartpoint
 	}
 	if at.LSN != 0 {
 		v.LSN = at.LSN.String()
@@ -159,7 +157,7 @@ func (d *Diagnosis) position(v *Node) {
 	v.BehindSeconds = d.behindSeconds(v)
 }
 
-// placeOf is how far the instance's log goes, and how far it has replayed it.
+// placeOf returns the instance's end of WAL and its replay position.
 func (d *Diagnosis) placeOf(v *Node) (at wal.Position, replayed wal.LSN) {
 	if v.report != nil {
 		at, replayed = v.report.End, v.report.Replay
@@ -167,7 +165,7 @@ func (d *Diagnosis) placeOf(v *Node) (at wal.Position, replayed wal.LSN) {
 	if v.replication == nil || v.Role != RoleStandby {
 		return at, replayed
 	}
-	// The primary's view is of one moment with the primary's own position.
+	// Prefer the primary's view, which was taken together with the primary's own position.
 	if v.replication.Flush != nil {
 		at.LSN = *v.replication.Flush
 	}
@@ -175,13 +173,12 @@ func (d *Diagnosis) placeOf(v *Node) (at wal.Position, replayed wal.LSN) {
 		replayed = *v.replication.Replay
 	}
 	if at.Timeline == 0 && v.replication.State == "streaming" && d.upstream != nil {
-		at.Timeline = d.upstream.End.Timeline // from nowhere else could it stream
+		at.Timeline = d.upstream.End.Timeline // it could not stream any other timeline
 	}
 	return at, replayed
 }
 
-// behindSeconds is how old the newest commit is that a reader sees: by the primary's measure
-// where there is one.
+// behindSeconds returns the age of the newest commit that a reader sees, as measured by the primary if possible.
 func (d *Diagnosis) behindSeconds(v *Node) *float64 {
 	seconds := func(d time.Duration) *float64 { s := d.Seconds(); return &s }
 	switch {
@@ -207,8 +204,8 @@ func (d *Diagnosis) score(v *Node) {
 	}
 }
 
-// roleOf is PostgreSQL's own word; or the primary's, that it streams from it; or
-// Pacemaker's.
+// roleOf returns the role from the instance's own report, else from its upstream's pg_stat_replication, else from
+// Pacemaker.
 func (d *Diagnosis) roleOf(v *Node) Role {
 	switch {
 	case v.report != nil && v.report.InRecovery:
@@ -227,8 +224,8 @@ func (d *Diagnosis) roleOf(v *Node) Role {
 	return RoleNone
 }
 
-// stateOf takes the word of the instance, then of its upstream, then what can be seen of
-// it here, then Pacemaker's.
+// stateOf returns the state from the instance's own report, else from its upstream's, else from local inspection, else
+// from Pacemaker.
 func (d *Diagnosis) stateOf(v *Node) State {
 	switch {
 	case v.report != nil && !v.report.InRecovery:
@@ -249,10 +246,10 @@ func (d *Diagnosis) stateOf(v *Node) State {
 	return d.placedState(v)
 }
 
-// isBeingStarted says that Pacemaker has a start of the instance under way.
+// isBeingStarted reports whether a start of the instance is pending.
 func (v *Node) isBeingStarted() bool { return v.placed.Pending == crm.Starting }
 
-// placedState is Pacemaker's word.
+// placedState returns the state according to Pacemaker.
 func (d *Diagnosis) placedState(v *Node) State {
 	switch {
 	case v.member.Unclean:
@@ -275,7 +272,7 @@ func (d *Diagnosis) placedState(v *Node) State {
 	return StateUnknown
 }
 
-// findPrimary takes PostgreSQL's own word before Pacemaker's.
+// findPrimary determines the primary. PostgreSQL's own answer takes precedence over Pacemaker's.
 func (d *Diagnosis) findPrimary() {
 	for _, name := range d.NodeNames() {
 		if r := d.ReportOf(name); r != nil && !r.InRecovery {
@@ -285,7 +282,7 @@ func (d *Diagnosis) findPrimary() {
 	byAddress := d.ByAddress.OK() && !d.ByAddress.Report.InRecovery
 	promoted := d.State.Promoted(d.Resource.Name)
 	if len(d.primaries) == 0 && byAddress && len(promoted) == 1 {
-		// The name of its node did not lead there, its address in primary_conninfo did.
+		// The primary did not answer at its node's name, but did at the address in primary_conninfo.
 		d.Others = maps.Clone(d.Others)
 		d.Others[promoted[0]] = d.ByAddress
 		d.primaries = promoted
@@ -298,7 +295,7 @@ func (d *Diagnosis) findPrimary() {
 	}
 }
 
-// trusted is the one of several primaries that Pacemaker has promoted.
+// trusted returns the one of several primaries that Pacemaker has promoted, or else the first.
 func (d *Diagnosis) trusted(primaries []string) string {
 	for _, name := range primaries {
 		if i, found := d.State.On(d.Resource.Name, name); found && i.Role == crm.RolePromoted {
@@ -308,8 +305,8 @@ func (d *Diagnosis) trusted(primaries []string) string {
 	return primaries[0]
 }
 
-// replicationOf is a node's row in the pg_stat_replication of its upstream, the primary
-// before other standbys, and the upstream's node.
+// replicationOf returns a node's row in its upstream's pg_stat_replication, and the upstream's name. It searches the
+// primary first, then the standbys.
 func (d *Diagnosis) replicationOf(node string) (*pg.StandbyReport, string) {
 	if d.upstream != nil {
 		if row := survey.RowOf(d.upstream, node); row != nil {
@@ -326,7 +323,7 @@ func (d *Diagnosis) replicationOf(node string) (*pg.StandbyReport, string) {
 	return nil, ""
 }
 
-// lagOf is how much of the log up to head is not at.
+// lagOf returns how many bytes at is behind head.
 func lagOf(head, at wal.LSN) *uint64 {
 	lag := uint64(0)
 	if at < head {

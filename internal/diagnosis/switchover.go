@@ -13,27 +13,27 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// Switchover is the move of the primary's role that is planned.
+// Switchover is the plan for moving the primary role.
 type Switchover struct {
-	From   string   // the node that has the role; empty if it is not one
-	Target string   // empty without any that could have it
-	Along  []string // what runs with the primary now, and has to go with it
+	From   string   // the promoted node; empty unless there is exactly one
+	Target string   // empty if no node qualifies
+	Along  []string // the colocated resources that run now, and must move with the primary
 }
 
-// OfSwitchover judges a survey, and what stands in the way of a switchover besides. An empty target stands for the
-// best standby.
+// OfSwitchover diagnoses a survey for a switchover, and also finds what prevents it. An empty target selects the best
+// standby.
 func OfSwitchover(f survey.Survey, target string) (*Diagnosis, Switchover) {
 	d := &Diagnosis{CheckFacts: survey.CheckFacts{Survey: f}, move: &Switchover{Target: target}}
 	d.look()
 	return d, *d.move
 }
 
-// planMove completes the switchover by what follows from the survey.
+// planMove fills in the rest of the plan from the survey.
 func (d *Diagnosis) planMove(s *Switchover) {
 	if promoted := d.State.Promoted(d.Resource.Name); len(promoted) == 1 {
 		s.From = promoted[0]
 	}
-	for _, name := range d.CIB.Bound(d.Resource) { // one that is stopped, on purpose or since it cannot start, is not waited for
+	for _, name := range d.CIB.Bound(d.Resource) { // one that is stopped, on purpose or because it cannot start, is not waited for
 		if i, found := d.State.On(name, s.From); found && i.Role != crm.RoleStopped {
 			s.Along = append(s.Along, name)
 		}
@@ -41,7 +41,7 @@ func (d *Diagnosis) planMove(s *Switchover) {
 	s.Target = cmp.Or(s.Target, d.bestStandby())
 }
 
-// bestStandby is the one with the highest score among those that stream; empty without any.
+// bestStandby returns the streaming standby with the highest score, or "" if there is none.
 func (d *Diagnosis) bestStandby() string {
 	best := Node{}
 	for _, n := range d.Nodes {
@@ -52,7 +52,7 @@ func (d *Diagnosis) bestStandby() string {
 	return best.Name
 }
 
-// ofSwitchover looks only where one is planned, and Pacemaker answers.
+// ofSwitchover wraps a check so that it runs only if a switchover is planned and Pacemaker answers.
 func ofSwitchover(look func(*Diagnosis, *Switchover) []Case) func(*Diagnosis) []Case {
 	return func(d *Diagnosis) []Case {
 		if d.move == nil || !d.Live() {
@@ -62,7 +62,7 @@ func ofSwitchover(look func(*Diagnosis, *Switchover) []Case) func(*Diagnosis) []
 	}
 }
 
-// endsConditions are of the two nodes of a switchover.
+// endsConditions concern the source and the target of a switchover.
 var endsConditions = []Condition{
 	{Code: "not-one-primary", Check: "primary", Level: LevelError, Blocks: BlocksSwitchover,
 		Find: ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
@@ -82,7 +82,7 @@ var endsConditions = []Condition{
 		})},
 }
 
-// ofMove is ofSwitchover where the role is to go to another node.
+// ofMove is like ofSwitchover, but skips the check if the target is already the primary.
 func ofMove(look func(*Diagnosis, *Switchover) []Case) func(*Diagnosis) []Case {
 	return ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
 		if s.Target != "" && s.Target == s.From {
@@ -92,8 +92,8 @@ func ofMove(look func(*Diagnosis, *Switchover) []Case) func(*Diagnosis) []Case {
 	})
 }
 
-// moveConditions are what keeps the old primary from coming back as a standby, and constraints that have what runs with the
-// primary stay behind, or take the role back.
+// moveConditions cover what keeps the old primary from coming back as a standby, and constraints that would leave a
+// colocated resource behind or move the role back.
 var moveConditions = []Condition{
 	{Code: "shrinks", Check: "settings", Level: LevelError, Blocks: BlocksSwitchover, Find: ofMove((*Diagnosis).shrinks)},
 	{Code: "stays-behind", Check: "constraints", Level: LevelError,
@@ -113,8 +113,9 @@ var moveConditions = []Condition{
 		})},
 }
 
-// shrinks looks for settings of which a standby needs as much as any of its primaries has had, and which the old primary would be
-// started with less of: than it has itself, or than the target, as where a restart of all has ended halfway.
+// shrinks checks the settings that must be at least as high on a standby as on any of its past primaries. It reports those
+// that the old primary would restart with at a lower value than it has now, or than the target has, as after an
+// interrupted restart of all nodes.
 func (d *Diagnosis) shrinks(s *Switchover) (found []Case) {
 	is := d.ReportOf(s.From)
 	if is == nil {
@@ -143,7 +144,7 @@ func (d *Diagnosis) shrinks(s *Switchover) (found []Case) {
 	return found
 }
 
-// against is a constraint that stops a switchover, or is worth knowing before it.
+// against returns the finding for a constraint: an error if it stops the switchover, and a warning otherwise.
 func (d *Diagnosis) against(l crm.Location, stops bool, expected string) Case {
 	what, of := NameOf(&d.Survey, l)
 	one := report(what+" "+ConstraintText(l), expected, Removal(l, of))[0]
@@ -154,9 +155,9 @@ func (d *Diagnosis) against(l crm.Location, stops bool, expected string) Case {
 	return one
 }
 
-// staysBehind are the bans of what runs with the primary from the target: Pacemaker promotes
-// there all the same, and what follows runs nowhere. That is an error where nothing goes along,
-// and nothing comes up there that is banned here, as the address of another site.
+// staysBehind returns the bans that keep colocated resources off the target. Pacemaker promotes there anyway, and those
+// resources then run nowhere. stops is true if none of them moves along, and none that is banned on the old primary starts
+// on the target, as the address of another site would.
 func (d *Diagnosis) staysBehind(s *Switchover) (found []crm.Location, stops bool) {
 	from := func(node string) (bans []crm.Location) {
 		for _, l := range d.FollowerConstraints() {
@@ -177,13 +178,13 @@ func (d *Diagnosis) staysBehind(s *Switchover) (found []crm.Location, stops bool
 	return found, stops
 }
 
-// lead is by how much a primary's promotion score is above the best of a standby. Pacemaker
-// leaves the role where it is at equal sums.
+// lead is how far a primary's promotion score exceeds that of the best standby. At equal sums Pacemaker leaves the role
+// where it is.
 const lead = election.ScorePrimary - election.ScoreBest
 
-// preferences are the constraints that count in a promotion besides the scores: those about
-// the resource, whatever their role, and those about what is bound to its promoted instance
-// (apply_coloc_to_primary in pcmk_sched_promotable.c; tried with crm_simulate 2.1.5).
+// preferences returns the constraints that count in a promotion besides the scores: those on the resource, for any role,
+// and those on resources bound to its promoted instance (apply_coloc_to_primary in pcmk_sched_promotable.c; tried with
+// crm_simulate 2.1.5).
 func (d *Diagnosis) preferences() (found []crm.Location) {
 	for _, l := range d.Constraints() {
 		if !crm.IsMove(l.ID) && l.Score > -crm.Infinity {
@@ -198,9 +199,8 @@ func (d *Diagnosis) preferences() (found []crm.Location) {
 	return found
 }
 
-// outweighing are the preferences by which another node has more than the target's lead, so
-// that Pacemaker would move the role there once the constraint of the switchover is gone.
-// Those by a rule that names no node are not known.
+// outweighing returns the preferences that give another node more than the target's lead, so that Pacemaker would move the
+// role there once the switchover's constraint is gone. It cannot see those from a rule that names no node.
 func (d *Diagnosis) outweighing(s *Switchover) (found []crm.Location) {
 	all := d.preferences()
 	sums := map[string]int{}

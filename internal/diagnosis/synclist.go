@@ -14,7 +14,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// listFixed is the code of a list that the agent is to keep, and cannot change.
+// listFixed is the code of a synchronous_standby_names that the agent should manage, but cannot change.
 const listFixed Code = "sync-fixed"
 
 var listConditions = []Condition{
@@ -30,7 +30,7 @@ var listConditions = []Condition{
 			if rest, set := withoutOption(d.Resource.Params[metadata.StartOpts], name); set {
 				return report(found, expected, changeStartOpts(d.Resource, rest)+"; then "+restartOn(""))
 			}
-			for _, c := range d.Checkups { // the option is gone, and a server still runs with it
+			for _, c := range d.Checkups { // the option was removed, but a server still runs with it
 				if c.Err == nil && c.Places[name] == metadata.StartOpts {
 					return report(found, expected, restartOn(""))
 				}
@@ -41,7 +41,7 @@ var listConditions = []Condition{
 	setup("query-of-node", (*judgement).queryOfNode),
 }
 
-// wishAmiss is the code of a parameter sync_standbys that does not do what it says.
+// wishAmiss is the code of a parameter sync_standbys that is invalid or has no effect.
 const wishAmiss Code = "sync-standbys"
 
 func (d *Diagnosis) wishAmiss() []Case {
@@ -62,23 +62,23 @@ func (d *Diagnosis) wishAmiss() []Case {
 	return reportIf(wish.Need >= len(servers), found+" asks for more standbys than there are", "a number below that of the nodes that run PostgreSQL", todo)
 }
 
-// wrongWish is as bad as the wrong value of any other parameter.
+// wrongWish reports an invalid sync_standbys, with the same severity as any other invalid parameter.
 func wrongWish(found, expected, todo string) []Case {
 	return []Case{{Finding: Finding{Level: LevelError, Found: found, Expected: expected, ToDo: todo}, Blocks: BlocksSwitchover}}
 }
 
-// strangersIn are the names of a list of standbys that are no node's.
+// strangersIn returns the names in a list of standbys that are not node names.
 func strangersIn(names, nodes []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return name == "*" || slices.ContainsFunc(nodes, func(node string) bool { return strings.EqualFold(node, name) })
 	})
 }
 
-// withoutOption are the words of start_opts without those that set a setting, and whether there are such.
+// withoutOption returns the words of start_opts without those that set the given setting, and whether there were any.
 func withoutOption(startOpts, name string) (rest []string, set bool) {
 	words, err := pg.SplitOptions(startOpts)
 	if err != nil {
-		return nil, false // a start says so
+		return nil, false // a start reports that
 	}
 	for n := 0; n < len(words); n++ {
 		taken, text := 1, ""
@@ -98,7 +98,7 @@ func withoutOption(startOpts, name string) (rest []string, set bool) {
 	return rest, set
 }
 
-// changeStartOpts is the command that gives the parameter these words.
+// changeStartOpts returns the command that sets start_opts to these words.
 func changeStartOpts(r crm.Resource, words []string) string {
 	if len(words) == 0 {
 		return shell.Line("crm_resource", "-r", r.Name, "--delete-parameter", metadata.StartOpts)

@@ -13,8 +13,8 @@ import (
 // BacklogUnknown is the code of a primary of which it is not known whether a shutdown would wait for its archiver.
 const BacklogUnknown Code = "backlog-unknown"
 
-// unansweredConditions tell of the probes that have failed, so that the conditions which judge their answers need not.
-// Each blocks what its worst answer would block. TestEveryProbe has no probe of a survey go untold.
+// unansweredConditions report the probes that have failed, so that the conditions which use their answers need not. Each
+// blocks what its worst possible answer would block. TestEveryProbe checks that no probe of a survey is left out.
 var unansweredConditions = []Condition{
 	{Code: "node-name-unknown", Check: "pacemaker", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksRejoin,
 		Find: func(d *Diagnosis) []Case {
@@ -54,7 +54,7 @@ var unansweredConditions = []Condition{
 		}},
 	{Code: "bindir-unknown", Check: parametersCheck, Level: LevelUnknown, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
-			if errors.Is(d.BinariesErr, pg.ErrBinary) { // which is an answer
+			if errors.Is(d.BinariesErr, pg.ErrBinary) { // that is an answer, not a failed probe
 				return nil
 			}
 			return reportOn(d.Node, unanswered("whether bindir has PostgreSQL's programs", d.BinariesErr, "look for storage that hangs, in the kernel's log"))
@@ -65,7 +65,7 @@ var unansweredConditions = []Condition{
 
 const lookAtAttributes = "run the command again; if it stays, read Pacemaker's log for pacemaker-attrd"
 
-// unanswered says what is not known because a probe has failed; nothing where it has not.
+// unanswered returns a finding that names what is unknown, if err is the failure of a probe.
 func unanswered(what string, err error, todo string) []Case {
 	if probe.Failure(err) == nil {
 		return nil
@@ -73,7 +73,8 @@ func unanswered(what string, err error, todo string) []Case {
 	return report(what+" cannot be told: "+console.FirstLine(err), "an answer", todo)
 }
 
-// unansweredByPacemaker leaves out what follows from a Pacemaker that does not answer at all.
+// unansweredByPacemaker is like unanswered, but reports nothing if Pacemaker does not answer at all, which is reported
+// already.
 func (d *Diagnosis) unansweredByPacemaker(what string, err error, todo string) []Case {
 	if !d.Live() {
 		return nil
@@ -81,7 +82,8 @@ func (d *Diagnosis) unansweredByPacemaker(what string, err error, todo string) [
 	return unanswered(what, err, todo)
 }
 
-// backlogUnknown is an error where archive_command fails and counting takes too long, as it does with very many files.
+// backlogUnknown reports that the archive backlog is unknown. That is an error if archive_command fails and counting timed
+// out, as it does with very many files.
 func (d *Diagnosis) backlogUnknown(v *Node) []Case {
 	if v.Name != d.Primary || v.report == nil {
 		return nil
@@ -105,20 +107,21 @@ func (d *Diagnosis) waitsUnknown(v *Node) []Case {
 		unanswered("from where on it has kept WAL", waits.KeepsFrom.Failure(), todo)...)
 }
 
-// unanswered is that for what only a check asks.
+// unanswered adds the finding for a failed probe that only a check makes.
 func (j *judgement) unanswered(c Code, check, what string, err error, todo string) {
 	for _, one := range unanswered(what, err, todo) {
 		j.unknown(c, check, j.Node, one.Found, todo)
 	}
 }
 
-// notAsked is for what no probe has failed to tell: it can be told on another node only, or by a person.
+// notAsked adds an unknown finding for which no probe has failed: only another node, or a person, can tell.
 func (j *judgement) notAsked(c Code, check, node, found, todo string) {
 	j.unknown(c, check, node, found, todo)
 	j.all[len(j.all)-1].NotAsked = true
 }
 
-// unknownOf is for what a node's instance has not told. Of one that does not run no answer is expected.
+// unknownOf adds an unknown finding for something that a node's instance has not reported. No answer is expected from one
+// that does not run.
 func (j *judgement) unknownOf(c Code, check, node, found string) {
 	j.unknown(c, check, node, found, j.checkOn(node))
 	j.all[len(j.all)-1].NotAsked = !j.runsOn(node)

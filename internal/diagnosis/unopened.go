@@ -9,10 +9,11 @@ import (
 	"pgsqlms/metadata"
 )
 
-// isUnopened says that the parameters lead to no instance on this node. Neither its processes nor pg_control were looked at then.
+// isUnopened reports whether the parameters do not identify an instance on this node. Neither its processes nor pg_control
+// were inspected then.
 func (d *Diagnosis) isUnopened() bool { return errors.As(d.Local.Err, &survey.OpenError{}) }
 
-// unopened names the parameter for which nothing is known of this node's instance.
+// unopened reports the parameter because of which nothing is known about this node's instance.
 func (d *Diagnosis) unopened(v *Node) []Case {
 	var why survey.OpenError
 	if !v.Here || !errors.As(d.Local.Err, &why) {

@@ -14,7 +14,7 @@ func init() {
 	examples["instance-unknown"] = func(f *cluster) { f.unopened("system_user") }
 }
 
-// unopened has a survey end as it does where a parameter leads to no instance.
+// unopened makes the survey end as it does when a parameter identifies no instance.
 func (f *cluster) unopened(parameter string) {
 	f.Others, f.Local = nil, survey.Answer{Err: survey.OpenError{Parameter: parameter, Err: fmt.Errorf("parameter %s of pgsqld: wrong", parameter)}}
 }

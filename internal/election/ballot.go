@@ -7,46 +7,41 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Vote is what a node says of itself before a promotion: where its WAL ends, and by
-// which way it came there.
+// Vote is what a node reports about itself before a promotion: where its WAL ends, and the history of that timeline.
 type Vote struct {
 	Node string
 
-	// Position is the end of what the node has on disk, received or replayed, whichever
-	// is further.
+	// Position is the end of the WAL on the node's disk: the received or the replayed position, whichever is further.
 	Position wal.Position
 
-	// History is that of the position's timeline. It is zero in a vote of PAF's agent,
-	// which publishes nothing but the position.
+	// History is the history of Position's timeline. It is zero in a vote from PAF's agent, which publishes only the
+	// position.
 	History wal.History
 
-	// Known is the furthest that this node has heard the primary of its timeline had
-	// written, zero if it heard nothing: pg_stat_wal_receiver.latest_end_lsn, which is
-	// the end of WAL that the sender names in each message (walreceiver.c).
+	// Known is the furthest that the primary of this timeline is known to have written, or zero if unknown. It comes from
+	// pg_stat_wal_receiver.latest_end_lsn, the end of WAL that the sender names in each message (walreceiver.c).
 	Known wal.LSN
 
-	// Serial is that of the cluster's record as the voter read it, zero if there was
-	// none. A vote with another serial than the record's was left over from before the
-	// last promotion.
+	// Serial is the serial of the record that the voter read, or zero if there was none. A vote whose serial differs from
+	// the record's is left over from before the last promotion.
 	Serial uint64
 
-	// Witness marks a node that cannot be promoted, because its instance is down, and
-	// of which it is known all the same where its WAL ends.
+	// Witness marks a node whose instance is down, but whose end of WAL is known. Its vote counts; it cannot be promoted.
 	Witness bool
 
-	// Reigns marks a node whose instance runs as a primary. Pacemaker may not know: after a reload that was broken off it takes
-	// a primary for a standby.
+	// Reigns marks a node whose instance runs as a primary. Pacemaker may not know this: after an interrupted reload it
+	// takes a primary for a standby.
 	Reigns bool
 
-	// Replays marks a node whose server still replays its WAL. It can be promoted when it has
-	// come to the end.
+	// Replays marks a node whose server is still replaying its WAL. It can be promoted once the replay has finished.
 	Replays bool
 
-	// Knowledge is what the node has stored. It is nil in the vote of an older agent, and where nothing depends on it.
+	// Knowledge describes what the node has stored on its disk. It is nil in a vote from an older agent, and where nothing
+	// depends on it.
 	Knowledge *Knowledge
 }
 
-// Ballot is the vote in the form in which it is published, without the node, as in
+// Ballot returns the text in which the vote is published as a node attribute. The node's name is not part of it:
 //
 //	serial=17 timeline=5 lsn=0/7000000 from=4@0/5000060,3@0/4000028 known=0/7000F00
 func (v Vote) Ballot() string {
@@ -71,7 +66,7 @@ func (v Vote) Ballot() string {
 	return b.String()
 }
 
-// ParseBallot reads what Ballot wrote, and passes over labels that it does not know.
+// ParseBallot parses the text that Ballot returns. It ignores unknown labels.
 func ParseBallot(node, s string) (Vote, error) {
 	l := readLabels(s)
 	v := Vote{Node: node, Serial: l.number("serial", true), History: l.history(), Known: l.lsn("known", false)}
@@ -96,21 +91,21 @@ func ParseBallot(node, s string) (Vote, error) {
 	return v, nil
 }
 
-// Verdict is what a comparison with the old primary's shut-down position says.
+// Verdict is the result of comparing a candidate's position with the old primary's position at shutdown.
 type Verdict int
 
 const (
-	// Unknown: what the old primary published is not of this demotion.
+	// Unknown: the position that the old primary published belongs to an earlier demotion.
 	Unknown Verdict = iota
 	// Complete: the candidate holds everything the old primary wrote.
 	Complete
-	// Incomplete: it does not; the old primary could not follow it.
+	// Incomplete: the candidate lacks WAL, so the old primary could not follow it.
 	Incomplete
 )
 
-// Compare holds the candidate's position against the end of the old primary's WAL,
-// its shutdown checkpoint included. Every promotion begins a new timeline, so an end
-// on a lower one than the candidate's was published before an earlier switchover.
+// Compare compares the candidate's position with the end of the old primary's WAL, including its shutdown checkpoint.
+// Every promotion begins a new timeline, so an end on a lower one than the candidate's was published before an earlier
+// switchover.
 func Compare(candidate, end wal.Position) Verdict {
 	switch {
 	case end.Timeline < candidate.Timeline:

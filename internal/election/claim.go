@@ -7,15 +7,13 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// littleBefore is how much, in bytes, a promotion may drop of what its node held: the record
-// at the end that is not whole. One of a commit with many subtransactions has megabytes,
-// and few have more than some hundred kB. Somebody else's timeline, begun by hand, may begin
-// before the place as well.
+// littleBefore is how many bytes of WAL a promotion may drop: the incomplete WAL record at the end. The commit record of a
+// transaction with many subtransactions can have megabytes, though few exceed some hundred kB. The limit is needed because
+// another timeline, begun by hand, may also start before the position of the promotion.
 const littleBefore = 16 << 20
 
-// Claims says whether the record knows node as the primary on the timeline of h: as the
-// one it names, or as one whose promotion was begun and leads there, from its place on or
-// from a little before (see after).
+// Claims reports whether the record knows node as the primary on the timeline of h. Either the record names it, or it
+// notes a promotion of it that leads to h, from the noted position or from slightly before (see timelineOfAttempt).
 func (r *Record) Claims(node string, h wal.History) bool {
 	if r == nil {
 		return false
@@ -35,8 +33,9 @@ func (r *Record) Claims(node string, h wal.History) bool {
 	return false
 }
 
-// Reigns says whether node is the primary of now, as far as the record knows: nobody else has been told to promote since. An
-// old primary that somebody starts by hand, right after it was fenced, would otherwise take the role back from the new one.
+// Reigns reports whether node is the current primary according to the record: no other node has been told to promote
+// since. Without that condition an old primary that is started by hand right after its fencing would take the role back
+// from the new one.
 func (r *Record) Reigns(node string, h wal.History) bool {
 	if r != nil && len(r.Next) > 0 && !sameName(r.Successor(), node) {
 		return false
@@ -44,7 +43,7 @@ func (r *Record) Reigns(node string, h wal.History) bool {
 	return r.Claims(node, h)
 }
 
-// Replaces says that the record proves a node, which runs as a primary on the timeline of h, to be the primary no longer:
+// Replaces reports whether the record proves that node, which runs as a primary on the timeline of h, has been replaced:
 // another node has been told to promote since, or has taken the cluster to another timeline.
 func (r *Record) Replaces(node string, h wal.History) bool {
 	switch {
@@ -56,7 +55,7 @@ func (r *Record) Replaces(node string, h wal.History) bool {
 	return !sameName(r.Node, node) && r.History.Timeline >= h.Timeline && !r.History.Same(h)
 }
 
-// Successor is the node that was told to promote last.
+// Successor returns the node that was last told to promote.
 func (r *Record) Successor() string {
 	if len(r.Next) > 0 {
 		return r.Next[len(r.Next)-1].Rule.Primary
@@ -64,16 +63,15 @@ func (r *Record) Successor() string {
 	return r.Node
 }
 
-// HasLeft says that the cluster has gone on from a timeline. promoted are the nodes that Pacemaker holds for promoted: the end
-// of their promotion may not be written down yet.
+// HasLeft reports whether the cluster has moved on from timeline t. promoted are the nodes that Pacemaker considers
+// promoted: the record may not show the end of their promotion yet.
 func (r *Record) HasLeft(t wal.Timeline, promoted ...string) bool {
 	return r != nil && (t < r.History.Timeline || slices.ContainsFunc(r.Next, func(a Attempt) bool {
 		return t <= a.At.Timeline && containsName(promoted, a.Rule.Primary)
 	}))
 }
 
-// Began is the timeline that node has begun, and written to, as the primary that the record
-// names; zero for others.
+// Began returns the timeline that node began and wrote to, if it is the record's primary, and zero otherwise.
 func (r *Record) Began(node string) wal.Timeline {
 	if r == nil || !sameName(r.Node, node) {
 		return 0
@@ -81,8 +79,8 @@ func (r *Record) Began(node string) wal.Timeline {
 	return r.History.Timeline
 }
 
-// Follows says whether the log of v is on the record's lineage, as far as v itself can
-// tell. Without a record everything is.
+// Follows reports whether the WAL of v is on the record's lineage, judging by that vote alone. It is true if there is no
+// record.
 func (r *Record) Follows(v Vote) bool {
 	if r == nil {
 		return true
@@ -91,13 +89,13 @@ func (r *Record) Follows(v Vote) bool {
 	return Decide(Question{Candidate: v, Record: r}).Winner == v.Node
 }
 
-// Supersedes says whether r is of a later promotion than other is. The serial tells, except that an older agent begins anew
-// with 1 after the record was deleted, as for a restore: r must then have come out of that record.
+// Supersedes reports whether r belongs to a later promotion than other. The serial decides, with one exception: an older
+// agent starts again at 1 after the record was deleted, as for a restore. In that case r must descend from other.
 func (r *Record) Supersedes(other *Record) bool {
 	switch {
 	case r == nil || other == nil || r.Serial < other.Serial:
 		return false
-	case r.Serial == other.Serial: // two nodes were promoted apart: either will do, if all nodes take the same
+	case r.Serial == other.Serial: // two nodes were promoted independently: either will do, provided that all nodes choose the same
 		return r.Serial > 1 && r.Successor() > other.Successor()
 	case other.Serial > 1:
 		return true
@@ -106,19 +104,19 @@ func (r *Record) Supersedes(other *Record) bool {
 	return found && before.Same(other.History) && (len(r.Next) > 0 || r.History.Timeline > other.History.Timeline)
 }
 
-// SameReign says whether two records tell of the same promotion, whatever the rules.
+// SameReign reports whether two records describe the same promotion. Their rules may differ.
 func (r *Record) SameReign(other *Record) bool {
 	return r != nil && other != nil && r.Serial == other.Serial && r.Node == other.Node &&
 		r.History.Same(other.History) && len(r.Next) == len(other.Next)
 }
 
-// IsOf says whether h is the history of the record's own timeline.
+// IsOf reports whether h is the history of the record's own timeline.
 func (r *Record) IsOf(h wal.History) bool { return r != nil && r.History.Same(h) }
 
-// Left says where a log that follows h and is at p has left the record's lineage: past the
-// place from which the record goes on along another timeline. One that goes on from the
-// record's own timeline may be a promotion which is not in the record yet; and as long as
-// the end of one is not known, the record does not tell its lineage.
+// Left returns where WAL with history h that ends at p has diverged from the record's lineage, that is, runs past the
+// switch point at which the record moves to another timeline. Two cases do not count as diverged. A timeline that branches
+// off the record's own may come from a promotion that is not recorded yet. And while the end of a promotion is unknown,
+// the record does not define a lineage.
 func (r *Record) Left(h wal.History, p wal.Position) (at wal.Position, left bool) {
 	if r == nil || len(r.Next) > 0 {
 		return wal.Position{}, false
@@ -130,10 +128,10 @@ func (r *Record) Left(h wal.History, p wal.Position) (at wal.Position, left bool
 	return at, true
 }
 
-// LeftFor says where a log that follows h and is at p has left that of the primary, which is one
-// of the nodes promoted. It knows that of the primary that the record names, and of one whose
-// promotion is not written down as done: its timeline begins where its log ended, or a little
-// before, in the middle of a record. known is false for any other.
+// LeftFor returns where WAL with history h that ends at p has diverged from the primary, which is one of the nodes in
+// promoted. This is known for the record's primary, and for a node whose promotion is recorded as begun: its timeline
+// starts where its WAL ended, or slightly before if that was in the middle of a WAL record. For any other primary, known
+// is false.
 func (r *Record) LeftFor(promoted []string, h wal.History, p wal.Position) (at wal.Position, left, known bool) {
 	if r == nil {
 		return at, false, false

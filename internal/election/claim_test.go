@@ -63,8 +63,8 @@ func TestACandidateFollowsTheRecordOrNot(t *testing.T) {
 	assert.True(t, (*Record)(nil).Follows(on(wal.History{Timeline: 4}, 401)))
 }
 
-// What the CIB has after a node came back with one of its own, what another node has seen
-// before, and whether it is to be restored.
+// Each case has the record that a returning node brought into the CIB, the one that another node saw before, and whether
+// the latter is restored.
 func TestALaterStateOfTheRecord(t *testing.T) {
 	const before = "serial=7 timeline=5 node=n3 from=4@0/400,3@0/300 sync=n3:1:n1,n2"
 	const begun = "serial=8 timeline=5 node=n3 from=4@0/400,3@0/300 sync=n3:1:n1,n2 next=n2:1:n1,n3:5@0/500,4@0/400,3@0/300"
@@ -122,7 +122,7 @@ func TestWhatHasLeftTheRecord(t *testing.T) {
 	assert.False(t, left)
 }
 
-// A fork is told by its history, which the record does not have; what goes on from the record's own timeline may be
+// A diverged node is recognized by a history that the record lacks. A timeline that branches off the record's own may be
 // the cluster's.
 func TestForkHasLeftTheRecord(t *testing.T) {
 	r, err := ParseRecord("serial=4 timeline=5 node=n2 from=4@0/5000060,2@0/4000028 sync=n2:0")
@@ -152,7 +152,7 @@ func TestForkHasLeftTheRecord(t *testing.T) {
 	assert.False(t, left, "a promotion is under way")
 }
 
-// A start wants to know whether it can follow who is the primary now, also while that has not written its promotion down.
+// A start must know whether it can follow the current primary, even before that has recorded its promotion.
 func TestWhatHasLeftThePrimary(t *testing.T) {
 	r, err := ParseRecord("serial=5 timeline=5 node=n2 from=4@0/5000060 sync=n2:0 next=n3:0:5@0/7000000,4@0/5000060")
 	require.NoError(t, err)
@@ -177,7 +177,7 @@ func TestWhatHasLeftThePrimary(t *testing.T) {
 	}
 }
 
-// A vote that the last primary gave before it was promoted says nothing of what it is.
+// A vote that the last primary gave before its promotion does not count.
 func TestLastPrimaryHasVoted(t *testing.T) {
 	r := &Record{Serial: 3, Node: "n1", History: history(2)}
 	for serial, voted := range map[uint64]bool{3: true, 2: false} {

@@ -5,18 +5,18 @@ import (
 	"slices"
 )
 
-// Before commits are acknowledged by a new rule, no election may be left that goes by an older one. The functions here say
-// whose confirmation is still missing for that. docs/dev/election.md has the argument.
+// Before commits are acknowledged under a new rule, it must be impossible to hold an election under an older one. The
+// functions in this file return whose confirmation is still missing for that. docs/dev/election.md has the argument.
 
-// Peer is what a primary knows of another node.
+// Peer is what a primary knows about another node.
 type Peer struct {
 	Node      string
 	Away      bool       // Pacemaker has stopped its instance, or has fenced the node
-	Knowledge *Knowledge // nil where it publishes none
-	HasCopy   bool       // without Knowledge: it is off, or its own copy of the CIB has the record
+	Knowledge *Knowledge // nil if it publishes none
+	HasCopy   bool       // used without Knowledge: the node is off, or its own copy of the CIB has the record
 }
 
-// Unaware are the peers that may vote by a record before this version, and be believed.
+// Unaware returns the peers that could still vote by a record older than version, and whose vote would be trusted.
 func Unaware(version Version, peers []Peer) (nodes []string) {
 	for _, p := range peers {
 		aware := p.HasCopy
@@ -30,8 +30,9 @@ func Unaware(version Version, peers []Peer) (nodes []string) {
 	return nodes
 }
 
-// MayChange says whether a primary's commits may go by want instead of r, although some nodes know r only: either their votes do
-// not settle r, or whatever votes settle r settle want, too. It goes on alone only if there is no such node.
+// MayChange reports whether a primary may acknowledge commits under want instead of r, although the nodes in unaware know
+// only r. It may if their votes do not settle r, or if all votes that settle r also settle want. It may continue without
+// any standby only if no node is unaware.
 func (r Rule) MayChange(want Rule, unaware []string) bool {
 	if want.IsAlone() {
 		return len(unaware) == 0
@@ -39,8 +40,9 @@ func (r Rule) MayChange(want Rule, unaware []string) bool {
 	return !r.settledBy(unaware) || r.covers(want)
 }
 
-// Uninformed are the nodes that keep a candidate from being promoted: they have not stored a vote for it, and could hold another
-// election by this record without it; or they have stored a later record. known is what the nodes publish.
+// Uninformed returns the nodes that block the promotion of candidate: nodes that have not stored a vote for it and could
+// hold another election by this record without it, or a node that has stored a later record. known is what the nodes
+// publish.
 func (r *Record) Uninformed(candidate string, known map[string]Knowledge) (nodes []string) {
 	for _, node := range slices.Sorted(maps.Keys(known)) {
 		k := known[node]
@@ -57,8 +59,8 @@ func (r *Record) Uninformed(candidate string, known map[string]Knowledge) (nodes
 	return nil
 }
 
-// Confirm is Decide for the promotion itself. The candidate wins only by votes that their nodes have stored as given to it, and
-// only in a later term than any silent candidate may have begun.
+// Confirm is the stricter form of Decide for the promote action. The candidate wins only by votes that their nodes have
+// stored as given to it, and only in a later term than any absent candidate may have begun.
 func Confirm(q Question) Outcome {
 	candidate := q.Candidate.Node
 	o := Decide(q)
@@ -66,7 +68,7 @@ func Confirm(q Question) Outcome {
 		return o
 	}
 	q.Others = slices.DeleteFunc(slices.Clone(q.Others), func(v Vote) bool {
-		return v.Knowledge != nil && v.Knowledge.VotedFor[candidate] <= q.Record.Version().Term() // none, or one of an earlier term
+		return v.Knowledge != nil && v.Knowledge.VotedFor[candidate] <= q.Record.Version().Term() // no stored vote, or one from an earlier term
 	})
 	if o = Decide(q); o.Winner != candidate || !o.doubt.needsTerm() {
 		return o

@@ -6,25 +6,22 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Question is one election.
+// Question is the input of one election.
 type Question struct {
-	Candidate Vote   // of the node that asks, which Pacemaker chose
-	Others    []Vote // of whoever else runs an instance and answered
+	Candidate Vote   // the vote of the node that Pacemaker chose to promote
+	Others    []Vote // the votes of the other nodes that answered
 
-	// Record is the cluster's record; nil where there is none, as before the first
-	// promotion by this agent.
+	// Record is the cluster's record. It is nil if there is none, as before this agent's first promotion.
 	Record *Record
 
-	// OldPrimary is who was promoted before, as far as Pacemaker knows. Where there is a
-	// record, that tells.
+	// OldPrimary is the previous primary according to Pacemaker. The record takes precedence if there is one.
 	OldPrimary string
 
-	// End is the end of the old primary's WAL as it published it when it was demoted,
-	// zero if it did not.
+	// End is the end of WAL that the old primary published when it was demoted, or zero if it published none.
 	End wal.Position
 
-	// Guard asks that every acknowledged commit is on a voter. Without it, and with
-	// asynchronous replication, the furthest node of the lineage wins.
+	// Guard requires that every acknowledged commit is on a voter (the parameter sync_guard). Without it, and with
+	// asynchronous replication, the node furthest along the lineage wins.
 	Guard bool
 
 	// Waiting says when to wait for a node that still replays its WAL.
@@ -33,87 +30,85 @@ type Question struct {
 	Setup Setup
 }
 
-// Outcome is what an election comes to.
+// Outcome is the result of an election.
 type Outcome struct {
-	// Winner may be promoted. Empty: nobody may, now.
+	// Winner may be promoted. It is empty if no node may be promoted now.
 	Winner string
 
-	// Leader holds the most of the lineage among those that can be promoted, whether
-	// it may be or not. Empty when all have left it.
+	// Leader has the most WAL of the lineage among the promotable nodes, even if the guard does not let it win. It is
+	// empty if all of them have diverged.
 	Leader   string
-	Position wal.Position // the leader's
+	Position wal.Position // the leader's end of WAL
 
-	Reigns   bool     // the winner runs as the primary that the record names, and stays it
+	Reigns   bool     // the winner already runs as the record's primary, and remains it
 	Settled  bool     // every acknowledged commit is on the winner: the guard's rules hold
-	Awaits   []Wait   // each has to be met before there is a winner
-	Forked   []Fork   // who left the lineage, and cannot win
-	Stale    []string // whose vote was left over from before the last promotion, and does not count
-	Doubted  []string // whose vote does not count for the guard: see Decide
-	Believed []string // whose vote names no history: it is held to be on the timeline it names
-	Ahead    []string // who holds more of the lineage than any that can be promoted
+	Awaits   []Wait   // all must be met before there is a winner
+	Forked   []Fork   // nodes that have diverged from the lineage, and cannot win
+	Stale    []string // nodes whose vote predates the last promotion, and does not count
+	Doubted  []string // nodes whose vote does not count for the guard: see decide
+	Believed []string // nodes whose vote has no history: the timeline that it names is trusted
+	Ahead    []string // nodes with more WAL of the lineage than any promotable node
 
-	Replaying []string // the nodes whose replay is waited for
-	Outside   []string // the nodes that follow a primary outside the cluster: nobody wins
+	Replaying []string // nodes whose replay is awaited
+	Outside   []string // nodes that follow a primary outside the cluster: nobody wins
 
-	// Unproved says that the outcome takes the word of an older agent that the record is the newest one.
+	// Unproved means that the outcome trusts an older agent's word that the record is the newest one.
 	Unproved bool
 
-	// MayBeLost is how many bytes of the leader's timeline are known to have been
-	// written beyond what the leader holds.
+	// MayBeLost is how many bytes are known to have been written on the leader's timeline beyond the leader's end of WAL.
 	MayBeLost uint64
 
-	// Unheard is the old primary, where nobody knows how far it had written and nothing
-	// proves that the leader holds all that was acknowledged.
+	// Unheard names the old primary if its end of WAL is unknown and nothing proves that the leader has every acknowledged
+	// commit.
 	Unheard string
 
-	// Conflict says, in words, that nothing told which of several timelines is the
-	// cluster's, or how one came about.
+	// Conflict is a remark for people: nothing showed which of several timelines is the cluster's, or how one of them
+	// began.
 	Conflict string
 
-	// Term is the one that the promotion has to begin; zero where it stays in the record's. Confirm sets it.
+	// Term is the term that the promotion must begin, or zero to stay in the record's term. Confirm sets it.
 	Term Term
 
 	doubt   doubt
 	line    lineage
 	guarded bool
-	votes   []string // of whom
+	votes   []string // the nodes whose votes were counted
 }
 
-// Wait is whose votes an election lacks: Primary's alone, if it is named, or those of
-// Short nodes out of Of.
+// Wait names the votes that an election lacks: either that of Primary alone, if it is set, or those of Short nodes out of
+// Of.
 type Wait struct {
-	Rule    Rule // the rule that is not met; zero when it is something else
+	Rule    Rule // the rule that is not met; zero if the wait has another reason
 	Primary string
 	Of      []string
 	Short   int
 	Doubt   Doubt
 }
 
-// Fork is a node that holds something which is not on the cluster's lineage.
+// Fork is a node that has WAL which is not on the cluster's lineage.
 type Fork struct {
 	Node string
-	Left wal.Position // where it left the lineage; zero if that cannot be told
-	At   wal.Position // where it is
+	Left wal.Position // where it diverged; zero if unknown
+	At   wal.Position // its end of WAL
 }
 
-// decide says who may be promoted.
+// decide determines which node may be promoted, in three steps.
 //
-//  1. Histories before positions. The cluster's lineage is the record's timeline; a later
-//     one counts as the cluster's own only if it takes over all that is known of the
-//     one before, or if its promotion is known to have been begun (extend). A node that
-//     holds anything else has forked: it never wins, whatever its timeline or LSN.
-//  2. Who holds the most of the lineage leads: the candidate among equals, so that a tie
-//     costs no second transition; else the one named first.
-//  3. The guard. The leader wins when every commit that may have been acknowledged, by
-//     any of the record's rules, is on a voter (R + W > N), and no voter holds more of
-//     the lineage than the leader: one that forked, or cannot be promoted, may hold
-//     acknowledged commits up to where it left. Otherwise there is no winner, and the
-//     outcome names whose votes would change that.
+// First, histories come before positions. The cluster's lineage is the record's timeline. A later timeline counts as the
+// cluster's own only if it contains all that is known of the one before, or if its promotion is known to have begun (see
+// extend). A node that has any other WAL has diverged: it never wins, whatever its timeline or LSN.
 //
-// For the guard a vote does not count when it may say less than the node had: the
-// record's own node on data from before its promotion, which have been replaced since;
-// and a vote without a serial, PAF's, on a timeline before the record's, which may have
-// been left over.
+// Second, the node with the most WAL of the lineage leads. The candidate wins a tie, so that a tie costs no second
+// transition; among other nodes the first one named wins it.
+//
+// Third, the guard. The leader wins if every commit that may have been acknowledged, under any of the record's rules, is
+// on a voter (R + W > N), and no voter has more of the lineage than the leader: a voter that has diverged, or cannot be
+// promoted, may have acknowledged commits up to where it left the lineage. Otherwise there is no winner, and the outcome
+// names whose votes would change that.
+//
+// A vote does not count for the guard if it may understate what the node had. That applies to the record's own node if its
+// data were replaced by data from before its promotion, and to a vote without a serial (PAF's) on a timeline before the
+// record's, which may be left over.
 func decide(q Question) Outcome {
 	c := count{q: q, guarded: q.Guard && q.Record.synchronous()}
 	c.gather()
@@ -135,7 +130,8 @@ func decide(q Question) Outcome {
 	return o
 }
 
-// reigning is the outcome where the record's own node runs as a primary: what it acknowledges meanwhile is in nobody's vote.
+// reigning returns the outcome for the case that the record's node still runs as a primary. It must win, because the
+// commits that it acknowledges meanwhile are in no vote.
 func (q Question) reigning() (Outcome, bool) {
 	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
 		if v.Reigns && q.Record != nil && v.Serial == q.Record.Serial && q.Record.Reigns(v.Node, v.History) {
@@ -145,7 +141,7 @@ func (q Question) reigning() (Outcome, bool) {
 	return Outcome{}, false
 }
 
-// leader is the voter furthest along the lineage; the candidate is the first of them.
+// leader returns the promotable voter that is furthest along the lineage. The candidate comes first, so it wins a tie.
 func (c *count) leader() *voter {
 	var best *voter
 	for i := range c.voters {
@@ -160,7 +156,7 @@ func (c *count) leader() *voter {
 	return best
 }
 
-// survey notes what is to be said of each voter.
+// survey adds each voter to the lists of o that apply to it.
 func (c *count) survey(o *Outcome, leader *voter) {
 	for _, v := range c.voters {
 		o.votes = append(o.votes, v.Node)
@@ -200,8 +196,8 @@ func (r *Record) synchronous() bool {
 	return slices.ContainsFunc(r.rules(), func(s Rule) bool { return s.Need > 0 })
 }
 
-// awaitVotes names those without whom it cannot be told which timeline is the cluster's,
-// and those whom the record's rules ask for.
+// awaitVotes adds the missing votes to o: those needed to tell which timeline is the cluster's, and those that the
+// record's rules require.
 func (c *count) awaitVotes(o *Outcome) {
 	for _, node := range c.awaited {
 		o.Awaits = append(o.Awaits, Wait{Primary: node})
@@ -219,8 +215,8 @@ func (c *count) awaitVotes(o *Outcome) {
 	}
 }
 
-// awaitMore is for a voter that holds more than the leader and cannot be promoted:
-// whoever else may hold as much is waited for.
+// awaitMore handles a voter that has more WAL than the leader but cannot be promoted: the election waits for any other
+// node that may have as much.
 func (c *count) awaitMore(o *Outcome, r Rule, counted []string) {
 	w := Wait{Primary: c.absent(r.Primary), Of: r.missing(counted), Short: 1}
 	for _, node := range o.Ahead {
@@ -233,8 +229,8 @@ func (c *count) awaitMore(o *Outcome, r Rule, counted []string) {
 	}
 }
 
-// absent is the node if it does not vote. One that does, and settles nothing, is not
-// awaited.
+// absent returns node if it has not voted, and "" otherwise. A node that has voted is not awaited, even if its vote
+// settles nothing.
 func (c *count) absent(node string) string {
 	if _, votes := c.voter(node); votes {
 		return ""
@@ -242,7 +238,7 @@ func (c *count) absent(node string) string {
 	return node
 }
 
-// lost is how much more than the leader holds anybody knows of its timeline.
+// lost returns how many bytes of the leader's timeline are known to exist beyond the leader's end of WAL.
 func (c *count) lost(leader *voter) uint64 {
 	t, furthest := leader.Position.Timeline, leader.Position.LSN
 	if c.q.End.Timeline == t {
@@ -259,14 +255,13 @@ func (c *count) lost(leader *voter) uint64 {
 	return uint64(furthest - leader.Position.LSN)
 }
 
-// unheard is the old primary if it neither votes nor has published where its WAL ended.
-// What others have heard of it is how far it had come when it last sent them something,
-// and they forget that when their connection ends.
+// unheard returns the old primary if it has neither voted nor published its end of WAL. The standbys cannot supply that:
+// they know only its position when it last sent them something, and forget it when the connection ends.
 func (c *count) unheard(leader *voter) string {
 	old := c.q.OldPrimary
 	if r := c.q.Record; r != nil {
 		old = r.Node
-		if n := len(r.Next); n > 0 && c.line.Timeline > r.History.Timeline { // its promotion had gone on
+		if n := len(r.Next); n > 0 && c.line.Timeline > r.History.Timeline { // the last promotion did begin a timeline
 			old = r.Next[n-1].Rule.Primary
 		}
 	}

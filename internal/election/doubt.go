@@ -2,22 +2,22 @@ package election
 
 import "slices"
 
-// An election cannot take its record for the newest one. Where the votes do not prove that, it assumes the worst of the nodes
-// that are absent: that they have acknowledged commits by the loosest rule that a primary can have.
+// An election cannot assume that its record is the newest one. Unless the votes prove that, it assumes the worst of the
+// absent nodes: that they acknowledged commits under the loosest rule that a primary can have.
 
-// Keeping says how far a primary may change its list of standbys by itself.
+// Keeping says how far a primary may change its list of synchronous standbys by itself (the parameter sync).
 type Keeping int
 
 const (
-	// Fixed is the administrator's list, which is taken to be the same on all nodes.
+	// Fixed means that the administrator sets the list. It is assumed to be the same on all nodes.
 	Fixed Keeping = iota
-	// Strict is any list of the cluster's nodes.
+	// Strict allows any list of the cluster's nodes.
 	Strict
-	// Prefer is that, or none at all.
+	// Prefer allows any such list, or none at all.
 	Prefer
 )
 
-// KeepingOf reads the parameter sync. A value that is not understood counts as the loosest.
+// KeepingOf parses the parameter sync. An unknown value counts as the loosest mode.
 func KeepingOf(sync string) Keeping {
 	switch lower(sync) {
 	case "":
@@ -28,24 +28,25 @@ func KeepingOf(sync string) Keeping {
 	return Prefer
 }
 
-// Setup is what an election has to know of the cluster beside its record.
+// Setup is the cluster configuration that an election needs besides the record.
 type Setup struct {
 	Keeping Keeping
-	Nodes   []string // all that are configured; needed only where NeedsNodes says so
+	Nodes   []string // all configured nodes; needed only if NeedsNodes says so
 }
 
-// NeedsNodes says whether an election with these votes may have to ask which nodes are absent.
+// NeedsNodes reports whether an election with these votes may need Setup.Nodes to tell which nodes are absent.
 func (r *Record) NeedsNodes(votes []Vote) bool {
 	if !r.Synchronous() {
 		return false
 	}
 	votes = slices.DeleteFunc(slices.Clone(votes), func(v Vote) bool { return v.Serial != r.Serial })
-	replays := slices.ContainsFunc(votes, func(v Vote) bool { return v.Replays }) // the election may go on without it
+	replays := slices.ContainsFunc(votes, func(v Vote) bool { return v.Replays }) // the election may proceed without that node
 	elsewhere := slices.ContainsFunc(votes, func(v Vote) bool { return !r.IsOf(v.History) })
 	return replays || elsewhere || !r.SettledBy(unbroken(votes, false)) || len(silentCandidates(votes)) > 0
 }
 
-// unbroken are the voters that can have missed nothing. An older agent does not tell, and is believed if trusting is set.
+// unbroken returns the voters that cannot have missed a newer record (see Knowledge.Unbroken). An older agent does not
+// report this, and is included if trusting is set.
 func unbroken(votes []Vote, trusting bool) (nodes []string) {
 	for _, v := range votes {
 		if v.Knowledge == nil && trusting || v.Knowledge != nil && v.Knowledge.Unbroken {
@@ -55,13 +56,13 @@ func unbroken(votes []Vote, trusting bool) (nodes []string) {
 	return nodes
 }
 
-// doubt is the part of an election that does not trust the record.
+// doubt holds what an election needs to allow for a record that is out of date.
 type doubt struct {
 	record   *Record
 	keeping  Keeping
-	votes    []Vote   // of the record's serial
-	nodes    []string // that may be a primary, or confirm its commits
-	absent   []string // those of them without a vote
+	votes    []Vote   // those with the record's serial
+	nodes    []string // all that may be a primary, or confirm its commits
+	absent   []string // those of nodes that have not voted
 	unbroken []string
 }
 
@@ -80,10 +81,10 @@ func (c *count) doubt(trusting bool) doubt {
 	return d
 }
 
-// unrecorded are the rules by which absent nodes may have acknowledged commits although the record does not say so.
+// unrecorded returns the rules under which absent nodes may have acknowledged commits without the record showing it.
 func (d doubt) unrecorded() (rules []Rule) {
 	for _, node := range d.suspects() {
-		if d.keeping == Prefer && len(d.unbroken) == 0 { // no primary goes on alone unless each unbroken node knows
+		if d.keeping == Prefer && len(d.unbroken) == 0 { // no primary continues alone unless every unbroken node knows
 			rules = append(rules, AloneRule(node))
 		} else {
 			rules = append(rules, d.widest(node)...)
@@ -92,7 +93,7 @@ func (d doubt) unrecorded() (rules []Rule) {
 	return rules
 }
 
-// suspects are the absent nodes that may have been a primary with a rule that the record lacks.
+// suspects returns the absent nodes that may have been a primary under a rule that the record lacks.
 func (d doubt) suspects() (found []string) {
 	found = silentCandidates(d.votes).Nodes()
 	if d.record.SettledBy(d.unbroken) {
@@ -109,7 +110,7 @@ func (d doubt) suspects() (found []string) {
 	return union(found)
 }
 
-// widest are the loosest rules of a primary that waits for any standby at all.
+// widest returns the loosest rules that primary can have had while it waited for at least one standby.
 func (d doubt) widest(primary string) (rules []Rule) {
 	if d.keeping != Fixed {
 		return []Rule{{Primary: primary, Need: 1, Of: except(d.nodes, primary)}}
@@ -122,7 +123,7 @@ func (d doubt) widest(primary string) (rules []Rule) {
 	return rules
 }
 
-// awaitUnrecorded names those without whom it cannot be told that the record is the newest one.
+// awaitUnrecorded adds to o the votes that are needed to prove that the record is the newest one.
 func (c *count) awaitUnrecorded(o *Outcome, counted []string) {
 	for _, v := range append([]Vote{c.q.Candidate}, c.q.Others...) {
 		if v.Knowledge != nil && c.q.Record.Version().Before(v.Knowledge.Version) {
@@ -140,8 +141,9 @@ func (c *count) awaitUnrecorded(o *Outcome, counted []string) {
 	c.awaitUnrecordedTimeline(o, d)
 }
 
-// awaitUnrecordedTimeline is for a voter on a timeline that is not the lineage's. It may be that of an absent node, whose promotion
-// the CIB has lost. The record's own primary would have gone on along the lineage.
+// awaitUnrecordedTimeline makes the election wait if a voter is on a timeline outside the lineage. That timeline may
+// belong to an absent node whose promotion the CIB has lost. The record's own primary is not awaited: it would have
+// continued along the lineage.
 func (c *count) awaitUnrecordedTimeline(o *Outcome, d doubt) {
 	foreign := slices.ContainsFunc(c.voters, func(v voter) bool {
 		own, found := c.line.Until(v.Position.Timeline)
@@ -155,21 +157,21 @@ func (c *count) awaitUnrecordedTimeline(o *Outcome, d doubt) {
 	}
 }
 
-// Doubt says why a vote is awaited that the record does not ask for.
+// Doubt is the reason for awaiting a vote that the record does not require.
 type Doubt int
 
 const (
-	// NoDoubt is a vote that the record asks for.
+	// NoDoubt means that the record itself requires the vote.
 	NoDoubt Doubt = iota
-	// LaterRecord is the next vote of a node that has stored a later record, and writes it back to the CIB.
+	// LaterRecord awaits the next vote of a node that has stored a later record, and will write it back to the CIB.
 	LaterRecord
-	// LaterRule is that of a node which may have acknowledged commits by a rule that the record lacks.
+	// LaterRule awaits a node that may have acknowledged commits under a rule that the record lacks.
 	LaterRule
-	// LaterTimeline is that of a node which may have begun a timeline that the record lacks.
+	// LaterTimeline awaits a node that may have begun a timeline that the record lacks.
 	LaterTimeline
 )
 
-// followingOutside are the voters that have received WAL from a primary which the cluster has not promoted.
+// followingOutside returns the voters that have received WAL from a primary which the cluster did not promote.
 func (q Question) followingOutside() (nodes []string) {
 	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
 		if q.Record != nil && v.Serial == q.Record.Serial && v.Knowledge != nil && v.Knowledge.FollowsOutside {

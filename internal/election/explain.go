@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// String says in one line what was decided and why. What matters most comes first:
-// Pacemaker keeps 128 characters of an exit reason.
+// String returns one line that says what was decided and why. What matters most comes first: Pacemaker keeps 128
+// characters of an exit reason.
 func (o Outcome) String() string {
 	var said []string
 	switch {
@@ -49,8 +49,8 @@ func (o Outcome) loss() string {
 	return fmt.Sprintf("%d bytes of later WAL %s", o.MayBeLost, fate)
 }
 
-// unknownLoss keeps silence from being taken for a promise: with asynchronous replication
-// nothing said of a loss means as a rule that nobody knows.
+// unknownLoss states that the amount of lost WAL is unknown, if it is. With asynchronous replication that is the usual
+// case, and saying nothing would read as "nothing was lost".
 func (o Outcome) unknownLoss() string {
 	if o.Unheard == "" {
 		return ""
@@ -58,7 +58,7 @@ func (o Outcome) unknownLoss() string {
 	return fmt.Sprintf("how far %s had written is not known: what it had not sent yet is lost", nameText(o.Unheard))
 }
 
-// because tells why nobody wins.
+// because explains why nobody wins.
 func (o Outcome) because() string {
 	var said []string
 	for _, w := range o.Awaits {
@@ -90,7 +90,7 @@ func (o Outcome) because() string {
 	return strings.Join(said, "; ")
 }
 
-// replays tells of the nodes that may win once they have replayed their WAL.
+// replays describes the nodes that may win once they have replayed their WAL.
 func replays(nodes []string) string {
 	if len(nodes) == 1 {
 		return list(nodes) + " still replays its WAL, and may hold commits that no other node has"
@@ -98,7 +98,7 @@ func replays(nodes []string) string {
 	return list(nodes) + " still replay their WAL"
 }
 
-// counted are the nodes of this list whose vote counts.
+// counted returns those of the given nodes whose vote counts for the guard.
 func (o Outcome) counted(of []string) (nodes []string) {
 	for _, n := range of {
 		if containsName(o.votes, n) && !containsName(o.Doubted, n) {
@@ -176,7 +176,7 @@ func haveVoted(nodes []string) string {
 
 func list(names []string) string { return join(names, " and ") }
 
-// join makes "n1, n2 and n3".
+// join formats names as in "n1, n2 and n3", with last before the last one.
 func join(names []string, last string) string {
 	texts := make([]string, len(names))
 	for i, name := range names {
@@ -189,7 +189,7 @@ func join(names []string, last string) string {
 	return strings.Join(texts[:n-1], ", ") + last + texts[n-1]
 }
 
-// nameText is a name as it is, or quoted: a standby may call itself anything.
+// nameText returns name, quoted if it has unusual characters: an application_name can be anything.
 func nameText(name string) string {
 	if name != "" && all(name, isNameByte) {
 		return name

@@ -6,18 +6,18 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// With the parameter sync a primary keeps its list of synchronous standbys by itself. The record then has to
-// say by which rule a commit may be acknowledged before the first one is: see Keep.
+// With the parameter sync, the agent manages the primary's synchronous_standby_names. The record must then contain a rule
+// before the first commit is acknowledged under it: see Keep.
 
-// AloneRule is that of a primary that acknowledges commits although no standby can confirm them: they are on this
-// node only, so that no election is settled without its vote. Written down it is "1 of itself", which agents
-// understand in the same way that know of no such primary.
+// AloneRule returns the rule of a primary that acknowledges commits without any standby. Those commits are on that node
+// only, so no election is settled without its vote. The rule is stored as "1 of itself", which has the same effect on
+// agents that predate it.
 func AloneRule(primary string) Rule { return Rule{Primary: primary, Need: 1, Of: []string{primary}} }
 
-// IsAlone says whether commits are on the primary only.
+// IsAlone reports whether commits under this rule are on the primary only.
 func (r Rule) IsAlone() bool { return r.Need == 1 && len(r.Of) == 1 && sameName(r.Of[0], r.Primary) }
 
-// Listed are the standbys that commits may wait for; nobody for a primary that is alone.
+// Listed returns the standbys that commits may wait for. There are none if the primary is alone.
 func (r Rule) Listed() []string {
 	if r.IsAlone() {
 		return nil
@@ -25,13 +25,13 @@ func (r Rule) Listed() []string {
 	return r.Of
 }
 
-// Alone says whether the record's primary may have acknowledged commits that no other node has.
+// Alone reports whether the record's primary may have acknowledged commits that no other node has.
 func (r *Record) Alone() bool {
 	return r != nil && slices.ContainsFunc(r.rules(), Rule.IsAlone)
 }
 
-// KeptRule reads synchronous_standby_names as RuleFor does, of a primary that keeps it itself: an empty one is no
-// asynchronous replication there, whose commits may be lost.
+// KeptRule is RuleFor for a primary whose synchronous_standby_names the agent manages. There an empty setting means that
+// the primary is alone, not asynchronous replication whose commits may be lost.
 func KeptRule(setting, primary string, nodes, connected []string) (Rule, error) {
 	r, err := RuleFor(setting, primary, nodes, connected)
 	if err == nil && r.Need == 0 {
@@ -40,14 +40,14 @@ func KeptRule(setting, primary string, nodes, connected []string) (Rule, error) 
 	return r, err
 }
 
-// Keep is the record that a primary needs which keeps its list itself, and whether that is a change. Commits are
-// acknowledged by have, the rule of the setting in force, and soon by want, when the setting has been changed to it:
-// what is settled by the record must be settled by both before that. A rule that is not needed any more goes when the
-// setting is in force, and as many as it asks for have flushed what was there at since; see Update.
+// Keep returns the record that a primary with a managed list needs, and whether it differs from r. Commits are
+// acknowledged under have, the rule of the setting in force, and will be under want once the setting is changed. Before
+// that happens, votes that settle the record must settle both. An obsolete rule is dropped when the new setting is in
+// force and as many standbys as it requires have flushed WAL up to since; see Update.
 func (r Record) Keep(have, want Rule, since wal.LSN, flushed map[string]wal.LSN) (kept Record, changed bool) {
 	kept = r.clone()
 	for _, rule := range []Rule{have, want} {
-		// An earlier primary's rule is settled by that node's vote, which says nothing of this one's commits.
+		// An earlier primary's rule is settled by that node's vote, which says nothing about this primary's commits.
 		if !slices.ContainsFunc(kept.Sync, func(k Rule) bool { return sameName(k.Primary, rule.Primary) && k.covers(rule) }) {
 			older := kept.Sync
 			kept.Sync = []Rule{rule}
@@ -64,8 +64,8 @@ func (r Record) Keep(have, want Rule, since wal.LSN, flushed map[string]wal.LSN)
 	return kept, true
 }
 
-// Doubting is the record for a node that cannot know whether it is the latest: any of these may have been a primary since that
-// went on alone.
+// Doubting returns r with an AloneRule added for each of nodes. A node uses it when it cannot know whether r is the latest
+// record: any of those nodes may since have been a primary that continued alone.
 func (r Record) Doubting(nodes []string) Record {
 	if !r.Synchronous() {
 		return r
@@ -77,29 +77,30 @@ func (r Record) Doubting(nodes []string) Record {
 	return r
 }
 
-// Loosens says whether a commit may be acknowledged by want that r would not have let pass: then no node may
-// go by a record that does not know want.
+// Loosens reports whether want may acknowledge a commit that r would not. If so, no node may act on a record that lacks
+// want.
 func (r Rule) Loosens(want Rule) bool { return !r.covers(want) }
 
-// Company is what a primary that keeps its list itself knows of the other nodes.
+// Company is what a primary with a managed list of synchronous standbys knows about the other nodes.
 type Company struct {
 	Primary string
 	Others  []string // the nodes that may run a standby
-	Listed  []string // whom commits wait for now; nobody while it is alone
-	Streams []string // whose standby streams, and has flushed nearly everything
-	Away    []string // whose standby does not run, as Pacemaker knows
+	Listed  []string // the standbys that commits wait for now; none while the primary is alone
+	Streams []string // nodes whose standby streams, and has flushed nearly everything
+	Away    []string // nodes whose standby does not run, according to Pacemaker
 
 	Wish    Wish
-	Prefer  bool // to go on alone over waiting for a standby
-	IsAlone bool // by the record
-	Sure    bool // that no node that is away can come back without knowing the record
+	Prefer  bool // continue alone rather than wait for a standby
+	IsAlone bool // according to the record
+	Sure    bool // no node in Away can come back without knowing the record
 }
 
-// Rule is whom commits are to wait for. A standby comes into the list when it streams, and leaves it when it is
-// away. The last list stays when too few are left, and commits wait, unless the primary is to go on with fewer, or alone.
+// Rule returns the rule that commits should wait by. A standby joins the list when it streams, and leaves it when it is
+// away. If too few are left, the last list stays and commits wait, unless Prefer lets the primary continue with fewer or
+// alone.
 func (c Company) Rule() Rule {
 	all := c.Wish.Rule(c.Primary, c.Others)
-	if c.Prefer && len(c.there(all.Of)) < all.Need { // a standby that is not wished for is better than none
+	if c.Prefer && len(c.there(all.Of)) < all.Need { // a standby outside sync_standbys is better than none
 		all.Of = c.Others
 	}
 	known, there := c.known(all.Of), c.there(all.Of)
@@ -115,18 +116,18 @@ func (c Company) Rule() Rule {
 	return all
 }
 
-// known are those of some nodes that are in the list, or may come into it.
+// known returns those of nodes that are in the list, or stream and so may join it.
 func (c Company) known(nodes []string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !containsName(c.Streams, node) && !containsName(c.Listed, node) })
 }
 
-// there are those of them that are not away.
+// there returns those of nodes that are listed or streaming, and not away.
 func (c Company) there(nodes []string) []string {
 	return slices.DeleteFunc(c.known(nodes), func(node string) bool { return containsName(c.Away, node) })
 }
 
-// makesDo says whether commits are to go on with fewer standbys than are wished for: with no fewer than now, or because all
-// others are away.
+// makesDo reports whether commits should continue with fewer standbys than configured: either they are no fewer than now,
+// or all others are away.
 func (c Company) makesDo(there, all []string) bool {
 	noFewer := c.IsAlone || len(c.Listed) > 0 && len(there) >= len(c.Listed)
 	return c.Prefer && (noFewer || c.Sure && subset(all, slices.Concat(there, c.Away)))

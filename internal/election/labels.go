@@ -9,18 +9,17 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A record and a ballot are written as labelled values, "label=value label=value", in
-// ASCII without quotes, so that they pass unchanged through the tools, the XML and the
-// logs of every version of Pacemaker. A label that is not known is from a newer version
-// and is passed over.
+// A record and a ballot are written as "label=value label=value", in ASCII without quotes, so that they pass unchanged
+// through the tools, the XML and the logs of every version of Pacemaker. An unknown label comes from a newer agent, and is
+// ignored.
 
-// labels is such a text taken apart. It remembers the first mistake.
+// labels is such a text, split into its values. It keeps the first parse error.
 type labels struct {
 	values map[string][]string
 	err    error
 }
 
-// readLabels splits the text. Only the labels named in repeated may come twice.
+// readLabels splits s into labels and values. Only the labels named in repeated may occur twice.
 func readLabels(s string, repeated ...string) *labels {
 	l := &labels{values: map[string][]string{}}
 	for _, field := range strings.Split(s, " ") {
@@ -42,7 +41,7 @@ func (l *labels) fail(format string, args ...any) {
 	}
 }
 
-// text is the value of a label; one that is needed and missing is a mistake.
+// text returns the value of a label. A missing label is an error if needed is set.
 func (l *labels) text(label string, needed bool) (string, bool) {
 	v := l.values[label]
 	if len(v) == 0 {
@@ -78,7 +77,7 @@ func (l *labels) lsn(label string, needed bool) wal.LSN {
 	return at
 }
 
-// history reads timeline=5 from=4@0/5000060,3@0/4000028.
+// history parses timeline=5 from=4@0/5000060,3@0/4000028.
 func (l *labels) history() wal.History {
 	s, found := l.text("timeline", true)
 	if !found {
@@ -98,7 +97,7 @@ func (l *labels) history() wal.History {
 	return h
 }
 
-// places reads where timelines were left, the latest first, as in 4@0/5000060,3@0/4000028.
+// places parses a list of timeline switch points, the latest first, as in 4@0/5000060,3@0/4000028.
 func (l *labels) places(label, s string) (way []wal.Ancestor) {
 	for _, place := range slices.Backward(strings.Split(s, ",")) {
 		timeline, end, found := strings.Cut(place, "@")
@@ -117,7 +116,7 @@ func (l *labels) places(label, s string) (way []wal.Ancestor) {
 	return way
 }
 
-// rule reads n1:1:n2,n3, the primary, how many it needs, of whom; or n1:0.
+// rule parses n1:1:n2,n3 (the primary, how many standbys it needs, and their names), or n1:0.
 func (l *labels) rule(label, s string) Rule {
 	parts := strings.Split(s, ":")
 	if len(parts) < 2 || len(parts) > 3 {
@@ -138,7 +137,7 @@ func (l *labels) rule(label, s string) Rule {
 	return r
 }
 
-// attempt reads a rule, a colon, and places.
+// attempt parses a rule, a colon, and a list of switch points.
 func (l *labels) attempt(label, s string) Attempt {
 	end := strings.LastIndexByte(s, ':')
 	if end < 0 {
@@ -171,7 +170,7 @@ func writeHistory(b *strings.Builder, h wal.History) {
 	}
 }
 
-// places writes where the ancestors of h were left.
+// places formats the switch points of h, the latest first.
 func places(h wal.History) string {
 	var texts []string
 	for _, a := range slices.Backward(h.Ancestors) {
@@ -180,7 +179,7 @@ func places(h wal.History) string {
 	return strings.Join(texts, ",")
 }
 
-// text is the rule as a record has it.
+// text formats the rule as it is stored in the record.
 func (r Rule) text() string {
 	text := fmt.Sprintf("%s:%d", escape(r.Primary), r.Need)
 	for i, name := range r.Of {
@@ -193,8 +192,8 @@ func (r Rule) text() string {
 	return text
 }
 
-// escape writes a name, which may be anything, in letters, digits and . _ - and, for
-// what is none of these, % and two hexadecimal digits. The empty name is a lone %.
+// escape encodes an arbitrary name. Letters, digits and . _ - stand for themselves, and any other byte becomes % and two
+// hexadecimal digits. The empty name is a lone %.
 func escape(name string) string {
 	if name == "" {
 		return "%"
@@ -231,7 +230,7 @@ func unescape(s string) (string, bool) {
 		i += 2
 	}
 	name := b.String()
-	return name, escape(name) == s // there is one way to write a name
+	return name, escape(name) == s // only the canonical encoding is accepted
 }
 
 func isNameByte(c byte) bool {
@@ -242,7 +241,7 @@ func isWord(s string) bool {
 	return s != "" && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz") == ""
 }
 
-// isPlain says whether all of s is printable ASCII without quotes and backslash.
+// isPlain reports whether all of s is printable ASCII without quotes and backslash.
 func isPlain(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; c <= ' ' || c > '~' || strings.IndexByte("\"'\\`", c) >= 0 {

@@ -7,35 +7,34 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// voter is a vote held against the cluster's lineage.
+// voter is a vote together with how it relates to the cluster's lineage.
 type voter struct {
 	Vote
-	history wal.History  // the vote's, or that of the same timeline from elsewhere
-	unknown bool         // nobody named a history of the vote's timeline
-	held    wal.Position // how much of the lineage the node holds
-	forked  bool         // it holds something that is not on the lineage
+	history wal.History  // the vote's own history, or that of the same timeline from the record
+	unknown bool         // no history of the vote's timeline is known
+	held    wal.Position // how far the node's WAL follows the lineage
+	forked  bool         // it has WAL that is not on the lineage
 }
 
-// lineage is the write-ahead log that the cluster takes for its own.
+// lineage is the WAL that the cluster regards as its own: a timeline and its history.
 type lineage struct {
 	wal.History
-	byNumber bool // the way is not known, and numbers of timelines count, as with PAF
+	byNumber bool // the history is unknown, so timeline numbers are compared, as PAF does
 }
 
-// count is one election.
+// count is the working state of one election.
 type count struct {
 	q       Question
 	guarded bool // acknowledged commits are at stake, and the guard is on
 	voters  []voter
 	stale   []string
 	line    lineage
-	awaited []string // whose vote would tell which timeline is the cluster's
-	dispute string   // histories that exclude each other, in words
+	awaited []string // nodes whose vote would show which timeline is the cluster's
+	dispute string   // describes conflicting histories, for people
 }
 
-// gather takes one vote of each node, the candidate's first, and leaves out those that
-// were left over from before the last promotion: a node that has acknowledged commits
-// since would count as one that has not.
+// gather collects one vote per node, the candidate's first. It leaves out votes from before the last promotion: with
+// those, a node that has confirmed commits since would count as one that has not.
 func (c *count) gather() {
 	seen := map[string]bool{}
 	for _, v := range append([]Vote{c.q.Candidate}, c.q.Others...) {
@@ -54,8 +53,8 @@ func (c *count) gather() {
 	}
 }
 
-// historyOf is the vote's own history. A vote without one is held to have come by the
-// way that the record names for the same timeline.
+// historyOf returns the vote's history. For a vote without one it assumes the history that the record has for the same
+// timeline.
 func (c *count) historyOf(v Vote) (h wal.History, unknown bool) {
 	r := c.q.Record
 	for _, h := range append([]wal.History{v.History}, r.ways(r.attempts())...) {
@@ -73,7 +72,7 @@ func (r *Record) attempts() int {
 	return len(r.Next)
 }
 
-// ways are the histories that the record knew before the nth promotion was begun from it.
+// ways returns the histories that the record contained before its nth unfinished promotion began.
 func (r *Record) ways(n int) []wal.History {
 	if r == nil {
 		return nil
@@ -94,9 +93,9 @@ func (c *count) voter(node string) (voter, bool) {
 	return voter{}, false
 }
 
-// settleLineage finds the lineage: the record's, the timeline of a promotion that the
-// record knows to have been begun, and whatever later one goes on from there and is the
-// cluster's own. Without a record, the histories of the votes.
+// settleLineage determines the lineage and compares each voter with it. The lineage is the record's timeline, then the
+// timeline of a promotion that the record notes as begun, then any later timeline that continues it and is the cluster's
+// own. Without a record it comes from the histories of the votes.
 func (c *count) settleLineage() {
 	if c.q.Record == nil {
 		c.lineageOfVotes()
@@ -112,7 +111,7 @@ func (c *count) settleLineage() {
 	}
 }
 
-// adopt lets the votes without a history follow the lineage, when their timeline is there.
+// adopt gives the lineage's history to each vote that has none, if the lineage contains its timeline.
 func (c *count) adopt() {
 	for i := range c.voters {
 		c.voters[i].adopt(c.line)
@@ -125,7 +124,7 @@ func (v *voter) adopt(line lineage) {
 	}
 }
 
-// place says how much of the lineage the voter holds, and whether it left it.
+// place works out how much of the lineage the voter has, and whether it has diverged.
 func (v *voter) place(line lineage) {
 	v.adopt(line)
 	v.held, v.forked = v.Position, false
@@ -140,16 +139,16 @@ func (v *voter) place(line lineage) {
 	}
 }
 
-// branch is a timeline that goes on from the last one of a line.
+// branch is a timeline that branches off the last timeline of some history.
 type branch struct {
-	way     wal.History // of the timeline
-	from    wal.LSN     // where it left the line
-	guessed bool        // nobody said where that is
+	way     wal.History // the history of the new timeline
+	from    wal.LSN     // where it branched off
+	guessed bool        // no vote states from, so it is assumed
 }
 
 func (b branch) String() string { return fmt.Sprintf("timeline %d from %s", b.way.Timeline, b.from) }
 
-// branchOf is the timeline by which v goes on from the last one of line.
+// branchOf returns the timeline by which v branches off the last timeline of line.
 func branchOf(line wal.History, v voter) (branch, bool) {
 	at, found := wal.Fork(line, v.history)
 	next, later := v.history.Following(line.Timeline)
@@ -157,11 +156,10 @@ func branchOf(line wal.History, v voter) (branch, bool) {
 	return branch{way: way, from: at.LSN}, found && later && at.Timeline == line.Timeline
 }
 
-// after is the timeline on which v is that can have begun with the nth attempt: one that
-// goes on from its place, or from a little before, as a promotion drops an incomplete
-// record at the end. Timelines of which the candidate had nothing are passed over. A way
-// that the record knew before is older than the attempt. One that lacks the place of a
-// later attempt was given up when that one won its election.
+// after returns the timeline in v's history that the nth attempt can have begun: one that branches off at the attempt's
+// position, or slightly before, because a promotion drops an incomplete WAL record at the end. Timelines on which the
+// candidate had no WAL are skipped. A history that the record already knew is older than the attempt, and does not match.
+// Nor does one that lacks the position of a later attempt: it was abandoned when that attempt won its election.
 func (r *Record) after(n int, v voter) (branch, bool) {
 	a := r.Next[n]
 	b, found := branchOf(a.History, v)
@@ -182,9 +180,9 @@ func (r *Record) after(n int, v voter) (branch, bool) {
 	return b, !older && !givenUp
 }
 
-// collect gathers the branches that of finds for the voters, each once. A vote without a
-// history, on a later timeline than all that is known of the line, may be on any: it makes
-// a branch that takes over all there is, where it is not one of those that are known.
+// collect returns the distinct branches that the function of finds for the voters. A vote without a history, on a later
+// timeline than any known of line, could be on any branch. It adds a guessed branch that contains all known WAL, unless
+// that equals a known branch.
 func (c *count) collect(line wal.History, of func(voter) (branch, bool)) (branches []branch) {
 	add := func(b branch) {
 		same := func(o branch) bool { return o.from == b.from && o.way.Same(b.way) }
@@ -206,7 +204,7 @@ func (c *count) collect(line wal.History, of func(voter) (branch, bool)) (branch
 	return branches
 }
 
-// reach is how far anybody is known to have come on the last timeline of line.
+// reach returns the furthest LSN that any node is known to have reached on the last timeline of line.
 func (c *count) reach(line wal.History) (reach wal.LSN) {
 	if c.q.End.Timeline == line.Timeline {
 		reach = c.q.End.LSN
@@ -224,15 +222,14 @@ func (c *count) reach(line wal.History) (reach wal.LSN) {
 	return reach
 }
 
-// begun is the lineage as far as the record tells it. A promotion that was begun, and went
-// on, has left the timeline before for good: whatever lies past that place was written by a
-// primary that the cluster had given up. The latest one that went on counts.
+// begun returns the lineage as far as the record and its unfinished promotions determine it. A promotion that did begin a
+// timeline has left the previous one for good: any WAL past that point was written by a primary that the cluster had given
+// up. The latest such promotion counts.
 //
-// A node that votes, and is on no timeline that goes on from the place of its promotion,
-// was not promoted. One that does not vote may have been, and others may have followed it,
-// or somebody who was promoted by hand: then its vote has to tell, unless there is but one
-// timeline it can be, and that takes over all there is. Where nobody's acknowledged commits
-// are at stake, the one timeline will do.
+// A node that votes, and is on no timeline that branches off at the position of its promotion, was not promoted. A node
+// that does not vote may have been, and the others may have followed either it or a node that was promoted by hand. Its
+// vote is then needed, unless only one timeline is possible and that one contains all known WAL. If no acknowledged
+// commits are at stake, it is enough that only one timeline is possible.
 func (c *count) begun() wal.History {
 	r := c.q.Record
 	for n, a := range slices.Backward(r.Next) {
@@ -247,13 +244,13 @@ func (c *count) begun() wal.History {
 			return r.History
 		}
 		if at, _ := wal.Fork(r.History, a.History); at.Timeline != a.At.Timeline {
-			return a.History // not the record's way: an election had chosen this one
+			return a.History // it differs from the record's history: an election chose this one
 		}
 	}
 	return r.History
 }
 
-// begunUnseen is the timeline of an attempt whose node does not vote.
+// begunUnseen returns the timeline of the nth attempt, whose node has not voted.
 func (c *count) begunUnseen(n int) (wal.History, bool) {
 	a := c.q.Record.Next[n]
 	branches := c.collect(a.History, func(v voter) (branch, bool) { return c.q.Record.after(n, v) })
@@ -269,13 +266,11 @@ func (c *count) begunUnseen(n int) (wal.History, bool) {
 	return branches[0].way, single
 }
 
-// extend lengthens the lineage by one timeline that the record does not have, when one of
-// those that go on from it is the cluster's own.
-//
-// Such a timeline was begun by a promotion that nobody could record, or by hand on a
-// standby that was cut off. Nobody writes on a timeline after the cluster's promotion has
-// left it. So if anybody is known to hold more of it than the new timeline took over,
-// that one was begun by hand; else taking it loses nothing that any voter holds.
+// extend adds to the lineage one timeline that the record lacks, if exactly one of those that branch off is the cluster's
+// own. Such a timeline was begun either by a promotion that could not be recorded, or by hand on a standby that was cut
+// off. No node writes on a timeline after a promotion by the cluster has left it. So if any node is known to have more of
+// the old timeline than the new one contains, the new one was begun by hand. Otherwise adopting it loses nothing that any
+// voter has.
 func (c *count) extend() bool {
 	line := c.line.History
 	reach := c.reach(line)
@@ -294,9 +289,9 @@ func (c *count) extend() bool {
 	return !branches[0].guessed
 }
 
-// lineageOfVotes takes the way of the highest vote. If all others lie on it, it contains
-// them. If any vote contains all others, it is that one: they are on its timeline or on
-// lower ones. If none does, the highest timeline counts, as it does for PAF.
+// lineageOfVotes takes the history of the highest vote as the lineage. If all other votes lie on it, it contains them. If
+// any vote contains all others, it is this one, because they are on its timeline or on lower ones. If none does, the
+// highest timeline counts, as it does for PAF.
 func (c *count) lineageOfVotes() {
 	if len(c.voters) == 0 {
 		return
@@ -314,10 +309,10 @@ func (c *count) lineageOfVotes() {
 	}
 }
 
-// line is the lineage that the voter would have the cluster follow.
+// line returns the voter's own history as a lineage.
 func (v voter) line() lineage { return lineage{v.history, v.unknown} }
 
-// off are the voters that are not on v's lineage.
+// off returns the voters that have diverged from v's history.
 func (c *count) off(v voter) (nodes []string) {
 	for _, o := range c.voters {
 		if o.place(v.line()); o.forked {
@@ -327,10 +322,9 @@ func (c *count) off(v voter) (nodes []string) {
 	return nodes
 }
 
-// ahead says whether p is further along the lineage than q. What counts is the LSN: one
-// that stands where a timeline was left holds as much as one that stands where the next
-// began. Between those two the later timeline wins, as the other, promoted, would begin
-// one of the same number again.
+// ahead reports whether p is further along the lineage than q. The LSN decides: a node at the end of a timeline has as
+// much WAL as one at the start of the next. Between those two the later timeline wins, because promoting the other node
+// would use that timeline number again.
 func (l lineage) ahead(p, q wal.Position) bool {
 	if l.byNumber || p.LSN == q.LSN {
 		return p.Compare(q) > 0
@@ -338,5 +332,5 @@ func (l lineage) ahead(p, q wal.Position) bool {
 	return p.LSN > q.LSN
 }
 
-// shown is a position as PostgreSQL's own messages have it.
+// shown formats a position as PostgreSQL's own messages do.
 func shown(p wal.Position) string { return fmt.Sprintf("%s on timeline %d", p.LSN, p.Timeline) }

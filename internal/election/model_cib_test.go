@@ -14,11 +14,11 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A world of up to five nodes whose CIB keeps no promise: a write may be lost, may reach the primary's minority only, and any
-// record that there ever was may come back at any time. Disks, acknowledgements and the oracle are those of world. It draws
-// from a seed of its own, so that a test can also expect a loss.
+// This file models up to five nodes with an unreliable CIB: a write may be lost or reach only the primary's minority, and
+// any earlier record may come back at any time. Disks, acknowledgements and the oracle are those of world. The model has
+// its own seed, so that a test can also expect a loss.
 
-// safeguard is one of the rules that the world can be played without.
+// safeguard is a rule of the protocol that a test can switch off.
 type safeguard string
 
 const (
@@ -31,13 +31,13 @@ const (
 
 var safeguards = []safeguard{storesRecord, storesVotes, primaryVouches, beginsTerms, confirmsLoosened}
 
-// host is a node's power, its agent's disk and its attribute.
+// host is a node's power state, its agent's stored state, and its attribute.
 type host struct {
 	on       bool
 	cut      bool // in a minority with the primary
 	stored   Stored
 	unbroken bool
-	proposed *Record // by a primary, which has not stored it
+	proposed *Record // written by a primary, but not yet stored
 }
 
 type lossyWorld struct {
@@ -50,7 +50,7 @@ type lossyWorld struct {
 	cib, minorityCIB Record
 	written          []Record
 
-	lost  string // what the oracle has found
+	lost  string // the loss that the oracle has found
 	alone int
 	story []string
 }
@@ -86,7 +86,7 @@ func (w *lossyWorld) tell(format string, args ...any) {
 	w.story = append(w.story, fmt.Sprintf(format, args...))
 }
 
-// any is one of the machines that fit, or nil.
+// any returns a random machine that fits, or nil.
 func (w *lossyWorld) any(fits func(*machine, *host) bool) *machine {
 	fit := slices.DeleteFunc(slices.Clone(w.machines), func(m *machine) bool { return !fits(m, w.hosts[m]) })
 	if len(fit) == 0 {
@@ -102,7 +102,7 @@ func (w *lossyWorld) cibOf(m *machine) *Record {
 	return &w.cib
 }
 
-// look is the record that a node goes by. It stores the CIB's, or writes its own back.
+// look returns the record that a node uses. The node stores the CIB's, or writes its own back.
 func (w *lossyWorld) look(m *machine) Record {
 	h, cib := w.hosts[m], w.cibOf(m)
 	seen := h.stored
@@ -144,7 +144,7 @@ func (w *lossyWorld) knowledge(m *machine) *Knowledge {
 	return nil
 }
 
-// known is what the nodes publish.
+// known returns what the nodes publish.
 func (w *lossyWorld) known() map[string]Knowledge {
 	known := map[string]Knowledge{}
 	for _, m := range w.machines {
@@ -181,7 +181,7 @@ func (w *lossyWorld) losePower() {
 	}
 }
 
-// loseItsPrimary: its node is lost, or only its PostgreSQL, which Pacemaker starts again.
+// loseItsPrimary: loses the primary's node, or only its PostgreSQL, which Pacemaker restarts.
 func (w *lossyWorld) loseItsPrimary() {
 	switch p := w.primary; {
 	case p == nil:
@@ -207,7 +207,7 @@ func (w *lossyWorld) startOne() {
 	}
 }
 
-// split cuts the primary off, with one more node where that is a minority. It goes on until the others fence it.
+// split cuts the primary off, with one more node if that is still a minority. The primary runs until the others fence it.
 func (w *lossyWorld) split() {
 	if w.primary == nil || w.hosts[w.primary].cut {
 		return
@@ -224,7 +224,7 @@ func (w *lossyWorld) streams(m *machine) bool {
 	return p != nil && m != p && m.up && w.hosts[m].cut == w.hosts[p].cut && startsWith(p.disk, m.disk)
 }
 
-// commit: the primary writes, and some standbys take that over.
+// commit: has the primary write, and some standbys receive it.
 func (w *lossyWorld) commit() {
 	p := w.primary
 	if p == nil {
@@ -378,7 +378,7 @@ func (w *lossyWorld) holdElection() {
 	}
 }
 
-// switchOver has no election: the target holds all that the old primary wrote.
+// switchOver moves the role without an election: the target has all that the old primary wrote.
 func (w *lossyWorld) switchOver() {
 	p := w.primary
 	target := w.any(func(m *machine, h *host) bool { return w.streams(m) && !h.cut })
@@ -395,7 +395,7 @@ func (w *lossyWorld) switchOver() {
 	w.begin(target, Question{Candidate: w.voteOf(target, target.name), Record: ptr(w.look(target))}, 0)
 }
 
-// begin is the promotion, which may break off before and after the record is written.
+// begin runs the promotion, which may be interrupted before or after the record is written.
 func (w *lossyWorld) begin(m *machine, q Question, term Term) {
 	rule := w.rule(m)
 	if w.has(storesVotes) && len(q.Record.Uninformed(m.name, w.known())) > 0 || w.oneIn(10) {
@@ -429,7 +429,7 @@ func (w *lossyWorld) rebuildOne() {
 		return
 	}
 	m := w.any(func(m *machine, _ *host) bool { return m.up && !startsWith(p.disk, m.disk) })
-	if m == nil || !ptr(w.look(m)).Reigns(p.name, pathOf(p.disk)) { // it does not believe another primary than the record's
+	if m == nil || !ptr(w.look(m)).Reigns(p.name, pathOf(p.disk)) { // it follows only the record's primary
 		return
 	}
 	m.disk, w.hosts[m].unbroken = slices.Clone(p.disk), false
@@ -451,7 +451,7 @@ func (w *lossyWorld) play(steps int) {
 	}
 }
 
-// recover starts all nodes, and says whether a primary comes of that.
+// recover starts all nodes, and reports whether one becomes the primary.
 func (w *lossyWorld) recover() bool {
 	for range 300 {
 		for _, m := range w.machines {
@@ -489,7 +489,7 @@ func TestNoCommitIsLostWhateverTheCIBLoses(t *testing.T) {
 	}
 }
 
-// firstLoss is the first seed with which a commit is lost.
+// firstLoss returns the first seed with which a commit is lost.
 func firstLoss(keeping Keeping, lacks ...safeguard) (seed uint64, found bool) {
 	for seed := range uint64(100_000) {
 		w := newLossyWorld(seed, keeping, lacks...)

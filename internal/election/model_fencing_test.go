@@ -10,19 +10,19 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A world in which fencing lies: the old primary was given up, and lives. Its clients write, and standbys take over what it
-// sends, during an election and after it. What holds there is the promise of a vote alone: who has voted takes nothing from it
-// any more, until the vote is taken back.
+// A models fencing that falsely reports success: the old primary was given up, but still runs. Its clients write, and
+// standbys receive its WAL during and after an election. The only protection is that a node which has voted receives
+// nothing more from it until the vote is withdrawn.
 type lyingWorld struct {
 	*world
 	ghost    *machine
 	promised map[*machine]bool
-	keeps    bool // whether votes are promises
+	keeps    bool // whether a vote stops the node from receiving
 
-	written int // bytes that the ghost's clients were told are safe
+	written int // bytes that the old primary acknowledged after its supposed fencing
 }
 
-// lie: the primary is reported as fenced.
+// lie: reports the primary as fenced, although it still runs.
 func (w *lyingWorld) lie(t *rapid.T) {
 	if w.primary == nil || w.ghost != nil {
 		t.Skip("no primary, or one that is given up already")
@@ -30,7 +30,7 @@ func (w *lyingWorld) lie(t *rapid.T) {
 	w.ghost, w.truth, w.primary = w.primary, w.primary.disk, nil
 }
 
-// die: it loses its power at last, and what it wrote alone stays on its disk.
+// die: finally powers the old primary off. What only it has written stays on its disk.
 func (w *lyingWorld) die(t *rapid.T) {
 	if w.ghost == nil {
 		t.Skip("nobody to die")
@@ -39,7 +39,7 @@ func (w *lyingWorld) die(t *rapid.T) {
 	w.ghost = nil
 }
 
-// haunt: clients of the old primary write, and whoever still listens to it takes that over.
+// haunt: has clients write to the old primary, and any standby still connected to it receive that.
 func (w *lyingWorld) haunt(t *rapid.T) {
 	if w.ghost == nil {
 		t.Skip("it is dead")
@@ -61,7 +61,7 @@ func (w *lyingWorld) haunt(t *rapid.T) {
 	w.losesNothing(t)
 }
 
-// acknowledgeBy is acknowledge for a server that Pacemaker does not take for the primary.
+// acknowledgeBy is acknowledge for a server that Pacemaker does not consider the primary.
 func (w *lyingWorld) acknowledgeBy(m *machine) {
 	now := w.primary
 	w.primary = m
@@ -79,13 +79,13 @@ func (w *lyingWorld) losesNothing(t *rapid.T) {
 	}
 }
 
-// elect: those who are up vote one after the other, and the old primary goes on between them.
+// elect: has the running nodes vote in turn, while the old primary continues between the votes.
 func (w *lyingWorld) elect(t *rapid.T) {
 	if w.primary != nil {
 		t.Skip("there is a primary")
 	}
 	votes := func(m *machine) bool { return m.up && m != w.ghost }
-	if !slices.ContainsFunc(w.cluster(), votes) { // or too few actions are left that can be done
+	if !slices.ContainsFunc(w.cluster(), votes) { // otherwise too few actions remain possible
 		w.start(t)
 		return
 	}
@@ -109,7 +109,7 @@ func (w *lyingWorld) elect(t *rapid.T) {
 	w.elections++
 	if o.Winner == "" {
 		w.refusals++
-		clear(w.promised) // after the votes were taken back
+		clear(w.promised) // the votes were withdrawn
 		return
 	}
 	w.promotions++
@@ -123,7 +123,7 @@ func (w *lyingWorld) elect(t *rapid.T) {
 	w.monitor(t)
 }
 
-// start: a node comes back, and knows nothing of a vote.
+// start: brings back a node, which has forgotten its vote.
 func (w *lyingWorld) start(t *rapid.T) {
 	m := pick(t, "start", w.cluster(), func(m *machine) bool { return !m.up })
 	m.up = true
@@ -132,7 +132,7 @@ func (w *lyingWorld) start(t *rapid.T) {
 
 func playLyingWorld(t *rapid.T, keeps bool) *lyingWorld {
 	w := &lyingWorld{world: newWorld(t, false), promised: map[*machine]bool{}, keeps: keeps}
-	for _, m := range w.machines { // one setting, and no change of it: what turns it off ends what was promised
+	for _, m := range w.machines { // one fixed setting: turning synchronous replication off would end the guarantee
 		m.setting = w.primary.setting
 	}
 	w.record = w.published((*Record)(nil).Promoted("n1", wal.History{Timeline: 1}, w.rule(w.primary)))

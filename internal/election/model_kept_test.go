@@ -10,10 +10,10 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Worlds in which the primary keeps its list of standbys itself, and may go on alone. There what a node does
-// not know can cost data: so each has its own copy of the record, which it keeps on disk, and elections need a quorum.
+// This file models a primary that manages its list of synchronous standbys, and may continue alone. A node's outdated
+// knowledge can then lose data, so each has its own copy of the record on disk, and elections need quorum.
 
-// keptList is what such a world has besides.
+// keptList is the additional state of such a world.
 type keptList struct {
 	prefer  bool
 	wish    Wish
@@ -22,7 +22,7 @@ type keptList struct {
 	older   int       // how often a node has brought back an older one
 }
 
-// place is a node in the membership, whether PostgreSQL runs there or not.
+// place is a node's cluster membership, whether or not PostgreSQL runs there.
 type place struct {
 	alive  bool
 	met    bool // has seen all nodes since it was started: Corosync's wait_for_all
@@ -55,7 +55,7 @@ func parsed(setting string) StandbyNames {
 	return s
 }
 
-// spread: every node that is up gets the record.
+// spread: gives the record to every node that is up.
 func (w *world) spread() {
 	if w.kept == nil {
 		return
@@ -72,7 +72,7 @@ func (w *world) spread() {
 	}
 }
 
-// join: a node has power again, and all that are up agree on the record of the CIB that Pacemaker takes for the newest.
+// join: powers a node on. All running nodes then agree on the record of the CIB that Pacemaker considers the newest.
 func (w *world) join(m *machine) {
 	if w.kept == nil {
 		return
@@ -91,7 +91,7 @@ func (w *world) join(m *machine) {
 	}
 }
 
-// editAway: a node that is away runs by itself for a while, and its CIB is changed there.
+// editAway: has an absent node run by itself for a while, and change its CIB.
 func (w *world) editAway(t *rapid.T) {
 	pick(t, "edit", w.cluster(), func(m *machine) bool { return !m.node.alive }).node.edited = true
 }
@@ -128,7 +128,7 @@ func (w *world) quorate() bool {
 	return w.alive()*2 > len(w.nodes) || len(w.nodes) == 2 && met
 }
 
-// meet: the election goes by the record that those have who are there.
+// meet: makes the election use the record of the nodes that are present.
 func (w *world) meet(t *rapid.T) {
 	if w.kept == nil {
 		return
@@ -139,7 +139,7 @@ func (w *world) meet(t *rapid.T) {
 	w.record = w.kept.records[w.latest()]
 }
 
-// stopStandby: Pacemaker stops PostgreSQL on a node that stays.
+// stopStandby: has Pacemaker stop PostgreSQL on a node that stays in the cluster.
 func (w *world) stopStandby(t *rapid.T) {
 	pick(t, "stop", w.cluster(), func(m *machine) bool { return m.up && m != w.primary }).up = false
 }

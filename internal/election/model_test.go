@@ -11,15 +11,14 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The oracle of the elections. It knows nothing of positions, histories or rules that
-// could be wrong: it keeps every byte of every disk as a thing of its own, notes which of
-// them were acknowledged to a client, and looks whether the promoted disk has them all.
+// This file is the oracle for elections. It uses no positions, histories or rules, which could be wrong. It tracks every
+// byte of every disk individually, notes which were acknowledged to a client, and checks that the promoted disk has them
+// all.
 //
-// What the world does is what PostgreSQL, Pacemaker and people do: a primary writes;
-// standbys that are connected take over its bytes in order; a commit returns when as many
-// as the setting says hold it; anybody may be lost at any time, also in the middle of a
-// promotion, and come back; a standby may be promoted by hand; settings change; a
-// diverged node may be rebuilt. There is one primary at a time, which is fencing's part.
+// The world does what PostgreSQL, Pacemaker and people do. A primary writes, and connected standbys receive its bytes in
+// order. A commit returns when as many standbys as the setting requires have it. Any node may be lost at any time, even in
+// the middle of a promotion, and come back. A standby may be promoted by hand, settings change, and a diverged node may be
+// rebuilt. There is one primary at a time, which fencing ensures.
 
 // stored is a byte on a disk. Bytes are told apart by their id.
 type stored struct {
@@ -34,7 +33,7 @@ type machine struct {
 	byHand  bool // was promoted by somebody while it was cut off
 	heard   int  // how far the primary had written when it last sent something
 	setting StandbyNames
-	left    *Vote // what it published last, and nobody took back
+	left    *Vote // its last published vote, if that was not withdrawn
 	paf     bool
 	node    place // in worlds with kept lists
 }
@@ -44,16 +43,16 @@ type world struct {
 	nodes    []string
 	primary  *machine
 	record   *Record
-	truth    []stored // the disk of the last primary, or of whom the cluster chose since
+	truth    []stored // the disk of the last primary, or of the node that the cluster chose since
 	acked    map[int]bool
 	ids      int
-	since    wal.LSN // of the primary's monitor: where the present rule was in force for certain
+	since    wal.LSN // from the primary's monitor: an LSN at which the current rule was certainly in force
 
 	// Some nodes' votes are PAF's. A timeline is then known by its number alone, so there
 	// are no two with the same number in such a world.
 	paf bool
 
-	kept *keptList // where the primary keeps its list of standbys itself
+	kept *keptList // set if the primary manages its list of standbys
 
 	elections, promotions, refusals int
 }
@@ -90,7 +89,7 @@ func (w *world) drawSetting(t *rapid.T) StandbyNames {
 	return s
 }
 
-// published is a record as the next one reads it.
+// published returns the record as the next reader parses it.
 func (w *world) published(r Record) *Record {
 	again, err := ParseRecord(r.String())
 	if err != nil {
@@ -99,13 +98,13 @@ func (w *world) published(r Record) *Record {
 	return &again
 }
 
-// publish makes it the cluster's.
+// publish makes r the cluster's record.
 func (w *world) publish(r Record) {
 	w.record = w.published(r)
 	w.spread()
 }
 
-// rule is what the agent makes of a setting.
+// rule returns the rule that the agent derives from a machine's setting.
 func (w *world) rule(m *machine) Rule {
 	read := RuleFor
 	if w.kept != nil {
@@ -160,7 +159,7 @@ func (w *world) writes(m *machine, timeline int) {
 	m.disk = append(m.disk, stored{w.ids, timeline})
 }
 
-// write: the primary writes.
+// write: has the primary write.
 func (w *world) write(t *rapid.T) {
 	if w.primary == nil {
 		t.Skip("no primary")
@@ -170,7 +169,7 @@ func (w *world) write(t *rapid.T) {
 	}
 }
 
-// stream: a standby takes over bytes, and clients get their answers.
+// stream: has a standby receive bytes, and acknowledges the commits that are then safe.
 func (w *world) stream(t *rapid.T) {
 	if w.primary == nil {
 		t.Skip("no primary")
@@ -184,7 +183,7 @@ func (w *world) stream(t *rapid.T) {
 	w.acknowledge()
 }
 
-// endOf is how far the machine has a timeline: no sender tells more.
+// endOf returns how much of a timeline the machine has. A WAL sender never reports more.
 func (m *machine) endOf(timeline int) (end int) {
 	for i, b := range m.disk {
 		if b.timeline == timeline {
@@ -194,8 +193,8 @@ func (m *machine) endOf(timeline int) (end int) {
 	return end
 }
 
-// acknowledge answers the commits for which enough hold the byte. Written from
-// PostgreSQL's documentation, not from Rule.
+// acknowledge acknowledges the commits whose byte enough standbys have. Written from PostgreSQL's documentation, not from
+// Rule.
 func (w *world) acknowledge() {
 	p := w.primary
 	if p.setting.Need == 0 && w.kept == nil {
@@ -218,8 +217,8 @@ func (w *world) acknowledge() {
 	}
 }
 
-// inOrder are the connected standbys that the setting names, the first one first. Whoever
-// is no node, and was not connected when the monitor looked, is not in the promise.
+// inOrder returns the connected standbys that the setting names, in its order. The guarantee does not cover a standby that
+// is not a node and was not connected at the last monitor.
 func (w *world) inOrder(s StandbyNames, p *machine) (all []*machine) {
 	for _, name := range s.Names {
 		for _, m := range w.machines {
@@ -241,7 +240,7 @@ func (w *world) listed(name string) bool {
 	return true
 }
 
-// crash: anybody is lost.
+// crash: loses a random machine.
 func (w *world) crash(t *rapid.T) {
 	for _, m := range w.machines {
 		if rapid.IntRange(0, 2).Draw(t, m.name+" is lost") == 0 {
@@ -259,7 +258,7 @@ func (w *world) lose(m *machine) {
 	}
 }
 
-// losePrimary is what makes elections.
+// losePrimary loses the primary, which leads to an election.
 func (w *world) losePrimary(t *rapid.T) {
 	if w.primary == nil {
 		t.Skip("no primary")
@@ -273,7 +272,7 @@ func (w *world) start(t *rapid.T) {
 	w.join(m)
 }
 
-// promoteByHand: a standby is cut off, promoted, and written to.
+// promoteByHand: cuts a standby off, promotes it, and writes to it.
 func (w *world) promoteByHand(t *rapid.T) {
 	m := pick(t, "promote by hand", w.cluster(), func(m *machine) bool {
 		return m.up && m != w.primary && !m.byHand && len(pathOf(m.disk).Ancestors) < MaxAncestors/2 // a ballot names no more than MaxAncestors
@@ -285,7 +284,7 @@ func (w *world) promoteByHand(t *rapid.T) {
 	m.byHand = true
 }
 
-// rebuild: a node that left the primary's history is made anew from it.
+// rebuild: copies the primary's data to a diverged node.
 func (w *world) rebuild(t *rapid.T) {
 	if w.primary == nil {
 		t.Skip("no primary")
@@ -295,8 +294,8 @@ func (w *world) rebuild(t *rapid.T) {
 	w.acknowledge()
 }
 
-// changeSetting: the primary is reloaded, and its monitor finds that at once. What is
-// acknowledged before it does is what the promise leaves out.
+// changeSetting: reloads the primary with a new setting, which its monitor sees at once. The guarantee does not cover
+// commits that are acknowledged in between.
 func (w *world) changeSetting(t *rapid.T) {
 	if w.primary == nil || !w.record.Describes(w.primary.name, pathOf(w.primary.disk)) {
 		t.Skip("no primary, or no monitor yet")
@@ -307,14 +306,14 @@ func (w *world) changeSetting(t *rapid.T) {
 	w.acknowledge()
 }
 
-// promiseEnds: who turns synchronous replication off gives up what it promised.
+// promiseEnds: ends the guarantee if synchronous replication was turned off.
 func (w *world) promiseEnds(p *machine) {
 	if p.setting.Need == 0 && w.kept == nil {
 		clear(w.acked)
 	}
 }
 
-// monitor keeps the record, as the primary's monitor does.
+// monitor updates the record, as the primary's monitor does.
 func (w *world) monitor(t *rapid.T) {
 	if w.primary == nil {
 		t.Skip("no primary")
@@ -343,7 +342,7 @@ func (w *world) monitor(t *rapid.T) {
 	}
 }
 
-// pathOf reads the history off the disk itself.
+// pathOf derives the timeline history from the disk itself.
 func pathOf(disk []stored) wal.History {
 	h := history(wal.Timeline(disk[0].timeline))
 	for i, b := range disk {
@@ -354,10 +353,9 @@ func pathOf(disk []stored) wal.History {
 	return h
 }
 
-// newTimeline is the number after those that the machine knows of, as PostgreSQL takes
-// it: two machines may take the same. Where they do so at the very same place PostgreSQL
-// could not tell the two timelines apart, and nor could anybody (docs/dev/election.md); the
-// world does as if there were an archive, and takes another number.
+// newTimeline returns the next number after those that the machine knows, as PostgreSQL does, so two machines may choose
+// the same. If they did so at the very same position, nothing could tell the two timelines apart (docs/dev/election.md).
+// The world then acts as if there were an archive, and takes another number.
 func (w *world) newTimeline(m *machine) int {
 	next := m.disk[len(m.disk)-1].timeline
 	for taken := true; taken; {
@@ -377,7 +375,7 @@ func (w *world) newTimeline(m *machine) int {
 	return next
 }
 
-// vote is what a machine publishes.
+// vote returns what a machine publishes.
 func (w *world) vote(m *machine) Vote {
 	path := pathOf(m.disk)
 	v := Vote{Node: m.name, Position: wal.Position{Timeline: path.Timeline, LSN: wal.LSN(len(m.disk))}}
@@ -395,8 +393,8 @@ func (w *world) vote(m *machine) Vote {
 	return read
 }
 
-// elect: there is no primary. Some who are up answer, of some a vote was left over, of
-// some who are down it is known what they hold.
+// elect: holds an election while there is no primary. Some running nodes answer, some have a leftover vote, and some
+// stopped ones are witnesses.
 func (w *world) elect(t *rapid.T) {
 	if w.primary != nil {
 		t.Skip("there is a primary")
@@ -468,7 +466,7 @@ func (w *world) holdsWhatItMust(t *rapid.T, q Question, o Outcome) {
 	}
 }
 
-// promote is the winner's promotion, which may break off anywhere.
+// promote promotes the winner. The promotion may be interrupted at any step.
 func (w *world) promote(t *rapid.T, m *machine) {
 	if m.paf {
 		return // it would hold an election of PAF's, and record nothing

@@ -5,15 +5,14 @@ import (
 	"slices"
 )
 
-// Vacancy is a partition without a primary, for Nominate.
+// Vacancy describes a partition without a primary. It is the input of Nominate.
 type Vacancy struct {
 	Members []string // the nodes of the partition
-	Votes   []Vote   // of the instances that are up
-	Record  *Record  // nil where there is none
+	Votes   []Vote   // from the instances that are up
+	Record  *Record  // nil if there is none
 	Guard   bool
 
-	// Patient says that the record's node is still to be waited for. It has no effect
-	// once that node votes.
+	// Patient means that the record's node should still be waited for. It has no effect once that node votes.
 	Patient bool
 
 	// Waiting says when to wait for a node that still replays its WAL.
@@ -21,41 +20,39 @@ type Vacancy struct {
 
 	Setup Setup
 
-	// WerePrimary are the members whose pg_control said, before they were started as
-	// standbys, that they were a primary. They matter only where there is no record.
+	// WerePrimary are the members whose pg_control showed a primary before they were started as standbys. They matter only
+	// if there is no record.
 	WerePrimary []string
 }
 
-// Nomination is who is to get a first promotion score, or why nobody.
+// Nomination names the node that gets the first promotion score, or explains why none does.
 type Nomination struct {
-	Node    string  // empty: nobody, now
-	Awaits  []Wait  // each has to be met before there is one
-	Outcome Outcome // of the votes, when they were counted
+	Node    string  // empty if no node is nominated now
+	Awaits  []Wait  // all must be met before a node is nominated
+	Outcome Outcome // the result of the votes, if they were counted
 	Reason  string  // one line
 }
 
-// Subject is another one when the nodes in the reason are others, and stays when only positions and numbers of bytes change.
+// Subject returns a key that changes when the reason names other nodes, but not when only positions or byte counts change.
 func (n Nomination) Subject() string {
 	return fmt.Sprint(n.Awaits, n.Outcome.Leader, n.Outcome.votes, n.Outcome.Replaying)
 }
 
-// Nominate is for a partition in which no node has a promotion score and there is no
-// primary: at the first start of a cluster, after all of it was down, and after an
-// election that nobody won. Whoever is nominated still has to win the election of its
-// promotion.
+// Nominate chooses the node that gets a promotion score in a partition that has neither scores nor a primary: at the first
+// start of a cluster, after all of it was down, and after an election without a winner. The nominee must still win the
+// election before its promotion.
 //
-// The record's node was the primary last and holds whatever was written: it is waited
-// for as long as the caller is patient, in or out of the partition, unless the rules of
-// synchronous replication prove that nothing acknowledged is missing without it and it is
-// not there. After that the votes decide, the guard included.
+// The record's node was the last primary, and has everything that was written. While Patient is set it is waited for,
+// whether or not it is in the partition. The exception is that it is outside the partition and the rules of synchronous
+// replication prove that no acknowledged commit is missing without it. After that the votes decide, including the guard.
 //
-// Without a record, a node that was a primary is nominated, and the votes decide between
-// several. If nobody was, an administrator has to say which data count.
+// Without a record, a node that was a primary is nominated, and the votes decide between several. If none was, an
+// administrator must say whose data count.
 func Nominate(v Vacancy) Nomination {
 	if v.Record == nil {
 		return v.firstStart()
 	}
-	if v.Waiting == WaitForNone { // what replays has not started yet
+	if v.Waiting == WaitForNone { // a node that still replays counts as not started
 		v.Votes = slices.DeleteFunc(slices.Clone(v.Votes), func(o Vote) bool { return o.Replays })
 	}
 	n := v.byVotes()
@@ -81,7 +78,7 @@ func (v Vacancy) votes(node string) bool {
 	return slices.ContainsFunc(v.Votes, func(o Vote) bool { return sameName(o.Node, node) })
 }
 
-// byVotes counts the votes, the record's node for the candidate, so that it wins a tie.
+// byVotes decides by the votes. The record's node is treated as the candidate, so that it wins a tie.
 func (v Vacancy) byVotes() Nomination {
 	if len(v.Votes) == 0 {
 		return Nomination{Reason: "no instance is up yet"}
@@ -103,7 +100,7 @@ func rank(later bool) int {
 	return 0
 }
 
-// firstStart is for a cluster without a record.
+// firstStart nominates a node in a cluster that has no record.
 func (v Vacancy) firstStart() Nomination {
 	var primaries []string
 	for _, node := range v.WerePrimary {

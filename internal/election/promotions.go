@@ -10,22 +10,22 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Promotion is what the cluster's record tells of one promotion for good, so that every node
-// tells the same of it, also one that was down.
+// Promotion is the record's permanent entry about one promotion. It lets every node report the same history, even one that
+// was down.
 type Promotion struct {
-	Timeline wal.Timeline // that it began; 0 until the new primary has said so
-	Time     int64        // when it began, in seconds since 1970; 0 if nobody noted it
-	From     string       // the primary before; empty if there was none, or none is known
+	Timeline wal.Timeline // the timeline that it began; 0 until the new primary has recorded it
+	Time     int64        // when it began, in Unix time; 0 if not recorded
+	From     string       // the previous primary; empty if there was none, or it is unknown
 	To       string       // the node that was promoted
-	Cause    Cause        // why From was not kept; empty if nobody noted it
-	Subject  string       // what Cause is about: an operation, a constraint; empty mostly
+	Cause    Cause        // why From lost the role; empty if not recorded
+	Subject  string       // the operation or constraint that Cause refers to; usually empty
 	Lost     Loss
 }
 
-// Cause is why a node was promoted: what befell the primary before, or what somebody asked for.
+// Cause is why a node was promoted: what happened to the previous primary, or what an administrator asked for.
 type Cause string
 
-// The causes. Records keep these words: a new one may be added, none may change its meaning.
+// The causes. These words are stored in records: new ones may be added, but none may change its meaning.
 const (
 	CauseFenced    Cause = "fenced"    // the primary's node was fenced
 	CauseFailed    Cause = "failed"    // an action of the primary failed, Subject says which
@@ -34,18 +34,18 @@ const (
 	CauseMoved     Cause = "moved"     // a constraint asked for it, Subject is its id
 	CauseNoPrimary Cause = "noprimary" // there was no primary
 	CauseRecovered Cause = "recovered" // the primary was recovered where it was
-	CauseHandover  Cause = "handover"  // the primary was stopped, and nobody noted why
-	CauseSwitched  Cause = "switched"  // Pacemaker moved the role, and nobody noted why
+	CauseHandover  Cause = "handover"  // the primary was stopped, for an unrecorded reason
+	CauseSwitched  Cause = "switched"  // Pacemaker moved the role, for an unrecorded reason
 )
 
-// Loss is what the winner of an election lacked of the log of the primary before.
+// Loss is how much of the previous primary's WAL the winner of an election lacked.
 type Loss struct {
 	Bytes   uint64
-	Known   bool // false: nobody can tell how much
-	Settled bool // every acknowledged commit is there
+	Known   bool // false if the amount is unknown
+	Settled bool // the winner has every acknowledged commit
 }
 
-// String is as a record has it, as in "0+", "40-", "?+".
+// String formats the loss as it is stored in the record, as in "0+", "40-", "?+".
 func (l Loss) String() string {
 	text, sign := "?", "-"
 	if l.Known {
@@ -73,17 +73,16 @@ func parseLoss(s string) (l Loss, ok bool) {
 	return l, sign == '+' || sign == '-'
 }
 
-// A record keeps the latest promotions: as many as it names ancestors, and no more than
-// mostPastText characters of them.
+// A limits the length of the record's list of promotions, in characters. The list also has at most MaxAncestors entries.
 const mostPastText = 1600
 
-// text is a promotion as the record has it.
+// text formats the promotion as it is stored in the record.
 func (p Promotion) text() string {
 	return fmt.Sprintf("%d:%d:%s:%s:%s:%s:%s", p.Timeline, p.Time, escape(p.From), escape(p.To), escape(string(p.Cause)), escape(p.Subject), p.Lost)
 }
 
-// pastText is the value of the label "past", which older agents accept once: all promotions
-// stand in it, the latest first.
+// pastText returns the value of the label "past". It holds all promotions, the latest first, because older agents accept
+// the label only once.
 func pastText(past []Promotion) string {
 	var texts []string
 	length := 0
@@ -97,8 +96,8 @@ func pastText(past []Promotion) string {
 	return strings.Join(texts, ",")
 }
 
-// readPast leaves out what it does not understand: nothing is decided by it, and no election
-// may fail for it.
+// readPast parses the value of the label "past", and skips entries that it cannot parse: no decision depends on them, and
+// they must not make an election fail.
 func readPast(s string) (past []Promotion) {
 	for _, text := range strings.Split(s, ",") {
 		if p, ok := readPromotion(text); ok {
@@ -110,7 +109,7 @@ func readPast(s string) (past []Promotion) {
 
 func readPromotion(s string) (Promotion, bool) {
 	parts := strings.Split(s, ":")
-	if len(parts) < 7 { // a newer agent may have more to tell
+	if len(parts) < 7 { // a newer agent may add fields
 		return Promotion{}, false
 	}
 	timeline, err := strconv.ParseUint(parts[0], 10, 32)
@@ -129,19 +128,18 @@ func readPromotion(s string) (Promotion, bool) {
 	}, ok && err == nil && err2 == nil
 }
 
-// Telling is the record with a promotion that is about to begin: of the winner, whose timeline
-// nobody knows yet.
+// Telling returns r with p added to Past. The promotion is about to begin, so its timeline is not known yet.
 func (r Record) Telling(p Promotion) Record {
 	p.Timeline = 0
 	r.Past = append([]Promotion{p}, r.Past...)
 	return r
 }
 
-// pastAfter is what is told once node has begun the timeline of h: the promotions that were
-// begun get their timelines, and those of which nothing came are dropped.
+// pastAfter returns the list of promotions after node has begun the timeline of h. Promotions that were in progress get
+// their timelines, and those that began none are dropped.
 func (r *Record) pastAfter(node string, h wal.History) (past []Promotion) {
 	if len(h.Ancestors) == 0 {
-		return nil // the cluster's first timeline, for which nobody was promoted
+		return nil // the cluster's first timeline, which no promotion began
 	}
 	if r != nil {
 		for _, p := range r.Past {
@@ -172,8 +170,8 @@ func told(past []Promotion, t wal.Timeline) bool {
 	return slices.ContainsFunc(past, func(p Promotion) bool { return p.Timeline == t })
 }
 
-// begunBy is the timeline, among the ancestors of h, that a promotion of a node began which is
-// noted as begun; 0 for none.
+// begunBy returns the ancestor timeline of h that an unfinished promotion of the node promoted began, or 0 if there is
+// none.
 func (r *Record) begunBy(promoted string, h wal.History) wal.Timeline {
 	for n, parent := range h.Ancestors[:len(h.Ancestors)-1] {
 		for _, a := range r.Next {
@@ -185,14 +183,14 @@ func (r *Record) begunBy(promoted string, h wal.History) wal.Timeline {
 	return 0
 }
 
-// WithoutPast is the record as agents write it that know no past.
+// WithoutPast returns the record without Past, as older agents write it.
 func (r Record) WithoutPast() Record {
 	r.Past = nil
 	return r
 }
 
-// Explain adds to the last promotion what is known only after it: why, and when where nobody
-// had noted that. What is known already stays.
+// Explain adds the cause and the time to the last promotion, since they may be known only afterwards. Values that are
+// already set are kept.
 func (r *Record) Explain(why Cause, subject string, at int64) {
 	if len(r.Past) == 0 {
 		return

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A promotion is told in the record before its timeline is known, and gets it from the new primary.
+// A promotion is recorded before its timeline is known; the new primary adds that.
 func TestPromotionInTheRecord(t *testing.T) {
 	first := (*Record)(nil).Promoted("n1", history(2, wal.Ancestor{Timeline: 1, End: 0x1000000}), Rule{})
 	assert.Equal(t, []Promotion{{Timeline: 2, To: "n1"}}, first.Past)
@@ -40,8 +40,7 @@ func TestPromotionInTheRecord(t *testing.T) {
 	assert.Equal(t, ended.Past, same.Past)
 }
 
-// Of two promotions that were begun, and not heard of again, the one whose timeline leads to the new one is told. The other
-// is forgotten.
+// Of two unfinished promotions, the record keeps the one whose timeline leads to the new one, and drops the other.
 func TestPromotionsBegunAndLost(t *testing.T) {
 	h := history(2, wal.Ancestor{Timeline: 1, End: 0x1000000})
 	r := (*Record)(nil).Promoted("n1", h, Rule{})
@@ -76,7 +75,7 @@ func TestPastIsBounded(t *testing.T) {
 	assert.NotContains(t, r.String(), "past=")
 }
 
-// What cannot be read of the past is left out, and the record counts all the same.
+// Entries of past that cannot be parsed are skipped, and the record remains valid.
 func TestPastThatIsNotUnderstood(t *testing.T) {
 	const record = "serial=1 timeline=5 node=n1 past="
 	for past, kept := range map[string]int{

@@ -9,53 +9,51 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// MaxAncestors is how many ancestors of a timeline a record and a ballot name, the
-// latest ones, so that the value stays short. Whoever has missed more promotions than
-// that cannot be told from one that left the cluster's history, and is rebuilt.
+// MaxAncestors is how many of a timeline's latest ancestors a record or a ballot names. The limit keeps the value short. A
+// node that has missed more promotions than that cannot be told from a diverged one, and must be rebuilt.
 const MaxAncestors = 16
 
-// Record is the cluster's own account of its write-ahead log: which timeline is its
-// own, who began it, and whose acknowledgements its commits wait for. It is one durable
-// attribute of the cluster, and what an election is held against.
+// Record is the cluster's own account of its WAL: which timeline is the cluster's, which node began it, and which standbys
+// must confirm its commits. It is stored as one cluster property, and every election checks the votes against it.
 //
-// A promotion writes it twice: Promoting before the server is told to promote, so that
-// a timeline which was begun, and perhaps written to, is known to be the cluster's even
-// when nothing is heard of it again; and Promoted once the timeline is known.
+// A promotion writes it twice. Promoting is written before the server is told to promote, so that a timeline which was
+// begun, and perhaps written to, is known to be the cluster's even if its node is never seen again. Promoted is written
+// once the timeline is known.
 type Record struct {
-	Serial  uint64      // counts the writes that begin or end a promotion; a vote names it
-	Node    string      // who was promoted, and began the timeline
-	History wal.History // of that timeline, MaxAncestors at most
+	Serial  uint64      // counts the writes that begin or end a promotion; each vote quotes it
+	Node    string      // the node that was promoted, and began the timeline
+	History wal.History // the history of that timeline, with at most MaxAncestors
 
-	// Revision counts the changes of the rules under one serial. A list that the agent keeps has one from the start.
+	// Revision counts the changes of the rules under one serial. With a list that the agent manages it is set from the
+	// start.
 	Revision uint64
 
-	// Sync are the rules by which commits may have been acknowledged, the present one
-	// first, then older ones, the newest first. There are others while it is possible that nobody whom the
-	// present one asks holds what they let pass. All of them count.
+	// Sync are the rules under which commits may have been acknowledged: the current one, then older ones, the newest
+	// first. An older rule stays as long as a commit that it acknowledged may be on none of the current rule's standbys.
+	// An election must satisfy all of them.
 	Sync []Rule
 
-	// Next are the promotions that were begun since, and of which nobody has seen the
-	// end, in the order in which they were begun. Their rules count as well.
+	// Next are the promotions that were begun since and not seen to end, in the order in which they began. Their rules
+	// count as well.
 	Next []Attempt
 
-	// AloneSince is since when the primary has acknowledged commits alone, in seconds since 1970; see AloneRule.
-	// Nothing is decided by it.
+	// AloneSince is the Unix time since which the primary has acknowledged commits alone; see AloneRule. No decision
+	// depends on it.
 	AloneSince uint64
 
-	// Past are the latest promotions, the latest first. Nothing is decided by them.
+	// Past are the latest promotions, the latest first. No decision depends on them.
 	Past []Promotion
 }
 
-// Attempt is a promotion that was begun: of the node that Rule names for a primary.
+// Attempt is a promotion that was begun. Its node is Rule.Primary.
 type Attempt struct {
-	Rule    Rule         // by which it will acknowledge commits
-	At      wal.Position // where its log ended; its new timeline begins there, or a little before
-	History wal.History  // of At's timeline, MaxAncestors at most
+	Rule    Rule         // the rule under which the node will acknowledge commits
+	At      wal.Position // where its WAL ended; its new timeline begins there, or slightly before
+	History wal.History  // the history of At's timeline, with at most MaxAncestors
 }
 
-// Promoting is the record to write before the winner of an election is promoted, given
-// the rule by which it will acknowledge commits. Without a record there is nothing to add
-// to.
+// Promoting returns the record to write before the winner of an election is promoted. rule is the one under which the
+// winner will acknowledge commits. It returns false if there is no record to add to.
 func (r *Record) Promoting(winner Vote, rule Rule) (Record, bool) {
 	if r == nil {
 		return Record{}, false
@@ -70,9 +68,8 @@ func (r *Record) Promoting(winner Vote, rule Rule) (Record, bool) {
 	return n, true
 }
 
-// Promoted is the record to write once node has begun the timeline of h: at a promotion,
-// and by a primary that finds no record, or another node in it. Rules of before count on
-// until Update sees that they are not needed any more.
+// Promoted returns the record to write once node has begun the timeline of h. It is written after a promotion, and by a
+// primary that finds no record, or one that names another node. Earlier rules stay until Update finds them obsolete.
 func (r *Record) Promoted(node string, h wal.History, rule Rule) Record {
 	n := Record{Serial: 1, Node: node, History: h.Latest(MaxAncestors), Sync: []Rule{rule.of(node)}}
 	if r != nil {
@@ -83,18 +80,15 @@ func (r *Record) Promoted(node string, h wal.History, rule Rule) Record {
 	return n
 }
 
-// Describes says whether the record is that of node as a primary whose timeline's
-// history is h.
+// Describes reports whether the record names node as the primary, on the timeline with history h.
 func (r *Record) Describes(node string, h wal.History) bool {
 	return r != nil && r.Node == node && r.History.Same(h)
 }
 
-// Update is the record as the primary's monitor should have it, and whether that is a
-// change. rule is the primary's present one. since is a place in its write-ahead log
-// that was reached after rule had come into force, zero when none is known yet; flushed
-// is how far each standby has flushed, by its application name. When as many as the rule
-// needs hold the log up to since, they hold all that was acknowledged by an older rule,
-// and that one is dropped.
+// Update returns the record that the primary's monitor should write, and whether it differs from r. rule is the primary's
+// current rule. since is an LSN that the primary reached after rule took effect, or zero if none is known yet. flushed is
+// each standby's flush LSN, by application name. Once as many standbys as rule needs have flushed up to since, they have
+// everything that an older rule acknowledged, and the older rules are dropped.
 func (r Record) Update(rule Rule, since wal.LSN, flushed map[string]wal.LSN) (Record, bool) {
 	rule = rule.of(r.Node)
 	if len(r.Sync) == 0 || !r.Sync[0].Same(rule) {
@@ -111,7 +105,7 @@ func (r Record) Update(rule Rule, since wal.LSN, flushed map[string]wal.LSN) (Re
 	return n, true
 }
 
-// held is how many of Of have flushed up to l.
+// held returns how many of the rule's standbys have flushed up to l.
 func (r Rule) held(l wal.LSN, flushed map[string]wal.LSN) int {
 	n := 0
 	for _, name := range r.Of {
@@ -125,9 +119,8 @@ func (r Rule) held(l wal.LSN, flushed map[string]wal.LSN) int {
 	return n
 }
 
-// keep appends the older rules, newest first, that none of the newer ones makes up for.
-// When the present one is asynchronous no rule is kept: who turns synchronous
-// replication off wants no election to wait for anybody.
+// keep appends those of the older rules, newest first, that no newer rule covers. If the current rule is asynchronous it
+// keeps none: an administrator who turns synchronous replication off wants no election to wait.
 func (r *Record) keep(older []Rule) {
 	if r.Sync[0].Need == 0 {
 		return
@@ -149,7 +142,7 @@ func (r Rule) of(primary string) Rule {
 	return r
 }
 
-// rules are all that a commit may have been acknowledged by, the newest first.
+// rules returns all rules under which a commit may have been acknowledged, the newest first.
 func (r *Record) rules() (rules []Rule) {
 	if r == nil {
 		return nil
@@ -160,15 +153,13 @@ func (r *Record) rules() (rules []Rule) {
 	return append(rules, r.Sync...)
 }
 
-// String is the form in which the record is kept, as in
+// String returns the record as it is stored, with one sync for each rule:
 //
 //	serial=17 timeline=5 node=n2 from=4@0/5000060,3@0/4000028 sync=n2:1:n1,n3
 //
-// with one sync for each rule, and for each promotion that was begun one
+// Each unfinished promotion adds one next, with the position at which it began, followed by the earlier switch points:
 //
 //	next=n3:1:n1,n2:5@0/7000000,4@0/5000060,3@0/4000028
-//
-// with the place where it began before those where the timelines before were left.
 func (r Record) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "serial=%d timeline=%d node=%s", r.Serial, r.History.Timeline, escape(r.Node))
@@ -191,10 +182,10 @@ func (r Record) String() string {
 	return b.String()
 }
 
-// ErrRecord is the error of a record that is not to be understood.
+// ErrRecord is wrapped by the error for a record that cannot be parsed.
 var ErrRecord = errors.New("the cluster's record")
 
-// ParseRecord reads what String wrote, and passes over labels that it does not know.
+// ParseRecord parses the text that String returns. It ignores unknown labels.
 func ParseRecord(s string) (Record, error) {
 	l := readLabels(s, "sync", "next")
 	r := Record{Serial: l.number("serial", true), History: l.history(), Revision: l.number("revision", false)}

@@ -2,12 +2,12 @@ package election
 
 import "slices"
 
-// A node whose server still replays its WAL votes, as its files tell what it holds, but cannot be
-// promoted yet. Waiting says when an election waits for it.
+// A says when an election waits for a node whose server is still replaying its WAL. Such a node votes by what its files
+// contain, but cannot be promoted yet.
 type Waiting int
 
 const (
-	// WaitIfNeeded waits for a node that replays only where it may hold commits which no other voter has.
+	// WaitIfNeeded waits for a replaying node only if it may have commits that no other voter has.
 	WaitIfNeeded Waiting = iota
 	// WaitForPrimary also waits for the last primary, whatever the others hold.
 	WaitForPrimary
@@ -15,9 +15,10 @@ const (
 	WaitForNone
 )
 
-// Decide is who may be promoted: see decide for the rules. Without the vote of a node that replays, the
-// election is one in which that node is silent. If that has a winner by the rules of synchronous
-// replication, what only the replaying node holds was never acknowledged.
+// Decide determines which node may be promoted; see decide for the rules.
+//
+// Leaving out the vote of a replaying node gives an election in which that node is absent. If that election has a winner
+// under the rules of synchronous replication, then WAL that only the replaying node has was never acknowledged.
 func Decide(q Question) Outcome {
 	if o, found := q.reigning(); found {
 		return o
@@ -48,7 +49,7 @@ func Decide(q Question) Outcome {
 	return o
 }
 
-// askedByReady has a node for its candidate that does not replay, if one votes.
+// askedByReady returns q with a candidate that is not replaying, if any such node has voted.
 func (q Question) askedByReady() Question {
 	i := slices.IndexFunc(q.Others, func(v Vote) bool { return !v.Replays })
 	if !q.Candidate.Replays || i < 0 {
@@ -59,7 +60,7 @@ func (q Question) askedByReady() Question {
 	return q
 }
 
-// replaying are the voters that replay.
+// replaying returns the voters that are still replaying.
 func (q Question) replaying() (nodes []string) {
 	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
 		if v.Replays {

@@ -5,23 +5,19 @@ import (
 	"slices"
 )
 
-// Rule says whose acknowledgement the commits of a primary wait for: any Need of Of.
-// Need 0 is asynchronous replication, where nobody's is.
+// Rule says which standbys must confirm a primary's commits: any Need of those in Of. Need 0 is asynchronous replication.
 type Rule struct {
 	Primary string
 	Need    int
-	Of      []string // application names; those of the cluster's nodes are the nodes' names
+	Of      []string // application names; a cluster node's is its node name
 }
 
-// RuleFor reads a primary's synchronous_standby_names.
+// RuleFor derives the rule from a primary's synchronous_standby_names.
 //
-// With FIRST k the k standbys are those named first of the ones that are connected, so
-// over time they may be any k of the list: it counts like ANY k. The entry * matches
-// every standby, which means the cluster's nodes besides the primary and whatever else
-// is connected now: pass the application names whose sync_state is not async.
-//
-// A primary does not replicate from itself, so its own name in the list counts for
-// nothing, unless something is connected that calls itself so.
+// FIRST k counts like ANY k: it uses the first k connected standbys of the list, so over time they may be any k. The entry
+// * matches every standby, that is, the cluster's other nodes and whatever else is connected now. For connected, pass the
+// application names whose sync_state is not async. A primary does not replicate from itself, so its own name in the list
+// is ignored, unless a standby is connected under that name.
 func RuleFor(setting, primary string, nodes, connected []string) (Rule, error) {
 	parsed, err := ParseSynchronousStandbyNames(setting)
 	if err != nil {
@@ -55,13 +51,11 @@ func spelledAs(nodes []string, name string) string {
 	return name
 }
 
-// sameName compares as PostgreSQL does, by pg_strcasecmp in syncrep.c: without regard
-// to the case of ASCII letters.
+// sameName compares two names as PostgreSQL does (pg_strcasecmp in syncrep.c): ignoring the case of ASCII letters.
 func sameName(a, b string) bool { return lower(a) == lower(b) }
 
-// lower knows ASCII only. PostgreSQL goes on to the locale's single-byte letters; two
-// names that differ in nothing but the case of such a letter count as two here, which
-// asks for more votes, never for fewer.
+// lower converts ASCII letters to lower case. PostgreSQL also converts the locale's single-byte letters. Names that differ
+// only in the case of such a letter count as two here, which requires more votes, never fewer.
 func lower(s string) string {
 	b := []byte(s) // a name may be anything, and need not be UTF-8
 	for i, c := range b {
@@ -87,7 +81,7 @@ func (r Rule) String() string {
 	return fmt.Sprintf("%s needs %d of %s", nameText(r.Primary), r.Need, join(r.Of, ", "))
 }
 
-// Same compares two rules as sets.
+// Same reports whether two rules are equal, ignoring the order of the standbys.
 func (r Rule) Same(o Rule) bool {
 	return sameName(r.Primary, o.Primary) && r.Need == o.Need && len(r.Of) == len(o.Of) && subset(r.Of, o.Of)
 }
@@ -96,27 +90,26 @@ func subset(names, of []string) bool {
 	return !slices.ContainsFunc(names, func(n string) bool { return !containsName(of, n) })
 }
 
-// settledBy says whether every commit that was acknowledged by this rule is on at least
-// one of the voters: R + W > N. Such a commit is on the primary, and on Need of Of.
+// settledBy reports whether every commit acknowledged under this rule is on at least one of the voters (R + W > N). Such a
+// commit is on the primary, and on Need of the standbys in Of.
 func (r Rule) settledBy(voters []string) bool {
 	return r.Need == 0 || containsName(voters, r.Primary) || r.short(voters) <= 0
 }
 
-// short is how many more votes of Of it takes.
+// short returns how many more standbys of Of must vote to settle the rule.
 func (r Rule) short(voters []string) int {
 	return len(r.missing(voters)) - r.Need + 1
 }
 
-// missing are the standbys of the rule that are not among the voters.
+// missing returns the standbys of the rule that are not among the voters.
 func (r Rule) missing(voters []string) []string { return except(r.Of, voters...) }
 
-// covers says that whoever satisfies r satisfies o too, as far as commits go that were
-// acknowledged by o before and that r's primary holds: r asks all the nodes that o asked,
-// and needs no more acknowledgements. A commit of o is on o.Need of these nodes at least
-// besides r's primary, and a vote that is settled by r lacks less than r.Need of them.
+// covers reports whether any votes that settle r also settle o, for the commits that o acknowledged earlier and that r's
+// primary has. That is so if r names all nodes that o named, and needs no more confirmations: such a commit is on at least
+// o.Need of those nodes besides r's primary, and votes that settle r lack fewer than r.Need of them.
 //
-// A primary that is alone votes or nothing is settled, and it holds them all. What it has acknowledged alone,
-// no standby's vote makes up for.
+// A rule of a primary that is alone covers every other: nothing is settled without that primary's vote, and it has all the
+// commits. In turn, no standby's vote can make up for what it acknowledged alone.
 func (r Rule) covers(o Rule) bool {
 	switch {
 	case r.IsAlone() || o.Need == 0:
@@ -128,7 +121,7 @@ func (r Rule) covers(o Rule) bool {
 	return r.Need <= o.Need && subset(theirs, mine)
 }
 
-// union are the names of all lists, each once, in the order in which they come first.
+// union returns the names of all lists, each once, in the order of their first occurrence.
 func union(lists ...[]string) (all []string) {
 	for _, name := range slices.Concat(lists...) {
 		if !containsName(all, name) {
@@ -138,7 +131,7 @@ func union(lists ...[]string) (all []string) {
 	return all
 }
 
-// except are the names that are none of the others.
+// except returns the names that are not among others.
 func except(names []string, others ...string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(n string) bool { return containsName(others, n) })
 }

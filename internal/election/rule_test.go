@@ -126,7 +126,7 @@ func TestRuleSettled(t *testing.T) {
 	}
 }
 
-// subsets are all subsets of a handful of names.
+// subsets returns all subsets of a handful of names.
 func subsets(of []string) (all [][]string) {
 	for bits := range 1 << len(of) {
 		var set []string
@@ -151,7 +151,7 @@ func anyRule(t *rapid.T, label string, nodes []string) Rule {
 	return r
 }
 
-// holders are all the sets of nodes that can hold a commit when it is acknowledged.
+// holders returns all the sets of nodes that can hold a commit when it is acknowledged.
 func holders(r Rule) (all [][]string) {
 	for _, acknowledged := range subsets(r.Of) {
 		if len(acknowledged) == r.Need {
@@ -242,7 +242,7 @@ func FuzzParseSynchronousStandbyNames(f *testing.F) {
 	})
 }
 
-// written is a setting that means s, all names quoted.
+// written formats s as a setting, with all names quoted.
 func written(s StandbyNames) string {
 	if s.Need == 0 {
 		return ""

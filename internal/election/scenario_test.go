@@ -97,7 +97,7 @@ func (s *scenario) play(line string) {
 	do(rest)
 }
 
-// waitingFor is when a node that replays is waited for.
+// waitingFor reads when a replaying node is waited for.
 func (s *scenario) waitingFor(v string) {
 	waiting, known := map[string]Waiting{"who is needed": WaitIfNeeded, "the primary": WaitForPrimary, "nobody": WaitForNone}[v]
 	require.True(s.t, known, s.where)

@@ -13,19 +13,18 @@ const (
 	ScorePrimary      = 1001  // the primary itself
 	ScoreBest         = 1000  // the standby furthest ahead; the next ones 990, 980, ...
 	ScoreStep         = 10    //
-	ScoreFirstStart   = 1     // who was the primary, when no node has a score yet
+	ScoreFirstStart   = 1     // the former primary, while no node has a score yet
 	ScoreNotReady     = -1    // connected, but still being set up, or lagging too far
 	ScoreHeld         = -2    // could be promoted, but an election waits for somebody's vote
 	ScoreNotConnected = -1000 // does not replicate from this primary
 
-	// ScoreBanned is Pacemaker's -INFINITY, which no location rule can make up for. A
-	// switchover to the node was cancelled, or it was to be promoted although another
-	// node holds more, and it has not been seen streaming since: the rule with which the
-	// administrator asked for it would otherwise be tried, in vain, again and again.
+	// ScoreBanned is Pacemaker's -INFINITY, which no location rule can outweigh. A node gets it when a switchover to it
+	// was cancelled, or when it was chosen although another node has more WAL, and keeps it until it is seen streaming.
+	// Otherwise Pacemaker would retry the administrator's constraint for it again and again.
 	ScoreBanned = -1_000_000
 
-	// ScoreBannedHeld is the same to Pacemaker, which knows nothing below -INFINITY. The
-	// node could be promoted for all it holds: the election waits for somebody's vote.
+	// ScoreBannedHeld equals ScoreBanned for Pacemaker, which knows nothing below -INFINITY. It tells the agent that the
+	// node has enough WAL to be promoted, and that the election only waits for a vote.
 	ScoreBannedHeld = ScoreBanned - 1
 )
 
@@ -34,27 +33,26 @@ type Standby struct {
 	Node    string  // its application_name
 	Ready   bool    // streaming or catching up; not in state startup or backup
 	Sync    bool    // synchronous, or in the quorum
-	Written wal.LSN // how far it has written
+	Written wal.LSN // its write LSN
 }
 
-// Situation is what the primary knows when it hands out scores.
+// Situation is the input of Scores: what the primary knows about its standbys.
 type Situation struct {
 	Primary  string
-	Current  wal.LSN        // where the primary writes
+	Current  wal.LSN        // the primary's current LSN
 	MaxLag   uint64         // bytes a standby may lag before it may not be promoted, 0 for no limit
-	Standbys []Standby      // whoever is connected, cluster node or not
+	Standbys []Standby      // all connected standbys, cluster nodes or not
 	Nodes    []string       // the cluster's nodes; only they get a score
-	Previous map[string]int // the scores as they stand
-	Kept     []string       // nodes that voted and have not had the time to connect yet
+	Previous map[string]int // the current scores
+	Kept     []string       // nodes that voted and have not had time to connect yet
 }
 
-// closeEnough is how much further ahead, in bytes, a standby must be to take another
-// one's place in the order. Under load the order changes with every look, and every
-// score that is written makes Pacemaker compute a transition. The vote before a
+// closeEnough is how many bytes further ahead a standby must be to overtake another in the ranking. Under load the order
+// changes at every monitor, and each score that is written makes Pacemaker compute a transition. The vote before a
 // promotion compares exactly.
 const closeEnough = 1 << 20
 
-// Scores gives every node its promotion score.
+// Scores returns the promotion score of every node.
 func Scores(s Situation) map[string]int {
 	scores := map[string]int{s.Primary: ScorePrimary}
 	for _, node := range s.Nodes {
@@ -77,7 +75,7 @@ func Scores(s Situation) map[string]int {
 	return scores
 }
 
-// atMost is the score of a node that may not be promoted: a ban stays.
+// atMost returns score for a node that may not be promoted, unless the node is banned: a ban stays.
 func (s Situation) atMost(node string, score int) int {
 	if s.Previous[node] <= ScoreBanned {
 		return ScoreBanned
@@ -85,8 +83,8 @@ func (s Situation) atMost(node string, score int) int {
 	return score
 }
 
-// kept are the kept nodes whose standbys are not ready yet, in the order of their
-// scores. One that could not be promoted before has nothing to keep.
+// kept returns the nodes of Kept whose standbys are not ready yet, ordered by score. It leaves out those that could not be
+// promoted before either.
 func kept(s Situation) []string {
 	var nodes []string
 	for _, node := range s.Kept {
@@ -99,8 +97,8 @@ func kept(s Situation) []string {
 	return nodes
 }
 
-// order puts the standbys furthest ahead first. Those within the same closeEnough
-// bytes keep the order of their present scores, synchronous ones before others.
+// order returns the standbys, the furthest ahead first. Among those within the same closeEnough bytes, synchronous ones
+// come first, and then the current scores decide.
 func order(s Situation) []Standby {
 	standbys := onePerNode(s)
 	head := wal.LSN(0)
@@ -123,9 +121,8 @@ func order(s Situation) []Standby {
 	return standbys
 }
 
-// onePerNode keeps a node's best connection: after a broken one, the old entry stays
-// until wal_sender_timeout. What connects under another name than that of a node of the
-// cluster, or under the primary's own, is no candidate.
+// onePerNode returns each node's best connection. After a connection breaks, its row stays until wal_sender_timeout. A
+// standby whose name is no cluster node's, or is the primary's own, is left out.
 func onePerNode(s Situation) []Standby {
 	best := map[string]Standby{}
 	for _, b := range s.Standbys {

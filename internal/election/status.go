@@ -2,25 +2,25 @@ package election
 
 import "strings"
 
-// StatusCode begins the status of a node: the one text in which its agent shows, in crm_mon -A, what is the matter with its
-// instance. Agents and commands go by the code. What follows it is for people. The codes are words because people read them,
-// too, and they never change: the commands of another release on another node look for the same ones.
+// StatusCode is the prefix of a node's status, the one text in which its agent reports a problem with the instance (shown
+// by crm_mon -A). Agents and commands act on the code; the rest of the text is for people. The codes are words because
+// people read them too. They never change, because other releases on other nodes look for them.
 type StatusCode string
 
-// The codes that somebody acts on.
+// The codes that an agent or a command acts on.
 const (
 	StatusOther           StatusCode = ""
 	StatusDiverged        StatusCode = "diverged"
-	StatusWaits           StatusCode = "waits for "                  // an election, for somebody's vote
-	StatusNoneWithinLimit StatusCode = "no standby is within maxlag" // the only one that could be promoted lags more
+	StatusWaits           StatusCode = "waits for "                  // an election waits for a vote
+	StatusNoneWithinLimit StatusCode = "no standby is within maxlag" // the only promotable standby lags more
 	StatusStorageHangs    StatusCode = "storage hangs"
-	StatusRepair          StatusCode = "under repair" // without a person, see the parameter repair
+	StatusRepair          StatusCode = "under repair" // automatic repair, see the parameter repair
 )
 
-// Text is a status with this code.
+// Text returns a status that consists of this code and rest.
 func (c StatusCode) Text(rest string) string { return string(c) + rest }
 
-// StatusCodeOf reads the code of a status.
+// StatusCodeOf returns the code with which a status begins.
 func StatusCodeOf(status string) StatusCode {
 	for _, code := range []StatusCode{StatusDiverged, StatusWaits, StatusNoneWithinLimit, StatusRepair, StatusStorageHangs} {
 		if strings.HasPrefix(status, string(code)) {

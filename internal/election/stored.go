@@ -8,13 +8,14 @@ import (
 	"strings"
 )
 
-// The CIB carries the record from node to node, and is not trusted to keep it: a write may be lost, reach a minority, or be
-// replaced by an older copy. So each node stores the newest record that it has seen, and tells the others what it has stored.
+// The CIB carries the record from node to node, but is not trusted to keep it: a write may be lost, reach only a minority,
+// or be replaced by an older copy. So each node stores the newest record that it has seen, and publishes what it has
+// stored.
 
 // Version orders the records of a cluster.
 type Version struct{ Serial, Revision uint64 }
 
-// Version is zero where there is no record.
+// Version returns the record's version, or zero if there is no record.
 func (r *Record) Version() Version {
 	if r == nil {
 		return Version{}
@@ -22,33 +23,33 @@ func (r *Record) Version() Version {
 	return Version{r.Serial, r.Revision}
 }
 
-// Before says whether v is older than o.
+// Before reports whether v is older than o.
 func (v Version) Before(o Version) bool {
 	return cmp.Or(cmp.Compare(v.Serial, o.Serial), cmp.Compare(v.Revision, o.Revision)) < 0
 }
 
 // Stored is what a node keeps on its own disk.
 type Stored struct {
-	Record *Record // the newest one that it has seen; nil for none, and after the record was deleted
+	Record *Record // the newest record seen; nil if none, and after the record was deleted
 
 	System string // the system identifier of the node's data; empty until its instance is started
 
-	// LastSerial is the highest serial that it has seen, also of a record that was deleted. The next record goes on from there,
-	// so that a node which missed the deletion does not bring the old one back.
+	// LastSerial is the highest serial that the node has seen, even of a deleted record. The next record continues from
+	// there, so that a node which missed the deletion cannot bring the old one back.
 	LastSerial uint64
 
-	// VotedFor are the candidates that it has voted for, and of whose promotion it has seen no record. Each may have been promoted.
-	// Another node's record does not rule that out: it may be of an earlier election.
+	// VotedFor are the candidates that the node has voted for, and whose promotion it has not seen in a record. Each may
+	// have been promoted. A record that names another node does not rule that out: it may come from an earlier election.
 	VotedFor Backed
 
-	// FollowsOutside says that under the record's serial it has received WAL from a primary that the cluster has not promoted.
+	// FollowsOutside means that, under the record's serial, the node has received WAL from a primary that the cluster did
+	// not promote.
 	FollowsOutside bool
 }
 
-// InForce is the record to go by, given the one in the CIB, and whether the CIB's is out of date.
-//
-// A record without a revision is the first of its serial, or was written by an older agent, which drops the revision. Which
-// of two is newer cannot be told then, and the rules of both count.
+// InForce returns the record to use, given the one in the CIB, and whether the CIB's is out of date. A record without a
+// revision is either the first of its serial, or was written by an older agent, which drops the revision. In that case it
+// is unknown which of the two is newer, and the rules of both count.
 func (s Stored) InForce(cib Record) (r Record, outdated bool) {
 	own := s.Record
 	switch {
@@ -66,7 +67,7 @@ func (s Stored) InForce(cib Record) (r Record, outdated bool) {
 	return r, true
 }
 
-// Seeing is what the node stores once it has seen a record.
+// Seeing returns what the node stores after it has seen record r.
 func (s Stored) Seeing(r Record) Stored {
 	if _, outdated := s.InForce(r); outdated {
 		return s
@@ -78,11 +79,11 @@ func (s Stored) Seeing(r Record) Stored {
 	return s
 }
 
-// Deleted is what the node stores once it has seen that the administrator has deleted the record.
+// Deleted returns what the node stores after it has seen that the administrator deleted the record.
 func (s Stored) Deleted() Stored { return Stored{System: s.System, LastSerial: s.LastSerial} }
 
-// Of is what the node stores for data with this system identifier. A record of other data is of another cluster, or of the time
-// before a major upgrade.
+// Of returns what the node stores for data with this system identifier. A record for other data is dropped: it belongs to
+// another cluster, or predates a major upgrade.
 func (s Stored) Of(system string) Stored {
 	if s.System != "" && s.System != system {
 		s = s.Deleted()
@@ -91,8 +92,8 @@ func (s Stored) Of(system string) Stored {
 	return s
 }
 
-// Voting is what the node stores before it votes for candidates. known is what the nodes publish: each candidate is allowed a
-// later term than any other one, so that all voters name the same.
+// Voting returns what the node stores before it votes for candidates. known is what the nodes publish. The candidates are
+// allowed a later term than any other candidate in there, so that all voters name the same term.
 func (s Stored) Voting(known map[string]Knowledge, candidates ...string) Stored {
 	others := s.VotedFor
 	for _, k := range known {
@@ -105,37 +106,40 @@ func (s Stored) Voting(known map[string]Knowledge, candidates ...string) Stored 
 	return s
 }
 
-// Confirmed is what the node stores once the record's primary is known to be the primary still: no candidate was promoted.
+// Confirmed returns what the node stores once it knows that the record's primary is still the primary, so no candidate was
+// promoted.
 func (s Stored) Confirmed() Stored {
 	s.VotedFor, s.FollowsOutside = nil, false
 	return s
 }
 
-// Knowledge is what a node tells the others of what it has stored, in a node attribute and with its vote.
+// Knowledge is the summary of its stored state that a node publishes, in a node attribute and with its vote.
 type Knowledge struct {
 	Version        Version
 	VotedFor       Backed
 	FollowsOutside bool
 
-	// Unbroken says that Pacemaker has not left the node's instance stopped since the primary last vouched for its record. No
-	// primary goes past such a node without its confirmation: see Rule.MayChange and Record.Uninformed.
+	// Unbroken means that Pacemaker has not left the node's instance stopped since the primary last confirmed that its
+	// record is current. Such a node cannot have missed a change, because no primary proceeds without its confirmation:
+	// see Rule.MayChange and Record.Uninformed.
 	Unbroken bool
 }
 
-// Knowledge is what the node tells.
+// Knowledge returns the summary that the node publishes.
 func (s Stored) Knowledge(unbroken bool) Knowledge {
 	return Knowledge{Version: s.Record.Version(), VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside, Unbroken: unbroken}
 }
 
-// VouchesFor says, of the record's primary, that a node which has stored this version has missed nothing.
+// VouchesFor reports whether k, published by the record's primary, shows that a node which has stored this version has
+// missed nothing.
 func (k Knowledge) VouchesFor(stored Version) bool {
 	return k.Unbroken && len(k.VotedFor) == 0 && k.Version.Serial == stored.Serial && !stored.Before(k.Version)
 }
 
-// HasVotedFor says that the node has stored a vote for a candidate.
+// HasVotedFor reports whether the node has stored a vote for a candidate.
 func (k *Knowledge) HasVotedFor(candidate string) bool { return k != nil && k.VotedFor[candidate] != 0 }
 
-// String is the form in which it is published, as in
+// String returns the text in which it is published:
 //
 //	stored=17.3 for=n2:1,n3:2 unbroken=yes
 func (k Knowledge) String() string {
@@ -156,7 +160,7 @@ func (k Knowledge) String() string {
 	return text
 }
 
-// ParseKnowledge reads what String wrote, and passes over labels that it does not know.
+// ParseKnowledge parses the text that String returns. It ignores unknown labels.
 func ParseKnowledge(s string) (Knowledge, error) {
 	l := readLabels(s)
 	k := l.knowledge()

@@ -2,8 +2,8 @@ package election
 
 import "slices"
 
-// Strangers are the names in the record that are none of the cluster's nodes, if the guard cannot be met without them: then an
-// election waits although all nodes vote. That is so after nodes were renamed or removed.
+// Strangers returns the names in the record that are not cluster nodes, if the guard cannot be met without them. An
+// election would then wait even though all nodes vote. This happens after nodes were renamed or removed.
 func (r *Record) Strangers(nodes []string) (names []string) {
 	for _, rule := range r.rules() {
 		if !rule.settledBy(nodes) {
@@ -14,7 +14,7 @@ func (r *Record) Strangers(nodes []string) (names []string) {
 	return slices.Compact(names)
 }
 
-// AwaitsStrangers is the status of an election that waits for these.
+// AwaitsStrangers returns the status of an election that waits for nodes which the cluster does not have.
 func AwaitsStrangers(names []string) string {
 	return StatusWaits.Text(join(names, " or ") + ", but the cluster has no such node: it was renamed or removed")
 }

@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// StandbyNames is a value of synchronous_standby_names, read but not applied to a
-// cluster.
+// StandbyNames is a parsed value of synchronous_standby_names, not yet applied to a cluster.
 type StandbyNames struct {
 	Need     int      // how many have to acknowledge; 0 for asynchronous replication
 	Priority bool     // FIRST, and the forms without a keyword
@@ -138,7 +137,7 @@ func runLength(s string, is func(byte) bool) int {
 	return n
 }
 
-// nameParser goes by the rules of the grammar, one method each.
+// nameParser parses the tokens, with one method for each rule of the grammar.
 type nameParser struct{ tokens []nameToken }
 
 func (p *nameParser) next() nameToken {
@@ -217,7 +216,7 @@ func (p *nameParser) list() (names []string, err error) {
 	}
 }
 
-// clip shortens what is quoted in an error: the input may be anything.
+// clip shortens input that is quoted in an error, since it may have any length.
 func clip(s string) string {
 	const most = 64
 	if len(s) <= most {

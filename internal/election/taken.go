@@ -2,10 +2,9 @@ package election
 
 import "pgsqlms/internal/wal"
 
-// Taken is the highest number of a timeline that anybody may have begun: a promotion
-// must begin a higher one. A node whose promotion was begun and that does not vote may
-// have come as far as the next number, after skipping one for each attempt before its own.
-// A silent candidate that the record does not name comes after all that it does.
+// Taken returns the highest timeline number that any node may have used; a promotion must begin a higher one. A node whose
+// promotion was begun, and that does not vote, may have reached the next number after skipping one for each earlier
+// attempt. An absent candidate that the record does not name counts as coming after all that it names.
 func Taken(me Vote, votes []Vote, r *Record) wal.Timeline {
 	taken := me.Position.Timeline
 	votes = append([]Vote{me}, votes...)
@@ -27,8 +26,8 @@ func Taken(me Vote, votes []Vote, r *Record) wal.Timeline {
 	return taken + silent
 }
 
-// hasVote says whether the node voted since the promotion was begun: a vote that was left
-// over from before tells nothing of how it ended.
+// hasVote reports whether node has voted since its promotion began. An earlier vote says nothing about how the promotion
+// ended.
 func (r *Record) hasVote(votes []Vote, node string) bool {
 	for _, v := range votes {
 		if sameName(v.Node, node) {
@@ -38,8 +37,9 @@ func (r *Record) hasVote(votes []Vote, node string) bool {
 	return false
 }
 
-// TakenBefore is the same for a promotion that begins a term: in each one before it, an absent node may have begun a timeline.
-// The number is bounded, since a term that was taken from the clock is far ahead.
+// TakenBefore returns the highest timeline number that may be in use when a promotion begins term t: in each earlier term
+// an absent node may have begun a timeline. The result is capped, because a term that was taken from the clock is far
+// ahead.
 func TakenBefore(t Term, r *Record) wal.Timeline {
 	if r == nil || t <= r.Version().Term() {
 		return 0

@@ -5,25 +5,27 @@ import (
 	"slices"
 )
 
-// A node that is absent from an election may have written records that no voter has seen, and may bring them back. The records
-// of the winner have to count as later than those. So the serials are divided into terms, and such an election begins a new one.
+// A node that is absent from an election may have written records that no voter has seen, and may bring them back. The
+// winner's records must count as later than those. So serials are divided into terms, and such an election begins a new
+// term.
 
-// serialsPerTerm is more promotions than a cluster sees.
+// serialsPerTerm is the size of a term: more promotions than a cluster ever has.
 const serialsPerTerm = 1_000_000
 
-// Term is a serial divided by serialsPerTerm.
+// Term is a range of serials, numbered by the serial divided by serialsPerTerm. Any record of a later term is newer than
+// all records of an earlier one.
 type Term uint64
 
-// Term is the one that a record of this version is of.
+// Term returns the term that this version belongs to.
 func (v Version) Term() Term { return Term(v.Serial / serialsPerTerm) }
 
-// Backed are candidates that have been voted for, each with the highest term that it may begin by that vote.
+// Backed maps each candidate that was voted for to the highest term that the vote lets it begin.
 type Backed map[string]Term
 
-// Nodes are the candidates, in order.
+// Nodes returns the candidates, sorted by name.
 func (b Backed) Nodes() []string { return slices.Sorted(maps.Keys(b)) }
 
-// with are these and the others.
+// with returns the union of b and others, with the higher term for each node.
 func (b Backed) with(others Backed) Backed {
 	all := Backed{}
 	maps.Copy(all, b)
@@ -33,7 +35,7 @@ func (b Backed) with(others Backed) Backed {
 	return all
 }
 
-// without are these but for some nodes. It is nil for none.
+// without returns b without the given nodes, or nil if none is left.
 func (b Backed) without(nodes ...string) (rest Backed) {
 	for _, node := range except(b.Nodes(), nodes...) {
 		rest = rest.with(Backed{node: b[node]})
@@ -41,7 +43,7 @@ func (b Backed) without(nodes ...string) (rest Backed) {
 	return rest
 }
 
-// highest is the highest of their terms, and t at least.
+// highest returns the highest term in b, but at least t.
 func (b Backed) highest(t Term) Term {
 	for _, term := range b {
 		t = max(t, term)
@@ -49,7 +51,7 @@ func (b Backed) highest(t Term) Term {
 	return t
 }
 
-// candidates are those that any of the voters has voted for.
+// candidates returns the nodes that any of the voters has stored a vote for.
 func candidates(votes []Vote) (all Backed) {
 	for _, v := range votes {
 		if v.Knowledge != nil {
@@ -59,10 +61,10 @@ func candidates(votes []Vote) (all Backed) {
 	return all
 }
 
-// silentCandidates are those of them that do not vote now.
+// silentCandidates returns the nodes that a voter has stored a vote for, and that do not vote now.
 func silentCandidates(votes []Vote) Backed { return candidates(votes).without(NodesOf(votes)...) }
 
-// NodesOf are the nodes that have given these votes.
+// NodesOf returns the nodes that gave these votes.
 func NodesOf(votes []Vote) (nodes []string) {
 	for _, v := range votes {
 		nodes = append(nodes, v.Node)
@@ -70,7 +72,7 @@ func NodesOf(votes []Vote) (nodes []string) {
 	return nodes
 }
 
-// termFor is the highest term that all who have stored a vote for a candidate let it begin; zero if none has.
+// termFor returns the highest term that every stored vote for candidate allows, or zero if there is no such vote.
 func termFor(candidate string, votes []Vote) (t Term) {
 	for _, v := range votes {
 		if v.Knowledge.HasVotedFor(candidate) && (t == 0 || v.Knowledge.VotedFor[candidate] < t) {
@@ -80,19 +82,19 @@ func termFor(candidate string, votes []Vote) (t Term) {
 	return t
 }
 
-// Prefers says that a node's stored vote lets a candidate begin a later term than any other one that is not among the voters.
-// A primary that hands over gives all of them the same.
+// Prefers reports whether the node's stored votes allow candidate a later term than any other candidate that is not among
+// the voters. A primary that hands over allows all candidates the same term.
 func (k Knowledge) Prefers(candidate string, voters []Vote) bool {
 	return k.VotedFor[candidate] > k.VotedFor.without(append(NodesOf(voters), candidate)...).highest(0)
 }
 
-// needsTerm says whether an absent node may have written records that the voters have not seen.
+// needsTerm reports whether an absent node may have written records that the voters have not seen.
 func (d doubt) needsTerm() bool {
 	begun := slices.ContainsFunc(d.record.Next, func(a Attempt) bool { return containsName(d.absent, a.Rule.Primary) })
 	return begun || len(silentCandidates(d.votes)) > 0 || len(d.absent) > 0 && !d.record.SettledBy(d.unbroken)
 }
 
-// InTerm is the record of a promotion that begins a term; see Outcome.Term.
+// InTerm returns the record for a promotion that begins term t; see Outcome.Term.
 func (r Record) InTerm(t Term) Record {
 	r.Serial = max(r.Serial, uint64(t)*serialsPerTerm)
 	return r

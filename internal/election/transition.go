@@ -2,21 +2,20 @@ package election
 
 import "slices"
 
-// Lists are the node names that Pacemaker gives with a notification, one snapshot
-// from before the transition.
+// Lists are the node names that Pacemaker passes with a notification, as one snapshot from before the transition.
 type Lists struct {
 	Active, Promoted, Unpromoted []string
 	Start, Stop, Promote, Demote []string
 }
 
-// Completes says that the other lists are of the same transition, and lack at most some of its stops.
+// Completes reports whether other describes the same transition as l, and lacks at most some of its stops.
 func (l Lists) Completes(other Lists) bool {
 	return slices.Equal(l.Active, other.Active) && slices.Equal(l.Promoted, other.Promoted) && slices.Equal(l.Start, other.Start) &&
 		slices.Equal(l.Promote, other.Promote) && slices.Equal(l.Demote, other.Demote) &&
 		!slices.ContainsFunc(other.Stop, func(node string) bool { return !slices.Contains(l.Stop, node) })
 }
 
-// Kind says what a promotion comes from.
+// Kind is the kind of transition that leads to a promotion.
 type Kind int
 
 const (
@@ -35,19 +34,19 @@ func (k Kind) String() string {
 	return [...]string{"failover", "recovery", "switchover", "handover"}[k]
 }
 
-// MayFork says that the old primary may hold WAL beyond the place at which the new timeline begins.
+// MayFork reports whether the old primary may have WAL beyond the point at which the new timeline begins.
 func (k Kind) MayFork() bool { return k == Failover || k == Handover }
 
 // Transition is a promotion as the lists describe it.
 type Transition struct {
 	Kind       Kind
-	Candidate  string   // who is to be promoted, empty when nobody is
-	OldPrimary string   // who was promoted before, empty when nobody was
-	Voters     []string // who runs an instance when the promotion comes, candidate included
+	Candidate  string   // the node to be promoted; empty if none
+	OldPrimary string   // the node that was promoted before; empty if none
+	Voters     []string // the nodes that run an instance at the time of the promotion, including the candidate
 }
 
-// Classify reads a transition off the lists. With a switchover the old primary is in
-// promoted and demote and not in stop; a recovery in place has it in all lists.
+// Classify derives the transition from the lists. In a switchover the old primary is in Promoted and Demote, but not in
+// Stop. In a recovery in place it is in all lists.
 func Classify(l Lists) Transition {
 	t := Transition{Candidate: first(l.Promote), OldPrimary: first(l.Promoted), Voters: l.running()}
 	t.Kind = kind(l, t)
@@ -71,8 +70,8 @@ func kind(l Lists, t Transition) Kind {
 	}
 }
 
-// running are the nodes that run an instance after the stops and starts of the
-// transition. A node that is stopped and started again is among them.
+// running returns the nodes that run an instance after the stops and starts of the transition. A node that is stopped and
+// started again is among them.
 func (l Lists) running() []string {
 	var nodes []string
 	add := func(names []string, except []string) {

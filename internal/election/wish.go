@@ -6,20 +6,20 @@ import (
 	"strings"
 )
 
-// Wish is the list that an administrator wants while all standbys are there: the parameter sync_standbys. The zero value is
-// ANY 1 (*).
+// Wish is the list of synchronous standbys that the administrator wants while all are available: the parameter
+// sync_standbys. The zero value is ANY 1 (*).
 type Wish StandbyNames
 
-// ParseWish reads one as PostgreSQL reads synchronous_standby_names.
+// ParseWish parses the parameter sync_standbys, which has the syntax of synchronous_standby_names.
 func ParseWish(text string) (Wish, error) {
 	names, err := ParseSynchronousStandbyNames(text)
 	return Wish(names), err
 }
 
-// IsSet says that it is not the default.
+// IsSet reports whether the list differs from the zero value.
 func (w Wish) IsSet() bool { return w.Need > 0 }
 
-// place is where a node stands in it, by its name or by *. Who does not, comes after all.
+// place returns the index at which the list matches node, by name or by *. A node that does not match comes last.
 func (w Wish) place(node string) int {
 	if at := slices.IndexFunc(w.Names, func(name string) bool { return isWildcard(name) || sameName(name, node) }); at >= 0 {
 		return at
@@ -27,8 +27,8 @@ func (w Wish) place(node string) int {
 	return len(w.Names)
 }
 
-// Rule is that of a primary whose standbys are all there. If the wish names too few of them, as when it names the primary itself,
-// all count: a commit is not to be on fewer nodes for that.
+// Rule returns the rule for a primary whose standbys are all available. If the list names too few of them, for example
+// because it names the primary itself, all standbys count: that must not put a commit on fewer nodes.
 func (w Wish) Rule(primary string, others []string) Rule {
 	need := max(w.Need, 1)
 	named := slices.DeleteFunc(slices.Clone(others), func(node string) bool { return w.place(node) == len(w.Names) })
@@ -38,7 +38,7 @@ func (w Wish) Rule(primary string, others []string) Rule {
 	return Rule{Primary: primary, Need: min(need, len(named)), Of: named}
 }
 
-// Setting is the value of synchronous_standby_names for a rule that KeptRule reads, with the wish's method and order.
+// Setting returns the value of synchronous_standby_names from which KeptRule derives r, with this list's method and order.
 func (w Wish) Setting(r Rule) string {
 	if r.IsAlone() || r.Need == 0 {
 		return ""

@@ -5,5 +5,5 @@ package failpoint
 // Hit does nothing.
 func Hit(string) {}
 
-// Names is empty.
+// Names returns no steps.
 func Names() []string { return nil }

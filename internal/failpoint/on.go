@@ -10,19 +10,19 @@ import (
 	"time"
 )
 
-// The file that asks for a failure holds one line: a name, what is to happen, and in which
-// action, if not in any: a demotion goes through steps of a start. It is removed when that
-// step is reached. resource-agents' directory is root's alone.
+// A test requests a failure with a file of one line: the step's name, what should happen, and optionally the action,
+// because a demotion also passes through the steps of a start. The file is removed when the step is reached. Only root can
+// write to resource-agents' directory.
 const (
 	file    = "/run/resource-agents/pgsqlms-failpoint"
 	hitFile = file + ".hit"
 )
 
-// patience is how long a step waits at most for its node to be killed.
+// patience limits how long a step waits for its node to be killed.
 const patience = time.Minute
 
-// Hit is called at the step of that name. It ends this action's process group (kill),
-// says that it was reached and waits for the end of the node, or to be let go (node).
+// Hit marks the step of that name. If the file asks for "kill", it kills this action's process group. If it asks for
+// "node", it reports that the step was reached, and waits until the node is killed or the test releases it.
 func Hit(name string) {
 	data, err := os.ReadFile(file)
 	if err != nil {
@@ -42,8 +42,8 @@ func Hit(name string) {
 	}
 }
 
-// asked is what the file's line wants to happen at a step of the process with these
-// arguments; empty when it is about another step, or another action.
+// asked returns what line requests at a step of the process with these arguments, or "" if it names another step or
+// action.
 func asked(line, name string, args []string) string {
 	fields := strings.Fields(line)
 	if len(fields) < 2 || len(fields) > 3 || fields[0] != name || !slices.Contains(names, name) {
@@ -55,8 +55,8 @@ func asked(line, name string, args []string) string {
 	return fields[1]
 }
 
-// hold waits for the end of the node, or until hitFile is taken away: where the agents of two
-// nodes come by at once, only one of the nodes is killed.
+// hold waits until the node is killed or hitFile is removed. If the agents of two nodes reach the step at once, only one
+// of the nodes is killed.
 func hold() {
 	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(20 * time.Millisecond) {
 		if _, err := os.Stat(hitFile); os.IsNotExist(err) {
@@ -67,7 +67,7 @@ func hold() {
 
 func say(name string) { _ = os.WriteFile(hitFile, []byte(name+"\n"), 0o600) }
 
-// Names are all steps, in the order of a start, a promotion, a demotion and a stop.
+// Names returns all steps, in the order of a start, a promotion, a demotion and a stop.
 func Names() []string { return slices.Clone(names) }
 
 var names = []string{

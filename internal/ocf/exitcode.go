@@ -2,12 +2,11 @@ package ocf
 
 import "strconv"
 
-// ExitCode is what an action ends with. Pacemaker takes anything outside 0 to 9,
-// 190 and 191 for 1.
+// ExitCode is the exit code of an action. Pacemaker treats anything other than 0 to 9, 190 and 191 as 1.
 type ExitCode int
 
-// The exit codes of the OCF resource agent API 1.1, with what Pacemaker makes of
-// them. "Hard" bans the resource from this node, "fatal" from all nodes.
+// The exit codes of the OCF resource agent API 1.1, with Pacemaker's reaction. "Hard" bans the resource from this node,
+// "fatal" from all nodes.
 const (
 	Success          ExitCode = 0 // done; for a monitor: running, unpromoted
 	ErrGeneric       ExitCode = 1 // soft: recovery is tried
@@ -20,8 +19,8 @@ const (
 	RunningPromoted  ExitCode = 8 // running, promoted
 	FailedPromoted   ExitCode = 9 // soft: promoted, and failed
 
-	// As Success and RunningPromoted of a monitor, and an administrator should look. Pacemaker
-	// knows them since 2.0.5.
+	// Like Success and RunningPromoted for a monitor, but an administrator should take a look. Pacemaker knows them since
+	// 2.0.5.
 	Degraded         ExitCode = 190
 	DegradedPromoted ExitCode = 191
 )
@@ -41,7 +40,7 @@ var exitCodeNames = map[ExitCode]string{
 	DegradedPromoted: "OCF_DEGRADED_PROMOTED",
 }
 
-// String is the code's name in the OCF API, as it stands in an agent's manual.
+// String returns the code's name in the OCF API.
 func (c ExitCode) String() string {
 	if name, ok := exitCodeNames[c]; ok {
 		return name

@@ -14,14 +14,13 @@ import (
 	"pgsqlms/internal/secret"
 )
 
-// Logger writes what the agent has to say where resource-agents' ocf_log would:
-// on a terminal to standard error only; otherwise to syslog when HA_LOGFACILITY
-// names a facility, and to the file HA_LOGFILE; to standard error, which Pacemaker
-// logs, when there is neither, or the file cannot be written in time. Debug lines only when HA_debug asks for them.
+// Logger writes the agent's messages where resource-agents' ocf_log would. On a terminal they go only to standard error.
+// Otherwise they go to syslog if HA_LOGFACILITY names a facility, and to the file HA_LOGFILE. If there is neither, or the
+// file cannot be written in time, they go to standard error, which Pacemaker logs. Debug lines are written only if
+// HA_debug asks for them.
 //
-// A log that cannot be written never fails or delays an action, not even on storage that
-// stands still: Pacemaker's log is on a disk, and an agent that waits for it cannot be
-// ended. Close ends the log.
+// A log that cannot be written never fails or delays an action, even on hung storage: Pacemaker's log is on a disk, and an
+// agent that is blocked on it cannot be killed. Call Close when done.
 type Logger struct {
 	stderr   io.Writer
 	tag      string
@@ -33,11 +32,11 @@ type Logger struct {
 
 const reasonPrefix = "ocf-exit-reason:"
 
-// logWait bounds the wait for a syslog daemon that does not read its socket, for a full
-// pipe to what writes the file, and for its end.
+// logWait limits the wait for a syslog daemon that does not read its socket, for a full pipe to the file's writer, and for
+// that writer's exit.
 const logWait = 100 * time.Millisecond
 
-// NewLogger reads where to log to from environ. terminal says whether stderr is one.
+// NewLogger returns a Logger whose destinations come from environ. terminal says whether stderr is a terminal.
 func NewLogger(agent, instance string, environ []string, stderr io.Writer, terminal bool) *Logger {
 	env := environment(environ)
 	l := &Logger{
@@ -53,14 +52,14 @@ func NewLogger(agent, instance string, environ []string, stderr io.Writer, termi
 	return l
 }
 
-// Close waits for the file to have what was logged, a tenth of a second at most.
+// Close waits at most logWait until the logged lines are in the file.
 func (l *Logger) Close() {
 	if l.file != nil {
 		l.file.Close()
 	}
 }
 
-// Rest lets go of the file until the next line.
+// Rest releases the log file until the next line is written.
 func (l *Logger) Rest() {
 	if l.file != nil {
 		l.file.Rest()
@@ -93,16 +92,16 @@ func (l *Logger) Debugf(format string, args ...any) {
 	}
 }
 
-// ExitReason tells Pacemaker, and so crm_mon, why the action failed, and logs it as
-// an error. Pacemaker takes the last such line, to its end.
+// ExitReason tells Pacemaker, and so crm_mon, why the action failed, and logs it as an error. Pacemaker uses the last such
+// line.
 func (l *Logger) ExitReason(reason string) {
 	reason = oneLine(reason)
 	l.Errorf("%s", reason)
 	fmt.Fprintln(l.stderr, reasonPrefix+reason)
 }
 
-// Degraded tells Pacemaker what is the matter with an instance that runs all the same. It is
-// told at each monitor, and so not logged here.
+// Degraded tells Pacemaker what is wrong with an instance that still runs. Each monitor repeats that, so it is not logged
+// here.
 func (l *Logger) Degraded(reason string) {
 	fmt.Fprintln(l.stderr, reasonPrefix+oneLine(reason))
 }
@@ -139,7 +138,7 @@ func (l *Logger) toSyslog(severity int, text string) {
 	fmt.Fprintf(conn, "<%d>%s %s: %s", l.facility<<3|severity, stamp, l.tag, text)
 }
 
-// The numbers of RFC 5424, 6.2.1.
+// The returns the number of a facility (RFC 5424, 6.2.1), or -1 for an unknown name.
 func syslogFacility(name string) int {
 	names := []string{"kern", "user", "mail", "daemon", "auth", "syslog", "lpr", "news", "uucp",
 		"cron", "authpriv", "ftp"}
@@ -154,10 +153,9 @@ func syslogFacility(name string) int {
 	return -1
 }
 
-// oneLine makes text from anywhere fit for a line of a log, for a terminal and for the
-// cluster's XML: a line end becomes a semicolon, and what cannot be printed, or is no
-// UTF-8, a question mark. PostgreSQL's messages are its owner's, who could otherwise
-// write to root's terminal. Passwords are hidden.
+// oneLine makes arbitrary text safe for a log line, a terminal and the cluster's XML. A newline becomes a semicolon, and
+// anything unprintable or not UTF-8 a question mark. PostgreSQL's owner controls its messages, and could otherwise write
+// to root's terminal. Passwords are hidden.
 func oneLine(s string) string {
 	lines := strings.FieldsFunc(s, func(r rune) bool { return r == '\n' || r == '\r' })
 	return strings.Map(func(r rune) rune {

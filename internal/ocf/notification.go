@@ -5,10 +5,8 @@ import (
 	"strings"
 )
 
-// Notification is what Pacemaker says of a transition in the variables
-// OCF_RESKEY_CRM_meta_notify_*. It is one snapshot, taken before the transition
-// began, and the same in every phase of it. The lists also come with start, stop,
-// promote and demote, where Type and Operation are empty; a monitor has none.
+// Notification describes a transition, from the variables OCF_RESKEY_CRM_meta_notify_*. The lists also come with start,
+// stop, promote and demote, where Type and Operation are empty; a monitor has none.
 type Notification struct {
 	Type      string // "pre" or "post"
 	Operation string // "start", "stop", "promote" or "demote"
@@ -28,14 +26,14 @@ const (
 	maxNameBytes = 255
 )
 
-// Present says whether the lists came at all: they do not when a person runs the
-// action with crm_resource --force-*, or ocf-tester does.
+// Present reports whether the lists were passed at all. They are not when a person runs the action with crm_resource
+// --force-*, or ocf-tester does.
 func (n Notification) Present() bool { return n.present }
 
-// Problem is what made the lists unusable, nil when they are fine.
+// Problem returns why the lists are unusable, or nil if they are fine.
 func (n Notification) Problem() error { return n.problem }
 
-// Phase is type and operation in one word: "pre-promote", "" when there is none.
+// Phase returns type and operation as one word, as in "pre-promote", or "" if there are none.
 func (n Notification) Phase() string {
 	if n.Type == "" && n.Operation == "" {
 		return ""
@@ -45,8 +43,8 @@ func (n Notification) Phase() string {
 
 const notifyPrefix = "CRM_meta_notify_"
 
-// Since 2.1.0 Pacemaker sends promoted and unpromoted; all versions send master and
-// slave, 2.0 only those.
+// Since reads the notification variables. Since 2.1.0 Pacemaker sends promoted and unpromoted; all versions send master
+// and slave, and 2.0 only those.
 func parseNotification(get func(string) (string, bool)) Notification {
 	n := Notification{}
 	n.Type, _ = get(notifyPrefix + "type")
@@ -91,8 +89,8 @@ func firstSet(get func(string) (string, bool), names []string) (name, value stri
 	return "", ""
 }
 
-// asManyInstances holds a list of nodes against the list of the same instances that
-// comes with it: Pacemaker writes both from one table, a word in each for every row.
+// asManyInstances checks that a list of nodes is as long as the matching list of instances. Pacemaker writes both from one
+// table, with one word per row in each.
 func asManyInstances(get func(string) (string, bool), name string, nodes int) error {
 	kind, _ := strings.CutSuffix(name, "_uname")
 	value, ok := get(notifyPrefix + kind + "_resource")

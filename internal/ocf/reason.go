@@ -6,25 +6,24 @@ import (
 	"strings"
 )
 
-// Reason is one kind of refusal: what the agent says, the code it ends with, and
-// what an administrator does about it. The agent's reasons stand in one table, of
-// which the reference page is made.
+// Reason is one kind of refusal: its message, its exit code, and what an administrator should do about it. The agent keeps
+// its reasons in one table, from which the reference page is generated.
 type Reason struct {
 	Name string   // short and stable, for the reference page
-	Code ExitCode // what the action ends with
+	Code ExitCode // the action's exit code
 	Text string   // format of the exit reason: who, what was found, what was expected
-	Help string   // what mends it, as the second half of a sentence
+	Help string   // the remedy, as the second half of a sentence
 }
 
-// AfterCause begins the text of a reason that tells only what failed. The cause takes its place, because Pacemaker keeps no more
-// than the first 128 characters of an exit reason.
+// AfterCause begins the text of a reason that says only what failed. The cause is put in its place, first, because
+// Pacemaker keeps only the first 128 characters of an exit reason.
 const AfterCause = "%w" + resultMark
 
 const resultMark = "; result: "
 
 // Error is a refusal with its exit code.
 type Error struct {
-	Name string // the reason's
+	Name string // the Reason's name
 	Code ExitCode
 	Text string
 	Help string
@@ -33,10 +32,10 @@ type Error struct {
 	causeFirst bool
 }
 
-// HelpMark stands in an exit reason between what was found and what mends it.
+// HelpMark separates the finding from the remedy in an exit reason.
 const HelpMark = "; to do: "
 
-// Explain is the exit reason of an error: its text, and what mends it.
+// Explain returns the exit reason for an error: its text, followed by the remedy.
 func Explain(err error) string {
 	var refused *Error
 	if errors.As(err, &refused) && refused.Help != "" {
@@ -45,13 +44,13 @@ func Explain(err error) string {
 	return err.Error()
 }
 
-// With fills in the reason's text.
+// With returns the error for this reason, with args filled into its text.
 func (r Reason) With(args ...any) *Error {
 	text, causeFirst := strings.CutPrefix(r.Text, AfterCause)
 	return &Error{Name: r.Name, Code: r.Code, Text: fmt.Sprintf(text, args...), Help: r.Help, causeFirst: causeFirst}
 }
 
-// Because is With for a refusal that has a cause, whose text is appended, or stands first: see AfterCause.
+// Because is like With for a refusal that has a cause. The cause's text is appended, or comes first: see AfterCause.
 func (r Reason) Because(cause error, args ...any) *Error {
 	e := r.With(args...)
 	e.Err = cause
@@ -70,8 +69,7 @@ func (e *Error) Error() string {
 
 func (e *Error) Unwrap() error { return e.Err }
 
-// CodeOf is the exit code that err asks for, ErrGeneric when it asks for none and
-// Success when there is no error.
+// CodeOf returns the exit code that err carries, ErrGeneric if it carries none, and Success if err is nil.
 func CodeOf(err error) ExitCode {
 	if err == nil {
 		return Success

@@ -6,9 +6,8 @@ import (
 	"time"
 )
 
-// Request is one action that Pacemaker, or a person, asks for, with all that the
-// environment says of it. Reading it never fails: what is wrong with a value shows
-// where the value is used, so that a bad parameter cannot make a stop fail.
+// Request is one action that Pacemaker or a person asks for, with its environment. Parsing it never fails: a bad value is
+// reported where it is used, so that a bad parameter cannot make a stop fail.
 type Request struct {
 	Action   string
 	Instance string // OCF_RESOURCE_INSTANCE, the primitive's name
@@ -28,8 +27,8 @@ type Request struct {
 // (default-action-timeout, 20 s).
 const DefaultTimeout = 20 * time.Second
 
-// Margin is the part of the timeout the agent leaves unused: at its end Pacemaker
-// sends SIGKILL, and a killed action has no exit reason.
+// Margin is the fraction of the timeout that the agent leaves unused. At the timeout Pacemaker sends SIGKILL, and a killed
+// action has no exit reason.
 const Margin = 0.1
 
 // ParseRequest reads args, the arguments without the program's name, and environ in
@@ -58,10 +57,9 @@ func ParseRequest(args, environ []string, started time.Time) Request {
 	return r
 }
 
-// Overdue is when an action that has not come back is given up: when three quarters of
-// the time between deadline and timeout are over. A timeout below the five seconds that
-// are suggested at least leaves too little for what comes after the deadline on a busy
-// machine, so that it gets a second there, although Pacemaker's kill may be sooner.
+// Overdue returns when an action that has not returned is abandoned: after three quarters of the time between deadline and
+// timeout. A timeout below the suggested minimum of five seconds leaves too little time after the deadline on a busy
+// machine. It gets one second instead, although Pacemaker may kill the action sooner.
 func (r Request) Overdue() time.Time {
 	if r.Timeout < 5*time.Second {
 		return r.Deadline.Add(time.Second)
@@ -69,9 +67,8 @@ func (r Request) Overdue() time.Time {
 	return r.Deadline.Add(time.Duration(Margin * 3 / 4 * float64(r.Timeout)))
 }
 
-// Began moves the deadline of an action that had its first line late. What is left until
-// Pacemaker's kill may be too little to do anything in, and most actions need little; so
-// it has half of its time at least.
+// Began extends the deadline of an action whose code started to run late, so that it has at least half of its time. What
+// is left until Pacemaker's kill may be too little to do anything in, and most actions need little.
 func (r *Request) Began(now time.Time) {
 	half := time.Duration(float64(r.Timeout) * (1 - Margin) / 2)
 	if least := now.Add(half); r.Deadline.Before(least) {
@@ -79,40 +76,39 @@ func (r *Request) Began(now time.Time) {
 	}
 }
 
-// Param is the value of an instance parameter. A parameter that is set to nothing
-// counts as not set, as it does in the shell agents.
+// Param returns the value of an instance parameter. A parameter that is set to nothing counts as not set, as it does in
+// the shell agents.
 func (r Request) Param(name string) (string, bool) {
 	v, ok := r.get(name)
 	return v, ok && v != ""
 }
 
-// Meta is the value of a meta attribute, such as "notify" or "clone_node_max".
+// Meta returns the value of a meta attribute, such as "notify" or "clone_node_max".
 func (r Request) Meta(name string) (string, bool) { return r.get("CRM_meta_" + name) }
 
-// FeatureSet is the version of the cluster's feature set, such as 3.16.1.
+// FeatureSet returns the version of the cluster's feature set, such as 3.16.1.
 func (r Request) FeatureSet() string {
 	v, _ := r.get("crm_feature_set")
 	return v
 }
 
-// Node is the cluster's name of this node, empty when Pacemaker did not say it, as
-// under crm_resource --force-check. It is never the host name: they may differ.
+// Node returns the cluster's name for this node, or "" if Pacemaker did not pass it, as under crm_resource --force-check.
+// It never falls back on the host name, which may differ.
 func (r Request) Node() string { return r.node }
 
-// Probe says whether this monitor asks whether the resource runs here at all.
+// Probe reports whether this is a probe: a monitor that asks whether the resource runs here at all.
 func (r Request) Probe() bool { return r.Action == "monitor" && r.Interval == 0 }
 
-// Recurring says whether this is one of Pacemaker's recurring monitors.
+// Recurring reports whether this is one of Pacemaker's recurring monitors.
 func (r Request) Recurring() bool { return r.Action == "monitor" && r.Interval > 0 && r.node != "" }
 
-// RolePromoted says that this is Pacemaker's recurring monitor of an instance that it
-// has promoted. The role is spelled as the administrator did, Master being the word
-// until Pacemaker 2.1.
+// RolePromoted reports whether this is Pacemaker's recurring monitor of a promoted instance. The role is spelled as the
+// administrator wrote it, which was Master before Pacemaker 2.1.
 func (r Request) RolePromoted() bool {
 	return r.Recurring() && (strings.EqualFold(r.Role, "Promoted") || strings.EqualFold(r.Role, "Master"))
 }
 
-// milliseconds is 0 for what is absent or no such number.
+// milliseconds parses a variable as milliseconds. It returns 0 if it is absent or invalid.
 func (r Request) milliseconds(name string) time.Duration {
 	v, ok := r.get(name)
 	ms, err := strconv.ParseInt(strings.TrimSpace(v), 10, 64)
@@ -122,9 +118,8 @@ func (r Request) milliseconds(name string) time.Duration {
 	return time.Duration(ms) * time.Millisecond
 }
 
-// instanceName is the name under which scores and attributes are kept, the
-// primitive's. A person may give the clone's name to crm_resource --force-*, which
-// then stands here with "-clone" behind it; the cluster itself never does that.
+// instanceName returns the primitive's name, under which scores and attributes are kept. A person may pass the clone's
+// name to crm_resource --force-*, which then arrives with the suffix "-clone"; the cluster itself never does that.
 func instanceName(value string, byHand bool) string {
 	if i := strings.LastIndexByte(value, ':'); i >= 0 && isNumber(value[i+1:]) {
 		value = value[:i]
@@ -153,7 +148,7 @@ func environment(environ []string) map[string]string {
 	return env
 }
 
-// IsTrue reads a boolean as Pacemaker does (crm_is_true).
+// IsTrue reports whether Pacemaker reads value as true (crm_is_true).
 func IsTrue(value string) bool {
 	switch strings.ToLower(value) {
 	case "true", "on", "yes", "y", "1":
@@ -162,7 +157,7 @@ func IsTrue(value string) bool {
 	return false
 }
 
-// IsFalse is IsTrue for the opposite; neither is so of what is no boolean.
+// IsFalse reports whether Pacemaker reads value as false. A value that is not a boolean is neither true nor false.
 func IsFalse(value string) bool {
 	switch strings.ToLower(value) {
 	case "false", "off", "no", "n", "0":

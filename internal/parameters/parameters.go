@@ -9,7 +9,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Parameters are the resource's. A value that is wrong is replaced by its default, except a path and sync.
+// Parameters are the resource's parameters, parsed. An invalid value is replaced by its default, except for paths and
+// sync.
 type Parameters struct {
 	SystemUser     string
 	BinDir         string
@@ -22,7 +23,7 @@ type Parameters struct {
 	MaxLag         uint64
 	SyncGuard      bool
 	AfterCrash     string // a value of the parameter after_crash
-	Sync           string // a value of the parameter sync, or SyncUnknown; empty where PostgreSQL's setting is not the agent's
+	Sync           string // a value of the parameter sync, or SyncUnknown; empty if the agent does not manage PostgreSQL's setting
 	SyncStandbys   string
 	Repair         string // a value of the parameter repair
 	RepairAttempts int
@@ -31,11 +32,11 @@ type Parameters struct {
 	Wrong          []Wrong
 }
 
-// SyncUnknown stands for a wrong value of the parameter sync. It may have been strict or prefer before, so it is not "not set".
+// SyncUnknown stands for an invalid value of the parameter sync. That differs from "not set", because it may have been
+// strict or prefer before.
 const SyncUnknown = "unknown"
 
-// Read reads them from values, in which a parameter that is set to nothing counts as not set, as it
-// does in the shell agents.
+// Read parses the parameters from values. An empty value counts as not set, as it does in the shell agents.
 func Read(values func(name string) string) Parameters {
 	get := func(name string) string { return cmp.Or(values(name), metadata.Default(name)) }
 	p := Parameters{
@@ -70,7 +71,7 @@ func Read(values func(name string) string) Parameters {
 	return p
 }
 
-// IsWrong says whether a parameter's value cannot be used.
+// IsWrong reports whether a parameter's value cannot be used.
 func (p *Parameters) IsWrong(name string) bool {
 	return slices.ContainsFunc(p.Wrong, func(w Wrong) bool { return w.Name == name })
 }
@@ -105,7 +106,7 @@ func (p *Parameters) readMaxLag(value string) {
 	p.MaxLag = lag
 }
 
-// flag is a boolean, or else the parameter's default.
+// flag parses a boolean. An invalid value is noted, and replaced by the parameter's default.
 func (p *Parameters) flag(name, value string) bool {
 	is, ok := boolean(value)
 	if !ok {
@@ -115,7 +116,7 @@ func (p *Parameters) flag(name, value string) bool {
 	return is
 }
 
-// choice is a value that is one of several, or else the first of them.
+// choice parses a value that must be one of several. An invalid value is noted, and replaced by the first of them.
 func (p *Parameters) choice(name, value string, of ...string) string {
 	if !slices.Contains(of, word(value)) {
 		p.wrong(name, value)
@@ -124,7 +125,7 @@ func (p *Parameters) choice(name, value string, of ...string) string {
 	return word(value)
 }
 
-// mode is a choice that may be written as a boolean: false is off, and true the more cautious of the two others.
+// mode is like choice, but also accepts a boolean: false means off, and true the more cautious of the other two.
 func (p *Parameters) mode(name, value, off, cautious, other string) string {
 	switch is, ok := boolean(value); {
 	case is:
@@ -135,7 +136,7 @@ func (p *Parameters) mode(name, value, off, cautious, other string) string {
 	return p.choice(name, value, off, cautious, other)
 }
 
-// count is a whole number from 1 on, or else the parameter's default.
+// count parses a positive integer. An invalid value is noted, and replaced by the parameter's default.
 func (p *Parameters) count(name, value string) int {
 	n, ok := number(value, 31)
 	if !ok || n == 0 {

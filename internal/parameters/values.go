@@ -8,10 +8,10 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// word is a value without the blanks around it, in lower case.
+// word returns value trimmed and in lower case.
 func word(value string) string { return strings.ToLower(strings.TrimSpace(value)) }
 
-// boolean reads what Pacemaker or PostgreSQL takes for one. PostgreSQL takes the beginning of a word, too, if it is that of no other.
+// boolean parses what Pacemaker or PostgreSQL accepts as a boolean. PostgreSQL also accepts an unambiguous prefix.
 func boolean(value string) (is, ok bool) {
 	switch w := word(value); {
 	case w == "":
@@ -24,7 +24,7 @@ func boolean(value string) (is, ok bool) {
 	return false, false
 }
 
-// number reads digits only, which fit into so many bits.
+// number parses an unsigned decimal number that fits into the given number of bits.
 func number(value string, bits int) (uint64, bool) {
 	n, err := strconv.ParseUint(word(value), 10, bits)
 	return n, err == nil
@@ -33,7 +33,7 @@ func number(value string, bits int) (uint64, bool) {
 // memoryUnits are PostgreSQL's, in lower case.
 var memoryUnits = map[string]float64{"b": 1, "kb": 1 << 10, "mb": 1 << 20, "gb": 1 << 30, "tb": 1 << 40}
 
-// size reads a whole number of bytes, or any number with a unit. It rounds up, because 0 would mean no limit.
+// size parses a whole number of bytes, or any number with a unit. It rounds up, because 0 would mean no limit.
 func size(value string) (bytes uint64, ok bool) {
 	w := word(value)
 	unit := strings.TrimLeft(w, "0123456789.")

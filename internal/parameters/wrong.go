@@ -10,7 +10,7 @@ import (
 // Wrong is a parameter whose value cannot be used.
 type Wrong struct{ Name, Value string }
 
-// Expected says which values a parameter takes.
+// Expected describes the values that a parameter accepts.
 func Expected(name string) string {
 	if t, found := tuning[name]; found {
 		return t.expected
@@ -18,11 +18,12 @@ func Expected(name string) string {
 	return "an absolute path"
 }
 
-// Meanwhile says what the agent does until the value is corrected. It is empty for a path: without that no instance is started.
+// Meanwhile describes what the agent does until the value is corrected. It is empty for a path, without which no instance
+// is started.
 func (w Wrong) Meanwhile() string { return tuning[w.Name].meanwhile }
 
-// tuning are the parameters without which an instance can run. A start goes on if one is wrong: for the exit code of a wrong
-// configuration Pacemaker would stop the instances on all nodes.
+// tuning lists the parameters without which an instance can still run. A start proceeds if one is invalid, because the
+// exit code for a wrong configuration would make Pacemaker stop the instances on all nodes.
 var tuning = map[string]struct{ expected, meanwhile string }{
 	metadata.PGPort:         {"a number from 1 to 65535", "the agent looks for PostgreSQL at port 5432"},
 	metadata.MaxLag:         {"a number of bytes or a size such as 16MB, 0 for no limit", "a standby can be promoted however far it lags"},
@@ -35,10 +36,10 @@ var tuning = map[string]struct{ expected, meanwhile string }{
 	metadata.Slots:          {"true or false", "the agent neither makes nor advances replication slots"},
 }
 
-// ofOthers are the names that Pacemaker and the tools of resource-agents give a meaning for any resource.
+// ofOthers are the parameter names that Pacemaker and the tools of resource-agents define for every resource.
 var ofOthers = []string{"crm_feature_set", "OCF_CHECK_LEVEL", "trace_ra", "trace_file", "trace_dir"}
 
-// IsKnown says whether a parameter of that name has an effect.
+// IsKnown reports whether a parameter of that name has an effect.
 func IsKnown(name string) bool {
 	return slices.Contains(ofOthers, name) || strings.HasPrefix(name, "CRM_meta_") ||
 		slices.ContainsFunc(metadata.Parameters(), func(p metadata.Parameter) bool { return p.Name == name })

@@ -8,59 +8,58 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// Change is one change of the promoted role, or the time without one until now.
+// Change is one change of the promoted role, or the current period without a primary.
 type Change struct {
-	Promotion *Promotion // nil: nobody has been promoted yet, or nothing but the action is known
-	To        string     // empty: no node has been promoted yet
+	Promotion *Promotion // nil if no node has been promoted yet, or only the action is known
+	To        string     // empty if no node has been promoted yet
 	Steps     []Step
-	From, End time.Time // End is zero while it goes on
+	From, End time.Time // End is zero while the change is in progress
 	Spent     []Spent
-	Scores    map[string]int // the promotion scores before the promotion, or now while there is none; nil if not known
+	Scores    map[string]int // the promotion scores before the promotion, or the current ones if there is none yet; nil if unknown
 
-	// Apart says that this node has nothing of it but the result.
+	// Apart means that this node knows only the result of the change.
 	Apart bool
 }
 
-// Spent is what a part of the time went to.
+// Spent is the time that one part of a role change took.
 type Spent struct {
 	On   Part
 	Took time.Duration
 }
 
-// Part is what the time of a role change can go to.
+// Part is a category of the time that a role change takes.
 type Part string
 
-// Where several were under way at once, the first of these counts.
+// The parts. If several were in progress at once, the time counts for the first of them.
 const (
 	PartPromote   Part = "promote"
 	PartStop      Part = "stop" // and demote: PostgreSQL's shutdown
 	PartStart     Part = "start"
-	PartFollowers Part = "followers" // what moves along, such as the virtual IP
-	PartNotify    Part = "notify"    // of this node only: the others' are in their own journals
+	PartFollowers Part = "followers" // colocated resources, such as the virtual IP
+	PartNotify    Part = "notify"    // on this node only: the others have their own journals
 	PartFencing   Part = "fencing"
-	PartPacemaker Part = "pacemaker" // nothing of these: its own work, and other nodes' notifications
+	PartPacemaker Part = "pacemaker" // the rest: Pacemaker's own work, and notifications on other nodes
 )
 
 var parts = []string{
 	string(PartPromote), string(PartStop), string(PartStart), string(PartFollowers), string(PartNotify), string(PartFencing),
 }
 
-// quiet is how long nothing may happen within one change of the role. Fence devices are tried
-// again, and elections held again, within a monitor's interval.
+// quiet is the longest pause within one role change. Fencing is retried, and elections are repeated, within a monitor
+// interval.
 const quiet = 2 * time.Minute
 
-// follow is how long after a promotion what follows the role is looked for.
+// follow is how long after a promotion the start of a colocated resource still counts as part of it.
 const follow = time.Minute
 
-// roleChangeLog is everything that happened around changes of the role, in order of time.
+// roleChangeLog is everything that happened around role changes, in order of time.
 type roleChangeLog struct {
 	Sources
 	promotions []Promotion
 	all        []Step
 }
 
-// Changes are those of the role, the latest first; before them the time since the last primary,
-// where there is none now.
+// Changes returns the role changes, the latest first. If vacant is set, the time since the last primary comes before them.
 func (s Sources) Changes(promotions []Promotion, vacant bool) (changes []Change) {
 	c := roleChangeLog{Sources: s, promotions: promotions, all: withoutAborted(s.steps(promotions))}
 	var after time.Time
@@ -89,8 +88,8 @@ func (s Sources) Changes(promotions []Promotion, vacant bool) (changes []Change)
 	return changes
 }
 
-// withoutAborted leaves out the notifications of switchovers that came to nothing: Pacemaker began anew to take the role from
-// the same node, which had it until then.
+// withoutAborted drops the notifications of aborted switchovers. They are recognized by Pacemaker announcing the demotion
+// of the same node again, so that it had kept the role.
 func withoutAborted(steps []Step) (left []Step) {
 	for n, s := range steps {
 		if s.Kind == KindCalled && s.Entry.Planned {
@@ -107,8 +106,9 @@ func withoutAborted(steps []Step) (left []Step) {
 	return left
 }
 
-// lastWell is the moment after which the change began that ends with the step of that number. A primary that gave up its role
-// by request served until Pacemaker's last notification of that. Otherwise it is after, the end of the change before.
+// lastWell returns the time after which the change began that ends with step number last. A primary that gave up its role
+// on request served until Pacemaker's last pre-demote notification. In other cases it returns after, the end of the
+// previous change.
 func (c roleChangeLog) lastWell(last int, after time.Time, from string, p *Promotion) time.Time {
 	var cause election.Cause
 	if p != nil {
@@ -121,7 +121,7 @@ func (c roleChangeLog) lastWell(last int, after time.Time, from string, p *Promo
 		}
 		switch to := s.Entry.Promotes; {
 		case requested && s.Entry.Planned && len(to) > 0 && !slices.Contains(to, c.all[last].Node):
-			return s.From // of an aborted switchover to another node: this node's journal lacks the last one
+			return s.From // from an aborted switchover to another node: this node's journal lacks the last notification
 		case requested, cause == "" && s.Entry.Planned:
 			return s.From.Add(-time.Nanosecond)
 		}
@@ -134,7 +134,7 @@ func (c roleChangeLog) change(steps []Step, open bool) Change {
 	end := c.Taken
 	if !open {
 		end = steps[len(steps)-1].To
-		for _, s := range steps { // what ends last
+		for _, s := range steps { // find the promotion that ends last
 			if s.operation(c.Resource.Name, "promote") && s.To.After(end) {
 				end = s.To
 			}
@@ -152,8 +152,8 @@ func (c roleChangeLog) promoted(s Step) bool {
 	return s.operation(c.Resource.Name, "promote") && s.Code == 0 && !s.Open && !s.Broken && (s.Entry == nil || !s.Entry.Killed)
 }
 
-// begunBy is the promotion that a step was: the nearest in time on that node, which has no nearer
-// step itself.
+// begunBy returns the promotion that a step performed: the one on that node that is nearest in time, unless another step
+// is nearer to it.
 func (c roleChangeLog) begunBy(s Step) *Promotion {
 	nearest := s.nearest(c.promotions)
 	for _, other := range c.all {
@@ -164,8 +164,8 @@ func (c roleChangeLog) begunBy(s Step) *Promotion {
 	return nearest
 }
 
-// unfinished is the time from the first sign of trouble after the last promotion until now.
-// primary is who was promoted then.
+// unfinished returns the period from the first sign of trouble after the last promotion until now. primary is the node
+// that was promoted then.
 func (c roleChangeLog) unfinished(after time.Time, primary string) (Change, bool) {
 	last := len(c.all) - 1
 	for last >= 0 && !c.triggers(c.all[last], "") {
@@ -177,9 +177,8 @@ func (c roleChangeLog) unfinished(after time.Time, primary string) (Change, bool
 	return c.change(c.between(last, after, primary), true), true
 }
 
-// triggers says whether a step may be the beginning of a change of the role, or a part of one. from
-// is the node that had the role, empty where nobody knows: the trouble of another one begins no
-// change.
+// triggers reports whether a step may begin a role change, or be part of one. from is the node that had the role, or empty
+// if unknown. Trouble on another node begins no change.
 func (c roleChangeLog) triggers(s Step, from string) bool {
 	switch s.Kind {
 	case KindCalled:
@@ -189,14 +188,14 @@ func (c roleChangeLog) triggers(s Step, from string) bool {
 	case KindNominated:
 		return true
 	case KindVoted:
-		return s.Entry.Phase == "pre-promote" && len(s.Entry.Demotes) == 0 // with a demotion, it began before
+		return s.Entry.Phase == "pre-promote" && len(s.Entry.Demotes) == 0 // with a demotion, the change began earlier
 	}
 	return s.operation(c.Resource.Name, "demote") || s.operation(c.Resource.Name, "promote")
 }
 
-// between are the steps of the change that ends with the step of that number, or goes on when it is
-// the last one. after is the end of the change before, from who had the role. Where nothing is
-// known to have befallen that one, it is anybody's trouble that counts.
+// between returns the steps of the change that ends with step number last, or that is still in progress at that step.
+// after is the end of the previous change, and from is the node that had the role. If nothing is known to have happened to
+// that node, trouble on any node counts.
 func (c roleChangeLog) between(last int, after time.Time, from string) []Step {
 	first := c.firstOf(last, after, from)
 	if first == last {
@@ -231,7 +230,7 @@ func (c roleChangeLog) firstOf(last int, after time.Time, from string) int {
 	return first
 }
 
-// partOf says what the time of a step counts as; empty where nothing waits for it.
+// partOf returns the part that a step's time counts for, or "" if nothing waits for the step.
 func (c roleChangeLog) partOf(s Step) Part {
 	switch {
 	case s.Kind == KindFencing:
@@ -254,7 +253,7 @@ func (c roleChangeLog) partOf(s Step) Part {
 	return ""
 }
 
-// spent puts the time from the first step to the end down to its parts.
+// spent divides the time from the first step until to among the parts.
 func (c roleChangeLog) spent(steps []Step, to time.Time) []Spent {
 	var all []crm.Activity
 	for _, s := range steps {

@@ -14,7 +14,7 @@ import (
 
 func seconds(n int) time.Duration { return time.Duration(n) * time.Second }
 
-// call is the notification before a node's demotion.
+// call returns the notification before a node's demotion.
 func call(node string, after int, planned bool) Entry {
 	e := entry("notify", seconds(after))
 	e.Phase, e.Demotes, e.Planned = "pre-demote", []string{node}, planned

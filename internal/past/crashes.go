@@ -9,32 +9,33 @@ import (
 	"time"
 )
 
-// A primary that is started again in place begins no timeline, so neither the record nor a history file tells of it. Its node
-// has an entry in the journal, and gives every node an attribute with the last crashes, which lasts until that node leaves the cluster:
+// A primary that is restarted in place begins no timeline, so neither the record nor a history file shows it. Its node
+// writes a journal entry, and sets an attribute with the latest crashes on every node. The attribute lasts until that node
+// leaves the cluster:
 //
 //	node=n1 time=2026-11-21T12:00:00.125Z took=1.25s; node=...
 //
 // A newer agent may add fields.
 
-// CrashAction is the action of the entries that tell of a crash.
+// CrashAction is the Action of journal entries for a crash.
 const CrashAction = "crash"
 
-// notedCrashes is how many of them the attribute has.
+// notedCrashes is how many crashes the attribute holds.
 const notedCrashes = 10
 
-// Crash is the end of a primary's postmaster, after which the agent started PostgreSQL again where it was.
+// Crash is the death of a primary's postmaster, after which the agent restarted PostgreSQL in place.
 type Crash struct {
 	Node string
 	Time time.Time     // when the postmaster ended
 	Took time.Duration // until PostgreSQL accepted connections
 }
 
-// Entry is the crash as the journal has it.
+// Entry returns the journal entry for the crash.
 func (c Crash) Entry() Entry {
 	return Entry{Time: c.Time, Took: c.Took, Node: c.Node, Action: CrashAction}
 }
 
-// KnownCrashes are those that the nodes' attributes or this node's journal tell of, each once and the oldest first.
+// KnownCrashes returns the crashes in the nodes' attributes and this node's journal, each once and the oldest first.
 func KnownCrashes(told map[string]string, journal []Entry) (all []Crash) {
 	for _, e := range journal {
 		if e.Action == CrashAction {
@@ -53,7 +54,7 @@ func KnownCrashes(told map[string]string, journal []Entry) (all []Crash) {
 	return slices.CompactFunc(all, func(a, b Crash) bool { return order(a, b) == 0 })
 }
 
-// CrashNotes is the value of the attributes after one more crash.
+// CrashNotes returns the attribute's value with one more crash added.
 func CrashNotes(told map[string]string, last Crash) string {
 	var notes []string
 	for _, c := range KnownCrashes(told, []Entry{last.Entry()}) {
@@ -63,7 +64,7 @@ func CrashNotes(told map[string]string, last Crash) string {
 }
 
 func parseCrashNote(note string) (Crash, bool) {
-	fields, _ := url.ParseQuery(strings.Join(strings.Fields(note), "&")) // with the fields that can be read
+	fields, _ := url.ParseQuery(strings.Join(strings.Fields(note), "&")) // keep the fields that can be parsed
 	took, _ := time.ParseDuration(fields.Get("took"))
 	at, err := time.Parse(time.RFC3339Nano, fields.Get("time"))
 	return Crash{fields.Get("node"), at, took}, err == nil

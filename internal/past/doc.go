@@ -1,7 +1,6 @@
-// Package past keeps what has happened to a resource, and tells it.
+// Package past records and reconstructs the history of a resource.
 //
-// The agent is there at every start, stop, promotion, demotion and notification. What it did, and
-// what it knew then, it writes to a journal on its node: one Entry a line, see Path and Note. The
-// promotions stand in the cluster's record, too, so that every node tells the same of them.
-// Promotions and Changes put that together with what Pacemaker tells as XML. No log is read.
+// The agent takes part in every start, stop, promotion, demotion and notification. It writes what it did, and what it knew
+// then, to a journal on its node, one Entry per line; see Path and Note. The promotions are also in the cluster's record,
+// so that every node reports the same ones. Promotions and Changes combine that with Pacemaker's XML. No log file is read.
 package past

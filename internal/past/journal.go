@@ -16,38 +16,38 @@ import (
 	"pgsqlms/internal/secret"
 )
 
-// DefaultDir is where the journals are, beside PostgreSQL's first output. It is root's, and a
-// purge of the package removes it. DirVariable in Pacemaker's environment names another one.
+// DefaultDir holds the journals, next to PostgreSQL's startup output. It belongs to root, and purging the package removes
+// it. DirVariable in Pacemaker's environment selects another directory.
 const (
 	DefaultDir  = "/var/log/pgsqlms"
 	DirVariable = "PGSQLMS_LOG_DIR"
 )
 
-// Path is the journal of a resource. Only root may read it. When it has mostBytes it becomes
-// the older one, in whose place there was one before.
+// Path returns the path of a resource's journal, which only root may read. At maxJournalBytes the file is rotated, and one
+// older file is kept.
 func Path(dir, resource string) string {
 	return filepath.Join(dir, FileName(resource)+".journal")
 }
 
-// FileName makes a resource's name one part of a path.
+// FileName turns a resource's name into a single path component.
 func FileName(resource string) string { return strings.ReplaceAll(resource, "/", "_") }
 
 func olderPath(path string) string { return path + ".1" }
 
 const (
-	// mostBytes are enough for some thousand actions: a role change has ten on each node.
+	// mostBytes holds some thousand actions: a role change has ten on each node.
 	mostBytes = 512 << 10
 
 	// mostEntry is longer than any entry.
 	mostEntry = 16 << 10
 
-	// again is how long a monitor that fails like the one before is not written down anew:
-	// Pacemaker may have been told to let it fail for ever.
+	// again is how long a monitor that fails like the previous one is not written again. Pacemaker may be configured to
+	// let it fail forever.
 	again = time.Hour
 )
 
-// Append writes an entry to the end of a journal, for good. It may wait for storage that
-// hangs, so an action writes to memory only: see Note and Store.
+// Append appends an entry to a journal and flushes it. It can block on hung storage, so actions write only to memory: see
+// Note and Store.
 func Append(path string, e Entry) error {
 	line, err := json.Marshal(e)
 	if err != nil {
@@ -60,7 +60,7 @@ func Append(path string, e Entry) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	// Who writes holds the directory, so that nobody writes to a journal that is put aside.
+	// Writers lock the directory, so that none writes to a journal that is being rotated.
 	dir, err := os.Open(filepath.Dir(path))
 	if err != nil {
 		return err
@@ -79,13 +79,13 @@ func Append(path string, e Entry) error {
 		return nil
 	}
 	if len(last) > 0 && last[len(last)-1] != '\n' {
-		line = append([]byte("\n"), line...) // who wrote before was ended in the middle
+		line = append([]byte("\n"), line...) // the previous writer was killed in the middle of a line
 	}
 	_, err = f.Write(append(line, '\n'))
 	return errors.Join(err, f.Sync())
 }
 
-// openToAppend opens the journal, and a new one where that is full.
+// openToAppend opens the journal, and rotates it first if it is full.
 func openToAppend(path string) (f *os.File, size int64, err error) {
 	for range 2 {
 		f, err = os.OpenFile(path, os.O_RDWR|os.O_APPEND|os.O_CREATE|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0o600)
@@ -111,7 +111,7 @@ func openToAppend(path string) (f *os.File, size int64, err error) {
 	return nil, 0, fmt.Errorf("%s: is full again", path)
 }
 
-// lastLine is the end of a file from its last line on, with its line end if it has one.
+// lastLine returns the last line of a file, with its newline if it has one.
 func lastLine(f io.ReaderAt, size int64) []byte {
 	end := make([]byte, min(size, mostEntry))
 	if _, err := f.ReadAt(end, size-int64(len(end))); err != nil && !errors.Is(err, io.EOF) {
@@ -121,7 +121,7 @@ func lastLine(f io.ReaderAt, size int64) []byte {
 	return end[bytes.LastIndexByte(before, '\n')+1:]
 }
 
-// repeats says whether a monitor fails as the last entry says that it did.
+// repeats reports whether e is a monitor that recently failed in the same way as the last entry.
 func repeats(last []byte, e Entry) bool {
 	var before Entry
 	if e.Action != "monitor" || e.Record != "" || json.Unmarshal(last, &before) != nil {
@@ -131,8 +131,8 @@ func repeats(last []byte, e Entry) bool {
 	return before.Action == e.Action && before.Code == e.Code && before.Reason == e.Reason && before.Nominated == e.Nominated && age >= 0 && age < again
 }
 
-// Read gives the entries of a journal and those that are not stored yet, the oldest first. Without a
-// journal there are none.
+// Read returns the entries of a journal, including those not stored yet, the oldest first. A missing journal has no
+// entries.
 func Read(journal, recent string) (entries []Entry, err error) {
 	for _, file := range []string{olderPath(journal), journal, onTheWay(recent), olderPath(recent), recent} {
 		found, fileErr := readEntries(file)
@@ -141,7 +141,7 @@ func Read(journal, recent string) (entries []Entry, err error) {
 	return together(entries, false), err
 }
 
-// readEntries leaves out lines that cannot be read, as one that was cut by a loss of power.
+// readEntries reads one file. It skips lines that cannot be parsed, such as one cut off by a power loss.
 func readEntries(file string) (entries []Entry, err error) {
 	text, err := readFile(file)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -10,22 +10,22 @@ import (
 // Belonging says whether a promotion is in the cluster's history.
 type Belonging int
 
-// What can be told of that on a node.
+// The possible answers on one node.
 const (
 	BelongingUnknown Belonging = iota
 	InHistory
 	NotInHistory
 )
 
-// lineage is the cluster's own history, as far as this node can tell it.
+// lineage is the cluster's timeline history, as far as this node knows it.
 type lineage struct {
 	wal.History
 	cut  bool // timelines before the first ancestor may be missing
 	open bool // timelines after the last one may be missing
 }
 
-// lineage goes by the cluster's record, else by the newest history file. A record names the latest ancestors only:
-// the older ones are taken from the history files, and from the records that the journal has kept.
+// lineage builds the history from the cluster's record, or else from the newest history file. A record names only the
+// latest ancestors, so older ones come from the history files and from the records in the journal.
 func (s Sources) lineage() lineage {
 	var files []wal.History
 	for _, f := range s.Files {
@@ -52,12 +52,12 @@ func (s Sources) lineage() lineage {
 	return l
 }
 
-// isCut says whether a record's history may lack ancestors. Timeline 1 has none.
+// isCut reports whether a record's history may lack ancestors. Timeline 1 has none.
 func isCut(h wal.History) bool {
 	return len(h.Ancestors) >= election.MaxAncestors && h.Ancestors[0].Timeline != 1
 }
 
-// extend adds the older ancestors from another history, if that has the oldest promotion that is known so far.
+// extend adds older ancestors from another history, if that contains the oldest promotion known so far.
 func (l *lineage) extend(other wal.History, cut bool) {
 	if !l.cut {
 		return
@@ -73,7 +73,7 @@ func beginnings(h wal.History) (all []beginning) {
 	return all
 }
 
-// has judges a promotion.
+// has returns whether a promotion is in the history.
 func (l *lineage) has(p Promotion) Belonging {
 	switch {
 	case p.Skipped:

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// straight is the history of a timeline after nothing but switchovers.
+// straight returns the history of a timeline that was reached only by switchovers.
 func straight(t wal.Timeline) wal.History {
 	h := wal.History{Timeline: t}
 	for parent := wal.Timeline(1); parent < t; parent++ {
@@ -31,7 +31,7 @@ func clusterWith(r election.Record) Sources {
 	}
 }
 
-// belongings has a sign for each promotion, the oldest first.
+// belongings returns one character for each promotion, the oldest first.
 func belongings(s Sources) (signs string) {
 	for _, p := range s.Promotions() {
 		signs += map[Belonging]string{InHistory: "+", NotInHistory: "-", BelongingUnknown: "?"}[p.Belongs]

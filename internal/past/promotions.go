@@ -11,54 +11,54 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Sources are what the past is known from. Whatever is missing is left empty.
+// Sources are the data from which the history is reconstructed. Any that are missing are left empty.
 type Sources struct {
-	Node     string // on which they were read
+	Node     string // the node on which they were read
 	Taken    time.Time
 	Resource crm.Resource
 	State    crm.State
 	CIB      crm.CIB
-	Files    []pg.HistoryFile      // of this node's timelines
-	Journal  []Entry               // of this node, the oldest first
-	Diverged map[string]Divergence // by node, as they say themselves now
+	Files    []pg.HistoryFile      // this node's timeline history files
+	Journal  []Entry               // this node's journal, the oldest entry first
+	Diverged map[string]Divergence // by node, as each reports now
 	Servers  []string              // the nodes that run PostgreSQL
 }
 
-// Promotion is a promotion of the resource: a timeline that was begun.
+// Promotion is a promotion of the resource, that is, the beginning of a timeline.
 type Promotion struct {
 	Timeline wal.Timeline
-	Parent   wal.Ancestor // the timeline before it, and where it left that one
+	Parent   wal.Ancestor // the parent timeline and the switch point
 	Time     time.Time    // zero if not known
-	AtMost   bool         // it was at that time or before, when this node heard of it
-	From, To string       // the primary before, and who was promoted; empty if not known
+	AtMost   bool         // Time is only an upper bound: when this node learned of it
+	From, To string       // the previous primary and the promoted node; empty if unknown
 	Cause    election.Cause
-	Subject  string // of Cause
+	Subject  string // what Cause refers to
 	Lost     election.Loss
-	LostOn   string // the node that came back with what was lost
+	LostOn   string // the node that came back with the lost WAL
 	Risk     Risk   // why acknowledged commits may be missing, whatever the record says
 	RiskOn   string // the node that may hold them
 	Belongs  Belonging
-	Skipped  bool // the number was left out, as another node may have begun it
+	Skipped  bool // the timeline number was skipped, since another node may have used it
 }
 
-// beginning tells promotions apart: a timeline, and where it left its parent.
+// beginning identifies a promotion: a timeline, and where it branched off its parent.
 type beginning struct {
 	timeline wal.Timeline
 	parent   wal.Ancestor
 }
 
-// history puts the sources together.
+// history merges the sources into a list of promotions.
 type history struct {
 	Sources
 	own   lineage
 	found map[beginning]*Promotion
 }
 
-// Promotions are those that are known, the oldest first.
+// Promotions returns all known promotions, the oldest first.
 func (s Sources) Promotions() []Promotion {
 	h := history{Sources: s, own: s.lineage(), found: map[beginning]*Promotion{}}
 	h.fromFiles()
-	for _, e := range s.Journal { // the newest record is read last, and counts
+	for _, e := range s.Journal { // the newest record is read last, and wins
 		h.fromRecord(e.Record, e.Time)
 	}
 	h.fromRecord(s.CIB.Record(s.Resource.Name), time.Time{})
@@ -83,8 +83,7 @@ func (h *history) at(b beginning) *Promotion {
 	return h.found[b]
 }
 
-// each calls do for every timeline of a history but the first one, for which nobody was
-// promoted, the oldest first.
+// each calls do for every timeline of a history, the oldest first. It skips the first timeline, which no promotion began.
 func each(h wal.History, do func(beginning)) {
 	for n, a := range h.Ancestors {
 		t := h.Timeline
@@ -95,8 +94,8 @@ func each(h wal.History, do func(beginning)) {
 	}
 }
 
-// fromFiles takes the local timeline histories: what happened, and where in the log. The files'
-// times are bounds.
+// fromFiles adds the promotions in the local history files. A file's modification time is an upper bound for the time of
+// its promotion.
 func (h *history) fromFiles() {
 	for _, f := range h.Files {
 		switch {
@@ -112,14 +111,14 @@ func (h *history) fromFiles() {
 	}
 }
 
-// heard notes that a promotion was known at a moment.
+// heard notes that the promotion had happened by the time at.
 func (p *Promotion) heard(at time.Time) {
 	if !at.IsZero() && (p.Time.IsZero() || p.AtMost && at.Before(p.Time)) {
 		p.Time, p.AtMost = at, true
 	}
 }
 
-// fromRecord takes what the cluster's record tells, or told when it came to this node.
+// fromRecord adds the promotions in a record. came is when that record reached this node, or zero for the current one.
 func (h *history) fromRecord(text string, came time.Time) {
 	r, err := election.ParseRecord(text)
 	if err != nil || r.History.Parent().Timeline == 0 {
@@ -152,12 +151,11 @@ func (p *Promotion) take(told election.Promotion) {
 	}
 }
 
-// afterPromote is longer than it takes from the end of the action promote to the record: the first
-// monitor of a primary, some of whose interval.
+// afterPromote is an upper bound for the time from the end of the promote action until the record is written by the
+// primary's first monitor.
 const afterPromote = 90 * time.Second
 
-// fromOperations takes the time of a promotion that an older agent has noted from what
-// Pacemaker remembers.
+// fromOperations takes the time of a promotion that an older agent recorded from Pacemaker's operation history.
 func (h *history) fromOperations() {
 	for _, p := range h.found {
 		op, found := h.CIB.Last(h.Resource.Name, p.To, "promote")
@@ -171,8 +169,8 @@ func (h *history) fromOperations() {
 	}
 }
 
-// fromDiverged takes what was lost from who came back with it: this node, once, and those that
-// say so now.
+// fromDiverged takes the amount of lost WAL from the nodes that came back with it: this node's journal, and the nodes that
+// report it now.
 func (h *history) fromDiverged() {
 	lost := func(node string, d Divergence) {
 		for _, p := range h.found {
@@ -202,7 +200,7 @@ func (h *history) inOrder() []*Promotion {
 	return all
 }
 
-// fillFrom names as the primary before whoever began the timeline before.
+// fillFrom sets a missing From to the node that began the parent timeline.
 func fillFrom(all []*Promotion) {
 	for _, p := range all {
 		if p.From != "" || p.Cause == election.CauseNoPrimary {
@@ -220,8 +218,8 @@ func fillFrom(all []*Promotion) {
 	}
 }
 
-// explainLast finds out why the last promotion was made, where nobody has noted that: an older
-// agent is the primary, or the new one has not come to it yet. Pacemaker may still know.
+// explainLast determines the cause of the last promotion from Pacemaker's status, if it is not recorded: either an older
+// agent runs the primary, or the new primary has not recorded it yet.
 func (h *history) explainLast(all []Promotion) {
 	if len(all) == 0 {
 		return

@@ -13,35 +13,35 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// Where storage hangs, a write does not come back, and a process with a thread in it cannot end:
-// Pacemaker would wait for it, and fence the node after a stop. So an action writes its entry to
-// memory, as /run is, when it begins and when it ends. A monitor that finds such entries when the
-// role change is over has them stored by a process of its own, for which nobody waits.
+// On hung storage a write never returns, and a process with a thread in that state cannot exit. Pacemaker would wait for
+// it, and fence the node after a stop. So an action writes its entry to memory (/run), when it begins and when it ends. A
+// monitor that finds such entries after the role change starts a background process to store them, and nobody waits for
+// that.
 
-// StoreAction is the first argument of that process, the journal's path the second. It is no action
-// of Pacemaker's.
+// StoreAction is the first argument of the process that stores recent entries; the second is the journal's path. It is not
+// a Pacemaker action.
 const StoreAction = "store-journal"
 
 // DefaultRecentDir is the run-time directory of the resource agents.
 const DefaultRecentDir = "/run/resource-agents"
 
 const (
-	// noteWait bounds what an action gives to its entry.
+	// noteWait limits how long an action spends on writing its entry.
 	noteWait = 200 * time.Millisecond
 
-	// settled is how long after the last entry the role change is taken for over.
+	// settled is how long after the last entry a role change is considered over.
 	settled = 10 * time.Second
 )
 
-// RecentPath is where a resource's entries are until they are stored.
+// RecentPath returns the file that holds a resource's entries until they are stored.
 func RecentPath(dir, resource string) string {
 	return filepath.Join(dir, "pgsqlms-"+FileName(resource)+".journal")
 }
 
-// onTheWay is the name of the recent entries while they are being stored.
+// onTheWay returns the name that the file of recent entries has while it is being stored.
 func onTheWay(recent string) string { return recent + ".moving" }
 
-// Note writes down an entry in memory.
+// Note appends an entry to the file of recent entries, which is in memory.
 func Note(recent string, e Entry) error {
 	ctx, cancel := context.WithTimeout(context.Background(), noteWait)
 	defer cancel()
@@ -49,7 +49,7 @@ func Note(recent string, e Entry) error {
 	return err
 }
 
-// ToStore says whether there are recent entries that can be stored by now.
+// ToStore reports whether there are recent entries that are ready to be stored.
 func ToStore(recent string) bool {
 	for _, path := range []string{recent, onTheWay(recent)} {
 		if info, err := os.Lstat(path); err == nil && time.Since(info.ModTime()) > settled {
@@ -59,19 +59,18 @@ func ToStore(recent string) bool {
 	return false
 }
 
-// Store moves the recent entries to the journal. It may wait for storage that hangs; another one
-// that comes meanwhile leaves it to the first.
+// Store moves the recent entries to the journal. It can block on hung storage; a second call meanwhile returns at once.
 func Store(recent, journal string) error {
 	lock, err := command.TryLock(recent + ".lock")
 	if errors.Is(err, syscall.EWOULDBLOCK) {
-		return nil // another process is at it
+		return nil // another process is storing them
 	}
 	if err != nil {
 		return err
 	}
 	defer lock.Close()
 	moving := onTheWay(recent)
-	if _, err := os.Lstat(moving); errors.Is(err, fs.ErrNotExist) { // otherwise an earlier one was ended in the middle
+	if _, err := os.Lstat(moving); errors.Is(err, fs.ErrNotExist) { // otherwise an earlier run was killed halfway
 		if err := os.Rename(recent, moving); err != nil {
 			return err
 		}
@@ -88,8 +87,9 @@ func Store(recent, journal string) error {
 	return os.Remove(moving)
 }
 
-// together puts the entries in order of time. Of the two that an action writes, at its beginning and at its end, it keeps the second.
-// An action without the second one was killed, if another action came after it or over says that none is under way.
+// together sorts the entries by time and merges the two that an action writes, at its beginning and its end, by keeping
+// the second. An action without a second entry was killed if another action followed it, or if over says that none is
+// running.
 func together(entries []Entry, over bool) (whole []Entry) {
 	entries = slices.Clone(entries)
 	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Time.Compare(b.Time) })
@@ -97,7 +97,7 @@ func together(entries []Entry, over bool) (whole []Entry) {
 	for n, e := range entries {
 		rest := entries[n+1:]
 		if slices.ContainsFunc(rest, func(later Entry) bool { return same(e, later) }) {
-			continue // the later one knows more, or as much
+			continue // the later entry is at least as complete
 		}
 		if e.Begun {
 			next := slices.IndexFunc(rest, func(later Entry) bool { return !later.besideActions() })

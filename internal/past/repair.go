@@ -5,25 +5,25 @@ import (
 	"time"
 )
 
-// RepairAction is the action of the entries that tell of a repair without a person. Each repair has two, of which the
-// second takes the first one's place.
+// RepairAction is the Action of journal entries for an automatic repair. Each repair writes two, and the second replaces
+// the first.
 const RepairAction = "repair"
 
-// Repair is new data for this node that the agent has made, or tried to make, without a person.
+// Repair is an automatic rebuild of this node's data that the agent has done or attempted.
 type Repair struct {
 	Way     string `json:"way"`            // as in rewind
-	Ended   bool   `json:"ended"`          // false: it is under way, or was interrupted
+	Ended   bool   `json:"ended"`          // false if it is running, or was interrupted
 	Streams bool   `json:"streams"`        // the standby streams again
 	Kept    string `json:"kept,omitempty"` // where the old data are
 }
 
-// RepairLock is a file that the process which repairs a resource's data on this node has locked as long as it lives. dir
-// is the run-time directory of the resource agents.
+// RepairLock returns the path of the file that the repair process keeps locked as long as it lives. dir is the run-time
+// directory of the resource agents.
 func RepairLock(dir, resource string) string {
 	return filepath.Join(dir, "pgsqlms-"+FileName(resource)+".repair")
 }
 
-// Repairs are the entries of repairs, the oldest first.
+// Repairs returns the entries of repairs, the oldest first.
 func Repairs(journal []Entry) (found []Entry) {
 	for _, e := range journal {
 		if e.Action == RepairAction && e.Repair != nil {
@@ -33,7 +33,7 @@ func Repairs(journal []Entry) (found []Entry) {
 	return found
 }
 
-// RepairsSince counts those that began after a moment.
+// RepairsSince counts the repairs that began after moment.
 func RepairsSince(journal []Entry, moment time.Time) (n int) {
 	for _, e := range Repairs(journal) {
 		if e.Time.After(moment) {

@@ -11,19 +11,19 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// A node notes its last repairs in the CIB, where every node sees them and where they outlive its disk:
+// A node notes its latest repairs in the CIB, where every node sees them and they outlive its disk:
 //
 //	node=n1 time=2026-11-21T12:00:00Z way=rewind ended=true streams=true diverged=2#24388136#162472 kept=/data.old; node=n1 ...
 //
-// It is no JSON, because Pacemaker's tools and shells differ in what they make of quotes. A newer agent may add fields.
+// This is not JSON, because Pacemaker's tools and shells differ in how they treat quotes. A newer agent may add fields.
 
-// Every node holds the whole CIB, and Pacemaker reads it for each transition, so the notes stay small.
+// Limits that keep the notes small: every node holds the whole CIB, and Pacemaker reads it for each transition.
 const (
 	notedRepairs = 5
 	notedReason  = 200 // bytes
 )
 
-// KnownRepairs are those of all nodes that the CIB or this node's journal tells of, each once and the oldest first.
+// KnownRepairs returns the repairs of all nodes in the CIB and this node's journal, each once and the oldest first.
 func KnownRepairs(cib crm.CIB, resource string, journal []Entry) []Entry {
 	all := Repairs(journal) // first, because it has the whole reason
 	for name, value := range cib.Properties {
@@ -31,7 +31,7 @@ func KnownRepairs(cib crm.CIB, resource string, journal []Entry) []Entry {
 			continue
 		}
 		for note := range strings.SplitSeq(value, ";") {
-			// The name of another resource's property may begin alike.
+			// Another resource's property may have the same prefix.
 			if e, ok := parseRepairNote(note); ok && name == crm.RepairsProperty(resource, e.Node) {
 				all = append(all, e)
 			}
@@ -42,7 +42,7 @@ func KnownRepairs(cib crm.CIB, resource string, journal []Entry) []Entry {
 	return slices.CompactFunc(all, func(a, b Entry) bool { return order(a, b) == 0 })
 }
 
-// RepairNotes is the value of a node's property: the last of its repairs among those that are known.
+// RepairNotes returns the value of a node's property: its latest repairs among known.
 func RepairNotes(known []Entry, node string) string {
 	var notes []string
 	for _, e := range known {
@@ -53,7 +53,7 @@ func RepairNotes(known []Entry, node string) string {
 	return strings.Join(notes[max(0, len(notes)-notedRepairs):], "; ")
 }
 
-// readable takes back those escapes that the notes do not need.
+// readable undoes the escapes that the notes do not need.
 var readable = strings.NewReplacer("%2F", "/", "%3A", ":", "%23", "#")
 
 func repairNote(e Entry) string {

@@ -10,22 +10,22 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The WAL that only a diverged node holds is usually one that no client was told of. This file says when it may be
-// otherwise. Automatic repair, status, rejoin and history all go by it, so that they cannot contradict each other.
+// The WAL that only a diverged node has usually contains no acknowledged commit. This file determines when it may.
+// Automatic repair, status, rejoin and history all use it, so that they cannot contradict each other.
 
 // Alone says whether a diverged node's commits waited for no standby, although the parameter sync is set. The agent empties
 // synchronous_standby_names when a primary goes on alone, and sets it again only on a standby that streams.
 type Alone string
 
-// Journals and node attributes keep these words.
+// These values are stored in journals and node attributes.
 const (
 	NotAlone     Alone = ""
 	WasAlone     Alone = "yes"
 	AloneUnknown Alone = "unknown" // the setting cannot be read
 )
 
-// AloneBy judges a node's own synchronous_standby_names, or the error of reading it. It is only for clusters with the
-// parameter sync: in others an empty setting is asynchronous replication, which promises nothing.
+// AloneBy derives Alone from a node's own synchronous_standby_names, or the error of reading it. It applies only with the
+// parameter sync: otherwise an empty setting is asynchronous replication, which promises nothing.
 func AloneBy(setting string, err error) Alone {
 	switch {
 	case err != nil:
@@ -36,10 +36,11 @@ func AloneBy(setting string, err error) Alone {
 	return NotAlone
 }
 
-// AloneText is Alone as a node attribute has it. It names the fork, because the attribute outlives a rejoin.
+// AloneText formats Alone for the node attribute. The value includes the point of divergence, because the attribute
+// outlives a rejoin.
 func (d Divergence) AloneText() string { return fmt.Sprintf("%s#%s", d.Left, d.Alone) }
 
-// WithAlone adds what AloneText wrote, if that is of the same fork.
+// WithAlone returns d with Alone parsed from the text that AloneText wrote, if that names the same point of divergence.
 func (d Divergence) WithAlone(text string) Divergence {
 	if word, same := strings.CutPrefix(text, d.Left.String()+"#"); same {
 		d.Alone = Alone(word)
@@ -47,11 +48,11 @@ func (d Divergence) WithAlone(text string) Divergence {
 	return d
 }
 
-// Risk is why a diverged node may hold acknowledged commits that the primary lacks, for a person. It is empty where
-// nothing says so.
+// Risk explains why a diverged node may have acknowledged commits that the primary lacks. It is empty if nothing suggests
+// that.
 type Risk string
 
-// RiskOf judges a node that is diverged now, by what it has told the other nodes.
+// RiskOf returns the risk of a node that is diverged now, from what it has published.
 func (s Sources) RiskOf(node string) Risk {
 	d, told := s.Diverged[node]
 	if !told {
@@ -60,7 +61,7 @@ func (s Sources) RiskOf(node string) Risk {
 	return s.Risk(node, d)
 }
 
-// Risk judges a node that is diverged now.
+// Risk returns the risk of a node that is diverged now, with the divergence d.
 func (s Sources) Risk(node string, d Divergence) Risk {
 	return s.risk(node, d, s.CountAsDiverged(node, d))
 }
@@ -79,7 +80,8 @@ func (s Sources) risk(node string, d Divergence, diverged []string) Risk {
 	return s.majority(node, diverged)
 }
 
-// riskByRecord looks for a promotion that explains the fork, and that was proved to lose no acknowledged commit.
+// riskByRecord returns a risk unless the record has a promotion that explains the divergence and was proved to lose no
+// acknowledged commit. It returns none if the record cannot tell.
 func (s Sources) riskByRecord(d Divergence) Risk {
 	r, err := election.ParseRecord(s.CIB.Record(s.Resource.Name))
 	if err != nil {
@@ -103,8 +105,8 @@ func (s Sources) riskByRecord(d Divergence) Risk {
 	return ""
 }
 
-// promotionFrom is the promotion with which the record's lineage left a timeline, and where. It is zero if the record
-// does not tell of it.
+// promotionFrom returns the promotion with which the record's lineage left timeline t, and the switch point. p is zero if
+// the record has no entry for it.
 func promotionFrom(r election.Record, t wal.Timeline) (p election.Promotion, fork wal.LSN, found bool) {
 	each(r.History, func(b beginning) {
 		if b.parent.Timeline != t {
@@ -118,7 +120,7 @@ func promotionFrom(r election.Record, t wal.Timeline) (p election.Promotion, for
 	return p, fork, found
 }
 
-// majority is the risk that the primary is the one that went wrong.
+// majority returns a risk if most nodes have diverged: then the primary may be the one that is wrong.
 func (s Sources) majority(node string, others []string) Risk {
 	all := distinct(append([]string{node}, others...))
 	if len(all) < 2 || !s.AreMost(all) {
@@ -127,25 +129,25 @@ func (s Sources) majority(node string, others []string) Risk {
 	return Risk(fmt.Sprintf("%d of the %d nodes that run PostgreSQL have diverged (%s)", len(all), len(s.Servers), strings.Join(all, ", ")))
 }
 
-// AreMost says whether these nodes are more than half of those that run PostgreSQL.
+// AreMost reports whether these nodes are more than half of those that run PostgreSQL.
 func (s Sources) AreMost(nodes []string) bool {
 	return 2*len(slices.DeleteFunc(distinct(nodes), func(n string) bool { return !slices.Contains(s.Servers, n) })) > len(s.Servers)
 }
 
-// CountAsDiverged are a node that is diverged now, and the others that count with it.
+// CountAsDiverged returns node together with the others that are diverged now, or once diverged at the same point.
 func (s Sources) CountAsDiverged(node string, d Divergence) []string {
 	return distinct(slices.Concat([]string{node}, s.DivergedNow(), s.leftWith(d)))
 }
 
-// DivergedNow are the nodes whose status says so.
+// DivergedNow returns the nodes whose status is "diverged".
 func (s Sources) DivergedNow() []string {
 	return slices.DeleteFunc(slices.Clone(s.CIB.NodeNames), func(node string) bool {
 		return election.StatusCodeOf(s.CIB.Status(node, s.Resource.Name)) != election.StatusDiverged
 	})
 }
 
-// leftWith are the nodes that left the lineage at the same place, also those that have been repaired since: the first one may be
-// repaired before the second one is found.
+// leftWith returns the nodes that diverged at the same point as d. It includes those repaired since, because the first may
+// be repaired before the second is found.
 func (s Sources) leftWith(d Divergence) (nodes []string) {
 	for _, e := range s.divergences() {
 		if e.Diverged.Left == d.Left {
@@ -155,7 +157,8 @@ func (s Sources) leftWith(d Divergence) (nodes []string) {
 	return nodes
 }
 
-// divergences are all that are known, as entries: from the notes of repairs, this node's journal, and what the nodes say now.
+// divergences returns all known divergences as entries: from the repair notes, this node's journal, and what the nodes
+// report now.
 func (s Sources) divergences() (all []Entry) {
 	add := func(node string, d *Divergence) {
 		if d != nil {
@@ -175,7 +178,7 @@ func (s Sources) divergences() (all []Entry) {
 	return all
 }
 
-// doubt takes back what the record claims of a promotion that a diverged node contradicts.
+// doubt withdraws the record's claim that a promotion lost nothing, if a diverged node contradicts it.
 func (h *history) doubt(promotions []Promotion) {
 	for _, e := range h.divergences() {
 		d, diverged := *e.Diverged, h.leftWith(*e.Diverged)

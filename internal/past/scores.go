@@ -8,12 +8,12 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// CauseAction is the first argument of the process that asks Pacemaker why the role changes, and for the promotion scores.
-// It is no action of Pacemaker's.
+// CauseAction is the first argument of the background process that asks Pacemaker for the cause of a role change and for
+// the promotion scores. It is not a Pacemaker action.
 const CauseAction = "find-cause"
 
-// scoresBefore are the promotion scores that each node last had before a change's promotion, by this node's journal. They are
-// nil where the journal has none of that change. from is who had the role.
+// scoresBefore returns each node's last promotion score before a change's promotion, from this node's journal, or nil if
+// the journal has none for that change. from is the node that had the role.
 func (s Sources) scoresBefore(c Change, promote Step, from string) (scores map[string]int) {
 	until := promote.From
 	if promote.Coarse {
@@ -27,7 +27,8 @@ func (s Sources) scoresBefore(c Change, promote Step, from string) (scores map[s
 			maps.Copy(scores, e.Scores)
 		}
 	}
-	// Pacemaker deletes the score of a lost node before it calls any agent. A primary always has the same one.
+	// Pacemaker deletes the score of a lost node before it calls any agent. A primary's score is always the same, so fill
+	// it in.
 	demoted := slices.ContainsFunc(c.Steps, func(k Step) bool { return k.calls(from) })
 	if _, found := scores[from]; scores != nil && demoted && !found {
 		scores[from] = election.ScorePrimary
@@ -35,7 +36,7 @@ func (s Sources) scoresBefore(c Change, promote Step, from string) (scores map[s
 	return scores
 }
 
-// scoresNow are those of the nodes that have one.
+// scoresNow returns the current promotion scores of the nodes that have one.
 func (s Sources) scoresNow() map[string]int {
 	scores := map[string]int{}
 	for _, node := range s.CIB.NodeNames {

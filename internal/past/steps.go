@@ -7,46 +7,46 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// Kind is what a step is.
+// Kind is the type of a step.
 type Kind string
 
 // The kinds of steps.
 const (
-	KindOperation Kind = "operation" // of a resource, by Pacemaker's order
-	KindCalled    Kind = "called"    // Pacemaker tells the nodes that it takes the role from one
-	KindVoted     Kind = "voted"     // this node was asked how much of the log it holds
+	KindOperation Kind = "operation" // a resource operation that Pacemaker ran
+	KindCalled    Kind = "called"    // the pre-demote notification
+	KindVoted     Kind = "voted"     // this node was asked for its end of WAL
 	KindFencing   Kind = "fencing"
 	KindFailed    Kind = "failed"    // a monitor found the instance failed
-	KindNominated Kind = "nominated" // nobody had a promotion score, and this node chose one who gets it
+	KindNominated Kind = "nominated" // no node had a promotion score, and this node chose one to get it
 )
 
-// Step is something that happened, or is under way.
+// Step is one event of a role change, finished or in progress.
 type Step struct {
 	Kind      Kind
-	Node      string // on which, or of which
+	Node      string // the node on which it ran, or which it concerns
 	From, To  time.Time
 	Coarse    bool // From is known to the second only
-	Unbegun   bool // when it began is not known: From is its end
+	Unbegun   bool // the start is unknown, so From is the end
 	Open      bool // it has not ended yet
-	Broken    bool // it ran out of time, or could not be run: Code is not the agent's
+	Broken    bool // it timed out or could not be run, so Code is not the agent's
 	Resource  string
 	Operation string
 	Code      int
 	Text      string // why it failed
-	Entry     *Entry // the agent's own word; nil where only Pacemaker's is known
-	Noted     bool   // it is a promotion of which only the cluster's record tells
+	Entry     *Entry // the agent's journal entry; nil if only Pacemaker's history has the step
+	Noted     bool   // a promotion that is known only from the cluster's record
 }
 
 func (s Step) operation(resource, name string) bool {
 	return s.Kind == KindOperation && s.Resource == resource && s.Operation == name
 }
 
-// calls says whether the step is Pacemaker's notification that it takes the role from a node.
+// calls reports whether the step is the notification that node is about to be demoted.
 func (s Step) calls(node string) bool {
 	return s.Kind == KindCalled && slices.Contains(s.Entry.Demotes, node)
 }
 
-// steps are all that is known, in order.
+// steps returns all known steps, in order.
 func (s Sources) steps(promotions []Promotion) []Step {
 	steps := s.journaled()
 	steps = append(steps, s.operations(steps)...)
@@ -59,7 +59,7 @@ func (s Sources) steps(promotions []Promotion) []Step {
 	return steps
 }
 
-// journaled are the steps in the journal of this node's agent.
+// journaled returns the steps in the journal of this node's agent.
 func (s Sources) journaled() (steps []Step) {
 	for n := range s.Journal {
 		e := &s.Journal[n]
@@ -76,7 +76,7 @@ func (s Sources) journaled() (steps []Step) {
 			step.Kind = KindNominated
 		case e.Action == "monitor" && e.Text != "" && !isDegraded(e.Code):
 			step.Kind = KindFailed
-		case !slices.Contains(roleActions, e.Action): // monitors, and processes that an action has left behind
+		case !slices.Contains(roleActions, e.Action): // monitors and background processes
 			continue
 		}
 		steps = append(steps, step)
@@ -84,14 +84,14 @@ func (s Sources) journaled() (steps []Step) {
 	return steps
 }
 
-// roleActions are what Pacemaker does with an instance to give it another role.
+// roleActions are the actions that change an instance's role.
 var roleActions = []string{"start", "stop", "promote", "demote"}
 
-// doubled is how far apart two words of one thing may be.
+// doubled is how far apart in time two reports of the same event may be.
 const doubled = 2 * time.Second
 
-// operations are the steps in Pacemaker's operation history: the last ones of the resource, and of what runs
-// with its primary, on every node. This node's own are in the journal, if that was there.
+// operations returns the steps in Pacemaker's operation history: the last operations, on every node, of the resource and
+// of those colocated with its primary. It leaves out those that known already has from this node's journal.
 func (s Sources) operations(known []Step) (steps []Step) {
 	concerned := append(s.CIB.Followers(s.Resource), s.Resource.Name)
 	for _, op := range s.CIB.Operations() {
@@ -110,7 +110,7 @@ func (s Sources) operations(known []Step) (steps []Step) {
 	return steps
 }
 
-// stepOf is an operation as a step. A recurring monitor of the resource may have found that it failed.
+// stepOf converts an operation to a step. A recurring monitor of the resource that found a failure becomes KindFailed.
 func stepOf(op crm.Operation, resource string) Step {
 	step := Step{
 		Kind: KindOperation, Node: op.Node, From: op.At, To: op.At.Add(op.Took), Coarse: true, Open: !op.Done && !op.Failed, Broken: !op.Done && op.Failed,
@@ -122,31 +122,31 @@ func stepOf(op crm.Operation, resource string) Step {
 	return step
 }
 
-// How a monitor ends that finds nothing running, and one that finds a degraded instance.
+// The exit codes of a monitor that finds the instance stopped or degraded.
 const (
 	codeNotRunning       = 7
 	codeDegraded         = 190
 	codeDegradedPromoted = 191
 )
 
-// isDegraded says whether a result is one that Pacemaker lists among the failures, and does not act on.
+// isDegraded reports whether code is one that Pacemaker lists among the failures but does not act on.
 func isDegraded(code int) bool { return code == codeDegraded || code == codeDegradedPromoted }
 
-// fencings are the steps in Pacemaker's fencing history, which tells only when one has ended. It was asked for when
-// the agents were called, as the transition that fences a primary takes its role away first,
-// or when the attempt before had failed.
+// fencings returns the steps in Pacemaker's fencing history, which has only end times. The start is taken to be the
+// pre-demote notification, since the transition that fences a primary first takes its role away, or else the failure of
+// the previous attempt.
 func (s Sources) fencings(known []Step) (steps []Step) {
 	all := slices.Clone(s.State.Fencings)
 	slices.SortStableFunc(all, func(a, b crm.Fencing) int { return s.endOf(a).Compare(s.endOf(b)) })
 	for _, f := range all {
 		if f.Action != "reboot" && f.Action != "off" {
-			continue // a node that comes back is let in again
+			continue // unfencing of a node that comes back
 		}
 		end := s.endOf(f)
 		same := func(k Step) bool {
 			return k.Node == f.Target && k.To.Equal(end) && (k.Code == 0) == (f.Status != "failed")
 		}
-		if slices.ContainsFunc(steps, same) { // asked for by two
+		if slices.ContainsFunc(steps, same) { // requested by two nodes
 			continue
 		}
 		step := Step{Kind: KindFencing, Node: f.Target, From: end, To: end, Unbegun: true, Open: f.Status == "pending", Text: f.Reason}
@@ -171,9 +171,8 @@ func (s Sources) endOf(f crm.Fencing) time.Time {
 	return f.Completed
 }
 
-// fencingBegun is the last moment before the end of a fencing at which it may have been asked for;
-// zero where none is known. The end is known to the second only. Who was told to give up the role, and
-// did, is not fenced for that.
+// fencingBegun returns the latest time before end at which the fencing may have been requested, or zero if unknown. end is
+// accurate only to the second. A demotion that was announced and then carried out is not the reason for a fencing.
 func (s Sources) fencingBegun(node string, end time.Time, known []Step) (begun time.Time) {
 	for _, k := range known {
 		at, may := k.asksToFence(node)
@@ -191,7 +190,7 @@ func (s Sources) fencingBegun(node string, end time.Time, known []Step) (begun t
 	return begun
 }
 
-// asksToFence says whether a node may have been fenced from this step on, and when that was.
+// asksToFence reports whether the fencing of node may have been requested at this step, and when.
 func (s Step) asksToFence(node string) (at time.Time, may bool) {
 	if s.Kind == KindCalled {
 		return s.From, s.calls(node) && !s.Entry.Planned
@@ -199,7 +198,7 @@ func (s Step) asksToFence(node string) (at time.Time, may bool) {
 	return s.To, s.Kind == KindFencing && s.Node == node && s.Code != 0
 }
 
-// noted are the promotions of which nothing else is known here but what the record tells.
+// noted returns steps for the promotions that this node knows only from the record.
 func (s Sources) noted(known []Step, promotions []Promotion) (steps []Step) {
 	for n, p := range promotions {
 		if p.To == "" || p.Time.IsZero() || p.AtMost || p.Belongs == NotInHistory {
@@ -217,7 +216,7 @@ func (s Sources) noted(known []Step, promotions []Promotion) (steps []Step) {
 	return steps
 }
 
-// nearest is the promotion of the step's node that is nearest in time; nil if none is near.
+// nearest returns the promotion of the step's node that is nearest in time; nil if none is near.
 func (s Step) nearest(promotions []Promotion) (nearest *Promotion) {
 	for n := range promotions {
 		p := &promotions[n]
@@ -231,7 +230,7 @@ func (s Step) nearest(promotions []Promotion) (nearest *Promotion) {
 	return nearest
 }
 
-// distance is how far a moment is from a step.
+// distance returns how far a time is from the step's period.
 func (s Step) distance(at time.Time) time.Duration {
 	switch {
 	case at.Before(s.From):
@@ -242,8 +241,8 @@ func (s Step) distance(at time.Time) time.Duration {
 	return 0
 }
 
-// inTurn sets right what is known to the second only: within that second a step comes after those
-// for which Pacemaker waits with it.
+// inTurn corrects the start of steps that is accurate only to the second: within that second, a step is moved behind those
+// that Pacemaker waits for before it.
 func inTurn(steps []Step, resource string) {
 	for next := 1; next <= lastTurn; next++ {
 		for n := range steps {
@@ -264,7 +263,7 @@ func inTurn(steps []Step, resource string) {
 
 const lastTurn = 7
 
-// turn is the place of a step among those of one second.
+// turn returns a step's rank among the steps of one second.
 func (s Step) turn(resource string) int {
 	switch {
 	case s.Kind == KindFailed:

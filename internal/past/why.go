@@ -12,14 +12,14 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Reign is the time of a primary that was followed by another one, or by itself.
+// Reign is the period during which one node was the primary, up to the next promotion of another node or of itself.
 type Reign struct {
-	From, To     string    // From is empty where there was no primary
-	Since, Until time.Time // Since is zero where it is not known
+	From, To     string    // From is empty if there was no primary
+	Since, Until time.Time // Since is zero if unknown
 }
 
-// ReignBegan is when the last promotion was made that a record tells the end of; zero if it tells of none. Whatever
-// befell the primary's node before did not end its reign.
+// ReignBegan returns the time of the last completed promotion in the record, or zero if there is none. Whatever happened
+// to the primary's node before then did not cost it the role.
 func ReignBegan(r *election.Record) time.Time {
 	if r == nil {
 		return time.Time{}
@@ -31,8 +31,7 @@ func ReignBegan(r *election.Record) time.Time {
 	return time.Unix(r.Past[n].Time, 0)
 }
 
-// lookBack is how long before a promotion its cause is looked for, where the promotion before
-// is not known.
+// lookBack is how far before a promotion its cause is searched for, if the previous promotion is unknown.
 const lookBack = 15 * time.Minute
 
 func (g Reign) has(at time.Time) bool {
@@ -43,8 +42,8 @@ func (g Reign) has(at time.Time) bool {
 	return at.After(since) && !at.After(g.Until)
 }
 
-// Ended is what befell the primary, by what Pacemaker knows now: what tells most comes first.
-// It is empty where nothing did.
+// Ended returns why the primary lost its role, from Pacemaker's current status. The most telling cause wins. It is empty
+// if nothing happened to the primary.
 func (g Reign) Ended(s crm.State, resource string) (cause election.Cause, subject string) {
 	if g.From == "" {
 		return election.CauseNoPrimary, ""
@@ -54,7 +53,7 @@ func (g Reign) Ended(s crm.State, resource string) (cause election.Cause, subjec
 	switch {
 	case g.From == g.To:
 		return election.CauseRecovered, failed
-	case g.fenced(s), known && node.Unclean: // which is fenced before another one is promoted
+	case g.fenced(s), known && node.Unclean: // an unclean node is fenced before another one is promoted
 		return election.CauseFenced, ""
 	case failed != "":
 		return election.CauseFailed, failed
@@ -68,7 +67,7 @@ func (g Reign) Ended(s crm.State, resource string) (cause election.Cause, subjec
 	return "", ""
 }
 
-// failed is the last operation of the primary's instance that failed.
+// failed returns the last failed operation of the primary's instance.
 func (g Reign) failed(s crm.State, resource string) (task string) {
 	for _, f := range s.Failures {
 		if f.Node == g.From && f.Resource() == resource && g.has(f.At) && !isDegraded(f.Code) {
@@ -78,7 +77,8 @@ func (g Reign) failed(s crm.State, resource string) (task string) {
 	return task
 }
 
-// keptDown says that the agent has found the primary's postmaster killed, and lets a standby take over without a failed action.
+// keptDown reports whether the agent found the primary's postmaster killed, and lets a standby take over without a failed
+// action.
 func (g Reign) keptDown(s crm.State, resource string) bool {
 	return slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
 		ours := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == resource && i.Clone == b.Resource })
@@ -92,8 +92,8 @@ func (g Reign) fenced(s crm.State) bool {
 	})
 }
 
-// Moved is who wanted another primary: a constraint that crm_resource has made, of the resource or of
-// what runs with its primary. It is empty where there is none.
+// Moved returns the constraint from crm_resource that asked for another primary, on the resource or on one colocated with
+// its primary. It is empty if there is none.
 func (g Reign) Moved(c crm.CIB, resource string) (cause election.Cause, subject string) {
 	r, _ := c.Resource(resource)
 	names := append([]string{r.Name, r.Clone}, c.Followers(r)...)
@@ -109,7 +109,7 @@ func (g Reign) Moved(c crm.CIB, resource string) (cause election.Cause, subject 
 	return "", ""
 }
 
-// CauseText words why a promotion was made; empty where nobody noted it.
+// CauseText describes the cause of a promotion. It is empty if none was recorded.
 func CauseText(cause election.Cause, subject, from string) string {
 	switch cause {
 	case election.CauseFenced:
@@ -134,10 +134,10 @@ func CauseText(cause election.Cause, subject, from string) string {
 	case election.CauseSwitched:
 		return "switchover"
 	}
-	return string(cause) // of a newer agent
+	return string(cause) // from a newer agent
 }
 
-// failedText is for a failed action. The agent itself reports a postmaster that was killed.
+// failedText describes a failed action. A reported failure means that the agent found the postmaster killed.
 func failedText(task, node string) string {
 	if task == crm.ReportedTask {
 		return "PostgreSQL of " + node + " was killed"
@@ -145,10 +145,10 @@ func failedText(task, node string) string {
 	return fmt.Sprintf("%s of %s failed", task, node)
 }
 
-// String is a divergence as a node attribute has it: timeline, place and bytes.
+// String formats the divergence for the node attribute: timeline, LSN and bytes.
 func (d Divergence) String() string { return fmt.Sprintf("%s#%d", d.Left, d.Bytes) }
 
-// ParseDivergence reads what String wrote.
+// ParseDivergence parses the text that String returns.
 func ParseDivergence(s string) (Divergence, bool) {
 	at := strings.LastIndexByte(s, '#')
 	if at < 0 {

@@ -1,6 +1,5 @@
-// Package pattern has regular expressions that are compiled when they are first used. Pacemaker
-// runs the agent every second for each instance, and next to none of its expressions is used
-// by a monitor: compiling them all took a tenth of its CPU time.
+// Package pattern provides regular expressions that are compiled on first use. Pacemaker runs the agent every second for
+// each instance, and a monitor uses almost none of its expressions: compiling them all took a tenth of its CPU time.
 package pattern
 
 import (
@@ -8,18 +7,18 @@ import (
 	"sync"
 )
 
-// Pattern is a regular expression of package regexp.
+// Pattern is a lazily compiled regexp.Regexp.
 type Pattern struct {
 	compiled func() *regexp.Regexp
 }
 
-// New does not look at the expression yet: one that is none panics at its first use.
+// New returns a Pattern without compiling it. An invalid expression panics on first use.
 func New(expression string) *Pattern {
 	return &Pattern{sync.OnceValue(func() *regexp.Regexp { return regexp.MustCompile(expression) })}
 }
 
-// MatchString is regexp.Regexp's.
+// MatchString calls regexp.Regexp.MatchString.
 func (p *Pattern) MatchString(s string) bool { return p.compiled().MatchString(s) }
 
-// FindStringSubmatch is regexp.Regexp's.
+// FindStringSubmatch calls regexp.Regexp.FindStringSubmatch.
 func (p *Pattern) FindStringSubmatch(s string) []string { return p.compiled().FindStringSubmatch(s) }

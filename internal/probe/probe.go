@@ -1,20 +1,20 @@
-// Package probe holds what a question to a server, a tool or a file has come to. The answer can be had only together with
-// whether there is one, so that a timeout is not read as an empty list, a zero or a "no".
+// Package probe holds the result of querying a server, a tool or a file. The value can only be read together with its
+// error, so that a timeout is not mistaken for an empty list, a zero or a "no".
 package probe
 
 import "errors"
 
-// ErrNotAsked is the error of a question that was not asked.
+// ErrNotAsked is the error of a query that was not made.
 var ErrNotAsked = errors.New("not asked")
 
-// Result is an answer, or why there is none. Its zero value is a question that was not asked.
+// Result is the answer to a query, or the reason why there is none. The zero value means that the query was not made.
 type Result[T any] struct {
 	value    T
 	answered bool
 	err      error
 }
 
-// Of is the result of a call. What a call returns beside an error is dropped.
+// Of wraps the results of a call. A value that comes with an error is dropped.
 func Of[T any](value T, err error) Result[T] {
 	if err != nil {
 		return Failed[T](err)
@@ -22,13 +22,13 @@ func Of[T any](value T, err error) Result[T] {
 	return Answered(value)
 }
 
-// Answered is a question that has its answer.
+// Answered returns a successful Result.
 func Answered[T any](value T) Result[T] { return Result[T]{value: value, answered: true} }
 
-// Failed is a question that timed out, was refused, or whose answer could not be read.
+// Failed returns the Result of a query that timed out, was refused, or whose answer could not be parsed.
 func Failed[T any](err error) Result[T] { return Result[T]{err: err} }
 
-// Get is the answer, or why there is none.
+// Get returns the answer, or the reason why there is none.
 func (r Result[T]) Get() (T, error) {
 	if !r.answered && r.err == nil {
 		return r.value, ErrNotAsked
@@ -36,10 +36,10 @@ func (r Result[T]) Get() (T, error) {
 	return r.value, r.err
 }
 
-// Failure is why a question that was asked has no answer; nil if it has one, or was not asked.
+// Failure returns the error of a failed query, or nil if it succeeded or was not made.
 func (r Result[T]) Failure() error { return Failure(r.err) }
 
-// Failure is err, unless that says that nothing was asked.
+// Failure returns err, or nil if err only says that no query was made.
 func Failure(err error) error {
 	if errors.Is(err, ErrNotAsked) {
 		return nil

@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 )
 
-// HideJSON is Hide for each string of a JSON document. The document stays valid, and keeps its layout.
+// HideJSON applies Hide to each string of a JSON document. The document stays valid, and keeps its layout.
 func HideJSON(document []byte) []byte {
 	var out []byte
 	for {
@@ -19,7 +19,7 @@ func HideJSON(document []byte) []byte {
 	}
 }
 
-// stringLength is that of the string with which a part of a document begins, with both its quotes.
+// stringLength returns the length of the JSON string at the start of part, including both quotes.
 func stringLength(part []byte) int {
 	for n := 1; n < len(part); n++ {
 		switch part[n] {
@@ -37,6 +37,6 @@ func hideString(literal []byte) []byte {
 	if json.Unmarshal(literal, &text) != nil || !In(text) {
 		return literal
 	}
-	hidden, _ := json.Marshal(Hide(text)) // a string has no error
+	hidden, _ := json.Marshal(Hide(text)) // marshalling a string cannot fail
 	return hidden
 }

@@ -1,9 +1,9 @@
-// Package secret takes passwords out of text that leaves the program: exit reasons, logs, the journal, attributes, and what
-// the commands print.
+// Package secret removes passwords from text that leaves the program: exit reasons, logs, the journal, attributes, and the
+// output of the commands.
 //
 // No message quotes a connection string on purpose. But a typing mistake can make a password part of another value, and
-// other programs quote what they were given. So a password is known by how a connection string spells it, also where
-// that string is broken, cut short, or quoted once more for a shell, SQL or Go. In doubt too much is hidden.
+// other programs quote their input. So a password is recognized by the syntax of a connection string, even if that string
+// is malformed, truncated, or quoted again for a shell, SQL or Go. In doubt, too much is hidden.
 package secret
 
 import (
@@ -11,17 +11,17 @@ import (
 	"strings"
 )
 
-// Mask stands where a secret was.
+// Mask replaces a secret.
 const Mask = "********"
 
-// keywords are the ends of the names whose value is secret. The first one is also that of sslpassword and PGPASSWORD.
+// keywords are the suffixes of names whose value is secret. The first also matches sslpassword and PGPASSWORD.
 var keywords = []string{"password", "passwd", "client_secret", "scram_client_key", "scram_server_key"}
 
 const (
 	blanks = " \t\n\v\f\r"
 	quotes = `'"\`
 
-	// punctuation is what follows a quotation in a sentence.
+	// punctuation is what may follow a quotation in a sentence.
 	punctuation = ",;:.)"
 )
 
@@ -45,10 +45,11 @@ func Hide(text string) string {
 	return out.String() + text[copied:]
 }
 
-// In says whether a text holds a secret.
+// In reports whether a text holds a secret.
 func In(text string) bool { return Hide(text) != text }
 
-// valueAfterKeyword finds the value where one of the keywords and an equals sign stand at a place. It is empty where not.
+// valueAfterKeyword returns the range of the value if one of the keywords and an equals sign begin at index at. Otherwise
+// the range is empty.
 func valueAfterKeyword(text string, at int) (begin, end int) {
 	for _, keyword := range keywords {
 		rest, found := cutSpelling(text[at:], keyword)
@@ -64,7 +65,7 @@ func valueAfterKeyword(text string, at int) (begin, end int) {
 	return 0, 0
 }
 
-// trimBlanks also takes those away that Go's quoting has spelt out.
+// trimBlanks removes leading white space, including what Go's quoting has escaped.
 func trimBlanks(text string) string {
 	for {
 		text = strings.TrimLeft(text, blanks)
@@ -76,7 +77,8 @@ func trimBlanks(text string) string {
 	}
 }
 
-// cutSpelling takes a word off the beginning of a text, in any letter case, and with any of its characters percent-encoded.
+// cutSpelling removes word from the beginning of text. It matches in any letter case, and with any characters
+// percent-encoded.
 func cutSpelling(text, word string) (rest string, found bool) {
 	for n := range len(word) {
 		if text == "" {
@@ -99,7 +101,7 @@ func cutSpelling(text, word string) (rest string, found bool) {
 	return text, true
 }
 
-// inDoubleQuotes says whether the last line of a text has opened double quotes and not closed them.
+// inDoubleQuotes reports whether the last line of a text has opened double quotes and not closed them.
 func inDoubleQuotes(text string) (open bool) {
 	for n := strings.LastIndexByte(text, '\n') + 1; n < len(text); n++ {
 		switch text[n] {
@@ -112,11 +114,11 @@ func inDoubleQuotes(text string) (open bool) {
 	return open
 }
 
-// valueLength is that of the value with which a text begins. Within a quotation the value may have lost its own quotes, so
-// it lasts as long as the quotation.
+// valueLength returns the length of the value at the start of text. Inside a quotation the value may have lost its own
+// quotes, so it extends to the end of the quotation.
 func valueLength(text string, quotation bool) int {
 	value := plainLength(text)
-	if strings.TrimRight(text[:value], quotes+punctuation) == Mask { // it has passed here before
+	if strings.TrimRight(text[:value], quotes+punctuation) == Mask { // already masked
 		return len(Mask)
 	}
 	if text != "" && strings.IndexByte(quotes, text[0]) >= 0 {
@@ -135,13 +137,13 @@ func valueLength(text string, quotation bool) int {
 	return len(text)
 }
 
-// closesQuotation says whether a double quote before this text looks like the end of a quotation.
+// closesQuotation reports whether a double quote before this text looks like the end of a quotation.
 func closesQuotation(after string) bool {
 	after = strings.TrimLeft(after, punctuation)
 	return after == "" || strings.IndexByte(blanks, after[0]) >= 0
 }
 
-// plainLength is that of a value without quotes: up to a blank that no backslash goes before.
+// plainLength returns the length of an unquoted value: up to the first unescaped white space.
 func plainLength(text string) int {
 	for n := range len(text) {
 		if strings.IndexByte(blanks, text[n]) >= 0 && (n == 0 || text[n-1] != '\\') {
@@ -151,8 +153,8 @@ func plainLength(text string) int {
 	return len(text)
 }
 
-// quotedLength is that of a value in quotes, however often these were quoted again. It ends with a word whose last quotes are
-// of the kind that opened it, and not escaped. Without such a word it lasts to the end.
+// quotedLength returns the length of a quoted value, however often it was quoted again. The value ends with a word whose
+// last quotes are unescaped and of the kind that opened it. Without such a word it extends to the end.
 func quotedLength(text string) int {
 	opened := len(text) - len(strings.TrimLeft(text, quotes))
 	kind := strings.Trim(text[:opened], `\`)
@@ -170,8 +172,8 @@ func quotedLength(text string) int {
 	return len(text)
 }
 
-// passwordOfURI finds the password of scheme://user:password@host where the two slashes stand at a place. It lasts to the last
-// at sign, since people do not encode their passwords. It is empty where there is none.
+// passwordOfURI returns the range of the password in scheme://user:password@host, if "://" begins at index at. The
+// password extends to the last at sign, since people do not encode their passwords. The range is empty if there is none.
 func passwordOfURI(text string, at int) (begin, end int) {
 	rest, found := strings.CutPrefix(text[at:], "://")
 	if !found {
@@ -198,7 +200,7 @@ func passwordOfURI(text string, at int) (begin, end int) {
 	return begin, begin + max(0, strings.LastIndexByte(word, '@'))
 }
 
-// isPort says whether a text begins with a number, and with what may follow a port in a URI.
+// isPort reports whether text begins with a number, followed by what may follow a port in a URI.
 func isPort(text string) bool {
 	after := strings.TrimLeft(text, "0123456789")
 	return after != text && (after == "" || strings.Contains(`/?,;.:)'"\`, after[:1]))

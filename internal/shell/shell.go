@@ -3,10 +3,10 @@ package shell
 
 import "strings"
 
-// plain are the characters that mean nothing to a shell, wherever in an argument they stand.
+// plain are the characters that have no special meaning to a shell, anywhere in an argument.
 const plain = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=.,:/@%"
 
-// Word is text as one argument. Most paths and names need no quotes, and get none.
+// Word quotes text as one argument. Most paths and names need no quotes, and get none.
 func Word(text string) string {
 	if text != "" && strings.Trim(text, plain) == "" {
 		return text
@@ -14,13 +14,13 @@ func Word(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-// Double is text as one argument in double quotes. SQL and XPath, which are full of single ones, stay readable so.
+// Double quotes text as one argument in double quotes. That keeps SQL and XPath readable, which are full of single quotes.
 func Double(text string) string { return `"` + inDouble.Replace(text) + `"` }
 
-// At a prompt only single quotes protect an exclamation mark.
+// At escapes text for double quotes. In an interactive shell only single quotes protect an exclamation mark.
 var inDouble = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`", "!", `"'!'"`)
 
-// Line is a command with its arguments.
+// Line quotes a command and its arguments, and joins them.
 func Line(words ...string) string {
 	quoted := make([]string, len(words))
 	for i, word := range words {

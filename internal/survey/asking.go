@@ -11,14 +11,14 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// Bounded asks a question that is given up when its time is over.
+// Bounded calls ask with a context that expires after wait.
 func Bounded[T any](ctx context.Context, wait time.Duration, ask func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	return ask(ctx)
 }
 
-// ofEach asks about all nodes at once, and has the answers by node.
+// ofEach calls ask for all nodes concurrently, and returns the results by node.
 func ofEach[T any](nodes []string, ask func(node string) T) map[string]T {
 	answers := make([]T, len(nodes))
 	var asked sync.WaitGroup
@@ -33,7 +33,7 @@ func ofEach[T any](nodes []string, ask func(node string) T) map[string]T {
 	return all
 }
 
-// AskVotes asks the attribute manager of this node for what the nodes say they hold.
+// AskVotes reads the ballots of the online nodes from the local attrd into f.Votes.
 func (s Surveyor) AskVotes(ctx context.Context, f *Survey) {
 	ballots, err := s.told(ctx, crm.BallotAttribute(f.Resource.Name))
 	maps.DeleteFunc(ballots, func(name, _ string) bool {
@@ -43,7 +43,7 @@ func (s Surveyor) AskVotes(ctx context.Context, f *Survey) {
 	f.Votes = probe.Of(ballots, err)
 }
 
-// AskWaits asks the instances that have answered whom they would wait for.
+// AskWaits asks each instance that has answered what a shutdown or a promotion there would wait for.
 func (s *Survey) AskWaits(ctx context.Context) map[string]probe.Result[pg.Waits] {
 	if s.Instance.Instance == nil {
 		return nil
@@ -73,7 +73,7 @@ func (s *Survey) AskWaits(ctx context.Context) map[string]probe.Result[pg.Waits]
 	})
 }
 
-// conninfo is how this node's WAL receiver finds the primary.
+// conninfo returns this node's primary_conninfo. An empty one is an error.
 func (s *Survey) conninfo(ctx context.Context) (pg.Conninfo, error) {
 	c, err := s.Instance.Conninfo(ctx)
 	if err == nil && c.Empty() {
@@ -82,10 +82,10 @@ func (s *Survey) conninfo(ctx context.Context) (pg.Conninfo, error) {
 	return c, err
 }
 
-// CoordinatorAhead is by how much the clock of the coordinator's node is ahead of this
-// node's; 0 where this is that node, or PostgreSQL there cannot be asked.
+// CoordinatorAhead returns how far the DC's clock is ahead of this node's. It returns 0 if this node is the DC, or
+// PostgreSQL on the DC cannot be queried.
 func (s *Survey) CoordinatorAhead(ctx context.Context) time.Duration {
-	if other, asked := s.Others[s.State.DC]; !asked || !other.OK() { // this node is none of them
+	if other, asked := s.Others[s.State.DC]; !asked || !other.OK() { // Others never contains this node
 		return 0
 	}
 	ctx, cancel := context.WithTimeout(ctx, NeighbourWait)

@@ -19,49 +19,49 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// checkWait bounds what is asked after the survey; a well cluster takes a tenth of it.
+// checkWait limits the queries that follow the survey. A healthy cluster needs a tenth of it.
 const checkWait = 3 * time.Second
 
-// CheckFacts are a survey, and what only a check asks. Maps are by node.
+// CheckFacts are a survey plus what only `pgsqlms check` queries. Maps are by node.
 type CheckFacts struct {
 	Survey
-	Version     string                          // of this program
-	Versions    probe.Result[map[string]string] // of it on the other nodes, for those that have told
+	Version     string                          // this program's version
+	Versions    probe.Result[map[string]string] // its version on the nodes that have published one
 	AppName     string                          // application_name in this node's primary_conninfo
-	Hosts       string                          // host in there, as it is
-	Sessions    string                          // target_session_attrs in there
-	Database    string                          // dbname in there
+	Hosts       string                          // host in primary_conninfo, verbatim
+	Sessions    string                          // target_session_attrs in primary_conninfo
+	Database    string                          // dbname in primary_conninfo
 	ConninfoErr error
-	SelfTried   bool  // a connection for replication from this node to itself
-	SelfErr     error // how that ended
+	SelfTried   bool  // a replication connection from this node to itself was tried
+	SelfErr     error // the result of that
 	Checkups    map[string]Checkup
 	Replication map[string]ReplicationTest
 	Space       []pg.Space
 	SpaceErr    error
-	OldData     probe.Result[[]string] // what rejoins have kept
+	OldData     probe.Result[[]string] // the old data directories that rejoins have kept
 	Repair      RepairNeeds
-	Units       probe.Result[map[string]string]   // of PostgreSQL's own service, what systemctl is-enabled says
-	Quorum      probe.Result[crm.Quorum]          // of two nodes
+	Units       probe.Result[map[string]string]   // what systemctl is-enabled says about PostgreSQL's own services
+	Quorum      probe.Result[crm.Quorum]          // queried only with two nodes
 	Fencers     map[string]probe.Result[[]string] // the devices with which this node could fence each other one
-	OwnCopy     probe.Result[string]              // the record in this node's own copy of the CIB, asked for where the agent keeps the list
-	Detection   probe.Result[crm.Detection]       // of a lost node
+	OwnCopy     probe.Result[string]              // the record in this node's own copy of the CIB; queried only with the parameter sync
+	Detection   probe.Result[crm.Detection]       // how long Corosync takes to detect a lost node
 
 	HealthSocket probe.Result[HealthSocket]
 }
 
-// Checkup is what an instance said of its settings, slots and clock.
+// Checkup is an instance's report of its settings, slots and clock.
 type Checkup struct {
 	pg.Checkup
 	Err error
 }
 
-// ReplicationTest is how a connection for replication ended: with the system identifier of the server there.
+// ReplicationTest is the result of a replication connection: the server's system identifier, or an error.
 type ReplicationTest struct {
 	System string
 	Err    error
 }
 
-// ForCheck asks what a survey does not, everything at once.
+// ForCheck concurrently queries what a check needs beyond the survey.
 func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version string) CheckFacts {
 	f := CheckFacts{Survey: s, Version: version}
 	ctx, cancel := context.WithTimeout(ctx, checkWait)
@@ -120,10 +120,10 @@ func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version strin
 	return f
 }
 
-// ErrNoSystemd says that nobody can tell which services start by themselves.
+// ErrNoSystemd means that it is unknown which services start at boot.
 var ErrNoSystemd = errors.New("systemd does not run here")
 
-// HasSystemd says whether systemd runs here, see sd_booted(3).
+// HasSystemd reports whether systemd runs here, see sd_booted(3).
 func HasSystemd() bool {
 	_, err := os.Stat("/run/systemd/system")
 	return err == nil
@@ -136,14 +136,14 @@ func enabledUnits(ctx context.Context, i Instance) (map[string]string, error) {
 		return nil, ErrNoSystemd
 	}
 	major, err := i.Version(ctx)
-	if errors.Is(err, pg.ErrDataDirMissing) || errors.Is(err, pg.ErrVersionMissing) { // a node without data, as one that is there for the quorum
+	if errors.Is(err, pg.ErrDataDirMissing) || errors.Is(err, pg.ErrVersionMissing) { // a node without data, such as one that only provides quorum
 		major = 0
 	} else if err != nil {
 		return nil, err
 	}
 	found := map[string]string{}
 	for _, unit := range unitsOf(major, i.DataDir, i.startOpts) {
-		// It says enabled, disabled, masked, ... and ends with 1 for most of them.
+		// It prints enabled, disabled, masked, ... and exits with 1 for most of them.
 		result, err := command.Run(ctx, command.Cmd{Path: "/usr/bin/systemctl", Args: []string{"is-enabled", unit}})
 		if err != nil {
 			return nil, err
@@ -155,8 +155,8 @@ func enabledUnits(ctx context.Context, i Instance) (map[string]string, error) {
 	return found, nil
 }
 
-// unitState is the word of systemctl is-enabled. Older ones print none for a unit that does not exist, and end as they do when
-// systemd does not answer: only their message tells the two apart.
+// unitState returns the state that systemctl is-enabled printed. Older versions print none for a unit that does not exist,
+// and exit as they do when systemd does not answer: only the message distinguishes the two.
 func unitState(unit string, r command.Result) (string, error) {
 	if word := command.FirstLine(r.Stdout); word != "" {
 		return word, nil
@@ -167,17 +167,16 @@ func unitState(unit string, r command.Result) (string, error) {
 	return "", fmt.Errorf("systemctl is-enabled %s ended with exit code %d: %s", unit, r.Code, command.FirstLine(r.Stderr))
 }
 
-// allUnit is the service with which Debian's packages start every instance whose start.conf
-// says auto, and PostgreSQL's own packages one of no version.
+// allUnit is the service with which Debian's packages start every instance whose start.conf says auto. PostgreSQL's own
+// packages use it for an unversioned instance.
 const allUnit = "postgresql.service"
 
-// debianName is the name of an instance in the two places where Debian's packages have it:
-// /etc/postgresql/MAJOR/NAME and /var/lib/postgresql/MAJOR/NAME.
+// debianName matches an instance's name in the two paths where Debian's packages have it: /etc/postgresql/MAJOR/NAME and
+// /var/lib/postgresql/MAJOR/NAME.
 var debianName = pattern.New(`/postgresql/(\d+)/([\w.-]+)(?:/|$)`)
 
-// unitsOf are the services that could start an instance: that of Debian's packages under the
-// name which its configuration's or its data's place has, else under the name that the
-// packages give, main. A major version of 0 is one that is not known.
+// unitsOf returns the services that could start an instance. For Debian's service, the instance's name comes from the path
+// of its configuration or data, and defaults to main. A major version of 0 means unknown.
 func unitsOf(major int, dataDir, startOpts string) []string {
 	units := []string{allUnit}
 	if major == 0 {
@@ -193,9 +192,9 @@ func unitsOf(major int, dataDir, startOpts string) []string {
 	return append(units, fmt.Sprintf("postgresql-%d.service", major), fmt.Sprintf("postgresql@%d-%s.service", major, name))
 }
 
-// Starts are those of the units that systemd starts at boot. Debian's generator makes an
-// instance with "auto" in its start.conf enabled-runtime, whatever is enabled or disabled:
-// the unit is wanted by postgresql.service alone, and counts with that.
+// Starts returns the units that systemd starts at boot. Debian's generator marks an instance with "auto" in its start.conf
+// as enabled-runtime, whatever is enabled or disabled. Only postgresql.service wants that unit, so it is left out, and
+// postgresql.service decides.
 func Starts(units map[string]string) (found []string) {
 	for _, unit := range slices.Sorted(maps.Keys(units)) {
 		generated := strings.HasPrefix(unit, "postgresql@") && units[unit] == "enabled-runtime"

@@ -8,15 +8,15 @@ import (
 	"pgsqlms/metadata"
 )
 
-// RepairNeeds are what a repair without a person depends on, beside this node's settings.
+// RepairNeeds are what automatic repair depends on, besides this node's settings.
 type RepairNeeds struct {
 	Allowed string               // the value of the parameter repair
 	Source  pg.RewindSource      // the primary, as this node reaches it
-	Err     error                // why that is not known
-	Size    probe.Result[uint64] // of the primary's databases
+	Err     error                // why Source is unknown
+	Size    probe.Result[uint64] // the size of the primary's databases
 }
 
-// askRepairNeeds asks only where the parameter is set.
+// askRepairNeeds queries the primary, but only if the parameter repair is set.
 func (s *Survey) askRepairNeeds(ctx context.Context, conninfo pg.Conninfo) (needs RepairNeeds) {
 	if needs.Allowed = Parameters(s.Resource).Repair; needs.Allowed == metadata.RepairOff {
 		return needs

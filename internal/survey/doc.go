@@ -1,4 +1,6 @@
-// Package survey looks at everything, and judges nothing: Pacemaker, this node's instance, over PostgreSQL those of the
-// other nodes, and what this node knows of the past. All of it is asked at once, each source within a bound. One that
-// does not answer leaves its error beside what it would have said.
+// Package survey collects facts, and judges none of them: from Pacemaker, from this node's instance, from the other nodes'
+// instances over SQL, and from this node's journal.
+//
+// The sources are queried concurrently, each with a timeout. One that does not answer leaves its error next to the field
+// for its answer.
 package survey

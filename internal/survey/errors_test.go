@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// droppedLast are the calls in a package whose last result is assigned to _, by their places.
+// droppedLast returns the calls in a package whose last result is assigned to _, by source position.
 func droppedLast(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(dir, "*.go"))

@@ -11,8 +11,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Overcome says that a fencing which failed does not matter any more: a later one has
-// worked, or the node is back in the cluster.
+// Overcome reports whether a failed fencing no longer matters: a later one succeeded, or the node is back in the cluster.
 func (s *Survey) Overcome(f crm.Fencing) bool {
 	node, _ := s.State.Node(f.Target)
 	return f.Status == "failed" && !node.Unclean && (node.Online || slices.ContainsFunc(s.State.Fencings, func(later crm.Fencing) bool {
@@ -20,7 +19,7 @@ func (s *Survey) Overcome(f crm.Fencing) bool {
 	}))
 }
 
-// TargetRole is what the resource's target-role comes to; empty where it may have any role.
+// TargetRole returns the role to which target-role limits the resource, or "" if it may have any.
 func (s *Survey) TargetRole() crm.Role {
 	switch strings.ToLower(s.Resource.Meta["target-role"]) {
 	case "", "started", "master", "promoted":
@@ -31,13 +30,13 @@ func (s *Survey) TargetRole() crm.Role {
 	return crm.RoleStopped
 }
 
-// ToldToStop says that no instance is meant to run.
+// ToldToStop reports whether the configuration tells all instances to stop.
 func (s *Survey) ToldToStop() bool {
 	return s.TargetRole() == crm.RoleStopped || ocf.IsTrue(s.CIB.Properties["stop-all-resources"])
 }
 
-// KeptOffBy is what keeps instances from a node for good; empty for nothing. A ban that
-// crm_resource or a rejoin has made is meant to go again.
+// KeptOffBy returns what permanently keeps instances off a node, or "" if nothing does. Bans from crm_resource or a rejoin
+// are temporary, and do not count.
 func (s *Survey) KeptOffBy(node string) (why string) {
 	if i, found := s.State.On(s.Resource.Name, node); found && i.Role != crm.RoleStopped {
 		return ""
@@ -58,13 +57,13 @@ func (s *Survey) KeptOffBy(node string) (why string) {
 	return why
 }
 
-// GuardOff says whether sync_guard is off, and what it is set to.
+// GuardOff returns the value of sync_guard, and whether it is off.
 func (s *Survey) GuardOff() (value string, off bool) {
 	return s.Resource.Params[metadata.SyncGuard], !Parameters(s.Resource).SyncGuard
 }
 
-// NodesToFence are the other nodes, of which a fence device has to be known here: not where nothing
-// is fenced, or where the nodes do it themselves by their watchdogs.
+// NodesToFence returns the other nodes for which this node must have a fence device. There are none if fencing is off, or
+// if the nodes fence themselves by watchdog.
 func (s *Survey) NodesToFence() (nodes []string) {
 	if s.StateErr != nil || !s.CIB.Fencing() || s.CIB.WatchdogFencing() {
 		return nil
@@ -77,7 +76,7 @@ func (s *Survey) NodesToFence() (nodes []string) {
 	return nodes
 }
 
-// OpenRemotes are the remote nodes on which Pacemaker may start an instance.
+// OpenRemotes returns the remote nodes on which Pacemaker may start an instance.
 func (s *Survey) OpenRemotes() (nodes []string) {
 	if s.StateErr != nil {
 		return nil
@@ -90,7 +89,7 @@ func (s *Survey) OpenRemotes() (nodes []string) {
 	return nodes
 }
 
-// Bans says whether a constraint keeps the resource from a node.
+// Bans reports whether a constraint keeps the resource off a node.
 func (s *Survey) Bans(node string) bool {
 	for _, l := range s.Constraints() {
 		if l.Node == node && l.Score <= -crm.Infinity && l.Role != crm.RolePromoted {
@@ -100,8 +99,8 @@ func (s *Survey) Bans(node string) bool {
 	return false
 }
 
-// NodeNames are those that may run an instance, in order: all but remote ones, for which
-// the configuration need not say that they are.
+// NodeNames returns the sorted names of the nodes that may run an instance. It leaves out remote nodes by crm_mon's
+// report, since the configuration need not mark them.
 func (s *Survey) NodeNames() (names []string) {
 	for _, name := range s.CIB.NodeNames {
 		if node, _ := s.State.Node(name); !node.Remote {
@@ -112,7 +111,7 @@ func (s *Survey) NodeNames() (names []string) {
 	return names
 }
 
-// Askable are the other nodes that are up, or of which nobody can tell whether they are.
+// Askable returns the other nodes that are up, or whose state is unknown.
 func (s *Survey) Askable() (nodes []string) {
 	for _, name := range s.NodeNames() {
 		node, known := s.State.Node(name)
@@ -124,7 +123,7 @@ func (s *Survey) Askable() (nodes []string) {
 	return nodes
 }
 
-// ReportOf is what the instance on a node has said; nil if nothing.
+// ReportOf returns the report of the instance on a node, or nil if it has not answered.
 func (s *Survey) ReportOf(node string) *pg.Report {
 	if node != "" && node == s.Node {
 		if s.Local.OK() {
@@ -138,14 +137,14 @@ func (s *Survey) ReportOf(node string) *pg.Report {
 	return nil
 }
 
-// Unreachable says that nobody answers where a node's instance should be. One that
-// answers and refuses us is there.
+// Unreachable reports whether nothing answers at the address of a node's instance. A server that answers and rejects the
+// login is reachable.
 func (s *Survey) Unreachable(node string) bool {
 	other, asked := s.Others[node]
 	return asked && (pg.IsTimeout(other.Err) || pg.IsRefused(other.Err))
 }
 
-// LastPromotion is the last that succeeded, of those that Pacemaker remembers; empty for none.
+// LastPromotion returns the last successful promotion in Pacemaker's operation history. node is empty if there is none.
 func (s *Survey) LastPromotion() (node string, at time.Time) {
 	for _, name := range s.NodeNames() {
 		op, found := s.CIB.Last(s.Resource.Name, name, "promote")
@@ -156,12 +155,12 @@ func (s *Survey) LastPromotion() (node string, at time.Time) {
 	return node, at
 }
 
-// HasTwoNodes says that the cluster has two nodes of its own, by Pacemaker's word.
+// HasTwoNodes reports whether Pacemaker reports exactly two cluster nodes.
 func (s *Survey) HasTwoNodes() bool { return s.StateErr == nil && s.State.Members() == 2 }
 
-// PromotedNode is the node with the primary by Pacemaker's word; empty for none. One that is
-// lost counts for none: nobody can tell whether it still is one. Pacemaker holds an
-// instance whose promotion failed for promoted until it is demoted, and it is not.
+// PromotedNode returns the node that Pacemaker considers the primary, or "" if there is none. A lost node does not count,
+// since nobody knows whether it is still a primary. Nor does one whose promotion failed, which Pacemaker shows as promoted
+// until it is demoted.
 func (s *Survey) PromotedNode() string {
 	for _, name := range s.State.Promoted(s.Resource.Name) {
 		node, _ := s.State.Node(name)
@@ -173,8 +172,7 @@ func (s *Survey) PromotedNode() string {
 	return ""
 }
 
-// Constraints are the constraints about the resource that hold now, for what Pacemaker tells;
-// without it, all.
+// Constraints returns the resource's location constraints that apply now, or all of them if Pacemaker does not answer.
 func (s *Survey) Constraints() []crm.Location {
 	if s.StateErr != nil {
 		return s.CIB.LocationsOf(s.Resource)
@@ -182,8 +180,8 @@ func (s *Survey) Constraints() []crm.Location {
 	return s.CIB.InEffect(s.State, s.Resource)
 }
 
-// FollowerConstraints are the constraints about what runs only where the promoted instance does: they draw
-// the role along, or have what follows it run nowhere.
+// FollowerConstraints returns the location constraints of the resources that must run with the promoted instance. Such a
+// constraint either pulls the role along, or leaves that resource stopped.
 func (s *Survey) FollowerConstraints() (found []crm.Location) {
 	var names []string
 	for _, l := range s.CIB.WithPromoted(s.Resource, crm.Infinity) {
@@ -199,15 +197,14 @@ func (s *Survey) FollowerConstraints() (found []crm.Location) {
 	return found
 }
 
-// AllConstraints are the locations and those beside them.
+// AllConstraints returns Constraints and FollowerConstraints together.
 func (s *Survey) AllConstraints() []crm.Location {
 	return append(s.Constraints(), s.FollowerConstraints()...)
 }
 
-// IsGone says of a node that Pacemaker has lost it, or never saw it, and that its instance has
-// not answered: what others still have of its connections is not ended yet. An instance that
-// Pacemaker was told to leave alone runs on without a Pacemaker. The name is a node's, or
-// what a standby calls itself.
+// IsGone reports whether Pacemaker has lost a node, or never saw it, and its instance has not answered. Connections that
+// other nodes still show for it are then stale. An unmanaged instance is not gone: it keeps running without Pacemaker.
+// name is a node name or an application_name.
 func (s *Survey) IsGone(name string) bool {
 	n := slices.IndexFunc(s.State.Nodes, func(node crm.Node) bool { return strings.EqualFold(node.Name, name) })
 	if s.StateErr != nil || n < 0 || s.ReportOf(s.State.Nodes[n].Name) != nil {
@@ -219,7 +216,8 @@ func (s *Survey) IsGone(name string) bool {
 	return node.Unclean || !node.Online && !node.Pending && !left
 }
 
-// RowOf takes the streaming one where a broken connection has left a second row.
+// RowOf returns a node's row of pg_stat_replication. If a broken connection has left a second row, it prefers the
+// streaming one.
 func RowOf(r *pg.Report, node string) (found *pg.StandbyReport) {
 	for n := range r.Standbys {
 		row := &r.Standbys[n]
@@ -230,7 +228,7 @@ func RowOf(r *pg.Report, node string) (found *pg.StandbyReport) {
 	return found
 }
 
-// ByPacemaker is a survey of a later state of the cluster, for which no PostgreSQL was asked, on no node in particular.
+// ByPacemaker returns a survey for a later state of the cluster. It has no answers from PostgreSQL, and no local node.
 func (s Survey) ByPacemaker(state crm.State) Survey {
 	unasked := Answer{Err: ErrNotAsked}
 	return Survey{Taken: s.Taken, State: state, CIB: s.CIB, Resource: s.Resource, Local: unasked, ByAddress: unasked}

@@ -14,32 +14,29 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Whatever is asked of this node's instance reads files: ~/.pgpass and PG_VERSION before
-// a connection, postmaster.pid, pg_control, the configuration. On storage that hangs (a
-// SAN without a path, a dead NFS server) the kernel keeps who reads them, and no deadline
-// and no Ctrl-C gets there. So every question is given up here when its time is over.
+// Every query of this node's instance reads files: ~/.pgpass and PG_VERSION before a connection, postmaster.pid,
+// pg_control, the configuration. On hung storage (a SAN without a path, a dead NFS server) the read blocks in the kernel,
+// where neither a deadline nor Ctrl-C reaches it. So this file abandons each query when its time is up.
 
-// LateAnswer is what a question may take beyond its bound to come back with an answer of
-// its own: a program that was killed may leave its output open for as long (see
-// command.Run).
+// LateAnswer is how long a query may overrun its timeout to return its own error: a killed program may keep its output
+// open that long (see command.Run).
 const LateAnswer = time.Second
 
-// ErrHangs is the mark of what was given up.
+// ErrHangs is wrapped by the error of an abandoned query.
 var ErrHangs = errors.New("its storage may hang")
 
-// Hanging knows of the questions that this command has given up and that have not come back
-// yet. Until then no other one is asked: it would take its whole time as well, and leave
-// a thread behind. nil knows of none.
+// Hanging tracks the abandoned queries of this command that have not returned yet. While there is one, no other is
+// started: it would also use up its timeout, and leave a thread behind. A nil Hanging tracks nothing.
 type Hanging struct {
 	mu      sync.Mutex
 	Waiting int
 	why     error
 
-	// BeforeQuestion is called before each question, by the tests of storage that hangs.
+	// BeforeQuestion is called before each query. Tests use it to simulate hung storage.
 	BeforeQuestion func()
 }
 
-// await notes one, until it is back.
+// await counts an abandoned query until back is closed.
 func (h *Hanging) await(back <-chan struct{}, why error) {
 	if h == nil {
 		return
@@ -56,7 +53,7 @@ func (h *Hanging) await(back <-chan struct{}, why error) {
 	}()
 }
 
-// Err is why nothing is asked now; nil if it can be.
+// Err returns why no query is started now, or nil if one can be.
 func (h *Hanging) Err() error {
 	if h == nil {
 		return nil
@@ -69,13 +66,13 @@ func (h *Hanging) Err() error {
 	return h.why
 }
 
-// ask asks the instance something, as long as ctx and lateAnswer allow. An error that
-// wraps ErrHangs says that it was given up.
+// ask runs a query on the instance, for as long as ctx plus LateAnswer allow. If it is abandoned, the error wraps
+// ErrHangs.
 func ask[T any](ctx context.Context, i Instance, question func(*pg.Instance) (T, error)) (T, error) {
 	return within(ctx, i.Hanging, i.DataDir, func() (T, error) { return question(i.Instance) })
 }
 
-// within is ask for a question to whatever storage. where names that.
+// within is like ask for any storage. where names that storage in the error.
 func within[T any](ctx context.Context, h *Hanging, where string, question func() (T, error)) (T, error) {
 	var nothing T
 	if err := h.Err(); err != nil {
@@ -99,14 +96,14 @@ func within[T any](ctx context.Context, h *Hanging, where string, question func(
 	return nothing, err
 }
 
-// look is ask for what knows no ctx. It takes a few system calls.
+// look is like ask for a query that takes no context, and needs only a few system calls.
 func look[T any](ctx context.Context, i Instance, question func(*pg.Instance) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, InstanceWait)
 	defer cancel()
 	return ask(ctx, i, question)
 }
 
-// askWith is ask for what knows ctx, and askOf for what also has a subject.
+// askWith is like ask for a method that takes a context; askOf is for one that also takes an argument.
 func askWith[T any](ctx context.Context, i Instance, question func(*pg.Instance, context.Context) (T, error)) (T, error) {
 	return ask(ctx, i, func(of *pg.Instance) (T, error) { return question(of, ctx) })
 }
@@ -115,8 +112,8 @@ func askOf[S, T any](ctx context.Context, i Instance, question func(*pg.Instance
 	return ask(ctx, i, func(of *pg.Instance) (T, error) { return question(of, ctx, subject) })
 }
 
-// The questions, by the names that they have in package pg. Whoever asks the instance asks here: without the
-// bound a question could take for ever.
+// The methods below wrap those of the same name in package pg. All queries of the instance must go through them, because
+// one without a bound could block forever.
 
 func (i Instance) PostmasterStatus(ctx context.Context) (pg.PostmasterStatus, error) {
 	return look(ctx, i, func(of *pg.Instance) (pg.PostmasterStatus, error) { return of.PostmasterStatus(), nil })

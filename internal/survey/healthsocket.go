@@ -19,24 +19,24 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// HealthSocketUnit is the unit at whose port load balancers ask.
+// HealthSocketUnit is the systemd socket that load balancers query.
 const HealthSocketUnit = "pgsqlms-http.socket"
 
-// HealthSocket is what is found of that unit on this node.
+// HealthSocket is the state of HealthSocketUnit on this node.
 type HealthSocket struct {
 	Enabled bool
 	Ports   []HealthPort // one for each ListenStream, if it is enabled
 }
 
-// HealthPort is how /liveness was answered at an address.
+// HealthPort is the answer to /liveness at one address.
 type HealthPort struct {
 	Address string
 	Code    int
-	Said    string // beside the code
+	Said    string // the first line of the body
 	Err     error
 }
 
-// Why a port was not asked.
+// The reasons why a port was not queried.
 var (
 	ErrPortClosed     = errors.New("nothing listens there")
 	ErrForeignAddress = errors.New("this node does not have that address")
@@ -49,7 +49,8 @@ func askHealthSocket(ctx context.Context) probe.Result[HealthSocket] {
 	return probe.Of(healthSocket(ctx, "/usr/bin/systemctl"))
 }
 
-// healthSocket asks the ports themselves: systemd calls a socket active that it has closed for a changed address.
+// healthSocket queries the ports themselves, because systemd reports a socket as active after closing it for a changed
+// address.
 func healthSocket(ctx context.Context, systemctl string) (s HealthSocket, err error) {
 	result, err := command.Run(ctx, command.Cmd{Path: systemctl, Args: []string{"is-enabled", HealthSocketUnit}})
 	if s.Enabled = strings.HasPrefix(result.Stdout, "enabled"); err != nil || !s.Enabled {
@@ -79,7 +80,7 @@ func healthSocket(ctx context.Context, systemctl string) (s HealthSocket, err er
 	return s, nil
 }
 
-// mostOfAnswer is more bytes than an answer to /liveness has.
+// mostOfAnswer limits how many bytes of an answer to /liveness are read.
 const mostOfAnswer = 4 << 10
 
 func askLiveness(ctx context.Context, address string) (code int, said string, err error) {
@@ -113,8 +114,9 @@ func askLiveness(ctx context.Context, address string) (code int, said string, er
 	return answer.StatusCode, command.FirstLine(string(text)), err
 }
 
-// listensHere says why an answer from an address would prove nothing. It may be another machine's, as FreeBind takes any. Or it
-// comes by the socket of before a change, which the service's process keeps for its last minutes.
+// listensHere returns an error unless this node listens at the address. Otherwise an answer would prove nothing. It could
+// come from another machine, since FreeBind accepts any address, or through the socket from before a change, which the
+// service's process keeps for its last minutes.
 func listensHere(at netip.AddrPort) error {
 	ip := at.Addr().WithZone("")
 	if !ip.IsUnspecified() && !ip.IsLoopback() {

@@ -15,7 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// systemctlSaying answers as systemd's does for a socket with these addresses.
+// systemctlSaying returns a fake systemctl that reports a socket with these addresses.
 func systemctlSaying(t *testing.T, enabled string, addresses ...string) string {
 	t.Helper()
 	script := "#!/bin/sh\n[ $1 = show ] || { echo " + enabled + "; exit; }\n"

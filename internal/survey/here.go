@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Here is the part of a survey that a look at this node alone needs: one question to Pacemaker, and a second one where
-// the caller does not know the node's name. No database is asked.
+// Here returns the part of a survey that concerns only this node. It queries Pacemaker once, or twice if node is empty,
+// and no database.
 func (s Surveyor) Here(ctx context.Context, node string) (Survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
 	defer cancel()
@@ -31,14 +31,14 @@ func (s Surveyor) Here(ctx context.Context, node string) (Survey, error) {
 	return f, nil
 }
 
-// Open is this node's instance of a resource that is known already.
+// Open returns this node's instance of a known resource.
 func (s Surveyor) Open(ctx context.Context, r crm.Resource) (Instance, error) {
 	i, err := openInstance(ctx, r)
 	i.Hanging = s.Hanging
 	return i, err
 }
 
-// Status asks what the agent's monitor asks.
+// Status runs the same query as the agent's monitor.
 func (i Instance) Status(ctx context.Context) (pg.Status, error) {
 	return ask(ctx, i, func(of *pg.Instance) (pg.Status, error) {
 		c, err := of.Connect(ctx)
@@ -50,7 +50,7 @@ func (i Instance) Status(ctx context.Context) (pg.Status, error) {
 	})
 }
 
-// History is the descent of a timeline, from its file.
+// History reads a timeline's history file.
 func (i Instance) History(ctx context.Context, t wal.Timeline) (wal.History, error) {
 	return ask(ctx, i, func(of *pg.Instance) (wal.History, error) { return of.History(t) })
 }

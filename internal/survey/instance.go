@@ -12,25 +12,25 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Instance is this node's instance of a resource. What is asked of it goes through
-// hanging.go, as storage that hangs answers nobody, and so it is no embedded field.
+// Instance is this node's instance of a resource. pg.Instance is not embedded, so that all queries go through hanging.go,
+// which guards against hung storage.
 type Instance struct {
-	Instance  *pg.Instance // nil where the resource's parameters are wrong
+	Instance  *pg.Instance // nil if the resource's parameters are wrong
 	User      command.User
 	DataDir   string
 	BinDir    string
 	startOpts string
-	Hanging   *Hanging // of the surveyor
+	Hanging   *Hanging // shared with the Surveyor
 }
 
-// Parameters are the resource's, with the agent's defaults where they are not set.
+// Parameters returns the resource's parameters, with the agent's defaults for those that are not set.
 func Parameters(r crm.Resource) parameters.Parameters {
 	return parameters.Read(func(name string) string { return r.Params[name] })
 }
 
-// OpenError says that the resource's parameters lead to no instance. So nothing was asked of it, and nothing is known.
+// OpenError means that the resource's parameters do not identify an instance, so nothing was queried and nothing is known.
 type OpenError struct {
-	Parameter string // that cannot be used; empty where a rule leaves the values open
+	Parameter string // the unusable parameter; empty if a rule leaves the values undecided
 	Err       error
 }
 
@@ -41,7 +41,7 @@ func wrongParameter(r crm.Resource, name string, why error) error {
 	return OpenError{Parameter: name, Err: fmt.Errorf("parameter %s of %s: %w", name, r.Name, why)}
 }
 
-// openInstance describes the local instance by the resource's parameters. It looks at nothing yet.
+// openInstance builds the local instance from the resource's parameters. It does not query it yet.
 func openInstance(ctx context.Context, r crm.Resource) (Instance, error) {
 	if err := undecided(r); err != nil {
 		return Instance{}, OpenError{Err: err}
@@ -68,5 +68,5 @@ func openInstance(ctx context.Context, r crm.Resource) (Instance, error) {
 	return Instance{Instance: instance, User: user, DataDir: p.DataDir, BinDir: p.BinDir, startOpts: p.StartOpts}, nil
 }
 
-// whereabouts are the parameters by which an instance is found.
+// whereabouts are the parameters that locate an instance.
 var whereabouts = []string{metadata.BinDir, metadata.PGData, metadata.DataDir, metadata.PGPort}

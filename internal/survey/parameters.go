@@ -8,12 +8,11 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// The parameters by which this node's instance is found have to be those that the agent gets
-// here: with others the commands would look at another data directory, and rejoin would make
-// that one anew.
+// The parameters that locate this node's instance must be those that the agent gets here. Otherwise the commands would
+// look at another data directory, and rejoin would rebuild that one.
 
-// askParameters has the resource's parameters be those of this node. Pacemaker is asked where a
-// rule has a say in them, or where they must be certain.
+// askParameters sets the resource's parameters to those for this node. It asks Pacemaker if a rule affects them, or if
+// Certain is set.
 func (s Surveyor) askParameters(ctx context.Context, f *Survey) {
 	f.Resource = f.CIB.On(f.Node, f.Resource)
 	if f.FromDisk || f.Node == "" || !f.Resource.ByRule && !s.Certain {
@@ -26,7 +25,7 @@ func (s Surveyor) askParameters(ctx context.Context, f *Survey) {
 	}
 }
 
-// undecided refuses to go by parameters that nobody can tell.
+// undecided returns an error if a rule leaves a parameter's value unknown.
 func undecided(r crm.Resource) error {
 	if len(r.Undecided) == 0 {
 		return nil

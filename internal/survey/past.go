@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// Past is a survey with what this node knows of the past.
+// Past is a survey plus this node's history files and journal.
 type Past struct {
 	Survey
 	Files    []pg.HistoryFile
@@ -37,7 +37,7 @@ func (f *Past) Sources() past.Sources {
 	return s
 }
 
-// ClusterSources are those sources of the past that every node has alike.
+// ClusterSources returns the sources of the history that are the same on every node.
 func (s *Survey) ClusterSources() past.Sources {
 	return past.Sources{
 		Node: s.Node, Taken: s.Taken, Resource: s.Resource, State: s.State, CIB: s.CIB, Diverged: s.Diverged,
@@ -45,10 +45,10 @@ func (s *Survey) ClusterSources() past.Sources {
 	}
 }
 
-// Journals is where the agent writes them, and what it has not stored yet.
+// Journals are the directories of the stored journals, and of the entries that are not stored yet.
 type Journals struct{ Dir, Recent string }
 
-// SystemJournals is where Pacemaker's environment has them, as that of the agent.
+// SystemJournals returns the directories that the agent uses, according to Pacemaker's environment.
 func SystemJournals(environment []string) Journals {
 	recent := cmp.Or(command.Variable(environment, "HA_RSCTMP"), past.DefaultRecentDir)
 	if dir := command.Variable(environment, past.DirVariable); dir != "" {
@@ -70,7 +70,7 @@ func SystemJournals(environment []string) Journals {
 	return Journals{dir, recent}
 }
 
-// LookBack looks at Pacemaker and at all that this node knows of the past.
+// LookBack queries Pacemaker, and reads all that this node knows about the past.
 func LookBack(ctx context.Context, s Surveyor, j Journals, now time.Time) (Past, error) {
 	bounded, cancel := context.WithTimeout(ctx, s.surveyWait())
 	defer cancel()
@@ -81,13 +81,13 @@ func LookBack(ctx context.Context, s Surveyor, j Journals, now time.Time) (Past,
 	return s.ReadPast(ctx, found, j), nil
 }
 
-// ReadPast adds the past to a survey.
+// ReadPast adds the history files, the journal, and the published divergences and crashes to a survey.
 func (s Surveyor) ReadPast(ctx context.Context, found Survey, j Journals) Past {
 	f := Past{Survey: found, JournalPath: past.Path(j.Dir, found.Resource.Name), recentJournal: past.RecentPath(j.Recent, found.Resource.Name)}
 	ctx, cancel := context.WithTimeout(ctx, SurveyWait)
 	defer cancel()
 	f.ReadFiles(ctx)
-	f.ReadJournal(ctx, &Hanging{}) // it may be on other storage than the data
+	f.ReadJournal(ctx, &Hanging{}) // it may be on different storage than the data
 	if f.StateErr == nil && f.Diverged == nil {
 		f.Diverged, f.DivergedErr = s.askDiverged(ctx, f.Resource.Name)
 	}
@@ -109,14 +109,14 @@ func (f *Past) ReadJournal(ctx context.Context, h *Hanging) {
 	f.Journal, f.JournalErr = within(ctx, h, f.JournalPath, func() ([]past.Entry, error) { return past.Read(f.JournalPath, f.recentJournal) })
 }
 
-// askCrashes asks for the crashes that were recovered in place, also on other nodes.
+// askCrashes reads the published crashes that were recovered in place, on any node.
 func (s Surveyor) askCrashes(ctx context.Context, resource string) (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
 	defer cancel()
 	return s.Cluster.Told(ctx, crm.CrashesAttribute(resource))
 }
 
-// askDiverged asks the nodes whose log left the cluster's how much they hold, and whether they ran without a standby.
+// askDiverged reads how much WAL each diverged node has, and whether it ran without a standby.
 func (s Surveyor) askDiverged(ctx context.Context, resource string) (map[string]past.Divergence, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
 	defer cancel()

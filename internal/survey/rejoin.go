@@ -16,48 +16,48 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// RejoinFacts are what a repair of this node is judged by, besides the survey.
+// RejoinFacts are a survey plus what is needed to plan a rejoin of this node.
 type RejoinFacts struct {
 	Survey
-	Source string // the one promoted node; empty without
+	Source string // the one promoted node; empty if there is none
 
-	Programs    int // major version of the programs here
+	Programs    int // the major version of the local programs
 	ProgramsErr error
-	Data        int // of the data
+	Data        int // the major version of the data
 	DataErr     error
-	Restore     string     // restore_command; empty also where it could not be asked for
+	Restore     string     // restore_command; also empty if it could not be read
 	Slot        string     // primary_slot_name
 	Archives    bool       // archive_mode is not off
-	SettingsErr error      // of these three
-	Alone       past.Alone // by this node's own synchronous_standby_names
+	SettingsErr error      // the error of reading these three settings
+	Alone       past.Alone // from this node's own synchronous_standby_names
 	ToolsErr    error
 
 	DataDirState    rejoin.DataDirState
 	DataDirStateErr error
-	Disk            pg.RejoinControl // this node's pg_control, running or not
+	Disk            pg.RejoinControl // this node's pg_control, whether or not it runs
 	DiskErr         error
-	End             wal.Position // where the log of an instance that does not run ends; zero if unknown
+	End             wal.Position // the end of WAL of a stopped instance; zero if unknown
 
 	From         pg.Conninfo // how the primary is reached
 	FromErr      error
 	Upstream     pg.Source
-	UpstreamSQL  pg.RewindSource // what it says over SQL
+	UpstreamSQL  pg.RewindSource // what the primary reports over SQL
 	SQLErr       error
-	UpstreamSize uint64 // bytes of its databases; 0 where it has not said so in time, or was not asked
+	UpstreamSize uint64 // bytes in its databases; 0 if it did not answer in time, or was not asked
 
-	Asked    pg.Upstream // of an instance that runs and does not stream
+	Asked    pg.Upstream // the primary's answer for an instance that runs but does not stream
 	AskedErr error
 }
 
-// The bounds of what a rejoin looks at before it asks.
+// The timeouts for what a rejoin inspects before it asks for confirmation.
 const (
-	SizeWait   = time.Minute     // for the size of the data directory, here and of the primary, with very many files
-	dataWait   = 2 * PatientTool // for pg_controldata or a setting: a program runs twice, and under load each takes as long as one of Pacemaker's
-	endWait    = 6 * time.Second // for the end of the local log, which is read; see pg.StoppedEnd
+	SizeWait   = time.Minute     // for the size of the data, here and on the primary, with very many files
+	dataWait   = 2 * PatientTool // for pg_controldata or a setting: a program runs twice, and under load is as slow as Pacemaker's tools
+	endWait    = 6 * time.Second // for reading the local WAL to its end; see pg.StoppedEnd
 	SourceWait = 5 * time.Second // for the primary to answer
 )
 
-// ForRejoin looks at this node's data and at the primary.
+// ForRejoin inspects this node's data and the primary.
 func ForRejoin(ctx context.Context, found Survey) RejoinFacts {
 	f := RejoinFacts{Survey: found, AskedErr: ErrNotAsked, FromErr: ErrNotAsked, SQLErr: ErrNotAsked}
 	f.Source = found.SourceNode()
@@ -83,9 +83,8 @@ func ForRejoin(ctx context.Context, found Survey) RejoinFacts {
 	return f
 }
 
-// SourceNode is the one promoted node, from which the data come; empty for none. Neither a
-// node that survey.promoted leaves out is one, nor one on which Pacemaker does not act: its
-// instance may be none of the cluster's by the next moment.
+// SourceNode returns the one promoted node, from which the data come, or "" if there is none. It excludes a node that
+// PromotedNode excludes, and one on which Pacemaker does not act: that instance may leave the cluster at any moment.
 func (s *Survey) SourceNode() string {
 	promoted := s.State.Promoted(s.Resource.Name)
 	if len(promoted) != 1 || s.PromotedNode() == "" {
@@ -97,7 +96,7 @@ func (s *Survey) SourceNode() string {
 	return promoted[0]
 }
 
-// Hangs is the first that was given up of what was looked at.
+// Hangs returns the first error that comes from an abandoned query, or nil.
 func (f *RejoinFacts) Hangs() error {
 	for _, err := range []error{f.Local.Err, f.ProcessesErr, f.ControlErr, f.ProgramsErr, f.DiskErr, f.DataErr, f.ToolsErr, f.DataDirStateErr} {
 		if errors.Is(err, ErrHangs) {
@@ -107,7 +106,7 @@ func (f *RejoinFacts) Hangs() error {
 	return nil
 }
 
-// lookAtData looks at the data, and at the programs.
+// lookAtData inspects the data directory and the installed programs.
 func (f *RejoinFacts) lookAtData(ctx context.Context, i Instance) {
 	f.Programs, f.ProgramsErr = Bounded(ctx, dataWait, i.ProgramVersion)
 	f.Disk, f.DiskErr = Bounded(ctx, dataWait, i.RejoinControl)
@@ -124,8 +123,7 @@ func (f *RejoinFacts) lookAtData(ctx context.Context, i Instance) {
 	}
 }
 
-// askSource finds a way to the primary: by its node's name, or by the address in
-// primary_conninfo.
+// askSource connects to the primary by its node name, or else by the address in primary_conninfo.
 func (f *RejoinFacts) askSource(ctx context.Context, i Instance, replayed wal.Position) {
 	ctx, cancel := context.WithTimeout(ctx, 4*SourceWait) // for primary_conninfo, either server, and SQL
 	defer cancel()
@@ -145,7 +143,7 @@ func (f *RejoinFacts) askSource(ctx context.Context, i Instance, replayed wal.Po
 		}
 		if err != nil {
 			if f.FromErr == nil {
-				f.FromErr = err // of the node's own name, which says more
+				f.FromErr = err // keep the error for the node's name, which says more
 			}
 			continue
 		}
@@ -157,20 +155,20 @@ func (f *RejoinFacts) askSource(ctx context.Context, i Instance, replayed wal.Po
 	}
 }
 
-// Damaged says that the data cannot be compared with the primary's: they are gone, or say themselves that they are not whole.
+// Damaged reports whether the data cannot be compared with the primary's, because they are missing or show themselves to
+// be damaged.
 func (f *RejoinFacts) Damaged() bool {
 	return !f.Local.OK() && (!f.DataDirState.Exists && f.DataDirStateErr == nil || errors.Is(f.DiskErr, pg.ErrDamaged) || errors.Is(f.DataErr, pg.ErrDamaged))
 }
 
-// Stopped says that nothing of the data directory runs, for certain.
+// Stopped reports whether it is certain that no process runs in the data directory.
 func (f *RejoinFacts) Stopped() bool {
 	return !f.Local.OK() && !errors.Is(f.Local.Err, ErrNotAsked) && f.ProcessesErr == nil && !f.Processes.Running()
 }
 
-// Streams says whether this node's instance is a standby that streams from the primary, or
-// why a WAL receiver that says so is not believed; of one that is, what could not be looked
-// at. One that is behind the replay has diverged: PostgreSQL streams the end of the timeline
-// that both have, again and again.
+// Streams reports whether this node's instance is a standby that streams from the primary. If not, doubt says why a WAL
+// receiver that claims to stream is not believed; if so, it says what could not be checked. A standby that receives WAL
+// behind its replay position has diverged: PostgreSQL streams the end of the common timeline again and again.
 func (f *RejoinFacts) Streams() (yes bool, doubt string) {
 	r := f.Local.Report
 	streams, again := r.Streams()
@@ -187,7 +185,7 @@ func (f *RejoinFacts) Streams() (yes bool, doubt string) {
 	return f.sentTo(from)
 }
 
-// sentTo asks the primary's pg_stat_replication whether it sends to this node.
+// sentTo checks in the primary's pg_stat_replication whether it sends to this node.
 func (f *RejoinFacts) sentTo(from string) (yes bool, doubt string) {
 	there, asked := f.Others[f.Source]
 	if !asked {
@@ -202,19 +200,19 @@ func (f *RejoinFacts) sentTo(from string) (yes bool, doubt string) {
 	switch row := RowOf(&there.Report, f.Node); {
 	case row == nil:
 		return false, fmt.Sprintf("it streams from %s, and %s has no standby of the name %s", from, f.Source, f.Node)
-	case row.State != "" && row.State != "streaming": // without the right to see it there is none
+	case row.State != "" && row.State != "streaming": // the state is empty without the privilege to see it
 		return false, fmt.Sprintf("it streams from %s; for %s it is in state %s", from, f.Source, row.State)
 	}
 	return true, ""
 }
 
-// Serves says that Pacemaker runs instances on a node, and acts there.
+// Serves reports whether Pacemaker runs and manages instances on a node.
 func Serves(n crm.Node) bool {
 	return n.Online && !n.Standby && !n.Maintenance && !n.Unclean && !n.Shutdown
 }
 
-// StreamsAgain judges an instance with new data. Its timeline may be a later one than the
-// primary's was: there may have been a failover since.
+// StreamsAgain checks that an instance with new data streams. Its timeline may be later than the primary's was, because
+// there may have been a failover since.
 func (f RejoinFacts) StreamsAgain() (doubt string, missing error) {
 	if f.Local.Err != nil {
 		return "", fmt.Errorf("PostgreSQL does not answer: %w", f.Local.Err)

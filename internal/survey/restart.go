@@ -10,14 +10,14 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// RestartFacts are what restarts are planned by, besides the survey.
+// RestartFacts are a survey plus what is needed to plan restarts.
 type RestartFacts struct {
 	Survey
-	Version  string                          // of this program
-	Versions probe.Result[map[string]string] // of it by node, for those that have told
+	Version  string                          // this program's version
+	Versions probe.Result[map[string]string] // its version on the nodes that have published one
 }
 
-// ForRestart asks what the agents tell of the next start of each instance.
+// ForRestart reads what the agents publish about the next start of each instance.
 func (s Surveyor) ForRestart(ctx context.Context, f Survey, version string) RestartFacts {
 	r := RestartFacts{Survey: f, Version: version}
 	if f.StateErr == nil {
@@ -27,8 +27,8 @@ func (s Surveyor) ForRestart(ctx context.Context, f Survey, version string) Rest
 	return r
 }
 
-// Tells says whether a node's agent tells what the next start changes. If it has told nothing, that is certain only of an agent
-// of this version.
+// Tells reports whether a node's agent publishes what the next start changes. If it has published nothing, that is certain
+// only for an agent of this version.
 func (f RestartFacts) Tells(node string) (bool, error) {
 	next, err := f.Next.Get()
 	if _, told := next[node]; told || err != nil {
@@ -39,7 +39,8 @@ func (f RestartFacts) Tells(node string) (bool, error) {
 	return told && version == f.Version, err
 }
 
-// nextStarts are what the agents tell of the next start of each instance, for those where it changes what SQL does not tell.
+// nextStarts returns what the agents publish about the next start. They do so only if it changes something that SQL does
+// not show.
 func (s Surveyor) nextStarts(ctx context.Context, f Survey) (map[string]pg.NextStart, error) {
 	next := map[string]pg.NextStart{}
 	told, err := s.told(ctx, crm.NextStartAttribute(f.Resource.Name))
@@ -49,7 +50,8 @@ func (s Surveyor) nextStarts(ctx context.Context, f Survey) (map[string]pg.NextS
 	return next, err
 }
 
-// AskNext is that for a switchover, which restarts the primary. It asks only where the new value of a setting matters.
+// AskNext returns nextStarts for a switchover, which restarts the primary. It queries only if the new value of a setting
+// matters.
 func (s Surveyor) AskNext(ctx context.Context, f Survey) (next probe.Result[map[string]pg.NextStart]) {
 	if _, untold := f.NextSizes(f.PromotedNode()); f.StateErr != nil || len(untold) == 0 {
 		return next
@@ -57,8 +59,9 @@ func (s Surveyor) AskNext(ctx context.Context, f Survey) (next probe.Result[map[
 	return probe.Of(s.nextStarts(ctx, f))
 }
 
-// NextSizes are the settings of which a standby needs as much as its primary, as the next start of a node's instance has
-// them; nil where it has not answered. untold are those that were changed, and whose new value nobody has told.
+// NextSizes returns the values after a node's next start of the settings that must be at least as high on a standby as on
+// its primary, or nil if the instance has not answered. untold are those that were changed to a value that is not
+// published.
 func (f *Survey) NextSizes(node string) (sizes map[string]int, untold []string) {
 	report := f.ReportOf(node)
 	if report == nil {
@@ -81,7 +84,7 @@ func (f *Survey) NextSizes(node string) (sizes map[string]int, untold []string) 
 	return sizes, untold
 }
 
-// Untold are the nodes of which a new value is not known that decides the order of restarts.
+// Untold returns the nodes with an unknown new value of a setting that decides the order of restarts.
 func (f RestartFacts) Untold() (nodes []string) {
 	for _, node := range f.NodeNames() {
 		if _, untold := f.NextSizes(node); len(untold) > 0 {
@@ -91,8 +94,8 @@ func (f RestartFacts) Untold() (nodes []string) {
 	return nodes
 }
 
-// NewProgram is the version of PostgreSQL that is installed on a node while another one runs there; empty for none,
-// and where Tells has an error.
+// NewProgram returns the PostgreSQL version that is installed on a node, if another one runs there. It returns ""
+// otherwise, and if the published values could not be read.
 func (f RestartFacts) NewProgram(node string) string {
 	report := f.ReportOf(node)
 	next, err := f.Next.Get()

@@ -8,8 +8,8 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// MayLook refuses a user who can ask Pacemaker, as the group haclient can, but cannot act as the owner of the data. To that
-// user a healthy instance would look like one that does not answer. Any other trouble is left to the look itself.
+// MayLook returns an error for a user who can query Pacemaker, as the group haclient can, but cannot act as the owner of
+// the data. To that user a healthy instance would seem not to answer. Any other problem is left for the survey to report.
 func (s Surveyor) MayLook(ctx context.Context, uid int) error {
 	if uid == 0 {
 		return nil
@@ -21,7 +21,7 @@ func (s Surveyor) MayLook(ctx context.Context, uid int) error {
 	return fmt.Errorf("PostgreSQL cannot be asked by the user with uid %d, expected root or %s; to do: run it as root", uid, owner.Name)
 }
 
-// systemUser asks no more than it takes to know the owner of this node's data.
+// systemUser returns the owner of this node's data, with as few queries as possible.
 func (s Surveyor) systemUser(ctx context.Context) (command.User, error) {
 	f, err := s.Here(ctx, "")
 	if err != nil { // the user hacluster can read the configuration without Pacemaker

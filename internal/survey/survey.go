@@ -17,68 +17,67 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// The bounds of what is asked. Together they are what a person waits at most; a healthy
-// cluster answers everything in a tenth of it.
+// The timeouts of a survey. Together they limit how long a person waits; a healthy cluster answers in a tenth of the time.
 const (
-	SurveyWait    = 3 * time.Second         // for all of it
-	ToolWait      = 1200 * time.Millisecond // for one of Pacemaker's tools: some 50 ms when well
+	SurveyWait    = 3 * time.Second         // for the whole survey
+	ToolWait      = 1200 * time.Millisecond // for one of Pacemaker's tools, which normally takes some 50 ms
 	InstanceWait  = 1200 * time.Millisecond // for the local instance to answer
 	LookWait      = 500 * time.Millisecond  // for a user, a setting, pg_controldata
-	trialWait     = 2 * time.Second         // for postgres to read its configuration, beside all else
-	NeighbourWait = 1200 * time.Millisecond // for the others, all at once
+	trialWait     = 2 * time.Second         // for postgres to read its configuration, concurrently with the rest
+	NeighbourWait = 1200 * time.Millisecond // for the other nodes, concurrently
 )
 
-// The same where nobody looks on while it is asked, and an answer is worth more than
-// that it comes soon: on a machine under load Pacemaker's tools take seconds.
+// Longer timeouts for unattended use, where an answer matters more than speed: on a loaded machine Pacemaker's tools take
+// seconds.
 const (
 	patientSurvey = 8 * time.Second
 	PatientTool   = 5 * time.Second
 )
 
-// Survey is what was found of the cluster, before anything is made of it. A new probe is a probe.Result, and gets an entry in
-// diagnosis.unansweredConditions. The sources on which all else rests have their error beside them.
+// Survey is the raw facts about the cluster. The basic sources have their error in a field next to them. A new probe
+// should be a probe.Result, with an entry in diagnosis.unansweredConditions.
 type Survey struct {
 	Taken   time.Time
-	Node    string // this node's name in the cluster; empty if nobody could tell
+	Node    string // this node's name in the cluster; empty if unknown
 	NodeErr error  // why it is empty
 
-	Waited time.Duration // for each of Pacemaker's tools, at most
+	Waited time.Duration // the timeout for each of Pacemaker's tools
 
 	State      crm.State // live, from crm_mon
 	StateErr   error
 	CIB        crm.CIB
 	cibErr     error
-	FromDisk   bool  // the CIB is this node's copy, without any state
-	LiveCIBErr error // why it is
+	FromDisk   bool  // CIB is this node's copy on disk, without a status section
+	LiveCIBErr error // why the live CIB could not be read
 
 	Resource     crm.Resource
 	Instance     Instance
 	Local        Answer
-	Processes    pg.Processes // where the local instance did not answer
+	Processes    pg.Processes // set if the local instance did not answer
 	ProcessesErr error
-	Control      pg.ControlData // the same, and nothing of it runs
+	Control      pg.ControlData // set if it did not answer, and none of its processes runs
 	ControlErr   error
-	BinariesErr  error // asked where the instance answers: pg.ErrBinary, or why it is not known
+	BinariesErr  error // set if the instance answers: pg.ErrBinary, or why that is unknown
 
 	Others    map[string]Answer                 // by node
 	Waits     map[string]probe.Result[pg.Waits] // by node
 	ByAddress Answer                            // from the address in primary_conninfo, whose node is not known
 
-	Next probe.Result[map[string]pg.NextStart] // by node: what its agent tells of the next start
+	Next probe.Result[map[string]pg.NextStart] // by node: what its agent publishes about the next start
 
-	Start probe.Result[pg.StartTrial] // of this node's instance, where that has answered
+	Start probe.Result[pg.StartTrial] // a trial start of this node's instance, if that has answered
 
-	ArchiveGaps probe.Result[map[string]string] // by node: what the archive lacks, as a primary has told; two names of WAL files
+	ArchiveGaps probe.Result[map[string]string] // by node: the gap in the archive that a primary has published, as two WAL file names
 
-	Diverged    map[string]past.Divergence // by node, as they say themselves, also after a rejoin; nil where they were not asked
+	Diverged    map[string]past.Divergence // by node, as each publishes it, even after a rejoin; nil if not queried
 	DivergedErr error
 
-	Votes probe.Result[map[string]string] // ballots by node, of those that are online
+	Votes probe.Result[map[string]string] // the ballots of the online nodes
 
 	Corosync probe.Result[crm.Quorum]
 }
 
-// Answer is what one instance said.
+// Answer is one instance's report, or the error of querying it.
 type Answer struct {
 	Report pg.Report
 	Err    error
@@ -91,15 +90,15 @@ var (
 	ErrNoConninfo = errors.New("primary_conninfo is not set")
 )
 
-// Surveyor asks.
+// Surveyor takes surveys.
 type Surveyor struct {
 	Cluster      *crm.Cluster
-	resource     string // the one to look at; empty for the only one
+	resource     string // the resource to look at; empty for the only one
 	CIBFile      string
 	CorosyncFile string
 	Patient      bool
-	Certain      bool     // the parameters are Pacemaker's own word, where it gives that
-	Hanging      *Hanging // what storage that hangs has not given back
+	Certain      bool     // get the parameters from Pacemaker itself, if it can supply them
+	Hanging      *Hanging // the queries that hung storage has not returned
 }
 
 func (s Surveyor) surveyWait() time.Duration {
@@ -116,7 +115,7 @@ func (s Surveyor) ToolWait() time.Duration {
 	return ToolWait
 }
 
-// NewSurveyor looks at a resource, or at the only one where its name is empty.
+// NewSurveyor returns a Surveyor for a resource, or for the only one if the name is empty.
 func NewSurveyor(environment []string, resource string) Surveyor {
 	return Surveyor{
 		Cluster: crm.New(command.Variable(environment, "HA_SBIN_DIR"), environment), resource: resource,
@@ -124,8 +123,8 @@ func NewSurveyor(environment []string, resource string) Surveyor {
 	}
 }
 
-// Look looks at everything. Only a cluster without a resource to look at, or with
-// several, is an error: then there is nothing to show.
+// Look takes a full survey. It fails only if the cluster has no resource to look at, or several: then there is nothing to
+// show.
 func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.surveyWait())
 	defer cancel()
@@ -149,8 +148,8 @@ func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
 	return f, nil
 }
 
-// Begin is the part of a survey that asks no PostgreSQL: Pacemaker, which resource it is,
-// and where its local instance is. What is wrong with the latter stands in Local.Err.
+// Begin takes the part of a survey that needs no PostgreSQL: Pacemaker's status, the resource, and the location of its
+// local instance. An error in the latter is put into Local.Err.
 func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
 	f := Survey{Taken: now, Waited: s.ToolWait(), Local: Answer{Err: ErrNotAsked}, ByAddress: Answer{Err: ErrNotAsked}, Others: map[string]Answer{}}
 	s.askPacemaker(ctx, &f)
@@ -190,15 +189,15 @@ func (s Surveyor) askPacemaker(ctx context.Context, f *Survey) {
 	}
 }
 
-// told asks for the values of a private attribute, by node.
+// told returns the values of a private attribute, by node.
 func (s Surveyor) told(ctx context.Context, attribute string) (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
 	defer cancel()
 	return s.Cluster.Told(ctx, attribute)
 }
 
-// AskCorosync adds Corosync's votes, of which Pacemaker tells only whether they are enough. Corosync refuses any user but root, and
-// logs an error for each call.
+// AskCorosync adds Corosync's vote count to f; Pacemaker reports only whether there is quorum. Corosync refuses any user
+// but root, and logs an error for each attempt, so other users get the count from its file.
 func (s Surveyor) AskCorosync(ctx context.Context, f *Survey, uid int) {
 	switch {
 	case f.StateErr != nil:
@@ -209,8 +208,8 @@ func (s Surveyor) AskCorosync(ctx context.Context, f *Survey, uid int) {
 	}
 }
 
-// nameByHost is for a node without a cluster, where nobody else can tell its name: that
-// of the machine, if the cluster has a node of that name.
+// nameByHost returns the host name, if the cluster has a node of that name. It is the fallback when Pacemaker does not run
+// here.
 func nameByHost(nodes []string) string {
 	host, err := os.Hostname()
 	if err != nil {
@@ -225,12 +224,12 @@ func nameByHost(nodes []string) string {
 	return ""
 }
 
-// ChoiceError says that the resource to look at is to be chosen by the administrator, or in another way.
+// ChoiceError means that the administrator must choose a resource, or choose another one.
 type ChoiceError struct{ error }
 
 func notChosen(format string, args ...any) error { return ChoiceError{fmt.Errorf(format, args...)} }
 
-// choose takes the resource that was asked for, or the only one.
+// choose returns the requested resource, or the only one.
 func (s Surveyor) choose(f Survey) (crm.Resource, error) {
 	if f.cibErr != nil {
 		return crm.Resource{}, fmt.Errorf("the cluster's configuration cannot be read: %w; to do: run it as root on a node of the cluster", f.cibErr)
@@ -255,11 +254,10 @@ func (s Surveyor) choose(f Survey) (crm.Resource, error) {
 	return crm.Resource{}, notChosen("the cluster has more than one resource of ocf:heartbeat:%s; say which with --resource, one of %s", crm.AgentType, console.OrNone(names))
 }
 
-// askLocal asks this node's instance, and where it does not answer, its processes and
-// pg_control.
+// askLocal queries this node's instance. If it does not answer, it inspects its processes and pg_control.
 func (s *Survey) askLocal(ctx context.Context) {
 	s.Local.Report, s.Local.Err = Bounded(ctx, InstanceWait, s.Instance.Report)
-	if s.Local.OK() { // which it does whatever bindir is by now
+	if s.Local.OK() { // a running server answers whatever bindir is now
 		s.BinariesErr = s.Instance.CheckBinaries(ctx)
 		return
 	}
@@ -270,9 +268,8 @@ func (s *Survey) askLocal(ctx context.Context) {
 	}
 }
 
-// askNeighbours asks the instances of the other nodes as this node's WAL receiver would
-// ask a primary: by the same user, under their nodes' names. Whether they let us in is up
-// to their pg_hba.conf; what they send to a standby is known from the primary as well.
+// askNeighbours queries the other nodes' instances as this node's WAL receiver would connect to a primary: as the same
+// user, at their node names. Their pg_hba.conf may refuse that; the primary also reports what is sent to each standby.
 func (s *Survey) askNeighbours(ctx context.Context) {
 	conninfo, err := Bounded(ctx, LookWait, s.conninfo)
 	ctx, cancel := context.WithTimeout(ctx, NeighbourWait)
@@ -290,7 +287,7 @@ func (s *Survey) askNeighbours(ctx context.Context) {
 	asked.Wait()
 }
 
-// ErrOtherCluster is what is found where a name or an address leads somewhere else.
+// ErrOtherCluster means that a name or an address leads to a server outside this cluster.
 var ErrOtherCluster = errors.New("the server there is not of this cluster")
 
 func (s *Survey) Ask(ctx context.Context, c pg.Conninfo) Answer {
