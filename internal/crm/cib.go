@@ -115,7 +115,7 @@ func ParseCIB(text string) (CIB, error) {
 		return CIB{}, fmt.Errorf("CIB: %w", err)
 	}
 	c := CIB{
-		Written: moment(attr(root, "cib-last-written")), Quorum: ocf.IsTrue(attr(root, "have-quorum")),
+		Written: parseTime(attr(root, "cib-last-written")), Quorum: ocf.IsTrue(attr(root, "have-quorum")),
 		Properties: values{}, nodeIDs: map[string]string{},
 		nodeAttributes: map[string]map[string]string{}, transient: map[string]map[string]string{},
 		root: root, now: time.Now(), partial: root.FindElement("./status/node_state") == nil,
@@ -142,7 +142,7 @@ func ParseCIB(text string) (CIB, error) {
 
 // reader returns a reader that evaluates the configuration for node, or for no particular node if the name is empty.
 func (c CIB) reader(node string) reader {
-	r := reader{root: c.root, at: circumstances{now: c.now, partial: c.partial}}
+	r := reader{root: c.root, at: ruleInput{now: c.now, partial: c.partial}}
 	if node == "" {
 		return r
 	}
@@ -202,7 +202,7 @@ func readOperation(node, resource string, e *etree.Element) Operation {
 	op := Operation{
 		Node: node, Resource: resource, Task: attr(e, "operation"),
 		Interval: time.Duration(number(attr(e, "interval"))) * time.Millisecond, Code: number(attr(e, "rc-code")),
-		Reason: attr(e, "exit-reason"), At: seconds(attr(e, "last-rc-change")),
+		Reason: attr(e, "exit-reason"), At: parseUnixTime(attr(e, "last-rc-change")),
 		Took: time.Duration(number(attr(e, "exec-time"))) * time.Millisecond,
 	}
 	switch attr(e, "op-status") { // values of pcmk_exec_status
@@ -210,15 +210,15 @@ func readOperation(node, resource string, e *etree.Element) Operation {
 		op.Pending = true
 	case "", "1": // cancelled
 	case "0":
-		op.Done, op.Failed = true, !expected(op.Task, ocf.ExitCode(op.Code))
+		op.Done, op.Failed = true, !isNormalResult(op.Task, ocf.ExitCode(op.Code))
 	default:
 		op.Failed = true
 	}
 	return op
 }
 
-// expected reports whether code is a normal result of the operation.
-func expected(task string, code ocf.ExitCode) bool {
+// isNormalResult reports whether code is a normal result of the operation.
+func isNormalResult(task string, code ocf.ExitCode) bool {
 	return code == ocf.Success || task == "monitor" && (code == ocf.NotRunning || code == ocf.RunningPromoted)
 }
 

@@ -31,7 +31,7 @@ func (d FenceDevice) Names(node string) bool {
 
 func (r reader) fenceDevices() (found []FenceDevice) {
 	eachPrimitive(r.root, func(e, template *etree.Element) {
-		if ofKind(e, template, "class") == "stonith" {
+		if agentAttribute(e, template, "class") == "stonith" {
 			found = append(found, FenceDevice{attr(e, "id"), r.resource(e, template).Params})
 		}
 	})

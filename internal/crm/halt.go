@@ -8,12 +8,12 @@ import (
 
 // HaltID returns the id of the constraint that stops an instance for a restart. It is not one of crm_resource's ids, so
 // `crm_resource --clear` does not lift it halfway.
-func HaltID(clone, node string) string { return haltPrefix + clone + "-on-" + node }
+func HaltID(clone, node string) string { return restartPrefix + clone + "-on-" + node }
 
-const haltPrefix = "pgsqlms-restart-"
+const restartPrefix = "pgsqlms-restart-"
 
 // IsHalt reports whether id is a HaltID.
-func IsHalt(id string) bool { return strings.HasPrefix(id, haltPrefix) }
+func IsHalt(id string) bool { return strings.HasPrefix(id, restartPrefix) }
 
 // Halt makes Pacemaker stop a clone's instance on a node. The instance is started again when the ban is lifted, or when it
 // expires at until, by the DC's clock.

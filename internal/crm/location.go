@@ -29,33 +29,33 @@ type Location struct {
 	unprobed  bool   // resource-discovery=never
 }
 
-// over reports whether the constraint has expired.
-func (l Location) over(now time.Time) bool { return !l.Until.IsZero() && !now.Before(l.Until) }
+// expired reports whether the constraint has expired.
+func (l Location) expired(now time.Time) bool { return !l.Until.IsZero() && !now.Before(l.Until) }
 
 func readLocations(root *etree.Element) (found []Location) {
 	for _, e := range root.FindElements("./configuration/constraints/rsc_location") {
 		l := Location{ID: attr(e, "id"), Resource: attr(e, "rsc"), Node: attr(e, "node"), pattern: attr(e, "rsc-pattern")}
-		l.Role, l.Score = limited(attr(e, "role")), scoreOf(e)
+		l.Role, l.Score = limitingRole(attr(e, "role")), scoreOf(e)
 		l.unprobed = attr(e, "resource-discovery") == "never"
 		rules := e.SelectElements("rule")
 		if l.Node != "" && e.SelectAttr("score") != nil || len(rules) == 0 {
-			found = append(found, l.each(e)...)
+			found = append(found, l.perResource(e)...)
 			continue
 		}
 		for _, rule := range rules { // Pacemaker treats each rule as a constraint of its own
-			if rule = referred(root, rule); rule != nil {
-				found = append(found, l.by(rule).each(e)...)
+			if rule = resolveRef(root, rule); rule != nil {
+				found = append(found, l.withRule(rule).perResource(e)...)
 			}
 		}
 	}
 	return found
 }
 
-// by returns the constraint that one of its rules defines.
-func (l Location) by(rule *etree.Element) Location {
+// withRule returns the constraint that one of its rules defines.
+func (l Location) withRule(rule *etree.Element) Location {
 	l.Rule, l.rule, l.scoreFrom = true, attr(rule, "id"), attr(rule, "score-attribute")
 	if role := attr(rule, "role"); role != "" {
-		l.Role = limited(role)
+		l.Role = limitingRole(role)
 	}
 	l.Score, l.Node, l.Until = scoreOf(rule), simpleNode(rule), simpleEnd(rule)
 	l.While = ruleText(rule)
@@ -67,20 +67,20 @@ func scoreOf(e *etree.Element) int {
 	return score
 }
 
-// limited returns the role that a constraint is limited to. Only the promoted role limits it, because every instance is
+// limitingRole returns the role that a constraint is limited to. Only the promoted role limits it, because every instance is
 // unpromoted first (parse_location_role).
-func limited(role string) Role {
+func limitingRole(role string) Role {
 	if roleOf(role) == RolePromoted {
 		return RolePromoted
 	}
 	return ""
 }
 
-// each returns one location for each resource in the constraint's sets, or l itself if it has no sets.
-func (l Location) each(e *etree.Element) (found []Location) {
+// perResource returns one location for each resource in the constraint's sets, or l itself if it has no sets.
+func (l Location) perResource(e *etree.Element) (found []Location) {
 	for _, set := range e.SelectElements("resource_set") {
 		if role := attr(set, "role"); role != "" {
-			l.Role = limited(role)
+			l.Role = limitingRole(role)
 		}
 		for _, ref := range set.SelectElements("resource_ref") {
 			l.Resource = attr(ref, "id")
@@ -111,7 +111,7 @@ func simpleEnd(rule *etree.Element) time.Time {
 	}
 	for _, e := range rule.SelectElements("date_expression") {
 		if attr(e, "operation") == "lt" {
-			return moment(attr(e, "end"))
+			return parseTime(attr(e, "end"))
 		}
 	}
 	return time.Time{}
@@ -161,15 +161,15 @@ func (c CIB) InEffect(s State, r Resource) (found []Location) {
 		switch {
 		case !l.Rule:
 			found = append(found, l)
-		case l.Score >= 0 && !l.over(s.Asked):
-			found = append(found, c.where(l, s.Asked)...)
+		case l.Score >= 0 && !l.expired(s.Asked):
+			found = append(found, c.nodesOfRule(l, s.Asked)...)
 		}
 	}
 	for _, b := range s.Bans {
 		if b.Resource != r.Name && b.Resource != r.Clone {
 			continue
 		}
-		l := c.banned(b)
+		l := c.constraintOfBan(b)
 		if !slices.ContainsFunc(found, func(known Location) bool { return known.ID == l.ID && known.rule == l.rule && known.Node == l.Node }) {
 			found = append(found, l)
 		}
@@ -177,8 +177,8 @@ func (c CIB) InEffect(s State, r Resource) (found []Location) {
 	return found
 }
 
-// banned returns the constraint behind a ban that crm_mon lists. A ban that comes from a rule has the rule's id.
-func (c CIB) banned(b Ban) Location {
+// constraintOfBan returns the constraint behind a ban that crm_mon lists. A ban that comes from a rule has the rule's id.
+func (c CIB) constraintOfBan(b Ban) Location {
 	l := Location{ID: b.ID}
 	if n := slices.IndexFunc(c.Locations, func(l Location) bool { return l.ID == b.ID || l.rule == b.ID }); n >= 0 {
 		l = c.Locations[n]
@@ -190,8 +190,8 @@ func (c CIB) banned(b Ban) Location {
 	return l
 }
 
-// where returns one location for each node on which the rule of the preference l holds.
-func (c CIB) where(l Location, now time.Time) (found []Location) {
+// nodesOfRule returns one location for each node on which the rule of the preference l holds.
+func (c CIB) nodesOfRule(l Location, now time.Time) (found []Location) {
 	var rule *etree.Element
 	if c.root != nil {
 		rule = byID(c.root.FindElements("./configuration//rule"), l.rule)

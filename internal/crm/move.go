@@ -32,15 +32,15 @@ func (c *Cluster) MovePromoted(ctx context.Context, clone, node, version string,
 // MoveArguments returns the arguments that MovePromoted passes to crm_resource.
 func MoveArguments(clone, node, version string, lifetime time.Duration) []string {
 	role := "--promoted" // since 2.1.0
-	if old(version) {
+	if before21(version) {
 		role = "--master"
 	}
 	seconds := int64((lifetime + time.Second - 1) / time.Second)
 	return []string{"--move", "--resource", clone, role, "--node", node, "--lifetime", fmt.Sprintf("PT%dS", seconds)}
 }
 
-// old reports whether a Pacemaker version is older than 2.1. It is false for one that cannot be parsed.
-func old(version string) bool {
+// before21 reports whether a Pacemaker version is older than 2.1. It is false for one that cannot be parsed.
+func before21(version string) bool {
 	first, rest, _ := strings.Cut(version, ".")
 	second, _, _ := strings.Cut(rest, ".")
 	major, err := strconv.Atoi(first)

@@ -11,11 +11,11 @@ import (
 func (r reader) operations(e, template *etree.Element) (ops []*etree.Element) {
 	own := map[string]bool{}
 	for _, op := range r.listed(e) {
-		own[overrides(op)] = true
+		own[overrideKey(op)] = true
 		ops = append(ops, op)
 	}
 	for _, op := range r.listed(template) {
-		if !own[overrides(op)] {
+		if !own[overrideKey(op)] {
 			ops = append(ops, op)
 		}
 	}
@@ -29,7 +29,7 @@ func (r reader) listed(e *etree.Element) []*etree.Element {
 	}
 	list := e.SelectElement("operations")
 	if list != nil {
-		list = referred(r.root, list)
+		list = resolveRef(r.root, list)
 	}
 	if list == nil {
 		return nil
@@ -37,8 +37,8 @@ func (r reader) listed(e *etree.Element) []*etree.Element {
 	return list.SelectElements("op")
 }
 
-// overrides returns the key by which an operation overrides one of a template: its name, and its role as it is spelled.
-func overrides(op *etree.Element) string {
+// overrideKey returns the key by which an operation overrides one of a template: its name, and its role as it is spelled.
+func overrideKey(op *etree.Element) string {
 	role := attr(op, "role")
 	if r := roleOf(role); r == RoleStarted || r == RoleUnpromoted {
 		role = ""

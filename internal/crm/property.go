@@ -28,10 +28,10 @@ func (c *Cluster) Property(ctx context.Context, resource string) (value string, 
 
 // SetProperty writes a resource's record. Pacemaker then aborts a running transition and computes a new one.
 func (c *Cluster) SetProperty(ctx context.Context, resource, value string) error {
-	return c.setLasting(ctx, PropertyName(resource), value)
+	return c.setClusterProperty(ctx, PropertyName(resource), value)
 }
 
-func (c *Cluster) setLasting(ctx context.Context, name, value string) error {
+func (c *Cluster) setClusterProperty(ctx context.Context, name, value string) error {
 	_, err := c.run(ctx, "crm_attribute", "-t", "crm_config", "-s", propertySet, "-n", name, "-v", value)
 	return err
 }
@@ -58,7 +58,7 @@ func StatusAttribute(resource string) string { return resource + "-status" }
 
 // SetStatus sets the status attribute until the node's next reboot, or deletes it if text is empty.
 func (c *Cluster) SetStatus(ctx context.Context, node, resource, text string) error {
-	action := "--update=" + plain(text)
+	action := "--update=" + sanitizeStatus(text)
 	if text == "" {
 		action = "-D"
 	}
@@ -69,9 +69,9 @@ func (c *Cluster) SetStatus(ctx context.Context, node, resource, text string) er
 // maxStatus is the longest status that crm_mon shows without breaking its table.
 const maxStatus = 240
 
-// plain reduces text to printable ASCII without double quotes, because Pacemaker's releases differ in how they treat the
+// sanitizeStatus reduces text to printable ASCII without double quotes, because Pacemaker's releases differ in how they treat the
 // rest. It also hides passwords.
-func plain(text string) string {
+func sanitizeStatus(text string) string {
 	text = strings.Map(func(r rune) rune {
 		switch {
 		case r == '"' || r == '`':

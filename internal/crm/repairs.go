@@ -12,5 +12,5 @@ func RepairsProperty(resource, node string) string {
 // SetRepairs writes the property named by RepairsProperty. Pacemaker then aborts a running transition and computes a new
 // one.
 func (c *Cluster) SetRepairs(ctx context.Context, resource, node, value string) error {
-	return c.setLasting(ctx, RepairsProperty(resource, node), value)
+	return c.setClusterProperty(ctx, RepairsProperty(resource, node), value)
 }

@@ -87,7 +87,7 @@ func (r Resource) Promotable() bool { return r.Clone != "" && ocf.IsTrue(r.Meta[
 // resources finds the primitives of this agent, in clones, in groups, and alone.
 func (r reader) resources() (found []Resource) {
 	eachPrimitive(r.root, func(e, template *etree.Element) {
-		if ofKind(e, template, "type") == AgentType {
+		if agentAttribute(e, template, "type") == AgentType {
 			found = append(found, r.resource(e, template))
 		}
 	})
@@ -119,17 +119,17 @@ func byID(elements []*etree.Element, id string) *etree.Element {
 	return nil
 }
 
-// ofKind returns a primitive's class, provider or type. It comes from the template if there is one.
-func ofKind(e, template *etree.Element, name string) string {
+// agentAttribute returns a primitive's class, provider or type. It comes from the template if there is one.
+func agentAttribute(e, template *etree.Element, name string) string {
 	if template != nil {
 		return attr(template, name)
 	}
 	return attr(e, name)
 }
 
-// ofTheClone are the meta attributes that Pacemaker reads only from the clone. For all others the primitive takes
+// cloneOnlyMeta are the meta attributes that Pacemaker reads only from the clone. For all others the primitive takes
 // precedence.
-var ofTheClone = []string{
+var cloneOnlyMeta = []string{
 	"promotable", "notify", "interleave", "ordered", "globally-unique", "clone-max", "clone-min", "clone-node-max",
 	"promoted-max", "promoted-node-max", "master-max", "master-node-max",
 }
@@ -177,7 +177,7 @@ func (r reader) meta(found *Resource, levels [][]*etree.Element, clone int, e, t
 	all := func(string) bool { return true }
 	for n, level := range levels {
 		if n < clone {
-			take(of(level...), OfPrimitive, func(name string) bool { return !slices.Contains(ofTheClone, name) })
+			take(of(level...), OfPrimitive, func(name string) bool { return !slices.Contains(cloneOnlyMeta, name) })
 		} else if found.Clone != "" {
 			take(of(level...), OfClone, all)
 		} else {
@@ -193,7 +193,7 @@ func (r reader) meta(found *Resource, levels [][]*etree.Element, clone int, e, t
 func agentOf(e, template *etree.Element) map[string]string {
 	agent := map[string]string{}
 	for _, name := range []string{"class", "provider", "type"} {
-		agent[name] = ofKind(e, template, name)
+		agent[name] = agentAttribute(e, template, name)
 	}
 	return agent
 }

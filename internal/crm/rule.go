@@ -31,8 +31,8 @@ func verdictOf(ok bool) verdict {
 	return fails
 }
 
-// circumstances is the input against which rules are evaluated.
-type circumstances struct {
+// ruleInput is the input against which rules are evaluated.
+type ruleInput struct {
 	now time.Time
 
 	// node has the node's attributes. It is nil if the rule is evaluated without a node, as for meta attributes; every
@@ -46,7 +46,7 @@ type circumstances struct {
 }
 
 // allowed evaluates whether an attribute set applies. One without a rule always does.
-func (c circumstances) allowed(root, set *etree.Element) verdict {
+func (c ruleInput) allowed(root, set *etree.Element) verdict {
 	rule := set.SelectElement("rule")
 	if rule == nil {
 		return holds
@@ -54,8 +54,8 @@ func (c circumstances) allowed(root, set *etree.Element) verdict {
 	return c.rule(root, rule)
 }
 
-func (c circumstances) rule(root, rule *etree.Element) verdict {
-	if rule = referred(root, rule); rule == nil {
+func (c ruleInput) rule(root, rule *etree.Element) verdict {
+	if rule = resolveRef(root, rule); rule == nil {
 		return fails
 	}
 	decisive, result := fails, holds // one that fails ends an "and"
@@ -77,7 +77,7 @@ func (c circumstances) rule(root, rule *etree.Element) verdict {
 	return result
 }
 
-func (c circumstances) condition(root, e *etree.Element) verdict {
+func (c ruleInput) condition(root, e *etree.Element) verdict {
 	switch e.Tag {
 	case "rule":
 		return c.rule(root, e)
@@ -94,7 +94,7 @@ func (c circumstances) condition(root, e *etree.Element) verdict {
 }
 
 // attribute evaluates an expression on a node attribute.
-func (c circumstances) attribute(e *etree.Element) verdict {
+func (c ruleInput) attribute(e *etree.Element) verdict {
 	if c.node == nil {
 		return fails
 	}
@@ -169,7 +169,7 @@ func compare(a, b, kind string) (order int, ok bool) {
 	return 0, false
 }
 
-func (c circumstances) ofAgent(e *etree.Element) verdict {
+func (c ruleInput) ofAgent(e *etree.Element) verdict {
 	for _, name := range []string{"class", "provider", "type"} {
 		if wanted := e.SelectAttr(name); wanted != nil && wanted.Value != c.agent[name] {
 			return fails
@@ -181,7 +181,7 @@ func (c circumstances) ofAgent(e *etree.Element) verdict {
 	return verdictOf(c.agent != nil)
 }
 
-func (c circumstances) ofOperation(e *etree.Element) verdict {
+func (c ruleInput) ofOperation(e *etree.Element) verdict {
 	if c.operation == "" || attr(e, "name") != c.operation {
 		return fails
 	}
@@ -196,7 +196,7 @@ func (c circumstances) ofOperation(e *etree.Element) verdict {
 	return verdictOf(interval == c.interval)
 }
 
-func (c circumstances) date(e *etree.Element) verdict {
+func (c ruleInput) date(e *etree.Element) verdict {
 	if c.now.IsZero() {
 		return undecided
 	}
@@ -204,7 +204,7 @@ func (c circumstances) date(e *etree.Element) verdict {
 	if operation == "date_spec" {
 		return c.spec(e.SelectElement("date_spec"))
 	}
-	start, hasStart, ok := momentOf(e, "start")
+	start, hasStart, ok := timeAttribute(e, "start")
 	end, hasEnd, fine := endOf(e, start, hasStart)
 	if !ok || !fine {
 		return undecided
@@ -224,27 +224,27 @@ func (c circumstances) date(e *etree.Element) verdict {
 
 // endOf returns the end of a date range, which may be given as a duration.
 func endOf(e *etree.Element, start time.Time, hasStart bool) (end time.Time, found, ok bool) {
-	end, found, ok = momentOf(e, "end")
+	end, found, ok = timeAttribute(e, "end")
 	length := e.SelectElement("duration")
 	if found || !ok || length == nil || !hasStart {
 		return end, found, ok
 	}
-	end, ok = after(start, length)
+	end, ok = addDuration(start, length)
 	return end, ok, ok
 }
 
-// ruleMoments are the time formats that the tools and their manuals use. Pacemaker accepts more of ISO 8601.
-var ruleMoments = []string{
+// ruleTimeLayouts are the time formats that the tools and their manuals use. Pacemaker accepts more of ISO 8601.
+var ruleTimeLayouts = []string{
 	time.RFC3339, "2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 Z07:00", "2006-01-02T15:04:05", "2006-01-02 15:04:05",
 	"2006-01-02T15:04", "2006-01-02 15:04", "2006-01-02", "20060102T150405Z07:00", "20060102",
 }
 
-func momentOf(e *etree.Element, name string) (t time.Time, found, ok bool) {
+func timeAttribute(e *etree.Element, name string) (t time.Time, found, ok bool) {
 	text := attr(e, name)
 	if text == "" {
 		return t, false, true
 	}
-	for _, layout := range ruleMoments {
+	for _, layout := range ruleTimeLayouts {
 		if t, err := time.ParseInLocation(layout, text, time.Local); err == nil {
 			return t, true, true
 		}
@@ -252,8 +252,8 @@ func momentOf(e *etree.Element, name string) (t time.Time, found, ok bool) {
 	return t, true, false
 }
 
-// after adds the parts of a duration element to t.
-func after(t time.Time, length *etree.Element) (end time.Time, ok bool) {
+// addDuration adds the parts of a duration element to t.
+func addDuration(t time.Time, length *etree.Element) (end time.Time, ok bool) {
 	parts := map[string]int{}
 	for _, a := range length.Attr {
 		n, err := strconv.Atoi(a.Value)
@@ -269,7 +269,7 @@ func after(t time.Time, length *etree.Element) (end time.Time, ok bool) {
 var span = pattern.New(`^([0-9]*)(-?)([0-9]*)$`)
 
 // spec evaluates a date_spec, as in hours="9-16".
-func (c circumstances) spec(e *etree.Element) verdict {
+func (c ruleInput) spec(e *etree.Element) verdict {
 	if e == nil {
 		return undecided
 	}

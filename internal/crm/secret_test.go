@@ -9,5 +9,5 @@ import (
 )
 
 func TestTheStatusAttributeHoldsNoPassword(t *testing.T) {
-	require.Equal(t, "role 'password="+secret.Mask+"' does not exist", plain(`role "password=two words" does not exist`))
+	require.Equal(t, "role 'password="+secret.Mask+"' does not exist", sanitizeStatus(`role "password=two words" does not exist`))
 }

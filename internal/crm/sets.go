@@ -11,7 +11,7 @@ import (
 // reader reads names and values from the CIB as Pacemaker does (pcmk__unpack_nvpair_blocks).
 type reader struct {
 	root *etree.Element
-	at   circumstances
+	at   ruleInput
 }
 
 // values maps names to their values.
@@ -57,7 +57,7 @@ func (r reader) sets(kind, first string, parents []*etree.Element) (sets []*etre
 			continue
 		}
 		for _, set := range parent.SelectElements(kind) {
-			if set = referred(r.root, set); set != nil {
+			if set = resolveRef(r.root, set); set != nil {
 				sets = append(sets, set)
 			}
 		}
@@ -77,7 +77,7 @@ func (r reader) sets(kind, first string, parents []*etree.Element) (sets []*etre
 // pairs returns the names and values of a set. Either may come from another nvpair, by id-ref.
 func (r reader) pairs(set *etree.Element) (pairs [][2]string) {
 	for _, e := range set.SelectElements("nvpair") {
-		from := referred(r.root, e)
+		from := resolveRef(r.root, e)
 		if from == nil {
 			continue
 		}
@@ -92,8 +92,8 @@ func (r reader) pairs(set *etree.Element) (pairs [][2]string) {
 	return pairs
 }
 
-// referred resolves the id-ref of an element. It returns e itself if it has none, and nil if the target does not exist.
-func referred(root, e *etree.Element) *etree.Element {
+// resolveRef resolves the id-ref of an element. It returns e itself if it has none, and nil if the target does not exist.
+func resolveRef(root, e *etree.Element) *etree.Element {
 	ref := attr(e, "id-ref")
 	if ref == "" {
 		return e

@@ -86,8 +86,8 @@ const (
 	Migrating = "Migrating"
 )
 
-// settle splits a transitional role into the pending action and the role that the instance has meanwhile.
-func (i *Instance) settle(promotable bool) {
+// splitPending splits a transitional role into the pending action and the role that the instance has meanwhile.
+func (i *Instance) splitPending(promotable bool) {
 	running := RoleStarted
 	if promotable {
 		running = RoleUnpromoted
@@ -173,7 +173,7 @@ func (c *Cluster) State(ctx context.Context) (State, error) {
 	if result.Code != 0 {
 		text := lastLine(result.Stderr)
 		if text == "" {
-			text = complaintOf(result.Stdout)
+			text = errorMessageOf(result.Stdout)
 		}
 		return State{}, &ToolError{Tool: "crm_mon", Code: result.Code, Text: text}
 	}
@@ -182,8 +182,8 @@ func (c *Cluster) State(ctx context.Context) (State, error) {
 	return s, err
 }
 
-// complaintOf returns the error message in crm_mon's XML output.
-func complaintOf(text string) string {
+// errorMessageOf returns the error message in crm_mon's XML output.
+func errorMessageOf(text string) string {
 	root, err := rootOf(text, "pacemaker-result")
 	if err != nil {
 		return ""
@@ -220,7 +220,7 @@ func ParseState(text string) (State, error) {
 		}
 		s.Fencings = append(s.Fencings, Fencing{
 			Action: attr(e, "action"), Target: attr(e, "target"), By: attr(e, "origin"), Status: attr(e, "status"),
-			Reason: again(attr(e, "exit-reason")), Completed: moment(attr(e, "completed")),
+			Reason: unescapeAgain(attr(e, "exit-reason")), Completed: parseTime(attr(e, "completed")),
 		})
 	}
 	for _, e := range root.FindElements("./bans/ban") {
@@ -251,7 +251,7 @@ func (s *State) readSummary(root *etree.Element) {
 		s.Maintenance = ocf.IsTrue(attr(options, "maintenance-mode"))
 	}
 	if change := root.FindElement("./summary/last_change"); change != nil {
-		s.LastChange = moment(attr(change, "time"))
+		s.LastChange = parseTime(attr(change, "time"))
 	}
 }
 
@@ -278,7 +278,7 @@ func (s *State) readInstances(root *etree.Element) {
 				i.Clone, promotable = attr(up, "id"), ocf.IsTrue(attr(up, "multi_state"))
 			}
 		}
-		i.settle(promotable)
+		i.splitPending(promotable)
 		on := e.SelectElements("node")
 		if len(on) == 0 {
 			s.Instances = append(s.Instances, i)
@@ -293,7 +293,7 @@ func (s *State) readInstances(root *etree.Element) {
 func readFailure(e *etree.Element) Failure {
 	return Failure{
 		Operation: attr(e, "op_key"), Node: attr(e, "node"), Task: attr(e, "task"), Code: number(attr(e, "exitcode")),
-		Text: again(attr(e, "exitstatus")), Reason: again(attr(e, "exitreason")), At: moment(attr(e, "last-rc-change")),
+		Text: unescapeAgain(attr(e, "exitstatus")), Reason: unescapeAgain(attr(e, "exitreason")), At: parseTime(attr(e, "last-rc-change")),
 	}
 }
 

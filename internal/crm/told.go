@@ -16,10 +16,10 @@ func (c *Cluster) Told(ctx context.Context, name string) (map[string]string, err
 	if err != nil {
 		return nil, err
 	}
-	return parseTold(out, name)
+	return parseAttributeStrict(out, name)
 }
 
-func parseTold(output, name string) (map[string]string, error) {
+func parseAttributeStrict(output, name string) (map[string]string, error) {
 	for line := range strings.Lines(output) {
 		if fields, ok := parseFields(line); strings.TrimSpace(line) != "" && (!ok || fields["name"] != name) {
 			return nil, fmt.Errorf("attrd_updater has printed %q, expected the values of %s", strings.TrimSpace(line), name)

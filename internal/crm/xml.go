@@ -37,8 +37,8 @@ func number(s string) int {
 	return int(n)
 }
 
-// seconds parses a Unix time, and returns zero for anything else.
-func seconds(s string) time.Time {
+// parseUnixTime parses a Unix time, and returns zero for anything else.
+func parseUnixTime(s string) time.Time {
 	n, err := strconv.ParseInt(s, 10, 64)
 	if err != nil || n <= 0 || n > 1<<40 {
 		return time.Time{}
@@ -46,12 +46,12 @@ func seconds(s string) time.Time {
 	return time.Unix(n, 0)
 }
 
-// moments are the formats in which Pacemaker's releases print a time: with a zone, or as ctime(3) does in the local zone.
-var moments = []string{"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 Z07:00", time.ANSIC}
+// timeLayouts are the formats in which Pacemaker's releases print a time: with a zone, or as ctime(3) does in the local zone.
+var timeLayouts = []string{"2006-01-02 15:04:05Z07:00", "2006-01-02 15:04:05 Z07:00", time.ANSIC}
 
-// moment parses a time, and returns zero if it cannot.
-func moment(s string) time.Time {
-	for _, layout := range moments {
+// parseTime parses a time, and returns zero if it cannot.
+func parseTime(s string) time.Time {
+	for _, layout := range timeLayouts {
 		if t, err := time.ParseInLocation(layout, s, time.Local); err == nil {
 			return t
 		}
@@ -59,8 +59,8 @@ func moment(s string) time.Time {
 	return time.Time{}
 }
 
-// again undoes the second round of XML escaping that releases such as 2.1.5 apply.
-func again(s string) string { return entities.Replace(s) }
+// unescapeAgain undoes the second round of XML escaping that releases such as 2.1.5 apply.
+func unescapeAgain(s string) string { return entities.Replace(s) }
 
 var entities = strings.NewReplacer("&quot;", `"`, "&apos;", "'", "&lt;", "<", "&gt;", ">", "&amp;", "&")
 

@@ -157,7 +157,7 @@ var primaryConditions = []Condition{
 	{Code: TwoPrimaries, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
 			return reportIf(len(d.primaries) > 1, strings.Join(d.primaries, " and ")+" run primaries: whatever commits on one is not on the other",
-				"one primary", d.onePrimary())
+				"one primary", d.twoPrimariesToDo())
 		}},
 	{Code: "no-primary", Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
@@ -217,9 +217,9 @@ func (d *Diagnosis) whyNobodyWrites() string {
 	return text
 }
 
-// onePrimary returns the remedy for several primaries. A person must decide whose commits count, unless Pacemaker and the
+// twoPrimariesToDo returns the remedy for several primaries. A person must decide whose commits count, unless Pacemaker and the
 // cluster's record name the same node.
-func (d *Diagnosis) onePrimary() string {
+func (d *Diagnosis) twoPrimariesToDo() string {
 	promoted := d.State.Promoted(d.Resource.Name)
 	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
 	if d.Maintained() || err != nil || len(promoted) != 1 || record.Node != promoted[0] || !slices.Contains(d.primaries, promoted[0]) {

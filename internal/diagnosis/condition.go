@@ -26,7 +26,7 @@ type Condition struct {
 
 // groups returns all conditions, in the order in which status shows them.
 func groups() [][]Condition {
-	return [][]Condition{endsConditions, clusterConditions, primaryConditions, renamedConditions, nodeConditions, followerConditions, pastConditions, constraintConditions,
+	return [][]Condition{endpointConditions, clusterConditions, primaryConditions, renamedConditions, nodeConditions, followerConditions, pastConditions, constraintConditions,
 		moveConditions, rejoinConditions, parameterConditions, slotConditions, listConditions, conninfoConditions, unansweredConditions, setupConditions}
 }
 
@@ -56,14 +56,14 @@ type Blocks uint16
 
 // The operations that a condition can prevent.
 const (
-	BlocksSwitchover Blocks = 1 << iota // any switchover, wherever it is found
-	BlocksMoveFrom                      // a switchover, if it is found on the primary's node
-	BlocksMoveTo                        // a switchover, if it is found on the target
-	BlocksPromotion                     // the promotion of the node, by a switchover or after a failure
-	BlocksFailover                      // the promotion of any node
-	BlocksRejoin                        // a rejoin of the node, or of any node if it concerns the cluster
-	warnsSwitchover                     // nothing, but it is shown as a warning before a switchover
-	tellsRejoin                         // nothing, but it is shown before a rejoin
+	BlocksSwitchover  Blocks = 1 << iota // any switchover, wherever it is found
+	BlocksMoveFrom                       // a switchover, if it is found on the primary's node
+	BlocksMoveTo                         // a switchover, if it is found on the target
+	BlocksPromotion                      // the promotion of the node, by a switchover or after a failure
+	BlocksFailover                       // the promotion of any node
+	BlocksRejoin                         // a rejoin of the node, or of any node if it concerns the cluster
+	warnsSwitchover                      // nothing, but it is shown as a warning before a switchover
+	shownBeforeRejoin                    // nothing, but it is shown before a rejoin
 )
 
 // blocksUse are the operations refused for an instance on which Pacemaker does not act.
@@ -100,16 +100,16 @@ func (c Case) StopsRejoin(node string) bool {
 }
 
 // TellsRejoin reports whether a rejoin shows the finding even if it does not prevent the rejoin.
-func (c Case) TellsRejoin() bool { return c.Blocks&tellsRejoin != 0 }
+func (c Case) TellsRejoin() bool { return c.Blocks&shownBeforeRejoin != 0 }
 
 func (c Case) isAbout(node string) bool { return node != "" && c.About == node }
 
 // Diagnosis is the result of checking all conditions against a survey.
 type Diagnosis struct {
 	survey.CheckFacts
-	detailed bool             // it has the facts that only a check queries
-	move     *Switchover      // the planned switchover; nil if none
-	rejoin   *rejoinJudgement // the planned rejoin; nil if none
+	detailed bool           // it has the facts that only a check queries
+	move     *Switchover    // the planned switchover; nil if none
+	rejoin   *rejoinChecker // the planned rejoin; nil if none
 
 	Primary   string     // the primary's node, according to PostgreSQL or Pacemaker; empty if none
 	upstream  *pg.Report // the primary's own report; nil if none

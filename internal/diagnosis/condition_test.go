@@ -322,8 +322,8 @@ var examples = map[Code]func(*cluster){
 	listFixed: func(f *cluster) {
 		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "strict", "-c synchronous_standby_names=n1"
 	},
-	wishAmiss:   func(f *cluster) { f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY two" },
-	"guard-off": func(f *cluster) { f.Resource.Params["sync_guard"] = "false" },
+	badSyncStandbys: func(f *cluster) { f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY two" },
+	"guard-off":     func(f *cluster) { f.Resource.Params["sync_guard"] = "false" },
 }
 
 // behind gives n3 received WAL that it has not replayed.
@@ -405,7 +405,7 @@ func TestEachCondition(t *testing.T) {
 func TestEachDifferenceHasItsCode(t *testing.T) {
 	has := func(value string) survey.Checkup {
 		c := survey.Checkup{Checkup: pg.Checkup{Settings: map[string]string{}, Collation: value}}
-		for _, one := range alikes {
+		for _, one := range sharedSettings {
 			c.Settings[one.name] = value
 		}
 		c.Settings["archive_mode"] = map[string]string{"1": "off", "2": "on"}[value]
@@ -420,7 +420,7 @@ func TestEachDifferenceHasItsCode(t *testing.T) {
 			codes[one.Code] = true
 		}
 	}
-	assert.Len(t, codes, len(alikes))
+	assert.Len(t, codes, len(sharedSettings))
 }
 
 func TestAPrimaryThatWasAloneIsToBeBroughtBack(t *testing.T) {

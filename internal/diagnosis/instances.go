@@ -66,7 +66,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "crashed", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.withoutStatus() && v.State == StateCrashed, fmt.Sprintf("PostgreSQL does not run and was not shut down: pg_control says %q", d.Control.State), "", d.recovery(v))
+			return reportIf(v.withoutStatus() && v.State == StateCrashed, fmt.Sprintf("PostgreSQL does not run and was not shut down: pg_control says %q", d.Control.State), "", d.recoveryToDo(v))
 		}},
 	{Code: "just-started", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -123,7 +123,7 @@ var instanceConditions = []Condition{
 			if !v.present || !v.Here || d.Local.OK() || d.isUnopened() || v.State == StateStopped || v.State == stateDiverged {
 				return nil
 			}
-			found := report("PostgreSQL: "+console.FirstLine(d.Local.Err), "", d.recovery(v))
+			found := report("PostgreSQL: "+console.FirstLine(d.Local.Err), "", d.recoveryToDo(v))
 			switch {
 			case v.State == StateSilent:
 				found[0].Blocks = BlocksPromotion
@@ -141,17 +141,17 @@ var instanceConditions = []Condition{
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			role := crm.RoleStopped
 			if v.runs {
-				role = v.placed.Role
+				role = v.instance.Role
 			}
 			return reportIf(d.canBeCompared(v) && d.wasProbed(v) && !v.report.InRecovery && role != crm.RolePromoted,
 				fmt.Sprintf("PostgreSQL is a primary there, and Pacemaker has not promoted it (it says %q): it was promoted by hand, or a transition is under way", role),
-				"", d.awaited(v, "wait for the transition; one promoted by hand is stopped at its next monitor"))
+				"", d.ifMonitored(v, "wait for the transition; one promoted by hand is stopped at its next monitor"))
 		}},
 	{Code: "standby-by-hand", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.canBeCompared(v) && v.report.InRecovery && v.runs && v.placed.Role == crm.RolePromoted,
+			return reportIf(d.canBeCompared(v) && v.report.InRecovery && v.runs && v.instance.Role == crm.RolePromoted,
 				"PostgreSQL is a standby there, and Pacemaker says that it is promoted: a transition is under way, or the role was changed by hand",
-				"", d.awaited(v, "wait for the transition, or for the next monitor, at which Pacemaker recovers it"))
+				"", d.ifMonitored(v, "wait for the transition, or for the next monitor, at which Pacemaker recovers it"))
 		}},
 	{Code: "unknown-to-pacemaker", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -160,20 +160,20 @@ var instanceConditions = []Condition{
 		}},
 	{Code: instanceBlocked, Check: "managed", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.placed.Blocked, "Pacemaker has given the instance up (blocked)", "an instance that Pacemaker manages", Cleanup(d.Resource.Name, v.Name))
+			return reportIf(v.present && v.instance.Blocked, "Pacemaker has given the instance up (blocked)", "an instance that Pacemaker manages", Cleanup(d.Resource.Name, v.Name))
 		}},
 	{Code: instanceFailed, Check: "managed", Level: LevelError, Blocks: BlocksMoveFrom | BlocksMoveTo,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.placed.Failed && !v.placed.Blocked, "its instance has failed", "an instance that runs", Cleanup(d.Resource.Name, v.Name))
+			return reportIf(v.present && v.instance.Failed && !v.instance.Blocked, "its instance has failed", "an instance that runs", Cleanup(d.Resource.Name, v.Name))
 		}},
 	{Code: "unmanaged", Check: "managed", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.runs && !v.placed.Managed && !v.placed.Blocked && !v.member.Maintenance && !d.Maintained(),
+			return reportIf(v.present && v.runs && !v.instance.Managed && !v.instance.Blocked && !v.member.Maintenance && !d.Maintained(),
 				"the instance is unmanaged: Pacemaker does not recover it", "an instance that Pacemaker manages", manageInstances(d.Resource))
 		}},
 	{Code: "managed", Check: "managed", Blocks: blocksUse,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			if !v.present || !v.runs || !v.placed.Managed || v.placed.Blocked || v.placed.Failed {
+			if !v.present || !v.runs || !v.instance.Managed || v.instance.Blocked || v.instance.Failed {
 				return nil
 			}
 			return asExpected(v.Name + ": its instance is managed")
@@ -187,7 +187,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "under-way", Check: "transition", Level: LevelWarning, Shown: InStatus, Blocks: BlocksFailover,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.placed.UnderWay(), v.placed.Pending+": Pacemaker is at work there", "nothing under way", "wait: crm_resource --wait")
+			return reportIf(v.present && v.instance.UnderWay(), v.instance.Pending+": Pacemaker is at work there", "nothing under way", "wait: crm_resource --wait")
 		}},
 	{Code: "failed-too-often", Level: LevelError, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case { return d.failedTooOften(v) }},
@@ -221,10 +221,10 @@ var instanceConditions = []Condition{
 				return nil
 			}
 			text := console.Bytes(*v.ToReplayBytes) + " to replay"
-			if *v.ToReplayBytes <= mostToReplay {
+			if *v.ToReplayBytes <= maxTargetReplay {
 				return asExpected(text)
 			}
-			return report(text, "at most "+console.Bytes(mostToReplay)+": the promotion waits for it", "wait")
+			return report(text, "at most "+console.Bytes(maxTargetReplay)+": the promotion waits for it", "wait")
 		}},
 	{Code: "replay-paused", Check: "replay", Level: LevelError, Shown: InStatus, Blocks: BlocksMoveTo,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -302,7 +302,7 @@ func (d *Diagnosis) doesNotStream(v *Node) bool {
 // canBeCompared reports whether Pacemaker's view of an instance can be compared with PostgreSQL's: both have answered, and
 // no action is pending.
 func (d *Diagnosis) canBeCompared(v *Node) bool {
-	return d.Live() && v.hasAnswered() && !v.placed.UnderWay()
+	return d.Live() && v.hasAnswered() && !v.instance.UnderWay()
 }
 
 // wasProbed reports whether Pacemaker has probed the instance since the last cleanup.
@@ -326,8 +326,8 @@ func (d *Diagnosis) meantToStop(v *Node) bool {
 	return v.member.Standby || d.lastFailure(v.Name) == "" && (d.Bans(v.Name) || d.KeptOffBy(v.Name) != "" || d.ToldToStop())
 }
 
-// recovery returns the remedy for an instance that does not answer.
-func (d *Diagnosis) recovery(v *Node) string {
+// recoveryToDo returns the remedy for an instance that does not answer.
+func (d *Diagnosis) recoveryToDo(v *Node) string {
 	switch {
 	case v.State == StateStarting:
 		return "wait until it has replayed its WAL"
@@ -336,13 +336,13 @@ func (d *Diagnosis) recovery(v *Node) string {
 	case v.State != StateCrashed:
 		return "read PostgreSQL's log"
 	}
-	return d.awaited(v, "read PostgreSQL's log; Pacemaker recovers it at its next monitor")
+	return d.ifMonitored(v, "read PostgreSQL's log; Pacemaker recovers it at its next monitor")
 }
 
-// awaited returns comes, which says what Pacemaker will do, if Pacemaker monitors the instance. Otherwise it returns a
+// ifMonitored returns comes, which says what Pacemaker will do, if Pacemaker monitors the instance. Otherwise it returns a
 // text saying that nothing will happen.
-func (d *Diagnosis) awaited(v *Node, comes string) string {
-	if d.Live() && !d.Maintained() && !v.member.Maintenance && v.runs && v.placed.Managed && !v.placed.Blocked {
+func (d *Diagnosis) ifMonitored(v *Node, comes string) string {
+	if d.Live() && !d.Maintained() && !v.member.Maintenance && v.runs && v.instance.Managed && !v.instance.Blocked {
 		return comes
 	}
 	return "read PostgreSQL's log; nothing happens by itself, because Pacemaker does not watch this instance"
@@ -371,7 +371,7 @@ func (d *Diagnosis) failuresOf(node string) (found []crm.Failure) {
 // failedTooOften reports a fail count that keeps Pacemaker from starting the instance on a node.
 func (d *Diagnosis) failedTooOften(v *Node) []Case {
 	count, threshold := d.CIB.FailCount(v.Name, d.Resource.Name), d.CIB.MigrationThreshold(d.Resource)
-	if !v.present || v.placed.Blocked || count < crm.Infinity && (threshold == 0 || count < threshold) {
+	if !v.present || v.instance.Blocked || count < crm.Infinity && (threshold == 0 || count < threshold) {
 		return nil
 	}
 	text := "Pacemaker does not start it after a failure: fail count INFINITY"
@@ -472,8 +472,8 @@ func (d *Diagnosis) followsStandby(v *Node) bool {
 // How far the target of a switchover may be behind. The rest would be sent while the old primary shuts down, when no
 // client can write.
 const (
-	mostLag      = 16 << 20  // bytes of WAL that it has not flushed: one segment
-	mostToReplay = 256 << 20 // bytes that a promotion would have to replay first
+	maxTargetLag    = 16 << 20  // bytes of WAL that it has not flushed: one segment
+	maxTargetReplay = 256 << 20 // bytes that a promotion would have to replay first
 )
 
 // targetConditions are what a switchover requires beyond a failover.
@@ -499,14 +499,14 @@ var targetConditions = []Condition{
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			lag := "not known"
 			switch {
-			case v.LagBytes != nil && *v.LagBytes <= mostLag:
+			case v.LagBytes != nil && *v.LagBytes <= maxTargetLag:
 				return asExpected(console.Bytes(*v.LagBytes))
 			case v.LagBytes != nil:
 				lag = console.Bytes(*v.LagBytes)
 			case v.State != StateStreaming: // target-not-streaming says more
 				return nil
 			}
-			return report("lag: "+lag, "at most "+console.Bytes(mostLag), d.AskThere("wait, or write less, until it has caught up"))
+			return report("lag: "+lag, "at most "+console.Bytes(maxTargetLag), d.AskThere("wait, or write less, until it has caught up"))
 		}},
 	{Code: "target-without-score", Check: "score", Level: LevelError, Blocks: BlocksMoveTo,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {

@@ -27,7 +27,7 @@ type Node struct {
 	Asked           bool         `json:"asked"`                 // the instance itself has answered
 
 	member      crm.Node          // zero without Pacemaker
-	placed      crm.Instance      // likewise
+	instance    crm.Instance      // likewise
 	runs        bool              // according to Pacemaker; instance has the role
 	present     bool              // the node is in the cluster, as far as is known
 	status      string            // the status that its agent publishes

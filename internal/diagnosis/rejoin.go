@@ -19,7 +19,7 @@ import (
 // OfRejoin diagnoses a survey for a rejoin of this node. It also finds what prevents the rejoin, and plans how the new
 // data would be made.
 func OfRejoin(f survey.RejoinFacts, w Wishes) (*Diagnosis, Rejoin) {
-	d := &Diagnosis{CheckFacts: survey.CheckFacts{Survey: f.Survey}, rejoin: &rejoinJudgement{RejoinFacts: &f, Rejoin: &Rejoin{wishes: w}}}
+	d := &Diagnosis{CheckFacts: survey.CheckFacts{Survey: f.Survey}, rejoin: &rejoinChecker{RejoinFacts: &f, Rejoin: &Rejoin{options: w}}}
 	d.rejoin.streaming, d.rejoin.doubt = f.Streams()
 	d.look()
 	return d, *d.rejoin.Rejoin
@@ -30,20 +30,20 @@ const rejoinLeft Code = "rejoin-left"
 
 // rejoinConditions concern the primary from which new data would come, and this node's instance and data.
 var rejoinConditions = []Condition{
-	{Code: rejoinLeft, Blocks: tellsRejoin, Find: ofRejoin((*rejoinJudgement).left)},
-	{Code: "source", Blocks: tellsRejoin, Find: ofRejoin((*rejoinJudgement).source)},
-	{Code: "instance", Blocks: tellsRejoin, Find: ofRejoin((*rejoinJudgement).instance)},
-	{Code: "data", Blocks: tellsRejoin, Find: ofRejoin((*rejoinJudgement).readable)},
+	{Code: rejoinLeft, Blocks: shownBeforeRejoin, Find: ofRejoin((*rejoinChecker).leftoverConstraint)},
+	{Code: "source", Blocks: shownBeforeRejoin, Find: ofRejoin((*rejoinChecker).source)},
+	{Code: "instance", Blocks: shownBeforeRejoin, Find: ofRejoin((*rejoinChecker).instance)},
+	{Code: "data", Blocks: shownBeforeRejoin, Find: ofRejoin((*rejoinChecker).readable)},
 
-	{Code: "nothing-to-repair", Blocks: tellsRejoin, Find: ofRepair((*rejoinJudgement).nothing)},
-	{Code: "repair", Blocks: tellsRejoin, Find: ofRepair((*rejoinJudgement).repair)},
-	{Code: "left-over", Blocks: tellsRejoin, Find: ofRepair((*rejoinJudgement).leftovers)},
-	{Code: "new-data", Blocks: tellsRejoin, Find: ofRepair((*rejoinJudgement).newData)},
+	{Code: "nothing-to-repair", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).nothingToRepair)},
+	{Code: "repair", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).repair)},
+	{Code: "left-over", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).leftovers)},
+	{Code: "new-data", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).newData)},
 }
 
-// rejoinJudgement is a checker that also has a rejoin's facts, and the plan that it builds.
-type rejoinJudgement struct {
-	judgement
+// rejoinChecker is a checker that also has a rejoin's facts, and the plan that it builds.
+type rejoinChecker struct {
+	checker
 	*survey.RejoinFacts
 	*Rejoin
 
@@ -53,13 +53,13 @@ type rejoinJudgement struct {
 }
 
 // ofRejoin wraps a check so that it runs only if a rejoin is planned. A finding at LevelError prevents the rejoin.
-func ofRejoin(look func(*rejoinJudgement)) func(*Diagnosis) []Case {
+func ofRejoin(look func(*rejoinChecker)) func(*Diagnosis) []Case {
 	return func(d *Diagnosis) []Case {
 		if d.rejoin == nil {
 			return nil
 		}
 		j := *d.rejoin
-		j.judgement = judgement{Diagnosis: d}
+		j.checker = checker{Diagnosis: d}
 		look(&j)
 		for n := range j.all {
 			if j.all[n].Level == LevelError {
@@ -71,7 +71,7 @@ func ofRejoin(look func(*rejoinJudgement)) func(*Diagnosis) []Case {
 }
 
 // ofRepair is like ofRejoin, but the check runs only while nothing prevents the rejoin and there is something to repair.
-func ofRepair(look func(*rejoinJudgement)) func(*Diagnosis) []Case {
+func ofRepair(look func(*rejoinChecker)) func(*Diagnosis) []Case {
 	return func(d *Diagnosis) []Case {
 		refuses := func(one Case) bool { return one.Level != LevelOK && one.StopsRejoin(d.Node) }
 		if d.rejoin == nil || d.rejoin.Nothing || slices.ContainsFunc(d.Found, refuses) {
@@ -81,9 +81,9 @@ func ofRepair(look func(*rejoinJudgement)) func(*Diagnosis) []Case {
 	}
 }
 
-// nothing recognizes a standby that streams and needs no repair, unless a new copy was requested.
-func (j *rejoinJudgement) nothing() {
-	if j.Nothing = j.streaming && !j.wishes.Clone && !j.Has(rejoinLeft); !j.Nothing {
+// nothingToRepair recognizes a standby that streams and needs no repair, unless a new copy was requested.
+func (j *rejoinChecker) nothingToRepair() {
+	if j.Nothing = j.streaming && !j.options.Clone && !j.Has(rejoinLeft); !j.Nothing {
 		return
 	}
 	j.add("streaming-unseen", "standby", j.Node, j.doubt == "", LevelUnknown, cmp.Or(j.doubt, "streams from "+j.Source), "a row of it in pg_stat_replication there", "pgsqlms status, on "+j.Source)
@@ -93,7 +93,7 @@ func (j *rejoinJudgement) nothing() {
 }
 
 // newData checks the requirements for making new data, and for replacing the old data with them.
-func (j *rejoinJudgement) newData() {
+func (j *rejoinChecker) newData() {
 	if j.Way != BySweep {
 		j.tools()
 		j.commits()
@@ -102,12 +102,12 @@ func (j *rejoinJudgement) newData() {
 }
 
 // must adds a finding that prevents the rejoin unless ok is true.
-func (j *rejoinJudgement) must(c Code, check string, ok bool, found, expected, todo string) {
+func (j *rejoinChecker) must(c Code, check string, ok bool, found, expected, todo string) {
 	j.add(c, check, "", ok, LevelError, found, expected, todo)
 }
 
-// left looks for the constraint of a rejoin that was killed.
-func (j *rejoinJudgement) left() {
+// leftoverConstraint looks for the constraint of a rejoin that was killed.
+func (j *rejoinChecker) leftoverConstraint() {
 	for _, l := range j.CIB.LocationsOf(j.Resource) {
 		if j.StateErr == nil && l.ID == crm.RejoinID(j.Resource.Clone, j.Node) {
 			j.warn(rejoinLeft, "constraints", "", l.ID+" "+ConstraintText(l), "no constraint of an earlier rejoin, which was killed or still runs", "this command removes it at its end; by hand: "+Deletion(l.ID))
@@ -116,7 +116,7 @@ func (j *rejoinJudgement) left() {
 }
 
 // source checks the primary from which the data come.
-func (j *rejoinJudgement) source() {
+func (j *rejoinChecker) source() {
 	primary, who := j.SourceNode(), j.WhoIsPromoted()
 	j.must("no-source", "primary", primary != "", "promoted: "+who, "one primary that is up, promoted by the cluster", "pgsqlms status")
 	if j.Source == "" {
@@ -168,7 +168,7 @@ func (d *Diagnosis) WhoIsPromoted() string {
 }
 
 // commits refuses to stop a standby if too few would be left to confirm the primary's commits: a copy takes hours.
-func (j *rejoinJudgement) commits() {
+func (j *rejoinChecker) commits() {
 	const check = "synchronous"
 	if !j.streaming {
 		return
@@ -213,7 +213,7 @@ func versionsText(f *survey.RejoinFacts) string {
 }
 
 // instance checks that this node's instance may be rejoined.
-func (j *rejoinJudgement) instance() {
+func (j *rejoinChecker) instance() {
 	const check = "instance"
 	switch {
 	case errors.Is(j.Local.Err, survey.ErrNotAsked):
@@ -238,7 +238,7 @@ func (j *rejoinJudgement) instance() {
 
 // readable refuses data that cannot be read just now, since it is unknown whether they are intact, and whose they are.
 // Only the contents of the files can show that they are damaged.
-func (j *rejoinJudgement) readable() {
+func (j *rejoinChecker) readable() {
 	if d := j.DataDirState; d.Contested != "" {
 		j.fail("data-contested", "data", "", "whole data are in "+d.Contested+", where a rejoin that was killed has left them, and "+d.DataDir+" has none and is not empty", "the data in their place, or no such directory",
 			"move "+d.DataDir+" away, and run it again")
@@ -259,7 +259,7 @@ func (j *rejoinJudgement) readable() {
 	}
 }
 
-func (j *rejoinJudgement) system(here string) {
+func (j *rejoinChecker) system(here string) {
 	there := j.Upstream.System
 	j.must("other-system", "system", here == there, fmt.Sprintf("system identifier %s here, %s on %s", here, there, j.Source), "the same: other data are never replaced",
 		"move the data here away by hand, if they are not needed")

@@ -50,7 +50,7 @@ type Rejoin struct {
 	Proved        bool          `json:"-"` // the primary confirmed that the data have diverged, or lack WAL that it has removed
 	OnlyRelease   bool          `json:"-"` // only the constraint of a killed rejoin is in the way
 
-	wishes Wishes
+	options Wishes
 }
 
 // Wishes are the options with which a rejoin was requested.
@@ -62,15 +62,15 @@ type Wishes struct {
 
 // repair plans the repair: what is wrong with the data, how new data are made, what is lost with the old data, and which
 // slot the new data would stream from.
-func (j *rejoinJudgement) repair() {
-	j.ailment()
+func (j *rejoinChecker) repair() {
+	j.findProblem()
 	j.risk()
 	j.upstreamSlot()
 	j.ownSlots()
 }
 
-// ailment determines what is wrong with the data, and chooses the method.
-func (j *rejoinJudgement) ailment() {
+// findProblem determines what is wrong with the data, and chooses the method.
+func (j *rejoinChecker) findProblem() {
 	s := j.Upstream
 	refusal := cmp.Or(s.Refusal, j.Asked.Refusal)
 	removed := s.Cause.Removed() || j.Asked.Cause.Removed()
@@ -95,20 +95,20 @@ func (j *rejoinJudgement) ailment() {
 		j.Ailment = fmt.Sprintf("too far behind: the primary has removed the WAL that this standby needs next (%s)", refusal)
 		j.Lost, j.Proved = j.lost("nothing: the primary has all that is here"), true
 		j.WhyClone = "the data have not diverged, and pg_rewind would not bring the WAL that is missing"
-	case j.wishes.Clone && j.streaming:
+	case j.options.Clone && j.streaming:
 		j.Ailment, j.Lost = "nothing: "+cmp.Or(j.doubt, "it streams from "+j.Source), "nothing"
-	case j.wishes.Clone:
+	case j.options.Clone:
 		j.Ailment = "no reason for a new copy"
 		if j.notCompared() != "" {
 			j.Ailment = "not known"
 		}
 		j.Lost = j.lost("nothing: the primary has all that is here")
 	default:
-		j.follows(refusal)
+		j.needsNoNewData(refusal)
 		return
 	}
 	j.Way = ByRewind
-	if j.wishes.Clone {
+	if j.options.Clone {
 		j.WhyClone = "--clone asks for a new copy"
 	}
 	if j.WhyClone != "" {
@@ -118,7 +118,7 @@ func (j *rejoinJudgement) ailment() {
 
 // lost describes the loss when no divergence was found: the text none if the data were compared, and a warning if they
 // could not be.
-func (j *rejoinJudgement) lost(none string) string {
+func (j *rejoinChecker) lost(none string) string {
 	if why := j.notCompared(); why != "" {
 		return "what only this node has, if there is anything: its data could not be compared with the primary's (" + why + ")"
 	}
@@ -126,7 +126,7 @@ func (j *rejoinJudgement) lost(none string) string {
 }
 
 // notCompared returns why it is unknown whether the data have diverged, or "" if that is known.
-func (j *rejoinJudgement) notCompared() string {
+func (j *rejoinChecker) notCompared() string {
 	const strangers = "the timelines of this node and of the primary have nothing in common"
 	switch {
 	case j.Stopped() && j.Upstream.Compared, j.Local.OK() && j.AskedErr == nil && j.Asked.Compared:
@@ -142,10 +142,10 @@ func (j *rejoinJudgement) notCompared() string {
 }
 
 // archiveMayHelp refuses a new copy of a standby that has not yet exhausted its archive, and reports whether it refused.
-func (j *rejoinJudgement) archiveMayHelp(refusal string) bool {
+func (j *rejoinChecker) archiveMayHelp(refusal string) bool {
 	var todo string
 	switch {
-	case j.Restore == "" || j.wishes.Clone:
+	case j.Restore == "" || j.options.Clone:
 		return false
 	case j.Stopped():
 		todo = Cleanup(j.Resource.Name, j.Node) + " starts it"
@@ -159,8 +159,8 @@ func (j *rejoinJudgement) archiveMayHelp(refusal string) bool {
 	return true
 }
 
-// follows handles a standby that has neither diverged nor fallen too far behind: new data would not fix its problem.
-func (j *rejoinJudgement) follows(refusal string) {
+// needsNoNewData handles a standby that has neither diverged nor fallen too far behind: new data would not fix its problem.
+func (j *rejoinChecker) needsNoNewData(refusal string) {
 	why := j.notCompared()
 	if refusal == "" && j.leftBehind() {
 		j.Way, j.Lost = BySweep, "nothing"
@@ -181,7 +181,7 @@ func (j *rejoinJudgement) follows(refusal string) {
 
 // leftBehind reports whether a killed rejoin has left intact data, together with something that keeps them from being
 // started.
-func (j *rejoinJudgement) leftBehind() bool {
+func (j *rejoinChecker) leftBehind() bool {
 	switch {
 	case j.DataDirState.Unfinished && !j.Stopped():
 		return false
@@ -198,7 +198,7 @@ func (j *rejoinJudgement) leftBehind() bool {
 	return true
 }
 
-func (j *rejoinJudgement) damage() string {
+func (j *rejoinChecker) damage() string {
 	switch {
 	case !j.DataDirState.Exists && j.DataDirState.Unfinished:
 		return "half-done: a rejoin was interrupted, and its data cannot be used"
@@ -211,7 +211,7 @@ func (j *rejoinJudgement) damage() string {
 }
 
 // notRewindable returns why pg_rewind cannot repair the diverged data, or "" if it can.
-func (j *rejoinJudgement) notRewindable() string {
+func (j *rejoinChecker) notRewindable() string {
 	s := j.Upstream
 	switch {
 	case j.DiskErr != nil:
@@ -225,7 +225,7 @@ func (j *rejoinJudgement) notRewindable() string {
 	case pg.IsAuth(j.SQLErr), pg.IsNoPrivilege(j.SQLErr):
 		return "the primary accepts no SQL from this node: " + console.FirstLine(j.SQLErr)
 	case j.SQLErr != nil:
-		j.refuseSilence()
+		j.refuseIfUnanswered()
 		return "the primary cannot be asked by SQL: " + console.FirstLine(j.SQLErr)
 	case !j.UpstreamSQL.Allowed:
 		return "the role in primary_conninfo may not read the primary's files: pg_rewind needs a superuser, or the right to call four functions (docs/production.md)"
@@ -235,10 +235,10 @@ func (j *rejoinJudgement) notRewindable() string {
 	return ""
 }
 
-// refuseSilence refuses a full copy if the only reason for it is that the primary has not answered SQL just now. An error
+// refuseIfUnanswered refuses a full copy if the only reason for it is that the primary has not answered SQL just now. An error
 // that a retry would not fix is a valid reason against pg_rewind.
-func (j *rejoinJudgement) refuseSilence() {
-	if j.wishes.Clone || !j.mayAnswer() {
+func (j *rejoinChecker) refuseIfUnanswered() {
+	if j.options.Clone || !j.mayAnswer() {
 		return
 	}
 	j.fail("source-unanswered", "connection", "", "asked by SQL, "+j.Source+" has not answered: "+console.FirstLine(j.SQLErr), "an answer: it tells whether pg_rewind is possible, or everything must be copied",
@@ -246,6 +246,6 @@ func (j *rejoinJudgement) refuseSilence() {
 }
 
 // mayAnswer reports whether the primary's failure to answer SQL may be temporary.
-func (j *rejoinJudgement) mayAnswer() bool {
+func (j *rejoinChecker) mayAnswer() bool {
 	return pg.IsPassing(j.SQLErr) || errors.Is(j.SQLErr, survey.ErrHangs)
 }

@@ -13,8 +13,8 @@ import (
 )
 
 // tools refuses a connection that cannot be passed to pg_rewind or pg_basebackup, and a backup that cannot be found.
-func (j *rejoinJudgement) tools() {
-	if j.wishes.Backup {
+func (j *rejoinChecker) tools() {
+	if j.options.Backup {
 		found, err := rejoin.BackupOf(j.Restore)
 		j.FromBackup, j.Backup = found, found.Tool
 		j.must("backup-unknown", "backup", err == nil, "restore_command: "+cmp.Or(console.FirstLine(err), "of "+j.Backup), "pgbackrest ... archive-get, or barman-wal-restore",
@@ -27,7 +27,7 @@ func (j *rejoinJudgement) tools() {
 
 // leftovers refuses leftovers that cannot or must not be removed: a volume that is mounted there would be emptied down to
 // its mount point.
-func (j *rejoinJudgement) leftovers() {
+func (j *rejoinChecker) leftovers() {
 	d := j.DataDirState
 	if j.OnlyRelease {
 		return
@@ -45,10 +45,10 @@ func (j *rejoinJudgement) leftovers() {
 }
 
 // room checks that there is space for the new data, and for the old data that are kept.
-func (j *rejoinJudgement) room() {
+func (j *rejoinChecker) room() {
 	d := j.DataDirState
 	const check = "directory"
-	if !j.lookedAt() {
+	if !j.directoryKnown() {
 		j.fail("directory-unseen", check, "", console.FirstLine(j.DataDirStateErr), "a data directory that can be looked at", "repair that, and try again; what is mounted: findmnt")
 		return
 	}
@@ -57,18 +57,18 @@ func (j *rejoinJudgement) room() {
 	j.mounted()
 	j.ownFiles()
 	j.volume()
-	j.Keep = !j.wishes.Discard && d.Exists
-	j.InPlace = j.Way == ByRewind && j.wishes.Discard
+	j.Keep = !j.options.Discard && d.Exists
+	j.InPlace = j.Way == ByRewind && j.options.Discard
 	j.NoClone = j.cloneObstacle()
-	j.Differs = j.Backup != "" && j.Way == ByClone && j.wishes.Discard && d.Exists && !d.Empty
+	j.Differs = j.Backup != "" && j.Way == ByClone && j.options.Discard && d.Exists && !d.Empty
 	switch {
 	case j.InPlace:
-		j.roomInstead()
+		j.roomForFallback()
 		if d.Relative != "" {
 			j.fail("directory-link-relative", check, "", d.DataDir+"/"+d.Relative+" is a relative link", "an absolute one: the data directory is moved for the rewind", "ln -sfn TARGET "+shell.Word(d.DataDir)+"/"+shell.Word(d.Relative))
 		}
-	case j.Way == ByRewind && j.elsewhere() != "":
-		j.fail("data-elsewhere", check, "", j.elsewhere(), "all data in the data directory", "pgsqlms rejoin --discard-old: pg_rewind then works in place")
+	case j.Way == ByRewind && j.dataOutside() != "":
+		j.fail("data-elsewhere", check, "", j.dataOutside(), "all data in the data directory", "pgsqlms rejoin --discard-old: pg_rewind then works in place")
 	case j.Way == ByClone && j.NoClone != "":
 		j.fail("copy-impossible", check, "", j.NoClone, "all data in the data directory", "rejoin by hand (docs/cookbook.md)")
 	case !j.Differs:
@@ -76,21 +76,21 @@ func (j *rejoinJudgement) room() {
 	}
 }
 
-// lookedAt reports whether the contents of the data directory's path are known, except for single files that could not be
+// directoryKnown reports whether the contents of the data directory's path are known, except for single files that could not be
 // read.
-func (j *rejoinJudgement) lookedAt() bool {
+func (j *rejoinChecker) directoryKnown() bool {
 	var unreadable *fs.PathError
 	err := j.DataDirStateErr
 	return j.DataDirState.DataDir != "" && (err == nil || errors.As(err, &unreadable) && !errors.Is(err, rejoin.ErrMountsUnknown))
 }
 
 // ownFiles refuses this node's own files that the system user could not copy, or not remove.
-func (j *rejoinJudgement) ownFiles() {
+func (j *rejoinChecker) ownFiles() {
 	d := j.DataDirState
 	if d.OwnErr != nil {
 		j.fail("own-files-unreadable", "own files", "", console.FirstLine(d.OwnErr), "this node's own files in the data directory, which "+j.Instance.User.Name+" can read", "give them to "+j.Instance.User.Name+", or move them away")
 	}
-	if j.wishes.Discard && d.Unremovable != "" {
+	if j.options.Discard && d.Unremovable != "" {
 		j.fail("own-files-stuck", "own files", "", d.Unremovable+" cannot be emptied by "+j.Instance.User.Name, "directories that can be emptied, since the old data are not kept", "chown -R "+shell.Word(j.Instance.User.Name)+" "+shell.Word(d.Unremovable))
 	}
 }
@@ -98,7 +98,7 @@ func (j *rejoinJudgement) ownFiles() {
 // mounted refuses a data directory that is a mount point, which cannot be renamed, or that contains one. The kernel moves
 // a mount with its directory, so the volume would go with the old data, and at the next boot would hide what is in its
 // place.
-func (j *rejoinJudgement) mounted() {
+func (j *rejoinChecker) mounted() {
 	const check = "directory"
 	d := j.DataDirState
 	if len(d.Mounted) == 0 {
@@ -115,7 +115,7 @@ func (j *rejoinJudgement) mounted() {
 
 // volume refuses to create data in the place of a volume that is not mounted. It warns if the data are gone without a
 // trace, as they would be from an empty mount point.
-func (j *rejoinJudgement) volume() {
+func (j *rejoinChecker) volume() {
 	d := j.DataDirState
 	gone := !d.Exists && !d.Unfinished || d.Exists && d.Empty
 	missing := false
@@ -137,15 +137,15 @@ func (j *rejoinJudgement) volume() {
 }
 
 // cloneObstacle returns why pg_basebackup cannot create a directory to replace this one, or "" if it can.
-func (j *rejoinJudgement) cloneObstacle() string {
+func (j *rejoinChecker) cloneObstacle() string {
 	if j.SQLErr == nil && j.UpstreamSQL.Tablespaces > 0 {
 		return fmt.Sprintf("the primary has %s, for which pg_basebackup would need empty directories here", console.Plural(j.UpstreamSQL.Tablespaces, "tablespace"))
 	}
-	return j.elsewhere()
+	return j.dataOutside()
 }
 
-// elsewhere describes the part of the data that is outside the data directory, or returns "".
-func (j *rejoinJudgement) elsewhere() string {
+// dataOutside describes the part of the data that is outside the data directory, or returns "".
+func (j *rejoinChecker) dataOutside() string {
 	switch {
 	case j.DataDirState.WALLink != "":
 		return "pg_wal is a link to " + j.DataDirState.WALLink
@@ -159,8 +159,8 @@ func (j *rejoinJudgement) elsewhere() string {
 // fetches.
 const slack = 256 << 20
 
-// roomInstead checks that there is space for the new copy that replaces a failed rewind in place.
-func (j *rejoinJudgement) roomInstead() {
+// roomForFallback checks that there is space for the new copy that replaces a failed rewind in place.
+func (j *rejoinChecker) roomForFallback() {
 	d := j.DataDirState
 	if j.NoClone != "" || !d.Sized {
 		return
@@ -174,7 +174,7 @@ func (j *rejoinJudgement) roomInstead() {
 }
 
 // copySize returns the size of a new copy in bytes. If the primary's size is unknown, it uses that of the local data.
-func (j *rejoinJudgement) copySize() (size uint64, known bool) {
+func (j *rejoinChecker) copySize() (size uint64, known bool) {
 	j.BySize = true
 	if j.UpstreamSize > 0 {
 		return j.UpstreamSize, true
@@ -182,7 +182,7 @@ func (j *rejoinJudgement) copySize() (size uint64, known bool) {
 	return j.DataDirState.Size, j.DataDirState.Sized && j.DataDirState.Exists
 }
 
-func (j *rejoinJudgement) space() {
+func (j *rejoinChecker) space() {
 	d := j.DataDirState
 	j.Bytes = d.Size
 	sized := d.Sized && d.Exists
@@ -193,7 +193,7 @@ func (j *rejoinJudgement) space() {
 	if d.Unfinished && !d.Exists {
 		todo += ", but leave " + d.Work + "/own, this node's own files"
 	}
-	if !j.wishes.Discard && d.Exists {
+	if !j.options.Discard && d.Exists {
 		todo += ", or: pgsqlms rejoin --discard-old"
 	}
 	need, free := j.Bytes+2*d.Own+slack, d.Free+d.Left // this node's own files are saved, and copied back from there
@@ -202,7 +202,7 @@ func (j *rejoinJudgement) space() {
 		j.warn("room-unknown", "space", "", console.Bytes(free)+" are free; how much is needed is not known", "enough: on a full disk the copy fails, and nothing is changed", "")
 		return
 	}
-	if j.NoRoom = j.wishes.Discard && free < need; j.NoRoom {
+	if j.NoRoom = j.options.Discard && free < need; j.NoRoom {
 		j.DropFirst, free = j.Way == ByClone, free+d.Size
 	}
 	if j.DropFirst && d.Exists && j.SQLErr != nil {

@@ -18,7 +18,7 @@ const (
 
 // upstreamSlot checks that the primary has the slot that this node's instance will stream from. Slots are not replicated,
 // so it may be missing after a failover, and the new data would then not stream.
-func (j *rejoinJudgement) upstreamSlot() {
+func (j *rejoinChecker) upstreamSlot() {
 	if j.SettingsErr != nil {
 		j.warn("slot-setting-unread", slotCheck, "", SlotSetting+" is not known: "+console.FirstLine(j.SettingsErr), "a name that can be read: without that slot on "+j.Source+" "+j.streamer()+" would not stream", "")
 		if left := len(j.DataDirState.Unarchived); left > 0 {
@@ -27,7 +27,7 @@ func (j *rejoinJudgement) upstreamSlot() {
 		}
 		return
 	}
-	if j.Slot == "" || j.isKept(j.Slot) { // this node streams even without a slot that the agent manages
+	if j.Slot == "" || j.isManagedSlot(j.Slot) { // this node streams even without a slot that the agent manages
 		return
 	}
 	n := slices.IndexFunc(j.UpstreamSQL.Slots, func(s pg.Slot) bool { return s.Name == j.Slot })
@@ -48,14 +48,14 @@ func (j *rejoinJudgement) upstreamSlot() {
 }
 
 // streamer names, for messages, what will stream from the slot.
-func (j *rejoinJudgement) streamer() string {
+func (j *rejoinChecker) streamer() string {
 	if j.Way == BySweep {
 		return "this node"
 	}
 	return "the new data"
 }
 
-func (j *rejoinJudgement) slotToStreamBy() string {
+func (j *rejoinChecker) slotToStreamBy() string {
 	verb := "are"
 	if j.Way == BySweep {
 		verb = "is"
@@ -64,7 +64,7 @@ func (j *rejoinJudgement) slotToStreamBy() string {
 }
 
 // badSlot refuses to make data that would not stream. If no data are made, it only warns.
-func (j *rejoinJudgement) badSlot(c Code, found, expected, todo string) {
+func (j *rejoinChecker) badSlot(c Code, found, expected, todo string) {
 	bad := LevelError
 	if j.Way == BySweep {
 		bad = LevelWarning
@@ -73,7 +73,7 @@ func (j *rejoinJudgement) badSlot(c Code, found, expected, todo string) {
 }
 
 // seenSlot checks the slot as the primary reports it.
-func (j *rejoinJudgement) seenSlot(found pg.Slot) {
+func (j *rejoinChecker) seenSlot(found pg.Slot) {
 	here, lost := "slot "+j.Slot+" on "+j.Source, found.Lost() && !j.streaming
 	switch {
 	case found.Logical:
@@ -92,7 +92,7 @@ func (j *rejoinJudgement) seenSlot(found pg.Slot) {
 // unseenSlot handles a primary that does not list its slots over SQL. The error that it gave this node's instance may
 // concern the slot. The remedy drops only an invalidated slot, which nobody can use any more: any other may hold
 // somebody's position in the WAL.
-func (j *rejoinJudgement) unseenSlot(why error) {
+func (j *rejoinChecker) unseenSlot(why error) {
 	said, create := j.Asked.Refusal, MakeSlot(j.Resource, j.Source, j.Slot, KeepFromNow)
 	var todo string
 	switch j.Asked.Cause {
@@ -112,13 +112,13 @@ func (j *rejoinJudgement) unseenSlot(why error) {
 }
 
 // ownSlots lists this node's slots that will be lost: neither pg_rewind nor pg_basebackup keeps any.
-func (j *rejoinJudgement) ownSlots() {
+func (j *rejoinChecker) ownSlots() {
 	if j.Way != ByRewind && j.Way != ByClone {
 		return
 	}
 	kinds := map[rejoin.SlotKind][]string{}
 	for _, slot := range j.DataDirState.Slots {
-		if j.isKept(slot.Name) {
+		if j.isManagedSlot(slot.Name) {
 			continue
 		}
 		j.LostSlots = append(j.LostSlots, slot.Name)

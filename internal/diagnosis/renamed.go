@@ -12,9 +12,9 @@ var renamedConditions = []Condition{
 	{Code: RecordOfOtherNodes, Level: LevelError, Shown: InStatus, Blocks: BlocksFailover, Find: (*Diagnosis).recordOfOtherNodes},
 }
 
-// strangers returns the nodes that the record makes an election wait for, but that the cluster does not have. There are
+// unknownRecordNodes returns the nodes that the record makes an election wait for, but that the cluster does not have. There are
 // none while a primary runs, because it rewrites the record.
-func (d *Diagnosis) strangers() []string {
+func (d *Diagnosis) unknownRecordNodes() []string {
 	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
 	if _, off := d.GuardOff(); err != nil || off || !d.unpromoted() {
 		return nil
@@ -25,7 +25,7 @@ func (d *Diagnosis) strangers() []string {
 // recordOfOtherNodes reports such a record. It does not advise deleting it: without the guard, its timeline and the votes
 // still decide.
 func (d *Diagnosis) recordOfOtherNodes() []Case {
-	names := d.strangers()
+	names := d.unknownRecordNodes()
 	return reportIf(len(names) > 0, "the election "+election.AwaitsStrangers(names), "",
 		"start PostgreSQL on all nodes, because what only an absent one holds is lost; then "+setParameter(d.Resource, metadata.SyncGuard, "false")+
 			"; as soon as there is a primary: "+setParameter(d.Resource, metadata.SyncGuard, "true"))
@@ -34,7 +34,7 @@ func (d *Diagnosis) recordOfOtherNodes() []Case {
 // electionWaits reports an agent's status that an election waits. It advises starting an awaited node, unless the cluster
 // has no such node.
 func (d *Diagnosis) electionWaits(v *Node) []Case {
-	if len(d.strangers()) > 0 {
+	if len(d.unknownRecordNodes()) > 0 {
 		return v.statusOf(election.StatusWaits, "the election ", "pgsqlms explain")
 	}
 	return v.statusOf(election.StatusWaits, "the election ", "start PostgreSQL on a node that it waits for, with the data it had; the promotion then goes on by itself")

@@ -46,7 +46,7 @@ func (d *Diagnosis) commitsAtRisk(v *Node) []Case {
 }
 
 // risk warns of commits that a rejoin would discard. It refuses nothing: a person decides.
-func (j *rejoinJudgement) risk() {
+func (j *rejoinChecker) risk() {
 	if j.diverged == nil {
 		return
 	}
@@ -55,14 +55,14 @@ func (j *rejoinJudgement) risk() {
 		j.warn(commitsAtRisk, "commits", j.Node, RiskText(j.Risk), "only WAL that no client was told of", SaveFirst(j.Node))
 		return
 	}
-	if unseen := j.unseen(); sources.AreMost(slices.Concat(sources.CountAsDiverged(j.Node, d), unseen)) {
+	if unseen := j.possiblyDiverged(); sources.AreMost(slices.Concat(sources.CountAsDiverged(j.Node, d), unseen)) {
 		j.Unseen = unseen
 	}
 }
 
-// unseen returns the other nodes that may yet turn out to have diverged: they should run a standby, but none streams
+// possiblyDiverged returns the other nodes that may yet turn out to have diverged: they should run a standby, but none streams
 // there.
-func (j *rejoinJudgement) unseen() (nodes []string) {
+func (j *rejoinChecker) possiblyDiverged() (nodes []string) {
 	for n := range j.Nodes {
 		v := &j.Nodes[n]
 		known := v.Name == j.Node || v.Name == j.Source || v.State == StateStreaming || v.State == StateCatchingUp || v.IsDiverged()

@@ -16,54 +16,54 @@ import (
 	"pgsqlms/metadata"
 )
 
-// judgement collects the findings of one group of checks.
-type judgement struct {
+// checker collects the findings of one group of checks.
+type checker struct {
 	*Diagnosis
 	all []Case
 }
 
 // setup returns a condition that only `pgsqlms check` evaluates, about how the cluster and its instances are set up. Each
 // finding sets its own level and, unless all is well, its own code.
-func setup(c Code, look func(*judgement)) Condition {
+func setup(c Code, look func(*checker)) Condition {
 	return Condition{Code: c, Shown: InCheck, Find: func(d *Diagnosis) []Case {
 		if !d.detailed {
 			return nil
 		}
-		j := judgement{Diagnosis: d}
+		j := checker{Diagnosis: d}
 		look(&j)
 		return j.all
 	}}
 }
 
 var setupConditions = []Condition{
-	setup("no-quorum-policy", (*judgement).quorumPolicy),
-	setup("nobody-to-fence", (*judgement).fenceable),
-	setup("two-nodes", (*judgement).twoNodes),
-	setup("detection", (*judgement).detection),
-	setup("clone", (*judgement).clone),
-	setup("stickiness", (*judgement).stickiness),
-	setup("operations", (*judgement).operations),
-	setup("colocations", (*judgement).colocations),
-	setup("orders", (*judgement).orders),
-	setup("versions", (*judgement).compareVersions),
-	setup("way-in", (*judgement).wayIn),
-	setup("names", (*judgement).names),
-	setup("replication", (*judgement).replicationTests),
-	setup("replication-from-itself", (*judgement).selfTest),
-	setup("settings", (*judgement).settings),
-	setup("nodes-differ", (*judgement).compareNodes),
-	setup("synchronous", (*judgement).synchronous),
-	setup("kept-wal", (*judgement).keptWAL),
-	setup("logical-slots", (*judgement).logicalSlots),
-	setup("service", (*judgement).service),
-	setup("health-socket", (*judgement).healthSocket),
-	setup("free-space", (*judgement).freeSpace),
-	setup("kept-data", (*judgement).keptData),
-	setup("repair-needs", (*judgement).repairNeeds),
+	setup("no-quorum-policy", (*checker).quorumPolicy),
+	setup("nobody-to-fence", (*checker).fenceable),
+	setup("two-nodes", (*checker).twoNodes),
+	setup("detection", (*checker).detection),
+	setup("clone", (*checker).clone),
+	setup("stickiness", (*checker).stickiness),
+	setup("operations", (*checker).operations),
+	setup("colocations", (*checker).colocations),
+	setup("orders", (*checker).orders),
+	setup("versions", (*checker).compareVersions),
+	setup("way-in", (*checker).agentConnection),
+	setup("names", (*checker).applicationNames),
+	setup("replication", (*checker).replicationTests),
+	setup("replication-from-itself", (*checker).selfTest),
+	setup("settings", (*checker).settings),
+	setup("nodes-differ", (*checker).compareNodes),
+	setup("synchronous", (*checker).synchronous),
+	setup("kept-wal", (*checker).keptWAL),
+	setup("logical-slots", (*checker).logicalSlots),
+	setup("service", (*checker).service),
+	setup("health-socket", (*checker).healthSocket),
+	setup("free-space", (*checker).freeSpace),
+	setup("kept-data", (*checker).keptData),
+	setup("repair-needs", (*checker).repairNeeds),
 }
 
 // add appends a finding: at LevelOK if ok is true, and at level bad otherwise.
-func (j *judgement) add(c Code, check, node string, ok bool, bad Level, found, expected, todo string) {
+func (j *checker) add(c Code, check, node string, ok bool, bad Level, found, expected, todo string) {
 	if ok {
 		j.pass(check, node, found)
 		return
@@ -71,41 +71,41 @@ func (j *judgement) add(c Code, check, node string, ok bool, bad Level, found, e
 	j.all = append(j.all, Case{Code: c, Finding: Finding{check, bad, node, found, expected, todo}})
 }
 
-func (j *judgement) fail(c Code, check, node, found, expected, todo string) {
+func (j *checker) fail(c Code, check, node, found, expected, todo string) {
 	j.add(c, check, node, false, LevelError, found, expected, todo)
 }
 
-func (j *judgement) warn(c Code, check, node, found, expected, todo string) {
+func (j *checker) warn(c Code, check, node, found, expected, todo string) {
 	j.add(c, check, node, false, LevelWarning, found, expected, todo)
 }
 
-func (j *judgement) pass(check, node, found string) {
+func (j *checker) pass(check, node, found string) {
 	j.all = append(j.all, Case{Finding: Finding{Check: check, Level: LevelOK, Node: node, Found: found}})
 }
 
-func (j *judgement) unknown(c Code, check, node, found, todo string) {
+func (j *checker) unknown(c Code, check, node, found, todo string) {
 	j.add(c, check, node, false, LevelUnknown, found, "", todo)
 }
 
 // nodes returns the nodes that may run an instance. It leaves out those with a permanent ban, such as a third node that
 // only provides quorum.
-func (j *judgement) nodes() []string {
+func (j *checker) nodes() []string {
 	return slices.DeleteFunc(j.NodeNames(), func(node string) bool { return j.KeptOffBy(node) != "" && node != j.Node })
 }
 
 // others returns nodes without this one.
-func (j *judgement) others() []string {
+func (j *checker) others() []string {
 	return slices.DeleteFunc(j.nodes(), func(node string) bool { return node == j.Node })
 }
 
 // checkup returns the settings that a node's instance reported, and whether it answered.
-func (j *judgement) checkup(node string) (c survey.Checkup, answered bool) {
+func (j *checker) checkup(node string) (c survey.Checkup, answered bool) {
 	c, asked := j.Checkups[node]
 	return c, asked && c.Err == nil
 }
 
 // quorumPolicy warns of a cluster that is told to continue without quorum.
-func (j *judgement) quorumPolicy() {
+func (j *checker) quorumPolicy() {
 	if j.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore && !j.needsTwoNode() {
 		j.warn("quorum-ignored", "quorum", "", crm.NoQuorumProperty+"="+crm.NoQuorumIgnore, "stop, the default: with ignore, a part of the cluster that is cut off goes on, and fences the others", quorumMatters)
 	}
@@ -113,7 +113,7 @@ func (j *judgement) quorumPolicy() {
 
 // fenceable checks for each other node whether this one could fence it. A node's device is usually banned from that node,
 // so no node can check this for itself.
-func (j *judgement) fenceable() {
+func (j *checker) fenceable() {
 	const check = "fence devices"
 	for _, node := range j.NodesToFence() {
 		devices, err := j.Fencers[node].Get()
@@ -138,7 +138,7 @@ func (j *judgement) fenceable() {
 
 // detection reports how many seconds Corosync takes to detect a lost node. If that is the primary's node, no client can
 // write meanwhile.
-func (j *judgement) detection() {
+func (j *checker) detection() {
 	const check = "lost node"
 	d, err := j.Detection.Get()
 	if err != nil {
@@ -151,7 +151,7 @@ func (j *judgement) detection() {
 
 // twoNodes checks what a cluster of only two nodes needs: quorum when one is lost and, since both then have it, a delay so
 // that they do not fence each other at once.
-func (j *judgement) twoNodes() {
+func (j *checker) twoNodes() {
 	if !j.HasTwoNodes() {
 		return
 	}
@@ -186,13 +186,13 @@ func (j *judgement) twoNodes() {
 
 // needsTwoNode reports whether the cluster has two nodes, and Corosync reports no setting that lets one continue without
 // the other.
-func (j *judgement) needsTwoNode() bool {
+func (j *checker) needsTwoNode() bool {
 	q, err := j.Quorum.Get()
 	return j.HasTwoNodes() && err == nil && !q.Has(crm.FlagTwoNode, crm.FlagQdevice, crm.FlagTieBreaker)
 }
 
 // clone checks the clone's meta attributes, under their old and new names.
-func (j *judgement) clone() {
+func (j *checker) clone() {
 	r := j.Resource
 	j.add("clone-not-promotable", "promotable", "", r.Promotable(), LevelError, "promotable="+console.OrUnset(r.Meta["promotable"]), "a promotable clone", QuickStart)
 	meta := func(name string) string {
@@ -228,7 +228,7 @@ func (j *judgement) clone() {
 // stickiness checks that resource-stickiness outweighs every promotion score. Otherwise Pacemaker 2 moves a healthy
 // standby's instance to a node with a higher score on which PostgreSQL is stopped. The primitive's value overrides the
 // clone's.
-func (j *judgement) stickiness() {
+func (j *checker) stickiness() {
 	const name, enough = "resource-stickiness", "2000"
 	r := j.Resource
 	if r.Clone == "" {
@@ -244,7 +244,7 @@ func (j *judgement) stickiness() {
 
 // operations compares the configured operations with the meta-data. No timeout may be shorter, and no interval longer than
 // the ones PAF suggests, which a cluster may have inherited.
-func (j *judgement) operations() {
+func (j *checker) operations() {
 	const check = "operations"
 	before := len(j.all)
 	intervals := map[string]bool{}
@@ -261,7 +261,7 @@ func (j *judgement) operations() {
 			j.operation("operation-missing", l, opCommand(j.Resource.Name, want.Name, options(recommended(want))), opName(want)+" is not configured", "timeout "+want.Timeout.String())
 			continue
 		}
-		j.options(want, op)
+		j.commonOptions(want, op)
 		if want.Name == metadata.Monitor {
 			j.monitor(want, op, intervals)
 		}
@@ -272,7 +272,7 @@ func (j *judgement) operations() {
 }
 
 // slowMonitor describes the cost of a monitor whose interval is longer than recommended.
-func (j *judgement) slowMonitor() string {
+func (j *checker) slowMonitor() string {
 	for _, want := range metadata.Actions() {
 		if want.Name != metadata.Monitor {
 			continue
@@ -285,8 +285,8 @@ func (j *judgement) slowMonitor() string {
 	return "; intervals as recommended"
 }
 
-// slowest returns the longest monitor interval that gives no warning: the one that PAF suggests for the role.
-func slowest(role metadata.Role) time.Duration {
+// maxMonitorInterval returns the longest monitor interval that gives no warning: the one that PAF suggests for the role.
+func maxMonitorInterval(role metadata.Role) time.Duration {
 	if role == metadata.RolePromoted {
 		return 15 * time.Second
 	}
@@ -294,13 +294,13 @@ func slowest(role metadata.Role) time.Duration {
 }
 
 // operation adds a finding about an operation. mend is the pcs command that corrects it.
-func (j *judgement) operation(c Code, l Level, mend, found, expected string) {
+func (j *checker) operation(c Code, l Level, mend, found, expected string) {
 	j.add(c, "operations", "", false, l, found, expected, mend+", or crm configure edit "+shell.Word(j.Resource.Name))
 }
 
-// mended returns the command that changes some options of an operation and keeps the others. It repeats them all, because
+// updateOpCommand returns the command that changes some options of an operation and keeps the others. It repeats them all, because
 // pcs recreates the operation from its arguments. An option without a value is left out.
-func (j *judgement) mended(op crm.Op, changes map[string]string) string {
+func (j *checker) updateOpCommand(op crm.Op, changes map[string]string) string {
 	all := maps.Clone(op.Own)
 	maps.Copy(all, changes)
 	return opCommand(j.Resource.Name, op.Name, all)
@@ -308,14 +308,14 @@ func (j *judgement) mended(op crm.Op, changes map[string]string) string {
 
 func opName(a metadata.Action) string { return strings.TrimSpace(a.Name + " " + string(a.Role)) }
 
-// options checks the options that every operation has.
-func (j *judgement) options(want metadata.Action, op crm.Op) {
+// commonOptions checks the options that every operation has.
+func (j *checker) commonOptions(want metadata.Action, op crm.Op) {
 	if d, ok := crm.Duration(op.Timeout); !ok || d < want.Timeout {
-		mend := j.mended(op, map[string]string{"timeout": recommended(want).Timeout})
+		mend := j.updateOpCommand(op, map[string]string{"timeout": recommended(want).Timeout})
 		j.operation("operation-timeout", LevelWarning, mend, opName(want)+": timeout "+console.OrUnset(op.Timeout), want.Timeout.String()+" or more")
 	}
 	if op.OnFail == "ignore" || op.OnFail == "block" {
-		mend := j.mended(op, map[string]string{"on-fail": ""})
+		mend := j.updateOpCommand(op, map[string]string{"on-fail": ""})
 		if op.Own["on-fail"] == "" { // it comes from op_defaults
 			mend = "crm_attribute --type op_defaults --name on-fail --delete"
 		}
@@ -324,16 +324,16 @@ func (j *judgement) options(want metadata.Action, op crm.Op) {
 }
 
 // monitor checks one of the two monitors. intervals are those of the monitors checked before.
-func (j *judgement) monitor(want metadata.Action, op crm.Op, intervals map[string]bool) {
+func (j *checker) monitor(want metadata.Action, op crm.Op, intervals map[string]bool) {
 	if op.Enabled != "" && !ocf.IsTrue(op.Enabled) {
 		j.fail("monitor-disabled", "operations", "", opName(want)+" is disabled (enabled="+op.Enabled+")", "enabled: without it, no failure is noticed", "pcs resource manage "+shell.Word(j.Resource.Name)+" --monitor")
 	}
 	d, ok := crm.Interval(op.Interval)
-	if !ok || d == 0 || d > slowest(want.Role) {
-		j.operation("monitor-interval", LevelWarning, j.mended(op, map[string]string{"interval": recommended(want).Interval}), opName(want)+": interval "+console.OrUnset(op.Interval), want.Interval.String()+" or less")
+	if !ok || d == 0 || d > maxMonitorInterval(want.Role) {
+		j.operation("monitor-interval", LevelWarning, j.updateOpCommand(op, map[string]string{"interval": recommended(want).Interval}), opName(want)+": interval "+console.OrUnset(op.Interval), want.Interval.String()+" or less")
 	}
 	if intervals[d.String()] {
-		j.operation("monitors-alike", LevelError, j.mended(op, map[string]string{"interval": recommended(want).Interval}), opName(want)+": interval "+op.Interval+", as the other role's", "two different intervals: Pacemaker tells the monitors apart by them")
+		j.operation("monitors-alike", LevelError, j.updateOpCommand(op, map[string]string{"interval": recommended(want).Interval}), opName(want)+": interval "+op.Interval+", as the other role's", "two different intervals: Pacemaker tells the monitors apart by them")
 	}
 	intervals[d.String()] = true
 }
@@ -372,7 +372,7 @@ func opCommand(resource, name string, all map[string]string) string {
 }
 
 // colocations looks for resources that are colocated with any instance instead of the primary, or that may stay behind.
-func (j *judgement) colocations() {
+func (j *checker) colocations() {
 	const check = "constraints"
 	role := "Promoted"
 	if strings.HasPrefix(j.State.Version, "2.0.") { // its pcs knows the older name only
@@ -413,13 +413,13 @@ func operationOf(r crm.Resource, name, role string) (crm.Op, bool) {
 // orders checks the constraints that start a follower, such as a virtual IP, after the promotion and stop it after the
 // demotion. A symmetrical order reverses the latter: the address goes first, and standbys that connect to it miss the old
 // primary's last WAL.
-func (j *judgement) orders() {
+func (j *checker) orders() {
 	for _, follower := range j.CIB.Followers(j.Resource) {
 		j.ordersOf(follower)
 	}
 }
 
-func (j *judgement) ordersOf(follower string) {
+func (j *checker) ordersOf(follower string) {
 	for _, want := range []struct{ first, then string }{{"promote", "start"}, {"demote", "stop"}} {
 		check, expected := "order", fmt.Sprintf("%s, then %s of %s, mandatory, symmetrical=false", want.first, want.then, follower)
 		moved := j.CIB.GroupOf(follower)
@@ -441,7 +441,7 @@ func (j *judgement) ordersOf(follower string) {
 }
 
 // orderOf finds the constraint that orders an action of the clone before one of the follower, or of its group.
-func (j *judgement) orderOf(follower, firstAction, thenAction string) (crm.Order, bool) {
+func (j *checker) orderOf(follower, firstAction, thenAction string) (crm.Order, bool) {
 	for _, o := range j.CIB.Orders {
 		ours := o.First == j.Resource.Clone || o.First == j.Resource.Name
 		its := o.Then == follower || slices.Contains(j.CIB.Group(o.Then), follower)

@@ -11,7 +11,7 @@ import (
 
 // healthSocket checks that load balancers get an answer from this node, if the socket is enabled. Without one they send it
 // no clients.
-func (j *judgement) healthSocket() {
+func (j *checker) healthSocket() {
 	const (
 		check    = "health checks"
 		unit     = survey.HealthSocketUnit

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// alike is something that must be the same on all nodes, because a promoted node uses its own value.
-type alike struct {
+// sharedSetting is something that must be the same on all nodes, because a promoted node uses its own value.
+type sharedSetting struct {
 	name  string
 	of    func(pg.Checkup) string // returns "" if unknown; nil to read the setting called name
 	level Level
@@ -25,9 +25,9 @@ type alike struct {
 // tooSmall is the reason why the settings in pg.Report.Sizes must be equal.
 const tooSmall = "once the node with the higher value is the primary, the others stop replaying, or do not start"
 
-// alikes lists what must be the same on all nodes. The time zone need not be: PostgreSQL stores absolute times.
+// sharedSettings lists what must be the same on all nodes. The time zone need not be: PostgreSQL stores absolute times.
 // synchronous_standby_names has a check of its own.
-var alikes = []alike{
+var sharedSettings = []sharedSetting{
 	{name: "max_connections", level: LevelError, why: tooSmall},
 	{name: "max_locks_per_transaction", level: LevelError, why: tooSmall},
 	{name: "max_prepared_transactions", level: LevelError, why: tooSmall},
@@ -35,7 +35,7 @@ var alikes = []alike{
 	{name: "max_worker_processes", level: LevelError, why: tooSmall},
 	{name: "port", level: LevelError, why: "clients and standbys use the same port for the next primary"},
 	{
-		name: "wal_level", of: logical, level: LevelWarning, why: "logical replication ends with a failover to a node that has replica",
+		name: "wal_level", of: walLevel, level: LevelWarning, why: "logical replication ends with a failover to a node that has replica",
 		todo: "set wal_level in postgresql.conf; then " + restartOn(""),
 	},
 	{name: "data_checksums", level: LevelWarning, why: "without them a node does not notice what its disk has damaged"},
@@ -56,8 +56,8 @@ var alikes = []alike{
 	},
 }
 
-// logical returns wal_level for the comparison. It leaves out minimal, which is reported for each node anyway.
-func logical(c pg.Checkup) string {
+// walLevel returns wal_level for the comparison. It leaves out minimal, which is reported for each node anyway.
+func walLevel(c pg.Checkup) string {
 	if level := c.Settings["wal_level"]; level != "minimal" {
 		return level
 	}
@@ -92,9 +92,9 @@ func archiving(c pg.Checkup) string {
 }
 
 // compareNodes compares the settings of the nodes with each other.
-func (j *judgement) compareNodes() {
+func (j *checker) compareNodes() {
 	before := len(j.all)
-	for _, one := range alikes {
+	for _, one := range sharedSettings {
 		j.compare(one)
 	}
 	j.sameSlot()
@@ -108,7 +108,7 @@ func (j *judgement) compareNodes() {
 const nodesCheck = "nodes"
 
 // byValue groups the nodes that answered by the value that of returns, keeping their order.
-func (j *judgement) byValue(of func(pg.Checkup) string) map[string][]string {
+func (j *checker) byValue(of func(pg.Checkup) string) map[string][]string {
 	found := map[string][]string{}
 	for _, node := range j.nodes() {
 		if c, answered := j.checkup(node); answered {
@@ -120,13 +120,13 @@ func (j *judgement) byValue(of func(pg.Checkup) string) map[string][]string {
 	return found
 }
 
-func (j *judgement) compare(one alike) {
+func (j *checker) compare(one sharedSetting) {
 	of, todo := one.of, one.todo
 	if of == nil {
-		of, todo = func(c pg.Checkup) string { return c.Settings[one.name] }, j.set("", one.name)
+		of, todo = func(c pg.Checkup) string { return c.Settings[one.name] }, j.settingToDo("", one.name)
 	}
 	values := j.byValue(of)
-	if len(values) < 2 || one.why == tooSmall && j.toldSmaller(one.name) {
+	if len(values) < 2 || one.why == tooSmall && j.noneAbovePrimary(one.name) {
 		return
 	}
 	var all []string
@@ -144,8 +144,8 @@ func whoHas(nodes []string) string {
 	return strings.Join(nodes[:len(nodes)-1], ", ") + " and " + nodes[len(nodes)-1] + " have"
 }
 
-// toldSmaller reports whether no node has a higher value than the primary. notSmaller then already reports any difference.
-func (j *judgement) toldSmaller(name string) bool {
+// noneAbovePrimary reports whether no node has a higher value than the primary. notSmaller then already reports any difference.
+func (j *checker) noneAbovePrimary(name string) bool {
 	primary, answered := j.checkup(j.Primary)
 	if !answered {
 		return false
@@ -158,7 +158,7 @@ func (j *judgement) toldSmaller(name string) bool {
 }
 
 // sameSlot looks for standbys that would stream from the same slot, which only one of them can.
-func (j *judgement) sameSlot() {
+func (j *checker) sameSlot() {
 	slots := j.byValue(func(c pg.Checkup) string { return c.Settings[SlotSetting] })
 	for _, slot := range slices.Sorted(maps.Keys(slots)) {
 		nodes := slots[slot]
@@ -168,7 +168,7 @@ func (j *judgement) sameSlot() {
 		todo := make([]string, 0, len(nodes))
 		for _, node := range nodes {
 			if !strings.EqualFold(strings.ReplaceAll(node, "-", "_"), slot) { // the node that the slot is named after may keep it
-				todo = append(todo, j.set(node, SlotSetting))
+				todo = append(todo, j.settingToDo(node, SlotSetting))
 			}
 		}
 		j.fail("slot-shared", nodesCheck, "", fmt.Sprintf("%s the same %s, %q", whoHas(nodes), SlotSetting, slot),
@@ -178,7 +178,7 @@ func (j *judgement) sameSlot() {
 
 // sameName looks for other servers that stream under a node's name. With synchronous replication they confirm commits that
 // the node does not have.
-func (j *judgement) sameName() {
+func (j *checker) sameName() {
 	primary := j.ReportOf(j.Primary)
 	if primary == nil {
 		return

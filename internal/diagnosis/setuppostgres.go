@@ -22,10 +22,10 @@ import (
 	"pgsqlms/metadata"
 )
 
-func (j *judgement) checkOn(node string) string { return "pgsqlms check, on " + node }
+func (j *checker) checkOn(node string) string { return "pgsqlms check, on " + node }
 
 // compareVersions compares the versions of PostgreSQL, and of this program, on all nodes.
-func (j *judgement) compareVersions() {
+func (j *checker) compareVersions() {
 	const check = "versions"
 	var own string
 	for _, node := range append([]string{j.Node}, j.others()...) {
@@ -65,8 +65,8 @@ func majorOf(version string) string {
 	return major
 }
 
-// names checks the application names by which the primary identifies its standbys.
-func (j *judgement) names() {
+// applicationNames checks the application names by which the primary identifies its standbys.
+func (j *checker) applicationNames() {
 	const check = "application_name"
 	todo := "set application_name=" + j.Node + " in primary_conninfo, on " + j.Node
 	switch {
@@ -78,7 +78,7 @@ func (j *judgement) names() {
 	default:
 		j.add("application-name", check, j.Node, j.AppName == j.Node, LevelError, "application_name="+console.OrUnset(j.AppName), "the node's own name, "+j.Node, todo)
 	}
-	j.leadsToOne()
+	j.conninfoHosts()
 	primary := j.ReportOf(j.Primary)
 	if primary == nil {
 		return
@@ -90,9 +90,9 @@ func (j *judgement) names() {
 	}
 }
 
-// leadsToOne checks that primary_conninfo reaches the primary wherever it runs. One that names only some nodes fails after
+// conninfoHosts checks that primary_conninfo reaches the primary wherever it runs. One that names only some nodes fails after
 // the next failover, and only a standby uses it.
-func (j *judgement) leadsToOne() {
+func (j *checker) conninfoHosts() {
 	if j.ConninfoErr != nil {
 		return
 	}
@@ -123,7 +123,7 @@ func (j *judgement) leadsToOne() {
 
 // selfTest checks that this node refuses a replication connection from itself. Otherwise a standby whose node still, or
 // already, has the primary's address would stream from itself.
-func (j *judgement) selfTest() {
+func (j *checker) selfTest() {
 	const check = "replication"
 	switch {
 	case !j.SelfTried:
@@ -133,12 +133,12 @@ func (j *judgement) selfTest() {
 	case pg.IsAuth(j.SelfErr):
 		j.pass(check, j.Node, "a connection for replication from "+j.Node+" to itself is refused, as it should be")
 	default:
-		j.unanswered("replication-from-itself-unasked", check, "whether it accepts replication from itself", j.SelfErr, j.letIn(j.Node, j.SelfErr))
+		j.unanswered("replication-from-itself-unasked", check, "whether it accepts replication from itself", j.SelfErr, j.connectionToDo(j.Node, j.SelfErr))
 	}
 }
 
 // replicationTests checks that this node could be a standby of each other node.
-func (j *judgement) replicationTests() {
+func (j *checker) replicationTests() {
 	const check = "replication"
 	local := j.ReportOf(j.Node)
 	for _, node := range j.others() {
@@ -150,7 +150,7 @@ func (j *judgement) replicationTests() {
 			j.notAsked("replication-to-stopped", check, node, "not tried from here: PostgreSQL does not run there", j.checkOn(node))
 		case test.Err != nil:
 			j.fail("replication-refused", check, node, "a connection for replication from "+console.OrUnknown(j.Node, false)+" fails: "+console.FirstLine(test.Err),
-				"accepted: any node may become the primary", j.letIn(node, test.Err))
+				"accepted: any node may become the primary", j.connectionToDo(node, test.Err))
 		case local != nil && local.System != test.System:
 			j.fail("replication-elsewhere", check, node, "the server there has other data, with the system identifier "+test.System, local.System, "look where the name "+node+" leads")
 		default:
@@ -161,13 +161,13 @@ func (j *judgement) replicationTests() {
 
 // runsOn reports whether an instance is expected to answer on a node: Pacemaker says that it runs there, or cannot be
 // queried.
-func (j *judgement) runsOn(node string) bool {
+func (j *checker) runsOn(node string) bool {
 	i, found := j.State.On(j.Resource.Name, node)
 	return j.StateErr != nil || found && i.Role != crm.RoleStopped
 }
 
-// letIn returns the remedy for a failed connection to node.
-func (j *judgement) letIn(node string, err error) string {
+// connectionToDo returns the remedy for a failed connection to node.
+func (j *checker) connectionToDo(node string, err error) string {
 	switch {
 	case pg.IsCertificate(err):
 		return "the certificate of " + node + ", which must be for the node's name, too; and sslrootcert, sslcert and sslkey in primary_conninfo here"
@@ -184,13 +184,13 @@ func (j *judgement) letIn(node string, err error) string {
 }
 
 // settings checks the required and recommended settings of each instance.
-func (j *judgement) settings() {
+func (j *checker) settings() {
 	for _, node := range j.nodes() {
 		j.settingsOf(node)
 	}
 }
 
-func (j *judgement) settingsOf(node string) {
+func (j *checker) settingsOf(node string) {
 	const check = "settings"
 	c, answered := j.checkup(node)
 	if !answered {
@@ -200,7 +200,7 @@ func (j *judgement) settingsOf(node string) {
 	before := len(j.all)
 	must := func(name string, ok bool, bad Level, expected string) {
 		if value, known := c.Settings[name]; known && !ok {
-			j.add(Code("setting-"+name), check, node, false, bad, name+"="+console.OrUnset(value), expected, j.set(node, name))
+			j.add(Code("setting-"+name), check, node, false, bad, name+"="+console.OrUnset(value), expected, j.settingToDo(node, name))
 		}
 	}
 	s := c.Settings
@@ -233,7 +233,7 @@ func (j *judgement) settingsOf(node string) {
 
 // archivingAndRights checks two things that a node reports with its settings: whether archiving works, and whether the
 // querying role may see which standbys stream.
-func (j *judgement) archivingAndRights(check, node string, c survey.Checkup) {
+func (j *checker) archivingAndRights(check, node string, c survey.Checkup) {
 	if c.Archiving != "" && !j.Has(archivingFails) {
 		j.warn("archive-fails", check, node, "archive_command has failed with "+c.Archiving+", and has not worked since", "an archive that works: all WAL since then is kept, until the disk is full", "read PostgreSQL's log on "+node)
 	}
@@ -244,7 +244,7 @@ func (j *judgement) archivingAndRights(check, node string, c survey.Checkup) {
 }
 
 // unasked reports a node whose instance could not be queried. err is the reason, or nil if no attempt was made.
-func (j *judgement) unasked(check, node string, err error) {
+func (j *checker) unasked(check, node string, err error) {
 	why := "nothing says how to connect, or it does not run"
 	if err != nil {
 		why = console.FirstLine(err)
@@ -259,7 +259,7 @@ func (j *judgement) unasked(check, node string, err error) {
 
 // notSmaller checks the settings that must be at least as high on a standby as on the primary (PostgreSQL,
 // "Administrator's Overview" of hot standby). Otherwise the standby stops replaying, or does not start.
-func (j *judgement) notSmaller(check, node string, s map[string]string) {
+func (j *checker) notSmaller(check, node string, s map[string]string) {
 	primary := j.Primary
 	p, answered := j.checkup(primary)
 	if !answered || node == primary {
@@ -270,7 +270,7 @@ func (j *judgement) notSmaller(check, node string, s map[string]string) {
 		least, there := p.Settings[name]
 		if known && there && number(value) < number(least) {
 			j.fail(Code(name+"-below-primary"), check, node, name+"="+value, least+" or more, as "+primary+" has: a standby with less stops replaying, or does not start",
-				j.set(node, name))
+				j.settingToDo(node, name))
 		}
 	}
 }
@@ -282,7 +282,7 @@ const (
 	ClockError   = time.Minute
 )
 
-func (j *judgement) clock(node string, c survey.Checkup) {
+func (j *checker) clock(node string, c survey.Checkup) {
 	if node == j.Node {
 		return
 	}
@@ -309,14 +309,14 @@ func number(s string) int {
 }
 
 // synchronous checks synchronous_standby_names on every node that answered.
-func (j *judgement) synchronous() {
+func (j *checker) synchronous() {
 	const check = "synchronous"
 	const name = "synchronous_standby_names"
 	if mode := survey.Parameters(j.Resource).Sync; mode != "" {
 		switch wish := j.Resource.Params[metadata.SyncStandbys]; {
-		case j.Has(listFixed) || j.Has(wishAmiss) || mode == parameters.SyncUnknown:
+		case j.Has(listFixed) || j.Has(badSyncStandbys) || mode == parameters.SyncUnknown:
 		case wish != "" && mode == metadata.SyncStrict:
-			j.enough(check, metadata.SyncStandbys+"='"+wish+"'", wish, "name more nodes or a smaller number in "+metadata.SyncStandbys+", or set "+metadata.Sync+"="+metadata.SyncPrefer)
+			j.enoughStandbys(check, metadata.SyncStandbys+"='"+wish+"'", wish, "name more nodes or a smaller number in "+metadata.SyncStandbys+", or set "+metadata.Sync+"="+metadata.SyncPrefer)
 		default:
 			j.pass(check, "", metadata.Sync+"="+mode+": the agent keeps "+name)
 		}
@@ -343,7 +343,7 @@ func (j *judgement) synchronous() {
 }
 
 // mayBeAlone checks what a primary needs in order to continue alone when its standbys are lost.
-func (j *judgement) mayBeAlone(check, mode string) {
+func (j *checker) mayBeAlone(check, mode string) {
 	if mode != metadata.SyncPrefer {
 		return
 	}
@@ -356,7 +356,7 @@ func (j *judgement) mayBeAlone(check, mode string) {
 	}
 }
 
-func (j *judgement) synchronousNames(check, text, value string) {
+func (j *checker) synchronousNames(check, text, value string) {
 	todo := "synchronous_standby_names = 'ANY 1 (" + strings.Join(quoted(j.nodes()), ", ") + ")' in postgresql.conf on every node, then on each " + psql(j.Resource, "", "select pg_reload_conf()")
 	names, err := election.ParseSynchronousStandbyNames(value)
 	switch {
@@ -367,7 +367,7 @@ func (j *judgement) synchronousNames(check, text, value string) {
 		j.pass(check, "", "off: a failover may lose the last commits")
 		return
 	}
-	strangers := strangersIn(names.Names, j.nodes())
+	strangers := nonNodeNames(names.Names, j.nodes())
 	const nodesOnly = "nodes of the cluster by name: only these can vote before a promotion"
 	switch {
 	case slices.Contains(names.Names, "*"):
@@ -375,12 +375,12 @@ func (j *judgement) synchronousNames(check, text, value string) {
 	case len(strangers) > 0:
 		j.warn("synchronous-stranger", check, "", text+": "+strings.Join(strangers, ", ")+" is no node", nodesOnly, "docs/election.md, What is not")
 	default:
-		j.enough(check, text, value, todo)
+		j.enoughStandbys(check, text, value, todo)
 	}
 }
 
-// enough checks that each node would have enough standbys to wait for as the primary. A primary does not wait for itself.
-func (j *judgement) enough(check, text, value, todo string) {
+// enoughStandbys checks that each node would have enough standbys to wait for as the primary. A primary does not wait for itself.
+func (j *checker) enoughStandbys(check, text, value, todo string) {
 	var none, all []string
 	for _, node := range j.nodes() {
 		rule, err := election.RuleFor(value, node, j.nodes(), nil)
@@ -416,25 +416,25 @@ func quoted(names []string) (all []string) {
 	return all
 }
 
-// restarts are those of the checked settings that take effect only at a server start.
-var restarts = []string{
+// restartSettings are those of the checked settings that take effect only at a server start.
+var restartSettings = []string{
 	"wal_level", "hot_standby", "max_wal_senders", "wal_log_hints", "max_connections", "max_locks_per_transaction",
 	"max_prepared_transactions", "max_worker_processes", "port", "data_checksums",
 }
 
-// set returns the remedy for a setting: where to change it, and how to make it take effect. Without a node it applies to
+// settingToDo returns the remedy for a setting: where to change it, and how to make it take effect. Without a node it applies to
 // all.
-func (j *judgement) set(node, name string) string {
-	text := "correct " + name + " in " + j.placeOf(node, name) + ", on " + cmp.Or(node, "each node") + "; then "
-	if slices.Contains(restarts, name) || strings.HasPrefix(name, "recovery_target") {
+func (j *checker) settingToDo(node, name string) string {
+	text := "correct " + name + " in " + j.settingSource(node, name) + ", on " + cmp.Or(node, "each node") + "; then "
+	if slices.Contains(restartSettings, name) || strings.HasPrefix(name, "recovery_target") {
 		return text + restartOn(node)
 	}
 	return text + psql(j.Resource, node, "select pg_reload_conf()")
 }
 
-// placeOf returns where a setting's value comes from. A file other than postgresql.conf is named with its path, because a
+// settingSource returns where a setting's value comes from. A file other than postgresql.conf is named with its path, because a
 // change in postgresql.conf may then have no effect.
-func (j *judgement) placeOf(node, name string) string {
+func (j *checker) settingSource(node, name string) string {
 	const usual = "postgresql.conf"
 	place := j.Checkups[node].Places[name]
 	switch {
@@ -449,7 +449,7 @@ func (j *judgement) placeOf(node, name string) string {
 }
 
 // keptWAL compares the WAL that the primary retains for its standbys with their lag.
-func (j *judgement) keptWAL() {
+func (j *checker) keptWAL() {
 	const check = "kept WAL"
 	for _, node := range j.nodes() {
 		c, answered := j.checkup(node)
@@ -466,16 +466,16 @@ func (j *judgement) keptWAL() {
 
 // slots checks one node's slots for those that are unused, have lost their WAL, or are about to. It skips slots that a
 // standby synchronizes from the primary, which PostgreSQL manages itself.
-func (j *judgement) slots(check, node string, c survey.Checkup) {
+func (j *checker) slots(check, node string, c survey.Checkup) {
 	most := uint64(max(number(c.Settings[slotLimit]), 0)) << 20
 	for _, slot := range c.Slots {
 		switch {
 		case slot.Synced && node != j.Primary:
-		case j.isKept(slot.Name) && !slot.Active && isFine(slot, node == j.Primary, most):
+		case j.isManagedSlot(slot.Name) && !slot.Active && isFine(slot, node == j.Primary, most):
 		case slot.Lost():
 			j.lostSlot(check, node, slot)
-		case !slot.Active && slot.Retained > 0 && !j.isKept(slot.Name):
-			expected, todo := j.unused(node, slot)
+		case !slot.Active && slot.Retained > 0 && !j.isManagedSlot(slot.Name):
+			expected, todo := j.unusedSlotAdvice(node, slot)
 			j.warn("slot-unused", check, node, fmt.Sprintf("slot %s is unused and keeps %s", slot.Name, console.Bytes(slot.Retained)), expected, todo)
 		case most > 0 && slot.Retained > most/2:
 			j.slotBehind(check, node, slot, most)
@@ -484,7 +484,7 @@ func (j *judgement) slots(check, node string, c survey.Checkup) {
 }
 
 // slotBehind reports a slot that may soon lose the WAL that it retains.
-func (j *judgement) slotBehind(check, node string, slot pg.Slot, most uint64) {
+func (j *checker) slotBehind(check, node string, slot pg.Slot, most uint64) {
 	level := LevelWarning
 	if slot.Retained > most {
 		level = LevelError
@@ -500,7 +500,7 @@ func isFine(slot pg.Slot, onPrimary bool, most uint64) bool {
 }
 
 // lostSlot reports an invalidated slot.
-func (j *judgement) lostSlot(check, node string, slot pg.Slot) {
+func (j *checker) lostSlot(check, node string, slot pg.Slot) {
 	switch {
 	case slot.Logical:
 		j.fail("logical-slot-lost", check, node, fmt.Sprintf("logical slot %s is lost%s: its consumer has to begin anew", slot.Name, ReasonOfSlot(slot)), "a slot that its consumer can go on by",
@@ -524,9 +524,9 @@ func ReasonOfSlot(slot pg.Slot) string {
 	return " (" + slot.Reason + ")"
 }
 
-// unused returns the expectation and the remedy for an inactive slot. The slot of an absent standby should be dropped only
+// unusedSlotAdvice returns the expectation and the remedy for an inactive slot. The slot of an absent standby should be dropped only
 // if that standby never comes back.
-func (j *judgement) unused(node string, slot pg.Slot) (expected, todo string) {
+func (j *checker) unusedSlotAdvice(node string, slot pg.Slot) (expected, todo string) {
 	drop := dropSlot(j.Resource, node, slot.Name)
 	var unasked []string
 	for _, other := range j.nodes() {
@@ -550,9 +550,9 @@ func (j *judgement) unused(node string, slot pg.Slot) (expected, todo string) {
 
 // slotOf checks that the slot from which a node streams exists on all other nodes: any of them may become the primary, and
 // PostgreSQL creates none by itself.
-func (j *judgement) slotOf(check, node string, c survey.Checkup) {
+func (j *checker) slotOf(check, node string, c survey.Checkup) {
 	slot := c.Settings["primary_slot_name"]
-	if slot == "" || j.isKept(slot) {
+	if slot == "" || j.isManagedSlot(slot) {
 		return
 	}
 	for _, other := range j.nodes() {
@@ -575,7 +575,7 @@ func hasSlot(c survey.Checkup, name string) bool {
 
 // bySlot reports whether a slot on the primary retains the WAL that a standby needs. If the standby could not be asked for
 // its slot, any active one counts.
-func (j *judgement) bySlot(standby string, primary survey.Checkup) bool {
+func (j *checker) bySlot(standby string, primary survey.Checkup) bool {
 	if c, answered := j.checkup(standby); answered {
 		slot := c.Settings["primary_slot_name"]
 		return slot != "" && hasSlot(primary, slot)
@@ -583,7 +583,7 @@ func (j *judgement) bySlot(standby string, primary survey.Checkup) bool {
 	return slices.ContainsFunc(primary.Slots, func(s pg.Slot) bool { return s.Active && !s.Logical })
 }
 
-func (j *judgement) keptFor(check, primary string, c survey.Checkup) {
+func (j *checker) keptFor(check, primary string, c survey.Checkup) {
 	kept := keptBytes(c.Settings)
 	slots := 0
 	for _, slot := range c.Slots {
@@ -631,7 +631,7 @@ func keptBytes(s map[string]string) uint64 {
 }
 
 // service checks that PostgreSQL does not start by itself at boot, where it could become a second primary.
-func (j *judgement) service() {
+func (j *checker) service() {
 	const check = "service"
 	const what, todo = "whether PostgreSQL's own service is disabled", "systemctl is-enabled postgresql"
 	switch units, err := j.Units.Get(); {
@@ -654,7 +654,7 @@ func (j *judgement) service() {
 }
 
 // keptData warns of old data that a rejoin has kept: each copy is as large as the database.
-func (j *judgement) keptData() {
+func (j *checker) keptData() {
 	paths, err := j.OldData.Get()
 	if j.SpaceErr == nil { // SpaceErr would have the same cause
 		j.unanswered("old-data-unasked", "free space", "whether data from before a rejoin are kept", err, "look beside the data directory")
@@ -670,7 +670,7 @@ const (
 	spaceError   = 5
 )
 
-func (j *judgement) freeSpace() {
+func (j *checker) freeSpace() {
 	const check = "free space"
 	if j.SpaceErr != nil {
 		todo := "pgsqlms status"
@@ -697,9 +697,9 @@ func (j *judgement) freeSpace() {
 	}
 }
 
-// wayIn checks that this node's agent can connect to its instance, and shows where the other agents report that they
+// agentConnection checks that this node's agent can connect to its instance, and shows where the other agents report that they
 // cannot. The cluster keeps running without that connection, but the next start or promotion has less information.
-func (j *judgement) wayIn() {
+func (j *checker) agentConnection() {
 	const check = "agent's connection"
 	switch d := j.Local.Report.Detour; {
 	case j.Instance.Instance == nil:
@@ -710,7 +710,7 @@ func (j *judgement) wayIn() {
 			fmt.Sprintf("crm_resource -r %s -p pghost -v %s; crm_resource -r %s -p pgport -v %d", shell.Word(j.Resource.Name), shell.Word(d.Host), shell.Word(j.Resource.Name), d.Port))
 	case j.Processes.Postmaster != 0 && !pg.IsStartingUp(j.Local.Err):
 		j.fail("agent-kept-out", check, j.Node, "PostgreSQL runs and refuses the agent's connection: "+console.FirstLine(j.Local.Err),
-			"a connection as "+j.Instance.User.Name, j.wayInToDo())
+			"a connection as "+j.Instance.User.Name, j.agentConnectionToDo())
 	}
 	for _, one := range j.Found {
 		if one.About != j.Node && slices.Contains(agentCodes, one.Code) {
@@ -719,7 +719,7 @@ func (j *judgement) wayIn() {
 	}
 }
 
-func (j *judgement) wayInToDo() string {
+func (j *checker) agentConnectionToDo() string {
 	if pg.IsAuth(j.Local.Err) {
 		return fmt.Sprintf(`put "local all %s peer" first into pg_hba.conf; then su %s -c %s`,
 			j.Instance.User.Name, shell.Word(j.Instance.User.Name), shell.Word(shell.Line(j.Instance.BinDir+"/pg_ctl", "-D", j.Instance.DataDir, "reload")))

@@ -9,7 +9,7 @@ import (
 
 // repairNeeds checks that this node's data could be repaired automatically, if the parameter repair asks for that. The
 // settings that pg_rewind needs are checked in any case.
-func (j *judgement) repairNeeds() {
+func (j *checker) repairNeeds() {
 	const check = "repair"
 	n := j.Repair
 	if n.Allowed == "" || n.Allowed == metadata.RepairOff {

@@ -8,7 +8,7 @@ import (
 
 // queryOfNode checks that Pacemaker can still be asked for a node's own copy of the CIB. The agent needs that before it
 // loosens the list of standbys.
-func (j *judgement) queryOfNode() {
+func (j *checker) queryOfNode() {
 	const check = "synchronous"
 	_, err := j.OwnCopy.Get()
 	if errors.Is(err, crm.ErrNoQueryOfNode) {

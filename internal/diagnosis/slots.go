@@ -19,7 +19,7 @@ const slotLimit = "max_slot_wal_keep_size"
 var slotConditions = []Condition{
 	{Code: "slots-refused", Check: "kept WAL", Level: LevelWarning, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			if !d.keepsSlots() || !v.hasAnswered() || pg.SlotsBounded(v.report.SlotLimit) {
+			if !d.managesSlots() || !v.hasAnswered() || pg.SlotsBounded(v.report.SlotLimit) {
 				return nil
 			}
 			const expected = "a limit: without one, a standby that stays away fills the disk"
@@ -32,16 +32,16 @@ var slotConditions = []Condition{
 		}},
 }
 
-// keepsSlots reports whether the agent creates and drops slots for the nodes.
-func (d *Diagnosis) keepsSlots() bool { return survey.Parameters(d.Resource).Slots }
+// managesSlots reports whether the agent creates and drops slots for the nodes.
+func (d *Diagnosis) managesSlots() bool { return survey.Parameters(d.Resource).Slots }
 
-// isKept reports whether the agent manages the slot.
-func (d *Diagnosis) isKept(slot string) bool { return d.keepsSlots() && pg.IsMemberSlot(slot) }
+// isManagedSlot reports whether the agent manages the slot.
+func (d *Diagnosis) isManagedSlot(slot string) bool { return d.managesSlots() && pg.IsMemberSlot(slot) }
 
 // lostInUse reports an invalidated slot from which a standby still streams, as PostgreSQL 16 and 17 allow.
-func (j *judgement) lostInUse(check, node string, slot pg.Slot) {
+func (j *checker) lostInUse(check, node string, slot pg.Slot) {
 	todo := "on its standby, empty " + SlotSetting + " and reload; " + MakeSlotAnew(j.Resource, node, slot.Name, KeepFromNow) + "; then set " + SlotSetting + " again"
-	if j.isKept(slot.Name) {
+	if j.isManagedSlot(slot.Name) {
 		todo = "wait three minutes: the agent makes it anew"
 	}
 	j.fail("slot-lost-in-use", check, node, "slot "+slot.Name+" was invalidated"+ReasonOfSlot(slot)+": a standby streams by it, and it keeps no WAL",
@@ -49,7 +49,7 @@ func (j *judgement) lostInUse(check, node string, slot pg.Slot) {
 }
 
 // logicalSlots checks that the consumers of logical slots can continue after a failover.
-func (j *judgement) logicalSlots() {
+func (j *checker) logicalSlots() {
 	const check = "logical slots"
 	primary, answered := j.checkup(j.Primary)
 	if !answered {
@@ -91,15 +91,15 @@ func (j *judgement) logicalSlots() {
 }
 
 // copiesSlots checks what a node needs to synchronize slots as a standby (PostgreSQL, "Replication Slot Synchronization").
-func (j *judgement) copiesSlots(check, node string, c survey.Checkup, copied []string) {
+func (j *checker) copiesSlots(check, node string, c survey.Checkup, copied []string) {
 	for _, name := range []string{"sync_replication_slots", "hot_standby_feedback"} {
 		if c.Settings[name] != "on" {
-			j.fail(Code("logical-slots-without-"+name), check, node, name+"="+c.Settings[name], "on: without it, a standby does not copy "+slotsText(copied), j.set(node, name))
+			j.fail(Code("logical-slots-without-"+name), check, node, name+"="+c.Settings[name], "on: without it, a standby does not copy "+slotsText(copied), j.settingToDo(node, name))
 		}
 	}
 	if c.Settings[SlotSetting] == "" {
-		todo := j.set(node, SlotSetting)
-		if !j.keepsSlots() {
+		todo := j.settingToDo(node, SlotSetting)
+		if !j.managesSlots() {
 			todo += "; or crm_resource -r " + shell.Word(j.Resource.Name) + " -p " + metadata.Slots + " -v true, and the agent sets it"
 		}
 		j.fail("logical-slots-without-physical", check, node, SlotSetting+" is not set", "a physical slot: without one, a standby does not copy "+slotsText(copied), todo)
@@ -118,7 +118,7 @@ const standbySlots = "synchronized_standby_slots"
 
 // holdsBackConsumers checks whether a node, as the primary, would let a logical consumer get ahead of its standbys, or
 // would send it nothing: PostgreSQL waits for each named slot, even an unused one.
-func (j *judgement) holdsBackConsumers(check, node string, c survey.Checkup) {
+func (j *checker) holdsBackConsumers(check, node string, c survey.Checkup) {
 	named := strings.FieldsFunc(strings.ToLower(c.Settings[standbySlots]), func(r rune) bool { return r == ',' || r == '"' || unicode.IsSpace(r) })
 	setting := fmt.Sprintf("%s='%s'", standbySlots, c.Settings[standbySlots])
 	idle := func(name string) bool {
@@ -126,10 +126,10 @@ func (j *judgement) holdsBackConsumers(check, node string, c survey.Checkup) {
 	}
 	if awaited := slices.DeleteFunc(slices.Clone(named), func(name string) bool { return !idle(name) }); len(awaited) > 0 {
 		j.fail("logical-slots-held-up", check, node, "the consumers of logical slots receive nothing: "+standbySlots+" waits for "+strings.Join(awaited, ", "),
-			"only valid slots by which a standby streams", "bring that standby back; or, until it is back, "+j.set(node, standbySlots))
+			"only valid slots by which a standby streams", "bring that standby back; or, until it is back, "+j.settingToDo(node, standbySlots))
 	} else if own := j.slotFor(node); slices.Contains(named, own) && !j.isSlotOfAnother(node, own) {
 		j.warn("logical-slots-wait-for-own", check, node, setting+" has this node's own slot",
-			"the slots of the other nodes only: otherwise the consumers of logical slots receive nothing when this node is the primary", j.set(node, standbySlots))
+			"the slots of the other nodes only: otherwise the consumers of logical slots receive nothing when this node is the primary", j.settingToDo(node, standbySlots))
 	}
 	var missing []string
 	for _, other := range j.nodes() {
@@ -140,18 +140,18 @@ func (j *judgement) holdsBackConsumers(check, node string, c survey.Checkup) {
 	if len(missing) > 0 {
 		j.warn("logical-slots-ahead", check, node, setting+" lacks "+strings.Join(missing, ", "),
 			"the physical slots of the other nodes: otherwise a consumer may receive what the next primary does not have; with them, consumers wait while one of these nodes is away",
-			j.set(node, standbySlots))
+			j.settingToDo(node, standbySlots))
 	}
 }
 
 // isSlotOfAnother reports whether another node streams from a slot of that name, as with two nodes that share one
 // configuration.
-func (j *judgement) isSlotOfAnother(node, slot string) bool {
+func (j *checker) isSlotOfAnother(node, slot string) bool {
 	return slices.ContainsFunc(j.nodes(), func(other string) bool { return other != node && j.slotFor(other) == slot })
 }
 
 // slotFor returns the physical slot from which a node streams, or would with slots=true.
-func (j *judgement) slotFor(node string) string {
+func (j *checker) slotFor(node string) string {
 	c, _ := j.checkup(node)
 	return cmp.Or(c.Settings[SlotSetting], pg.MemberSlot(node))
 }

@@ -31,8 +31,8 @@ func (d *Diagnosis) lookAtNodes() {
 func (d *Diagnosis) lookAt(name string) Node {
 	v := Node{Name: name, Here: name == d.Node, status: d.CIB.Status(name, d.Resource.Name), report: d.ReportOf(name)}
 	v.member, _ = d.State.Node(name)
-	v.placed, v.runs = d.State.On(d.Resource.Name, name)
-	v.runs = v.runs && v.placed.Role != crm.RoleStopped
+	v.instance, v.runs = d.State.On(d.Resource.Name, name)
+	v.runs = v.runs && v.instance.Role != crm.RoleStopped
 	upstream := ""
 	if !d.IsGone(name) {
 		v.replication, upstream = d.replicationOf(name)
@@ -137,7 +137,7 @@ func (d *Diagnosis) localState(v *Node) State {
 
 // position fills in the instance's WAL position and lag.
 func (d *Diagnosis) position(v *Node) {
-	at, replayed := d.placeOf(v)
+	at, replayed := d.positionOf(v)
 	v.Timeline = at.Timeline
 	if v.report != nil && v.report.InRecovery && (v.report.Receiver == nil || v.report.Receiver.Status != "streaming") && v.replication == nil {
 		v.Timeline = 0 // the timeline in pg_control is that of its last restartpoint
@@ -157,8 +157,8 @@ func (d *Diagnosis) position(v *Node) {
 	v.BehindSeconds = d.behindSeconds(v)
 }
 
-// placeOf returns the instance's end of WAL and its replay position.
-func (d *Diagnosis) placeOf(v *Node) (at wal.Position, replayed wal.LSN) {
+// positionOf returns the instance's end of WAL and its replay position.
+func (d *Diagnosis) positionOf(v *Node) (at wal.Position, replayed wal.LSN) {
 	if v.report != nil {
 		at, replayed = v.report.End, v.report.Replay
 	}
@@ -216,9 +216,9 @@ func (d *Diagnosis) roleOf(v *Node) Role {
 		return RoleStandby
 	case v.member.Unclean:
 		return RoleNone // nobody can tell whether it still runs
-	case v.runs && v.placed.Role == crm.RolePromoted:
+	case v.runs && v.instance.Role == crm.RolePromoted:
 		return RolePrimary
-	case v.runs && v.placed.Role == crm.RoleUnpromoted:
+	case v.runs && v.instance.Role == crm.RoleUnpromoted:
 		return RoleStandby
 	}
 	return RoleNone
@@ -243,14 +243,14 @@ func (d *Diagnosis) stateOf(v *Node) State {
 	case !d.Live():
 		return StateUnknown
 	}
-	return d.placedState(v)
+	return d.pacemakerState(v)
 }
 
 // isBeingStarted reports whether a start of the instance is pending.
-func (v *Node) isBeingStarted() bool { return v.placed.Pending == crm.Starting }
+func (v *Node) isBeingStarted() bool { return v.instance.Pending == crm.Starting }
 
-// placedState returns the state according to Pacemaker.
-func (d *Diagnosis) placedState(v *Node) State {
+// pacemakerState returns the state according to Pacemaker.
+func (d *Diagnosis) pacemakerState(v *Node) State {
 	switch {
 	case v.member.Unclean:
 		return StateUnclean
@@ -264,7 +264,7 @@ func (d *Diagnosis) placedState(v *Node) State {
 		return StateStopped
 	case d.Unreachable(v.Name):
 		return StateSilent
-	case v.placed.Role == crm.RolePromoted:
+	case v.instance.Role == crm.RolePromoted:
 		return StateRunning
 	case d.upstream != nil && d.upstream.Blind == "":
 		return StateNotStreaming // the primary does not know it
@@ -288,15 +288,15 @@ func (d *Diagnosis) findPrimary() {
 		d.primaries = promoted
 	}
 	if d.Primary = d.PromotedNode(); len(d.primaries) > 0 {
-		d.Primary = d.trusted(d.primaries)
+		d.Primary = d.promotedAmong(d.primaries)
 	}
 	if d.upstream = d.ReportOf(d.Primary); d.Primary == "" && !d.Live() && byAddress {
 		d.upstream = &d.ByAddress.Report
 	}
 }
 
-// trusted returns the one of several primaries that Pacemaker has promoted, or else the first.
-func (d *Diagnosis) trusted(primaries []string) string {
+// promotedAmong returns the one of several primaries that Pacemaker has promoted, or else the first.
+func (d *Diagnosis) promotedAmong(primaries []string) string {
 	for _, name := range primaries {
 		if i, found := d.State.On(d.Resource.Name, name); found && i.Role == crm.RolePromoted {
 			return name

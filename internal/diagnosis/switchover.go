@@ -62,8 +62,8 @@ func ofSwitchover(look func(*Diagnosis, *Switchover) []Case) func(*Diagnosis) []
 	}
 }
 
-// endsConditions concern the source and the target of a switchover.
-var endsConditions = []Condition{
+// endpointConditions concern the source and the target of a switchover.
+var endpointConditions = []Condition{
 	{Code: "not-one-primary", Check: "primary", Level: LevelError, Blocks: BlocksSwitchover,
 		Find: ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
 			found := "promoted: " + console.OrNone(d.State.Promoted(d.Resource.Name))
@@ -95,28 +95,28 @@ func ofMove(look func(*Diagnosis, *Switchover) []Case) func(*Diagnosis) []Case {
 // moveConditions cover what keeps the old primary from coming back as a standby, and constraints that would leave a
 // colocated resource behind or move the role back.
 var moveConditions = []Condition{
-	{Code: "shrinks", Check: "settings", Level: LevelError, Blocks: BlocksSwitchover, Find: ofMove((*Diagnosis).shrinks)},
+	{Code: "shrinks", Check: "settings", Level: LevelError, Blocks: BlocksSwitchover, Find: ofMove((*Diagnosis).loweredSettings)},
 	{Code: "stays-behind", Check: "constraints", Level: LevelError,
 		Find: ofMove(func(d *Diagnosis, s *Switchover) (found []Case) {
 			banned, stops := d.staysBehind(s)
 			for _, l := range banned {
-				found = append(found, d.against(l, stops, "no such ban on the target: what goes with the primary would run nowhere"))
+				found = append(found, d.constraintFinding(l, stops, "no such ban on the target: what goes with the primary would run nowhere"))
 			}
 			return found
 		})},
 	{Code: "takes-role-back", Check: "constraints", Level: LevelWarning,
 		Find: ofMove(func(d *Diagnosis, s *Switchover) (found []Case) {
 			for _, l := range d.outweighing(s) {
-				found = append(found, d.against(l, l.Score >= crm.Infinity, fmt.Sprintf("no preference that outweighs the target's lead of %d: it would take the role back", lead)))
+				found = append(found, d.constraintFinding(l, l.Score >= crm.Infinity, fmt.Sprintf("no preference that outweighs the target's lead of %d: it would take the role back", lead)))
 			}
 			return found
 		})},
 }
 
-// shrinks checks the settings that must be at least as high on a standby as on any of its past primaries. It reports those
+// loweredSettings checks the settings that must be at least as high on a standby as on any of its past primaries. It reports those
 // that the old primary would restart with at a lower value than it has now, or than the target has, as after an
 // interrupted restart of all nodes.
-func (d *Diagnosis) shrinks(s *Switchover) (found []Case) {
+func (d *Diagnosis) loweredSettings(s *Switchover) (found []Case) {
 	is := d.ReportOf(s.From)
 	if is == nil {
 		return nil
@@ -144,8 +144,8 @@ func (d *Diagnosis) shrinks(s *Switchover) (found []Case) {
 	return found
 }
 
-// against returns the finding for a constraint: an error if it stops the switchover, and a warning otherwise.
-func (d *Diagnosis) against(l crm.Location, stops bool, expected string) Case {
+// constraintFinding returns the finding for a constraint: an error if it stops the switchover, and a warning otherwise.
+func (d *Diagnosis) constraintFinding(l crm.Location, stops bool, expected string) Case {
 	what, of := NameOf(&d.Survey, l)
 	one := report(what+" "+ConstraintText(l), expected, Removal(l, of))[0]
 	one.Level, one.Blocks = LevelWarning, warnsSwitchover

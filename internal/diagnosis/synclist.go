@@ -37,38 +37,38 @@ var listConditions = []Condition{
 			}
 			return nil
 		}},
-	{Code: wishAmiss, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).wishAmiss},
-	setup("query-of-node", (*judgement).queryOfNode),
+	{Code: badSyncStandbys, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).syncStandbysProblem},
+	setup("query-of-node", (*checker).queryOfNode),
 }
 
-// wishAmiss is the code of a parameter sync_standbys that is invalid or has no effect.
-const wishAmiss Code = "sync-standbys"
+// badSyncStandbys is the code of a parameter sync_standbys that is invalid or has no effect.
+const badSyncStandbys Code = "sync-standbys"
 
-func (d *Diagnosis) wishAmiss() []Case {
+func (d *Diagnosis) syncStandbysProblem() []Case {
 	text, nodes := d.Resource.Params[metadata.SyncStandbys], d.NodeNames()
 	found, todo := metadata.SyncStandbys+"='"+text+"'", setParameter(d.Resource, metadata.SyncStandbys, "ANY 1 (*)")+", or your own list"
 	wish, err := election.ParseWish(text)
-	switch strangers := strangersIn(wish.Names, nodes); {
+	switch strangers := nonNodeNames(wish.Names, nodes); {
 	case text == "":
 		return nil
 	case survey.Parameters(d.Resource).Sync == "":
 		return report(found+" has no effect", "the parameter "+metadata.Sync+", too", setParameter(d.Resource, metadata.Sync, metadata.SyncStrict))
 	case err != nil:
-		return wrongWish(found+" cannot be read: the list of standbys may stay as it is, also if one is lost", "a list such as ANY 2 (*) or FIRST 1 (n1, n2)", todo)
+		return invalidSyncStandbys(found+" cannot be read: the list of standbys may stay as it is, also if one is lost", "a list such as ANY 2 (*) or FIRST 1 (n1, n2)", todo)
 	case len(strangers) > 0:
-		return wrongWish(found+": "+strings.Join(strangers, ", ")+" is no node", "some of "+strings.Join(nodes, ", "), todo)
+		return invalidSyncStandbys(found+": "+strings.Join(strangers, ", ")+" is no node", "some of "+strings.Join(nodes, ", "), todo)
 	}
 	servers := slices.DeleteFunc(nodes, func(node string) bool { return d.KeptOffBy(node) != "" })
 	return reportIf(wish.Need >= len(servers), found+" asks for more standbys than there are", "a number below that of the nodes that run PostgreSQL", todo)
 }
 
-// wrongWish reports an invalid sync_standbys, with the same severity as any other invalid parameter.
-func wrongWish(found, expected, todo string) []Case {
+// invalidSyncStandbys reports an invalid sync_standbys, with the same severity as any other invalid parameter.
+func invalidSyncStandbys(found, expected, todo string) []Case {
 	return []Case{{Finding: Finding{Level: LevelError, Found: found, Expected: expected, ToDo: todo}, Blocks: BlocksSwitchover}}
 }
 
-// strangersIn returns the names in a list of standbys that are not node names.
-func strangersIn(names, nodes []string) []string {
+// nonNodeNames returns the names in a list of standbys that are not node names.
+func nonNodeNames(names, nodes []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return name == "*" || slices.ContainsFunc(nodes, func(node string) bool { return strings.EqualFold(node, name) })
 	})

@@ -53,9 +53,9 @@ func TestAWishThatDoesNotDoWhatItSays(t *testing.T) {
 	for wish, amiss := range map[string]bool{"": false, "ANY 2 (*)": false, "N2, n3": false, "ANY 3 (*)": true, "n2, db9": true, "ANY (": true} {
 		f := healthy(t)
 		f.Resource.Params["sync_standbys"] = wish
-		assert.Equal(t, wish != "", Of(f.Survey).Has(wishAmiss), "%s without sync", wish)
+		assert.Equal(t, wish != "", Of(f.Survey).Has(badSyncStandbys), "%s without sync", wish)
 		f.Resource.Params["sync"] = "prefer"
-		assert.Equal(t, amiss, Of(f.Survey).Has(wishAmiss), wish)
+		assert.Equal(t, amiss, Of(f.Survey).Has(badSyncStandbys), wish)
 		assert.Equal(t, amiss && wish != "ANY 3 (*)", len(refusals(f)) > 0, "%s is a wrong value", wish)
 	}
 }

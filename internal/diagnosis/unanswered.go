@@ -32,7 +32,7 @@ var unansweredConditions = []Condition{
 		Find: func(d *Diagnosis) []Case {
 			return unanswered("whether the archive has a gap", d.ArchiveGaps.Failure(), lookAtAttributes)
 		}},
-	{Code: "diverged-unknown", Check: "commits", Level: LevelUnknown, Shown: InStatus, Blocks: tellsRejoin,
+	{Code: "diverged-unknown", Check: "commits", Level: LevelUnknown, Shown: InStatus, Blocks: shownBeforeRejoin,
 		Find: func(d *Diagnosis) []Case {
 			return unanswered("whether a diverged node may hold acknowledged commits", d.DivergedErr, lookAtAttributes)
 		}},
@@ -108,21 +108,21 @@ func (d *Diagnosis) waitsUnknown(v *Node) []Case {
 }
 
 // unanswered adds the finding for a failed probe that only a check makes.
-func (j *judgement) unanswered(c Code, check, what string, err error, todo string) {
+func (j *checker) unanswered(c Code, check, what string, err error, todo string) {
 	for _, one := range unanswered(what, err, todo) {
 		j.unknown(c, check, j.Node, one.Found, todo)
 	}
 }
 
 // notAsked adds an unknown finding for which no probe has failed: only another node, or a person, can tell.
-func (j *judgement) notAsked(c Code, check, node, found, todo string) {
+func (j *checker) notAsked(c Code, check, node, found, todo string) {
 	j.unknown(c, check, node, found, todo)
 	j.all[len(j.all)-1].NotAsked = true
 }
 
 // unknownOf adds an unknown finding for something that a node's instance has not reported. No answer is expected from one
 // that does not run.
-func (j *judgement) unknownOf(c Code, check, node, found string) {
+func (j *checker) unknownOf(c Code, check, node, found string) {
 	j.unknown(c, check, node, found, j.checkOn(node))
 	j.all[len(j.all)-1].NotAsked = !j.runsOn(node)
 }

@@ -7,10 +7,10 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// littleBefore is how many bytes of WAL a promotion may drop: the incomplete WAL record at the end. The commit record of a
+// maxDroppedAtPromotion is how many bytes of WAL a promotion may drop: the incomplete WAL record at the end. The commit record of a
 // transaction with many subtransactions can have megabytes, though few exceed some hundred kB. The limit is needed because
 // another timeline, begun by hand, may also start before the position of the promotion.
-const littleBefore = 16 << 20
+const maxDroppedAtPromotion = 16 << 20
 
 // Claims reports whether the record knows node as the primary on the timeline of h. Either the record names it, or it
 // notes a promotion of it that leads to h, from the noted position or from slightly before (see timelineOfAttempt).
@@ -25,8 +25,8 @@ func (r *Record) Claims(node string, h wal.History) bool {
 		if !sameName(a.Rule.Primary, node) || h.Timeline <= a.At.Timeline {
 			continue
 		}
-		b, begun := r.after(n, voter{history: h})
-		if begun && b.from+littleBefore >= a.At.LSN || h.Contains(a.At) {
+		b, begun := r.timelineOfAttempt(n, voter{history: h})
+		if begun && b.from+maxDroppedAtPromotion >= a.At.LSN || h.Contains(a.At) {
 			return true
 		}
 	}

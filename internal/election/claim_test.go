@@ -32,17 +32,17 @@ func TestThePrimaryThatTheRecordKnows(t *testing.T) {
 	assert.True(t, r.Claims("n3", from(6, 5, 500)), "its promotion was begun")
 	assert.False(t, r.Claims("n3", r.History), "and has not come so far")
 	assert.False(t, r.Claims("n1", from(6, 5, 500)), "promoted by hand")
-	r.Next[0].At.LSN += littleBefore
+	r.Next[0].At.LSN += maxDroppedAtPromotion
 	assert.True(t, r.Claims("n3", from(6, 5, 500)), "the record at the end was not whole")
 	assert.False(t, r.Claims("n3", from(6, 5, 499)), "nothing that long is one record")
-	r.Next[0].At.LSN -= littleBefore
+	r.Next[0].At.LSN -= maxDroppedAtPromotion
 	assert.True(t, r.Claims("n3", from(6, 5, 510)), "it had received more by then")
 	assert.False(t, r.Claims("n3", wal.History{Timeline: 6, Ancestors: []wal.Ancestor{{Timeline: 4, End: 390}}}), "left before the timeline from which it was told to promote")
 	assert.False(t, (*Record)(nil).Claims("n2", r.History))
 }
 
 // n2 was fenced, n3 is promoted, and somebody starts n2 by hand: the record does not say yet how the promotion ended.
-func TestTheOldPrimaryReignsNoMore(t *testing.T) {
+func TestTheOldPrimaryIsNoLongerThePrimary(t *testing.T) {
 	r := claimed()
 	assert.False(t, r.Reigns("n2", r.History), "another one has been told to promote")
 	assert.True(t, r.Reigns("n3", from(6, 5, 500)))
@@ -143,7 +143,7 @@ func TestForkHasLeftTheRecord(t *testing.T) {
 		require.NoError(t, err)
 		at, left := r.Left(h, wal.Position{Timeline: c.of, LSN: c.lsn})
 		if assert.Equal(t, c.left != "", left, "%v", c) && left {
-			assert.Equal(t, c.left, shown(at))
+			assert.Equal(t, c.left, positionText(at))
 		}
 	}
 	r, err = ParseRecord("serial=5 timeline=5 node=n2 from=4@0/5000060,2@0/4000028 sync=n2:0 next=n3:0:5@0/7000000,4@0/5000060,2@0/4000028")

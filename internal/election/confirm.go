@@ -74,7 +74,7 @@ func Confirm(q Question) Outcome {
 		return o
 	}
 	o.Term = termFor(candidate, o.doubt.votes)
-	silent := silentCandidates(o.doubt.votes)
+	silent := absentCandidates(o.doubt.votes)
 	for _, node := range silent.Nodes() {
 		if silent[node] >= o.Term {
 			o.Winner, o.Settled, o.Awaits = "", false, append(o.Awaits, Wait{Primary: node, Doubt: LaterTimeline})

@@ -110,29 +110,29 @@ type Fork struct {
 // data were replaced by data from before its promotion, and to a vote without a serial (PAF's) on a timeline before the
 // record's, which may be left over.
 func decide(q Question) Outcome {
-	c := count{q: q, guarded: q.Guard && q.Record.synchronous()}
+	c := tally{q: q, guarded: q.Guard && q.Record.synchronous()}
 	c.gather()
-	c.settleLineage()
-	o := Outcome{Stale: c.stale, Conflict: c.dispute, line: c.line, guarded: c.guarded}
+	c.findLineage()
+	o := Outcome{Stale: c.stale, Conflict: c.conflict, line: c.line, guarded: c.guarded}
 	leader := c.leader()
-	c.survey(&o, leader)
+	c.classifyVoters(&o, leader)
 	if c.guarded {
 		c.awaitVotes(&o)
 	}
 	if leader == nil {
 		return o
 	}
-	o.Leader, o.Position, o.MayBeLost = leader.Node, leader.Position, c.lost(leader)
-	o.Unheard = c.unheard(leader)
+	o.Leader, o.Position, o.MayBeLost = leader.Node, leader.Position, c.lostBytes(leader)
+	o.Unheard = c.primaryWithUnknownEnd(leader)
 	if len(o.Awaits) == 0 && (!c.guarded || len(o.Ahead) == 0) {
 		o.Winner, o.Settled = leader.Node, c.guarded && len(o.Believed) == 0
 	}
 	return o
 }
 
-// reigning returns the outcome for the case that the record's node still runs as a primary. It must win, because the
+// runningPrimary returns the outcome for the case that the record's node still runs as a primary. It must win, because the
 // commits that it acknowledges meanwhile are in no vote.
-func (q Question) reigning() (Outcome, bool) {
+func (q Question) runningPrimary() (Outcome, bool) {
 	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
 		if v.Reigns && q.Record != nil && v.Serial == q.Record.Serial && q.Record.Reigns(v.Node, v.History) {
 			return Outcome{Winner: v.Node, Leader: v.Node, Position: v.Position, Reigns: true, Settled: true, votes: []string{v.Node}}, true
@@ -142,7 +142,7 @@ func (q Question) reigning() (Outcome, bool) {
 }
 
 // leader returns the promotable voter that is furthest along the lineage. The candidate comes first, so it wins a tie.
-func (c *count) leader() *voter {
+func (c *tally) leader() *voter {
 	var best *voter
 	for i := range c.voters {
 		v := &c.voters[i]
@@ -156,8 +156,8 @@ func (c *count) leader() *voter {
 	return best
 }
 
-// survey adds each voter to the lists of o that apply to it.
-func (c *count) survey(o *Outcome, leader *voter) {
+// classifyVoters adds each voter to the lists of o that apply to it.
+func (c *tally) classifyVoters(o *Outcome, leader *voter) {
 	for _, v := range c.voters {
 		o.votes = append(o.votes, v.Node)
 		if v.forked {
@@ -175,7 +175,7 @@ func (c *count) survey(o *Outcome, leader *voter) {
 	}
 }
 
-func (c *count) doubted(v voter) bool {
+func (c *tally) doubted(v voter) bool {
 	r := c.q.Record
 	if r == nil {
 		return false
@@ -198,14 +198,14 @@ func (r *Record) synchronous() bool {
 
 // awaitVotes adds the missing votes to o: those needed to tell which timeline is the cluster's, and those that the
 // record's rules require.
-func (c *count) awaitVotes(o *Outcome) {
+func (c *tally) awaitVotes(o *Outcome) {
 	for _, node := range c.awaited {
 		o.Awaits = append(o.Awaits, Wait{Primary: node})
 	}
 	counted := slices.DeleteFunc(slices.Clone(o.votes), func(n string) bool { return slices.Contains(o.Doubted, n) })
 	for _, r := range c.q.Record.rules() {
 		if !r.settledBy(counted) {
-			o.Awaits = append(o.Awaits, Wait{Rule: r, Primary: c.absent(r.Primary), Of: r.missing(counted), Short: r.short(counted)})
+			o.Awaits = append(o.Awaits, Wait{Rule: r, Primary: c.absent(r.Primary), Of: r.missing(counted), Short: r.votesShort(counted)})
 		} else if r.Need > 0 && len(o.Ahead) > 0 {
 			c.awaitMore(o, r, counted)
 		}
@@ -217,7 +217,7 @@ func (c *count) awaitVotes(o *Outcome) {
 
 // awaitMore handles a voter that has more WAL than the leader but cannot be promoted: the election waits for any other
 // node that may have as much.
-func (c *count) awaitMore(o *Outcome, r Rule, counted []string) {
+func (c *tally) awaitMore(o *Outcome, r Rule, counted []string) {
 	w := Wait{Primary: c.absent(r.Primary), Of: r.missing(counted), Short: 1}
 	for _, node := range o.Ahead {
 		if v, _ := c.voter(node); (v.Witness || v.Replays) && !v.forked {
@@ -231,15 +231,15 @@ func (c *count) awaitMore(o *Outcome, r Rule, counted []string) {
 
 // absent returns node if it has not voted, and "" otherwise. A node that has voted is not awaited, even if its vote
 // settles nothing.
-func (c *count) absent(node string) string {
+func (c *tally) absent(node string) string {
 	if _, votes := c.voter(node); votes {
 		return ""
 	}
 	return node
 }
 
-// lost returns how many bytes of the leader's timeline are known to exist beyond the leader's end of WAL.
-func (c *count) lost(leader *voter) uint64 {
+// lostBytes returns how many bytes of the leader's timeline are known to exist beyond the leader's end of WAL.
+func (c *tally) lostBytes(leader *voter) uint64 {
 	t, furthest := leader.Position.Timeline, leader.Position.LSN
 	if c.q.End.Timeline == t {
 		furthest = max(furthest, c.q.End.LSN)
@@ -255,9 +255,9 @@ func (c *count) lost(leader *voter) uint64 {
 	return uint64(furthest - leader.Position.LSN)
 }
 
-// unheard returns the old primary if it has neither voted nor published its end of WAL. The standbys cannot supply that:
+// primaryWithUnknownEnd returns the old primary if it has neither voted nor published its end of WAL. The standbys cannot supply that:
 // they know only its position when it last sent them something, and forget it when the connection ends.
-func (c *count) unheard(leader *voter) string {
+func (c *tally) primaryWithUnknownEnd(leader *voter) string {
 	old := c.q.OldPrimary
 	if r := c.q.Record; r != nil {
 		old = r.Node

@@ -42,7 +42,7 @@ func (r *Record) NeedsNodes(votes []Vote) bool {
 	votes = slices.DeleteFunc(slices.Clone(votes), func(v Vote) bool { return v.Serial != r.Serial })
 	replays := slices.ContainsFunc(votes, func(v Vote) bool { return v.Replays }) // the election may proceed without that node
 	elsewhere := slices.ContainsFunc(votes, func(v Vote) bool { return !r.IsOf(v.History) })
-	return replays || elsewhere || !r.SettledBy(unbroken(votes, false)) || len(silentCandidates(votes)) > 0
+	return replays || elsewhere || !r.SettledBy(unbroken(votes, false)) || len(absentCandidates(votes)) > 0
 }
 
 // unbroken returns the voters that cannot have missed a newer record (see Knowledge.Unbroken). An older agent does not
@@ -59,19 +59,19 @@ func unbroken(votes []Vote, trusting bool) (nodes []string) {
 // doubt holds what an election needs to allow for a record that is out of date.
 type doubt struct {
 	record   *Record
-	keeping  Keeping
+	syncMode Keeping
 	votes    []Vote   // those with the record's serial
 	nodes    []string // all that may be a primary, or confirm its commits
 	absent   []string // those of nodes that have not voted
 	unbroken []string
 }
 
-func (c *count) doubt(trusting bool) doubt {
-	d := doubt{record: c.q.Record, keeping: c.q.Setup.Keeping}
+func (c *tally) doubt(trusting bool) doubt {
+	d := doubt{record: c.q.Record, syncMode: c.q.Setup.Keeping}
 	for _, v := range c.voters {
 		d.votes = append(d.votes, v.Vote)
 	}
-	if d.keeping != Fixed {
+	if d.syncMode != Fixed {
 		d.nodes = c.q.Setup.Nodes
 	}
 	for _, rule := range d.record.rules() {
@@ -81,13 +81,13 @@ func (c *count) doubt(trusting bool) doubt {
 	return d
 }
 
-// unrecorded returns the rules under which absent nodes may have acknowledged commits without the record showing it.
-func (d doubt) unrecorded() (rules []Rule) {
+// unrecordedRules returns the rules under which absent nodes may have acknowledged commits without the record showing it.
+func (d doubt) unrecordedRules() (rules []Rule) {
 	for _, node := range d.suspects() {
-		if d.keeping == Prefer && len(d.unbroken) == 0 { // no primary continues alone unless every unbroken node knows
+		if d.syncMode == Prefer && len(d.unbroken) == 0 { // no primary continues alone unless every unbroken node knows
 			rules = append(rules, AloneRule(node))
 		} else {
-			rules = append(rules, d.widest(node)...)
+			rules = append(rules, d.loosestRules(node)...)
 		}
 	}
 	return rules
@@ -95,7 +95,7 @@ func (d doubt) unrecorded() (rules []Rule) {
 
 // suspects returns the absent nodes that may have been a primary under a rule that the record lacks.
 func (d doubt) suspects() (found []string) {
-	found = silentCandidates(d.votes).Nodes()
+	found = absentCandidates(d.votes).Nodes()
 	if d.record.SettledBy(d.unbroken) {
 		return found
 	}
@@ -110,9 +110,9 @@ func (d doubt) suspects() (found []string) {
 	return union(found)
 }
 
-// widest returns the loosest rules that primary can have had while it waited for at least one standby.
-func (d doubt) widest(primary string) (rules []Rule) {
-	if d.keeping != Fixed {
+// loosestRules returns the loosest rules that primary can have had while it waited for at least one standby.
+func (d doubt) loosestRules(primary string) (rules []Rule) {
+	if d.syncMode != Fixed {
 		return []Rule{{Primary: primary, Need: 1, Of: except(d.nodes, primary)}}
 	}
 	for _, r := range d.record.rules() {
@@ -124,7 +124,7 @@ func (d doubt) widest(primary string) (rules []Rule) {
 }
 
 // awaitUnrecorded adds to o the votes that are needed to prove that the record is the newest one.
-func (c *count) awaitUnrecorded(o *Outcome, counted []string) {
+func (c *tally) awaitUnrecorded(o *Outcome, counted []string) {
 	for _, v := range append([]Vote{c.q.Candidate}, c.q.Others...) {
 		if v.Knowledge != nil && c.q.Record.Version().Before(v.Knowledge.Version) {
 			o.Awaits = append(o.Awaits, Wait{Of: []string{v.Node}, Short: 1, Doubt: LaterRecord})
@@ -132,19 +132,19 @@ func (c *count) awaitUnrecorded(o *Outcome, counted []string) {
 	}
 	d := c.doubt(true)
 	o.doubt = d
-	for _, r := range d.unrecorded() {
+	for _, r := range d.unrecordedRules() {
 		if !r.settledBy(counted) {
-			o.Awaits = append(o.Awaits, Wait{Rule: r, Primary: c.absent(r.Primary), Of: r.missing(counted), Short: r.short(counted), Doubt: LaterRule})
+			o.Awaits = append(o.Awaits, Wait{Rule: r, Primary: c.absent(r.Primary), Of: r.missing(counted), Short: r.votesShort(counted), Doubt: LaterRule})
 		}
 	}
-	o.Unproved = slices.ContainsFunc(c.doubt(false).unrecorded(), func(r Rule) bool { return !r.settledBy(counted) })
+	o.Unproved = slices.ContainsFunc(c.doubt(false).unrecordedRules(), func(r Rule) bool { return !r.settledBy(counted) })
 	c.awaitUnrecordedTimeline(o, d)
 }
 
 // awaitUnrecordedTimeline makes the election wait if a voter is on a timeline outside the lineage. That timeline may
 // belong to an absent node whose promotion the CIB has lost. The record's own primary is not awaited: it would have
 // continued along the lineage.
-func (c *count) awaitUnrecordedTimeline(o *Outcome, d doubt) {
+func (c *tally) awaitUnrecordedTimeline(o *Outcome, d doubt) {
 	foreign := slices.ContainsFunc(c.voters, func(v voter) bool {
 		own, found := c.line.Until(v.Position.Timeline)
 		return v.Knowledge != nil && v.forked && (!found || !own.Same(v.history))
@@ -152,7 +152,7 @@ func (c *count) awaitUnrecordedTimeline(o *Outcome, d doubt) {
 	if !foreign {
 		return
 	}
-	for _, node := range union(except(d.absent, d.record.Node), silentCandidates(d.votes).Nodes()) {
+	for _, node := range union(except(d.absent, d.record.Node), absentCandidates(d.votes).Nodes()) {
 		o.Awaits = append(o.Awaits, Wait{Primary: node, Doubt: LaterTimeline})
 	}
 }

@@ -17,25 +17,25 @@ func (o Outcome) String() string {
 	case len(o.Outside) > 0:
 		return "a primary outside the cluster has sent WAL to " + list(o.Outside) + ": only an administrator can have a node promoted"
 	case o.Winner != "":
-		said = append(said, o.won())
+		said = append(said, o.winnerText())
 		if o.Settled && !o.Unproved {
 			said = append(said, "every acknowledged commit is there")
 		}
 		said = append(said, o.loss(), o.unknownLoss())
 	case len(o.Awaits) > 0:
-		said = append(said, StatusWaits.Text(waits(o.Awaits)), o.because())
+		said = append(said, StatusWaits.Text(waits(o.Awaits)), o.whyNoWinner())
 	default:
-		said = append(said, "no node can be promoted without an administrator", o.because())
+		said = append(said, "no node can be promoted without an administrator", o.whyNoWinner())
 	}
 	said = append(said, o.remarks()...)
 	return strings.Join(nonEmpty(said), "; ")
 }
 
-func (o Outcome) won() string {
+func (o Outcome) winnerText() string {
 	if len(o.votes) == 1 {
-		return fmt.Sprintf("only %s has voted, with WAL up to %s", o.Winner, shown(o.Position))
+		return fmt.Sprintf("only %s has voted, with WAL up to %s", o.Winner, positionText(o.Position))
 	}
-	return fmt.Sprintf("%s holds the most WAL of %s: %s", o.Winner, list(o.votes), shown(o.Position))
+	return fmt.Sprintf("%s holds the most WAL of %s: %s", o.Winner, list(o.votes), positionText(o.Position))
 }
 
 func (o Outcome) loss() string {
@@ -58,8 +58,8 @@ func (o Outcome) unknownLoss() string {
 	return fmt.Sprintf("how far %s had written is not known: what it had not sent yet is lost", nameText(o.Unheard))
 }
 
-// because explains why nobody wins.
-func (o Outcome) because() string {
+// whyNoWinner explains why nobody wins.
+func (o Outcome) whyNoWinner() string {
 	var said []string
 	for _, w := range o.Awaits {
 		switch {
@@ -79,19 +79,19 @@ func (o Outcome) because() string {
 	}
 	switch {
 	case len(o.Replaying) > 0:
-		said = append(said, replays(o.Replaying))
+		said = append(said, replayingText(o.Replaying))
 	case len(o.Ahead) > 0 && o.Leader != "":
 		said = append(said, fmt.Sprintf("%s cannot be promoted, but held more WAL than %s", list(o.Ahead), o.Leader))
 	case o.Leader != "":
-		said = append(said, fmt.Sprintf("%s has the most WAL, up to %s", o.Leader, shown(o.Position)))
+		said = append(said, fmt.Sprintf("%s has the most WAL, up to %s", o.Leader, positionText(o.Position)))
 	default:
 		said = append(said, "no node that voted has the cluster's data")
 	}
 	return strings.Join(said, "; ")
 }
 
-// replays describes the nodes that may win once they have replayed their WAL.
-func replays(nodes []string) string {
+// replayingText describes the nodes that may win once they have replayed their WAL.
+func replayingText(nodes []string) string {
 	if len(nodes) == 1 {
 		return list(nodes) + " still replays its WAL, and may hold commits that no other node has"
 	}
@@ -113,7 +113,7 @@ func (o Outcome) remarks() (said []string) {
 		if f.Left.Timeline == 0 {
 			said = append(said, fmt.Sprintf("%s is on timeline %d, which is not part of the cluster's history", f.Node, f.At.Timeline))
 		} else {
-			said = append(said, fmt.Sprintf("%s left the cluster's history at %s and cannot be promoted", f.Node, shown(f.Left)))
+			said = append(said, fmt.Sprintf("%s left the cluster's history at %s and cannot be promoted", f.Node, positionText(f.Left)))
 		}
 	}
 	if len(o.Stale) > 0 {

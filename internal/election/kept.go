@@ -51,13 +51,13 @@ func (r Record) Keep(have, want Rule, since wal.LSN, flushed map[string]wal.LSN)
 		if !slices.ContainsFunc(kept.Sync, func(k Rule) bool { return sameName(k.Primary, rule.Primary) && k.covers(rule) }) {
 			older := kept.Sync
 			kept.Sync = []Rule{rule}
-			kept.keep(older)
+			kept.keepUncovered(older)
 		}
 	}
 	if !slices.EqualFunc(kept.Sync, r.Sync, Rule.Same) {
 		return kept, true
 	}
-	if len(kept.Sync) == 1 && kept.Sync[0].Same(want) || !have.Same(want) || since == 0 || want.held(since, flushed) < want.Need {
+	if len(kept.Sync) == 1 && kept.Sync[0].Same(want) || !have.Same(want) || since == 0 || want.countFlushed(since, flushed) < want.Need {
 		return r, false
 	}
 	kept.Sync = []Rule{want}
@@ -100,11 +100,11 @@ type Company struct {
 // alone.
 func (c Company) Rule() Rule {
 	all := c.Wish.Rule(c.Primary, c.Others)
-	if c.Prefer && len(c.there(all.Of)) < all.Need { // a standby outside sync_standbys is better than none
+	if c.Prefer && len(c.available(all.Of)) < all.Need { // a standby outside sync_standbys is better than none
 		all.Of = c.Others
 	}
-	known, there := c.known(all.Of), c.there(all.Of)
-	enough := len(there) >= all.Need || c.makesDo(there, all.Of)
+	known, there := c.listedOrStreaming(all.Of), c.available(all.Of)
+	enough := len(there) >= all.Need || c.acceptsFewer(there, all.Of)
 	switch {
 	case enough && len(there) == 0:
 		return AloneRule(c.Primary)
@@ -116,19 +116,19 @@ func (c Company) Rule() Rule {
 	return all
 }
 
-// known returns those of nodes that are in the list, or stream and so may join it.
-func (c Company) known(nodes []string) []string {
+// listedOrStreaming returns those of nodes that are in the list, or stream and so may join it.
+func (c Company) listedOrStreaming(nodes []string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !containsName(c.Streams, node) && !containsName(c.Listed, node) })
 }
 
-// there returns those of nodes that are listed or streaming, and not away.
-func (c Company) there(nodes []string) []string {
-	return slices.DeleteFunc(c.known(nodes), func(node string) bool { return containsName(c.Away, node) })
+// available returns those of nodes that are listed or streaming, and not away.
+func (c Company) available(nodes []string) []string {
+	return slices.DeleteFunc(c.listedOrStreaming(nodes), func(node string) bool { return containsName(c.Away, node) })
 }
 
-// makesDo reports whether commits should continue with fewer standbys than configured: either they are no fewer than now,
+// acceptsFewer reports whether commits should continue with fewer standbys than configured: either they are no fewer than now,
 // or all others are away.
-func (c Company) makesDo(there, all []string) bool {
+func (c Company) acceptsFewer(there, all []string) bool {
 	noFewer := c.IsAlone || len(c.Listed) > 0 && len(there) >= len(c.Listed)
 	return c.Prefer && (noFewer || c.Sure && subset(all, slices.Concat(there, c.Away)))
 }

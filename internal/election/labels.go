@@ -89,7 +89,7 @@ func (l *labels) history() wal.History {
 	}
 	h := wal.History{Timeline: t}
 	if s, found = l.text("from", false); found {
-		h.Ancestors = l.places("from", s)
+		h.Ancestors = l.switchPoints("from", s)
 	}
 	if parent := h.Parent(); parent.Timeline >= t {
 		l.fail("from: timeline %d cannot be left for timeline %d", parent.Timeline, t)
@@ -97,8 +97,8 @@ func (l *labels) history() wal.History {
 	return h
 }
 
-// places parses a list of timeline switch points, the latest first, as in 4@0/5000060,3@0/4000028.
-func (l *labels) places(label, s string) (way []wal.Ancestor) {
+// switchPoints parses a list of timeline switch points, the latest first, as in 4@0/5000060,3@0/4000028.
+func (l *labels) switchPoints(label, s string) (way []wal.Ancestor) {
 	for _, place := range slices.Backward(strings.Split(s, ",")) {
 		timeline, end, found := strings.Cut(place, "@")
 		t, err := wal.ParseTimeline(timeline)
@@ -145,7 +145,7 @@ func (l *labels) attempt(label, s string) Attempt {
 		return Attempt{}
 	}
 	a := Attempt{Rule: l.rule(label, s[:end])}
-	if way := l.places(label, s[end+1:]); len(way) > 0 {
+	if way := l.switchPoints(label, s[end+1:]); len(way) > 0 {
 		last := len(way) - 1
 		a.At = wal.Position{Timeline: way[last].Timeline, LSN: way[last].End}
 		a.History = wal.History{Timeline: a.At.Timeline, Ancestors: slices.Clip(way[:last])}
@@ -166,12 +166,12 @@ func (l *labels) name(s string) string {
 
 func writeHistory(b *strings.Builder, h wal.History) {
 	if len(h.Ancestors) > 0 {
-		b.WriteString(" from=" + places(h))
+		b.WriteString(" from=" + formatSwitchPoints(h))
 	}
 }
 
-// places formats the switch points of h, the latest first.
-func places(h wal.History) string {
+// formatSwitchPoints formats the switch points of h, the latest first.
+func formatSwitchPoints(h wal.History) string {
 	var texts []string
 	for _, a := range slices.Backward(h.Ancestors) {
 		texts = append(texts, fmt.Sprintf("%d@%s", a.Timeline, a.End))

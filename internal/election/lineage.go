@@ -22,20 +22,20 @@ type lineage struct {
 	byNumber bool // the history is unknown, so timeline numbers are compared, as PAF does
 }
 
-// count is the working state of one election.
-type count struct {
-	q       Question
-	guarded bool // acknowledged commits are at stake, and the guard is on
-	voters  []voter
-	stale   []string
-	line    lineage
-	awaited []string // nodes whose vote would show which timeline is the cluster's
-	dispute string   // describes conflicting histories, for people
+// tally is the working state of one election.
+type tally struct {
+	q        Question
+	guarded  bool // acknowledged commits are at stake, and the guard is on
+	voters   []voter
+	stale    []string
+	line     lineage
+	awaited  []string // nodes whose vote would show which timeline is the cluster's
+	conflict string   // describes conflicting histories, for people
 }
 
 // gather collects one vote per node, the candidate's first. It leaves out votes from before the last promotion: with
 // those, a node that has confirmed commits since would count as one that has not.
-func (c *count) gather() {
+func (c *tally) gather() {
 	seen := map[string]bool{}
 	for _, v := range append([]Vote{c.q.Candidate}, c.q.Others...) {
 		if seen[lower(v.Node)] {
@@ -55,9 +55,9 @@ func (c *count) gather() {
 
 // historyOf returns the vote's history. For a vote without one it assumes the history that the record has for the same
 // timeline.
-func (c *count) historyOf(v Vote) (h wal.History, unknown bool) {
+func (c *tally) historyOf(v Vote) (h wal.History, unknown bool) {
 	r := c.q.Record
-	for _, h := range append([]wal.History{v.History}, r.ways(r.attempts())...) {
+	for _, h := range append([]wal.History{v.History}, r.histories(r.attempts())...) {
 		if way, found := h.Until(v.Position.Timeline); found {
 			return way, false
 		}
@@ -72,8 +72,8 @@ func (r *Record) attempts() int {
 	return len(r.Next)
 }
 
-// ways returns the histories that the record contained before its nth unfinished promotion began.
-func (r *Record) ways(n int) []wal.History {
+// histories returns the histories that the record contained before its nth unfinished promotion began.
+func (r *Record) histories(n int) []wal.History {
 	if r == nil {
 		return nil
 	}
@@ -84,7 +84,7 @@ func (r *Record) ways(n int) []wal.History {
 	return ways
 }
 
-func (c *count) voter(node string) (voter, bool) {
+func (c *tally) voter(node string) (voter, bool) {
 	for _, v := range c.voters {
 		if sameName(v.Node, node) {
 			return v, true
@@ -93,26 +93,26 @@ func (c *count) voter(node string) (voter, bool) {
 	return voter{}, false
 }
 
-// settleLineage determines the lineage and compares each voter with it. The lineage is the record's timeline, then the
+// findLineage determines the lineage and compares each voter with it. The lineage is the record's timeline, then the
 // timeline of a promotion that the record notes as begun, then any later timeline that continues it and is the cluster's
 // own. Without a record it comes from the histories of the votes.
-func (c *count) settleLineage() {
+func (c *tally) findLineage() {
 	if c.q.Record == nil {
 		c.lineageOfVotes()
 	} else {
-		c.line = lineage{History: c.begun()}
+		c.line = lineage{History: c.recordedLineage()}
 		c.adopt()
 		for c.extend() {
 			c.adopt()
 		}
 	}
 	for i := range c.voters {
-		c.voters[i].place(c.line)
+		c.voters[i].compareWith(c.line)
 	}
 }
 
 // adopt gives the lineage's history to each vote that has none, if the lineage contains its timeline.
-func (c *count) adopt() {
+func (c *tally) adopt() {
 	for i := range c.voters {
 		c.voters[i].adopt(c.line)
 	}
@@ -124,8 +124,8 @@ func (v *voter) adopt(line lineage) {
 	}
 }
 
-// place works out how much of the lineage the voter has, and whether it has diverged.
-func (v *voter) place(line lineage) {
+// compareWith works out how much of the lineage the voter has, and whether it has diverged.
+func (v *voter) compareWith(line lineage) {
 	v.adopt(line)
 	v.held, v.forked = v.Position, false
 	at, found := wal.Fork(line.History, v.history)
@@ -141,51 +141,53 @@ func (v *voter) place(line lineage) {
 
 // branch is a timeline that branches off the last timeline of some history.
 type branch struct {
-	way     wal.History // the history of the new timeline
+	history wal.History // the history of the new timeline
 	from    wal.LSN     // where it branched off
 	guessed bool        // no vote states from, so it is assumed
 }
 
-func (b branch) String() string { return fmt.Sprintf("timeline %d from %s", b.way.Timeline, b.from) }
+func (b branch) String() string {
+	return fmt.Sprintf("timeline %d from %s", b.history.Timeline, b.from)
+}
 
 // branchOf returns the timeline by which v branches off the last timeline of line.
 func branchOf(line wal.History, v voter) (branch, bool) {
 	at, found := wal.Fork(line, v.history)
 	next, later := v.history.Following(line.Timeline)
 	way, _ := v.history.Until(next)
-	return branch{way: way, from: at.LSN}, found && later && at.Timeline == line.Timeline
+	return branch{history: way, from: at.LSN}, found && later && at.Timeline == line.Timeline
 }
 
-// after returns the timeline in v's history that the nth attempt can have begun: one that branches off at the attempt's
+// timelineOfAttempt returns the timeline in v's history that the nth attempt can have begun: one that branches off at the attempt's
 // position, or slightly before, because a promotion drops an incomplete WAL record at the end. Timelines on which the
 // candidate had no WAL are skipped. A history that the record already knew is older than the attempt, and does not match.
 // Nor does one that lacks the position of a later attempt: it was abandoned when that attempt won its election.
-func (r *Record) after(n int, v voter) (branch, bool) {
+func (r *Record) timelineOfAttempt(n int, v voter) (branch, bool) {
 	a := r.Next[n]
 	b, found := branchOf(a.History, v)
 	if !found || b.from > a.At.LSN {
 		return branch{}, false
 	}
-	for end, more := v.history.SwitchPoint(b.way.Timeline); more && end == b.from; end, more = v.history.SwitchPoint(b.way.Timeline) {
-		next, _ := v.history.Following(b.way.Timeline)
-		b.way, _ = v.history.Until(next)
+	for end, more := v.history.SwitchPoint(b.history.Timeline); more && end == b.from; end, more = v.history.SwitchPoint(b.history.Timeline) {
+		next, _ := v.history.Following(b.history.Timeline)
+		b.history, _ = v.history.Until(next)
 	}
-	older := slices.ContainsFunc(r.ways(n), func(h wal.History) bool {
-		known, found := h.Until(b.way.Timeline)
-		return found && known.Same(b.way)
+	older := slices.ContainsFunc(r.histories(n), func(h wal.History) bool {
+		known, found := h.Until(b.history.Timeline)
+		return found && known.Same(b.history)
 	})
 	givenUp := slices.ContainsFunc(r.Next[n+1:], func(later Attempt) bool {
-		return b.way.Shared(later.History, later.At) != later.At
+		return b.history.Shared(later.History, later.At) != later.At
 	})
 	return b, !older && !givenUp
 }
 
-// collect returns the distinct branches that the function of finds for the voters. A vote without a history, on a later
+// collectBranches returns the distinct branches that the function of finds for the voters. A vote without a history, on a later
 // timeline than any known of line, could be on any branch. It adds a guessed branch that contains all known WAL, unless
 // that equals a known branch.
-func (c *count) collect(line wal.History, of func(voter) (branch, bool)) (branches []branch) {
+func (c *tally) collectBranches(line wal.History, of func(voter) (branch, bool)) (branches []branch) {
 	add := func(b branch) {
-		same := func(o branch) bool { return o.from == b.from && o.way.Same(b.way) }
+		same := func(o branch) bool { return o.from == b.from && o.history.Same(b.history) }
 		if !slices.ContainsFunc(branches, same) {
 			branches = append(branches, b)
 		}
@@ -195,7 +197,7 @@ func (c *count) collect(line wal.History, of func(voter) (branch, bool)) (branch
 			add(b)
 		}
 	}
-	reach := c.reach(line)
+	reach := c.furthestLSN(line)
 	for _, v := range c.voters {
 		if v.unknown && v.Position.Timeline > line.Timeline {
 			add(branch{line.After(v.Position.Timeline, reach), reach, true})
@@ -204,8 +206,8 @@ func (c *count) collect(line wal.History, of func(voter) (branch, bool)) (branch
 	return branches
 }
 
-// reach returns the furthest LSN that any node is known to have reached on the last timeline of line.
-func (c *count) reach(line wal.History) (reach wal.LSN) {
+// furthestLSN returns the furthest LSN that any node is known to have reached on the last timeline of line.
+func (c *tally) furthestLSN(line wal.History) (reach wal.LSN) {
 	if c.q.End.Timeline == line.Timeline {
 		reach = c.q.End.LSN
 	}
@@ -222,7 +224,7 @@ func (c *count) reach(line wal.History) (reach wal.LSN) {
 	return reach
 }
 
-// begun returns the lineage as far as the record and its unfinished promotions determine it. A promotion that did begin a
+// recordedLineage returns the lineage as far as the record and its unfinished promotions determine it. A promotion that did begin a
 // timeline has left the previous one for good: any WAL past that point was written by a primary that the cluster had given
 // up. The latest such promotion counts.
 //
@@ -230,14 +232,14 @@ func (c *count) reach(line wal.History) (reach wal.LSN) {
 // that does not vote may have been, and the others may have followed either it or a node that was promoted by hand. Its
 // vote is then needed, unless only one timeline is possible and that one contains all known WAL. If no acknowledged
 // commits are at stake, it is enough that only one timeline is possible.
-func (c *count) begun() wal.History {
+func (c *tally) recordedLineage() wal.History {
 	r := c.q.Record
 	for n, a := range slices.Backward(r.Next) {
 		if v, votes := c.voter(a.Rule.Primary); votes {
-			if b, found := r.after(n, v); found {
-				return b.way
+			if b, found := r.timelineOfAttempt(n, v); found {
+				return b.history
 			}
-		} else if way, found := c.begunUnseen(n); found {
+		} else if way, found := c.timelineOfAbsentAttempt(n); found {
 			return way
 		}
 		if len(c.awaited) > 0 {
@@ -250,20 +252,20 @@ func (c *count) begun() wal.History {
 	return r.History
 }
 
-// begunUnseen returns the timeline of the nth attempt, whose node has not voted.
-func (c *count) begunUnseen(n int) (wal.History, bool) {
+// timelineOfAbsentAttempt returns the timeline of the nth attempt, whose node has not voted.
+func (c *tally) timelineOfAbsentAttempt(n int) (wal.History, bool) {
 	a := c.q.Record.Next[n]
-	branches := c.collect(a.History, func(v voter) (branch, bool) { return c.q.Record.after(n, v) })
+	branches := c.collectBranches(a.History, func(v voter) (branch, bool) { return c.q.Record.timelineOfAttempt(n, v) })
 	if len(branches) == 0 {
 		return wal.History{}, false
 	}
 	single := len(branches) == 1 && !branches[0].guessed
-	whole := single && branches[0].from == c.reach(a.History)
+	whole := single && branches[0].from == c.furthestLSN(a.History)
 	if c.guarded && !whole {
 		c.awaited = append(c.awaited, a.Rule.Primary)
 		return wal.History{}, false
 	}
-	return branches[0].way, single
+	return branches[0].history, single
 }
 
 // extend adds to the lineage one timeline that the record lacks, if exactly one of those that branch off is the cluster's
@@ -271,28 +273,28 @@ func (c *count) begunUnseen(n int) (wal.History, bool) {
 // off. No node writes on a timeline after a promotion by the cluster has left it. So if any node is known to have more of
 // the old timeline than the new one contains, the new one was begun by hand. Otherwise adopting it loses nothing that any
 // voter has.
-func (c *count) extend() bool {
+func (c *tally) extend() bool {
 	line := c.line.History
-	reach := c.reach(line)
-	branches := c.collect(line, func(v voter) (branch, bool) { return branchOf(line, v) })
+	reach := c.furthestLSN(line)
+	branches := c.collectBranches(line, func(v voter) (branch, bool) { return branchOf(line, v) })
 	branches = slices.DeleteFunc(branches, func(b branch) bool { return b.from < reach })
 	if len(branches) > 1 {
-		c.dispute = fmt.Sprintf("%v and %v were both begun there, and neither counts as the cluster's", branches[0], branches[1])
+		c.conflict = fmt.Sprintf("%v and %v were both begun there, and neither counts as the cluster's", branches[0], branches[1])
 	}
 	if len(branches) != 1 {
 		return false
 	}
 	if b := branches[0]; b.guessed {
-		c.dispute = fmt.Sprintf("no vote says where timeline %d began, and it counts because its number is higher", b.way.Timeline)
+		c.conflict = fmt.Sprintf("no vote says where timeline %d began, and it counts because its number is higher", b.history.Timeline)
 	}
-	c.line = lineage{branches[0].way, branches[0].guessed}
+	c.line = lineage{branches[0].history, branches[0].guessed}
 	return !branches[0].guessed
 }
 
 // lineageOfVotes takes the history of the highest vote as the lineage. If all other votes lie on it, it contains them. If
 // any vote contains all others, it is this one, because they are on its timeline or on lower ones. If none does, the
 // highest timeline counts, as it does for PAF.
-func (c *count) lineageOfVotes() {
+func (c *tally) lineageOfVotes() {
 	if len(c.voters) == 0 {
 		return
 	}
@@ -303,8 +305,8 @@ func (c *count) lineageOfVotes() {
 		}
 	}
 	c.line = best.line()
-	if len(c.off(best)) > 0 {
-		c.dispute = fmt.Sprintf("there is no record, and the votes come from different histories: timeline %d of %s counts because its number is higher",
+	if len(c.divergedFrom(best)) > 0 {
+		c.conflict = fmt.Sprintf("there is no record, and the votes come from different histories: timeline %d of %s counts because its number is higher",
 			c.line.Timeline, nameText(best.Node))
 	}
 }
@@ -312,10 +314,10 @@ func (c *count) lineageOfVotes() {
 // line returns the voter's own history as a lineage.
 func (v voter) line() lineage { return lineage{v.history, v.unknown} }
 
-// off returns the voters that have diverged from v's history.
-func (c *count) off(v voter) (nodes []string) {
+// divergedFrom returns the voters that have diverged from v's history.
+func (c *tally) divergedFrom(v voter) (nodes []string) {
 	for _, o := range c.voters {
-		if o.place(v.line()); o.forked {
+		if o.compareWith(v.line()); o.forked {
 			nodes = append(nodes, o.Node)
 		}
 	}
@@ -332,5 +334,5 @@ func (l lineage) ahead(p, q wal.Position) bool {
 	return p.LSN > q.LSN
 }
 
-// shown formats a position as PostgreSQL's own messages do.
-func shown(p wal.Position) string { return fmt.Sprintf("%s on timeline %d", p.LSN, p.Timeline) }
+// positionText formats a position as PostgreSQL's own messages do.
+func positionText(p wal.Position) string { return fmt.Sprintf("%s on timeline %d", p.LSN, p.Timeline) }

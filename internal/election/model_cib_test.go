@@ -74,7 +74,7 @@ func newLossyWorld(seed uint64, keeping Keeping, lacks ...safeguard) *lossyWorld
 	w.cib.Revision, w.record = 1, ptr(w.cib)
 	w.written = []Record{w.cib}
 	for _, m := range w.machines {
-		w.look(m)
+		w.recordInUse(m)
 	}
 	return w
 }
@@ -82,7 +82,7 @@ func newLossyWorld(seed uint64, keeping Keeping, lacks ...safeguard) *lossyWorld
 func (w *lossyWorld) has(s safeguard) bool { return !slices.Contains(w.lacks, s) }
 func (w *lossyWorld) oneIn(n int) bool     { return w.rng.IntN(n) == 0 }
 
-func (w *lossyWorld) tell(format string, args ...any) {
+func (w *lossyWorld) logf(format string, args ...any) {
 	w.story = append(w.story, fmt.Sprintf(format, args...))
 }
 
@@ -102,8 +102,8 @@ func (w *lossyWorld) cibOf(m *machine) *Record {
 	return &w.cib
 }
 
-// look returns the record that a node uses. The node stores the CIB's, or writes its own back.
-func (w *lossyWorld) look(m *machine) Record {
+// recordInUse returns the record that a node uses. The node stores the CIB's, or writes its own back.
+func (w *lossyWorld) recordInUse(m *machine) Record {
 	h, cib := w.hosts[m], w.cibOf(m)
 	seen := h.stored
 	if m == w.primary && h.proposed != nil {
@@ -130,7 +130,7 @@ func (w *lossyWorld) writeRecord(m *machine, r Record, proposes bool) {
 	if !w.oneIn(3) || !w.has(storesRecord) { // an agent that stores nothing does not go on after a write that it cannot read back
 		*w.cibOf(m) = r
 	}
-	w.tell("%s writes %s", m.name, r.WithoutPast())
+	w.logf("%s writes %s", m.name, r.WithoutPast())
 }
 
 func (w *lossyWorld) knowledge(m *machine) *Knowledge {
@@ -158,7 +158,7 @@ func (w *lossyWorld) known() map[string]Knowledge {
 func (w *lossyWorld) revertCIB() {
 	before := w.cib.Version()
 	if w.cib = w.written[max(0, len(w.written)-1-w.rng.IntN(5))]; w.cib.Version() != before {
-		w.tell("the CIB has %v", w.cib.Version())
+		w.logf("the CIB has %v", w.cib.Version())
 	}
 }
 
@@ -169,7 +169,7 @@ func (w *lossyWorld) powerOff(m *machine) {
 	if !w.has(storesRecord) {
 		h.stored = Stored{}
 	}
-	w.tell("%s is off", m.name)
+	w.logf("%s is off", m.name)
 }
 
 func (w *lossyWorld) losePower() {
@@ -187,7 +187,7 @@ func (w *lossyWorld) loseItsPrimary() {
 	case p == nil:
 	case w.oneIn(3) && !w.hosts[p].cut:
 		w.primary = nil
-		w.tell("%s crashes, and is started as a standby", p.name)
+		w.logf("%s crashes, and is started as a standby", p.name)
 	default:
 		w.powerOff(p)
 	}
@@ -196,14 +196,14 @@ func (w *lossyWorld) loseItsPrimary() {
 func (w *lossyWorld) stopOne() {
 	if m := w.any(func(m *machine, _ *host) bool { return m.up && m != w.primary }); m != nil {
 		m.up, w.hosts[m].unbroken = false, false
-		w.tell("%s is stopped", m.name)
+		w.logf("%s is stopped", m.name)
 	}
 }
 
 func (w *lossyWorld) startOne() {
 	if m := w.any(func(m *machine, _ *host) bool { return !m.up }); m != nil && (w.primary == nil || !w.hosts[w.primary].cut || w.hosts[m].cut) {
 		w.hosts[m].on, m.up = true, !w.oneIn(4)
-		w.tell("%s is on, and runs PostgreSQL: %v", m.name, m.up)
+		w.logf("%s is on, and runs PostgreSQL: %v", m.name, m.up)
 	}
 }
 
@@ -216,7 +216,7 @@ func (w *lossyWorld) split() {
 	if m := w.any(func(m *machine, h *host) bool { return h.on && !h.cut }); m != nil && len(w.nodes) == 5 {
 		w.hosts[m].cut = true
 	}
-	w.tell("%s is cut off", w.primary.name)
+	w.logf("%s is cut off", w.primary.name)
 }
 
 func (w *lossyWorld) streams(m *machine) bool {
@@ -239,7 +239,7 @@ func (w *lossyWorld) commit() {
 	before := len(w.acked)
 	w.acknowledge()
 	if len(w.acked) > before {
-		w.tell("%s acknowledges up to %d by %v", p.name, len(p.disk), w.rule(p))
+		w.logf("%s acknowledges up to %d by %v", p.name, len(p.disk), w.rule(p))
 	}
 }
 
@@ -248,8 +248,8 @@ func (w *lossyWorld) monitorStandbys() {
 		if !m.up || m == w.primary || w.oneIn(3) {
 			continue
 		}
-		r, h := w.look(m), w.hosts[m]
-		if !w.streams(m) || pathOf(m.disk).Timeline != r.History.Timeline {
+		r, h := w.recordInUse(m), w.hosts[m]
+		if !w.streams(m) || historyOnDisk(m.disk).Timeline != r.History.Timeline {
 			continue
 		}
 		p := w.node(r.Node)
@@ -264,10 +264,10 @@ func (w *lossyWorld) monitorPrimary() {
 	if p == nil {
 		return
 	}
-	r, have, path := w.look(p), w.rule(p), pathOf(p.disk)
+	r, have, path := w.recordInUse(p), w.rule(p), historyOnDisk(p.disk)
 	if r.Replaces(p.name, path) {
 		w.primary, p.up, w.hosts[p].unbroken = nil, false, false
-		w.tell("%s gives up for %v", p.name, r.Version())
+		w.logf("%s gives up for %v", p.name, r.Version())
 		return
 	}
 	if !r.Describes(p.name, path) || len(r.Next) > 0 {
@@ -322,7 +322,7 @@ func (w *lossyWorld) keepItsList(p *machine, r Record, have Rule) {
 }
 
 func (w *lossyWorld) voteOf(m *machine, candidate string) Vote {
-	r, h, path := w.look(m), w.hosts[m], pathOf(m.disk)
+	r, h, path := w.recordInUse(m), w.hosts[m], historyOnDisk(m.disk)
 	if w.has(storesVotes) && candidate != "" {
 		h.stored = h.stored.Voting(w.known(), candidate)
 	}
@@ -363,7 +363,7 @@ func (w *lossyWorld) holdElection() {
 			q.Others = append(q.Others, w.voteOf(m, candidate.name))
 		}
 	}
-	q.Candidate, q.Record = w.voteOf(candidate, candidate.name), ptr(w.look(candidate))
+	q.Candidate, q.Record = w.voteOf(candidate, candidate.name), ptr(w.recordInUse(candidate))
 	if !q.Record.NeedsNodes(append(q.Others, q.Candidate)) {
 		q.Setup.Nodes = nil
 	}
@@ -373,7 +373,7 @@ func (w *lossyWorld) holdElection() {
 	}
 	w.elections++
 	if o.Winner == candidate.name {
-		w.tell("election by %v: %v", q.Record.Version(), o)
+		w.logf("election by %v: %v", q.Record.Version(), o)
 		w.begin(candidate, q, o.Term)
 	}
 }
@@ -391,8 +391,8 @@ func (w *lossyWorld) switchOver() {
 		}
 	}
 	target.disk, w.primary = slices.Clone(p.disk), nil
-	w.tell("switchover to %s", target.name)
-	w.begin(target, Question{Candidate: w.voteOf(target, target.name), Record: ptr(w.look(target))}, 0)
+	w.logf("switchover to %s", target.name)
+	w.begin(target, Question{Candidate: w.voteOf(target, target.name), Record: ptr(w.recordInUse(target))}, 0)
 }
 
 // begin runs the promotion, which may be interrupted before or after the record is written.
@@ -429,11 +429,11 @@ func (w *lossyWorld) rebuildOne() {
 		return
 	}
 	m := w.any(func(m *machine, _ *host) bool { return m.up && !startsWith(p.disk, m.disk) })
-	if m == nil || !ptr(w.look(m)).Reigns(p.name, pathOf(p.disk)) { // it follows only the record's primary
+	if m == nil || !ptr(w.recordInUse(m)).Reigns(p.name, historyOnDisk(p.disk)) { // it follows only the record's primary
 		return
 	}
 	m.disk, w.hosts[m].unbroken = slices.Clone(p.disk), false
-	w.tell("%s is rebuilt", m.name)
+	w.logf("%s is rebuilt", m.name)
 }
 
 func (w *lossyWorld) play(steps int) {

@@ -22,16 +22,16 @@ type lyingWorld struct {
 	written int // bytes that the old primary acknowledged after its supposed fencing
 }
 
-// lie: reports the primary as fenced, although it still runs.
-func (w *lyingWorld) lie(t *rapid.T) {
+// reportFenced: reports the primary as fenced, although it still runs.
+func (w *lyingWorld) reportFenced(t *rapid.T) {
 	if w.primary == nil || w.ghost != nil {
 		t.Skip("no primary, or one that is given up already")
 	}
 	w.ghost, w.truth, w.primary = w.primary, w.primary.disk, nil
 }
 
-// die: finally powers the old primary off. What only it has written stays on its disk.
-func (w *lyingWorld) die(t *rapid.T) {
+// powerOffOldPrimary: finally powers the old primary off. What only it has written stays on its disk.
+func (w *lyingWorld) powerOffOldPrimary(t *rapid.T) {
 	if w.ghost == nil {
 		t.Skip("nobody to die")
 	}
@@ -39,8 +39,8 @@ func (w *lyingWorld) die(t *rapid.T) {
 	w.ghost = nil
 }
 
-// haunt: has clients write to the old primary, and any standby still connected to it receive that.
-func (w *lyingWorld) haunt(t *rapid.T) {
+// writeOnOldPrimary: has clients write to the old primary, and any standby still connected to it receive that.
+func (w *lyingWorld) writeOnOldPrimary(t *rapid.T) {
 	if w.ghost == nil {
 		t.Skip("it is dead")
 	}
@@ -102,7 +102,7 @@ func (w *lyingWorld) elect(t *rapid.T) {
 			q.Others = append(q.Others, v)
 		}
 		if w.ghost != nil {
-			w.haunt(t)
+			w.writeOnOldPrimary(t)
 		}
 	}
 	o := Decide(q)
@@ -138,7 +138,7 @@ func playLyingWorld(t *rapid.T, keeps bool) *lyingWorld {
 	w.record = w.published((*Record)(nil).Promoted("n1", wal.History{Timeline: 1}, w.rule(w.primary)))
 	t.Repeat(map[string]func(*rapid.T){
 		"write": w.write, "stream": w.stream, "stream more": w.stream, "monitor": w.monitor,
-		"lie": w.lie, "haunt": w.haunt, "haunt more": w.haunt, "die": w.die, "start": w.start, "elect": w.elect, "elect again": w.elect,
+		"lie": w.reportFenced, "haunt": w.writeOnOldPrimary, "haunt more": w.writeOnOldPrimary, "die": w.powerOffOldPrimary, "start": w.start, "elect": w.elect, "elect again": w.elect,
 	})
 	return w
 }

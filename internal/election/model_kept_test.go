@@ -22,8 +22,8 @@ type keptList struct {
 	older   int       // how often a node has brought back an older one
 }
 
-// place is a node's cluster membership, whether or not PostgreSQL runs there.
-type place struct {
+// membership is a node's cluster membership, whether or not PostgreSQL runs there.
+type membership struct {
 	alive  bool
 	met    bool // has seen all nodes since it was started: Corosync's wait_for_all
 	knows  int  // the record that it has
@@ -35,7 +35,7 @@ func newKeptWorld(t *rapid.T, prefer bool) *world {
 	wishes := []string{"", "", "ANY 2 (*)", "FIRST 2 (n3, *)", "FIRST 1 (n2, n1)"}
 	w.kept = &keptList{prefer: prefer, wish: Wish(parsed(rapid.SampledFrom(wishes).Draw(t, "wish")))}
 	for _, m := range w.cluster() {
-		m.node = place{alive: true, met: true}
+		m.node = membership{alive: true, met: true}
 		others := w.kept.wish.Rule(m.name, without(w.nodes, m.name))
 		m.setting = parsed(w.kept.wish.Setting(others))
 	}
@@ -96,8 +96,8 @@ func (w *world) editAway(t *rapid.T) {
 	pick(t, "edit", w.cluster(), func(m *machine) bool { return !m.node.alive }).node.edited = true
 }
 
-// outrank raises admin_epoch on the nodes that are up.
-func (w *world) outrank() {
+// raiseAdminEpoch raises admin_epoch on the nodes that are up.
+func (w *world) raiseAdminEpoch() {
 	if w.kept == nil {
 		return
 	}
@@ -128,8 +128,8 @@ func (w *world) quorate() bool {
 	return w.alive()*2 > len(w.nodes) || len(w.nodes) == 2 && met
 }
 
-// meet: makes the election use the record of the nodes that are present.
-func (w *world) meet(t *rapid.T) {
+// usePresentRecord: makes the election use the record of the nodes that are present.
+func (w *world) usePresentRecord(t *rapid.T) {
 	if w.kept == nil {
 		return
 	}
@@ -150,7 +150,7 @@ func (w *world) keepList(t *rapid.T) {
 		t.Skip("no primary")
 	}
 	p, record := w.primary, *w.record
-	have, path := w.rule(p), pathOf(p.disk)
+	have, path := w.rule(p), historyOnDisk(p.disk)
 	if !w.record.Describes(p.name, path) || len(w.record.Next) > 0 {
 		record, w.since = w.record.Promoted(p.name, path, have), 0
 	}
@@ -185,7 +185,7 @@ func (w *world) keepList(t *rapid.T) {
 	w.since = 0
 	if rapid.IntRange(0, 5).Draw(t, "killed before the setting is changed") > 0 {
 		if have.Loosens(want) {
-			w.outrank()
+			w.raiseAdminEpoch()
 		}
 		p.setting = parsed(w.kept.wish.Setting(want))
 		w.acknowledge()

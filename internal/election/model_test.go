@@ -35,7 +35,7 @@ type machine struct {
 	setting StandbyNames
 	left    *Vote // its last published vote, if that was not withdrawn
 	paf     bool
-	node    place // in worlds with kept lists
+	node    membership // in worlds with kept lists
 }
 
 type world struct {
@@ -275,7 +275,7 @@ func (w *world) start(t *rapid.T) {
 // promoteByHand: cuts a standby off, promotes it, and writes to it.
 func (w *world) promoteByHand(t *rapid.T) {
 	m := pick(t, "promote by hand", w.cluster(), func(m *machine) bool {
-		return m.up && m != w.primary && !m.byHand && len(pathOf(m.disk).Ancestors) < MaxAncestors/2 // a ballot names no more than MaxAncestors
+		return m.up && m != w.primary && !m.byHand && len(historyOnDisk(m.disk).Ancestors) < MaxAncestors/2 // a ballot names no more than MaxAncestors
 	})
 	timeline := w.newTimeline(m)
 	for range rapid.IntRange(1, 6).Draw(t, "bytes") {
@@ -297,7 +297,7 @@ func (w *world) rebuild(t *rapid.T) {
 // changeSetting: reloads the primary with a new setting, which its monitor sees at once. The guarantee does not cover
 // commits that are acknowledged in between.
 func (w *world) changeSetting(t *rapid.T) {
-	if w.primary == nil || !w.record.Describes(w.primary.name, pathOf(w.primary.disk)) {
+	if w.primary == nil || !w.record.Describes(w.primary.name, historyOnDisk(w.primary.disk)) {
 		t.Skip("no primary, or no monitor yet")
 	}
 	w.primary.setting = w.drawSetting(t)
@@ -319,7 +319,7 @@ func (w *world) monitor(t *rapid.T) {
 		t.Skip("no primary")
 	}
 	p := w.primary
-	path := pathOf(p.disk)
+	path := historyOnDisk(p.disk)
 	if !w.record.Describes(p.name, path) {
 		w.publish(w.record.Promoted(p.name, path, w.rule(p)))
 		w.since = wal.LSN(len(p.disk))
@@ -342,8 +342,8 @@ func (w *world) monitor(t *rapid.T) {
 	}
 }
 
-// pathOf derives the timeline history from the disk itself.
-func pathOf(disk []stored) wal.History {
+// historyOnDisk derives the timeline history from the disk itself.
+func historyOnDisk(disk []stored) wal.History {
 	h := history(wal.Timeline(disk[0].timeline))
 	for i, b := range disk {
 		if t := wal.Timeline(b.timeline); t != h.Timeline {
@@ -361,10 +361,10 @@ func (w *world) newTimeline(m *machine) int {
 	for taken := true; taken; {
 		next++
 		taken = false
-		path := pathOf(m.disk).After(wal.Timeline(next), wal.LSN(len(m.disk)))
+		path := historyOnDisk(m.disk).After(wal.Timeline(next), wal.LSN(len(m.disk)))
 		known := []wal.History{w.record.History}
 		for _, o := range w.machines {
-			known = append(known, pathOf(o.disk))
+			known = append(known, historyOnDisk(o.disk))
 		}
 		for _, h := range known {
 			if until, found := h.Until(path.Timeline); found && (w.paf || until.Equal(path)) {
@@ -377,7 +377,7 @@ func (w *world) newTimeline(m *machine) int {
 
 // vote returns what a machine publishes.
 func (w *world) vote(m *machine) Vote {
-	path := pathOf(m.disk)
+	path := historyOnDisk(m.disk)
 	v := Vote{Node: m.name, Position: wal.Position{Timeline: path.Timeline, LSN: wal.LSN(len(m.disk))}}
 	if m.paf {
 		return v
@@ -399,7 +399,7 @@ func (w *world) elect(t *rapid.T) {
 	if w.primary != nil {
 		t.Skip("there is a primary")
 	}
-	w.meet(t)
+	w.usePresentRecord(t)
 	candidate := pick(t, "ask", w.cluster(), func(m *machine) bool { return m.up })
 	q := Question{Record: w.record, Guard: true}
 	everybody, byHand, replaying := true, 0, false
@@ -477,7 +477,7 @@ func (w *world) promote(t *rapid.T, m *machine) {
 	r, ok := w.record.Promoting(winner, w.rule(m))
 	require.True(t, ok)
 	w.publish(r)
-	w.outrank()
+	w.raiseAdminEpoch()
 	if rapid.IntRange(0, 5).Draw(t, "lost before the promotion") == 0 {
 		w.lose(m)
 		return

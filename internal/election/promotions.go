@@ -74,7 +74,7 @@ func parseLoss(s string) (l Loss, ok bool) {
 }
 
 // A limits the length of the record's list of promotions, in characters. The list also has at most MaxAncestors entries.
-const mostPastText = 1600
+const maxPastText = 1600
 
 // text formats the promotion as it is stored in the record.
 func (p Promotion) text() string {
@@ -88,7 +88,7 @@ func pastText(past []Promotion) string {
 	length := 0
 	for _, p := range past {
 		text := p.text()
-		if length += len(text) + 1; len(texts) == MaxAncestors || length > mostPastText {
+		if length += len(text) + 1; len(texts) == MaxAncestors || length > maxPastText {
 			break
 		}
 		texts = append(texts, text)
@@ -145,17 +145,17 @@ func (r *Record) pastAfter(node string, h wal.History) (past []Promotion) {
 		for _, p := range r.Past {
 			switch {
 			case p.Timeline != 0:
-			case p.To == node && !told(past, h.Timeline):
+			case p.To == node && !containsTimeline(past, h.Timeline):
 				p.Timeline = h.Timeline
 			default:
-				p.Timeline = r.begunBy(p.To, h)
+				p.Timeline = r.timelineOfPromoted(p.To, h)
 			}
-			if p.Timeline != 0 && !told(past, p.Timeline) {
+			if p.Timeline != 0 && !containsTimeline(past, p.Timeline) {
 				past = append(past, p)
 			}
 		}
 	}
-	if !told(past, h.Timeline) {
+	if !containsTimeline(past, h.Timeline) {
 		p := Promotion{Timeline: h.Timeline, To: node}
 		if r != nil {
 			p.From = r.Node
@@ -166,13 +166,13 @@ func (r *Record) pastAfter(node string, h wal.History) (past []Promotion) {
 	return past
 }
 
-func told(past []Promotion, t wal.Timeline) bool {
+func containsTimeline(past []Promotion, t wal.Timeline) bool {
 	return slices.ContainsFunc(past, func(p Promotion) bool { return p.Timeline == t })
 }
 
-// begunBy returns the ancestor timeline of h that an unfinished promotion of the node promoted began, or 0 if there is
+// timelineOfPromoted returns the ancestor timeline of h that an unfinished promotion of the node promoted began, or 0 if there is
 // none.
-func (r *Record) begunBy(promoted string, h wal.History) wal.Timeline {
+func (r *Record) timelineOfPromoted(promoted string, h wal.History) wal.Timeline {
 	for n, parent := range h.Ancestors[:len(h.Ancestors)-1] {
 		for _, a := range r.Next {
 			if a.Rule.Primary == promoted && parent.Timeline == a.At.Timeline && parent.End <= a.At.LSN {

@@ -64,17 +64,17 @@ func (r *Record) Promoting(winner Vote, rule Rule) (Record, bool) {
 	if !found {
 		h = wal.History{Timeline: winner.Position.Timeline}
 	}
-	n.Next = append(n.Next, Attempt{Rule: rule.of(winner.Node), At: winner.Position, History: h.Latest(MaxAncestors)})
+	n.Next = append(n.Next, Attempt{Rule: rule.withPrimary(winner.Node), At: winner.Position, History: h.Latest(MaxAncestors)})
 	return n, true
 }
 
 // Promoted returns the record to write once node has begun the timeline of h. It is written after a promotion, and by a
 // primary that finds no record, or one that names another node. Earlier rules stay until Update finds them obsolete.
 func (r *Record) Promoted(node string, h wal.History, rule Rule) Record {
-	n := Record{Serial: 1, Node: node, History: h.Latest(MaxAncestors), Sync: []Rule{rule.of(node)}}
+	n := Record{Serial: 1, Node: node, History: h.Latest(MaxAncestors), Sync: []Rule{rule.withPrimary(node)}}
 	if r != nil {
 		n.Serial = r.Serial + 1
-		n.keep(r.rules())
+		n.keepUncovered(r.rules())
 	}
 	n.Past = r.pastAfter(node, n.History)
 	return n
@@ -90,14 +90,14 @@ func (r *Record) Describes(node string, h wal.History) bool {
 // each standby's flush LSN, by application name. Once as many standbys as rule needs have flushed up to since, they have
 // everything that an older rule acknowledged, and the older rules are dropped.
 func (r Record) Update(rule Rule, since wal.LSN, flushed map[string]wal.LSN) (Record, bool) {
-	rule = rule.of(r.Node)
+	rule = rule.withPrimary(r.Node)
 	if len(r.Sync) == 0 || !r.Sync[0].Same(rule) {
 		n := r.clone()
 		n.Sync = []Rule{rule}
-		n.keep(r.Sync)
+		n.keepUncovered(r.Sync)
 		return n, true
 	}
-	if len(r.Sync) == 1 || since == 0 || rule.held(since, flushed) < rule.Need {
+	if len(r.Sync) == 1 || since == 0 || rule.countFlushed(since, flushed) < rule.Need {
 		return r, false
 	}
 	n := r.clone()
@@ -105,8 +105,8 @@ func (r Record) Update(rule Rule, since wal.LSN, flushed map[string]wal.LSN) (Re
 	return n, true
 }
 
-// held returns how many of the rule's standbys have flushed up to l.
-func (r Rule) held(l wal.LSN, flushed map[string]wal.LSN) int {
+// countFlushed returns how many of the rule's standbys have flushed up to l.
+func (r Rule) countFlushed(l wal.LSN, flushed map[string]wal.LSN) int {
 	n := 0
 	for _, name := range r.Of {
 		for application, at := range flushed {
@@ -119,9 +119,9 @@ func (r Rule) held(l wal.LSN, flushed map[string]wal.LSN) int {
 	return n
 }
 
-// keep appends those of the older rules, newest first, that no newer rule covers. If the current rule is asynchronous it
+// keepUncovered appends those of the older rules, newest first, that no newer rule covers. If the current rule is asynchronous it
 // keeps none: an administrator who turns synchronous replication off wants no election to wait.
-func (r *Record) keep(older []Rule) {
+func (r *Record) keepUncovered(older []Rule) {
 	if r.Sync[0].Need == 0 {
 		return
 	}
@@ -137,7 +137,7 @@ func (r Record) clone() Record {
 	return r
 }
 
-func (r Rule) of(primary string) Rule {
+func (r Rule) withPrimary(primary string) Rule {
 	r.Primary = primary
 	return r
 }
@@ -171,7 +171,7 @@ func (r Record) String() string {
 		b.WriteString(" sync=" + rule.text())
 	}
 	for _, a := range r.Next {
-		b.WriteString(" next=" + a.Rule.text() + ":" + places(a.History.After(0, a.At.LSN)))
+		b.WriteString(" next=" + a.Rule.text() + ":" + formatSwitchPoints(a.History.After(0, a.At.LSN)))
 	}
 	if r.AloneSince != 0 {
 		fmt.Fprintf(&b, " alone=%d", r.AloneSince)

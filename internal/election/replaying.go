@@ -20,13 +20,13 @@ const (
 // Leaving out the vote of a replaying node gives an election in which that node is absent. If that election has a winner
 // under the rules of synchronous replication, then WAL that only the replaying node has was never acknowledged.
 func Decide(q Question) Outcome {
-	if o, found := q.reigning(); found {
+	if o, found := q.runningPrimary(); found {
 		return o
 	}
 	if nodes := q.followingOutside(); len(nodes) > 0 {
 		return Outcome{Outside: nodes}
 	}
-	q = q.askedByReady()
+	q = q.withReadyCandidate()
 	late := q.replaying()
 	if len(late) == 0 {
 		return decide(q)
@@ -49,8 +49,8 @@ func Decide(q Question) Outcome {
 	return o
 }
 
-// askedByReady returns q with a candidate that is not replaying, if any such node has voted.
-func (q Question) askedByReady() Question {
+// withReadyCandidate returns q with a candidate that is not replaying, if any such node has voted.
+func (q Question) withReadyCandidate() Question {
 	i := slices.IndexFunc(q.Others, func(v Vote) bool { return !v.Replays })
 	if !q.Candidate.Replays || i < 0 {
 		return q

@@ -93,11 +93,11 @@ func subset(names, of []string) bool {
 // settledBy reports whether every commit acknowledged under this rule is on at least one of the voters (R + W > N). Such a
 // commit is on the primary, and on Need of the standbys in Of.
 func (r Rule) settledBy(voters []string) bool {
-	return r.Need == 0 || containsName(voters, r.Primary) || r.short(voters) <= 0
+	return r.Need == 0 || containsName(voters, r.Primary) || r.votesShort(voters) <= 0
 }
 
-// short returns how many more standbys of Of must vote to settle the rule.
-func (r Rule) short(voters []string) int {
+// votesShort returns how many more standbys of Of must vote to settle the rule.
+func (r Rule) votesShort(voters []string) int {
 	return len(r.missing(voters)) - r.Need + 1
 }
 

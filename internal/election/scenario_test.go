@@ -285,7 +285,7 @@ func (s *scenario) forked(want string) {
 		if f.Left.Timeline == 0 {
 			got = append(got, f.Node+" somewhere")
 		} else {
-			got = append(got, f.Node+" at "+shown(f.Left))
+			got = append(got, f.Node+" at "+positionText(f.Left))
 		}
 	}
 	if len(got) == 0 {

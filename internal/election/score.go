@@ -47,10 +47,10 @@ type Situation struct {
 	Kept     []string       // nodes that voted and have not had time to connect yet
 }
 
-// closeEnough is how many bytes further ahead a standby must be to overtake another in the ranking. Under load the order
+// rankTolerance is how many bytes further ahead a standby must be to overtake another in the ranking. Under load the order
 // changes at every monitor, and each score that is written makes Pacemaker compute a transition. The vote before a
 // promotion compares exactly.
-const closeEnough = 1 << 20
+const rankTolerance = 1 << 20
 
 // Scores returns the promotion score of every node.
 func Scores(s Situation) map[string]int {
@@ -97,7 +97,7 @@ func kept(s Situation) []string {
 	return nodes
 }
 
-// order returns the standbys, the furthest ahead first. Among those within the same closeEnough bytes, synchronous ones
+// order returns the standbys, the furthest ahead first. Among those within the same rankTolerance bytes, synchronous ones
 // come first, and then the current scores decide.
 func order(s Situation) []Standby {
 	standbys := onePerNode(s)
@@ -107,7 +107,7 @@ func order(s Situation) []Standby {
 	}
 	sort.SliceStable(standbys, func(i, j int) bool {
 		a, b := standbys[i], standbys[j]
-		if x, y := lag(head, a.Written)/closeEnough, lag(head, b.Written)/closeEnough; x != y {
+		if x, y := lag(head, a.Written)/rankTolerance, lag(head, b.Written)/rankTolerance; x != y {
 			return x < y
 		}
 		if a.Sync != b.Sync {

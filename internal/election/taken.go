@@ -16,7 +16,7 @@ func Taken(me Vote, votes []Vote, r *Record) wal.Timeline {
 			}
 		}
 		taken = max(taken, r.History.Timeline)
-		if len(silentCandidates(votes)) > 0 {
+		if len(absentCandidates(votes)) > 0 {
 			silent = wal.Timeline(len(r.Next) + len(candidates(votes)))
 		}
 	}

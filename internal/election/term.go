@@ -61,8 +61,8 @@ func candidates(votes []Vote) (all Backed) {
 	return all
 }
 
-// silentCandidates returns the nodes that a voter has stored a vote for, and that do not vote now.
-func silentCandidates(votes []Vote) Backed { return candidates(votes).without(NodesOf(votes)...) }
+// absentCandidates returns the nodes that a voter has stored a vote for, and that do not vote now.
+func absentCandidates(votes []Vote) Backed { return candidates(votes).without(NodesOf(votes)...) }
 
 // NodesOf returns the nodes that gave these votes.
 func NodesOf(votes []Vote) (nodes []string) {
@@ -91,7 +91,7 @@ func (k Knowledge) Prefers(candidate string, voters []Vote) bool {
 // needsTerm reports whether an absent node may have written records that the voters have not seen.
 func (d doubt) needsTerm() bool {
 	begun := slices.ContainsFunc(d.record.Next, func(a Attempt) bool { return containsName(d.absent, a.Rule.Primary) })
-	return begun || len(silentCandidates(d.votes)) > 0 || len(d.absent) > 0 && !d.record.SettledBy(d.unbroken)
+	return begun || len(absentCandidates(d.votes)) > 0 || len(d.absent) > 0 && !d.record.SettledBy(d.unbroken)
 }
 
 // InTerm returns the record for a promotion that begins term t; see Outcome.Term.

@@ -19,8 +19,8 @@ func ParseWish(text string) (Wish, error) {
 // IsSet reports whether the list differs from the zero value.
 func (w Wish) IsSet() bool { return w.Need > 0 }
 
-// place returns the index at which the list matches node, by name or by *. A node that does not match comes last.
-func (w Wish) place(node string) int {
+// index returns the index at which the list matches node, by name or by *. A node that does not match comes last.
+func (w Wish) index(node string) int {
 	if at := slices.IndexFunc(w.Names, func(name string) bool { return isWildcard(name) || sameName(name, node) }); at >= 0 {
 		return at
 	}
@@ -31,7 +31,7 @@ func (w Wish) place(node string) int {
 // because it names the primary itself, all standbys count: that must not put a commit on fewer nodes.
 func (w Wish) Rule(primary string, others []string) Rule {
 	need := max(w.Need, 1)
-	named := slices.DeleteFunc(slices.Clone(others), func(node string) bool { return w.place(node) == len(w.Names) })
+	named := slices.DeleteFunc(slices.Clone(others), func(node string) bool { return w.index(node) == len(w.Names) })
 	if len(named) < need {
 		named = others
 	}
@@ -43,7 +43,7 @@ func (w Wish) Setting(r Rule) string {
 	if r.IsAlone() || r.Need == 0 {
 		return ""
 	}
-	names := slices.SortedStableFunc(slices.Values(r.Of), func(a, b string) int { return w.place(a) - w.place(b) })
+	names := slices.SortedStableFunc(slices.Values(r.Of), func(a, b string) int { return w.index(a) - w.index(b) })
 	for i, name := range names {
 		names[i] = `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 	}

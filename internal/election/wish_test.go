@@ -9,7 +9,7 @@ import (
 )
 
 // The primary is p, the others are a, b and c.
-func TestTheListThatIsWishedFor(t *testing.T) {
+func TestTheConfiguredSyncList(t *testing.T) {
 	for _, c := range []struct {
 		wish, listed, streams, away string
 		unsure                      bool

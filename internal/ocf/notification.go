@@ -70,7 +70,7 @@ func parseNotification(get func(string) (string, bool)) Notification {
 		n.present = true
 		names, err := nodeNames(value)
 		if err == nil {
-			err = asManyInstances(get, name, len(names))
+			err = checkInstanceCount(get, name, len(names))
 		}
 		if err != nil && n.problem == nil {
 			n.problem = fmt.Errorf("OCF_RESKEY_%s%s %w", notifyPrefix, name, err)
@@ -89,9 +89,9 @@ func firstSet(get func(string) (string, bool), names []string) (name, value stri
 	return "", ""
 }
 
-// asManyInstances checks that a list of nodes is as long as the matching list of instances. Pacemaker writes both from one
+// checkInstanceCount checks that a list of nodes is as long as the matching list of instances. Pacemaker writes both from one
 // table, with one word per row in each.
-func asManyInstances(get func(string) (string, bool), name string, nodes int) error {
+func checkInstanceCount(get func(string) (string, bool), name string, nodes int) error {
 	kind, _ := strings.CutSuffix(name, "_uname")
 	value, ok := get(notifyPrefix + kind + "_resource")
 	if n := len(strings.Fields(value)); ok && n != nodes {

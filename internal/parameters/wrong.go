@@ -36,11 +36,11 @@ var tuning = map[string]struct{ expected, meanwhile string }{
 	metadata.Slots:          {"true or false", "the agent neither makes nor advances replication slots"},
 }
 
-// ofOthers are the parameter names that Pacemaker and the tools of resource-agents define for every resource.
-var ofOthers = []string{"crm_feature_set", "OCF_CHECK_LEVEL", "trace_ra", "trace_file", "trace_dir"}
+// genericNames are the parameter names that Pacemaker and the tools of resource-agents define for every resource.
+var genericNames = []string{"crm_feature_set", "OCF_CHECK_LEVEL", "trace_ra", "trace_file", "trace_dir"}
 
 // IsKnown reports whether a parameter of that name has an effect.
 func IsKnown(name string) bool {
-	return slices.Contains(ofOthers, name) || strings.HasPrefix(name, "CRM_meta_") ||
+	return slices.Contains(genericNames, name) || strings.HasPrefix(name, "CRM_meta_") ||
 		slices.ContainsFunc(metadata.Parameters(), func(p metadata.Parameter) bool { return p.Name == name })
 }

@@ -45,12 +45,12 @@ var parts = []string{
 	string(PartPromote), string(PartStop), string(PartStart), string(PartFollowers), string(PartNotify), string(PartFencing),
 }
 
-// quiet is the longest pause within one role change. Fencing is retried, and elections are repeated, within a monitor
+// maxPause is the longest pause within one role change. Fencing is retried, and elections are repeated, within a monitor
 // interval.
-const quiet = 2 * time.Minute
+const maxPause = 2 * time.Minute
 
-// follow is how long after a promotion the start of a colocated resource still counts as part of it.
-const follow = time.Minute
+// followerWindow is how long after a promotion the start of a colocated resource still counts as part of it.
+const followerWindow = time.Minute
 
 // roleChangeLog is everything that happened around role changes, in order of time.
 type roleChangeLog struct {
@@ -68,11 +68,11 @@ func (s Sources) Changes(promotions []Promotion, vacant bool) (changes []Change)
 		if !c.promoted(step) {
 			continue
 		}
-		p := c.begunBy(step)
+		p := c.promotionOf(step)
 		if p != nil && p.From != "" {
 			primary = p.From
 		}
-		change := c.change(c.between(n, c.lastWell(n, after, primary, p), primary), false)
+		change := c.change(c.between(n, c.lastServing(n, after, primary, p), primary), false)
 		change.Promotion, change.To = p, step.Node
 		change.Scores = s.scoresBefore(change, step, primary)
 		changes = append(changes, change)
@@ -106,17 +106,17 @@ func withoutAborted(steps []Step) (left []Step) {
 	return left
 }
 
-// lastWell returns the time after which the change began that ends with step number last. A primary that gave up its role
+// lastServing returns the time after which the change began that ends with step number last. A primary that gave up its role
 // on request served until Pacemaker's last pre-demote notification. In other cases it returns after, the end of the
 // previous change.
-func (c roleChangeLog) lastWell(last int, after time.Time, from string, p *Promotion) time.Time {
+func (c roleChangeLog) lastServing(last int, after time.Time, from string, p *Promotion) time.Time {
 	var cause election.Cause
 	if p != nil {
 		cause = p.Cause
 	}
 	requested := slices.Contains([]election.Cause{election.CauseMoved, election.CauseSwitched, election.CauseStandby, election.CauseShutdown}, cause)
 	for _, s := range slices.Backward(c.all[:last]) {
-		if !s.From.After(after) || !s.calls(from) {
+		if !s.From.After(after) || !s.announcesDemotionOf(from) {
 			continue
 		}
 		switch to := s.Entry.Promotes; {
@@ -152,9 +152,9 @@ func (c roleChangeLog) promoted(s Step) bool {
 	return s.operation(c.Resource.Name, "promote") && s.Code == 0 && !s.Open && !s.Broken && (s.Entry == nil || !s.Entry.Killed)
 }
 
-// begunBy returns the promotion that a step performed: the one on that node that is nearest in time, unless another step
+// promotionOf returns the promotion that a step performed: the one on that node that is nearest in time, unless another step
 // is nearer to it.
-func (c roleChangeLog) begunBy(s Step) *Promotion {
+func (c roleChangeLog) promotionOf(s Step) *Promotion {
 	nearest := s.nearest(c.promotions)
 	for _, other := range c.all {
 		if nearest != nil && c.promoted(other) && other.Node == s.Node && other.distance(nearest.Time) < s.distance(nearest.Time) {
@@ -182,7 +182,7 @@ func (c roleChangeLog) unfinished(after time.Time, primary string) (Change, bool
 func (c roleChangeLog) triggers(s Step, from string) bool {
 	switch s.Kind {
 	case KindCalled:
-		return from == "" || s.calls(from)
+		return from == "" || s.announcesDemotionOf(from)
 	case KindFencing, KindFailed:
 		return from == "" || s.Node == from
 	case KindNominated:
@@ -206,7 +206,7 @@ func (c roleChangeLog) between(last int, after time.Time, from string) []Step {
 		return steps
 	}
 	for _, s := range c.all[last+1:] {
-		if c.triggers(s, "") || s.From.Sub(c.all[last].To) >= follow {
+		if c.triggers(s, "") || s.From.Sub(c.all[last].To) >= followerWindow {
 			break
 		}
 		if s.Operation == "start" && s.Resource != c.Resource.Name && s.Node == c.all[last].Node {
@@ -220,7 +220,7 @@ func (c roleChangeLog) firstOf(last int, after time.Time, from string) int {
 	first, at := last, c.all[last].From
 	for n := last; n >= 0; n-- {
 		s := c.all[n]
-		if !s.From.After(after) || at.Sub(s.To) > quiet {
+		if !s.From.After(after) || at.Sub(s.To) > maxPause {
 			break
 		}
 		if c.triggers(s, from) {

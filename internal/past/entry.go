@@ -52,9 +52,9 @@ type Elected struct {
 // End returns when the action ended.
 func (e Entry) End() time.Time { return e.Time.Add(e.Took) }
 
-// besideActions reports whether the entry comes from a background process, which runs concurrently with Pacemaker's
+// isBackground reports whether the entry comes from a background process, which runs concurrently with Pacemaker's
 // actions.
-func (e Entry) besideActions() bool { return e.Action == CauseAction || e.Action == CrashAction }
+func (e Entry) isBackground() bool { return e.Action == CauseAction || e.Action == CrashAction }
 
 // Divergence is where this node's WAL diverged from the cluster's, and how many bytes it has beyond that.
 type Divergence struct {

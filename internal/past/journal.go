@@ -35,15 +35,15 @@ func FileName(resource string) string { return strings.ReplaceAll(resource, "/",
 func olderPath(path string) string { return path + ".1" }
 
 const (
-	// mostBytes holds some thousand actions: a role change has ten on each node.
-	mostBytes = 512 << 10
+	// maxJournalBytes holds some thousand actions: a role change has ten on each node.
+	maxJournalBytes = 512 << 10
 
-	// mostEntry is longer than any entry.
-	mostEntry = 16 << 10
+	// maxEntryBytes is longer than any entry.
+	maxEntryBytes = 16 << 10
 
-	// again is how long a monitor that fails like the previous one is not written again. Pacemaker may be configured to
+	// repeatInterval is how long a monitor that fails like the previous one is not written again. Pacemaker may be configured to
 	// let it fail forever.
-	again = time.Hour
+	repeatInterval = time.Hour
 )
 
 // Append appends an entry to a journal and flushes it. It can block on hung storage, so actions write only to memory: see
@@ -54,8 +54,8 @@ func Append(path string, e Entry) error {
 		return err
 	}
 	line = secret.HideJSON(line)
-	if len(line) >= mostEntry {
-		return fmt.Errorf("an entry of %d bytes, expected less than %d", len(line), mostEntry)
+	if len(line) >= maxEntryBytes {
+		return fmt.Errorf("an entry of %d bytes, expected less than %d", len(line), maxEntryBytes)
 	}
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
@@ -100,7 +100,7 @@ func openToAppend(path string) (f *os.File, size int64, err error) {
 			f.Close()
 			return nil, 0, err
 		}
-		if info.Size() < mostBytes {
+		if info.Size() < maxJournalBytes {
 			return f, info.Size(), nil
 		}
 		f.Close()
@@ -113,7 +113,7 @@ func openToAppend(path string) (f *os.File, size int64, err error) {
 
 // lastLine returns the last line of a file, with its newline if it has one.
 func lastLine(f io.ReaderAt, size int64) []byte {
-	end := make([]byte, min(size, mostEntry))
+	end := make([]byte, min(size, maxEntryBytes))
 	if _, err := f.ReadAt(end, size-int64(len(end))); err != nil && !errors.Is(err, io.EOF) {
 		return nil
 	}
@@ -128,17 +128,17 @@ func repeats(last []byte, e Entry) bool {
 		return false
 	}
 	age := e.Time.Sub(before.Time)
-	return before.Action == e.Action && before.Code == e.Code && before.Reason == e.Reason && before.Nominated == e.Nominated && age >= 0 && age < again
+	return before.Action == e.Action && before.Code == e.Code && before.Reason == e.Reason && before.Nominated == e.Nominated && age >= 0 && age < repeatInterval
 }
 
 // Read returns the entries of a journal, including those not stored yet, the oldest first. A missing journal has no
 // entries.
 func Read(journal, recent string) (entries []Entry, err error) {
-	for _, file := range []string{olderPath(journal), journal, onTheWay(recent), olderPath(recent), recent} {
+	for _, file := range []string{olderPath(journal), journal, movingPath(recent), olderPath(recent), recent} {
 		found, fileErr := readEntries(file)
 		entries, err = append(entries, found...), errors.Join(err, fileErr)
 	}
-	return together(entries, false), err
+	return mergeEntries(entries, false), err
 }
 
 // readEntries reads one file. It skips lines that cannot be parsed, such as one cut off by a power loss.
@@ -169,5 +169,5 @@ func readFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return io.ReadAll(io.LimitReader(f, mostBytes+mostEntry))
+	return io.ReadAll(io.LimitReader(f, maxJournalBytes+maxEntryBytes))
 }

@@ -65,7 +65,7 @@ func TestJournalAfterACut(t *testing.T) {
 
 func TestJournalIsBounded(t *testing.T) {
 	path := Path(t.TempDir(), "pgsqld")
-	const many = 3 * mostBytes / 8000
+	const many = 3 * maxJournalBytes / 8000
 	for n := range many {
 		e := entry("promote", time.Duration(n)*time.Second)
 		e.Text = strings.Repeat("x", 8000)
@@ -80,7 +80,7 @@ func TestJournalIsBounded(t *testing.T) {
 		require.NoError(t, err)
 		size += info.Size()
 	}
-	require.Less(t, size, int64(2*(mostBytes+mostEntry)))
+	require.Less(t, size, int64(2*(maxJournalBytes+maxEntryBytes)))
 	entries := read(t, path)
 	require.Greater(t, len(entries), many/3)
 	for n := 1; n < len(entries); n++ {
@@ -89,7 +89,7 @@ func TestJournalIsBounded(t *testing.T) {
 	require.Equal(t, noon.Add((many-1)*time.Second), entries[len(entries)-1].Time.UTC())
 
 	long := entry("promote", 0)
-	long.Text = strings.Repeat("x", mostEntry)
+	long.Text = strings.Repeat("x", maxEntryBytes)
 	require.Error(t, Append(path, long))
 }
 

@@ -69,7 +69,7 @@ func (l *lineage) extend(other wal.History, cut bool) {
 }
 
 func beginnings(h wal.History) (all []beginning) {
-	each(h, func(b beginning) { all = append(all, b) })
+	eachBeginning(h, func(b beginning) { all = append(all, b) })
 	return all
 }
 

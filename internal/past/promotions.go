@@ -71,7 +71,7 @@ func (s Sources) Promotions() []Promotion {
 		p.Belongs = h.own.has(*p)
 		promotions = append(promotions, *p)
 	}
-	h.doubt(promotions)
+	h.markRisks(promotions)
 	h.explainLast(promotions)
 	return promotions
 }
@@ -83,8 +83,8 @@ func (h *history) at(b beginning) *Promotion {
 	return h.found[b]
 }
 
-// each calls do for every timeline of a history, the oldest first. It skips the first timeline, which no promotion began.
-func each(h wal.History, do func(beginning)) {
+// eachBeginning calls do for every timeline of a history, the oldest first. It skips the first timeline, which no promotion began.
+func eachBeginning(h wal.History, do func(beginning)) {
 	for n, a := range h.Ancestors {
 		t := h.Timeline
 		if n+1 < len(h.Ancestors) {
@@ -103,16 +103,16 @@ func (h *history) fromFiles() {
 		case f.Skipped:
 			p := h.at(beginning{timeline: f.History.Timeline})
 			p.Skipped = true
-			p.heard(f.Modified)
+			p.knownBy(f.Modified)
 		default:
-			each(f.History, func(b beginning) { h.at(b) })
-			h.at(beginning{f.History.Timeline, f.History.Parent()}).heard(f.Modified)
+			eachBeginning(f.History, func(b beginning) { h.at(b) })
+			h.at(beginning{f.History.Timeline, f.History.Parent()}).knownBy(f.Modified)
 		}
 	}
 }
 
-// heard notes that the promotion had happened by the time at.
-func (p *Promotion) heard(at time.Time) {
+// knownBy notes that the promotion had happened by the time at.
+func (p *Promotion) knownBy(at time.Time) {
 	if !at.IsZero() && (p.Time.IsZero() || p.AtMost && at.Before(p.Time)) {
 		p.Time, p.AtMost = at, true
 	}
@@ -124,11 +124,11 @@ func (h *history) fromRecord(text string, came time.Time) {
 	if err != nil || r.History.Parent().Timeline == 0 {
 		return
 	}
-	each(r.History, func(b beginning) {
+	eachBeginning(r.History, func(b beginning) {
 		p := h.at(b)
 		if b.timeline == r.History.Timeline {
 			p.To = r.Node
-			p.heard(came)
+			p.knownBy(came)
 		}
 		for _, told := range r.Past {
 			if told.Timeline == b.timeline {

@@ -29,8 +29,8 @@ const (
 	// noteWait limits how long an action spends on writing its entry.
 	noteWait = 200 * time.Millisecond
 
-	// settled is how long after the last entry a role change is considered over.
-	settled = 10 * time.Second
+	// quietPeriod is how long after the last entry a role change is considered over.
+	quietPeriod = 10 * time.Second
 )
 
 // RecentPath returns the file that holds a resource's entries until they are stored.
@@ -38,8 +38,8 @@ func RecentPath(dir, resource string) string {
 	return filepath.Join(dir, "pgsqlms-"+FileName(resource)+".journal")
 }
 
-// onTheWay returns the name that the file of recent entries has while it is being stored.
-func onTheWay(recent string) string { return recent + ".moving" }
+// movingPath returns the name that the file of recent entries has while it is being stored.
+func movingPath(recent string) string { return recent + ".moving" }
 
 // Note appends an entry to the file of recent entries, which is in memory.
 func Note(recent string, e Entry) error {
@@ -51,8 +51,8 @@ func Note(recent string, e Entry) error {
 
 // ToStore reports whether there are recent entries that are ready to be stored.
 func ToStore(recent string) bool {
-	for _, path := range []string{recent, onTheWay(recent)} {
-		if info, err := os.Lstat(path); err == nil && time.Since(info.ModTime()) > settled {
+	for _, path := range []string{recent, movingPath(recent)} {
+		if info, err := os.Lstat(path); err == nil && time.Since(info.ModTime()) > quietPeriod {
 			return true
 		}
 	}
@@ -69,7 +69,7 @@ func Store(recent, journal string) error {
 		return err
 	}
 	defer lock.Close()
-	moving := onTheWay(recent)
+	moving := movingPath(recent)
 	if _, err := os.Lstat(moving); errors.Is(err, fs.ErrNotExist) { // otherwise an earlier run was killed halfway
 		if err := os.Rename(recent, moving); err != nil {
 			return err
@@ -79,7 +79,7 @@ func Store(recent, journal string) error {
 	if err != nil {
 		return err
 	}
-	for _, e := range together(entries, true) {
+	for _, e := range mergeEntries(entries, true) {
 		if err := Append(journal, e); err != nil {
 			return err
 		}
@@ -87,10 +87,10 @@ func Store(recent, journal string) error {
 	return os.Remove(moving)
 }
 
-// together sorts the entries by time and merges the two that an action writes, at its beginning and its end, by keeping
+// mergeEntries sorts the entries by time and merges the two that an action writes, at its beginning and its end, by keeping
 // the second. An action without a second entry was killed if another action followed it, or if over says that none is
 // running.
-func together(entries []Entry, over bool) (whole []Entry) {
+func mergeEntries(entries []Entry, over bool) (whole []Entry) {
 	entries = slices.Clone(entries)
 	slices.SortStableFunc(entries, func(a, b Entry) int { return a.Time.Compare(b.Time) })
 	same := func(a, b Entry) bool { return a.Time.Equal(b.Time) && a.Action == b.Action && a.Phase == b.Phase }
@@ -100,7 +100,7 @@ func together(entries []Entry, over bool) (whole []Entry) {
 			continue // the later entry is at least as complete
 		}
 		if e.Begun {
-			next := slices.IndexFunc(rest, func(later Entry) bool { return !later.besideActions() })
+			next := slices.IndexFunc(rest, func(later Entry) bool { return !later.isBackground() })
 			if next < 0 && !over {
 				continue
 			}

@@ -48,7 +48,7 @@ func TestRecentEntries(t *testing.T) {
 
 // The process that notes the scores runs beside an action, which is not over for that.
 func TestActionBesideAnotherProcess(t *testing.T) {
-	found := together([]Entry{begun("demote", 0), entry(CauseAction, time.Second)}, false)
+	found := mergeEntries([]Entry{begun("demote", 0), entry(CauseAction, time.Second)}, false)
 	require.Equal(t, []string{CauseAction}, actionsOf(found))
 }
 
@@ -58,7 +58,7 @@ func TestStoreThatWasBrokenOff(t *testing.T) {
 	require.NoError(t, Note(recent, entry("stop", 0)))
 	require.NoError(t, Note(recent, entry("start", time.Minute)))
 	require.NoError(t, Append(journal, entry("stop", 0)))
-	require.NoError(t, os.Rename(recent, onTheWay(recent)))
+	require.NoError(t, os.Rename(recent, movingPath(recent)))
 	require.NoError(t, Note(recent, entry("promote", 2*time.Minute)))
 	for range 2 {
 		found, err := Read(journal, recent)
@@ -67,7 +67,7 @@ func TestStoreThatWasBrokenOff(t *testing.T) {
 		require.NoError(t, Store(recent, journal))
 	}
 	require.NoFileExists(t, recent)
-	require.NoFileExists(t, onTheWay(recent))
+	require.NoFileExists(t, movingPath(recent))
 }
 
 // Nobody waits for a directory that somebody holds, and one process at a time stores.

@@ -56,7 +56,7 @@ type Risk string
 func (s Sources) RiskOf(node string) Risk {
 	d, told := s.Diverged[node]
 	if !told {
-		return s.majority(node, s.DivergedNow())
+		return s.majorityRisk(node, s.DivergedNow())
 	}
 	return s.Risk(node, d)
 }
@@ -77,7 +77,7 @@ func (s Sources) risk(node string, d Divergence, diverged []string) Risk {
 	if risk := s.riskByRecord(d); risk != "" {
 		return risk
 	}
-	return s.majority(node, diverged)
+	return s.majorityRisk(node, diverged)
 }
 
 // riskByRecord returns a risk unless the record has a promotion that explains the divergence and was proved to lose no
@@ -108,7 +108,7 @@ func (s Sources) riskByRecord(d Divergence) Risk {
 // promotionFrom returns the promotion with which the record's lineage left timeline t, and the switch point. p is zero if
 // the record has no entry for it.
 func promotionFrom(r election.Record, t wal.Timeline) (p election.Promotion, fork wal.LSN, found bool) {
-	each(r.History, func(b beginning) {
+	eachBeginning(r.History, func(b beginning) {
 		if b.parent.Timeline != t {
 			return
 		}
@@ -120,8 +120,8 @@ func promotionFrom(r election.Record, t wal.Timeline) (p election.Promotion, for
 	return p, fork, found
 }
 
-// majority returns a risk if most nodes have diverged: then the primary may be the one that is wrong.
-func (s Sources) majority(node string, others []string) Risk {
+// majorityRisk returns a risk if most nodes have diverged: then the primary may be the one that is wrong.
+func (s Sources) majorityRisk(node string, others []string) Risk {
 	all := distinct(append([]string{node}, others...))
 	if len(all) < 2 || !s.AreMost(all) {
 		return ""
@@ -136,7 +136,7 @@ func (s Sources) AreMost(nodes []string) bool {
 
 // CountAsDiverged returns node together with the others that are diverged now, or once diverged at the same point.
 func (s Sources) CountAsDiverged(node string, d Divergence) []string {
-	return distinct(slices.Concat([]string{node}, s.DivergedNow(), s.leftWith(d)))
+	return distinct(slices.Concat([]string{node}, s.DivergedNow(), s.divergedAtSamePoint(d)))
 }
 
 // DivergedNow returns the nodes whose status is "diverged".
@@ -146,9 +146,9 @@ func (s Sources) DivergedNow() []string {
 	})
 }
 
-// leftWith returns the nodes that diverged at the same point as d. It includes those repaired since, because the first may
+// divergedAtSamePoint returns the nodes that diverged at the same point as d. It includes those repaired since, because the first may
 // be repaired before the second is found.
-func (s Sources) leftWith(d Divergence) (nodes []string) {
+func (s Sources) divergedAtSamePoint(d Divergence) (nodes []string) {
 	for _, e := range s.divergences() {
 		if e.Diverged.Left == d.Left {
 			nodes = append(nodes, e.Node)
@@ -178,10 +178,10 @@ func (s Sources) divergences() (all []Entry) {
 	return all
 }
 
-// doubt withdraws the record's claim that a promotion lost nothing, if a diverged node contradicts it.
-func (h *history) doubt(promotions []Promotion) {
+// markRisks withdraws the record's claim that a promotion lost nothing, if a diverged node contradicts it.
+func (h *history) markRisks(promotions []Promotion) {
 	for _, e := range h.divergences() {
-		d, diverged := *e.Diverged, h.leftWith(*e.Diverged)
+		d, diverged := *e.Diverged, h.divergedAtSamePoint(*e.Diverged)
 		if h.Diverged[e.Node] == d && slices.Contains(h.DivergedNow(), e.Node) {
 			diverged = h.CountAsDiverged(e.Node, d)
 		}

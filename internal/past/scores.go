@@ -29,7 +29,7 @@ func (s Sources) scoresBefore(c Change, promote Step, from string) (scores map[s
 	}
 	// Pacemaker deletes the score of a lost node before it calls any agent. A primary's score is always the same, so fill
 	// it in.
-	demoted := slices.ContainsFunc(c.Steps, func(k Step) bool { return k.calls(from) })
+	demoted := slices.ContainsFunc(c.Steps, func(k Step) bool { return k.announcesDemotionOf(from) })
 	if _, found := scores[from]; scores != nil && demoted && !found {
 		scores[from] = election.ScorePrimary
 	}

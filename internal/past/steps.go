@@ -41,8 +41,8 @@ func (s Step) operation(resource, name string) bool {
 	return s.Kind == KindOperation && s.Resource == resource && s.Operation == name
 }
 
-// calls reports whether the step is the notification that node is about to be demoted.
-func (s Step) calls(node string) bool {
+// announcesDemotionOf reports whether the step is the notification that node is about to be demoted.
+func (s Step) announcesDemotionOf(node string) bool {
 	return s.Kind == KindCalled && slices.Contains(s.Entry.Demotes, node)
 }
 
@@ -50,11 +50,11 @@ func (s Step) calls(node string) bool {
 func (s Sources) steps(promotions []Promotion) []Step {
 	steps := s.journaled()
 	steps = append(steps, s.operations(steps)...)
-	steps = append(steps, s.noted(steps, promotions)...)
+	steps = append(steps, s.recordedPromotions(steps, promotions)...)
 	steps = append(steps, s.fencings(steps)...)
 	byBegin := func(a, b Step) int { return a.From.Compare(b.From) }
 	slices.SortStableFunc(steps, byBegin)
-	inTurn(steps, s.Resource.Name)
+	orderWithinSecond(steps, s.Resource.Name)
 	slices.SortStableFunc(steps, byBegin)
 	return steps
 }
@@ -87,8 +87,8 @@ func (s Sources) journaled() (steps []Step) {
 // roleActions are the actions that change an instance's role.
 var roleActions = []string{"start", "stop", "promote", "demote"}
 
-// doubled is how far apart in time two reports of the same event may be.
-const doubled = 2 * time.Second
+// sameEventWindow is how far apart in time two reports of the same event may be.
+const sameEventWindow = 2 * time.Second
 
 // operations returns the steps in Pacemaker's operation history: the last operations, on every node, of the resource and
 // of those colocated with its primary. It leaves out those that known already has from this node's journal.
@@ -101,7 +101,7 @@ func (s Sources) operations(known []Step) (steps []Step) {
 		}
 		same := func(k Step) bool {
 			return k.Node == step.Node && k.Resource == step.Resource && k.Operation == step.Operation && k.Kind == step.Kind &&
-				k.From.Sub(step.From).Abs() < doubled
+				k.From.Sub(step.From).Abs() < sameEventWindow
 		}
 		if !slices.ContainsFunc(known, same) && !slices.ContainsFunc(steps, same) {
 			steps = append(steps, step)
@@ -182,7 +182,7 @@ func (s Sources) fencingBegun(node string, end time.Time, known []Step) (begun t
 		promoted := func(p Step) bool {
 			return p.operation(s.Resource.Name, "promote") && p.Code == 0 && p.From.After(at) && p.From.Before(end)
 		}
-		inTime := at.Before(end.Add(time.Second)) && end.Sub(at) < quiet && !slices.ContainsFunc(known, promoted)
+		inTime := at.Before(end.Add(time.Second)) && end.Sub(at) < maxPause && !slices.ContainsFunc(known, promoted)
 		if inTime && (begun.IsZero() || at.After(begun) && !at.After(end)) {
 			begun = at
 		}
@@ -193,13 +193,13 @@ func (s Sources) fencingBegun(node string, end time.Time, known []Step) (begun t
 // asksToFence reports whether the fencing of node may have been requested at this step, and when.
 func (s Step) asksToFence(node string) (at time.Time, may bool) {
 	if s.Kind == KindCalled {
-		return s.From, s.calls(node) && !s.Entry.Planned
+		return s.From, s.announcesDemotionOf(node) && !s.Entry.Planned
 	}
 	return s.To, s.Kind == KindFencing && s.Node == node && s.Code != 0
 }
 
-// noted returns steps for the promotions that this node knows only from the record.
-func (s Sources) noted(known []Step, promotions []Promotion) (steps []Step) {
+// recordedPromotions returns steps for the promotions that this node knows only from the record.
+func (s Sources) recordedPromotions(known []Step, promotions []Promotion) (steps []Step) {
 	for n, p := range promotions {
 		if p.To == "" || p.Time.IsZero() || p.AtMost || p.Belongs == NotInHistory {
 			continue
@@ -241,18 +241,18 @@ func (s Step) distance(at time.Time) time.Duration {
 	return 0
 }
 
-// inTurn corrects the start of steps that is accurate only to the second: within that second, a step is moved behind those
+// orderWithinSecond corrects the start of steps that is accurate only to the second: within that second, a step is moved behind those
 // that Pacemaker waits for before it.
-func inTurn(steps []Step, resource string) {
-	for next := 1; next <= lastTurn; next++ {
+func orderWithinSecond(steps []Step, resource string) {
+	for next := 1; next <= lastRank; next++ {
 		for n := range steps {
 			late := &steps[n]
-			if !late.Coarse || late.turn(resource) != next {
+			if !late.Coarse || late.rank(resource) != next {
 				continue
 			}
 			end := late.From.Add(time.Second)
 			for _, before := range steps {
-				if before.turn(resource) < next && before.To.After(late.From) && before.To.Before(end) {
+				if before.rank(resource) < next && before.To.After(late.From) && before.To.Before(end) {
 					late.To = late.To.Add(before.To.Sub(late.From))
 					late.From = before.To
 				}
@@ -261,10 +261,10 @@ func inTurn(steps []Step, resource string) {
 	}
 }
 
-const lastTurn = 7
+const lastRank = 7
 
-// turn returns a step's rank among the steps of one second.
-func (s Step) turn(resource string) int {
+// rank returns a step's rank among the steps of one second.
+func (s Step) rank(resource string) int {
 	switch {
 	case s.Kind == KindFailed:
 		return 1
@@ -279,5 +279,5 @@ func (s Step) turn(resource string) int {
 	case s.operation(resource, "promote"):
 		return 6
 	}
-	return lastTurn
+	return lastRank
 }

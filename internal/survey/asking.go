@@ -35,7 +35,7 @@ func ofEach[T any](nodes []string, ask func(node string) T) map[string]T {
 
 // AskVotes reads the ballots of the online nodes from the local attrd into f.Votes.
 func (s Surveyor) AskVotes(ctx context.Context, f *Survey) {
-	ballots, err := s.told(ctx, crm.BallotAttribute(f.Resource.Name))
+	ballots, err := s.privateAttribute(ctx, crm.BallotAttribute(f.Resource.Name))
 	maps.DeleteFunc(ballots, func(name, _ string) bool {
 		node, _ := f.State.Node(name)
 		return !node.Online || node.Remote

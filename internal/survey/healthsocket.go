@@ -80,8 +80,8 @@ func healthSocket(ctx context.Context, systemctl string) (s HealthSocket, err er
 	return s, nil
 }
 
-// mostOfAnswer limits how many bytes of an answer to /liveness are read.
-const mostOfAnswer = 4 << 10
+// maxAnswerBytes limits how many bytes of an answer to /liveness are read.
+const maxAnswerBytes = 4 << 10
 
 func askLiveness(ctx context.Context, address string) (code int, said string, err error) {
 	network := "unix"
@@ -105,7 +105,7 @@ func askLiveness(ctx context.Context, address string) (code int, said string, er
 	if _, err := io.WriteString(conn, "GET /liveness HTTP/1.0\r\n\r\n"); err != nil {
 		return 0, "", err
 	}
-	answer, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, mostOfAnswer)), nil)
+	answer, err := http.ReadResponse(bufio.NewReader(io.LimitReader(conn, maxAnswerBytes)), nil)
 	if err != nil {
 		return 0, "", err
 	}

@@ -48,7 +48,7 @@ func openInstance(ctx context.Context, r crm.Resource) (Instance, error) {
 	}
 	p := Parameters(r)
 	for _, w := range p.Wrong {
-		if slices.Contains(whereabouts, w.Name) {
+		if slices.Contains(locatingParameters, w.Name) {
 			return Instance{}, wrongParameter(r, w.Name, fmt.Errorf("found %q, expected %s", w.Value, parameters.Expected(w.Name)))
 		}
 	}
@@ -68,5 +68,5 @@ func openInstance(ctx context.Context, r crm.Resource) (Instance, error) {
 	return Instance{Instance: instance, User: user, DataDir: p.DataDir, BinDir: p.BinDir, startOpts: p.StartOpts}, nil
 }
 
-// whereabouts are the parameters that locate an instance.
-var whereabouts = []string{metadata.BinDir, metadata.PGData, metadata.DataDir, metadata.PGPort}
+// locatingParameters are the parameters that locate an instance.
+var locatingParameters = []string{metadata.BinDir, metadata.PGData, metadata.DataDir, metadata.PGPort}

@@ -21,7 +21,7 @@ type RestartFacts struct {
 func (s Surveyor) ForRestart(ctx context.Context, f Survey, version string) RestartFacts {
 	r := RestartFacts{Survey: f, Version: version}
 	if f.StateErr == nil {
-		r.Versions = probe.Of(s.told(ctx, crm.VersionAttribute(f.Resource.Name)))
+		r.Versions = probe.Of(s.privateAttribute(ctx, crm.VersionAttribute(f.Resource.Name)))
 		r.Next = probe.Of(s.nextStarts(ctx, f))
 	}
 	return r
@@ -43,7 +43,7 @@ func (f RestartFacts) Tells(node string) (bool, error) {
 // not show.
 func (s Surveyor) nextStarts(ctx context.Context, f Survey) (map[string]pg.NextStart, error) {
 	next := map[string]pg.NextStart{}
-	told, err := s.told(ctx, crm.NextStartAttribute(f.Resource.Name))
+	told, err := s.privateAttribute(ctx, crm.NextStartAttribute(f.Resource.Name))
 	for node, text := range told {
 		next[node] = pg.ParseNextStart(text)
 	}

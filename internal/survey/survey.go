@@ -134,7 +134,7 @@ func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
 	}
 	var asked sync.WaitGroup
 	if f.StateErr == nil {
-		asked.Go(func() { f.ArchiveGaps = probe.Of(s.told(ctx, crm.ArchiveGapAttribute(f.Resource.Name))) })
+		asked.Go(func() { f.ArchiveGaps = probe.Of(s.privateAttribute(ctx, crm.ArchiveGapAttribute(f.Resource.Name))) })
 	}
 	if f.StateErr == nil && len(f.ClusterSources().DivergedNow()) > 0 {
 		asked.Go(func() { f.Diverged, f.DivergedErr = s.askDiverged(ctx, f.Resource.Name) })
@@ -143,7 +143,7 @@ func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
 	if f.Local.OK() {
 		asked.Go(func() { f.Start = probe.Of(Bounded(ctx, trialWait, f.Instance.TryStart)) })
 	}
-	f.askNeighbours(ctx)
+	f.askOtherNodes(ctx)
 	asked.Wait()
 	return f, nil
 }
@@ -189,8 +189,8 @@ func (s Surveyor) askPacemaker(ctx context.Context, f *Survey) {
 	}
 }
 
-// told returns the values of a private attribute, by node.
-func (s Surveyor) told(ctx context.Context, attribute string) (map[string]string, error) {
+// privateAttribute returns the values of a private attribute, by node.
+func (s Surveyor) privateAttribute(ctx context.Context, attribute string) (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
 	defer cancel()
 	return s.Cluster.Told(ctx, attribute)
@@ -268,9 +268,9 @@ func (s *Survey) askLocal(ctx context.Context) {
 	}
 }
 
-// askNeighbours queries the other nodes' instances as this node's WAL receiver would connect to a primary: as the same
+// askOtherNodes queries the other nodes' instances as this node's WAL receiver would connect to a primary: as the same
 // user, at their node names. Their pg_hba.conf may refuse that; the primary also reports what is sent to each standby.
-func (s *Survey) askNeighbours(ctx context.Context) {
+func (s *Survey) askOtherNodes(ctx context.Context) {
 	conninfo, err := Bounded(ctx, LookWait, s.conninfo)
 	ctx, cancel := context.WithTimeout(ctx, NeighbourWait)
 	defer cancel()
