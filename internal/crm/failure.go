@@ -83,3 +83,15 @@ func (c *Cluster) CountFailure(ctx context.Context, node, resource string) error
 	}
 	return err
 }
+
+// Cleanup makes Pacemaker forget the failures of a resource on a node, and probe it again.
+func (c *Cluster) Cleanup(ctx context.Context, resource, node string) error {
+	_, err := c.run(ctx, "crm_resource", "--cleanup", "--resource", resource, "--node", node)
+	return err
+}
+
+// Probe makes Pacemaker probe a resource on a node, even one where it may not run. It also clears the failures there.
+func (c *Cluster) Probe(ctx context.Context, resource, node string) error {
+	_, err := c.run(ctx, "crm_resource", "--refresh", "--resource", resource, "--node", node)
+	return err
+}
