@@ -52,16 +52,9 @@ func before21(version string) bool {
 // lift a ban on the node, or a move that somebody else has made since. The constraint names the node in an attribute, or
 // in its rule if it has a lifetime. A missing one is not an error.
 func (c *Cluster) Unmove(ctx context.Context, clone, node string) error {
-	for _, name := range []string{clone, node} {
-		if strings.ContainsAny(name, `'"`) { // XPath has no escape for them
-			return fmt.Errorf("the name %q has a quotation mark in it", name)
-		}
+	if err := checkXPathSafe(clone, node); err != nil {
+		return err
 	}
-	_, err := c.run(ctx, "cibadmin", "--delete", "--xpath",
-		fmt.Sprintf("//constraints/rsc_location[@id='%s' and (@node='%s' or rule/expression[@attribute='#uname' and @operation='eq' and @value='%[2]s'])]",
-			MoveID(clone), node))
-	if isAbsent(err) {
-		return nil
-	}
-	return err
+	const ofNode = "@node='%[2]s' or rule/expression[@attribute='#uname' and @operation='eq' and @value='%[2]s']"
+	return c.deleteConstraint(ctx, fmt.Sprintf("//constraints/rsc_location[@id='%[1]s' and ("+ofNode+")]", MoveID(clone), node))
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 )
 
 // ErrNoQueryOfNode says that this Pacemaker cannot be asked for another node's copy of the CIB. The option for that is deprecated
@@ -18,8 +17,8 @@ const NoQueryOfNodeToDo = "upgrade pgsqlms, or remove the parameter sync and set
 // not come while the node is cut off.
 func (c *Cluster) PropertyAt(ctx context.Context, node, resource string) (string, error) {
 	const tool = "cibadmin"
-	if strings.ContainsAny(resource, `'"`) { // XPath has no escape for them
-		return "", fmt.Errorf("the name %q has a quotation mark in it", resource)
+	if err := checkXPathSafe(resource); err != nil {
+		return "", err
 	}
 	out, err := c.run(ctx, tool, "--query", "--node", node, "--xpath",
 		fmt.Sprintf("//cluster_property_set[@id='%s']/nvpair[@name='%s']", propertySet, PropertyName(resource)))

@@ -72,3 +72,22 @@ func clip(s string) string {
 	}
 	return s[:most] + "..."
 }
+
+// addElement appends a child element to parent. attributes are pairs of name and value.
+func addElement(parent *etree.Element, tag string, attributes ...string) *etree.Element {
+	e := parent.CreateElement(tag)
+	for n := 0; n < len(attributes); n += 2 {
+		e.CreateAttr(attributes[n], attributes[n+1])
+	}
+	return e
+}
+
+// checkXPathSafe returns an error if a name contains a quotation mark, for which XPath has no escape.
+func checkXPathSafe(names ...string) error {
+	for _, name := range names {
+		if strings.ContainsAny(name, `'"`) {
+			return fmt.Errorf("the name %q has a quotation mark in it", name)
+		}
+	}
+	return nil
+}
