@@ -5,6 +5,7 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -464,7 +465,17 @@ func (w *lossyWorld) recover() bool {
 	return false
 }
 
-var lossyWorlds = flag.Uint64("worlds", 1000, "how many worlds with a CIB that loses writes are played of each kind")
+// fullRun is set by `make test-full`.
+var fullRun = os.Getenv("PGSQLMS_FULL") == "1"
+
+var lossyWorlds = flag.Uint64("worlds", defaultWorlds(), "how many worlds with a CIB that loses writes are played of each kind")
+
+func defaultWorlds() uint64 {
+	if fullRun {
+		return 1000
+	}
+	return 500
+}
 
 const lossySteps = 150
 
@@ -489,9 +500,9 @@ func TestNoCommitIsLostWhateverTheCIBLoses(t *testing.T) {
 	}
 }
 
-// firstLoss returns the first seed with which a commit is lost.
-func firstLoss(keeping Keeping, lacks ...safeguard) (seed uint64, found bool) {
-	for seed := range uint64(100_000) {
+// firstLoss returns the first seed, starting at from, with which a commit is lost.
+func firstLoss(from uint64, keeping Keeping, lacks ...safeguard) (seed uint64, found bool) {
+	for seed := from; seed < from+100_000; seed++ {
 		w := newLossyWorld(seed, keeping, lacks...)
 		if w.play(lossySteps); w.lost != "" {
 			return seed, true
@@ -503,18 +514,31 @@ func firstLoss(keeping Keeping, lacks ...safeguard) (seed uint64, found bool) {
 // An agent that trusts the CIB has none of the safeguards.
 func TestCommitsAreLostWhereTheCIBIsTrusted(t *testing.T) {
 	for _, keeping := range []Keeping{Fixed, Strict, Prefer} {
-		seed, found := firstLoss(keeping, safeguards...)
+		seed, found := firstLoss(0, keeping, safeguards...)
 		require.True(t, found, "keeping %d", keeping)
 		t.Logf("keeping %d: seed %d", keeping, seed)
 	}
+}
+
+// losingSeeds are where the default run starts to search for a loss without each safeguard: the seeds that the full run
+// logs. If a change of the model makes them stale, the test still finds a loss, but takes longer.
+var losingSeeds = map[safeguard]uint64{
+	storesRecord: 24, storesVotes: 591, primaryVouches: 1293, beginsTerms: 1085, confirmsLoosened: 14617,
 }
 
 func TestEachSafeguardIsNeeded(t *testing.T) {
 	for _, s := range safeguards {
 		t.Run(string(s), func(t *testing.T) {
 			t.Parallel()
-			seed, found := firstLoss(Prefer, s)
+			from := losingSeeds[s]
+			if fullRun {
+				from = 0
+			}
+			seed, found := firstLoss(from, Prefer, s)
 			require.True(t, found, "no commit is lost without it")
+			w := newLossyWorld(seed, Prefer)
+			w.play(lossySteps)
+			require.Empty(t, w.lost, "seed %d loses a commit with all safeguards, too", seed)
 			t.Logf("seed %d", seed)
 		})
 	}
