@@ -31,7 +31,7 @@ func New(sbin string, environ []string) *Cluster {
 	return &Cluster{sbin: sbin, env: clusterEnvironment(environ), features: parseFeatureSet(command.Variable(environ, featureSetVariable))}
 }
 
-// The returns the variables that the tools get. They must not see OCF_RESKEY_CRM_meta_on_node: with it, attrd_updater
+// clusterEnvironment returns the variables that the tools get. They must not see OCF_RESKEY_CRM_meta_on_node: with it, attrd_updater
 // 2.1.5 treats a query about any node as one about this node.
 func clusterEnvironment(environ []string) []string {
 	var env []string

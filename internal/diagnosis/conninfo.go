@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A check primary_conninfo. A primary does not use it, so a mistake would otherwise show only after a switchover.
+// conninfoConditions check primary_conninfo. A primary does not use it, so a mistake would otherwise show only after a switchover.
 var conninfoConditions = []Condition{
 	{Code: "conninfo-refused", Check: "primary_conninfo", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksMoveFrom,
 		Find: func(d *Diagnosis) []Case {

@@ -621,8 +621,8 @@ func keepName(s map[string]string) string {
 	return "wal_keep_size"
 }
 
-// keptBytes is wal_keep_size, which pg_settings has in MB, or before PostgreSQL 13
-// wal_keep_segments.
+// keptBytes returns in bytes how much WAL is retained without slots: wal_keep_size, which pg_settings has in MB, or
+// before PostgreSQL 13 wal_keep_segments.
 func keptBytes(s map[string]string) uint64 {
 	if size, known := s["wal_keep_size"]; known {
 		return uint64(max(number(size), 0)) << 20

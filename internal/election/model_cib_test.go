@@ -182,7 +182,7 @@ func (w *lossyWorld) losePower() {
 	}
 }
 
-// loseItsPrimary: loses the primary's node, or only its PostgreSQL, which Pacemaker restarts.
+// loseItsPrimary loses the primary's node, or only its PostgreSQL, which Pacemaker restarts.
 func (w *lossyWorld) loseItsPrimary() {
 	switch p := w.primary; {
 	case p == nil:
@@ -225,7 +225,7 @@ func (w *lossyWorld) streams(m *machine) bool {
 	return p != nil && m != p && m.up && w.hosts[m].cut == w.hosts[p].cut && startsWith(p.disk, m.disk)
 }
 
-// commit: has the primary write, and some standbys receive it.
+// commit has the primary write, and some standbys receive it.
 func (w *lossyWorld) commit() {
 	p := w.primary
 	if p == nil {

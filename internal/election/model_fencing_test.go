@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A models fencing that falsely reports success: the old primary was given up, but still runs. Its clients write, and
+// lyingWorld models fencing that falsely reports success: the old primary was given up, but still runs. Its clients write, and
 // standbys receive its WAL during and after an election. The only protection is that a node which has voted receives
 // nothing more from it until the vote is withdrawn.
 type lyingWorld struct {
@@ -22,7 +22,7 @@ type lyingWorld struct {
 	written int // bytes that the old primary acknowledged after its supposed fencing
 }
 
-// reportFenced: reports the primary as fenced, although it still runs.
+// reportFenced reports the primary as fenced, although it still runs.
 func (w *lyingWorld) reportFenced(t *rapid.T) {
 	if w.primary == nil || w.ghost != nil {
 		t.Skip("no primary, or one that is given up already")
@@ -30,7 +30,7 @@ func (w *lyingWorld) reportFenced(t *rapid.T) {
 	w.ghost, w.truth, w.primary = w.primary, w.primary.disk, nil
 }
 
-// powerOffOldPrimary: finally powers the old primary off. What only it has written stays on its disk.
+// powerOffOldPrimary finally powers the old primary off. What only it has written stays on its disk.
 func (w *lyingWorld) powerOffOldPrimary(t *rapid.T) {
 	if w.ghost == nil {
 		t.Skip("nobody to die")
@@ -39,7 +39,7 @@ func (w *lyingWorld) powerOffOldPrimary(t *rapid.T) {
 	w.ghost = nil
 }
 
-// writeOnOldPrimary: has clients write to the old primary, and any standby still connected to it receive that.
+// writeOnOldPrimary has clients write to the old primary, and any standby still connected to it receive that.
 func (w *lyingWorld) writeOnOldPrimary(t *rapid.T) {
 	if w.ghost == nil {
 		t.Skip("it is dead")
@@ -79,7 +79,7 @@ func (w *lyingWorld) losesNothing(t *rapid.T) {
 	}
 }
 
-// elect: has the running nodes vote in turn, while the old primary continues between the votes.
+// elect has the running nodes vote in turn, while the old primary continues between the votes.
 func (w *lyingWorld) elect(t *rapid.T) {
 	if w.primary != nil {
 		t.Skip("there is a primary")
@@ -123,7 +123,7 @@ func (w *lyingWorld) elect(t *rapid.T) {
 	w.monitor(t)
 }
 
-// start: brings back a node, which has forgotten its vote.
+// start brings back a node, which has forgotten its vote.
 func (w *lyingWorld) start(t *rapid.T) {
 	m := pick(t, "start", w.cluster(), func(m *machine) bool { return !m.up })
 	m.up = true

@@ -55,7 +55,7 @@ func parsed(setting string) StandbyNames {
 	return s
 }
 
-// spread: gives the record to every node that is up.
+// spread gives the record to every node that is up.
 func (w *world) spread() {
 	if w.kept == nil {
 		return
@@ -72,7 +72,7 @@ func (w *world) spread() {
 	}
 }
 
-// join: powers a node on. All running nodes then agree on the record of the CIB that Pacemaker considers the newest.
+// join powers a node on. All running nodes then agree on the record of the CIB that Pacemaker considers the newest.
 func (w *world) join(m *machine) {
 	if w.kept == nil {
 		return
@@ -91,7 +91,7 @@ func (w *world) join(m *machine) {
 	}
 }
 
-// editAway: has an absent node run by itself for a while, and change its CIB.
+// editAway has an absent node run by itself for a while, and change its CIB.
 func (w *world) editAway(t *rapid.T) {
 	pick(t, "edit", w.cluster(), func(m *machine) bool { return !m.node.alive }).node.edited = true
 }
@@ -128,7 +128,7 @@ func (w *world) quorate() bool {
 	return w.alive()*2 > len(w.nodes) || len(w.nodes) == 2 && met
 }
 
-// usePresentRecord: makes the election use the record of the nodes that are present.
+// usePresentRecord makes the election use the record of the nodes that are present.
 func (w *world) usePresentRecord(t *rapid.T) {
 	if w.kept == nil {
 		return
@@ -139,7 +139,7 @@ func (w *world) usePresentRecord(t *rapid.T) {
 	w.record = w.kept.records[w.latest()]
 }
 
-// stopStandby: has Pacemaker stop PostgreSQL on a node that stays in the cluster.
+// stopStandby has Pacemaker stop PostgreSQL on a node that stays in the cluster.
 func (w *world) stopStandby(t *rapid.T) {
 	pick(t, "stop", w.cluster(), func(m *machine) bool { return m.up && m != w.primary }).up = false
 }

@@ -159,7 +159,7 @@ func (w *world) writes(m *machine, timeline int) {
 	m.disk = append(m.disk, stored{w.ids, timeline})
 }
 
-// write: has the primary write.
+// write has the primary write.
 func (w *world) write(t *rapid.T) {
 	if w.primary == nil {
 		t.Skip("no primary")
@@ -169,7 +169,7 @@ func (w *world) write(t *rapid.T) {
 	}
 }
 
-// stream: has a standby receive bytes, and acknowledges the commits that are then safe.
+// stream has a standby receive bytes, and acknowledges the commits that are then safe.
 func (w *world) stream(t *rapid.T) {
 	if w.primary == nil {
 		t.Skip("no primary")
@@ -240,7 +240,7 @@ func (w *world) listed(name string) bool {
 	return true
 }
 
-// crash: loses a random machine.
+// crash loses a random machine.
 func (w *world) crash(t *rapid.T) {
 	for _, m := range w.machines {
 		if rapid.IntRange(0, 2).Draw(t, m.name+" is lost") == 0 {
@@ -272,7 +272,7 @@ func (w *world) start(t *rapid.T) {
 	w.join(m)
 }
 
-// promoteByHand: cuts a standby off, promotes it, and writes to it.
+// promoteByHand cuts a standby off, promotes it, and writes to it.
 func (w *world) promoteByHand(t *rapid.T) {
 	m := pick(t, "promote by hand", w.cluster(), func(m *machine) bool {
 		return m.up && m != w.primary && !m.byHand && len(historyOnDisk(m.disk).Ancestors) < MaxAncestors/2 // a ballot names no more than MaxAncestors
@@ -284,7 +284,7 @@ func (w *world) promoteByHand(t *rapid.T) {
 	m.byHand = true
 }
 
-// rebuild: copies the primary's data to a diverged node.
+// rebuild copies the primary's data to a diverged node.
 func (w *world) rebuild(t *rapid.T) {
 	if w.primary == nil {
 		t.Skip("no primary")
@@ -294,7 +294,7 @@ func (w *world) rebuild(t *rapid.T) {
 	w.acknowledge()
 }
 
-// changeSetting: reloads the primary with a new setting, which its monitor sees at once. The guarantee does not cover
+// changeSetting reloads the primary with a new setting, which its monitor sees at once. The guarantee does not cover
 // commits that are acknowledged in between.
 func (w *world) changeSetting(t *rapid.T) {
 	if w.primary == nil || !w.record.Describes(w.primary.name, historyOnDisk(w.primary.disk)) {
@@ -306,7 +306,7 @@ func (w *world) changeSetting(t *rapid.T) {
 	w.acknowledge()
 }
 
-// promiseEnds: ends the guarantee if synchronous replication was turned off.
+// promiseEnds ends the guarantee if synchronous replication was turned off.
 func (w *world) promiseEnds(p *machine) {
 	if p.setting.Need == 0 && w.kept == nil {
 		clear(w.acked)
@@ -393,7 +393,7 @@ func (w *world) vote(m *machine) Vote {
 	return read
 }
 
-// elect: holds an election while there is no primary. Some running nodes answer, some have a leftover vote, and some
+// elect holds an election while there is no primary. Some running nodes answer, some have a leftover vote, and some
 // stopped ones are witnesses.
 func (w *world) elect(t *rapid.T) {
 	if w.primary != nil {

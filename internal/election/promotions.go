@@ -73,7 +73,7 @@ func parseLoss(s string) (l Loss, ok bool) {
 	return l, sign == '+' || sign == '-'
 }
 
-// A limits the length of the record's list of promotions, in characters. The list also has at most MaxAncestors entries.
+// maxPastText limits the length of the record's list of promotions, in characters. The list also has at most MaxAncestors entries.
 const maxPastText = 1600
 
 // text formats the promotion as it is stored in the record.

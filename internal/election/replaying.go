@@ -2,7 +2,7 @@ package election
 
 import "slices"
 
-// A says when an election waits for a node whose server is still replaying its WAL. Such a node votes by what its files
+// Waiting says when an election waits for a node whose server is still replaying its WAL. Such a node votes by what its files
 // contain, but cannot be promoted yet.
 type Waiting int
 

@@ -138,7 +138,7 @@ func (l *Logger) toSyslog(severity int, text string) {
 	fmt.Fprintf(conn, "<%d>%s %s: %s", l.facility<<3|severity, stamp, l.tag, text)
 }
 
-// The returns the number of a facility (RFC 5424, 6.2.1), or -1 for an unknown name.
+// syslogFacility returns the number of a facility (RFC 5424, 6.2.1), or -1 for an unknown name.
 func syslogFacility(name string) int {
 	names := []string{"kern", "user", "mail", "daemon", "auth", "syslog", "lpr", "news", "uucp",
 		"cron", "authpriv", "ftp"}

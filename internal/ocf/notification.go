@@ -43,7 +43,7 @@ func (n Notification) Phase() string {
 
 const notifyPrefix = "CRM_meta_notify_"
 
-// Since reads the notification variables. Since 2.1.0 Pacemaker sends promoted and unpromoted; all versions send master
+// parseNotification reads the notification variables. Since 2.1.0 Pacemaker sends promoted and unpromoted; all versions send master
 // and slave, and 2.0 only those.
 func parseNotification(get func(string) (string, bool)) Notification {
 	n := Notification{}

@@ -17,7 +17,7 @@ func Word(text string) string {
 // Double quotes text as one argument in double quotes. That keeps SQL and XPath readable, which are full of single quotes.
 func Double(text string) string { return `"` + inDouble.Replace(text) + `"` }
 
-// At escapes text for double quotes. In an interactive shell only single quotes protect an exclamation mark.
+// inDouble escapes text for double quotes. In an interactive shell only single quotes protect an exclamation mark.
 var inDouble = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`", "!", `"'!'"`)
 
 // Line quotes a command and its arguments, and joins them.
