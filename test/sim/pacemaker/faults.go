@@ -1,0 +1,80 @@
+package pacemaker
+
+import (
+	"time"
+
+	"pgsqlms/test/sim/machine"
+)
+
+// Faults of Pacemaker itself. Those of nodes, disks and networks come from package machine.
+
+func (c *Cluster) attrdOf(on *machine.Node) *attrd {
+	if d := c.nodes[on.Index].daemons; d != nil {
+		return d.attrd
+	}
+	return nil
+}
+
+// KillAttrd kills a node's attrd, with which that node's attributes are lost everywhere. The one that is respawned erases them from
+// the CIB (attrd_erase_attrs), and gets the others' from its peers.
+func (c *Cluster) KillAttrd(on *machine.Node) {
+	a := c.attrdOf(on)
+	if a == nil {
+		return
+	}
+	d := a.host
+	d.attrd = nil
+	d.changed.Notify()
+	d.announce()
+	d.after(d.latency(50, 1500), func() {
+		d.attrd = newAttrd(d)
+		d.eraseAttributes(d.node)
+		d.announce()
+	})
+}
+
+// HangAttrd stops a node's attrd as SIGSTOP does, or lets it go on. If it is the writer, no attribute reaches the CIB meanwhile.
+func (c *Cluster) HangAttrd(on *machine.Node, hung bool) {
+	if a := c.attrdOf(on); a != nil {
+		a.setHung(hung)
+	}
+}
+
+// DelayAttrd has a node's attrd pass its clients' updates on so much later, from now on.
+func (c *Cluster) DelayAttrd(on *machine.Node, delay time.Duration) {
+	c.nodes[on.Index].attrdDelay = delay
+}
+
+// DelayCIBSave has a node's CIB reach its disk so much later, from now on.
+func (c *Cluster) DelayCIBSave(on *machine.Node, delay time.Duration) {
+	c.nodes[on.Index].saveDelay = delay
+}
+
+// LoseWrittenAttributes erases a node's attributes from the CIB while attrd takes them for written.
+func (c *Cluster) LoseWrittenAttributes(of *machine.Node) {
+	if d := c.nodes[of.Index].daemons; d != nil {
+		d.eraseAttributes(d.node)
+	}
+}
+
+// CrashPacemaker kills Pacemaker and its actions on a node, and has it restarted. Resources go on running; the node is fenced unless
+// it joins again first.
+func (c *Cluster) CrashPacemaker(on *machine.Node) {
+	if d := c.nodes[on.Index].daemons; d != nil {
+		d.withCorosync = false
+		d.exit()
+		c.Start(on)
+	}
+}
+
+// SetFencing sets how the fence devices behave from now on. A DC that has given up on them tries again, as after
+// stonith_admin --cleanup.
+func (c *Cluster) SetFencing(f Fencing) {
+	c.fencing = f
+	for _, n := range c.nodes {
+		if d := n.daemons; d != nil && d.leader != nil && d.leader.fenceFailures > 0 {
+			d.leader.fenceFailures = 0
+			d.abort("the fencing history was cleaned up")
+		}
+	}
+}

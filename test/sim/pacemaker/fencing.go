@@ -1,0 +1,93 @@
+package pacemaker
+
+import (
+	"slices"
+	"time"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/test/sim/pacemaker/scheduler"
+)
+
+// Fencing is how the fence devices behave. The zero value is devices that work, and answer within three seconds.
+type Fencing struct {
+	Delay time.Duration // more than that
+	Fails bool
+	Early time.Duration // success is reported so long before the power is cut
+}
+
+const (
+	maxFenceAttempts = 10 // stonith-max-attempts
+	defaultDowntime  = 20 * time.Second
+)
+
+// fence has a node of the partition run the fence agent: the DC, unless that is the target and there is another.
+func (l *leader) fence(a *scheduler.Action) {
+	c, target, by := l.cluster, l.cluster.named(a.Node), l.daemons
+	if i := slices.IndexFunc(l.peers, func(p *daemons) bool { return p.node != target && p.alive() }); target == l.node && i >= 0 {
+		by = l.peers[i]
+	}
+	device, boots := c.fencing, target.Boots()
+	finish := func() {
+		record := crm.Fencing{Action: "reboot", Target: target.Name, By: l.Name, Status: "failed", Completed: by.Now()}
+		if !device.Fails {
+			record.Status = "success"
+			c.cutPower(target, device.Early)
+		}
+		by.Notef("fencing of %s: %s", target.Name, record.Status)
+		if by.alive() {
+			by.broadcast(func(to *daemons) { to.fencingEnded(a, record, target.Boots() == boots) })
+		}
+	}
+	// The fence agent goes on when Pacemaker ends. If its node is lost, the DC gives up after stonith-timeout.
+	by.After(by.random.Between(300*time.Millisecond, 3*time.Second)+device.Delay, finish)
+	if by != l.daemons {
+		l.after(time.Minute+device.Delay, func() { l.acknowledge(a, true) })
+	}
+}
+
+func (c *Cluster) cutPower(target *node, wait time.Duration) {
+	switch {
+	case wait > 0:
+		c.lies++
+		target.Notef("is reported as fenced %s early", wait)
+		c.world.After(wait, func() { c.cutPower(target, 0) })
+	case c.config.PowerCycle != nil:
+		c.config.PowerCycle(target.Node)
+	default:
+		target.PowerOff()
+		c.world.After(defaultDowntime, target.Boot)
+	}
+}
+
+// fencingEnded follows handle_fence_notification and tengine_stonith_callback.
+func (d *daemons) fencingEnded(a *scheduler.Action, record crm.Fencing, sameBoot bool) {
+	d.fencings = append(d.fencings, record)
+	target, success := d.cluster.named(record.Target), record.Status == "success"
+	switch {
+	case success && target == d.node && sameBoot: // "We were allegedly just fenced"
+		d.exit()
+		return
+	case success && (sameBoot || !slices.Contains(d.peers, target.daemons)):
+		d.known[target.Index] = peer{expectedDown: true, fenced: true}
+		d.cib.nodes[target.Index] = nodeState{Membership: scheduler.Membership{Seen: true}}
+		d.cib.updates++
+	}
+	if d.leader != nil {
+		d.leader.fencingEnded(a, success)
+	}
+}
+
+// fencingEnded goes on with the transition. After too many failures it waits for another reason to try again
+// (abort_for_stonith_failure).
+func (l *leader) fencingEnded(a *scheduler.Action, success bool) {
+	if l.fenceFailures++; success {
+		l.fenceFailures = 0
+	}
+	if l.transition == nil || !l.transition.confirm(a, !success) {
+		l.abort("a fencing of an earlier transition has ended")
+	}
+	if l.fenceFailures >= maxFenceAttempts && !l.needsJoin() {
+		l.wanted = false
+		l.next.Stop()
+	}
+}

@@ -1,0 +1,98 @@
+package pacemaker
+
+import (
+	"slices"
+	"time"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/test/sim/machine"
+	"pgsqlms/test/sim/pacemaker/scheduler"
+)
+
+// What a simulation's checks may look at. It takes no time and changes nothing. Where a node is given, the answer is by its copy of
+// the CIB or its attrd, and zero if Pacemaker does not run there.
+
+// IsUp reports whether Pacemaker runs on a node.
+func (c *Cluster) IsUp(on *machine.Node) bool { return c.nodes[on.Index].daemons != nil }
+
+// Quorate reports whether Corosync has a quorum on a node.
+func (c *Cluster) Quorate(on *machine.Node) bool {
+	s := c.nodes[on.Index].corosync
+	return s != nil && s.ring.quorate
+}
+
+// HasAddress reports whether a node has the virtual IP. Several may.
+func (c *Cluster) HasAddress(on *machine.Node) bool { return c.nodes[on.Index].hasAddress }
+
+// CIBSaved returns when a node's CIB was last written to its disk, by its clock.
+func (c *Cluster) CIBSaved(on *machine.Node) time.Time { return c.nodes[on.Index].savedAt }
+
+// Lies returns how often fencing has reported success too early.
+func (c *Cluster) Lies() int { return c.lies }
+
+// DC returns the DC of a partition with a quorum, or nil. A frozen node does not count.
+func (c *Cluster) DC() *machine.Node {
+	for _, n := range c.nodes {
+		if d := n.daemons; d != nil && d.leader != nil && n.Running() && n.corosync.ring.quorate {
+			return n.Node
+		}
+	}
+	return nil
+}
+
+// Idle reports whether there is a DC with a quorum, whose ring is whole and which has nothing to do.
+func (c *Cluster) Idle() bool {
+	dc := c.DC()
+	if dc == nil {
+		return false
+	}
+	l := c.nodes[dc.Index].daemons.leader
+	return l.corosync.ring.intact() && l.transition == nil && !l.wanted && !l.needsJoin()
+}
+
+// Promoted returns the nodes on which the DC takes the clone for promoted.
+func (c *Cluster) Promoted() []string {
+	if dc := c.DC(); dc != nil {
+		return c.State(dc).Promoted(c.config.Resource)
+	}
+	return nil
+}
+
+// State returns what crm_mon shows.
+func (c *Cluster) State(on *machine.Node) crm.State {
+	if d := c.nodes[on.Index].daemons; d != nil {
+		return d.state()
+	}
+	return crm.State{}
+}
+
+func (c *Cluster) cibOf(on *machine.Node) *cib {
+	if d := c.nodes[on.Index].daemons; d != nil {
+		return &d.cib
+	}
+	return &cib{nodes: make([]nodeState, len(c.nodes))}
+}
+
+// Constraints returns the location constraints, also those that have expired.
+func (c *Cluster) Constraints(on *machine.Node) []scheduler.Location {
+	return slices.Clone(c.cibOf(on).locations)
+}
+
+// Record returns the agent's record.
+func (c *Cluster) Record(on *machine.Node) string { return c.cibOf(on).record }
+
+// Status returns what the agent says is the matter with a node's instance.
+func (c *Cluster) Status(on, of *machine.Node) string {
+	return c.cibOf(on).nodes[of.Index].attributes[crm.StatusAttribute(c.config.Resource)]
+}
+
+// FailCount returns the clone's fail count on a node.
+func (c *Cluster) FailCount(on, of *machine.Node) int { return c.cibOf(on).nodes[of.Index].failCount() }
+
+// Private returns a node's attribute as attrd has it.
+func (c *Cluster) Private(on, of *machine.Node, name string) string {
+	if a := c.attrdOf(on); a != nil {
+		return a.get(name, c.nodes[of.Index])
+	}
+	return ""
+}

@@ -1,0 +1,137 @@
+package pacemaker
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/test/sim/pacemaker/scheduler"
+)
+
+// state returns what crm_mon shows on this node.
+func (d *daemons) state() crm.State {
+	s := d.cluster.config.StateOf(d.input())
+	s.Fencings = slices.Clone(d.fencings)
+	slices.Reverse(s.Fencings)
+	return s
+}
+
+// StateOf returns what crm_mon shows of a CIB.
+func (c *Config) StateOf(in scheduler.Input) crm.State {
+	s := crm.State{DC: in.DC, Quorum: in.Quorum && in.DC != "", Fencing: true, Maintenance: in.Maintenance, Asked: in.Now}
+	if in.DC != "" {
+		s.Version = "2.1.5"
+	}
+	nodes := scheduler.Status(&in)
+	slices.SortFunc(nodes, func(a, b *scheduler.NodeStatus) int { return cmp.Compare(a.Name, b.Name) })
+	for _, n := range nodes {
+		s.Nodes = append(s.Nodes, crm.Node{
+			Name: n.Name, Online: n.Online, Standby: n.Standby || n.Pending, Pending: n.Pending, Unclean: n.Unclean, Shutdown: n.Shutdown,
+		})
+		s.Instances = append(s.Instances, c.instance(n, scheduler.Database, !in.Maintenance))
+		if address := c.instance(n, scheduler.Address, !in.Maintenance); address.Node != "" || address.Pending != "" {
+			s.Instances = append(s.Instances, address)
+		}
+		for _, op := range n.Resources[scheduler.Database].Failures {
+			s.Failures = append(s.Failures, crm.Failure{
+				Operation: fmt.Sprintf("%s_%s_%d", c.Resource, op.Task, op.Interval.Milliseconds()), Node: n.Name, Task: string(op.Task),
+				Code: int(op.Code), Text: op.Code.String(), Reason: op.Reason[:min(len(op.Reason), maxExitReason)], At: op.At,
+			})
+		}
+		if c.MigrationThreshold > 0 {
+			s.Counts = append(s.Counts, crm.Count{Resource: c.Resource, Node: n.Name, Left: c.MigrationThreshold - n.FailCount})
+		}
+	}
+	s.Bans = c.bans(&in)
+	return s
+}
+
+// maxExitReason is as much of an exit reason as Pacemaker keeps.
+const maxExitReason = 128
+
+var pendingNames = map[scheduler.Task]string{
+	scheduler.Start: crm.Starting, scheduler.Stop: crm.Stopping, scheduler.Promote: crm.Promoting, scheduler.Demote: crm.Demoting,
+	scheduler.Monitor: "Monitoring",
+}
+
+// instance returns a resource on a node as crm.ParseState reads it: while an action is under way, with the role before that.
+func (c *Config) instance(n *scheduler.NodeStatus, r scheduler.Resource, managed bool) crm.Instance {
+	condition := &n.Resources[r]
+	i := crm.Instance{
+		Resource: c.Resource, Clone: c.Clone, Agent: "ocf:heartbeat:" + crm.AgentType, Role: crm.RoleStopped, Managed: managed,
+		Failed: condition.Failed, Pending: pendingNames[condition.Pending],
+	}
+	running := crm.RoleUnpromoted
+	if r == scheduler.Address {
+		i.Resource, i.Clone, i.Agent, running = addressName, "", "ocf:heartbeat:IPaddr2", crm.RoleStarted
+	}
+	if condition.Active() {
+		i.Node, i.Role = n.Name, running
+	}
+	switch {
+	case i.Pending == crm.Starting:
+		i.Role = crm.RoleStopped
+	case i.Pending == crm.Stopping || i.Pending == crm.Promoting:
+		i.Role = running
+	case i.Pending == crm.Demoting || condition.Role == scheduler.Promoted:
+		i.Role = crm.RolePromoted
+	}
+	return i
+}
+
+// bans returns the negative constraints that are in effect. One with a rule has the rule's ID.
+func (c *Config) bans(in *scheduler.Input) (bans []crm.Ban) {
+	for _, l := range in.Locations {
+		if l.Score >= 0 || !l.InEffect(in.Now) {
+			continue
+		}
+		ban := crm.Ban{ID: l.ID, Resource: c.Clone, Node: l.Node, Score: l.Score, Promoted: l.Promoted}
+		if !l.Until.IsZero() {
+			ban.ID += "-rule"
+		}
+		bans = append(bans, ban)
+	}
+	return bans
+}
+
+// queryCIB returns this node's copy, without the history. Only a parsed CIB has attributes, so the scores go through XML.
+func (d *daemons) queryCIB() (crm.CIB, error) {
+	c := &d.cluster.config
+	var status strings.Builder
+	for i, n := range d.cluster.nodes {
+		name := crm.ScoreAttribute(c.Resource)
+		if score, ok := d.cib.nodes[i].attributes[name]; ok {
+			fmt.Fprintf(&status, `<node_state uname=%q><transient_attributes><instance_attributes><nvpair name=%q value=%q/>`+
+				`</instance_attributes></transient_attributes></node_state>`, n.Name, name, score)
+		}
+	}
+	parsed, err := crm.ParseCIB("<cib><status>" + status.String() + "</status></cib>")
+	if err != nil {
+		return parsed, err
+	}
+	parsed.Quorum, parsed.NodeNames = d.cib.quorum, d.cluster.names()
+	parsed.Properties[crm.NoQuorumProperty] = c.NoQuorumPolicy
+	if d.cib.record != "" {
+		parsed.Properties[crm.PropertyName(c.Resource)] = d.cib.record
+	}
+	parsed.Resources = []crm.Resource{{
+		Name: c.Resource, Clone: c.Clone, Params: maps.Clone(c.Params), Meta: map[string]string{"promotable": "true", "notify": "true"},
+		Ops: []crm.Op{monitorOp(crm.RolePromoted, c.PromotedInterval), monitorOp(crm.RoleUnpromoted, c.UnpromotedInterval)},
+	}}
+	for _, l := range d.cib.locations {
+		location := crm.Location{ID: l.ID, Resource: c.Clone, Node: l.Node, Score: l.Score, Rule: !l.Until.IsZero(), Until: l.Until}
+		if l.Promoted {
+			location.Role = crm.RolePromoted
+		}
+		parsed.Locations = append(parsed.Locations, location)
+	}
+	return parsed, nil
+}
+
+func monitorOp(role crm.Role, interval time.Duration) crm.Op {
+	return crm.Op{Name: string(scheduler.Monitor), Interval: milliseconds(interval) + "ms", Role: role}
+}
