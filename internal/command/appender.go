@@ -12,11 +12,9 @@ import (
 // opened.
 const appendTool = "/usr/bin/tee"
 
-// An Appender writes to the end of a file, by a program that may outlive this process.
-// Where the storage stands still, a write to a file does not come back, and a process
-// with a thread in it cannot end, not even by SIGKILL (state D in ps(1)): its parent
-// would wait for as long. The program waits in its place. It is started by the first
-// write.
+// An Appender writes to the end of a file, by a program that may outlive this process. If the storage stands still, a write to
+// a file does not come back, and a process with a thread in it cannot end, not even by SIGKILL (state D in ps(1)): its parent
+// would wait for as long. The program waits in its place. It is started by the first write.
 type Appender struct {
 	path string
 	wait time.Duration

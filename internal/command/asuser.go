@@ -136,7 +136,7 @@ func (p *threadPool) give(t *userThread) {
 	p.free[t.key] = append(p.free[t.key], t)
 }
 
-// remove says whether the thread was still there to be taken out.
+// remove reports whether the thread was still there to be taken out.
 func (p *threadPool) remove(t *userThread) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -149,7 +149,7 @@ func (p *threadPool) remove(t *userThread) bool {
 	return true
 }
 
-// mustSwitch says whether this process is somebody else than u.
+// mustSwitch reports whether this process is somebody else than u.
 func mustSwitch(u User) bool { return uint32(syscall.Geteuid()) != u.UID }
 
 func errNotRoot(u User) error {
@@ -157,8 +157,7 @@ func errNotRoot(u User) error {
 		u.Name, u.UID, syscall.Geteuid())
 }
 
-// credentialFor is what makes a started program run as u; nil leaves it the
-// credentials of this process.
+// credentialFor returns what makes a started program run as u; nil leaves it the credentials of this process.
 func credentialFor(u *User) (*syscall.Credential, error) {
 	if u == nil || !mustSwitch(*u) {
 		return nil, nil

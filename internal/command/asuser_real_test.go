@@ -32,7 +32,7 @@ func postgres(t *testing.T) User {
 	return u
 }
 
-// ids are the "Uid:", "Gid:" and "Groups:" lines of a thread's status.
+// ids returns the "Uid:", "Gid:" and "Groups:" lines of a thread's status.
 func ids(t *testing.T, path string) map[string]string {
 	t.Helper()
 	text, err := os.ReadFile(path)
@@ -112,7 +112,7 @@ func TestAsUserChangesOneThreadOnly(t *testing.T) {
 	var all sync.WaitGroup
 	start, stop := make(chan struct{}), make(chan struct{})
 	for range 8 {
-		all.Go(func() { // keeps threads busy, so that new ones are made meanwhile
+		all.Go(func() { // keeps threads busy, so that new ones are made in the meantime
 			<-start
 			for {
 				select {

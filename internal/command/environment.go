@@ -53,7 +53,7 @@ func Inherited() []string {
 	return append(env, "PATH="+strings.Join(dirs, ":"))
 }
 
-// Variable is a variable of an environment in the form of os.Environ.
+// Variable returns a variable of an environment in the form of os.Environ.
 func Variable(env []string, name string) string {
 	for _, kv := range env {
 		if v, found := strings.CutPrefix(kv, name+"="); found {

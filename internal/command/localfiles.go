@@ -65,7 +65,7 @@ func findLine(path string, matches func(string) bool) (string, error) {
 	return "", lines.Err()
 }
 
-// parsePasswd reads name:password:uid:gid:comment:home:shell, see passwd(5).
+// parsePasswd parses name:password:uid:gid:comment:home:shell, see passwd(5).
 func parsePasswd(line string) (User, error) {
 	fields := strings.Split(line, ":")
 	if len(fields) < 6 {
@@ -101,8 +101,7 @@ func memberOf(line, user string) (uint32, bool) {
 	return 0, false
 }
 
-// parseID reads a user or group ID. The highest number is no ID: the system
-// calls that set IDs take it for "leave as it is".
+// parseID parses a user or group ID. The highest number is no ID: the system calls that set IDs take it for "leave as it is".
 func parseID(s string) (uint32, error) {
 	n, err := strconv.ParseUint(s, 10, 32)
 	if err != nil || n == 1<<32-1 {

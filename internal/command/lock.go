@@ -20,5 +20,5 @@ func TryLock(path string) (*os.File, error) {
 	return f, nil
 }
 
-// IsLocked says whether an error of TryLock means that another process holds the file.
+// IsLocked reports whether an error of TryLock means that another process holds the file.
 func IsLocked(err error) bool { return errors.Is(err, syscall.EWOULDBLOCK) }

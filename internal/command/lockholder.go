@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// LockHolder is the process that holds the lock of TryLock on a file; 0 if none does.
+// LockHolder returns the process that holds the lock of TryLock on a file; 0 if none does.
 func LockHolder(path string) (pid int, err error) {
 	info, err := os.Lstat(path)
 	if errors.Is(err, os.ErrNotExist) {

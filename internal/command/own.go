@@ -27,13 +27,13 @@ func OpenOwn(path string, flags int) (*os.File, error) {
 	return f, nil
 }
 
-// IsOwn says whether a file is one that OpenOwn opens.
+// IsOwn reports whether a file is one that OpenOwn opens.
 func IsOwn(info fs.FileInfo) bool {
 	stat, ok := info.Sys().(*syscall.Stat_t)
 	return ok && info.Mode().IsRegular() && int(stat.Uid) == os.Geteuid() && stat.Nlink == 1
 }
 
-// ReplaceFile writes a file anew in one step, so that nobody reads half of it.
+// ReplaceFile writes a file again in one step, so that nobody reads half of it.
 func ReplaceFile(path string, text []byte) error {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".")
 	if err != nil {

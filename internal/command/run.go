@@ -23,14 +23,12 @@ const (
 	lingering = time.Second
 )
 
-// ErrOutputTooLarge says that a program wrote more than is read from one.
-// What it did write is not to be taken for all of it.
+// ErrOutputTooLarge means that a program wrote more than is read from one. What it did write is not to be taken for all of it.
 var ErrOutputTooLarge = errors.New("more output than 8 MiB")
 
-// ErrNotRun says that a program told nothing, for reasons of the machine's and not of its
-// own: it could not be started for want of memory, processes or open files, or was ended
-// by a signal, as the kernel does that is out of memory. At another time it may come to its
-// end. A program that is missing, may not be executed, or is none has no such error.
+// ErrNotRun means that a program told nothing, for reasons of the machine's and not of its own: it could not be started for
+// want of memory, processes or open files, or was ended by a signal, as the kernel does that is out of memory. At another time
+// it may come to its end. A program that is missing, may not be executed, or is none has no such error.
 var ErrNotRun = errors.New("the program did not come to its end")
 
 // notRun marks an error as ErrNotRun, and leaves it its words.
@@ -142,7 +140,7 @@ func outcome(ctx context.Context, cmd *exec.Cmd, err error) error {
 	return notStarted(cmd.Path, err)
 }
 
-// broken says whether a program ended by a fault of its own, which it will have the next time.
+// broken reports whether a program ended by a fault of its own, which it will have the next time.
 func broken(exit *exec.ExitError) bool {
 	status, ok := exit.Sys().(syscall.WaitStatus)
 	return ok && slices.Contains([]syscall.Signal{syscall.SIGILL, syscall.SIGSEGV, syscall.SIGBUS, syscall.SIGSYS}, status.Signal())
@@ -172,7 +170,7 @@ func killGroup(pid int) error {
 	return err
 }
 
-// FirstLine is the first line of a program's output, for an error's text.
+// FirstLine returns the first line of a program's output, for an error's text.
 func FirstLine(output string) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(output), "\n")
 	return strings.TrimSpace(line)

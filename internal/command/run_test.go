@@ -169,8 +169,7 @@ func TestRunEndsTheWholeGroupWithItsContext(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 }
 
-// gone says that a process has ended; it may still wait for its new parent to
-// take note of that.
+// gone reports whether a process has ended; it may still wait for its new parent to take note of that.
 func gone(pid int) bool {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	return err != nil || strings.Contains(string(status), ") Z ")

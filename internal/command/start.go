@@ -73,14 +73,14 @@ func ended(err error) error {
 
 var errKilled = fmt.Errorf("ended by signal %d (%s)", int(syscall.SIGKILL), syscall.SIGKILL)
 
-// WasKilled says whether an error of Exited means SIGKILL, which a program cannot send
-// itself by mistake: an administrator has, or the kernel that is out of memory.
+// WasKilled reports whether an error of Exited means SIGKILL, which a program cannot send itself by mistake: an administrator
+// has, or the kernel that is out of memory.
 func WasKilled(how error) bool { return errors.Is(how, errKilled) }
 
 // Done is closed once the program has ended.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// Exited says whether the program has ended, and how: nil for exit code 0.
+// Exited reports whether the program has ended, and how: nil for exit code 0.
 func (p *Process) Exited() (bool, error) {
 	select {
 	case <-p.done:

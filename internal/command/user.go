@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// ErrUnknownUser says that no source of users knows the name.
+// ErrUnknownUser means that no source of users knows the name.
 var ErrUnknownUser = errors.New("unknown user")
 
 // User is an account of this machine, with all that a login would give it.

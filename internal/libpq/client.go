@@ -24,7 +24,7 @@ type Client struct {
 	// SystemDirs names where the service file of all users may be. The first directory that has one counts.
 	SystemDirs func() []string
 
-	// As does something as the client's user. Where it gives up waiting, it has an error of its own.
+	// As does something as the client's user. If it gives up waiting, it has an error of its own.
 	As func(do func() error) error
 }
 
@@ -34,7 +34,7 @@ func UsualSystemDirs() []string {
 	return []string{"/etc/postgresql-common", "/etc/sysconfig/pgsql", "/etc", "/usr/local/pgsql/etc"}
 }
 
-// ErrRefused says that libpq makes no connection with these settings. Other errors leave that open.
+// ErrRefused means that libpq makes no connection with these settings. Other errors leave that open.
 var ErrRefused = errors.New("libpq refuses it")
 
 // refusal marks an error as ErrRefused, and leaves it its words.
@@ -75,7 +75,7 @@ func (v Values) setDefault(name, value string) {
 	}
 }
 
-// WithPaths is a copy in which each path of a file is replaced.
+// WithPaths returns a copy in which each path of a file is replaced.
 func (v Values) WithPaths(replace func(path string) string) Values {
 	changed := maps.Clone(v)
 	for _, name := range []string{"passfile", "sslcert", "sslkey", "sslrootcert", "sslcrl", "sslcrldir", "sslkeylogfile"} {
@@ -103,7 +103,7 @@ func (c Client) variable(name string) (value string, set bool) {
 	return "", false
 }
 
-// inHome is the path of one of the user's files; empty for a user without a directory.
+// inHome returns the path of one of the user's files; empty for a user without a directory.
 func (c Client) inHome(name string) string {
 	if c.Home == "" {
 		return ""
@@ -117,7 +117,7 @@ const maxFile = 16 << 20
 // file is what was found at a path.
 type file struct {
 	text []byte
-	info fs.FileInfo // nil where the user sees nothing there
+	info fs.FileInfo // nil if the user sees nothing there
 	err  error       // why there is no text
 }
 

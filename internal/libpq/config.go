@@ -16,7 +16,7 @@ import (
 // without them would be to trust more than the administrator does.
 var notHonoured = []string{"scram_client_key", "scram_server_key", "oauth_issuer", "oauth_client_id", "oauth_client_secret", "oauth_scope"}
 
-// Configs are the connections to a database that completed values ask for, in their order.
+// Configs returns the connections to a database that completed values ask for, in their order.
 //
 // The caller sees to requirepeer, target_session_attrs and application_name. Left out is what only tunes the connection
 // (keepalives, tcp_user_timeout, gssencmode=prefer), load_balance_hosts, and authentication by GSSAPI, of which the error then
@@ -71,7 +71,7 @@ func (c Client) config(v Values, s Server, database string) (*pgconn.Config, err
 	return config, c.addTLS(config, v, s)
 }
 
-// EmptyConfig is a configuration to fill in. pgconn insists on parsing a string first, and lets the environment change the
+// EmptyConfig returns a configuration to fill in. pgconn insists on parsing a string first, and lets the environment change the
 // result or even make it fail. So libpq's variables are removed from this process; started programs get their own anyway.
 func EmptyConfig() (*pgconn.Config, error) {
 	for _, entry := range os.Environ() {

@@ -78,7 +78,7 @@ var keywords = map[string]keyword{
 // secrets are the keywords whose values nobody may see.
 var secrets = []string{"password", "sslpassword", "oauth_client_secret", "scram_client_key", "scram_server_key"}
 
-// Secret is the first keyword with a value that nobody may see; empty for none.
+// Secret returns the first keyword with a value that nobody may see; empty if there is none.
 func (v Values) Secret() string {
 	for _, name := range secrets {
 		if v[name] != "" {
@@ -88,7 +88,8 @@ func (v Values) Secret() string {
 	return ""
 }
 
-// Misplaced is the first keyword within whose value another one's secret stands, as after an empty value; empty for none.
+// Misplaced returns the first keyword within whose value another one's secret stands, as after an empty value; empty if there
+// is none.
 func (v Values) Misplaced() string {
 	for _, name := range slices.Sorted(maps.Keys(v)) {
 		if !slices.Contains(secrets, name) && secret.In(v[name]) {
@@ -124,7 +125,7 @@ func (c Client) checkKeywords(values Values) error {
 	return nil
 }
 
-// similarKeyword is the keyword that a name differs least from, if by no more than a slip of the fingers.
+// similarKeyword returns the keyword that a name differs least from, if by no more than a slip of the fingers.
 func similarKeyword(name string) (similar string) {
 	least := min(3, len(name)/2)
 	for _, known := range slices.Sorted(maps.Keys(keywords)) {
@@ -135,7 +136,7 @@ func similarKeyword(name string) (similar string) {
 	return similar
 }
 
-// edits is the number of letters to add, drop or replace to make one word of the other.
+// edits returns the number of letters to add, drop or replace to make one word of the other.
 func edits(a, b string) int {
 	row := make([]int, len(b)+1)
 	for n := range row {

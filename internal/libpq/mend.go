@@ -5,8 +5,8 @@ import "slices"
 // tuning are the keywords that say neither where a connection leads nor whom to trust.
 var tuning = []string{"connect_timeout", "keepalives", "keepalives_count", "keepalives_idle", "keepalives_interval", "tcp_user_timeout"}
 
-// Mended is a copy without what only tunes the connection, and without keywords that no libpq knows. The rest still tells which
-// server is meant. One of those keywords may have been about trust; misspelt says that there was any.
+// Mended returns a copy without what only tunes the connection, and without keywords that no libpq knows. The rest still tells
+// which server is meant. One of those keywords may have been about trust; misspelt says that there was any.
 func (v Values) Mended() (mended Values, misspelt bool) {
 	mended = Values{}
 	for name, value := range v {

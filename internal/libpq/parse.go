@@ -25,11 +25,9 @@ func (c Client) Read(text string) (Values, error) {
 	return values, err
 }
 
-// Parse reads a libpq connection string in either of its forms,
-// keyword = value or postgresql:// URI, by the rules of section "Connection
-// Strings" of PostgreSQL's manual. A keyword given twice has the last value.
-// No environment, service file or default is looked at. Its errors never quote
-// the string, which may hold a password.
+// Parse parses a libpq connection string in either of its forms, keyword = value or postgresql:// URI, by the rules of section
+// "Connection Strings" of PostgreSQL's manual. A keyword given twice has the last value. No environment, service file or
+// default is looked at. Its errors never quote the string, which may hold a password.
 func Parse(s string) (Values, error) { return parse(s, uriReader{}) }
 
 func parse(s string, uri uriReader) (values Values, err error) {
@@ -63,7 +61,7 @@ func (v Values) set(keyword, value string) {
 	}
 }
 
-// Format is the connection string that Parse reads as these values.
+// Format returns the connection string that Parse reads as these values.
 func Format(values Values) string {
 	parts := make([]string, 0, len(values))
 	for _, name := range slices.Sorted(maps.Keys(values)) {
@@ -72,7 +70,7 @@ func Format(values Values) string {
 	return strings.Join(parts, " ")
 }
 
-// parseKeywords reads "keyword = 'value' ...".
+// parseKeywords parses "keyword = 'value' ...".
 func parseKeywords(s string) (Values, error) {
 	values, length := Values{}, len(s)
 	for s = trimSpace(s); s != ""; s = trimSpace(s) {

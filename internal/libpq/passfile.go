@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Password is the one among the values, or else that of passfile or ~/.pgpass for a connection's host, port, database and user.
-// A file that the group or others may read is as good as none.
+// Password returns the one among the values, or else that of passfile or ~/.pgpass for a connection's host, port, database and
+// user. A file that the group or others may read is as good as none.
 func (c Client) Password(v Values, to *pgconn.Config) (string, error) {
 	if v["password"] != "" {
 		return v["password"], nil
@@ -26,8 +26,8 @@ func (c Client) Password(v Values, to *pgconn.Config) (string, error) {
 // name, and the RPMs have either, of one directory.
 var socketDirs = []string{"/var/run/postgresql", "/run/postgresql"}
 
-// passwordHost is the name under which libpq looks a host up in a password file: that of the
-// default directory of sockets is localhost, and any other one's is its path.
+// passwordHost returns the name under which libpq looks a host up in a password file: that of the default directory of sockets
+// is localhost, and any other one's is its path.
 func passwordHost(host string) string {
 	if host == defaultSocketDir() || slices.Contains(socketDirs, host) {
 		return "localhost"

@@ -19,8 +19,8 @@ type revocations struct {
 	lists    []*pkix.CertificateList
 }
 
-// readRevocations reads sslcrl and the files of sslcrldir, or without both the user's root.crl. Where the file is named and
-// cannot be used, libpq goes on without any list.
+// readRevocations reads sslcrl and the files of sslcrldir, or without both the user's root.crl. If the file is named and cannot
+// be used, libpq goes on without any list.
 func (c Client) readRevocations(v Values) (r revocations, err error) {
 	dir, path := v["sslcrldir"], v["sslcrl"]
 	if dir == "" {

@@ -19,7 +19,7 @@ type Server struct {
 	unnamed bool // it has a hostaddr alone
 }
 
-// OverSocket says whether the server is reached by a Unix socket. One in the abstract namespace begins with @.
+// OverSocket reports whether the server is reached by a Unix socket. One in the abstract namespace begins with @.
 func (s Server) OverSocket() bool {
 	return s.Address == "" && (filepath.IsAbs(s.Host) || strings.HasPrefix(s.Host, "@"))
 }

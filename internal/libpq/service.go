@@ -43,7 +43,7 @@ func (c Client) addService(values Values) error {
 	return refusef("the service is not defined, expected its section in %s", strings.TrimPrefix(own+" or "+system, " or "))
 }
 
-// systemServices finds the service file of all users. Where there is none, the path is the first one that was tried.
+// systemServices finds the service file of all users. If there is none, the path is the first one that was tried.
 func (c Client) systemServices() (string, file, error) {
 	const name = "pg_service.conf"
 	var dirs []string

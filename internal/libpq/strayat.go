@@ -12,8 +12,8 @@ import (
 var errStrayAt = errors.New("connection URI: found an @ in the host or after it, so part of a password may be taken for the host; " +
 	"expected %40 for @ and %2F for / in a password or a database's name")
 
-// hasStrayAt says whether a URI may have a password that goes on beyond where libpq ends it. The values are those of the URI.
-// An @ in the value of one of libpq's keywords, as in ?user=a@b, is in its place.
+// hasStrayAt reports whether a URI may have a password that goes on beyond where libpq ends it. The values are those of the
+// URI. An @ in the value of one of libpq's keywords, as in ?user=a@b, is in its place.
 func hasStrayAt(text string, values Values) bool {
 	rest, isURI := cutScheme(text)
 	end := strings.IndexAny(rest, "@/")

@@ -16,7 +16,7 @@ const systemRoots = "system"
 // tlsVersions are compared in any letter case.
 var tlsVersions = map[string]uint16{"tlsv1": tls.VersionTLS10, "tlsv1.1": tls.VersionTLS11, "tlsv1.2": tls.VersionTLS12, "tlsv1.3": tls.VersionTLS13}
 
-// tlsRange is the lowest and the highest version of TLS that are allowed.
+// tlsRange returns the lowest and the highest version of TLS that are allowed.
 func (v Values) tlsRange() (least, most uint16, err error) {
 	lowest, set := v["ssl_min_protocol_version"]
 	if !set {

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// ErrCertificate says that a certificate or a key is why there is no connection: the server's, or one in the client's files.
+// ErrCertificate means that a certificate or a key is why there is no connection: the server's, or one in the client's files.
 var ErrCertificate = errors.New("certificate")
 
 // certificateError marks an error as ErrCertificate, and leaves it its words.
@@ -25,7 +25,7 @@ func badCertificate(format string, args ...any) error {
 	return certificateError{fmt.Errorf(format, args...)}
 }
 
-// CertificateCause is the error of a certificate among those of several attempts; nil for none.
+// CertificateCause returns the error of a certificate among those of several attempts; nil for none.
 func CertificateCause(err error) error {
 	var cause certificateError
 	if errors.As(err, &cause) {
@@ -36,7 +36,7 @@ func CertificateCause(err error) error {
 
 // trust is what a server's certificate is held to. Go's own rules differ from libpq's: they know no Common Name and no revocation.
 type trust struct {
-	roots   *x509.CertPool // nil where any certificate will do
+	roots   *x509.CertPool // nil if any certificate will do
 	between *x509.CertPool // of the same file, those that are not their own issuer
 	source  string         // of both
 	revoked revocations
@@ -137,7 +137,7 @@ func verifyName(cert *x509.Certificate, host string) error {
 	return badCertificate("the server's certificate is for %q, not %s", strings.Join(names, ", "), host)
 }
 
-// commonName is the first one of several. Go's field of that name has the last.
+// commonName returns the first one of several. Go's field of that name has the last.
 func commonName(cert *x509.Certificate) string {
 	for _, attribute := range cert.Subject.Names {
 		if attribute.Type.Equal([]int{2, 5, 4, 3}) {

@@ -10,10 +10,8 @@ type uriReader struct {
 	trims bool // blanks around a part are dropped, and refused within it, as since libpq 18
 }
 
-// parse reads what follows the scheme:
-// [user[:password]@][host[:port],...][/dbname][?keyword=value&...]. An @ ends
-// the user's part wherever it stands before the first slash, so that a
-// password may hold a question mark.
+// parse parses what follows the scheme: [user[:password]@][host[:port],...][/dbname][?keyword=value&...]. An @ ends the user's
+// part wherever it stands before the first slash, so that a password may hold a question mark.
 func (r uriReader) parse(s string) (Values, error) {
 	values := Values{}
 	if n := strings.IndexAny(s, "@/"); n >= 0 && s[n] == '@' {

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// FileType is the type of whatever has this path, as the system user sees it. A link is not followed.
+// FileType returns the type of whatever has this path, as the system user sees it. A link is not followed.
 func (i *Instance) FileType(path string) (mode fs.FileMode, err error) {
 	err = i.asUser(func() error {
 		info, err := os.Lstat(path)
@@ -20,7 +20,7 @@ func (i *Instance) FileType(path string) (mode fs.FileMode, err error) {
 	return mode, err
 }
 
-// IsDataDir says whether a path leads to the data directory.
+// IsDataDir reports whether a path leads to the data directory.
 func (i *Instance) IsDataDir(path string) (same bool, err error) {
 	err = i.asUser(func() error {
 		other, err := os.Stat(path)

@@ -14,9 +14,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// PostgreSQL keeps in pg_wal/archive_status, in the names of empty files, what the archive has. A standby with
-// archive_mode=on marks as done whatever it receives, and leaves it to the primary to archive that. Where the primary is
-// lost before, nobody does.
+// PostgreSQL keeps in pg_wal/archive_status, in the names of empty files, what the archive has. A standby with archive_mode=on
+// marks as done whatever it receives, and leaves it to the primary to archive that. If the primary is lost before, nobody does.
 
 // ArchiveMark is what stands there of a file.
 type ArchiveMark string
@@ -37,7 +36,7 @@ type LogFile struct {
 	Mark ArchiveMark
 }
 
-// Timeline is the one that a file is of.
+// Timeline returns the one that a file is of.
 func (f LogFile) Timeline() wal.Timeline { return timelineOfFile(f.Name) }
 
 // timelineOfFile reads the beginning that all names in pg_wal have in common; zero for another name.
@@ -46,17 +45,17 @@ func timelineOfFile(name string) wal.Timeline {
 	return t
 }
 
-// IsLog says whether a file is a complete segment or a history, as a standby has them too. Others are a primary's own.
+// IsLog reports whether a file is a complete segment or a history, as a standby has them too. Others are a primary's own.
 func (f LogFile) IsLog() bool {
 	_, err := wal.TimelineOfSegment(f.Name)
 	return err == nil || f.IsHistory()
 }
 
-// IsHistory says whether a file is the history of a timeline.
+// IsHistory reports whether a file is the history of a timeline.
 func (f LogFile) IsHistory() bool { return strings.HasSuffix(f.Name, ".history") }
 
-// LogFiles are those of a history, in the order of their names: the segments that are complete, the
-// histories, and whatever else has a mark.
+// LogFiles returns those of a history, in the order of their names: the segments that are complete, the histories, and whatever
+// else has a mark.
 func (i *Instance) LogFiles(h wal.History) (files []LogFile, err error) {
 	err = i.asUser(func() error {
 		marks, err := safefile.ListNames(i.path(archiveStatus))
@@ -156,7 +155,7 @@ func markFile(path string, mark ArchiveMark) error {
 	return nil
 }
 
-// IsArchived says whether a file is marked as done.
+// IsArchived reports whether a file is marked as done.
 func (i *Instance) IsArchived(name string) (bool, error) {
 	return i.fileExists(filepath.Join(archiveStatus, name+string(ArchiveDone)))
 }
@@ -164,7 +163,7 @@ func (i *Instance) IsArchived(name string) (bool, error) {
 const archivesSQL = `SELECT pg_catalog.current_setting('archive_mode') = 'on' AND pg_catalog.concat(
   pg_catalog.current_setting('archive_command', true), pg_catalog.current_setting('archive_library', true)) <> ''`
 
-// Archives says whether the server archives as a primary, and not as a standby.
+// Archives reports whether the server archives as a primary, and not as a standby.
 func (c *Conn) Archives(ctx context.Context) (bool, error) {
 	r, err := c.single(ctx, archivesSQL, 1)
 	return r.bool(0), err

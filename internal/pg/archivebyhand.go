@@ -16,13 +16,13 @@ import (
 // archivePatience is what archive_command gets for one file.
 const archivePatience = time.Minute
 
-// ErrNoArchiveCommand says that only a server can archive: by archive_library, or not at all.
+// ErrNoArchiveCommand means that only a server can archive: by archive_library, or not at all.
 var ErrNoArchiveCommand = errors.New("there is no archive_command")
 
 // nameLetters are those of the names that PostgreSQL archives (VALID_XFN_CHARS in pgarch.h), each once.
 const nameLetters = "0123456789ABCDEF.abcehikloprstuy"
 
-// Unarchived are the files in a data directory that its server had to archive and has not. It runs as the system user.
+// Unarchived returns the files in a data directory that its server had to archive and has not. It runs as the system user.
 func Unarchived(dir string) (names []string) {
 	marks, _ := safefile.ListNames(filepath.Join(dir, archiveStatus))
 	for _, mark := range marks {

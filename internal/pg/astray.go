@@ -4,16 +4,14 @@ import "pgsqlms/internal/wal"
 
 // astray finds the timeline that a standby waits for in vain, 0 when there is none.
 //
-// A standby that starts makes the last of the timelines whose history files follow one
-// another in pg_wal its target (findNewestTimeLine in PostgreSQL's timeline.c), and goes
-// on from there only to one that descends from it (rescanLatestTimeLine in
-// xlogrecovery.c, in xlog.c until 14). That timeline may never have begun: a node that
-// loses its power in its promotion leaves the file behind, before there is any log. The
-// primary's timeline is then no child of it, and its log is not even asked for.
+// A standby that starts makes the last of the timelines whose history files follow one another in pg_wal its target
+// (findNewestTimeLine in PostgreSQL's timeline.c), and goes on from there only to one that descends from it
+// (rescanLatestTimeLine in xlogrecovery.c, in xlog.c until 14). That timeline may never have begun: a node that loses its power
+// in its promotion leaves the file behind, before there is any WAL. The primary's timeline is then no child of it, and its WAL
+// is not even asked for.
 //
-// Another start takes the primary's for the target, if its file is the last one, and has
-// come since this start. Nothing can be said before the replay has come to the end of what
-// there was then, in pg_wal and in an archive.
+// Another start takes the primary's for the target, if its file is the last one, and has come since this start. Nothing can be
+// said before the replay has come to the end of what there was then, in pg_wal and in an archive.
 func (i *Instance) astray(f follower, theirs wal.History) (wal.Timeline, error) {
 	if !f.complete {
 		return 0, nil

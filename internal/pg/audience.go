@@ -12,14 +12,14 @@ type Listener struct {
 	Address string // empty for a Unix socket
 	User    string
 	Slot    string // by which it receives, if by one
-	Logical bool   // a subscription, or what else decodes the log
+	Logical bool   // a subscription, or what else decodes the WAL
 }
 
 const audienceSQL = `SELECT r.pid, r.application_name, pg_catalog.host(r.client_addr), r.usename, s.slot_name, s.slot_type = 'logical'
 FROM pg_catalog.pg_stat_replication AS r LEFT JOIN pg_catalog.pg_replication_slots AS s ON s.active_pid = r.pid`
 
-// Audience are all who receive WAL from the instance. A server that shuts down waits for them and tells nobody any more
-// who they are: so it is asked before.
+// Audience returns all who receive WAL from the instance. A server that shuts down waits for them and tells nobody any more who
+// they are: so it is asked before.
 func (i *Instance) Audience(ctx context.Context) ([]Listener, error) {
 	c, err := i.Connect(ctx)
 	if err != nil {

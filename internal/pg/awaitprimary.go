@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// dialWait bounds one attempt to connect. Where an address has not moved yet the packets
-	// are lost, and the kernel would send the first one again only after a second.
+	// dialWait limits one attempt to connect. If an address has not moved yet the packets are lost, and the kernel would send
+	// the first one again only after a second.
 	dialWait = 50 * time.Millisecond
 
 	// dialEvery is the pause between two.
@@ -22,14 +22,13 @@ const (
 	// one that is being promoted, and each question costs it a process.
 	askEvery = 100 * time.Millisecond
 
-	// askedWait bounds the questions to a server that listens.
+	// askedWait limits the questions to a server that listens.
 	askedWait = time.Second
 )
 
-// AwaitPrimary waits until one of the servers that primary_conninfo names has a timeline later
-// than what this standby has, and would let it stream or has another log than it holds: it is
-// a new primary. found is false where ctx ended before. Others may listen all the time where
-// more than one is named. It works for a standby that cannot be asked, too.
+// AwaitPrimary waits until one of the servers that primary_conninfo names has a timeline later than what this standby has, and
+// would let it stream or has another log than it holds: it is a new primary. found is false if ctx ended before. Others may
+// listen all the time where more than one is named. It works for a standby that cannot be asked, too.
 func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, err error) {
 	self, err := i.followerAnyway(ctx)
 	if err != nil {

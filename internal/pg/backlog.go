@@ -17,7 +17,7 @@ type Backlog struct {
 	Oldest string // the first segment among them; empty without any
 }
 
-// backlogWait bounds the question: where a million files wait, PostgreSQL looks at each.
+// backlogWait limits the question: where a million files wait, PostgreSQL looks at each.
 const backlogWait = 400 * time.Millisecond
 
 // ErrArchiveFails is in the error of a backlog that could not be counted, if archive_command fails.

@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// ErrBinary says that a program of PostgreSQL, or the directory that should
-// hold it, is missing or cannot be executed by the system user.
+// ErrBinary means that a program of PostgreSQL, or the directory that should hold it, is missing or cannot be executed by the
+// system user.
 var ErrBinary = errors.New("not usable as PostgreSQL's programs")
 
 // Arguments of faccessat(2) that package syscall does not name: may the file
@@ -25,8 +25,7 @@ const (
 	currentDir      = -0x64
 )
 
-// serverProgram is the server's own: postgres, or where there is none the first that goes by
-// another of its names.
+// serverProgram returns the server's own: postgres, or where there is none the first that goes by another of its names.
 func (c Config) serverProgram() string {
 	for _, name := range process.ServerPrograms {
 		path := filepath.Join(c.BinDir, name)

@@ -49,8 +49,8 @@ const waitingCheckpointerSQL = `
 SELECT pid FROM pg_catalog.pg_stat_activity
 WHERE backend_type = 'checkpointer' AND wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')`
 
-// CommitsWaitFrom is a place in a primary's WAL: each commit after it goes by synchronous_standby_names as it was changed by an
-// earlier action. It is zero as long as commits may still pass by an older value.
+// CommitsWaitFrom returns a place in a primary's WAL: each commit after it goes by synchronous_standby_names as it was changed
+// by an earlier action. It is zero as long as commits may still pass by an older value.
 func (i *Instance) CommitsWaitFrom(ctx context.Context, conn *Conn) (wal.LSN, error) {
 	checkpointer, err := conn.query(ctx, waitingCheckpointerSQL)
 	if err != nil || len(checkpointer) != 1 || len(checkpointer[0]) != 1 {

@@ -20,14 +20,12 @@ type Checkup struct {
 	Places   map[string]string // the files in which they are set, or start_opts; of none where the role may not know, or it is the default
 	Slots    []Slot
 
-	// Collation is the version of the C library's sort orders, of which a database makes use;
-	// empty where none does, and before PostgreSQL 13. An index on text that one version has
-	// sorted, another one reads wrongly.
+	// Collation is the version of the C library's sort orders, of which a database makes use; empty if none does, and before
+	// PostgreSQL 13. An index on text that one version has sorted, another one reads wrongly.
 	Collation string
 
-	// Archiving is the WAL segment whose archiving failed last and has not worked since;
-	// empty where it works, or nothing is archived, as on a standby, which keeps the figures
-	// of when it was the primary.
+	// Archiving is the WAL segment whose archiving failed last and has not worked since; empty if it works, or nothing is
+	// archived, as on a standby, which keeps the figures of when it was the primary.
 	Archiving string
 
 	// Ahead is how far the server's clock is before this machine's, negative when it is
@@ -52,19 +50,19 @@ type Slot struct {
 // SlotRemoved is the Reason of a slot that was invalidated because the server has removed its WAL.
 const SlotRemoved = "wal_removed"
 
-// Lost says that the slot has been invalidated.
+// Lost reports whether the slot has been invalidated.
 func (s Slot) Lost() bool { return s.Status == SlotLost }
 
-// LostWAL says that it has been invalidated because its WAL is gone: before there was another
-// reason, the server gave none.
+// LostWAL reports whether it has been invalidated because its WAL is gone: before there was another reason, the server gave
+// none.
 func (s Slot) LostWAL() bool { return s.Lost() && (s.Reason == "" || s.Reason == SlotRemoved) }
 
 // SlotLost is the Status of a slot that has been invalidated, see Reason: it keeps no WAL.
 // Since SlotRefusedMajor nobody can stream by it any more.
 const SlotLost = "lost"
 
-// SlotRefusedMajor is the first version that lets no standby stream by a slot that has been
-// invalidated; before, it streams all the same (StartReplication in walsender.c).
+// SlotRefusedMajor is the first version that lets no standby stream by a slot that has been invalidated; before, it streams
+// anyway (StartReplication in walsender.c).
 const SlotRefusedMajor = 18
 
 const slotsSQL = `
@@ -193,11 +191,11 @@ type Space struct {
 	Path        string
 	Free, Total uint64 // bytes; free ones for others than root
 
-	FreeFiles, Files uint64 // inodes; Files is 0 where the file system makes them as it needs them
+	FreeFiles, Files uint64 // inodes; Files is 0 if the file system makes them as it needs them
 }
 
-// Space looks at those of the data directory and of pg_wal, and of the tablespaces that are
-// on none of these, as the system user. What could be told is told beside an error.
+// Space looks at those of the data directory and of pg_wal, and of the tablespaces that are on none of these, as the system
+// user. What could be determined is told beside an error.
 func (i *Instance) Space() (found []Space, err error) {
 	err = i.asUser(func() error {
 		seen := map[syscall.Fsid]bool{}

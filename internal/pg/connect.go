@@ -17,7 +17,7 @@ import (
 const (
 	// templateDatabase is the one that no cluster can do without.
 	templateDatabase = "template1"
-	// goodbye bounds the sending of the closing message.
+	// goodbye limits the sending of the closing message.
 	goodbye = time.Second
 )
 
@@ -25,7 +25,7 @@ const (
 // ctx; after that the connection is of no more use.
 type Conn struct {
 	conn   *pgconn.PgConn
-	detour *Detour // nil where it goes to the configured address
+	detour *Detour // nil if it goes to the configured address
 }
 
 // Connect opens a connection to database postgres as the system user, whose
@@ -106,8 +106,8 @@ func (i *Instance) connConfig() (*pgconn.Config, error) {
 	return config, nil
 }
 
-// preferTLS does what libpq does unless told otherwise: encrypted without
-// checking the certificate when the server can, else in the clear.
+// preferTLS does what libpq does unless told otherwise: encrypted without checking the certificate when the server can, else
+// unencrypted.
 func preferTLS(config *pgconn.Config) {
 	config.DialFunc, config.LookupFunc = dialLocal, lookUpLocal
 	config.TLSConfig = &tls.Config{InsecureSkipVerify: true, ServerName: config.Host} //nolint:gosec // sslmode=prefer
@@ -135,13 +135,13 @@ func (i *Instance) runtimeParams() map[string]string {
 	return params
 }
 
-// overSocket says whether Host is the directory of a Unix socket.
+// overSocket reports whether Host is the directory of a Unix socket.
 func (i *Instance) overSocket() bool { return filepath.IsAbs(i.cfg.Host) }
 
-// address is the path of the socket, or host and port; for messages.
+// address returns the path of the socket, or host and port; for messages.
 func (i *Instance) address() string { return addressOf(i.cfg.Host, i.cfg.Port) }
 
-// addressOf is where PostgreSQL puts its socket, or host and port.
+// addressOf returns where PostgreSQL puts its socket, or host and port.
 func addressOf(host string, port int) string {
 	if filepath.IsAbs(host) {
 		return filepath.Join(host, ".s.PGSQL."+strconv.Itoa(port))

@@ -192,8 +192,8 @@ func (s *server) takesNobody() {
 	})
 }
 
-// cutLogAfterCheckpoint leaves the write-ahead log of a base backup up to the
-// checkpoint it begins with, so that the backup's end is never reached.
+// cutLogAfterCheckpoint leaves the WAL of a base backup up to the checkpoint it begins with, so that the backup's end is never
+// reached.
 func (s *server) cutLogAfterCheckpoint() {
 	s.t.Helper()
 	control, err := s.Control(s.t.Context())
@@ -256,8 +256,7 @@ func TestRealRefusesAnotherInstance(t *testing.T) {
 	mistaken.refusesAndFinds(t, one)
 }
 
-// refusesAndFinds shows that an instance with a wrong address is not mistaken for who listens
-// there, and is found all the same.
+// refusesAndFinds shows that an instance with a wrong address is not mistaken for who listens there, and is found anyway.
 func (i *Instance) refusesAndFinds(t *testing.T, right *server) {
 	t.Helper()
 	_, err := i.connectTo(t.Context(), nil)

@@ -50,22 +50,22 @@ type ControlData struct {
 	Checkpoint wal.LSN      // the latest checkpoint's own record
 	Timeline   wal.Timeline // the checkpoint's
 
-	// Redo is where a replay begins after a crash; zero where that cannot be told.
+	// Redo is where a replay begins after a crash; zero if that cannot be determined.
 	Redo wal.LSN
 
-	// MinRecovery is how far the data files hold changes of the log, where PostgreSQL knows
-	// them to be further than the checkpoint, as in a standby; zero elsewhere.
+	// MinRecovery is how far the data files hold changes of the WAL, where PostgreSQL knows them to be further than the
+	// checkpoint, as in a standby; zero elsewhere.
 	MinRecovery wal.Position
 
-	// SystemIdentifier is what all copies of a database have in common; empty where that
-	// cannot be told.
+	// SystemIdentifier is what all copies of a database have in common; empty if that cannot be determined.
 	SystemIdentifier string
 
-	// Segment is the size of a file of the log in bytes; zero where that cannot be told.
+	// Segment is the size of a file of the WAL in bytes; zero if that cannot be determined.
 	Segment uint64
 }
 
-// LatestTimeline is the last one that it names. Until the first checkpoint on a timeline, only the minimum recovery point does.
+// LatestTimeline returns the last one that it names. Until the first checkpoint on a timeline, only the minimum recovery point
+// does.
 func (c ControlData) LatestTimeline() wal.Timeline { return max(c.Timeline, c.MinRecovery.Timeline) }
 
 // The labels pg_controldata prints under LC_ALL=C, the same from 10 to 18.
@@ -129,10 +129,9 @@ func warnsOfCRC(output string) bool {
 	return strings.Contains(strings.ToLower(output), crcWarning)
 }
 
-// ParseControlData reads what pg_controldata prints under LC_ALL=C. Lines are
-// found by their labels; a label that is missing, stands there twice, or has
-// a value that cannot be understood is an error. Its errors wrap ErrControlCRC
-// or ErrControlUnreadable.
+// ParseControlData parses what pg_controldata prints under LC_ALL=C. Lines are found by their labels; a label that is missing,
+// stands there twice, or has a value that cannot be understood is an error. Its errors wrap ErrControlCRC or
+// ErrControlUnreadable.
 func ParseControlData(output string) (ControlData, error) {
 	if warnsOfCRC(output) {
 		return ControlData{}, ErrControlCRC
@@ -163,8 +162,8 @@ func optionalLSN(values map[string][]string, label string) wal.LSN {
 	return at
 }
 
-// minRecovery is zero where there is none, which PostgreSQL prints as 0/0 on timeline 0, and
-// where it cannot be understood: nobody needs it to run an instance.
+// minRecovery is zero if there is none, which PostgreSQL prints as 0/0 on timeline 0, and where it cannot be understood: nobody
+// needs it to run an instance.
 func minRecovery(values map[string][]string) wal.Position {
 	r := labelReader{values: values}
 	p := wal.Position{Timeline: r.timeline(labelRecoveryTLI), LSN: r.lsn(labelRecovery)}

@@ -117,8 +117,7 @@ func TestRealShutdownWhileStarting(t *testing.T) {
 	}
 }
 
-// PostgreSQL restarts by itself when one of its processes dies, under the same
-// postmaster, and says so meanwhile.
+// PostgreSQL restarts by itself when one of its processes dies, under the same postmaster, and says so in the meantime.
 func TestRealOneProcessDies(t *testing.T) {
 	s := newPrimary(t).start()
 	s.write()

@@ -87,8 +87,8 @@ func (i *Instance) statDirectory(path string) (info fs.FileInfo, err error) {
 	return info, nil
 }
 
-// BackupLabel says whether backup_label is there: the directory is a base
-// backup that was never started, or one was being taken from it.
+// BackupLabel reports whether backup_label is there: the directory is a base backup that was never started, or one was being
+// taken from it.
 func (i *Instance) BackupLabel() (bool, error) {
 	return i.fileExists("backup_label")
 }

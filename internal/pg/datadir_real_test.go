@@ -17,7 +17,7 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// secret is a file of root's that no test may get at.
+// secret returns a file of root's that no test may get at.
 func secret(t *testing.T) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "secret")

@@ -19,7 +19,7 @@ func (i *Instance) readFile(name string, most int64) ([]byte, error) {
 	return safefile.ReadAs(i.cfg.User, i.path(name), most)
 }
 
-// fileExists says whether the data directory has a plain file of that name.
+// fileExists reports whether the data directory has a plain file of that name.
 func (i *Instance) fileExists(name string) (bool, error) {
 	found := false
 	err := i.asUser(func() error {

@@ -17,7 +17,7 @@ import (
 	"pgsqlms/internal/pg/pgtest"
 )
 
-// synchronousPair is a primary whose commits wait for its standby, which streams.
+// synchronousPair returns a primary whose commits wait for its standby, which streams.
 func synchronousPair(t *testing.T) (primary, standby *server) {
 	t.Helper()
 	primary = newPrimary(t)

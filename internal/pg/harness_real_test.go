@@ -123,7 +123,7 @@ func (s *server) configure(lines ...string) {
 	require.NoError(s.t, here.Configure(s.data("postgresql.conf"), lines...))
 }
 
-// newPrimary is a stopped instance, fresh from initdb.
+// newPrimary returns a stopped instance, fresh from initdb.
 func newPrimary(t *testing.T, change ...func(*Config)) *server {
 	t.Helper()
 	s := newServer(t, change...)
@@ -133,7 +133,7 @@ func newPrimary(t *testing.T, change ...func(*Config)) *server {
 	return s
 }
 
-// newStandby is a stopped copy of a running instance, with standby.signal.
+// newStandby returns a stopped copy of a running instance, with standby.signal.
 func newStandby(t *testing.T, of *server, name string) *server {
 	t.Helper()
 	s := newServer(t)

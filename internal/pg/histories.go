@@ -19,16 +19,14 @@ type HistoryFile struct {
 	// promoted, else when it heard of the timeline, or was cloned.
 	Modified time.Time
 
-	// Skipped says that it is none of PostgreSQL's, but keeps the number from being taken
-	// again; see SkipTimeline.
+	// Skipped is set if it is none of PostgreSQL's, but keeps the number from being taken again; see SkipTimeline.
 	Skipped bool
 
 	// Err is why it cannot be read; then only the timeline of History is set.
 	Err error
 }
 
-// HistoryFiles are all that pg_wal has, in rising order of the timelines, read as the
-// system user. Timeline 1 has none.
+// HistoryFiles returns all that pg_wal has, in rising order of the timelines, read as the system user. Timeline 1 has none.
 func (i *Instance) HistoryFiles() (files []HistoryFile, err error) {
 	err = i.asUser(func() error {
 		timelines, err := i.historyFiles()
@@ -45,8 +43,7 @@ func (i *Instance) HistoryFiles() (files []HistoryFile, err error) {
 	return files, err
 }
 
-// historyFile reads one; found is false when it was removed meanwhile. It runs as the
-// system user.
+// historyFile reads one; found is false when it was removed in the meantime. It runs as the system user.
 func (i *Instance) historyFile(t wal.Timeline) (file HistoryFile, found bool) {
 	file.History.Timeline = t
 	path := i.path(historyPath(t))

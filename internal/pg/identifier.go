@@ -12,7 +12,7 @@ except false fetch for foreign from grant group having in initially intersect in
 not null offset on only or order placing primary references returning select session_user some symmetric system_user table then to
 trailing true union unique user using variadic when where window with`
 
-// RoleInSQL is the name of a role as a statement has it. It gets quotes where it needs them.
+// RoleInSQL returns the name of a role as a statement has it. It gets quotes where it needs them.
 func RoleInSQL(name string) string {
 	const digits = "0123456789"
 	plain := name != "" && strings.Trim(name, "abcdefghijklmnopqrstuvwxyz_"+digits) == "" && !strings.Contains(digits, name[:1])

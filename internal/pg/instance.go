@@ -53,7 +53,7 @@ func (i *Instance) runner() command.User {
 // path is that of a file in the data directory.
 func (i *Instance) path(name string) string { return filepath.Join(i.cfg.DataDir, name) }
 
-// Program is the path of one of PostgreSQL's programs.
+// Program returns the path of one of PostgreSQL's programs.
 func (c Config) Program(name string) string {
 	if name == "postgres" {
 		return c.serverProgram()
@@ -64,8 +64,7 @@ func (c Config) Program(name string) string {
 // Config returns the configuration that the instance was made with.
 func (i *Instance) Config() Config { return i.cfg }
 
-// Aside is the instance with its data in another directory, for a look at data that a rejoin
-// has moved.
+// Aside returns the instance with its data in another directory, for a look at data that a rejoin has moved.
 func (i *Instance) Aside(dir string) *Instance {
 	c := i.cfg
 	if c.PGData == c.DataDir {

@@ -10,9 +10,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// EndsWithShutdown says whether the last record of the log, which ends at end, is the
-// checkpoint of a clean shutdown. Only the last two pages are read; the last one alone
-// when the one before is in a segment that is no longer there.
+// EndsWithShutdown reports whether the last record of the WAL, which ends at end, is the checkpoint of a clean shutdown. Only
+// the last two pages are read; the last one alone when the one before is in a segment that is no longer there.
 func (i *Instance) EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error) {
 	before := twoPagesBefore(end.LSN)
 	for _, start := range []wal.LSN{before, before + walfile.PageSize} {
@@ -41,10 +40,9 @@ func (i *Instance) lastRecord(ctx context.Context, start wal.LSN, end wal.Positi
 	return record, nil
 }
 
-// twoPagesBefore is the start of the page before the one that holds the last byte: a
-// checkpoint's record fits into a page, but may begin on the one before. pg_waldump
-// goes on from there to the next whole record, and ends, with an error, where the log
-// does.
+// twoPagesBefore returns the start of the page before the one that holds the last byte: a checkpoint's record fits into a page,
+// but may begin on the one before. pg_waldump goes on from there to the next whole record, and ends, with an error, where the
+// WAL does.
 func twoPagesBefore(end wal.LSN) wal.LSN {
 	if end <= 2*walfile.PageSize {
 		return walfile.PageSize

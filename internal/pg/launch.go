@@ -29,12 +29,11 @@ func (e *GaveUpError) Error() string { return e.Said }
 
 func (e *GaveUpError) Unwrap() error { return e.How }
 
-// Pid is the postmaster's process ID.
+// Pid returns the postmaster's process ID.
 func (l *Launched) Pid() int { return l.process.Pid }
 
-// Exited says whether the server has already ended, and how: nil for exit
-// code 0, a GaveUpError where its log says why. While it has not ended, PostmasterStatus and
-// Connect tell how far it is.
+// Exited reports whether the server has already ended, and how: nil for exit code 0, a GaveUpError where its log says why.
+// While it has not ended, PostmasterStatus and Connect tell how far it is.
 func (l *Launched) Exited() (bool, error) {
 	ended, how := l.process.Exited()
 	if how == nil || l.Killed() {
@@ -46,7 +45,7 @@ func (l *Launched) Exited() (bool, error) {
 	return ended, how
 }
 
-// Killed says whether it has ended by SIGKILL, of which it knew nothing.
+// Killed reports whether it has ended by SIGKILL, of which it knew nothing.
 func (l *Launched) Killed() bool {
 	_, how := l.process.Exited()
 	return command.WasKilled(how)

@@ -117,7 +117,7 @@ const (
 
 var reflection = regexp.MustCompile(`<([0-9a-f]+)>`)
 
-// seenIn is the first thing that the mirror has told.
+// seenIn returns the first thing that the mirror has told.
 func seenIn(said string) string {
 	if found := reflection.FindStringSubmatch(said); found != nil {
 		return string(must(hex.DecodeString(found[1])))

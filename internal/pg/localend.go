@@ -10,19 +10,17 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// localEndWait bounds the reading of what was not replayed. A vote waits for it,
-// and in that time some gigabytes are read where the disk is quick.
+// localEndWait limits the reading of what was not replayed. A vote waits for it, and in that time some gigabytes are read where
+// the disk is quick.
 const localEndWait = 5 * time.Second
 
-// shutdownEndWait bounds the reading of one segment, of 16 MB mostly, which was written a
-// moment ago. Where it does not suffice the instance tells the same a little later, once it
-// runs.
+// shutdownEndWait limits the reading of one segment, of 16 MB mostly, which was written a moment ago. If it does not suffice
+// the instance tells the same a little later, once it runs.
 const shutdownEndWait = 500 * time.Millisecond
 
-// localEnd is the end of the log that pg_wal holds beyond what is known so far,
-// read from there record by record, along the newest timeline that goes on from
-// what was replayed, and whether it came to that end. Should the time not suffice
-// it is how far that came; where nothing can be read, it is what was known before.
+// localEnd returns the end of the WAL that pg_wal holds beyond what is known so far, read from there record by record, along
+// the newest timeline that goes on from what was replayed, and whether it came to that end. Should the time not suffice it is
+// how far that came; where nothing can be read, it is what was known before.
 func (i *Instance) localEnd(ctx context.Context, known Standing, segmentBytes uint64) (end wal.Position, read bool) {
 	ctx, cancel := context.WithTimeout(ctx, localEndWait)
 	defer cancel()
@@ -40,8 +38,8 @@ func (i *Instance) localEnd(ctx context.Context, known Standing, segmentBytes ui
 	return end, errors.Is(err, walfile.ErrEnd)
 }
 
-// ShutdownEnd is where the log of a primary ends that was shut down: behind the record of its
-// last checkpoint, as pg_wal has it. ok is false where that cannot be read.
+// ShutdownEnd returns where the WAL of a primary ends that was shut down: behind the record of its last checkpoint, as pg_wal
+// has it. ok is false if that cannot be read.
 func (i *Instance) ShutdownEnd(ctx context.Context, c ControlData) (end wal.Position, ok bool) {
 	if c.State != StateShutDown || wal.SegmentSuffix(0, c.Segment) == "" {
 		return wal.Position{}, false
@@ -56,7 +54,7 @@ func (i *Instance) ShutdownEnd(ctx context.Context, c ControlData) (end wal.Posi
 	return end, errors.Is(err, walfile.ErrEnd) && end.LSN > c.Checkpoint
 }
 
-// newestFrom is the history of the newest timeline in pg_wal that goes on from p.
+// newestFrom returns the history of the newest timeline in pg_wal that goes on from p.
 func (i *Instance) newestFrom(p wal.Position) wal.History {
 	known, _ := i.historyFiles() // without, p's own timeline it is
 	for _, t := range slices.Backward(known) {

@@ -22,8 +22,8 @@ const memberSlotPrefix = "pgsqlms_"
 // maxSlotName is the longest name that PostgreSQL takes (NAMEDATALEN).
 const maxSlotName = 63
 
-// MemberSlot is the name of the slot that keeps WAL for a node. A node's name may have letters that a slot's may not: then a
-// part of its hash tells pg-1 from pg_1.
+// MemberSlot returns the name of the slot that keeps WAL for a node. A node's name may have letters that a slot's may not: then
+// a part of its hash tells pg-1 from pg_1.
 func MemberSlot(node string) string {
 	name := memberSlotPrefix + node
 	if IsSlotName(name) {
@@ -40,7 +40,7 @@ func MemberSlot(node string) string {
 	return plain[:min(len(plain), maxSlotName-len(mark))] + mark
 }
 
-// IsMemberSlot says whether the agent gives such names.
+// IsMemberSlot reports whether the agent gives such names.
 func IsMemberSlot(name string) bool {
 	return strings.HasPrefix(name, memberSlotPrefix) && IsSlotName(name)
 }
@@ -65,15 +65,15 @@ type MemberSlotState struct {
 	CatalogXmin uint64
 }
 
-// Bounded says whether there is a limit to what slots keep, and they keep anything.
+// Bounded reports whether there is a limit to what slots keep, and they keep anything.
 func (m MemberSlots) Bounded() bool { return SlotsBounded(m.Limit) }
 
-// SlotsBounded judges a value of max_slot_wal_keep_size, empty where there is no such setting.
+// SlotsBounded judges a value of max_slot_wal_keep_size, empty if there is no such setting.
 func SlotsBounded(limit string) bool { return limit != "" && limit != "-1" && limit != "0" }
 
 // slotStatusSQL is the wal_status of the slot s, and SlotLost for each one that has been invalidated. PostgreSQL 16 and 17 let
-// a standby stream by such a slot, which keeps nothing, and show it as unreserved meanwhile (pg_get_replication_slots in
-// slotfuncs.c). Where there is no invalidation_reason, safe_wal_size tells: a valid slot is unreserved only past the limit.
+// a standby stream by such a slot, which keeps nothing, and show it as unreserved in the meantime (pg_get_replication_slots in
+// slotfuncs.c). If there is no invalidation_reason, safe_wal_size tells: a valid slot is unreserved only past the limit.
 const slotStatusSQL = `(SELECT CASE
     WHEN j ->> 'invalidation_reason' IS NOT NULL THEN '` + SlotLost + `'
     WHEN j -> 'invalidation_reason' IS NULL AND j ->> 'wal_status' = 'unreserved'
@@ -151,8 +151,8 @@ func (c *Conn) AdvanceSlot(ctx context.Context, name string, to wal.LSN) error {
 	return err
 }
 
-// noQueries is what a standby without a query says: no time, no xmin, then catalog_xmin and its epoch (PostgreSQL, "Streaming
-// Replication Protocol", Hot standby feedback message).
+// noQueries returns what a standby without a query says: no time, no xmin, then catalog_xmin and its epoch (PostgreSQL,
+// "Streaming Replication Protocol", Hot standby feedback message).
 func noQueries(catalogXmin uint64) []byte {
 	message := append([]byte{'h'}, make([]byte, 8+4+4)...)
 	return binary.BigEndian.AppendUint64(message, bits.RotateLeft64(catalogXmin, 32))
@@ -177,12 +177,12 @@ func (i *Instance) ReleaseRows(ctx context.Context, slot string, catalogXmin uin
 	return c.leave(ctx)
 }
 
-// literal is a text in SQL, for a session with standard_conforming_strings.
+// literal returns a text in SQL, for a session with standard_conforming_strings.
 func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 // slotName is what PostgreSQL takes for the name of a slot, and of its directory
 // (ReplicationSlotValidateName in slot.c). While it makes one it has another name for it.
 var slotName = pattern.New(`^[a-z0-9_]{1,63}$`)
 
-// IsSlotName says whether a slot can have the name.
+// IsSlotName reports whether a slot can have the name.
 func IsSlotName(name string) bool { return slotName.MatchString(name) }

@@ -10,9 +10,8 @@ import (
 // reloadsConninfoMajor is the first version in which a reload changes primary_conninfo.
 const reloadsConninfoMajor = 13
 
-// Conninfo is what the running instance uses, or where that does not answer in half of
-// the time, what its configuration says. That also counts where a wrong one in force can
-// be replaced only by a restart. Its errors never quote it.
+// Conninfo returns what the running instance uses, or where that does not answer in half of the time, what its configuration
+// says. That also counts where a wrong one in force can be replaced only by a restart. Its errors never quote it.
 func (i *Instance) Conninfo(ctx context.Context) (Conninfo, error) {
 	if text, err := i.conninfoInForce(ctx); err == nil {
 		c, err := i.UsableConninfo(ctx, text)
@@ -68,7 +67,7 @@ func (i *Instance) Neighbour(ctx context.Context, c Conninfo) (*Conn, error) {
 	return nil, joined(errs)
 }
 
-// ReportAt is the report of another server.
+// ReportAt returns the report of another server.
 func (i *Instance) ReportAt(ctx context.Context, c Conninfo) (Report, error) {
 	conn, err := i.Neighbour(ctx, c)
 	if err != nil {

@@ -16,14 +16,14 @@ import (
 // NextStart is what the next start of a server brings, as far as it differs from the one that runs, and other nodes cannot
 // ask for it: over SQL they learn which settings wait for a restart, and not their new values.
 type NextStart struct {
-	Version string         // of the installed program, in the words of Report; empty where that program runs
+	Version string         // of the installed program, in the words of Report; empty if that program runs
 	Sizes   map[string]int // the new values of those of Report's Sizes that were changed
 }
 
 // nextVersion is the field of the version in NextStart's text.
 const nextVersion = "version"
 
-// String is "version=15.7 (Debian 15.7-0+deb12u1);max_connections=200"; empty where nothing differs.
+// String is "version=15.7 (Debian 15.7-0+deb12u1);max_connections=200"; empty if nothing differs.
 func (n NextStart) String() string {
 	var fields []string
 	if n.Version != "" {
@@ -35,7 +35,7 @@ func (n NextStart) String() string {
 	return strings.Join(fields, ";")
 }
 
-// ParseNextStart reads what String writes.
+// ParseNextStart parses what String writes.
 func ParseNextStart(text string) (n NextStart) {
 	var rest []string
 	for _, field := range strings.Split(text, ";") {

@@ -8,12 +8,11 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// StandingOnDisk is Standing of an instance that cannot be asked, or does not run: from
-// pg_control, and from pg_wal up to the end of what is there. What a crashed server had not
-// replayed counts. Replayed is what the data are known to hold; Whole is false where there is
-// more log than can be read in localEndWait, and End then a place in it.
+// StandingOnDisk is Standing of an instance that cannot be asked, or does not run: from pg_control, and from pg_wal up to the
+// end of what is there. What a crashed server had not replayed counts. Replayed is what the data are known to hold; Whole is
+// false if there is more WAL than can be read in localEndWait, and End then a place in it.
 //
-// A running standby goes on receiving meanwhile, unless its receiver was halted.
+// A running standby goes on receiving in the meantime, unless its receiver was halted.
 func (i *Instance) StandingOnDisk(ctx context.Context) (Standing, error) {
 	c, err := i.Control(ctx)
 	if err != nil {
@@ -22,8 +21,8 @@ func (i *Instance) StandingOnDisk(ctx context.Context) (Standing, error) {
 	return i.standingOf(ctx, c)
 }
 
-// standingOf goes on from what pg_control says. A base backup has the pg_control of the
-// server that it was taken from, but its log is read in the same way.
+// standingOf goes on from what pg_control says. A base backup has the pg_control of the server that it was taken from, but its
+// WAL is read in the same way.
 func (i *Instance) standingOf(ctx context.Context, c ControlData) (Standing, error) {
 	if wal.SegmentSuffix(0, c.Segment) == "" {
 		return Standing{}, fmt.Errorf("%s does not say how large a WAL segment is", i.path("global/pg_control"))
@@ -40,8 +39,8 @@ func (i *Instance) standingOf(ctx context.Context, c ControlData) (Standing, err
 	return s, nil
 }
 
-// EndAfter is how far pg_wal goes on from a fork in another way than theirs, as far as that is read in time. It is the fork
-// where nothing follows.
+// EndAfter returns how far pg_wal goes on from a fork in another way than theirs, as far as that is read in time. It is the
+// fork where nothing follows.
 func (i *Instance) EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position {
 	c, err := i.Control(ctx)
 	if err != nil {
@@ -61,9 +60,9 @@ func (i *Instance) endAfter(ctx context.Context, fork wal.Position, theirs wal.H
 	return end, read || end != fork
 }
 
-// AskPrimaryFirst is AskPrimary for an instance that does not run: it asks whether the log on
-// its disk is on the timelines of the server that the configuration names as its primary,
-// before it connects to that by itself. held is StandingOnDisk. It does not ask to stream.
+// AskPrimaryFirst is AskPrimary for an instance that does not run: it asks whether the WAL on its disk is on the timelines of
+// the server that the configuration names as its primary, before it connects to that by itself. held is StandingOnDisk. It does
+// not ask to stream.
 func (i *Instance) AskPrimaryFirst(ctx context.Context, held Standing) (Upstream, error) {
 	f, err := i.offlineFollower(ctx, held)
 	if err != nil {

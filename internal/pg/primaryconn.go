@@ -63,7 +63,7 @@ type severalErrors struct{ joined error }
 func (e severalErrors) Error() string { return strings.ReplaceAll(e.joined.Error(), "\n", "; ") }
 func (e severalErrors) Unwrap() error { return e.joined }
 
-// configsOf are the connections that a primary_conninfo asks for. Its errors wrap ErrConninfo.
+// configsOf returns the connections that a primary_conninfo asks for. Its errors wrap ErrConninfo.
 func (i *Instance) configsOf(ctx context.Context, text string) ([]*pgconn.Config, error) {
 	c, err := i.UsableConninfo(ctx, text)
 	if err != nil {

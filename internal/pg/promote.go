@@ -35,7 +35,7 @@ func (i *Instance) Promote(ctx context.Context) error {
 	return nil
 }
 
-// isPrimary says whether the instance is known to be one.
+// isPrimary reports whether the instance is known to be one.
 func (i *Instance) isPrimary(ctx context.Context) bool {
 	c, err := i.Connect(ctx)
 	if err != nil {
@@ -47,18 +47,16 @@ func (i *Instance) isPrimary(ctx context.Context) bool {
 	return err == nil && !inRecovery
 }
 
-// Promoting says whether a standby was told to promote and is not a primary yet: it
-// still answers as a standby, and soon will not. Asked of a primary it says no.
+// Promoting reports whether a standby was told to promote and is not a primary yet: it still answers as a standby, and soon
+// will not. Asked of a primary it says no.
 //
-// Until the startup process has heard of it, the file that pg_ctl leaves tells:
-// with that there, any signal to the postmaster may begin the promotion. It is
-// looked for first, as PostgreSQL removes it before it says of itself that it
-// promotes (CheckForStandbyTrigger in xlogrecovery.c, in xlog.c until 14).
+// Until the startup process has heard of it, the file that pg_ctl leaves tells: with that there, any signal to the postmaster
+// may begin the promotion. It is looked for first, as PostgreSQL removes it before it says of itself that it promotes
+// (CheckForStandbyTrigger in xlogrecovery.c, in xlog.c until 14).
 //
-// Since 13 the server itself tells, by what it does not allow meanwhile; the
-// question changes nothing, for it is not asked of a standby whose replay is
-// paused, which the order would have ended. Before, and at the end of it, the
-// missing standby.signal tells.
+// Since 13 the server itself tells, by what it does not allow in the meantime; the question changes nothing, for it is not
+// asked of a standby whose replay is paused, which the order would have ended. Before, and at the end of it, the missing
+// standby.signal tells.
 func (i *Instance) Promoting(ctx context.Context) (bool, error) {
 	ordered, err := i.fileExists(promoteFile)
 	if err != nil {
@@ -106,8 +104,8 @@ func (i *Instance) resumeReplay(ctx context.Context) {
 	_, _ = c.query(ctx, "SELECT pg_catalog.pg_wal_replay_resume()")
 }
 
-// PromotionHeard says whether an instance that was told to promote will ask for no other WAL
-// receiver: the order is taken, or lies before its startup process, which is stopped.
+// PromotionHeard reports whether an instance that was told to promote will ask for no other WAL receiver: the order is taken,
+// or lies before its startup process, which is stopped.
 func (i *Instance) PromotionHeard() (bool, error) {
 	if stopped, pending, err := i.PromoteSignal(); stopped || err != nil {
 		return pending, err

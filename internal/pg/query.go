@@ -21,7 +21,7 @@ func (r row) text(n int) string {
 
 func (r row) bool(n int) bool { return r.text(n) == "t" }
 
-// lsn is nil where the server says NULL.
+// lsn is nil if the server says NULL.
 func (r row) lsn(n int) (*wal.LSN, error) {
 	if r.null(n) {
 		return nil, nil
@@ -33,7 +33,7 @@ func (r row) lsn(n int) (*wal.LSN, error) {
 	return &l, nil
 }
 
-// timeline is zero where the server says NULL, or 0 for none.
+// timeline is zero if the server says NULL, or 0 for none.
 func (r row) timeline(n int) (wal.Timeline, error) {
 	if s := r.text(n); s != "" && s != "0" {
 		return wal.ParseTimeline(s)
@@ -76,8 +76,7 @@ func only(rows []row, columns int) (row, error) {
 	return rows[0], nil
 }
 
-// InRecovery says whether the server replays write-ahead log: it is a standby,
-// or on its way up.
+// InRecovery reports whether the server replays write-ahead log: it is a standby, or on its way up.
 func (c *Conn) InRecovery(ctx context.Context) (bool, error) {
 	r, err := c.single(ctx, "SELECT pg_catalog.pg_is_in_recovery()", 1)
 	if err != nil {

@@ -7,14 +7,12 @@ import (
 	"syscall"
 )
 
-// RestartReceiver ends the WAL receiver of a standby, if one runs, and says whether it
-// did: the startup process starts another one. One that waits for a primary's address
-// which has moved meanwhile waits for the kernel to send its first packet again, with
-// pauses that double; one whose connection died with its primary waits for
-// wal_receiver_timeout.
+// RestartReceiver ends the WAL receiver of a standby, if one runs, and says whether it did: the startup process starts another
+// one. One that waits for a primary's address which has moved in the meantime waits for the kernel to send its first packet
+// again, with pauses that double; one whose connection died with its primary waits for wal_receiver_timeout.
 //
-// pg_stat_wal_receiver does not show one that has no connection yet, so its process is
-// found in pg_stat_activity, and must be the postmaster's child.
+// pg_stat_wal_receiver does not show one that has no connection yet, so its process is found in pg_stat_activity, and must be
+// the postmaster's child.
 func (i *Instance) RestartReceiver(ctx context.Context) (bool, error) {
 	return i.endReceiver(ctx, "SELECT pid FROM pg_catalog.pg_stat_activity WHERE backend_type = 'walreceiver'")
 }
@@ -31,7 +29,7 @@ func (i *Instance) endReceiver(ctx context.Context, which string) (bool, error) 
 	return true, i.Signal(syscall.SIGTERM, pid)
 }
 
-// receiver is the process that a query finds, zero where it finds none.
+// receiver returns the process that a query finds, zero if it finds none.
 func (i *Instance) receiver(ctx context.Context, which string) (int, error) {
 	c, err := i.Connect(ctx)
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// receiver is the WAL receiver's process; "" while none runs.
+// receiver returns the WAL receiver's process; "" while none runs.
 func (s *server) receiver() string {
 	s.t.Helper()
 	return s.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'walreceiver'")

@@ -7,26 +7,26 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Cause is why a server does not send its write-ahead log to a standby, as far as something
-// follows from it. What the server says is in the language of its lc_messages; this is not.
+// Cause is why a server does not send its WAL to a standby, as far as something follows from it. What the server says is in the
+// language of its lc_messages; this is not.
 type Cause string
 
 // The causes that are told apart.
 const (
 	CauseOther       Cause = ""
-	CauseRemoved     Cause = "removed"      // the log that is asked for is not kept any more
+	CauseRemoved     Cause = "removed"      // the WAL that is asked for is not kept any more
 	CauseSlotMissing Cause = "slot missing" // there is no slot of that name
 	CauseSlotInUse   Cause = "slot in use"
 	CauseSlotDenied  Cause = "slot denied"  // the role may use none
 	CauseSlotLogical Cause = "slot logical" // no standby can stream by it
 	CauseSlotInvalid Cause = "slot invalid" // as one that was idle for too long (18)
-	CauseSlotRemoved Cause = "slot removed" // invalid, since the log that it kept is gone
+	CauseSlotRemoved Cause = "slot removed" // invalid, since the WAL that it kept is gone
 )
 
-// Removed says that the log is gone which the standby needs.
+// Removed reports whether the WAL is gone which the standby needs.
 func (c Cause) Removed() bool { return c == CauseRemoved || c == CauseSlotRemoved }
 
-// OfSlot says that the log might be sent without the slot.
+// OfSlot reports whether the WAL might be sent without the slot.
 func (c Cause) OfSlot() bool { return strings.HasPrefix(string(c), "slot ") }
 
 // notSent is what a server answers to START_REPLICATION. The codes have a meaning of their own there.

@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// ToReplay is how many bytes of the log pg_wal holds from that file on.
+// ToReplay returns how many bytes of the WAL pg_wal holds from that file on.
 func (i *Instance) ToReplay(ctx context.Context, file string, segment uint64) (bytes uint64, err error) {
 	t, err := wal.TimelineOfSegment(file)
 	if err != nil || wal.SegmentSuffix(0, segment) == "" {
@@ -21,8 +21,8 @@ func (i *Instance) ToReplay(ctx context.Context, file string, segment uint64) (b
 	return bytes, err
 }
 
-// Backlog is what a server that crashed has to replay: the bytes from the last checkpoint's redo location on, and
-// the end of the last file that belongs to the log. The log ends somewhere in that file.
+// Backlog returns what a server that crashed has to replay: the bytes from the last checkpoint's redo location on, and the end
+// of the last file that belongs to the WAL. The WAL ends somewhere in that file.
 func (i *Instance) Backlog(ctx context.Context, c ControlData) (end wal.Position, bytes uint64, err error) {
 	if c.Redo == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
 		return end, 0, fmt.Errorf("%s does not say where a replay begins", i.path("global/pg_control"))
@@ -36,8 +36,8 @@ func (i *Instance) Backlog(ctx context.Context, c ControlData) (end wal.Position
 	return end, bytes - min(before, bytes), nil
 }
 
-// lastFile is the end of the last file of the log, given the beginning of one of them. Each file says on its first page
-// where it belongs; those that are there for later use name another place. bytes is what the files hold of the log.
+// lastFile returns the end of the last file of the WAL, given the beginning of one of them. Each file says on its first page
+// where it belongs; those that are there for later use name another place. bytes is what the files hold of the WAL.
 func (i *Instance) lastFile(ctx context.Context, h wal.History, start wal.LSN, segment uint64) (end wal.Position, bytes uint64, err error) {
 	end = wal.Position{Timeline: h.Timeline, LSN: start}
 	err = i.asUser(func() error {

@@ -49,7 +49,7 @@ type Report struct {
 
 	SlotLimit string // max_slot_wal_keep_size, as in 10GB; -1 for none, empty before PostgreSQL 13
 
-	Archived *time.Duration        // since it has archived a WAL file; nil where it archives none, or has not yet
+	Archived *time.Duration        // since it has archived a WAL file; nil if it archives none, or has not yet
 	Backlog  probe.Result[Backlog] // of a primary's archiver
 
 	Detour *Detour // as in Status

@@ -49,8 +49,8 @@ func (s *server) speakGerman() {
 	s.configure("lc_messages = 'C.UTF-8'")
 }
 
-// A primary that speaks another language is understood: that it has removed the log that a
-// standby needs, that the slot is missing, in use, or a consumer's.
+// A primary that speaks another language is understood: that it has removed the WAL that a standby needs, that the slot is
+// missing, in use, or a consumer's.
 func TestRealRefusalInAnotherLanguage(t *testing.T) {
 	primary := newPrimary(t)
 	primary.speakGerman()
@@ -92,7 +92,7 @@ func TestRealRefusalInAnotherLanguage(t *testing.T) {
 	require.Equal(t, CauseRemoved, source.Cause)
 }
 
-// What stops a server from telling a setting is told in English, whatever its log is in.
+// What stops a server from telling a setting is told in English, whatever its WAL is in.
 func TestRealComplaintInAnotherLanguage(t *testing.T) {
 	s := newPrimary(t)
 	s.speakGerman()

@@ -13,9 +13,8 @@ import (
 	"pgsqlms/internal/pg/shellwords"
 )
 
-// Settings asks `postgres -C` for the values a start would use, with pgdata's
-// configuration and start_opts. The server need not run. Each name is a
-// program run of some ten milliseconds; they run side by side.
+// Settings asks `postgres -C` for the values a start would use, with pgdata's configuration and start_opts. The server need not
+// run. Each name is a program run of some ten milliseconds; they run concurrently.
 //
 // A value may hold a password, as primary_conninfo does: keep it out of logs.
 func (i *Instance) Settings(ctx context.Context, names ...string) (map[string]string, error) {
@@ -67,7 +66,7 @@ func (i *Instance) setting(ctx context.Context, name string) (string, error) {
 	return value, nil
 }
 
-// serverArgs are the arguments a server is started with, and then more.
+// serverArgs returns the arguments a server is started with, and then more.
 func (i *Instance) serverArgs(more ...string) ([]string, error) {
 	options, err := SplitOptions(i.cfg.StartOpts)
 	if err != nil {

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// PostgreSQL pauses the replay of a standby that has less than its primary, and resuming it
-// shuts the standby down. What is less can be told from both reports.
+// PostgreSQL pauses the replay of a standby that has less than its primary, and resuming it shuts the standby down. What is
+// less can be determined from both reports.
 func TestRealReplayPausedByASetting(t *testing.T) {
 	primary := newPrimary(t)
 	primary.configure("max_connections = 20")

@@ -10,22 +10,18 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// SkipTimeline makes sure that no later promotion of this instance begins
-// timeline t, which another node has begun, unknown to this one. Two timelines of
-// one number cannot be told apart: the other node would be taken for a standby.
+// SkipTimeline makes sure that no later promotion of this instance begins timeline t, which another node has begun, unknown to
+// this one. Two timelines of one number cannot be determined apart: the other node would be taken for a standby.
 //
-// A promotion takes the number after the last of the history files that follow
-// one another in pg_wal (findNewestTimeLine in PostgreSQL's timeline.c). So t gets
-// one, unless it has one, with a remark for people and no parent. A standby that
-// runs finds that t is no child of its own timeline, says so in its log, and does
-// not follow it. Standbys of this instance that come from before t ask for all
-// files in between, and get this one.
+// A promotion takes the number after the last of the history files that follow one another in pg_wal (findNewestTimeLine in
+// PostgreSQL's timeline.c). So t gets one, unless it has one, with a remark for people and no parent. A standby that runs finds
+// that t is no child of its own timeline, says so in its WAL, and does not follow it. Standbys of this instance that come from
+// before t ask for all files in between, and get this one.
 //
-// A standby that starts would follow t nevertheless, and find no WAL there:
-// Launch takes the file away again. So call this just before Promote.
+// A standby that starts would follow t nevertheless, and find no WAL there: Launch takes the file away again. So call this just
+// before Promote.
 //
-// It is done as the system user. Something else than a plain file of that name
-// wraps ErrNotRegular.
+// It is done as the system user. Something else than a plain file of that name wraps ErrNotRegular.
 func (i *Instance) SkipTimeline(_ context.Context, t wal.Timeline) error {
 	if t < 2 {
 		return fmt.Errorf("cannot skip timeline %d: expected 2 or higher, no promotion begins a lower one", t)
@@ -63,8 +59,8 @@ func (i *Instance) forgetSkipped() error {
 	})
 }
 
-// useless are the timelines without a parent from which no number leads, file by
-// file, up to one with a parent. known is in rising order.
+// useless returns the timelines without a parent from which no number leads, file by file, up to one with a parent. known is in
+// rising order.
 func (i *Instance) useless(known []wal.Timeline) (found []wal.Timeline) {
 	useful := wal.Timeline(0)
 	for _, t := range slices.Backward(known) {

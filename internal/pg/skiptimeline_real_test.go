@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// logText is the server's log so far.
+// logText returns the server's log so far.
 func (s *server) logText() string {
 	s.t.Helper()
 	log, err := os.ReadFile(s.file("log"))
@@ -35,7 +35,7 @@ func (s *server) promote() {
 	s.wait("promoted", func() bool { return !s.status().InRecovery })
 }
 
-// family is a primary and standbys of it, which stream and hold what it has written.
+// family returns a primary and standbys of it, which stream and hold what it has written.
 func family(t *testing.T, names ...string) (primary *server, standbys []*server) {
 	t.Helper()
 	primary = newPrimary(t).start()

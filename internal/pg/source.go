@@ -29,7 +29,7 @@ type Source struct {
 	// CheckpointTimeout is over how long it spreads a checkpoint at most; 0 if unknown.
 	CheckpointTimeout time.Duration
 
-	// Of where the local log ends, see AskSource.
+	// Of where the local WAL ends, see AskSource.
 	Divergence *Divergence
 	Compared   bool   // none is set because there is none
 	Refusal    string // why it would not stream from there, in PostgreSQL's words
@@ -56,9 +56,9 @@ func (i *Instance) replication(ctx context.Context, c Conninfo) (*Conn, error) {
 	return nil, joined(errs)
 }
 
-// AskSource asks a server for itself, and whether an instance that has replayed up to the
-// one place, and holds log up to the other, could stream from it. A zero place is not
-// compared. Nothing is asked of the slot in primary_slot_name; see RewindSource.
+// AskSource asks a server for itself, and whether an instance that has replayed up to the one place, and holds WAL up to the
+// other, could stream from it. A zero place is not compared. Nothing is asked of the slot in primary_slot_name; see
+// RewindSource.
 func (i *Instance) AskSource(ctx context.Context, c Conninfo, replayed, end wal.Position) (s Source, err error) {
 	conn, err := i.replication(ctx, c)
 	if err != nil {
@@ -140,9 +140,8 @@ type RewindSource struct {
 	SlotsErr       error // why these are not known
 }
 
-// Settled says that the last checkpoint is of the timeline that the server writes. Before,
-// pg_rewind up to PostgreSQL 15 takes the server for what it was before its promotion, and
-// does nothing.
+// Settled reports whether the last checkpoint is of the timeline that the server writes. Before, pg_rewind up to PostgreSQL 15
+// takes the server for what it was before its promotion, and does nothing.
 func (s RewindSource) Settled() bool { return s.Timeline == s.Checkpoint }
 
 // rewindSourceSQL asks for the functions of "Notes" on pg_rewind in PostgreSQL's manual.
@@ -212,9 +211,8 @@ func (i *Instance) AskSize(ctx context.Context, c Conninfo) (bytes uint64, err e
 	return strconv.ParseUint(r.text(0), 10, 64)
 }
 
-// TryBackup has of a server what pg_basebackup will want of it, and gives it back: two
-// connections for replication at once, and a temporary slot for the log that is written
-// meanwhile (StartLogStreamer in pg_basebackup.c).
+// TryBackup has of a server what pg_basebackup will want of it, and gives it back: two connections for replication at once, and
+// a temporary slot for the WAL that is written in the meantime (StartLogStreamer in pg_basebackup.c).
 func (i *Instance) TryBackup(ctx context.Context, c Conninfo) error {
 	data, err := i.replication(ctx, c)
 	if err != nil {

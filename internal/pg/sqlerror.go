@@ -59,10 +59,10 @@ func NotConnected(err error) string {
 	return oneLine(innermost(err))
 }
 
-// IsCertificate says that a certificate is why no connection came about, or none with TLS.
+// IsCertificate reports whether a certificate is why no connection came about, or none with TLS.
 func IsCertificate(err error) bool { return errors.Is(err, libpq.ErrCertificate) }
 
-// afterCertificate is added to a server's refusal of a connection in the clear, if that was made for want of one with TLS.
+// afterCertificate is added to a server's refusal of a connection unencrypted, if that was made for want of one with TLS.
 func afterCertificate(err error) string {
 	if !IsCertificate(err) {
 		return ""
@@ -70,7 +70,7 @@ func afterCertificate(err error) string {
 	return "; with TLS, " + oneLine(libpq.CertificateCause(err))
 }
 
-// Said is the server's own message where it has answered, without the address, and err where not.
+// Said returns the server's own message where it has answered, without the address, and err where not.
 func Said(err error) error {
 	var server *pgconn.PgError
 	if errors.As(err, &server) {
@@ -91,7 +91,7 @@ func innermost(err error) error {
 
 func oneLine(err error) string { return strings.Join(strings.Fields(err.Error()), " ") }
 
-// sqlState is the server's code for the error, or "".
+// sqlState returns the server's code for the error, or "".
 func sqlState(err error) string {
 	var server *pgconn.PgError
 	if errors.As(err, &server) {
@@ -100,28 +100,24 @@ func sqlState(err error) string {
 	return ""
 }
 
-// IsStartingUp says that the server is there but accepts no connections yet,
-// or no more.
+// IsStartingUp reports whether the server is there but accepts no connections yet, or no more.
 func IsStartingUp(err error) bool { return sqlState(err) == codeCannotConnectNow }
 
-// IsTooManyConnections says that every connection slot the role may use is
-// taken.
+// IsTooManyConnections reports whether every connection slot the role may use is taken.
 func IsTooManyConnections(err error) bool { return sqlState(err) == codeTooManyConnections }
 
-// IsAuth says that the server refused the role: pg_hba.conf, a password, or a
-// role that does not exist.
+// IsAuth reports whether the server refused the role: pg_hba.conf, a password, or a role that does not exist.
 func IsAuth(err error) bool { return strings.HasPrefix(sqlState(err), classAuthorization) }
 
-// IsNoPrivilege says that the server has let the role in, and it lacks a right.
+// IsNoPrivilege reports whether the server has let the role in, and it lacks a right.
 func IsNoPrivilege(err error) bool { return sqlState(err) == codeNoPrivilege }
 
-// IsRefused says that nobody listens: the connection was refused, or there is
-// no such socket.
+// IsRefused reports whether nobody listens: the connection was refused, or there is no such socket.
 func IsRefused(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, errNobody)
 }
 
-// IsTimeout says that ctx ended before the answer came.
+// IsTimeout reports whether ctx ended before the answer came.
 func IsTimeout(err error) bool {
 	return pgconn.Timeout(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 }
@@ -131,9 +127,8 @@ var notReached = []error{
 	syscall.ECONNRESET, syscall.ECONNABORTED, syscall.EPIPE, syscall.EHOSTUNREACH, syscall.EHOSTDOWN, syscall.ENETUNREACH, syscall.ENETDOWN, syscall.ETIMEDOUT,
 }
 
-// IsPassing says that another try may be answered: the server was not reached, has ended the
-// connection, or has refused it, or the question, for the time being. Of several servers one
-// of which that can be said will do.
+// IsPassing reports whether another try may be answered: the server was not reached, has ended the connection, or has refused
+// it, or the question, for the time being. Of several servers one of which that can be said will do.
 func IsPassing(err error) bool {
 	var server *pgconn.PgError
 	var lookup *net.DNSError
@@ -150,6 +145,6 @@ func IsPassing(err error) bool {
 	return errors.As(err, &several) && slices.ContainsFunc(several.Unwrap(), IsPassing)
 }
 
-// IsOtherInstance says that what listens at the configured address is not this
-// data directory's server, but another instance or a stranger's program.
+// IsOtherInstance reports whether what listens at the configured address is not this data directory's server, but another
+// instance or a stranger's program.
 func IsOtherInstance(err error) bool { return errors.Is(err, errOtherInstance) }

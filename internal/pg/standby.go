@@ -9,8 +9,7 @@ import (
 
 const StandbySignalFile = "standby.signal"
 
-// StandbySignal says whether the next start would be one as a standby, for
-// which standby.signal is there.
+// StandbySignal reports whether the next start would be one as a standby, for which standby.signal is there.
 func (i *Instance) StandbySignal() (bool, error) { return i.fileExists(StandbySignalFile) }
 
 // SetStandby makes the next start one as a standby, and makes that last: file

@@ -7,27 +7,23 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Standing is how much of the write-ahead log a running instance holds: what it
-// has to say before a promotion.
+// Standing is how much of the WAL a running instance holds: what it has to say before a promotion.
 type Standing struct {
-	// End is the end of the log on disk, and its timeline: of a primary what it
-	// has flushed, of a standby the larger of what it has received and replayed.
-	// While neither Complete nor Read is true it may be less than what there is,
-	// never more.
+	// End is the end of the WAL on disk, and its timeline: of a primary what it has flushed, of a standby the larger of what it
+	// has received and replayed. While neither Complete nor Read is true it may be less than what there is, never more.
 	End wal.Position
 
 	// Replayed is how much of it is in the data, and on which timeline.
 	Replayed wal.Position
 
-	// Complete says that PostgreSQL knows what it holds. A standby that was started
-	// and has not yet replayed all it finds in pg_wal and in the archive does not.
+	// Complete is set if PostgreSQL knows what it holds. A standby that was started and has not yet replayed all it finds in
+	// pg_wal and in the archive does not.
 	Complete bool
 
-	// Read says that End was read from pg_wal instead, up to the end of what is
-	// there. Only an archive could hold more.
+	// Read is set if End was read from pg_wal instead, up to the end of what is there. Only an archive could hold more.
 	Read bool
 
-	// Primary says that the instance is no standby.
+	// Primary is set if the instance is no standby.
 	Primary bool
 
 	// Known is how far the primary had written when it last spoke to the WAL
@@ -35,22 +31,18 @@ type Standing struct {
 	Known wal.LSN
 }
 
-// Whole says that End is the end of what there is, as far as can be known here. Else there
-// may be more.
+// Whole reports whether End is the end of what there is, as far as can be known here. Otherwise there may be more.
 func (s Standing) Whole() bool { return s.Complete || s.Read }
 
 // Standing asks the running instance what it holds. It takes no checkpoint.
 //
-// SQL tells the ends, and IDENTIFY_SYSTEM the timeline that is replayed, which
-// pg_control may name late. Without a free WAL sender slot or the right to
-// replicate the timeline comes from pg_control and from the files of pg_wal.
+// SQL tells the ends, and IDENTIFY_SYSTEM the timeline that is replayed, which pg_control may name late. Without a free WAL
+// sender slot or the right to replicate the timeline comes from pg_control and from the files of pg_wal.
 //
-// A standby asks for streaming when it has come to the end of all it finds,
-// and not before (WaitForWALToBecomeAvailable in PostgreSQL's xlogrecovery.c, in
-// xlog.c until 14), and pg_last_wal_receive_lsn() is NULL until then. Where no
-// primary_conninfo is set it never asks; then what its startup process waits for
-// tells the same. Until then the rest of the log is read here, for at most
-// localEndWait.
+// A standby asks for streaming when it has come to the end of all it finds, and not before (WaitForWALToBecomeAvailable in
+// PostgreSQL's xlogrecovery.c, in xlog.c until 14), and pg_last_wal_receive_lsn() is NULL until then. If no primary_conninfo is
+// set it never asks; then what its startup process waits for tells the same. Until then the rest of the WAL is read here, for
+// at most localEndWait.
 func (i *Instance) Standing(ctx context.Context) (Standing, error) {
 	w, replaying, err := i.walEnds(ctx)
 	if err != nil {
@@ -76,21 +68,19 @@ func (i *Instance) standing(ctx context.Context, w walEnds, replaying wal.Positi
 	return s, nil
 }
 
-// ReplayedOwn says whether the running instance has come to the end of the WAL that it was
-// started with. It is Standing's Complete, and cheaper: no log is read.
+// ReplayedOwn reports whether the running instance has come to the end of the WAL that it was started with. It is Standing's
+// Complete, and cheaper: no WAL is read.
 func (i *Instance) ReplayedOwn(ctx context.Context) (bool, error) {
 	w, _, err := i.walEnds(ctx)
 	return err == nil && (w.complete || !w.inRecovery), err
 }
 
-// answerWait bounds what an instance gets to tell what it holds. A failover waits for
-// the answers of all nodes that could be promoted; one that gives none in this time
-// counts as absent.
+// answerWait limits what an instance gets to tell what it holds. A failover waits for the answers of all nodes that could be
+// promoted; one that gives none in this time counts as absent.
 const answerWait = 3 * time.Second
 
-// walEnds asks both questions, within answerWait. The timeline is asked for last: it may then be
-// newer than the place that was replayed, never older, and its history tells on
-// which of its ancestors that place is. It is zero where it could not be asked.
+// walEnds asks both questions, within answerWait. The timeline is asked for last: it may then be newer than the place that was
+// replayed, never older, and its history tells on which of its ancestors that place is. It is zero if it could not be asked.
 func (i *Instance) walEnds(ctx context.Context) (w walEnds, replaying wal.Position, err error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()

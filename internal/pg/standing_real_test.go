@@ -21,7 +21,7 @@ func (i *Instance) Position(ctx context.Context) (wal.Position, error) {
 	return s.End, err
 }
 
-// standing asks, and fails the test when it cannot be told.
+// standing asks, and fails the test when it cannot be determined.
 func (s *server) standing() Standing {
 	s.t.Helper()
 	standing, err := s.Standing(s.t.Context())
@@ -29,7 +29,7 @@ func (s *server) standing() Standing {
 	return standing
 }
 
-// standingBySQL is what it says where IDENTIFY_SYSTEM cannot be had.
+// standingBySQL returns what it says where IDENTIFY_SYSTEM cannot be had.
 func (s *server) standingBySQL() Standing {
 	s.t.Helper()
 	c := s.open()
@@ -41,7 +41,7 @@ func (s *server) standingBySQL() Standing {
 	return standing
 }
 
-// position asks, and fails the test when it cannot be told.
+// position asks, and fails the test when it cannot be determined.
 func (s *server) position() wal.Position {
 	s.t.Helper()
 	p, err := s.Position(s.t.Context())
@@ -202,8 +202,8 @@ func TestRealPositionBeforeTheFork(t *testing.T) {
 	}
 }
 
-// backlogged is a standby that has received what it has not replayed. Part of
-// it lies in files of pg_wal that were used before.
+// backlogged returns a standby that has received what it has not replayed. Part of it lies in files of pg_wal that were used
+// before.
 func backlogged(t *testing.T) (standby *server, want wal.Position) {
 	t.Helper()
 	primary := newPrimary(t)
@@ -266,7 +266,7 @@ func TestRealStandingOfAnUnfinishedStandby(t *testing.T) {
 	require.False(t, s.Complete)
 	require.Equal(t, want, s.End)
 
-	// Where the log cannot be read, that is said.
+	// If the WAL cannot be read, that is said.
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	end, read := standby.localEnd(ctx, Standing{End: s.Replayed, Replayed: s.Replayed}, 16<<20)
@@ -284,7 +284,7 @@ func TestRealStandingOfAnUnfinishedStandby(t *testing.T) {
 	require.Equal(t, Standing{End: want, Replayed: want, Complete: true}, standby.standing())
 }
 
-// Where the log of a primary ends that was shut down stands in pg_wal, to the byte: what a standby of it has to hold.
+// If the WAL of a primary ends that was shut down stands in pg_wal, to the byte: what a standby of it has to hold.
 func TestRealShutdownEnd(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()

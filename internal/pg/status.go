@@ -16,7 +16,7 @@ type Status struct {
 	SynchronousStandbyNames string       // set on a standby too, without effect there
 	Waiters                 []Waiter     // its processes that wait for storage
 
-	// Of a standby. An LSN is nil where the server says NULL.
+	// Of a standby. An LSN is nil if the server says NULL.
 	Receive      *wal.LSN  // the last received; a mere segment's start after a restart
 	Replay       *wal.LSN  // the last replayed
 	Receiver     *Receiver // nil while no WAL receiver runs
@@ -39,12 +39,11 @@ type Receiver struct {
 	End *wal.LSN
 }
 
-// Streams says that a standby's WAL receiver streams, and is at least where the replay is.
+// Streams reports whether a standby's WAL receiver streams, and is at least where the replay is.
 //
-// One that is told of less has diverged: PostgreSQL streams the end of the timeline that both
-// have, again and again, and in between it says that it streams (seen on 15). What it has
-// received does not tell by itself: after a restart that is a mere segment's start, and stays
-// so until the primary writes again, since what was replayed already counts as flushed
+// One that is told of less has diverged: PostgreSQL streams the end of the timeline that both have, again and again, and in
+// between it says that it streams (seen on 15). What it has received does not tell by itself: after a restart that is a mere
+// segment's start, and stays so until the primary writes again, since what was replayed already counts as flushed
 // (WalReceiverMain and XLogWalRcvFlush in walreceiver.c).
 func (s Status) Streams() bool {
 	if s.Receiver == nil || s.Receiver.Status != "streaming" {
@@ -53,8 +52,8 @@ func (s Status) Streams() bool {
 	return s.Receive == nil || s.Replay == nil || *s.Receive >= *s.Replay || s.Receiver.End != nil && *s.Receiver.End >= *s.Replay
 }
 
-// Standby is one row of pg_stat_replication. LSNs are nil where it has NULL,
-// as it has for everything when the role may not read it.
+// Standby is one row of pg_stat_replication. LSNs are nil if it has NULL, as it has for everything when the role may not read
+// it.
 type Standby struct {
 	ApplicationName string // chosen by the other side: compare it whole, expect anything
 	State           string // "startup", "catchup", "streaming", "backup", "stopping"

@@ -22,15 +22,15 @@ type RejoinControl struct {
 	Minimum   wal.Position // up to where a standby has to replay; zero for a primary
 }
 
-// Clean says that the instance was shut down, and not lost.
+// Clean reports whether the instance was shut down, and not lost.
 func (c RejoinControl) Clean() bool {
 	return c.State == StateShutDown || c.State == StateShutDownRecovery
 }
 
-// Rewindable says whether the pages that were changed can be told from the log alone.
+// Rewindable reports whether the pages that were changed can be determined from the WAL alone.
 func (c RejoinControl) Rewindable() bool { return c.Hints || c.Checksums }
 
-// Replayed is how far the data go at least, on which timeline.
+// Replayed returns how far the data go at least, on which timeline.
 func (c RejoinControl) Replayed() wal.Position {
 	checkpoint := wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint}
 	if c.Minimum.LSN > checkpoint.LSN {
@@ -39,9 +39,8 @@ func (c RejoinControl) Replayed() wal.Position {
 	return checkpoint
 }
 
-// ErrDamaged says that a file of the data is missing, or has not the contents that
-// PostgreSQL gives it. Any other failure to read them says nothing about the data: they may
-// be whole on a disk that is slow, fails, or is not mounted.
+// ErrDamaged means that a file of the data is missing, or has not the contents that PostgreSQL gives it. Any other failure to
+// read them says nothing about the data: they may be whole on a disk that is slow, fails, or is not mounted.
 var ErrDamaged = errors.New("the data are damaged")
 
 // damage is an error that is ErrDamaged, in its own words.
@@ -64,8 +63,8 @@ func (i *Instance) RejoinVersion() (int, error) {
 // ControlSize is that of pg_control in bytes, from 12 to 18 (PG_CONTROL_FILE_SIZE in pg_control.h).
 const ControlSize = 8192
 
-// judgeControl says whether an error of Control is about the file, and not about the reading
-// of it: pg_controldata's exit code is the same for both.
+// judgeControl reports whether an error of Control is about the file, and not about the reading of it: pg_controldata's exit
+// code is the same for both.
 func (i *Instance) judgeControl(err error) error {
 	if errors.Is(err, ErrControlCRC) {
 		return damage{err}
@@ -115,9 +114,8 @@ func parseRejoinControl(basic ControlData, output string) (RejoinControl, error)
 	return c, nil
 }
 
-// StoppedEnd is where the log of an instance that does not run ends: what its data have
-// for certain, and how far pg_wal goes on from there. One that was not shut down will
-// replay all of that before anything else.
+// StoppedEnd returns where the WAL of an instance that does not run ends: what its data have for certain, and how far pg_wal
+// goes on from there. One that was not shut down will replay all of that before anything else.
 func (i *Instance) StoppedEnd(ctx context.Context, c RejoinControl) (replayed, end wal.Position) {
 	replayed = c.Replayed()
 	end, _ = i.localEnd(ctx, Standing{Replayed: replayed, End: replayed}, c.Segment)

@@ -18,7 +18,7 @@ func (c *Conn) SwitchSegment(ctx context.Context) error {
 const keepsSegments = `(COALESCE(pg_catalog.current_setting('wal_keep_size', true), pg_catalog.current_setting('wal_keep_segments', true)) <> '0'
        OR EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical' AND restart_lsn IS NOT NULL))`
 
-// SwitchSegmentIfSynchronous does that where commits wait for standbys, and older segments are kept for them. Where nothing keeps
+// SwitchSegmentIfSynchronous does that where commits wait for standbys, and older segments are kept for them. If nothing keeps
 // them, the next checkpoint would remove the one that a standby still needs.
 func (c *Conn) SwitchSegmentIfSynchronous(ctx context.Context) error {
 	_, err := c.query(ctx, switchSegmentSQL+`

@@ -12,9 +12,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// History is the descent of a timeline, from its history file in pg_wal, read
-// as the system user. Timeline 1 has no file and no ancestors. A file that is
-// not there wraps fs.ErrNotExist.
+// History returns the descent of a timeline, from its history file in pg_wal, read as the system user. Timeline 1 has no file
+// and no ancestors. A file that is not there wraps fs.ErrNotExist.
 func (i *Instance) History(t wal.Timeline) (wal.History, error) {
 	if t == 1 {
 		return wal.History{Timeline: 1}, nil
@@ -31,10 +30,10 @@ func (i *Instance) History(t wal.Timeline) (wal.History, error) {
 	return h, nil
 }
 
-// historyPath is where a timeline's history lies in the data directory.
+// historyPath returns where a timeline's history lies in the data directory.
 func historyPath(t wal.Timeline) string { return filepath.Join("pg_wal", t.HistoryFile()) }
 
-// historyFiles are the timelines of which pg_wal has the history, in rising order.
+// historyFiles returns the timelines of which pg_wal has the history, in rising order.
 func (i *Instance) historyFiles() ([]wal.Timeline, error) {
 	names, err := safefile.ListNames(i.path("pg_wal"))
 	if err != nil {
@@ -69,8 +68,7 @@ func (i *Instance) onTimeline(place wal.LSN, atLeast wal.Timeline, segmentBytes 
 	return i.along(max(atLeast, stored), place)
 }
 
-// along is the place of a log that follows timeline t. Without t's history file
-// it is taken to be on t.
+// along returns the place of a WAL that follows timeline t. Without t's history file it is taken to be on t.
 func (i *Instance) along(t wal.Timeline, place wal.LSN) (wal.Position, error) {
 	h, err := i.knownHistory(t)
 	if err != nil {
@@ -88,8 +86,8 @@ func (i *Instance) knownHistory(t wal.Timeline) (wal.History, error) {
 	return h, err
 }
 
-// newestStored is the newest timeline of which pg_wal has the segment that
-// holds the last byte before end; zero when it has none.
+// newestStored returns the newest timeline of which pg_wal has the segment that holds the last byte before end; zero when it
+// has none.
 func (i *Instance) newestStored(end wal.LSN, segmentBytes uint64) (wal.Timeline, error) {
 	if end == 0 {
 		return 0, nil
@@ -105,7 +103,7 @@ func (i *Instance) newestStored(end wal.LSN, segmentBytes uint64) (wal.Timeline,
 	return newestSegment(names, wal.SegmentSuffix(end-1, segmentBytes)), nil
 }
 
-// newestSegment is the highest timeline among the segments with that suffix.
+// newestSegment returns the highest timeline among the segments with that suffix.
 func newestSegment(names []string, suffix string) (newest wal.Timeline) {
 	for _, name := range names {
 		t, err := wal.TimelineOfSegment(name)

@@ -5,10 +5,9 @@ import (
 	"fmt"
 )
 
-// StandbyUnasked says whether the instance, which runs, is a standby, for who cannot ask it: by
-// pg_control, which a promotion changes as its last step, before writes are accepted. A primary that
-// crashed and was started as a standby replays its own WAL before it becomes one, and
-// standby.signal says what is to come.
+// StandbyUnasked reports whether the instance, which runs, is a standby, for who cannot ask it: by pg_control, which a
+// promotion changes as its last step, before writes are accepted. A primary that crashed and was started as a standby replays
+// its own WAL before it becomes one, and standby.signal says what is to come.
 func (i *Instance) StandbyUnasked(ctx context.Context) (bool, error) {
 	control, err := i.Control(ctx)
 	if err != nil {

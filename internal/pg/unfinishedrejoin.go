@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// RealDataDir is the data directory behind the links on its path, as the kernel would name
-// it, whether it is there or not. It runs as the system user.
+// RealDataDir returns the data directory behind the links on its path, as the kernel would name it, whether it is there or not.
+// It runs as the system user.
 func (c Config) RealDataDir() (string, error) {
 	path := safefile.Resolve(filepath.Clean(c.DataDir))
 	if _, err := os.Readlink(path); err == nil { // a ring of them
@@ -21,9 +21,8 @@ func (c Config) RealDataDir() (string, error) {
 	return path, nil
 }
 
-// UnfinishedRejoin finds the directory of a rejoin that is under way, or was broken off;
-// empty for none. Whatever has its name counts. It is looked for as the system user; a
-// parent directory that this user cannot search has none.
+// UnfinishedRejoin finds the directory of a rejoin that is under way, or was interrupted; empty if there is none. Whatever has
+// its name counts. It is looked for as the system user; a parent directory that this user cannot search has none.
 func (i *Instance) UnfinishedRejoin() (found string, err error) {
 	err = i.asUser(func() error {
 		dir, err := i.cfg.RealDataDir()

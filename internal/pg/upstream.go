@@ -18,46 +18,43 @@ import (
 type Upstream struct {
 	Address string // where it was reached: host and port, or the path of a socket
 
-	// Its timeline, and how far it has written or, being a standby itself, received;
-	// zero where it did not come to that.
+	// Its timeline, and how far it has written or, being a standby itself, received; zero if it did not come to that.
 	Timeline wal.Timeline
 	End      wal.LSN
 
 	History wal.History // of that timeline
 
-	// Foreign says that it is a server of other data: its system identifier is another.
-	// Their timelines have nothing in common with the log here.
+	// Foreign is set if it is a server of other data: its system identifier is another. Their timelines have nothing in common
+	// with the WAL here.
 	Foreign bool
 
-	// Behind says that its timeline is lower than that of the log here: it is an old
-	// primary, or the log here was never the cluster's.
+	// Behind is set if its timeline is lower than that of the WAL here: it is an old primary, or the WAL here was never the
+	// cluster's.
 	Behind bool
 
-	// Refusal is why it does not send its write-ahead log to this standby, in
-	// PostgreSQL's own words where it has any; empty when it does. It never holds a
-	// password.
+	// Refusal is why it does not send its WAL to this standby, in PostgreSQL's own words where it has any; empty when it does.
+	// It never holds a password.
 	Refusal string
 	Cause   Cause // of that
 
-	// Divergence is set when the log here has left the primary's history. It can be
-	// without a refusal: PostgreSQL compares less.
+	// Divergence is set when the WAL here has left the primary's history. It can be without a refusal: PostgreSQL compares
+	// less.
 	Divergence *Divergence
 
-	// Compared says that none is set because there is none, and not because the histories
-	// have nothing in common, or nobody came to compare them.
+	// Compared is set if none is set because there is none, and not because the histories have nothing in common, or nobody
+	// came to compare them.
 	Compared bool
 
-	// Replaying says that this standby has not come to the end of the WAL that it was
-	// started with, in pg_wal and in an archive. It asks for streaming when it has.
+	// Replaying is set if this standby has not come to the end of the WAL that it was started with, in pg_wal and in an
+	// archive. It asks for streaming when it has.
 	Replaying bool
 
-	// Astray is a timeline of which the log here has nothing yet, and which the standby
-	// waits for, although it is not in the primary's history: it would follow if it were
-	// started again. 0 is none.
+	// Astray is a timeline of which the WAL here has nothing yet, and which the standby waits for, although it is not in the
+	// primary's history: it would follow if it were started again. 0 is none.
 	Astray wal.Timeline
 
-	// AtHalf says that the standby stands before a record that the primary does not have, and would follow if it were
-	// started again.
+	// AtHalf is set if the standby stands before a record that the primary does not have, and would follow if it were started
+	// again.
 	AtHalf bool
 }
 
@@ -65,18 +62,17 @@ type Upstream struct {
 // on since.
 type Divergence struct {
 	Left  wal.Position // the last place both have
-	Bytes uint64       // of log here that the primary does not have
+	Bytes uint64       // of WAL here that the primary does not have
 
-	// Pending says that these were received and not replayed yet, so that the data
-	// have not diverged. They will: PostgreSQL replays all it has received before it
-	// looks for another timeline (seen on 13, 15 and 17).
+	// Pending is set if these were received and not replayed yet, so that the data have not diverged. They will: PostgreSQL
+	// replays all it has received before it looks for another timeline (seen on 13, 15 and 17).
 	Pending bool
 
 	// Unread says of pending bytes that they could not be read in time: they may be half a record, which nobody misses.
 	Unread bool
 }
 
-// LetsStream says whether the server would let this standby stream, and it would follow.
+// LetsStream reports whether the server would let this standby stream, and it would follow.
 func (u Upstream) LetsStream() bool { return u.Refusal == "" && u.Divergence == nil }
 
 // AskPrimary asks the primary what this running standby's WAL receiver asks it:
@@ -140,7 +136,7 @@ func (i *Instance) askAs(ctx context.Context, self follower) (Upstream, error) {
 	return u, nil
 }
 
-// inItsWords is what a server said, with the detail it gave.
+// inItsWords returns what a server said, with the detail it gave.
 func inItsWords(said *pgconn.PgError) string {
 	text := said.Message
 	if said.Detail != "" {
@@ -240,8 +236,8 @@ func (i *Instance) ask(ctx context.Context, c *Conn, f follower, u *Upstream) er
 	return c.startReplication(ctx, f.slot, f.replayed, end)
 }
 
-// divergence compares first what was replayed with the primary's history, then what
-// was received, and at last how much there is. It says whether it could.
+// divergence compares first what was replayed with the primary's history, then what was received, and at last how much there
+// is. It reports whether it could.
 func (i *Instance) divergence(ctx context.Context, c *Conn, f follower, theirs wal.History, end wal.LSN) (d *Divergence, compared bool, err error) {
 	for _, held := range []wal.Position{f.replayed, f.end} {
 		ours, err := i.knownHistory(held.Timeline)
@@ -251,13 +247,13 @@ func (i *Instance) divergence(ctx context.Context, c *Conn, f follower, theirs w
 		switch left := theirs.Shared(ours, held); left {
 		case held:
 		case wal.Position{}:
-			return nil, false, nil // it cannot be told
+			return nil, false, nil // it cannot be determined
 		default:
 			d := &Divergence{Left: left, Bytes: uint64(held.LSN - left.LSN), Pending: held != f.replayed}
 			if !d.Pending {
 				return d, true, nil
 			}
-			// A primary sends its log up to the end of a page, in the middle of a record, and one that is promoted begins its
+			// A primary sends its WAL up to the end of a page, in the middle of a record, and one that is promoted begins its
 			// timeline where that record began: it was never replayed anywhere, and nobody misses it.
 			if whole, known := i.endAfter(ctx, left, theirs, f.segment); whole != left || !known {
 				d.Unread = !known
@@ -276,8 +272,8 @@ func (i *Instance) divergence(ctx context.Context, c *Conn, f follower, theirs w
 	return d, err == nil, err
 }
 
-// leavesLater is for a log that is too long to be read to its end: it looks at the place where the primary's
-// next timeline begins, and finds out whether the log here goes on there.
+// leavesLater is for a WAL that is too long to be read to its end: it looks at the place where the primary's next timeline
+// begins, and finds out whether the WAL here goes on there.
 func (i *Instance) leavesLater(ctx context.Context, f follower, theirs wal.History) *Divergence {
 	ours, err := i.knownHistory(f.end.Timeline)
 	if err != nil {
@@ -294,8 +290,8 @@ func (i *Instance) leavesLater(ctx context.Context, f follower, theirs wal.Histo
 	return &Divergence{Left: left, Bytes: uint64(end.LSN - left.LSN)}
 }
 
-// setBack judges a server whose log ends before what was replayed here. A primary
-// had sent it and lost it since; a standby is only late.
+// setBack judges a server whose WAL ends before what was replayed here. A primary had sent it and lost it since; a standby is
+// only late.
 func (c *Conn) setBack(ctx context.Context, replayed wal.Position, end wal.LSN) (*Divergence, error) {
 	standby, err := c.isStandby(ctx)
 	if err != nil || standby {
@@ -327,10 +323,9 @@ func (c *Conn) isStandby(ctx context.Context) (bool, error) {
 	return r.text(0) == "on", err
 }
 
-// startReplication asks for the log from there on, and returns the server's
-// refusal. A segment that is no longer there is only noticed when it is to be
-// read, after the server has said that it begins; so the first piece of log is
-// waited for, where there is any.
+// startReplication asks for the WAL from there on, and returns the server's refusal. A segment that is no longer there is only
+// noticed when it is to be read, after the server has said that it begins; so the first piece of WAL is waited for, where there
+// is any.
 func (c *Conn) startReplication(ctx context.Context, slot string, from, end wal.Position) error {
 	c.conn.Frontend().SendQuery(&pgproto3.Query{String: startReplicationSQL(slot, from)})
 	if err := c.conn.Frontend().Flush(); err != nil {

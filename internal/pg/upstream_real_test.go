@@ -37,7 +37,7 @@ func (s *server) askPrimary() Upstream {
 	return u
 }
 
-// sends is what a primary says that sends its log.
+// sends returns what a primary says that sends its WAL.
 func (s *server) sends() Upstream {
 	s.t.Helper()
 	p := s.position()
@@ -53,7 +53,7 @@ func (s *server) asks(conninfo string) {
 	s.wait("the setting is in force", func() bool { return s.sql("SHOW primary_conninfo") == conninfo })
 }
 
-// noReceiver ends streaming, and freezes the process that would begin anew.
+// noReceiver ends streaming, and freezes the process that would begin again.
 func (s *server) noReceiver() {
 	s.t.Helper()
 	conninfo := s.sql("SHOW primary_conninfo")
@@ -393,7 +393,7 @@ func TestRealAskPrimaryThatRefuses(t *testing.T) {
 	isRoot(t)
 }
 
-// notEncrypted is how the server says so.
+// notEncrypted returns how the server says so.
 func notEncrypted(s *server) string { return []string{", SSL off", ", no encryption"}[has(14, s)] }
 
 func TestRealAskPrimaryForASlot(t *testing.T) {

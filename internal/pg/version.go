@@ -26,10 +26,8 @@ var (
 // standby in postgresql.conf.
 const oldestMajor = 12
 
-// Version is the major version of the data, 12 or higher, from PG_VERSION. Its
-// errors wrap ErrDataDirMissing, ErrNotDirectory, ErrDataDirAccess,
-// ErrVersionMissing, ErrVersionGarbage, ErrVersionUnsupported or
-// ErrNotRegular.
+// Version returns the major version of the data, 12 or higher, from PG_VERSION. Its errors wrap ErrDataDirMissing,
+// ErrNotDirectory, ErrDataDirAccess, ErrVersionMissing, ErrVersionGarbage, ErrVersionUnsupported or ErrNotRegular.
 func (i *Instance) Version() (int, error) {
 	text, err := i.readFile("PG_VERSION", safefile.MaxSmall)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -51,7 +49,7 @@ func (i *Instance) Version() (int, error) {
 	return major, nil
 }
 
-// ParseVersionFile reads "15", or "9.6" as it was before version 10.
+// ParseVersionFile parses "15", or "9.6" as it was before version 10.
 func ParseVersionFile(text string) (int, error) {
 	text = strings.TrimSuffix(text, "\n")
 	digits, minor, old := strings.Cut(text, ".")
@@ -100,7 +98,7 @@ func parseVersionOutput(text string) (int, error) {
 	return parseMajor(m[1])
 }
 
-// Major is that of a version in a server's words, as in Report; 0 where there is none.
+// Major is that of a version in a server's words, as in Report; 0 if there is none.
 func Major(version string) int {
 	major, _ := majorOf(version)
 	return major
@@ -118,7 +116,7 @@ func isNumber(s string) bool {
 	return s != "" && len(s) <= 4 && strings.Trim(s, "0123456789") == ""
 }
 
-// ProgramVersion is the major version of the programs in BinDir.
+// ProgramVersion returns the major version of the programs in BinDir.
 func (i *Instance) ProgramVersion(ctx context.Context) (int, error) {
 	out, err := command.Run(ctx, command.Cmd{Path: i.cfg.Program("postgres"), Args: []string{"--version"}, User: &i.cfg.User})
 	if err != nil {

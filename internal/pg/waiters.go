@@ -20,7 +20,7 @@ WHERE wait IN ('io/walwrite', 'io/walsync', 'io/walinitwrite', 'io/walinitsync',
    OR (backend_type = 'walwriter' OR backend_xid IS NOT NULL) AND wait = ''
    OR backend_type = 'client backend' AND wait IN ('io/datafileextend', 'io/datafilewrite', 'io/slruwrite'))`
 
-// mostWaiters is how many are told. Where the storage hangs, any one of them shows it.
+// mostWaiters is how many are told. If the storage hangs, any one of them shows it.
 const mostWaiters = 8
 
 // readWaiters reads what waitersSQL gives, the writers of WAL first. If there is one, those that wait for its lock are left out:

@@ -22,8 +22,8 @@ type Waits struct {
 	KeepsFrom probe.Result[string]
 }
 
-// Lacks says whether a standby that keeps WAL from one segment on has removed another one, or never had it. PostgreSQL removes by
-// the number, whatever the timeline.
+// Lacks reports whether a standby that keeps WAL from one segment on has removed another one, or never had it. PostgreSQL
+// removes by the number, whatever the timeline.
 func Lacks(keepsFrom, segment string) bool {
 	return len(segment) > 8 && len(keepsFrom) > 8 && segment[8:] < keepsFrom[8:]
 }

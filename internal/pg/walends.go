@@ -8,13 +8,13 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// walEnds is what SQL tells about where the write-ahead log ends.
+// walEnds is what SQL tells about where the WAL ends.
 type walEnds struct {
 	inRecovery      bool
 	current         wal.Position // of a primary
 	receive, replay wal.LSN      // of a standby, zero if unknown
 	complete        bool         // replay has come to the end of what was there at the start
-	known           wal.LSN      // where the primary last said its log ends, zero if unknown
+	known           wal.LSN      // where the primary last said its WAL ends, zero if unknown
 	receiver        wal.Timeline // of a running WAL receiver, else zero
 	controlTimeline wal.Timeline // the latest pg_control names; may lag behind
 	segmentBytes    uint64

@@ -22,7 +22,7 @@ type Detour struct {
 	Port int
 }
 
-// String is the path of the socket, or host and port.
+// String returns the path of the socket, or host and port.
 func (d Detour) String() string { return addressOf(d.Host, d.Port) }
 
 // byDetour tries the addresses at which the running server itself says that it listens, after the
@@ -44,7 +44,7 @@ func (i *Instance) byDetour(ctx context.Context, more map[string]string, first e
 	return nil, first
 }
 
-// listens are the addresses of the running server but the configured one, its socket first.
+// listens returns the addresses of the running server but the configured one, its socket first.
 func (i *Instance) listens() (ways []Detour) {
 	file, err := i.ReadPidFile()
 	if err != nil || file.PID == 0 || file.Port == 0 {
@@ -61,8 +61,7 @@ func (i *Instance) listens() (ways []Detour) {
 	return ways
 }
 
-// socketDir is absolute. Where a socket has no file, its name begins with an @, and no directory is
-// told.
+// socketDir is absolute. If a socket has no file, its name begins with an @, and no directory is told.
 func (i *Instance) socketDir(file process.PidFile) string {
 	switch dir := file.SocketDir; {
 	case dir == "", strings.HasPrefix(dir, "@"):
@@ -84,7 +83,7 @@ func samePlace(one, other string) bool {
 	return err == nil && otherErr == nil && os.SameFile(a, b)
 }
 
-// localHost is where this machine reaches a server with that entry of listen_addresses.
+// localHost returns where this machine reaches a server with that entry of listen_addresses.
 func localHost(listen string) string {
 	switch listen {
 	case "*", "0.0.0.0":
@@ -95,7 +94,7 @@ func localHost(listen string) string {
 	return listen
 }
 
-// errNobody says that no answer came from a host that is to be this one.
+// errNobody means that no answer came from a host that is to be this one.
 var errNobody = errors.New("nothing answers there")
 
 // reachWait is what a connection over TCP gets to come about, and a name to be looked up: the kernel
@@ -123,7 +122,7 @@ func withoutAnswer(ctx context.Context, err error) error {
 	return err
 }
 
-// wasReached says whether the error is the answer of a server, or the end of ctx.
+// wasReached reports whether the error is the answer of a server, or the end of ctx.
 func wasReached(err error) bool {
 	var server *pgconn.PgError
 	return errors.As(err, &server) || IsTimeout(err)

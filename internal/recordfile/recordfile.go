@@ -42,7 +42,7 @@ type content struct {
 	FollowsOutside bool            `json:"follows_outside,omitempty"`
 }
 
-// Encode is the text of the file, which is the same for the same content.
+// Encode returns the text of the file, which is the same for the same content.
 func Encode(s election.Stored) string {
 	c := content{System: s.System, LastSerial: s.LastSerial, VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside}
 	if s.Record != nil {
@@ -69,7 +69,7 @@ func Decode(text []byte) (election.Stored, error) {
 	return s, nil
 }
 
-// Read is what is stored. It is empty, without an error, on a node that has stored nothing yet.
+// Read returns what is stored. It is empty, without an error, on a node that has stored nothing yet.
 func (f File) Read() (election.Stored, error) {
 	if s, err := read(f.Copy); err == nil {
 		return s, nil
@@ -84,7 +84,7 @@ func (f File) Read() (election.Stored, error) {
 	return s, nil
 }
 
-// IsCopied says that Read does not have to go to the disk.
+// IsCopied reports whether Read does not have to go to the disk.
 func (f File) IsCopied() bool {
 	_, err := os.Lstat(f.Copy)
 	return err == nil
@@ -103,7 +103,7 @@ func read(path string) (election.Stored, error) {
 	return Decode(text)
 }
 
-// ErrChanged says that another process has written the file since it was read, or is writing it.
+// ErrChanged means that another process has written the file since it was read, or is writing it.
 var ErrChanged = errors.New("another process writes it")
 
 // Replace writes after in the place of before, both as Encode has them, and returns when that is flushed. It may wait for a

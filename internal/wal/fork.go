@@ -5,17 +5,14 @@ import (
 	"slices"
 )
 
-// Fork is the place up to which two histories name the same write-ahead log: the
-// timeline they share last, and the LSN at which the first of them leaves it. For two
-// that leave it nowhere, since both end on it, the LSN is the largest there is.
+// Fork returns the place up to which two histories name the same write-ahead log: the timeline they share last, and the LSN at
+// which the first of them leaves it. For two that leave it nowhere, since both end on it, the LSN is the largest there is.
 //
-// Ancestors older than the oldest timeline that both name are taken for shared: a
-// history may have been shortened (Latest). Where not one timeline is named by both,
-// nothing can be told, and the answer is false.
+// Ancestors older than the oldest timeline that both name are taken for shared: a history may have been shortened (Latest).
+// Where not one timeline is named by both, nothing can be determined, and the answer is false.
 //
-// What is compared is what PostgreSQL itself goes by, numbers and places. Two timelines
-// that were begun apart from each other, but under the same number and at the same
-// place of the same timeline, are one to it and to Fork.
+// What is compared is what PostgreSQL itself goes by, numbers and places. Two timelines that were begun apart from each other,
+// but under the same number and at the same place of the same timeline, are one to it and to Fork.
 func Fork(a, b History) (Position, bool) {
 	p, q := a.stretches(), b.stretches()
 	from := max(p[0].Timeline, q[0].Timeline)
@@ -33,7 +30,7 @@ func Fork(a, b History) (Position, bool) {
 // endless is where the last timeline of a history ends.
 const endless = LSN(math.MaxUint64)
 
-// stretches are all timelines of the history, its own at last.
+// stretches returns all timelines of the history, its own at last.
 func (h History) stretches() []Ancestor {
 	return append(slices.Clone(h.Ancestors), Ancestor{Timeline: h.Timeline, End: endless})
 }
@@ -42,9 +39,8 @@ func since(stretches []Ancestor, t Timeline) []Ancestor {
 	return slices.DeleteFunc(stretches, func(a Ancestor) bool { return a.Timeline < t })
 }
 
-// Shared is how much of h's log an instance holds whose log follows the history of and
-// ends at p: p itself when it is on h, otherwise the place where it left h. It is the
-// zero Position when that cannot be told.
+// Shared returns how much of h's log an instance holds whose WAL follows the history of and ends at p: p itself when it is on
+// h, otherwise the place where it left h. It is the zero Position when that cannot be determined.
 func (h History) Shared(of History, p Position) Position {
 	at, found := Fork(h, of)
 	switch {
@@ -57,7 +53,7 @@ func (h History) Shared(of History, p Position) Position {
 	}
 }
 
-// Until is the history of timeline t, h's own or one of its ancestors.
+// Until returns the history of timeline t, h's own or one of its ancestors.
 func (h History) Until(t Timeline) (History, bool) {
 	if t == h.Timeline {
 		return h, true
@@ -76,13 +72,13 @@ func (h History) Latest(n int) History {
 	return History{Timeline: h.Timeline, Ancestors: slices.Clone(h.Ancestors[first:])}
 }
 
-// After is the history of timeline t which forks off h's own timeline at l. It does not
-// look whether t is higher, as PostgreSQL has it.
+// After returns the history of timeline t which forks off h's own timeline at l. It does not look whether t is higher, as
+// PostgreSQL has it.
 func (h History) After(t Timeline, l LSN) History {
 	return History{Timeline: t, Ancestors: append(slices.Clone(h.Ancestors), Ancestor{Timeline: h.Timeline, End: l})}
 }
 
-// Following is the timeline that h goes to from its ancestor t.
+// Following returns the timeline that h goes to from its ancestor t.
 func (h History) Following(t Timeline) (Timeline, bool) {
 	for i, a := range h.Ancestors {
 		if a.Timeline == t {
@@ -92,20 +88,19 @@ func (h History) Following(t Timeline) (Timeline, bool) {
 	return 0, false
 }
 
-// Same says whether both name the same log, as far as they tell: either may have been
-// shortened.
+// Same reports whether both name the same log, as far as they tell: either may have been shortened.
 func (h History) Same(o History) bool {
 	at, found := Fork(h, o)
 	return found && at.LSN == endless && h.Timeline == o.Timeline
 }
 
-// Leads says whether o is h, or goes on from h's own timeline.
+// Leads reports whether o is h, or goes on from h's own timeline.
 func (h History) Leads(o History) bool {
 	at, found := Fork(h, o)
 	return found && at.Timeline == h.Timeline && (o.Timeline == h.Timeline || o.IsAncestor(h.Timeline))
 }
 
-// Equal says whether both name the same timelines and the same places.
+// Equal reports whether both name the same timelines and the same places.
 func (h History) Equal(o History) bool {
 	return h.Timeline == o.Timeline && slices.Equal(h.Ancestors, o.Ancestors)
 }

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// Ancestor is a timeline from which a later one descends, and the LSN at which
-// it was left: the write-ahead log before End is shared by both.
+// Ancestor is a timeline from which a later one descends, and the LSN at which it was left: the WAL before End is shared by
+// both.
 type Ancestor struct {
 	Timeline Timeline
 	End      LSN
@@ -19,11 +19,9 @@ type History struct {
 	Ancestors []Ancestor
 }
 
-// ParseHistory reads the text of the history file of timeline t, by the rules
-// of PostgreSQL's readTimeLineHistory: a line holds a timeline ID, white
-// space, the LSN at which it was left, and a free remark; empty lines and
-// lines that begin with # count for nothing; IDs increase from line to line
-// and stay below t. The LSNs may decrease: see settle.
+// ParseHistory parses the text of the history file of timeline t, by the rules of PostgreSQL's readTimeLineHistory: a line
+// holds a timeline ID, white space, the LSN at which it was left, and a free remark; empty lines and lines that begin with #
+// count for nothing; IDs increase from line to line and stay below t. The LSNs may decrease: see settle.
 func ParseHistory(t Timeline, text string) (History, error) {
 	h := History{Timeline: t}
 	if t == 0 {
@@ -42,11 +40,10 @@ func ParseHistory(t Timeline, text string) (History, error) {
 	return h, nil
 }
 
-// settle has each timeline end where the log left it for good. A recovery to a point before
-// the last failover, along the latest timeline, ends on an ancestor of that, and PostgreSQL
-// writes into the new history all the same that the latest was left there, at a place before
-// it began. It then takes each place for the newest timeline that had begun by there
-// (tliOfPointInHistory in timeline.c): nothing of the timelines between counts.
+// settle has each timeline end where the WAL left it for good. A recovery to a point before the last failover, along the latest
+// timeline, ends on an ancestor of that, and PostgreSQL writes into the new history anyway that the latest was left there, at a
+// place before it began. It then takes each place for the newest timeline that had begun by there (tliOfPointInHistory in
+// timeline.c): nothing of the timelines between counts.
 func (h *History) settle() {
 	left := endless
 	for i := len(h.Ancestors) - 1; i >= 0; i-- {
@@ -55,8 +52,7 @@ func (h *History) settle() {
 	}
 }
 
-// parseAncestor reads one line. What follows the LSN is the reason of the
-// switch, for people.
+// parseAncestor parses one line. What follows the LSN is the reason of the switch, for people.
 func parseAncestor(line string) (a Ancestor, blank bool, err error) {
 	line = strings.TrimLeft(line, " \t\r\v\f")
 	if line == "" || line[0] == '#' {
@@ -98,14 +94,13 @@ func (h History) String() string {
 	return b.String()
 }
 
-// IsAncestor says whether h's timeline descends from t. No timeline is its own
-// ancestor.
+// IsAncestor reports whether h's timeline descends from t. No timeline is its own ancestor.
 func (h History) IsAncestor(t Timeline) bool {
 	_, found := h.SwitchPoint(t)
 	return found
 }
 
-// SwitchPoint is the LSN at which ancestor t was left, and whether t is one.
+// SwitchPoint returns the LSN at which ancestor t was left, and whether t is one.
 func (h History) SwitchPoint(t Timeline) (LSN, bool) {
 	for _, a := range h.Ancestors {
 		if a.Timeline == t {
@@ -115,9 +110,8 @@ func (h History) SwitchPoint(t Timeline) (LSN, bool) {
 	return 0, false
 }
 
-// Contains says whether an instance whose write-ahead log ends at p can go on
-// along this history: p is on h's timeline itself, or on an ancestor and not
-// past the point at which that one was left.
+// Contains reports whether an instance whose WAL ends at p can go on along this history: p is on h's timeline itself, or on an
+// ancestor and not past the point at which that one was left.
 func (h History) Contains(p Position) bool {
 	if p.Timeline == h.Timeline {
 		return true
@@ -126,8 +120,7 @@ func (h History) Contains(p Position) bool {
 	return found && p.LSN <= end
 }
 
-// Parent is the timeline from which h's forked off, and where. It is the zero
-// Ancestor for a timeline without a history.
+// Parent returns the timeline from which h's forked off, and where. It is the zero Ancestor for a timeline without a history.
 func (h History) Parent() Ancestor {
 	if len(h.Ancestors) == 0 {
 		return Ancestor{}
@@ -135,8 +128,8 @@ func (h History) Parent() Ancestor {
 	return h.Ancestors[len(h.Ancestors)-1]
 }
 
-// At is the timeline on which a log that follows this history and ends at l
-// ends: the oldest one that was not left before l.
+// At returns the timeline on which a WAL that follows this history and ends at l ends: the oldest one that was not left before
+// l.
 func (h History) At(l LSN) Timeline {
 	for _, a := range h.Ancestors {
 		if l <= a.End {

@@ -6,13 +6,12 @@ import (
 	"strings"
 )
 
-// LSN is a log sequence number: the count of bytes of write-ahead log that
-// precede a place in it. Zero is PostgreSQL's invalid LSN, "no place known".
+// LSN is a log sequence number: the count of bytes of WAL that precede a place in it. Zero is PostgreSQL's invalid LSN, "no
+// place known".
 type LSN uint64
 
-// ParseLSN reads the form PostgreSQL prints: the high and the low half in
-// hexadecimal, one to eight digits each, as in "0/46351A8". Either letter
-// case is accepted, as the type pg_lsn does.
+// ParseLSN parses the form PostgreSQL prints: the high and the low half in hexadecimal, one to eight digits each, as in
+// "0/46351A8". Either letter case is accepted, as the type pg_lsn does.
 func ParseLSN(s string) (LSN, error) {
 	high, low, found := strings.Cut(s, "/")
 	if !found {
@@ -29,8 +28,8 @@ func ParseLSN(s string) (LSN, error) {
 	return LSN(h)<<32 | LSN(l), nil
 }
 
-// ParseDecimalLSN reads an LSN written as a plain decimal number of bytes,
-// without a sign or a leading zero, from 0 to 18446744073709551615.
+// ParseDecimalLSN parses an LSN written as a plain decimal number of bytes, without a sign or a leading zero, from 0 to
+// 18446744073709551615.
 func ParseDecimalLSN(s string) (LSN, error) {
 	n, err := parseDecimal(s, 64)
 	if err != nil {

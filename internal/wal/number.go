@@ -11,8 +11,7 @@ var (
 	errTooLarge   = errors.New("the number is too large")
 )
 
-// parseHex32 reads one to eight hexadecimal digits. strconv alone would also
-// take a sign and underscores in some bases.
+// parseHex32 parses one to eight hexadecimal digits. strconv alone would also take a sign and underscores in some bases.
 func parseHex32(s string) (uint32, error) {
 	if len(s) < 1 || len(s) > 8 || !all(s, isHex) {
 		return 0, errNotHex
@@ -24,8 +23,7 @@ func parseHex32(s string) (uint32, error) {
 	return uint32(n), nil
 }
 
-// parseDecimal reads an unsigned number in its one canonical spelling, so
-// that printing it gives the same text back.
+// parseDecimal parses an unsigned number in its one canonical spelling, so that printing it gives the same text back.
 func parseDecimal(s string, bits int) (uint64, error) {
 	if s == "" || !all(s, isDigit) || (len(s) > 1 && s[0] == '0') {
 		return 0, errNotDecimal

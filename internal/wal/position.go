@@ -6,15 +6,15 @@ import (
 	"strings"
 )
 
-// Position is a place in the write-ahead log of one timeline. As the end of
-// what an instance has, it is the first byte the instance does not have.
+// Position is a place in the WAL of one timeline. As the end of what an instance has, it is the first byte the instance does
+// not have.
 type Position struct {
 	Timeline Timeline
 	LSN      LSN
 }
 
-// ParsePosition reads the form in which PAF's instances tell each other where
-// they are, "<timeline>#<lsn>", both in decimal, as in "2#73617832".
+// ParsePosition parses the form in which PAF's instances tell each other where they are, "<timeline>#<lsn>", both in decimal,
+// as in "2#73617832".
 func ParsePosition(s string) (Position, error) {
 	timeline, lsn, found := strings.Cut(s, "#")
 	if !found {
@@ -46,5 +46,5 @@ func (p Position) Compare(q Position) int {
 	return cmp.Compare(p.LSN, q.LSN)
 }
 
-// IsZero says whether no place is known at all.
+// IsZero reports whether no place is known at all.
 func (p Position) IsZero() bool { return p == Position{} }

@@ -9,8 +9,7 @@ import (
 // none is known.
 type Timeline uint32
 
-// ParseTimeline reads a timeline ID in decimal, from 1 to 4294967295, without
-// a sign or a leading zero.
+// ParseTimeline parses a timeline ID in decimal, from 1 to 4294967295, without a sign or a leading zero.
 func ParseTimeline(s string) (Timeline, error) {
 	n, err := parseDecimal(s, 32)
 	if err != nil {
@@ -27,8 +26,7 @@ func (t Timeline) String() string {
 	return strconv.FormatUint(uint64(t), 10)
 }
 
-// HistoryFile is the name of the timeline's history file in pg_wal, as in
-// "00000002.history". Timeline 1 never has one.
+// HistoryFile returns the name of the timeline's history file in pg_wal, as in "00000002.history". Timeline 1 never has one.
 func (t Timeline) HistoryFile() string {
 	return fmt.Sprintf("%08X.history", uint32(t))
 }
@@ -46,10 +44,9 @@ func TimelineOfSegment(name string) (Timeline, error) {
 	return Timeline(n), nil
 }
 
-// SegmentSuffix is what the name of the WAL segment that holds the byte at l
-// has after its timeline, for segments of segmentBytes bytes: sixteen
-// upper-case hexadecimal digits. Segment sizes are powers of two from 1 MiB to
-// 1 GiB; anything else gives the empty string.
+// SegmentSuffix returns what the name of the WAL segment that holds the byte at l has after its timeline, for segments of
+// segmentBytes bytes: sixteen upper-case hexadecimal digits. Segment sizes are powers of two from 1 MiB to 1 GiB; anything else
+// gives the empty string.
 func SegmentSuffix(l LSN, segmentBytes uint64) string {
 	if segmentBytes < 1<<20 || segmentBytes > 1<<30 || segmentBytes&(segmentBytes-1) != 0 {
 		return ""
@@ -59,7 +56,7 @@ func SegmentSuffix(l LSN, segmentBytes uint64) string {
 	return fmt.Sprintf("%08X%08X", number/perFile, number%perFile)
 }
 
-// NextSegment is the name of the segment after one, on the same timeline; empty for what is the name of none.
+// NextSegment returns the name of the segment after one, on the same timeline; empty for what is the name of none.
 func NextSegment(name string, segmentBytes uint64) string {
 	if _, err := TimelineOfSegment(name); err != nil || SegmentSuffix(0, segmentBytes) == "" {
 		return ""

@@ -199,9 +199,8 @@ func TestHistoryRoundTrip(t *testing.T) {
 	})
 }
 
-// The place a history names for an LSN is always on that history, and moving
-// back along the log never leaves it. The oracle walks the timelines one by
-// one, as if replaying.
+// The place a history names for an LSN is always on that history, and moving back along the WAL never leaves it. The oracle
+// walks the timelines one by one, as if replaying.
 func TestHistoryAtAgreesWithReplaying(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		h := anyHistory(t)

@@ -41,7 +41,7 @@ func (cl Client) asRunner(fn func() error) error { return command.AsUser(cl.Runn
 // connection for replication.
 const walReceiverDatabase = "replication"
 
-// primaryConfigs are the connections for replication that the values ask for, in their order. Nothing in this process's
+// primaryConfigs returns the connections for replication that the values ask for, in their order. Nothing in this process's
 // environment counts; the files are those of the system user, read as that user. See libpq.Client.Configs for what is left out.
 func (cl Client) primaryConfigs(ctx context.Context, values libpq.Values) ([]*pgconn.Config, error) {
 	configs, err := cl.libpqClient(ctx).Configs(values.WithPaths(cl.Locate), walReceiverDatabase)
@@ -77,7 +77,7 @@ func (cl Client) primaryDialer(ctx context.Context, requirePeer string) pgconn.D
 	}
 }
 
-// Configs are the connections that a Conninfo asks for. Its errors wrap ErrConninfo.
+// Configs returns the connections that a Conninfo asks for. Its errors wrap ErrConninfo.
 func (cl Client) Configs(ctx context.Context, c Conninfo) ([]*pgconn.Config, error) {
 	configs, err := cl.primaryConfigs(ctx, c.values)
 	if err != nil {
@@ -108,9 +108,8 @@ func (cl Client) MakeOrdinary(ctx context.Context, config *pgconn.Config, c Conn
 // requireAuthMajor is the first version whose libpq knows require_auth.
 const requireAuthMajor = 16
 
-// ForProgram is a connection string for PostgreSQL's own programs, without the password, and
-// the environment that has it: other users cannot read a process's environment, and can
-// read its arguments. Its errors wrap ErrConninfo or ErrWithheld.
+// ForProgram returns a connection string for PostgreSQL's own programs, without the password, and the environment that has it:
+// other users cannot read a process's environment, and can read its arguments. Its errors wrap ErrConninfo or ErrWithheld.
 func (cl Client) ForProgram(ctx context.Context, c Conninfo, database string, major int) (dsn string, env []string, err error) {
 	if err := c.Withheld(); err != nil {
 		return "", nil, err

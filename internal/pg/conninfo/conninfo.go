@@ -22,10 +22,10 @@ func (c Conninfo) String() string { return "primary_conninfo" }
 // GoString hides what is in it, for %#v.
 func (c Conninfo) GoString() string { return c.String() }
 
-// Empty says that none is set.
+// Empty reports whether none is set.
 func (c Conninfo) Empty() bool { return len(c.values) == 0 }
 
-// Host is the host or list of hosts in it; empty for the local socket.
+// Host returns the host or list of hosts in it; empty for the local socket.
 func (c Conninfo) Host() string {
 	if host := c.values["hostaddr"]; host != "" {
 		return host
@@ -33,18 +33,17 @@ func (c Conninfo) Host() string {
 	return c.values["host"]
 }
 
-// ApplicationName is the name by which a primary knows this standby.
+// ApplicationName returns the name by which a primary knows this standby.
 func (c Conninfo) ApplicationName() string { return c.values["application_name"] }
 
 // TargetSessionAttrs is which of several hosts libpq takes; empty for any.
 func (c Conninfo) TargetSessionAttrs() string { return c.values["target_session_attrs"] }
 
-// Database is the dbname in it, which only the copying of logical slots needs.
+// Database returns the dbname in it, which only the copying of logical slots needs.
 func (c Conninfo) Database() string { return c.values["dbname"] }
 
-// At is the same for the server on another host: same user, port and trust. A server
-// that asks for the password in clear is refused there, unless require_auth says
-// otherwise: the administrator named the primary's address, and not this one.
+// At returns the same for the server on another host: same user, port and trust. A server that asks for the password in clear
+// is refused there, unless require_auth says otherwise: the administrator named the primary's address, and not this one.
 func (c Conninfo) At(host string) Conninfo {
 	values := maps.Clone(c.values)
 	values["host"] = host
@@ -61,8 +60,8 @@ func (c Conninfo) At(host string) Conninfo {
 	return at
 }
 
-// ErrWithheld says that a connection string has a secret that PostgreSQL's own programs take
-// in their arguments only, where every user of the machine can read it.
+// ErrWithheld means that a connection string has a secret that PostgreSQL's own programs take in their arguments only, where
+// every user of the machine can read it.
 var ErrWithheld = errors.New("pg_rewind and pg_basebackup take it in their arguments only, where everybody can read it")
 
 // Withheld names such a secret; its error wraps ErrWithheld. libpq has environment variables
@@ -77,11 +76,10 @@ func (c Conninfo) Withheld() error {
 	return nil
 }
 
-// ErrConninfo says that primary_conninfo cannot be used from here, though
-// PostgreSQL itself may be able to.
+// ErrConninfo means that primary_conninfo cannot be used from here, though PostgreSQL itself may be able to.
 var ErrConninfo = errors.New("primary_conninfo cannot be used to ask the primary")
 
-// IsConninfoRefused says that libpq refuses primary_conninfo. Other errors leave open whether PostgreSQL can use it.
+// IsConninfoRefused reports whether libpq refuses primary_conninfo. Other errors leave open whether PostgreSQL can use it.
 func IsConninfoRefused(err error) bool { return errors.Is(err, libpq.ErrRefused) }
 
 // conninfoError marks an error as ErrConninfo.

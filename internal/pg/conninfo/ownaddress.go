@@ -9,10 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// fromOwnAddress connects to another node as a standby here would. Where the primary runs, its
-// address is here as well, and the kernel may take that for where a connection comes from; for
-// IPv6 it does so as a rule. The others then see the primary's address, which pg_hba.conf is to
-// keep out.
+// fromOwnAddress connects to another node as a standby here would. If the primary runs, its address is here as well, and the
+// kernel may take that for where a connection comes from; for IPv6 it does so as a rule. The others then see the primary's
+// address, which pg_hba.conf is to keep out.
 func fromOwnAddress(dial pgconn.DialFunc, moving string) pgconn.DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if network == "unix" {
@@ -25,8 +24,7 @@ func fromOwnAddress(dial pgconn.DialFunc, moving string) pgconn.DialFunc {
 	}
 }
 
-// ownAddress is what a connection to an address is to come from; nil where the kernel chooses
-// well, or has no choice.
+// ownAddress returns what a connection to an address is to come from; nil if the kernel chooses well, or has no choice.
 func ownAddress(ctx context.Context, address, moving string) net.IP {
 	probe, err := (&net.Dialer{}).DialContext(ctx, "udp", address) // sends nothing
 	if err != nil {

@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Where the primary's address is, a connection to another node comes from the node's own all the
-// same: pg_hba.conf there is to refuse the other.
+// If the primary's address is, a connection to another node comes from the node's own anyway: pg_hba.conf there is to refuse
+// the other.
 func TestRealConnectsFromItsOwnAddress(t *testing.T) {
 	ip := func(args ...string) {
 		out, err := exec.Command("ip", args...).CombinedOutput()

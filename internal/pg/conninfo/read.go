@@ -36,7 +36,7 @@ func (cl Client) Read(ctx context.Context, text string, major int) (Conninfo, er
 	return Conninfo{values: values}, err
 }
 
-// libpqClient is the WAL receiver as a client of libpq. It runs in the data directory, and without libpq's variables; see
+// libpqClient returns the WAL receiver as a client of libpq. It runs in the data directory, and without libpq's variables; see
 // serverEnvironment.
 func (cl Client) libpqClient(ctx context.Context) libpq.Client {
 	return libpq.Client{
@@ -69,7 +69,7 @@ var (
 	libpqFile = pattern.New(`5\.([0-9]{2,4})$`)
 )
 
-// libpqVersion is the major version of the libpq that PostgreSQL's programs load; 0 where they have it built in.
+// libpqVersion returns the major version of the libpq that PostgreSQL's programs load; 0 if they have it built in.
 func (cl Client) libpqVersion(ctx context.Context) (int, error) {
 	out, err := command.Run(ctx, command.Cmd{
 		Path: filepath.Join(cl.BinDir, "pg_basebackup"), Args: []string{"--version"}, User: &cl.Owner, Env: []string{"LD_TRACE_LOADED_OBJECTS=1"},

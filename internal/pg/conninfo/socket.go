@@ -44,8 +44,8 @@ func (cl Client) dialOnce(path string) (conn net.Conn, peer *syscall.Ucred, err 
 // backlogStep is how long to wait before a full queue is tried again.
 const backlogStep = 10 * time.Millisecond
 
-// backlogFull says that a Unix socket's queue of connections is full, as that
-// of a busy or stopped server. There is no event to wait for.
+// backlogFull reports whether a Unix socket's queue of connections is full, as that of a busy or stopped server. There is no
+// event to wait for.
 func backlogFull(err error) bool { return errors.Is(err, syscall.EAGAIN) }
 
 // connectSocket connects a Unix socket in the calling thread, whose

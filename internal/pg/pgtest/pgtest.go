@@ -118,7 +118,7 @@ func WaitFor(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-// Patience bounds every wait of a test for something to come about.
+// Patience limits every wait of a test for something to come about.
 const Patience = 60 * time.Second
 
 // Configure appends lines to a configuration file, with wal_keep_size translated for PostgreSQL 12.

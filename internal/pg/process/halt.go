@@ -20,15 +20,13 @@ import (
 	"pgsqlms/internal/pg/textparse"
 )
 
-// A standby that has said how much WAL it holds must not confirm more of it to the primary
-// of before. Its WAL receiver is stopped by a signal where it waits, with its end already
-// ordered: it confirms nothing, nobody starts another one beside it, and whoever wakes it,
-// ends it. Where none runs, the startup process is stopped instead, since that asks for one.
-// Neither needs SQL, nor leaves anything behind when the node dies.
+// A standby that has said how much WAL it holds must not confirm more of it to the primary of before. Its WAL receiver is
+// stopped by a signal where it waits, with its end already ordered: it confirms nothing, nobody starts another one beside it,
+// and whoever wakes it, ends it. If none runs, the startup process is stopped instead, since that asks for one. Neither needs
+// SQL, nor leaves anything behind when the node dies.
 
 const (
-	// haltWait bounds the attempts to find the process where it waits. One that is sent much
-	// is busy most of the time.
+	// haltWait limits the attempts to find the process where it waits. One that is sent much is busy most of the time.
 	haltWait = time.Second
 
 	// busyWait is how long a WAL receiver may be busy before it is ended instead. The startup
@@ -39,7 +37,7 @@ const (
 	requestWait = 10 * time.Millisecond
 )
 
-// errBusy says that a process was not found waiting.
+// errBusy means that a process was not found waiting.
 var errBusy = errors.New("the WAL receiver could not be halted: it is never idle")
 
 // HaltReceiver makes a standby confirm no more WAL to anybody, until ResumeReceiver. One
@@ -96,7 +94,7 @@ func (t *Table) haltOnce(r recoveryProcesses) (bool, error) {
 	return true, nil
 }
 
-// Recovers says whether a startup process runs: the instance is a standby, or on its way up.
+// Recovers reports whether a startup process runs: the instance is a standby, or on its way up.
 func (t *Table) Recovers() (bool, error) {
 	r, err := t.recoveryProcesses()
 	return r.startup != 0, err
@@ -172,9 +170,8 @@ func (t *Table) stopIdle(pid int) (idle bool, err error) {
 	return false, t.Signal(syscall.SIGCONT, pid)
 }
 
-// waitsForEvents says whether a stopped process was in the system call in which PostgreSQL
-// waits for its latch and its sockets. Where the kernel does not tell, it slept a moment
-// ago, and that has to do.
+// waitsForEvents reports whether a stopped process was in the system call in which PostgreSQL waits for its latch and its
+// sockets. If the kernel does not tell, it slept a moment ago, and that has to do.
 func waitsForEvents(base string) bool {
 	text, err := os.ReadFile(base + "/syscall")
 	if err != nil {
@@ -187,7 +184,7 @@ func waitsForEvents(base string) bool {
 // eventCalls are the numbers of epoll_wait, where there is one, and epoll_pwait.
 var eventCalls = map[string][]string{"amd64": {"232", "281"}, "arm64": {"22"}}
 
-// awaitsSignal says whether a signal was sent to a stopped process.
+// awaitsSignal reports whether a signal was sent to a stopped process.
 func (t *Table) awaitsSignal(pid int, signal syscall.Signal) bool {
 	text, err := os.ReadFile(filepath.Join(t.proc, strconv.Itoa(pid), "status"))
 	if err != nil {
@@ -204,8 +201,8 @@ func (t *Table) awaitsSignal(pid int, signal syscall.Signal) bool {
 	return false
 }
 
-// StillSent says whether a server has sent this standby something since its WAL receiver was
-// halted, over a connection that is open: it waits to be read. Its name is where the sender is.
+// StillSent reports whether a server has sent this standby something since its WAL receiver was halted, over a connection that
+// is open: it waits to be read. Its name is where the sender is.
 func (t *Table) StillSent() (from string, err error) {
 	r, err := t.recoveryProcesses()
 	if err != nil || r.receiver == 0 || !slices.Contains(r.stopped, r.receiver) {
@@ -228,7 +225,7 @@ func (t *Table) StillSent() (from string, err error) {
 	return "", nil
 }
 
-// openSockets are the inodes of a process's sockets.
+// openSockets returns the inodes of a process's sockets.
 func openSockets(base string) ([]string, error) {
 	names, err := safefile.ListNames(base + "/fd")
 	var inodes []string

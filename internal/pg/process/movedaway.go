@@ -23,13 +23,11 @@ func (e *MovedAwayError) Error() string {
 	return fmt.Sprintf("its server %d works in %s: end that server, or move its directory back", e.PID, e.Works)
 }
 
-// movedAway gives a MovedAwayError where the process, which works elsewhere, is such a
-// server. One that begins has come to the data directory meanwhile: it has arrived. A
-// postmaster writes its own number and its data directory into the postmaster.pid there
-// (CreateLockFile in miscinit.c), and ends itself once that is gone; until it has noticed,
-// which takes it up to a minute, its command line still says what it was started with.
-// Another instance names a directory of its own. And in another file system than ours, as
-// in a container, the same path is another place.
+// movedAway gives a MovedAwayError where the process, which works elsewhere, is such a server. One that begins has come to the
+// data directory in the meantime: it has arrived. A postmaster writes its own number and its data directory into the
+// postmaster.pid there (CreateLockFile in miscinit.c), and ends itself once that is gone; until it has noticed, which takes it
+// up to a minute, its command line still says what it was started with. Another instance names a directory of its own. And in
+// another file system than ours, as in a container, the same path is another place.
 //
 // A child, which a busy instance has hundreds of, is not looked at: its postmaster is.
 func (t *Table) movedAway(base string, pid int, dir directory) (arrived bool, err error) {
@@ -57,8 +55,8 @@ func (t *Table) movedAway(base string, pid int, dir directory) (arrived bool, er
 	return false, &MovedAwayError{PID: pid, Works: works}
 }
 
-// startedIn is the data directory that the postmaster.pid where the process works names as
-// this process's, or "". It is read as its user, who can write there.
+// startedIn returns the data directory that the postmaster.pid where the process works names as this process's, or "". It is
+// read as its user, who can write there.
 func (t *Table) startedIn(base string, pid int) (dir string) {
 	_ = t.asRunner(func() error { // what cannot be read says nothing
 		text, err := safefile.Read(base+"/cwd/postmaster.pid", safefile.MaxSmall)
@@ -70,8 +68,8 @@ func (t *Table) startedIn(base string, pid int) (dir string) {
 	return dir
 }
 
-// argumentD is what the process was given with -D, or "". Most programs that start a server
-// name the directory like that; from a relative path it could not be told.
+// argumentD returns what the process was given with -D, or "". Most programs that start a server name the directory like that;
+// from a relative path it could not be told.
 func argumentD(base string) string {
 	text, _ := os.ReadFile(base + "/cmdline")
 	args := strings.Split(string(text), "\x00")
@@ -81,8 +79,8 @@ func argumentD(base string) string {
 	return ""
 }
 
-// sameFiles says whether paths mean the same to the process and to us: in a container, or
-// with a root of its own, they do not.
+// sameFiles reports whether paths mean the same to the process and to us: in a container, or with a root of its own, they do
+// not.
 func (t *Table) sameFiles(base string) (bool, error) {
 	for _, of := range []string{"/ns/mnt", "/root"} {
 		theirs, err := os.Readlink(base + of)

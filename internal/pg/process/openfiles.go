@@ -12,9 +12,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Replaying is the file of the log that a running server replays, empty where none can be told. While it
-// recovers from a crash it lets nobody in, and its startup process is the only one that has a file
-// of pg_wal open. Once a WAL receiver writes, that one's file is the later of the two.
+// Replaying returns the file of the WAL that a running server replays, empty if none can be determined. While it recovers from
+// a crash it lets nobody in, and its startup process is the only one that has a file of pg_wal open. Once a WAL receiver
+// writes, that one's file is the later of the two.
 //
 // Before the first one it has the kernel write each file of the data to the disk (SyncDataDirectory in fd.c), which takes
 // minutes where there are very many. Meanwhile it is the absolute path of the one at which it is.
@@ -60,7 +60,7 @@ func (t *Table) openSegment(pid int) string {
 	return ""
 }
 
-// walkedTo is the deepest path that a process has open which goes through a directory, and empty for any other process.
+// walkedTo returns the deepest path that a process has open which goes through a directory, and empty for any other process.
 func (t *Table) walkedTo(pid int) (path string) {
 	base := filepath.Join(t.proc, strconv.Itoa(pid))
 	entries, _ := os.ReadDir(filepath.Join(base, "fd"))

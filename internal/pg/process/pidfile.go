@@ -28,8 +28,8 @@ type PidFile struct {
 	Shared  sharedMemory
 	Status  PostmasterStatus
 
-	SocketDir string // the first of its Unix sockets' directories; empty for none
-	Listen    string // the first of listen_addresses that it could use; empty for none
+	SocketDir string // the first of its Unix sockets' directories; empty if there is none
+	Listen    string // the first of listen_addresses that it could use; empty if there is none
 }
 
 // The lines of postmaster.pid, counted from zero (pidfile.h).
@@ -43,8 +43,8 @@ const (
 	pidFileLineStatus  = 7
 )
 
-// parsePidFile reads postmaster.pid. It never fails: what cannot be read says
-// nothing, and everything it says is checked against the processes.
+// parsePidFile parses postmaster.pid. It never fails: what cannot be read says nothing, and everything it says is checked
+// against the processes.
 func parsePidFile(text string) PidFile {
 	lines := strings.Split(text, "\n")
 	line := func(n int) string {
@@ -65,7 +65,7 @@ func parsePidFile(text string) PidFile {
 	}
 }
 
-// parsePid reads a process ID. A single-user server writes its own negated.
+// parsePid parses a process ID. A single-user server writes its own negated.
 func parsePid(s string) int {
 	pid, err := strconv.ParseInt(strings.TrimPrefix(s, "-"), 10, 32)
 	if err != nil || pid < 1 {
@@ -88,10 +88,9 @@ func (t *Table) ReadPidFile() (PidFile, error) {
 	return parsePidFile(string(text)), err
 }
 
-// PostmasterStatus is the status word in postmaster.pid, of a postmaster that
-// is there: a file left over from a crash still says "ready", and gives
-// StatusNone here, as does one that cannot be read. It starts no process, and
-// so is what to wait on in short steps.
+// PostmasterStatus returns the status word in postmaster.pid, of a postmaster that is there: a file left over from a crash
+// still says "ready", and gives StatusNone here, as does one that cannot be read. It starts no process, and so is what to wait
+// on in short steps.
 func (t *Table) PostmasterStatus() PostmasterStatus {
 	file, err := t.ReadPidFile()
 	if err != nil || file.PID == 0 {

@@ -21,7 +21,7 @@ type process struct {
 	stopped     bool
 }
 
-// errDenied says that the kernel does not let us look at a process.
+// errDenied means that the kernel does not let us look at a process.
 var errDenied = errors.New("not allowed to look at the process")
 
 // directory is the identity of a directory, whatever path leads to it.
@@ -58,17 +58,14 @@ func (d *directory) identify(path string) error {
 	return err
 }
 
-// examine says whether process pid belongs to the data directory: it has the
-// system user's uid, runs PostgreSQL's server program, and works there. The
-// server changes into its data directory for good when it starts, and its
-// children inherit that. nil means that it does not, or is gone. A process of
-// the user's that cannot be looked at gives errDenied where the kernel does not
-// let us, and what the file system says where that fails, as NFS does with ESTALE;
-// one that was here before its directory was moved away gives a MovedAwayError.
+// examine reports whether process pid belongs to the data directory: it has the system user's uid, runs PostgreSQL's server
+// program, and works there. The server changes into its data directory for good when it starts, and its children inherit that.
+// nil means that it does not, or is gone. A process of the user's that cannot be looked at gives errDenied where the kernel
+// does not let us, and what the file system says where that fails, as NFS does with ESTALE; one that was here before its
+// directory was moved away gives a MovedAwayError.
 //
-// The working directory comes last, and only for a server of the user's: a look
-// at it asks its file system, and one that is dead (an NFS server, the daemon of
-// FUSE) never answers. Any process of the machine may stand in such a one.
+// The working directory comes last, and only for a server of the user's: a look at it asks its file system, and one that is
+// dead (an NFS server, the daemon of FUSE) never answers. Any process of the machine may stand in such a one.
 func (t *Table) examine(pid int, dir directory) (*process, error) {
 	base := filepath.Join(t.proc, strconv.Itoa(pid))
 	status, err := readStatus(base)
@@ -97,10 +94,9 @@ func (t *Table) examine(pid int, dir directory) (*process, error) {
 	return &process{pid: pid, parent: status.parent, stopped: status.stopped()}, nil
 }
 
-// unseen judges why something cannot be known about a process of the system user's.
-// One that is gone is none; of any other it cannot be told whether it is ours, and
-// nobody may take it for another's. A server refuses to run as root, so none is hidden
-// behind a process of root's, and root stands in for a user that does not exist.
+// unseen judges why something cannot be known about a process of the system user's. One that is gone is none; of any other it
+// cannot be determined whether it is ours, and nobody may take it for another's. A server refuses to run as root, so none is
+// hidden behind a process of root's, and root stands in for a user that does not exist.
 func (t *Table) unseen(base string, err error) error {
 	var moved *MovedAwayError
 	switch {
@@ -116,17 +112,15 @@ func (t *Table) unseen(base string, err error) error {
 	return errDenied
 }
 
-// hasEnded says whether the process is gone, or on its way: a program is the first thing
-// that an exit takes from it, and its files and its directory come later (do_exit in the
-// kernel's exit.c).
+// hasEnded reports whether the process is gone, or on its way: a program is the first thing that an exit takes from it, and its
+// files and its directory come later (do_exit in the kernel's exit.c).
 func hasEnded(base string) bool {
 	_, err := os.Readlink(base + "/exe")
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH)
 }
 
-// worksIn compares identities, so that links, bind mounts and changed roots on
-// the way do not matter. A directory that was removed under its server, and perhaps
-// made anew, leaves only the path it had; where a link that led there is gone as well,
+// worksIn compares identities, so that links, bind mounts and changed roots on the way do not matter. A directory that was
+// removed under its server, and perhaps made again, leaves only the path it had; where a link that led there is gone as well,
 // or leads elsewhere by now, that server is not known for ours any more.
 func (t *Table) worksIn(base string, dir directory) (bool, error) {
 	if dir.exists {
@@ -200,8 +194,8 @@ func parseStatusFile(text string) (processStatus, error) {
 	return processStatus{parent: parent, uid: uint32(uid), state: state[0]}, nil
 }
 
-// isChildTitle says whether the process calls itself a child of a postmaster:
-// each sets its command line to "postgres: " and what it does.
+// isChildTitle reports whether the process calls itself a child of a postmaster: each sets its command line to "postgres: " and
+// what it does.
 func (t *Table) isChildTitle(pid int) bool {
 	f, err := os.Open(filepath.Join(t.proc, strconv.Itoa(pid), "cmdline"))
 	if err != nil {

@@ -62,7 +62,7 @@ func TestAttached(t *testing.T) {
 		{sharedMemory{5432001, 294912}, 101, 4711, 7},
 		{sharedMemory{5432001, 294912}, 102, 4711, 0}, // another user's
 		{sharedMemory{5432001, 294912}, 101, 4712, 0}, // another instance's, of this user and with this key
-		{sharedMemory{5432001, 294912}, 101, 0, 7},    // who made ours cannot be told
+		{sharedMemory{5432001, 294912}, 101, 0, 7},    // who made ours cannot be determined
 		{sharedMemory{5432001, 294913}, 101, 4711, 0},
 		{sharedMemory{5432003, 294912}, 101, 4711, 0}, // the ID was given to another segment
 		{sharedMemory{0xDEADBEEF, 5}, 101, 4711, 1},   // the kernel prints keys with a sign
@@ -213,8 +213,7 @@ func TestProcessesOnADeadMount(t *testing.T) {
 	require.Equal(t, Processes{Postmaster: 100}, f.found())
 }
 
-// A server of the user's whose directory cannot be looked at may be ours, unless it has
-// ended meanwhile.
+// A server of the user's whose directory cannot be looked at may be ours, unless it has ended in the meantime.
 func TestProcessesThatCannotBeTold(t *testing.T) {
 	f := newFakeProc(t)
 	f.server(100, 1, masterTitle)

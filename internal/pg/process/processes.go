@@ -23,16 +23,14 @@ type Processes struct {
 	SharedMemory bool  // the segment named in postmaster.pid is attached by somebody
 }
 
-// Running says whether anything of the data directory runs.
+// Running reports whether anything of the data directory runs.
 func (p Processes) Running() bool {
 	return p.Postmaster != 0 || len(p.Orphans) > 0 || p.SharedMemory
 }
 
-// Processes finds what runs on the data directory, from /proc and
-// postmaster.pid, without starting a process. A process belongs to it when it
-// runs postgres, as the system user, with the data directory as its working
-// directory; what postmaster.pid says alone proves nothing, for its process ID
-// may be somebody else's by now. An error means that it cannot be told.
+// Processes finds what runs on the data directory, from /proc and postmaster.pid, without starting a process. A process belongs
+// to it when it runs postgres, as the system user, with the data directory as its working directory; what postmaster.pid says
+// alone proves nothing, for its process ID may be somebody else's by now. An error means that it cannot be determined.
 func (t *Table) Processes() (Processes, error) {
 	file, err := t.ReadPidFile()
 	if err != nil && !tellsNothing(err) {
@@ -183,9 +181,8 @@ func (t *Table) postmaster(byPid map[int]process, pidInFile int) int {
 	return best
 }
 
-// descends says whether p was started by the postmaster or by one of its
-// children, as a child of the archiver's is for the moment before it runs its
-// command.
+// descends reports whether p was started by the postmaster or by one of its children, as a child of the archiver's is for the
+// moment before it runs its command.
 func descends(byPid map[int]process, p process, master int) bool {
 	for range len(byPid) {
 		if p.parent == master {

@@ -18,7 +18,7 @@ type sharedMemory struct {
 	ID  int // -1 for none; 0 is a valid one
 }
 
-// parseSharedLine reads the key and the ID of postmaster.pid's seventh line.
+// parseSharedLine parses the key and the ID of postmaster.pid's seventh line.
 func parseSharedLine(line string) sharedMemory {
 	none := sharedMemory{ID: -1}
 	fields := strings.Fields(line)
@@ -36,8 +36,8 @@ func parseSharedLine(line string) sharedMemory {
 	return sharedMemory{Key: key, ID: int(id)}
 }
 
-// parseKey reads a segment's key. PostgreSQL prints it without a sign and as a
-// long, the kernel as a signed number; they mean the same 32 bits.
+// parseKey parses a segment's key. PostgreSQL prints it without a sign and as a long, the kernel as a signed number; they mean
+// the same 32 bits.
 func parseKey(s string) (uint32, error) {
 	if signed, err := strconv.ParseInt(s, 10, 64); err == nil {
 		return uint32(signed), nil
@@ -46,14 +46,12 @@ func parseKey(s string) (uint32, error) {
 	return uint32(unsigned), err
 }
 
-// attached counts the processes that have the segment attached, by the table
-// the kernel shows in /proc/sysvipc/shm. Columns are found by their names in
-// the first line. A segment whose key, owner or creator is another is not the one.
+// attached counts the processes that have the segment attached, by the table the kernel shows in /proc/sysvipc/shm. Columns are
+// found by their names in the first line. A segment whose key, owner or creator is another is not the one.
 //
-// Key and ID are not enough: the key is the data directory's inode number since
-// PostgreSQL 12 (PGSharedMemoryCreate in sysv_shmem.c), which a
-// directory on another file system may have too, and the kernel counts IDs anew
-// after a reboot. The creator is the server whose number is in postmaster.pid.
+// Key and ID are not enough: the key is the data directory's inode number since PostgreSQL 12 (PGSharedMemoryCreate in
+// sysv_shmem.c), which a directory on another file system may have too, and the kernel counts IDs again after a reboot. The
+// creator is the server whose number is in postmaster.pid.
 func attached(table string, segment sharedMemory, uid uint32, creator int) (int, error) {
 	head, rows, _ := strings.Cut(table, "\n")
 	columns := strings.Fields(head)
@@ -79,10 +77,9 @@ func attached(table string, segment sharedMemory, uid uint32, creator int) (int,
 	return 0, nil
 }
 
-// mayBeBy says whether that process may have made a segment. The kernel shows 0 for
-// one of a process namespace that is not ours, as of a container that was started
-// anew; and postmaster.pid may be too damaged to tell. What is in doubt counts as made
-// by it: a backend that is overlooked costs more than a stop that fails.
+// mayBeBy reports whether that process may have made a segment. The kernel shows 0 for one of a process namespace that is not
+// ours, as of a container that was started again; and postmaster.pid may be too damaged to tell. What is in doubt counts as
+// made by it: a backend that is overlooked costs more than a stop that fails.
 func mayBeBy(cpid string, creator int) bool {
 	found, err := strconv.Atoi(cpid)
 	return err != nil || found == 0 || creator == 0 || found == creator
@@ -97,8 +94,8 @@ func column(columns, fields []string, name string) string {
 	return ""
 }
 
-// sharedMemoryInUse says whether any process has the segment of postmaster.pid attached.
-// A kernel without System V shared memory has no such table, and no segments.
+// sharedMemoryInUse reports whether any process has the segment of postmaster.pid attached. A kernel without System V shared
+// memory has no such table, and no segments.
 func (t *Table) sharedMemoryInUse(file PidFile) (bool, error) {
 	if file.Shared.ID < 0 {
 		return false, nil

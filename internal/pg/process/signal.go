@@ -18,7 +18,7 @@ const (
 	Kill      ShutdownMode = "kill"      // the kernel ends every process; the next start recovers
 )
 
-// signal is what the postmaster understands as this mode, see postgres(1).
+// signal returns what the postmaster understands as this mode, see postgres(1).
 func (m ShutdownMode) signal() (syscall.Signal, error) {
 	switch m {
 	case Fast:

@@ -24,7 +24,7 @@ type Waiter struct {
 // Wait is a wait event as "type/name" in lower case: PostgreSQL 17 has changed WALWrite to WalWrite.
 type Wait string
 
-// IsWALCall says that the wait is one system call on a WAL file. In the other waits a process may be seen again and again
+// IsWALCall reports whether the wait is one system call on a WAL file. In the other waits a process may be seen again and again
 // while it makes progress, although no WAL is written.
 func (w Wait) IsWALCall() bool {
 	return w == "io/walwrite" || w == "io/walsync" || w == "io/walinitsync"
@@ -32,7 +32,7 @@ func (w Wait) IsWALCall() bool {
 
 func (w Wait) IsWALIO() bool { return strings.HasPrefix(string(w), "io/wal") }
 
-// IsWALLock says that the process waits for another one to write WAL. PostgreSQL 12 calls the lock WALWriteLock.
+// IsWALLock reports whether the process waits for another one to write WAL. PostgreSQL 12 calls the lock WALWriteLock.
 func (w Wait) IsWALLock() bool { return strings.HasPrefix(string(w), "lwlock/walwrite") }
 
 // WithSwitches adds to each waiter what the kernel knows of it. One that is not known to wait for the WAL counts only in state D.
@@ -61,8 +61,8 @@ func (t *Table) Blocked(p Processes) (waiters []Waiter, walWriter uint64) {
 	return waiters, walWriter
 }
 
-// OnlyKilled says that processes are left, and each is in state D with SIGKILL pending. Such a process ends when its system call
-// returns, and runs none of PostgreSQL's code any more. The write that it has begun may still reach the disk.
+// OnlyKilled reports whether processes are left, and each is in state D with SIGKILL pending. Such a process ends when its
+// system call returns, and runs none of PostgreSQL's code any more. The write that it has begun may still reach the disk.
 func (t *Table) OnlyKilled(p Processes) bool {
 	pids := p.all()
 	return len(pids) > 0 && !slices.ContainsFunc(pids, func(pid int) bool {

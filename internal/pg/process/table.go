@@ -9,7 +9,8 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// Table is the part of the kernel's process table that belongs to one data directory. It keeps no state: each method looks anew.
+// Table is the part of the kernel's process table that belongs to one data directory. It keeps no state: each method looks
+// again.
 type Table struct {
 	dataDir string
 	owner   command.User // owns the data directory

@@ -41,7 +41,7 @@ func (t *Table) Watch() (*Watched, error) {
 // Close lets go of the postmaster.
 func (w *Watched) Close() { w.file.Close() }
 
-// Ended waits for the postmaster's end, without any work meanwhile.
+// Ended waits for the postmaster's end, without any work in the meantime.
 func (w *Watched) Ended(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, w.Close)
 	defer stop()
@@ -56,8 +56,8 @@ func (w *Watched) Ended(ctx context.Context) error {
 	return errors.Join(ctx.Err(), err)
 }
 
-// LeftLock says whether a postmaster that has ended left its postmaster.pid behind. It removes
-// the file at every shutdown, also at an immediate one: only one that was killed leaves it.
+// LeftLock reports whether a postmaster that has ended left its postmaster.pid behind. It removes the file at every shutdown,
+// also at an immediate one: only one that was killed leaves it.
 func (t *Table) LeftLock(pid int) (bool, error) {
 	lock, err := t.ReadPidFile()
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,7 +66,7 @@ func (t *Table) LeftLock(pid int) (bool, error) {
 	return lock.PID == pid, err
 }
 
-// HasLock says whether there is a postmaster.pid.
+// HasLock reports whether there is a postmaster.pid.
 func (t *Table) HasLock() (bool, error) {
 	_, err := t.ReadPidFile()
 	if errors.Is(err, fs.ErrNotExist) {

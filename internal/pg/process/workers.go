@@ -45,7 +45,7 @@ type Program struct {
 	Name string
 }
 
-// Names are the names of its programs, for a message.
+// Names returns the names of its programs, for a message.
 func (w Worker) Names() string {
 	var names []string
 	for _, p := range w.Programs {
@@ -56,7 +56,7 @@ func (w Worker) Names() string {
 	return strings.Join(names, ", ")
 }
 
-// Workers are the archiver, the startup process, the walsenders and the slot sync worker that run now.
+// Workers returns the archiver, the startup process, the walsenders and the slot sync worker that run now.
 func (t *Table) Workers() ([]Worker, error) {
 	found, err := t.Processes()
 	if err != nil {
@@ -81,10 +81,9 @@ func (t *Table) Workers() ([]Worker, error) {
 	return workers, nil
 }
 
-// parseTitle reads the title of a child of the postmaster's, as set_ps_display() and init_ps_display() in
-// ps_status.c make it: the name of the cluster where it has one, what the process is, and what it does.
-// kind is empty for a session. That shows its user first, who may have any name, and then whence it is
-// connected; so does a walsender behind its own name.
+// parseTitle parses the title of a child of the postmaster's, as set_ps_display() and init_ps_display() in ps_status.c make it:
+// the name of the cluster where it has one, what the process is, and what it does. kind is empty for a session. That shows its
+// user first, who may have any name, and then whence it is connected; so does a walsender behind its own name.
 func parseTitle(title string) (kind WorkerKind, doing string) {
 	text, ours := strings.CutPrefix(strings.TrimRight(title, "\x00 "), childTitle)
 	if n := strings.LastIndex(text, ": "); n >= 0 {
@@ -121,7 +120,7 @@ func (t *Table) childrenOfAll() (map[int][]int, error) {
 	return below, nil
 }
 
-// programs are the processes that descend from one, the nearest first.
+// programs returns the processes that descend from one, the nearest first.
 func (t *Table) programs(below map[int][]int, pid int) (found []Program) {
 	next := slices.Clone(below[pid])
 	for len(next) > 0 && len(found) < maxPrograms {
@@ -193,7 +192,7 @@ func (t *Table) isBelow(pid, ancestor int) bool {
 // ticksPerSecond is the kernel's unit in which /proc tells times (USER_HZ, see time(7)).
 const ticksPerSecond = 100
 
-// RunsFor is how long ago a process was started, 0 if it is gone.
+// RunsFor returns how long ago a process was started, 0 if it is gone.
 func (t *Table) RunsFor(pid int) time.Duration {
 	const startTime = 22 - 3 // behind the name, which may hold spaces and ends with the last bracket
 	text, _ := os.ReadFile(filepath.Join(t.proc, strconv.Itoa(pid), "stat"))

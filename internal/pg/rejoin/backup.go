@@ -77,10 +77,10 @@ func BackupOf(restoreCommand string) (Backup, error) {
 }
 
 const (
-	// silentWait bounds a program that tells of no progress.
+	// silentWait limits a program that tells of no progress.
 	silentWait = 24 * time.Hour
 
-	// catalogWait bounds a question for the backups that there are.
+	// catalogWait limits a question for the backups that there are.
 	catalogWait = 5 * time.Minute
 )
 
@@ -143,8 +143,8 @@ func (r *Rejoin) Restore(ctx context.Context, b Backup, node string, stall time.
 	return err
 }
 
-// deltaOf says whether the restore can begin with data that were taken. Otherwise they have to go, so a backup must be there.
-// pgBackRest takes no directory without PG_VERSION.
+// deltaOf reports whether the restore can begin with data that were taken. Otherwise they have to go, so a backup must be
+// there. pgBackRest takes no directory without PG_VERSION.
 func (r *Rejoin) deltaOf(ctx context.Context, b Backup, dir string) (delta deltaRestore, err error) {
 	var taken, versioned bool
 	err = r.data.asUser(func() error {
@@ -179,7 +179,7 @@ func (r *Rejoin) clearForRestore(to restoreTarget) (string, error) {
 	return fingerprint(to.dir), r.unmark()
 }
 
-// fingerprint changes when a file below a directory is made, removed or written to. It is empty if that cannot be told.
+// fingerprint changes when a file below a directory is made, removed or written to. It is empty if that cannot be determined.
 func fingerprint(dir string) string {
 	sum := sha256.New()
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
@@ -196,7 +196,7 @@ func fingerprint(dir string) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// found is the path of a program that restore_command would find.
+// found returns the path of a program that restore_command would find.
 func (d *DataDir) found(name string) (string, error) {
 	if filepath.IsAbs(name) {
 		return name, nil

@@ -94,7 +94,7 @@ func (l *walRestoreLine) take(o walRestoreOption, value string, given bool) erro
 	return nil
 }
 
-// ssh are the arguments of ssh for a command of Barman's.
+// ssh returns the arguments of ssh for a command of Barman's.
 func (b barman) ssh(words ...string) []string {
 	args := []string{"-o", "BatchMode=yes"}
 	if b.port != "" {

@@ -75,20 +75,20 @@ func hasData(dir string) bool {
 	return err == nil && control.Mode().IsRegular() && control.Size() == pg.ControlSize
 }
 
-// isWhole says whether a rejoin that works there has left data that have only to be moved.
+// isWhole reports whether a rejoin that works there has left data that have only to be moved.
 func isWhole(work string) bool {
 	_, err := os.Lstat(filepath.Join(work, noteWhole))
 	there, dirErr := isDirectory(filepath.Join(work, newData))
 	return err == nil && dirErr == nil && there
 }
 
-// hasOwn says whether a rejoin that works there has put all of this node's own files aside.
+// hasOwn reports whether a rejoin that works there has put all of this node's own files aside.
 func hasOwn(work string) bool {
 	_, err := os.Lstat(filepath.Join(work, ownComplete))
 	return err == nil
 }
 
-// needsOwn says whether these may be the only ones that there are.
+// needsOwn reports whether these may be the only ones that there are.
 func needsOwn(work string, found contents) bool {
 	return found == contentsNone || hasOwn(work) && found != contentsWhole
 }
@@ -98,8 +98,8 @@ func errContested(dir, work string) error {
 	return fmt.Errorf("whole data are in %s, and %s, where they belong, is there and has none: it was not touched; to do: move %[2]s away, and run it again", filepath.Join(work, newData), dir)
 }
 
-// removeWork removes the directory in which a rejoin works. What it says of whole data and of
-// own files goes first: should this be broken off, half of either is not taken for all.
+// removeWork removes the directory in which a rejoin works. What it says of whole data and of own files goes first: should this
+// be interrupted, half of either is not taken for all.
 func (r *Rejoin) removeWork() error {
 	info, err := os.Lstat(r.work)
 	switch {
@@ -121,8 +121,8 @@ func (r *Rejoin) removeWork() error {
 	return errors.Join(safefile.SyncDirectory(r.work), os.RemoveAll(r.work))
 }
 
-// putSignalBack makes standby.signal anew where a crash recovery in place took it away and was
-// killed: nobody who starts the data by hand gets a primary.
+// putSignalBack makes standby.signal again where a crash recovery in place took it away and was killed: nobody who starts the
+// data by hand gets a primary.
 func (r *Rejoin) putSignalBack() error {
 	note := filepath.Join(r.work, noteStandby)
 	if _, err := os.Lstat(note); errors.Is(err, fs.ErrNotExist) {

@@ -32,8 +32,8 @@ func (d *DataDir) createSignal() error {
 	return safefile.CreateOnce(d.cfg.DataDir, d.path(pg.StandbySignalFile), "")
 }
 
-// ErrConfigurationGone says that this node's configuration was in the data directory, and is
-// not there any more: nothing says how the primary is reached.
+// ErrConfigurationGone means that this node's configuration was in the data directory, and is not there any more: nothing says
+// how the primary is reached.
 var ErrConfigurationGone = errors.New("this node's configuration is gone")
 
 // Conninfo is Conninfo, with Settings.
@@ -50,9 +50,8 @@ func (d *DataDir) Conninfo(ctx context.Context) (pg.Conninfo, error) {
 	return d.db.UsableConninfo(ctx, settings[name])
 }
 
-// Settings is Settings; where the data directory, and the configuration in it, are gone
-// with a rejoin that was broken off, they are those of the files that were put aside. Where
-// there is no configuration at all its error wraps ErrConfigurationGone.
+// Settings is Settings; where the data directory, and the configuration in it, are gone with a rejoin that was interrupted,
+// they are those of the files that were put aside. If there is no configuration at all its error wraps ErrConfigurationGone.
 func (d *DataDir) Settings(ctx context.Context, names ...string) (map[string]string, error) {
 	settings, err := d.db.Settings(ctx, names...)
 	if err == nil || d.cfg.PGData != d.cfg.DataDir {

@@ -16,16 +16,16 @@ import (
 // the volume of pg_wal would lie in what is put aside, or be emptied with it, and at the next
 // boot cover what has taken its place. So a rejoin leaves such a one alone.
 
-// ErrMountsUnknown says that it cannot be told what is mounted.
+// ErrMountsUnknown means that it cannot be determined what is mounted.
 var ErrMountsUnknown = errors.New("it cannot be told what is mounted")
 
-// ErrMounted says that something is mounted in a directory that was to be moved or removed.
+// ErrMounted means that something is mounted in a directory that was to be moved or removed.
 var ErrMounted = errors.New("a file system is mounted there")
 
 // fstabPath has the file systems that are mounted at boot, see fstab(5).
 const fstabPath = "/etc/fstab"
 
-// mounts are the mount points that this process sees, without links.
+// mounts returns the mount points that this process sees, without links.
 func (d *DataDir) mounts() ([]string, error) {
 	text, err := os.ReadFile(filepath.Join(d.proc, "self", "mountinfo"))
 	if err != nil {
@@ -34,10 +34,10 @@ func (d *DataDir) mounts() ([]string, error) {
 	return parseMounts(string(text)), nil
 }
 
-// parseMounts reads mountinfo, see proc_pid_mountinfo(5).
+// parseMounts parses mountinfo, see proc_pid_mountinfo(5).
 func parseMounts(text string) []string { return columns(text, 4) }
 
-// columns is the n-th column of each line that has so many, with escapes such as \040 decoded.
+// columns returns the n-th column of each line that has so many, with escapes such as \040 decoded.
 func columns(text string, n int) (found []string) {
 	for line := range strings.Lines(text) {
 		fields := strings.Fields(line)
@@ -65,12 +65,12 @@ func unescapeOctal(s string) string {
 
 func isOctal(c byte) bool { return c >= '0' && c <= '7' }
 
-// isWithin says whether a path is a directory's, or below it. Both are without links.
+// isWithin reports whether a path is a directory's, or below it. Both are without links.
 func isWithin(path, dir string) bool {
 	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
 }
 
-// within are the paths that lie in a directory, or are that directory.
+// within returns the paths that lie in a directory, or are that directory.
 func within(paths []string, dir string) (found []string) {
 	for _, path := range paths {
 		if isWithin(path, dir) && !slices.Contains(found, path) {
@@ -80,8 +80,8 @@ func within(paths []string, dir string) (found []string) {
 	return found
 }
 
-// unmounted are the mount points in the text of an fstab that concern a directory, being
-// itself, above or below it, and at which nothing is mounted.
+// unmounted returns the mount points in the text of an fstab that concern a directory, being itself, above or below it, and at
+// which nothing is mounted.
 func unmounted(fstab string, mounted []string, dir string) (found []string) {
 	for _, point := range columns(fstab, 1) {
 		if !filepath.IsAbs(point) || filepath.Clean(point) == "/" {
@@ -95,7 +95,7 @@ func unmounted(fstab string, mounted []string, dir string) (found []string) {
 	return found
 }
 
-// readFstab is this machine's; empty where there is none.
+// readFstab is this machine's; empty if there is none.
 func readFstab() (string, error) {
 	text, err := os.ReadFile(fstabPath)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -104,8 +104,8 @@ func readFstab() (string, error) {
 	return string(text), nil
 }
 
-// nothingMounted is the guard of all that moves or removes the data directory, or the one in
-// which a rejoin works. Its errors wrap ErrMounted or ErrMountsUnknown.
+// nothingMounted returns the guard of all that moves or removes the data directory, or the one in which a rejoin works. Its
+// errors wrap ErrMounted or ErrMountsUnknown.
 func (r *Rejoin) nothingMounted() error {
 	mounted, err := r.data.mounts()
 	if err != nil {

@@ -27,8 +27,8 @@ func (d *DataDir) RemoveOldData(path string) error {
 	return d.asUser(func() error { return os.RemoveAll(path) })
 }
 
-// OldData are the directories beside the data directory in which a rejoin has kept the data
-// that were there before it, the oldest first.
+// OldData returns the directories beside the data directory in which a rejoin has kept the data that were there before it, the
+// oldest first.
 func (d *DataDir) OldData() (found []string, err error) {
 	err = d.asUser(func() error {
 		dir, err := d.cfg.RealDataDir()

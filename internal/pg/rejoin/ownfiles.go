@@ -33,7 +33,7 @@ func isOfRecovery(name string) bool {
 	}, name)
 }
 
-// isOwn says whether a file of the data directory's first level is the node's.
+// isOwn reports whether a file of the data directory's first level is the node's.
 func isOwn(name string) bool {
 	return !isData(name) && !isOfRecovery(name) && name != "backup_label" && name != "tablespace_map"
 }
@@ -140,9 +140,8 @@ func (c *copier) file(from, to string, info fs.FileInfo) error {
 	return errors.Join(err, target.Close(), os.Chtimes(to, info.ModTime(), info.ModTime()))
 }
 
-// copiedMode is a file's mode, and only its owner's where that becomes another one:
-// PostgreSQL takes a private key that its group can read from root, and from nobody else
-// (check_ssl_key_file_permissions in be-secure-common.c).
+// copiedMode returns a file's mode, and only its owner's where that becomes another one: PostgreSQL takes a private key that
+// its group can read from root, and from nobody else (check_ssl_key_file_permissions in be-secure-common.c).
 func copiedMode(info fs.FileInfo) fs.FileMode {
 	mode := info.Mode().Perm()
 	if status, ok := info.Sys().(*syscall.Stat_t); ok && int(status.Uid) != syscall.Geteuid() {

@@ -49,18 +49,17 @@ type Rejoin struct {
 	placed bool     // they have the data directory's name
 	left   string   // where what could not be removed of the old data is
 
-	// untouched says that the data directory is where it was when Begin copied this node's own
-	// files from it, so that these are no more than a copy.
+	// untouched is set if the data directory is where it was when Begin copied this node's own files from it, so that these are
+	// no more than a copy.
 	untouched bool
 }
 
-// ErrRejoining says that another rejoin is under way; see Lock for which.
+// ErrRejoining means that another rejoin is under way; see Lock for which.
 var ErrRejoining = errors.New("another rejoin of this data directory, or of one beside it, is under way")
 
-// Lock keeps other rejoins of the same data directory away, until Close or the end
-// of this process, and those of others with the same parent directory: that is what is locked,
-// since the data directory itself has other names meanwhile, or is not there, and a file for
-// the lock others could make first. It changes nothing. Its errors wrap ErrRejoining, or tell why the
+// Lock keeps other rejoins of the same data directory away, until Close or the end of this process, and those of others with
+// the same parent directory: that is what is locked, since the data directory itself has other names in the meantime, or is not
+// there, and a file for the lock others could make first. It changes nothing. Its errors wrap ErrRejoining, or tell why the
 // directory in which the data directory is cannot be opened.
 func (d *DataDir) Lock() (*Rejoin, error) {
 	r := &Rejoin{data: d}
@@ -90,13 +89,13 @@ func (d *DataDir) Lock() (*Rejoin, error) {
 // Close lets others in.
 func (r *Rejoin) Close() { r.parent.Close() }
 
-// Dir is the directory in which it works. While that is there, the agent starts nothing.
+// Dir returns the directory in which it works. While that is there, the agent starts nothing.
 func (r *Rejoin) Dir() string { return r.work }
 
-// new is the instance with the data that are being made.
+// new returns the instance with the data that are being made.
 func (r *Rejoin) new() *DataDir { return Of(r.data.db.Aside(filepath.Join(r.work, newData))) }
 
-// nothingRuns is the guard of all that changes a directory in which PostgreSQL may run.
+// nothingRuns returns the guard of all that changes a directory in which PostgreSQL may run.
 func (r *Rejoin) nothingRuns() error {
 	p, err := r.data.db.Processes()
 	switch {
@@ -108,7 +107,7 @@ func (r *Rejoin) nothingRuns() error {
 	return nil
 }
 
-// free is the guard of all that gives the directory another name, or removes it.
+// free returns the guard of all that gives the directory another name, or removes it.
 func (r *Rejoin) free() error {
 	if err := r.nothingRuns(); err != nil {
 		return err
@@ -116,12 +115,10 @@ func (r *Rejoin) free() error {
 	return r.nothingMounted()
 }
 
-// Begin makes the directory, instead of one that was left behind, and puts this node's own
-// files into it: whatever of the data directory's first level is not data. Where a rejoin
-// that was broken off has left no data directory, or one that is not whole, it has left those
-// files, and they stay. Something that runs on the data directory, or a directory that is
-// nothing of PostgreSQL's, is an error, and nothing is changed. So is the end of ctx while
-// those files are copied.
+// Begin makes the directory, instead of one that was left behind, and puts this node's own files into it: whatever of the data
+// directory's first level is not data. If a rejoin that was interrupted has left no data directory, or one that is not whole,
+// it has left those files, and they stay. Something that runs on the data directory, or a directory that is nothing of
+// PostgreSQL's, is an error, and nothing is changed. So is the end of ctx while those files are copied.
 func (r *Rejoin) Begin(ctx context.Context) error {
 	if err := r.free(); err != nil {
 		return err
@@ -222,11 +219,10 @@ func (r *Rejoin) unmark() error {
 	return errors.Join(err, safefile.SyncDirectory(r.work))
 }
 
-// TakeBack gives whole data the data directory's name, where a rejoin that was broken off
-// has left them without: before anything was changed in them, or when they had become the
-// new ones. An empty directory in their place goes; anything else there that is no data is an
-// error. It does nothing where there is a data directory, or nothing of that kind; and it
-// makes standby.signal anew where such a rejoin has left the data without.
+// TakeBack gives whole data the data directory's name, where a rejoin that was interrupted has left them without: before
+// anything was changed in them, or when they had become the new ones. An empty directory in their place goes; anything else
+// there that is no data is an error. It does nothing where there is a data directory, or nothing of that kind; and it makes
+// standby.signal again where such a rejoin has left the data without.
 func (r *Rejoin) TakeBack() error {
 	if err := r.free(); err != nil {
 		return err
@@ -276,9 +272,8 @@ func (r *Rejoin) Drop() error {
 	})
 }
 
-// Abandon gives the work up, where there is a data directory as it was before, or data that
-// have only to be moved back. Else the directory stays, for it has this node's own files and
-// says what has happened; then the result is true.
+// Abandon gives the work up, where there is a data directory as it was before, or data that have only to be moved back.
+// Otherwise the directory stays, for it has this node's own files and says what has happened; then the result is true.
 func (r *Rejoin) Abandon() (unfinished bool, err error) {
 	if err := r.nothingMounted(); err != nil {
 		if _, missing := os.Lstat(r.work); errors.Is(missing, fs.ErrNotExist) {
@@ -348,10 +343,10 @@ func (r *Rejoin) Finish(keep bool, now time.Time) (kept string, err error) {
 	return kept, err
 }
 
-// Placed says whether Finish has given the new data the data directory's name.
+// Placed reports whether Finish has given the new data the data directory's name.
 func (r *Rejoin) Placed() bool { return r.placed }
 
-// Left is where what could not be removed of the old data is; empty as a rule.
+// Left returns where what could not be removed of the old data is; usually empty.
 func (r *Rejoin) Left() string { return r.left }
 
 func (r *Rejoin) exchange(keep bool, now time.Time) (kept string, err error) {
@@ -406,7 +401,7 @@ func (r *Rejoin) rename(from, to string) error {
 	return errors.Join(safefile.SyncDirectory(filepath.Dir(from)), safefile.SyncDirectory(filepath.Dir(to)))
 }
 
-// isDirectory says whether there is one of that name; anything else there is an error.
+// isDirectory reports whether there is one of that name; anything else there is an error.
 func isDirectory(path string) (bool, error) {
 	info, err := os.Lstat(path)
 	switch {

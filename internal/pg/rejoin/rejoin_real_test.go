@@ -153,8 +153,8 @@ func TestRealRejoinRewindsACopy(t *testing.T) {
 	}
 }
 
-// In place, and broken off before pg_rewind has changed anything: the data get their name back. Broken off later, there is
-// no data directory, and the next one makes a copy with this node's own files.
+// In place, and interrupted before pg_rewind has changed anything: the data get their name back. Broken off later, there is no
+// data directory, and the next one makes a copy with this node's own files.
 func TestRealRejoinInPlaceBrokenOff(t *testing.T) {
 	old, primary := apart(t, pg.Fast)
 	old.ownFile("ours.conf")
@@ -319,8 +319,8 @@ func TestRealRejoinInPlace(t *testing.T) {
 	old.rejoined(primary, "old")
 }
 
-// While its crash recovery is under way in place there is no standby.signal, and a note of that: killed there, the next
-// rejoin makes it anew, first of all.
+// While its crash recovery is under way in place there is no standby.signal, and a note of that: killed there, the next rejoin
+// makes it again, first of all.
 func TestRealRejoinKilledInCrashRecovery(t *testing.T) {
 	s := newPrimary(t).start()
 	s.stop(pg.Kill)
@@ -551,8 +551,8 @@ func (s *server) foreign(dir string) {
 	require.NoError(s.t, os.WriteFile(filepath.Join(dir, "mine.conf"), nil, 0o644))
 }
 
-// A directory of root's, which the system user cannot empty, is found beforehand. Where it is met all the same, the name of
-// the data directory is not left to half of the data, and old data that cannot be removed keep nobody from the new ones.
+// A directory of root's, which the system user cannot empty, is found beforehand. If it is met anyway, the name of the data
+// directory is not left to half of the data, and old data that cannot be removed keep nobody from the new ones.
 func TestRealRejoinMeetsADirectoryOfRoots(t *testing.T) {
 	s := newPrimary(t)
 	s.foreign(s.data("conf.d"))

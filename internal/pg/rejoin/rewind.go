@@ -23,7 +23,7 @@ const (
 	saysDone      = "Done!"
 )
 
-// ErrRewindNotNeeded says that pg_rewind finds nothing that the server does not have.
+// ErrRewindNotNeeded means that pg_rewind finds nothing that the server does not have.
 var ErrRewindNotNeeded = errors.New("pg_rewind finds no write-ahead log here that the primary does not have")
 
 // Recover has PostgreSQL end the crash recovery of the new data, as pg_rewind wants them
@@ -32,8 +32,8 @@ var ErrRewindNotNeeded = errors.New("pg_rewind finds no write-ahead log here tha
 // copy that the node's loss has caught is thrown away.
 func (r *Rejoin) Recover(ctx context.Context) error { return r.recover(ctx, r.new(), false) }
 
-// RecoverInPlace does the same with the data directory, after Begin and before Take: nothing
-// is lost by it, and what is broken off here goes on at the next start.
+// RecoverInPlace does the same with the data directory, after Begin and before Take: nothing is lost by it, and what is
+// interrupted here goes on at the next start.
 func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 	if err := r.nothingRuns(); err != nil {
 		return err
@@ -168,7 +168,7 @@ const (
 	configFileMajor    = 15
 )
 
-// settingsWait bounds what is asked of the configuration, which takes some ten milliseconds.
+// settingsWait limits what is asked of the configuration, which takes some ten milliseconds.
 const settingsWait = 10 * time.Second
 
 // restoreArgs let pg_rewind use restore_command, where there is one.
@@ -188,9 +188,8 @@ func (d *DataDir) restoreArgs(ctx context.Context, major int) []string {
 	return []string{"--restore-target-wal", "--config-file=" + settings[config]}
 }
 
-// BaseBackup makes the new data a copy of the server's, by pg_basebackup, with the log that
-// is written meanwhile. fast has the server make its checkpoint at once, and not in its own
-// time.
+// BaseBackup makes the new data a copy of the server's, by pg_basebackup, with the WAL that is written in the meantime. fast
+// has the server make its checkpoint at once, and not in its own time.
 func (r *Rejoin) BaseBackup(ctx context.Context, c pg.Conninfo, fast bool, stall time.Duration, told Progress) error {
 	major, err := r.programMajor(ctx)
 	if err != nil {
@@ -213,5 +212,5 @@ func (r *Rejoin) BaseBackup(ctx context.Context, c pg.Conninfo, fast bool, stall
 	return err
 }
 
-// programMajor is the version of the programs: the data may be gone.
+// programMajor returns the version of the programs: the data may be gone.
 func (r *Rejoin) programMajor(ctx context.Context) (int, error) { return r.data.db.ProgramVersion(ctx) }

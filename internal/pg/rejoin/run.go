@@ -17,7 +17,7 @@ import (
 	"pgsqlms/internal/pattern"
 )
 
-// ErrStalled says that a program of PostgreSQL's has told of no progress for too long.
+// ErrStalled means that a program of PostgreSQL's has told of no progress for too long.
 var ErrStalled = errors.New("no progress")
 
 // Progress takes how much is done, in bytes, and of how much; the latter is 0 while it is
@@ -54,8 +54,8 @@ func (o *toolOutput) keep(line string) {
 // everything and has changed nothing yet: "this is the point of no return" in pg_rewind.c.
 const saysBegins = "need to copy"
 
-// ErrConnectionLost says that a program could not connect to the server, or lost the
-// connection, or was thrown out. That says nothing about the data.
+// ErrConnectionLost means that a program could not connect to the server, or lost the connection, or was thrown out. That says
+// nothing about the data.
 var ErrConnectionLost = errors.New("the connection to the server failed")
 
 // connectionTrouble are libpq's words for it, from 12 to 18, and how the server's last

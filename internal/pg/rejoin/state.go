@@ -22,13 +22,13 @@ import (
 type DataDirState struct {
 	DataDir    string // the directory itself, behind links
 	Exists     bool   // it is there, or is in Aside
-	Aside      string // where it is instead: a rejoin that was broken off has moved it and changed nothing; empty as a rule
+	Aside      string // where it is instead: a rejoin that was interrupted has moved it and changed nothing; usually empty
 	Empty      bool   // nothing is in it
 	Strange    bool   // something is, and it is nothing of PostgreSQL's
-	Contested  string // where whole data of a rejoin that was broken off are, in whose place is something that is not whole; empty as a rule
+	Contested  string // where whole data of a rejoin that was interrupted are, in whose place is something that is not whole; usually empty
 	Work       string // where a rejoin works
-	Unfinished bool   // one was broken off, or is under way
-	OwnApart   string // where it has put this node's own files, which count, and not those in the data directory; empty as a rule
+	Unfinished bool   // one was interrupted, or is under way
+	OwnApart   string // where it has put this node's own files, which count, and not those in the data directory; usually empty
 	Size       uint64 // of the files in the data directory, without what lies elsewhere
 	Sized      bool   // Size, Own and Left are whole: else there was no time, or a directory that could not be read
 	Own        uint64 // of this node's own files in it
@@ -40,10 +40,10 @@ type DataDirState struct {
 	Mounted     []string  // mount points: the data directory itself, or in it
 	MountedWork []string  // the same of Work
 	Unmounted   []string  // mount points in /etc/fstab, of the data directory, above or below it, at which nothing is mounted
-	Unremovable string    // a directory in the data directory that the system user cannot empty; empty for none
+	Unremovable string    // a directory in the data directory that the system user cannot empty; empty if there is none
 	StuckInWork string    // the same of Work
 	Slots       []OwnSlot // of the instance itself: neither pg_rewind nor a copy leaves any
-	Unarchived  []string  // files of its log that it had to archive and has not
+	Unarchived  []string  // files of its WAL that it had to archive and has not
 	Segment     uint64    // bytes of a segment among these; 0 without one
 	Elsewhere
 }
@@ -196,8 +196,8 @@ type OwnSlot struct {
 	Kind SlotKind
 }
 
-// slotsOf are the slots of a data directory, without those that would be gone after its next
-// start anyway; none where they cannot be read.
+// slotsOf returns the slots of a data directory, without those that would be gone after its next start anyway; none where they
+// cannot be read.
 func slotsOf(dir string) (found []OwnSlot) {
 	all := filepath.Join(dir, "pg_replslot")
 	names, _ := safefile.ListNames(all)
@@ -245,8 +245,8 @@ func readSlotState(state []byte, name string) (kind SlotKind, lasts bool) {
 	return SlotLogical, persistency == slotPersistent
 }
 
-// elsewhereNote is what is kept of it where the data directory is to be changed, so that the
-// next rejoin knows it when that is gone.
+// elsewhereNote returns what is kept of it where the data directory is to be changed, so that the next rejoin knows it when
+// that is gone.
 func elsewhereNote(dir string) string {
 	text, _ := json.Marshal(elsewhere(dir)) // strings and a number
 	return string(text)
@@ -292,7 +292,7 @@ func readableSize(ctx context.Context, dir string, names []string) (bytes uint64
 	return bytes, nil
 }
 
-// ignoreNotExist is the error, or nil where it says that a file is not there any more.
+// ignoreNotExist returns the error, or nil if it says that a file is not there any more.
 func ignoreNotExist(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -327,8 +327,7 @@ func sizeOf(ctx context.Context, dir string) (bytes uint64, stuck string, err er
 	return bytes, stuck, err
 }
 
-// canEmpty says whether this user can remove what is in a directory. One that is empty, or
-// gone, has nothing.
+// canEmpty reports whether this user can remove what is in a directory. One that is empty, or gone, has nothing.
 func canEmpty(dir string) bool {
 	err := syscall.Faccessat(unix.AT_FDCWD, dir, unix.W_OK|unix.X_OK, unix.AT_EACCESS)
 	if err == nil || errors.Is(err, fs.ErrNotExist) {

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// slotState is the beginning of a slot's file, as PostgreSQL writes it.
+// slotState returns the beginning of a slot's file, as PostgreSQL writes it.
 func slotState(name string, database, persistency uint32) []byte {
 	var state []byte
 	for _, n := range []uint32{slotMagic, 0xdeadbeef, 5, 200} {

@@ -19,10 +19,10 @@ const (
 	MaxLarge = 1 << 20  // history files, recovery templates, password files
 )
 
-// ErrNotRegular says that something else than a plain file has a file's name.
+// ErrNotRegular means that something else than a plain file has a file's name.
 var ErrNotRegular = errors.New("not a regular file")
 
-// ErrTooLarge says that a file is larger than PostgreSQL would ever write it.
+// ErrTooLarge means that a file is larger than PostgreSQL would ever write it.
 var ErrTooLarge = errors.New("larger than expected")
 
 // Read reads a plain file of at most that many bytes. It neither

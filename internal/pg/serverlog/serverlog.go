@@ -12,7 +12,7 @@ import (
 // EnglishOnly has a server that is run for its answer complain in the language that complaint reads.
 const EnglishOnly = "lc_messages=C"
 
-// Complaint is what a server's output says of why it gave up, or else its first line.
+// Complaint returns what a server's output says of why it gave up, or else its first line.
 func Complaint(output string) string { return cmp.Or(FatalIn(output), command.FirstLine(output)) }
 
 var (
@@ -29,7 +29,7 @@ var (
 	routine = []string{"skipping missing", "starting PostgreSQL", "listening on ", "redirecting log output", "ending log output"}
 )
 
-// FatalIn is the last error of level FATAL or PANIC, with its cause or detail; empty for none.
+// FatalIn returns the last error of level FATAL or PANIC, with its cause or detail; empty if there is none.
 func FatalIn(output string) (fatal string) {
 	logged, follows := "", false
 	for line := range strings.Lines(output) {

@@ -47,7 +47,7 @@ func TestSplitOptions(t *testing.T) {
 	require.EqualError(t, err, `start_opts: at character 6: '$' has a meaning for a shell, and none is used here; put it in single quotes`)
 }
 
-// Where the splitter accepts a text, a shell makes the same words of it.
+// If the splitter accepts a text, a shell makes the same words of it.
 func TestSplitOptionsAgreesWithTheShell(t *testing.T) {
 	pieces := []string{"a", "-c", "=", " ", "  ", "\t", "'", "\"", "\\", "*", "?", "~", "#", "!", "{a,b}", "é", "\\$", "[", "]", "%s", "\\\\", "''", "\"\""}
 	rapid.Check(t, func(t *rapid.T) {

@@ -24,7 +24,7 @@ type TornRecord struct {
 	Reach  wal.LSN // the end of the last page that it fills, and after which it goes on
 }
 
-// replayEnd goes from redo to the end of the log.
+// replayEnd goes from redo to the end of the WAL.
 func replayEnd(r *records, redo wal.LSN) (CrashEnd, error) {
 	r.at = redo
 	_, _, err := r.header(redo - redo%wal.LSN(r.segment)) // the server checks the first page of each file that it opens
@@ -66,7 +66,7 @@ func (r *records) torn() (t TornRecord) {
 	}
 }
 
-// validPages ends the log at a page whose header the server would refuse (XLogReaderValidatePageHeader in xlogreader.c), for a
+// validPages ends the WAL at a page whose header the server would refuse (XLogReaderValidatePageHeader in xlogreader.c), for a
 // reason that records does not look at. No checksum covers these headers. The pages are read in their order.
 type validPages struct {
 	read    func(wal.LSN) ([]byte, error)

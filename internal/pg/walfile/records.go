@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The layout of the write-ahead log, from PostgreSQL's xlog_internal.h and
-// xlogrecord.h; the same from 10 to 18. Numbers are in the machine's byte order.
+// The layout of the WAL, from PostgreSQL's xlog_internal.h and xlogrecord.h; the same from 10 to 18. Numbers are in the
+// machine's byte order.
 const (
 	shortPageHeader = 24
 	longPageHeader  = 40 // of a segment's first page
@@ -29,13 +29,11 @@ const (
 	infoSwitch  = 0x40 // the rest of the segment is empty
 )
 
-// ErrEnd says that no whole record follows: the log ends here, or what
-// follows is what the file held before it was used again.
+// ErrEnd means that no whole record follows: the WAL ends here, or what follows is what the file held before it was used again.
 var ErrEnd = errors.New("the write-ahead log ends here")
 
-// records goes from record to record through the write-ahead log, and judges
-// each as the server does: the address in every page's header, the address of
-// the record before, and the checksum.
+// records goes from record to record through the WAL, and judges each as the server does: the address in every page's header,
+// the address of the record before, and the checksum.
 type records struct {
 	page    func(wal.LSN) ([]byte, error) // the page of walPage bytes that begins there
 	segment uint64                        // bytes of a segment
@@ -73,8 +71,7 @@ func (r *records) header(start wal.LSN) ([]byte, pageHeader, error) {
 	return page, h, nil
 }
 
-// begin is where a record that follows at begins: at itself, or behind the
-// header of the page that begins there.
+// begin returns where a record that follows at begins: at itself, or behind the header of the page that begins there.
 func (r *records) begin(at wal.LSN) (wal.LSN, error) {
 	if at%PageSize != 0 {
 		return at, nil
@@ -191,13 +188,13 @@ func (r *records) seek(end wal.LSN) error {
 		}
 	}
 	if r.at > end {
-		return ErrEnd // the log is another than the one that was replayed
+		return ErrEnd // the WAL is another than the one that was replayed
 	}
 	return nil
 }
 
-// isBegin says whether lsn is the begin of the next record. What the server
-// calls replayed is an end, but before it has replayed anything a begin.
+// isBegin reports whether lsn is the begin of the next record. What the server calls replayed is an end, but before it has
+// replayed anything a begin.
 func (r *records) isBegin(lsn wal.LSN) bool {
 	if r.at%PageSize != 0 || lsn-r.at > longPageHeader {
 		return false
@@ -206,8 +203,8 @@ func (r *records) isBegin(lsn wal.LSN) bool {
 	return err == nil && begin == lsn
 }
 
-// firstBefore is the first record of the segment of the last byte before end, or
-// of an earlier one when none begins there before end.
+// firstBefore returns the first record of the segment of the last byte before end, or of an earlier one when none begins there
+// before end.
 func (r *records) firstBefore(end wal.LSN) (wal.LSN, error) {
 	segment := wal.LSN(r.segment)
 	for start, limit := roundUp(end, r.segment), end; start >= segment; limit = start {
@@ -220,8 +217,7 @@ func (r *records) firstBefore(end wal.LSN) (wal.LSN, error) {
 	return 0, ErrEnd
 }
 
-// firstOf is where the first record of a segment begins, or limit if none begins
-// before it.
+// firstOf returns where the first record of a segment begins, or limit if none begins before it.
 func (r *records) firstOf(start, limit wal.LSN) (wal.LSN, error) {
 	for page := start; page < limit; page += PageSize {
 		_, h, err := r.header(page)
@@ -239,12 +235,11 @@ func (r *records) firstOf(start, limit wal.LSN) (wal.LSN, error) {
 	return limit, nil
 }
 
-// PageSize is XLOG_BLCKSZ, the page size of the write-ahead log in every packaged
-// PostgreSQL.
+// PageSize is XLOG_BLCKSZ, the page size of the WAL in every packaged PostgreSQL.
 const PageSize = 8192
 
-// BeforePageHeader is the beginning of the page for a place right after its header, where no record ends. pg_rewind leaves such a
-// minimum recovery point if the primary's WAL ends with a page, and the data would pass for ahead of that primary.
+// BeforePageHeader returns the beginning of the page for a place right after its header, where no record ends. pg_rewind leaves
+// such a minimum recovery point if the primary's WAL ends with a page, and the data would pass for ahead of that primary.
 func BeforePageHeader(at wal.LSN, segment uint64) wal.LSN {
 	page, header := at-at%PageSize, wal.LSN(shortPageHeader)
 	if segment != 0 && uint64(page)%segment == 0 {
@@ -256,8 +251,8 @@ func BeforePageHeader(at wal.LSN, segment uint64) wal.LSN {
 	return at
 }
 
-// filled is how many bytes of the file that begins there belong to the log, in whole pages. With archive_timeout most files
-// may be all but empty: behind a switch their pages are zeros (CopyXLogRecordToWAL in xlog.c).
+// filled returns how many bytes of the file that begins there belong to the WAL, in whole pages. With archive_timeout most
+// files may be all but empty: behind a switch their pages are zeros (CopyXLogRecordToWAL in xlog.c).
 func (r *records) filled(file wal.LSN) uint64 {
 	unused := func(page int) bool {
 		_, _, err := r.header(file + wal.LSN(page)*PageSize)

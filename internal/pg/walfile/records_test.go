@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// logWriter writes a log as the server does, record by record, without any
-// regard for how it is read: it lays the bytes out one by one.
+// logWriter writes a WAL as the server does, record by record, without any regard for how it is read: it lays the bytes out one
+// by one.
 type logWriter struct {
 	bytes   []byte // from LSN 0 on
 	before  wal.LSN
@@ -149,7 +149,7 @@ func TestRecordsAreSought(t *testing.T) {
 	})
 }
 
-// A single wrong bit ends the log before the record it is in, or for.
+// A single wrong bit ends the WAL before the record it is in, or for.
 func TestRecordsEndAtDamage(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := anyLog(t)
@@ -201,8 +201,7 @@ func TestRecordsEndAtAWrongPage(t *testing.T) {
 	require.Equal(t, w.ends[:1], readEnds(r))
 }
 
-// What a file held in its former life does not belong to the log, though it is
-// a record and whole.
+// What a file held in its former life does not belong to the WAL, though it is a record and whole.
 func TestRecordsLeftOverAreNotRead(t *testing.T) {
 	old := &logWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
 	log := &logWriter{segment: 8 * PageSize, bytes: make([]byte, 16*PageSize)}

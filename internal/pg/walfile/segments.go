@@ -14,9 +14,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// logFiles reads the pages of the log out of pg_wal's files. It follows one
-// history: as the server does, it takes a segment from the newest timeline that
-// has a file of it, and going forward never an older one again.
+// logFiles reads the pages of the WAL out of pg_wal's files. It follows one history: as the server does, it takes a segment
+// from the newest timeline that has a file of it, and going forward never an older one again.
 type logFiles struct {
 	ctx     context.Context //nolint:containedctx // of one reading
 	dir     string
@@ -31,8 +30,8 @@ type logFiles struct {
 	loaded wal.LSN // the page in the buffer; zero for none
 }
 
-// end is where the last whole record ends, and its timeline; and why no more
-// followed, which is errEndOfLog at the end. Before replayed it found nothing.
+// end returns where the last whole record ends, and its timeline; and why no more followed, which is errEndOfLog at the end.
+// Before replayed it found nothing.
 func (f *logFiles) end(replayed wal.LSN) (wal.Position, error) {
 	r := &records{page: f.page, segment: f.segment}
 	err := r.seek(replayed)
@@ -94,8 +93,7 @@ func (f *logFiles) open(start wal.LSN) error {
 	return ErrEnd
 }
 
-// timelinesOf are those that have begun before the end of the segment, the
-// newest first.
+// timelinesOf returns those that have begun before the end of the segment, the newest first.
 func (f *logFiles) timelinesOf(start wal.LSN) []wal.Timeline {
 	end := start + wal.LSN(f.segment)
 	timelines := []wal.Timeline{f.history.Timeline}
