@@ -18,7 +18,7 @@ const appendTool = "/usr/bin/tee"
 type Appender struct {
 	path string
 	wait time.Duration
-	turn chan struct{} // holds one value while a goroutine uses what follows
+	lock chan struct{} // holds one value while a goroutine uses what follows
 
 	opening chan appending // nil before the first write
 	slow    bool           // it has been waited for
@@ -35,7 +35,7 @@ type appending struct {
 // NewAppender is for the file with that absolute path. A write waits at most that long
 // where the pipe is full, and Close for the program's end.
 func NewAppender(path string, wait time.Duration) *Appender {
-	return &Appender{path: path, wait: wait, turn: make(chan struct{}, 1)}
+	return &Appender{path: path, wait: wait, lock: make(chan struct{}, 1)}
 }
 
 var (
@@ -135,11 +135,11 @@ func (a *Appender) Rest() {
 // take is bounded for who ends the process while another goroutine is in here.
 func (a *Appender) take() bool {
 	select {
-	case a.turn <- struct{}{}:
+	case a.lock <- struct{}{}:
 		return true
 	case <-time.After(a.wait):
 		return false
 	}
 }
 
-func (a *Appender) release() { <-a.turn }
+func (a *Appender) release() { <-a.lock }

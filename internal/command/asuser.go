@@ -87,7 +87,7 @@ func (t *userThread) run(u User) {
 				next.result <- failed
 				return
 			}
-			t.carryOut(next)
+			t.execute(next)
 			idle.Reset(keepThread)
 		case <-idle.C:
 			if threads.remove(t) {
@@ -98,9 +98,9 @@ func (t *userThread) run(u User) {
 	}
 }
 
-// carryOut closes the result also where the task never returns. By the time that the result is
+// execute closes the result also where the task never returns. By the time that the result is
 // known, the thread can be taken again.
-func (t *userThread) carryOut(next task) {
+func (t *userThread) execute(next task) {
 	defer close(next.result)
 	err := next.do()
 	threads.give(t)

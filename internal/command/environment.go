@@ -25,9 +25,9 @@ func environment(u *User, inherited, extra []string) []string {
 	return append(env, extra...)
 }
 
-// notForOthers begin the names of variables that are about this process alone: what Pacemaker
+// privateVariables begin the names of variables that are about this process alone: what Pacemaker
 // tells its agents, and what systemd tells the processes of a service (systemd.exec(5)).
-var notForOthers = []string{
+var privateVariables = []string{
 	"OCF_", "PCMK_", "HA_", "CRM_", "CIB_", "NOTIFY_SOCKET=", "LISTEN_", "WATCHDOG_", "MAINPID=", "MANAGERPID=",
 	"INVOCATION_ID=", "JOURNAL_STREAM=", "SYSTEMD_EXEC_PID=", "MEMORY_PRESSURE_", "FDSTORE=", "CREDENTIALS_DIRECTORY=",
 }
@@ -42,7 +42,7 @@ var localDirs = []string{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr
 func Inherited() []string {
 	env := slices.DeleteFunc(os.Environ(), func(entry string) bool {
 		return strings.HasPrefix(entry, "PATH=") ||
-			slices.ContainsFunc(notForOthers, func(start string) bool { return strings.HasPrefix(entry, start) })
+			slices.ContainsFunc(privateVariables, func(start string) bool { return strings.HasPrefix(entry, start) })
 	})
 	var dirs []string
 	for _, dir := range append(strings.Split(os.Getenv("PATH"), ":"), localDirs...) {

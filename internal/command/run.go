@@ -17,10 +17,10 @@ import (
 const (
 	// maxOutput caps what is kept of each output stream, in bytes.
 	maxOutput = 8 << 20
-	// lingering is how long a finished or killed program's output is still
+	// outputDelay is how long a finished or killed program's output is still
 	// waited for. A descendant that keeps the pipe open, as a server started
 	// from here does, would otherwise hold us as long as it lives.
-	lingering = time.Second
+	outputDelay = time.Second
 )
 
 // ErrOutputTooLarge means that a program wrote more than is read from one. What it did write is not to be taken for all of it.
@@ -90,7 +90,7 @@ func Run(ctx context.Context, c Cmd) (Result, error) {
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
 	cmd.SysProcAttr.Setpgid = true
 	cmd.Cancel = func() error { return killGroup(cmd.Process.Pid) }
-	cmd.WaitDelay = lingering
+	cmd.WaitDelay = outputDelay
 	stdout, stderr := capture(&cmd.Stdout, c.Stdout), capture(&cmd.Stderr, c.Stderr)
 	err = cmd.Run()
 	result := Result{Stdout: stdout.String(), Stderr: stderr.String()}
@@ -132,7 +132,7 @@ func outcome(ctx context.Context, cmd *exec.Cmd, err error) error {
 		return nil
 	case ctx.Err() != nil:
 		return fmt.Errorf("%s did not end in time and was killed: %w", cmd.Path, ctx.Err())
-	case exit != nil && broken(exit):
+	case exit != nil && crashed(exit):
 		return fmt.Errorf("%s broke off: %w", cmd.Path, exit)
 	case exit != nil:
 		return notRun{fmt.Errorf("%s was ended from outside: %w", cmd.Path, exit)}
@@ -140,8 +140,8 @@ func outcome(ctx context.Context, cmd *exec.Cmd, err error) error {
 	return notStarted(cmd.Path, err)
 }
 
-// broken reports whether a program ended by a fault of its own, which it will have the next time.
-func broken(exit *exec.ExitError) bool {
+// crashed reports whether a program ended by a fault of its own, which it will have the next time.
+func crashed(exit *exec.ExitError) bool {
 	status, ok := exit.Sys().(syscall.WaitStatus)
 	return ok && slices.Contains([]syscall.Signal{syscall.SIGILL, syscall.SIGSEGV, syscall.SIGBUS, syscall.SIGSYS}, status.Signal())
 }

@@ -36,11 +36,11 @@ func CertificateCause(err error) error {
 
 // trust is what a server's certificate is held to. Go's own rules differ from libpq's: they know no Common Name and no revocation.
 type trust struct {
-	roots   *x509.CertPool // nil if any certificate will do
-	between *x509.CertPool // of the same file, those that are not their own issuer
-	source  string         // of both
-	revoked revocations
-	host    string // that it must be for; empty for any
+	roots         *x509.CertPool // nil if any certificate will do
+	intermediates *x509.CertPool // of the same file, those that are not their own issuer
+	source        string         // of both
+	revoked       revocations
+	host          string // that it must be for; empty for any
 }
 
 // readTrust verifies in every sslmode, once the file of root certificates exists.
@@ -48,7 +48,7 @@ func (c Client) readTrust(v Values, s Server) (t trust, err error) {
 	if v.sslMode() == "verify-full" {
 		t.host = s.Host
 	}
-	t.source, t.between = cmp.Or(v["sslrootcert"], c.inHome(".postgresql/root.crt")), x509.NewCertPool()
+	t.source, t.intermediates = cmp.Or(v["sslrootcert"], c.inHome(".postgresql/root.crt")), x509.NewCertPool()
 	if t.source == systemRoots {
 		t.source = "the system's authorities"
 		t.roots, err = x509.SystemCertPool()
@@ -80,7 +80,7 @@ func (t *trust) addAuthorities(text []byte) error {
 		if found = true; bytes.Equal(cert.RawIssuer, cert.RawSubject) {
 			t.roots.AddCert(cert)
 		} else {
-			t.between.AddCert(cert)
+			t.intermediates.AddCert(cert)
 		}
 	}
 	if !found {
@@ -103,7 +103,7 @@ func (t trust) verify(sent []*x509.Certificate) error {
 	if t.roots == nil {
 		return nil
 	}
-	between := t.between.Clone()
+	between := t.intermediates.Clone()
 	for _, cert := range sent[1:] {
 		between.AddCert(cert)
 	}

@@ -13,20 +13,20 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// archivePatience is what archive_command gets for one file.
-const archivePatience = time.Minute
+// archiveTimeout is what archive_command gets for one file.
+const archiveTimeout = time.Minute
 
 // ErrNoArchiveCommand means that only a server can archive: by archive_library, or not at all.
 var ErrNoArchiveCommand = errors.New("there is no archive_command")
 
-// nameLetters are those of the names that PostgreSQL archives (VALID_XFN_CHARS in pgarch.h), each once.
-const nameLetters = "0123456789ABCDEF.abcehikloprstuy"
+// archiveNameChars are those of the names that PostgreSQL archives (VALID_XFN_CHARS in pgarch.h), each once.
+const archiveNameChars = "0123456789ABCDEF.abcehikloprstuy"
 
 // Unarchived returns the files in a data directory that its server had to archive and has not. It runs as the system user.
 func Unarchived(dir string) (names []string) {
 	marks, _ := safefile.ListNames(filepath.Join(dir, archiveStatus))
 	for _, mark := range marks {
-		if name, found := strings.CutSuffix(mark, string(ArchiveReady)); found && timelineOfFile(name) != 0 && strings.Trim(name, nameLetters) == "" {
+		if name, found := strings.CutSuffix(mark, string(ArchiveReady)); found && timelineOfFile(name) != 0 && strings.Trim(name, archiveNameChars) == "" {
 			names = append(names, name)
 		}
 	}
@@ -62,17 +62,17 @@ func (i *Instance) Archive(ctx context.Context, names []string) (refused []strin
 
 // archiveFile gives one to archive_command.
 func (i *Instance) archiveFile(ctx context.Context, line, name string) (taken bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, archivePatience)
+	ctx, cancel := context.WithTimeout(ctx, archiveTimeout)
 	defer cancel()
-	if taken, err = i.runForFile(ctx, line, name, "pg_wal/"+name); err != nil {
+	if taken, err = i.runWALCommand(ctx, line, name, "pg_wal/"+name); err != nil {
 		return false, fmt.Errorf("archive_command, for %s: %w", name, err)
 	}
 	return taken, nil
 }
 
-// runForFile runs archive_command or restore_command as PostgreSQL does: by a shell, for which it is written (shell_archive.c).
+// runWALCommand runs archive_command or restore_command as PostgreSQL does: by a shell, for which it is written (shell_archive.c).
 // %r, the oldest file that is needed, lets nothing be removed.
-func (i *Instance) runForFile(ctx context.Context, line, name, path string) (done bool, err error) {
+func (i *Instance) runWALCommand(ctx context.Context, line, name, path string) (done bool, err error) {
 	line = strings.NewReplacer("%%", "%", "%p", path, "%f", name, "%r", strings.Repeat("0", 24)).Replace(line)
 	result, err := command.Run(ctx, command.Cmd{
 		Path: "/bin/sh", Args: []string{"-c", line}, Dir: i.cfg.DataDir, User: &i.cfg.User, Inherited: i.cfg.ServerEnvironment(),

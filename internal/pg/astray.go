@@ -2,7 +2,7 @@ package pg
 
 import "pgsqlms/internal/wal"
 
-// astray finds the timeline that a standby waits for in vain, 0 when there is none.
+// staleTargetTimeline finds the timeline that a standby waits for in vain, 0 when there is none.
 //
 // A standby that starts makes the last of the timelines whose history files follow one another in pg_wal its target
 // (findNewestTimeLine in PostgreSQL's timeline.c), and goes on from there only to one that descends from it
@@ -12,7 +12,7 @@ import "pgsqlms/internal/wal"
 //
 // Another start takes the primary's for the target, if its file is the last one, and has come since this start. Nothing can be
 // said before the replay has come to the end of what there was then, in pg_wal and in an archive.
-func (i *Instance) astray(f follower, theirs wal.History) (wal.Timeline, error) {
+func (i *Instance) staleTargetTimeline(f standbyState, theirs wal.History) (wal.Timeline, error) {
 	if !f.complete {
 		return 0, nil
 	}

@@ -15,7 +15,7 @@ type Listener struct {
 	Logical bool   // a subscription, or what else decodes the WAL
 }
 
-const audienceSQL = `SELECT r.pid, r.application_name, pg_catalog.host(r.client_addr), r.usename, s.slot_name, s.slot_type = 'logical'
+const walSendersSQL = `SELECT r.pid, r.application_name, pg_catalog.host(r.client_addr), r.usename, s.slot_name, s.slot_type = 'logical'
 FROM pg_catalog.pg_stat_replication AS r LEFT JOIN pg_catalog.pg_replication_slots AS s ON s.active_pid = r.pid`
 
 // Audience returns all who receive WAL from the instance. A server that shuts down waits for them and tells nobody any more who
@@ -31,10 +31,10 @@ func (i *Instance) Audience(ctx context.Context) ([]Listener, error) {
 
 // Audience asks over this connection who receives WAL from the server.
 func (c *Conn) Audience(ctx context.Context) ([]Listener, error) {
-	return c.listeners(ctx, audienceSQL)
+	return c.queryWALSenders(ctx, walSendersSQL)
 }
 
-func (c *Conn) listeners(ctx context.Context, sql string) ([]Listener, error) {
+func (c *Conn) queryWALSenders(ctx context.Context, sql string) ([]Listener, error) {
 	tables, err := c.query(ctx, sql)
 	if err != nil || len(tables) != 1 {
 		return nil, err

@@ -11,26 +11,26 @@ import (
 )
 
 const (
-	// dialWait limits one attempt to connect. If an address has not moved yet the packets are lost, and the kernel would send
+	// dialTimeout limits one attempt to connect. If an address has not moved yet the packets are lost, and the kernel would send
 	// the first one again only after a second.
-	dialWait = 50 * time.Millisecond
+	dialTimeout = 50 * time.Millisecond
 
-	// dialEvery is the pause between two.
-	dialEvery = 20 * time.Millisecond
+	// dialInterval is the pause between two.
+	dialInterval = 20 * time.Millisecond
 
-	// askEvery is the pause after a server has answered that it is no new primary. It may be the
+	// queryInterval is the pause after a server has answered that it is no new primary. It may be the
 	// one that is being promoted, and each question costs it a process.
-	askEvery = 100 * time.Millisecond
+	queryInterval = 100 * time.Millisecond
 
-	// askedWait limits the questions to a server that listens.
-	askedWait = time.Second
+	// queryTimeout limits the questions to a server that listens.
+	queryTimeout = time.Second
 )
 
 // AwaitPrimary waits until one of the servers that primary_conninfo names has a timeline later than what this standby has, and
 // would let it stream or has another log than it holds: it is a new primary. found is false if ctx ended before. Others may
 // listen all the time where more than one is named. It works for a standby that cannot be asked, too.
 func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, err error) {
-	self, err := i.followerAnyway(ctx)
+	self, err := i.standbyStateOrOffline(ctx)
 	if err != nil {
 		return u, false, err
 	}
@@ -40,20 +40,20 @@ func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, er
 	}
 	addresses := lookUp(ctx, configs)
 	for ctx.Err() == nil {
-		wait := dialEvery
+		wait := dialInterval
 		if anyListens(ctx, addresses) {
 			if u, found = i.laterPrimary(ctx, self); found {
 				return u, true, nil
 			}
-			wait = askEvery
+			wait = queryInterval
 		}
 		_ = command.Pause(ctx, wait)
 	}
 	return Upstream{}, false, nil
 }
 
-func (i *Instance) laterPrimary(ctx context.Context, self follower) (Upstream, bool) {
-	ctx, cancel := context.WithTimeout(ctx, askedWait)
+func (i *Instance) laterPrimary(ctx context.Context, self standbyState) (Upstream, bool) {
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	u, err := i.askAs(ctx, self)
 	return u, err == nil && u.Timeline > self.end.Timeline && (u.LetsStream() || u.Divergence != nil)
@@ -62,9 +62,9 @@ func (i *Instance) laterPrimary(ctx context.Context, self follower) (Upstream, b
 // address is one for net.Dial.
 type address struct{ network, address string }
 
-// lookUp finds the servers' addresses, once: for a name that may take longer than dialWait.
+// lookUp finds the servers' addresses, once: for a name that may take longer than dialTimeout.
 func lookUp(ctx context.Context, configs []*pgconn.Config) []address {
-	ctx, cancel := context.WithTimeout(ctx, askedWait)
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	var all []address
 	for _, c := range configs {
@@ -83,7 +83,7 @@ func lookUp(ctx context.Context, configs []*pgconn.Config) []address {
 
 func anyListens(ctx context.Context, addresses []address) bool {
 	for _, a := range addresses {
-		dialer := net.Dialer{Timeout: dialWait}
+		dialer := net.Dialer{Timeout: dialTimeout}
 		if c, err := dialer.DialContext(ctx, a.network, a.address); err == nil {
 			_ = c.Close()
 			return true

@@ -13,9 +13,9 @@ import (
 // maxLogRead is how much of a log's end is searched for the error.
 const maxLogRead = 64 << 10
 
-// complaintSince returns why the server gave up whose output begins at that place in LogPath; empty if that is not found. After
+// exitReasonSince returns why the server gave up whose output begins at that place in LogPath; empty if that is not found. After
 // its first steps a server with logging_collector writes to a file of its own.
-func (i *Instance) complaintSince(offset int64) string {
+func (i *Instance) exitReasonSince(offset int64) string {
 	output := i.logEnd(i.cfg.LogPath, offset)
 	if fatal := serverlog.FatalIn(output); fatal != "" || !strings.Contains(output, "redirecting log output") {
 		return fatal

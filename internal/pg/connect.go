@@ -17,15 +17,15 @@ import (
 const (
 	// templateDatabase is the one that no cluster can do without.
 	templateDatabase = "template1"
-	// goodbye limits the sending of the closing message.
-	goodbye = time.Second
+	// closeTimeout limits the sending of the closing message.
+	closeTimeout = time.Second
 )
 
 // Conn is a connection to the instance. What its methods do ends with their
 // ctx; after that the connection is of no more use.
 type Conn struct {
-	conn   *pgconn.PgConn
-	detour *Detour // nil if it goes to the configured address
+	conn          *pgconn.PgConn
+	actualAddress *Detour // nil if it goes to the configured address
 }
 
 // Connect opens a connection to database postgres as the system user, whose
@@ -47,7 +47,7 @@ func (i *Instance) connect(ctx context.Context, more map[string]string) (*Conn, 
 	if err == nil || wasReached(err) {
 		return c, err
 	}
-	return i.byDetour(ctx, more, err)
+	return i.connectActualAddress(ctx, more, err)
 }
 
 // connectTo connects to the configured address and to no other.
@@ -79,7 +79,7 @@ func (i *Instance) connectTo(ctx context.Context, more map[string]string) (*Conn
 
 // Close tells the server goodbye and closes the connection.
 func (c *Conn) Close() {
-	ctx, cancel := context.WithTimeout(context.Background(), goodbye)
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	_ = c.conn.Close(ctx) // nobody is left to be told
 }

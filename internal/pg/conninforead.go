@@ -57,7 +57,7 @@ func (i *Instance) libpqMajor() int {
 func (i *Instance) configs(ctx context.Context, c Conninfo) ([]*pgconn.Config, error) {
 	configs, err := i.Client().Configs(ctx, c)
 	for _, config := range configs {
-		config.ValidateConnect = wantedRole(c.TargetSessionAttrs())
+		config.ValidateConnect = validateSessionAttrs(c.TargetSessionAttrs())
 	}
 	return configs, err
 }

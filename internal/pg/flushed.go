@@ -15,8 +15,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// receiverLook is the pause between two questions whether a WAL receiver has ended.
-const receiverLook = 5 * time.Millisecond
+// receiverPollInterval is the pause between two questions whether a WAL receiver has ended.
+const receiverPollInterval = 5 * time.Millisecond
 
 // Any role may see that there is a row. It is there while the receiver is connected.
 const receivesSQL = `
@@ -74,7 +74,7 @@ func (c *Conn) awaitNoReceiver(ctx context.Context, system string) error {
 		case !r.bool(0):
 			return nil
 		}
-		_ = command.Pause(ctx, receiverLook) // the next question fails then
+		_ = command.Pause(ctx, receiverPollInterval) // the next question fails then
 	}
 }
 

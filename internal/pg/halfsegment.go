@@ -7,17 +7,17 @@ import "pgsqlms/internal/wal"
 // the next segment anyway, which it does not have before it has filled its own. Then it finds no end of the record there, and
 // ends with a PANIC, or tries the same forever (seen on 15). After another start it asks from the beginning of the timeline.
 
-// leastSegment is the size of which every segment's is a multiple (IsValidWalSegSize in xlog_internal.h).
-const leastSegment = 1 << 20
+// minSegmentSize is the size of which every segment's is a multiple (IsValidWalSegSize in xlog_internal.h).
+const minSegmentSize = 1 << 20
 
 // HasHalfSegment reports whether a standby may have received a segment to its end whose last record goes on.
 func (s Status) HasHalfSegment() bool {
-	return s.Receive != nil && s.Replay != nil && *s.Receive > *s.Replay && *s.Receive%leastSegment == 0
+	return s.Receive != nil && s.Replay != nil && *s.Receive > *s.Replay && *s.Receive%minSegmentSize == 0
 }
 
-// stopsAtHalf reports whether a standby stands before such a record, where the primary's timeline begins, and another start
+// stuckAtPartialRecord reports whether a standby stands before such a record, where the primary's timeline begins, and another start
 // helps: the primary has the next segment by now.
-func (f follower) stopsAtHalf(theirs wal.History, end wal.LSN) bool {
+func (f standbyState) stuckAtPartialRecord(theirs wal.History, end wal.LSN) bool {
 	if f.segment == 0 || !f.complete || f.replayed.LSN != theirs.Parent().End {
 		return false
 	}

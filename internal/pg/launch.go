@@ -39,7 +39,7 @@ func (l *Launched) Exited() (bool, error) {
 	if how == nil || l.Killed() {
 		return ended, how
 	}
-	if said := l.instance.complaintSince(l.offset); said != "" {
+	if said := l.instance.exitReasonSince(l.offset); said != "" {
 		return ended, &GaveUpError{said, how}
 	}
 	return ended, how
@@ -66,7 +66,7 @@ func (l *Launched) Done() <-chan struct{} { return l.process.Done() }
 // goes anyway: so Processes finds it early, and for sure once it has a PostmasterStatus.
 // What SkipTimeline left behind is taken away before.
 func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
-	if err := i.forgetSkipped(); err != nil && !errors.Is(err, fs.ErrNotExist) { // without pg_wal the server speaks
+	if err := i.removeSkippedTimelines(); err != nil && !errors.Is(err, fs.ErrNotExist) { // without pg_wal the server speaks
 		return nil, err
 	}
 	args, err := i.serverArgs()

@@ -151,9 +151,9 @@ func (c *Conn) AdvanceSlot(ctx context.Context, name string, to wal.LSN) error {
 	return err
 }
 
-// noQueries returns what a standby without a query says: no time, no xmin, then catalog_xmin and its epoch (PostgreSQL,
+// idleFeedback returns what a standby without a query says: no time, no xmin, then catalog_xmin and its epoch (PostgreSQL,
 // "Streaming Replication Protocol", Hot standby feedback message).
-func noQueries(catalogXmin uint64) []byte {
+func idleFeedback(catalogXmin uint64) []byte {
 	message := append([]byte{'h'}, make([]byte, 8+4+4)...)
 	return binary.BigEndian.AppendUint64(message, bits.RotateLeft64(catalogXmin, 32))
 }
@@ -173,8 +173,8 @@ func (i *Instance) ReleaseRows(ctx context.Context, slot string, catalogXmin uin
 	if err := c.startReplication(ctx, slot, at, at); err != nil {
 		return err
 	}
-	c.conn.Frontend().Send(&pgproto3.CopyData{Data: noQueries(catalogXmin)})
-	return c.leave(ctx)
+	c.conn.Frontend().Send(&pgproto3.CopyData{Data: idleFeedback(catalogXmin)})
+	return c.terminate(ctx)
 }
 
 // literal returns a text in SQL, for a session with standard_conforming_strings.

@@ -55,7 +55,7 @@ func (i *Instance) Neighbour(ctx context.Context, c Conninfo) (*Conn, error) {
 	}
 	var errs []error
 	for n, config := range configs {
-		if err := i.Client().MakeOrdinary(ctx, config, c); err != nil {
+		if err := i.Client().ForSQL(ctx, config, c); err != nil {
 			return nil, err
 		}
 		conn, err := pgconn.ConnectConfig(ctx, config)

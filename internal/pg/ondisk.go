@@ -18,12 +18,12 @@ func (i *Instance) StandingOnDisk(ctx context.Context) (Standing, error) {
 	if err != nil {
 		return Standing{}, err
 	}
-	return i.standingOf(ctx, c)
+	return i.walPositionOf(ctx, c)
 }
 
-// standingOf goes on from what pg_control says. A base backup has the pg_control of the server that it was taken from, but its
+// walPositionOf goes on from what pg_control says. A base backup has the pg_control of the server that it was taken from, but its
 // WAL is read in the same way.
-func (i *Instance) standingOf(ctx context.Context, c ControlData) (Standing, error) {
+func (i *Instance) walPositionOf(ctx context.Context, c ControlData) (Standing, error) {
 	if wal.SegmentSuffix(0, c.Segment) == "" {
 		return Standing{}, fmt.Errorf("%s does not say how large a WAL segment is", i.path("global/pg_control"))
 	}
@@ -64,23 +64,23 @@ func (i *Instance) endAfter(ctx context.Context, fork wal.Position, theirs wal.H
 // the server that the configuration names as its primary, before it connects to that by itself. held is StandingOnDisk. It does
 // not ask to stream.
 func (i *Instance) AskPrimaryFirst(ctx context.Context, held Standing) (Upstream, error) {
-	f, err := i.offlineFollower(ctx, held)
+	f, err := i.offlineStandbyState(ctx, held)
 	if err != nil {
 		return Upstream{}, err
 	}
 	return i.askAs(ctx, f)
 }
 
-func (i *Instance) offlineFollower(ctx context.Context, held Standing) (follower, error) {
+func (i *Instance) offlineStandbyState(ctx context.Context, held Standing) (standbyState, error) {
 	settings, err := i.Settings(ctx, "primary_conninfo")
 	if err != nil {
-		return follower{}, err
+		return standbyState{}, err
 	}
 	c, err := i.Control(ctx)
 	if err != nil {
-		return follower{}, err
+		return standbyState{}, err
 	}
-	return follower{ // it will have replayed all of it before it connects
+	return standbyState{ // it will have replayed all of it before it connects
 		conninfo: settings["primary_conninfo"], systemIdentifier: c.SystemIdentifier, segment: c.Segment,
 		replayed: held.End, end: held.End, complete: held.Read, offline: true,
 	}, nil

@@ -32,7 +32,7 @@ func connectFirst(ctx context.Context, configs []*pgconn.Config) (*Conn, Upstrea
 		}
 		var said *pgconn.PgError
 		if errors.As(err, &said) && !IsStartingUp(err) {
-			return nil, Upstream{Address: address, Refusal: inItsWords(said) + afterCertificate(err)}, nil
+			return nil, Upstream{Address: address, Refusal: serverMessage(said) + afterCertificate(err)}, nil
 		}
 		silent = append(silent, &connectError{address: address, err: err})
 	}
@@ -72,9 +72,9 @@ func (i *Instance) configsOf(ctx context.Context, text string) ([]*pgconn.Config
 	return i.configs(ctx, c)
 }
 
-// wantedRole is target_session_attrs. What a session may write is taken from the
+// validateSessionAttrs is target_session_attrs. What a session may write is taken from the
 // server's role.
-func wantedRole(attrs string) pgconn.ValidateConnectFunc {
+func validateSessionAttrs(attrs string) pgconn.ValidateConnectFunc {
 	standby := attrs == "read-only" || attrs == "standby"
 	if !standby && attrs != "read-write" && attrs != "primary" {
 		return nil

@@ -29,17 +29,17 @@ func (c Cause) Removed() bool { return c == CauseRemoved || c == CauseSlotRemove
 // OfSlot reports whether the WAL might be sent without the slot.
 func (c Cause) OfSlot() bool { return strings.HasPrefix(string(c), "slot ") }
 
-// notSent is what a server answers to START_REPLICATION. The codes have a meaning of their own there.
-type notSent struct{ said *pgconn.PgError }
+// replicationError is what a server answers to START_REPLICATION. The codes have a meaning of their own there.
+type replicationError struct{ said *pgconn.PgError }
 
-func (e notSent) Error() string { return e.said.Error() }
-func (e notSent) Unwrap() error { return e.said }
+func (e replicationError) Error() string { return e.said.Error() }
+func (e replicationError) Unwrap() error { return e.said }
 
 // causeOf goes by the code. Two that share one are told apart by the function of PostgreSQL's
 // that speaks, and the reason of an invalidation by its name in pg_replication_slots, which is
 // never translated.
 func causeOf(err error) Cause {
-	var refused notSent
+	var refused replicationError
 	if !errors.As(err, &refused) {
 		return CauseOther
 	}

@@ -31,7 +31,7 @@ func TestCauseOfARefusal(t *testing.T) {
 		{pgconn.PgError{Code: "42501"}, CauseSlotDenied},
 		{pgconn.PgError{Code: "XX000"}, CauseOther},
 	} {
-		got := causeOf(fmt.Errorf("asking: %w", notSent{&c.said}))
+		got := causeOf(fmt.Errorf("asking: %w", replicationError{&c.said}))
 		require.Equal(t, c.want, got, c.said.Message)
 		require.Equal(t, c.want == CauseRemoved || c.want == CauseSlotRemoved, got.Removed())
 		require.Equal(t, CauseOther, causeOf(&c.said), "to another question the codes have another meaning")

@@ -158,7 +158,7 @@ func (i *Instance) Report(ctx context.Context) (Report, error) {
 	}
 	defer c.Close()
 	r, err := c.Report(ctx)
-	r.Detour = c.detour
+	r.Detour = c.actualAddress
 	return r, err
 }
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/wal"
 )
 

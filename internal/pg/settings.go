@@ -55,7 +55,7 @@ func (i *Instance) setting(ctx context.Context, name string) (string, error) {
 		return "", fmt.Errorf("cannot find out setting %s: %w", name, err)
 	}
 	if out.Code != 0 {
-		return "", &GaveUpError{Said: cmp.Or(serverlog.Complaint(out.Stderr), fmt.Sprintf("postgres -C %s ended with exit code %d", name, out.Code))}
+		return "", &GaveUpError{Said: cmp.Or(serverlog.ExitReason(out.Stderr), fmt.Sprintf("postgres -C %s ended with exit code %d", name, out.Code))}
 	}
 	// The answer ends with a newline. On a machine so busy that the program was at its end
 	// before its output was read, there may be less of it, or nothing.

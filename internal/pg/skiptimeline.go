@@ -40,17 +40,17 @@ func (i *Instance) createHistory(t wal.Timeline) error {
 			"# number. While there is no history file of a higher number, a standby does not start with this file.\n", t))
 }
 
-// forgetSkipped removes what SkipTimeline left behind where no promotion came of
+// removeSkippedTimelines removes what SkipTimeline left behind where no promotion came of
 // it, here or at the primary from which it was fetched: history files without a
 // parent, which PostgreSQL itself never writes. Those below a real one stay, for
 // standbys ask for them.
-func (i *Instance) forgetSkipped() error {
+func (i *Instance) removeSkippedTimelines() error {
 	return i.asUser(func() error {
 		known, err := i.historyFiles()
 		if err != nil {
 			return err
 		}
-		for _, t := range i.useless(known) {
+		for _, t := range i.danglingTimelines(known) {
 			if err := os.Remove(i.path(historyPath(t))); err != nil {
 				return fmt.Errorf("a history file without a parent, with which a standby does not start: %w", err)
 			}
@@ -59,9 +59,9 @@ func (i *Instance) forgetSkipped() error {
 	})
 }
 
-// useless returns the timelines without a parent from which no number leads, file by file, up to one with a parent. known is in
+// danglingTimelines returns the timelines without a parent from which no number leads, file by file, up to one with a parent. known is in
 // rising order.
-func (i *Instance) useless(known []wal.Timeline) (found []wal.Timeline) {
+func (i *Instance) danglingTimelines(known []wal.Timeline) (found []wal.Timeline) {
 	useful := wal.Timeline(0)
 	for _, t := range slices.Backward(known) {
 		h, err := i.History(t)

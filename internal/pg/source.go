@@ -85,36 +85,36 @@ func (i *Instance) AskSource(ctx context.Context, c Conninfo, replayed, end wal.
 	if s.History, err = conn.history(ctx, s.End.Timeline); err != nil || end.IsZero() {
 		return s, err
 	}
-	if s.Divergence, s.Compared, err = i.divergence(ctx, conn, follower{replayed: replayed, end: end}, s.History, s.End.LSN); err != nil || s.Divergence != nil {
+	if s.Divergence, s.Compared, err = i.divergence(ctx, conn, standbyState{replayed: replayed, end: end}, s.History, s.End.LSN); err != nil || s.Divergence != nil {
 		return s, err
 	}
 	err = conn.startReplication(ctx, "", end, s.End)
 	var said *pgconn.PgError
 	if errors.As(err, &said) {
-		s.Refusal, s.Cause, err = inItsWords(said), causeOf(err), nil
+		s.Refusal, s.Cause, err = serverMessage(said), causeOf(err), nil
 	}
 	return s, err
 }
 
-// shownUnits are those in which PostgreSQL shows a setting that is in seconds, the largest
+// timeUnits are those in which PostgreSQL shows a setting that is in seconds, the largest
 // that gives a whole number (time_unit_conversion_table in guc.c).
-var shownUnits = map[string]time.Duration{"s": time.Second, "min": time.Minute, "h": time.Hour, "d": 24 * time.Hour}
+var timeUnits = map[string]time.Duration{"s": time.Second, "min": time.Minute, "h": time.Hour, "d": 24 * time.Hour}
 
 // checkpointTimeout asks a server over a connection for replication.
 func (c *Conn) checkpointTimeout(ctx context.Context) (time.Duration, error) {
 	r, err := c.single(ctx, "SHOW checkpoint_timeout", 1)
-	return shownTime(r.text(0)), err
+	return parseSeconds(r.text(0)), err
 }
 
 // longestCheckpoint is the most that PostgreSQL takes for checkpoint_timeout.
 const longestCheckpoint = 24 * time.Hour
 
-// shownTime reads "5min"; 0 for what is nothing of the kind.
-func shownTime(text string) time.Duration {
+// parseSeconds reads "5min"; 0 for what is nothing of the kind.
+func parseSeconds(text string) time.Duration {
 	unit := strings.TrimLeft(text, "0123456789")
 	n, _ := strconv.ParseInt(strings.TrimSuffix(text, unit), 10, 64)
 	n = min(n, int64(longestCheckpoint/time.Second))
-	return min(time.Duration(n)*shownUnits[unit], longestCheckpoint)
+	return min(time.Duration(n)*timeUnits[unit], longestCheckpoint)
 }
 
 // majorOf reads "15.6 (Debian ...)", "17devel".
@@ -228,15 +228,15 @@ func (i *Instance) TryBackup(ctx context.Context, c Conninfo) error {
 	if err != nil {
 		return fmt.Errorf("a temporary replication slot: %w", err)
 	}
-	if err := errors.Join(log.leave(ctx), data.leave(ctx)); err != nil { // with the first of which the slot goes
+	if err := errors.Join(log.terminate(ctx), data.terminate(ctx)); err != nil { // with the first of which the slot goes
 		return fmt.Errorf("it does not take back what it has given for a try: %w", err)
 	}
 	return nil
 }
 
-// leave says goodbye and waits until the server has ended the session. It closes the
+// terminate says goodbye and waits until the server has ended the session. It closes the
 // connection when it has given up all that the session held (socket_close in pqcomm.c).
-func (c *Conn) leave(ctx context.Context) error {
+func (c *Conn) terminate(ctx context.Context) error {
 	c.conn.Frontend().Send(&pgproto3.Terminate{})
 	if err := c.conn.Frontend().Flush(); err != nil {
 		return err

@@ -29,9 +29,9 @@ const (
 	classAuthorization     = "28"
 )
 
-// passingClasses are those of SQLSTATEs that say nothing about what the role may do: of
+// transientClasses are those of SQLSTATEs that say nothing about what the role may do: of
 // connections, of what there is too little of, and of an operator's intervention.
-var passingClasses = []string{"08", "53", "57"}
+var transientClasses = []string{"08", "53", "57"}
 
 // connectError says in one line why no connection came about.
 type connectError struct {
@@ -114,7 +114,7 @@ func IsNoPrivilege(err error) bool { return sqlState(err) == codeNoPrivilege }
 
 // IsRefused reports whether nobody listens: the connection was refused, or there is no such socket.
 func IsRefused(err error) bool {
-	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, errNobody)
+	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, errNoResponse)
 }
 
 // IsTimeout reports whether ctx ended before the answer came.
@@ -138,7 +138,7 @@ func IsPassing(err error) bool {
 	case IsTimeout(err), IsRefused(err), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.As(err, &lookup),
 		slices.ContainsFunc(notReached, func(one error) bool { return errors.Is(err, one) }):
 		return true
-	case errors.As(err, &server) && len(server.Code) > 2 && slices.Contains(passingClasses, server.Code[:2]):
+	case errors.As(err, &server) && len(server.Code) > 2 && slices.Contains(transientClasses, server.Code[:2]):
 		return true
 	}
 	var several interface{ Unwrap() []error }

@@ -48,10 +48,10 @@ func (i *Instance) Standing(ctx context.Context) (Standing, error) {
 	if err != nil {
 		return Standing{}, err
 	}
-	return i.standing(ctx, w, replaying)
+	return i.walPosition(ctx, w, replaying)
 }
 
-func (i *Instance) standing(ctx context.Context, w walEnds, replaying wal.Position) (s Standing, err error) {
+func (i *Instance) walPosition(ctx context.Context, w walEnds, replaying wal.Position) (s Standing, err error) {
 	if !w.inRecovery {
 		return Standing{End: w.current, Replayed: w.current, Complete: true, Primary: true}, nil
 	}
@@ -75,14 +75,14 @@ func (i *Instance) ReplayedOwn(ctx context.Context) (bool, error) {
 	return err == nil && (w.complete || !w.inRecovery), err
 }
 
-// answerWait limits what an instance gets to tell what it holds. A failover waits for the answers of all nodes that could be
+// positionTimeout limits what an instance gets to tell what it holds. A failover waits for the answers of all nodes that could be
 // promoted; one that gives none in this time counts as absent.
-const answerWait = 3 * time.Second
+const positionTimeout = 3 * time.Second
 
-// walEnds asks both questions, within answerWait. The timeline is asked for last: it may then be newer than the place that was
+// walEnds asks both questions, within positionTimeout. The timeline is asked for last: it may then be newer than the place that was
 // replayed, never older, and its history tells on which of its ancestors that place is. It is zero if it could not be asked.
 func (i *Instance) walEnds(ctx context.Context) (w walEnds, replaying wal.Position, err error) {
-	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	ctx, cancel := context.WithTimeout(ctx, positionTimeout)
 	defer cancel()
 	c, err := i.connect(ctx, map[string]string{"replication": "database"})
 	alone := IsTooManyConnections(err) || IsNoPrivilege(err) || IsAuth(err)
@@ -102,9 +102,9 @@ func (i *Instance) walEnds(ctx context.Context) (w walEnds, replaying wal.Positi
 
 func (i *Instance) replayedPosition(w walEnds, replaying wal.Position) (wal.Position, error) {
 	if replaying.Timeline == 0 {
-		return i.onTimeline(w.replay, w.controlTimeline, w.segmentBytes)
+		return i.positionFromFiles(w.replay, w.controlTimeline, w.segmentBytes)
 	}
-	return i.along(replaying.Timeline, w.replay)
+	return i.positionInHistory(replaying.Timeline, w.replay)
 }
 
 // endPosition finds the timeline of the end. IDENTIFY_SYSTEM counts what was
@@ -115,7 +115,7 @@ func (i *Instance) endPosition(w walEnds, replaying, replayed wal.Position) (wal
 	case w.receive <= w.replay:
 		return replayed, nil
 	case w.receive <= replaying.LSN:
-		return i.along(replaying.Timeline, w.receive)
+		return i.positionInHistory(replaying.Timeline, w.receive)
 	}
-	return i.onTimeline(w.receive, max(replaying.Timeline, w.receiver, w.controlTimeline), w.segmentBytes)
+	return i.positionFromFiles(w.receive, max(replaying.Timeline, w.receiver, w.controlTimeline), w.segmentBytes)
 }

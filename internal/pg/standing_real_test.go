@@ -36,7 +36,7 @@ func (s *server) standingBySQL() Standing {
 	defer c.Close()
 	w, err := c.walEnds(s.t.Context())
 	require.NoError(s.t, err)
-	standing, err := s.Instance.standing(s.t.Context(), w, wal.Position{})
+	standing, err := s.Instance.walPosition(s.t.Context(), w, wal.Position{})
 	require.NoError(s.t, err)
 	return standing
 }
@@ -196,7 +196,7 @@ func TestRealPositionBeforeTheFork(t *testing.T) {
 	s.plant("pg_wal/000000020000000000000001", "")
 	const segment = 16 << 20
 	for end, want := range map[wal.LSN]wal.Timeline{0x1700000: 1, 0x1800000: 1, 0x1800001: 2, 0x2000000: 2} {
-		p, err := s.onTimeline(end, 1, segment)
+		p, err := s.positionFromFiles(end, 1, segment)
 		require.NoError(t, err)
 		require.Equal(t, wal.Position{Timeline: want, LSN: end}, p)
 	}

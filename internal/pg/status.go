@@ -101,7 +101,7 @@ func (c *Conn) Status(ctx context.Context) (Status, error) {
 		return Status{}, fmt.Errorf("the server gave %d results to a status query, expected 2", len(tables))
 	}
 	s, err := readStatusTables(tables[0], tables[1])
-	s.Detour = c.detour
+	s.Detour = c.actualAddress
 	return s, err
 }
 

@@ -63,9 +63,9 @@ func (i *Instance) RejoinVersion() (int, error) {
 // ControlSize is that of pg_control in bytes, from 12 to 18 (PG_CONTROL_FILE_SIZE in pg_control.h).
 const ControlSize = 8192
 
-// judgeControl reports whether an error of Control is about the file, and not about the reading of it: pg_controldata's exit
+// markControlDamage reports whether an error of Control is about the file, and not about the reading of it: pg_controldata's exit
 // code is the same for both.
-func (i *Instance) judgeControl(err error) error {
+func (i *Instance) markControlDamage(err error) error {
 	if errors.Is(err, ErrControlCRC) {
 		return damage{err}
 	}
@@ -84,7 +84,7 @@ func (i *Instance) judgeControl(err error) error {
 func (i *Instance) RejoinControl(ctx context.Context) (RejoinControl, error) {
 	basic, err := i.Control(ctx)
 	if err != nil {
-		return RejoinControl{}, i.judgeControl(err)
+		return RejoinControl{}, i.markControlDamage(err)
 	}
 	out, err := command.Run(ctx, command.Cmd{Path: i.cfg.Program("pg_controldata"), Args: []string{"-D", i.cfg.DataDir}, User: &i.cfg.User})
 	if err != nil {

@@ -56,20 +56,20 @@ func timelineOfHistory(name string) (wal.Timeline, bool) {
 	return t, found && err == nil && len(digits) == 8
 }
 
-// onTimeline finds the timeline of a place in a standby's log, for which it has
+// positionFromFiles finds the timeline of a place in a standby's log, for which it has
 // no other word. The newest timeline of which the standby has anything at that
 // place decides, and that timeline's history tells to which of its ancestors the
 // place belongs.
-func (i *Instance) onTimeline(place wal.LSN, atLeast wal.Timeline, segmentBytes uint64) (wal.Position, error) {
+func (i *Instance) positionFromFiles(place wal.LSN, atLeast wal.Timeline, segmentBytes uint64) (wal.Position, error) {
 	stored, err := i.newestStored(place, segmentBytes)
 	if err != nil {
 		return wal.Position{}, err
 	}
-	return i.along(max(atLeast, stored), place)
+	return i.positionInHistory(max(atLeast, stored), place)
 }
 
-// along returns the place of a WAL that follows timeline t. Without t's history file it is taken to be on t.
-func (i *Instance) along(t wal.Timeline, place wal.LSN) (wal.Position, error) {
+// positionInHistory returns the place of a WAL that follows timeline t. Without t's history file it is taken to be on t.
+func (i *Instance) positionInHistory(t wal.Timeline, place wal.LSN) (wal.Position, error) {
 	h, err := i.knownHistory(t)
 	if err != nil {
 		return wal.Position{}, err

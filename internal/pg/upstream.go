@@ -89,7 +89,7 @@ func (u Upstream) LetsStream() bool { return u.Refusal == "" && u.Divergence == 
 //
 // See primaryConfigs for what of primary_conninfo is not understood.
 func (i *Instance) AskPrimary(ctx context.Context) (Upstream, error) {
-	self, err := i.follower(ctx)
+	self, err := i.queryStandbyState(ctx)
 	if err != nil {
 		return Upstream{}, err
 	}
@@ -98,25 +98,25 @@ func (i *Instance) AskPrimary(ctx context.Context) (Upstream, error) {
 
 // AskPrimaryAnyway is AskPrimary, by the files of a standby that lets nobody in.
 func (i *Instance) AskPrimaryAnyway(ctx context.Context) (Upstream, error) {
-	self, err := i.followerAnyway(ctx)
+	self, err := i.standbyStateOrOffline(ctx)
 	if err != nil {
 		return Upstream{}, err
 	}
 	return i.askAs(ctx, self)
 }
 
-func (i *Instance) followerAnyway(ctx context.Context) (follower, error) {
-	if self, err := i.follower(ctx); err == nil {
+func (i *Instance) standbyStateOrOffline(ctx context.Context) (standbyState, error) {
+	if self, err := i.queryStandbyState(ctx); err == nil {
 		return self, nil
 	}
 	held, err := i.StandingOnDisk(ctx)
 	if err != nil {
-		return follower{}, err
+		return standbyState{}, err
 	}
-	return i.offlineFollower(ctx, held)
+	return i.offlineStandbyState(ctx, held)
 }
 
-func (i *Instance) askAs(ctx context.Context, self follower) (Upstream, error) {
+func (i *Instance) askAs(ctx context.Context, self standbyState) (Upstream, error) {
 	if strings.TrimSpace(self.conninfo) == "" {
 		return Upstream{}, fmt.Errorf("%w: it is empty", ErrConninfo)
 	}
@@ -128,7 +128,7 @@ func (i *Instance) askAs(ctx context.Context, self follower) (Upstream, error) {
 	err = i.ask(ctx, conn, self, &u)
 	var said *pgconn.PgError
 	if errors.As(err, &said) {
-		u.Refusal, u.Cause, err = inItsWords(said), causeOf(err), nil
+		u.Refusal, u.Cause, err = serverMessage(said), causeOf(err), nil
 	}
 	if err != nil {
 		return u, fmt.Errorf("%s: %s", u.Address, unanswered(err))
@@ -136,8 +136,8 @@ func (i *Instance) askAs(ctx context.Context, self follower) (Upstream, error) {
 	return u, nil
 }
 
-// inItsWords returns what a server said, with the detail it gave.
-func inItsWords(said *pgconn.PgError) string {
+// serverMessage returns what a server said, with the detail it gave.
+func serverMessage(said *pgconn.PgError) string {
 	text := said.Message
 	if said.Detail != "" {
 		text += " (" + said.Detail + ")"
@@ -152,8 +152,8 @@ func unanswered(err error) string {
 	return oneLine(err)
 }
 
-// follower is what a standby has to tell its primary.
-type follower struct {
+// standbyState is what a standby has to tell its primary.
+type standbyState struct {
 	conninfo, slot   string
 	systemIdentifier string
 	started          time.Time // the zero time if unknown
@@ -164,33 +164,33 @@ type follower struct {
 	offline          bool // it does not run
 }
 
-const followerSQL = `
+const standbyStateSQL = `
 SELECT pg_catalog.current_setting('primary_conninfo'), pg_catalog.current_setting('primary_slot_name'),
        (pg_catalog.pg_control_system()).system_identifier, extract(epoch FROM pg_catalog.pg_postmaster_start_time())`
 
-func (i *Instance) follower(ctx context.Context) (f follower, err error) {
+func (i *Instance) queryStandbyState(ctx context.Context) (f standbyState, err error) {
 	w, replaying, err := i.walEnds(ctx)
 	if err != nil {
-		return follower{}, err
+		return standbyState{}, err
 	}
 	if !w.inRecovery {
-		return follower{}, errors.New("this instance is a primary and has no primary to ask")
+		return standbyState{}, errors.New("this instance is a primary and has no primary to ask")
 	}
 	f.complete, f.segment, f.received = w.complete, w.segmentBytes, w.receive
 	if f.replayed, err = i.replayedPosition(w, replaying); err != nil {
-		return follower{}, err
+		return standbyState{}, err
 	}
 	if f.end, err = i.endPosition(w, replaying, f.replayed); err != nil {
-		return follower{}, err
+		return standbyState{}, err
 	}
 	c, err := i.Connect(ctx)
 	if err != nil {
-		return follower{}, err
+		return standbyState{}, err
 	}
 	defer c.Close()
-	r, err := c.single(ctx, followerSQL, 4)
+	r, err := c.single(ctx, standbyStateSQL, 4)
 	if err != nil {
-		return follower{}, fmt.Errorf("cannot ask the instance for its primary: %w", err)
+		return standbyState{}, fmt.Errorf("cannot ask the instance for its primary: %w", err)
 	}
 	f.conninfo, f.slot, f.systemIdentifier, f.started = r.text(0), r.text(1), r.text(2), unixTime(r, 3)
 	return f, nil
@@ -198,7 +198,7 @@ func (i *Instance) follower(ctx context.Context) (f follower, err error) {
 
 // ask goes through the questions of a WAL receiver, until one has a bad answer.
 // What the server says to that is returned as an error.
-func (i *Instance) ask(ctx context.Context, c *Conn, f follower, u *Upstream) error {
+func (i *Instance) ask(ctx context.Context, c *Conn, f standbyState, u *Upstream) error {
 	r, err := c.single(ctx, "IDENTIFY_SYSTEM", 3)
 	if err != nil {
 		return err
@@ -229,16 +229,16 @@ func (i *Instance) ask(ctx context.Context, c *Conn, f follower, u *Upstream) er
 		u.Behind = true
 		return nil
 	}
-	if u.Astray, err = i.astray(f, u.History); err != nil {
+	if u.Astray, err = i.staleTargetTimeline(f, u.History); err != nil {
 		return err
 	}
-	u.AtHalf = f.stopsAtHalf(u.History, end.LSN)
+	u.AtHalf = f.stuckAtPartialRecord(u.History, end.LSN)
 	return c.startReplication(ctx, f.slot, f.replayed, end)
 }
 
 // divergence compares first what was replayed with the primary's history, then what was received, and at last how much there
 // is. It reports whether it could.
-func (i *Instance) divergence(ctx context.Context, c *Conn, f follower, theirs wal.History, end wal.LSN) (d *Divergence, compared bool, err error) {
+func (i *Instance) divergence(ctx context.Context, c *Conn, f standbyState, theirs wal.History, end wal.LSN) (d *Divergence, compared bool, err error) {
 	for _, held := range []wal.Position{f.replayed, f.end} {
 		ours, err := i.knownHistory(held.Timeline)
 		if err != nil {
@@ -262,19 +262,19 @@ func (i *Instance) divergence(ctx context.Context, c *Conn, f follower, theirs w
 		}
 	}
 	if f.offline && !f.complete {
-		if d := i.leavesLater(ctx, f, theirs); d != nil {
+		if d := i.divergenceAtFork(ctx, f, theirs); d != nil {
 			return d, true, nil
 		}
 	}
 	if f.replayed.LSN > end {
-		d, err = c.setBack(ctx, f.replayed, end)
+		d, err = c.checkLostWAL(ctx, f.replayed, end)
 	}
 	return d, err == nil, err
 }
 
-// leavesLater is for a WAL that is too long to be read to its end: it looks at the place where the primary's next timeline
+// divergenceAtFork is for a WAL that is too long to be read to its end: it looks at the place where the primary's next timeline
 // begins, and finds out whether the WAL here goes on there.
-func (i *Instance) leavesLater(ctx context.Context, f follower, theirs wal.History) *Divergence {
+func (i *Instance) divergenceAtFork(ctx context.Context, f standbyState, theirs wal.History) *Divergence {
 	ours, err := i.knownHistory(f.end.Timeline)
 	if err != nil {
 		return nil
@@ -290,9 +290,9 @@ func (i *Instance) leavesLater(ctx context.Context, f follower, theirs wal.Histo
 	return &Divergence{Left: left, Bytes: uint64(end.LSN - left.LSN)}
 }
 
-// setBack judges a server whose WAL ends before what was replayed here. A primary had sent it and lost it since; a standby is
+// checkLostWAL judges a server whose WAL ends before what was replayed here. A primary had sent it and lost it since; a standby is
 // only late.
-func (c *Conn) setBack(ctx context.Context, replayed wal.Position, end wal.LSN) (*Divergence, error) {
+func (c *Conn) checkLostWAL(ctx context.Context, replayed wal.Position, end wal.LSN) (*Divergence, error) {
 	standby, err := c.isStandby(ctx)
 	if err != nil || standby {
 		return nil, err
@@ -338,7 +338,7 @@ func (c *Conn) startReplication(ctx context.Context, slot string, from, end wal.
 		}
 		switch m := message.(type) {
 		case *pgproto3.ErrorResponse:
-			return notSent{pgconn.ErrorResponseToPgError(m)}
+			return replicationError{pgconn.ErrorResponseToPgError(m)}
 		case *pgproto3.CopyBothResponse:
 			if from == end {
 				return nil

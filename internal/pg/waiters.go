@@ -20,8 +20,8 @@ WHERE wait IN ('io/walwrite', 'io/walsync', 'io/walinitwrite', 'io/walinitsync',
    OR (backend_type = 'walwriter' OR backend_xid IS NOT NULL) AND wait = ''
    OR backend_type = 'client backend' AND wait IN ('io/datafileextend', 'io/datafilewrite', 'io/slruwrite'))`
 
-// mostWaiters is how many are told. If the storage hangs, any one of them shows it.
-const mostWaiters = 8
+// maxWaiters is how many are told. If the storage hangs, any one of them shows it.
+const maxWaiters = 8
 
 // readWaiters reads what waitersSQL gives, the writers of WAL first. If there is one, those that wait for its lock are left out:
 // they would stand still while it makes progress.
@@ -42,5 +42,5 @@ func readWaiters(text string) (found []Waiter) {
 		return 1
 	}
 	slices.SortFunc(found, func(a, b Waiter) int { return cmp.Or(rank(a)-rank(b), a.PID-b.PID) })
-	return found[:min(len(found), mostWaiters)]
+	return found[:min(len(found), maxWaiters)]
 }

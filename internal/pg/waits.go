@@ -41,7 +41,7 @@ WHERE backend_type = 'startup' AND (wait_event LIKE 'RecoveryConflict%' OR wait_
 
 // Waits asks for it. A role that is blind (see Report) sees no receivers and no queries.
 func (c *Conn) Waits(ctx context.Context) (w Waits, err error) {
-	if w.Silent, err = c.listeners(ctx, audienceSQL+` WHERE r.sent_lsn > r.flush_lsn AND pg_catalog.clock_timestamp() - r.reply_time > interval '`+
+	if w.Silent, err = c.queryWALSenders(ctx, walSendersSQL+` WHERE r.sent_lsn > r.flush_lsn AND pg_catalog.clock_timestamp() - r.reply_time > interval '`+
 		strconv.Itoa(int(silentFor.Seconds()))+` seconds'`); err != nil {
 		return w, err
 	}
@@ -84,7 +84,7 @@ func (i *Instance) restoresSlowly(ctx context.Context, c *Conn) (bool, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, RestoreAnswer)
 	defer cancel()
-	_, err = i.runForFile(ctx, r.text(0), "FFFFFFFF.history", os.DevNull)
+	_, err = i.runWALCommand(ctx, r.text(0), "FFFFFFFF.history", os.DevNull)
 	if IsTimeout(err) {
 		return true, nil
 	}

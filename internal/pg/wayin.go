@@ -25,17 +25,17 @@ type Detour struct {
 // String returns the path of the socket, or host and port.
 func (d Detour) String() string { return addressOf(d.Host, d.Port) }
 
-// byDetour tries the addresses at which the running server itself says that it listens, after the
+// connectActualAddress tries the addresses at which the running server itself says that it listens, after the
 // configured one led to nobody, or to somebody else. It returns first, the error of that, where no
 // other way leads in. That the server is there and takes nobody for the time being is worth more.
-func (i *Instance) byDetour(ctx context.Context, more map[string]string, first error) (*Conn, error) {
-	for _, d := range i.listens() {
+func (i *Instance) connectActualAddress(ctx context.Context, more map[string]string, first error) (*Conn, error) {
+	for _, d := range i.listenAddresses() {
 		other := i.cfg
 		other.Host, other.Port = d.Host, d.Port
 		c, err := New(other).connectTo(ctx, more)
 		switch {
 		case err == nil:
-			c.detour = &d
+			c.actualAddress = &d
 			return c, nil
 		case IsStartingUp(err), IsTooManyConnections(err), IsTimeout(err):
 			return nil, err
@@ -44,8 +44,8 @@ func (i *Instance) byDetour(ctx context.Context, more map[string]string, first e
 	return nil, first
 }
 
-// listens returns the addresses of the running server but the configured one, its socket first.
-func (i *Instance) listens() (ways []Detour) {
+// listenAddresses returns the addresses of the running server but the configured one, its socket first.
+func (i *Instance) listenAddresses() (ways []Detour) {
 	file, err := i.ReadPidFile()
 	if err != nil || file.PID == 0 || file.Port == 0 {
 		return nil
@@ -54,7 +54,7 @@ func (i *Instance) listens() (ways []Detour) {
 		return nil
 	}
 	for _, host := range []string{i.socketDir(file), localHost(file.Listen)} {
-		if host != "" && (file.Port != i.cfg.Port || !samePlace(host, i.cfg.Host)) {
+		if host != "" && (file.Port != i.cfg.Port || !sameHost(host, i.cfg.Host)) {
 			ways = append(ways, Detour{host, file.Port})
 		}
 	}
@@ -73,8 +73,8 @@ func (i *Instance) socketDir(file process.PidFile) string {
 	}
 }
 
-// samePlace takes two names of a directory for one, as /run and /var/run are.
-func samePlace(one, other string) bool {
+// sameHost takes two names of a directory for one, as /run and /var/run are.
+func sameHost(one, other string) bool {
 	if one == other || !filepath.IsAbs(one) || !filepath.IsAbs(other) {
 		return one == other
 	}
@@ -94,30 +94,30 @@ func localHost(listen string) string {
 	return listen
 }
 
-// errNobody means that no answer came from a host that is to be this one.
-var errNobody = errors.New("nothing answers there")
+// errNoResponse means that no answer came from a host that is to be this one.
+var errNoResponse = errors.New("nothing answers there")
 
-// reachWait is what a connection over TCP gets to come about, and a name to be looked up: the kernel
+// localDialTimeout is what a connection over TCP gets to come about, and a name to be looked up: the kernel
 // itself answers for a server on this machine. An address that leads nowhere would else
 // use up all the time there is, and the server pass for one that hangs.
-const reachWait = 500 * time.Millisecond
+const localDialTimeout = 500 * time.Millisecond
 
 func dialLocal(ctx context.Context, network, address string) (net.Conn, error) {
-	conn, err := (&net.Dialer{Timeout: reachWait}).DialContext(ctx, network, address)
-	return conn, withoutAnswer(ctx, err)
+	conn, err := (&net.Dialer{Timeout: localDialTimeout}).DialContext(ctx, network, address)
+	return conn, markNoResponse(ctx, err)
 }
 
 func lookUpLocal(ctx context.Context, host string) ([]string, error) {
-	bounded, cancel := context.WithTimeout(ctx, reachWait)
+	bounded, cancel := context.WithTimeout(ctx, localDialTimeout)
 	defer cancel()
 	found, err := net.DefaultResolver.LookupHost(bounded, host)
-	return found, withoutAnswer(ctx, err)
+	return found, markNoResponse(ctx, err)
 }
 
-// withoutAnswer tells the end of reachWait from that of ctx.
-func withoutAnswer(ctx context.Context, err error) error {
+// markNoResponse tells the end of localDialTimeout from that of ctx.
+func markNoResponse(ctx context.Context, err error) error {
 	if err != nil && IsTimeout(err) && ctx.Err() == nil {
-		return fmt.Errorf("%w within %s", errNobody, reachWait)
+		return fmt.Errorf("%w within %s", errNoResponse, localDialTimeout)
 	}
 	return err
 }

@@ -22,8 +22,8 @@ const (
 	DirVariable = "PGSQLMS_STATE_DIR"
 )
 
-// room is the least size of the file. On a full disk it can then be overwritten where it is.
-const room = 16 << 10
+// minSize is the least size of the file. On a full disk it can then be overwritten where it is.
+const minSize = 16 << 10
 
 // File is one resource's.
 type File struct {
@@ -96,7 +96,7 @@ func read(path string) (election.Stored, error) {
 		return election.Stored{}, err
 	}
 	defer opened.Close()
-	text, err := io.ReadAll(io.LimitReader(opened, 64*room))
+	text, err := io.ReadAll(io.LimitReader(opened, 64*minSize))
 	if err != nil {
 		return election.Stored{}, err
 	}
@@ -125,7 +125,7 @@ func (f File) Replace(before, after string) error {
 		return ErrChanged
 	}
 	f.keepCopy(before)
-	text := append([]byte(after), bytes.Repeat([]byte{' '}, max(0, room-len(after)))...)
+	text := append([]byte(after), bytes.Repeat([]byte{' '}, max(0, minSize-len(after)))...)
 	if err := f.rename(text); err != nil && flush(f.Path, os.O_WRONLY, text) != nil {
 		return err
 	}

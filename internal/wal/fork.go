@@ -14,7 +14,7 @@ import (
 // What is compared is what PostgreSQL itself goes by, numbers and places. Two timelines that were begun apart from each other,
 // but under the same number and at the same place of the same timeline, are one to it and to Fork.
 func Fork(a, b History) (Position, bool) {
-	p, q := a.stretches(), b.stretches()
+	p, q := a.spans(), b.spans()
 	from := max(p[0].Timeline, q[0].Timeline)
 	p, q = since(p, from), since(q, from)
 	var shared Position
@@ -30,8 +30,8 @@ func Fork(a, b History) (Position, bool) {
 // endless is where the last timeline of a history ends.
 const endless = LSN(math.MaxUint64)
 
-// stretches returns all timelines of the history, its own at last.
-func (h History) stretches() []Ancestor {
+// spans returns all timelines of the history, its own at last.
+func (h History) spans() []Ancestor {
 	return append(slices.Clone(h.Ancestors), Ancestor{Timeline: h.Timeline, End: endless})
 }
 
@@ -82,7 +82,7 @@ func (h History) After(t Timeline, l LSN) History {
 func (h History) Following(t Timeline) (Timeline, bool) {
 	for i, a := range h.Ancestors {
 		if a.Timeline == t {
-			return h.stretches()[i+1].Timeline, true
+			return h.spans()[i+1].Timeline, true
 		}
 	}
 	return 0, false

@@ -21,7 +21,7 @@ type History struct {
 
 // ParseHistory parses the text of the history file of timeline t, by the rules of PostgreSQL's readTimeLineHistory: a line
 // holds a timeline ID, white space, the LSN at which it was left, and a free remark; empty lines and lines that begin with #
-// count for nothing; IDs increase from line to line and stay below t. The LSNs may decrease: see settle.
+// count for nothing; IDs increase from line to line and stay below t. The LSNs may decrease: see clampEnds.
 func ParseHistory(t Timeline, text string) (History, error) {
 	h := History{Timeline: t}
 	if t == 0 {
@@ -36,15 +36,15 @@ func ParseHistory(t Timeline, text string) (History, error) {
 			return History{}, fmt.Errorf("history of timeline %d, line %d: %w", t, n+1, err)
 		}
 	}
-	h.settle()
+	h.clampEnds()
 	return h, nil
 }
 
-// settle has each timeline end where the WAL left it for good. A recovery to a point before the last failover, along the latest
+// clampEnds has each timeline end where the WAL left it for good. A recovery to a point before the last failover, along the latest
 // timeline, ends on an ancestor of that, and PostgreSQL writes into the new history anyway that the latest was left there, at a
 // place before it began. It then takes each place for the newest timeline that had begun by there (tliOfPointInHistory in
 // timeline.c): nothing of the timelines between counts.
-func (h *History) settle() {
+func (h *History) clampEnds() {
 	left := endless
 	for i := len(h.Ancestors) - 1; i >= 0; i-- {
 		left = min(left, h.Ancestors[i].End)

@@ -83,17 +83,17 @@ func (cl Client) Configs(ctx context.Context, c Conninfo) ([]*pgconn.Config, err
 	if err != nil {
 		return nil, err
 	}
-	if c.moving != "" {
+	if c.virtualIP != "" {
 		for _, config := range configs {
-			config.DialFunc = fromOwnAddress(config.DialFunc, c.moving)
+			config.DialFunc = fromOwnAddress(config.DialFunc, c.virtualIP)
 		}
 	}
 	return configs, nil
 }
 
-// MakeOrdinary makes a connection for replication one for SQL. A password for that
+// ForSQL makes a connection for replication one for SQL. A password for that
 // database goes before the one for replication, which the configuration already has.
-func (cl Client) MakeOrdinary(ctx context.Context, config *pgconn.Config, c Conninfo) error {
+func (cl Client) ForSQL(ctx context.Context, config *pgconn.Config, c Conninfo) error {
 	config.Database = Database
 	delete(config.RuntimeParams, "replication")
 	config.RuntimeParams["search_path"] = "pg_catalog"
@@ -120,7 +120,7 @@ func (cl Client) ForProgram(ctx context.Context, c Conninfo, database string, ma
 	}
 	if len(configs) == 1 { // with several servers each may have its own, which libpq looks up
 		if database != "" {
-			err = cl.MakeOrdinary(ctx, configs[0], c)
+			err = cl.ForSQL(ctx, configs[0], c)
 		}
 		if configs[0].Password != "" {
 			env = []string{"PGPASSWORD=" + configs[0].Password}

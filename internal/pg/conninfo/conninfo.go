@@ -12,8 +12,8 @@ import (
 // Conninfo is how this instance reaches a primary: its primary_conninfo, taken apart, with what its service
 // adds. It may hold a password, so it prints nothing of itself.
 type Conninfo struct {
-	values libpq.Values
-	moving string // of a Conninfo by At: the one host before, which goes with the primary
+	values    libpq.Values
+	virtualIP string // of a Conninfo by At: the one host before, which goes with the primary
 }
 
 // String hides what is in it.
@@ -55,7 +55,7 @@ func (c Conninfo) At(host string) Conninfo {
 	}
 	at := Conninfo{values: values}
 	if before := c.Host(); !strings.Contains(before, ",") && !strings.HasPrefix(before, "/") {
-		at.moving = before
+		at.virtualIP = before
 	}
 	return at
 }

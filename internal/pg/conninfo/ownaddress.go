@@ -39,11 +39,11 @@ func ownAddress(ctx context.Context, address, moving string) net.IP {
 	if err != nil || !slices.Contains(away, chosen.IP.String()) {
 		return nil
 	}
-	return besides(chosen.IP, away)
+	return otherLocalAddress(chosen.IP, away)
 }
 
-// besides is another address of the same interface and network.
-func besides(chosen net.IP, away []string) net.IP {
+// otherLocalAddress is another address of the same interface and network.
+func otherLocalAddress(chosen net.IP, away []string) net.IP {
 	links, err := net.Interfaces()
 	if err != nil {
 		return nil

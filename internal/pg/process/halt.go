@@ -184,8 +184,8 @@ func waitsForEvents(base string) bool {
 // eventCalls are the numbers of epoll_wait, where there is one, and epoll_pwait.
 var eventCalls = map[string][]string{"amd64": {"232", "281"}, "arm64": {"22"}}
 
-// awaitsSignal reports whether a signal was sent to a stopped process.
-func (t *Table) awaitsSignal(pid int, signal syscall.Signal) bool {
+// signalPending reports whether a signal was sent to a stopped process.
+func (t *Table) signalPending(pid int, signal syscall.Signal) bool {
 	text, err := os.ReadFile(filepath.Join(t.proc, strconv.Itoa(pid), "status"))
 	if err != nil {
 		return false
@@ -218,7 +218,7 @@ func (t *Table) StillSent() (from string, err error) {
 		if err != nil {
 			continue // a kernel without IPv6
 		}
-		if from := unread(string(text), sockets); from != "" {
+		if from := peerWithUnreadData(string(text), sockets); from != "" {
 			return from, nil
 		}
 	}
@@ -238,9 +238,9 @@ func openSockets(base string) ([]string, error) {
 	return inodes, err
 }
 
-// unread finds, in the kernel's table of connections, one of the sockets for which something
+// peerWithUnreadData finds, in the kernel's table of connections, one of the sockets for which something
 // waits, and the other end of it. See proc(5), /proc/net/tcp.
-func unread(table string, inodes []string) string {
+func peerWithUnreadData(table string, inodes []string) string {
 	const established, remote, state, queues, inode = "01", 2, 3, 4, 9
 	for line := range strings.Lines(table) {
 		f := strings.Fields(line)
@@ -277,5 +277,5 @@ func (t *Table) PromoteSignal() (stopped, pending bool, err error) {
 	if err != nil || r.startup == 0 || !slices.Contains(r.stopped, r.startup) {
 		return false, false, err
 	}
-	return true, t.awaitsSignal(r.startup, syscall.SIGUSR2), nil
+	return true, t.signalPending(r.startup, syscall.SIGUSR2), nil
 }

@@ -46,7 +46,7 @@ func (t *Table) movedAway(base string, pid int, dir directory) (arrived bool, er
 	if !names(t.dataDir) && !names(dir.path) {
 		return false, nil
 	}
-	if same, err := t.sameFiles(base); err != nil || !same {
+	if same, err := t.sameMountNamespace(base); err != nil || !same {
 		return false, err
 	}
 	if arrived, err = t.worksIn(base, dir); err != nil || arrived {
@@ -79,9 +79,9 @@ func argumentD(base string) string {
 	return ""
 }
 
-// sameFiles reports whether paths mean the same to the process and to us: in a container, or with a root of its own, they do
+// sameMountNamespace reports whether paths mean the same to the process and to us: in a container, or with a root of its own, they do
 // not.
-func (t *Table) sameFiles(base string) (bool, error) {
+func (t *Table) sameMountNamespace(base string) (bool, error) {
 	for _, of := range []string{"/ns/mnt", "/root"} {
 		theirs, err := os.Readlink(base + of)
 		if err != nil {

@@ -31,7 +31,7 @@ func (t *Table) Replaying() (file string, err error) {
 		}
 		for _, pid := range found.Children {
 			if kind, _ := parseTitle(t.title(pid)); file == "" && kind == Startup {
-				file = t.walkedTo(pid)
+				file = t.syncingPath(pid)
 			}
 		}
 		return nil
@@ -60,8 +60,8 @@ func (t *Table) openSegment(pid int) string {
 	return ""
 }
 
-// walkedTo returns the deepest path that a process has open which goes through a directory, and empty for any other process.
-func (t *Table) walkedTo(pid int) (path string) {
+// syncingPath returns the deepest path that a process has open which goes through a directory, and empty for any other process.
+func (t *Table) syncingPath(pid int) (path string) {
 	base := filepath.Join(t.proc, strconv.Itoa(pid))
 	entries, _ := os.ReadDir(filepath.Join(base, "fd"))
 	var open, directories []string

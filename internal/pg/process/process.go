@@ -74,18 +74,18 @@ func (t *Table) examine(pid int, dir directory) (*process, error) {
 	}
 	program, err := os.Readlink(base + "/exe")
 	if err != nil {
-		return nil, t.unseen(base, err)
+		return nil, t.inspectionError(base, err)
 	}
 	if !IsServerProgram(program) {
 		return nil, nil
 	}
 	works, err := t.worksIn(base, dir)
 	if err != nil {
-		return nil, t.unseen(base, err)
+		return nil, t.inspectionError(base, err)
 	}
 	if !works {
 		if works, err = t.movedAway(base, pid, dir); err != nil {
-			return nil, t.unseen(base, err)
+			return nil, t.inspectionError(base, err)
 		}
 	}
 	if !works {
@@ -94,10 +94,10 @@ func (t *Table) examine(pid int, dir directory) (*process, error) {
 	return &process{pid: pid, parent: status.parent, stopped: status.stopped()}, nil
 }
 
-// unseen judges why something cannot be known about a process of the system user's. One that is gone is none; of any other it
+// inspectionError judges why something cannot be known about a process of the system user's. One that is gone is none; of any other it
 // cannot be determined whether it is ours, and nobody may take it for another's. A server refuses to run as root, so none is
 // hidden behind a process of root's, and root stands in for a user that does not exist.
-func (t *Table) unseen(base string, err error) error {
+func (t *Table) inspectionError(base string, err error) error {
 	var moved *MovedAwayError
 	switch {
 	case hasEnded(base):

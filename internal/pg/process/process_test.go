@@ -292,7 +292,7 @@ func TestProcessesOfADirectoryThatWasMovedAway(t *testing.T) {
 			works, err := os.Readlink(filepath.Join(f.dir, strconv.Itoa(want), "cwd"))
 			require.NoError(t, err)
 			require.Equal(t, works, found.Works, what)
-			require.Error(t, f.table.tellOne(syscall.SIGTERM, want), "it may be ours, or somebody else's")
+			require.Error(t, f.table.signalOne(syscall.SIGTERM, want), "it may be ours, or somebody else's")
 		}
 	}
 	f.writePidFile("100\n" + data + "\n")
@@ -339,10 +339,10 @@ func (f *fakeProc) space(pid string) {
 
 func TestTellsNothing(t *testing.T) {
 	for _, err := range []error{syscall.EIO, syscall.ESTALE, syscall.EUCLEAN, syscall.EBADMSG, syscall.EACCES, syscall.ENOENT, safefile.ErrNotRegular} {
-		require.True(t, tellsNothing(&fs.PathError{Op: "read", Path: "postmaster.pid", Err: err}), err)
+		require.True(t, isUnusablePidFile(&fs.PathError{Op: "read", Path: "postmaster.pid", Err: err}), err)
 	}
-	require.False(t, tellsNothing(syscall.ENFILE), "our own trouble")
-	require.False(t, tellsNothing(nil))
+	require.False(t, isUnusablePidFile(syscall.ENFILE), "our own trouble")
+	require.False(t, isUnusablePidFile(nil))
 }
 
 func TestProcessesNeedTheProcFileSystem(t *testing.T) {

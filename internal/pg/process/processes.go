@@ -33,24 +33,24 @@ func (p Processes) Running() bool {
 // alone proves nothing, for its process ID may be somebody else's by now. An error means that it cannot be determined.
 func (t *Table) Processes() (Processes, error) {
 	file, err := t.ReadPidFile()
-	if err != nil && !tellsNothing(err) {
+	if err != nil && !isUnusablePidFile(err) {
 		return Processes{}, fmt.Errorf("cannot read postmaster.pid: %w", err)
 	}
 	found, err := t.serverProcesses()
 	if err != nil {
 		return Processes{}, err
 	}
-	p := t.arrange(found, file.PID)
+	p := t.classify(found, file.PID)
 	if p.SharedMemory, err = t.sharedMemoryInUse(file); err != nil {
 		return Processes{}, fmt.Errorf("cannot tell whether shared memory is attached: %w", err)
 	}
 	return p, nil
 }
 
-// tellsNothing recognises a postmaster.pid that is missing, out of the user's
+// isUnusablePidFile recognises a postmaster.pid that is missing, out of the user's
 // reach, no file of PostgreSQL's, or on storage that fails. That proves nothing about
 // the processes, and must not keep anybody from finding and stopping them.
-func tellsNothing(err error) bool {
+func isUnusablePidFile(err error) bool {
 	return slices.ContainsFunc([]error{
 		fs.ErrNotExist, fs.ErrPermission, syscall.ENOTDIR, syscall.ELOOP, safefile.ErrNotRegular, safefile.ErrTooLarge,
 		syscall.EIO, syscall.ESTALE, // a disk, and NFS
@@ -138,8 +138,8 @@ func listPids(proc string) ([]int, error) {
 	return pids, nil
 }
 
-// arrange tells the postmaster, what descends from it, and the rest apart.
-func (t *Table) arrange(found []process, pidInFile int) Processes {
+// classify tells the postmaster, what descends from it, and the rest apart.
+func (t *Table) classify(found []process, pidInFile int) Processes {
 	byPid := map[int]process{}
 	for _, p := range found {
 		byPid[p.pid] = p

@@ -65,7 +65,7 @@ func attached(table string, segment sharedMemory, uid uint32, creator int) (int,
 		if err != nil || key != segment.Key || value("shmid") != strconv.Itoa(segment.ID) {
 			continue
 		}
-		if value("uid") != strconv.FormatUint(uint64(uid), 10) || !mayBeBy(value("cpid"), creator) {
+		if value("uid") != strconv.FormatUint(uint64(uid), 10) || !mayBeCreator(value("cpid"), creator) {
 			continue
 		}
 		count, err := strconv.Atoi(value("nattch"))
@@ -77,10 +77,10 @@ func attached(table string, segment sharedMemory, uid uint32, creator int) (int,
 	return 0, nil
 }
 
-// mayBeBy reports whether that process may have made a segment. The kernel shows 0 for one of a process namespace that is not
+// mayBeCreator reports whether that process may have made a segment. The kernel shows 0 for one of a process namespace that is not
 // ours, as of a container that was started again; and postmaster.pid may be too damaged to tell. What is in doubt counts as
 // made by it: a backend that is overlooked costs more than a stop that fails.
-func mayBeBy(cpid string, creator int) bool {
+func mayBeCreator(cpid string, creator int) bool {
 	found, err := strconv.Atoi(cpid)
 	return err != nil || found == 0 || creator == 0 || found == creator
 }

@@ -85,16 +85,16 @@ func (t *Table) Reload(_ context.Context) error {
 func (t *Table) Signal(signal syscall.Signal, pids ...int) error {
 	var failed []error
 	for _, pid := range pids {
-		failed = append(failed, t.tellOne(signal, pid))
+		failed = append(failed, t.signalOne(signal, pid))
 	}
 	return errors.Join(failed...)
 }
 
-// tellOne sends a signal to a process of this data directory, and to no other. A
+// signalOne sends a signal to a process of this data directory, and to no other. A
 // handle on the process is taken first, and the process looked at through /proc
 // afterwards: should it end in between and its ID be given to another, the
 // handle still means the old one. A process that is gone needs no signal.
-func (t *Table) tellOne(signal syscall.Signal, pid int) error {
+func (t *Table) signalOne(signal syscall.Signal, pid int) error {
 	handle, err := os.FindProcess(pid)
 	if err != nil {
 		return err

@@ -71,7 +71,7 @@ func (t *Table) Workers() ([]Worker, error) {
 	if len(workers) == 0 {
 		return nil, nil
 	}
-	below, err := t.childrenOfAll()
+	below, err := t.childrenByParent()
 	if err != nil {
 		return nil, err
 	}
@@ -105,8 +105,8 @@ func (t *Table) title(pid int) string {
 	return string(text[:min(len(text), maxTitle)])
 }
 
-// childrenOfAll has the children of every process of the machine.
-func (t *Table) childrenOfAll() (map[int][]int, error) {
+// childrenByParent has the children of every process of the machine.
+func (t *Table) childrenByParent() (map[int][]int, error) {
 	pids, err := listPids(t.proc)
 	if err != nil {
 		return nil, fmt.Errorf("cannot list the processes: %w", err)
@@ -152,14 +152,14 @@ func (t *Table) EndPrograms(w Worker, atOnce bool) error {
 	}
 	var failed []error
 	for _, p := range slices.Backward(w.Programs) { // the shell last: without it, nobody could tell whose its children are
-		failed = append(failed, t.tellProgram(signal, p.PID, w.PID))
+		failed = append(failed, t.signalProgram(signal, p.PID, w.PID))
 	}
 	return errors.Join(failed...)
 }
 
-// tellProgram signals a process as long as it descends from a worker of this data directory,
-// by a handle that was taken before that was looked at, as in tellOne.
-func (t *Table) tellProgram(signal syscall.Signal, pid, worker int) error {
+// signalProgram signals a process as long as it descends from a worker of this data directory,
+// by a handle that was taken before that was looked at, as in signalOne.
+func (t *Table) signalProgram(signal syscall.Signal, pid, worker int) error {
 	handle, err := os.FindProcess(pid)
 	if err != nil {
 		return err

@@ -32,13 +32,13 @@ type Backup struct {
 // backupTool knows the commands of a program that restores backups.
 type backupTool interface {
 	// hasBackup says with an error that there is none to restore.
-	hasBackup(askTool) error
-	delta(askTool) (deltaRestore, error)
+	hasBackup(runFunc) error
+	delta(runFunc) (deltaRestore, error)
 	restoreArgs(restoreTarget) []string
 }
 
-// askTool runs the program with these arguments, and returns its output.
-type askTool func(args []string) (string, error)
+// runFunc runs the program with these arguments, and returns its output.
+type runFunc func(args []string) (string, error)
 
 // deltaRestore says whether a program restores into a directory with data, and then fetches only what differs.
 type deltaRestore struct {
@@ -86,15 +86,15 @@ const (
 
 // FindBackup says with an error that no backup could be restored. It is asked before old data are removed for one.
 func (r *Rejoin) FindBackup(ctx context.Context, b Backup) error {
-	if err := b.tool.hasBackup(r.asker(ctx, b)); err != nil {
+	if err := b.tool.hasBackup(r.toolRunner(ctx, b)); err != nil {
 		return fmt.Errorf("%s shows no backup to restore, and the old data were not removed for it: %w", b.Tool, err)
 	}
 	return nil
 }
 
-func (r *Rejoin) asker(ctx context.Context, b Backup) askTool {
+func (r *Rejoin) toolRunner(ctx context.Context, b Backup) runFunc {
 	return func(args []string) (string, error) {
-		program, err := r.data.found(b.program)
+		program, err := r.data.lookPath(b.program)
 		if err != nil {
 			return "", err
 		}
@@ -112,7 +112,7 @@ func (r *Rejoin) asker(ctx context.Context, b Backup) askTool {
 // fails before it has changed anything, the data are as whole as they were. The program is ended when it has said nothing
 // for so long.
 func (r *Rejoin) Restore(ctx context.Context, b Backup, node string, stall time.Duration) error {
-	program, err := r.data.found(b.program)
+	program, err := r.data.lookPath(b.program)
 	if err != nil {
 		return err
 	}
@@ -131,13 +131,13 @@ func (r *Rejoin) Restore(ctx context.Context, b Backup, node string, stall time.
 	if b.silent {
 		stall = silentWait
 	}
-	said, err := r.data.runWatched(ctx, program, b.tool.restoreArgs(to), nil, stall, listen)
+	said, err := r.data.runWatched(ctx, program, b.tool.restoreArgs(to), nil, stall, readRestoreOutput)
 	if said.failed && before != "" {
 		err = errors.Join(err, r.data.asUser(func() error {
 			if fingerprint(to.dir) != before {
 				return nil
 			}
-			return r.mark()
+			return r.markComplete()
 		}))
 	}
 	return err
@@ -149,14 +149,14 @@ func (r *Rejoin) deltaOf(ctx context.Context, b Backup, dir string) (delta delta
 	var taken, versioned bool
 	err = r.data.asUser(func() error {
 		_, missing := os.Lstat(filepath.Join(dir, "PG_VERSION"))
-		taken, versioned = isWhole(r.work), missing == nil
+		taken, versioned = isMarkedComplete(r.work), missing == nil
 		return nil
 	})
 	if err != nil || !taken {
 		return delta, err
 	}
 	if versioned {
-		if delta, err = b.tool.delta(r.asker(ctx, b)); err != nil || delta.possible {
+		if delta, err = b.tool.delta(r.toolRunner(ctx, b)); err != nil || delta.possible {
 			return delta, err
 		}
 	}
@@ -176,7 +176,7 @@ func (r *Rejoin) clearForRestore(to restoreTarget) (string, error) {
 	if err := os.Remove(filepath.Join(to.dir, "postmaster.pid")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
-	return fingerprint(to.dir), r.unmark()
+	return fingerprint(to.dir), r.unmarkComplete()
 }
 
 // fingerprint changes when a file below a directory is made, removed or written to. It is empty if that cannot be determined.
@@ -196,8 +196,8 @@ func fingerprint(dir string) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// found returns the path of a program that restore_command would find.
-func (d *DataDir) found(name string) (string, error) {
+// lookPath returns the path of a program that restore_command would find.
+func (d *DataDir) lookPath(name string) (string, error) {
 	if filepath.IsAbs(name) {
 		return name, nil
 	}
@@ -209,8 +209,8 @@ func (d *DataDir) found(name string) (string, error) {
 	return "", fmt.Errorf("%w: %s is not in the PATH", pg.ErrBinary, name)
 }
 
-// listen reads what a restore says. Every line is a sign of life. Those of pgBackRest's progress would hide its error.
-func listen(output *os.File, alive func()) (said toolOutput) {
+// readRestoreOutput reads what a restore says. Every line is a sign of life. Those of pgBackRest's progress would hide its error.
+func readRestoreOutput(output *os.File, alive func()) (said toolOutput) {
 	lines := bufio.NewScanner(output)
 	for lines.Split(splitLines); lines.Scan(); alive() {
 		if line := lines.Text(); !strings.Contains(line, " INFO: ") && !strings.Contains(line, " DETAIL: ") {

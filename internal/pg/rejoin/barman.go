@@ -109,14 +109,14 @@ func (b barman) ssh(words ...string) []string {
 	return append(args, b.user+"@"+b.host, line+shell.Line(words...))
 }
 
-func (b barman) hasBackup(ask askTool) error {
+func (b barman) hasBackup(ask runFunc) error {
 	_, err := ask(b.ssh("show-backup", b.server, "latest"))
 	return err
 }
 
 // delta goes by the version. 3.15 refuses a directory that is not empty, and later ones do so without --delta-restore
 // (BackupManager.recover in backup.py).
-func (b barman) delta(ask askTool) (deltaRestore, error) {
+func (b barman) delta(ask runFunc) (deltaRestore, error) {
 	text, err := ask(b.ssh("--version"))
 	if err != nil {
 		return deltaRestore{}, err

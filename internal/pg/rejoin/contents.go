@@ -16,14 +16,14 @@ import (
 type contents int
 
 const (
-	contentsNone    contents = iota // no directory
-	contentsEmpty                   // a directory, such as an administrator makes by hand
-	contentsStrange                 // something, and nothing of PostgreSQL's
-	contentsDamaged                 // of PostgreSQL, and without PG_VERSION or pg_control
-	contentsWhole                   // data, by their PG_VERSION and pg_control
+	contentsNone     contents = iota // no directory
+	contentsEmpty                    // a directory, such as an administrator makes by hand
+	contentsForeign                  // something, and nothing of PostgreSQL's
+	contentsDamaged                  // of PostgreSQL, and without PG_VERSION or pg_control
+	contentsComplete                 // data, by their PG_VERSION and pg_control
 )
 
-const nothingOfPostgres = "has neither PG_VERSION nor base and global, or has another data directory in it: it is no data directory"
+const notADataDir = "has neither PG_VERSION nor base and global, or has another data directory in it: it is no data directory"
 
 // contentsOf looks. Anything else than a directory is an error. It runs as the system user.
 func contentsOf(dir string) (contents, error) {
@@ -37,19 +37,19 @@ func contentsOf(dir string) (contents, error) {
 		return contentsNone, err
 	case len(names) == 0:
 		return contentsEmpty, nil
-	case isStrange(dir, names):
-		return contentsStrange, nil
+	case isForeign(dir, names):
+		return contentsForeign, nil
 	case hasData(dir):
-		return contentsWhole, nil
+		return contentsComplete, nil
 	}
 	return contentsDamaged, nil
 }
 
-// isStrange says of a directory that is not empty that no PostgreSQL has made it. Without
+// isForeign says of a directory that is not empty that no PostgreSQL has made it. Without
 // PG_VERSION it has base and global, or a configuration: one that is put back by hand comes
 // before the data. Another data directory in it is a parent of such, of which
 // somebody has given the name by mistake, and a server may run there.
-func isStrange(dir string, names []string) bool {
+func isForeign(dir string, names []string) bool {
 	has := func(name string) bool { return slices.Contains(names, name) }
 	if has("PG_VERSION") {
 		return false
@@ -75,9 +75,9 @@ func hasData(dir string) bool {
 	return err == nil && control.Mode().IsRegular() && control.Size() == pg.ControlSize
 }
 
-// isWhole reports whether a rejoin that works there has left data that have only to be moved.
-func isWhole(work string) bool {
-	_, err := os.Lstat(filepath.Join(work, noteWhole))
+// isMarkedComplete reports whether a rejoin that works there has left data that have only to be moved.
+func isMarkedComplete(work string) bool {
+	_, err := os.Lstat(filepath.Join(work, completeMarker))
 	there, dirErr := isDirectory(filepath.Join(work, newData))
 	return err == nil && dirErr == nil && there
 }
@@ -90,7 +90,7 @@ func hasOwn(work string) bool {
 
 // needsOwn reports whether these may be the only ones that there are.
 func needsOwn(work string, found contents) bool {
-	return found == contentsNone || hasOwn(work) && found != contentsWhole
+	return found == contentsNone || hasOwn(work) && found != contentsComplete
 }
 
 // errContested is of whole data whose place somebody else has taken.
@@ -110,10 +110,10 @@ func (r *Rejoin) removeWork() error {
 	case !info.IsDir():
 		return os.Remove(r.work)
 	}
-	if err := r.putSignalBack(); err != nil {
+	if err := r.restoreStandbySignal(); err != nil {
 		return err
 	}
-	for _, name := range []string{noteWhole, ownComplete} {
+	for _, name := range []string{completeMarker, ownComplete} {
 		if err := os.Remove(filepath.Join(r.work, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -121,10 +121,10 @@ func (r *Rejoin) removeWork() error {
 	return errors.Join(safefile.SyncDirectory(r.work), os.RemoveAll(r.work))
 }
 
-// putSignalBack makes standby.signal again where a crash recovery in place took it away and was killed: nobody who starts the
+// restoreStandbySignal makes standby.signal again where a crash recovery in place took it away and was killed: nobody who starts the
 // data by hand gets a primary.
-func (r *Rejoin) putSignalBack() error {
-	note := filepath.Join(r.work, noteStandby)
+func (r *Rejoin) restoreStandbySignal() error {
+	note := filepath.Join(r.work, standbyMarker)
 	if _, err := os.Lstat(note); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	} else if err != nil {

@@ -161,7 +161,7 @@ func (s *server) open() *pgconn.PgConn {
 	ctx, to := s.t.Context(), s.conninfoTo(s)
 	configs, err := s.Client().Configs(ctx, to)
 	require.NoError(s.t, err)
-	require.NoError(s.t, s.Client().MakeOrdinary(ctx, configs[0], to))
+	require.NoError(s.t, s.Client().ForSQL(ctx, configs[0], to))
 	conn, err := pgconn.ConnectConfig(ctx, configs[0])
 	require.NoError(s.t, err)
 	return conn

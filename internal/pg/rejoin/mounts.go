@@ -104,9 +104,9 @@ func readFstab() (string, error) {
 	return string(text), nil
 }
 
-// nothingMounted returns the guard of all that moves or removes the data directory, or the one in which a rejoin works. Its
+// checkNotMounted returns the guard of all that moves or removes the data directory, or the one in which a rejoin works. Its
 // errors wrap ErrMounted or ErrMountsUnknown.
-func (r *Rejoin) nothingMounted() error {
+func (r *Rejoin) checkNotMounted() error {
 	mounted, err := r.data.mounts()
 	if err != nil {
 		return err

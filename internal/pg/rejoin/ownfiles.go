@@ -25,9 +25,9 @@ var dataNames = []string{
 // what that includes and is called pg_hba.d, its certificates, and its logs.
 func isData(name string) bool { return slices.Contains(dataNames, name) }
 
-// isOfRecovery knows the files that tell PostgreSQL, or pg_ctl, how to start, or how it
+// isStartupFile knows the files that tell PostgreSQL, or pg_ctl, how to start, or how it
 // was. Those of another server, or of before, are not to be believed.
-func isOfRecovery(name string) bool {
+func isStartupFile(name string) bool {
 	return slices.Contains([]string{
 		"backup_label.old", "tablespace_map.old", "standby.signal", "recovery.signal", "recovery.done", "postmaster.pid", "postmaster.opts",
 	}, name)
@@ -35,7 +35,7 @@ func isOfRecovery(name string) bool {
 
 // isOwn reports whether a file of the data directory's first level is the node's.
 func isOwn(name string) bool {
-	return !isData(name) && !isOfRecovery(name) && name != "backup_label" && name != "tablespace_map"
+	return !isData(name) && !isStartupFile(name) && name != "backup_label" && name != "tablespace_map"
 }
 
 // removeEntries removes what fits from a directory.
@@ -74,9 +74,9 @@ func copyEntries(ctx context.Context, from, to string, fits func(string) bool) e
 // copier copies trees: plain files with their modes and times, directories, and links as
 // links. Pipes and sockets are left out.
 type copier struct {
-	ctx  context.Context //nolint:containedctx // of one copy
-	sync bool            // each file is on disk when it is done
-	told func(bytes uint64)
+	ctx      context.Context //nolint:containedctx // of one copy
+	sync     bool            // each file is on disk when it is done
+	progress func(bytes uint64)
 }
 
 func (c *copier) copy(from, to string) error {
@@ -150,16 +150,16 @@ func copiedMode(info fs.FileInfo) fs.FileMode {
 	return mode
 }
 
-// piece is how much is copied between two looks at whether to go on.
-const piece = 32 << 20
+// copyChunk is how much is copied between two looks at whether to go on.
+const copyChunk = 32 << 20
 
 // content copies in pieces. On file systems that can share blocks the kernel does so, and
 // a copy costs next to nothing (copy_file_range(2)).
 func (c *copier) content(to, from *os.File) error {
 	for {
-		n, err := io.CopyN(to, from, piece)
-		if c.told != nil {
-			c.told(uint64(max(n, 0)))
+		n, err := io.CopyN(to, from, copyChunk)
+		if c.progress != nil {
+			c.progress(uint64(max(n, 0)))
 		}
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -176,10 +176,10 @@ func (c *copier) content(to, from *os.File) error {
 // Copy makes a copy of the data directory what is worked on, and tells how many bytes it
 // has copied in all. A rewind that follows puts it on disk.
 func (r *Rejoin) Copy(ctx context.Context, told func(done uint64)) error {
-	if err := r.nothingRuns(); err != nil {
+	if err := r.checkNotRunning(); err != nil {
 		return err
 	}
 	done := uint64(0)
-	c := copier{ctx: ctx, told: func(bytes uint64) { done += bytes; told(done) }}
+	c := copier{ctx: ctx, progress: func(bytes uint64) { done += bytes; told(done) }}
 	return r.data.asUser(func() error { return c.copy(r.dir, filepath.Join(r.work, newData)) })
 }

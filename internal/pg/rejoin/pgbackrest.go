@@ -11,13 +11,13 @@ import (
 // pgBackRest has the options of archive-get that say where the backups are, and how they are reached.
 type pgBackRest struct{ options []string }
 
-// ofRepository begin these options.
-var ofRepository = []string{"--stanza", "--config", "--no-config", "--repo", "--no-repo", "--reset-repo", "--cmd-ssh"}
+// repositoryOptions begin these options.
+var repositoryOptions = []string{"--stanza", "--config", "--no-config", "--repo", "--no-repo", "--reset-repo", "--cmd-ssh"}
 
 // readPgBackRest reads the arguments of restore_command.
 func readPgBackRest(words []string) (p pgBackRest) {
 	for n, word := range words {
-		if !slices.ContainsFunc(ofRepository, func(start string) bool { return strings.HasPrefix(word, start) }) {
+		if !slices.ContainsFunc(repositoryOptions, func(start string) bool { return strings.HasPrefix(word, start) }) {
 			continue
 		}
 		if !strings.Contains(word, "=") && n+1 < len(words) && isOptionValue(words[n+1]) {
@@ -33,7 +33,7 @@ func isOptionValue(word string) bool {
 	return word != "archive-get" && !strings.HasPrefix(word, "-") && !strings.HasPrefix(word, "%")
 }
 
-func (p pgBackRest) hasBackup(ask askTool) error {
+func (p pgBackRest) hasBackup(ask runFunc) error {
 	text, err := ask(append(slices.Clone(p.options), "--output=json", "--log-level-console=off", "info"))
 	if err != nil {
 		return err
@@ -54,7 +54,7 @@ func (p pgBackRest) hasBackup(ask askTool) error {
 	return nil
 }
 
-func (pgBackRest) delta(askTool) (deltaRestore, error) { return deltaRestore{possible: true}, nil }
+func (pgBackRest) delta(runFunc) (deltaRestore, error) { return deltaRestore{possible: true}, nil }
 
 func (p pgBackRest) restoreArgs(to restoreTarget) []string {
 	return append(slices.Clone(p.options), "--pg1-path="+to.dir, "--type=standby", "--delta", "--log-level-console=detail", "restore")

@@ -29,14 +29,14 @@ import (
 //	main.pgsqlms-rejoin/old        the old data that are not to be kept, while they are removed
 //	main.before-rejoin-TIME        what the data directory was
 const (
-	keptSuffix    = ".before-rejoin-"
-	newData       = "data"
-	oldData       = "old"
-	noteWhole     = "whole"
-	noteElsewhere = "elsewhere"
-	noteStandby   = "standby"
-	ownFiles      = pg.RejoinOwnFiles
-	ownComplete   = "own.complete"
+	keptSuffix      = ".before-rejoin-"
+	newData         = "data"
+	oldData         = "old"
+	completeMarker  = "whole"
+	elsewhereMarker = "elsewhere"
+	standbyMarker   = "standby"
+	ownFiles        = pg.RejoinOwnFiles
+	ownComplete     = "own.complete"
 )
 
 // A Rejoin is that work. All of it is done as the system user.
@@ -95,8 +95,8 @@ func (r *Rejoin) Dir() string { return r.work }
 // new returns the instance with the data that are being made.
 func (r *Rejoin) new() *DataDir { return Of(r.data.db.Aside(filepath.Join(r.work, newData))) }
 
-// nothingRuns returns the guard of all that changes a directory in which PostgreSQL may run.
-func (r *Rejoin) nothingRuns() error {
+// checkNotRunning returns the guard of all that changes a directory in which PostgreSQL may run.
+func (r *Rejoin) checkNotRunning() error {
 	p, err := r.data.db.Processes()
 	switch {
 	case err != nil:
@@ -107,12 +107,12 @@ func (r *Rejoin) nothingRuns() error {
 	return nil
 }
 
-// free returns the guard of all that gives the directory another name, or removes it.
-func (r *Rejoin) free() error {
-	if err := r.nothingRuns(); err != nil {
+// checkMovable returns the guard of all that gives the directory another name, or removes it.
+func (r *Rejoin) checkMovable() error {
+	if err := r.checkNotRunning(); err != nil {
 		return err
 	}
-	return r.nothingMounted()
+	return r.checkNotMounted()
 }
 
 // Begin makes the directory, instead of one that was left behind, and puts this node's own files into it: whatever of the data
@@ -120,7 +120,7 @@ func (r *Rejoin) free() error {
 // it has left those files, and they stay. Something that runs on the data directory, or a directory that is nothing of
 // PostgreSQL's, is an error, and nothing is changed. So is the end of ctx while those files are copied.
 func (r *Rejoin) Begin(ctx context.Context) error {
-	if err := r.free(); err != nil {
+	if err := r.checkMovable(); err != nil {
 		return err
 	}
 	return r.data.asUser(func() error {
@@ -128,8 +128,8 @@ func (r *Rejoin) Begin(ctx context.Context) error {
 			return err
 		}
 		found, err := contentsOf(r.dir)
-		if err == nil && found == contentsStrange {
-			err = fmt.Errorf("%s %s; nothing was changed", r.dir, nothingOfPostgres)
+		if err == nil && found == contentsForeign {
+			err = fmt.Errorf("%s %s; nothing was changed", r.dir, notADataDir)
 		}
 		if err != nil {
 			return err
@@ -180,14 +180,14 @@ func (r *Rejoin) keepOwn(own string) error {
 // changed in the data, whatever gives the work up moves them back: Discard, Abandon, or
 // TakeBack of the next one.
 func (r *Rejoin) Take() error {
-	if err := r.free(); err != nil {
+	if err := r.checkMovable(); err != nil {
 		return err
 	}
 	return r.data.asUser(func() error {
-		if err := safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, noteElsewhere), elsewhereNote(r.dir)); err != nil {
+		if err := safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, elsewhereMarker), elsewhereNote(r.dir)); err != nil {
 			return err
 		}
-		if err := r.mark(); err != nil {
+		if err := r.markComplete(); err != nil {
 			return err
 		}
 		return r.moveAway(filepath.Join(r.work, newData))
@@ -203,16 +203,16 @@ func (r *Rejoin) moveAway(to string) error {
 	return err
 }
 
-// mark notes that the data that are worked on are whole: they can be started as they are,
+// markComplete notes that the data that are worked on are whole: they can be started as they are,
 // and have only to be moved. The note is on disk before they are.
-func (r *Rejoin) mark() error {
-	return safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, noteWhole), "")
+func (r *Rejoin) markComplete() error {
+	return safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, completeMarker), "")
 }
 
-// unmark takes that note away, for good when it returns: before anything is changed in the
+// unmarkComplete takes that note away, for good when it returns: before anything is changed in the
 // data, or other ones are made.
-func (r *Rejoin) unmark() error {
-	err := os.Remove(filepath.Join(r.work, noteWhole))
+func (r *Rejoin) unmarkComplete() error {
+	err := os.Remove(filepath.Join(r.work, completeMarker))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -224,20 +224,20 @@ func (r *Rejoin) unmark() error {
 // there that is no data is an error. It does nothing where there is a data directory, or nothing of that kind; and it makes
 // standby.signal again where such a rejoin has left the data without.
 func (r *Rejoin) TakeBack() error {
-	if err := r.free(); err != nil {
+	if err := r.checkMovable(); err != nil {
 		return err
 	}
-	return r.data.asUser(func() error { return errors.Join(r.takeBack(), r.putSignalBack()) })
+	return r.data.asUser(func() error { return errors.Join(r.takeBack(), r.restoreStandbySignal()) })
 }
 
 func (r *Rejoin) takeBack() error {
-	if r.untouched || !isWhole(r.work) {
+	if r.untouched || !isMarkedComplete(r.work) {
 		return nil
 	}
 	switch found, err := contentsOf(r.dir); {
 	case err != nil:
 		return err
-	case found == contentsWhole:
+	case found == contentsComplete:
 		return nil
 	case found != contentsNone && found != contentsEmpty:
 		return errContested(r.dir, r.work)
@@ -250,13 +250,13 @@ func (r *Rejoin) takeBack() error {
 		return err
 	}
 	r.placed = r.ready
-	return r.unmark()
+	return r.unmarkComplete()
 }
 
 // Drop removes the data directory, for room. From here on there is none until Finish: its
 // name is taken away first, so that half of it is never taken for a data directory.
 func (r *Rejoin) Drop() error {
-	if err := r.free(); err != nil {
+	if err := r.checkMovable(); err != nil {
 		return err
 	}
 	return r.data.asUser(func() error {
@@ -275,7 +275,7 @@ func (r *Rejoin) Drop() error {
 // Abandon gives the work up, where there is a data directory as it was before, or data that have only to be moved back.
 // Otherwise the directory stays, for it has this node's own files and says what has happened; then the result is true.
 func (r *Rejoin) Abandon() (unfinished bool, err error) {
-	if err := r.nothingMounted(); err != nil {
+	if err := r.checkNotMounted(); err != nil {
 		if _, missing := os.Lstat(r.work); errors.Is(missing, fs.ErrNotExist) {
 			return false, nil // there is nothing to remove
 		}
@@ -309,7 +309,7 @@ func (r *Rejoin) Discard() error {
 
 // removeNew removes what is worked on.
 func (r *Rejoin) removeNew() error {
-	if err := r.unmark(); err != nil {
+	if err := r.unmarkComplete(); err != nil {
 		return err
 	}
 	return os.RemoveAll(filepath.Join(r.work, newData))
@@ -322,13 +322,13 @@ func (r *Rejoin) removeNew() error {
 // says which data have the data directory's name, and what was to be kept is there if a name
 // is returned.
 func (r *Rejoin) Finish(keep bool, now time.Time) (kept string, err error) {
-	if err := r.free(); err != nil {
+	if err := r.checkMovable(); err != nil {
 		return "", err
 	}
 	fresh := r.new()
 	err = r.data.asUser(func() error {
 		own := filepath.Join(r.work, ownFiles)
-		if err := removeEntries(fresh.cfg.DataDir, func(name string) bool { return isOwn(name) || isOfRecovery(name) }); err != nil {
+		if err := removeEntries(fresh.cfg.DataDir, func(name string) bool { return isOwn(name) || isStartupFile(name) }); err != nil {
 			return err
 		}
 		if err := copyEntries(context.Background(), own, fresh.cfg.DataDir, func(string) bool { return true }); err != nil {
@@ -351,13 +351,13 @@ func (r *Rejoin) Left() string { return r.left }
 
 func (r *Rejoin) exchange(keep bool, now time.Time) (kept string, err error) {
 	found, err := contentsOf(r.dir)
-	if err == nil && found == contentsStrange {
-		err = fmt.Errorf("%s %s", r.dir, nothingOfPostgres)
+	if err == nil && found == contentsForeign {
+		err = fmt.Errorf("%s %s", r.dir, notADataDir)
 	}
 	if err != nil {
 		return "", err
 	}
-	if err := r.mark(); err != nil {
+	if err := r.markComplete(); err != nil {
 		return "", err
 	}
 	r.ready = true

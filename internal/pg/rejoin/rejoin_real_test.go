@@ -222,7 +222,7 @@ func TestRealRejoinKilledWhileItExchanges(t *testing.T) {
 	require.NoError(t, r.Begin(t.Context()))
 	require.NoError(t, r.Copy(t.Context(), func(uint64) {}))
 	require.NoError(t, os.WriteFile(filepath.Join(r.Dir(), "data", "new"), nil, 0o600))
-	require.NoError(t, r.data.asUser(r.mark)) // as exchange does
+	require.NoError(t, r.data.asUser(r.markComplete)) // as exchange does
 	require.NoError(t, os.Rename(s.file("data"), filepath.Join(r.Dir(), "old")))
 	p, err := Of(s.Instance).State(t.Context())
 	require.NoError(t, err)
@@ -311,7 +311,7 @@ func TestRealRejoinInPlace(t *testing.T) {
 	old.own(old.data("standby.signal"))
 	require.NoError(t, r.RecoverInPlace(t.Context()))
 	require.FileExists(t, old.data("standby.signal"), "nobody who starts it by hand gets a primary")
-	require.NoFileExists(t, filepath.Join(r.Dir(), noteStandby))
+	require.NoFileExists(t, filepath.Join(r.Dir(), standbyMarker))
 	require.NoError(t, r.Take())
 	require.NoError(t, r.Rewind(t.Context(), primary.conninfoTo(primary), stallTest, nil))
 	_, err := r.Finish(false, time.Now())

@@ -92,9 +92,9 @@ func TestContentsOf(t *testing.T) {
 		"damaged":               {[]string{"base/1/1", "global/1", "pg_wal/1"}, contentsDamaged},
 		"no pg_control":         {[]string{"PG_VERSION", "base/1/1"}, contentsDamaged},
 		"configuration only":    {[]string{"postgresql.conf", "conf.d/mine.conf"}, contentsDamaged},
-		"somebody else's":       {[]string{"etc/passwd"}, contentsStrange},
-		"a parent":              {[]string{"main/PG_VERSION", "main/base/1/1"}, contentsStrange},
-		"a parent, with a file": {[]string{"main/PG_VERSION", "postgresql.conf"}, contentsStrange},
+		"somebody else's":       {[]string{"etc/passwd"}, contentsForeign},
+		"a parent":              {[]string{"main/PG_VERSION", "main/base/1/1"}, contentsForeign},
+		"a parent, with a file": {[]string{"main/PG_VERSION", "postgresql.conf"}, contentsForeign},
 	} {
 		dir := t.TempDir()
 		for _, file := range c.files {
@@ -108,7 +108,7 @@ func TestContentsOf(t *testing.T) {
 	w := newRejoinDir(t)
 	got, err := contentsOf(w.dir)
 	require.NoError(t, err)
-	require.Equal(t, contentsWhole, got)
+	require.Equal(t, contentsComplete, got)
 	for _, breaks := range []func() error{
 		func() error { return os.Truncate(filepath.Join(w.dir, "global/pg_control"), 100) },
 		func() error { return os.Truncate(filepath.Join(w.dir, "PG_VERSION"), 0) },
@@ -216,7 +216,7 @@ func TestTakeBackFromAnothersPlace(t *testing.T) {
 	require.Equal(t, filepath.Join(w.work, newData), p.Aside)
 	require.NoError(t, w.TakeBack())
 	require.FileExists(t, filepath.Join(w.dir, "base/1/1"))
-	require.False(t, isWhole(w.work))
+	require.False(t, isMarkedComplete(w.work))
 
 	for _, file := range []string{"etc/passwd", "base/1/1", "postgresql.conf"} {
 		w := moved()
@@ -228,7 +228,7 @@ func TestTakeBackFromAnothersPlace(t *testing.T) {
 			"abandon":   func() error { _, err := w.Abandon(); return err },
 		} {
 			require.ErrorContains(t, step(), "whole data are in "+w.work+"/data", "%s beside %s", what, file)
-			require.True(t, isWhole(w.work))
+			require.True(t, isMarkedComplete(w.work))
 			require.FileExists(t, filepath.Join(w.dir, file))
 			w.ownStays()
 		}
@@ -241,7 +241,7 @@ func TestTakeBackFromAnothersPlace(t *testing.T) {
 // What says that something in the directory is whole goes before that, so that half of it never is: nothing else goes when
 // that cannot. Behind a link nothing is removed.
 func TestRemovalTakesTheNotesFirst(t *testing.T) {
-	for _, note := range []string{noteWhole, ownComplete} {
+	for _, note := range []string{completeMarker, ownComplete} {
 		w := newRejoinDir(t)
 		w.file(filepath.Join(w.work, note, "x"), "") // no file, which could be removed
 		w.file(filepath.Join(w.work, ownFiles, "postgresql.conf"), "main")
@@ -264,10 +264,10 @@ func TestStandbySignalComesBack(t *testing.T) {
 		"abandoned":  func(w rejoinDir) error { _, err := w.Abandon(); return err },
 	} {
 		w := newRejoinDir(t)
-		w.file(filepath.Join(w.work, noteStandby), "")
+		w.file(filepath.Join(w.work, standbyMarker), "")
 		require.NoError(t, step(w), name)
 		require.FileExists(t, filepath.Join(w.dir, pg.StandbySignalFile), name)
-		require.NoFileExists(t, filepath.Join(w.work, noteStandby), name)
+		require.NoFileExists(t, filepath.Join(w.work, standbyMarker), name)
 	}
 }
 

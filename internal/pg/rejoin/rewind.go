@@ -19,8 +19,8 @@ import (
 
 // What is looked for in the output of pg_rewind, the same from 10 to 18 under LC_ALL=C.
 const (
-	saysNotNeeded = "no rewind required"
-	saysDone      = "Done!"
+	rewindNotNeededText = "no rewind required"
+	rewindDoneText      = "Done!"
 )
 
 // ErrRewindNotNeeded means that pg_rewind finds nothing that the server does not have.
@@ -35,7 +35,7 @@ func (r *Rejoin) Recover(ctx context.Context) error { return r.recover(ctx, r.ne
 // RecoverInPlace does the same with the data directory, after Begin and before Take: nothing is lost by it, and what is
 // interrupted here goes on at the next start.
 func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
-	if err := r.nothingRuns(); err != nil {
+	if err := r.checkNotRunning(); err != nil {
 		return err
 	}
 	return r.recover(ctx, r.data, true)
@@ -51,8 +51,8 @@ func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) erro
 		return err
 	}
 	err = r.data.asUser(func() error {
-		if inPlace && standby { // a kill from here on leaves none, see putSignalBack
-			if err := safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, noteStandby), ""); err != nil {
+		if inPlace && standby { // a kill from here on leaves none, see restoreStandbySignal
+			if err := safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, standbyMarker), ""); err != nil {
 				return err
 			}
 		}
@@ -72,7 +72,7 @@ func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) erro
 		err = errors.Join(err, r.data.asUser(fresh.createSignal))
 	}
 	if inPlace {
-		err = errors.Join(err, r.data.asUser(r.putSignalBack))
+		err = errors.Join(err, r.data.asUser(r.restoreStandbySignal))
 	}
 	return err
 }
@@ -92,7 +92,7 @@ func (d *DataDir) singleUser(ctx context.Context, lasting bool) error {
 	args = append(args, "-c", "data_directory="+d.cfg.DataDir, "-c", "logging_collector=off", "-c", serverlog.EnglishOnly, conninfo.Database)
 	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("postgres"), Args: args, User: &d.cfg.User, Dir: d.cfg.DataDir})
 	if err == nil && out.Code != 0 {
-		err = fmt.Errorf("postgres --single ended with exit code %d: %s", out.Code, serverlog.Complaint(out.Stderr))
+		err = fmt.Errorf("postgres --single ended with exit code %d: %s", out.Code, serverlog.ExitReason(out.Stderr))
 	}
 	return err
 }
@@ -113,15 +113,15 @@ func (r *Rejoin) Rewindable(ctx context.Context, c pg.Conninfo, stall time.Durat
 func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration, told Progress) error {
 	whole := false
 	err := r.data.asUser(func() error {
-		whole = isWhole(r.work)
-		return r.unmark()
+		whole = isMarkedComplete(r.work)
+		return r.unmarkComplete()
 	})
 	if err != nil {
 		return err
 	}
 	changed, err := r.rewind(ctx, filepath.Join(r.work, newData), c, stall, told, "--progress")
 	if err != nil && whole && !changed {
-		err = errors.Join(err, r.data.asUser(r.mark))
+		err = errors.Join(err, r.data.asUser(r.markComplete))
 	}
 	return err
 }
@@ -152,10 +152,10 @@ func (r *Rejoin) rewind(ctx context.Context, dir string, c pg.Conninfo, stall ti
 	said, err := r.data.runTool(ctx, "pg_rewind", args, env, stall, told)
 	switch {
 	case err != nil:
-		return said.working || !said.whole, err
-	case contains(said.tail, saysNotNeeded):
+		return said.working || !said.complete, err
+	case contains(said.tail, rewindNotNeededText):
 		return said.working, ErrRewindNotNeeded
-	case !contains(said.tail, saysDone):
+	case !contains(said.tail, rewindDoneText):
 		return true, fmt.Errorf("pg_rewind did not say that it was done, but: %s", strings.Join(said.tail, "; "))
 	}
 	return true, nil
@@ -203,7 +203,7 @@ func (r *Rejoin) BaseBackup(ctx context.Context, c pg.Conninfo, fast bool, stall
 	if fast {
 		checkpoint = "--checkpoint=fast"
 	}
-	if err := r.data.asUser(r.unmark); err != nil {
+	if err := r.data.asUser(r.unmarkComplete); err != nil {
 		return err
 	}
 	_, err = r.data.runTool(ctx, "pg_basebackup", []string{

@@ -36,10 +36,10 @@ const maxTail = 20
 
 // toolOutput is what a program has said.
 type toolOutput struct {
-	tail    []string // the last lines, without those of progress
-	working bool     // it has said that it begins with its work, see saysBegins
-	whole   bool     // it was read to its end
-	failed  bool     // the program itself ended with an error
+	tail     []string // the last lines, without those of progress
+	working  bool     // it has said that it begins with its work, see rewindBeginsText
+	complete bool     // it was read to its end
+	failed   bool     // the program itself ended with an error
 }
 
 // keep adds a line to the tail.
@@ -50,9 +50,9 @@ func (o *toolOutput) keep(line string) {
 	}
 }
 
-// saysBegins is what pg_rewind says under --progress, from 12 to 18, when it has looked at
+// rewindBeginsText is what pg_rewind says under --progress, from 12 to 18, when it has looked at
 // everything and has changed nothing yet: "this is the point of no return" in pg_rewind.c.
-const saysBegins = "need to copy"
+const rewindBeginsText = "need to copy"
 
 // ErrConnectionLost means that a program could not connect to the server, or lost the connection, or was thrown out. That says
 // nothing about the data.
@@ -69,7 +69,7 @@ var connectionTrouble = []string{
 // runTool runs one of PostgreSQL's programs, and hands its progress on. Only that counts as a sign of life. The error also
 // wraps ErrConnectionLost where the program's words are of that.
 func (d *DataDir) runTool(ctx context.Context, name string, args, env []string, stall time.Duration, told Progress) (toolOutput, error) {
-	said, err := d.runWatched(ctx, d.cfg.Program(name), args, env, stall, func(output *os.File, alive func()) toolOutput { return follow(output, alive, told) })
+	said, err := d.runWatched(ctx, d.cfg.Program(name), args, env, stall, func(output *os.File, alive func()) toolOutput { return readProgress(output, alive, told) })
 	if said.failed && slices.ContainsFunc(connectionTrouble, func(words string) bool { return contains(said.tail, words) }) {
 		err = fmt.Errorf("%w: %w", ErrConnectionLost, err)
 	}
@@ -82,7 +82,7 @@ func (d *DataDir) runWatched(ctx context.Context, path string, args, env []strin
 	name := filepath.Base(path)
 	reading, writing, err := os.Pipe()
 	if err != nil {
-		return toolOutput{whole: true}, err
+		return toolOutput{complete: true}, err
 	}
 	defer reading.Close()
 	ctx, cancel := context.WithCancelCause(ctx)
@@ -112,15 +112,15 @@ func (d *DataDir) runWatched(ctx context.Context, path string, args, env []strin
 // which still has the pipe: what is in that is read at once.
 const outputWait = time.Second
 
-// follow reads a program's output to its end.
-func follow(output *os.File, alive func(), told Progress) (said toolOutput) {
+// readProgress reads a program's output to its end.
+func readProgress(output *os.File, alive func(), told Progress) (said toolOutput) {
 	text := bufio.NewScanner(output)
 	text.Split(splitLines)
 	last := ""
 	for text.Scan() {
 		line := strings.TrimSpace(text.Text())
 		m := progressLine.FindStringSubmatch(line)
-		if said.working = said.working || m != nil || strings.Contains(line, saysBegins); m == nil {
+		if said.working = said.working || m != nil || strings.Contains(line, rewindBeginsText); m == nil {
 			said.keep(line)
 			continue
 		}
@@ -134,7 +134,7 @@ func follow(output *os.File, alive func(), told Progress) (said toolOutput) {
 			told(done<<10, total<<10)
 		}
 	}
-	said.whole = text.Err() == nil
+	said.complete = text.Err() == nil
 	return said
 }
 

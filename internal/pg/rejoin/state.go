@@ -103,19 +103,19 @@ func (d *DataDir) dataDirState(ctx context.Context, mounted []string, fstab stri
 
 // place finds where the data are, and what of Work is removed before new ones are made.
 func (p *DataDirState) place(found contents) (dir string, leftovers []string) {
-	whole := isWhole(p.Work)
+	whole := isMarkedComplete(p.Work)
 	switch {
 	case found == contentsNone, found == contentsEmpty && (whole || hasOwn(p.Work)): // see takeBack
 		if whole {
 			p.Exists, p.Aside = true, filepath.Join(p.Work, newData)
 			return p.Aside, []string{filepath.Join(p.Work, oldData)} // this node's own files stay
 		}
-		p.Elsewhere = notedElsewhere(filepath.Join(p.Work, noteElsewhere))
-	case whole && found != contentsWhole:
+		p.Elsewhere = notedElsewhere(filepath.Join(p.Work, elsewhereMarker))
+	case whole && found != contentsComplete:
 		p.Contested = filepath.Join(p.Work, newData)
 		fallthrough
 	default:
-		p.Exists, p.Strange = true, found == contentsStrange
+		p.Exists, p.Strange = true, found == contentsForeign
 	}
 	if needsOwn(p.Work, found) {
 		if p.Exists && hasOwn(p.Work) {

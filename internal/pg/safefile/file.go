@@ -51,7 +51,7 @@ func readAtMost(f *os.File, most int64) ([]byte, error) {
 func Open(path string, flags int, mode fs.FileMode) (*os.File, error) {
 	f, err := os.OpenFile(path, flags|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, mode)
 	if err != nil {
-		return nil, refused(path, err)
+		return nil, openError(path, err)
 	}
 	return onlyRegular(f)
 }
@@ -74,9 +74,9 @@ func OpenDirectory(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NONBLOCK, 0)
 }
 
-// refused says why a file could not be opened. A link, a directory, a socket or
+// openError says why a file could not be opened. A link, a directory, a socket or
 // a device each gives an error of its own, which says less than what it is.
-func refused(path string, err error) error {
+func openError(path string, err error) error {
 	if info, statErr := os.Lstat(path); statErr == nil && !info.Mode().IsRegular() {
 		return NotRegular(path)
 	}
@@ -131,11 +131,11 @@ func SyncDirectory(dir string) error {
 // itself gives up after 40.
 const maxLinks = 40
 
-// linkless follows the links of a path as far as they lead; its end may be missing. So the
+// resolve follows the links of a path as far as they lead; its end may be missing. So the
 // kernel names the directory of a process.
-func linkless(path string, links int) string {
+func resolve(path string, links int) string {
 	if dir := filepath.Dir(path); dir != path {
-		path = filepath.Join(linkless(dir, links), filepath.Base(path))
+		path = filepath.Join(resolve(dir, links), filepath.Base(path))
 	}
 	target, err := os.Readlink(path)
 	if err != nil || links == 0 {
@@ -144,7 +144,7 @@ func linkless(path string, links int) string {
 	if !filepath.IsAbs(target) {
 		target = filepath.Join(filepath.Dir(path), target)
 	}
-	return linkless(target, links-1)
+	return resolve(target, links-1)
 }
 
 // CreateOnce makes a file with that text, and leaves one that is already there as
@@ -162,11 +162,11 @@ func CreateOnce(dataDir, path, text string) error {
 	if err != nil {
 		return err
 	}
-	return settle(f)
+	return syncAndClose(f)
 }
 
-// settle puts a file and its entry in its directory on disk.
-func settle(f *os.File) error {
+// syncAndClose puts a file and its entry in its directory on disk.
+func syncAndClose(f *os.File) error {
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		return err
 	}
@@ -194,4 +194,4 @@ func ReadAs(user command.User, path string, most int64) (data []byte, err error)
 
 // Resolve follows the symbolic links in a path as far as they lead; the last component may be missing. The kernel names a
 // process's working directory the same way.
-func Resolve(path string) string { return linkless(path, maxLinks) }
+func Resolve(path string) string { return resolve(path, maxLinks) }

@@ -12,15 +12,15 @@ import (
 // EnglishOnly has a server that is run for its answer complain in the language that complaint reads.
 const EnglishOnly = "lc_messages=C"
 
-// Complaint returns what a server's output says of why it gave up, or else its first line.
-func Complaint(output string) string { return cmp.Or(FatalIn(output), command.FirstLine(output)) }
+// ExitReason returns what a server's output says of why it gave up, or else its first line.
+func ExitReason(output string) string { return cmp.Or(FatalIn(output), command.FirstLine(output)) }
 
 var (
 	// summaries are errors whose cause is in a line of level LOG before them.
 	summaries = []string{"contains errors", "could not create any ", "could not load ", "no socket created"}
 
-	// ofOthers begin the errors that end a connection or the WAL receiver, and not the server.
-	ofOthers = []string{
+	// nonServerErrors begin the errors that end a connection or the WAL receiver, and not the server.
+	nonServerErrors = []string{
 		"the database system is ", "terminating ", "could not connect to the primary", "could not receive data from WAL stream",
 		"could not start WAL streaming", "invalid connection string", "streaming replication receiver ",
 	}
@@ -40,7 +40,7 @@ func FatalIn(output string) (fatal string) {
 		case level == "LOG" && logged == "" && !beginsWithAny(text, routine):
 			logged, _, _ = strings.Cut(text, ", near token") // the token may be a part of a password
 		}
-		if follows = (level == "FATAL" || level == "PANIC") && !beginsWithAny(text, ofOthers); follows {
+		if follows = (level == "FATAL" || level == "PANIC") && !beginsWithAny(text, nonServerErrors); follows {
 			fatal = text
 			if logged != "" && slices.ContainsFunc(summaries, func(s string) bool { return strings.Contains(text, s) }) {
 				fatal = logged + " (" + text + ")"

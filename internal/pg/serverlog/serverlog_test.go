@@ -18,6 +18,6 @@ func TestComplaint(t *testing.T) {
 		"recovery aborted: max_connections = 5 is lower": "FATAL:  recovery aborted\nDETAIL:  max_connections = 5 is lower.\n" +
 			"FATAL:  invalid connection string syntax: missing \"=\" after \"s3cret\"\n",
 	} {
-		assert.Equal(t, want, Complaint(output))
+		assert.Equal(t, want, ExitReason(output))
 	}
 }

@@ -25,7 +25,7 @@ type TornRecord struct {
 }
 
 // replayEnd goes from redo to the end of the WAL.
-func replayEnd(r *records, redo wal.LSN) (CrashEnd, error) {
+func replayEnd(r *recordReader, redo wal.LSN) (CrashEnd, error) {
 	r.at = redo
 	_, _, err := r.header(redo - redo%wal.LSN(r.segment)) // the server checks the first page of each file that it opens
 	if err == nil {
@@ -41,7 +41,7 @@ func replayEnd(r *records, redo wal.LSN) (CrashEnd, error) {
 }
 
 // torn follows the record after the last whole one from page to page, as far as their headers agree with its length.
-func (r *records) torn() (t TornRecord) {
+func (r *recordReader) torn() (t TornRecord) {
 	begin, err := r.begin(r.at)
 	if err != nil {
 		return t

@@ -11,8 +11,8 @@ import (
 )
 
 // crashedLog has 200 records of 1000 bytes on timeline 2, in segments of 64 kB, and one of five pages after them.
-func crashedLog() *logWriter {
-	w := &logWriter{segment: 8 * PageSize}
+func crashedLog() *walWriter {
+	w := &walWriter{segment: 8 * PageSize}
 	w.bytes = make([]byte, w.segment)
 	for range 200 {
 		w.write(make([]byte, 1000-recordHeader), 10, 0)
@@ -29,10 +29,10 @@ func crashedLog() *logWriter {
 	return w
 }
 
-func (w *logWriter) crashEnd(t *testing.T, redo wal.LSN) CrashEnd {
+func (w *walWriter) crashEnd(t *testing.T, redo wal.LSN) CrashEnd {
 	t.Helper()
 	pages := &validPages{read: w.reader().page, system: 77, segment: w.segment, history: wal.History{Timeline: 1}.After(2, 8)}
-	found, err := replayEnd(&records{page: pages.page, segment: w.segment}, redo)
+	found, err := replayEnd(&recordReader{page: pages.page, segment: w.segment}, redo)
 	require.NoError(t, err)
 	return found
 }

@@ -15,7 +15,7 @@ func TestFilled(t *testing.T) {
 		for _, filled := range []uint64{PageSize, segment / 2, segment - PageSize, segment} {
 			for _, recycled := range []bool{false, true} {
 				file := wal.LSN(3 * segment)
-				r := &records{segment: segment, page: func(at wal.LSN) ([]byte, error) {
+				r := &recordReader{segment: segment, page: func(at wal.LSN) ([]byte, error) {
 					page := make([]byte, PageSize)
 					if at == file {
 						binary.NativeEndian.PutUint16(page[2:], pageIsLong)

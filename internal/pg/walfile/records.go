@@ -32,9 +32,9 @@ const (
 // ErrEnd means that no whole record follows: the WAL ends here, or what follows is what the file held before it was used again.
 var ErrEnd = errors.New("the write-ahead log ends here")
 
-// records goes from record to record through the WAL, and judges each as the server does: the address in every page's header,
+// recordReader goes from record to record through the WAL, and judges each as the server does: the address in every page's header,
 // the address of the record before, and the checksum.
-type records struct {
+type recordReader struct {
 	page    func(wal.LSN) ([]byte, error) // the page of walPage bytes that begins there
 	segment uint64                        // bytes of a segment
 
@@ -51,7 +51,7 @@ type pageHeader struct {
 
 // header reads and checks the header of the page that begins at start. A page
 // of another address is left over from the file's life as another segment.
-func (r *records) header(start wal.LSN) ([]byte, pageHeader, error) {
+func (r *recordReader) header(start wal.LSN) ([]byte, pageHeader, error) {
 	page, err := r.page(start)
 	if err != nil {
 		return nil, pageHeader{}, err
@@ -72,7 +72,7 @@ func (r *records) header(start wal.LSN) ([]byte, pageHeader, error) {
 }
 
 // begin returns where a record that follows at begins: at itself, or behind the header of the page that begins there.
-func (r *records) begin(at wal.LSN) (wal.LSN, error) {
+func (r *recordReader) begin(at wal.LSN) (wal.LSN, error) {
 	if at%PageSize != 0 {
 		return at, nil
 	}
@@ -84,7 +84,7 @@ func (r *records) begin(at wal.LSN) (wal.LSN, error) {
 }
 
 // next goes on by one record.
-func (r *records) next() error {
+func (r *recordReader) next() error {
 	begin, err := r.begin(r.at)
 	if err != nil {
 		return err
@@ -119,7 +119,7 @@ var castagnoli = sync.OnceValue(func() *crc32.Table { return crc32.MakeTable(crc
 
 // read takes one record in, from as many pages as it lies on. The checksum is
 // that of what follows the header, and then of the header.
-func (r *records) read(begin wal.LSN) (record, error) {
+func (r *recordReader) read(begin wal.LSN) (record, error) {
 	page, err := r.page(begin - begin%PageSize)
 	if err != nil {
 		return record{}, err
@@ -176,7 +176,7 @@ func roundUp(at wal.LSN, unit uint64) wal.LSN {
 // seek goes to the end of the record that ends at end, knowing where it began:
 // without that, a leftover record could be taken for the next one. It starts at
 // the first record of a segment.
-func (r *records) seek(end wal.LSN) error {
+func (r *recordReader) seek(end wal.LSN) error {
 	first, err := r.firstBefore(end)
 	if err != nil {
 		return err
@@ -195,7 +195,7 @@ func (r *records) seek(end wal.LSN) error {
 
 // isBegin reports whether lsn is the begin of the next record. What the server calls replayed is an end, but before it has
 // replayed anything a begin.
-func (r *records) isBegin(lsn wal.LSN) bool {
+func (r *recordReader) isBegin(lsn wal.LSN) bool {
 	if r.at%PageSize != 0 || lsn-r.at > longPageHeader {
 		return false
 	}
@@ -205,7 +205,7 @@ func (r *records) isBegin(lsn wal.LSN) bool {
 
 // firstBefore returns the first record of the segment of the last byte before end, or of an earlier one when none begins there
 // before end.
-func (r *records) firstBefore(end wal.LSN) (wal.LSN, error) {
+func (r *recordReader) firstBefore(end wal.LSN) (wal.LSN, error) {
 	segment := wal.LSN(r.segment)
 	for start, limit := roundUp(end, r.segment), end; start >= segment; limit = start {
 		start -= segment
@@ -218,7 +218,7 @@ func (r *records) firstBefore(end wal.LSN) (wal.LSN, error) {
 }
 
 // firstOf returns where the first record of a segment begins, or limit if none begins before it.
-func (r *records) firstOf(start, limit wal.LSN) (wal.LSN, error) {
+func (r *recordReader) firstOf(start, limit wal.LSN) (wal.LSN, error) {
 	for page := start; page < limit; page += PageSize {
 		_, h, err := r.header(page)
 		if err != nil {
@@ -253,7 +253,7 @@ func BeforePageHeader(at wal.LSN, segment uint64) wal.LSN {
 
 // filled returns how many bytes of the file that begins there belong to the WAL, in whole pages. With archive_timeout most
 // files may be all but empty: behind a switch their pages are zeros (CopyXLogRecordToWAL in xlog.c).
-func (r *records) filled(file wal.LSN) uint64 {
+func (r *recordReader) filled(file wal.LSN) uint64 {
 	unused := func(page int) bool {
 		_, _, err := r.header(file + wal.LSN(page)*PageSize)
 		return err != nil

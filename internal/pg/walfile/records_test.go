@@ -12,9 +12,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// logWriter writes a WAL as the server does, record by record, without any regard for how it is read: it lays the bytes out one
+// walWriter writes a WAL as the server does, record by record, without any regard for how it is read: it lays the bytes out one
 // by one.
-type logWriter struct {
+type walWriter struct {
 	bytes   []byte // from LSN 0 on
 	before  wal.LSN
 	ends    []wal.LSN // of the records
@@ -22,9 +22,9 @@ type logWriter struct {
 	segment uint64
 }
 
-func (w *logWriter) at() wal.LSN { return wal.LSN(len(w.bytes)) }
+func (w *walWriter) at() wal.LSN { return wal.LSN(len(w.bytes)) }
 
-func (w *logWriter) openPage(left int) {
+func (w *walWriter) openPage(left int) {
 	info := uint16(0)
 	if left > 0 {
 		info |= pageContinues
@@ -47,13 +47,13 @@ func (w *logWriter) openPage(left int) {
 	w.bytes = append(w.bytes, head...)
 }
 
-func (w *logWriter) mark(from, bytes int) {
+func (w *walWriter) mark(from, bytes int) {
 	for n := range bytes {
 		w.matters = append(w.matters, int(w.at())+from+n)
 	}
 }
 
-func (w *logWriter) write(data []byte, manager, info byte) {
+func (w *walWriter) write(data []byte, manager, info byte) {
 	if w.at()%PageSize == 0 {
 		w.openPage(0)
 	}
@@ -85,8 +85,8 @@ func (w *logWriter) write(data []byte, manager, info byte) {
 }
 
 // reader reads them back, with nothing but zeros behind.
-func (w *logWriter) reader() *records {
-	return &records{segment: w.segment, page: func(start wal.LSN) ([]byte, error) {
+func (w *walWriter) reader() *recordReader {
+	return &recordReader{segment: w.segment, page: func(start wal.LSN) ([]byte, error) {
 		page := make([]byte, PageSize)
 		if int(start) < len(w.bytes) {
 			copy(page, w.bytes[start:])
@@ -96,8 +96,8 @@ func (w *logWriter) reader() *records {
 }
 
 // anyLog draws one of some segments of 64 kB, which keeps it small.
-func anyLog(t *rapid.T) *logWriter {
-	w := &logWriter{segment: 8 * PageSize}
+func anyLog(t *rapid.T) *walWriter {
+	w := &walWriter{segment: 8 * PageSize}
 	w.bytes = make([]byte, w.segment) // LSNs begin with the second segment
 	for range rapid.IntRange(1, 30).Draw(t, "records") {
 		size := rapid.OneOf(rapid.IntRange(0, 200), rapid.IntRange(0, 3*PageSize), rapid.Just(10*PageSize)).Draw(t, "size")
@@ -115,7 +115,7 @@ func anyLog(t *rapid.T) *logWriter {
 }
 
 // readEnds goes to the end, and tells all places on the way, with the first.
-func readEnds(r *records) []wal.LSN {
+func readEnds(r *recordReader) []wal.LSN {
 	ends := []wal.LSN{r.at}
 	for r.next() == nil {
 		ends = append(ends, r.at)
@@ -174,7 +174,7 @@ func TestRecordsEndAtAWrongPage(t *testing.T) {
 		"of no page at all":    func(h []byte) { clear(h) },
 		"it was never written": func(h []byte) { clear(h[:PageSize]) },
 	} {
-		w := &logWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
+		w := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
 		w.write(make([]byte, 100), 10, 0)
 		w.write(make([]byte, PageSize), 10, 0)
 		w.write(make([]byte, 2*PageSize), 10, 0)
@@ -189,7 +189,7 @@ func TestRecordsEndAtAWrongPage(t *testing.T) {
 	}
 
 	// A record cannot begin where the rest of another is.
-	w := &logWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
+	w := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
 	w.write(make([]byte, PageSize-longPageHeader-recordHeader), 10, 0)
 	require.Zero(t, w.at()%PageSize)
 	w.write(make([]byte, 100), 10, 0)
@@ -203,8 +203,8 @@ func TestRecordsEndAtAWrongPage(t *testing.T) {
 
 // What a file held in its former life does not belong to the WAL, though it is a record and whole.
 func TestRecordsLeftOverAreNotRead(t *testing.T) {
-	old := &logWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
-	log := &logWriter{segment: 8 * PageSize, bytes: make([]byte, 16*PageSize)}
+	old := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
+	log := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 16*PageSize)}
 	for range 3 {
 		old.write(make([]byte, 100), 10, 0)
 	}
@@ -225,7 +225,7 @@ func TestRecordsLeftOverAreNotRead(t *testing.T) {
 // The server was killed in the middle of a record, and has gone on with another
 // where that one would have gone on.
 func TestRecordsOverwritten(t *testing.T) {
-	w := &logWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
+	w := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
 	w.write(make([]byte, 100), 10, 0)
 	before := w.before
 	w.write(make([]byte, 2*PageSize), 10, 0)
@@ -240,12 +240,12 @@ func TestRecordsOverwritten(t *testing.T) {
 }
 
 func FuzzRecords(f *testing.F) {
-	w := &logWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
+	w := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
 	w.write(make([]byte, 100), 10, 0)
 	w.write(make([]byte, PageSize), 10, 0)
 	f.Add(w.bytes[w.segment:], uint32(w.ends[0]))
 	f.Fuzz(func(t *testing.T, bytes []byte, replayed uint32) {
-		w := &logWriter{segment: 8 * PageSize, bytes: append(make([]byte, 8*PageSize), bytes...)}
+		w := &walWriter{segment: 8 * PageSize, bytes: append(make([]byte, 8*PageSize), bytes...)}
 		r := w.reader()
 		if r.seek(wal.LSN(replayed)) != nil {
 			return

@@ -14,9 +14,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// logFiles reads the pages of the WAL out of pg_wal's files. It follows one history: as the server does, it takes a segment
+// segmentFiles reads the pages of the WAL out of pg_wal's files. It follows one history: as the server does, it takes a segment
 // from the newest timeline that has a file of it, and going forward never an older one again.
-type logFiles struct {
+type segmentFiles struct {
 	ctx     context.Context //nolint:containedctx // of one reading
 	dir     string
 	segment uint64
@@ -32,8 +32,8 @@ type logFiles struct {
 
 // end returns where the last whole record ends, and its timeline; and why no more followed, which is errEndOfLog at the end.
 // Before replayed it found nothing.
-func (f *logFiles) end(replayed wal.LSN) (wal.Position, error) {
-	r := &records{page: f.page, segment: f.segment}
+func (f *segmentFiles) end(replayed wal.LSN) (wal.Position, error) {
+	r := &recordReader{page: f.page, segment: f.segment}
 	err := r.seek(replayed)
 	if err != nil {
 		return wal.Position{}, fmt.Errorf("the log replayed is not there: %s", err) //nolint:errorlint // it is no end
@@ -44,7 +44,7 @@ func (f *logFiles) end(replayed wal.LSN) (wal.Position, error) {
 	return wal.Position{Timeline: min(f.history.At(r.at), f.timeline), LSN: r.at}, err
 }
 
-func (f *logFiles) page(start wal.LSN) ([]byte, error) {
+func (f *segmentFiles) page(start wal.LSN) ([]byte, error) {
 	if start == f.loaded && f.loaded != 0 {
 		return f.buffer[:], nil
 	}
@@ -69,7 +69,7 @@ func (f *logFiles) page(start wal.LSN) ([]byte, error) {
 	return f.buffer[:], nil
 }
 
-func (f *logFiles) open(start wal.LSN) error {
+func (f *segmentFiles) open(start wal.LSN) error {
 	f.close()
 	oldest := f.timeline
 	if start < f.start { // going back
@@ -94,7 +94,7 @@ func (f *logFiles) open(start wal.LSN) error {
 }
 
 // timelinesOf returns those that have begun before the end of the segment, the newest first.
-func (f *logFiles) timelinesOf(start wal.LSN) []wal.Timeline {
+func (f *segmentFiles) timelinesOf(start wal.LSN) []wal.Timeline {
 	end := start + wal.LSN(f.segment)
 	timelines := []wal.Timeline{f.history.Timeline}
 	for _, a := range slices.Backward(f.history.Ancestors) {
@@ -106,7 +106,7 @@ func (f *logFiles) timelinesOf(start wal.LSN) []wal.Timeline {
 	return timelines
 }
 
-func (f *logFiles) close() {
+func (f *segmentFiles) close() {
 	if f.file != nil {
 		f.file.Close()
 		f.file = nil

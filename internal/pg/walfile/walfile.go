@@ -16,8 +16,8 @@ type Dir struct {
 	History wal.History
 }
 
-func (d Dir) files(ctx context.Context) *logFiles {
-	return &logFiles{ctx: ctx, dir: d.Path, segment: d.Segment, history: d.History}
+func (d Dir) files(ctx context.Context) *segmentFiles {
+	return &segmentFiles{ctx: ctx, dir: d.Path, segment: d.Segment, history: d.History}
 }
 
 // End reads on from the record that ends at from, and returns the end of the last complete record. The error says why reading
@@ -34,7 +34,7 @@ func (d Dir) CrashEnd(ctx context.Context, system uint64, redo wal.LSN) (CrashEn
 	files := d.files(ctx)
 	defer files.close()
 	pages := &validPages{read: files.page, system: system, segment: d.Segment, history: d.History}
-	return replayEnd(&records{page: pages.page, segment: d.Segment}, redo)
+	return replayEnd(&recordReader{page: pages.page, segment: d.Segment}, redo)
 }
 
 // LastFile returns the end of the last segment of the WAL, and how many bytes of WAL there are from the segment that begins at
@@ -42,7 +42,7 @@ func (d Dir) CrashEnd(ctx context.Context, system uint64, redo wal.LSN) (CrashEn
 func (d Dir) LastFile(ctx context.Context, start wal.LSN) (end wal.Position, bytes uint64, err error) {
 	files := d.files(ctx)
 	defer files.close()
-	r := &records{page: files.page, segment: d.Segment}
+	r := &recordReader{page: files.page, segment: d.Segment}
 	end = wal.Position{Timeline: d.History.Timeline, LSN: start}
 	for {
 		if _, _, err := r.header(end.LSN); err != nil {
