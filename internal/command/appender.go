@@ -8,32 +8,32 @@ import (
 	"time"
 )
 
-// appendTool is coreutils'. With -a it appends, and it goes on where the file cannot be
+// appendTool is the program that appends, from coreutils. With -a it appends, and it keeps reading if the file cannot be
 // opened.
 const appendTool = "/usr/bin/tee"
 
-// An Appender writes to the end of a file, by a program that may outlive this process. If the storage stands still, a write to
-// a file does not come back, and a process with a thread in it cannot end, not even by SIGKILL (state D in ps(1)): its parent
-// would wait for as long. The program waits in its place. It is started by the first write.
+// Appender appends to a file through a helper program that may outlive this process. On hung storage a write never returns, and
+// a process with a thread in that write cannot exit, even on SIGKILL (state D in ps(1)), so its parent would wait as well. The
+// helper blocks instead. The first write starts it.
 type Appender struct {
 	path string
 	wait time.Duration
-	lock chan struct{} // holds one value while a goroutine uses what follows
+	lock chan struct{} // holds a value while a goroutine uses the fields below
 
 	opening chan appending // nil before the first write
-	slow    bool           // it has been waited for
+	slow    bool           // startWait has already expired once
 	appending
 }
 
-// appending is the program at work, or why it is not.
+// appending is the running helper, or the error from starting it.
 type appending struct {
 	pipe    *os.File
 	program *Process
 	err     error
 }
 
-// NewAppender is for the file with that absolute path. A write waits at most that long
-// where the pipe is full, and Close for the program's end.
+// NewAppender returns an Appender for the file at an absolute path. wait limits a write to a full pipe, and Close's wait for
+// the helper to exit.
 func NewAppender(path string, wait time.Duration) *Appender {
 	return &Appender{path: path, wait: wait, lock: make(chan struct{}, 1)}
 }
@@ -43,13 +43,12 @@ var (
 	errSlow = errors.New(appendTool + " cannot be started in time")
 )
 
-// startWait is what the program gets to be there. It takes milliseconds, on a busy machine
-// a hundred times as many; when the time is over no other line waits for it.
+// startWait limits the helper's start. That takes milliseconds, or a hundred times as long on a busy machine. Once it has
+// expired, later writes do not wait.
 const startWait = time.Second
 
-// Write hands the text over. An error means that it was not, or not all of it: the
-// program cannot be started, or stands still with the pipe full, which takes 64 KiB, see
-// pipe(7).
+// Write passes text to the helper. An error means that not all of it was passed: the helper cannot be started, or is blocked
+// with a full pipe, which holds 64 KiB; see pipe(7).
 func (a *Appender) Write(text string) error {
 	if !a.take() {
 		return errBusy
@@ -60,7 +59,7 @@ func (a *Appender) Write(text string) error {
 		go func() { a.opening <- open(a.path) }()
 	}
 	if a.pipe == nil && a.err == nil {
-		if !a.opened() { // the program itself is on storage that stands still
+		if !a.opened() { // the helper itself is on hung storage
 			return errSlow
 		}
 	}
@@ -102,8 +101,8 @@ func open(path string) appending {
 	return appending{pipe: writing, program: program}
 }
 
-// Close ends the text, and waits for the program to have written it, though not longer
-// than the wait. It may be called more than once.
+// Close closes the pipe and waits, for a limited time, until the helper has written everything. It may be called more than
+// once.
 func (a *Appender) Close() {
 	if !a.take() {
 		return
@@ -120,7 +119,7 @@ func (a *Appender) Close() {
 	}
 }
 
-// Rest ends the program, which holds the file. The next write starts another one.
+// Rest lets the helper exit, which closes the file. The next write starts a new one.
 func (a *Appender) Rest() {
 	if !a.take() {
 		return
@@ -132,7 +131,8 @@ func (a *Appender) Rest() {
 	}
 }
 
-// take is bounded for who ends the process while another goroutine is in here.
+// take acquires the lock and reports whether it did. The wait is limited, so that the process can exit while another goroutine
+// is blocked here.
 func (a *Appender) take() bool {
 	select {
 	case a.lock <- struct{}{}:

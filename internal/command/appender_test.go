@@ -50,8 +50,7 @@ func TestAppenderWithoutAWordStartsNothing(t *testing.T) {
 	assert.Nil(t, a.program)
 }
 
-// A FIFO that nobody reads stands for storage that stands still: who opens it waits. What
-// was written is there once it goes on.
+// A write never blocks on the file, and arrives once the file accepts it. A FIFO without a reader stands in for hung storage.
 func TestAppenderNeverWaitsForTheFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log")
 	require.NoError(t, syscall.Mkfifo(path, 0o600))

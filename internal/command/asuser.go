@@ -10,20 +10,16 @@ import (
 	"time"
 )
 
-// AsUser runs fn with u's credentials and returns its error. Files that fn
-// opens and Unix sockets that fn connects itself, not in other goroutines, are
-// opened and connected as u: the kernel judges both by the calling thread.
+// AsUser runs fn with u's credentials and returns its error. Files that fn opens and Unix sockets that fn connects itself, not
+// in other goroutines, are opened and connected as u: the kernel checks both against the calling thread.
 //
-// A process that already is u runs fn directly. Otherwise fn runs on a thread
-// apart, whose effective user, group and supplementary groups are u's. It ends
-// when nothing more is done as u for a while: who waits for something asks many
-// times a second, and a thread for each question would cost more than the question.
-// The rest of the process keeps its credentials: syscall.Setuid and its like would
-// change every thread.
+// A process that already is u runs fn directly. Otherwise fn runs on a separate thread, whose effective user, group and
+// supplementary groups are u's. That thread exits after an idle period: polling makes many calls a second, and a new thread
+// would cost more than the call itself. The rest of the process keeps its credentials: syscall.Setuid and its like would change
+// every thread.
 //
-// The thread's real and saved user stay root. That keeps u from sending the
-// thread signals or tracing it, while fn runs without root's power over files.
-// For the same reason fn must not start a program or send a signal.
+// The thread's real and saved user stay root. That keeps u from sending the thread signals or tracing it, while fn runs without
+// root's power over files. For the same reason fn must not start a program or send a signal.
 func AsUser(u User, fn func() error) error {
 	if !mustSwitch(u) {
 		return fn()
@@ -40,12 +36,12 @@ func AsUser(u User, fn func() error) error {
 	t.work <- task{fn, result}
 	err, returned := <-result
 	if !returned {
-		return errors.New("the work was given up half-way") // runtime.Goexit, as of a failing test
+		return errors.New("the work was given up half-way") // runtime.Goexit, as in a failing test
 	}
 	return err
 }
 
-// userThread does what is asked for as one user, one thing after the other.
+// userThread is an OS thread that runs tasks as one user, one at a time.
 type userThread struct {
 	key  string
 	work chan task
@@ -59,10 +55,9 @@ type task struct {
 // keepThread is how long a thread waits for more work.
 const keepThread = 200 * time.Millisecond
 
-// run never unlocks the thread it has changed, so that the runtime
-// ends it together with the goroutine. The process's first thread cannot be
-// ended, only parked, and would show u's credentials as the whole process's:
-// when the scheduler hands us that one it is held while another does the work.
+// run switches an OS thread to u and runs tasks on it until it is idle. It never unlocks that thread, so the runtime ends it
+// with the goroutine. The process's main thread cannot be ended, only parked, and would show u's credentials as the whole
+// process's: if the scheduler picks that one, it is held while another thread does the work.
 func (t *userThread) run(u User) {
 	runtime.LockOSThread()
 	if syscall.Gettid() == syscall.Getpid() {
@@ -93,13 +88,13 @@ func (t *userThread) run(u User) {
 			if threads.remove(t) {
 				return
 			}
-			idle.Reset(keepThread) // it was just taken, and its work is on the way
+			idle.Reset(keepThread) // it was just taken from the pool, and a task is coming
 		}
 	}
 }
 
-// execute closes the result also where the task never returns. By the time that the result is
-// known, the thread can be taken again.
+// execute runs a task and sends its result. It closes the result channel even if the task never returns. The thread is back in
+// the pool before the result is sent.
 func (t *userThread) execute(next task) {
 	defer close(next.result)
 	err := next.do()
@@ -136,7 +131,7 @@ func (p *threadPool) give(t *userThread) {
 	p.free[t.key] = append(p.free[t.key], t)
 }
 
-// remove reports whether the thread was still there to be taken out.
+// remove takes a thread out of the pool and reports whether it was there.
 func (p *threadPool) remove(t *userThread) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -149,7 +144,7 @@ func (p *threadPool) remove(t *userThread) bool {
 	return true
 }
 
-// mustSwitch reports whether this process is somebody else than u.
+// mustSwitch reports whether this process runs as a user other than u.
 func mustSwitch(u User) bool { return uint32(syscall.Geteuid()) != u.UID }
 
 func errNotRoot(u User) error {
@@ -157,7 +152,7 @@ func errNotRoot(u User) error {
 		u.Name, u.UID, syscall.Geteuid())
 }
 
-// credentialFor returns what makes a started program run as u; nil leaves it the credentials of this process.
+// credentialFor returns the credentials for running a program as u; nil keeps those of this process.
 func credentialFor(u *User) (*syscall.Credential, error) {
 	if u == nil || !mustSwitch(*u) {
 		return nil, nil

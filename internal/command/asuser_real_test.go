@@ -154,7 +154,7 @@ func threadsOf(t *testing.T, u User) (found []string) {
 	return found
 }
 
-// What main's own thread does is the harder case: it cannot be ended.
+// AsUser also works from the main thread, which cannot be ended.
 func TestAsUserFromTheFirstThread(t *testing.T) {
 	u := postgres(t)
 	for range 200 {
@@ -247,7 +247,7 @@ func TestRunAsUser(t *testing.T) {
 	require.Contains(t, out.Stdout, "CapPrm:\t0000000000000000\n")
 }
 
-// Somebody who is neither root nor the user is told so, and nothing is run.
+// A process that is neither root nor the user gets an error, and nothing runs.
 func TestNeitherRootNorTheUser(t *testing.T) {
 	u := postgres(t)
 	helper := Cmd{Path: "/proc/self/exe", Args: []string{"-test.run", "^TestAsNobody$"}, User: &u, Env: []string{"PGSQLMS_TEST_NOBODY=1"}}
@@ -285,7 +285,7 @@ func word(err error) string {
 	return "served"
 }
 
-// Who waits for something asks many times a second: that takes one thread, not one for each question.
+// Repeated calls, as in polling, reuse one thread.
 func TestAsUserKeepsTheThread(t *testing.T) {
 	u := postgres(t)
 	used := map[int]bool{}

@@ -1,7 +1,6 @@
-// Package command runs programs, and work of this process, as a given user. It
-// is the only place from which the agent starts a program.
+// Package command runs programs, and work of this process, as a given user. It is the only place from which the agent starts a
+// program.
 //
-// Whatever runs through it gets an environment of its own, no input, bounded
-// output and a bounded life. Whatever belongs to the PostgreSQL system user is
-// done with that user's credentials, never with root's.
+// Every program gets a clean environment, no input, and limits on its output and run time. Everything that belongs to the
+// PostgreSQL system user is accessed with that user's credentials, never with root's.
 package command

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-// searchPath is for what the started programs start themselves.
+// searchPath is the PATH for programs that the started programs run themselves.
 const searchPath = "PATH=/usr/sbin:/usr/bin:/sbin:/bin"
 
 // environment builds a program's whole environment. Nothing is inherited, unless a Cmd says
@@ -25,20 +25,19 @@ func environment(u *User, inherited, extra []string) []string {
 	return append(env, extra...)
 }
 
-// privateVariables begin the names of variables that are about this process alone: what Pacemaker
-// tells its agents, and what systemd tells the processes of a service (systemd.exec(5)).
+// privateVariables are the prefixes of variables meant for this process alone: those that Pacemaker sets for its agents, and
+// systemd for a service (systemd.exec(5)).
 var privateVariables = []string{
 	"OCF_", "PCMK_", "HA_", "CRM_", "CIB_", "NOTIFY_SOCKET=", "LISTEN_", "WATCHDOG_", "MAINPID=", "MANAGERPID=",
 	"INVOCATION_ID=", "JOURNAL_STREAM=", "SYSTEMD_EXEC_PID=", "MEMORY_PRESSURE_", "FDSTORE=", "CREDENTIALS_DIRECTORY=",
 }
 
-// localDirs are the directories in which systemd looks for the programs of a service. Those of
-// an administrator's own, as a backup tool, are mostly in the first two.
+// localDirs are the directories in which systemd looks for the programs of a service. An administrator's own programs, such as
+// a backup tool, are usually in the first two.
 var localDirs = []string{"/usr/local/sbin", "/usr/local/bin", "/usr/sbin", "/usr/bin", "/sbin", "/bin"}
 
-// Inherited is this process's environment, for a program that was always started with its
-// caller's: without what is about this process alone, and with a PATH that leads at least
-// where that of a service does.
+// Inherited returns this process's environment for a program that normally inherits its caller's. Variables meant for this
+// process alone are removed, and PATH includes at least the directories of a systemd service.
 func Inherited() []string {
 	env := slices.DeleteFunc(os.Environ(), func(entry string) bool {
 		return strings.HasPrefix(entry, "PATH=") ||
@@ -53,7 +52,7 @@ func Inherited() []string {
 	return append(env, "PATH="+strings.Join(dirs, ":"))
 }
 
-// Variable returns a variable of an environment in the form of os.Environ.
+// Variable returns the value of a variable in env, which has the form of os.Environ.
 func Variable(env []string, name string) string {
 	for _, kv := range env {
 		if v, found := strings.CutPrefix(kv, name+"="); found {

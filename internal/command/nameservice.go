@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// nameService asks the system's own programs, which are linked to load the
-// name services configured in nsswitch.conf(5).
+// nameService looks users up with getent and id, which can load the name services configured in nsswitch.conf(5).
 type nameService struct {
 	getent, id string
 }
@@ -30,7 +29,7 @@ func (s nameService) lookup(ctx context.Context, name string) (User, error) {
 	if err != nil {
 		return User{}, fmt.Errorf("user %q from %s: %w", name, s.getent, err)
 	}
-	if u.Name != name { // getent also takes a number, for the user who has it
+	if u.Name != name { // getent also accepts a numeric user ID
 		return User{}, fmt.Errorf("%w: %q is not a name, it is the ID of %q", ErrUnknownUser, name, u.Name)
 	}
 	u.Groups, err = s.groupsOf(ctx, u)

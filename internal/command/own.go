@@ -9,8 +9,8 @@ import (
 	"syscall"
 )
 
-// OpenOwn opens a regular file of this user's and nothing else. Others may be able to write to its
-// directory: what they plant there is neither followed, nor waited for, nor believed.
+// OpenOwn opens a file only if it is a regular file that this user owns. Others may be able to write to its directory: what
+// they plant there is not followed, waited for or trusted.
 func OpenOwn(path string, flags int) (*os.File, error) {
 	f, err := os.OpenFile(path, flags|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0o600)
 	if err != nil {
@@ -33,7 +33,7 @@ func IsOwn(info fs.FileInfo) bool {
 	return ok && info.Mode().IsRegular() && int(stat.Uid) == os.Geteuid() && stat.Nlink == 1
 }
 
-// ReplaceFile writes a file again in one step, so that nobody reads half of it.
+// ReplaceFile replaces a file atomically, so that nobody reads half of it.
 func ReplaceFile(path string, text []byte) error {
 	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".")
 	if err != nil {

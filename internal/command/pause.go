@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Pause waits, unless ctx ends first.
+// Pause sleeps for d, or returns ctx's error if ctx ends first.
 func Pause(ctx context.Context, d time.Duration) error {
 	timer := time.NewTimer(d)
 	defer timer.Stop()

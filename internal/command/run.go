@@ -23,15 +23,15 @@ const (
 	outputDelay = time.Second
 )
 
-// ErrOutputTooLarge means that a program wrote more than is read from one. What it did write is not to be taken for all of it.
+// ErrOutputTooLarge means that a program's output exceeded the limit, so what was read is incomplete.
 var ErrOutputTooLarge = errors.New("more output than 8 MiB")
 
-// ErrNotRun means that a program told nothing, for reasons of the machine's and not of its own: it could not be started for
-// want of memory, processes or open files, or was ended by a signal, as the kernel does that is out of memory. At another time
-// it may come to its end. A program that is missing, may not be executed, or is none has no such error.
+// ErrNotRun means that a program gave no result because of the machine's state: it could not be started for lack of memory,
+// processes or file descriptors, or was killed by a signal, as by the OOM killer. A retry may succeed. A program that is
+// missing, not executable or not a program gives a different error.
 var ErrNotRun = errors.New("the program did not come to its end")
 
-// notRun marks an error as ErrNotRun, and leaves it its words.
+// notRun marks an error as ErrNotRun and keeps its message.
 type notRun struct{ error }
 
 func (e notRun) Is(target error) bool { return target == ErrNotRun }
@@ -49,17 +49,15 @@ type Cmd struct {
 	// of that name.
 	Inherited []string
 
-	// Stdin is read by a program of Start; otherwise, and where it is not set, there is
-	// nothing to read.
+	// Stdin is the input of a program run by Start. Otherwise, or if it is nil, the input is empty.
 	Stdin *os.File
 
-	// Stdout and Stderr, when set, receive the output directly instead of the
-	// Result. They are files because a server started by the program inherits
-	// them, and a pipe would bind us to its life.
+	// Stdout and Stderr, when set, receive the output directly instead of the Result. They are files because a server started
+	// by the program inherits them, and a pipe would tie us to its lifetime.
 	Stdout, Stderr *os.File
 }
 
-// Result is what a program that ran to its end left behind.
+// Result is the output and exit code of a program that ran to completion.
 type Result struct {
 	Stdout, Stderr string
 	Code           int // exit code, 0 to 255
@@ -82,9 +80,8 @@ func Run(ctx context.Context, c Cmd) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	// The kernel sends this when the thread ends that started the program, and not
-	// when the process does. So the thread is kept for it: it could become one that
-	// AsUser changes, and that ends with its work.
+	// The kernel sends Pdeathsig when the thread that started the program exits, not the process. So the thread stays locked:
+	// otherwise AsUser could take it over, and it would exit when that work is done.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	cmd.SysProcAttr.Pdeathsig = syscall.SIGKILL
@@ -122,7 +119,7 @@ func build(ctx context.Context, c Cmd) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// outcome turns what os/exec says into Run's contract.
+// outcome converts an error of os/exec into the errors that Run documents.
 func outcome(ctx context.Context, cmd *exec.Cmd, err error) error {
 	var exit *exec.ExitError
 	switch {
@@ -140,19 +137,19 @@ func outcome(ctx context.Context, cmd *exec.Cmd, err error) error {
 	return notStarted(cmd.Path, err)
 }
 
-// crashed reports whether a program ended by a fault of its own, which it will have the next time.
+// crashed reports whether a program died from a fault of its own, which will happen again.
 func crashed(exit *exec.ExitError) bool {
 	status, ok := exit.Sys().(syscall.WaitStatus)
 	return ok && slices.Contains([]syscall.Signal{syscall.SIGILL, syscall.SIGSEGV, syscall.SIGBUS, syscall.SIGSYS}, status.Signal())
 }
 
-// notStarted says why a program could not be started. What execve(2) says of the program
-// itself is as true the next time; everything else is the machine's trouble.
+// notStarted returns the error for a program that could not be started. Errors of execve(2) about the program itself are
+// permanent; all others are marked as ErrNotRun.
 func notStarted(path string, err error) error {
 	said := fmt.Errorf("cannot run %s: %w", path, err)
 	for _, lasting := range []error{
 		syscall.ENOENT, syscall.ENOTDIR, syscall.ELOOP, syscall.ENAMETOOLONG, // it is missing
-		syscall.EACCES, syscall.EPERM, syscall.ENOEXEC, syscall.EINVAL, syscall.EISDIR, syscall.ELIBBAD, // it is no program, or not for us
+		syscall.EACCES, syscall.EPERM, syscall.ENOEXEC, syscall.EINVAL, syscall.EISDIR, syscall.ELIBBAD, // it is not a program, or we may not run it
 	} {
 		if errors.Is(err, lasting) {
 			return said

@@ -26,7 +26,7 @@ func TestRunKeepsOutputsApart(t *testing.T) {
 	require.Equal(t, Result{Stdout: "out\n", Stderr: "err\n", Code: 3}, out)
 }
 
-// Every variable is one that was meant to be there.
+// The environment holds only the intended variables.
 func TestRunGivesACleanEnvironment(t *testing.T) {
 	for _, name := range []string{"PGOPTIONS", "LANG", "LC_MESSAGES", "TZ", "LD_PRELOAD", "OCF_RESKEY_x", "IFS"} {
 		t.Setenv(name, "hostile")
@@ -43,8 +43,7 @@ func TestRunGivesACleanEnvironment(t *testing.T) {
 	require.ElementsMatch(t, []string{"LC_ALL=C", searchPath, "HOME=/home/me", "USER=me", "LOGNAME=me"}, strings.Fields(out.Stdout))
 }
 
-// What an administrator has set for a service reaches a program that is run with it, and the
-// programs of his own are found.
+// A service's environment reaches a program that inherits it, and the administrator's own programs are found.
 func TestInherited(t *testing.T) {
 	for name, value := range map[string]string{
 		"WALG_S3_PREFIX": "s3://x", "LANG": "de_DE.UTF-8", "HOME": "/root", "OCF_RESKEY_x": "mine", "NOTIFY_SOCKET": "/run/x", "PATH": "/opt/bin:/usr/bin",
@@ -74,7 +73,7 @@ func TestRunHasNoInputAndStandsAtTheRoot(t *testing.T) {
 	require.Equal(t, "/usr\n", out.Stdout)
 }
 
-// Arguments are arguments, whatever they hold.
+// Arguments are passed literally, whatever they contain.
 func TestRunAsksNoShell(t *testing.T) {
 	trap := filepath.Join(t.TempDir(), "trap")
 	args := []string{"$(touch " + trap + ")", "`touch " + trap + "`", "; touch " + trap, "a b", "", "*"}
@@ -101,13 +100,12 @@ func TestRunReportsASignal(t *testing.T) {
 	require.NotErrorIs(t, err, context.DeadlineExceeded)
 	require.ErrorIs(t, err, ErrNotRun)
 
-	_, err = Run(t.Context(), sh("kill -SEGV $$")) // a fault of its own, which it has the next time as well
+	_, err = Run(t.Context(), sh("kill -SEGV $$")) // a crash, which will happen again
 	require.ErrorContains(t, err, "segmentation fault")
 	require.NotErrorIs(t, err, ErrNotRun)
 }
 
-// What a program could not say for the machine's trouble is not the same as that there is
-// no such program.
+// A failure caused by the machine's state is distinguished from a missing program.
 func TestRunTellsTheMachinesTroubleFromThePrograms(t *testing.T) {
 	busy := filepath.Join(t.TempDir(), "busy")
 	require.NoError(t, os.WriteFile(busy, []byte("#!/bin/sh\n"), 0o700))
@@ -152,7 +150,7 @@ func withoutFiles(t *testing.T, do func()) {
 	do()
 }
 
-// With the deadline the program goes, and so does what it has started.
+// At the deadline the program is killed, together with its children.
 func TestRunEndsTheWholeGroupWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
 	defer cancel()
@@ -169,13 +167,13 @@ func TestRunEndsTheWholeGroupWithItsContext(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 }
 
-// gone reports whether a process has ended; it may still wait for its new parent to take note of that.
+// gone reports whether a process has exited; it may still be a zombie.
 func gone(pid int) bool {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	return err != nil || strings.Contains(string(status), ") Z ")
 }
 
-// A server stays behind with our pipe in its hands; its starter has ended.
+// Run returns when the program exits, even if a server that it started still holds the pipe.
 func TestRunDoesNotWaitForGrandchildren(t *testing.T) {
 	began := time.Now()
 	out, err := Run(t.Context(), sh("setsid sleep 1000 & echo $!; exit 4"))
@@ -266,7 +264,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// Pacemaker kills the agent's process group, in which its programs are not.
+// The programs die with the agent, although they are not in the process group that Pacemaker kills.
 func TestRunLeavesNothingBehindWhenKilled(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "pid")
 	parent := exec.Command(os.Args[0])
@@ -286,8 +284,7 @@ func TestRunLeavesNothingBehindWhenKilled(t *testing.T) {
 	awaitThat(t, "the program is gone", func() bool { return !alive(pid) })
 }
 
-// A thread that ends takes along what was started from it. Threads end with work
-// that is done as another user.
+// A program survives the exit of other threads, such as those of AsUser. The exit of the thread that started it would kill it.
 func TestRunOutlivesOtherThreads(t *testing.T) {
 	results := make(chan error)
 	const programs = 8

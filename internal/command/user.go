@@ -37,8 +37,7 @@ func LookupUser(ctx context.Context, name string) (User, error) {
 	return nameService{getent: "/usr/bin/getent", id: "/usr/bin/id"}.lookup(ctx, name)
 }
 
-// plausibleName refuses what could not stand in the first field of a passwd
-// line, and what a program could take for an option.
+// plausibleName reports whether name could be the first field of a passwd line and cannot be mistaken for an option.
 func plausibleName(name string) bool {
 	return name != "" && len(name) <= 256 && name[0] != '-' && name[0] != '+' &&
 		!strings.ContainsAny(name, ":\x00\n\r\t /")

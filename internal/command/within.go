@@ -6,13 +6,13 @@ import (
 	"time"
 )
 
-// ErrGivenUp means that work has not come back in its time, and was left where it is.
+// ErrGivenUp means that a call did not return in time and was abandoned.
 var ErrGivenUp = errors.New("it has not come back in time")
 
-// Within does what may stand still where no deadline reaches: a system call on storage that hangs, or a program that waits
-// there and cannot even be killed (state D in ps(1)). When ctx has ended, do has late more to come back with an answer of its
-// own; then it is given up, with ErrGivenUp. What it waits for may come anyway, and it goes on then until this process ends: it
-// must share nothing with its caller but its result, which is dropped.
+// Within runs do, which may block where no deadline can interrupt it: in a system call on hung storage, or waiting for a
+// program that cannot even be killed (state D in ps(1)). After ctx has ended, do gets late more time to return; then it is
+// abandoned with ErrGivenUp. It may still continue later, so it must share nothing with its caller except its result, which is
+// dropped.
 func Within[T any](ctx context.Context, late time.Duration, do func() (T, error)) (T, error) {
 	type outcome struct {
 		result T

@@ -20,7 +20,7 @@ func TestWithinPassesOn(t *testing.T) {
 	require.ErrorIs(t, err, mine)
 }
 
-// Who comes back with an answer of its own is heard, though the time is over.
+// A result that arrives within the grace period is returned, although ctx has ended.
 func TestWithinHearsALateAnswer(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	n, err := Within(ctx, time.Minute, func() (int, error) {
@@ -32,7 +32,7 @@ func TestWithinHearsALateAnswer(t *testing.T) {
 	assert.Equal(t, 7, n)
 }
 
-// Opening a FIFO that nobody writes waits in the kernel, as storage that hangs makes it.
+// A blocked system call is abandoned. Opening a FIFO without a writer blocks in the kernel, like hung storage.
 func TestWithinGivesUpASystemCall(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "hangs")
 	require.NoError(t, syscall.Mkfifo(path, 0o600))

@@ -13,7 +13,7 @@ import (
 	"syscall"
 )
 
-// Client is the process for which a connection string is read: what libpq would take from its surroundings.
+// Client describes the process for which a connection string is read: everything that libpq would take from its environment.
 type Client struct {
 	Version int      // the major version of its libpq
 	User    string   // its Unix user's name, which is the default role
@@ -21,23 +21,23 @@ type Client struct {
 	Dir     string   // where relative paths begin
 	Environ []string // libpq's variables are taken from here
 
-	// SystemDirs names where the service file of all users may be. The first directory that has one counts.
+	// SystemDirs returns the directories that may hold the system-wide service file. The first that has one counts.
 	SystemDirs func() []string
 
-	// As does something as the client's user. If it gives up waiting, it has an error of its own.
+	// As runs do as the client's user. It returns an error of its own if it stops waiting.
 	As func(do func() error) error
 }
 
-// UsualSystemDirs are libpq's directory for configuration in the packages of Debian, of the PGDG for RPM, of Red Hat, and
-// where PostgreSQL was built from its source.
+// UsualSystemDirs returns libpq's configuration directory in the packages of Debian, PGDG's RPMs and Red Hat, and in a build
+// from source.
 func UsualSystemDirs() []string {
 	return []string{"/etc/postgresql-common", "/etc/sysconfig/pgsql", "/etc", "/usr/local/pgsql/etc"}
 }
 
-// ErrRefused means that libpq makes no connection with these settings. Other errors leave that open.
+// ErrRefused means that libpq would not connect with these settings. Other errors leave that open.
 var ErrRefused = errors.New("libpq refuses it")
 
-// refusal marks an error as ErrRefused, and leaves it its words.
+// refusal marks an error as ErrRefused and keeps its message.
 type refusal struct{ error }
 
 func (e refusal) Is(target error) bool { return target == ErrRefused }
@@ -45,8 +45,8 @@ func (e refusal) Unwrap() error        { return e.error }
 
 func refusef(format string, args ...any) error { return refusal{fmt.Errorf(format, args...)} }
 
-// Complete adds to the values of a string what they leave to a service, and then to the environment. It makes paths absolute,
-// and checks it all. With an error the result has what was found until then.
+// Complete fills in missing values from the service file and then from the environment, makes paths absolute, and validates the
+// result. With an error, the result holds what was found so far.
 func (c Client) Complete(given Values) (Values, error) {
 	values := Values{}
 	maps.Copy(values, given)
@@ -86,7 +86,7 @@ func (v Values) WithPaths(replace func(path string) string) Values {
 	return changed
 }
 
-// absolute does not clean the path: after a link, .. leads elsewhere than it seems to.
+// absolute makes a path absolute without cleaning it: after a symbolic link, .. does not mean the lexical parent.
 func (c Client) absolute(path string) string {
 	if filepath.IsAbs(path) {
 		return path
@@ -103,7 +103,7 @@ func (c Client) variable(name string) (value string, set bool) {
 	return "", false
 }
 
-// inHome returns the path of one of the user's files; empty for a user without a directory.
+// inHome returns a path in the user's home directory; empty if the user has none.
 func (c Client) inHome(name string) string {
 	if c.Home == "" {
 		return ""
@@ -111,7 +111,7 @@ func (c Client) inHome(name string) string {
 	return filepath.Join(c.absolute(c.Home), name)
 }
 
-// maxFile is more than the largest of the files, a bundle of certificates or a list of revoked ones.
+// maxFile limits the size of a file. The largest are certificate bundles and revocation lists.
 const maxFile = 16 << 20
 
 // file is what was found at a path.
@@ -121,7 +121,8 @@ type file struct {
 	err  error       // why there is no text
 }
 
-// read follows links, as libpq does, and waits for no pipe. Its own error says that the file could not be looked for.
+// read reads a file as the client's user. It follows links, as libpq does, and does not block on a FIFO. An error of its own
+// means that the attempt could not be made.
 func (c Client) read(path string) (file, error) {
 	var found file
 	if err := c.As(func() error { found = readPlain(path); return nil }); err != nil {

@@ -11,7 +11,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What libpq accepts and refuses is compared with the real one in package pg. Here are the words, and what one version cannot show.
+// Package pg compares what is accepted and rejected with the real libpq. These tests cover the messages, and what a single
+// version cannot show.
 
 func newClient(t *testing.T, version int) Client {
 	system := t.TempDir()

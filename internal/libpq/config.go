@@ -12,15 +12,15 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// notHonoured are the parameters that say whom to trust, or whom to be, in a way that cannot be followed here. To connect
-// without them would be to trust more than the administrator does.
+// notHonoured are the parameters about trust or identity that this package cannot implement. Connecting without them would
+// trust more than the administrator does.
 var notHonoured = []string{"scram_client_key", "scram_server_key", "oauth_issuer", "oauth_client_id", "oauth_client_secret", "oauth_scope"}
 
-// Configs returns the connections to a database that completed values ask for, in their order.
+// Configs returns the pgconn settings for each server in the completed values, in order.
 //
-// The caller sees to requirepeer, target_session_attrs and application_name. Left out is what only tunes the connection
-// (keepalives, tcp_user_timeout, gssencmode=prefer), load_balance_hosts, and authentication by GSSAPI, of which the error then
-// speaks. What is in notHonoured, gssencmode=require and TLS before 1.2 are errors.
+// The caller handles requirepeer, target_session_attrs and application_name. Ignored are tuning parameters (keepalives,
+// tcp_user_timeout, gssencmode=prefer), load_balance_hosts, and GSSAPI authentication, which the connection's error then
+// mentions. The parameters in notHonoured, gssencmode=require and TLS before 1.2 are errors.
 func (c Client) Configs(v Values, database string) ([]*pgconn.Config, error) {
 	for _, name := range notHonoured {
 		if v[name] != "" {
@@ -82,8 +82,8 @@ func EmptyConfig() (*pgconn.Config, error) {
 	return pgconn.ParseConfig("host=/ port=5432 user=nobody passfile=/dev/null sslmode=disable target_session_attrs=any")
 }
 
-// IsVariable knows libpq's variables by their beginning, apart from that of the server's own variables, as PG_OOM_ADJUST_FILE,
-// and of pgBackRest's.
+// IsVariable reports whether an environment entry is one of libpq's: it starts with PG, but is not the server's, such as
+// PG_OOM_ADJUST_FILE, or pgBackRest's.
 func IsVariable(entry string) bool {
 	return strings.HasPrefix(entry, "PG") && !strings.HasPrefix(entry, "PG_") && !strings.HasPrefix(entry, "PGBACKREST")
 }

@@ -51,7 +51,7 @@ func isPrivateKey(info fs.FileInfo) bool {
 	return info.Mode().Perm()&0o077 == 0
 }
 
-// plainKey makes a key in PEM without a passphrase of one in DER or PEM.
+// plainKey converts a key in DER or PEM to unencrypted PEM.
 //
 //nolint:staticcheck // the old encryption is weak, and libpq reads it
 func plainKey(text []byte, passphrase string) ([]byte, error) {

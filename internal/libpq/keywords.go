@@ -7,12 +7,12 @@ import (
 	"pgsqlms/internal/secret"
 )
 
-// Newest is the latest major version whose keywords are known here. Of a later one no keyword is refused.
+// Newest is the latest major version whose keywords are known here. For a later version, unknown keywords are accepted.
 const Newest = 18
 
 // keyword is an entry of libpq's table PQconninfoOptions.
 type keyword struct {
-	variable     string // of the environment, which gives the default
+	variable     string // the environment variable that gives the default
 	since, until int    // the first major version with it, and the first one without; 0 for all from 12 on
 }
 
@@ -75,10 +75,10 @@ var keywords = map[string]keyword{
 	"user":                      {variable: "PGUSER"},
 }
 
-// secrets are the keywords whose values nobody may see.
+// secrets are the keywords whose values must never be shown.
 var secrets = []string{"password", "sslpassword", "oauth_client_secret", "scram_client_key", "scram_server_key"}
 
-// Secret returns the first keyword with a value that nobody may see; empty if there is none.
+// Secret returns the first secret keyword that has a value; empty if there is none.
 func (v Values) Secret() string {
 	for _, name := range secrets {
 		if v[name] != "" {
@@ -88,8 +88,8 @@ func (v Values) Secret() string {
 	return ""
 }
 
-// Misplaced returns the first keyword within whose value another one's secret stands, as after an empty value; empty if there
-// is none.
+// Misplaced returns the first keyword whose value contains another keyword's secret, as happens after an empty value; empty if
+// there is none.
 func (v Values) Misplaced() string {
 	for _, name := range slices.Sorted(maps.Keys(v)) {
 		if !slices.Contains(secrets, name) && secret.In(v[name]) {
@@ -125,7 +125,7 @@ func (c Client) checkKeywords(values Values) error {
 	return nil
 }
 
-// similarKeyword returns the keyword that a name differs least from, if by no more than a slip of the fingers.
+// similarKeyword returns the keyword closest to name, if the difference could be a typo.
 func similarKeyword(name string) (similar string) {
 	least := min(3, len(name)/2)
 	for _, known := range slices.Sorted(maps.Keys(keywords)) {
@@ -136,7 +136,7 @@ func similarKeyword(name string) (similar string) {
 	return similar
 }
 
-// edits returns the number of letters to add, drop or replace to make one word of the other.
+// edits returns the edit distance between two words.
 func edits(a, b string) int {
 	row := make([]int, len(b)+1)
 	for n := range row {

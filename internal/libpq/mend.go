@@ -2,11 +2,11 @@ package libpq
 
 import "slices"
 
-// tuning are the keywords that say neither where a connection leads nor whom to trust.
+// tuning are the keywords that affect neither where a connection goes nor whom it trusts.
 var tuning = []string{"connect_timeout", "keepalives", "keepalives_count", "keepalives_idle", "keepalives_interval", "tcp_user_timeout"}
 
-// Mended returns a copy without what only tunes the connection, and without keywords that no libpq knows. The rest still tells
-// which server is meant. One of those keywords may have been about trust; misspelt says that there was any.
+// Mended returns a copy without the tuning keywords and without keywords that no libpq knows. The rest still identifies the
+// server. misspelt reports whether an unknown keyword was dropped, which may have concerned trust.
 func (v Values) Mended() (mended Values, misspelt bool) {
 	mended = Values{}
 	for name, value := range v {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// Values are those of a connection string, by their keywords. One that is given empty is not the same as one that is left out.
+// Values maps the keywords of a connection string to their values. An empty value differs from a missing one.
 type Values map[string]string
 
 // Read reads a connection string, and completes it; see Complete.
@@ -49,7 +49,7 @@ func cutScheme(s string) (rest string, isURI bool) {
 	return strings.CutPrefix(s, "postgres://")
 }
 
-// set knows requiressl, the forerunner of sslmode.
+// set sets a keyword, translating requiressl to its successor sslmode.
 func (v Values) set(keyword, value string) {
 	switch {
 	case keyword != "requiressl":
@@ -89,13 +89,12 @@ func parseKeywords(s string) (Values, error) {
 	return values, nil
 }
 
-// isKeyword knows the form of libpq's keywords, though not the list of them,
-// which depends on the version.
+// isKeyword reports whether s has the form of a libpq keyword. Which keywords exist depends on the version.
 func isKeyword(s string) bool {
 	return s != "" && strings.Trim(s, "abcdefghijklmnopqrstuvwxyz_") == ""
 }
 
-// conninfoSpace is what isspace(3) knows in the C locale.
+// conninfoSpace holds the characters that isspace(3) accepts in the C locale.
 const conninfoSpace = " \t\n\v\f\r"
 
 func trimSpace(s string) string { return strings.TrimLeft(s, conninfoSpace) }

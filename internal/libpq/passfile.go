@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Password returns the one among the values, or else that of passfile or ~/.pgpass for a connection's host, port, database and
-// user. A file that the group or others may read is as good as none.
+// Password returns the password in the values, or else the one in passfile or ~/.pgpass for the connection's host, port,
+// database and user. A file that group or others can read is ignored.
 func (c Client) Password(v Values, to *pgconn.Config) (string, error) {
 	if v["password"] != "" {
 		return v["password"], nil
@@ -22,12 +22,12 @@ func (c Client) Password(v Values, to *pgconn.Config) (string, error) {
 	return findPassword(string(f.text), passwordHost(to.Host), strconv.Itoa(int(to.Port)), to.Database, to.User), nil
 }
 
-// socketDirs are those that PostgreSQL's packages have as their default: Debian's has the first
-// name, and the RPMs have either, of one directory.
+// socketDirs are the default socket directories of PostgreSQL's packages, two names for one directory. Debian uses the first,
+// the RPMs either.
 var socketDirs = []string{"/var/run/postgresql", "/run/postgresql"}
 
-// passwordHost returns the name under which libpq looks a host up in a password file: that of the default directory of sockets
-// is localhost, and any other one's is its path.
+// passwordHost returns the name under which libpq looks a host up in a password file: localhost for the default socket
+// directory, otherwise the host or path itself.
 func passwordHost(host string) string {
 	if host == defaultSocketDir() || slices.Contains(socketDirs, host) {
 		return "localhost"
@@ -63,7 +63,7 @@ func passwordIn(line string, wanted []string) (string, bool) {
 	return unescape(password), true
 }
 
-// cutField splits at the first colon that no backslash goes before.
+// cutField splits at the first unescaped colon.
 func cutField(s string) (field, rest string, found bool) {
 	for n := 0; n < len(s); n++ {
 		switch s[n] {

@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// revocations are the lists of certificates that their issuers have taken back. Go's newer type for them cannot read a list of
-// version 1, which `openssl ca` makes unless it is told to number them.
+// revocations holds certificate revocation lists. It uses Go's older type, because the newer one cannot read version 1 lists,
+// which `openssl ca` creates unless told to number them.
 type revocations struct {
 	required bool // each certificate needs a list of its issuer
 	lists    []*pkix.CertificateList
@@ -60,7 +60,7 @@ func (r *revocations) add(c Client, path string) error {
 	return err
 }
 
-// check takes a chain from the server's certificate to a root.
+// check returns an error if a certificate in the chain from the server to a root is revoked, or its issuer has no valid list.
 func (r revocations) check(chain []*x509.Certificate) error {
 	if !r.required {
 		return nil

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Server is one of those that a connection string names.
+// Server is one of the servers in a connection string.
 type Server struct {
 	Host    string // a name, an address, or the directory of a socket; hostaddr where there is no host
 	Address string // hostaddr, which spares looking Host up
@@ -24,7 +24,7 @@ func (s Server) OverSocket() bool {
 	return s.Address == "" && (filepath.IsAbs(s.Host) || strings.HasPrefix(s.Host, "@"))
 }
 
-// Servers takes the lists apart, by the rules of section "Specifying Multiple Hosts" of PostgreSQL's manual.
+// Servers splits the host, hostaddr and port lists, by the rules of section "Specifying Multiple Hosts" of PostgreSQL's manual.
 func (v Values) Servers() ([]Server, error) {
 	hosts, addresses, ports := strings.Split(v["host"], ","), strings.Split(v["hostaddr"], ","), strings.Split(v["port"], ",")
 	if v["hostaddr"] == "" {
@@ -69,8 +69,8 @@ func newServer(host, address, port string) (Server, error) {
 	return s, nil
 }
 
-// numericAddress also knows the old forms of inet_aton(3): fewer than four parts, of which the last fills the rest, and octal
-// and hexadecimal ones.
+// numericAddress parses an IP address, including the old forms of inet_aton(3): fewer than four parts, the last of which fills
+// the rest, and octal or hexadecimal parts.
 func numericAddress(text string) (netip.Addr, bool) {
 	if ip, err := netip.ParseAddr(text); err == nil {
 		return ip, true
@@ -94,7 +94,7 @@ func numericAddress(text string) (netip.Addr, bool) {
 	return netip.AddrFrom4([4]byte{byte(ip >> 24), byte(ip >> 16), byte(ip >> 8), byte(ip)}), true
 }
 
-// defaultSocketDir is libpq's, which distributions move.
+// defaultSocketDir returns libpq's default socket directory, which distributions change.
 func defaultSocketDir() string {
 	const packaged = "/var/run/postgresql"
 	if _, err := os.Stat(packaged); err == nil {

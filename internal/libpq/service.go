@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// addService takes what the values leave open from their service: the section of that name in the user's file, or else in
-// the system's. See "The Connection Service File" in PostgreSQL's manual.
+// addService fills in missing values from the service: its section in the user's service file, or else in the system-wide one.
+// See "The Connection Service File" in PostgreSQL's manual.
 func (c Client) addService(values Values) error {
 	name, named := values["service"]
 	if !named {
@@ -43,7 +43,7 @@ func (c Client) addService(values Values) error {
 	return refusef("the service is not defined, expected its section in %s", strings.TrimPrefix(own+" or "+system, " or "))
 }
 
-// systemServices finds the service file of all users. If there is none, the path is the first one that was tried.
+// systemServices finds the system-wide service file. If there is none, the path is the first one that was tried.
 func (c Client) systemServices() (string, file, error) {
 	const name = "pg_service.conf"
 	var dirs []string

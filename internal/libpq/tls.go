@@ -13,7 +13,7 @@ import (
 // systemRoots is the value of sslrootcert that names no file, but the authorities that the system trusts.
 const systemRoots = "system"
 
-// tlsVersions are compared in any letter case.
+// tlsVersions maps the lower-case names of TLS versions to Go's constants; libpq ignores case.
 var tlsVersions = map[string]uint16{"tlsv1": tls.VersionTLS10, "tlsv1.1": tls.VersionTLS11, "tlsv1.2": tls.VersionTLS12, "tlsv1.3": tls.VersionTLS13}
 
 // tlsRange returns the lowest and the highest version of TLS that are allowed.
@@ -58,8 +58,8 @@ func (c Client) checkTLS(v Values, servers []Server) error {
 	return err
 }
 
-// addTLS gives a configuration the attempts that sslmode asks for. Where TLS is optional, a file that cannot be used spoils
-// only the attempt with it.
+// addTLS adds the connection attempts that sslmode asks for. If TLS is optional, an unusable file fails only the attempt with
+// TLS.
 func (c Client) addTLS(config *pgconn.Config, v Values, s Server) error {
 	mode := v.sslMode()
 	if mode == "disable" {
@@ -85,7 +85,7 @@ func (c Client) addTLS(config *pgconn.Config, v Values, s Server) error {
 	return nil
 }
 
-// tlsConfig has a result with an error, too.
+// tlsConfig builds the TLS settings for a server. The result is non-nil even with an error.
 func (c Client) tlsConfig(v Values, s Server) (*tls.Config, error) {
 	least, most, err := v.tlsRange()
 	config := &tls.Config{InsecureSkipVerify: true, MinVersion: max(least, tls.VersionTLS12), MaxVersion: most} //nolint:gosec // see trust
@@ -107,7 +107,7 @@ func (c Client) tlsConfig(v Values, s Server) (*tls.Config, error) {
 	}
 	config.VerifyConnection = func(state tls.ConnectionState) error { return trusted.verify(state.PeerCertificates) }
 	own, err := c.readIdentity(v)
-	if own != nil { // it is sent whichever authorities the server names
+	if own != nil { // it is sent regardless of the authorities that the server names
 		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own, nil }
 	}
 	return config, err

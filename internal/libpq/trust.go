@@ -12,10 +12,10 @@ import (
 	"strings"
 )
 
-// ErrCertificate means that a certificate or a key is why there is no connection: the server's, or one in the client's files.
+// ErrCertificate means that a connection failed because of a certificate or key, the server's or the client's.
 var ErrCertificate = errors.New("certificate")
 
-// certificateError marks an error as ErrCertificate, and leaves it its words.
+// certificateError marks an error as ErrCertificate and keeps its message.
 type certificateError struct{ error }
 
 func (e certificateError) Is(target error) bool { return target == ErrCertificate }
@@ -34,16 +34,18 @@ func CertificateCause(err error) error {
 	return nil
 }
 
-// trust is what a server's certificate is held to. Go's own rules differ from libpq's: they know no Common Name and no revocation.
+// trust holds what a server's certificate is verified against. Go's own rules differ from libpq's: they ignore the Common Name
+// and revocation.
 type trust struct {
 	roots         *x509.CertPool // nil if any certificate will do
-	intermediates *x509.CertPool // of the same file, those that are not their own issuer
-	source        string         // of both
+	intermediates *x509.CertPool // certificates in the same file that are not self-signed
+	source        string         // where both came from, for messages
 	revoked       revocations
-	host          string // that it must be for; empty for any
+	host          string // the name that the certificate must have; empty for any
 }
 
-// readTrust verifies in every sslmode, once the file of root certificates exists.
+// readTrust reads the root certificates and revocation lists. As in libpq, the server is verified in every sslmode if the root
+// certificate file exists.
 func (c Client) readTrust(v Values, s Server) (t trust, err error) {
 	if v.sslMode() == "verify-full" {
 		t.host = s.Host
@@ -68,7 +70,7 @@ func (c Client) readTrust(v Values, s Server) (t trust, err error) {
 	return t, err
 }
 
-// addAuthorities trusts only those that are their own issuer, as OpenSSL does. The others help to get there.
+// addAuthorities adds the certificates in text. As in OpenSSL, only self-signed ones are roots; the others are intermediates.
 func (t *trust) addAuthorities(text []byte) error {
 	t.roots = x509.NewCertPool()
 	found := false
@@ -98,7 +100,7 @@ func pemBlocks(text []byte, kind string) (found [][]byte) {
 	return found
 }
 
-// verify judges what a server has sent: its own certificate, and then those of its issuers.
+// verify verifies the chain that a server sent: its own certificate, then its issuers'.
 func (t trust) verify(sent []*x509.Certificate) error {
 	if t.roots == nil {
 		return nil
@@ -137,7 +139,7 @@ func verifyName(cert *x509.Certificate, host string) error {
 	return badCertificate("the server's certificate is for %q, not %s", strings.Join(names, ", "), host)
 }
 
-// commonName returns the first one of several. Go's field of that name has the last.
+// commonName returns a certificate's first Common Name. Go's field of that name has the last.
 func commonName(cert *x509.Certificate) string {
 	for _, attribute := range cert.Subject.Names {
 		if attribute.Type.Equal([]int{2, 5, 4, 3}) {
@@ -147,7 +149,7 @@ func commonName(cert *x509.Certificate) string {
 	return ""
 }
 
-// nameFits lets a star stand for the host's first label.
+// nameFits reports whether a certificate's name matches host. A star matches the host's first label.
 func nameFits(name, host string) bool {
 	label, domain, _ := strings.Cut(host, ".")
 	return strings.EqualFold(name, host) || label != "" && domain != "" && strings.EqualFold(name, "*."+domain)

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// uriReader reads the form of a URI.
+// uriReader parses the URI form of a connection string.
 type uriReader struct {
 	trims bool // blanks around a part are dropped, and refused within it, as since libpq 18
 }
@@ -67,7 +67,7 @@ func (r uriReader) readHosts(values Values, s string) error {
 	return nil
 }
 
-// cutPort takes host and port apart. An IPv6 address stands in brackets.
+// cutPort splits host and port. An IPv6 address stands in brackets.
 func cutPort(s string) (host, port string, err error) {
 	if !strings.HasPrefix(s, "[") {
 		host, port, _ = strings.Cut(s, ":")

@@ -15,7 +15,7 @@ type choice struct {
 	since int
 }
 
-// choices are compared letter by letter. An empty value is none of them.
+// choices lists the allowed values of keywords. They are compared exactly, and the empty value is not allowed.
 var choices = map[string][]choice{
 	"channel_binding":      {{"disable", 0}, {"prefer", 0}, {"require", 0}},
 	"gssencmode":           {{"disable", 0}, {"prefer", 0}, {"require", 0}},
@@ -28,7 +28,8 @@ var choices = map[string][]choice{
 	"target_session_attrs": {{"any", 0}, {"read-write", 0}, {"read-only", 14}, {"primary", 14}, {"standby", 14}, {"prefer-standby", 14}},
 }
 
-// checkValues also refuses what libpq finds only when it comes to the last host of a list: that is after a failover.
+// checkValues validates the values. It also rejects what libpq would notice only on reaching the last host of a list, that is,
+// after a failover.
 func (c Client) checkValues(v Values) error {
 	servers, err := v.Servers()
 	if err != nil {
@@ -89,8 +90,8 @@ func (v Values) checkNumber(name string, least, most int) error {
 	return nil
 }
 
-// checkTCP has Linux's limits (tcp(7)), for libpq gives up where the kernel refuses an option of the socket. That includes 0,
-// of which PostgreSQL's manual says that it is the system's default.
+// checkTCP validates the TCP options against Linux's limits (tcp(7)), because libpq fails if the kernel rejects a socket
+// option. That includes 0, although PostgreSQL's manual calls it the system default.
 func (v Values) checkTCP() error {
 	if _, set := v["keepalives"]; set {
 		if on, ok := number(v["keepalives"]); !ok {

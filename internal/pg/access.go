@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// FileType returns the type of whatever has this path, as the system user sees it. A link is not followed.
+// FileType returns the type of the file at path, as the system user sees it. It does not follow a symbolic link.
 func (i *Instance) FileType(path string) (mode fs.FileMode, err error) {
 	err = i.asUser(func() error {
 		info, err := os.Lstat(path)
@@ -34,7 +34,7 @@ func (i *Instance) IsDataDir(path string) (same bool, err error) {
 	return same, err
 }
 
-// CheckWritable says why the system user cannot create a file in the data directory.
+// CheckWritable returns an error if the system user cannot create a file in the data directory.
 func (i *Instance) CheckWritable() error {
 	return i.asUser(func() error {
 		return syscall.Faccessat(unix.AT_FDCWD, i.cfg.DataDir, unix.W_OK|unix.X_OK, unix.AT_EACCESS)

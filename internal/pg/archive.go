@@ -14,48 +14,50 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// PostgreSQL keeps in pg_wal/archive_status, in the names of empty files, what the archive has. A standby with archive_mode=on
-// marks as done whatever it receives, and leaves it to the primary to archive that. If the primary is lost before, nobody does.
+// PostgreSQL records what has been archived in the names of empty files in pg_wal/archive_status. A standby with
+// archive_mode=on marks everything it receives as done and leaves the archiving to the primary. If the primary fails first,
+// nobody archives it.
 
-// ArchiveMark is what stands there of a file.
+// ArchiveMark is the suffix of a WAL file's entry in archive_status.
 type ArchiveMark string
 
-// The marks. A file without one is kept by a primary: when its turn comes to be removed, PostgreSQL marks it ready
+// The marks. A primary keeps an unmarked file: when the file is due for removal, PostgreSQL marks it ready
 // (XLogArchiveCheckDone in xlogarchive.c).
 const (
 	Unmarked     ArchiveMark = ""
-	ArchiveReady ArchiveMark = ".ready" // the archiver is to take it
+	ArchiveReady ArchiveMark = ".ready" // waits for the archiver
 	ArchiveDone  ArchiveMark = ".done"
 )
 
 const archiveStatus = "pg_wal/archive_status"
 
-// LogFile is a file of pg_wal that belongs into the archive.
+// LogFile is a file in pg_wal that belongs in the archive.
 type LogFile struct {
 	Name string
 	Mark ArchiveMark
 }
 
-// Timeline returns the one that a file is of.
+// Timeline returns the file's timeline.
 func (f LogFile) Timeline() wal.Timeline { return timelineOfFile(f.Name) }
 
-// timelineOfFile reads the beginning that all names in pg_wal have in common; zero for another name.
+// timelineOfFile parses the timeline with which all file names in pg_wal begin. It returns zero for any other name.
 func timelineOfFile(name string) wal.Timeline {
 	t, _ := wal.TimelineOfSegment(name[:min(8, len(name))] + strings.Repeat("0", 16))
 	return t
 }
 
-// IsLog reports whether a file is a complete segment or a history, as a standby has them too. Others are a primary's own.
+// IsLog reports whether the file is a complete segment or a history file, which standbys have too. Other files exist only on a
+// primary.
 func (f LogFile) IsLog() bool {
 	_, err := wal.TimelineOfSegment(f.Name)
 	return err == nil || f.IsHistory()
 }
 
-// IsHistory reports whether a file is the history of a timeline.
+// IsHistory reports whether the file is a timeline history file.
 func (f LogFile) IsHistory() bool { return strings.HasSuffix(f.Name, ".history") }
 
-// LogFiles returns those of a history, in the order of their names: the segments that are complete, the histories, and whatever
-// else has a mark.
+// LogFiles returns the files in pg_wal that belong to history h, sorted by name: complete segments, history files, and any
+// other file that has a mark.
 func (i *Instance) LogFiles(h wal.History) (files []LogFile, err error) {
 	err = i.asUser(func() error {
 		marks, err := safefile.ListNames(i.path(archiveStatus))
@@ -85,8 +87,8 @@ func (i *Instance) LogFiles(h wal.History) (files []LogFile, err error) {
 	return files, err
 }
 
-// belongsInArchive runs as the system user. A standby also marks as done the segment in which it has left a timeline, and
-// that is not complete.
+// belongsInArchive reports whether a file of history h should be archived. A standby also marks as done the segment in which it
+// left a timeline, although that segment is incomplete. It runs as the system user.
 func (i *Instance) belongsInArchive(h wal.History, name string, mark ArchiveMark) bool {
 	t := timelineOfFile(name)
 	end, left := h.SwitchPoint(t)
@@ -100,12 +102,12 @@ func (i *Instance) belongsInArchive(h wal.History, name string, mark ArchiveMark
 	return err == nil && info.Mode().IsRegular() && name[8:] < wal.SegmentSuffix(end, uint64(max(info.Size(), 0)))
 }
 
-// MarkLogFile has PostgreSQL take a file for archived, archive it, or neither.
+// MarkLogFile sets a file's mark in archive_status, or removes it.
 func (i *Instance) MarkLogFile(name string, mark ArchiveMark) error {
 	return i.MarkLogFiles([]string{name}, mark)
 }
 
-// MarkLogFiles does that with many.
+// MarkLogFiles sets or removes the marks of several files.
 func (i *Instance) MarkLogFiles(names []string, mark ArchiveMark) error {
 	return i.asUser(func() error {
 		for _, name := range names {
@@ -117,7 +119,7 @@ func (i *Instance) MarkLogFiles(names []string, mark ArchiveMark) error {
 	})
 }
 
-// ArchiveRest has PostgreSQL archive those of the files that it has not.
+// ArchiveRest marks as ready those of the files that are not marked as done.
 func (i *Instance) ArchiveRest(names []string) error {
 	return i.asUser(func() error {
 		for _, name := range names {
@@ -133,7 +135,7 @@ func (i *Instance) ArchiveRest(names []string) error {
 	})
 }
 
-// markFile runs as the system user.
+// markFile creates the given mark and removes the others. It runs as the system user.
 func markFile(path string, mark ArchiveMark) error {
 	if mark != Unmarked {
 		f, err := safefile.Open(path+string(mark), os.O_CREATE|os.O_WRONLY, 0o600)
@@ -163,19 +165,19 @@ func (i *Instance) IsArchived(name string) (bool, error) {
 const archivesSQL = `SELECT pg_catalog.current_setting('archive_mode') = 'on' AND pg_catalog.concat(
   pg_catalog.current_setting('archive_command', true), pg_catalog.current_setting('archive_library', true)) <> ''`
 
-// Archives reports whether the server archives as a primary, and not as a standby.
+// Archives reports whether the server is configured to archive as a primary but not as a standby.
 func (c *Conn) Archives(ctx context.Context) (bool, error) {
 	r, err := c.single(ctx, archivesSQL, 1)
 	return r.bool(0), err
 }
 
-// Archived is how often a server's archiver has had success, and how often not.
+// Archived counts the successes and failures of a server's archiver.
 type Archived struct {
 	Files, Failures int
-	LastFailed      string // the file
+	LastFailed      string // name of the file that failed last
 }
 
-// Archived asks for it.
+// Archived queries pg_stat_archiver.
 func (c *Conn) Archived(ctx context.Context) (a Archived, err error) {
 	r, err := c.single(ctx, "SELECT archived_count, failed_count, last_failed_wal FROM pg_catalog.pg_stat_archiver", 3)
 	if err != nil {

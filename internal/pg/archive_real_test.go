@@ -9,7 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What a lost primary had not archived, its own archive_command gets without a server: in the data directory, by a shell.
+// Archive runs archive_command for a crashed primary's unarchived files without a server, in the data directory and through a
+// shell.
 func TestRealArchiveWithoutAServer(t *testing.T) {
 	s := newPrimary(t)
 	archive := s.file("archive")

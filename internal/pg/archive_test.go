@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// What a directory says of the archive. Segments of 1 MB are complete up to where their timeline was left.
+// The files for the archive are listed with their marks. The 1 MB segments are complete up to where their timeline was left.
 func TestLogFiles(t *testing.T) {
 	i := New(Config{PGData: t.TempDir(), User: command.User{UID: uint32(os.Geteuid())}})
 	require.NoError(t, os.MkdirAll(i.path(archiveStatus), 0o700))

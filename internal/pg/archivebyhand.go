@@ -13,16 +13,16 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// archiveTimeout is what archive_command gets for one file.
+// archiveTimeout limits archive_command for one file.
 const archiveTimeout = time.Minute
 
-// ErrNoArchiveCommand means that only a server can archive: by archive_library, or not at all.
+// ErrNoArchiveCommand means that archive_command cannot be run by hand: the server uses archive_library, or does not archive.
 var ErrNoArchiveCommand = errors.New("there is no archive_command")
 
-// archiveNameChars are those of the names that PostgreSQL archives (VALID_XFN_CHARS in pgarch.h), each once.
+// archiveNameChars are the characters in the file names that PostgreSQL archives (VALID_XFN_CHARS in pgarch.h).
 const archiveNameChars = "0123456789ABCDEF.abcehikloprstuy"
 
-// Unarchived returns the files in a data directory that its server had to archive and has not. It runs as the system user.
+// Unarchived returns the WAL files in a data directory that are marked as ready for archiving. It runs as the system user.
 func Unarchived(dir string) (names []string) {
 	marks, _ := safefile.ListNames(filepath.Join(dir, archiveStatus))
 	for _, mark := range marks {
@@ -34,9 +34,9 @@ func Unarchived(dir string) (names []string) {
 	return names
 }
 
-// Archive does an archiver's work for an instance that does not run: archive_command gets each file, in the data directory, with the
-// server's environment. What it refuses is returned; it may be in the archive. The error is of a command that does not come
-// to its end, after which no other file is tried.
+// Archive runs archive_command for each file on behalf of a stopped instance, in the data directory and with the server's
+// environment. It returns the files that the command refused, which may already be in the archive. The error is for a command
+// that did not finish; no further file is tried then.
 func (i *Instance) Archive(ctx context.Context, names []string) (refused []string, err error) {
 	const mode, archive = "archive_mode", "archive_command"
 	settings, err := i.Settings(ctx, mode, archive)
@@ -60,7 +60,7 @@ func (i *Instance) Archive(ctx context.Context, names []string) (refused []strin
 	return refused, nil
 }
 
-// archiveFile gives one to archive_command.
+// archiveFile runs archive_command for one file and reports whether it succeeded.
 func (i *Instance) archiveFile(ctx context.Context, line, name string) (taken bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, archiveTimeout)
 	defer cancel()
@@ -70,8 +70,8 @@ func (i *Instance) archiveFile(ctx context.Context, line, name string) (taken bo
 	return taken, nil
 }
 
-// runWALCommand runs archive_command or restore_command as PostgreSQL does: by a shell, for which it is written (shell_archive.c).
-// %r, the oldest file that is needed, lets nothing be removed.
+// runWALCommand runs archive_command or restore_command through a shell, as PostgreSQL does (shell_archive.c). %r, the oldest
+// file still needed, is set so that nothing can be removed.
 func (i *Instance) runWALCommand(ctx context.Context, line, name, path string) (done bool, err error) {
 	line = strings.NewReplacer("%%", "%", "%p", path, "%f", name, "%r", strings.Repeat("0", 24)).Replace(line)
 	result, err := command.Run(ctx, command.Cmd{

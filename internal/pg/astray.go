@@ -2,16 +2,16 @@ package pg
 
 import "pgsqlms/internal/wal"
 
-// staleTargetTimeline finds the timeline that a standby waits for in vain, 0 when there is none.
+// staleTargetTimeline returns the recovery target timeline of a standby if the primary's history does not contain it and a
+// restart would help; otherwise 0.
 //
-// A standby that starts makes the last of the timelines whose history files follow one another in pg_wal its target
-// (findNewestTimeLine in PostgreSQL's timeline.c), and goes on from there only to one that descends from it
-// (rescanLatestTimeLine in xlogrecovery.c, in xlog.c until 14). That timeline may never have begun: a node that loses its power
-// in its promotion leaves the file behind, before there is any WAL. The primary's timeline is then no child of it, and its WAL
-// is not even asked for.
+// At startup a standby targets the last timeline in the unbroken run of history files in pg_wal (findNewestTimeLine in
+// PostgreSQL's timeline.c). Later it switches only to descendants of that one (rescanLatestTimeLine in xlogrecovery.c, in
+// xlog.c until 14). That timeline may never have begun: a node that loses power during its promotion leaves the history file
+// behind without any WAL. The primary's timeline does not descend from it, so the standby never requests its WAL.
 //
-// Another start takes the primary's for the target, if its file is the last one, and has come since this start. Nothing can be
-// said before the replay has come to the end of what there was then, in pg_wal and in an archive.
+// A restart targets the primary's timeline if its history file is the last one and arrived after the current start. Nothing can
+// be concluded until replay has reached the end of the WAL that pg_wal and the archive held at that start.
 func (i *Instance) staleTargetTimeline(f standbyState, theirs wal.History) (wal.Timeline, error) {
 	if !f.complete {
 		return 0, nil

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A node loses its power in its promotion, when the file of timeline 2 is written and nothing of that timeline is, and
-// another one begins timeline 3. Should it stream by itself, PostgreSQL has learned to change its mind.
+// A node loses power during its promotion, after writing the history file of timeline 2 but no WAL, and another node begins
+// timeline 3. If the standby ever streams without a restart, PostgreSQL's behaviour has changed.
 func TestRealAstray(t *testing.T) {
 	p, s := family(t, "a", "b")
 	a, b := s[0], s[1]

@@ -5,21 +5,21 @@ import (
 	"strconv"
 )
 
-// Listener is who receives WAL from this instance, by the process that sends it.
+// Listener describes a WAL sender process of this instance and the client it serves.
 type Listener struct {
 	PID     int
-	Name    string // application_name: a standby of the cluster calls itself by its node's name
+	Name    string // application_name; a standby of the cluster uses its node's name
 	Address string // empty for a Unix socket
 	User    string
-	Slot    string // by which it receives, if by one
-	Logical bool   // a subscription, or what else decodes the WAL
+	Slot    string // the replication slot it uses, if any
+	Logical bool   // a subscription or another logical decoding client
 }
 
 const walSendersSQL = `SELECT r.pid, r.application_name, pg_catalog.host(r.client_addr), r.usename, s.slot_name, s.slot_type = 'logical'
 FROM pg_catalog.pg_stat_replication AS r LEFT JOIN pg_catalog.pg_replication_slots AS s ON s.active_pid = r.pid`
 
-// Audience returns all who receive WAL from the instance. A server that shuts down waits for them and tells nobody any more who
-// they are: so it is asked before.
+// Audience returns the instance's WAL senders. A server that is shutting down waits for them but accepts no queries, so call
+// this before the shutdown.
 func (i *Instance) Audience(ctx context.Context) ([]Listener, error) {
 	c, err := i.Connect(ctx)
 	if err != nil {
@@ -29,7 +29,7 @@ func (i *Instance) Audience(ctx context.Context) ([]Listener, error) {
 	return c.Audience(ctx)
 }
 
-// Audience asks over this connection who receives WAL from the server.
+// Audience returns the server's WAL senders.
 func (c *Conn) Audience(ctx context.Context) ([]Listener, error) {
 	return c.queryWALSenders(ctx, walSendersSQL)
 }

@@ -11,24 +11,24 @@ import (
 )
 
 const (
-	// dialTimeout limits one attempt to connect. If an address has not moved yet the packets are lost, and the kernel would send
-	// the first one again only after a second.
+	// dialTimeout limits one connection attempt. Until an address has moved, packets to it are lost, and the kernel would
+	// retransmit only after a second.
 	dialTimeout = 50 * time.Millisecond
 
-	// dialInterval is the pause between two.
+	// dialInterval is the pause between connection attempts.
 	dialInterval = 20 * time.Millisecond
 
-	// queryInterval is the pause after a server has answered that it is no new primary. It may be the
-	// one that is being promoted, and each question costs it a process.
+	// queryInterval is the pause after a server has turned out not to be a new primary. It may be the one being promoted, and
+	// each query costs it a process.
 	queryInterval = 100 * time.Millisecond
 
-	// queryTimeout limits the questions to a server that listens.
+	// queryTimeout limits the queries to a server that listens.
 	queryTimeout = time.Second
 )
 
-// AwaitPrimary waits until one of the servers that primary_conninfo names has a timeline later than what this standby has, and
-// would let it stream or has another log than it holds: it is a new primary. found is false if ctx ended before. Others may
-// listen all the time where more than one is named. It works for a standby that cannot be asked, too.
+// AwaitPrimary waits until a server named in primary_conninfo is a new primary: its timeline is later than this standby's, and
+// it would let the standby stream or has diverged from it. found is false if ctx ended first. If several servers are named,
+// others may be listening all along. It also works for a standby that accepts no connections.
 func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, err error) {
 	self, err := i.standbyStateOrOffline(ctx)
 	if err != nil {
@@ -59,10 +59,10 @@ func (i *Instance) laterPrimary(ctx context.Context, self standbyState) (Upstrea
 	return u, err == nil && u.Timeline > self.end.Timeline && (u.LetsStream() || u.Divergence != nil)
 }
 
-// address is one for net.Dial.
+// address holds the arguments of net.Dial.
 type address struct{ network, address string }
 
-// lookUp finds the servers' addresses, once: for a name that may take longer than dialTimeout.
+// lookUp resolves the servers' addresses once, because a lookup may take longer than dialTimeout.
 func lookUp(ctx context.Context, configs []*pgconn.Config) []address {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()

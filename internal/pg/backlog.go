@@ -8,22 +8,23 @@ import (
 	"time"
 )
 
-// Backlog is what the archiver of a server has not got away yet.
+// Backlog describes the WAL files that wait for a server's archiver.
 type Backlog struct {
 	Files int
-	Since time.Duration // for which the first of them has waited
-	Fails bool          // archive_command fails, so that a shutdown does not wait for it
+	Since time.Duration // how long the oldest file has waited
+	Fails bool          // archive_command fails, so a shutdown does not wait for it
 
-	Oldest string // the first segment among them; empty without any
+	Oldest string // the oldest waiting segment; empty if there is none
 }
 
-// backlogWait limits the question: where a million files wait, PostgreSQL looks at each.
+// backlogWait limits the query: PostgreSQL stats every waiting file, and there may be a million.
 const backlogWait = 400 * time.Millisecond
 
-// ErrArchiveFails is in the error of a backlog that could not be counted, if archive_command fails.
+// ErrArchiveFails is wrapped in the error for a backlog that could not be counted, if archive_command fails.
 var ErrArchiveFails = errors.New("archive_command fails")
 
-// archiverSQL needs no rights, and takes no longer for many files.
+// archiverSQL asks whether archiving is on and failing. It needs no privileges, and its cost does not depend on the number of
+// files.
 const archiverSQL = `
 SELECT pg_catalog.current_setting('archive_mode') <> 'off', last_failed_time > COALESCE(last_archived_time, '-infinity')
 FROM pg_catalog.pg_stat_archiver`
@@ -34,7 +35,7 @@ SELECT pg_catalog.count(*), extract(epoch FROM pg_catalog.clock_timestamp() - pg
 FROM pg_catalog.pg_ls_archive_statusdir()
 WHERE name LIKE '%.ready'`
 
-// backlog asks a primary for it. If that takes too long, the connection may be closed.
+// backlog queries a primary's archive backlog. On a timeout the connection may be closed.
 func (c *Conn) backlog(ctx context.Context) (Backlog, error) {
 	archiver, err := c.single(ctx, archiverSQL, 2)
 	if err != nil || !archiver.bool(0) {

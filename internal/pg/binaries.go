@@ -17,15 +17,14 @@ import (
 // system user.
 var ErrBinary = errors.New("not usable as PostgreSQL's programs")
 
-// Arguments of faccessat(2) that package syscall does not name: may the file
-// be executed, asked for the effective user instead of the real one.
+// Arguments of faccessat(2) that package syscall does not define: X_OK, AT_EACCESS and AT_FDCWD.
 const (
 	accessExecute   = 0x1
 	accessEffective = 0x200
 	currentDir      = -0x64
 )
 
-// serverProgram returns the server's own: postgres, or where there is none the first that goes by another of its names.
+// serverProgram returns the path of the server executable: postgres, or else the first of its alternative names that exists.
 func (c Config) serverProgram() string {
 	for _, name := range process.ServerPrograms {
 		path := filepath.Join(c.BinDir, name)
@@ -54,8 +53,8 @@ func (i *Instance) CheckBinaries() error {
 	})
 }
 
-// checkServerName refuses a server whose processes would not be known for one: it would be
-// started, and never be stopped.
+// checkServerName rejects a server executable whose processes would not be recognized by name: it could be started but never
+// stopped.
 func (i *Instance) checkServerName() error {
 	path := i.cfg.serverProgram()
 	if program := safefile.Resolve(path); !process.IsServerProgram(program) {

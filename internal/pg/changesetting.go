@@ -9,13 +9,13 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// settingWait is what a server gets to take a setting over that was changed: it reads its files in a moment.
+// settingWait is how long a server may take to apply a changed setting. A reload takes only a moment.
 const settingWait = time.Second
 
-// ChangeSetting changes a setting by ALTER SYSTEM, on a standby, too, and returns when the server goes by it. One that
-// start_opts or a file that PostgreSQL cannot read keep as it is makes that an error.
+// ChangeSetting changes a setting with ALTER SYSTEM, also on a standby, and returns once the new value is in effect. It fails
+// if start_opts overrides the setting or PostgreSQL cannot read a configuration file.
 func (c *Conn) ChangeSetting(ctx context.Context, name, value string) error {
-	// A backslash is none of SQL's in such a literal, but in one of a server whose standard_conforming_strings is off.
+	// With standard_conforming_strings off, a backslash in the literal would be an escape.
 	if _, err := c.query(ctx, "SET standard_conforming_strings = on"); err != nil {
 		return err
 	}
@@ -43,20 +43,21 @@ func (c *Conn) ChangeSetting(ctx context.Context, name, value string) error {
 	}
 }
 
-// The checkpointer tells the sessions whether commits wait for standbys at all (SyncRepUpdateSyncStandbysDefined in
-// syncrep.c). It reads changed settings before it waits: between two checkpoints, and within one that is ahead of its time.
+// waitingCheckpointerSQL finds the checkpointer if it is idle. The checkpointer tells the sessions whether commits wait for
+// standbys at all (SyncRepUpdateSyncStandbysDefined in syncrep.c). It applies changed settings before it sleeps: between
+// checkpoints, and within one that is ahead of schedule.
 const waitingCheckpointerSQL = `
 SELECT pid FROM pg_catalog.pg_stat_activity
 WHERE backend_type = 'checkpointer' AND wait_event IN ('CheckpointerMain', 'CheckpointWriteDelay')`
 
-// CommitsWaitFrom returns a place in a primary's WAL: each commit after it goes by synchronous_standby_names as it was changed
-// by an earlier action. It is zero as long as commits may still pass by an older value.
+// CommitsWaitFrom returns an LSN on a primary after which every commit obeys the synchronous_standby_names that an earlier
+// action set. It returns zero while commits may still use an older value.
 func (i *Instance) CommitsWaitFrom(ctx context.Context, conn *Conn) (wal.LSN, error) {
 	checkpointer, err := conn.query(ctx, waitingCheckpointerSQL)
 	if err != nil || len(checkpointer) != 1 || len(checkpointer[0]) != 1 {
 		return 0, err
 	}
-	// One that was woken by the change, and has had no processor since, is still said to wait.
+	// A checkpointer that the reload woke but that has not been scheduled yet still shows the wait event.
 	pid, err := strconv.Atoi(checkpointer[0][0].text(0))
 	if err != nil {
 		return 0, err

@@ -13,23 +13,22 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Checkup is how an instance is set up, as far as that decides whether replication and
-// failovers work.
+// Checkup is the part of an instance's configuration and state that decides whether replication and failover work.
 type Checkup struct {
 	Settings map[string]string // in PostgreSQL's own units, see pg_settings; without primary_conninfo
-	Places   map[string]string // the files in which they are set, or start_opts; of none where the role may not know, or it is the default
+	Places   map[string]string // the file that sets each one, or start_opts; missing for defaults and if the role may not see it
 	Slots    []Slot
 
-	// Collation is the version of the C library's sort orders, of which a database makes use; empty if none does, and before
-	// PostgreSQL 13. An index on text that one version has sorted, another one reads wrongly.
+	// Collation is the C library's collation version, if a database uses it; empty otherwise and before PostgreSQL 13. A text
+	// index built with one version gives wrong results with another.
 	Collation string
 
-	// Archiving is the WAL segment whose archiving failed last and has not worked since; empty if it works, or nothing is
-	// archived, as on a standby, which keeps the figures of when it was the primary.
+	// Archiving is the segment that last failed to archive, if nothing was archived since. It is empty if archiving works or is
+	// inactive, as on a standby, which keeps the statistics from its time as primary.
 	Archiving string
 
-	// Ahead is how far the server's clock is before this machine's, negative when it is
-	// behind; Doubt is how wrong that may be, either way: half of the question's time.
+	// Ahead is how far the server's clock is ahead of this machine's, negative if it is behind. Doubt is the margin of error:
+	// half the round trip.
 	Ahead, Doubt time.Duration
 }
 
@@ -37,9 +36,9 @@ type Checkup struct {
 type Slot struct {
 	Name     string
 	Active   bool
-	Logical  bool   // no standby can stream by it
+	Logical  bool   // a standby cannot stream from it
 	Failover bool   // copied to the standbys, since PostgreSQL 17
-	Synced   bool   // copied from the primary, which PostgreSQL itself does on a standby; without a meaning on a primary
+	Synced   bool   // copied from the primary by PostgreSQL itself; meaningless on a primary
 	Retained uint64 // bytes of WAL that it keeps from being removed; 0 if it keeps none
 	Status   string // see slotStatusSQL: reserved, extended, unreserved, lost; empty before PostgreSQL 13, and where it keeps none
 	Reason   string // invalidation_reason; empty before PostgreSQL 17, and where it is valid
@@ -53,16 +52,15 @@ const SlotRemoved = "wal_removed"
 // Lost reports whether the slot has been invalidated.
 func (s Slot) Lost() bool { return s.Status == SlotLost }
 
-// LostWAL reports whether it has been invalidated because its WAL is gone: before there was another reason, the server gave
-// none.
+// LostWAL reports whether the slot was invalidated because its WAL is gone. Versions that know no other reason give none.
 func (s Slot) LostWAL() bool { return s.Lost() && (s.Reason == "" || s.Reason == SlotRemoved) }
 
-// SlotLost is the Status of a slot that has been invalidated, see Reason: it keeps no WAL.
-// Since SlotRefusedMajor nobody can stream by it any more.
+// SlotLost is the Status of an invalidated slot, which retains no WAL; see Reason. From SlotRefusedMajor on, nobody can stream
+// from it.
 const SlotLost = "lost"
 
-// SlotRefusedMajor is the first version that lets no standby stream by a slot that has been invalidated; before, it streams
-// anyway (StartReplication in walsender.c).
+// SlotRefusedMajor is the first version that refuses to stream from an invalidated slot. Earlier ones stream anyway
+// (StartReplication in walsender.c).
 const SlotRefusedMajor = 18
 
 const slotsSQL = `
@@ -89,7 +87,7 @@ WHERE (pg_catalog.current_setting('archive_mode') = 'always' OR pg_catalog.curre
 SELECT max(pg_catalog.pg_collation_actual_version(oid)) FROM pg_catalog.pg_collation
 WHERE collprovider = 'c' AND EXISTS (SELECT FROM pg_catalog.pg_database WHERE datcollate !~* '^(c|posix)(\.|$)')`
 
-// Checkup asks the server.
+// Checkup queries the server's settings, slots, archiver and clock.
 func (c *Conn) Checkup(ctx context.Context) (Checkup, error) {
 	asked := time.Now()
 	tables, err := c.query(ctx, checkupSQL)
@@ -136,7 +134,7 @@ func readSlots(rows []row) (all []Slot) {
 	return all
 }
 
-// Checkup connects to the running instance as the system user and asks it.
+// Checkup connects to the running instance as the system user and runs Conn.Checkup.
 func (i *Instance) Checkup(ctx context.Context) (Checkup, error) {
 	c, err := i.Connect(ctx)
 	if err != nil {
@@ -146,7 +144,7 @@ func (i *Instance) Checkup(ctx context.Context) (Checkup, error) {
 	return c.Checkup(ctx)
 }
 
-// CheckupAt asks the server on another node, see Neighbour.
+// CheckupAt runs Conn.Checkup on another node's server; see Neighbour.
 func (i *Instance) CheckupAt(ctx context.Context, conninfo Conninfo) (Checkup, error) {
 	c, err := i.Neighbour(ctx, conninfo)
 	if err != nil {
@@ -156,9 +154,8 @@ func (i *Instance) CheckupAt(ctx context.Context, conninfo Conninfo) (Checkup, e
 	return c.Checkup(ctx)
 }
 
-// TryReplication connects to another server for replication, as this instance's WAL
-// receiver would, has it identify itself, and leaves: it takes a free walsender for that
-// moment and no slot. It returns the server's system identifier.
+// TryReplication opens a replication connection to another server as this instance's WAL receiver would, and returns that
+// server's system identifier. It briefly uses a WAL sender, but no slot.
 func (i *Instance) TryReplication(ctx context.Context, conninfo Conninfo) (string, error) {
 	configs, err := i.configs(ctx, conninfo)
 	if err != nil {
@@ -179,23 +176,23 @@ func (i *Instance) TryReplication(ctx context.Context, conninfo Conninfo) (strin
 	return "", joined(errs)
 }
 
-// identify has a server name its system, and leaves.
+// identify returns the system identifier from IDENTIFY_SYSTEM and closes the connection.
 func identify(ctx context.Context, c *Conn) (system string, err error) {
 	defer c.Close()
 	r, err := c.single(ctx, "IDENTIFY_SYSTEM", 1)
 	return r.text(0), err
 }
 
-// Space is how much room there is on a file system.
+// Space is the size and free space of a file system.
 type Space struct {
 	Path        string
-	Free, Total uint64 // bytes; free ones for others than root
+	Free, Total uint64 // bytes; Free is what users other than root can use
 
-	FreeFiles, Files uint64 // inodes; Files is 0 if the file system makes them as it needs them
+	FreeFiles, Files uint64 // inodes; Files is 0 if the file system allocates them on demand
 }
 
-// Space looks at those of the data directory and of pg_wal, and of the tablespaces that are on none of these, as the system
-// user. What could be determined is told beside an error.
+// Space returns the free space for the data directory, pg_wal, and tablespaces on other file systems, as the system user. With
+// an error it returns what it could determine.
 func (i *Instance) Space() (found []Space, err error) {
 	err = i.asUser(func() error {
 		seen := map[syscall.Fsid]bool{}

@@ -13,8 +13,8 @@ import (
 // maxLogRead is how much of a log's end is searched for the error.
 const maxLogRead = 64 << 10
 
-// exitReasonSince returns why the server gave up whose output begins at that place in LogPath; empty if that is not found. After
-// its first steps a server with logging_collector writes to a file of its own.
+// exitReasonSince returns why a server exited, from its output in LogPath after offset; empty if it finds no reason. After its
+// first steps, a server with logging_collector writes to a file of its own.
 func (i *Instance) exitReasonSince(offset int64) string {
 	output := i.logEnd(i.cfg.LogPath, offset)
 	if fatal := serverlog.FatalIn(output); fatal != "" || !strings.Contains(output, "redirecting log output") {
@@ -33,7 +33,8 @@ func (i *Instance) exitReasonSince(offset int64) string {
 	return ""
 }
 
-// logEnd reads a log from an offset on, as the system user. What cannot be read is empty.
+// logEnd reads the end of a log file, from offset at the earliest, as the system user. It returns "" if the file cannot be
+// read.
 func (i *Instance) logEnd(path string, offset int64) string {
 	var text []byte
 	_ = i.asUser(func() error {

@@ -12,13 +12,12 @@ type Session struct {
 	User    string
 	Name    string // application_name
 	Address string // empty for a Unix socket
-	Active  bool   // it runs a query; else its transaction is open, and does nothing
+	Active  bool   // it runs a query; otherwise it is idle in a transaction
 	Since   time.Duration
 }
 
-// conflictsSQL finds those that hold a lock which replay waits for, or else all with a snapshot
-// that is older than the wait: which of them sees rows that are to be removed, PostgreSQL does
-// not tell. Session is what recovery conflicts call "conflicting queries" in the manual.
+// conflictsSQL finds the sessions that hold a lock that replay waits for, or else all sessions with a snapshot older than the
+// wait: PostgreSQL does not show which of them sees the rows to be removed. The manual calls these "conflicting queries".
 const conflictsSQL = `
 WITH blocking AS (
 	SELECT pg_catalog.unnest(pg_catalog.pg_blocking_pids(pid)) AS pid FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup')
@@ -50,8 +49,8 @@ func (c *Conn) Conflicts(ctx context.Context, waited time.Duration) ([]Session, 
 	return all, nil
 }
 
-// EndConflict cancels a session's query, or ends the session: an open transaction has nothing
-// to cancel, and a query may be caught and go on.
+// EndConflict cancels a session's query, or terminates the session: an idle transaction has nothing to cancel, and a query can
+// catch the cancellation.
 func (c *Conn) EndConflict(ctx context.Context, s Session, session bool) error {
 	function := "pg_cancel_backend"
 	if session || !s.Active {

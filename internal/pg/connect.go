@@ -15,29 +15,25 @@ import (
 )
 
 const (
-	// templateDatabase is the one that no cluster can do without.
+	// templateDatabase is the fallback database, which every cluster has.
 	templateDatabase = "template1"
-	// closeTimeout limits the sending of the closing message.
+	// closeTimeout limits sending the Terminate message.
 	closeTimeout = time.Second
 )
 
-// Conn is a connection to the instance. What its methods do ends with their
-// ctx; after that the connection is of no more use.
+// Conn is a connection to a server. Its methods return when their ctx ends; the connection is unusable after that.
 type Conn struct {
 	conn          *pgconn.PgConn
 	actualAddress *Detour // nil if it goes to the configured address
 }
 
-// Connect opens a connection to database postgres as the system user, whose
-// credentials the server's peer authentication sees. Nothing in this process's
-// environment has an effect on it (PG* variables, service and password files),
-// and no setting of the role or of the database can make its queries time out.
+// Connect opens a connection to database postgres as the system user, whose credentials the server's peer authentication sees.
+// Nothing in this process's environment has an effect on it (PG* variables, service and password files), and no setting of the
+// role or of the database can make its queries time out.
 //
-// What answers on a Unix socket must belong to the system user and be the
-// postmaster of this data directory, and over TCP be one of its processes; see
-// IsOtherInstance. Where Host and Port lead elsewhere, the server is asked where it listens
-// itself; see Detour. Judge the error with
-// IsStartingUp, IsTooManyConnections, IsRefused, IsTimeout, IsAuth.
+// The process that answers on a Unix socket must belong to the system user and be the postmaster of this data directory, and
+// over TCP be one of its processes; see IsOtherInstance. If Host and Port lead elsewhere, Connect tries the addresses in
+// postmaster.pid; see Detour. Classify the error with IsStartingUp, IsTooManyConnections, IsRefused, IsTimeout, IsAuth.
 func (i *Instance) Connect(ctx context.Context) (*Conn, error) {
 	return i.connect(ctx, nil)
 }
@@ -50,7 +46,7 @@ func (i *Instance) connect(ctx context.Context, more map[string]string) (*Conn, 
 	return i.connectActualAddress(ctx, more, err)
 }
 
-// connectTo connects to the configured address and to no other.
+// connectTo connects to the configured address only.
 func (i *Instance) connectTo(ctx context.Context, more map[string]string) (*Conn, error) {
 	config, err := i.connConfig()
 	if err != nil {
@@ -77,14 +73,14 @@ func (i *Instance) connectTo(ctx context.Context, more map[string]string) (*Conn
 	return c, nil
 }
 
-// Close tells the server goodbye and closes the connection.
+// Close sends Terminate and closes the connection.
 func (c *Conn) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
-	_ = c.conn.Close(ctx) // nobody is left to be told
+	_ = c.conn.Close(ctx) // nobody could act on an error
 }
 
-// connConfig builds the whole configuration here.
+// connConfig builds the complete pgconn configuration for the local server.
 func (i *Instance) connConfig() (*pgconn.Config, error) {
 	config, err := libpq.EmptyConfig()
 	if err != nil {
@@ -106,19 +102,17 @@ func (i *Instance) connConfig() (*pgconn.Config, error) {
 	return config, nil
 }
 
-// preferTLS does what libpq does unless told otherwise: encrypted without checking the certificate when the server can, else
-// unencrypted.
+// preferTLS sets up libpq's default, sslmode=prefer: TLS without certificate verification if the server offers it, else no
+// encryption.
 func preferTLS(config *pgconn.Config) {
 	config.DialFunc, config.LookupFunc = dialLocal, lookUpLocal
 	config.TLSConfig = &tls.Config{InsecureSkipVerify: true, ServerName: config.Host} //nolint:gosec // sslmode=prefer
 	config.Fallbacks = []*pgconn.FallbackConfig{{Host: config.Host, Port: config.Port}}
 }
 
-// runtimeParams are sent with the first message. As the client's own they win
-// over ALTER ROLE, ALTER DATABASE and postgresql.conf. A role's serializable
-// isolation would be refused by a standby. A parameter the server does not
-// know would end the connection, so the one that came later is sent only where
-// it is known to exist.
+// runtimeParams returns the parameters for the startup message. They override ALTER ROLE, ALTER DATABASE and postgresql.conf; a
+// standby would reject a role's serializable isolation. An unknown parameter would end the connection, so transaction_timeout
+// is sent only to versions known to have it.
 func (i *Instance) runtimeParams() map[string]string {
 	params := map[string]string{
 		"application_name":              conninfo.ApplicationName,
@@ -141,7 +135,7 @@ func (i *Instance) overSocket() bool { return filepath.IsAbs(i.cfg.Host) }
 // address returns the path of the socket, or host and port; for messages.
 func (i *Instance) address() string { return addressOf(i.cfg.Host, i.cfg.Port) }
 
-// addressOf returns where PostgreSQL puts its socket, or host and port.
+// addressOf returns the path of PostgreSQL's socket, or host and port.
 func addressOf(host string, port int) string {
 	if filepath.IsAbs(host) {
 		return filepath.Join(host, ".s.PGSQL."+strconv.Itoa(port))

@@ -29,7 +29,7 @@ func TestRealConnectsByPeerAsTheSystemUser(t *testing.T) {
 	isRoot(t)
 }
 
-// The cluster manager's environment has nothing to say.
+// The cluster manager's environment has no effect on connections.
 func TestRealIgnoresTheEnvironment(t *testing.T) {
 	s := newPrimary(t).start()
 	home := t.TempDir()
@@ -75,7 +75,7 @@ func TestRealOverridesTheRolesSettings(t *testing.T) {
 		_, err := s.Position(t.Context())
 		require.NoError(t, err)
 	}
-	_, err := standby.plain(nil) // what it would be like without
+	_, err := standby.plain(nil) // the behaviour without the override
 	if err == nil {
 		c := &Conn{conn: must(standby.plain(nil))}
 		_, err = ask(t.Context(), c, "SELECT pg_catalog.pg_sleep(0.02)")
@@ -178,7 +178,7 @@ func has(major int, s *server) int {
 	return 0
 }
 
-// takesNobody launches a server that will accept no connections, and waits until it says so.
+// takesNobody launches a server that accepts no connections, and waits until it reports that.
 func (s *server) takesNobody() {
 	s.t.Helper()
 	_, err := s.Launch(s.t.Context())
@@ -246,8 +246,8 @@ func TestRealStoppedPostmasterTimesOut(t *testing.T) {
 	require.Equal(t, StateShutDown, s.state())
 }
 
-// With a wrong port or directory another instance answers. Its role is none of
-// this one's business, which is asked where it says itself that it listens.
+// With a wrong port or directory another instance answers. It is rejected, and ours is reached at the address in its
+// postmaster.pid.
 func TestRealRefusesAnotherInstance(t *testing.T) {
 	one := newPrimary(t).start()
 	other := newPrimary(t).start()
@@ -256,7 +256,7 @@ func TestRealRefusesAnotherInstance(t *testing.T) {
 	mistaken.refusesAndFinds(t, one)
 }
 
-// refusesAndFinds shows that an instance with a wrong address is not mistaken for who listens there, and is found anyway.
+// refusesAndFinds checks that an instance with a wrong address rejects the server there and still finds its own.
 func (i *Instance) refusesAndFinds(t *testing.T, right *server) {
 	t.Helper()
 	_, err := i.connectTo(t.Context(), nil)
@@ -306,7 +306,7 @@ func freePort(t *testing.T) int {
 	return listener.Addr().(*net.TCPAddr).Port
 }
 
-// Anybody can make a socket in /tmp and play the server.
+// A socket of another user is rejected: anybody can create one in /tmp and pose as the server.
 func TestRealRefusesAStrangersSocket(t *testing.T) {
 	s := newPrimary(t)
 	listener, err := net.Listen("unix", s.address()) // by root, who is not the system user

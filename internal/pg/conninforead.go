@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/pg/conninfo"
 )
 
-// UsableConninfo is ReadConninfo for who wants to connect. Its errors wrap ErrConninfo.
+// UsableConninfo is ReadConninfo for callers that want to connect. Its errors wrap ErrConninfo.
 func (i *Instance) UsableConninfo(ctx context.Context, text string) (Conninfo, error) {
 	c, err := i.ReadConninfo(ctx, text)
 	if err != nil {
@@ -20,7 +20,8 @@ func (i *Instance) UsableConninfo(ctx context.Context, text string) (Conninfo, e
 	return c, nil
 }
 
-// keptFile leads to the copies that a rejoin has made of this node's files in the data directory, which it moves or removes.
+// keptFile maps a path in the data directory to the copy that a rejoin has made of that file, if there is one. A rejoin moves
+// or removes the data directory.
 func (i *Instance) keptFile(path string) string {
 	below, inside := strings.CutPrefix(path, strings.TrimSuffix(i.cfg.DataDir, "/")+"/")
 	if !inside {

@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// What is wrong with pg_control, for errors.Is.
+// Errors for a bad pg_control.
 var (
 	ErrControlCRC        = errors.New("pg_control has a wrong checksum")
 	ErrControlUnreadable = errors.New("pg_control cannot be read")
@@ -43,8 +43,8 @@ func (s State) known() bool {
 	return false
 }
 
-// ControlData is what pg_control says, as far as anybody asks: a line that nobody
-// needs must not keep the rest from being believed.
+// ControlData holds the fields of pg_control that callers need. Other lines are not parsed, so that they cannot make the rest
+// unusable.
 type ControlData struct {
 	State      State
 	Checkpoint wal.LSN      // the latest checkpoint's own record
@@ -53,19 +53,19 @@ type ControlData struct {
 	// Redo is where a replay begins after a crash; zero if that cannot be determined.
 	Redo wal.LSN
 
-	// MinRecovery is how far the data files hold changes of the WAL, where PostgreSQL knows them to be further than the
-	// checkpoint, as in a standby; zero elsewhere.
+	// MinRecovery is the minimum recovery point: how far the data files may contain changes beyond the checkpoint, as on a
+	// standby; zero otherwise.
 	MinRecovery wal.Position
 
-	// SystemIdentifier is what all copies of a database have in common; empty if that cannot be determined.
+	// SystemIdentifier is shared by all copies of a database cluster; empty if unknown.
 	SystemIdentifier string
 
-	// Segment is the size of a file of the WAL in bytes; zero if that cannot be determined.
+	// Segment is the WAL segment size in bytes; zero if unknown.
 	Segment uint64
 }
 
-// LatestTimeline returns the last one that it names. Until the first checkpoint on a timeline, only the minimum recovery point
-// does.
+// LatestTimeline returns the newest timeline in pg_control. Until the first checkpoint on a timeline, only the minimum recovery
+// point names it.
 func (c ControlData) LatestTimeline() wal.Timeline { return max(c.Timeline, c.MinRecovery.Timeline) }
 
 // The labels pg_controldata prints under LC_ALL=C, the same from 10 to 18.
@@ -80,12 +80,12 @@ const (
 	labelSegment     = "Bytes per WAL segment"
 )
 
-// crcWarning stands in the warning pg_controldata gives, on standard output
-// or, since 17, on standard error, while it still exits with 0.
+// crcWarning is part of the warning that pg_controldata prints, on standard output or since 17 on standard error, while still
+// exiting with 0.
 const crcWarning = "crc checksum does not match"
 
-// tornReads is how often a wrong checksum is looked at again. The server may
-// be writing pg_control just now, and that is not atomic for a reader.
+// tornReads is how often pg_control is reread after a wrong checksum. The server may be writing it, which is not atomic for a
+// reader.
 const (
 	tornReads    = 2
 	tornReadWait = 20 * time.Millisecond
@@ -162,8 +162,8 @@ func optionalLSN(values map[string][]string, label string) wal.LSN {
 	return at
 }
 
-// minRecovery is zero if there is none, which PostgreSQL prints as 0/0 on timeline 0, and where it cannot be understood: nobody
-// needs it to run an instance.
+// minRecovery returns the minimum recovery point. It returns zero if there is none, which PostgreSQL prints as 0/0 on timeline
+// 0, or if it cannot be parsed: running an instance does not depend on it.
 func minRecovery(values map[string][]string) wal.Position {
 	r := labelReader{values: values}
 	p := wal.Position{Timeline: r.timeline(labelRecoveryTLI), LSN: r.lsn(labelRecovery)}
@@ -173,7 +173,7 @@ func minRecovery(values map[string][]string) wal.Position {
 	return p
 }
 
-// labelReader takes values out by label and remembers the first thing wrong.
+// labelReader looks values up by label and remembers the first error.
 type labelReader struct {
 	values map[string][]string
 	err    error

@@ -67,7 +67,7 @@ func TestParseControlData(t *testing.T) {
 	}
 }
 
-// A primary has no minimum recovery, and nobody is kept from running for want of it, nor of a segment's size.
+// The minimum recovery point, which a primary lacks, and the segment size are optional.
 func TestWhatPgControlNeedNotHave(t *testing.T) {
 	noMinimum, noSegment := sampleControl(), sampleControl()
 	noMinimum.MinRecovery, noSegment.Segment = wal.Position{}, 0
@@ -95,7 +95,7 @@ func reversed(text string) string {
 	return strings.Join(lines, "")
 }
 
-// What nobody asks for may be missing, or be anything.
+// Lines that are not needed may be missing or malformed.
 func TestParseControlDataIgnoresTheRest(t *testing.T) {
 	var needed strings.Builder
 	for line := range strings.Lines(controlSample) {
@@ -152,7 +152,7 @@ func TestParseControlDataRefuses(t *testing.T) {
 	require.ErrorIs(t, err, ErrControlUnreadable)
 }
 
-// The program only warns, and goes on as if nothing were.
+// A wrong checksum is an error, although pg_controldata only warns.
 func TestParseControlDataBelievesNoWrongChecksum(t *testing.T) {
 	for _, warning := range []string{
 		"WARNING: Calculated CRC checksum does not match value stored in file.\nEither the file is corrupt, or it has a different layout than this program\nis expecting.  The results below are untrustworthy.\n\n",
@@ -176,7 +176,8 @@ func FuzzParseControlData(f *testing.F) {
 	})
 }
 
-// pg_rewind takes the primary's place for the next record, which on an empty page is after the header.
+// A minimum recovery point right after a page header counts as the page's start. pg_rewind uses the primary's insert position,
+// which on an empty page is after the header.
 func TestAPageHeaderIsNoWALToRecover(t *testing.T) {
 	for printed, want := range map[wal.LSN]wal.LSN{0x3000028: 0x3000000, 0x3002018: 0x3002000, 0x3002028: 0x3002028, 0x3000060: 0x3000060} {
 		c, err := ParseControlData(strings.ReplaceAll(controlSample, "16/46351A8", printed.String()))

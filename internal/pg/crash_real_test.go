@@ -18,7 +18,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// process is one of the server's, by what pg_stat_activity calls it.
+// process returns the ID of a server process with that backend_type.
 func (s *server) process(backendType string) int {
 	s.t.Helper()
 	pid, err := strconv.Atoi(s.sql("SELECT min(pid) FROM pg_stat_activity WHERE backend_type = '" + backendType + "'"))
@@ -35,10 +35,8 @@ func (s *server) freeze(pids ...int) {
 	s.wait("they are frozen", func() bool { return len(s.processes().Frozen) >= len(pids) })
 }
 
-// A process that is stopped by a signal does not hear that the server ends, and
-// the postmaster waits for it: for ever in a fast shutdown. Waking it costs
-// nothing; an immediate shutdown in its place costs a crash recovery, and a
-// demotion that is not clean is none.
+// Shutdown continues stopped processes. Otherwise the postmaster would wait for them, forever in a fast shutdown. An immediate
+// shutdown instead would cost a crash recovery, and a demotion must be clean.
 func TestRealShutdownWithFrozenProcesses(t *testing.T) {
 	for mode, want := range map[ShutdownMode]State{Fast: StateShutDown, Immediate: StateInProduction, Kill: StateInProduction} {
 		t.Run(string(mode), func(t *testing.T) {
@@ -75,7 +73,7 @@ func TestRealShutdownOfAFrozenStandby(t *testing.T) {
 	require.Equal(t, StateShutDownRecovery, standby.state())
 }
 
-// A server that ends may be told so again, and harder.
+// A server that is shutting down can be signalled again, with a stronger mode.
 func TestRealShutdownWhileShuttingDown(t *testing.T) {
 	s := newPrimary(t).start()
 	s.open() // a smart shutdown, as an administrator may have begun one, waits for it
@@ -92,9 +90,8 @@ func TestRealShutdownWhileShuttingDown(t *testing.T) {
 	s.stop(Immediate)
 }
 
-// A server that is on its way up, replaying what a crash has left. At its very
-// beginning it has not said yet what it does at a signal, and a signal may be lost:
-// the test's processes are born with SIGINT ignored. So it is told until it ends.
+// A server can be shut down during crash recovery. At its very start it has no signal handlers yet, and the test's processes
+// inherit an ignored SIGINT, so the signal is repeated until it exits.
 func TestRealShutdownWhileStarting(t *testing.T) {
 	for _, mode := range []ShutdownMode{Fast, Immediate, Kill} {
 		s := newPrimary(t).start()
@@ -199,7 +196,7 @@ func TestRealHalfPromoted(t *testing.T) {
 	}
 }
 
-// The order has been heard, and there is still log to fetch and to replay.
+// The startup process has seen the promotion request, and there is still WAL to restore and replay.
 func TestRealPromoting(t *testing.T) {
 	since(t, 13, "a server tells that it promotes while it still replays")
 	primary := newPrimary(t).start()
@@ -224,7 +221,7 @@ func TestRealPromoting(t *testing.T) {
 	require.False(t, s.status().InRecovery)
 }
 
-// The order has not been heard: the startup process is frozen. It is gone with a restart.
+// The startup process is stopped and has not seen the promotion request. A restart discards the request.
 func TestRealPromotingUnheard(t *testing.T) {
 	since(t, 13, "a shutdown comes before a promotion that was not heard")
 	primary := newPrimary(t).start()
@@ -235,8 +232,8 @@ func TestRealPromotingUnheard(t *testing.T) {
 	require.NoError(t, s.Promote(t.Context()))
 	require.True(t, must(s.StandbySignal()))
 	require.True(t, must(s.Promoting(t.Context())))
-	// Shutdown wakes the startup process at once, which may then hear the order before the postmaster has told it to end.
-	// The postmaster tells the WAL receiver after it.
+	// Shutdown continues the startup process at once, which may then see the request before the postmaster signals it. The
+	// postmaster signals the WAL receiver after it.
 	signal(t, s.processes().Postmaster, syscall.SIGINT)
 	s.wait("the WAL receiver has ended", func() bool { return !slices.Contains(s.processes().Children, receiver) })
 	s.stop(Fast)
@@ -359,7 +356,7 @@ func (s *server) fill(name string) {
 	require.ErrorIs(s.t, err, syscall.ENOSPC)
 }
 
-// How long it takes to end a server that does not want to.
+// Measures how long it takes to end a server that does not cooperate.
 func TestRealImmediateShutdownIsBounded(t *testing.T) {
 	s := newPrimary(t).start()
 	session := int(s.open().conn.PID())

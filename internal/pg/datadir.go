@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// What CheckDataDir finds wrong, for errors.Is.
+// Errors of CheckDataDir.
 var (
 	ErrDataDirMissing = errors.New("the data directory does not exist")
 	ErrNotDirectory   = errors.New("the data directory is not a directory")
@@ -62,8 +62,7 @@ func (i *Instance) checkOwner(info fs.FileInfo) error {
 		ErrDataDirAccess, i.cfg.DataDir, found, i.cfg.User.Name, i.cfg.User.UID)
 }
 
-// statDirectory looks at a directory as the system user. A link to one will
-// do, as it does for the server.
+// statDirectory stats a directory as the system user. Like the server, it accepts a symbolic link to one.
 func (i *Instance) statDirectory(path string) (info fs.FileInfo, err error) {
 	if !filepath.IsAbs(path) {
 		return nil, fmt.Errorf("%w: %q is not an absolute path", ErrNotDirectory, path)

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// asUser does fn with the credentials of the system user.
+// asUser runs fn with the credentials of the system user.
 func (i *Instance) asUser(fn func() error) error {
 	return command.AsUser(i.cfg.User, fn)
 }

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Server is what answers where primary_conninfo leads.
+// Server describes the server that primary_conninfo leads to.
 type Server struct {
 	Address  string
 	Timeline wal.Timeline
@@ -28,8 +28,9 @@ func (s Server) IsOn(ctx context.Context, name string) bool {
 	return slices.ContainsFunc(own, func(address string) bool { return slices.Contains(theirs, address) })
 }
 
-// FirstServer asks the server that this instance's WAL receiver would connect to what it is. It takes no replication slot, and
-// works while the instance is down. A server that answers and refuses has its Address beside the error.
+// FirstServer queries the role and timeline of the server that this instance's WAL receiver would connect to. It uses no
+// replication slot and works while the instance is down. If the server answers but refuses, Address is set along with the
+// error.
 func (i *Instance) FirstServer(ctx context.Context) (Server, error) {
 	settings, err := i.Settings(ctx, "primary_conninfo")
 	if err != nil {

@@ -15,14 +15,14 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// receiverPollInterval is the pause between two questions whether a WAL receiver has ended.
+// receiverPollInterval is the pause between checks whether a WAL receiver has exited.
 const receiverPollInterval = 5 * time.Millisecond
 
-// Any role may see that there is a row. It is there while the receiver is connected.
+// receivesSQL checks for a row in pg_stat_wal_receiver, which exists while the receiver is connected. Any role can see that.
 const receivesSQL = `
 SELECT EXISTS (SELECT FROM pg_catalog.pg_stat_wal_receiver), (pg_catalog.pg_control_system()).system_identifier`
 
-// ConfiguredConninfo is Conninfo of an instance that is down.
+// ConfiguredConninfo returns the primary_conninfo in the configuration, for an instance that is down.
 func (i *Instance) ConfiguredConninfo(ctx context.Context) (Conninfo, error) {
 	text, err := i.setting(ctx, "primary_conninfo")
 	if err != nil {
@@ -35,11 +35,12 @@ func (i *Instance) ConfiguredConninfo(ctx context.Context) (Conninfo, error) {
 	return c, err
 }
 
-// FlushedAt asks a standby whose primary is gone how far it has flushed. The timeline is that of its pg_control, which may lag.
+// FlushedAt returns how far another standby, whose primary is gone, has flushed WAL. The timeline is from its pg_control and
+// may lag.
 //
-// It waits for the end of the WAL receiver, which may still write and flush what it was sent. A standby that was restarted knows
-// nothing of what it had received until it has replayed that, which is an error. After that it names the beginning of a segment as
-// received, and what it has replayed counts.
+// It waits for the WAL receiver to exit, which may still write and flush what it was sent. A restarted standby does not know
+// what it had received until it has replayed it; that is an error. Afterwards it reports a segment boundary as received, and
+// the replay position counts.
 func (i *Instance) FlushedAt(ctx context.Context, c Conninfo, system string) (wal.Position, error) {
 	conn, err := i.Neighbour(ctx, c)
 	if err != nil {
@@ -74,11 +75,11 @@ func (c *Conn) awaitNoReceiver(ctx context.Context, system string) error {
 		case !r.bool(0):
 			return nil
 		}
-		_ = command.Pause(ctx, receiverPollInterval) // the next question fails then
+		_ = command.Pause(ctx, receiverPollInterval) // if ctx has ended, the next query fails
 	}
 }
 
-// RecordLengthAt asks a standby, over a connection for replication, for the length of the record that begins at a place in its WAL.
+// RecordLengthAt returns the length of the WAL record that starts at begin, read from a standby over a replication connection.
 func (i *Instance) RecordLengthAt(ctx context.Context, c Conninfo, begin wal.Position) (uint32, error) {
 	configs, err := i.configs(ctx, c)
 	if err != nil {
@@ -95,9 +96,9 @@ func (i *Instance) RecordLengthAt(ctx context.Context, c Conninfo, begin wal.Pos
 	return 0, err
 }
 
-// recordLength streams until the first piece of WAL has come, and leaves.
+// recordLength streams until the first WAL data arrives, reads the length from it, and closes the connection.
 func recordLength(ctx context.Context, c *Conn, begin wal.Position) (uint32, error) {
-	const xLogDataHeader = 25 // 'w', where the data begin, where the server's WAL ends, its time
+	const xLogDataHeader = 25 // 'w', start LSN, the server's end of WAL, its clock
 	defer c.Close()
 	c.conn.Frontend().SendQuery(&pgproto3.Query{String: startReplicationSQL("", begin)})
 	if err := c.conn.Frontend().Flush(); err != nil {

@@ -2,21 +2,21 @@ package pg
 
 import "pgsqlms/internal/wal"
 
-// A primary that is lost may have sent a segment of its WAL to the end, and nothing of the next one, into which a record goes
-// on: one whose disk is full always does. The next primary's timeline begins where that record began. PostgreSQL asks it for
-// the next segment anyway, which it does not have before it has filled its own. Then it finds no end of the record there, and
-// ends with a PANIC, or tries the same forever (seen on 15). After another start it asks from the beginning of the timeline.
+// A failed primary may have sent a whole segment whose last record continues in the next one, and nothing of that; a primary
+// with a full disk always does. The new primary's timeline starts where that record started. The standby still requests the
+// next segment, which the new primary has only after filling its own. The standby then does not find the rest of the record,
+// and PANICs or retries forever (seen on 15). After a restart it requests WAL from the start of the timeline.
 
-// minSegmentSize is the size of which every segment's is a multiple (IsValidWalSegSize in xlog_internal.h).
+// minSegmentSize is the smallest WAL segment size; every other is a multiple of it (IsValidWalSegSize in xlog_internal.h).
 const minSegmentSize = 1 << 20
 
-// HasHalfSegment reports whether a standby may have received a segment to its end whose last record goes on.
+// HasHalfSegment reports whether a standby may have received a whole segment whose last record continues in the next one.
 func (s Status) HasHalfSegment() bool {
 	return s.Receive != nil && s.Replay != nil && *s.Receive > *s.Replay && *s.Receive%minSegmentSize == 0
 }
 
-// stuckAtPartialRecord reports whether a standby stands before such a record, where the primary's timeline begins, and another start
-// helps: the primary has the next segment by now.
+// stuckAtPartialRecord reports whether a standby is stuck before such a record, at the start of the primary's timeline, and a
+// restart would help because the primary now has the next segment.
 func (f standbyState) stuckAtPartialRecord(theirs wal.History, end wal.LSN) bool {
 	if f.segment == 0 || !f.complete || f.replayed.LSN != theirs.Parent().End {
 		return false

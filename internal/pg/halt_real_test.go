@@ -34,7 +34,7 @@ func synchronousPair(t *testing.T) (primary, standby *server) {
 	return primary, standby
 }
 
-// commits is whether a commit is acknowledged in that time. Its end is awaited, however it ends.
+// commits reports whether a commit is acknowledged within that time. The commit is awaited in any case.
 func (s *server) commits(within time.Duration) bool {
 	s.t.Helper()
 	c := s.open()
@@ -45,7 +45,7 @@ func (s *server) commits(within time.Duration) bool {
 	return err == nil
 }
 
-// A standby whose receiver was halted confirms nothing, also when that wakes up and ends; the next one does.
+// A halted WAL receiver acknowledges nothing, even when it is continued and exits; the next one does.
 func TestRealHaltedReceiverConfirmsNothing(t *testing.T) {
 	primary, standby := synchronousPair(t)
 	require.True(t, primary.commits(pgtest.Patience))
@@ -99,7 +99,7 @@ func TestRealHaltedWithoutAReceiver(t *testing.T) {
 	assert.Empty(t, primary.sql("SELECT 1 FROM pg_stat_replication"))
 }
 
-// One that is sent WAL without a pause is halted as well.
+// A receiver under continuous load can be halted too.
 func TestRealHaltUnderLoad(t *testing.T) {
 	primary, standby := synchronousPair(t)
 	ctx, cancel := context.WithTimeout(t.Context(), pgtest.Patience)

@@ -37,7 +37,7 @@ func TestMain(m *testing.M) {
 // reloadRedirects is why many tests need more than PostgreSQL 12.
 const reloadRedirects = "a reload changes primary_conninfo"
 
-// since skips a test of what PostgreSQL does from this version on.
+// since skips the test on PostgreSQL versions before major.
 func since(t *testing.T, major int, what string) {
 	t.Helper()
 	if here.Major < major {
@@ -219,7 +219,7 @@ func (s *server) status() Status {
 	return status
 }
 
-// write makes some write-ahead log.
+// write generates some WAL.
 func (s *server) write() {
 	s.t.Helper()
 	s.sql("CREATE TABLE IF NOT EXISTS public.t (n int); INSERT INTO public.t SELECT generate_series(1, 1000)")
@@ -253,7 +253,7 @@ func (s *server) state() State {
 	return control.State
 }
 
-// signal is for what a test does to processes; it is no part of what is tested.
+// signal sends a signal for the test's setup, bypassing the code under test.
 func signal(t *testing.T, pid int, what syscall.Signal) {
 	t.Helper()
 	require.NoError(t, syscall.Kill(pid, what))

@@ -15,18 +15,18 @@ import (
 type HistoryFile struct {
 	History wal.History
 
-	// Modified is when this node wrote the file: at the promotion where it was the one
-	// promoted, else when it heard of the timeline, or was cloned.
+	// Modified is when this node wrote the file: at its own promotion, when it learned of the timeline, or when it was cloned.
 	Modified time.Time
 
-	// Skipped is set if it is none of PostgreSQL's, but keeps the number from being taken again; see SkipTimeline.
+	// Skipped is set for a placeholder that only keeps the timeline ID from being reused; see SkipTimeline.
 	Skipped bool
 
 	// Err is why it cannot be read; then only the timeline of History is set.
 	Err error
 }
 
-// HistoryFiles returns all that pg_wal has, in rising order of the timelines, read as the system user. Timeline 1 has none.
+// HistoryFiles returns the history files in pg_wal in ascending order of timelines, read as the system user. Timeline 1 has
+// none.
 func (i *Instance) HistoryFiles() (files []HistoryFile, err error) {
 	err = i.asUser(func() error {
 		timelines, err := i.historyFiles()
@@ -43,7 +43,7 @@ func (i *Instance) HistoryFiles() (files []HistoryFile, err error) {
 	return files, err
 }
 
-// historyFile reads one; found is false when it was removed in the meantime. It runs as the system user.
+// historyFile reads one history file; found is false if it has been removed. It runs as the system user.
 func (i *Instance) historyFile(t wal.Timeline) (file HistoryFile, found bool) {
 	file.History.Timeline = t
 	path := i.path(historyPath(t))

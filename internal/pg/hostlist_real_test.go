@@ -29,7 +29,7 @@ func TestRealSilentHostLeavesTimeForTheNext(t *testing.T) {
 	require.True(t, u.LetsStream())
 }
 
-// A node that has itself in its list, and refuses itself, never comes to the primary.
+// A host that refuses ends the search: a node that is in its own list and refuses itself never reaches the primary.
 func TestRealHostThatRefusesEndsTheList(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b")
@@ -39,7 +39,7 @@ func TestRealHostThatRefusesEndsTheList(t *testing.T) {
 	require.Contains(t, standby.askPrimary().Refusal, "pg_hba.conf")
 }
 
-// What another standby answers to a receiver that looks for the primary is no sign of an old primary's life.
+// Data from another standby, sent to a receiver that is looking for the primary, is no sign that an old primary is alive.
 func TestRealSenderInAListIsAStandby(t *testing.T) {
 	_, s := family(t, "a", "b")
 	s[0].asks("host=" + s[1].file("socket") + " target_session_attrs=read-write")

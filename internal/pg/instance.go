@@ -20,8 +20,8 @@ type Config struct {
 	User    command.User // the system user, who owns the data and the processes
 	LogPath string       // file the server's output is appended to; /dev/null when empty
 
-	// RunsAs is whose processes these are, where the data were given to another user under
-	// a running server: it runs on, and User is who the data belong to now.
+	// RunsAs is the user the server runs as, if the data directory changed owners under a running server. User is then the new
+	// owner.
 	RunsAs *command.User
 }
 
@@ -32,7 +32,7 @@ type Instance struct {
 	cfg Config
 }
 
-// New describes an instance. It looks at nothing yet.
+// New returns the instance that c describes. It does no I/O.
 func New(c Config) *Instance {
 	if c.DataDir == "" {
 		c.DataDir = c.PGData
@@ -42,7 +42,7 @@ func New(c Config) *Instance {
 	return i
 }
 
-// runner is whose the server's processes are. A server is asked as that user.
+// runner returns the user that the server runs as. Connections are made as that user.
 func (i *Instance) runner() command.User {
 	if i.cfg.RunsAs != nil {
 		return *i.cfg.RunsAs
@@ -50,7 +50,7 @@ func (i *Instance) runner() command.User {
 	return i.cfg.User
 }
 
-// path is that of a file in the data directory.
+// path returns the path of a file in the data directory.
 func (i *Instance) path(name string) string { return filepath.Join(i.cfg.DataDir, name) }
 
 // Program returns the path of one of PostgreSQL's programs.
@@ -64,7 +64,7 @@ func (c Config) Program(name string) string {
 // Config returns the configuration that the instance was made with.
 func (i *Instance) Config() Config { return i.cfg }
 
-// Aside returns the instance with its data in another directory, for a look at data that a rejoin has moved.
+// Aside returns the same instance with its data in another directory, for data that a rejoin has moved.
 func (i *Instance) Aside(dir string) *Instance {
 	c := i.cfg
 	if c.PGData == c.DataDir {

@@ -55,7 +55,7 @@ func lastLine(output string) string {
 	return output[strings.LastIndexByte(output, '\n')+1:]
 }
 
-// isShutdownCheckpoint reads the labels of one line of pg_waldump:
+// isShutdownCheckpoint reports whether a line of pg_waldump shows a shutdown checkpoint:
 //
 //	rmgr: XLOG  len (rec/tot): 114/ 114, tx: 0, lsn: 0/03000028, prev 0/02000100, desc: CHECKPOINT_SHUTDOWN redo ...
 func isShutdownCheckpoint(line string) bool {

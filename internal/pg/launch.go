@@ -12,14 +12,14 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// Launched is a server that was started and is not waited for.
+// Launched is a server that was started in the background.
 type Launched struct {
 	process  *command.Process
 	instance *Instance
-	offset   int64 // at which its output begins in the log
+	offset   int64 // where its output starts in the log file
 }
 
-// GaveUpError is the end of a server that has said why.
+// GaveUpError is the exit of a server, with the reason from its log.
 type GaveUpError struct {
 	Said string
 	How  error
@@ -45,28 +45,24 @@ func (l *Launched) Exited() (bool, error) {
 	return ended, how
 }
 
-// Killed reports whether it has ended by SIGKILL, of which it knew nothing.
+// Killed reports whether the server was ended by SIGKILL, which leaves nothing in its log.
 func (l *Launched) Killed() bool {
 	_, how := l.process.Exited()
 	return command.WasKilled(how)
 }
 
-// Done is closed when the server has ended.
+// Done returns a channel that is closed when the server has exited.
 func (l *Launched) Done() <-chan struct{} { return l.process.Done() }
 
-// Launch starts the server, in a session of its own, and does not wait for it.
-// The server lives on when ctx or this process ends. Only a server that could
-// not be started at all is an error here.
+// Launch starts the server, in a session of its own, and does not wait for it. The server lives on when ctx or this process
+// ends. Only a server that could not be started at all is an error here.
 //
-// It runs postgres itself and not pg_ctl, which hands its -o options to a
-// shell. What pg_ctl does besides, a new session and no input, is done here;
-// and being the parent, the caller sees at once when the server gives up.
-// Its output goes to LogPath, or nowhere: a pipe would be inherited by the
-// server and bind us to its life. It starts in the data directory, where it
-// goes anyway: so Processes finds it early, and for sure once it has a PostmasterStatus.
-// What SkipTimeline left behind is taken away before.
+// It runs postgres itself and not pg_ctl, which hands its -o options to a shell. Like pg_ctl it sets up a new session and no
+// input. As the parent, the caller sees at once when the server exits. Its output goes to LogPath, or nowhere: a pipe would be
+// inherited by the server and tie us to its lifetime. It starts in the data directory, where it goes anyway: so Processes finds
+// it early, and for sure once it has a PostmasterStatus. Placeholders left by SkipTimeline are removed first.
 func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
-	if err := i.removeSkippedTimelines(); err != nil && !errors.Is(err, fs.ErrNotExist) { // without pg_wal the server speaks
+	if err := i.removeSkippedTimelines(); err != nil && !errors.Is(err, fs.ErrNotExist) { // the server itself reports a missing pg_wal
 		return nil, err
 	}
 	args, err := i.serverArgs()
@@ -79,8 +75,8 @@ func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 	}
 	var offset int64
 	if log != nil {
-		defer log.Close()                   // the server has it by then
-		offset, _ = log.Seek(0, io.SeekEnd) // at worst an earlier start's error is told
+		defer log.Close()                   // the server has inherited it by then
+		offset, _ = log.Seek(0, io.SeekEnd) // at worst an earlier start's error is reported
 	}
 	process, err := command.Start(ctx, command.Cmd{
 		Path: i.cfg.Program("postgres"), Args: args, User: &i.cfg.User, Dir: i.cfg.DataDir,

@@ -53,9 +53,8 @@ func TestRealLaunchedServerIsOnItsOwn(t *testing.T) {
 
 func itoa(n int) string { return strconv.Itoa(n) }
 
-// There is no moment at which a launched server looks like none: a stop that
-// came then would report success. It may look like an orphan, before it has
-// written its postmaster.pid, but not for what it is not.
+// A launched server is visible at every moment; otherwise a stop at that moment would report success. Before it has written
+// postmaster.pid it may look like an orphan.
 func TestRealLaunchedServerIsSeenAtOnce(t *testing.T) {
 	for range 20 {
 		s := newPrimary(t)
@@ -66,7 +65,7 @@ func TestRealLaunchedServerIsSeenAtOnce(t *testing.T) {
 	}
 }
 
-// A server that gives up is seen to, at once.
+// The exit of a server that fails to start is seen at once.
 func TestRealLaunchedServerGivesUp(t *testing.T) {
 	s := newPrimary(t)
 	s.configure("no_such_setting = 1")
@@ -100,7 +99,7 @@ func TestRealLaunchWithoutAProgram(t *testing.T) {
 	require.Error(t, err)
 }
 
-// start_opts reach the server as they are meant, and no shell.
+// start_opts reach the server unchanged, without a shell.
 func TestRealStartOpts(t *testing.T) {
 	s := newPrimary(t)
 	trap := s.file("trap")
@@ -167,8 +166,7 @@ func TestRealPlantedLog(t *testing.T) {
 	s.start()
 }
 
-// A crashed primary comes up as a standby when told to, after replaying its
-// own log, and pg_control tells its way.
+// A crashed primary starts as a standby after replaying its own WAL, and pg_control shows each state.
 func TestRealStatesOfALife(t *testing.T) {
 	s := newPrimary(t)
 	require.Equal(t, StateShutDown, s.state())
@@ -197,7 +195,7 @@ func TestRealStatesOfALife(t *testing.T) {
 	t.Logf("%+v", control)
 }
 
-// A promotion that was begun by somebody who is gone may have come to its end.
+// Promoting a primary is not an error: an earlier caller's promotion may have finished.
 func TestRealPromoteAPrimary(t *testing.T) {
 	s := newPrimary(t).start()
 	require.NoError(t, s.Promote(t.Context()))

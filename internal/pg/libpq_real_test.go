@@ -26,7 +26,7 @@ import (
 )
 
 // These tests give the same connection string to psql and to this package. Both connect to a mirror, which asks for a password
-// and then tells in an error what it has seen.
+// and then reports in an error what it has seen.
 
 type mirror struct {
 	*server     // has the data directory, and the user's own
@@ -109,7 +109,7 @@ func tellSeen(client *pgproto3.Backend, way string, parameters map[string]string
 	client.Flush()
 }
 
-// What can come of a connection string, beside what the mirror has seen.
+// The outcomes of a connection string, other than what the mirror saw.
 const (
 	notTried = "refused before a connection"
 	notLetIn = "no login"
@@ -117,7 +117,7 @@ const (
 
 var reflection = regexp.MustCompile(`<([0-9a-f]+)>`)
 
-// seenIn returns the first thing that the mirror has told.
+// seenIn returns the mirror's first report in the text.
 func seenIn(said string) string {
 	if found := reflection.FindStringSubmatch(said); found != nil {
 		return string(must(hex.DecodeString(found[1])))
@@ -162,7 +162,7 @@ func (m *mirror) byUs(conninfo string) (outcome string, err error) {
 	return seenIn(err.Error()), err
 }
 
-// compare returns what came of it, and this package's error.
+// compare checks that libpq and this package agree, and returns the outcome and this package's error.
 func (m *mirror) compare(conninfo string) (string, error) {
 	m.t.Helper()
 	want, said := m.byLibpq(conninfo)

@@ -51,7 +51,7 @@ func (m *mirror) shows(c *tls.Certificate) {
 	m.tls.Store(&tls.Config{Certificates: []tls.Certificate{*c}, ClientAuth: tls.RequestClientCert})
 }
 
-// compareTLS wants the certificate named as the cause, where there is no login.
+// compareTLS is compare, and also requires that a failed login names the certificate as the cause.
 func (m *mirror) compareTLS(more string) (loggedIn bool) {
 	m.t.Helper()
 	got, err := m.compare(fmt.Sprintf("hostaddr=127.0.0.1 port=%d %s", m.port, more))

@@ -10,17 +10,17 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// localEndWait limits the reading of what was not replayed. A vote waits for it, and in that time some gigabytes are read where
-// the disk is quick.
+// localEndWait limits reading the WAL that was not replayed. A vote waits for it; a fast disk delivers several gigabytes in
+// that time.
 const localEndWait = 5 * time.Second
 
-// shutdownEndWait limits the reading of one segment, of 16 MB mostly, which was written a moment ago. If it does not suffice
-// the instance tells the same a little later, once it runs.
+// shutdownEndWait limits reading one recently written segment, usually of 16 MB. If that is not enough, the instance reports
+// the same position a little later, once it runs.
 const shutdownEndWait = 500 * time.Millisecond
 
-// localEnd returns the end of the WAL that pg_wal holds beyond what is known so far, read from there record by record, along
-// the newest timeline that goes on from what was replayed, and whether it came to that end. Should the time not suffice it is
-// how far that came; where nothing can be read, it is what was known before.
+// localEnd reads pg_wal record by record beyond the known position, along the newest timeline that continues from what was
+// replayed. It returns the end of the WAL and whether it got there. On a timeout it returns how far it got; if nothing can be
+// read, the known position.
 func (i *Instance) localEnd(ctx context.Context, known Standing, segmentBytes uint64) (end wal.Position, read bool) {
 	ctx, cancel := context.WithTimeout(ctx, localEndWait)
 	defer cancel()
@@ -38,8 +38,8 @@ func (i *Instance) localEnd(ctx context.Context, known Standing, segmentBytes ui
 	return end, errors.Is(err, walfile.ErrEnd)
 }
 
-// ShutdownEnd returns where the WAL of a primary ends that was shut down: behind the record of its last checkpoint, as pg_wal
-// has it. ok is false if that cannot be read.
+// ShutdownEnd returns the end of a cleanly shut down primary's WAL: the end of its shutdown checkpoint record in pg_wal. ok is
+// false if that cannot be read.
 func (i *Instance) ShutdownEnd(ctx context.Context, c ControlData) (end wal.Position, ok bool) {
 	if c.State != StateShutDown || wal.SegmentSuffix(0, c.Segment) == "" {
 		return wal.Position{}, false
@@ -56,7 +56,7 @@ func (i *Instance) ShutdownEnd(ctx context.Context, c ControlData) (end wal.Posi
 
 // newestFrom returns the history of the newest timeline in pg_wal that goes on from p.
 func (i *Instance) newestFrom(p wal.Position) wal.History {
-	known, _ := i.historyFiles() // without, p's own timeline it is
+	known, _ := i.historyFiles() // on an error, fall back to p's timeline
 	for _, t := range slices.Backward(known) {
 		if h, err := i.History(t); err == nil && h.Contains(p) {
 			return h

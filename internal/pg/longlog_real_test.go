@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A crashed primary may have more WAL than can be read in time. Whether it left the new primary's is told by the place where
-// that one's timeline begins.
+// A divergence is found even if a crashed primary has more WAL than can be read in time, by looking where the new primary's
+// timeline begins.
 func TestRealDivergenceOfALogThatIsTooLongToRead(t *testing.T) {
 	a := newPrimary(t).start()
 	b := newStandby(t, a, "b").start()

@@ -16,14 +16,15 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// memberSlotPrefix begins the names of the slots that the agent makes for the cluster's nodes, and tells them from all others.
+// memberSlotPrefix starts the names of the slots that the agent creates for the cluster's nodes, and distinguishes them from
+// all others.
 const memberSlotPrefix = "pgsqlms_"
 
 // maxSlotName is the longest name that PostgreSQL takes (NAMEDATALEN).
 const maxSlotName = 63
 
-// MemberSlot returns the name of the slot that keeps WAL for a node. A node's name may have letters that a slot's may not: then
-// a part of its hash tells pg-1 from pg_1.
+// MemberSlot returns the name of the slot that keeps WAL for a node. If the node's name has characters that a slot's cannot,
+// part of its hash is appended to distinguish pg-1 from pg_1.
 func MemberSlot(node string) string {
 	name := memberSlotPrefix + node
 	if IsSlotName(name) {
@@ -40,12 +41,12 @@ func MemberSlot(node string) string {
 	return plain[:min(len(plain), maxSlotName-len(mark))] + mark
 }
 
-// IsMemberSlot reports whether the agent gives such names.
+// IsMemberSlot reports whether name has the form of the agent's slot names.
 func IsMemberSlot(name string) bool {
 	return strings.HasPrefix(name, memberSlotPrefix) && IsSlotName(name)
 }
 
-// MemberSlots are the slots that the agent has made on an instance, and what it needs to know to look after them.
+// MemberSlots holds the slots that the agent has created on an instance, and the settings needed to manage them.
 type MemberSlots struct {
 	Limit  string  // max_slot_wal_keep_size, as in 10GB; -1 for none, empty before PostgreSQL 13
 	Redo   wal.LSN // from where the instance would replay after a crash: a new slot keeps WAL from there
@@ -53,22 +54,23 @@ type MemberSlots struct {
 	ByName map[string]MemberSlotState
 }
 
-// MemberSlotState is one of them.
+// MemberSlotState is the state of one of the agent's slots.
 type MemberSlotState struct {
 	Active  bool
-	Lost    bool    // it keeps nothing any more
-	Restart wal.LSN // from where it keeps WAL
-	Rows    bool    // it keeps dead rows for queries on its standby, too, as hot_standby_feedback asks
+	Lost    bool    // it is invalidated and retains nothing
+	Restart wal.LSN // restart_lsn
+	Rows    bool    // it has an xmin from hot_standby_feedback, so it also retains dead rows
 
-	// CatalogXmin is the transaction, with its epoch, from which it keeps dead rows of the catalogs for logical slots on its
-	// standby; 0 for none.
+	// CatalogXmin is catalog_xmin with its epoch: the slot retains dead catalog rows from there on for logical slots on its
+	// standby. 0 is none.
 	CatalogXmin uint64
 }
 
-// Bounded reports whether there is a limit to what slots keep, and they keep anything.
+// Bounded reports whether max_slot_wal_keep_size sets a limit other than zero.
 func (m MemberSlots) Bounded() bool { return SlotsBounded(m.Limit) }
 
-// SlotsBounded judges a value of max_slot_wal_keep_size, empty if there is no such setting.
+// SlotsBounded reports whether a value of max_slot_wal_keep_size is a limit other than zero. The value is empty if the setting
+// does not exist.
 func SlotsBounded(limit string) bool { return limit != "" && limit != "-1" && limit != "0" }
 
 // slotStatusSQL is the wal_status of the slot s, and SlotLost for each one that has been invalidated. PostgreSQL 16 and 17 let
@@ -86,7 +88,7 @@ SELECT pg_catalog.current_setting('max_slot_wal_keep_size', true), (pg_catalog.p
 SELECT slot_name, active, ` + slotStatusSQL + ` = '` + SlotLost + `', restart_lsn, xmin IS NOT NULL, COALESCE(catalog_xmin, '0')
 FROM pg_catalog.pg_replication_slots s WHERE slot_type = 'physical' AND NOT temporary`
 
-// MemberSlots asks for them in one round trip.
+// MemberSlots queries the agent's slots in one round trip.
 func (c *Conn) MemberSlots(ctx context.Context) (m MemberSlots, err error) {
 	tables, err := c.query(ctx, memberSlotsSQL)
 	if err != nil {
@@ -124,7 +126,7 @@ func (c *Conn) MemberSlots(ctx context.Context) (m MemberSlots, err error) {
 	return m, nil
 }
 
-// withEpoch gives a transaction ID of 32 bits the epoch in which it is nearest to another one, which has its epoch. 0 is none.
+// withEpoch adds to a 32-bit transaction ID the epoch that puts it nearest to near, which includes its epoch. 0 stays 0.
 func withEpoch(xid, near uint64) uint64 {
 	const epoch = 1 << 32
 	if xid == 0 {
@@ -133,7 +135,7 @@ func withEpoch(xid, near uint64) uint64 {
 	return near + (xid-near+epoch/2)%epoch - epoch/2
 }
 
-// MakeSlot makes a physical slot that keeps WAL from the instance's last checkpoint on.
+// MakeSlot creates a physical slot that retains WAL from the instance's last checkpoint on.
 func (c *Conn) MakeSlot(ctx context.Context, name string) error {
 	_, err := c.query(ctx, "SELECT pg_catalog.pg_create_physical_replication_slot("+literal(name)+", true)")
 	return err
@@ -145,21 +147,22 @@ func (c *Conn) DropSlot(ctx context.Context, name string) error {
 	return err
 }
 
-// AdvanceSlot lets go of the WAL before a place. PostgreSQL takes no place beyond what the instance itself has replayed.
+// AdvanceSlot advances a slot, releasing the WAL before to. PostgreSQL does not advance it beyond what the instance has
+// replayed.
 func (c *Conn) AdvanceSlot(ctx context.Context, name string, to wal.LSN) error {
 	_, err := c.query(ctx, "SELECT pg_catalog.pg_replication_slot_advance("+literal(name)+", "+literal(to.String())+")")
 	return err
 }
 
-// idleFeedback returns what a standby without a query says: no time, no xmin, then catalog_xmin and its epoch (PostgreSQL,
-// "Streaming Replication Protocol", Hot standby feedback message).
+// idleFeedback returns the feedback of a standby without queries: no time, no xmin, then catalog_xmin and its epoch
+// (PostgreSQL, "Streaming Replication Protocol", Hot standby feedback message).
 func idleFeedback(catalogXmin uint64) []byte {
 	message := append([]byte{'h'}, make([]byte, 8+4+4)...)
 	return binary.BigEndian.AppendUint64(message, bits.RotateLeft64(catalogXmin, 32))
 }
 
-// ReleaseRows has a slot that nobody uses keep no dead rows but those of the catalogs from a transaction on; with 0 none.
-// PostgreSQL has no function for that, and takes a standby's word.
+// ReleaseRows clears an inactive slot's xmin and sets its catalog_xmin; 0 clears that too. PostgreSQL has no function for this,
+// so it sends hot standby feedback as a standby would.
 func (i *Instance) ReleaseRows(ctx context.Context, slot string, catalogXmin uint64) error {
 	c, err := i.connect(ctx, map[string]string{"replication": "database"})
 	if err != nil {
@@ -177,12 +180,12 @@ func (i *Instance) ReleaseRows(ctx context.Context, slot string, catalogXmin uin
 	return c.terminate(ctx)
 }
 
-// literal returns a text in SQL, for a session with standard_conforming_strings.
+// literal quotes text as an SQL literal, for a session with standard_conforming_strings.
 func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
-// slotName is what PostgreSQL takes for the name of a slot, and of its directory
-// (ReplicationSlotValidateName in slot.c). While it makes one it has another name for it.
+// slotName matches valid names of slots and their directories (ReplicationSlotValidateName in slot.c). A slot being created has
+// a temporary name that does not match.
 var slotName = pattern.New(`^[a-z0-9_]{1,63}$`)
 
-// IsSlotName reports whether a slot can have the name.
+// IsSlotName reports whether name is a valid slot name.
 func IsSlotName(name string) bool { return slotName.MatchString(name) }

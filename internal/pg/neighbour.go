@@ -10,8 +10,8 @@ import (
 // reloadsConninfoMajor is the first version in which a reload changes primary_conninfo.
 const reloadsConninfoMajor = 13
 
-// Conninfo returns what the running instance uses, or where that does not answer in half of the time, what its configuration
-// says. That also counts where a wrong one in force can be replaced only by a restart. Its errors never quote it.
+// Conninfo returns the primary_conninfo in effect. It falls back to the configuration if the instance does not answer within
+// half the time, or if the value in effect is invalid and only a restart can replace it. Its errors never quote the value.
 func (i *Instance) Conninfo(ctx context.Context) (Conninfo, error) {
 	if text, err := i.conninfoInForce(ctx); err == nil {
 		c, err := i.UsableConninfo(ctx, text)
@@ -44,10 +44,9 @@ func (i *Instance) conninfoInForce(ctx context.Context) (string, error) {
 	return r.text(0), err
 }
 
-// Neighbour connects to database postgres of another server, as the system user, in the
-// way that c tells: as this instance's WAL receiver would, but not for replication. The
-// other side's pg_hba.conf has to let it in, which it need not do for replication. What
-// is not understood of primary_conninfo is an error, see primaryConfigs.
+// Neighbour opens an SQL connection to database postgres on another server, as the system user and with the settings of c. The
+// server's pg_hba.conf must allow that, separately from replication. Unsupported settings are an error; see
+// conninfo.Client.Configs.
 func (i *Instance) Neighbour(ctx context.Context, c Conninfo) (*Conn, error) {
 	configs, err := i.configs(ctx, c)
 	if err != nil {

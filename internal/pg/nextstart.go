@@ -13,17 +13,17 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// NextStart is what the next start of a server brings, as far as it differs from the one that runs, and other nodes cannot
-// ask for it: over SQL they learn which settings wait for a restart, and not their new values.
+// NextStart is what will change at a server's next start and cannot be queried by other nodes: SQL shows which settings wait
+// for a restart, but not their new values.
 type NextStart struct {
-	Version string         // of the installed program, in the words of Report; empty if that program runs
-	Sizes   map[string]int // the new values of those of Report's Sizes that were changed
+	Version string         // of the installed executable, formatted as in Report; empty if that is the one running
+	Sizes   map[string]int // the new values of the changed settings among Report's Sizes
 }
 
 // nextVersion is the field of the version in NextStart's text.
 const nextVersion = "version"
 
-// String is "version=15.7 (Debian 15.7-0+deb12u1);max_connections=200"; empty if nothing differs.
+// String returns text such as "version=15.7 (Debian 15.7-0+deb12u1);max_connections=200"; empty if nothing differs.
 func (n NextStart) String() string {
 	var fields []string
 	if n.Version != "" {
@@ -51,7 +51,8 @@ func ParseNextStart(text string) (n NextStart) {
 
 const changedSizesSQL = `SELECT pg_catalog.string_agg(name, ',' ORDER BY name) FROM pg_catalog.pg_settings WHERE pending_restart AND name IN (` + sizeNames + `)`
 
-// NextSizes asks the running server which of its Sizes wait for a restart, and its program for their new values.
+// NextSizes returns the new values of those Sizes that wait for a restart. It gets the names from the running server and the
+// values from postgres -C.
 func (i *Instance) NextSizes(ctx context.Context) (map[string]int, error) {
 	c, err := i.Connect(ctx)
 	if err != nil {
@@ -74,14 +75,14 @@ func (i *Instance) NextSizes(ctx context.Context) (map[string]int, error) {
 	return sizes(strings.Join(text, ",")), nil
 }
 
-// Replaced names the file of the program that is installed, if it is another one than the postmaster runs, as after an upgrade of
-// the package. Another upgrade gives another name.
+// Replaced returns an identifier of the installed executable if the postmaster runs a different one, as after a package
+// upgrade. Each upgrade gives a new identifier.
 func (i *Instance) Replaced() (file string, err error) {
 	lock, err := i.ReadPidFile()
 	if err != nil {
 		return "", err
 	}
-	runs, err := os.Stat(filepath.Join("/proc", fmt.Sprint(lock.PID), "exe")) // also of a file that was removed
+	runs, err := os.Stat(filepath.Join("/proc", fmt.Sprint(lock.PID), "exe")) // works for a removed file, too
 	if err != nil {
 		return "", err
 	}
@@ -93,7 +94,7 @@ func (i *Instance) Replaced() (file string, err error) {
 	return fmt.Sprintf("%d/%d/%d", stat.Dev, stat.Ino, stat.Ctim.Nano()), nil
 }
 
-// InstalledVersion is that of the installed program, in the words of Report.
+// InstalledVersion returns the version of the installed executable, formatted as in Report.
 func (i *Instance) InstalledVersion(ctx context.Context) (string, error) {
 	out, err := command.Run(ctx, command.Cmd{Path: i.cfg.Program("postgres"), Args: []string{"--version"}, User: &i.cfg.User})
 	if err != nil {

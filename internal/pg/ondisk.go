@@ -8,11 +8,11 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// StandingOnDisk is Standing of an instance that cannot be asked, or does not run: from pg_control, and from pg_wal up to the
-// end of what is there. What a crashed server had not replayed counts. Replayed is what the data are known to hold; Whole is
-// false if there is more WAL than can be read in localEndWait, and End then a place in it.
+// StandingOnDisk returns the WAL position of an instance that is down or cannot be queried, from pg_control and by reading
+// pg_wal to its end. WAL that a crashed server had not replayed counts. Replayed is what the data files are known to contain.
+// If the WAL cannot be read within localEndWait, Read is false and End is as far as it got.
 //
-// A running standby goes on receiving in the meantime, unless its receiver was halted.
+// A running standby keeps receiving WAL unless its receiver was halted.
 func (i *Instance) StandingOnDisk(ctx context.Context) (Standing, error) {
 	c, err := i.Control(ctx)
 	if err != nil {
@@ -21,8 +21,8 @@ func (i *Instance) StandingOnDisk(ctx context.Context) (Standing, error) {
 	return i.walPositionOf(ctx, c)
 }
 
-// walPositionOf goes on from what pg_control says. A base backup has the pg_control of the server that it was taken from, but its
-// WAL is read in the same way.
+// walPositionOf reads pg_wal from the position in pg_control. A base backup has the pg_control of its source server, but its
+// WAL is read the same way.
 func (i *Instance) walPositionOf(ctx context.Context, c ControlData) (Standing, error) {
 	if wal.SegmentSuffix(0, c.Segment) == "" {
 		return Standing{}, fmt.Errorf("%s does not say how large a WAL segment is", i.path("global/pg_control"))
@@ -33,14 +33,14 @@ func (i *Instance) walPositionOf(ctx context.Context, c ControlData) (Standing, 
 	}
 	s := Standing{End: from, Replayed: from}
 	s.End, s.Read = i.localEnd(ctx, s, c.Segment)
-	if s.End.LSN == c.Checkpoint { // nothing of it could be read; the checkpoint's own record is there
+	if s.End.LSN == c.Checkpoint { // nothing could be read, but the checkpoint record itself exists
 		s.End.LSN++
 	}
 	return s, nil
 }
 
-// EndAfter returns how far pg_wal goes on from a fork in another way than theirs, as far as that is read in time. It is the
-// fork where nothing follows.
+// EndAfter returns how far the local WAL continues after the fork point from, diverging from theirs, as far as it can be read
+// in time. It returns from if nothing follows.
 func (i *Instance) EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position {
 	c, err := i.Control(ctx)
 	if err != nil {
@@ -50,8 +50,8 @@ func (i *Instance) EndAfter(ctx context.Context, from wal.Position, theirs wal.H
 	return end
 }
 
-// endAfter also says whether it is known that something follows, or that nothing does. What a standby has received of their
-// next timeline stands at the same places, and is no sign of a divergence.
+// endAfter is EndAfter, and also reports whether it is certain if something follows. WAL that a standby has received on their
+// next timeline has the same LSNs and is no divergence.
 func (i *Instance) endAfter(ctx context.Context, fork wal.Position, theirs wal.History, segmentBytes uint64) (end wal.Position, known bool) {
 	end, read := i.localEnd(ctx, Standing{End: fork, Replayed: fork}, segmentBytes)
 	if end.Timeline != fork.Timeline && theirs.Contains(end) {
@@ -60,9 +60,8 @@ func (i *Instance) endAfter(ctx context.Context, fork wal.Position, theirs wal.H
 	return end, read || end != fork
 }
 
-// AskPrimaryFirst is AskPrimary for an instance that does not run: it asks whether the WAL on its disk is on the timelines of
-// the server that the configuration names as its primary, before it connects to that by itself. held is StandingOnDisk. It does
-// not ask to stream.
+// AskPrimaryFirst is AskPrimary for an instance that is down. It checks whether the WAL on disk is in the history of the
+// configured primary, before the instance connects on its own. held is the result of StandingOnDisk. It does not try to stream.
 func (i *Instance) AskPrimaryFirst(ctx context.Context, held Standing) (Upstream, error) {
 	f, err := i.offlineStandbyState(ctx, held)
 	if err != nil {
@@ -86,8 +85,8 @@ func (i *Instance) offlineStandbyState(ctx context.Context, held Standing) (stan
 	}, nil
 }
 
-// CrashEnd reads pg_wal as a crash recovery does: from the REDO location of the last checkpoint, record by record, up to the
-// first one that is not valid. No process of the server may run.
+// CrashEnd returns where a crash recovery would end. It reads pg_wal the same way: from the REDO location of the last
+// checkpoint, record by record, up to the first one that is not valid. No process of the server may run.
 func (i *Instance) CrashEnd(ctx context.Context, c ControlData) (found CrashEnd, err error) {
 	system, err := strconv.ParseUint(c.SystemIdentifier, 10, 64)
 	if err != nil || c.Redo == 0 || wal.SegmentSuffix(0, c.Segment) == "" {

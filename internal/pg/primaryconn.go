@@ -10,9 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// connectPrimary connects to one of the servers that primary_conninfo names, the
-// first that can be had, as its WAL receiver would. As with libpq, one that
-// answers and refuses is the last that is tried, unless it starts up.
+// connectPrimary connects to the first reachable server in primary_conninfo, as the WAL receiver would. As with libpq, a server
+// that refuses ends the search, unless it is starting up.
 func (i *Instance) connectPrimary(ctx context.Context, conninfo string) (*Conn, Upstream, error) {
 	configs, err := i.configsOf(ctx, conninfo)
 	if err != nil {
@@ -21,7 +20,7 @@ func (i *Instance) connectPrimary(ctx context.Context, conninfo string) (*Conn, 
 	return connectFirst(ctx, configs)
 }
 
-// connectFirst is connectPrimary for what was made of primary_conninfo.
+// connectFirst is connectPrimary for settings that are already parsed.
 func connectFirst(ctx context.Context, configs []*pgconn.Config) (*Conn, Upstream, error) {
 	var silent []error
 	for n, config := range configs {
@@ -39,7 +38,8 @@ func connectFirst(ctx context.Context, configs []*pgconn.Config) (*Conn, Upstrea
 	return nil, Upstream{}, joined(silent)
 }
 
-// connectOneOf gives a server its share of the time that is left for so many: after a failover the first one may be the lost node.
+// connectOneOf connects to one of many remaining servers, within its share of the remaining time: after a failover the first
+// one may be the failed node.
 func connectOneOf(ctx context.Context, config *pgconn.Config, many int) (*pgconn.PgConn, error) {
 	if end, bounded := ctx.Deadline(); bounded {
 		var cancel context.CancelFunc
@@ -49,7 +49,7 @@ func connectOneOf(ctx context.Context, config *pgconn.Config, many int) (*pgconn
 	return pgconn.ConnectConfig(ctx, config)
 }
 
-// joined makes one error of several, with a text of one line.
+// joined joins errors into one with a single-line message.
 func joined(errs []error) error {
 	if len(errs) == 1 {
 		return errs[0]
@@ -57,13 +57,13 @@ func joined(errs []error) error {
 	return severalErrors{errors.Join(errs...)}
 }
 
-// severalErrors are errors in one line.
+// severalErrors is a joined error that prints on one line.
 type severalErrors struct{ joined error }
 
 func (e severalErrors) Error() string { return strings.ReplaceAll(e.joined.Error(), "\n", "; ") }
 func (e severalErrors) Unwrap() error { return e.joined }
 
-// configsOf returns the connections that a primary_conninfo asks for. Its errors wrap ErrConninfo.
+// configsOf parses a primary_conninfo and returns its connection settings. Its errors wrap ErrConninfo.
 func (i *Instance) configsOf(ctx context.Context, text string) ([]*pgconn.Config, error) {
 	c, err := i.UsableConninfo(ctx, text)
 	if err != nil {
@@ -72,7 +72,7 @@ func (i *Instance) configsOf(ctx context.Context, text string) ([]*pgconn.Config
 	return i.configs(ctx, c)
 }
 
-// validateSessionAttrs is target_session_attrs. What a session may write is taken from the
+// validateSessionAttrs returns a check that implements target_session_attrs. Whether a session can write is inferred from the
 // server's role.
 func validateSessionAttrs(attrs string) pgconn.ValidateConnectFunc {
 	standby := attrs == "read-only" || attrs == "standby"

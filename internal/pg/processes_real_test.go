@@ -84,7 +84,7 @@ func TestRealOrphansOfAKilledPostmaster(t *testing.T) {
 	require.NotEqual(t, master, s.processes().Postmaster)
 }
 
-// Without postmaster.pid the postmaster is found, and told from what it leaves.
+// Without postmaster.pid the postmaster is still found, and distinguished from its orphans.
 func TestRealPostmasterWithoutItsFile(t *testing.T) {
 	s := newPrimary(t).start()
 	master := s.processes().Postmaster
@@ -154,8 +154,7 @@ func TestRealReusedProcessID(t *testing.T) {
 	require.NoError(t, sleep.Process.Signal(syscall.Signal(0)))
 }
 
-// After a reboot the number may be another instance's, and then the server
-// takes that one for itself and does not start.
+// After a reboot the process ID in postmaster.pid may be another instance's, and the server would refuse to start.
 func TestRealClearStaleLock(t *testing.T) {
 	other := newPrimary(t).start()
 	s := newPrimary(t).start()
@@ -210,7 +209,7 @@ func TestRealClearStaleLock(t *testing.T) {
 	}
 }
 
-// Nobody says that nothing runs, and nobody signals a server that only may be the instance.
+// A server in a renamed data directory is neither reported as absent nor signalled.
 func TestRealDataDirectoryRenamedUnderTheServer(t *testing.T) {
 	s, other := newPrimary(t).start(), newPrimary(t).start()
 	master := s.processes().Postmaster

@@ -7,16 +7,13 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// Promote tells a standby to become primary, and does not wait for it. pg_ctl
-// is used, and not pg_promote(), because it needs no free connection slot. It
-// is given the data directory and so reads no configuration. That it is a primary
-// by now, through a promotion begun before, is no error.
+// Promote tells a standby to become primary, and does not wait for it. pg_ctl is used, and not pg_promote(), because it needs
+// no free connection slot. It is given the data directory and so reads no configuration. It is not an error if an earlier
+// promotion has already made it a primary.
 //
-// It goes through while replay is paused or delayed: what was received is then
-// replayed at once. Before PostgreSQL 13 a pause had to be ended for that.
-// PostgreSQL 14 and later pause replay by themselves where a setting such as
-// max_connections is lower than the primary's was; such a standby cannot be
-// promoted before it was restarted with a higher one, and its log says so.
+// It works while replay is paused or delayed: what was received is then replayed at once. Before PostgreSQL 13 a pause had to
+// be ended for that. PostgreSQL 14 and later pause replay by themselves where a setting such as max_connections is lower than
+// the primary's was; such a standby cannot be promoted before it was restarted with a higher one, and its log says so.
 func (i *Instance) Promote(ctx context.Context) error {
 	if major, err := i.Version(); err == nil && major < promotionEndsPause {
 		i.resumeReplay(ctx)
@@ -35,7 +32,7 @@ func (i *Instance) Promote(ctx context.Context) error {
 	return nil
 }
 
-// isPrimary reports whether the instance is known to be one.
+// isPrimary reports whether the instance is known to be a primary.
 func (i *Instance) isPrimary(ctx context.Context) bool {
 	c, err := i.Connect(ctx)
 	if err != nil {
@@ -47,16 +44,15 @@ func (i *Instance) isPrimary(ctx context.Context) bool {
 	return err == nil && !inRecovery
 }
 
-// Promoting reports whether a standby was told to promote and is not a primary yet: it still answers as a standby, and soon
-// will not. Asked of a primary it says no.
+// Promoting reports whether a standby was told to promote but still answers as a standby. It returns false for a primary.
 //
-// Until the startup process has heard of it, the file that pg_ctl leaves tells: with that there, any signal to the postmaster
-// may begin the promotion. It is looked for first, as PostgreSQL removes it before it says of itself that it promotes
-// (CheckForStandbyTrigger in xlogrecovery.c, in xlog.c until 14).
+// Until the startup process has seen the request, pg_ctl's promote file shows it; while that exists, any signal to the
+// postmaster may start the promotion. The file is checked first, because PostgreSQL removes it before it reports that it is
+// promoting (CheckForStandbyTrigger in xlogrecovery.c, in xlog.c until 14).
 //
-// Since 13 the server itself tells, by what it does not allow in the meantime; the question changes nothing, for it is not
-// asked of a standby whose replay is paused, which the order would have ended. Before, and at the end of it, the missing
-// standby.signal tells.
+// Since 13 the server rejects pg_wal_replay_resume() during a promotion. The call changes nothing, because it is skipped while
+// replay is paused, and a promotion would have ended the pause. Before 13, and at the end of a promotion, the missing
+// standby.signal shows it.
 func (i *Instance) Promoting(ctx context.Context) (bool, error) {
 	ordered, err := i.fileExists(promoteFile)
 	if err != nil {
@@ -72,7 +68,7 @@ func (i *Instance) Promoting(ctx context.Context) (bool, error) {
 	}
 	_, err = c.query(ctx, `SELECT CASE WHEN pg_catalog.pg_is_in_recovery() AND NOT pg_catalog.pg_is_wal_replay_paused()
 		THEN pg_catalog.pg_wal_replay_resume() END`)
-	if sqlState(err) == codeNotInState { // it is so; or the promotion came to its end in between
+	if sqlState(err) == codeNotInState { // it is promoting, or has just finished
 		return c.InRecovery(ctx)
 	}
 	if err != nil {
@@ -85,16 +81,15 @@ func (i *Instance) Promoting(ctx context.Context) (bool, error) {
 	return c.InRecovery(ctx)
 }
 
-// promoteFile is the order, in the data directory (PROMOTE_SIGNAL_FILE in xlog.h).
+// promoteFile is the file in the data directory that requests a promotion (PROMOTE_SIGNAL_FILE in xlog.h).
 const promoteFile = "promote"
 
-// promotionEndsPause is the first version in which it does ("Prefer standby
-// promotion over recovery pause").
+// promotionEndsPause is the first version in which a promotion ends a replay pause ("Prefer standby promotion over recovery
+// pause").
 const promotionEndsPause = 13
 
-// resumeReplay is tried, and no more: a standby that is not paused needs none,
-// and one that cannot be asked is promoted by the file that pg_ctl leaves, once
-// somebody resumes it.
+// resumeReplay tries to resume replay and ignores errors: a standby that is not paused does not need it, and one that cannot be
+// queried is promoted by pg_ctl's file once somebody resumes it.
 func (i *Instance) resumeReplay(ctx context.Context) {
 	c, err := i.Connect(ctx)
 	if err != nil {
@@ -104,8 +99,8 @@ func (i *Instance) resumeReplay(ctx context.Context) {
 	_, _ = c.query(ctx, "SELECT pg_catalog.pg_wal_replay_resume()")
 }
 
-// PromotionHeard reports whether an instance that was told to promote will ask for no other WAL receiver: the order is taken,
-// or lies before its startup process, which is stopped.
+// PromotionHeard reports whether an instance that was told to promote will start no further WAL receiver: its startup process
+// has consumed the request, or is stopped with the signal pending.
 func (i *Instance) PromotionHeard() (bool, error) {
 	if stopped, pending, err := i.PromoteSignal(); stopped || err != nil {
 		return pending, err

@@ -6,9 +6,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// PromotedUnasked reports whether a standby that was on that timeline when it was told to promote accepts writes by now, for
-// who cannot ask it. PostgreSQL removes standby.signal, writes the new timeline's history, and last of all says "in production"
-// in pg_control, in the moment in which it lets the first session write (StartupXLOG in xlog.c).
+// PromotedUnasked reports, without a connection, whether a standby that was on timeline before has finished its promotion and
+// accepts writes. PostgreSQL removes standby.signal, writes the new history file, and finally sets pg_control to "in
+// production" at the moment it allows writes (StartupXLOG in xlog.c).
 func (i *Instance) PromotedUnasked(ctx context.Context, before wal.Timeline) (bool, error) {
 	standby, err := i.StandbySignal()
 	if err != nil || standby || i.PostmasterStatus() != StatusReady {
@@ -22,7 +22,7 @@ func (i *Instance) PromotedUnasked(ctx context.Context, before wal.Timeline) (bo
 	return err == nil && control.State == StateInProduction, err
 }
 
-// NewestTimeline returns the last one of which pg_wal has a history; 1 has none.
+// NewestTimeline returns the newest timeline with a real history file in pg_wal, or 1.
 func (i *Instance) NewestTimeline() (newest wal.Timeline, err error) {
 	files, err := i.HistoryFiles()
 	for _, f := range files {
@@ -33,8 +33,8 @@ func (i *Instance) NewestTimeline() (newest wal.Timeline, err error) {
 	return max(newest, 1), err
 }
 
-// WithSetting returns the same instance, whose next server is started with a setting of its own, whatever its configuration
-// says. Nothing is written: the start after that has it no more.
+// WithSetting returns the same instance with a setting added to its start options, overriding the configuration. Nothing is
+// written, so other starts are not affected.
 func (i *Instance) WithSetting(name, value string) *Instance {
 	other := i.cfg
 	other.StartOpts += " -c " + name + "='" + value + "'"

@@ -21,7 +21,7 @@ func (r row) text(n int) string {
 
 func (r row) bool(n int) bool { return r.text(n) == "t" }
 
-// lsn is nil if the server says NULL.
+// lsn parses column n as an LSN; nil for NULL.
 func (r row) lsn(n int) (*wal.LSN, error) {
 	if r.null(n) {
 		return nil, nil
@@ -33,7 +33,7 @@ func (r row) lsn(n int) (*wal.LSN, error) {
 	return &l, nil
 }
 
-// timeline is zero if the server says NULL, or 0 for none.
+// timeline parses column n as a timeline; zero for NULL or 0.
 func (r row) timeline(n int) (wal.Timeline, error) {
 	if s := r.text(n); s != "" && s != "0" {
 		return wal.ParseTimeline(s)
@@ -57,7 +57,7 @@ func (c *Conn) query(ctx context.Context, sql string) ([][]row, error) {
 	return tables, nil
 }
 
-// single asks for exactly one row of the given number of columns.
+// single runs a query that must return exactly one row with at least that many columns.
 func (c *Conn) single(ctx context.Context, sql string, columns int) (row, error) {
 	tables, err := c.query(ctx, sql)
 	if err != nil {
@@ -76,7 +76,7 @@ func only(rows []row, columns int) (row, error) {
 	return rows[0], nil
 }
 
-// InRecovery reports whether the server replays write-ahead log: it is a standby, or on its way up.
+// InRecovery reports whether the server is replaying WAL: it is a standby or is starting up.
 func (c *Conn) InRecovery(ctx context.Context) (bool, error) {
 	r, err := c.single(ctx, "SELECT pg_catalog.pg_is_in_recovery()", 1)
 	if err != nil {

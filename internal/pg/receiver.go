@@ -7,11 +7,11 @@ import (
 	"syscall"
 )
 
-// RestartReceiver ends the WAL receiver of a standby, if one runs, and says whether it did: the startup process starts another
-// one. One that waits for a primary's address which has moved in the meantime waits for the kernel to send its first packet
-// again, with pauses that double; one whose connection died with its primary waits for wal_receiver_timeout.
+// RestartReceiver terminates a standby's WAL receiver, if one runs, and reports whether it did. The startup process then starts
+// a new one. A receiver connecting to an address that has since moved would wait for the kernel's retransmissions, whose
+// intervals double; one whose primary died would wait for wal_receiver_timeout.
 //
-// pg_stat_wal_receiver does not show one that has no connection yet, so its process is found in pg_stat_activity, and must be
+// pg_stat_wal_receiver does not show a receiver that is not connected yet, so it is looked up in pg_stat_activity and must be
 // the postmaster's child.
 func (i *Instance) RestartReceiver(ctx context.Context) (bool, error) {
 	return i.endReceiver(ctx, "SELECT pid FROM pg_catalog.pg_stat_activity WHERE backend_type = 'walreceiver'")

@@ -53,7 +53,7 @@ func TestRealRestartReceiver(t *testing.T) {
 	require.True(t, IsRefused(err), err)
 }
 
-// Somebody who listens is no new primary, and neither is the old one.
+// Neither a mere listener nor the old primary counts as a new primary.
 func TestRealAwaitPrimary(t *testing.T) {
 	since(t, 13, reloadRedirects)
 	primary := newPrimary(t).start()

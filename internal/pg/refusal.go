@@ -7,37 +7,35 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Cause is why a server does not send its WAL to a standby, as far as something follows from it. What the server says is in the
-// language of its lc_messages; this is not.
+// Cause classifies why a server does not send WAL to a standby. Unlike the server's message, it does not depend on lc_messages.
 type Cause string
 
-// The causes that are told apart.
+// The causes that callers distinguish.
 const (
 	CauseOther       Cause = ""
-	CauseRemoved     Cause = "removed"      // the WAL that is asked for is not kept any more
+	CauseRemoved     Cause = "removed"      // the requested WAL has been removed
 	CauseSlotMissing Cause = "slot missing" // there is no slot of that name
 	CauseSlotInUse   Cause = "slot in use"
-	CauseSlotDenied  Cause = "slot denied"  // the role may use none
+	CauseSlotDenied  Cause = "slot denied"  // the role may not use slots
 	CauseSlotLogical Cause = "slot logical" // no standby can stream by it
-	CauseSlotInvalid Cause = "slot invalid" // as one that was idle for too long (18)
+	CauseSlotInvalid Cause = "slot invalid" // invalidated, as after being idle for too long (18)
 	CauseSlotRemoved Cause = "slot removed" // invalid, since the WAL that it kept is gone
 )
 
-// Removed reports whether the WAL is gone which the standby needs.
+// Removed reports whether the WAL that the standby needs is gone.
 func (c Cause) Removed() bool { return c == CauseRemoved || c == CauseSlotRemoved }
 
-// OfSlot reports whether the WAL might be sent without the slot.
+// OfSlot reports whether the cause is the slot, so that streaming might work without it.
 func (c Cause) OfSlot() bool { return strings.HasPrefix(string(c), "slot ") }
 
-// replicationError is what a server answers to START_REPLICATION. The codes have a meaning of their own there.
+// replicationError is a server's error in reply to START_REPLICATION, where SQLSTATEs have specific meanings.
 type replicationError struct{ said *pgconn.PgError }
 
 func (e replicationError) Error() string { return e.said.Error() }
 func (e replicationError) Unwrap() error { return e.said }
 
-// causeOf goes by the code. Two that share one are told apart by the function of PostgreSQL's
-// that speaks, and the reason of an invalidation by its name in pg_replication_slots, which is
-// never translated.
+// causeOf classifies an error by its SQLSTATE. Two causes that share a code are distinguished by the PostgreSQL function that
+// raised the error, and an invalidation by its reason's name in pg_replication_slots, which is never translated.
 func causeOf(err error) Cause {
 	var refused replicationError
 	if !errors.As(err, &refused) {

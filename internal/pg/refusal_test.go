@@ -8,8 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What a server says counts by its code, in any language; and a slot's log is gone only where
-// that is why it was invalidated.
+// Refusals are classified by SQLSTATE, in any language. A slot's WAL counts as removed only if that is why it was invalidated.
 func TestCauseOfARefusal(t *testing.T) {
 	slot := pgconn.PgError{Code: "55000", Routine: "ReplicationSlotAcquire", Message: "auf Replikations-Slot »n2« kann nicht mehr zugegriffen werden"}
 	because := func(reason string) pgconn.PgError {

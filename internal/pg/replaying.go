@@ -36,8 +36,7 @@ func (i *Instance) Backlog(ctx context.Context, c ControlData) (end wal.Position
 	return end, bytes - min(before, bytes), nil
 }
 
-// lastFile returns the end of the last file of the WAL, given the beginning of one of them. Each file says on its first page
-// where it belongs; those that are there for later use name another place. bytes is what the files hold of the WAL.
+// lastFile returns the end of the last WAL segment and the bytes of WAL from start; see walfile.Dir.LastFile.
 func (i *Instance) lastFile(ctx context.Context, h wal.History, start wal.LSN, segment uint64) (end wal.Position, bytes uint64, err error) {
 	end = wal.Position{Timeline: h.Timeline, LSN: start}
 	err = i.asUser(func() error {

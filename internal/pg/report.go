@@ -12,13 +12,12 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Report is what an instance tells a person who looks after it, in two round trips. It
-// costs more than Status, and no monitor asks for it.
+// Report is a detailed status of an instance for administrators. It takes two round trips and costs more than Status; monitors
+// do not use it.
 type Report struct {
-	// Blind is the role that it was asked by, where that role may not read what others do
-	// (pg_read_all_stats, of which pg_monitor and superusers have the rights): PostgreSQL then
-	// has no states and no positions in pg_stat_replication and pg_stat_wal_receiver, and
-	// Receiver and Standbys are not known. Empty where it may.
+	// Blind is the querying role if it lacks pg_read_all_stats, which pg_monitor and superusers have; otherwise empty.
+	// PostgreSQL then hides states and positions in pg_stat_replication and pg_stat_wal_receiver, so Receiver and Standbys are
+	// unknown.
 	Blind string
 
 	System     string // the system identifier, the same on all nodes of one cluster
@@ -26,19 +25,18 @@ type Report struct {
 	Started    time.Time
 	InRecovery bool
 
-	// End is how far the instance has written, of a primary, or what it holds on disk,
-	// of a standby: the larger of received and replayed. A standby without a WAL
-	// receiver may hold more than it knows of.
+	// End is a primary's write position, or the larger of a standby's receive and replay positions. A standby without a WAL
+	// receiver may hold more than it reports.
 	End wal.Position
 
-	// Of a standby.
+	// Standby only.
 	Receive      wal.LSN        // zero while nothing was received since the start
 	Replay       wal.LSN        // zero if unknown
 	ReplayPaused bool           //
 	Behind       *time.Duration // since the last replayed transaction's commit, 0 when all is replayed; nil if unknown
 	Receiver     *ReceiverReport
 
-	// Sizes are the settings of which a standby needs as much as its primary has, see Smaller.
+	// Sizes are the settings that must be at least as high on a standby as on its primary.
 	Sizes map[string]int
 
 	// PendingRestart are the settings that were changed and wait for a restart.
@@ -49,7 +47,7 @@ type Report struct {
 
 	SlotLimit string // max_slot_wal_keep_size, as in 10GB; -1 for none, empty before PostgreSQL 13
 
-	Archived *time.Duration        // since it has archived a WAL file; nil if it archives none, or has not yet
+	Archived *time.Duration        // time since it last archived a WAL file; nil if it does not archive or has not yet
 	Backlog  probe.Result[Backlog] // of a primary's archiver
 
 	Detour *Detour // as in Status
@@ -59,16 +57,16 @@ type Report struct {
 type ReceiverReport struct {
 	Status   string // as in Receiver
 	Timeline wal.Timeline
-	Host     string // from which it receives, empty if not told
+	Host     string // the sender's host; empty if unknown
 	Port     string
 	Slot     string
 	End      wal.LSN // as in Receiver; zero while it is not known
 
-	Silent *time.Duration // since it has taken the last message; nil if not known
+	Silent *time.Duration // time since the last message; nil if unknown
 }
 
-// Streams says that a standby's WAL receiver streams, by the rule of Status; again that it
-// receives what was replayed long since, again and again.
+// Streams reports whether a standby's WAL receiver streams, by the rule of Status.Streams. again is set if it keeps receiving
+// WAL that was replayed long ago.
 func (p *Report) Streams() (yes, again bool) {
 	if p.Receiver == nil || p.Receiver.Status != "streaming" {
 		return false, false
@@ -77,17 +75,17 @@ func (p *Report) Streams() (yes, again bool) {
 	return !again, again
 }
 
-// StandbyReport is a row of pg_stat_replication with what a person wants to know.
+// StandbyReport is a row of pg_stat_replication with the columns that administrators need.
 type StandbyReport struct {
 	Standby
 	Address   string // where it comes from; empty for a Unix socket
 	WriteLag  *time.Duration
 	FlushLag  *time.Duration
-	ReplayLag *time.Duration // nil while there is nothing to measure: it is idle and has all
+	ReplayLag *time.Duration // nil while the standby is idle and caught up
 }
 
-// reportSQL takes the receiver's address by way of JSON because it has one only since
-// PostgreSQL 11. Times are lengths and seconds of Unix, which no setting changes.
+// reportSQL is the query for Report. It reads the sender's address through JSON because those columns exist only since
+// PostgreSQL 11. Times are durations and Unix seconds, which no setting affects.
 const reportSQL = `
 WITH role AS (SELECT pg_catalog.pg_is_in_recovery() AS standby)
 SELECT role.standby,
@@ -131,7 +129,7 @@ const (
 	reportStandbyColumns = 11
 )
 
-// Report asks the instance for it.
+// Report queries the server's Report.
 func (c *Conn) Report(ctx context.Context) (Report, error) {
 	tables, err := c.query(ctx, reportSQL)
 	if sqlState(err) == codeNotInState { // promoted between two of its function calls
@@ -150,7 +148,7 @@ func (c *Conn) Report(ctx context.Context) (Report, error) {
 	return p, err
 }
 
-// Report connects to the running instance as the system user and asks it.
+// Report connects to the running instance as the system user and queries its Report.
 func (i *Instance) Report(ctx context.Context) (Report, error) {
 	c, err := i.Connect(ctx)
 	if err != nil {
@@ -237,7 +235,7 @@ func readStandbyReport(r row) (StandbyReport, error) {
 	}, err
 }
 
-// list takes a comma-separated list apart; none gives nil.
+// list splits a comma-separated list; "" gives nil.
 func list(s string) []string {
 	if s == "" {
 		return nil
@@ -245,12 +243,10 @@ func list(s string) []string {
 	return strings.Split(s, ",")
 }
 
-// maxSeconds is more than any length or moment that makes sense, and less than what a
-// time.Duration holds.
+// maxSeconds is above any sensible duration or time, and below the limit of time.Duration.
 const maxSeconds = 9e9
 
-// duration reads a number of seconds; nil for NULL and for what is none. A clock that
-// goes wrong makes a length negative, which is 0.
+// duration parses column n as seconds; nil for NULL or anything else. A negative value, from a wrong clock, becomes 0.
 func duration(r row, n int) *time.Duration {
 	seconds, err := strconv.ParseFloat(r.text(n), 64)
 	if err != nil || math.IsNaN(seconds) || math.Abs(seconds) > maxSeconds {
@@ -260,8 +256,8 @@ func duration(r row, n int) *time.Duration {
 	return &d
 }
 
-// unixTime keeps the microseconds that PostgreSQL gives: by them alone two instances that
-// Pacemaker started at once are told apart.
+// unixTime parses column n as Unix time. It keeps the microseconds, which alone distinguish two instances that Pacemaker
+// started together.
 func unixTime(r row, n int) time.Time {
 	seconds, err := strconv.ParseFloat(r.text(n), 64)
 	if err != nil || math.IsNaN(seconds) || math.Abs(seconds) > maxSeconds {

@@ -178,8 +178,7 @@ func TestRealCheckup(t *testing.T) {
 	})
 }
 
-// A role without the rights of pg_monitor is told less by PostgreSQL, which is no word about
-// replication.
+// A role without pg_monitor's privileges sees less, which must not be read as a statement about replication.
 func TestRealReportToARoleThatMayNotSee(t *testing.T) {
 	primary := newPrimary(t).start()
 	primary.sql("CREATE ROLE rep LOGIN REPLICATION")

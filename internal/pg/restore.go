@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Restoring reports whether restore_command has written something in the last while. PostgreSQL removes that file before it
-// asks for another (RestoreArchivedFile in xlogarchive.c), and some programs write into one with a longer name first.
+// Restoring reports whether restore_command has written something within the given time. PostgreSQL removes RECOVERYXLOG before
+// it requests another file (RestoreArchivedFile in xlogarchive.c), and some programs write into one with a longer name first.
 func (i *Instance) Restoring(lately time.Duration) (yes bool) {
 	_ = i.asUser(func() error {
 		files, err := os.ReadDir(i.path("pg_wal"))
@@ -24,8 +24,8 @@ func (i *Instance) Restoring(lately time.Duration) (yes bool) {
 	return yes
 }
 
-// RestoreHangs names the programs of a restore_command that has run for so long, and has brought nothing lately; it is empty if
-// there is none.
+// RestoreHangs returns the program names of a restore_command that has run for longer than patience without writing anything in
+// that time; otherwise "".
 func (i *Instance) RestoreHangs(patience time.Duration) string {
 	workers, _ := i.Workers()
 	n := slices.IndexFunc(workers, func(w Worker) bool { return w.Kind == Startup && len(w.Programs) > 0 })

@@ -5,8 +5,7 @@ import (
 	"fmt"
 )
 
-// SenderIsStandby asks the server at that address, which is one of those that the configuration
-// names as this standby's primary, whether it is a standby itself.
+// SenderIsStandby reports whether the server at address, one of those in primary_conninfo, is itself a standby.
 func (i *Instance) SenderIsStandby(ctx context.Context, address string) (bool, error) {
 	settings, err := i.Settings(ctx, "primary_conninfo")
 	if err != nil {

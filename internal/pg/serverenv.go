@@ -7,9 +7,9 @@ import (
 	"pgsqlms/internal/libpq"
 )
 
-// ServerEnvironment returns what pg_ctl gives to a server that it starts: its caller's environment, with PGDATA.
-// archive_command and restore_command live in it, and find their programs and their settings by it. libpq's variables are left
-// out: by them a standby would connect in another way than its configuration says.
+// ServerEnvironment returns the environment that pg_ctl would give a server: the caller's, plus PGDATA. archive_command and
+// restore_command depend on it for their programs and settings. libpq's variables are removed, because they would make a
+// standby connect differently from its configuration.
 func (c Config) ServerEnvironment() []string {
 	env := slices.DeleteFunc(command.Inherited(), libpq.IsVariable)
 	return append(env, "PGDATA="+c.PGData)

@@ -36,8 +36,8 @@ func TestRealArchiveCommandOfAnAdministrator(t *testing.T) {
 	require.Equal(t, s.file("data")+" "+here.User.Home+" \n", string(seen))
 }
 
-// speakGerman has servers that are started from now on do so. C.UTF-8 is a locale that every
-// machine has, and gettext takes LANGUAGE into account for it.
+// speakGerman makes servers started from now on log in German. Every machine has the locale C.UTF-8, and gettext honours
+// LANGUAGE for it.
 func (s *server) speakGerman() {
 	s.t.Helper()
 	config, err := exec.Command(filepath.Join(here.Bin, "pg_config"), "--configure").Output()
@@ -49,8 +49,7 @@ func (s *server) speakGerman() {
 	s.configure("lc_messages = 'C.UTF-8'")
 }
 
-// A primary that speaks another language is understood: that it has removed the WAL that a standby needs, that the slot is
-// missing, in use, or a consumer's.
+// Refusals are understood in another language: removed WAL, and a slot that is missing, in use or logical.
 func TestRealRefusalInAnotherLanguage(t *testing.T) {
 	primary := newPrimary(t)
 	primary.speakGerman()
@@ -92,7 +91,7 @@ func TestRealRefusalInAnotherLanguage(t *testing.T) {
 	require.Equal(t, CauseRemoved, source.Cause)
 }
 
-// What stops a server from telling a setting is told in English, whatever its WAL is in.
+// The reason why postgres -C fails is in English, whatever language the server logs in.
 func TestRealComplaintInAnotherLanguage(t *testing.T) {
 	s := newPrimary(t)
 	s.speakGerman()

@@ -8,11 +8,9 @@ import (
 
 const autoConf = "postgresql.auto.conf"
 
-// SetBesides says where a setting has its value from, when that is no place where an
-// administrator looks first: the path of postgresql.auto.conf, in which ALTER SYSTEM writes and
-// pg_basebackup -R, and which a copy brings along; or start_opts. Each goes before
-// postgresql.conf. It is empty for any other place. A running server tells it better, see
-// Checkup.
+// SetBesides returns where a setting is overridden in a place that administrators tend to miss: "start_opts", or the path of
+// postgresql.auto.conf, which ALTER SYSTEM and pg_basebackup -R write and a copy brings along. Both take precedence over
+// postgresql.conf. Otherwise it returns "". A running server knows better; see Checkup.
 func (i *Instance) SetBesides(name string) string {
 	options, err := SplitOptions(i.cfg.StartOpts)
 	if err == nil && inOptions(options, name) {
@@ -25,8 +23,8 @@ func (i *Instance) SetBesides(name string) string {
 	return i.path(autoConf)
 }
 
-// inOptions knows -c name=value, -cname=value and --name=value, in which a hyphen may stand for
-// an underscore (ParseLongOption in guc.c).
+// inOptions reports whether the options set name, as -c name=value, -cname=value or --name=value. A hyphen may stand for an
+// underscore (ParseLongOption in guc.c).
 func inOptions(options []string, name string) bool {
 	for n, option := range options {
 		text, long := strings.CutPrefix(option, "--")
@@ -43,8 +41,7 @@ func inOptions(options []string, name string) bool {
 	return false
 }
 
-// inAutoConf looks for a line "name = 'value'", as PostgreSQL writes them; by hand somebody may
-// have left the equals sign out.
+// inAutoConf reports whether text has a line "name = 'value'". A hand-written line may lack the equals sign.
 func inAutoConf(text, name string) bool {
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)

@@ -34,8 +34,7 @@ func (i *Instance) Settings(ctx context.Context, names ...string) (map[string]st
 	return settings, nil
 }
 
-// first is one of the errors: they mostly say the same, that the configuration
-// cannot be read.
+// first returns the first error. They usually all say that the configuration cannot be read.
 func first(errs []error) error {
 	for _, err := range errs {
 		if err != nil {
@@ -57,8 +56,7 @@ func (i *Instance) setting(ctx context.Context, name string) (string, error) {
 	if out.Code != 0 {
 		return "", &GaveUpError{Said: cmp.Or(serverlog.ExitReason(out.Stderr), fmt.Sprintf("postgres -C %s ended with exit code %d", name, out.Code))}
 	}
-	// The answer ends with a newline. On a machine so busy that the program was at its end
-	// before its output was read, there may be less of it, or nothing.
+	// A complete answer ends with a newline. On a very busy machine the output may be cut short after the program has exited.
 	value, whole := strings.CutSuffix(out.Stdout, "\n")
 	if !whole {
 		return "", fmt.Errorf("cannot find out setting %s: the answer was not read to its end: %w", name, context.DeadlineExceeded)
@@ -66,7 +64,7 @@ func (i *Instance) setting(ctx context.Context, name string) (string, error) {
 	return value, nil
 }
 
-// serverArgs returns the arguments a server is started with, and then more.
+// serverArgs returns the server's command-line arguments, followed by more.
 func (i *Instance) serverArgs(more ...string) ([]string, error) {
 	options, err := SplitOptions(i.cfg.StartOpts)
 	if err != nil {
@@ -76,12 +74,10 @@ func (i *Instance) serverArgs(more ...string) ([]string, error) {
 	return append(args, more...), nil
 }
 
-// SplitOptions splits start_opts into arguments by the rules of the shell for
-// words, quotes and backslashes. No shell ever sees them: what one would
-// expand or act on, $ and ` outside single quotes, ; & | < > ( ) and line ends
-// outside any, and ~ and # at the beginning of a word, is refused instead of
-// being taken in another meaning than an administrator expects. * and ? stand
-// for themselves, as they do in a shell when no file matches.
+// SplitOptions splits start_opts into arguments by the rules of the shell for words, quotes and backslashes. No shell ever sees
+// them: what one would expand or act on, $ and ` outside single quotes, ; & | < > ( ) and line ends outside any, and ~ and # at
+// the beginning of a word, is refused instead of being interpreted differently than an administrator expects. * and ? stand for
+// themselves, as they do in a shell when no file matches.
 func SplitOptions(s string) ([]string, error) {
 	words, err := shellwords.Split(s)
 	if err != nil {

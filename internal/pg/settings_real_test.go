@@ -9,8 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What is wrong in postgresql.conf is told with its place, which PostgreSQL gives in another line of its
-// output than the one it gives up with.
+// An error in postgresql.conf is reported with its location, which PostgreSQL prints on a different line than the fatal error.
 func TestRealSettingsNameTheLine(t *testing.T) {
 	s := newPrimary(t)
 	for line, what := range map[string]string{

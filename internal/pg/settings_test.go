@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// An answer that was not read to its end is no value, and no reason to ban a node: it counts as one that came too late.
+// A truncated answer counts as a timeout. It is neither a value nor a reason to ban a node.
 func TestSettingsThatAreNotWhole(t *testing.T) {
 	bin := t.TempDir()
 	me, err := user.Current()

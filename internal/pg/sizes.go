@@ -7,15 +7,14 @@ import (
 	"strings"
 )
 
-// SizesMajor is the first version in which a standby pauses its replay by itself, when one of
-// its Sizes is less than the primary's. To resume it shuts the standby down; before 14 it did
-// so at once (RecoveryRequiresIntParameter in xlogrecovery.c).
+// SizesMajor is the first version in which a standby pauses replay when one of its Sizes is lower than the primary's. Resuming
+// shuts the standby down; before 14 it shut down at once (RecoveryRequiresIntParameter in xlogrecovery.c).
 const SizesMajor = 14
 
-// sizeNames are the settings of which a standby needs as much as its primary has, for a query.
+// sizeNames is the SQL list of the settings that must be at least as high on a standby as on its primary.
 const sizeNames = `'max_connections', 'max_worker_processes', 'max_wal_senders', 'max_prepared_transactions', 'max_locks_per_transaction'`
 
-// Smaller names those of a standby's Sizes that are less than its primary's, in order.
+// Smaller returns the sorted names of the Sizes that are lower on the standby than on the primary.
 func Smaller(standby, primary map[string]int) (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(primary)) {
 		if size, known := standby[name]; known && size < primary[name] {

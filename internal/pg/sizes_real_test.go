@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// PostgreSQL pauses the replay of a standby that has less than its primary, and resuming it shuts the standby down. What is
-// less can be determined from both reports.
+// PostgreSQL pauses the replay of a standby that has less than its primary, and resuming it shuts the standby down. The two
+// reports show which setting is lower.
 func TestRealReplayPausedByASetting(t *testing.T) {
 	primary := newPrimary(t)
 	primary.configure("max_connections = 20")
@@ -32,7 +32,7 @@ func TestRealReplayPausedByASetting(t *testing.T) {
 	standby.waitGone()
 }
 
-// The version of the C library is told where a database sorts by it.
+// The C library's collation version is reported if a database uses it.
 func TestRealCollation(t *testing.T) {
 	out, err := exec.Command("localedef", "-i", "de_DE", "-f", "UTF-8", "de_DE.UTF-8").CombinedOutput()
 	require.NoError(t, err, string(out))

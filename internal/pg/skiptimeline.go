@@ -10,18 +10,18 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// SkipTimeline makes sure that no later promotion of this instance begins timeline t, which another node has begun, unknown to
-// this one. Two timelines of one number cannot be determined apart: the other node would be taken for a standby.
+// SkipTimeline keeps later promotions of this instance from using timeline t, which another node has begun without this one
+// knowing. Two timelines with one ID are indistinguishable: the other node would be accepted as a standby.
 //
-// A promotion takes the number after the last of the history files that follow one another in pg_wal (findNewestTimeLine in
-// PostgreSQL's timeline.c). So t gets one, unless it has one, with a remark for people and no parent. A standby that runs finds
-// that t is no child of its own timeline, says so in its WAL, and does not follow it. Standbys of this instance that come from
-// before t ask for all files in between, and get this one.
+// A promotion takes the ID after the unbroken run of history files in pg_wal (findNewestTimeLine in PostgreSQL's timeline.c).
+// So t gets a placeholder file, unless it has one, with a comment and no parent. A running standby finds that t does not
+// descend from its timeline, logs that, and does not follow it. Standbys of this instance that come from before t request all
+// files in between, and get this one.
 //
-// A standby that starts would follow t nevertheless, and find no WAL there: Launch takes the file away again. So call this just
-// before Promote.
+// A starting standby would follow t anyway and find no WAL there, so Launch removes the file again. Call this just before
+// Promote.
 //
-// It is done as the system user. Something else than a plain file of that name wraps ErrNotRegular.
+// It runs as the system user. If the name is taken by something other than a regular file, the error wraps ErrNotRegular.
 func (i *Instance) SkipTimeline(_ context.Context, t wal.Timeline) error {
 	if t < 2 {
 		return fmt.Errorf("cannot skip timeline %d: expected 2 or higher, no promotion begins a lower one", t)
@@ -33,17 +33,16 @@ func (i *Instance) SkipTimeline(_ context.Context, t wal.Timeline) error {
 	return nil
 }
 
-// createHistory writes what, cut short by a crash, still is a remark, or nothing.
+// createHistory writes the placeholder history file. Even if a crash truncates it, it holds only a comment.
 func (i *Instance) createHistory(t wal.Timeline) error {
 	return safefile.CreateOnce(i.cfg.DataDir, i.path(historyPath(t)), fmt.Sprintf(
 		"# pgsqlms: another node began timeline %d, which is not known here. No timeline of this node may have that\n"+
 			"# number. While there is no history file of a higher number, a standby does not start with this file.\n", t))
 }
 
-// removeSkippedTimelines removes what SkipTimeline left behind where no promotion came of
-// it, here or at the primary from which it was fetched: history files without a
-// parent, which PostgreSQL itself never writes. Those below a real one stay, for
-// standbys ask for them.
+// removeSkippedTimelines removes the placeholders of SkipTimeline that no promotion followed, here or on the primary they were
+// fetched from. These are history files without a parent, which PostgreSQL never writes. Those below a real history file stay,
+// because standbys request them.
 func (i *Instance) removeSkippedTimelines() error {
 	return i.asUser(func() error {
 		known, err := i.historyFiles()
@@ -59,8 +58,8 @@ func (i *Instance) removeSkippedTimelines() error {
 	})
 }
 
-// danglingTimelines returns the timelines without a parent from which no number leads, file by file, up to one with a parent. known is in
-// rising order.
+// danglingTimelines returns the placeholder timelines that no unbroken run of history files connects to a later real one. known
+// is in ascending order.
 func (i *Instance) danglingTimelines(known []wal.Timeline) (found []wal.Timeline) {
 	useful := wal.Timeline(0)
 	for _, t := range slices.Backward(known) {

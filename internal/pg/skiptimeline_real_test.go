@@ -28,7 +28,7 @@ func (s *server) waitLogged(text string) {
 	s.wait("its log says: "+text, func() bool { return strings.Contains(s.logText(), text) })
 }
 
-// promote waits for it, too.
+// promote promotes the server and waits until it is a primary.
 func (s *server) promote() {
 	s.t.Helper()
 	require.NoError(s.t, s.Promote(s.t.Context()))
@@ -49,8 +49,8 @@ func family(t *testing.T, names ...string) (primary *server, standbys []*server)
 	return primary, standbys
 }
 
-// deadBranch is three standbys of one primary, which is gone, of which a was
-// promoted to timeline 2, wrote to it, and is gone before anybody has seen it.
+// deadBranch returns three standbys of a failed primary. Standby a was promoted to timeline 2, wrote to it, and failed before
+// any other node saw that.
 func deadBranch(t *testing.T) (a, b, c *server) {
 	t.Helper()
 	p, s := family(t, "a", "b", "c")
@@ -70,8 +70,7 @@ func (s *server) redirect(to *server, name string) {
 	require.NoError(s.t, s.Reload(s.t.Context()))
 }
 
-// Two timelines of one number: the hole that SkipTimeline mends. Should this fail,
-// PostgreSQL has learned to tell them apart.
+// Two timelines with one ID: the gap that SkipTimeline closes. If this fails, PostgreSQL has learned to distinguish them.
 func TestRealTheSameTimelineTwice(t *testing.T) {
 	a, b, _ := deadBranch(t)
 	b.promote()
@@ -163,7 +162,7 @@ func TestRealForgetSkipped(t *testing.T) {
 	s.start()
 }
 
-// What lies there already stays as it is, and no link leads anywhere.
+// An existing file is left as it is, and links are not followed.
 func TestRealSkipTimelineInTheWay(t *testing.T) {
 	s := newPrimary(t)
 	s.plant("pg_wal/00000002.history", "1\t0/3000000\tx\n")

@@ -7,15 +7,13 @@ import (
 	"syscall"
 )
 
-// errOtherInstance is the mark of IsOtherInstance.
+// errOtherInstance is the error that IsOtherInstance looks for.
 var errOtherInstance = errors.New("another server listens there")
 
-// checkPeer judges who listens: for a Unix socket the kernel tells who called
-// listen(2), and with PostgreSQL that is the postmaster. In a directory such
-// as /tmp anybody may have made the socket; and with a wrong port or directory
-// configured it is some other instance's, whose role must not be taken for
-// ours. A postmaster has its postmaster.pid and ends itself when that is gone; of
-// one that cannot be read it is known where it works.
+// checkPeer verifies that a Unix socket's listener is our postmaster. The kernel reports who called listen(2), which for
+// PostgreSQL is the postmaster. In a directory such as /tmp anybody may have created the socket, and with a wrong port or
+// directory it belongs to another instance, whose role must not be taken for ours. A postmaster always has a postmaster.pid and
+// exits when that is gone; if the file is unreadable, the working directory decides.
 func (i *Instance) checkPeer(peer *syscall.Ucred) error {
 	if user := i.runner(); peer.Uid != user.UID {
 		return fmt.Errorf("%w: process %d of uid %d, expected one of %s (uid %d)",
@@ -35,11 +33,9 @@ func (i *Instance) checkPeer(peer *syscall.Ucred) error {
 		errOtherInstance, peer.Pid, i.cfg.DataDir, file.PID)
 }
 
-// checkBackend is checkPeer for a connection over TCP, of which the kernel tells nothing
-// of the other side. The server names the process that serves it (BackendKeyData of its
-// protocol), which must be one of this data directory. Behind the address of another
-// node, such as the cluster's virtual IP, the number is one of that machine, and here
-// somebody else's; and a connection pooler has made it up.
+// checkBackend is checkPeer for TCP, where the kernel reports nothing about the peer. The server names its backend process
+// (BackendKeyData), which must belong to this data directory. Behind another node's address, such as the virtual IP, the
+// process ID is from that machine, and a connection pooler makes one up.
 func (i *Instance) checkBackend(pid int) error {
 	ours, err := i.Owns(pid)
 	switch {

@@ -17,8 +17,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Source is a server from which data could be fetched, as it tells over a connection for
-// replication, which pg_basebackup uses too.
+// Source describes a server to fetch data from, as seen over a replication connection like pg_basebackup's.
 type Source struct {
 	System  string // the system identifier
 	Major   int    // version
@@ -26,14 +25,14 @@ type Source struct {
 	End     wal.Position // how far it has written
 	History wal.History
 
-	// CheckpointTimeout is over how long it spreads a checkpoint at most; 0 if unknown.
+	// CheckpointTimeout is the longest time over which it spreads a checkpoint; 0 if unknown.
 	CheckpointTimeout time.Duration
 
-	// Of where the local WAL ends, see AskSource.
+	// The comparison with the local WAL; see AskSource.
 	Divergence *Divergence
-	Compared   bool   // none is set because there is none
+	Compared   bool   // the comparison succeeded, so a nil Divergence means there is none
 	Refusal    string // why it would not stream from there, in PostgreSQL's words
-	Cause      Cause  // of that
+	Cause      Cause  // classifies Refusal
 }
 
 // replication connects to a server as this instance's WAL receiver would.
@@ -56,9 +55,8 @@ func (i *Instance) replication(ctx context.Context, c Conninfo) (*Conn, error) {
 	return nil, joined(errs)
 }
 
-// AskSource asks a server for itself, and whether an instance that has replayed up to the one place, and holds WAL up to the
-// other, could stream from it. A zero place is not compared. Nothing is asked of the slot in primary_slot_name; see
-// RewindSource.
+// AskSource describes a server, and checks whether an instance with these replay and end positions could stream from it. A zero
+// end is not compared. The slot in primary_slot_name is not checked; see RewindSource.
 func (i *Instance) AskSource(ctx context.Context, c Conninfo, replayed, end wal.Position) (s Source, err error) {
 	conn, err := i.replication(ctx, c)
 	if err != nil {
@@ -96,20 +94,20 @@ func (i *Instance) AskSource(ctx context.Context, c Conninfo, replayed, end wal.
 	return s, err
 }
 
-// timeUnits are those in which PostgreSQL shows a setting that is in seconds, the largest
-// that gives a whole number (time_unit_conversion_table in guc.c).
+// timeUnits are the units in which PostgreSQL shows a setting in seconds; it picks the largest that gives a whole number
+// (time_unit_conversion_table in guc.c).
 var timeUnits = map[string]time.Duration{"s": time.Second, "min": time.Minute, "h": time.Hour, "d": 24 * time.Hour}
 
-// checkpointTimeout asks a server over a connection for replication.
+// checkpointTimeout queries checkpoint_timeout over a replication connection.
 func (c *Conn) checkpointTimeout(ctx context.Context) (time.Duration, error) {
 	r, err := c.single(ctx, "SHOW checkpoint_timeout", 1)
 	return parseSeconds(r.text(0)), err
 }
 
-// longestCheckpoint is the most that PostgreSQL takes for checkpoint_timeout.
+// longestCheckpoint is the maximum of checkpoint_timeout.
 const longestCheckpoint = 24 * time.Hour
 
-// parseSeconds reads "5min"; 0 for what is nothing of the kind.
+// parseSeconds parses a value such as "5min"; 0 for anything else.
 func parseSeconds(text string) time.Duration {
 	unit := strings.TrimLeft(text, "0123456789")
 	n, _ := strconv.ParseInt(strings.TrimSuffix(text, unit), 10, 64)
@@ -117,7 +115,7 @@ func parseSeconds(text string) time.Duration {
 	return min(time.Duration(n)*timeUnits[unit], longestCheckpoint)
 }
 
-// majorOf reads "15.6 (Debian ...)", "17devel".
+// majorOf returns the major version in text such as "15.6 (Debian ...)" or "17devel".
 func majorOf(version string) (int, error) {
 	digits := version[:len(version)-len(strings.TrimLeft(version, "0123456789"))]
 	major, err := parseMajor(digits)
@@ -127,24 +125,24 @@ func majorOf(version string) (int, error) {
 	return major, nil
 }
 
-// RewindSource is what pg_rewind needs of the server that it fetches from, and what a
-// standby needs that is to stream from there.
+// RewindSource holds what pg_rewind needs from its source server, and what a standby needs to stream from it.
 type RewindSource struct {
 	Allowed        bool // the role may read the server's files, as pg_rewind does
 	MayCheckpoint  bool
 	FullPageWrites bool
-	Timeline       wal.Timeline // which it writes
+	Timeline       wal.Timeline // the current one
 	Checkpoint     wal.Timeline // of its last checkpoint
-	Tablespaces    int          // beside the two that every server has
+	Tablespaces    int          // other than the two that every server has
 	Slots          []Slot
-	SlotsErr       error // why these are not known
+	SlotsErr       error // why Slots is unknown
 }
 
-// Settled reports whether the last checkpoint is of the timeline that the server writes. Before, pg_rewind up to PostgreSQL 15
-// takes the server for what it was before its promotion, and does nothing.
+// Settled reports whether the last checkpoint is on the server's current timeline. Until then, pg_rewind up to PostgreSQL 15
+// sees the timeline from before the promotion and does nothing.
 func (s RewindSource) Settled() bool { return s.Timeline == s.Checkpoint }
 
-// rewindSourceSQL asks for the functions of "Notes" on pg_rewind in PostgreSQL's manual.
+// rewindSourceSQL is the query for RewindSource. It checks the functions listed in the "Notes" on pg_rewind in PostgreSQL's
+// manual.
 const rewindSourceSQL = `
 SELECT (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = current_user)
        OR (pg_catalog.has_function_privilege('pg_catalog.pg_ls_dir(text,boolean,boolean)', 'execute')
@@ -158,7 +156,7 @@ SELECT (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = current_user)
        (pg_catalog.pg_control_checkpoint()).timeline_id,
        (SELECT count(*) FROM pg_catalog.pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global'))`
 
-// AskRewindSource asks a primary for it, by SQL.
+// AskRewindSource queries a primary's RewindSource over SQL.
 func (i *Instance) AskRewindSource(ctx context.Context, c Conninfo) (s RewindSource, err error) {
 	conn, err := i.Neighbour(ctx, c)
 	if err != nil {
@@ -181,7 +179,7 @@ func (i *Instance) AskRewindSource(ctx context.Context, c Conninfo) (s RewindSou
 	return s, err
 }
 
-// slots asks for them by themselves: a role may be kept from seeing them that may do all else.
+// slots queries the replication slots. It is a separate query because a role may lack only this privilege.
 func (c *Conn) slots(ctx context.Context) ([]Slot, error) {
 	tables, err := c.query(ctx, slotsSQL)
 	if err == nil && len(tables) != 1 {
@@ -196,8 +194,8 @@ func (c *Conn) slots(ctx context.Context) ([]Slot, error) {
 const sizeSQL = `
 SELECT sum(pg_catalog.pg_database_size(oid)) FROM pg_catalog.pg_database WHERE pg_catalog.has_database_privilege(oid, 'connect')`
 
-// AskSize asks a server how many bytes all databases have that the role may connect to. The
-// server looks at each of their files for that.
+// AskSize returns the total size in bytes of the databases that the role may connect to. The server stats each of their files
+// for that.
 func (i *Instance) AskSize(ctx context.Context, c Conninfo) (bytes uint64, err error) {
 	conn, err := i.Neighbour(ctx, c)
 	if err != nil {
@@ -211,8 +209,8 @@ func (i *Instance) AskSize(ctx context.Context, c Conninfo) (bytes uint64, err e
 	return strconv.ParseUint(r.text(0), 10, 64)
 }
 
-// TryBackup has of a server what pg_basebackup will want of it, and gives it back: two connections for replication at once, and
-// a temporary slot for the WAL that is written in the meantime (StartLogStreamer in pg_basebackup.c).
+// TryBackup checks that a server can provide what pg_basebackup needs, and releases it again: two replication connections at
+// once, and a temporary slot for the WAL written during the copy (StartLogStreamer in pg_basebackup.c).
 func (i *Instance) TryBackup(ctx context.Context, c Conninfo) error {
 	data, err := i.replication(ctx, c)
 	if err != nil {
@@ -228,14 +226,14 @@ func (i *Instance) TryBackup(ctx context.Context, c Conninfo) error {
 	if err != nil {
 		return fmt.Errorf("a temporary replication slot: %w", err)
 	}
-	if err := errors.Join(log.terminate(ctx), data.terminate(ctx)); err != nil { // with the first of which the slot goes
+	if err := errors.Join(log.terminate(ctx), data.terminate(ctx)); err != nil { // the first also drops the slot
 		return fmt.Errorf("it does not take back what it has given for a try: %w", err)
 	}
 	return nil
 }
 
-// terminate says goodbye and waits until the server has ended the session. It closes the
-// connection when it has given up all that the session held (socket_close in pqcomm.c).
+// terminate sends Terminate and waits until the server closes the connection, which it does after releasing everything the
+// session held (socket_close in pqcomm.c).
 func (c *Conn) terminate(ctx context.Context) error {
 	c.conn.Frontend().Send(&pgproto3.Terminate{})
 	if err := c.conn.Frontend().Flush(); err != nil {
@@ -247,13 +245,13 @@ func (c *Conn) terminate(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
-	if errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.ErrUnexpectedEOF) { // which is an end, too
+	if errors.Is(err, syscall.ECONNRESET) || errors.Is(err, io.ErrUnexpectedEOF) { // the connection is closed either way
 		return nil
 	}
 	return err
 }
 
-// CheckpointAt has another server make a checkpoint, and waits for it.
+// CheckpointAt runs CHECKPOINT on another server and waits for it.
 func (i *Instance) CheckpointAt(ctx context.Context, c Conninfo) error {
 	conn, err := i.Neighbour(ctx, c)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/pg/conninfo"
 )
 
-// Only what the files themselves say makes data damaged, and not that they cannot be read.
+// Only a missing or invalid file counts as damage, not a failure to read it.
 func TestRealRejoinKnowsDamage(t *testing.T) {
 	s := newPrimary(t)
 	control := s.data("global/pg_control")
@@ -65,7 +65,7 @@ func TestRealRewindSourceWithoutSlots(t *testing.T) {
 	require.Empty(t, source.Slots)
 }
 
-// What pg_basebackup needs of the primary is known before the old data go, and is given back.
+// TryBackup checks what pg_basebackup needs from the primary, and releases it again.
 func TestRealTryBackup(t *testing.T) {
 	primary := newPrimary(t)
 	primary.configure("max_wal_senders = 2", "max_replication_slots = 1")
@@ -90,7 +90,7 @@ func (s *server) conninfo() Conninfo {
 	return c
 }
 
-// compared asks the server that primary_conninfo names where this one, which does not run, stands.
+// compared compares this stopped instance with the server in primary_conninfo.
 func (s *server) compared() (RejoinControl, Source) {
 	s.t.Helper()
 	control, err := s.RejoinControl(s.t.Context())
@@ -103,7 +103,7 @@ func (s *server) compared() (RejoinControl, Source) {
 	return control, source
 }
 
-// conninfoTo is one for a server itself.
+// conninfoTo returns connection settings for the given server.
 func (s *server) conninfoTo(of *server) Conninfo {
 	return conninfo.New(map[string]string{"host": of.file("socket"), "port": fmt.Sprint(serverPort), "user": here.User.Name})
 }

@@ -29,11 +29,11 @@ const (
 	classAuthorization     = "28"
 )
 
-// transientClasses are those of SQLSTATEs that say nothing about what the role may do: of
-// connections, of what there is too little of, and of an operator's intervention.
+// transientClasses are the SQLSTATE classes that say nothing about the role's privileges: connection exception, insufficient
+// resources, and operator intervention.
 var transientClasses = []string{"08", "53", "57"}
 
-// connectError says in one line why no connection came about.
+// connectError is a failed connection attempt, with a one-line message.
 type connectError struct {
 	address string
 	err     error
@@ -43,7 +43,7 @@ func (e *connectError) Unwrap() error { return e.err }
 
 func (e *connectError) Error() string { return e.address + ": " + NotConnected(e.err) }
 
-// NotConnected says in one line why no connection came about.
+// NotConnected describes in one line why a connection failed.
 func NotConnected(err error) string {
 	var server *pgconn.PgError
 	switch {
@@ -59,10 +59,11 @@ func NotConnected(err error) string {
 	return oneLine(innermost(err))
 }
 
-// IsCertificate reports whether a certificate is why no connection came about, or none with TLS.
+// IsCertificate reports whether a certificate is why a connection, or its attempt with TLS, failed.
 func IsCertificate(err error) bool { return errors.Is(err, libpq.ErrCertificate) }
 
-// afterCertificate is added to a server's refusal of a connection unencrypted, if that was made for want of one with TLS.
+// afterCertificate returns text to append to a server's refusal of an unencrypted connection, if the attempt with TLS had
+// failed on a certificate.
 func afterCertificate(err error) string {
 	if !IsCertificate(err) {
 		return ""
@@ -70,7 +71,7 @@ func afterCertificate(err error) string {
 	return "; with TLS, " + oneLine(libpq.CertificateCause(err))
 }
 
-// Said returns the server's own message where it has answered, without the address, and err where not.
+// Said returns the server's own message without the address, if err has one; otherwise err.
 func Said(err error) error {
 	var server *pgconn.PgError
 	if errors.As(err, &server) {
@@ -79,8 +80,7 @@ func Said(err error) error {
 	return err
 }
 
-// innermost leaves out what pgconn puts around an error: the address, which is
-// said already, and the role.
+// innermost strips pgconn's wrapper from an error: it only adds the role and repeats the address.
 func innermost(err error) error {
 	var wrapped *pgconn.ConnectError
 	if errors.As(err, &wrapped) {
@@ -122,13 +122,13 @@ func IsTimeout(err error) bool {
 	return pgconn.Timeout(err) || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// notReached are what the kernel says of a server that cannot be reached just now, beside IsRefused and IsTimeout.
+// notReached are the kernel's errors for a server that is unreachable for now, in addition to IsRefused and IsTimeout.
 var notReached = []error{
 	syscall.ECONNRESET, syscall.ECONNABORTED, syscall.EPIPE, syscall.EHOSTUNREACH, syscall.EHOSTDOWN, syscall.ENETUNREACH, syscall.ENETDOWN, syscall.ETIMEDOUT,
 }
 
-// IsPassing reports whether another try may be answered: the server was not reached, has ended the connection, or has refused
-// it, or the question, for the time being. Of several servers one of which that can be said will do.
+// IsPassing reports whether a retry may succeed: the server was unreachable, closed the connection, or refused it or the query
+// temporarily. With several servers, one such error is enough.
 func IsPassing(err error) bool {
 	var server *pgconn.PgError
 	var lookup *net.DNSError

@@ -52,7 +52,7 @@ func TestPredicates(t *testing.T) {
 	}
 }
 
-// What another try may mend is told from what a role may not do, also where several servers were tried.
+// Transient errors are distinguished from missing privileges, also when several servers were tried.
 func TestPassing(t *testing.T) {
 	noDatabase, busy := fromServer("3D000", "x", ""), fromServer("53300", "x", "")
 	for _, c := range []struct {

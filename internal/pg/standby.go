@@ -9,17 +9,14 @@ import (
 
 const StandbySignalFile = "standby.signal"
 
-// StandbySignal reports whether the next start would be one as a standby, for which standby.signal is there.
+// StandbySignal reports whether standby.signal exists, so that the next start is as a standby.
 func (i *Instance) StandbySignal() (bool, error) { return i.fileExists(StandbySignalFile) }
 
-// SetStandby makes the next start one as a standby, and makes that last: file
-// and directory are on disk when it returns. It creates an empty standby.signal, which
-// a version that is not supported would take no notice of. Everything is done as the
-// system user, so that a link planted in its directory leads nowhere that user could
-// not go itself.
+// SetStandby durably creates an empty standby.signal, so that the next start is as a standby. It refuses unsupported versions,
+// which would ignore the file. It runs as the system user, so a planted link gains that user nothing.
 //
-// Something else than a plain file of that name wraps ErrNotRegular; a
-// directory the user cannot write to wraps fs.ErrPermission.
+// The error wraps ErrNotRegular if the name is taken by another kind of file, and fs.ErrPermission if the directory is not
+// writable.
 func (i *Instance) SetStandby(_ context.Context) error {
 	if _, err := i.Version(); err != nil {
 		return err

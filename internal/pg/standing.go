@@ -7,42 +7,42 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Standing is how much of the WAL a running instance holds: what it has to say before a promotion.
+// Standing is how much WAL an instance holds, which it must report before a promotion.
 type Standing struct {
-	// End is the end of the WAL on disk, and its timeline: of a primary what it has flushed, of a standby the larger of what it
-	// has received and replayed. While neither Complete nor Read is true it may be less than what there is, never more.
+	// End is the end of the WAL on disk: a primary's flush position, or the larger of a standby's receive and replay positions.
+	// Unless Complete or Read is set it may be too low, but never too high.
 	End wal.Position
 
-	// Replayed is how much of it is in the data, and on which timeline.
+	// Replayed is how much of it has been replayed.
 	Replayed wal.Position
 
-	// Complete is set if PostgreSQL knows what it holds. A standby that was started and has not yet replayed all it finds in
-	// pg_wal and in the archive does not.
+	// Complete is set if PostgreSQL knows its end of WAL. A standby does not until it has replayed all that pg_wal and the
+	// archive held at its start.
 	Complete bool
 
 	// Read is set if End was read from pg_wal instead, up to the end of what is there. Only an archive could hold more.
 	Read bool
 
-	// Primary is set if the instance is no standby.
+	// Primary is set if the instance is not in recovery.
 	Primary bool
 
-	// Known is how far the primary had written when it last spoke to the WAL
-	// receiver of this standby; zero on a primary and while none runs.
+	// Known is the primary's write position as last reported to this standby's WAL receiver; zero on a primary or without a
+	// receiver.
 	Known wal.LSN
 }
 
-// Whole reports whether End is the end of what there is, as far as can be known here. Otherwise there may be more.
+// Whole reports whether End is the true end of the WAL, as far as this node can know. Otherwise there may be more.
 func (s Standing) Whole() bool { return s.Complete || s.Read }
 
-// Standing asks the running instance what it holds. It takes no checkpoint.
+// Standing returns how much WAL the running instance holds. It runs no checkpoint.
 //
-// SQL tells the ends, and IDENTIFY_SYSTEM the timeline that is replayed, which pg_control may name late. Without a free WAL
-// sender slot or the right to replicate the timeline comes from pg_control and from the files of pg_wal.
+// SQL gives the LSNs, and IDENTIFY_SYSTEM the replay timeline, which pg_control may show late. Without a free WAL sender or the
+// replication privilege, the timeline comes from pg_control and the files in pg_wal.
 //
-// A standby asks for streaming when it has come to the end of all it finds, and not before (WaitForWALToBecomeAvailable in
-// PostgreSQL's xlogrecovery.c, in xlog.c until 14), and pg_last_wal_receive_lsn() is NULL until then. If no primary_conninfo is
-// set it never asks; then what its startup process waits for tells the same. Until then the rest of the WAL is read here, for
-// at most localEndWait.
+// A standby requests streaming only when it has replayed all it can find (WaitForWALToBecomeAvailable in PostgreSQL's
+// xlogrecovery.c, in xlog.c until 14), and pg_last_wal_receive_lsn() is NULL until then. Without primary_conninfo it never
+// does; the startup process's wait event then shows the same. Until that point the rest of the WAL is read from pg_wal, for at
+// most localEndWait.
 func (i *Instance) Standing(ctx context.Context) (Standing, error) {
 	w, replaying, err := i.walEnds(ctx)
 	if err != nil {
@@ -68,19 +68,20 @@ func (i *Instance) walPosition(ctx context.Context, w walEnds, replaying wal.Pos
 	return s, nil
 }
 
-// ReplayedOwn reports whether the running instance has come to the end of the WAL that it was started with. It is Standing's
-// Complete, and cheaper: no WAL is read.
+// ReplayedOwn reports whether the running instance has replayed all WAL that it had at its start. It gives the Complete flag
+// without reading any WAL.
 func (i *Instance) ReplayedOwn(ctx context.Context) (bool, error) {
 	w, _, err := i.walEnds(ctx)
 	return err == nil && (w.complete || !w.inRecovery), err
 }
 
-// positionTimeout limits what an instance gets to tell what it holds. A failover waits for the answers of all nodes that could be
-// promoted; one that gives none in this time counts as absent.
+// positionTimeout limits the query for an instance's WAL position. A failover waits for all promotable nodes; one that does not
+// answer in this time counts as absent.
 const positionTimeout = 3 * time.Second
 
-// walEnds asks both questions, within positionTimeout. The timeline is asked for last: it may then be newer than the place that was
-// replayed, never older, and its history tells on which of its ancestors that place is. It is zero if it could not be asked.
+// walEnds queries the LSNs and then the replay timeline, within positionTimeout. In that order the timeline may be newer than
+// the replay position but never older, and its history shows which ancestor the position is on. replaying is zero if it could
+// not be queried.
 func (i *Instance) walEnds(ctx context.Context) (w walEnds, replaying wal.Position, err error) {
 	ctx, cancel := context.WithTimeout(ctx, positionTimeout)
 	defer cancel()
@@ -107,9 +108,8 @@ func (i *Instance) replayedPosition(w walEnds, replaying wal.Position) (wal.Posi
 	return i.positionInHistory(replaying.Timeline, w.replay)
 }
 
-// endPosition finds the timeline of the end. IDENTIFY_SYSTEM counts what was
-// received on the timeline that is replayed; what was received of a newer one,
-// and not replayed, it does not know.
+// endPosition returns the end of the WAL with its timeline. IDENTIFY_SYSTEM covers WAL received on the replay timeline, but not
+// unreplayed WAL of a newer one.
 func (i *Instance) endPosition(w walEnds, replaying, replayed wal.Position) (wal.Position, error) {
 	switch {
 	case w.receive <= w.replay:

@@ -15,13 +15,13 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Position is Standing's End.
+// Position returns the end of the instance's WAL.
 func (i *Instance) Position(ctx context.Context) (wal.Position, error) {
 	s, err := i.Standing(ctx)
 	return s.End, err
 }
 
-// standing asks, and fails the test when it cannot be determined.
+// standing returns the WAL position, and fails the test on an error.
 func (s *server) standing() Standing {
 	s.t.Helper()
 	standing, err := s.Standing(s.t.Context())
@@ -29,7 +29,7 @@ func (s *server) standing() Standing {
 	return standing
 }
 
-// standingBySQL returns what it says where IDENTIFY_SYSTEM cannot be had.
+// standingBySQL returns the WAL position as found without IDENTIFY_SYSTEM.
 func (s *server) standingBySQL() Standing {
 	s.t.Helper()
 	c := s.open()
@@ -41,7 +41,7 @@ func (s *server) standingBySQL() Standing {
 	return standing
 }
 
-// position asks, and fails the test when it cannot be determined.
+// position returns the end of the WAL, and fails the test on an error.
 func (s *server) position() wal.Position {
 	s.t.Helper()
 	p, err := s.Position(s.t.Context())
@@ -128,10 +128,9 @@ func TestRealPositionWithoutTheRightToReplicate(t *testing.T) {
 	require.True(t, s.status().InRecovery)
 }
 
-// A standby may hold log of a new timeline and have replayed none of it yet.
-// Its vote must be for what it holds, and on the timeline that is on. To stop
-// it there, it gets to know of the new timeline while the new primary is
-// frozen, and its startup process is frozen before that one thaws.
+// A standby may hold WAL of a new timeline without having replayed any of it. Its vote must be for what it holds, on the right
+// timeline. To keep it in that state, it learns of the new timeline while the new primary is stopped, and its startup process
+// is stopped before the primary continues.
 func TestRealPositionOnANewerTimeline(t *testing.T) {
 	since(t, 13, reloadRedirects)
 	first := newPrimary(t).start()
@@ -232,7 +231,7 @@ func backlogged(t *testing.T) (standby *server, want wal.Position) {
 	return standby, want
 }
 
-// again starts it again, with other settings.
+// again restarts the server with other settings.
 func (s *server) again(settings ...string) {
 	s.t.Helper()
 	s.stop(Fast)
@@ -242,8 +241,8 @@ func (s *server) again(settings ...string) {
 
 const anHourLate = "recovery_min_apply_delay = '1h'"
 
-// A standby that was started and has not replayed what it holds says less than
-// what it holds, by PostgreSQL's own account, and must not be believed.
+// A restarted standby that has not replayed its WAL reports less than it holds, so PostgreSQL's own figures must not be
+// trusted.
 func TestRealStandingOfAnUnfinishedStandby(t *testing.T) {
 	since(t, 13, "pg_stat_activity shows that the replay is paused")
 	standby, want := backlogged(t)
@@ -284,7 +283,7 @@ func TestRealStandingOfAnUnfinishedStandby(t *testing.T) {
 	require.Equal(t, Standing{End: want, Replayed: want, Complete: true}, standby.standing())
 }
 
-// If the WAL of a primary ends that was shut down stands in pg_wal, to the byte: what a standby of it has to hold.
+// pg_wal gives the exact end of a cleanly shut down primary's WAL, which its standbys must hold.
 func TestRealShutdownEnd(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()
@@ -309,8 +308,7 @@ func TestRealShutdownEnd(t *testing.T) {
 	require.False(t, known)
 }
 
-// Whoever is asked while it replays has the right answer at every moment, and
-// says that it is complete only when it is, by PostgreSQL's own account.
+// During replay the position is right at every moment, and is marked complete only when PostgreSQL itself knows it.
 func TestRealStandingWhileReplaying(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()

@@ -7,25 +7,25 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Status is what an instance tells about itself in one round trip.
+// Status is an instance's replication status, queried in one round trip.
 type Status struct {
 	InRecovery bool
 
-	// Of a primary.
+	// Primary only.
 	Current                 wal.Position // how far it has written; zero on a standby
 	SynchronousStandbyNames string       // set on a standby too, without effect there
 	Waiters                 []Waiter     // its processes that wait for storage
 
-	// Of a standby. An LSN is nil if the server says NULL.
-	Receive      *wal.LSN  // the last received; a mere segment's start after a restart
+	// Standby only. An LSN is nil if the server returns NULL.
+	Receive      *wal.LSN  // the last LSN received; only a segment boundary after a restart
 	Replay       *wal.LSN  // the last replayed
 	Receiver     *Receiver // nil while no WAL receiver runs
 	ReplayPaused bool
 
-	// Who streams from this instance, also from a standby.
+	// The clients that stream from this instance, which may itself be a standby.
 	Standbys []Standby
 
-	// Detour is the way by which it was asked, where that is not the configured one.
+	// Detour is the address at which it was reached, if not the configured one.
 	Detour *Detour
 }
 
@@ -34,17 +34,15 @@ type Receiver struct {
 	Status   string       // "starting", "streaming", "waiting", "restarting", "stopping"
 	Timeline wal.Timeline // of what it has received; zero if unknown
 
-	// End is how far the WAL goes that the primary has, on the timeline that it sends, as it
-	// has last said; nil while it has said nothing.
+	// End is the end of the primary's WAL on the timeline being sent, as last reported; nil before the first report.
 	End *wal.LSN
 }
 
-// Streams reports whether a standby's WAL receiver streams, and is at least where the replay is.
+// Streams reports whether a standby's WAL receiver is streaming, and not from behind the replay position.
 //
-// One that is told of less has diverged: PostgreSQL streams the end of the timeline that both have, again and again, and in
-// between it says that it streams (seen on 15). What it has received does not tell by itself: after a restart that is a mere
-// segment's start, and stays so until the primary writes again, since what was replayed already counts as flushed
-// (WalReceiverMain and XLogWalRcvFlush in walreceiver.c).
+// A standby whose primary reports less has diverged: PostgreSQL streams the end of the common timeline over and over, and shows
+// "streaming" in between (seen on 15). The receive position alone is not enough: after a restart it is a segment boundary until
+// the primary writes again, since replayed WAL counts as flushed (WalReceiverMain and XLogWalRcvFlush in walreceiver.c).
 func (s Status) Streams() bool {
 	if s.Receiver == nil || s.Receiver.Status != "streaming" {
 		return false
@@ -52,10 +50,9 @@ func (s Status) Streams() bool {
 	return s.Receive == nil || s.Replay == nil || *s.Receive >= *s.Replay || s.Receiver.End != nil && *s.Receiver.End >= *s.Replay
 }
 
-// Standby is one row of pg_stat_replication. LSNs are nil if it has NULL, as it has for everything when the role may not read
-// it.
+// Standby is one row of pg_stat_replication. An LSN is nil for NULL, which all of them are if the role may not read them.
 type Standby struct {
-	ApplicationName string // chosen by the other side: compare it whole, expect anything
+	ApplicationName string // chosen by the client: may be anything, so compare it exactly
 	State           string // "startup", "catchup", "streaming", "backup", "stopping"
 	SyncState       string // "async", "potential", "sync", "quorum"
 	Sent            *wal.LSN
@@ -64,9 +61,8 @@ type Standby struct {
 	Replay          *wal.LSN
 }
 
-// statusSQL asks two questions in one message. The role is found out once, in
-// the first line: the functions of a primary fail on a standby, and the other
-// way round, and are not called in the branch not taken.
+// statusSQL sends two queries in one message. It determines the role once, in the first line, because a primary's functions
+// fail on a standby and vice versa; the branch not taken is not evaluated.
 const statusSQL = `
 WITH role AS (SELECT pg_catalog.pg_is_in_recovery() AS standby)
 SELECT role.standby,
@@ -88,7 +84,7 @@ ORDER BY application_name, pid`
 
 const statusColumns = 12
 
-// Status asks for the whole of it in one round trip.
+// Status queries the server's Status in one round trip.
 func (c *Conn) Status(ctx context.Context) (Status, error) {
 	tables, err := c.query(ctx, statusSQL)
 	if sqlState(err) == codeNotInState { // promoted between two of its function calls

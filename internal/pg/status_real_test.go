@@ -66,8 +66,7 @@ func TestRealStatus(t *testing.T) {
 	require.True(t, h.IsAncestor(1))
 }
 
-// What a client calls itself is its own affair: it may be a pattern, SQL, or
-// empty, and it is never more than a name.
+// An application_name may be a pattern, SQL or empty, and is never treated as more than a name.
 func TestRealHostileApplicationNames(t *testing.T) {
 	primary := newPrimary(t)
 	primary.configure("max_wal_senders = 20")
@@ -124,7 +123,7 @@ func TestRealStatusWhileCommitsHang(t *testing.T) {
 	require.Error(t, <-hanging)
 }
 
-// Two round trips: one to be let in, one to ask.
+// Status takes two round trips: one to connect, one to query.
 func TestRealStatusIsQuick(t *testing.T) {
 	s := newPrimary(t).start()
 	s.status()
@@ -144,8 +143,8 @@ func TestRealStatusIsQuick(t *testing.T) {
 	t.Logf("connecting %s, asking %s", connecting/rounds, asking/rounds)
 }
 
-// A standby that is started while nobody writes streams, though what it has received begins with a segment, goes no farther
-// than that, and the replay is beyond it.
+// A standby started while the primary is idle counts as streaming, although its receive position is a segment boundary behind
+// the replay position.
 func TestRealStandbyOfAnIdlePrimary(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()

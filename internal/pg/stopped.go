@@ -13,24 +13,24 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// RejoinControl is what pg_control says that a rejoin wants to know.
+// RejoinControl holds the fields of pg_control that a rejoin needs.
 type RejoinControl struct {
 	ControlData
 	System    string
 	Hints     bool // wal_log_hints was on
 	Checksums bool
-	Minimum   wal.Position // up to where a standby has to replay; zero for a primary
+	Minimum   wal.Position // a standby's minimum recovery point; zero for a primary
 }
 
-// Clean reports whether the instance was shut down, and not lost.
+// Clean reports whether the instance was shut down cleanly.
 func (c RejoinControl) Clean() bool {
 	return c.State == StateShutDown || c.State == StateShutDownRecovery
 }
 
-// Rewindable reports whether the pages that were changed can be determined from the WAL alone.
+// Rewindable reports whether the WAL records every changed page, as pg_rewind requires.
 func (c RejoinControl) Rewindable() bool { return c.Hints || c.Checksums }
 
-// Replayed returns how far the data go at least, on which timeline.
+// Replayed returns the position that the data files have reached at least.
 func (c RejoinControl) Replayed() wal.Position {
 	checkpoint := wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint}
 	if c.Minimum.LSN > checkpoint.LSN {
@@ -39,19 +39,18 @@ func (c RejoinControl) Replayed() wal.Position {
 	return checkpoint
 }
 
-// ErrDamaged means that a file of the data is missing, or has not the contents that PostgreSQL gives it. Any other failure to
-// read them says nothing about the data: they may be whole on a disk that is slow, fails, or is not mounted.
+// ErrDamaged means that a file of the data is missing or has invalid contents. Any other read failure says nothing about the
+// data: they may be intact on a disk that is slow, failing or not mounted.
 var ErrDamaged = errors.New("the data are damaged")
 
-// damage is an error that is ErrDamaged, in its own words.
+// damage marks an error as ErrDamaged and keeps its message.
 type damage struct{ error }
 
 func (d damage) Is(target error) bool { return target == ErrDamaged }
 
 func (d damage) Unwrap() error { return d.error }
 
-// RejoinVersion is Version, whose errors wrap ErrDamaged where PG_VERSION, or the directory
-// itself, is not there, or is nothing of PostgreSQL's.
+// RejoinVersion is Version, but its error wraps ErrDamaged if PG_VERSION or the directory is missing or is not PostgreSQL's.
 func (i *Instance) RejoinVersion() (int, error) {
 	major, err := i.Version()
 	if errors.Is(err, ErrDataDirMissing) || errors.Is(err, ErrVersionMissing) || errors.Is(err, ErrVersionGarbage) {
@@ -60,11 +59,11 @@ func (i *Instance) RejoinVersion() (int, error) {
 	return major, err
 }
 
-// ControlSize is that of pg_control in bytes, from 12 to 18 (PG_CONTROL_FILE_SIZE in pg_control.h).
+// ControlSize is the size of pg_control in bytes, from 12 to 18 (PG_CONTROL_FILE_SIZE in pg_control.h).
 const ControlSize = 8192
 
-// markControlDamage reports whether an error of Control is about the file, and not about the reading of it: pg_controldata's exit
-// code is the same for both.
+// markControlDamage marks an error of Control as ErrDamaged if the file itself is bad and not merely unreadable.
+// pg_controldata's exit code is the same for both.
 func (i *Instance) markControlDamage(err error) error {
 	if errors.Is(err, ErrControlCRC) {
 		return damage{err}
@@ -114,8 +113,8 @@ func parseRejoinControl(basic ControlData, output string) (RejoinControl, error)
 	return c, nil
 }
 
-// StoppedEnd returns where the WAL of an instance that does not run ends: what its data have for certain, and how far pg_wal
-// goes on from there. One that was not shut down will replay all of that before anything else.
+// StoppedEnd returns the replay position and the end of the WAL in pg_wal for a stopped instance. After a crash it will replay
+// all of that WAL before anything else, so that counts as replayed.
 func (i *Instance) StoppedEnd(ctx context.Context, c RejoinControl) (replayed, end wal.Position) {
 	replayed = c.Replayed()
 	end, _ = i.localEnd(ctx, Standing{Replayed: replayed, End: replayed}, c.Segment)

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// History returns the descent of a timeline, from its history file in pg_wal, read as the system user. Timeline 1 has no file
-// and no ancestors. A file that is not there wraps fs.ErrNotExist.
+// History parses a timeline's history file in pg_wal, read as the system user. Timeline 1 has no file and no ancestors. A file
+// that is not there wraps fs.ErrNotExist.
 func (i *Instance) History(t wal.Timeline) (wal.History, error) {
 	if t == 1 {
 		return wal.History{Timeline: 1}, nil
@@ -30,10 +30,10 @@ func (i *Instance) History(t wal.Timeline) (wal.History, error) {
 	return h, nil
 }
 
-// historyPath returns where a timeline's history lies in the data directory.
+// historyPath returns the path of a timeline's history file, relative to the data directory.
 func historyPath(t wal.Timeline) string { return filepath.Join("pg_wal", t.HistoryFile()) }
 
-// historyFiles returns the timelines of which pg_wal has the history, in rising order.
+// historyFiles returns the timelines that have a history file in pg_wal, in ascending order.
 func (i *Instance) historyFiles() ([]wal.Timeline, error) {
 	names, err := safefile.ListNames(i.path("pg_wal"))
 	if err != nil {
@@ -56,10 +56,8 @@ func timelineOfHistory(name string) (wal.Timeline, bool) {
 	return t, found && err == nil && len(digits) == 8
 }
 
-// positionFromFiles finds the timeline of a place in a standby's log, for which it has
-// no other word. The newest timeline of which the standby has anything at that
-// place decides, and that timeline's history tells to which of its ancestors the
-// place belongs.
+// positionFromFiles finds the timeline of an LSN in a standby's WAL from the files in pg_wal. It takes the newest timeline that
+// has a segment for that LSN, and looks the LSN up in that timeline's history.
 func (i *Instance) positionFromFiles(place wal.LSN, atLeast wal.Timeline, segmentBytes uint64) (wal.Position, error) {
 	stored, err := i.newestStored(place, segmentBytes)
 	if err != nil {
@@ -68,7 +66,8 @@ func (i *Instance) positionFromFiles(place wal.LSN, atLeast wal.Timeline, segmen
 	return i.positionInHistory(max(atLeast, stored), place)
 }
 
-// positionInHistory returns the place of a WAL that follows timeline t. Without t's history file it is taken to be on t.
+// positionInHistory returns the position of an LSN in the history of timeline t. Without t's history file the LSN is taken to
+// be on t.
 func (i *Instance) positionInHistory(t wal.Timeline, place wal.LSN) (wal.Position, error) {
 	h, err := i.knownHistory(t)
 	if err != nil {
@@ -77,7 +76,7 @@ func (i *Instance) positionInHistory(t wal.Timeline, place wal.LSN) (wal.Positio
 	return wal.Position{Timeline: h.At(place), LSN: place}, nil
 }
 
-// knownHistory is History, or the timeline alone where its file is not there.
+// knownHistory is History, but returns a history without ancestors if the file is missing.
 func (i *Instance) knownHistory(t wal.Timeline) (wal.History, error) {
 	h, err := i.History(t)
 	if errors.Is(err, fs.ErrNotExist) {

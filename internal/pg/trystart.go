@@ -5,9 +5,9 @@ import (
 	"errors"
 )
 
-// StartTrial is what a start would meet with the files and parameters of now, found without one. A server that runs shows none of it.
+// StartTrial predicts how a start would go with the current files and parameters. A running server shows none of this.
 type StartTrial struct {
-	Settings string // why postgres refuses its configuration; empty if it takes it
+	Settings string // why postgres rejects its configuration; empty if it accepts it
 
 	Named           bool // primary_conninfo could be read
 	ApplicationName string
@@ -22,7 +22,7 @@ func (i *Instance) TryStart(ctx context.Context) (trial StartTrial, err error) {
 	if err != nil {
 		return trial, err
 	}
-	if c, err := i.UsableConninfo(ctx, text); err == nil { // what libpq refuses is told by whoever connects
+	if c, err := i.UsableConninfo(ctx, text); err == nil { // whoever connects reports a value that libpq rejects
 		trial.Named, trial.ApplicationName = true, c.ApplicationName()
 	}
 	return trial, nil

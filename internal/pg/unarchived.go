@@ -8,22 +8,22 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A recovery asks the archive for each segment on the newest timeline first, and then on the older ones. It replays the file
-// that it gets to the end, also past the place at which the history leaves that timeline (XLogFileReadAnyTLI in
-// xlogrecovery.c). So an archive must not get WAL that the cluster does not have. Nothing is missing for that: the first
-// segment of a new timeline begins with a copy of all that the old one has before the fork.
+// Recovery requests each segment from the archive on the newest timeline first, then on older ones. It replays the file it gets
+// to the end, even past the point where the history leaves that timeline (XLogFileReadAnyTLI in xlogrecovery.c). So the archive
+// must not get WAL that the cluster does not have. Nothing is lost by that: the first segment of a new timeline starts with a
+// copy of the old one up to the fork.
 
-// ClusterLog is the WAL of the cluster, against which the files of a node's own are held.
+// ClusterLog describes the cluster's WAL, to compare a node's own WAL files with.
 type ClusterLog struct {
 	History wal.History // the primary's
 	Segment uint64      // bytes; 0 if unknown
 
-	// Left is where the node's WAL leaves it; zero if it does not, or that is not known. Two timelines may have one number,
-	// which the history does not show.
+	// Left is where the node's WAL diverges; zero if it does not or that is unknown. Two timelines may share an ID, which the
+	// history does not show.
 	Left wal.Position
 }
 
-// Split tells the files that the archive may get from those by which a recovery would leave the cluster's WAL.
+// Split separates the files that may be archived from those that would lead a recovery away from the cluster's WAL.
 func (c ClusterLog) Split(names []string) (shared, diverged []string) {
 	for _, name := range names {
 		if c.shares(name) {
@@ -40,7 +40,7 @@ func (c ClusterLog) shares(name string) bool {
 	end, ends := c.History.SwitchPoint(t)
 	known := ends || t == c.History.Timeline
 	switch {
-	case !known: // a recovery counts the histories up, so it needs that of a number which the cluster has skipped
+	case !known: // recovery probes history files in sequence, so it needs those of IDs that the cluster skipped
 		return LogFile{Name: name}.IsHistory() && t < c.History.Timeline
 	case !c.Left.IsZero() && t > c.Left.Timeline:
 		return false
@@ -55,8 +55,8 @@ func (c ClusterLog) shares(name string) bool {
 	return !ends || segment < wal.SegmentSuffix(end, c.Segment)
 }
 
-// SegmentSize is that of the first of these files that is a segment, for data without pg_control; 0 for none. It runs as the
-// system user.
+// SegmentSize returns the size of the first segment among the files, for data without pg_control; 0 if there is none. It runs
+// as the system user.
 func SegmentSize(dir string, names []string) uint64 {
 	for _, name := range names {
 		if _, err := wal.TimelineOfSegment(name); err != nil {

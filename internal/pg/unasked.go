@@ -5,9 +5,9 @@ import (
 	"fmt"
 )
 
-// StandbyUnasked reports whether the instance, which runs, is a standby, for who cannot ask it: by pg_control, which a
-// promotion changes as its last step, before writes are accepted. A primary that crashed and was started as a standby replays
-// its own WAL before it becomes one, and standby.signal says what is to come.
+// StandbyUnasked reports, without a connection, whether the running instance is a standby. It goes by pg_control, which a
+// promotion updates last, before writes are accepted. A crashed primary started as a standby first runs crash recovery;
+// standby.signal then shows what follows.
 func (i *Instance) StandbyUnasked(ctx context.Context) (bool, error) {
 	control, err := i.Control(ctx)
 	if err != nil {
@@ -24,8 +24,8 @@ func (i *Instance) StandbyUnasked(ctx context.Context) (bool, error) {
 	return false, fmt.Errorf("pg_control says %q of the instance that runs", control.State)
 }
 
-// PromotingUnasked is Promoting for who cannot ask: the order is there, or has been carried out so
-// far that the next start would be one as a primary. In between nothing tells.
+// PromotingUnasked is Promoting without a connection: the promote file exists, or standby.signal is already gone. Between those
+// two stages it cannot detect the promotion.
 func (i *Instance) PromotingUnasked() (bool, error) {
 	ordered, err := i.fileExists(promoteFile)
 	if err != nil || ordered {

@@ -11,18 +11,18 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// RealDataDir returns the data directory behind the links on its path, as the kernel would name it, whether it is there or not.
-// It runs as the system user.
+// RealDataDir returns the data directory's path with symbolic links resolved, whether it exists or not. It runs as the system
+// user.
 func (c Config) RealDataDir() (string, error) {
 	path := safefile.Resolve(filepath.Clean(c.DataDir))
-	if _, err := os.Readlink(path); err == nil { // a ring of them
+	if _, err := os.Readlink(path); err == nil { // a loop of links
 		return "", fmt.Errorf("%s: %w", c.DataDir, syscall.ELOOP)
 	}
 	return path, nil
 }
 
-// UnfinishedRejoin finds the directory of a rejoin that is under way, or was interrupted; empty if there is none. Whatever has
-// its name counts. It is looked for as the system user; a parent directory that this user cannot search has none.
+// UnfinishedRejoin returns the work directory of a running or interrupted rejoin; empty if there is none. Any file of that name
+// counts. It looks as the system user, and finds none in a parent directory that this user cannot search.
 func (i *Instance) UnfinishedRejoin() (found string, err error) {
 	err = i.asUser(func() error {
 		dir, err := i.cfg.RealDataDir()
@@ -33,7 +33,7 @@ func (i *Instance) UnfinishedRejoin() (found string, err error) {
 		case err == nil:
 			found = dir + RejoinSuffix
 		case errors.Is(err, fs.ErrNotExist), errors.Is(err, fs.ErrPermission), errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ELOOP):
-			return nil // what is wrong with the data directory, others say
+			return nil // other checks report what is wrong with the data directory
 		}
 		return err
 	})

@@ -14,80 +14,73 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Upstream is what the server that primary_conninfo names says to this standby.
+// Upstream is how the server in primary_conninfo responds to this standby.
 type Upstream struct {
 	Address string // where it was reached: host and port, or the path of a socket
 
-	// Its timeline, and how far it has written or, being a standby itself, received; zero if it did not come to that.
+	// Its timeline and write position, or receive position if it is a standby; zero if not queried.
 	Timeline wal.Timeline
 	End      wal.LSN
 
 	History wal.History // of that timeline
 
-	// Foreign is set if it is a server of other data: its system identifier is another. Their timelines have nothing in common
-	// with the WAL here.
+	// Foreign is set if its system identifier differs. Its timelines are then unrelated to the local WAL.
 	Foreign bool
 
-	// Behind is set if its timeline is lower than that of the WAL here: it is an old primary, or the WAL here was never the
+	// Behind is set if its timeline is lower than the local one: it is an old primary, or the local WAL was never the
 	// cluster's.
 	Behind bool
 
 	// Refusal is why it does not send its WAL to this standby, in PostgreSQL's own words where it has any; empty when it does.
 	// It never holds a password.
 	Refusal string
-	Cause   Cause // of that
+	Cause   Cause // classifies Refusal
 
-	// Divergence is set when the WAL here has left the primary's history. It can be without a refusal: PostgreSQL compares
-	// less.
+	// Divergence is set if the local WAL has left the primary's history. There may be no Refusal then, because PostgreSQL
+	// checks less.
 	Divergence *Divergence
 
-	// Compared is set if none is set because there is none, and not because the histories have nothing in common, or nobody
-	// came to compare them.
+	// Compared is set if the histories were compared and have something in common, so that a nil Divergence means there is
+	// none.
 	Compared bool
 
-	// Replaying is set if this standby has not come to the end of the WAL that it was started with, in pg_wal and in an
-	// archive. It asks for streaming when it has.
+	// Replaying is set if this standby has not yet replayed the WAL that pg_wal and the archive held at its start. It requests
+	// streaming only after that.
 	Replaying bool
 
-	// Astray is a timeline of which the WAL here has nothing yet, and which the standby waits for, although it is not in the
-	// primary's history: it would follow if it were started again. 0 is none.
+	// Astray is a timeline that the standby waits for although it has no WAL of it and it is not in the primary's history; a
+	// restart would fix that. 0 is none.
 	Astray wal.Timeline
 
-	// AtHalf is set if the standby stands before a record that the primary does not have, and would follow if it were started
-	// again.
+	// AtHalf is set if the standby is stuck before a partial record that the primary does not have; a restart would fix that.
 	AtHalf bool
 }
 
-// Divergence says where a standby's log left its primary's, and how far it has gone
-// on since.
+// Divergence describes where a standby's WAL left its primary's, and by how much.
 type Divergence struct {
-	Left  wal.Position // the last place both have
+	Left  wal.Position // the last common position
 	Bytes uint64       // of WAL here that the primary does not have
 
-	// Pending is set if these were received and not replayed yet, so that the data have not diverged. They will: PostgreSQL
-	// replays all it has received before it looks for another timeline (seen on 13, 15 and 17).
+	// Pending is set if those bytes were received but not replayed, so the data files have not diverged yet. They will:
+	// PostgreSQL replays all it has received before it looks for another timeline (seen on 13, 15 and 17).
 	Pending bool
 
-	// Unread says of pending bytes that they could not be read in time: they may be half a record, which nobody misses.
+	// Unread is set if pending bytes could not be read in time. They may be only a partial record, which is harmless.
 	Unread bool
 }
 
 // LetsStream reports whether the server would let this standby stream, and it would follow.
 func (u Upstream) LetsStream() bool { return u.Refusal == "" && u.Divergence == nil }
 
-// AskPrimary asks the primary what this running standby's WAL receiver asks it:
-// it connects by primary_conninfo as the system user, has it identify itself, and
-// begins to stream from the place that was replayed, to leave again at once. An
-// error means that nobody answered, or could be asked; a server that answers and
-// refuses, be it the connection, is a Refusal. ctx bounds it all.
+// AskPrimary does what this running standby's WAL receiver does: it connects by primary_conninfo as the system user, runs
+// IDENTIFY_SYSTEM, starts streaming from the replay position, and disconnects at once. An error means that no server answered
+// or none could be asked. A server that refuses, even the connection, gives a Refusal. ctx limits all of it.
 //
-// To the primary it is a standby called pgsqlms that never says what it has
-// written, and so never counts as a synchronous one. A slot that primary_slot_name
-// names is taken for the moment, and given back as it was. A WAL receiver that
-// wants it in that moment is refused and comes back after
-// wal_retrieve_retry_interval; so ask only while none streams.
+// The primary sees a standby named pgsqlms that never reports a position, and so never counts as synchronous. The slot in
+// primary_slot_name is acquired briefly and left unchanged. A WAL receiver that wants it at that moment is refused and retries
+// after wal_retrieve_retry_interval, so call this only while none is streaming.
 //
-// See primaryConfigs for what of primary_conninfo is not understood.
+// See conninfo.Client.Configs for unsupported settings.
 func (i *Instance) AskPrimary(ctx context.Context) (Upstream, error) {
 	self, err := i.queryStandbyState(ctx)
 	if err != nil {
@@ -96,7 +89,7 @@ func (i *Instance) AskPrimary(ctx context.Context) (Upstream, error) {
 	return i.askAs(ctx, self)
 }
 
-// AskPrimaryAnyway is AskPrimary, by the files of a standby that lets nobody in.
+// AskPrimaryAnyway is AskPrimary, but falls back to the files on disk if the standby accepts no connections.
 func (i *Instance) AskPrimaryAnyway(ctx context.Context) (Upstream, error) {
 	self, err := i.standbyStateOrOffline(ctx)
 	if err != nil {
@@ -136,7 +129,7 @@ func (i *Instance) askAs(ctx context.Context, self standbyState) (Upstream, erro
 	return u, nil
 }
 
-// serverMessage returns what a server said, with the detail it gave.
+// serverMessage returns a server's error message with its detail, on one line.
 func serverMessage(said *pgconn.PgError) string {
 	text := said.Message
 	if said.Detail != "" {
@@ -152,7 +145,7 @@ func unanswered(err error) string {
 	return oneLine(err)
 }
 
-// standbyState is what a standby has to tell its primary.
+// standbyState is what a standby presents to its primary.
 type standbyState struct {
 	conninfo, slot   string
 	systemIdentifier string
@@ -196,8 +189,7 @@ func (i *Instance) queryStandbyState(ctx context.Context) (f standbyState, err e
 	return f, nil
 }
 
-// ask goes through the questions of a WAL receiver, until one has a bad answer.
-// What the server says to that is returned as an error.
+// ask sends the commands that a WAL receiver would, until one gets a bad answer. A server's error is returned as is.
 func (i *Instance) ask(ctx context.Context, c *Conn, f standbyState, u *Upstream) error {
 	r, err := c.single(ctx, "IDENTIFY_SYSTEM", 3)
 	if err != nil {
@@ -236,8 +228,8 @@ func (i *Instance) ask(ctx context.Context, c *Conn, f standbyState, u *Upstream
 	return c.startReplication(ctx, f.slot, f.replayed, end)
 }
 
-// divergence compares first what was replayed with the primary's history, then what was received, and at last how much there
-// is. It reports whether it could.
+// divergence compares the replay position with the primary's history, then the receive position, and last the amount of WAL.
+// compared reports whether that was possible.
 func (i *Instance) divergence(ctx context.Context, c *Conn, f standbyState, theirs wal.History, end wal.LSN) (d *Divergence, compared bool, err error) {
 	for _, held := range []wal.Position{f.replayed, f.end} {
 		ours, err := i.knownHistory(held.Timeline)
@@ -253,8 +245,8 @@ func (i *Instance) divergence(ctx context.Context, c *Conn, f standbyState, thei
 			if !d.Pending {
 				return d, true, nil
 			}
-			// A primary sends its WAL up to the end of a page, in the middle of a record, and one that is promoted begins its
-			// timeline where that record began: it was never replayed anywhere, and nobody misses it.
+			// A primary sends WAL up to a page boundary, even in the middle of a record, and a promoted standby starts its
+			// timeline where that record began. Such a partial record was never replayed anywhere and is harmless.
 			if whole, known := i.endAfter(ctx, left, theirs, f.segment); whole != left || !known {
 				d.Unread = !known
 				return d, true, nil
@@ -272,8 +264,8 @@ func (i *Instance) divergence(ctx context.Context, c *Conn, f standbyState, thei
 	return d, err == nil, err
 }
 
-// divergenceAtFork is for a WAL that is too long to be read to its end: it looks at the place where the primary's next timeline
-// begins, and finds out whether the WAL here goes on there.
+// divergenceAtFork checks whether the local WAL continues past the point where the primary's next timeline starts. It is for
+// WAL too long to be read to its end.
 func (i *Instance) divergenceAtFork(ctx context.Context, f standbyState, theirs wal.History) *Divergence {
 	ours, err := i.knownHistory(f.end.Timeline)
 	if err != nil {
@@ -290,8 +282,8 @@ func (i *Instance) divergenceAtFork(ctx context.Context, f standbyState, theirs 
 	return &Divergence{Left: left, Bytes: uint64(end.LSN - left.LSN)}
 }
 
-// checkLostWAL judges a server whose WAL ends before what was replayed here. A primary had sent it and lost it since; a standby is
-// only late.
+// checkLostWAL handles a server whose WAL ends before the local replay position. A primary has lost WAL that it had sent, which
+// is a divergence; a standby is only lagging.
 func (c *Conn) checkLostWAL(ctx context.Context, replayed wal.Position, end wal.LSN) (*Divergence, error) {
 	standby, err := c.isStandby(ctx)
 	if err != nil || standby {
@@ -300,7 +292,7 @@ func (c *Conn) checkLostWAL(ctx context.Context, replayed wal.Position, end wal.
 	return &Divergence{Left: wal.Position{Timeline: replayed.Timeline, LSN: end}, Bytes: uint64(replayed.LSN - end)}, nil
 }
 
-// history asks for a timeline's history file, which the first one has not.
+// history fetches a timeline's history with TIMELINE_HISTORY. Timeline 1 has none.
 func (c *Conn) history(ctx context.Context, t wal.Timeline) (wal.History, error) {
 	if t == 1 {
 		return wal.History{Timeline: 1}, nil
@@ -312,9 +304,8 @@ func (c *Conn) history(ctx context.Context, t wal.Timeline) (wal.History, error)
 	return wal.ParseHistory(t, r.text(1))
 }
 
-// isStandby asks the other side over a connection for physical replication. It
-// reports in_hot_standby by itself since 14; before, all a standby's transactions
-// are read-only, and few of a primary's.
+// isStandby reports whether the server is a standby, and works over a physical replication connection. Since 14 the server
+// reports in_hot_standby; before that it goes by transaction_read_only, which is on for every standby and few primaries.
 func (c *Conn) isStandby(ctx context.Context) (bool, error) {
 	if value := c.conn.ParameterStatus("in_hot_standby"); value != "" {
 		return value == "on", nil
@@ -323,9 +314,8 @@ func (c *Conn) isStandby(ctx context.Context) (bool, error) {
 	return r.text(0) == "on", err
 }
 
-// startReplication asks for the WAL from there on, and returns the server's refusal. A segment that is no longer there is only
-// noticed when it is to be read, after the server has said that it begins; so the first piece of WAL is waited for, where there
-// is any.
+// startReplication runs START_REPLICATION and returns the server's refusal, if any. The server notices a removed segment only
+// when it reads it, after it has confirmed the start; so this waits for the first WAL data, if there is any.
 func (c *Conn) startReplication(ctx context.Context, slot string, from, end wal.Position) error {
 	c.conn.Frontend().SendQuery(&pgproto3.Query{String: startReplicationSQL(slot, from)})
 	if err := c.conn.Frontend().Flush(); err != nil {

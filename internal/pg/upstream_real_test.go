@@ -37,7 +37,7 @@ func (s *server) askPrimary() Upstream {
 	return u
 }
 
-// sends returns what a primary says that sends its WAL.
+// sends returns the Upstream expected from a primary that streams its WAL.
 func (s *server) sends() Upstream {
 	s.t.Helper()
 	p := s.position()
@@ -79,7 +79,7 @@ func TestRealAskPrimary(t *testing.T) {
 	require.ErrorContains(t, err, "is a primary")
 }
 
-// Whatever libpq knows to tune a connection, and whatever the environment says.
+// Tuning parameters and the environment do not affect the result.
 func TestRealAskPrimaryParameters(t *testing.T) {
 	for name, value := range map[string]string{
 		"PGHOST": "/nowhere", "PGPORT": "1", "PGUSER": "x", "PGSSLMODE": "bogus", "PGOPTIONS": "-c nonsense=1",
@@ -190,8 +190,7 @@ func TestRealAskPrimaryAfterDivergence(t *testing.T) {
 	require.False(t, u.Compared)
 }
 
-// PostgreSQL sends timeline 2 to whoever has begun another timeline 2, and sees
-// nothing wrong.
+// PostgreSQL streams timeline 2 to a node that has begun a different timeline 2, and notices nothing.
 func TestRealAskPrimaryOfTheSameTimelineTwice(t *testing.T) {
 	p := newPrimary(t).start()
 	a, b := newStandby(t, p, "a").start(), newStandby(t, p, "b").start()
@@ -216,9 +215,8 @@ func TestRealAskPrimaryOfTheSameTimelineTwice(t *testing.T) {
 	require.Positive(t, u.Divergence.Bytes)
 }
 
-// What a standby has received past the place where its primary left the timeline
-// is not in its data yet. PostgreSQL puts it there. Should this fail, it has
-// learned better, and Divergence.Pending means nothing any more.
+// WAL that a standby received past the primary's switch point is not yet in its data, but PostgreSQL will replay it. If this
+// fails, PostgreSQL has changed, and Divergence.Pending is obsolete.
 func TestRealAskPrimaryWithLogItNeverHad(t *testing.T) {
 	p, s := family(t, "a", "b")
 	a, b := s[0], s[1]
@@ -243,8 +241,8 @@ func TestRealAskPrimaryWithLogItNeverHad(t *testing.T) {
 	require.Equal(t, want, b.askPrimary().Divergence)
 }
 
-// A primary sends full pages, also those that end in the middle of a record. Who gets the rest from
-// nobody has nothing that the next primary lacks: it follows.
+// A primary sends full pages, even those that end in the middle of a record. A standby that never gets the rest has nothing
+// that the next primary lacks, and follows it.
 func TestRealAskPrimaryWithHalfARecord(t *testing.T) {
 	p, s := family(t, "a", "b")
 	a, b := s[0], s[1]
@@ -393,7 +391,7 @@ func TestRealAskPrimaryThatRefuses(t *testing.T) {
 	isRoot(t)
 }
 
-// notEncrypted returns how the server says so.
+// notEncrypted returns the server's message for an unencrypted connection.
 func notEncrypted(s *server) string { return []string{", SSL off", ", no encryption"}[has(14, s)] }
 
 func TestRealAskPrimaryForASlot(t *testing.T) {
@@ -471,7 +469,7 @@ func TestRealAskPrimaryThatIsDownOrHangs(t *testing.T) {
 	require.EqualError(t, err, primary.address()+": no server listens there")
 }
 
-// The question never counts as a synchronous standby.
+// The probe never counts as a synchronous standby.
 func TestRealAskPrimaryReleasesNoCommit(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()
@@ -498,7 +496,7 @@ func TestRealAskPrimaryReleasesNoCommit(t *testing.T) {
 	<-committed
 }
 
-// certificate makes one for a name, signed by signer, or by itself without.
+// certificate creates a certificate for a name, signed by signer or else self-signed.
 func certificate(t *testing.T, name string, signer *tls.Certificate) *tls.Certificate {
 	t.Helper()
 	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))

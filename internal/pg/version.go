@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/pg/textparse"
 )
 
-// What Version and CheckVersion find wrong, for errors.Is.
+// Errors of Version and CheckVersion.
 var (
 	ErrVersionMissing     = errors.New("PG_VERSION does not exist")
 	ErrVersionGarbage     = errors.New("PG_VERSION cannot be understood")
@@ -63,9 +63,8 @@ func ParseVersionFile(text string) (int, error) {
 	return major, nil
 }
 
-// versionOutput is what `postgres --version` prints: "postgres (PostgreSQL)
-// 15.6 (Debian 15.6-0+deb12u1)", or "16beta1" and "17devel" for the number. Whoever sells
-// a server made from PostgreSQL puts names of his own before it, as "edb-postgres (EnterpriseDB)".
+// versionOutput matches what `postgres --version` prints: "postgres (PostgreSQL) 15.6 (Debian 15.6-0+deb12u1)", or "16beta1"
+// and "17devel" for the number. Vendors of derived servers use their own names, as in "edb-postgres (EnterpriseDB)".
 var versionOutput = pattern.New(`^[\w-]+ \([^()]+\) ([0-9]{1,4})([^0-9].*)?$`)
 
 // CheckVersion runs `postgres --version` and compares the program's major
@@ -98,7 +97,7 @@ func parseVersionOutput(text string) (int, error) {
 	return parseMajor(m[1])
 }
 
-// Major is that of a version in a server's words, as in Report; 0 if there is none.
+// Major returns the major version in a server's version string, as in Report; 0 if there is none.
 func Major(version string) int {
 	major, _ := majorOf(version)
 	return major
@@ -111,7 +110,7 @@ func parseMajor(s string) (int, error) {
 	return strconv.Atoi(s)
 }
 
-// isNumber knows a number of at most four digits.
+// isNumber reports whether s is a number of at most four digits.
 func isNumber(s string) bool {
 	return s != "" && len(s) <= 4 && strings.Trim(s, "0123456789") == ""
 }

@@ -20,11 +20,11 @@ WHERE wait IN ('io/walwrite', 'io/walsync', 'io/walinitwrite', 'io/walinitsync',
    OR (backend_type = 'walwriter' OR backend_xid IS NOT NULL) AND wait = ''
    OR backend_type = 'client backend' AND wait IN ('io/datafileextend', 'io/datafilewrite', 'io/slruwrite'))`
 
-// maxWaiters is how many are told. If the storage hangs, any one of them shows it.
+// maxWaiters limits how many waiters are returned. If the storage hangs, any one of them shows it.
 const maxWaiters = 8
 
-// readWaiters reads what waitersSQL gives, the writers of WAL first. If there is one, those that wait for its lock are left out:
-// they would stand still while it makes progress.
+// readWaiters parses the result of waitersSQL, with the writers of WAL first. If there is a writer, those waiting for its lock
+// are omitted: they would appear stuck while it makes progress.
 func readWaiters(text string) (found []Waiter) {
 	for _, word := range strings.Fields(text) {
 		number, wait, _ := strings.Cut(word, "=")

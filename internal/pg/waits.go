@@ -10,11 +10,10 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// Waits is for whom a shutdown or a promotion of an instance would wait, as far as the role that
-// it is asked by may know.
+// Waits lists what a shutdown or promotion of an instance would wait for, as far as the querying role can see.
 type Waits struct {
-	Silent  []Listener // who receives WAL, and has not answered for silentFor though there is some to take
-	Queries []Session  // for which the replay of a standby waits
+	Silent  []Listener // WAL senders whose client has WAL to confirm and has not replied for silentFor
+	Queries []Session  // sessions that block a standby's replay
 
 	SlowRestore probe.Result[bool] // restore_command did not answer within RestoreAnswer; asked of the local instance only
 
@@ -22,24 +21,25 @@ type Waits struct {
 	KeepsFrom probe.Result[string]
 }
 
-// Lacks reports whether a standby that keeps WAL from one segment on has removed another one, or never had it. PostgreSQL
-// removes by the number, whatever the timeline.
+// Lacks reports whether segment is older than keepsFrom, so that the standby has removed it or never had it. PostgreSQL removes
+// segments by number, regardless of timeline.
 func Lacks(keepsFrom, segment string) bool {
 	return len(segment) > 8 && len(keepsFrom) > 8 && segment[8:] < keepsFrom[8:]
 }
 
-// keepsFromSQL leaves out archive_mode=always, with which a standby removes nothing that it has not archived.
+// keepsFromSQL finds a standby's oldest segment. It excludes archive_mode=always, with which a standby removes nothing
+// unarchived.
 const keepsFromSQL = `SELECT (SELECT name FROM pg_catalog.pg_ls_waldir()
 WHERE pg_catalog.pg_is_in_recovery() AND pg_catalog.current_setting('archive_mode') = 'on' AND name ~ '^[0-9A-F]{24}$'
 ORDER BY pg_catalog.substr(name, 9) COLLATE "C" LIMIT 1)`
 
-// silentFor is more than a receiver that reads takes to answer what it is sent.
+// silentFor is longer than a working receiver takes to reply.
 const silentFor = 3 * time.Second
 
 const replayWaitsSQL = `SELECT FROM pg_catalog.pg_stat_activity
 WHERE backend_type = 'startup' AND (wait_event LIKE 'RecoveryConflict%' OR wait_event_type IN ('Lock', 'BufferPin'))`
 
-// Waits asks for it. A role that is blind (see Report) sees no receivers and no queries.
+// Waits queries the server's Waits. A role without pg_read_all_stats sees no WAL senders and no queries.
 func (c *Conn) Waits(ctx context.Context) (w Waits, err error) {
 	if w.Silent, err = c.queryWALSenders(ctx, walSendersSQL+` WHERE r.sent_lsn > r.flush_lsn AND pg_catalog.clock_timestamp() - r.reply_time > interval '`+
 		strconv.Itoa(int(silentFor.Seconds()))+` seconds'`); err != nil {
@@ -55,7 +55,7 @@ func (c *Conn) Waits(ctx context.Context) (w Waits, err error) {
 	return w, err
 }
 
-// Waits connects to the running instance and asks it.
+// Waits connects to the running instance, queries its Waits and tests restore_command.
 func (i *Instance) Waits(ctx context.Context) (Waits, error) {
 	c, err := i.Connect(ctx)
 	if err != nil {
@@ -69,11 +69,11 @@ func (i *Instance) Waits(ctx context.Context) (Waits, error) {
 	return w, err
 }
 
-// RestoreAnswer is what restore_command gets to say that a file is not there.
+// RestoreAnswer is how long restore_command may take to report a missing file.
 const RestoreAnswer = time.Second
 
-// restoresSlowly asks restore_command what a promotion asks it: for the history of a timeline that there is not. A standby that
-// streams does not run it, so nothing else shows that it hangs.
+// restoresSlowly reports whether restore_command times out on the request that a promotion makes: the history file of a
+// timeline that does not exist. A streaming standby never runs the command, so nothing else would show that it hangs.
 func (i *Instance) restoresSlowly(ctx context.Context, c *Conn) (bool, error) {
 	r, err := c.single(ctx, "SHOW restore_command", 1)
 	if err != nil || r.text(0) == "" {
@@ -91,7 +91,7 @@ func (i *Instance) restoresSlowly(ctx context.Context, c *Conn) (bool, error) {
 	return false, err
 }
 
-// WaitsAt asks the server on another node, see Neighbour.
+// WaitsAt queries the Waits of another node's server; see Neighbour.
 func (i *Instance) WaitsAt(ctx context.Context, conninfo Conninfo) (Waits, error) {
 	c, err := i.Neighbour(ctx, conninfo)
 	if err != nil {

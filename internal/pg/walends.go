@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// walEnds is what SQL tells about where the WAL ends.
+// walEnds holds the WAL positions that SQL reports.
 type walEnds struct {
 	inRecovery      bool
 	current         wal.Position // of a primary
@@ -20,9 +20,8 @@ type walEnds struct {
 	segmentBytes    uint64
 }
 
-// walEndsSQL looks at the startup process only where nothing was received. What
-// it waits for with all sources exhausted was called RecoveryWalStream and
-// RecoveryWalAll in PostgreSQL 12, and RecoveryRetrieveRetryInterval and
+// walEndsSQL is the query for walEnds. It checks the startup process only if nothing was received. Its wait events with all WAL
+// sources exhausted are RecoveryWalStream and RecoveryWalAll in PostgreSQL 12, and RecoveryRetrieveRetryInterval and
 // RecoveryWalStream since 13.
 const walEndsSQL = `
 WITH role AS (SELECT pg_catalog.pg_is_in_recovery() AS standby),
@@ -83,7 +82,7 @@ func orZero(l *wal.LSN) wal.LSN {
 	return *l
 }
 
-// identify asks IDENTIFY_SYSTEM: system identifier, timeline, LSN, database.
+// identify returns the timeline and LSN from IDENTIFY_SYSTEM.
 func (c *Conn) identify(ctx context.Context) (wal.Position, error) {
 	r, err := c.single(ctx, "IDENTIFY_SYSTEM", 3)
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/pg/pgtest"
 )
 
-// Only a postmaster that was killed leaves its lock behind, and its end is known at once.
+// A postmaster's exit is noticed at once, and only a killed one leaves postmaster.pid behind.
 func TestRealWatch(t *testing.T) {
 	for mode, left := range map[ShutdownMode]bool{Fast: false, Immediate: false, Kill: true} {
 		t.Run(string(mode), func(t *testing.T) {

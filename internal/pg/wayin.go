@@ -15,8 +15,7 @@ import (
 	"pgsqlms/internal/pg/process"
 )
 
-// Detour is the way by which an instance was asked that does not listen where Host and Port of
-// Config lead. It is the server's own word, from postmaster.pid.
+// Detour is the address, from postmaster.pid, of an instance that does not listen at the configured Host and Port.
 type Detour struct {
 	Host string // directory of the Unix socket, or a host for TCP
 	Port int
@@ -25,9 +24,8 @@ type Detour struct {
 // String returns the path of the socket, or host and port.
 func (d Detour) String() string { return addressOf(d.Host, d.Port) }
 
-// connectActualAddress tries the addresses at which the running server itself says that it listens, after the
-// configured one led to nobody, or to somebody else. It returns first, the error of that, where no
-// other way leads in. That the server is there and takes nobody for the time being is worth more.
+// connectActualAddress tries the addresses in postmaster.pid after the configured one led to no server or to another one. If
+// none works it returns first, the original error, unless the server was reached and is only temporarily unavailable.
 func (i *Instance) connectActualAddress(ctx context.Context, more map[string]string, first error) (*Conn, error) {
 	for _, d := range i.listenAddresses() {
 		other := i.cfg
@@ -44,7 +42,7 @@ func (i *Instance) connectActualAddress(ctx context.Context, more map[string]str
 	return nil, first
 }
 
-// listenAddresses returns the addresses of the running server but the configured one, its socket first.
+// listenAddresses returns the running server's addresses other than the configured one, its socket first.
 func (i *Instance) listenAddresses() (ways []Detour) {
 	file, err := i.ReadPidFile()
 	if err != nil || file.PID == 0 || file.Port == 0 {
@@ -61,7 +59,7 @@ func (i *Instance) listenAddresses() (ways []Detour) {
 	return ways
 }
 
-// socketDir is absolute. If a socket has no file, its name begins with an @, and no directory is told.
+// socketDir returns the absolute socket directory; empty for none, or for an abstract socket, whose name starts with @.
 func (i *Instance) socketDir(file process.PidFile) string {
 	switch dir := file.SocketDir; {
 	case dir == "", strings.HasPrefix(dir, "@"):
@@ -73,7 +71,7 @@ func (i *Instance) socketDir(file process.PidFile) string {
 	}
 }
 
-// sameHost takes two names of a directory for one, as /run and /var/run are.
+// sameHost reports whether two hosts are equal or are the same directory, like /run and /var/run.
 func sameHost(one, other string) bool {
 	if one == other || !filepath.IsAbs(one) || !filepath.IsAbs(other) {
 		return one == other
@@ -94,12 +92,11 @@ func localHost(listen string) string {
 	return listen
 }
 
-// errNoResponse means that no answer came from a host that is to be this one.
+// errNoResponse means that a host that should be local did not answer.
 var errNoResponse = errors.New("nothing answers there")
 
-// localDialTimeout is what a connection over TCP gets to come about, and a name to be looked up: the kernel
-// itself answers for a server on this machine. An address that leads nowhere would else
-// use up all the time there is, and the server pass for one that hangs.
+// localDialTimeout limits a local TCP connect and a name lookup. The kernel itself answers for a local server, so an address
+// that leads nowhere would otherwise use up all the time and make the server appear hung.
 const localDialTimeout = 500 * time.Millisecond
 
 func dialLocal(ctx context.Context, network, address string) (net.Conn, error) {
@@ -114,7 +111,7 @@ func lookUpLocal(ctx context.Context, host string) ([]string, error) {
 	return found, markNoResponse(ctx, err)
 }
 
-// markNoResponse tells the end of localDialTimeout from that of ctx.
+// markNoResponse turns the expiry of localDialTimeout into errNoResponse, to distinguish it from the end of ctx.
 func markNoResponse(ctx context.Context, err error) error {
 	if err != nil && IsTimeout(err) && ctx.Err() == nil {
 		return fmt.Errorf("%w within %s", errNoResponse, localDialTimeout)

@@ -1,5 +1,5 @@
-// Package recordfile keeps on a node's own disk what its elections rely on: the newest record that it has seen, and the votes
-// that it has given since. The rules are election.Stored's.
+// Package recordfile stores on a node's own disk what its elections rely on: the newest record that it has seen, and the votes
+// that it has cast since. election.Stored has the rules.
 package recordfile
 
 import (
@@ -16,20 +16,20 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// DefaultDir is root's, and a purge of the package removes it. DirVariable in Pacemaker's environment names another one.
+// DefaultDir belongs to root, and purging the package removes it. DirVariable in Pacemaker's environment overrides it.
 const (
 	DefaultDir  = "/var/lib/pgsqlms"
 	DirVariable = "PGSQLMS_STATE_DIR"
 )
 
-// minSize is the least size of the file. On a full disk it can then be overwritten where it is.
+// minSize is the size to which the file is padded, so that it can be overwritten in place on a full disk.
 const minSize = 16 << 10
 
-// File is one resource's.
+// File is the record file of one resource.
 type File struct {
 	Path string // on the disk
 
-	// Copy is in memory, below /run. It has what is known to be flushed, and is read without waiting for a disk.
+	// Copy is the path of a copy below /run. It holds what is known to be flushed, and can be read without waiting for a disk.
 	Copy string
 }
 
@@ -52,7 +52,7 @@ func Encode(s election.Stored) string {
 	return string(text)
 }
 
-// Decode reads it.
+// Decode parses the text of the file.
 func Decode(text []byte) (election.Stored, error) {
 	var c content
 	if err := json.Unmarshal(text, &c); err != nil {
@@ -84,7 +84,7 @@ func (f File) Read() (election.Stored, error) {
 	return s, nil
 }
 
-// IsCopied reports whether Read does not have to go to the disk.
+// IsCopied reports whether the copy exists, so that Read does not touch the disk.
 func (f File) IsCopied() bool {
 	_, err := os.Lstat(f.Copy)
 	return err == nil
@@ -106,8 +106,8 @@ func read(path string) (election.Stored, error) {
 // ErrChanged means that another process has written the file since it was read, or is writing it.
 var ErrChanged = errors.New("another process writes it")
 
-// Replace writes after in the place of before, both as Encode has them, and returns when that is flushed. It may wait for a
-// disk that hangs, where no signal ends it: an action leaves it to a process of its own.
+// Replace writes after if the file still holds before, both in Encode's format, and returns once that is flushed. It may block
+// uninterruptibly on a hung disk, so an action runs it in a separate process.
 func (f File) Replace(before, after string) error {
 	_ = os.MkdirAll(filepath.Dir(f.Copy), 0o755) // without it the file on the disk is read
 	if err := os.MkdirAll(filepath.Dir(f.Path), 0o755); err != nil {
@@ -121,7 +121,7 @@ func (f File) Replace(before, after string) error {
 		return err
 	}
 	defer lock.Close()
-	if present, _ := f.Read(); Encode(present) != before { // what cannot be read is replaced
+	if present, _ := f.Read(); Encode(present) != before { // an unreadable file counts as empty and is replaced
 		return ErrChanged
 	}
 	f.keepCopy(before)
@@ -133,14 +133,14 @@ func (f File) Replace(before, after string) error {
 	return nil
 }
 
-// keepCopy leaves no copy rather than an old one.
+// keepCopy updates the copy, or removes it if that fails, so that it is never stale.
 func (f File) keepCopy(text string) {
 	if command.ReplaceFile(f.Copy, []byte(text)) != nil {
 		_ = os.Remove(f.Copy)
 	}
 }
 
-// rename puts a new file in the old one's place, so that a loss of power leaves one of the two.
+// rename replaces the file atomically, so that a power loss leaves the old or the new one.
 func (f File) rename(text []byte) error {
 	_, unknown := os.Lstat(f.Path)
 	next, dir := f.Path+".new", filepath.Dir(f.Path)

@@ -46,7 +46,7 @@ func TestAnotherWritersChangeIsNotUndone(t *testing.T) {
 	assert.Equal(t, voted, f.text(t))
 }
 
-// A directory in the way stands for a disk without room for another file.
+// If no new file can be created, the old one is overwritten in place. A directory in the way stands in for a full disk.
 func TestTheFileIsOverwrittenWhereNoOtherCanBeMade(t *testing.T) {
 	f, nothing, voted := newFile(t)
 	require.NoError(t, f.Replace(nothing, nothing))

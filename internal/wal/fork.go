@@ -5,14 +5,14 @@ import (
 	"slices"
 )
 
-// Fork returns the place up to which two histories name the same write-ahead log: the timeline they share last, and the LSN at
-// which the first of them leaves it. For two that leave it nowhere, since both end on it, the LSN is the largest there is.
+// Fork returns the position up to which two histories describe the same WAL: their last common timeline, and the LSN at which
+// the first of them leaves it. If both end on that timeline, the LSN is the maximum.
 //
-// Ancestors older than the oldest timeline that both name are taken for shared: a history may have been shortened (Latest).
-// Where not one timeline is named by both, nothing can be determined, and the answer is false.
+// Ancestors older than the oldest timeline in both are assumed to be shared, because a history may have been shortened
+// (Latest). If they have no timeline in common, the result is false.
 //
-// What is compared is what PostgreSQL itself goes by, numbers and places. Two timelines that were begun apart from each other,
-// but under the same number and at the same place of the same timeline, are one to it and to Fork.
+// Like PostgreSQL, Fork compares only IDs and LSNs. Two timelines begun independently, with the same ID and at the same
+// position of the same parent, are indistinguishable.
 func Fork(a, b History) (Position, bool) {
 	p, q := a.spans(), b.spans()
 	from := max(p[0].Timeline, q[0].Timeline)
@@ -27,10 +27,10 @@ func Fork(a, b History) (Position, bool) {
 	return shared, shared.Timeline != 0
 }
 
-// endless is where the last timeline of a history ends.
+// endless is the end LSN of a history's last timeline.
 const endless = LSN(math.MaxUint64)
 
-// spans returns all timelines of the history, its own at last.
+// spans returns all timelines of the history with their ends, its own last.
 func (h History) spans() []Ancestor {
 	return append(slices.Clone(h.Ancestors), Ancestor{Timeline: h.Timeline, End: endless})
 }
@@ -39,8 +39,8 @@ func since(stretches []Ancestor, t Timeline) []Ancestor {
 	return slices.DeleteFunc(stretches, func(a Ancestor) bool { return a.Timeline < t })
 }
 
-// Shared returns how much of h's log an instance holds whose WAL follows the history of and ends at p: p itself when it is on
-// h, otherwise the place where it left h. It is the zero Position when that cannot be determined.
+// Shared returns how much of h's WAL an instance holds whose own history is of and whose WAL ends at p: p itself if it is on h,
+// otherwise the position where it left h. It returns the zero Position if that cannot be determined.
 func (h History) Shared(of History, p Position) Position {
 	at, found := Fork(h, of)
 	switch {
@@ -66,14 +66,14 @@ func (h History) Until(t Timeline) (History, bool) {
 	return History{}, false
 }
 
-// Latest is h without all but its n latest ancestors.
+// Latest returns h with only its n latest ancestors.
 func (h History) Latest(n int) History {
 	first := max(0, len(h.Ancestors)-n)
 	return History{Timeline: h.Timeline, Ancestors: slices.Clone(h.Ancestors[first:])}
 }
 
-// After returns the history of timeline t which forks off h's own timeline at l. It does not look whether t is higher, as
-// PostgreSQL has it.
+// After returns the history of timeline t, which forks off h's timeline at l. It does not check that t is higher, as PostgreSQL
+// requires.
 func (h History) After(t Timeline, l LSN) History {
 	return History{Timeline: t, Ancestors: append(slices.Clone(h.Ancestors), Ancestor{Timeline: h.Timeline, End: l})}
 }
@@ -88,19 +88,19 @@ func (h History) Following(t Timeline) (Timeline, bool) {
 	return 0, false
 }
 
-// Same reports whether both name the same log, as far as they tell: either may have been shortened.
+// Same reports whether both histories describe the same WAL, allowing for either having been shortened.
 func (h History) Same(o History) bool {
 	at, found := Fork(h, o)
 	return found && at.LSN == endless && h.Timeline == o.Timeline
 }
 
-// Leads reports whether o is h, or goes on from h's own timeline.
+// Leads reports whether o equals h or descends from h's timeline.
 func (h History) Leads(o History) bool {
 	at, found := Fork(h, o)
 	return found && at.Timeline == h.Timeline && (o.Timeline == h.Timeline || o.IsAncestor(h.Timeline))
 }
 
-// Equal reports whether both name the same timelines and the same places.
+// Equal reports whether both have the same timelines and switch points.
 func (h History) Equal(o History) bool {
 	return h.Timeline == o.Timeline && slices.Equal(h.Ancestors, o.Ancestors)
 }

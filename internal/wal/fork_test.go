@@ -115,7 +115,7 @@ func smallHistory(t *rapid.T, label string) History {
 	return h
 }
 
-// The oracle compares two logs byte by byte.
+// The oracle compares the WAL of two histories byte by byte.
 func TestForkAgreesWithComparingBytes(t *testing.T) {
 	const bound = 20
 	rapid.Check(t, func(t *rapid.T) {

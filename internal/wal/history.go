@@ -12,8 +12,7 @@ type Ancestor struct {
 	End      LSN
 }
 
-// History is the descent of one timeline: its ancestors, oldest first. The
-// history of timeline 1 has none, and neither a file.
+// History is the ancestry of one timeline, oldest first. Timeline 1 has no ancestors and no history file.
 type History struct {
 	Timeline  Timeline
 	Ancestors []Ancestor
@@ -40,10 +39,10 @@ func ParseHistory(t Timeline, text string) (History, error) {
 	return h, nil
 }
 
-// clampEnds has each timeline end where the WAL left it for good. A recovery to a point before the last failover, along the latest
-// timeline, ends on an ancestor of that, and PostgreSQL writes into the new history anyway that the latest was left there, at a
-// place before it began. It then takes each place for the newest timeline that had begun by there (tliOfPointInHistory in
-// timeline.c): nothing of the timelines between counts.
+// clampEnds lowers each ancestor's end so that the ends never decrease. A recovery along the latest timeline to a point before
+// the last failover ends on an ancestor, yet PostgreSQL records that the latest timeline was left there, before it began. It
+// then assigns each LSN to the newest timeline that had begun by then (tliOfPointInHistory in timeline.c), so the timelines in
+// between do not count.
 func (h *History) clampEnds() {
 	left := endless
 	for i := len(h.Ancestors) - 1; i >= 0; i-- {
@@ -128,8 +127,7 @@ func (h History) Parent() Ancestor {
 	return h.Ancestors[len(h.Ancestors)-1]
 }
 
-// At returns the timeline on which a WAL that follows this history and ends at l ends: the oldest one that was not left before
-// l.
+// At returns the timeline on which WAL that follows this history and ends at l ends: the oldest one not left before l.
 func (h History) At(l LSN) Timeline {
 	for _, a := range h.Ancestors {
 		if l <= a.End {

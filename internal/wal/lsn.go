@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// LSN is a log sequence number: the count of bytes of WAL that precede a place in it. Zero is PostgreSQL's invalid LSN, "no
-// place known".
+// LSN is a log sequence number: a byte offset in the WAL. Zero is PostgreSQL's invalid LSN.
 type LSN uint64
 
 // ParseLSN parses the form PostgreSQL prints: the high and the low half in hexadecimal, one to eight digits each, as in

@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// Position is a place in the WAL of one timeline. As the end of what an instance has, it is the first byte the instance does
-// not have.
+// Position is an LSN on a timeline. As the end of an instance's WAL, it is the first byte that the instance does not have.
 type Position struct {
 	Timeline Timeline
 	LSN      LSN
@@ -36,9 +35,8 @@ func (p Position) String() string {
 	return p.Timeline.String() + "#" + p.LSN.Decimal()
 }
 
-// Compare is negative when p is before q, zero when they are equal, positive
-// when p is after q: by timeline, then by LSN. It knows no descent: a higher
-// timeline that forked off elsewhere compares as after. Ask a History first.
+// Compare orders positions by timeline, then by LSN, and returns a negative number, zero or a positive number. It ignores
+// ancestry: a higher timeline that forked off elsewhere compares as later, so check a History first.
 func (p Position) Compare(q Position) int {
 	if c := cmp.Compare(p.Timeline, q.Timeline); c != 0 {
 		return c
@@ -46,5 +44,5 @@ func (p Position) Compare(q Position) int {
 	return cmp.Compare(p.LSN, q.LSN)
 }
 
-// IsZero reports whether no place is known at all.
+// IsZero reports whether the position is unknown.
 func (p Position) IsZero() bool { return p == Position{} }

@@ -44,9 +44,8 @@ func TimelineOfSegment(name string) (Timeline, error) {
 	return Timeline(n), nil
 }
 
-// SegmentSuffix returns what the name of the WAL segment that holds the byte at l has after its timeline, for segments of
-// segmentBytes bytes: sixteen upper-case hexadecimal digits. Segment sizes are powers of two from 1 MiB to 1 GiB; anything else
-// gives the empty string.
+// SegmentSuffix returns the last sixteen hexadecimal digits of the name of the WAL segment that holds the byte at l, for
+// segments of segmentBytes bytes. Segment sizes are powers of two from 1 MiB to 1 GiB; anything else gives the empty string.
 func SegmentSuffix(l LSN, segmentBytes uint64) string {
 	if segmentBytes < 1<<20 || segmentBytes > 1<<30 || segmentBytes&(segmentBytes-1) != 0 {
 		return ""
@@ -56,7 +55,7 @@ func SegmentSuffix(l LSN, segmentBytes uint64) string {
 	return fmt.Sprintf("%08X%08X", number/perFile, number%perFile)
 }
 
-// NextSegment returns the name of the segment after one, on the same timeline; empty for what is the name of none.
+// NextSegment returns the name of the following segment on the same timeline; empty if name is not a segment's.
 func NextSegment(name string, segmentBytes uint64) string {
 	if _, err := TimelineOfSegment(name); err != nil || SegmentSuffix(0, segmentBytes) == "" {
 		return ""

@@ -41,8 +41,8 @@ func (cl Client) asRunner(fn func() error) error { return command.AsUser(cl.Runn
 // connection for replication.
 const walReceiverDatabase = "replication"
 
-// primaryConfigs returns the connections for replication that the values ask for, in their order. Nothing in this process's
-// environment counts; the files are those of the system user, read as that user. See libpq.Client.Configs for what is left out.
+// primaryConfigs returns the settings for a replication connection to each server in values, in order. It ignores this
+// process's environment, and reads the system user's files as that user. See libpq.Client.Configs for what is not supported.
 func (cl Client) primaryConfigs(ctx context.Context, values libpq.Values) ([]*pgconn.Config, error) {
 	configs, err := cl.libpqClient(ctx).Configs(values.WithPaths(cl.Locate), walReceiverDatabase)
 	if err != nil {
@@ -58,7 +58,7 @@ func (cl Client) primaryConfigs(ctx context.Context, values libpq.Values) ([]*pg
 	return configs, nil
 }
 
-// primaryDialer connects as the system user, which a server on this machine sees.
+// primaryDialer returns a dialer that opens Unix sockets as the system user, for peer authentication, and enforces requirepeer.
 func (cl Client) primaryDialer(ctx context.Context, requirePeer string) pgconn.DialFunc {
 	return func(dialing context.Context, network, address string) (net.Conn, error) {
 		if network != "unix" {
@@ -77,7 +77,8 @@ func (cl Client) primaryDialer(ctx context.Context, requirePeer string) pgconn.D
 	}
 }
 
-// Configs returns the connections that a Conninfo asks for. Its errors wrap ErrConninfo.
+// Configs returns the settings for a replication connection to each server that c names. Enforcing target_session_attrs is left
+// to the caller. Its errors wrap ErrConninfo.
 func (cl Client) Configs(ctx context.Context, c Conninfo) ([]*pgconn.Config, error) {
 	configs, err := cl.primaryConfigs(ctx, c.values)
 	if err != nil {
@@ -91,8 +92,8 @@ func (cl Client) Configs(ctx context.Context, c Conninfo) ([]*pgconn.Config, err
 	return configs, nil
 }
 
-// ForSQL makes a connection for replication one for SQL. A password for that
-// database goes before the one for replication, which the configuration already has.
+// ForSQL turns the settings for a replication connection into those for an SQL connection. A password for that database takes
+// precedence over the replication password that config already has.
 func (cl Client) ForSQL(ctx context.Context, config *pgconn.Config, c Conninfo) error {
 	config.Database = Database
 	delete(config.RuntimeParams, "replication")
@@ -108,8 +109,9 @@ func (cl Client) ForSQL(ctx context.Context, config *pgconn.Config, c Conninfo) 
 // requireAuthMajor is the first version whose libpq knows require_auth.
 const requireAuthMajor = 16
 
-// ForProgram returns a connection string for PostgreSQL's own programs, without the password, and the environment that has it:
-// other users cannot read a process's environment, and can read its arguments. Its errors wrap ErrConninfo or ErrWithheld.
+// ForProgram returns a connection string without the password for PostgreSQL's client programs, and environment variables that
+// hold the password: other users can read a process's arguments but not its environment. Its errors wrap ErrConninfo or
+// ErrWithheld.
 func (cl Client) ForProgram(ctx context.Context, c Conninfo, database string, major int) (dsn string, env []string, err error) {
 	if err := c.Withheld(); err != nil {
 		return "", nil, err
@@ -118,7 +120,7 @@ func (cl Client) ForProgram(ctx context.Context, c Conninfo, database string, ma
 	if err != nil {
 		return "", nil, err
 	}
-	if len(configs) == 1 { // with several servers each may have its own, which libpq looks up
+	if len(configs) == 1 { // with several servers each may have its own password, which libpq looks up
 		if database != "" {
 			err = cl.ForSQL(ctx, configs[0], c)
 		}
@@ -130,7 +132,7 @@ func (cl Client) ForProgram(ctx context.Context, c Conninfo, database string, ma
 	}
 	values := libpq.Values{}
 	maps.Copy(values, c.values.WithPaths(cl.Locate))
-	for _, name := range []string{"password", "dbname", "replication", "service", "servicefile"} { // the service's values are among them
+	for _, name := range []string{"password", "dbname", "replication", "service", "servicefile"} { // the service's values are already merged in
 		delete(values, name)
 	}
 	if major < requireAuthMajor {

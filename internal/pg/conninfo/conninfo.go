@@ -9,20 +9,20 @@ import (
 	"pgsqlms/internal/libpq"
 )
 
-// Conninfo is how this instance reaches a primary: its primary_conninfo, taken apart, with what its service
-// adds. It may hold a password, so it prints nothing of itself.
+// Conninfo is a parsed primary_conninfo, merged with its service's values. It may hold a password, so it never prints its
+// contents.
 type Conninfo struct {
 	values    libpq.Values
-	virtualIP string // of a Conninfo by At: the one host before, which goes with the primary
+	virtualIP string // set by At: the original single host, an address that moves with the primary
 }
 
-// String hides what is in it.
+// String returns a fixed text, to hide the contents.
 func (c Conninfo) String() string { return "primary_conninfo" }
 
-// GoString hides what is in it, for %#v.
+// GoString hides the contents from %#v.
 func (c Conninfo) GoString() string { return c.String() }
 
-// Empty reports whether none is set.
+// Empty reports whether no keyword is set.
 func (c Conninfo) Empty() bool { return len(c.values) == 0 }
 
 // Host returns the host or list of hosts in it; empty for the local socket.
@@ -36,14 +36,14 @@ func (c Conninfo) Host() string {
 // ApplicationName returns the name by which a primary knows this standby.
 func (c Conninfo) ApplicationName() string { return c.values["application_name"] }
 
-// TargetSessionAttrs is which of several hosts libpq takes; empty for any.
+// TargetSessionAttrs returns target_session_attrs, which selects among several hosts; empty for any.
 func (c Conninfo) TargetSessionAttrs() string { return c.values["target_session_attrs"] }
 
-// Database returns the dbname in it, which only the copying of logical slots needs.
+// Database returns dbname, which only slot synchronization needs.
 func (c Conninfo) Database() string { return c.values["dbname"] }
 
-// At returns the same for the server on another host: same user, port and trust. A server that asks for the password in clear
-// is refused there, unless require_auth says otherwise: the administrator named the primary's address, and not this one.
+// At returns the same settings for another host: same user, port and TLS options. It forbids cleartext password authentication
+// unless require_auth is set, because the administrator named the primary's address and not this one.
 func (c Conninfo) At(host string) Conninfo {
 	values := maps.Clone(c.values)
 	values["host"] = host
@@ -60,12 +60,12 @@ func (c Conninfo) At(host string) Conninfo {
 	return at
 }
 
-// ErrWithheld means that a connection string has a secret that PostgreSQL's own programs take in their arguments only, where
-// every user of the machine can read it.
+// ErrWithheld means that a connection string has a secret that PostgreSQL's programs accept only as an argument, where every
+// user of the machine could read it.
 var ErrWithheld = errors.New("pg_rewind and pg_basebackup take it in their arguments only, where everybody can read it")
 
-// Withheld names such a secret; its error wraps ErrWithheld. libpq has environment variables
-// for passwords of roles, and none for that of a client's key (PQconninfoOptions in fe-connect.c).
+// Withheld returns an error wrapping ErrWithheld if c has such a secret. libpq has an environment variable for a role's
+// password, but none for the passphrase of a client key (PQconninfoOptions in fe-connect.c).
 func (c Conninfo) Withheld() error {
 	if c.values["sslpassword"] != "" {
 		return fmt.Errorf("sslpassword in primary_conninfo: %w", ErrWithheld)

@@ -29,7 +29,7 @@ func TestConninfoAtAnotherHost(t *testing.T) {
 	require.True(t, Conninfo{}.Empty())
 }
 
-// A secret that the programs take in their arguments only is not left out, but an error.
+// A secret that the programs accept only as an argument is an error, and is not silently dropped.
 func TestSecretForTheToolsIsWithheld(t *testing.T) {
 	c := New(map[string]string{"host": "n1", "sslpassword": "secret"})
 	_, _, err := Client{}.ForProgram(t.Context(), c, Database, 15)

@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// fromOwnAddress connects to another node as a standby here would. If the primary runs, its address is here as well, and the
-// kernel may take that for where a connection comes from; for IPv6 it does so as a rule. The others then see the primary's
-// address, which pg_hba.conf is to keep out.
+// fromOwnAddress wraps dial so that connections come from this node's own address, as a standby's would. The primary's node
+// also has the virtual IP, and the kernel may choose it as the source address; with IPv6 it usually does. The other node's
+// pg_hba.conf should reject that address.
 func fromOwnAddress(dial pgconn.DialFunc, moving string) pgconn.DialFunc {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if network == "unix" {
@@ -24,7 +24,8 @@ func fromOwnAddress(dial pgconn.DialFunc, moving string) pgconn.DialFunc {
 	}
 }
 
-// ownAddress returns what a connection to an address is to come from; nil if the kernel chooses well, or has no choice.
+// ownAddress returns the source address to use for a connection to address; nil if the kernel's choice is fine or there is no
+// other.
 func ownAddress(ctx context.Context, address, moving string) net.IP {
 	probe, err := (&net.Dialer{}).DialContext(ctx, "udp", address) // sends nothing
 	if err != nil {
@@ -42,7 +43,7 @@ func ownAddress(ctx context.Context, address, moving string) net.IP {
 	return otherLocalAddress(chosen.IP, away)
 }
 
-// otherLocalAddress is another address of the same interface and network.
+// otherLocalAddress returns another address on the same interface and network as chosen, excluding those in away.
 func otherLocalAddress(chosen net.IP, away []string) net.IP {
 	links, err := net.Interfaces()
 	if err != nil {

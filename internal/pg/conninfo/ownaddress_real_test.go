@@ -12,8 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// If the primary's address is, a connection to another node comes from the node's own anyway: pg_hba.conf there is to refuse
-// the other.
+// On the node with the virtual IP, connections to other nodes still come from the node's own address: their pg_hba.conf should
+// reject the virtual IP.
 func TestRealConnectsFromItsOwnAddress(t *testing.T) {
 	ip := func(args ...string) {
 		out, err := exec.Command("ip", args...).CombinedOutput()

@@ -14,11 +14,11 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// Read reads a primary_conninfo as this instance's WAL receiver would. With an error the result has what could be read,
-// and must not be used to connect. See IsConninfoRefused.
+// Read parses a primary_conninfo as the WAL receiver of a server of that major version would. With an error, the result holds
+// what could be parsed and must not be used to connect. See IsConninfoRefused.
 //
-// libpq is at least of the server's version. Debian has one libpq for all versions, which may be newer and know more. So which
-// one it is, is asked where that of the server's version would refuse.
+// libpq is at least as new as the server. Debian has one libpq for all versions, which may be newer and accept more. So Read
+// looks up the actual version if a libpq of the server's version would reject the string.
 func (cl Client) Read(ctx context.Context, text string, major int) (Conninfo, error) {
 	client := cl.libpqClient(ctx)
 	client.Version = major
@@ -36,8 +36,8 @@ func (cl Client) Read(ctx context.Context, text string, major int) (Conninfo, er
 	return Conninfo{values: values}, err
 }
 
-// libpqClient returns the WAL receiver as a client of libpq. It runs in the data directory, and without libpq's variables; see
-// serverEnvironment.
+// libpqClient returns the WAL receiver's libpq environment. It runs in the data directory and without libpq's variables; see
+// pg.Config.ServerEnvironment.
 func (cl Client) libpqClient(ctx context.Context) libpq.Client {
 	return libpq.Client{
 		User: cl.Runner.Name, Home: cl.Runner.Home, Dir: cl.DataDir,
@@ -52,7 +52,8 @@ func (cl Client) libpqClient(ctx context.Context) libpq.Client {
 	}
 }
 
-// SystemDirs names where the server looks for the service file of all users. Not every installation has pg_config.
+// SystemDirs returns the directories in which the server looks for the system-wide service file. Not every installation has
+// pg_config.
 func (cl Client) SystemDirs(ctx context.Context) []string {
 	out, err := command.Run(ctx, command.Cmd{Path: filepath.Join(cl.BinDir, "pg_config"), Args: []string{"--sysconfdir"}, User: &cl.Owner})
 	if dir := command.FirstLine(out.Stdout); err == nil && out.Code == 0 && filepath.IsAbs(dir) {
@@ -62,10 +63,10 @@ func (cl Client) SystemDirs(ctx context.Context) []string {
 }
 
 var (
-	// linkedLibpq is a line of what ld.so(8) lists.
+	// linkedLibpq matches libpq's line in the listing of ld.so(8).
 	linkedLibpq = pattern.New(`(?m)^\s*libpq\.so\S* => (/.*) \(0x`)
 
-	// libpqFile is the name behind the links, as libpq.so.5.15, or Red Hat's libpq.so.private15-5.15.
+	// libpqFile matches the version in the resolved file name, such as libpq.so.5.15 or Red Hat's libpq.so.private15-5.15.
 	libpqFile = pattern.New(`5\.([0-9]{2,4})$`)
 )
 
@@ -85,8 +86,9 @@ func (cl Client) libpqVersion(ctx context.Context) (int, error) {
 	return 0, nil
 }
 
-// ReadLeniently is Read, also where libpq refuses the string for a mistake that leaves clear which server is meant.
-// A primary there is no less alive for that. And the WAL receiver may still have the setting of before, or get a corrected one.
+// ReadLeniently is like Read, but tolerates mistakes that libpq rejects as long as it is clear which server is meant. Such a
+// mistake does not make a primary there any less alive, and the WAL receiver may still use the previous setting or get a
+// corrected one.
 func (cl Client) ReadLeniently(ctx context.Context, text string, major int) (Conninfo, error) {
 	read, err := cl.Read(ctx, text, major)
 	if err == nil {

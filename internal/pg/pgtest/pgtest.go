@@ -62,10 +62,10 @@ func (m *Machine) prepare(dir string) (err error) {
 	if m.Major, _ = strconv.Atoi(strings.TrimSpace(string(version))); err != nil || m.Major < 18 {
 		return err
 	}
-	return m.Tool("pg_checksums", "--disable", "--no-sync", "-D", m.Template) // which are on since 18
+	return m.Tool("pg_checksums", "--disable", "--no-sync", "-D", m.Template) // on by default since 18
 }
 
-// findBin is PGSQLMS_BINDIR, or the highest version below /usr/lib/postgresql.
+// findBin returns PGSQLMS_BINDIR, or the highest version below /usr/lib/postgresql.
 func findBin() (string, error) {
 	if dir := os.Getenv("PGSQLMS_BINDIR"); dir != "" {
 		return dir, nil
@@ -93,7 +93,7 @@ func (m *Machine) Tool(name string, args ...string) error {
 	return err
 }
 
-// Basics are every server's settings.
+// Basics returns the settings that every test server has.
 func Basics(socketDir string) []string {
 	return []string{
 		"listen_addresses = ''",
@@ -118,7 +118,7 @@ func WaitFor(t *testing.T, what string, condition func() bool) {
 	}
 }
 
-// Patience limits every wait of a test for something to come about.
+// Patience limits every wait in a test.
 const Patience = 60 * time.Second
 
 // Configure appends lines to a configuration file, with wal_keep_size translated for PostgreSQL 12.

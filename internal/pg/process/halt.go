@@ -20,13 +20,13 @@ import (
 	"pgsqlms/internal/pg/textparse"
 )
 
-// A standby that has said how much WAL it holds must not confirm more of it to the primary of before. Its WAL receiver is
-// stopped by a signal where it waits, with its end already ordered: it confirms nothing, nobody starts another one beside it,
-// and whoever wakes it, ends it. If none runs, the startup process is stopped instead, since that asks for one. Neither needs
-// SQL, nor leaves anything behind when the node dies.
+// A standby that has reported its WAL position must not acknowledge more WAL to the old primary. So its WAL receiver gets
+// SIGSTOP while idle, with a SIGTERM pending: it acknowledges nothing, no other receiver is started, and it exits as soon as it
+// is continued. If no receiver runs, the startup process is stopped instead, since it would request one. This needs no SQL and
+// leaves nothing behind if the node dies.
 
 const (
-	// haltWait limits the attempts to find the process where it waits. One that is sent much is busy most of the time.
+	// haltWait limits the attempts to catch the process idle. A receiver under heavy load is busy most of the time.
 	haltWait = time.Second
 
 	// busyWait is how long a WAL receiver may be busy before it is ended instead. The startup
@@ -37,12 +37,11 @@ const (
 	requestWait = 10 * time.Millisecond
 )
 
-// errBusy means that a process was not found waiting.
+// errBusy means that the process was never caught idle.
 var errBusy = errors.New("the WAL receiver could not be halted: it is never idle")
 
-// HaltReceiver makes a standby confirm no more WAL to anybody, until ResumeReceiver. One
-// whose startup process still replays asks for no receiver before it has come to the end:
-// there is nothing to halt yet, and it returns false.
+// HaltReceiver keeps a standby from acknowledging any more WAL until ResumeReceiver. It returns false if the startup process is
+// still replaying: that requests no receiver before the end of the WAL, so there is nothing to halt yet.
 func (t *Table) HaltReceiver(ctx context.Context) (halted bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, haltWait)
 	defer cancel()
@@ -78,7 +77,7 @@ func (t *Table) haltOnce(r recoveryProcesses) (bool, error) {
 		if !idle || err != nil {
 			return false, err
 		}
-		return true, t.Signal(syscall.SIGTERM, r.receiver) // it hears of it when it wakes up
+		return true, t.Signal(syscall.SIGTERM, r.receiver) // delivered when it is continued
 	}
 	if r.startup == 0 {
 		return false, nil
@@ -88,7 +87,7 @@ func (t *Table) haltOnce(r recoveryProcesses) (bool, error) {
 		return false, err
 	}
 	time.Sleep(requestWait)
-	if now, err := t.recoveryProcesses(); err != nil || now.receiver != 0 { // asked for a moment before
+	if now, err := t.recoveryProcesses(); err != nil || now.receiver != 0 { // a receiver was requested just before
 		return false, errors.Join(err, t.Signal(syscall.SIGCONT, r.startup))
 	}
 	return true, nil
@@ -100,8 +99,8 @@ func (t *Table) Recovers() (bool, error) {
 	return r.startup != 0, err
 }
 
-// ResumeReceiver wakes what HaltReceiver has stopped. The receiver ends then, and the
-// startup process starts another one.
+// ResumeReceiver continues the processes that HaltReceiver stopped. The receiver then exits, and the startup process starts a
+// new one.
 func (t *Table) ResumeReceiver() error {
 	r, err := t.recoveryProcesses()
 	if err != nil {
@@ -110,7 +109,7 @@ func (t *Table) ResumeReceiver() error {
 	return t.Signal(syscall.SIGCONT, r.stopped...)
 }
 
-// recoveryProcesses are the process numbers of a standby's startup process and WAL receiver, 0 for none.
+// recoveryProcesses holds the process IDs of a standby's startup process and WAL receiver, 0 for none.
 type recoveryProcesses struct {
 	startup, receiver int
 	stopped           []int // those of them that a signal has stopped
@@ -137,8 +136,8 @@ func (t *Table) recoveryProcesses() (r recoveryProcesses, err error) {
 	return r, nil
 }
 
-// stopIdle stops a process, if that waits for something to come: then it holds no lock that
-// a session could need, and has flushed what it was sent. Another one goes on.
+// stopIdle sends SIGSTOP to a process if it is waiting for events: then it holds no lock that a session could need, and has
+// flushed what it received. A busy process is left running.
 func (t *Table) stopIdle(pid int) (idle bool, err error) {
 	base := filepath.Join(t.proc, strconv.Itoa(pid))
 	before, err := readStatus(base)
@@ -171,7 +170,7 @@ func (t *Table) stopIdle(pid int) (idle bool, err error) {
 }
 
 // waitsForEvents reports whether a stopped process was in the system call in which PostgreSQL waits for its latch and its
-// sockets. If the kernel does not tell, it slept a moment ago, and that has to do.
+// sockets. If the kernel does not show the call, the fact that the process slept a moment ago has to do.
 func waitsForEvents(base string) bool {
 	text, err := os.ReadFile(base + "/syscall")
 	if err != nil {
@@ -181,10 +180,10 @@ func waitsForEvents(base string) bool {
 	return slices.Contains(eventCalls[runtime.GOARCH], call)
 }
 
-// eventCalls are the numbers of epoll_wait, where there is one, and epoll_pwait.
+// eventCalls are the system call numbers of epoll_wait, where it exists, and epoll_pwait.
 var eventCalls = map[string][]string{"amd64": {"232", "281"}, "arm64": {"22"}}
 
-// signalPending reports whether a signal was sent to a stopped process.
+// signalPending reports whether a signal is pending for a stopped process.
 func (t *Table) signalPending(pid int, signal syscall.Signal) bool {
 	text, err := os.ReadFile(filepath.Join(t.proc, strconv.Itoa(pid), "status"))
 	if err != nil {
@@ -201,8 +200,8 @@ func (t *Table) signalPending(pid int, signal syscall.Signal) bool {
 	return false
 }
 
-// StillSent reports whether a server has sent this standby something since its WAL receiver was halted, over a connection that
-// is open: it waits to be read. Its name is where the sender is.
+// StillSent returns the address of a server that has sent data to the halted WAL receiver over a connection that is still open;
+// empty if nothing waits to be read.
 func (t *Table) StillSent() (from string, err error) {
 	r, err := t.recoveryProcesses()
 	if err != nil || r.receiver == 0 || !slices.Contains(r.stopped, r.receiver) {
@@ -238,8 +237,8 @@ func openSockets(base string) ([]string, error) {
 	return inodes, err
 }
 
-// peerWithUnreadData finds, in the kernel's table of connections, one of the sockets for which something
-// waits, and the other end of it. See proc(5), /proc/net/tcp.
+// peerWithUnreadData returns the remote address of one of the sockets that has unread data, from the kernel's connection table.
+// See proc(5), /proc/net/tcp.
 func peerWithUnreadData(table string, inodes []string) string {
 	const established, remote, state, queues, inode = "01", 2, 3, 4, 9
 	for line := range strings.Lines(table) {
@@ -255,8 +254,7 @@ func peerWithUnreadData(table string, inodes []string) string {
 	return ""
 }
 
-// kernelAddress reads an address as the kernel's table has it: words in the machine's order,
-// in hexadecimal digits, and the port.
+// kernelAddress parses an address in the kernel's table: hexadecimal words in native byte order, and the port.
 func kernelAddress(s string) string {
 	host, port, _ := strings.Cut(s, ":")
 	digits, err := hex.DecodeString(host)

@@ -10,26 +10,26 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// MovedAwayError is a server that was started for the data directory and works in
-// another one: somebody has renamed it, or mounted another over it. It goes on and takes
-// commits, whatever lies in the data directory's place by now. It is not known for sure to
-// be the instance, so nobody signals it, and nobody may say that nothing runs.
+// MovedAwayError reports a server that was started in the data directory but whose working directory is now elsewhere: somebody
+// renamed the directory or mounted another over it. The server keeps accepting commits. It is not certain to be our instance,
+// so it is not signalled, and nobody may report that nothing runs.
 type MovedAwayError struct {
 	PID   int    // of its postmaster
-	Works string // where it is; with " (deleted)" behind it when that was removed as well
+	Works string // its working directory; followed by " (deleted)" if that was removed
 }
 
 func (e *MovedAwayError) Error() string {
 	return fmt.Sprintf("its server %d works in %s: end that server, or move its directory back", e.PID, e.Works)
 }
 
-// movedAway gives a MovedAwayError where the process, which works elsewhere, is such a server. One that begins has come to the
-// data directory in the meantime: it has arrived. A postmaster writes its own number and its data directory into the
-// postmaster.pid there (CreateLockFile in miscinit.c), and ends itself once that is gone; until it has noticed, which takes it
-// up to a minute, its command line still says what it was started with. Another instance names a directory of its own. And in
-// another file system than ours, as in a container, the same path is another place.
+// movedAway returns a MovedAwayError if a process that works elsewhere was started in the data directory. arrived is set if it
+// is a starting server that has just changed into the data directory.
 //
-// A child, which a busy instance has hundreds of, is not looked at: its postmaster is.
+// A postmaster writes its process ID and data directory into postmaster.pid (CreateLockFile in miscinit.c), and exits once that
+// file is gone. Until it notices, up to a minute later, its command line still shows the directory. Another instance names its
+// own directory, and in another mount namespace, as in a container, the same path is a different place.
+//
+// Children, of which a busy instance has hundreds, are skipped: only their postmaster is checked.
 func (t *Table) movedAway(base string, pid int, dir directory) (arrived bool, err error) {
 	if t.isChildTitle(pid) {
 		return false, nil
@@ -55,10 +55,10 @@ func (t *Table) movedAway(base string, pid int, dir directory) (arrived bool, er
 	return false, &MovedAwayError{PID: pid, Works: works}
 }
 
-// startedIn returns the data directory that the postmaster.pid where the process works names as this process's, or "". It is
-// read as its user, who can write there.
+// startedIn returns the data directory named in the postmaster.pid in the process's working directory, or "" if that file is
+// not this process's. It reads the file as the server's user, who can write there.
 func (t *Table) startedIn(base string, pid int) (dir string) {
-	_ = t.asRunner(func() error { // what cannot be read says nothing
+	_ = t.asRunner(func() error { // an unreadable file proves nothing
 		text, err := safefile.Read(base+"/cwd/postmaster.pid", safefile.MaxSmall)
 		if file := parsePidFile(string(text)); err == nil && file.PID == pid {
 			dir = file.DataDir
@@ -68,8 +68,8 @@ func (t *Table) startedIn(base string, pid int) (dir string) {
 	return dir
 }
 
-// argumentD returns what the process was given with -D, or "". Most programs that start a server name the directory like that;
-// from a relative path it could not be told.
+// argumentD returns the process's -D argument, or "". Most programs that start a server pass the directory that way; a relative
+// path cannot be recognized.
 func argumentD(base string) string {
 	text, _ := os.ReadFile(base + "/cmdline")
 	args := strings.Split(string(text), "\x00")
@@ -79,8 +79,8 @@ func argumentD(base string) string {
 	return ""
 }
 
-// sameMountNamespace reports whether paths mean the same to the process and to us: in a container, or with a root of its own, they do
-// not.
+// sameMountNamespace reports whether the process has our mount namespace and root directory, so that paths mean the same to
+// both.
 func (t *Table) sameMountNamespace(base string) (bool, error) {
 	for _, of := range []string{"/ns/mnt", "/root"} {
 		theirs, err := os.Readlink(base + of)

@@ -12,12 +12,12 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Replaying returns the file of the WAL that a running server replays, empty if none can be determined. While it recovers from
-// a crash it lets nobody in, and its startup process is the only one that has a file of pg_wal open. Once a WAL receiver
-// writes, that one's file is the later of the two.
+// Replaying returns the WAL segment that a running server is replaying, or "" if unknown. During crash recovery the server
+// accepts no connections, and only its startup process has a segment open. Once a WAL receiver writes, its segment is the later
+// of the two.
 //
-// Before the first one it has the kernel write each file of the data to the disk (SyncDataDirectory in fd.c), which takes
-// minutes where there are very many. Meanwhile it is the absolute path of the one at which it is.
+// Before the first segment the server syncs every data file (SyncDataDirectory in fd.c), which takes minutes with very many
+// files. During that time the result is the absolute path being synced.
 func (t *Table) Replaying() (file string, err error) {
 	found, err := t.Processes()
 	if err != nil {
@@ -60,7 +60,7 @@ func (t *Table) openSegment(pid int) string {
 	return ""
 }
 
-// syncingPath returns the deepest path that a process has open which goes through a directory, and empty for any other process.
+// syncingPath returns the deepest open path of a process that is walking a directory tree; empty for any other process.
 func (t *Table) syncingPath(pid int) (path string) {
 	base := filepath.Join(t.proc, strconv.Itoa(pid))
 	entries, _ := os.ReadDir(filepath.Join(base, "fd"))
@@ -81,7 +81,8 @@ func (t *Table) syncingPath(pid int) (path string) {
 	return path
 }
 
-// opensDirectory reads the flags of an open file, see proc_pid_fdinfo(5). The file itself is not touched.
+// opensDirectory reports whether an open file is a directory, from its flags; see proc_pid_fdinfo(5). The file itself is not
+// touched.
 func opensDirectory(fdinfo string) bool {
 	text, _ := os.ReadFile(fdinfo)
 	var position, flags uint64

@@ -24,15 +24,14 @@ type process struct {
 // errDenied means that the kernel does not let us look at a process.
 var errDenied = errors.New("not allowed to look at the process")
 
-// directory is the identity of a directory, whatever path leads to it.
+// directory identifies a directory independently of the path to it.
 type directory struct {
 	dev, inode uint64
 	path       string // without links, for when it no longer exists
 	exists     bool
 }
 
-// dataDirectory identifies the data directory, as the system user sees it, or
-// as root does where the user may not even look.
+// dataDirectory identifies the data directory as the system user, or as root if that user has no access.
 func (t *Table) dataDirectory() (d directory, err error) {
 	identify := func() error { return d.identify(t.dataDir) }
 	if err = t.asUser(identify); errors.Is(err, fs.ErrPermission) {
@@ -58,14 +57,15 @@ func (d *directory) identify(path string) error {
 	return err
 }
 
-// examine reports whether process pid belongs to the data directory: it has the system user's uid, runs PostgreSQL's server
-// program, and works there. The server changes into its data directory for good when it starts, and its children inherit that.
-// nil means that it does not, or is gone. A process of the user's that cannot be looked at gives errDenied where the kernel
-// does not let us, and what the file system says where that fails, as NFS does with ESTALE; one that was here before its
-// directory was moved away gives a MovedAwayError.
+// examine returns process pid if it belongs to the data directory: it has the system user's uid, runs the server executable,
+// and has that working directory. The server changes into its data directory at startup, and its children inherit that. It
+// returns nil for any other process or one that is gone.
 //
-// The working directory comes last, and only for a server of the user's: a look at it asks its file system, and one that is
-// dead (an NFS server, the daemon of FUSE) never answers. Any process of the machine may stand in such a one.
+// If one of the user's processes cannot be inspected, the error is errDenied for lack of permission, or else the file system's
+// error, such as ESTALE on NFS. A server whose directory was moved gives a MovedAwayError.
+//
+// The working directory is checked last, and only for the user's servers: that asks its file system, and a dead one (NFS, FUSE)
+// never answers. Any process on the machine may have its working directory there.
 func (t *Table) examine(pid int, dir directory) (*process, error) {
 	base := filepath.Join(t.proc, strconv.Itoa(pid))
 	status, err := readStatus(base)
@@ -94,9 +94,9 @@ func (t *Table) examine(pid int, dir directory) (*process, error) {
 	return &process{pid: pid, parent: status.parent, stopped: status.stopped()}, nil
 }
 
-// inspectionError judges why something cannot be known about a process of the system user's. One that is gone is none; of any other it
-// cannot be determined whether it is ours, and nobody may take it for another's. A server refuses to run as root, so none is
-// hidden behind a process of root's, and root stands in for a user that does not exist.
+// inspectionError returns the error for one of the system user's processes that could not be inspected, or nil if it has
+// exited. Any other such process may be ours and must not be ignored. The exception is root, which stands in for a user that
+// does not exist: a server refuses to run as root.
 func (t *Table) inspectionError(base string, err error) error {
 	var moved *MovedAwayError
 	switch {
@@ -112,16 +112,16 @@ func (t *Table) inspectionError(base string, err error) error {
 	return errDenied
 }
 
-// hasEnded reports whether the process is gone, or on its way: a program is the first thing that an exit takes from it, and its
-// files and its directory come later (do_exit in the kernel's exit.c).
+// hasEnded reports whether the process is gone or exiting. An exit drops the executable first, and the files and working
+// directory later (do_exit in the kernel's exit.c).
 func hasEnded(base string) bool {
 	_, err := os.Readlink(base + "/exe")
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ESRCH)
 }
 
-// worksIn compares identities, so that links, bind mounts and changed roots on the way do not matter. A directory that was
-// removed under its server, and perhaps made again, leaves only the path it had; where a link that led there is gone as well,
-// or leads elsewhere by now, that server is not known for ours any more.
+// worksIn reports whether dir is the process's working directory. It compares device and inode, so links, bind mounts and
+// chroots do not matter. A directory that was removed under its server, and perhaps recreated, can be matched only by its
+// former path; if a link on that path is gone or has changed too, the server is no longer recognized.
 func (t *Table) worksIn(base string, dir directory) (bool, error) {
 	if dir.exists {
 		var info syscall.Stat_t

@@ -197,8 +197,8 @@ func TestProcessesAreToldApart(t *testing.T) {
 	require.Equal(t, 300, f.found().Postmaster, "known limit: postmaster.pid of a process of this very directory is believed")
 }
 
-// On a dead mount, of an NFS server that is down, a look at a directory does not come
-// back. Processes of others, and other programs of the user's, stand where they like.
+// Processes of other users and other programs may be on a dead mount, where a stat never returns. Their working directories are
+// not looked at.
 func TestProcessesOnADeadMount(t *testing.T) {
 	f := newFakeProc(t)
 	const server = "/usr/lib/postgresql/15/bin/postgres"
@@ -328,7 +328,7 @@ func TestProcessesOfADirectoryThatWasMovedAway(t *testing.T) {
 	wants(200, "and in ours")
 }
 
-// space gives a process the mounts and the root of all others.
+// space gives a process the same mount namespace and root as all others.
 func (f *fakeProc) space(pid string) {
 	f.t.Helper()
 	base := filepath.Join(f.dir, pid)

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// Processes is what runs on the data directory.
+// Processes lists the processes that run on the data directory.
 type Processes struct {
 	Postmaster   int   // process ID; 0 for none
 	Stopped      bool  // the postmaster was stopped by a signal, state T
@@ -29,8 +29,8 @@ func (p Processes) Running() bool {
 }
 
 // Processes finds what runs on the data directory, from /proc and postmaster.pid, without starting a process. A process belongs
-// to it when it runs postgres, as the system user, with the data directory as its working directory; what postmaster.pid says
-// alone proves nothing, for its process ID may be somebody else's by now. An error means that it cannot be determined.
+// to it when it runs postgres, as the system user, with the data directory as its working directory; postmaster.pid alone
+// proves nothing, because its process ID may have been reused. An error means that it cannot be determined.
 func (t *Table) Processes() (Processes, error) {
 	file, err := t.ReadPidFile()
 	if err != nil && !isUnusablePidFile(err) {
@@ -47,9 +47,8 @@ func (t *Table) Processes() (Processes, error) {
 	return p, nil
 }
 
-// isUnusablePidFile recognises a postmaster.pid that is missing, out of the user's
-// reach, no file of PostgreSQL's, or on storage that fails. That proves nothing about
-// the processes, and must not keep anybody from finding and stopping them.
+// isUnusablePidFile reports whether err means that postmaster.pid is missing, inaccessible, not PostgreSQL's, or on failing
+// storage. That says nothing about the processes, and must not prevent finding and stopping them.
 func isUnusablePidFile(err error) bool {
 	return slices.ContainsFunc([]error{
 		fs.ErrNotExist, fs.ErrPermission, syscall.ENOTDIR, syscall.ELOOP, safefile.ErrNotRegular, safefile.ErrTooLarge,
@@ -76,8 +75,8 @@ func (t *Table) serverProcesses() (found []process, err error) {
 	return found, err
 }
 
-// RunningAs lists the server processes of the data directory that are another user's than
-// the system user's. Nothing is done as that user.
+// RunningAs returns the data directory's server processes that run as uid instead of the system user. Nothing is done as that
+// user.
 func (t *Table) RunningAs(uid uint32) ([]int, error) {
 	dir, err := t.dataDirectory()
 	if err != nil {
@@ -138,7 +137,7 @@ func listPids(proc string) ([]int, error) {
 	return pids, nil
 }
 
-// classify tells the postmaster, what descends from it, and the rest apart.
+// classify sorts the processes into the postmaster, its descendants and orphans.
 func (t *Table) classify(found []process, pidInFile int) Processes {
 	byPid := map[int]process{}
 	for _, p := range found {
@@ -161,9 +160,8 @@ func (t *Table) classify(found []process, pidInFile int) Processes {
 	return result
 }
 
-// postmaster picks it: the one postmaster.pid names, unless that one is the
-// child of another; without such, the one that is nobody's child here and does
-// not call itself a child, as backends left over do.
+// postmaster returns the postmaster among the processes: the one in postmaster.pid, unless it is the child of another one.
+// Otherwise it is the one without a parent among them and without a child's title, which orphaned backends have.
 func (t *Table) postmaster(byPid map[int]process, pidInFile int) int {
 	isTop := func(p process) bool {
 		_, inside := byPid[p.parent]

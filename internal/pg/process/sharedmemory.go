@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/pg/textparse"
 )
 
-// sharedMemory names a System V segment. Every server has a small one, from
-// which PostgreSQL itself tells whether backends of a dead server are left.
+// sharedMemory identifies a System V shared memory segment. Every server has a small one, which PostgreSQL itself uses to
+// detect leftover backends of a dead server.
 type sharedMemory struct {
 	Key uint32
 	ID  int // -1 for none; 0 is a valid one
@@ -77,9 +77,9 @@ func attached(table string, segment sharedMemory, uid uint32, creator int) (int,
 	return 0, nil
 }
 
-// mayBeCreator reports whether that process may have made a segment. The kernel shows 0 for one of a process namespace that is not
-// ours, as of a container that was started again; and postmaster.pid may be too damaged to tell. What is in doubt counts as
-// made by it: a backend that is overlooked costs more than a stop that fails.
+// mayBeCreator reports whether creator may have created a segment whose cpid is given. The kernel shows 0 for a creator in
+// another PID namespace, as after a container restart, and postmaster.pid may be too damaged to give the creator. In doubt the
+// answer is yes: overlooking a backend costs more than a failed stop.
 func mayBeCreator(cpid string, creator int) bool {
 	found, err := strconv.Atoi(cpid)
 	return err != nil || found == 0 || creator == 0 || found == creator

@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// ShutdownMode is how a server ends.
+// ShutdownMode is a way to shut a server down.
 type ShutdownMode string
 
 // The modes, see pg_ctl(1).
@@ -18,7 +18,7 @@ const (
 	Kill      ShutdownMode = "kill"      // the kernel ends every process; the next start recovers
 )
 
-// signal returns what the postmaster understands as this mode, see postgres(1).
+// signal returns the signal that requests this mode; see postgres(1).
 func (m ShutdownMode) signal() (syscall.Signal, error) {
 	switch m {
 	case Fast:
@@ -31,14 +31,12 @@ func (m ShutdownMode) signal() (syscall.Signal, error) {
 	return 0, fmt.Errorf("no shutdown mode %q, expected fast, immediate or kill", string(m))
 }
 
-// Shutdown tells the postmaster to end, and does not wait for it. Without a
-// postmaster it does nothing. Processes stopped by SIGSTOP are woken, for they
-// would not hear otherwise, and the postmaster waits for its children. With Kill
-// the children are told as well: they notice only at their next wait that it is
-// gone.
+// Shutdown signals the postmaster to shut down, and does not wait for it. Without a postmaster it does nothing. Processes
+// stopped by SIGSTOP are continued, because they could not react otherwise and the postmaster waits for its children. With Kill
+// the children are signalled too: they would notice the postmaster's death only at their next wait.
 //
-// It needs neither BinDir nor a readable configuration: the signal goes to the
-// process that Processes found, whatever postmaster.pid says.
+// It needs neither BinDir nor a readable configuration: the signal goes to the process that Processes found, whatever
+// postmaster.pid says.
 func (t *Table) Shutdown(_ context.Context, mode ShutdownMode) error {
 	signal, err := mode.signal()
 	if err != nil {
@@ -57,10 +55,8 @@ func (t *Table) Shutdown(_ context.Context, mode ShutdownMode) error {
 	return t.Signal(syscall.SIGCONT, found.Frozen...)
 }
 
-// KillOrphans ends the server processes that no postmaster supervises, and
-// does not wait for them. They keep a new postmaster from starting, and a lost
-// postmaster has already cost them their shared memory: there is nothing left
-// that an orderly end would save.
+// KillOrphans sends SIGKILL to the server processes without a postmaster, and does not wait for them. They keep a new
+// postmaster from starting, and their shared memory is already lost, so an orderly exit would save nothing.
 func (t *Table) KillOrphans(_ context.Context) error {
 	found, err := t.Processes()
 	if err != nil {
@@ -81,7 +77,7 @@ func (t *Table) Reload(_ context.Context) error {
 	return t.Signal(syscall.SIGHUP, found.Postmaster)
 }
 
-// Signal sends a signal to each of the processes, whatever befalls the others.
+// Signal sends a signal to each of the processes that belongs to the data directory, and continues after errors.
 func (t *Table) Signal(signal syscall.Signal, pids ...int) error {
 	var failed []error
 	for _, pid := range pids {
@@ -90,10 +86,8 @@ func (t *Table) Signal(signal syscall.Signal, pids ...int) error {
 	return errors.Join(failed...)
 }
 
-// signalOne sends a signal to a process of this data directory, and to no other. A
-// handle on the process is taken first, and the process looked at through /proc
-// afterwards: should it end in between and its ID be given to another, the
-// handle still means the old one. A process that is gone needs no signal.
+// signalOne signals a process only if it belongs to this data directory. It takes a handle first and inspects /proc afterwards:
+// if the process ID is reused in between, the handle still refers to the old process. A process that is gone is not an error.
 func (t *Table) signalOne(signal syscall.Signal, pid int) error {
 	handle, err := os.FindProcess(pid)
 	if err != nil {

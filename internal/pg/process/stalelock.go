@@ -9,14 +9,12 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// ClearStaleLock removes a postmaster.pid that was left over, and says whether it did. The server itself clears away a file
-// whose process is gone. It gives up where the process ID was given to another process since, of the same user, as happens
-// after a reboot of a machine with several instances; and where the file is empty, as a power failure may leave it. And a
-// reboot that goes like the one before gives the new postmaster the old one's number: then the old file says "ready" of a
-// server that has only begun (PostmasterStatus).
+// ClearStaleLock removes a leftover postmaster.pid and reports whether it did. The server removes the file itself if that
+// process is gone. But it refuses to start if the process ID now belongs to another process of the same user, as after a reboot
+// with several instances, or if the file is empty after a power failure. And after an identical reboot the new postmaster may
+// get the old process ID, so the old file would say "ready" for a server that has only just started (PostmasterStatus).
 //
-// Nothing is removed while any process, or the attached shared memory, of the data directory is there, nor where that cannot be
-// determined.
+// Nothing is removed while the data directory has processes or attached shared memory, or if that cannot be determined.
 func (t *Table) ClearStaleLock() (bool, error) {
 	before, err := safefile.ReadAs(t.owner, t.path("postmaster.pid"), safefile.MaxSmall)
 	if errors.Is(err, fs.ErrNotExist) {

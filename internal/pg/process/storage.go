@@ -16,8 +16,8 @@ type Waiter struct {
 	PID  int  `json:"pid"`
 	Wait Wait `json:"wait,omitempty"`
 
-	// Switches is how often it has given up the processor, 0 if that is not known. The number
-	// stays the same only while the process does not run at all.
+	// Switches is the number of its context switches, 0 if unknown. It stays constant only while the process does not run at
+	// all.
 	Switches uint64 `json:"switches,omitempty"`
 }
 
@@ -35,7 +35,8 @@ func (w Wait) IsWALIO() bool { return strings.HasPrefix(string(w), "io/wal") }
 // IsWALLock reports whether the process waits for another one to write WAL. PostgreSQL 12 calls the lock WALWriteLock.
 func (w Wait) IsWALLock() bool { return strings.HasPrefix(string(w), "lwlock/walwrite") }
 
-// WithSwitches adds to each waiter what the kernel knows of it. One that is not known to wait for the WAL counts only in state D.
+// WithSwitches returns the waiters with their context switch counts. A waiter not known to wait for WAL is kept only if it is
+// in state D.
 func (t *Table) WithSwitches(waiters []Waiter) (found []Waiter) {
 	for _, w := range waiters {
 		if s := t.scheduling(w.PID); s.blocked || w.Wait.IsWALIO() || w.Wait.IsWALLock() {
@@ -46,8 +47,8 @@ func (t *Table) WithSwitches(waiters []Waiter) (found []Waiter) {
 	return found
 }
 
-// Blocked is for a server that cannot be asked: its processes in state D, and the Switches of its WAL writer.
-// A WAL writer that waits for nobody wakes every few seconds.
+// Blocked returns the processes in state D and the WAL writer's context switch count, for a server that cannot be queried. A
+// WAL writer that is not blocked wakes every few seconds.
 func (t *Table) Blocked(p Processes) (waiters []Waiter, walWriter uint64) {
 	for _, pid := range p.all() {
 		s := t.scheduling(pid)
@@ -81,7 +82,7 @@ func (p Processes) all() []int {
 	return slices.Concat([]int{p.Postmaster}, p.Children, p.Orphans)
 }
 
-// scheduling is what /proc/PID/status says of a process, see proc(5); nothing of one that is gone.
+// scheduling is a process's scheduling state from /proc/PID/status, see proc(5); zero if the process is gone.
 type scheduling struct {
 	blocked  bool // state D
 	killed   bool // SIGKILL is pending

@@ -10,19 +10,19 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// A Watched postmaster can be waited for, although it is no child of this process.
+// Watched is a handle on a postmaster, to wait for its exit although it is not our child.
 type Watched struct {
 	PID  int
 	file *os.File
 }
 
-// Watch holds on to the postmaster that runs now. It needs Linux 5.3.
+// Watch returns a handle on the running postmaster. It needs Linux 5.3.
 func (t *Table) Watch() (*Watched, error) {
 	lock, err := t.ReadPidFile()
 	if err != nil {
 		return nil, err
 	}
-	// The number is held on to before it is looked at, so that it cannot become another process's.
+	// Take the handle before checking the process, so that its ID cannot be reused in between.
 	fd, err := unix.PidfdOpen(lock.PID, 0)
 	if err == nil {
 		err = unix.SetNonblock(fd, true) // Go waits without a thread for files that do not block
@@ -38,10 +38,10 @@ func (t *Table) Watch() (*Watched, error) {
 	return w, nil
 }
 
-// Close lets go of the postmaster.
+// Close releases the handle.
 func (w *Watched) Close() { w.file.Close() }
 
-// Ended waits for the postmaster's end, without any work in the meantime.
+// Ended blocks until the postmaster exits or ctx ends, without polling.
 func (w *Watched) Ended(ctx context.Context) error {
 	stop := context.AfterFunc(ctx, w.Close)
 	defer stop()

@@ -15,11 +15,10 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// WorkerKind is what a child of the postmaster does for the server, in the word that it
-// puts first into its title.
+// WorkerKind is the type of a postmaster's child: the first word of its process title.
 type WorkerKind string
 
-// Those for which a shutdown or a promotion may have to wait.
+// The kinds that a shutdown or a promotion may have to wait for.
 const (
 	Archiver  WorkerKind = "archiver"  // runs archive_command
 	Startup   WorkerKind = "startup"   // replays, and runs restore_command
@@ -29,17 +28,16 @@ const (
 
 const walreceiver WorkerKind = "walreceiver"
 
-// Worker is one such process, as /proc shows it: no connection is needed, and none is to be had
-// while the server shuts down.
+// Worker is a child of the postmaster as /proc shows it. That needs no connection, which a server does not accept during
+// shutdown.
 type Worker struct {
 	PID      int
 	Kind     WorkerKind
-	Doing    string    // the rest of its title: of a walsender the user, the address and the place
+	Doing    string    // the rest of its title; for a walsender the user, address and LSN
 	Programs []Program // what it has started and waits for
 }
 
-// Program is a process below a server process. Of its arguments nothing is told: they may
-// hold a password.
+// Program is a descendant of a server process. Its arguments are omitted because they may hold a password.
 type Program struct {
 	PID  int
 	Name string
@@ -81,9 +79,9 @@ func (t *Table) Workers() ([]Worker, error) {
 	return workers, nil
 }
 
-// parseTitle parses the title of a child of the postmaster's, as set_ps_display() and init_ps_display() in ps_status.c make it:
-// the name of the cluster where it has one, what the process is, and what it does. kind is empty for a session. That shows its
-// user first, who may have any name, and then whence it is connected; so does a walsender behind its own name.
+// parseTitle parses the process title of a postmaster's child, as set_ps_display() and init_ps_display() in ps_status.c build
+// it: cluster_name if set, the process type, and its activity. kind is empty for a session, whose title starts with an
+// arbitrary user name and later shows the client address. A walsender shows these too, after its type.
 func parseTitle(title string) (kind WorkerKind, doing string) {
 	text, ours := strings.CutPrefix(strings.TrimRight(title, "\x00 "), childTitle)
 	if n := strings.LastIndex(text, ": "); n >= 0 {
@@ -97,7 +95,7 @@ func parseTitle(title string) (kind WorkerKind, doing string) {
 	return WorkerKind(first), strings.TrimSpace(rest)
 }
 
-// maxTitle is more than the title of a worker has.
+// maxTitle is longer than any worker's title.
 const maxTitle = 1024
 
 func (t *Table) title(pid int) string {
@@ -105,7 +103,7 @@ func (t *Table) title(pid int) string {
 	return string(text[:min(len(text), maxTitle)])
 }
 
-// childrenByParent has the children of every process of the machine.
+// childrenByParent returns the children of every process on the machine.
 func (t *Table) childrenByParent() (map[int][]int, error) {
 	pids, err := listPids(t.proc)
 	if err != nil {
@@ -134,16 +132,14 @@ func (t *Table) programs(below map[int][]int, pid int) (found []Program) {
 	return found
 }
 
-// maxPrograms is more than a command of PostgreSQL's starts.
+// maxPrograms is more processes than archive_command or restore_command would start.
 const maxPrograms = 100
 
-// EndSender tells a walsender to end: its client loses the connection, and nothing else. It is
-// told as pg_terminate_backend() does.
+// EndSender terminates a WAL sender, as pg_terminate_backend() does. Its client only loses the connection.
 func (t *Table) EndSender(w Worker) error { return t.Signal(syscall.SIGTERM, w.PID) }
 
-// EndPrograms ends what a worker has started, at once or as it likes to end. A worker whose
-// command was ended by a signal takes that for its own: an archiver ends, and leaves the file
-// to be archived later; a startup process takes the whole standby down with it
+// EndPrograms sends SIGTERM, or with atOnce SIGKILL, to the programs that a worker has started. A worker whose command dies by
+// a signal exits too: an archiver leaves the file for later, and a startup process takes the whole standby down
 // (pgarch_archiveXlog in pgarch.c, RestoreArchivedFile in xlogarchive.c).
 func (t *Table) EndPrograms(w Worker, atOnce bool) error {
 	signal := syscall.SIGTERM
@@ -151,14 +147,14 @@ func (t *Table) EndPrograms(w Worker, atOnce bool) error {
 		signal = syscall.SIGKILL
 	}
 	var failed []error
-	for _, p := range slices.Backward(w.Programs) { // the shell last: without it, nobody could tell whose its children are
+	for _, p := range slices.Backward(w.Programs) { // the shell last: without it, its children could not be traced to the worker
 		failed = append(failed, t.signalProgram(signal, p.PID, w.PID))
 	}
 	return errors.Join(failed...)
 }
 
-// signalProgram signals a process as long as it descends from a worker of this data directory,
-// by a handle that was taken before that was looked at, as in signalOne.
+// signalProgram signals a process if it still descends from a worker of this data directory. It takes the handle before
+// checking, like signalOne.
 func (t *Table) signalProgram(signal syscall.Signal, pid, worker int) error {
 	handle, err := os.FindProcess(pid)
 	if err != nil {
@@ -189,7 +185,7 @@ func (t *Table) isBelow(pid, ancestor int) bool {
 	return false
 }
 
-// ticksPerSecond is the kernel's unit in which /proc tells times (USER_HZ, see time(7)).
+// ticksPerSecond is the unit of times in /proc (USER_HZ, see time(7)).
 const ticksPerSecond = 100
 
 // RunsFor returns how long ago a process was started, 0 if it is gone.
@@ -209,8 +205,8 @@ func (t *Table) RunsFor(pid int) time.Duration {
 	return time.Duration((up - started/ticksPerSecond) * float64(time.Second))
 }
 
-// WakeArchiver has the archiver look for files to archive, as PostgreSQL does when a segment is complete. By itself it looks
-// once a minute.
+// WakeArchiver signals the archiver to look for files, as PostgreSQL does when a segment is complete. On its own it looks once
+// a minute.
 func (t *Table) WakeArchiver() error {
 	workers, err := t.Workers()
 	for _, w := range workers {
@@ -224,8 +220,7 @@ func (t *Table) WakeArchiver() error {
 // EndSlotSync tells the slot sync worker to end, as pg_terminate_backend() does. The slots that it has copied stay.
 func (t *Table) EndSlotSync(w Worker) error { return t.Signal(syscall.SIGTERM, w.PID) }
 
-// RunsWithout is for how long a server has run that was started with a setting which is empty on its command
-// line; 0 is for one that was not.
+// RunsWithout returns the postmaster's uptime if its command line sets the named setting to empty; otherwise 0.
 func (t *Table) RunsWithout(name string) time.Duration {
 	found, err := t.Processes()
 	if err != nil || found.Postmaster == 0 {

@@ -20,18 +20,18 @@ import (
 	"pgsqlms/internal/pg/shellwords"
 )
 
-// A Backup is where a copy of the data can be had without the primary.
+// Backup is a backup repository from which the data can be restored without the primary.
 type Backup struct {
-	Tool string // its name, for people
+	Tool string // the tool's name, for messages
 
 	program string
 	tool    backupTool
-	silent  bool // it tells of no progress
+	silent  bool // the tool prints no progress
 }
 
-// backupTool knows the commands of a program that restores backups.
+// backupTool builds the command lines of a program that restores backups.
 type backupTool interface {
-	// hasBackup says with an error that there is none to restore.
+	// hasBackup returns an error if there is no backup to restore.
 	hasBackup(runFunc) error
 	delta(runFunc) (deltaRestore, error)
 	restoreArgs(restoreTarget) []string
@@ -40,10 +40,10 @@ type backupTool interface {
 // runFunc runs the program with these arguments, and returns its output.
 type runFunc func(args []string) (string, error)
 
-// deltaRestore says whether a program restores into a directory with data, and then fetches only what differs.
+// deltaRestore describes whether a tool can restore into a directory with data, fetching only what differs.
 type deltaRestore struct {
 	possible bool
-	byOption bool // it has to be told so
+	byOption bool // it needs an option for that
 }
 
 // restoreTarget is where a backup is restored to.
@@ -52,10 +52,10 @@ type restoreTarget struct {
 	delta           deltaRestore
 }
 
-// ErrNoBackup says what restore_command is not: a command of a program that also restores whole backups.
+// ErrNoBackup means that restore_command does not use a tool that can also restore whole backups.
 var ErrNoBackup = errors.New("neither pgbackrest nor barman-wal-restore")
 
-// BackupOf finds the backups beside the archive from which restore_command reads.
+// BackupOf derives the backup repository from the restore_command that reads its WAL archive.
 func BackupOf(restoreCommand string) (Backup, error) {
 	words, err := shellwords.Split(restoreCommand)
 	if err != nil {
@@ -77,14 +77,14 @@ func BackupOf(restoreCommand string) (Backup, error) {
 }
 
 const (
-	// silentWait limits a program that tells of no progress.
+	// silentWait limits the run of a tool that prints no progress.
 	silentWait = 24 * time.Hour
 
-	// catalogWait limits a question for the backups that there are.
+	// catalogWait limits listing the available backups.
 	catalogWait = 5 * time.Minute
 )
 
-// FindBackup says with an error that no backup could be restored. It is asked before old data are removed for one.
+// FindBackup returns an error if there is no backup to restore. Call it before removing old data to make room for one.
 func (r *Rejoin) FindBackup(ctx context.Context, b Backup) error {
 	if err := b.tool.hasBackup(r.toolRunner(ctx, b)); err != nil {
 		return fmt.Errorf("%s shows no backup to restore, and the old data were not removed for it: %w", b.Tool, err)
@@ -108,9 +108,8 @@ func (r *Rejoin) toolRunner(ctx context.Context, b Backup) runFunc {
 	}
 }
 
-// Restore makes the new data from a backup. After Take only what differs is fetched, if the program can do that; and if it
-// fails before it has changed anything, the data are as whole as they were. The program is ended when it has said nothing
-// for so long.
+// Restore creates the new data from a backup. After Take only what differs is fetched, if the tool can do that; if the tool
+// then fails before changing anything, the data remain usable. The tool is killed after printing nothing for stall.
 func (r *Rejoin) Restore(ctx context.Context, b Backup, node string, stall time.Duration) error {
 	program, err := r.data.lookPath(b.program)
 	if err != nil {
@@ -143,8 +142,8 @@ func (r *Rejoin) Restore(ctx context.Context, b Backup, node string, stall time.
 	return err
 }
 
-// deltaOf reports whether the restore can begin with data that were taken. Otherwise they have to go, so a backup must be
-// there. pgBackRest takes no directory without PG_VERSION.
+// deltaOf reports whether the restore can start from the data that Take moved. If not, those must be removed, so it checks that
+// a backup exists. pgBackRest rejects a directory without PG_VERSION.
 func (r *Rejoin) deltaOf(ctx context.Context, b Backup, dir string) (delta deltaRestore, err error) {
 	var taken, versioned bool
 	err = r.data.asUser(func() error {
@@ -163,8 +162,8 @@ func (r *Rejoin) deltaOf(ctx context.Context, b Backup, dir string) (delta delta
 	return delta, r.FindBackup(ctx, b)
 }
 
-// clearForRestore leaves a directory that the program accepts, and returns the fingerprint of the data in it, if there are any.
-// It runs as the system user.
+// clearForRestore prepares a directory that the tool accepts, and returns the fingerprint of any data in it. It runs as the
+// system user.
 func (r *Rejoin) clearForRestore(to restoreTarget) (string, error) {
 	if !to.delta.possible {
 		if err := r.removeNew(); err != nil {
@@ -172,14 +171,14 @@ func (r *Rejoin) clearForRestore(to restoreTarget) (string, error) {
 		}
 		return "", os.Mkdir(to.dir, 0o700)
 	}
-	// A server that was lost has left this file, which pgBackRest takes for one that runs. Take has seen that none does.
+	// A crashed server leaves this file, and pgBackRest would take it for a running one. Take has checked that none runs.
 	if err := os.Remove(filepath.Join(to.dir, "postmaster.pid")); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", err
 	}
 	return fingerprint(to.dir), r.unmarkComplete()
 }
 
-// fingerprint changes when a file below a directory is made, removed or written to. It is empty if that cannot be determined.
+// fingerprint returns a hash that changes when a file below dir is created, removed or written; empty on an error.
 func fingerprint(dir string) string {
 	sum := sha256.New()
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
@@ -196,7 +195,7 @@ func fingerprint(dir string) string {
 	return hex.EncodeToString(sum.Sum(nil))
 }
 
-// lookPath returns the path of a program that restore_command would find.
+// lookPath returns the path of a program as restore_command would find it.
 func (d *DataDir) lookPath(name string) (string, error) {
 	if filepath.IsAbs(name) {
 		return name, nil
@@ -209,7 +208,8 @@ func (d *DataDir) lookPath(name string) (string, error) {
 	return "", fmt.Errorf("%w: %s is not in the PATH", pg.ErrBinary, name)
 }
 
-// readRestoreOutput reads what a restore says. Every line is a sign of life. Those of pgBackRest's progress would hide its error.
+// readRestoreOutput reads a restore's output and calls alive for each line. It drops pgBackRest's progress lines, which would
+// hide its error.
 func readRestoreOutput(output *os.File, alive func()) (said toolOutput) {
 	lines := bufio.NewScanner(output)
 	for lines.Split(splitLines); lines.Scan(); alive() {

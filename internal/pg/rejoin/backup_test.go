@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// If the backups are is taken from the command that reads the archive beside them.
+// The backup repository is derived from the restore_command that reads its archive.
 func TestBackupOf(t *testing.T) {
 	const (
 		restores = " --pg1-path=/new --type=standby --delta --log-level-console=detail restore"

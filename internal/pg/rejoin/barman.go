@@ -8,14 +8,14 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// barman is Barman on its own machine, which is reached by ssh as barman-wal-restore does it.
+// barman is a Barman server, reached by ssh as barman-wal-restore does.
 type barman struct {
 	user, host, port string
-	config           string // the file, on that machine
+	config           string // path of the configuration file on the Barman host
 	server           string
 }
 
-// walRestoreOption is one of barman-wal-restore's.
+// walRestoreOption is a command-line option of barman-wal-restore.
 type walRestoreOption struct {
 	long, short string
 	hasValue    bool
@@ -42,7 +42,8 @@ func readBarman(words []string) (barman, error) {
 	return barman{user: line.values["--user"], port: line.values["--port"], config: line.values["--config"], host: line.places[0], server: line.places[1]}, nil
 }
 
-// walRestoreLine is read as Python's argparse does: a long option may be abbreviated, and short ones may be written together.
+// walRestoreLine parses barman-wal-restore's arguments like Python's argparse: long options may be abbreviated, and short ones
+// combined.
 type walRestoreLine struct {
 	rest   []string
 	values map[string]string // by the long names
@@ -70,7 +71,7 @@ func (l *walRestoreLine) step() error {
 	return nil
 }
 
-// short reads an option of one letter. What follows in its word is its value, or more options.
+// short parses a one-letter option. The rest of the word is its value, or more options.
 func (l *walRestoreLine) short(name, more string) error {
 	n := slices.IndexFunc(walRestoreOptions, func(o walRestoreOption) bool { return o.short == name })
 	switch {
@@ -94,7 +95,7 @@ func (l *walRestoreLine) take(o walRestoreOption, value string, given bool) erro
 	return nil
 }
 
-// ssh returns the arguments of ssh for a command of Barman's.
+// ssh returns the ssh arguments that run a Barman command.
 func (b barman) ssh(words ...string) []string {
 	args := []string{"-o", "BatchMode=yes"}
 	if b.port != "" {
@@ -114,8 +115,8 @@ func (b barman) hasBackup(ask runFunc) error {
 	return err
 }
 
-// delta goes by the version. 3.15 refuses a directory that is not empty, and later ones do so without --delta-restore
-// (BackupManager.recover in backup.py).
+// delta derives support for delta restore from Barman's version. 3.15 rejects a directory that is not empty, and later versions
+// do so without --delta-restore (BackupManager.recover in backup.py).
 func (b barman) delta(ask runFunc) (deltaRestore, error) {
 	text, err := ask(b.ssh("--version"))
 	if err != nil {
@@ -132,13 +133,13 @@ func (b barman) delta(ask runFunc) (deltaRestore, error) {
 	return deltaRestore{}, nil
 }
 
-// restoreArgs have Barman's machine copy the last backup to this node, as the system user.
+// restoreArgs returns the ssh arguments that make the Barman host copy the latest backup to this node, as the system user.
 func (b barman) restoreArgs(to restoreTarget) []string {
 	words := []string{"recover", "--get-wal"}
 	if to.delta.byOption {
 		words = append(words, "--delta-restore")
 	}
 	words = append(words, "--remote-ssh-command", "ssh "+shell.Word(to.user)+"@"+shell.Word(to.node), b.server, "latest", to.dir)
-	// With a terminal, the far end notices when this one is gone, and does not go on with the copy.
+	// With a terminal, the remote side notices when we are gone and stops copying.
 	return append([]string{"-tt"}, b.ssh(words...)...)
 }

@@ -12,20 +12,20 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// contents is what lies in a data directory's place.
+// contents classifies what is at the data directory's path.
 type contents int
 
 const (
 	contentsNone     contents = iota // no directory
-	contentsEmpty                    // a directory, such as an administrator makes by hand
-	contentsForeign                  // something, and nothing of PostgreSQL's
-	contentsDamaged                  // of PostgreSQL, and without PG_VERSION or pg_control
-	contentsComplete                 // data, by their PG_VERSION and pg_control
+	contentsEmpty                    // an empty directory, as an administrator might create
+	contentsForeign                  // files that are not PostgreSQL's
+	contentsDamaged                  // PostgreSQL's files, without a valid PG_VERSION or pg_control
+	contentsComplete                 // data with PG_VERSION and pg_control
 )
 
 const notADataDir = "has neither PG_VERSION nor base and global, or has another data directory in it: it is no data directory"
 
-// contentsOf looks. Anything else than a directory is an error. It runs as the system user.
+// contentsOf classifies dir. Anything other than a directory is an error. It runs as the system user.
 func contentsOf(dir string) (contents, error) {
 	there, err := isDirectory(dir)
 	if err != nil || !there {
@@ -45,10 +45,9 @@ func contentsOf(dir string) (contents, error) {
 	return contentsDamaged, nil
 }
 
-// isForeign says of a directory that is not empty that no PostgreSQL has made it. Without
-// PG_VERSION it has base and global, or a configuration: one that is put back by hand comes
-// before the data. Another data directory in it is a parent of such, of which
-// somebody has given the name by mistake, and a server may run there.
+// isForeign reports whether a non-empty directory is not a data directory. Without PG_VERSION, a data directory has base and
+// global, or a configuration, which may be restored by hand before the data. A directory that contains a data directory is a
+// parent named by mistake, and a server may be running in there.
 func isForeign(dir string, names []string) bool {
 	has := func(name string) bool { return slices.Contains(names, name) }
 	if has("PG_VERSION") {
@@ -62,7 +61,7 @@ func isForeign(dir string, names []string) bool {
 	return (!has("base") || !has("global")) && !has("postgresql.conf")
 }
 
-// hasData goes by the two files without which there are none.
+// hasData reports whether dir has a valid PG_VERSION and a pg_control of the right size.
 func hasData(dir string) bool {
 	text, err := safefile.Read(filepath.Join(dir, "PG_VERSION"), safefile.MaxSmall)
 	if err != nil {
@@ -75,31 +74,31 @@ func hasData(dir string) bool {
 	return err == nil && control.Mode().IsRegular() && control.Size() == pg.ControlSize
 }
 
-// isMarkedComplete reports whether a rejoin that works there has left data that have only to be moved.
+// isMarkedComplete reports whether the work directory holds complete data that only need to be moved into place.
 func isMarkedComplete(work string) bool {
 	_, err := os.Lstat(filepath.Join(work, completeMarker))
 	there, dirErr := isDirectory(filepath.Join(work, newData))
 	return err == nil && dirErr == nil && there
 }
 
-// hasOwn reports whether a rejoin that works there has put all of this node's own files aside.
+// hasOwn reports whether the work directory holds a complete copy of the node's own files.
 func hasOwn(work string) bool {
 	_, err := os.Lstat(filepath.Join(work, ownComplete))
 	return err == nil
 }
 
-// needsOwn reports whether these may be the only ones that there are.
+// needsOwn reports whether the work directory may hold the only copy of the node's own files.
 func needsOwn(work string, found contents) bool {
 	return found == contentsNone || hasOwn(work) && found != contentsComplete
 }
 
-// errContested is of whole data whose place somebody else has taken.
+// errContested returns the error for complete data whose place is taken by something else.
 func errContested(dir, work string) error {
 	return fmt.Errorf("whole data are in %s, and %s, where they belong, is there and has none: it was not touched; to do: move %[2]s away, and run it again", filepath.Join(work, newData), dir)
 }
 
-// removeWork removes the directory in which a rejoin works. What it says of whole data and of own files goes first: should this
-// be interrupted, half of either is not taken for all.
+// removeWork removes the work directory. The markers go first, so that after an interruption partial data or own files are not
+// taken for complete.
 func (r *Rejoin) removeWork() error {
 	info, err := os.Lstat(r.work)
 	switch {
@@ -121,8 +120,8 @@ func (r *Rejoin) removeWork() error {
 	return errors.Join(safefile.SyncDirectory(r.work), os.RemoveAll(r.work))
 }
 
-// restoreStandbySignal makes standby.signal again where a crash recovery in place took it away and was killed: nobody who starts the
-// data by hand gets a primary.
+// restoreStandbySignal recreates standby.signal if an in-place crash recovery removed it and was killed, so that a manual start
+// does not give a primary.
 func (r *Rejoin) restoreStandbySignal() error {
 	note := filepath.Join(r.work, standbyMarker)
 	if _, err := os.Lstat(note); errors.Is(err, fs.ErrNotExist) {
@@ -131,7 +130,7 @@ func (r *Rejoin) restoreStandbySignal() error {
 		return err
 	}
 	if found, err := contentsOf(r.dir); err != nil || found < contentsDamaged {
-		return err // it stays noted
+		return err // the marker stays
 	}
 	if err := safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.dir, pg.StandbySignalFile), ""); err != nil {
 		return err

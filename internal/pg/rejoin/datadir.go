@@ -32,11 +32,11 @@ func (d *DataDir) createSignal() error {
 	return safefile.CreateOnce(d.cfg.DataDir, d.path(pg.StandbySignalFile), "")
 }
 
-// ErrConfigurationGone means that this node's configuration was in the data directory, and is not there any more: nothing says
-// how the primary is reached.
+// ErrConfigurationGone means that the node's configuration was in the data directory and is gone, so nothing says how to reach
+// the primary.
 var ErrConfigurationGone = errors.New("this node's configuration is gone")
 
-// Conninfo is Conninfo, with Settings.
+// Conninfo returns the instance's primary_conninfo, falling back to DataDir.Settings.
 func (d *DataDir) Conninfo(ctx context.Context) (pg.Conninfo, error) {
 	const name = "primary_conninfo"
 	c, err := d.db.Conninfo(ctx)
@@ -50,8 +50,9 @@ func (d *DataDir) Conninfo(ctx context.Context) (pg.Conninfo, error) {
 	return d.db.UsableConninfo(ctx, settings[name])
 }
 
-// Settings is Settings; where the data directory, and the configuration in it, are gone with a rejoin that was interrupted,
-// they are those of the files that were put aside. If there is no configuration at all its error wraps ErrConfigurationGone.
+// Settings returns settings like pg.Instance.Settings. If an interrupted rejoin has removed the data directory with the
+// configuration in it, they come from the saved copies. If there is no configuration at all, the error wraps
+// ErrConfigurationGone.
 func (d *DataDir) Settings(ctx context.Context, names ...string) (map[string]string, error) {
 	settings, err := d.db.Settings(ctx, names...)
 	if err == nil || d.cfg.PGData != d.cfg.DataDir {
@@ -70,8 +71,7 @@ func (d *DataDir) Settings(ctx context.Context, names ...string) (map[string]str
 	return settings, nil
 }
 
-// configurationGone looks whether that is why the configuration cannot be read: there is no
-// file of it, and start_opts name no other one.
+// configurationGone replaces err by ErrConfigurationGone if postgresql.conf is missing and start_opts name no other file.
 func (d *DataDir) configurationGone(err error) error {
 	const file = "postgresql.conf"
 	lookErr := d.asUser(func() error {
@@ -84,7 +84,7 @@ func (d *DataDir) configurationGone(err error) error {
 	return fmt.Errorf("%w: there is no %s", ErrConfigurationGone, filepath.Join(d.cfg.PGData, file))
 }
 
-// HasTools says which of the programs that a rejoin needs is missing.
+// HasTools returns an error if pg_basebackup or pg_rewind cannot be executed.
 func (d *DataDir) HasTools() error {
 	return d.asUser(func() error {
 		for _, name := range []string{"pg_basebackup", "pg_rewind"} {

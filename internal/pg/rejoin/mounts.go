@@ -12,17 +12,16 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// A directory below which something is mounted can be renamed, and the mount goes with it:
-// the volume of pg_wal would lie in what is put aside, or be emptied with it, and at the next
-// boot cover what has taken its place. So a rejoin leaves such a one alone.
+// A directory that contains a mount point can be renamed, and the mount moves with it. The pg_wal volume would then be in the
+// old data, or be emptied with them, and at the next boot would hide the new pg_wal. So a rejoin refuses such a directory.
 
-// ErrMountsUnknown means that it cannot be determined what is mounted.
+// ErrMountsUnknown means that the mount points could not be read.
 var ErrMountsUnknown = errors.New("it cannot be told what is mounted")
 
 // ErrMounted means that something is mounted in a directory that was to be moved or removed.
 var ErrMounted = errors.New("a file system is mounted there")
 
-// fstabPath has the file systems that are mounted at boot, see fstab(5).
+// fstabPath lists the file systems mounted at boot; see fstab(5).
 const fstabPath = "/etc/fstab"
 
 // mounts returns the mount points that this process sees, without links.
@@ -48,8 +47,7 @@ func columns(text string, n int) (found []string) {
 	return found
 }
 
-// unescapeOctal undoes what the kernel, and fstab, write for blanks and backslashes: three
-// octal digits behind a backslash.
+// unescapeOctal decodes the three-digit octal escapes that the kernel and fstab use for spaces and backslashes.
 func unescapeOctal(s string) string {
 	var b strings.Builder
 	for n := 0; n < len(s); n++ {
@@ -65,7 +63,7 @@ func unescapeOctal(s string) string {
 
 func isOctal(c byte) bool { return c >= '0' && c <= '7' }
 
-// isWithin reports whether a path is a directory's, or below it. Both are without links.
+// isWithin reports whether path is dir or below it. Both must be free of symbolic links.
 func isWithin(path, dir string) bool {
 	return path == dir || strings.HasPrefix(path, strings.TrimSuffix(dir, "/")+"/")
 }
@@ -80,12 +78,11 @@ func within(paths []string, dir string) (found []string) {
 	return found
 }
 
-// unmounted returns the mount points in the text of an fstab that concern a directory, being itself, above or below it, and at
-// which nothing is mounted.
+// unmounted returns the mount points in fstab that are at, above or below dir and have nothing mounted.
 func unmounted(fstab string, mounted []string, dir string) (found []string) {
 	for _, point := range columns(fstab, 1) {
 		if !filepath.IsAbs(point) || filepath.Clean(point) == "/" {
-			continue // none, swap; and the root is there
+			continue // "none" or "swap"; the root is always mounted
 		}
 		point = safefile.Resolve(filepath.Clean(point))
 		if (isWithin(dir, point) || isWithin(point, dir)) && !slices.Contains(mounted, point) {
@@ -95,7 +92,7 @@ func unmounted(fstab string, mounted []string, dir string) (found []string) {
 	return found
 }
 
-// readFstab is this machine's; empty if there is none.
+// readFstab returns the text of /etc/fstab; empty if there is none.
 func readFstab() (string, error) {
 	text, err := os.ReadFile(fstabPath)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -104,8 +101,8 @@ func readFstab() (string, error) {
 	return string(text), nil
 }
 
-// checkNotMounted returns the guard of all that moves or removes the data directory, or the one in which a rejoin works. Its
-// errors wrap ErrMounted or ErrMountsUnknown.
+// checkNotMounted returns an error if something is mounted in the data directory or the work directory. It guards every move
+// and removal. Its errors wrap ErrMounted or ErrMountsUnknown.
 func (r *Rejoin) checkNotMounted() error {
 	mounted, err := r.data.mounts()
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// RemoveOldData removes a directory in which a rejoin has kept old data: one of OldData, and nothing else.
+// RemoveOldData removes one of the directories that OldData returns, and refuses any other path.
 func (d *DataDir) RemoveOldData(path string) error {
 	there, err := d.OldData()
 	if err != nil {
@@ -27,8 +27,7 @@ func (d *DataDir) RemoveOldData(path string) error {
 	return d.asUser(func() error { return os.RemoveAll(path) })
 }
 
-// OldData returns the directories beside the data directory in which a rejoin has kept the data that were there before it, the
-// oldest first.
+// OldData returns the directories beside the data directory in which rejoins have kept old data, oldest first.
 func (d *DataDir) OldData() (found []string, err error) {
 	err = d.asUser(func() error {
 		dir, err := d.cfg.RealDataDir()

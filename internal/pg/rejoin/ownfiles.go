@@ -21,24 +21,24 @@ var dataNames = []string{
 	"backup_manifest", "current_logfiles",
 }
 
-// isData knows these. Whatever else is there belongs to the node: its configuration, also
-// what that includes and is called pg_hba.d, its certificates, and its logs.
+// isData reports whether name is one of dataNames. Everything else belongs to the node: its configuration, including
+// directories such as pg_hba.d, its certificates and its logs.
 func isData(name string) bool { return slices.Contains(dataNames, name) }
 
-// isStartupFile knows the files that tell PostgreSQL, or pg_ctl, how to start, or how it
-// was. Those of another server, or of before, are not to be believed.
+// isStartupFile reports whether a file tells PostgreSQL or pg_ctl how to start, or how it was started. Such files from another
+// server or an earlier run must not be kept.
 func isStartupFile(name string) bool {
 	return slices.Contains([]string{
 		"backup_label.old", "tablespace_map.old", "standby.signal", "recovery.signal", "recovery.done", "postmaster.pid", "postmaster.opts",
 	}, name)
 }
 
-// isOwn reports whether a file of the data directory's first level is the node's.
+// isOwn reports whether a top-level entry of the data directory belongs to the node and not to the data.
 func isOwn(name string) bool {
 	return !isData(name) && !isStartupFile(name) && name != "backup_label" && name != "tablespace_map"
 }
 
-// removeEntries removes what fits from a directory.
+// removeEntries removes the entries of a directory whose names match.
 func removeEntries(dir string, fits func(string) bool) error {
 	names, err := safefile.ListNames(dir)
 	if err != nil {
@@ -54,7 +54,7 @@ func removeEntries(dir string, fits func(string) bool) error {
 	return nil
 }
 
-// copyEntries copies what fits from one directory into another.
+// copyEntries copies the entries whose names match from one directory to another.
 func copyEntries(ctx context.Context, from, to string, fits func(string) bool) error {
 	c := copier{ctx: ctx, sync: true}
 	names, err := safefile.ListNames(from)
@@ -102,8 +102,8 @@ func (c *copier) copy(from, to string) error {
 	return nil
 }
 
-// directory gives the copy its mode at the end, and by chmod: the umask of whoever runs this
-// has no part in it. Its owner can always empty it.
+// directory copies a directory. It sets the mode last and with chmod, so that the caller's umask has no effect. The owner can
+// always empty the copy.
 func (c *copier) directory(from, to string, info fs.FileInfo) error {
 	if err := os.Mkdir(to, 0o700); err != nil {
 		return err
@@ -130,7 +130,7 @@ func (c *copier) file(from, to string, info fs.FileInfo) error {
 	if err != nil {
 		return err
 	}
-	err = target.Chmod(copiedMode(info)) // by which the umask has no part in it
+	err = target.Chmod(copiedMode(info)) // independent of the umask
 	if err == nil {
 		err = c.content(target, source)
 	}
@@ -140,8 +140,8 @@ func (c *copier) file(from, to string, info fs.FileInfo) error {
 	return errors.Join(err, target.Close(), os.Chtimes(to, info.ModTime(), info.ModTime()))
 }
 
-// copiedMode returns a file's mode, and only its owner's where that becomes another one: PostgreSQL takes a private key that
-// its group can read from root, and from nobody else (check_ssl_key_file_permissions in be-secure-common.c).
+// copiedMode returns the mode for a file's copy. If the owner changes, only the owner's bits are kept: PostgreSQL accepts a
+// group-readable private key only if root owns it (check_ssl_key_file_permissions in be-secure-common.c).
 func copiedMode(info fs.FileInfo) fs.FileMode {
 	mode := info.Mode().Perm()
 	if status, ok := info.Sys().(*syscall.Stat_t); ok && int(status.Uid) != syscall.Geteuid() {
@@ -150,11 +150,11 @@ func copiedMode(info fs.FileInfo) fs.FileMode {
 	return mode
 }
 
-// copyChunk is how much is copied between two looks at whether to go on.
+// copyChunk is how many bytes are copied between checks of the context.
 const copyChunk = 32 << 20
 
-// content copies in pieces. On file systems that can share blocks the kernel does so, and
-// a copy costs next to nothing (copy_file_range(2)).
+// content copies a file's content in chunks. On file systems that can share blocks the kernel does so, and a copy costs next to
+// nothing (copy_file_range(2)).
 func (c *copier) content(to, from *os.File) error {
 	for {
 		n, err := io.CopyN(to, from, copyChunk)
@@ -173,8 +173,8 @@ func (c *copier) content(to, from *os.File) error {
 	}
 }
 
-// Copy makes a copy of the data directory what is worked on, and tells how many bytes it
-// has copied in all. A rewind that follows puts it on disk.
+// Copy copies the data directory into the work directory, and reports the bytes copied so far. It does not sync; the rewind
+// that follows does.
 func (r *Rejoin) Copy(ctx context.Context, told func(done uint64)) error {
 	if err := r.checkNotRunning(); err != nil {
 		return err

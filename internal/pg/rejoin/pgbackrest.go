@@ -8,10 +8,10 @@ import (
 	"strings"
 )
 
-// pgBackRest has the options of archive-get that say where the backups are, and how they are reached.
+// pgBackRest holds the options of archive-get that say where the repository is and how to reach it.
 type pgBackRest struct{ options []string }
 
-// repositoryOptions begin these options.
+// repositoryOptions are the prefixes of those options.
 var repositoryOptions = []string{"--stanza", "--config", "--no-config", "--repo", "--no-repo", "--reset-repo", "--cmd-ssh"}
 
 // readPgBackRest reads the arguments of restore_command.
@@ -28,7 +28,7 @@ func readPgBackRest(words []string) (p pgBackRest) {
 	return p
 }
 
-// isOptionValue tells a value from what may follow an option that has none.
+// isOptionValue reports whether a word after an option is that option's value.
 func isOptionValue(word string) bool {
 	return word != "archive-get" && !strings.HasPrefix(word, "-") && !strings.HasPrefix(word, "%")
 }

@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// A rejoin makes new data for an instance that cannot follow its primary any more. It
+// A rejoin creates new data for an instance that can no longer follow its primary. It
 // works in a directory beside the data directory, and that directory is there as long as
 // the work is not done: a data directory beside which there is one is never started. So
 // nothing has to be written into the data, of which pg_rewind removes whatever the
@@ -22,12 +22,12 @@ import (
 //
 //	main                           the data directory
 //	main.pgsqlms-rejoin/data       what becomes the data directory
-//	main.pgsqlms-rejoin/whole      says that these can be started, and have only to be moved
-//	main.pgsqlms-rejoin/elsewhere  says what of the data directory is not in it, see elsewhereNote
+//	main.pgsqlms-rejoin/whole      marks them as complete: they only need to be moved
+//	main.pgsqlms-rejoin/elsewhere  lists what is stored outside the data directory, see elsewhereNote
 //	main.pgsqlms-rejoin/own        this node's own files of the data directory
-//	main.pgsqlms-rejoin/standby    says that the data directory had a standby.signal, while it has none
+//	main.pgsqlms-rejoin/standby    marks that standby.signal was removed and must be recreated
 //	main.pgsqlms-rejoin/old        the old data that are not to be kept, while they are removed
-//	main.before-rejoin-TIME        what the data directory was
+//	main.before-rejoin-TIME        the old data, if they are kept
 const (
 	keptSuffix      = ".before-rejoin-"
 	newData         = "data"
@@ -39,28 +39,28 @@ const (
 	ownComplete     = "own.complete"
 )
 
-// A Rejoin is that work. All of it is done as the system user.
+// Rejoin is one rejoin in progress. Everything is done as the system user.
 type Rejoin struct {
 	data   *DataDir
 	dir    string // the data directory itself
 	work   string
-	parent *os.File // locked
-	ready  bool     // what is worked on are new data, and whole
-	placed bool     // they have the data directory's name
-	left   string   // where what could not be removed of the old data is
+	parent *os.File // the locked parent directory
+	ready  bool     // the work directory holds complete new data
+	placed bool     // the new data are in the data directory's place
+	left   string   // where old data are that could not be removed
 
-	// untouched is set if the data directory is where it was when Begin copied this node's own files from it, so that these are
-	// no more than a copy.
+	// untouched is set while the data directory is still where Begin copied the node's own files from, so that those are only a
+	// copy.
 	untouched bool
 }
 
 // ErrRejoining means that another rejoin is under way; see Lock for which.
 var ErrRejoining = errors.New("another rejoin of this data directory, or of one beside it, is under way")
 
-// Lock keeps other rejoins of the same data directory away, until Close or the end of this process, and those of others with
-// the same parent directory: that is what is locked, since the data directory itself has other names in the meantime, or is not
-// there, and a file for the lock others could make first. It changes nothing. Its errors wrap ErrRejoining, or tell why the
-// directory in which the data directory is cannot be opened.
+// Lock starts a Rejoin and excludes others until Close or the end of this process. It changes nothing. It locks the parent
+// directory, which also excludes rejoins of neighbouring data directories: the data directory itself is renamed or missing at
+// times, and somebody else could create a lock file first. Its errors wrap ErrRejoining, or say why the parent cannot be
+// opened.
 func (d *DataDir) Lock() (*Rejoin, error) {
 	r := &Rejoin{data: d}
 	err := d.asUser(func() (err error) {
@@ -86,16 +86,16 @@ func (d *DataDir) Lock() (*Rejoin, error) {
 	return r, nil
 }
 
-// Close lets others in.
+// Close releases the lock.
 func (r *Rejoin) Close() { r.parent.Close() }
 
-// Dir returns the directory in which it works. While that is there, the agent starts nothing.
+// Dir returns the work directory. While it exists, the agent does not start the instance.
 func (r *Rejoin) Dir() string { return r.work }
 
-// new returns the instance with the data that are being made.
+// new returns the new data in the work directory.
 func (r *Rejoin) new() *DataDir { return Of(r.data.db.Aside(filepath.Join(r.work, newData))) }
 
-// checkNotRunning returns the guard of all that changes a directory in which PostgreSQL may run.
+// checkNotRunning returns an error if PostgreSQL runs, or may run, in the data directory. It guards every change to it.
 func (r *Rejoin) checkNotRunning() error {
 	p, err := r.data.db.Processes()
 	switch {
@@ -107,7 +107,7 @@ func (r *Rejoin) checkNotRunning() error {
 	return nil
 }
 
-// checkMovable returns the guard of all that gives the directory another name, or removes it.
+// checkMovable returns an error unless the data directory can be renamed or removed: nothing runs and nothing is mounted there.
 func (r *Rejoin) checkMovable() error {
 	if err := r.checkNotRunning(); err != nil {
 		return err
@@ -115,10 +115,9 @@ func (r *Rejoin) checkMovable() error {
 	return r.checkNotMounted()
 }
 
-// Begin makes the directory, instead of one that was left behind, and puts this node's own files into it: whatever of the data
-// directory's first level is not data. If a rejoin that was interrupted has left no data directory, or one that is not whole,
-// it has left those files, and they stay. Something that runs on the data directory, or a directory that is nothing of
-// PostgreSQL's, is an error, and nothing is changed. So is the end of ctx while those files are copied.
+// Begin creates the work directory, replacing a leftover one, and copies the node's own files into it: every top-level entry
+// that is not data. If an interrupted rejoin left no data directory or an incomplete one, the copies it made are kept. It fails
+// without changing anything if PostgreSQL runs, if the directory is not PostgreSQL's, or if ctx ends during the copy.
 func (r *Rejoin) Begin(ctx context.Context) error {
 	if err := r.checkMovable(); err != nil {
 		return err
@@ -157,8 +156,8 @@ func (r *Rejoin) Begin(ctx context.Context) error {
 	})
 }
 
-// keepOwn is Begin without a data directory, or with one that is not whole: only what was put
-// aside before counts. What else there is, is half-done, or was being removed.
+// keepOwn is Begin for a missing or incomplete data directory: it keeps only the own files saved earlier. Everything else in
+// the work directory is unfinished or was being removed.
 func (r *Rejoin) keepOwn(own string) error {
 	if err := r.removeNew(); err != nil {
 		return err
@@ -175,10 +174,9 @@ func (r *Rejoin) keepOwn(own string) error {
 	return os.Mkdir(own, 0o700)
 }
 
-// Take makes the data directory itself what is worked on, and notes what of it lies
-// elsewhere. From here on there is no data directory until Finish. Until something is
-// changed in the data, whatever gives the work up moves them back: Discard, Abandon, or
-// TakeBack of the next one.
+// Take moves the data directory into the work directory, to be changed in place, and records what it keeps elsewhere. From here
+// on there is no data directory until Finish. As long as the data are unchanged, Discard, Abandon or the next rejoin's TakeBack
+// move them back.
 func (r *Rejoin) Take() error {
 	if err := r.checkMovable(); err != nil {
 		return err
@@ -194,7 +192,7 @@ func (r *Rejoin) Take() error {
 	})
 }
 
-// moveAway takes the data directory's name away from what has it.
+// moveAway renames the data directory to another path.
 func (r *Rejoin) moveAway(to string) error {
 	err := r.rename(r.dir, to)
 	if there, _ := isDirectory(r.dir); !there {
@@ -203,14 +201,13 @@ func (r *Rejoin) moveAway(to string) error {
 	return err
 }
 
-// markComplete notes that the data that are worked on are whole: they can be started as they are,
-// and have only to be moved. The note is on disk before they are.
+// markComplete records that the data in the work directory are complete: they can be started as they are and only need to be
+// moved. The marker is on disk before the data are moved there.
 func (r *Rejoin) markComplete() error {
 	return safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, completeMarker), "")
 }
 
-// unmarkComplete takes that note away, for good when it returns: before anything is changed in the
-// data, or other ones are made.
+// unmarkComplete durably removes that marker. Call it before changing or replacing the data.
 func (r *Rejoin) unmarkComplete() error {
 	err := os.Remove(filepath.Join(r.work, completeMarker))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -219,10 +216,9 @@ func (r *Rejoin) unmarkComplete() error {
 	return errors.Join(err, safefile.SyncDirectory(r.work))
 }
 
-// TakeBack gives whole data the data directory's name, where a rejoin that was interrupted has left them without: before
-// anything was changed in them, or when they had become the new ones. An empty directory in their place goes; anything else
-// there that is no data is an error. It does nothing where there is a data directory, or nothing of that kind; and it makes
-// standby.signal again where such a rejoin has left the data without.
+// TakeBack moves complete data that an interrupted rejoin left in the work directory to the data directory's place: either
+// unchanged old data or finished new ones. An empty directory there is removed; anything else that is not data is an error. It
+// moves nothing if there is a data directory or no complete data. It also recreates standby.signal if such a rejoin removed it.
 func (r *Rejoin) TakeBack() error {
 	if err := r.checkMovable(); err != nil {
 		return err
@@ -242,7 +238,7 @@ func (r *Rejoin) takeBack() error {
 	case found != contentsNone && found != contentsEmpty:
 		return errContested(r.dir, r.work)
 	case found == contentsEmpty:
-		if err := os.Remove(r.dir); err != nil { // which removes no other one
+		if err := os.Remove(r.dir); err != nil { // removes only an empty directory
 			return err
 		}
 	}
@@ -253,8 +249,8 @@ func (r *Rejoin) takeBack() error {
 	return r.unmarkComplete()
 }
 
-// Drop removes the data directory, for room. From here on there is none until Finish: its
-// name is taken away first, so that half of it is never taken for a data directory.
+// Drop removes the data directory to free space. From here on there is none until Finish. It is renamed first, so that half of
+// it is never taken for a data directory.
 func (r *Rejoin) Drop() error {
 	if err := r.checkMovable(); err != nil {
 		return err
@@ -272,8 +268,8 @@ func (r *Rejoin) Drop() error {
 	})
 }
 
-// Abandon gives the work up, where there is a data directory as it was before, or data that have only to be moved back.
-// Otherwise the directory stays, for it has this node's own files and says what has happened; then the result is true.
+// Abandon gives the rejoin up and removes the work directory, if the data directory is as before or can be moved back.
+// Otherwise the work directory stays, because it has the node's own files and records what happened, and unfinished is true.
 func (r *Rejoin) Abandon() (unfinished bool, err error) {
 	if err := r.checkNotMounted(); err != nil {
 		if _, missing := os.Lstat(r.work); errors.Is(missing, fs.ErrNotExist) {
@@ -296,8 +292,7 @@ func (r *Rejoin) Abandon() (unfinished bool, err error) {
 	return unfinished, err
 }
 
-// Discard removes new data that came to nothing, for another attempt. The data directory
-// itself, where nothing was changed in it since Take, is moved back instead.
+// Discard removes failed new data, for another attempt. Data unchanged since Take are moved back instead.
 func (r *Rejoin) Discard() error {
 	return r.data.asUser(func() error {
 		if err := r.takeBack(); err != nil {
@@ -307,7 +302,7 @@ func (r *Rejoin) Discard() error {
 	})
 }
 
-// removeNew removes what is worked on.
+// removeNew removes the data in the work directory.
 func (r *Rejoin) removeNew() error {
 	if err := r.unmarkComplete(); err != nil {
 		return err
@@ -315,12 +310,10 @@ func (r *Rejoin) removeNew() error {
 	return os.RemoveAll(filepath.Join(r.work, newData))
 }
 
-// Finish makes the new data this node's: with its own files, set up as a standby, in the
-// data directory's place. What was there before is kept beside it, under the name that is
-// returned, or removed; empty when there was nothing. What of it could not be removed is moved
-// beside them, see Left: it keeps nobody from starting the new ones. After an error Placed
-// says which data have the data directory's name, and what was to be kept is there if a name
-// is returned.
+// Finish adds the node's own files and standby.signal to the new data and moves them to the data directory's place. The old
+// data are removed, or with keep are moved to the returned path, which is empty if there were none. Old data that cannot be
+// removed are moved beside the data directory, see Left, so that they do not block a start. After an error, Placed says which
+// data are in place, and a returned path holds the kept data.
 func (r *Rejoin) Finish(keep bool, now time.Time) (kept string, err error) {
 	if err := r.checkMovable(); err != nil {
 		return "", err
@@ -343,10 +336,10 @@ func (r *Rejoin) Finish(keep bool, now time.Time) (kept string, err error) {
 	return kept, err
 }
 
-// Placed reports whether Finish has given the new data the data directory's name.
+// Placed reports whether Finish has moved the new data into place.
 func (r *Rejoin) Placed() bool { return r.placed }
 
-// Left returns where what could not be removed of the old data is; usually empty.
+// Left returns the path of old data that could not be removed; usually empty.
 func (r *Rejoin) Left() string { return r.left }
 
 func (r *Rejoin) exchange(keep bool, now time.Time) (kept string, err error) {
@@ -379,7 +372,7 @@ func (r *Rejoin) exchange(keep bool, now time.Time) (kept string, err error) {
 	if err := r.takeBack(); err != nil {
 		return kept, err
 	}
-	err = r.removeWork() // and, with it, what is not to be kept
+	err = r.removeWork() // including the old data that are not kept
 	if err == nil {
 		return kept, nil
 	}
@@ -390,7 +383,7 @@ func (r *Rejoin) exchange(keep bool, now time.Time) (kept string, err error) {
 	return kept, r.removeWork()
 }
 
-// rename moves a directory, never onto another one, and makes that last.
+// rename moves a directory durably, and never onto an existing one.
 func (r *Rejoin) rename(from, to string) error {
 	if _, err := os.Lstat(to); err == nil {
 		return fmt.Errorf("%s is there already, expected nothing of that name", to)
@@ -401,7 +394,7 @@ func (r *Rejoin) rename(from, to string) error {
 	return errors.Join(safefile.SyncDirectory(filepath.Dir(from)), safefile.SyncDirectory(filepath.Dir(to)))
 }
 
-// isDirectory reports whether there is one of that name; anything else there is an error.
+// isDirectory reports whether path is a directory. Any other kind of file is an error.
 func isDirectory(path string) (bool, error) {
 	info, err := os.Lstat(path)
 	switch {

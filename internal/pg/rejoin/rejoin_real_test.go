@@ -22,8 +22,8 @@ import (
 
 const stallTest = time.Minute
 
-// apart gives an old primary and a new one, a standby that was promoted: the old one has gone on writing, and is down, by
-// a shutdown or a crash. Each has its configuration in its data directory.
+// apart returns a diverged old primary, shut down or crashed, and the promoted standby that replaced it. Each has its
+// configuration in its data directory.
 func apart(t *testing.T, down pg.ShutdownMode) (old, primary *server) {
 	t.Helper()
 	old = newPrimary(t)
@@ -57,7 +57,7 @@ func (s *server) lockRejoin() *Rejoin {
 	return r
 }
 
-// compared asks the server that primary_conninfo names where this one, which does not run, stands.
+// compared compares this stopped instance with the server in primary_conninfo.
 func (s *server) compared() (pg.RejoinControl, pg.Source) {
 	s.t.Helper()
 	control, err := s.RejoinControl(s.t.Context())
@@ -70,7 +70,7 @@ func (s *server) compared() (pg.RejoinControl, pg.Source) {
 	return control, source
 }
 
-// rejoined wants a server to follow, with its own files and the primary's data.
+// rejoined checks that the server streams, with its own files and the primary's data.
 func (s *server) rejoined(primary *server, name string) {
 	s.t.Helper()
 	require.FileExists(s.t, s.data("standby.signal"))
@@ -92,7 +92,7 @@ func (s *server) ownFile(name string) {
 	s.own(s.data(name))
 }
 
-// settledAt has the primary make the checkpoint without which pg_rewind does nothing.
+// settledAt makes the primary run the checkpoint without which pg_rewind does nothing.
 func settledAt(t *testing.T, s *server) {
 	t.Helper()
 	require.NoError(t, s.CheckpointAt(t.Context(), s.conninfo()))
@@ -153,8 +153,8 @@ func TestRealRejoinRewindsACopy(t *testing.T) {
 	}
 }
 
-// In place, and interrupted before pg_rewind has changed anything: the data get their name back. Broken off later, there is no
-// data directory, and the next one makes a copy with this node's own files.
+// An in-place rejoin interrupted before pg_rewind changed anything moves the data back. Interrupted later, it leaves no data
+// directory, and the next rejoin clones with the node's own files.
 func TestRealRejoinInPlaceBrokenOff(t *testing.T) {
 	old, primary := apart(t, pg.Fast)
 	old.ownFile("ours.conf")
@@ -188,6 +188,7 @@ func TestRealRejoinInPlaceBrokenOff(t *testing.T) {
 
 	from := old.conninfo()
 	old.recordingTools()
+	r = old.lockedAnew(r)
 	script := filepath.Join(old.Config().BinDir, "pg_rewind")
 	require.NoError(t, os.Remove(script))
 	require.NoError(t, os.WriteFile(script, []byte("#!/bin/sh\necho 'pg_rewind: need to copy 1 MB (total source directory size is 30 MB)' >&2\nexit 1\n"), 0o755))
@@ -215,7 +216,7 @@ func TestRealRejoinInPlaceBrokenOff(t *testing.T) {
 	old.rejoined(primary, "old")
 }
 
-// New data that a kill has left between the old ones' name and their own are put in their place by the next one.
+// If a rejoin is killed between moving the old data away and the new ones in, the next one completes the move.
 func TestRealRejoinKilledWhileItExchanges(t *testing.T) {
 	s := newPrimary(t)
 	r := s.lockRejoin()
@@ -235,7 +236,7 @@ func TestRealRejoinKilledWhileItExchanges(t *testing.T) {
 	require.False(t, unfinished)
 }
 
-// What pg_wal has not got any more pg_rewind takes from the archive.
+// pg_rewind restores from the archive what pg_wal no longer has.
 func TestRealRewindWithAnArchive(t *testing.T) {
 	old, _ := apart(t, pg.Fast)
 	if major, _ := old.Version(); major < restoreTargetMajor {
@@ -255,7 +256,7 @@ func TestRealRewindWithAnArchive(t *testing.T) {
 	require.NoError(t, r.Rewindable(t.Context(), old.conninfo(), stallTest))
 }
 
-// What is this node's own is told by a list of what is not, is known to be readable, and stays a private key.
+// The node's own files are everything not listed as data. They are checked for readability, and a private key stays private.
 func TestRealRejoinsOwnFiles(t *testing.T) {
 	s := newPrimary(t)
 	require.NoError(t, os.Mkdir(s.data("pg_hba.d"), 0o700))
@@ -292,7 +293,7 @@ func TestRealRejoinsOwnFiles(t *testing.T) {
 	require.ErrorIs(t, r.Begin(ended), context.Canceled)
 }
 
-// A configuration that was in the data directory, and is gone with it, is said to be.
+// A configuration lost with the data directory is reported as such.
 func TestRealRejoinWithoutConfiguration(t *testing.T) {
 	s := newPrimary(t)
 	require.NoError(t, os.RemoveAll(s.file("data")))
@@ -300,7 +301,7 @@ func TestRealRejoinWithoutConfiguration(t *testing.T) {
 	require.ErrorIs(t, err, ErrConfigurationGone)
 }
 
-// In place, to its end.
+// An in-place rejoin runs to completion.
 func TestRealRejoinInPlace(t *testing.T) {
 	old, primary := apart(t, pg.Kill)
 	old.ownFile("ours.conf")
@@ -319,8 +320,8 @@ func TestRealRejoinInPlace(t *testing.T) {
 	old.rejoined(primary, "old")
 }
 
-// While its crash recovery is under way in place there is no standby.signal, and a note of that: killed there, the next rejoin
-// makes it again, first of all.
+// During an in-place crash recovery, a marker stands in for the removed standby.signal. After a kill, the next rejoin recreates
+// the file first.
 func TestRealRejoinKilledInCrashRecovery(t *testing.T) {
 	s := newPrimary(t).start()
 	s.stop(pg.Kill)
@@ -337,13 +338,13 @@ func TestRealRejoinKilledInCrashRecovery(t *testing.T) {
 	require.FileExists(t, s.data("standby.signal"))
 }
 
-// conninfoTo is one for a server itself.
+// conninfoTo returns connection settings for the given server.
 func (s *server) conninfoTo(of *server) pg.Conninfo {
 	return conninfo.New(map[string]string{"host": of.file("socket"), "port": fmt.Sprint(serverPort), "user": here.User.Name})
 }
 
-// Before the primary's first checkpoint on its timeline pg_rewind takes it, up to PostgreSQL 15, for what it was before its
-// promotion, and says that there is nothing to do. AskRewindSource knows.
+// Before the primary's first checkpoint on its timeline, pg_rewind up to PostgreSQL 15 sees the old timeline and finds nothing
+// to do. AskRewindSource detects that.
 func TestRealRewindBeforeTheFirstCheckpoint(t *testing.T) {
 	old := newPrimary(t)
 	old.configure("wal_log_hints = on", "wal_keep_size = 1GB")
@@ -475,7 +476,7 @@ func (s *server) recordingTools() (recorded string) {
 	return recorded
 }
 
-// What PostgreSQL runs on is not touched, by no step.
+// No step touches a data directory in which PostgreSQL runs.
 func TestRealRejoinLeavesWhatRunsAlone(t *testing.T) {
 	s := newPrimary(t).start()
 	r := s.lockRejoin()
@@ -502,7 +503,7 @@ func TestRealRejoinLeavesWhatRunsAlone(t *testing.T) {
 	require.NoError(t, r.Begin(t.Context()))
 }
 
-// Nothing of root's is reached by what the system user can plant, and links to the data directory are followed.
+// Links planted by the system user reach nothing of root's, and links to the data directory are followed.
 func TestRealRejoinIsTheSystemUsers(t *testing.T) {
 	s := newPrimary(t)
 	other := t.TempDir()
@@ -551,8 +552,8 @@ func (s *server) foreign(dir string) {
 	require.NoError(s.t, os.WriteFile(filepath.Join(dir, "mine.conf"), nil, 0o644))
 }
 
-// A directory of root's, which the system user cannot empty, is found beforehand. If it is met anyway, the name of the data
-// directory is not left to half of the data, and old data that cannot be removed keep nobody from the new ones.
+// A directory of root's that the system user cannot empty is found beforehand. If a rejoin meets it anyway, no partial data are
+// left in the data directory's place, and old data that cannot be removed do not block the new ones.
 func TestRealRejoinMeetsADirectoryOfRoots(t *testing.T) {
 	s := newPrimary(t)
 	s.foreign(s.data("conf.d"))
@@ -595,7 +596,7 @@ func (s *server) lockedAnew(r *Rejoin) *Rejoin {
 	return s.lockRejoin()
 }
 
-// A file system of its own for pg_wal, and one bound to the data directory, are found, with no move made.
+// A file system mounted on pg_wal, and a bind mount on the data directory, are found, and nothing is moved.
 func TestRealDataDirStateOfMounts(t *testing.T) {
 	s := newPrimary(t)
 	mount := func(source, target, kind string, flags uintptr) {
@@ -651,7 +652,7 @@ func TestRealDataDirState(t *testing.T) {
 	require.False(t, p.Writable)
 }
 
-// A program that tells of no progress is ended, and says what it said.
+// A program that reports no progress is killed, and a failing one's output is quoted.
 func TestRealToolThatStalls(t *testing.T) {
 	s := newPrimary(t)
 	s.recordingTools()

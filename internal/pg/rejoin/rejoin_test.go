@@ -19,7 +19,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// rejoinDir is a data directory of nobody's, with a rejoin of it.
+// rejoinDir is a fake data directory with a rejoin on it.
 type rejoinDir struct {
 	*Rejoin
 	t *testing.T
@@ -42,7 +42,7 @@ func newRejoinDir(t *testing.T) rejoinDir {
 	return w
 }
 
-// makeData makes whole ones.
+// makeData creates a complete fake data directory.
 func (w rejoinDir) makeData(dir string) {
 	w.t.Helper()
 	w.file(filepath.Join(dir, "PG_VERSION"), "15\n")
@@ -57,7 +57,7 @@ func (w rejoinDir) file(path, text string) {
 	require.NoError(w.t, os.WriteFile(path, []byte(text), 0o600))
 }
 
-// ownStays wants this node's own files to be where they were put aside.
+// ownStays checks that the node's own files are still in the work directory.
 func (w rejoinDir) ownStays() {
 	w.t.Helper()
 	text, err := os.ReadFile(filepath.Join(w.work, ownFiles, "postgresql.conf"))
@@ -66,7 +66,7 @@ func (w rejoinDir) ownStays() {
 	require.True(w.t, hasOwn(w.work))
 }
 
-// What is locked is the parent directory, and so it is said.
+// The parent directory is locked, and the error says so.
 func TestRejoinsLockTheirParentDirectory(t *testing.T) {
 	w := newRejoinDir(t)
 	beside := w.data.cfg
@@ -82,7 +82,7 @@ func TestRejoinsLockTheirParentDirectory(t *testing.T) {
 	r.Close()
 }
 
-// A directory is taken for data by what PostgreSQL cannot be without.
+// A data directory is recognized by the files that PostgreSQL requires.
 func TestContentsOf(t *testing.T) {
 	for name, c := range map[string]struct {
 		files []string
@@ -127,8 +127,8 @@ func TestContentsOf(t *testing.T) {
 	require.ErrorContains(t, err, "expected a directory")
 }
 
-// Killed while old data are removed, a rejoin leaves no half of them with the data directory's name, and never loses the
-// own files that it has put aside, whatever has that name by then.
+// A rejoin killed while removing old data leaves no partial data directory, and never loses the saved own files, whatever is at
+// the data directory's path by then.
 func TestOwnFilesOutliveTheData(t *testing.T) {
 	w := newRejoinDir(t)
 	require.NoError(t, w.Begin(t.Context()))
@@ -200,8 +200,8 @@ func TestAbandonBesideDamagedData(t *testing.T) {
 	require.FileExists(t, filepath.Join(w.dir, "base/1/1"))
 }
 
-// An empty directory does not keep whole data from their place; anything else that is no data is not touched, and they
-// neither.
+// An empty directory does not keep complete data from being moved back. Anything else that is not data is left alone, and so
+// are they.
 func TestTakeBackFromAnothersPlace(t *testing.T) {
 	moved := func() rejoinDir {
 		w := newRejoinDir(t)
@@ -238,8 +238,8 @@ func TestTakeBackFromAnothersPlace(t *testing.T) {
 	}
 }
 
-// What says that something in the directory is whole goes before that, so that half of it never is: nothing else goes when
-// that cannot. Behind a link nothing is removed.
+// The markers are removed first, so that partial contents never count as complete; if that fails, nothing else is removed.
+// Nothing is removed through a link.
 func TestRemovalTakesTheNotesFirst(t *testing.T) {
 	for _, note := range []string{completeMarker, ownComplete} {
 		w := newRejoinDir(t)
@@ -271,7 +271,7 @@ func TestStandbySignalComesBack(t *testing.T) {
 	}
 }
 
-// Of what is mounted in the data directory, or in the directory of a rejoin, no step moves or removes anything.
+// No step moves or removes anything while a file system is mounted in the data or work directory.
 func TestNothingMountedIsMoved(t *testing.T) {
 	w := newRejoinDir(t)
 	w.data.proc = t.TempDir()
@@ -331,7 +331,7 @@ func TestUnescapeOctal(t *testing.T) {
 	}
 }
 
-// What fstab has and nothing is mounted on, where that concerns the data directory.
+// Entries of fstab that concern the data directory and are not mounted are found.
 func TestUnmounted(t *testing.T) {
 	const fstab = `# /dev/sdx /data ext4 defaults 0 0
 UUID=1 / ext4 errors=remount-ro 0 1
@@ -349,7 +349,7 @@ short
 	require.Empty(t, unmounted(fstab, []string{"/"}, "/var/lib/postgresql"))
 }
 
-// Who runs this has a umask, which is not this node's.
+// Copies keep their modes, whatever the caller's umask.
 func TestCopiesHaveTheirModes(t *testing.T) {
 	from, to := t.TempDir(), filepath.Join(t.TempDir(), "copy")
 	modes := map[string]fs.FileMode{"conf.d": 0o755, "conf.d/a.conf": 0o644, "conf.d/key": 0o600, "conf.d/read-only": 0o555}

@@ -17,7 +17,7 @@ import (
 	"pgsqlms/internal/pg/serverlog"
 )
 
-// What is looked for in the output of pg_rewind, the same from 10 to 18 under LC_ALL=C.
+// Messages of pg_rewind, the same from 10 to 18 under LC_ALL=C.
 const (
 	rewindNotNeededText = "no rewind required"
 	rewindDoneText      = "Done!"
@@ -26,14 +26,13 @@ const (
 // ErrRewindNotNeeded means that pg_rewind finds nothing that the server does not have.
 var ErrRewindNotNeeded = errors.New("pg_rewind finds no write-ahead log here that the primary does not have")
 
-// Recover has PostgreSQL end the crash recovery of the new data, as pg_rewind wants them
-// shut down: in single-user mode, which takes no connections, with the node's own
-// configuration. It does nothing for data that are. What it writes is not put on disk: a
-// copy that the node's loss has caught is thrown away.
+// Recover runs crash recovery on the new data, because pg_rewind needs a clean shutdown. It uses single-user mode, which
+// accepts no connections, with the node's own configuration, and does nothing if the data are already shut down. It does not
+// fsync: if the node fails, the copy is discarded.
 func (r *Rejoin) Recover(ctx context.Context) error { return r.recover(ctx, r.new(), false) }
 
-// RecoverInPlace does the same with the data directory, after Begin and before Take: nothing is lost by it, and what is
-// interrupted here goes on at the next start.
+// RecoverInPlace runs crash recovery on the data directory itself, after Begin and before Take. Nothing is lost, and an
+// interrupted recovery continues at the next start.
 func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 	if err := r.checkNotRunning(); err != nil {
 		return err
@@ -51,13 +50,13 @@ func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) erro
 		return err
 	}
 	err = r.data.asUser(func() error {
-		if inPlace && standby { // a kill from here on leaves none, see restoreStandbySignal
+		if inPlace && standby { // a kill from here on leaves no standby.signal; see restoreStandbySignal
 			if err := safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, standbyMarker), ""); err != nil {
 				return err
 			}
 		}
-		// Single-user mode refuses to be a standby, and any mode to run with a recovery.conf;
-		// and the process that postmaster.pid names may be anybody by now.
+		// Single-user mode refuses to run as a standby, every mode refuses a recovery.conf, and the process ID in
+		// postmaster.pid may have been reused.
 		for _, name := range []string{pg.StandbySignalFile, "recovery.signal", "recovery.conf", "postmaster.pid"} {
 			if err := os.Remove(fresh.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return err
@@ -68,7 +67,7 @@ func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) erro
 	if err == nil {
 		err = fresh.singleUser(ctx, inPlace)
 	}
-	if standby { // nobody who starts it by hand gets a primary
+	if standby { // so that a manual start does not give a primary
 		err = errors.Join(err, r.data.asUser(fresh.createSignal))
 	}
 	if inPlace {
@@ -77,8 +76,7 @@ func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) erro
 	return err
 }
 
-// singleUser starts PostgreSQL for one user, who says nothing. Only with lasting is what it
-// writes on disk when its checkpoint says so.
+// singleUser runs PostgreSQL in single-user mode without input. fsync is off unless lasting is set.
 func (d *DataDir) singleUser(ctx context.Context, lasting bool) error {
 	options, err := pg.SplitOptions(d.cfg.StartOpts)
 	if err != nil {
@@ -97,19 +95,16 @@ func (d *DataDir) singleUser(ctx context.Context, lasting bool) error {
 	return err
 }
 
-// Rewindable has pg_rewind look whether it can, and changes nothing: at the data directory,
-// which has to be shut down. Its errors are those of Rewind, and wrap ErrRewindNotNeeded.
+// Rewindable runs pg_rewind --dry-run on the data directory, which must be shut down. Its errors are those of Rewind, including
+// ErrRewindNotNeeded.
 func (r *Rejoin) Rewindable(ctx context.Context, c pg.Conninfo, stall time.Duration) error {
 	_, err := r.rewind(ctx, r.dir, c, stall, nil, "--dry-run")
 	return err
 }
 
-// Rewind makes the new data a standby's of the server again: pg_rewind takes back what
-// the server does not have, and fetches what it has instead. It is ended when it tells of
-// no progress for so long. After any error the new data are half-done, and nothing but a
-// removal can be made of them; unless they are the data directory itself (Take), and
-// pg_rewind has not come to changing them: then they are as whole as they were. Errors wrap
-// ErrStalled, ErrRewindNotNeeded or ErrConnectionLost, or have pg_rewind's words.
+// Rewind runs pg_rewind on the new data, so that they can follow the server again. pg_rewind is killed after reporting no
+// progress for stall. After any error the new data are only good for removal, unless they came from Take and pg_rewind had not
+// started changing them. Errors wrap ErrStalled, ErrRewindNotNeeded or ErrConnectionLost, or quote pg_rewind.
 func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration, told Progress) error {
 	whole := false
 	err := r.data.asUser(func() error {
@@ -130,7 +125,7 @@ func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration,
 // without the node's start_opts.
 const ensureShutdownMajor = 13
 
-// rewind says besides whether pg_rewind may have changed something.
+// rewind runs pg_rewind on dir and reports whether it may have changed anything.
 func (r *Rejoin) rewind(ctx context.Context, dir string, c pg.Conninfo, stall time.Duration, told Progress, more ...string) (changed bool, err error) {
 	major, err := r.programMajor(ctx)
 	if err != nil {
@@ -161,24 +156,24 @@ func (r *Rejoin) rewind(ctx context.Context, dir string, c pg.Conninfo, stall ti
 	return true, nil
 }
 
-// The first versions of pg_rewind that restore from an archive what pg_wal has not got any
-// more, and that do so with a configuration outside of the data directory.
+// The first versions of pg_rewind that restore missing WAL from an archive, and that can do so with a configuration outside the
+// data directory.
 const (
 	restoreTargetMajor = 13
 	configFileMajor    = 15
 )
 
-// settingsWait limits what is asked of the configuration, which takes some ten milliseconds.
+// settingsWait limits reading the configuration, which takes tens of milliseconds.
 const settingsWait = 10 * time.Second
 
-// restoreArgs let pg_rewind use restore_command, where there is one.
+// restoreArgs returns the options that let pg_rewind use restore_command, if there is one.
 func (d *DataDir) restoreArgs(ctx context.Context, major int) []string {
 	const restore, config = "restore_command", "config_file"
 	ctx, cancel := context.WithTimeout(ctx, settingsWait)
 	defer cancel()
 	settings, err := d.db.Settings(ctx, restore, config)
 	switch {
-	case err != nil, settings[restore] == "", major < restoreTargetMajor: // it goes without
+	case err != nil, settings[restore] == "", major < restoreTargetMajor: // pg_rewind runs without the archive
 		return nil
 	case settings[config] == d.path("postgresql.conf"):
 		return []string{"--restore-target-wal"}
@@ -188,8 +183,8 @@ func (d *DataDir) restoreArgs(ctx context.Context, major int) []string {
 	return []string{"--restore-target-wal", "--config-file=" + settings[config]}
 }
 
-// BaseBackup makes the new data a copy of the server's, by pg_basebackup, with the WAL that is written in the meantime. fast
-// has the server make its checkpoint at once, and not in its own time.
+// BaseBackup creates the new data with pg_basebackup, including the WAL written during the copy. fast requests an immediate
+// checkpoint instead of a spread one.
 func (r *Rejoin) BaseBackup(ctx context.Context, c pg.Conninfo, fast bool, stall time.Duration, told Progress) error {
 	major, err := r.programMajor(ctx)
 	if err != nil {
@@ -212,5 +207,5 @@ func (r *Rejoin) BaseBackup(ctx context.Context, c pg.Conninfo, fast bool, stall
 	return err
 }
 
-// programMajor returns the version of the programs: the data may be gone.
+// programMajor returns the major version of the programs, since the data may be gone.
 func (r *Rejoin) programMajor(ctx context.Context) (int, error) { return r.data.db.ProgramVersion(ctx) }

@@ -17,27 +17,26 @@ import (
 	"pgsqlms/internal/pattern"
 )
 
-// ErrStalled means that a program of PostgreSQL's has told of no progress for too long.
+// ErrStalled means that one of PostgreSQL's programs has reported no progress for too long.
 var ErrStalled = errors.New("no progress")
 
-// Progress takes how much is done, in bytes, and of how much; the latter is 0 while it is
-// not known, and may grow.
+// Progress receives the bytes done and the total. The total is 0 while unknown, and may grow.
 type Progress func(done, total uint64)
 
 func contains(lines []string, text string) bool {
 	return slices.ContainsFunc(lines, func(line string) bool { return strings.Contains(line, text) })
 }
 
-// progressLine is how pg_basebackup and pg_rewind tell of theirs.
+// progressLine matches a progress line of pg_basebackup or pg_rewind.
 var progressLine = pattern.New(`^\s*(\d+)/(\d+) kB \(\d+%\)`)
 
 // maxTail is how many lines of a program's output are kept, the last ones.
 const maxTail = 20
 
-// toolOutput is what a program has said.
+// toolOutput is the output of a program.
 type toolOutput struct {
 	tail     []string // the last lines, without those of progress
-	working  bool     // it has said that it begins with its work, see rewindBeginsText
+	working  bool     // it has started changing data; see rewindBeginsText
 	complete bool     // it was read to its end
 	failed   bool     // the program itself ended with an error
 }
@@ -50,24 +49,23 @@ func (o *toolOutput) keep(line string) {
 	}
 }
 
-// rewindBeginsText is what pg_rewind says under --progress, from 12 to 18, when it has looked at
-// everything and has changed nothing yet: "this is the point of no return" in pg_rewind.c.
+// rewindBeginsText is what pg_rewind says under --progress, from 12 to 18, after its checks and before its first change: "this
+// is the point of no return" in pg_rewind.c.
 const rewindBeginsText = "need to copy"
 
-// ErrConnectionLost means that a program could not connect to the server, or lost the connection, or was thrown out. That says
-// nothing about the data.
+// ErrConnectionLost means that a program could not connect to the server, or lost the connection, or was disconnected. That
+// says nothing about the data.
 var ErrConnectionLost = errors.New("the connection to the server failed")
 
-// connectionTrouble are libpq's words for it, from 12 to 18, and how the server's last
-// message begins.
+// connectionTrouble are libpq's messages for a failed connection, from 12 to 18, and the start of a server's last message.
 var connectionTrouble = []string{
 	"could not connect to server", "connection to server", "server closed the connection", "no connection to the server", "connection pointer is NULL",
 	"could not receive data from server", "could not send data to server", "could not translate host name", "SSL error", "SSL SYSCALL error",
 	"timeout expired", "terminating connection", "FATAL:",
 }
 
-// runTool runs one of PostgreSQL's programs, and hands its progress on. Only that counts as a sign of life. The error also
-// wraps ErrConnectionLost where the program's words are of that.
+// runTool runs one of PostgreSQL's programs and passes its progress on. Only progress counts as a sign of life. The error wraps
+// ErrConnectionLost if the output indicates that.
 func (d *DataDir) runTool(ctx context.Context, name string, args, env []string, stall time.Duration, told Progress) (toolOutput, error) {
 	said, err := d.runWatched(ctx, d.cfg.Program(name), args, env, stall, func(output *os.File, alive func()) toolOutput { return readProgress(output, alive, told) })
 	if said.failed && slices.ContainsFunc(connectionTrouble, func(words string) bool { return contains(said.tail, words) }) {
@@ -76,8 +74,8 @@ func (d *DataDir) runTool(ctx context.Context, name string, args, env []string, 
 	return said, err
 }
 
-// runWatched runs a program as the system user. It is ended when it has given no sign of life for so long, which wraps
-// ErrStalled. read reads what it says, and tells of those signs. The error has the program's own words.
+// runWatched runs a program as the system user, and kills it with ErrStalled after stall without a sign of life. read consumes
+// the output and reports those signs. The error quotes the output.
 func (d *DataDir) runWatched(ctx context.Context, path string, args, env []string, stall time.Duration, read func(output *os.File, alive func()) toolOutput) (toolOutput, error) {
 	name := filepath.Base(path)
 	reading, writing, err := os.Pipe()
@@ -108,11 +106,11 @@ func (d *DataDir) runWatched(ctx context.Context, path string, args, env []strin
 	return said, err
 }
 
-// outputWait is for the output of a program that has ended and has left something running,
-// which still has the pipe: what is in that is read at once.
+// outputWait limits reading after a program has exited, in case a child still holds the pipe. What is already in the pipe is
+// read at once.
 const outputWait = time.Second
 
-// readProgress reads a program's output to its end.
+// readProgress reads a program's output to its end and reports its progress.
 func readProgress(output *os.File, alive func(), told Progress) (said toolOutput) {
 	text := bufio.NewScanner(output)
 	text.Split(splitLines)
@@ -124,7 +122,7 @@ func readProgress(output *os.File, alive func(), told Progress) (said toolOutput
 			said.keep(line)
 			continue
 		}
-		if m[1] != last { // one that stands is told of again and again
+		if m[1] != last { // a stalled program keeps printing the same number
 			last = m[1]
 			alive()
 		}

@@ -20,45 +20,45 @@ import (
 
 // DataDirState is what a rejoin finds in and around a data directory. Sizes are in bytes.
 type DataDirState struct {
-	DataDir    string // the directory itself, behind links
-	Exists     bool   // it is there, or is in Aside
-	Aside      string // where it is instead: a rejoin that was interrupted has moved it and changed nothing; usually empty
-	Empty      bool   // nothing is in it
-	Strange    bool   // something is, and it is nothing of PostgreSQL's
-	Contested  string // where whole data of a rejoin that was interrupted are, in whose place is something that is not whole; usually empty
-	Work       string // where a rejoin works
-	Unfinished bool   // one was interrupted, or is under way
-	OwnApart   string // where it has put this node's own files, which count, and not those in the data directory; usually empty
-	Size       uint64 // of the files in the data directory, without what lies elsewhere
-	Sized      bool   // Size, Own and Left are whole: else there was no time, or a directory that could not be read
-	Own        uint64 // of this node's own files in it
-	OwnErr     error  // why one of these cannot be read by the system user, or not be looked at
-	Left       uint64 // of what is in Work, and removed before new data are made
-	Free       uint64 // of the file system on which Work is, for others than root
-	Writable   bool   // its parent directory is, by the system user
+	DataDir    string // the path with symbolic links resolved
+	Exists     bool   // it exists, in its place or at Aside
+	Aside      string // where an interrupted rejoin has moved it, unchanged; usually empty
+	Empty      bool   // it has no entries
+	Strange    bool   // its entries are not PostgreSQL's
+	Contested  string // complete data of an interrupted rejoin whose place is taken by something else; usually empty
+	Work       string // the work directory
+	Unfinished bool   // a rejoin was interrupted or is running
+	OwnApart   string // the saved own files, if they count instead of those in the data directory; usually empty
+	Size       uint64 // of the files in the data directory, not following links
+	Sized      bool   // Size, Own and Left are complete; false after a timeout or an unreadable directory
+	Own        uint64 // of the node's own files in it
+	OwnErr     error  // why the system user cannot read one of those
+	Left       uint64 // of the leftovers in Work that are removed before new data are made
+	Free       uint64 // on the file system of Work, for users other than root
+	Writable   bool   // the system user can write to its parent directory
 
-	Mounted     []string  // mount points: the data directory itself, or in it
-	MountedWork []string  // the same of Work
-	Unmounted   []string  // mount points in /etc/fstab, of the data directory, above or below it, at which nothing is mounted
+	Mounted     []string  // mount points at or in the data directory
+	MountedWork []string  // mount points at or in Work
+	Unmounted   []string  // mount points in /etc/fstab at, above or below it that are not mounted
 	Unremovable string    // a directory in the data directory that the system user cannot empty; empty if there is none
-	StuckInWork string    // the same of Work
-	Slots       []OwnSlot // of the instance itself: neither pg_rewind nor a copy leaves any
-	Unarchived  []string  // files of its WAL that it had to archive and has not
-	Segment     uint64    // bytes of a segment among these; 0 without one
+	StuckInWork string    // the same for Work
+	Slots       []OwnSlot // the instance's own slots, which neither pg_rewind nor a copy preserves
+	Unarchived  []string  // WAL files that still wait to be archived
+	Segment     uint64    // segment size, from those files; 0 without one
 	Elsewhere
 }
 
-// Elsewhere is what of a data directory is not in it.
+// Elsewhere describes the parts of a data directory that are stored outside it.
 type Elsewhere struct {
 	WALLink     string // where pg_wal leads, when it is a link
 	Tablespaces int    // links of pg_tblspc
-	Relative    string // one of these links that leads from where the data directory is, so that it is lost when that is moved
+	Relative    string // one of these links that is relative, and so breaks when the data directory is moved
 }
 
-// State looks, as the system user. The sizes are those of every file, so they take a
-// while with very many of them; ctx bounds that, and its end is no error.
+// State inspects the data directory as the system user. It adds up the size of every file, which takes a while with very many;
+// ctx limits that, and its end is not an error.
 func (d *DataDir) State(ctx context.Context) (p DataDirState, err error) {
-	mounted, mountsErr := d.mounts() // these two are root's
+	mounted, mountsErr := d.mounts() // these two are read as root
 	fstab, fstabErr := readFstab()
 	err = d.asUser(func() error {
 		p, err = d.dataDirState(ctx, mounted, fstab)
@@ -85,7 +85,7 @@ func (d *DataDir) dataDirState(ctx context.Context, mounted []string, fstab stri
 	p.Unmounted = unmounted(fstab, mounted, p.DataDir)
 	found, err := contentsOf(p.DataDir)
 	if err != nil {
-		p.Exists = true // as something
+		p.Exists = true // though not as a readable directory
 		return p, err
 	}
 	dir, leftovers := p.place(found)
@@ -101,7 +101,7 @@ func (d *DataDir) dataDirState(ctx context.Context, mounted []string, fstab stri
 	return p, p.measure(ctx, dir, leftovers)
 }
 
-// place finds where the data are, and what of Work is removed before new ones are made.
+// place returns where the data are, and which leftovers in Work are removed before new data are made.
 func (p *DataDirState) place(found contents) (dir string, leftovers []string) {
 	whole := isMarkedComplete(p.Work)
 	switch {
@@ -126,7 +126,7 @@ func (p *DataDirState) place(found contents) (dir string, leftovers []string) {
 	return p.DataDir, []string{p.Work}
 }
 
-// measure finds the sizes, and whether this node's own files can be read.
+// measure fills in the sizes, and checks that the node's own files can be read.
 func (p *DataDirState) measure(ctx context.Context, dir string, leftovers []string) error {
 	var errs []error
 	if p.Exists {
@@ -156,7 +156,7 @@ func (p *DataDirState) measure(ctx context.Context, dir string, leftovers []stri
 	return err
 }
 
-// elsewhere looks at the links of a data directory.
+// elsewhere reads the pg_wal and tablespace links of a data directory.
 func elsewhere(dir string) (e Elsewhere) {
 	links := []string{"pg_wal"}
 	if spaces, err := safefile.ListNames(filepath.Join(dir, "pg_tblspc")); err == nil {
@@ -180,7 +180,7 @@ func elsewhere(dir string) (e Elsewhere) {
 	return e
 }
 
-// SlotKind is what a slot is for.
+// SlotKind is the type of a replication slot.
 type SlotKind string
 
 // The kinds of slots.
@@ -190,14 +190,13 @@ const (
 	SlotLogical  SlotKind = "logical"
 )
 
-// OwnSlot is a slot of a data directory, as its files have it.
+// OwnSlot is a replication slot as recorded in the data directory.
 type OwnSlot struct {
 	Name string
 	Kind SlotKind
 }
 
-// slotsOf returns the slots of a data directory, without those that would be gone after its next start anyway; none where they
-// cannot be read.
+// slotsOf returns the persistent slots in a data directory; none if pg_replslot cannot be read.
 func slotsOf(dir string) (found []OwnSlot) {
 	all := filepath.Join(dir, "pg_replslot")
 	names, _ := safefile.ListNames(all)
@@ -214,9 +213,9 @@ func slotsOf(dir string) (found []OwnSlot) {
 	return found
 }
 
-// What a slot's file begins with (ReplicationSlotOnDisk and ReplicationSlotPersistentData in
-// slot.c and slot.h, the same since 9.4): the magic number, the checksum, the version and the
-// length; then the name, the database's OID, and how long the slot lasts.
+// Layout of the start of a slot's state file (ReplicationSlotOnDisk and ReplicationSlotPersistentData in slot.c and slot.h, the
+// same since 9.4): the magic number, the checksum, the version and the length; then the name, the database's OID, and the
+// persistency.
 const (
 	slotMagic      = 0x1051CA1
 	slotNameAt     = 4 * 4
@@ -224,11 +223,11 @@ const (
 	slotDatabaseAt = slotNameAt + slotNameLength
 	slotLastsAt    = slotDatabaseAt + 4
 	slotPersistent = 0 // RS_PERSISTENT
-	slotTemporary  = 2 // RS_TEMPORARY; between them one that is being made
+	slotTemporary  = 2 // RS_TEMPORARY; 1 is a slot being created
 )
 
-// readSlotState reads the kind of a slot, and whether it outlives its session. One that cannot
-// be read is of an unknown kind, and taken to last.
+// readSlotState returns a slot's kind and whether it is persistent. A state file that cannot be parsed gives SlotUnknown and
+// counts as persistent.
 func readSlotState(state []byte, name string) (kind SlotKind, lasts bool) {
 	number := func(at int) uint32 { return binary.NativeEndian.Uint32(state[at:]) }
 	if len(state) < slotLastsAt+4 || number(0) != slotMagic {
@@ -237,7 +236,7 @@ func readSlotState(state []byte, name string) (kind SlotKind, lasts bool) {
 	written, _, _ := bytes.Cut(state[slotNameAt:slotDatabaseAt], []byte{0})
 	database, persistency := number(slotDatabaseAt), number(slotLastsAt)
 	switch {
-	case string(written) != name || persistency > slotTemporary: // it is built otherwise
+	case string(written) != name || persistency > slotTemporary: // the layout is different
 		return SlotUnknown, true
 	case database == 0:
 		return SlotPhysical, persistency == slotPersistent
@@ -245,23 +244,22 @@ func readSlotState(state []byte, name string) (kind SlotKind, lasts bool) {
 	return SlotLogical, persistency == slotPersistent
 }
 
-// elsewhereNote returns what is kept of it where the data directory is to be changed, so that the next rejoin knows it when
-// that is gone.
+// elsewhereNote returns dir's Elsewhere as JSON. It is saved before the data directory is changed, so that the next rejoin
+// knows it even if the directory is gone.
 func elsewhereNote(dir string) string {
-	text, _ := json.Marshal(elsewhere(dir)) // strings and a number
+	text, _ := json.Marshal(elsewhere(dir)) // cannot fail for strings and a number
 	return string(text)
 }
 
-// notedElsewhere reads that note, if there is one.
+// notedElsewhere reads the saved Elsewhere, if there is one.
 func notedElsewhere(path string) (e Elsewhere) {
 	if text, err := safefile.Read(path, safefile.MaxSmall); err == nil {
-		_ = json.Unmarshal(text, &e) // a broken one says nothing
+		_ = json.Unmarshal(text, &e) // a damaged file gives the zero value
 	}
 	return e
 }
 
-// readableSize adds up this node's own files among these of a directory, and tries whether
-// each can be read.
+// readableSize adds up the sizes of the node's own files among names, and checks that each can be opened.
 func readableSize(ctx context.Context, dir string, names []string) (bytes uint64, err error) {
 	for _, name := range names {
 		if !isOwn(name) {
@@ -292,7 +290,7 @@ func readableSize(ctx context.Context, dir string, names []string) (bytes uint64
 	return bytes, nil
 }
 
-// ignoreNotExist returns the error, or nil if it says that a file is not there any more.
+// ignoreNotExist returns err, or nil if it means that a file does not exist.
 func ignoreNotExist(err error) error {
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -306,8 +304,8 @@ func otherDevice(a, b string) (bool, error) {
 	return x.Dev != y.Dev, err
 }
 
-// sizeOf adds up what the files below a directory occupy, and finds the first directory that
-// the system user cannot empty, as one of root's.
+// sizeOf adds up the sizes of the files below dir, and finds the first directory that the system user cannot empty, such as one
+// of root's.
 func sizeOf(ctx context.Context, dir string) (bytes uint64, stuck string, err error) {
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err == nil {
@@ -327,7 +325,7 @@ func sizeOf(ctx context.Context, dir string) (bytes uint64, stuck string, err er
 	return bytes, stuck, err
 }
 
-// canEmpty reports whether this user can remove what is in a directory. One that is empty, or gone, has nothing.
+// canEmpty reports whether this user can remove the entries of a directory. That is true for an empty or missing one.
 func canEmpty(dir string) bool {
 	err := syscall.Faccessat(unix.AT_FDCWD, dir, unix.W_OK|unix.X_OK, unix.AT_EACCESS)
 	if err == nil || errors.Is(err, fs.ErrNotExist) {

@@ -20,7 +20,7 @@ func slotState(name string, database, persistency uint32) []byte {
 	return binary.NativeEndian.AppendUint32(binary.NativeEndian.AppendUint32(state, database), persistency)
 }
 
-// A slot whose file is not understood is none that is known to be physical, and none that is left out.
+// A slot whose state file cannot be parsed is listed with an unknown kind.
 func TestOwnSlots(t *testing.T) {
 	dir := t.TempDir()
 	for name, state := range map[string][]byte{

@@ -12,21 +12,20 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// Largest size, in bytes, of what is read from the data directory. PostgreSQL
-// writes far less; whatever is larger, somebody else has put there.
+// Size limits in bytes for files in the data directory. PostgreSQL writes far less; a larger file is somebody else's.
 const (
 	MaxSmall = 16 << 10 // PG_VERSION, postmaster.pid
 	MaxLarge = 1 << 20  // history files, recovery templates, password files
 )
 
-// ErrNotRegular means that something else than a plain file has a file's name.
+// ErrNotRegular means that a path is not a regular file.
 var ErrNotRegular = errors.New("not a regular file")
 
 // ErrTooLarge means that a file is larger than PostgreSQL would ever write it.
 var ErrTooLarge = errors.New("larger than expected")
 
-// Read reads a plain file of at most that many bytes. It neither
-// follows a link in the last place of the path nor waits for a FIFO's writer.
+// Read reads a regular file of at most that many bytes. It does not follow a symbolic link in the last path component or block
+// on a FIFO.
 func Read(path string, most int64) ([]byte, error) {
 	f, err := Open(path, os.O_RDONLY, 0)
 	if err != nil {
@@ -47,7 +46,7 @@ func readAtMost(f *os.File, most int64) ([]byte, error) {
 	return data, nil
 }
 
-// Open opens a plain file, and nothing else.
+// Open opens a regular file and refuses anything else.
 func Open(path string, flags int, mode fs.FileMode) (*os.File, error) {
 	f, err := os.OpenFile(path, flags|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, mode)
 	if err != nil {
@@ -69,13 +68,13 @@ func onlyRegular(f *os.File) (*os.File, error) {
 	return f, nil
 }
 
-// OpenDirectory opens a directory, and waits for nothing that stands in its place.
+// OpenDirectory opens a directory without blocking if a FIFO is in its place.
 func OpenDirectory(path string) (*os.File, error) {
 	return os.OpenFile(path, os.O_RDONLY|syscall.O_DIRECTORY|syscall.O_NONBLOCK, 0)
 }
 
-// openError says why a file could not be opened. A link, a directory, a socket or
-// a device each gives an error of its own, which says less than what it is.
+// openError explains a failed open. A link, directory, socket or device each gives a different errno, which says less than
+// naming the file type.
 func openError(path string, err error) error {
 	if info, statErr := os.Lstat(path); statErr == nil && !info.Mode().IsRegular() {
 		return NotRegular(path)
@@ -83,7 +82,7 @@ func openError(path string, err error) error {
 	return err
 }
 
-// NotRegular names what was found. It is looked at again for the text only.
+// NotRegular returns an ErrNotRegular that names the type of the file at path. The second stat only serves the message.
 func NotRegular(path string) error {
 	info, err := os.Lstat(path)
 	if err != nil {
@@ -108,7 +107,7 @@ func Kind(mode fs.FileMode) string {
 	return "a device"
 }
 
-// ListNames lists a directory, and does not wait for the writer of a pipe in its place.
+// ListNames returns the names in a directory, without blocking if a FIFO is in its place.
 func ListNames(path string) ([]string, error) {
 	d, err := OpenDirectory(path)
 	if err != nil {
@@ -127,12 +126,10 @@ func SyncDirectory(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
-// maxLinks is how many links are followed from the data directory's name, as the kernel
-// itself gives up after 40.
+// maxLinks is how many symbolic links are followed; the kernel also gives up after 40.
 const maxLinks = 40
 
-// resolve follows the links of a path as far as they lead; its end may be missing. So the
-// kernel names the directory of a process.
+// resolve is Resolve, following at most that many links.
 func resolve(path string, links int) string {
 	if dir := filepath.Dir(path); dir != path {
 		path = filepath.Join(resolve(dir, links), filepath.Base(path))
@@ -147,8 +144,8 @@ func resolve(path string, links int) string {
 	return resolve(target, links-1)
 }
 
-// CreateOnce makes a file with that text, and leaves one that is already there as
-// it is. That may be so new that it is not on disk yet.
+// CreateOnce creates a file with that text unless it exists, and syncs it in either case: an existing file may not be on disk
+// yet. Its mode follows that of dataDir.
 func CreateOnce(dataDir, path, text string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode(dataDir))
 	switch {
@@ -165,7 +162,7 @@ func CreateOnce(dataDir, path, text string) error {
 	return syncAndClose(f)
 }
 
-// syncAndClose puts a file and its entry in its directory on disk.
+// syncAndClose syncs and closes a file, and syncs its directory.
 func syncAndClose(f *os.File) error {
 	if err := errors.Join(f.Sync(), f.Close()); err != nil {
 		return err
@@ -173,8 +170,7 @@ func syncAndClose(f *os.File) error {
 	return SyncDirectory(filepath.Dir(f.Name()))
 }
 
-// fileMode is 0600, with the group's reading where the data directory grants
-// it, as the server itself creates its files.
+// fileMode returns 0600, or 0640 if the data directory is group-readable, as the server does for its own files.
 func fileMode(dataDir string) fs.FileMode {
 	info, err := os.Stat(dataDir)
 	if err != nil {

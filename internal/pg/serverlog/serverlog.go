@@ -9,23 +9,23 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// EnglishOnly has a server that is run for its answer complain in the language that complaint reads.
+// EnglishOnly is the setting that makes a server log in English, which this package parses.
 const EnglishOnly = "lc_messages=C"
 
-// ExitReason returns what a server's output says of why it gave up, or else its first line.
+// ExitReason returns why a server exited according to its output, or else the first line.
 func ExitReason(output string) string { return cmp.Or(FatalIn(output), command.FirstLine(output)) }
 
 var (
-	// summaries are errors whose cause is in a line of level LOG before them.
+	// summaries are errors whose real cause is in an earlier line of level LOG.
 	summaries = []string{"contains errors", "could not create any ", "could not load ", "no socket created"}
 
-	// nonServerErrors begin the errors that end a connection or the WAL receiver, and not the server.
+	// nonServerErrors are prefixes of errors that end a connection or the WAL receiver, but not the server.
 	nonServerErrors = []string{
 		"the database system is ", "terminating ", "could not connect to the primary", "could not receive data from WAL stream",
 		"could not start WAL streaming", "invalid connection string", "streaming replication receiver ",
 	}
 
-	// routine begin the lines of level LOG that tell of no error.
+	// routine are prefixes of LOG lines that report no error.
 	routine = []string{"skipping missing", "starting PostgreSQL", "listening on ", "redirecting log output", "ending log output"}
 )
 
@@ -50,7 +50,7 @@ func FatalIn(output string) (fatal string) {
 	return fatal
 }
 
-// message takes a line of the log apart, whatever log_line_prefix puts before the level.
+// message splits a log line into level and text, whatever log_line_prefix puts before the level.
 func message(line string) (level, text string) {
 	first := len(line)
 	for _, one := range []string{"LOG", "DETAIL", "FATAL", "PANIC"} {

@@ -27,7 +27,7 @@ type splitter struct {
 	inWord bool // a quoted empty string is a word too
 }
 
-// step takes the next character, or the next quoted string.
+// step consumes the next character or quoted string.
 func (p *splitter) step() error {
 	switch c := p.rest[0]; {
 	case c == ' ' || c == '\t':
@@ -76,8 +76,8 @@ func (p *splitter) singleQuoted() error {
 	return nil
 }
 
-// doubleQuoted knows the shell's escapes inside double quotes: a backslash
-// goes before $, `, ", another backslash and a line end only.
+// doubleQuoted consumes a double-quoted string. As in the shell, a backslash in it escapes only $, `, ", another backslash and
+// a line end.
 func (p *splitter) doubleQuoted() error {
 	var text strings.Builder
 	for n := 1; n < len(p.rest); n++ {

@@ -3,7 +3,7 @@ package textparse
 
 import "strings"
 
-// Labelled collects the values that follow each label.
+// Labelled parses lines of the form "label: value" and returns the values of each label.
 func Labelled(output string) map[string][]string {
 	values := map[string][]string{}
 	for line := range strings.Lines(output) {

@@ -24,7 +24,7 @@ type TornRecord struct {
 	Reach  wal.LSN // the end of the last page that it fills, and after which it goes on
 }
 
-// replayEnd goes from redo to the end of the WAL.
+// replayEnd reads from redo to the end of the WAL.
 func replayEnd(r *recordReader, redo wal.LSN) (CrashEnd, error) {
 	r.at = redo
 	_, _, err := r.header(redo - redo%wal.LSN(r.segment)) // the server checks the first page of each file that it opens
@@ -40,7 +40,8 @@ func replayEnd(r *recordReader, redo wal.LSN) (CrashEnd, error) {
 	return CrashEnd{End: wal.Position{LSN: r.at}, Torn: r.torn()}, nil
 }
 
-// torn follows the record after the last whole one from page to page, as far as their headers agree with its length.
+// torn returns the incomplete record after the last complete one, following it for as long as the page headers agree with its
+// length.
 func (r *recordReader) torn() (t TornRecord) {
 	begin, err := r.begin(r.at)
 	if err != nil {
@@ -67,7 +68,7 @@ func (r *recordReader) torn() (t TornRecord) {
 }
 
 // validPages ends the WAL at a page whose header the server would refuse (XLogReaderValidatePageHeader in xlogreader.c), for a
-// reason that records does not look at. No checksum covers these headers. The pages are read in their order.
+// reason that recordReader does not check. No checksum covers these headers. The pages are read in their order.
 type validPages struct {
 	read    func(wal.LSN) ([]byte, error)
 	system  uint64

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Behind the WAL a file has zeros, or the pages of its earlier use.
+// After the end of the WAL a file has zeros, or pages from before it was recycled.
 func TestFilled(t *testing.T) {
 	for _, segment := range []uint64{1 << 20, 16 << 20, 1 << 30} {
 		for _, filled := range []uint64{PageSize, segment / 2, segment - PageSize, segment} {

@@ -32,13 +32,13 @@ const (
 // ErrEnd means that no whole record follows: the WAL ends here, or what follows is what the file held before it was used again.
 var ErrEnd = errors.New("the write-ahead log ends here")
 
-// recordReader goes from record to record through the WAL, and judges each as the server does: the address in every page's header,
-// the address of the record before, and the checksum.
+// recordReader reads the WAL record by record and validates each as the server does: the address in every page header, the link
+// to the previous record, and the checksum.
 type recordReader struct {
-	page    func(wal.LSN) ([]byte, error) // the page of walPage bytes that begins there
+	page    func(wal.LSN) ([]byte, error) // returns the page of PageSize bytes that starts there
 	segment uint64                        // bytes of a segment
 
-	at     wal.LSN // where the record before ended
+	at     wal.LSN // where the previous record ended
 	before wal.LSN // where it began; zero for not known
 }
 
@@ -49,8 +49,8 @@ type pageHeader struct {
 	size wal.LSN
 }
 
-// header reads and checks the header of the page that begins at start. A page
-// of another address is left over from the file's life as another segment.
+// header reads and checks the header of the page that begins at start. A page with another address is left over from before the
+// file was recycled.
 func (r *recordReader) header(start wal.LSN) ([]byte, pageHeader, error) {
 	page, err := r.page(start)
 	if err != nil {
@@ -71,7 +71,7 @@ func (r *recordReader) header(start wal.LSN) ([]byte, pageHeader, error) {
 	return page, h, nil
 }
 
-// begin returns where a record that follows at begins: at itself, or behind the header of the page that begins there.
+// begin returns where the record after position at starts: at itself, or after the page header if at is a page boundary.
 func (r *recordReader) begin(at wal.LSN) (wal.LSN, error) {
 	if at%PageSize != 0 {
 		return at, nil
@@ -83,7 +83,7 @@ func (r *recordReader) begin(at wal.LSN) (wal.LSN, error) {
 	return at + h.size, err
 }
 
-// next goes on by one record.
+// next advances by one record.
 func (r *recordReader) next() error {
 	begin, err := r.begin(r.at)
 	if err != nil {
@@ -106,26 +106,25 @@ func (r *recordReader) next() error {
 	return nil
 }
 
-// record is what is looked at of one.
+// record holds the parts of a WAL record that are checked.
 type record struct {
 	before             wal.LSN
 	info, manager      byte
 	checksum, computed uint32
 	end                wal.LSN
-	overwritten        bool // only its beginning was written; it goes on with another at end
+	overwritten        bool // only its start was written; the next record starts at end
 }
 
 var castagnoli = sync.OnceValue(func() *crc32.Table { return crc32.MakeTable(crc32.Castagnoli) })
 
-// read takes one record in, from as many pages as it lies on. The checksum is
-// that of what follows the header, and then of the header.
+// read reads one record, across as many pages as it spans. The checksum covers the body first, then the header.
 func (r *recordReader) read(begin wal.LSN) (record, error) {
 	page, err := r.page(begin - begin%PageSize)
 	if err != nil {
 		return record{}, err
 	}
 	part := page[begin%PageSize:]
-	left := binary.NativeEndian.Uint32(part) // its length stands in one piece: records are aligned
+	left := binary.NativeEndian.Uint32(part) // the length field is never split, because records are aligned
 	if left < recordHeader {
 		return record{}, ErrEnd
 	}
@@ -173,9 +172,8 @@ func roundUp(at wal.LSN, unit uint64) wal.LSN {
 	return wal.LSN((uint64(at) + unit - 1) / unit * unit)
 }
 
-// seek goes to the end of the record that ends at end, knowing where it began:
-// without that, a leftover record could be taken for the next one. It starts at
-// the first record of a segment.
+// seek moves to the end of the record that ends at end, reading from the first record of a segment. That gives it the record's
+// start, without which a leftover record could be taken for the next one.
 func (r *recordReader) seek(end wal.LSN) error {
 	first, err := r.firstBefore(end)
 	if err != nil {
@@ -188,13 +186,13 @@ func (r *recordReader) seek(end wal.LSN) error {
 		}
 	}
 	if r.at > end {
-		return ErrEnd // the WAL is another than the one that was replayed
+		return ErrEnd // this is not the WAL that was replayed
 	}
 	return nil
 }
 
-// isBegin reports whether lsn is the begin of the next record. What the server calls replayed is an end, but before it has
-// replayed anything a begin.
+// isBegin reports whether lsn is the start of the next record. The server's replay position is the end of a record, but a start
+// before it has replayed anything.
 func (r *recordReader) isBegin(lsn wal.LSN) bool {
 	if r.at%PageSize != 0 || lsn-r.at > longPageHeader {
 		return false
@@ -238,8 +236,9 @@ func (r *recordReader) firstOf(start, limit wal.LSN) (wal.LSN, error) {
 // PageSize is XLOG_BLCKSZ, the page size of the WAL in every packaged PostgreSQL.
 const PageSize = 8192
 
-// BeforePageHeader returns the beginning of the page for a place right after its header, where no record ends. pg_rewind leaves
-// such a minimum recovery point if the primary's WAL ends with a page, and the data would pass for ahead of that primary.
+// BeforePageHeader maps an LSN right after a page header, where no record can end, to the start of that page. pg_rewind leaves
+// such a minimum recovery point if the primary's WAL ends at a page boundary, and the data would appear to be ahead of that
+// primary.
 func BeforePageHeader(at wal.LSN, segment uint64) wal.LSN {
 	page, header := at-at%PageSize, wal.LSN(shortPageHeader)
 	if segment != 0 && uint64(page)%segment == 0 {

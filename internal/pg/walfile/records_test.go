@@ -12,8 +12,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// walWriter writes a WAL as the server does, record by record, without any regard for how it is read: it lays the bytes out one
-// by one.
+// walWriter writes WAL as the server does, record by record and byte by byte, independently of the reader.
 type walWriter struct {
 	bytes   []byte // from LSN 0 on
 	before  wal.LSN
@@ -114,7 +113,7 @@ func anyLog(t *rapid.T) *walWriter {
 	return w
 }
 
-// readEnds goes to the end, and tells all places on the way, with the first.
+// readEnds reads to the end of the WAL and returns the start position and the end of every record.
 func readEnds(r *recordReader) []wal.LSN {
 	ends := []wal.LSN{r.at}
 	for r.next() == nil {
@@ -149,7 +148,7 @@ func TestRecordsAreSought(t *testing.T) {
 	})
 }
 
-// A single wrong bit ends the WAL before the record it is in, or for.
+// A single wrong bit ends the WAL before the record that it affects.
 func TestRecordsEndAtDamage(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := anyLog(t)
@@ -201,7 +200,7 @@ func TestRecordsEndAtAWrongPage(t *testing.T) {
 	require.Equal(t, w.ends[:1], readEnds(r))
 }
 
-// What a file held in its former life does not belong to the WAL, though it is a record and whole.
+// A valid record left over from before a file was recycled does not belong to the WAL.
 func TestRecordsLeftOverAreNotRead(t *testing.T) {
 	old := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
 	log := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 16*PageSize)}
@@ -222,8 +221,7 @@ func TestRecordsLeftOverAreNotRead(t *testing.T) {
 	require.Equal(t, log.ends, readEnds(r))
 }
 
-// The server was killed in the middle of a record, and has gone on with another
-// where that one would have gone on.
+// The server was killed in the middle of a record, and wrote a new one where the rest would have gone.
 func TestRecordsOverwritten(t *testing.T) {
 	w := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
 	w.write(make([]byte, 100), 10, 0)

@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// segmentFiles reads the pages of the WAL out of pg_wal's files. It follows one history: as the server does, it takes a segment
-// from the newest timeline that has a file of it, and going forward never an older one again.
+// segmentFiles reads WAL pages from the files in pg_wal along one history. Like the server, it takes each segment from the
+// newest timeline that has it, and never returns to an older timeline while moving forward.
 type segmentFiles struct {
 	ctx     context.Context //nolint:containedctx // of one reading
 	dir     string
@@ -30,8 +30,8 @@ type segmentFiles struct {
 	loaded wal.LSN // the page in the buffer; zero for none
 }
 
-// end returns where the last whole record ends, and its timeline; and why no more followed, which is errEndOfLog at the end.
-// Before replayed it found nothing.
+// end returns the end of the last complete record after replayed, with its timeline. The error says why reading stopped, and is
+// ErrEnd at the end of the WAL. If replayed itself cannot be found, the error is a different one.
 func (f *segmentFiles) end(replayed wal.LSN) (wal.Position, error) {
 	r := &recordReader{page: f.page, segment: f.segment}
 	err := r.seek(replayed)
@@ -93,12 +93,12 @@ func (f *segmentFiles) open(start wal.LSN) error {
 	return ErrEnd
 }
 
-// timelinesOf returns those that have begun before the end of the segment, the newest first.
+// timelinesOf returns the timelines that may have the segment at start, newest first.
 func (f *segmentFiles) timelinesOf(start wal.LSN) []wal.Timeline {
 	end := start + wal.LSN(f.segment)
 	timelines := []wal.Timeline{f.history.Timeline}
 	for _, a := range slices.Backward(f.history.Ancestors) {
-		if a.End >= end { // the one after it begins beyond
+		if a.End >= end { // the next timeline begins after this segment
 			timelines = nil
 		}
 		timelines = append(timelines, a.Timeline)
