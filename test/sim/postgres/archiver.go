@@ -1,0 +1,84 @@
+package postgres
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/pg"
+)
+
+const archiveTries = 3 // NUM_ARCHIVE_RETRIES
+
+// archiver is a primary's archiver (pgarch.c). wake and finish may be called on nil.
+type archiver struct {
+	*process
+	server *server
+	busy   bool
+	stats  pg.Archived
+}
+
+// store is archive_command.
+func (c *Cluster) store(name string) (taken bool) {
+	if c.archiveDown || c.archive[name] && c.config.ArchiveRefusesCopies {
+		return false
+	}
+	c.archive[name] = true
+	return true
+}
+
+// ready returns the files that wait, in the order in which they are archived: history files first.
+func (a *archiver) ready() (names []string) {
+	for name, mark := range a.server.data.files {
+		if mark == pg.ArchiveReady {
+			names = append(names, name)
+		}
+	}
+	slices.SortFunc(names, func(x, y string) int { return cmp.Or(len(x)-len(y), cmp.Compare(x, y)) })
+	return names
+}
+
+func (a *archiver) wake() {
+	if a != nil && !a.busy {
+		a.busy = true
+		a.after(20*time.Millisecond, func() { a.work(1) })
+	}
+}
+
+// work tries the first file that waits. After some failures it pauses until it is woken, or for a minute.
+func (a *archiver) work(attempt int) {
+	switch names := a.ready(); {
+	case len(names) == 0:
+		a.busy = false
+	case a.archive(names[0]):
+		a.after(20*time.Millisecond, func() { a.work(1) })
+	case attempt < archiveTries:
+		a.after(time.Second, func() { a.work(attempt + 1) })
+	default:
+		a.busy = false
+		a.after(time.Minute, a.wake)
+	}
+}
+
+func (a *archiver) archive(name string) bool {
+	if !a.node.cluster.store(name) {
+		a.stats.Failures++
+		a.stats.LastFailed = name
+		return false
+	}
+	a.stats.Files++
+	a.server.data.files[name] = pg.ArchiveDone
+	return true
+}
+
+// finish is the last pass, after the shutdown checkpoint.
+func (a *archiver) finish() {
+	if a == nil {
+		return
+	}
+	for _, name := range a.ready() {
+		if !a.archive(name) {
+			return
+		}
+	}
+}

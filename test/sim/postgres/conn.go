@@ -1,0 +1,289 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+	"pgsqlms/test/sim/machine"
+)
+
+var (
+	errTerminated = &pgconn.PgError{Severity: "FATAL", Code: "57P01", Message: "terminating connection due to administrator command"}
+	errInRecovery = &pgconn.PgError{Severity: "ERROR", Code: "55000", Message: "recovery is in progress"}
+	denialErrors  = map[Denial]error{
+		TooManyConnections: &pgconn.PgError{Severity: "FATAL", Code: "53300", Message: "sorry, too many clients already"},
+		BadAuth:            &pgconn.PgError{Severity: "FATAL", Code: "28000", Message: "no pg_hba.conf entry"},
+	}
+)
+
+// enter waits while a node's postmaster hangs, and returns its server if that accepts the connection.
+func (i *instance) enter(ctx context.Context, n *node, hangs func() bool) (*server, error) {
+	if err := i.caller.Await(ctx, &n.changed, func() bool { return !n.postmaster.listens() || !hangs() }); err != nil {
+		return nil, err
+	}
+	if !n.postmaster.listens() {
+		return nil, syscall.ECONNREFUSED
+	}
+	return n.postmaster.server, n.postmaster.refusal()
+}
+
+// connect connects to this node's server. The question that follows is answered in the same moment.
+func (i *instance) connect(ctx context.Context, name string) (*server, error) {
+	if err := i.caller.Call(ctx, machine.Query, name, ""); err != nil {
+		return nil, err
+	}
+	n := i.node
+	s, err := i.enter(ctx, n, func() bool { return n.postmaster.stopped || n.denial == NoAnswer })
+	if err = cmp.Or(err, denialErrors[n.denial]); err != nil {
+		return nil, err
+	}
+	return s, nil
+}
+
+func (i *instance) Connect(ctx context.Context) (system.Conn, error) {
+	s, err := i.connect(ctx, "Connect")
+	if err != nil {
+		return nil, err
+	}
+	return &conn{caller: i.caller, server: s}, nil
+}
+
+func (i *instance) Audience(ctx context.Context) (all []pg.Listener, err error) {
+	s, err := i.connect(ctx, "Audience")
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range s.senders {
+		all = append(all, pg.Listener{PID: w.pid, Name: w.name(), Address: w.name(), User: "postgres", Slot: w.slot})
+	}
+	return all, nil
+}
+
+func (i *instance) Checkup(ctx context.Context) (pg.Checkup, error) {
+	s, err := i.connect(ctx, "Checkup")
+	if err != nil {
+		return pg.Checkup{}, err
+	}
+	found := pg.Checkup{Settings: maps.Clone(s.postmaster.settings), Places: map[string]string{}}
+	for name := range s.postmaster.options {
+		found.Places[name] = "start_opts"
+	}
+	return found, nil
+}
+
+func sizes(s settings) map[string]int {
+	n, _ := strconv.Atoi(s[maxConnections])
+	return map[string]int{maxConnections: n}
+}
+
+func (i *instance) NextSizes(ctx context.Context) (map[string]int, error) {
+	s, err := i.connect(ctx, "NextSizes")
+	if err != nil {
+		return nil, err
+	}
+	if next := i.data.settings(i.options); next[maxConnections] != s.postmaster.settings[maxConnections] {
+		return sizes(next), nil
+	}
+	return nil, nil
+}
+
+// Report has only what the agent reads of it.
+func (i *instance) Report(ctx context.Context) (pg.Report, error) {
+	s, err := i.connect(ctx, "Report")
+	if err != nil {
+		return pg.Report{}, err
+	}
+	p := s.postmaster
+	return pg.Report{
+		System: systemIdentifier, Version: serverVersion, Started: p.started, InRecovery: s.inRecovery(), End: s.standing().End,
+		Sizes: sizes(p.settings), SynchronousStandbyNames: p.settings[standbyNames],
+	}, nil
+}
+
+// conn is a session. pg.Conn documents the methods.
+type conn struct {
+	caller *machine.Process
+	server *server
+	broken error // a query was given up, after which the connection is of no more use
+}
+
+// query lets a round trip pass, and returns an error if the session has ended.
+func (c *conn) query(ctx context.Context, name, detail string) error {
+	if c.broken == nil {
+		c.broken = c.caller.Call(ctx, machine.Query, name, detail)
+	}
+	return c.await(ctx, func() bool { return c.server.node.denial != NoAnswer })
+}
+
+// await waits within a query.
+func (c *conn) await(ctx context.Context, done func() bool) error {
+	if c.broken == nil {
+		c.broken = c.caller.Await(ctx, &c.server.node.changed, func() bool { return c.server.closing || done() })
+	}
+	if c.broken == nil && c.server.closing {
+		c.broken = errTerminated
+	}
+	return c.broken
+}
+
+func (c *conn) Close() {}
+
+func (c *conn) InRecovery(ctx context.Context) (bool, error) {
+	if err := c.query(ctx, "InRecovery", ""); err != nil {
+		return false, err
+	}
+	return c.server.inRecovery(), nil
+}
+
+// orNull returns nil for the invalid LSN, which SQL shows as NULL.
+func orNull(l wal.LSN) *wal.LSN {
+	if l == 0 {
+		return nil
+	}
+	return &l
+}
+
+func (c *conn) Status(ctx context.Context) (pg.Status, error) {
+	if err := c.query(ctx, "Status", ""); err != nil {
+		return pg.Status{}, err
+	}
+	s := c.server
+	status := pg.Status{InRecovery: s.inRecovery(), SynchronousStandbyNames: s.postmaster.settings[standbyNames], Standbys: s.standbys()}
+	if r := s.recovery; r != nil {
+		status.Receive, status.Replay = orNull(r.received.LSN), orNull(r.replayed.end)
+		if r.isConnected() {
+			status.Receiver = &pg.Receiver{Status: "streaming", Timeline: r.received.Timeline, End: orNull(r.senderEnd)}
+		}
+		return status, nil
+	}
+	status.Current = s.data.wal.lastFlushed().position()
+	if s.backend.blocked() {
+		status.Waiters = []pg.Waiter{{PID: s.backend.pid, Wait: "io/walsync"}}
+	}
+	return status, nil
+}
+
+// standbys returns pg_stat_replication.
+func (s *server) standbys() (rows []pg.Standby) {
+	synchronous := s.synchronousSenders()
+	for _, w := range s.senders {
+		row := pg.Standby{
+			ApplicationName: w.name(), State: string(w.state), SyncState: "potential",
+			Sent: orNull(w.sent), Write: orNull(w.written), Flush: orNull(w.flushed), Replay: orNull(w.replayed),
+		}
+		switch counts := slices.Contains(synchronous, w); {
+		case w.priority() == 0 || w.flushed == 0:
+			row.SyncState = "async"
+		case counts && s.list.quorum:
+			row.SyncState = "quorum"
+		case counts:
+			row.SyncState = "sync"
+		}
+		rows = append(rows, row)
+	}
+	slices.SortStableFunc(rows, func(a, b pg.Standby) int { return cmp.Compare(a.ApplicationName, b.ApplicationName) })
+	return rows
+}
+
+// ChangeSetting writes the file and reloads it in two calls: the agent may be killed in between.
+func (c *conn) ChangeSetting(ctx context.Context, name, value string) error {
+	if err := c.query(ctx, "AlterSystem", name+"="+value); err != nil {
+		return err
+	}
+	if c.broken = c.caller.Call(ctx, machine.DataIO, "WriteAutoConf", name); c.broken != nil {
+		return c.broken
+	}
+	p := c.server.postmaster
+	c.server.data.autoConf[name] = value
+	if err := c.query(ctx, "ReloadConf", name); err != nil {
+		return err
+	}
+	p.reload()
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if err := c.await(ctx, func() bool { return p.settings[name] == value }); err != nil {
+		return fmt.Errorf("%s was changed to %q, and the server does not go by it: %w", name, value, err)
+	}
+	return nil
+}
+
+func (c *conn) CommitsWaitFrom(ctx context.Context) (wal.LSN, error) {
+	s := c.server
+	if err := c.query(ctx, "CommitsWaitFrom", ""); err != nil || s.checkpointsRunning > 0 {
+		return 0, err
+	}
+	if s.inRecovery() {
+		return 0, errInRecovery
+	}
+	return s.data.wal.lastFlushed().end, nil
+}
+
+func (c *conn) Checkpoint(ctx context.Context) error {
+	if err := c.query(ctx, "Checkpoint", ""); err != nil {
+		return err
+	}
+	s := c.server
+	s.checkpoint()
+	goal := s.checkpointsDone + s.checkpointsRunning
+	return c.await(ctx, func() bool { return s.checkpointsDone >= goal })
+}
+
+// switchIf is pg_switch_wal() under a condition. wal_keep_size is never 0 here, so older segments are always kept.
+func (c *conn) switchIf(ctx context.Context, name string, wanted func() bool) error {
+	s := c.server
+	if err := c.query(ctx, name, ""); err != nil || !wanted() {
+		return err
+	}
+	if s.inRecovery() {
+		return errInRecovery
+	}
+	r := s.switchSegment(s.backend)
+	return c.await(ctx, func() bool { return r.kind != segmentSwitch || r.index < s.data.wal.flushed })
+}
+
+func (c *conn) SwitchSegment(ctx context.Context) error {
+	return c.switchIf(ctx, "SwitchSegment", func() bool { return true })
+}
+
+func (c *conn) SwitchSegmentIfSynchronous(ctx context.Context) error {
+	return c.switchIf(ctx, "SwitchSegmentIfSynchronous", func() bool { return c.server.list.need > 0 })
+}
+
+func (c *conn) EndFirstSegment(ctx context.Context, began wal.LSN) error {
+	return c.switchIf(ctx, "EndFirstSegment", func() bool { return segmentStart(c.server.data.wal.last().end) == segmentStart(began) })
+}
+
+func (c *conn) Archives(ctx context.Context) (bool, error) {
+	err := c.query(ctx, "Archives", "")
+	return err == nil && c.server.node.cluster.config.Archive, err
+}
+
+func (c *conn) Archived(ctx context.Context) (pg.Archived, error) {
+	if err := c.query(ctx, "Archived", ""); err != nil || c.server.archiver == nil {
+		return pg.Archived{}, err
+	}
+	return c.server.archiver.stats, nil
+}
+
+// No query holds up the replay, and no session copies logical slots.
+
+func (c *conn) Conflicts(ctx context.Context, _ time.Duration) ([]pg.Session, error) {
+	return nil, c.query(ctx, "Conflicts", "")
+}
+
+func (c *conn) EndConflict(ctx context.Context, _ pg.Session, _ bool) error {
+	return c.query(ctx, "EndConflict", "")
+}
+
+func (c *conn) EndSlotSyncSessions(context.Context) (bool, error) { return false, nil }

@@ -1,0 +1,138 @@
+package postgres
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// The settings that have an effect in the model.
+const (
+	standbyNames   = "synchronous_standby_names"
+	slotName       = "primary_slot_name"
+	maxConnections = "max_connections" // stands for all that need a restart
+)
+
+type settings map[string]string
+
+// dataDir is a data directory. All of it but the WAL is flushed at once.
+type dataDir struct {
+	wal       walLog
+	histories map[wal.Timeline]historyFile
+	files     map[string]pg.ArchiveMark // the complete segments and the history files
+	slots     map[string]*slot
+
+	// pg_control. A checkpoint's redo location is its own record.
+	state       pg.State
+	checkpoint  *record
+	minRecovery wal.Position
+
+	conf, autoConf settings
+	pidFile        int // the process ID in postmaster.pid; 0 without the file
+
+	standbySignal, promoteFile, backupLabel, rejoining bool
+}
+
+// historyFile has no ancestors if the agent has written it, to skip a timeline.
+type historyFile struct {
+	wal.History
+	modified time.Time
+}
+
+// slot is a physical replication slot.
+type slot struct {
+	restart wal.LSN // 0 once it is invalidated
+	user    *sender
+}
+
+func (s *slot) active() bool { return s.user != nil && !s.user.exited && !s.user.server.ended }
+
+func newDataDir(first *record, standby bool, conf settings) *dataDir {
+	d := &dataDir{
+		wal:       walLog{records: []*record{first}, flushed: 1},
+		histories: map[wal.Timeline]historyFile{}, files: map[string]pg.ArchiveMark{}, slots: map[string]*slot{},
+		state: pg.StateShutDown, checkpoint: first, conf: conf, autoConf: settings{},
+	}
+	if standby {
+		d.state, d.minRecovery, d.standbySignal = pg.StateShutDownRecovery, first.position(), true
+	}
+	return d
+}
+
+func (d *dataDir) control() pg.ControlData {
+	return pg.ControlData{
+		State: d.state, Checkpoint: d.checkpoint.begin, Redo: d.checkpoint.begin, Timeline: d.checkpoint.timeline,
+		MinRecovery: d.minRecovery, SystemIdentifier: systemIdentifier, Segment: segmentSize,
+	}
+}
+
+// settings returns what a server with these options on its command line reads.
+func (d *dataDir) settings(options settings) settings {
+	all := maps.Clone(d.conf)
+	maps.Copy(all, d.autoConf)
+	maps.Copy(all, options)
+	return all
+}
+
+// history returns the history of a timeline. Without a file it has no ancestors (readTimeLineHistory in timeline.c).
+func (d *dataDir) history(t wal.Timeline) wal.History {
+	return wal.History{Timeline: t, Ancestors: slices.Clip(d.histories[t].Ancestors)}
+}
+
+func (d *dataDir) hasHistory(t wal.Timeline) bool {
+	_, found := d.histories[t]
+	return found
+}
+
+func (d *dataDir) writeHistory(h wal.History, now time.Time, mark pg.ArchiveMark) {
+	d.histories[h.Timeline], d.files[h.Timeline.HistoryFile()] = historyFile{h, now}, mark
+}
+
+func (d *dataDir) timelines() []wal.Timeline { return slices.Sorted(maps.Keys(d.histories)) }
+
+// newestAfter returns the last of the timelines whose history files follow t without a gap (findNewestTimeLine in timeline.c).
+func (d *dataDir) newestAfter(t wal.Timeline) wal.Timeline {
+	for d.hasHistory(t + 1) {
+		t++
+	}
+	return t
+}
+
+// flush makes the WAL durable up to a record, and gives the segments that this completes a mark.
+func (d *dataDir) flush(upTo *record, mark pg.ArchiveMark) {
+	for ; d.wal.flushed <= upTo.index; d.wal.flushed++ {
+		r := d.wal.records[d.wal.flushed]
+		for at := segmentStart(r.prev.end); at+segmentSize <= r.end; at += segmentSize {
+			d.files[segmentName(r.timeline, at)] = mark
+		}
+	}
+}
+
+// removeOldWAL removes the segments that neither the last checkpoint, wal_keep_size, a slot nor the archiver needs (KeepLogSeg
+// and RemoveOldXlogFiles in xlog.c). archives says that a file without a mark is still to be archived.
+func (d *dataDir) removeOldWAL(config Config, archives bool) {
+	end := d.wal.last().end
+	keep := segmentStart(min(d.checkpoint.begin, end-min(end, wal.LSN(config.WALKeep))))
+	slotsKeep := segmentStart(end - min(end, wal.LSN(config.SlotLimit)))
+	for _, s := range d.slots {
+		if s.restart < min(slotsKeep, segmentStart(d.checkpoint.begin), segmentStart(end-min(end, wal.LSN(config.WALKeep)))) {
+			s.restart = 0
+		} else {
+			keep = min(keep, segmentStart(s.restart))
+		}
+	}
+	d.wal.oldest = max(d.wal.oldest, keep)
+	suffix := wal.SegmentSuffix(keep, segmentSize)
+	for name, mark := range d.files {
+		switch {
+		case pg.LogFile{Name: name}.IsHistory() || name[8:] >= suffix:
+		case archives && mark != pg.ArchiveDone:
+			d.files[name] = pg.ArchiveReady
+		default:
+			delete(d.files, name)
+		}
+	}
+}

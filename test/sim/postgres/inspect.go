@@ -1,0 +1,86 @@
+package postgres
+
+import (
+	"pgsqlms/internal/wal"
+	"pgsqlms/test/sim/machine"
+)
+
+// Holds reports whether a commit is in a node's WAL. One behind a damaged page counts until a recovery has ended the WAL there.
+func (c *Cluster) Holds(m *machine.Node, commit *Commit) bool {
+	return c.on(m).data.wal.holds(commit.record)
+}
+
+// End returns where a node's flushed WAL ends.
+func (c *Cluster) End(m *machine.Node) wal.Position { return c.on(m).data.wal.lastFlushed().position() }
+
+// Running reports whether a node has a postmaster.
+func (c *Cluster) Running(m *machine.Node) bool { return c.on(m).postmaster != nil }
+
+// Healthy reports whether a server accepts connections, and neither it nor its disk hangs.
+func (c *Cluster) Healthy(m *machine.Node) bool {
+	n := c.on(m)
+	p := n.postmaster
+	return p != nil && p.refusal() == nil && !p.stopped && !n.DataDisk.Hung() && n.denial != NoAnswer
+}
+
+// IsPrimary reports whether a server runs and is not in recovery. It may be frozen, or shutting down.
+func (c *Cluster) IsPrimary(m *machine.Node) bool {
+	s := c.on(m).server()
+	return s != nil && !s.inRecovery()
+}
+
+// AcceptsWrites reports whether a client can begin a commit. That may wait for standbys or for the disk.
+func (c *Cluster) AcceptsWrites(m *machine.Node) bool {
+	return m.Running() && c.on(m).server().acceptsWrites()
+}
+
+// StreamsFrom returns the node that a WAL receiver streams from, or nil. Both ends are alive, and the network lets them talk.
+func (c *Cluster) StreamsFrom(m *machine.Node) *machine.Node {
+	w := c.on(m).receiver()
+	if w == nil || !w.streaming || w.stopped || w.sender.exited || w.sender.server.ended || w.sender.finished ||
+		w.socket.destination() != w.sender.node {
+		return nil
+	}
+	return w.sender.node.Node
+}
+
+// ReceiverHalted reports whether the WAL receiver or the startup process is stopped by a signal.
+func (c *Cluster) ReceiverHalted(m *machine.Node) bool {
+	r := c.on(m).startup()
+	return r != nil && (r.stopped || r.receiver != nil && r.receiver.stopped)
+}
+
+// Diverged reports whether a node has WAL that another one lacks.
+func (c *Cluster) Diverged(m, from *machine.Node) bool {
+	return !c.on(from).data.wal.holds(c.on(m).data.wal.last())
+}
+
+// LacksWAL reports whether another node has removed WAL that this one would stream next.
+func (c *Cluster) LacksWAL(m, from *machine.Node) bool {
+	return c.End(m).LSN < c.on(from).data.wal.oldest
+}
+
+// Setting returns the value that is in force, or without a postmaster the one in the files.
+func (c *Cluster) Setting(m *machine.Node, name string) string {
+	n := c.on(m)
+	if n.postmaster != nil {
+		return n.postmaster.settings[name]
+	}
+	return n.data.settings(nil)[name]
+}
+
+// startup returns the startup process, or nil.
+func (n *node) startup() *recovery {
+	if s := n.server(); s != nil && s.inRecovery() && !s.recovery.exited {
+		return s.recovery
+	}
+	return nil
+}
+
+// receiver returns the WAL receiver, or nil.
+func (n *node) receiver() *receiver {
+	if r := n.startup(); r != nil {
+		return r.receiver
+	}
+	return nil
+}

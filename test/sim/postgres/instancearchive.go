@@ -1,0 +1,91 @@
+package postgres
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+	"pgsqlms/test/sim/machine"
+)
+
+func (i *instance) LogFiles(h wal.History) ([]pg.LogFile, error) {
+	return look(i, "LogFiles", func() (files []pg.LogFile) {
+		for name, mark := range i.data.files {
+			if f := (pg.LogFile{Name: name, Mark: mark}); belongsInArchive(f, h) {
+				files = append(files, f)
+			}
+		}
+		slices.SortFunc(files, func(a, b pg.LogFile) int { return strings.Compare(a.Name, b.Name) })
+		return files
+	})
+}
+
+// belongsInArchive reports whether a file is of a history. Of its last timeline only those with a mark are.
+func belongsInArchive(f pg.LogFile, h wal.History) bool {
+	end, left := h.SwitchPoint(f.Timeline())
+	if !left {
+		return f.Timeline() == h.Timeline && f.Mark != pg.Unmarked
+	}
+	return f.IsHistory() || f.Name[8:] < wal.SegmentSuffix(end, segmentSize)
+}
+
+func (i *instance) IsArchived(name string) (bool, error) {
+	return look(i, "IsArchived", func() bool { return i.data.files[name] == pg.ArchiveDone })
+}
+
+func (i *instance) MarkLogFile(name string, mark pg.ArchiveMark) error {
+	return i.MarkLogFiles([]string{name}, mark)
+}
+
+func (i *instance) MarkLogFiles(names []string, mark pg.ArchiveMark) error {
+	if err := i.call(machine.DataIO, "MarkLogFiles", string(mark)); err != nil {
+		return err
+	}
+	for _, name := range names {
+		if _, found := i.data.files[name]; found {
+			i.data.files[name] = mark
+		}
+	}
+	return nil
+}
+
+func (i *instance) ArchiveRest(names []string) error {
+	if err := i.call(machine.DataIO, "ArchiveRest", ""); err != nil {
+		return err
+	}
+	for _, name := range names {
+		if mark, found := i.data.files[name]; found && mark != pg.ArchiveDone {
+			i.data.files[name] = pg.ArchiveReady
+		}
+	}
+	return nil
+}
+
+func (i *instance) Archive(ctx context.Context, names []string) (refused []string, err error) {
+	if !i.node.cluster.config.Archive {
+		return names, pg.ErrNoArchiveCommand
+	}
+	for n, name := range names {
+		if err := i.caller.Call(ctx, machine.DataExec, "Archive", name); err != nil {
+			return append(refused, names[n:]...), err
+		}
+		if _, found := i.data.files[name]; found && i.node.cluster.store(name) {
+			i.data.files[name] = pg.ArchiveDone
+		} else {
+			refused = append(refused, name)
+		}
+	}
+	return refused, nil
+}
+
+func (i *instance) WakeArchiver() error {
+	if err := i.call(machine.Syscall, "WakeArchiver", ""); err != nil {
+		return err
+	}
+	if s := i.node.server(); s != nil {
+		s.archiver.wake()
+	}
+	return nil
+}

@@ -1,0 +1,201 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+	"pgsqlms/test/sim/machine"
+)
+
+// The time limits of package pg.
+const (
+	haltWait   = time.Second
+	busyWait   = haltWait / 4
+	answerWait = 3 * time.Second
+)
+
+func (i *instance) HaltReceiver(ctx context.Context) (bool, error) {
+	if err := i.call(machine.Syscall, "HaltReceiver", ""); err != nil {
+		return false, err
+	}
+	for began, ended := time.Now(), false; ; {
+		r := i.node.startup()
+		if r == nil || r.halt() {
+			return r != nil, nil
+		}
+		busy := r.receiver != nil
+		if busy && !ended && time.Since(began) > busyWait {
+			ended = true
+			r.receiver.terminate()
+		}
+		if time.Since(began) < haltWait && i.caller.Sleep(ctx, 25*time.Millisecond) == nil {
+			continue
+		}
+		if busy {
+			return false, errors.New("the WAL receiver could not be halted: it is never idle")
+		}
+		return false, nil
+	}
+}
+
+// halt stops the WAL receiver and orders its end, or without one stops the startup process. It fails if that process is busy.
+func (r *recovery) halt() bool {
+	if w := r.receiver; w != nil {
+		if w.writes == 0 {
+			w.stopped, w.terminating = true, true
+		}
+		return w.stopped
+	}
+	if r.writes == 0 && r.source != finishing {
+		r.stopped = true
+	}
+	return r.stopped
+}
+
+func (i *instance) ResumeReceiver() error {
+	if err := i.call(machine.Syscall, "ResumeReceiver", ""); err != nil {
+		return err
+	}
+	if r := i.node.startup(); r != nil {
+		if r.receiver != nil && r.receiver.stopped {
+			r.receiver.wake()
+		}
+		r.resume()
+	}
+	return nil
+}
+
+func (i *instance) RestartReceiver(ctx context.Context) (bool, error) {
+	if _, err := i.connect(ctx, "RestartReceiver"); err != nil {
+		return false, err
+	}
+	w := i.node.receiver()
+	if w != nil {
+		w.terminate()
+	}
+	return w != nil, nil
+}
+
+func (i *instance) StillSent() (string, error) {
+	return look(i, "StillSent", func() string {
+		if w := i.node.receiver(); w != nil && w.stopped && w.socket != nil && !w.socket.lost && w.socket.unread > 0 {
+			return addressOf(w.socket.host)
+		}
+		return ""
+	})
+}
+
+func (i *instance) Recovers() (bool, error) {
+	return look(i, "Recovers", func() bool { return i.node.startup() != nil })
+}
+
+func (i *instance) Replaying() (string, error) {
+	return look(i, "Replaying", func() string { return i.node.startup().openFile() })
+}
+
+// openFile returns the segment that the startup process reads, if any. It may be called on nil.
+func (r *recovery) openFile() string {
+	if r == nil || r.replayed == nil || r.source == finishing {
+		return ""
+	}
+	return segmentName(r.replayed.timeline, r.replayed.end)
+}
+
+func (i *instance) Promote(ctx context.Context) error {
+	if err := i.caller.Call(ctx, machine.DataExec, "Promote", ""); err != nil {
+		return fmt.Errorf("cannot promote: %w", err)
+	}
+	if err := i.node.orderPromotion(); err != nil && !i.node.server().acceptsWrites() {
+		return fmt.Errorf("cannot promote: %w", err)
+	}
+	return nil
+}
+
+func (i *instance) PromotionHeard() (bool, error) {
+	return look(i, "PromotionHeard", func() bool {
+		if r := i.node.startup(); r != nil && r.stopped {
+			return r.promoteSignaled
+		}
+		return !i.data.promoteFile
+	})
+}
+
+func (i *instance) Promoting(ctx context.Context) (bool, error) {
+	s, err := i.connect(ctx, "Promoting")
+	if err != nil {
+		return false, err
+	}
+	return s.inRecovery() && (i.data.promoteFile || s.recovery.promoteTriggered || !i.data.standbySignal), nil
+}
+
+func (i *instance) PromotingUnasked() (bool, error) {
+	return look(i, "PromotingUnasked", func() bool { return i.data.promoteFile || !i.data.standbySignal })
+}
+
+func (i *instance) PromotedUnasked(_ context.Context, before wal.Timeline) (bool, error) {
+	return look(i, "PromotedUnasked", func() bool {
+		d, p := i.data, i.node.postmaster
+		return !d.standbySignal && p != nil && p.status == pg.StatusReady && d.newestTimeline() > before && d.state == pg.StateInProduction
+	})
+}
+
+func (i *instance) StandbyUnasked(ctx context.Context) (bool, error) {
+	control, err := i.Control(ctx)
+	switch {
+	case err != nil, control.State == pg.StateInProduction:
+		return false, err
+	case control.State == pg.StateArchiveRecovery:
+		return true, nil
+	case control.State == pg.StateCrashRecovery:
+		return i.data.standbySignal, nil
+	}
+	return false, fmt.Errorf("pg_control says %q of the instance that runs", control.State)
+}
+
+// connectBriefly is connect for a question that the agent waits no longer than answerWait for.
+func (i *instance) connectBriefly(ctx context.Context, name string) (*server, error) {
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	return i.connect(ctx, name)
+}
+
+func (i *instance) ReplayedOwn(ctx context.Context) (bool, error) {
+	s, err := i.connectBriefly(ctx, "ReplayedOwn")
+	return err == nil && s.standing().Complete, err
+}
+
+func (i *instance) Standing(ctx context.Context) (pg.Standing, error) {
+	s, err := i.connectBriefly(ctx, "Standing")
+	if err != nil {
+		return pg.Standing{}, err
+	}
+	standing := s.standing()
+	if !standing.Complete {
+		standing.End, standing.Read = i.data.readFrom(standing.Replayed)
+	}
+	return standing, nil
+}
+
+// standing returns what SQL tells of the end of the WAL.
+func (s *server) standing() pg.Standing {
+	r := s.recovery
+	if r == nil {
+		end := s.data.wal.lastFlushed().position()
+		return pg.Standing{End: end, Replayed: end, Complete: true, Primary: true}
+	}
+	standing := pg.Standing{End: r.replayed.position(), Replayed: r.replayed.position(), Complete: !r.received.IsZero()}
+	if at := r.received.LSN; at > r.replayed.end {
+		standing.End = wal.Position{Timeline: s.data.history(max(s.timeline, r.received.Timeline)).At(at), LSN: at}
+	}
+	if r.isConnected() {
+		standing.Known = r.senderEnd
+	}
+	return standing
+}
+
+// isConnected reports whether pg_stat_wal_receiver has a row.
+func (r *recovery) isConnected() bool { return r.receiver != nil && r.receiver.sender != nil }

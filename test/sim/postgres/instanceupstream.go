@@ -1,0 +1,269 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+	"time"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+	"pgsqlms/test/sim/machine"
+)
+
+// arpWait is when the kernel gives up on an address that nobody has.
+const arpWait = 3 * time.Second
+
+// dial connects to the server at a host. The question that follows is answered in the same moment.
+func (i *instance) dial(ctx context.Context, name, host string) (*server, error) {
+	err := i.caller.Call(ctx, machine.Query, name, host)
+	for waited := time.Duration(0); err == nil && i.node.reach(host) == nil; waited += waited + time.Second {
+		if waited >= arpWait {
+			err = syscall.EHOSTUNREACH
+		} else {
+			err = i.caller.Sleep(ctx, waited+time.Second)
+		}
+	}
+	var s *server
+	if err == nil {
+		other := i.node.reach(host)
+		s, err = i.enter(ctx, other, func() bool { return other.postmaster != nil && other.postmaster.stopped })
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", addressOf(host), err)
+	}
+	return s, nil
+}
+
+// dialShare is dial within a host's share of the time, if so many hosts are left to try.
+func (i *instance) dialShare(ctx context.Context, name, host string, left int) (*server, error) {
+	if end, bounded := ctx.Deadline(); bounded && left > 1 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, time.Until(end)/time.Duration(left))
+		defer cancel()
+	}
+	return i.dial(ctx, name, host)
+}
+
+// dialPrimary connects to the first server that primary_conninfo accepts.
+func (i *instance) dialPrimary(ctx context.Context, name string) (s *server, address string, err error) {
+	var errs []error
+	for n, host := range i.node.hosts {
+		s, err := i.dialShare(ctx, name, host, len(i.node.hosts)-n)
+		if err == nil && s.inRecovery() && i.node.cluster.usesHostList() {
+			err = fmt.Errorf("%s: target_session_attrs=read-write, and the server is of the other kind", addressOf(host))
+		}
+		if err == nil {
+			return s, addressOf(host), nil
+		}
+		errs = append(errs, err)
+	}
+	joined := errs[0]
+	for _, err := range errs[1:] {
+		joined = fmt.Errorf("%w; %w", joined, err)
+	}
+	return nil, "", joined
+}
+
+func (i *instance) FirstServer(ctx context.Context) (pg.Server, error) {
+	if _, err := i.Settings(ctx, "primary_conninfo"); err != nil {
+		return pg.Server{}, fmt.Errorf("%w: %s", pg.ErrConninfo, err.Error())
+	}
+	s, address, err := i.dialPrimary(ctx, "FirstServer")
+	if err != nil {
+		return pg.Server{}, err
+	}
+	return pg.Server{Address: address, Timeline: s.timeline, Primary: !s.inRecovery()}, nil
+}
+
+func (i *instance) SenderIsStandby(ctx context.Context, address string) (bool, error) {
+	for n, host := range i.node.hosts {
+		if s, err := i.dialShare(ctx, "SenderIsStandby", host, len(i.node.hosts)-n); err == nil && addressOf(host) == address {
+			return s.inRecovery(), nil
+		}
+	}
+	return false, fmt.Errorf("nothing answers at %s", address)
+}
+
+func (i *instance) FlushedAt(ctx context.Context, c pg.Conninfo, _ string) (wal.Position, error) {
+	s, err := i.dial(ctx, "FlushedAt", c.Host())
+	for err == nil && s.inRecovery() && s.recovery.isConnected() {
+		if err = i.caller.Sleep(ctx, 25*time.Millisecond); err != nil {
+			return wal.Position{}, fmt.Errorf("its WAL receiver is still connected: %w", err)
+		}
+		s, err = i.dial(ctx, "FlushedAt", c.Host())
+	}
+	switch {
+	case err != nil:
+		return wal.Position{}, err
+	case !s.inRecovery():
+		return wal.Position{}, errors.New("found a primary, expected a standby")
+	case !s.standing().Complete:
+		return wal.Position{}, errors.New("it has not yet replayed the WAL that it was started with")
+	}
+	return wal.Position{Timeline: s.data.control().LatestTimeline(), LSN: s.standing().End.LSN}, nil
+}
+
+func (i *instance) RecordLengthAt(ctx context.Context, c pg.Conninfo, begin wal.Position) (uint32, error) {
+	s, err := i.dial(ctx, "RecordLengthAt", c.Host())
+	if err != nil {
+		return 0, err
+	}
+	if n := s.data.wal.after(begin.LSN); n < s.data.wal.flushed {
+		r := s.data.wal.records[n]
+		return uint32(r.end - r.begin), nil
+	}
+	return 0, errors.New("requested starting point is ahead of the WAL flush position of this server")
+}
+
+// follower is what a standby compares with a primary.
+type follower struct {
+	pg.Standing
+	slot    string
+	started time.Time // zero for one that is known by its files only
+}
+
+func (i *instance) follower(ctx context.Context) (follower, error) {
+	s, err := i.connectBriefly(ctx, "AskPrimary")
+	switch {
+	case err != nil:
+		return follower{}, err
+	case !s.inRecovery():
+		return follower{}, errors.New("this instance is a primary and has no primary to ask")
+	}
+	return follower{s.standing(), s.postmaster.settings[slotName], s.postmaster.started}, nil
+}
+
+// offline returns a follower that will have replayed all its WAL before it connects.
+func offline(held pg.Standing) follower {
+	return follower{Standing: pg.Standing{End: held.End, Replayed: held.End, Complete: held.Read}}
+}
+
+func (i *instance) followerAnyway(ctx context.Context) (follower, error) {
+	if f, err := i.follower(ctx); err == nil {
+		return f, nil
+	}
+	held, err := i.StandingOnDisk(ctx)
+	return offline(held), err
+}
+
+func (i *instance) AskPrimary(ctx context.Context) (pg.Upstream, error) {
+	f, err := i.follower(ctx)
+	if err != nil {
+		return pg.Upstream{}, err
+	}
+	return i.ask(ctx, f)
+}
+
+func (i *instance) AskPrimaryAnyway(ctx context.Context) (pg.Upstream, error) {
+	f, err := i.followerAnyway(ctx)
+	if err != nil {
+		return pg.Upstream{}, err
+	}
+	return i.ask(ctx, f)
+}
+
+func (i *instance) AskPrimaryFirst(ctx context.Context, held pg.Standing) (pg.Upstream, error) {
+	if _, err := i.Settings(ctx, "primary_conninfo"); err != nil {
+		return pg.Upstream{}, err
+	}
+	return i.ask(ctx, offline(held))
+}
+
+func (i *instance) AwaitPrimary(ctx context.Context) (pg.Upstream, bool, error) {
+	const dialEvery, askEvery = 50 * time.Millisecond, 100 * time.Millisecond
+	f, err := i.followerAnyway(ctx)
+	if err != nil {
+		return pg.Upstream{}, false, err
+	}
+	for {
+		pause := dialEvery
+		if i.anyListens() {
+			asking, cancel := context.WithTimeout(ctx, time.Second)
+			u, err := i.ask(asking, f)
+			cancel()
+			if err == nil && u.Timeline > f.End.Timeline && (u.LetsStream() || u.Divergence != nil) {
+				return u, true, nil
+			}
+			pause = askEvery
+		}
+		if i.caller.Sleep(ctx, pause) != nil {
+			return pg.Upstream{}, false, nil
+		}
+	}
+}
+
+func (i *instance) anyListens() bool {
+	for _, host := range i.node.hosts {
+		if other := i.node.reach(host); other != nil && other.postmaster.listens() {
+			return true
+		}
+	}
+	return false
+}
+
+// ask puts a WAL receiver's questions to the primary.
+func (i *instance) ask(ctx context.Context, f follower) (pg.Upstream, error) {
+	s, address, err := i.dialPrimary(ctx, "AskPrimary")
+	if err != nil {
+		return pg.Upstream{}, err
+	}
+	u := pg.Upstream{
+		Address: address, Timeline: s.timeline, End: s.sendable(), History: s.data.history(s.timeline),
+		Replaying: !f.Complete, Behind: s.timeline < f.Replayed.Timeline,
+	}
+	u.Divergence, u.Compared = i.data.divergence(f, u.History)
+	if u.Compared && u.Divergence == nil && f.Replayed.LSN > u.End && !s.inRecovery() { // it has lost WAL that it had sent
+		u.Divergence = &pg.Divergence{Left: wal.Position{Timeline: f.Replayed.Timeline, LSN: u.End}, Bytes: uint64(f.Replayed.LSN - u.End)}
+	}
+	switch {
+	case f.started.IsZero():
+	case u.Behind:
+		u.Refusal = fmt.Sprintf("highest timeline %d of the primary is behind recovery timeline %d", s.timeline, f.Replayed.Timeline)
+	default:
+		u.Astray = i.data.staleTarget(f, u.History)
+		u.Refusal, u.Cause = s.refuseStreaming(f.slot, f.Replayed)
+	}
+	return u, nil
+}
+
+// divergence compares what was replayed, and then what was received, with a primary's history. Like package pg it goes by
+// timelines and LSNs, and does not see the identity of the records.
+func (d *dataDir) divergence(f follower, theirs wal.History) (found *pg.Divergence, compared bool) {
+	for _, held := range []wal.Position{f.Replayed, f.End} {
+		left := theirs.Shared(d.history(held.Timeline), held)
+		if left == held {
+			continue
+		}
+		if left.IsZero() {
+			return nil, false
+		}
+		found = &pg.Divergence{Left: left, Bytes: uint64(held.LSN - left.LSN), Pending: held != f.Replayed}
+		if !found.Pending {
+			return found, true
+		}
+		if end, known := d.endAfter(left, theirs); end != left || !known {
+			found.Unread = !known
+			return found, true
+		}
+	}
+	return nil, true
+}
+
+// staleTarget returns the timeline that a standby waits for although it is not in the primary's history, if another start would
+// take the primary's instead; else 0. See pg.Upstream.
+func (d *dataDir) staleTarget(f follower, theirs wal.History) wal.Timeline {
+	var target historyFile
+	last := d.newestAfter(f.Replayed.Timeline)
+	for t := f.Replayed.Timeline + 1; t <= last && t < theirs.Timeline; t++ {
+		if d.histories[t].IsAncestor(f.Replayed.Timeline) {
+			target = d.histories[t]
+		}
+	}
+	newest := d.histories[last].modified
+	if !f.Complete || last != theirs.Timeline || !newest.After(f.started) || theirs.IsAncestor(target.Timeline) || target.modified.After(newest) {
+		return 0
+	}
+	return target.Timeline
+}

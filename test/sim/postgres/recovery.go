@@ -1,0 +1,257 @@
+package postgres
+
+import (
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// source is where the startup process looks for the next record (WaitForWALToBecomeAvailable in xlogrecovery.c).
+type source int
+
+const (
+	fromFiles     source = iota // pg_wal
+	fromStream                  // it waits for the WAL receiver
+	leavingStream               // it waits for the WAL receiver to exit
+	sleeping                    // for wal_retrieve_retry_interval
+	finishing                   // the recovery is over, and the server about to be a primary
+)
+
+// recovery is the startup process.
+type recovery struct {
+	*process
+	server *server
+	data   *dataDir
+
+	standby         bool // standby.signal was there at the start
+	archiveRecovery bool // not, or no longer, a crash recovery
+	evicts          bool // buffers are written all the time, so that the minimum recovery point follows the replay
+	target          wal.History
+	replayed        *record // nil until pg_control has been read
+	lastCheckpoint  *record // that was replayed
+	replaying       bool
+
+	source      source
+	sleeps      int // counts the sleeps, to tell their timers apart
+	lastFailure time.Time
+
+	promoteSignaled, promoteTriggered bool
+
+	// The WAL receiver and its part of the shared memory (WalRcvData).
+	receiver  *receiver
+	received  wal.Position // flushed; zero until streaming is first requested
+	senderEnd wal.LSN
+}
+
+func newRecovery(s *server) *recovery {
+	n := s.node
+	r := &recovery{process: n.fork(), server: s, data: s.data, evicts: n.random.Chance(0.5)}
+	r.write(n.random.Between(10*time.Millisecond, 60*time.Millisecond), r.begin)
+	return r
+}
+
+// begin reads pg_control and chooses the timeline to recover to (InitWalRecovery in xlogrecovery.c).
+func (r *recovery) begin() {
+	d, s := r.data, r.server
+	target := d.control().LatestTimeline()
+	if r.standby = d.standbySignal; r.standby {
+		target = d.newestAfter(target)
+	}
+	r.target = d.history(target)
+	if why := r.checkTarget(); why != "" {
+		s.postmaster.run(func() { s.postmaster.giveUp(why) })
+		return
+	}
+	d.wal.truncate(d.wal.readable(d.checkpoint, r.target).index + 1)
+	d.flush(d.wal.last(), pg.Unmarked) // SyncDataDirectory
+	r.replayed, r.lastCheckpoint, s.timeline, d.backupLabel = d.checkpoint, d.checkpoint, d.checkpoint.timeline, false
+	switch clean := d.state == pg.StateShutDown; {
+	case clean && !r.standby:
+		s.becomePrimary()
+		return
+	case r.standby && (clean || !d.minRecovery.IsZero()):
+		r.beginArchiveRecovery()
+	default:
+		d.state = pg.StateCrashRecovery
+	}
+	r.promoteSignaled = d.promoteFile
+	r.proceed()
+}
+
+// checkTarget returns why the data cannot be recovered to the target timeline, if so.
+func (r *recovery) checkTarget() string {
+	checkpoint, least := r.data.checkpoint, r.data.minRecovery
+	switch {
+	case r.target.At(checkpoint.begin+1) != checkpoint.timeline:
+		return fmt.Sprintf("requested timeline %d is not a child of this server's history", r.target.Timeline)
+	case !least.IsZero() && r.target.At(least.LSN) != least.Timeline:
+		return fmt.Sprintf("requested timeline %d does not contain minimum recovery point %s on timeline %d",
+			r.target.Timeline, least.LSN, least.Timeline)
+	}
+	return ""
+}
+
+func (r *recovery) beginArchiveRecovery() {
+	r.archiveRecovery, r.data.state = true, pg.StateArchiveRecovery
+	r.updateMinRecovery()
+}
+
+func (r *recovery) updateMinRecovery() {
+	if r.archiveRecovery && r.replayed.end > r.data.minRecovery.LSN {
+		r.data.minRecovery = r.replayed.position()
+	}
+}
+
+// restartpoint makes the last checkpoint that was replayed the one that a recovery begins with.
+func (r *recovery) restartpoint() {
+	if r.archiveRecovery {
+		r.updateMinRecovery()
+		r.data.checkpoint = r.lastCheckpoint
+		r.data.removeOldWAL(r.node.cluster.config, false)
+	}
+}
+
+// wake sets the latch of the startup process.
+func (r *recovery) wake() { r.run(r.proceed) }
+
+// proceed replays what there is, and then goes on with the current source.
+func (r *recovery) proceed() {
+	if r.replayed == nil || r.replaying || r.source == finishing || !r.replay() {
+		return
+	}
+	switch r.source {
+	case fromFiles, sleeping:
+		if r.source == fromFiles || r.isTriggered() {
+			r.endOfFiles()
+		}
+	case fromStream:
+		if r.receiver == nil || r.receiver.invalidRecord || r.isTriggered() {
+			r.leaveStream()
+		}
+	default:
+		r.leaveStream()
+	}
+}
+
+// replay applies the flushed records, and reports whether it is done. A few small records take no time.
+func (r *recovery) replay() (done bool) {
+	log := &r.data.wal
+	r.checkConsistency()
+	for r.replayed.index+1 < log.flushed {
+		records := log.chunk(r.replayed.index+1, log.flushed)
+		takes := timeFor(records[len(records)-1].volume-r.replayed.volume, r.node.replayRate)
+		if takes < time.Millisecond {
+			r.apply(records)
+			continue
+		}
+		r.replaying = true
+		r.write(takes, func() {
+			r.replaying = false
+			r.apply(records)
+			r.proceed()
+		})
+		return false
+	}
+	return true
+}
+
+func (r *recovery) apply(records []*record) {
+	for _, rec := range records {
+		if r.replayed = rec; rec.isCheckpoint() {
+			r.lastCheckpoint = rec
+		}
+	}
+	if r.evicts {
+		r.updateMinRecovery()
+	}
+	r.server.timeline = r.replayed.timeline
+	r.checkConsistency()
+	r.server.wakeSenders()
+}
+
+// checkConsistency lets clients in once the minimum recovery point is reached (CheckRecoveryConsistency).
+func (r *recovery) checkConsistency() {
+	if !r.server.open && r.archiveRecovery && r.replayed.end >= r.data.minRecovery.LSN {
+		r.server.openForConnections()
+	}
+}
+
+// endOfFiles is for when pg_wal has no more. A crashed primary that was started as a standby becomes one only now (ReadRecord).
+func (r *recovery) endOfFiles() {
+	if !r.standby {
+		r.endCrashRecovery()
+		return
+	}
+	if !r.archiveRecovery {
+		r.beginArchiveRecovery()
+		r.checkConsistency()
+	}
+	if r.isTriggered() {
+		r.promote()
+		return
+	}
+	r.source = fromStream
+	r.requestStreaming()
+}
+
+// requestStreaming starts a WAL receiver, at the beginning of the segment (RequestXLogStreaming in walreceiverfuncs.c).
+func (r *recovery) requestStreaming() {
+	from := wal.Position{Timeline: r.target.At(r.replayed.end + 1), LSN: segmentStart(r.replayed.end)}
+	if r.received.Timeline != from.Timeline {
+		r.received = from
+	}
+	r.receiver = newReceiver(r, from)
+}
+
+// leaveStream waits for the WAL receiver to exit, and tries again: at once if there is a new timeline, else after a pause.
+func (r *recovery) leaveStream() {
+	r.source = leavingStream
+	if r.receiver != nil {
+		r.receiver.terminate()
+		return
+	}
+	pause := r.node.cluster.config.RetryInterval - time.Since(r.lastFailure)
+	if r.rescanTimelines() || r.isTriggered() {
+		r.endOfFiles()
+		return
+	}
+	r.source = sleeping
+	r.sleeps++
+	sleep := r.sleeps
+	r.after(pause, func() {
+		if sleep == r.sleeps {
+			r.endSleep()
+		}
+	})
+}
+
+func (r *recovery) endSleep() {
+	if r.source == sleeping {
+		r.source, r.lastFailure = fromFiles, time.Now()
+		r.proceed()
+	}
+}
+
+// rescanTimelines takes the newest timeline for the target, unless it does not descend from the present one, or has left that
+// before what was replayed (rescanLatestTimeLine in xlogrecovery.c).
+func (r *recovery) rescanTimelines() bool {
+	newest := r.data.history(r.data.newestAfter(r.target.Timeline))
+	if end, found := newest.SwitchPoint(r.target.Timeline); !found || end < r.replayed.end {
+		return false
+	}
+	r.target = newest
+	return true
+}
+
+// reload ends a sleep, and replaces a WAL receiver whose settings have changed (StartupRereadConfig in startup.c).
+func (r *recovery) reload(slotChanged bool) {
+	r.run(func() {
+		if slotChanged && r.receiver != nil {
+			r.lastFailure = time.Time{}
+			r.receiver.terminate()
+		}
+		r.endSleep()
+	})
+}

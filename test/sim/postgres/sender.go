@@ -1,0 +1,229 @@
+package postgres
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+const networkRate = 500 << 20 // bytes a second
+
+// senderState is the column state of pg_stat_replication.
+type senderState string
+
+const (
+	senderStartup   senderState = "startup"
+	senderCatchup   senderState = "catchup"
+	senderStreaming senderState = "streaming"
+)
+
+// sender is a WAL sender (walsender.c).
+type sender struct {
+	*process
+	server   *server
+	socket   *socket
+	receiver *receiver
+
+	state     senderState
+	cascading bool // it was started on a standby, and is never synchronous
+	slot      string
+	timeline  wal.Timeline
+	sending   bool // a large or late message is under way
+	finished  bool // with a timeline that the server has left
+
+	sent, written, flushed, replayed wal.LSN
+	lastReply                        time.Time
+}
+
+// enqueue has the postmaster accept a WAL receiver's connection when the first message comes.
+func (p *postmaster) enqueue(client *socket, from *receiver) {
+	own := client.peer
+	own.owner, own.onClose = p.process, own.close
+	p.backlog = append(p.backlog, own)
+	client.send(func() {
+		p.backlog = slices.DeleteFunc(p.backlog, func(s *socket) bool { return s == own })
+		if p.refusal() != nil || own.lost {
+			own.close()
+			return
+		}
+		s := p.server
+		w := &sender{process: p.node.fork(), server: s, socket: own, receiver: from, state: senderStartup, cascading: s.inRecovery()}
+		own.owner, own.onClose = w.process, w.exit
+		s.senders = append(s.senders, w)
+		g := w.greeting()
+		own.send(func() { from.greeted(g) })
+	})
+}
+
+func (w *sender) greeting() greeting {
+	s := w.server
+	return greeting{sender: w, standby: s.inRecovery(), timeline: s.timeline, histories: maps.Clone(s.data.histories)}
+}
+
+func (w *sender) name() string { return w.receiver.node.Name }
+
+func (w *sender) priority() int {
+	if w.cascading || w.state == senderStartup {
+		return 0
+	}
+	return w.server.list.priority(w.name())
+}
+
+// refuseStreaming returns why START_REPLICATION fails, or nothing. The check of the history is loose: the beginning of a segment
+// passes although the standby has gone on beyond the switch point in that segment (StartReplication).
+func (s *server) refuseStreaming(slotName string, from wal.Position) (string, pg.Cause) {
+	slot := s.data.slots[slotName]
+	end, found := s.data.history(s.timeline).SwitchPoint(from.Timeline)
+	switch {
+	case slotName != "" && slot == nil:
+		return fmt.Sprintf("replication slot %q does not exist", slotName), pg.CauseSlotMissing
+	case slot != nil && slot.active():
+		return fmt.Sprintf("replication slot %q is active for PID %d", slotName, slot.user.pid), pg.CauseSlotInUse
+	case from.Timeline != s.timeline && !found:
+		return fmt.Sprintf("requested timeline %d is not in this server's history", from.Timeline), pg.CauseOther
+	case found && end < from.LSN:
+		return fmt.Sprintf("requested starting point %s on timeline %d is not in this server's history", from.LSN, from.Timeline), pg.CauseOther
+	case found && end == from.LSN:
+		return "", pg.CauseOther
+	case from.LSN > s.sendable():
+		return fmt.Sprintf("requested starting point %s is ahead of the WAL flush position of this server", from.LSN), pg.CauseOther
+	case from.LSN < s.data.wal.oldest:
+		return fmt.Sprintf("requested WAL segment %s has already been removed", segmentName(from.Timeline, from.LSN)), pg.CauseRemoved
+	}
+	return "", pg.CauseOther
+}
+
+func (w *sender) startReplication(slotName string, from wal.Position) {
+	s := w.server
+	if why, _ := s.refuseStreaming(slotName, from); why != "" {
+		w.receiver.node.Debugf("%s refuses the WAL receiver: %s", w.node.Name, why)
+		w.exit()
+		return
+	}
+	w.timeline, w.sent = from.Timeline, from.LSN
+	if end, historic := w.limit(); historic && end == from.LSN {
+		w.finishTimeline()
+		return
+	}
+	if w.slot = slotName; slotName != "" {
+		s.data.slots[slotName].user = w
+	}
+	w.state, w.cascading, w.lastReply = senderCatchup, s.inRecovery(), time.Now()
+	w.socket.send(w.receiver.started)
+	w.sendWAL()
+	w.checkRegularly()
+}
+
+// limit returns how far the WAL may be sent, and whether the server has left the timeline there.
+func (w *sender) limit() (end wal.LSN, historic bool) {
+	s := w.server
+	if w.timeline == s.timeline {
+		return s.sendable(), false
+	}
+	end, _ = s.data.history(s.timeline).SwitchPoint(w.timeline)
+	return end, true
+}
+
+// sendWAL is XLogSendPhysical. A sender that has caught up is streaming, also at the end of a historic timeline.
+func (w *sender) sendWAL() {
+	if w.state == senderStartup || w.exited || w.finished {
+		return
+	}
+	log := &w.server.data.wal
+	for !w.sending {
+		end, historic := w.limit()
+		from, to := log.after(w.sent), log.after(end)
+		if from >= to {
+			if w.state = senderStreaming; historic {
+				w.finishTimeline()
+			}
+			return
+		}
+		if w.sent < log.oldest {
+			w.exit()
+			return
+		}
+		w.sendRecords(log.chunk(from, to), end)
+	}
+}
+
+func (w *sender) sendRecords(records []*record, end wal.LSN) {
+	upTo := records[len(records)-1].end
+	send := func() {
+		w.sent = upTo
+		w.socket.send(func() { w.receiver.receive(records, end) })
+	}
+	takes := timeFor(uint64(upTo-w.sent), networkRate) + w.receiver.node.lag
+	if takes < time.Millisecond {
+		send()
+		return
+	}
+	w.sending = true
+	w.after(takes, func() {
+		w.sending = false
+		send()
+		w.sendWAL()
+	})
+}
+
+func (w *sender) finishTimeline() {
+	w.finished = true
+	g := w.greeting()
+	w.socket.send(func() { w.receiver.endOfTimeline(g) })
+}
+
+func (w *sender) sendKeepalive(wantsAnswer bool) {
+	sent := w.sent
+	w.socket.send(func() { w.receiver.keepalive(sent, wantsAnswer) })
+}
+
+// checkRegularly asks a silent standby for a reply after half of wal_sender_timeout, and gives it up after all of it.
+func (w *sender) checkRegularly() {
+	timeout := w.node.cluster.config.Timeout
+	silence := time.Since(w.lastReply)
+	switch {
+	case silence >= timeout:
+		w.exit()
+	case silence >= timeout/2:
+		w.sendKeepalive(true)
+		w.after(timeout-silence, w.checkRegularly)
+	default:
+		w.after(timeout/2-silence, w.checkRegularly)
+	}
+}
+
+// replied is ProcessStandbyReplyMessage.
+func (w *sender) replied(written, flushed, replayed wal.LSN, wantsAnswer bool) {
+	w.written, w.flushed, w.replayed, w.lastReply = written, flushed, replayed, time.Now()
+	if wantsAnswer {
+		w.sendKeepalive(false)
+	}
+	if slot := w.server.data.slots[w.slot]; slot != nil {
+		slot.restart = flushed
+	}
+	if w.priority() > 0 {
+		w.server.confirm()
+	}
+	w.exitIfDone()
+}
+
+func (w *sender) exitIfDone() {
+	if end, _ := w.limit(); w.server.lastCheckpointWritten && w.sent >= end && w.flushed == w.sent {
+		w.exit()
+	}
+}
+
+func (w *sender) exit() {
+	if w.exited {
+		return
+	}
+	s := w.server
+	w.exited = true
+	w.socket.close()
+	s.senders = slices.DeleteFunc(slices.Clone(s.senders), func(other *sender) bool { return other == w })
+	s.exitIfDrained()
+}

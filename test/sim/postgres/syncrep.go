@@ -1,0 +1,141 @@
+package postgres
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pgsqlms/internal/wal"
+	"pgsqlms/test/sim/machine"
+)
+
+// Commit is a client's transaction.
+type Commit struct {
+	Node         *machine.Node
+	Position     wal.Position // of the end of its record
+	Acknowledged bool
+	Synchronous  bool // it was acknowledged because standbys had confirmed it
+
+	record *record
+	done   func(*Commit)
+}
+
+// Commit has a client commit a transaction, and returns nil if the node accepts no writes. done is called once: when the commit
+// is acknowledged, or when the session ends without that.
+func (c *Cluster) Commit(m *machine.Node, done func(*Commit)) *Commit {
+	if !c.AcceptsWrites(m) {
+		return nil
+	}
+	s := c.on(m).server()
+	r := s.log(s.backend, dataRecord, commitSize, nil)
+	commit := &Commit{Node: m, Position: r.position(), record: r, done: done}
+	s.commits = append(s.commits, commit)
+	return commit
+}
+
+// Load writes about so many bytes of WAL that no client waits for, and reports whether the node accepts writes.
+func (c *Cluster) Load(m *machine.Node, bytes uint64) bool {
+	if !c.AcceptsWrites(m) {
+		return false
+	}
+	s := c.on(m).server()
+	for ; bytes > bulkSize; bytes -= bulkSize {
+		s.data.wal.insert(dataRecord, s.timeline, bulkSize)
+	}
+	s.log(s.backend, dataRecord, bytes&^7+commitSize, nil)
+	return true
+}
+
+// syncRep is the state of synchronous replication (syncrep.c).
+type syncRep struct {
+	list            standbyList
+	standbysDefined bool      // the checkpointer has seen that the list is not empty
+	confirmed       wal.LSN   // commits up to here need not wait. It never goes back, whatever becomes of the standbys
+	commits         []*Commit // not yet acknowledged, in the order of their records
+}
+
+// standbyList is synchronous_standby_names. It is parsed here, not by package election, since the model judges that package.
+type standbyList struct {
+	quorum bool // ANY, not FIRST
+	need   int
+	names  []string
+}
+
+// parseStandbyList reads "a, b", "2 (a, b)", "FIRST 2 (a, b)" and "ANY 2 (a, b)". No name may have a comma or a bracket.
+func parseStandbyList(text string) standbyList {
+	if strings.TrimSpace(text) == "" {
+		return standbyList{}
+	}
+	list := standbyList{need: 1}
+	if head, rest, found := strings.Cut(text, "("); found {
+		head, list.quorum = strings.CutPrefix(strings.ToUpper(strings.TrimSpace(head)), "ANY")
+		need, err := strconv.Atoi(strings.TrimSpace(strings.TrimPrefix(head, "FIRST")))
+		if err != nil || need < 1 {
+			panic("PostgreSQL would refuse synchronous_standby_names = " + text)
+		}
+		list.need, text = need, strings.TrimSuffix(strings.TrimSpace(rest), ")")
+	}
+	for name := range strings.SplitSeq(text, ",") {
+		list.names = append(list.names, strings.Trim(strings.TrimSpace(name), `"`))
+	}
+	return list
+}
+
+// priority returns a standby's place in the list, from 1, or 0 (SyncRepGetStandbyPriority).
+func (l standbyList) priority(name string) int {
+	return 1 + slices.IndexFunc(l.names, func(listed string) bool { return listed == "*" || strings.EqualFold(listed, name) })
+}
+
+func (s *server) loadStandbyNames() {
+	s.list = parseStandbyList(s.postmaster.settings[standbyNames])
+	s.updateStandbysDefined()
+	s.confirm()
+}
+
+// updateStandbysDefined is the checkpointer's, which reads no settings during a checkpoint (SyncRepUpdateSyncStandbysDefined).
+func (s *server) updateStandbysDefined() {
+	if s.checkpointsRunning == 0 {
+		s.standbysDefined = s.list.need > 0
+		s.releaseCommits()
+	}
+}
+
+// synchronousSenders returns those whose confirmations count (SyncRepGetCandidateStandbys).
+func (s *server) synchronousSenders() []*sender {
+	found := make([]*sender, 0, len(s.senders))
+	for _, w := range s.senders {
+		if w.priority() > 0 && w.state == senderStreaming && w.flushed != 0 {
+			found = append(found, w)
+		}
+	}
+	if s.list.quorum {
+		return found
+	}
+	slices.SortStableFunc(found, func(a, b *sender) int { return a.priority() - b.priority() })
+	return found[:min(len(found), s.list.need)]
+}
+
+// confirm releases the commits that enough standbys claim to have flushed. Only LSNs are compared (SyncRepReleaseWaiters).
+func (s *server) confirm() {
+	if s.list.need == 0 {
+		return
+	}
+	if senders := s.synchronousSenders(); len(senders) >= s.list.need {
+		slices.SortFunc(senders, func(a, b *sender) int { return cmp.Compare(b.flushed, a.flushed) })
+		s.confirmed = max(s.confirmed, senders[s.list.need-1].flushed)
+		s.releaseCommits()
+	}
+}
+
+func (s *server) releaseCommits() {
+	for len(s.commits) > 0 {
+		c := s.commits[0]
+		if c.record.index >= s.data.wal.flushed || s.standbysDefined && c.record.end > s.confirmed {
+			return
+		}
+		s.commits = s.commits[1:]
+		c.Acknowledged, c.Synchronous = true, s.standbysDefined
+		c.done(c)
+	}
+}
