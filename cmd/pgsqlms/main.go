@@ -1,6 +1,5 @@
-// Command pgsqlms is the resource agent ocf:heartbeat:pgsqlms: Pacemaker runs it with
-// an action as its only argument, and all else in the environment. A person runs the same
-// program with the name of a command, such as status.
+// Command pgsqlms is the resource agent ocf:heartbeat:pgsqlms. Pacemaker runs it with an action as its only argument, and
+// everything else in the environment. An administrator runs the same program with a command, such as status.
 package main
 
 import (
@@ -24,7 +23,7 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 		args = operator.AlertArguments()
 	}
 	if operator.Knows(args) || operator.Mistyped(args, environ) {
-		return operate(args, environ, stdout, stderr)
+		return runCommand(args, environ, stdout, stderr)
 	}
 	return int(agent.Run(context.Background(), agent.Process{
 		Args: args, Environ: environ, Stdout: stdout, Stderr: stderr,
@@ -32,8 +31,8 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 	}))
 }
 
-// operate runs a command, until its end, Ctrl-C, Ctrl-\, or the loss of its terminal.
-func operate(args, environ []string, stdout, stderr io.Writer) int {
+// runCommand runs a command until it ends, or until Ctrl-C, Ctrl-\ or the loss of its terminal.
+func runCommand(args, environ []string, stdout, stderr io.Writer) int {
 	ctx, again, stop := interruptible()
 	defer stop()
 	columns, rows := terminalSize(stdout)
@@ -43,10 +42,10 @@ func operate(args, environ []string, stdout, stderr io.Writer) int {
 	}))
 }
 
-// interruptible ends the context by the first signal that asks for an end, and closes again
-// by the second: a command waits for what it must not leave half-way, and may stand still
-// in a system call. The third one has its usual effect. A terminal that is lost sends
-// SIGHUP more than once (the kernel does, and the shell), so it is never the second.
+// interruptible returns a context that the first termination signal cancels, and a channel that the second one closes. After
+// the first, a command still finishes what it must not leave half done, and may be blocked in a system call. The third
+// signal has its default effect. SIGHUP never counts as the second, because a lost terminal sends it more than once (from
+// the kernel and from the shell).
 func interruptible() (ctx context.Context, again <-chan struct{}, stop func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	signals := make(chan os.Signal, 4)

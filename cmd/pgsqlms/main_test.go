@@ -14,9 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Without an argument the program is an alert agent where Pacemaker says so, and a
-// resource agent without an action (3) where somebody has set a variable of OCF; with one,
-// Pacemaker's action. A person at a shell has mistyped a command (2).
+// Without an argument the program is an alert agent if Pacemaker's variables say so, and a resource agent without an action
+// (exit code 3) if an OCF variable is set. Otherwise a user has mistyped a command (exit code 2).
 func TestWhoIsCalled(t *testing.T) {
 	ran := func(args []string, environ ...string) (int, string) {
 		var out, errout bytes.Buffer
@@ -49,8 +48,8 @@ func TestWhoIsCalled(t *testing.T) {
 	assert.Contains(t, said, "pgsqlms explain n3")
 }
 
-// The first signal ends the context, the second what stands still all the same, and the
-// third the process. This is run again in a process that can be lost.
+// The first signal cancels the context, the second aborts a blocked command, and the third kills the process. So the test
+// runs a child.
 func TestSignals(t *testing.T) {
 	const lost = "PGSQLMS_TEST_SIGNALS"
 	if os.Getenv(lost) != "" {

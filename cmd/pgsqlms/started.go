@@ -8,21 +8,18 @@ import (
 	"time"
 )
 
-// userHz is the unit of a process's start time in /proc: hundredths of a second, on every
-// architecture that Go knows.
+// userHz is the unit of a process's start time in /proc: hundredths of a second, on every architecture that Go supports.
 const userHz = 100
 
-// lateAtMost is how late a program may come to its first line to be believed: Pacemaker's
-// default timeout. Above it the clocks of /proc are not the same, as in a container that
-// has an uptime of its own.
-const lateAtMost = 20 * time.Second
+// maxProcessAge is the highest plausible age of the process when main begins: Pacemaker's default timeout. A higher one
+// means that the clocks in /proc differ, as in a container with its own uptime.
+const maxProcessAge = 20 * time.Second
 
-// started is when this process came into being, and not when it got to its first line:
-// Pacemaker's timeout runs from the one to which, on storage that is slow to bring the
-// program, the other may come seconds later.
+// started returns when this process was created. Pacemaker's timeout runs from then, and on slow storage main may begin
+// seconds later.
 func started(now time.Time) time.Time {
 	age, err := processAge("/proc/self/stat", "/proc/uptime")
-	if err != nil || age < 0 || age > lateAtMost {
+	if err != nil || age < 0 || age > maxProcessAge {
 		return now
 	}
 	return now.Add(-age)
@@ -30,8 +27,8 @@ func started(now time.Time) time.Time {
 
 var errStat = errors.New("not as proc(5) has it")
 
-// processAge is the time since a process was made. The fields of these files have no
-// labels; a program's name, in parentheses, may have spaces and parentheses of its own.
+// processAge returns the time since a process was created. The fields of these files have no labels, and the program's name,
+// in parentheses, may itself contain spaces and parentheses.
 func processAge(stat, uptime string) (time.Duration, error) {
 	const startTime = 22 - 3 // proc(5): the 22nd; the third is the first behind the name
 	text, err := os.ReadFile(stat)

@@ -33,12 +33,11 @@ func TestProcessAge(t *testing.T) {
 	assert.Error(t, err)
 }
 
-// The process of this test is older than one action can be, or began a moment ago; what
-// the kernel tells is believed, or not, but never gives a time to come.
+// Whether or not the test's process is older than maxProcessAge, started never returns a time in the future.
 func TestStartedIsInThePast(t *testing.T) {
 	_, err := processAge("/proc/self/stat", "/proc/uptime")
 	require.NoError(t, err)
 	now := time.Now()
 	assert.False(t, started(now).After(now))
-	assert.LessOrEqual(t, now.Sub(started(now)), lateAtMost)
+	assert.LessOrEqual(t, now.Sub(started(now)), maxProcessAge)
 }

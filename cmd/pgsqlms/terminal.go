@@ -7,8 +7,8 @@ import (
 	"unsafe"
 )
 
-// The device numbers of terminals: consoles and serial lines, /dev/tty, and the slaves
-// of pseudo-terminals (Linux, Documentation/admin-guide/devices.txt).
+// isTerminal reports whether w has the device number of a terminal: a console or serial line, /dev/tty, or the slave of a
+// pseudo-terminal (Linux, Documentation/admin-guide/devices.txt).
 func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	if !ok {
@@ -26,8 +26,7 @@ func isTerminal(w io.Writer) bool {
 	return major == 4 || major == 5 || (major >= 136 && major <= 143)
 }
 
-// terminalSize is how wide and how high a terminal is, by tty_ioctl(4); 0 for what is none,
-// or does not say.
+// terminalSize returns the size of a terminal, by tty_ioctl(4); zeros if w is not a terminal, or its size is unknown.
 func terminalSize(w io.Writer) (columns, rows int) {
 	f, ok := w.(*os.File)
 	if !ok || !isTerminal(w) {

@@ -2,12 +2,10 @@ package main
 
 import "runtime/debug"
 
-// packaged is the version of the package that this program is part of, set when it is
-// built for one.
+// packaged is the package's version. It is set by the linker when a package is built.
 var packaged string
 
-// version is the package's, or else the module's from the build: a tag, or a
-// pseudo-version that names the commit.
+// version returns the package's version, or else the module's: a tag, or a pseudo-version that names the commit.
 func version() string {
 	if packaged != "" {
 		return packaged

@@ -1,3 +1,3 @@
-// Package console writes for people: tables, wrapped text, colors, the progress of a copy, and numbers of bytes, lengths
-// of time and moments in words. It knows nothing of a cluster.
+// Package console formats output for terminals: tables, wrapped text, colors, the progress of a copy, sizes, durations and
+// times. It knows nothing about clusters.
 package console

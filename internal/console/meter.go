@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// Meter shows how far a copy is: on a terminal as a bar on one line, elsewhere as a line
-// now and then.
+// Meter shows the progress of a copy: as a bar on a terminal, and otherwise as an occasional line.
 type Meter struct {
 	Out      io.Writer
 	Terminal bool
@@ -18,24 +17,24 @@ type Meter struct {
 	what  string
 	began time.Time
 	shown time.Time
-	open  bool // a line of the terminal is not ended
+	open  bool // a bar is on the current line
 	Done  uint64
 }
 
-// How often it is shown.
+// How often the progress is shown.
 const (
 	barEvery  = 200 * time.Millisecond
 	lineEvery = 10 * time.Second
 )
 
-// Start begins with something new.
+// Start begins a new measurement.
 func (m *Meter) Start(what string) {
 	m.End()
 	m.what, m.began, m.shown, m.Done = what, m.Now(), m.Now(), 0
 }
 
-// Tell takes how many bytes are done, of how many; total is 0 while that is not known.
-func (m *Meter) Tell(done, total uint64) {
+// Update records that done of total bytes are copied. total is 0 while it is unknown.
+func (m *Meter) Update(done, total uint64) {
 	m.Done = done
 	every := lineEvery
 	if m.Terminal {
@@ -55,7 +54,7 @@ func (m *Meter) Tell(done, total uint64) {
 	fmt.Fprintf(m.Out, "           %s\n", text)
 }
 
-// End ends the line of a bar.
+// End erases the bar, if one is shown.
 func (m *Meter) End() {
 	if m.open {
 		fmt.Fprint(m.Out, "\r\x1b[K")
@@ -63,7 +62,7 @@ func (m *Meter) End() {
 	}
 }
 
-// progressText is, for example, "copied 1.2 GB of 4.8 GB (25 %), 120 MB/s, 31 s left".
+// progressText returns a line such as "copied 1.2 GB of 4.8 GB (25 %), 120 MB/s, 31 s left".
 func progressText(what string, done, total uint64, took time.Duration, bar bool) string {
 	var b strings.Builder
 	if bar && total > 0 {

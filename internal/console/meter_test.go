@@ -16,7 +16,7 @@ func TestProgressText(t *testing.T) {
 	require.Equal(t, "fetched 2.0 GB of 1.0 GB (100 %), 1.0 GB/s", progressText("fetched", 2*1<<30, 1<<30, 2*time.Second, false))
 }
 
-// A bar is for a terminal; elsewhere a line comes now and then, without an escape sequence.
+// A terminal gets a bar; other output gets an occasional line, without escape sequences.
 func TestMeter(t *testing.T) {
 	clock := time.Unix(1_000_000, 0)
 	for terminal, want := range map[bool]int{true: 100, false: 2} {
@@ -25,7 +25,7 @@ func TestMeter(t *testing.T) {
 		m.Start("copied")
 		for n := range uint64(100) {
 			clock = clock.Add(250 * time.Millisecond)
-			m.Tell(n<<20, 100<<20)
+			m.Update(n<<20, 100<<20)
 		}
 		m.End()
 		require.Equal(t, want, strings.Count(out.String(), "copied"), out.String())

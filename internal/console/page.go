@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Steps are what will happen, in their order.
+// Steps writes the numbered steps of a plan.
 func (s Style) Steps(b *strings.Builder, steps []string) {
 	b.WriteString("\nWhat will happen\n")
 	for n, step := range steps {
@@ -19,8 +19,8 @@ func (s Style) Steps(b *strings.Builder, steps []string) {
 	}
 }
 
-// Redraw begins a text at the top of a terminal and cuts it where the rows end, since its first lines would scroll away.
-// The last row then names the command that shows all of it.
+// Redraw returns text for drawing from the top of the terminal, cut to its rows so that the first lines do not scroll away.
+// If it is cut, the last row names the command that shows all of it.
 func (s Style) Redraw(text string, rows int, command string) string {
 	if !s.Moves {
 		return text
@@ -35,7 +35,7 @@ func (s Style) Redraw(text string, rows int, command string) string {
 
 const labelWidth = 10
 
-// Labelled writes text in lines of the terminal's width, with a label before the first.
+// Labelled writes wrapped text with a label before its first line.
 func (s Style) Labelled(b *strings.Builder, label, text string) {
 	for n, part := range Wrap(Clean(text), s.Columns-labelWidth) {
 		if n > 0 {
@@ -45,13 +45,13 @@ func (s Style) Labelled(b *strings.Builder, label, text string) {
 	}
 }
 
-// Ending is the text with which a command says what came of it.
+// Ending builds the closing text of a command.
 type Ending struct {
 	strings.Builder
 	s Style
 }
 
-// Ending begins one, with an empty line.
+// Ending returns a new Ending, which begins with an empty line.
 func (s Style) Ending() *Ending {
 	e := &Ending{s: s}
 	e.WriteByte('\n')
@@ -63,7 +63,7 @@ func (e *Ending) Line(format string, args ...any) {
 	e.s.Item(&e.Builder, "", fmt.Sprintf(format, args...))
 }
 
-// ToDo says what to do, where there is something.
+// ToDo adds a "to do" line, unless text is empty.
 func (e *Ending) ToDo(text string) {
 	if text != "" {
 		e.WriteString("  to do: " + Clean(text) + "\n")

@@ -11,7 +11,7 @@ type Cell struct {
 	Color Color
 }
 
-// Color is how a field or a word stands out on a terminal.
+// Color is the SGR parameter with which a terminal highlights text.
 type Color string
 
 const (
@@ -22,22 +22,22 @@ const (
 	Bold   Color = "1"
 )
 
-// Style is what the text is written for.
+// Style describes the abilities of the output device.
 type Style struct {
 	Colors  bool
-	Moves   bool // the terminal knows how to begin again at its top
-	Columns int  // at most so wide; see newStyle
+	Moves   bool // the terminal can move the cursor to its top
+	Columns int  // the maximum width; see NewStyle
 }
 
-// The widths that text is written for: what a terminal has, between the first two, and
-// the third where there is no terminal, or it does not say. A server's own console has 80.
+// The widths of the output. A terminal's own width is limited to the range of the first two. The third applies without a
+// terminal, or if its width is unknown. A server's console has 80 columns.
 const (
 	NarrowColumns = 80
 	MostColumns   = 120
 	LeastColumns  = 100
 )
 
-// NewStyle is that of a terminal with so many columns, 0 if it does not say, or of no terminal.
+// NewStyle returns the style for an output device. columns is 0 if the width is unknown.
 func NewStyle(terminal bool, columns int, environ []string) Style {
 	s := Style{Colors: terminal, Moves: terminal, Columns: LeastColumns}
 	if terminal && columns > 0 {
@@ -55,6 +55,7 @@ func NewStyle(terminal bool, columns int, environ []string) Style {
 	return s
 }
 
+// Paint returns text in a color, if the style has colors.
 func (s Style) Paint(text string, c Color) string {
 	if !s.Colors || c == Plain || text == "" {
 		return text
@@ -62,9 +63,8 @@ func (s Style) Paint(text string, c Color) string {
 	return "\x1b[" + string(c) + "m" + text + "\x1b[0m"
 }
 
-// Table writes rows under a heading, each column as wide as its widest field. Columns of
-// which no row has anything are left out, and where there is no room for all, those of the
-// list, the first one first.
+// Table writes rows under a heading, each column as wide as its widest field. It leaves out empty columns and, while the
+// table is too wide, those in spare, in that order.
 func (s Style) Table(b *strings.Builder, heading []string, right []bool, rows [][]Cell, spare ...int) {
 	widths := make([]int, len(heading))
 	for n := range heading {
@@ -89,7 +89,7 @@ func (s Style) Table(b *strings.Builder, heading []string, right []bool, rows []
 	}
 }
 
-// lineWidth is how wide a line of a table is, with two blanks between its columns.
+// lineWidth returns the width of a table's line, with two blanks between columns.
 func lineWidth(widths []int) (sum int) {
 	for _, width := range widths {
 		if width > 0 {

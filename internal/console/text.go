@@ -10,9 +10,8 @@ import (
 	"pgsqlms/internal/secret"
 )
 
-// Clean makes text from anywhere fit for a terminal: one line, and what cannot be
-// printed, or is no UTF-8, is a question mark. A standby may call itself anything, and
-// would otherwise write to root's terminal. Passwords are hidden.
+// Clean makes untrusted text safe for a terminal. It joins the lines, hides passwords, and replaces unprintable characters
+// and invalid UTF-8 with question marks. A standby can choose any name, and could otherwise control root's terminal.
 func Clean(s string) string {
 	lines := strings.FieldsFunc(s, func(r rune) bool { return r == '\n' || r == '\r' })
 	return strings.Map(func(r rune) rune {
@@ -26,8 +25,7 @@ func Clean(s string) string {
 	}, secret.Hide(strings.Join(lines, "; ")))
 }
 
-// Bytes is a number of bytes, in steps of 1024, with three digits at most before the
-// unit: "0 B", "824 kB", "3.2 GB".
+// Bytes formats a size in steps of 1024: "0 B", "824 kB", "3.2 GB".
 func Bytes(n uint64) string {
 	const step = 1024
 	if n < step {
@@ -44,8 +42,7 @@ func Bytes(n uint64) string {
 	return fmt.Sprintf("%.0f %s", value, units[unit])
 }
 
-// Duration is a length of time in its two largest units: "0.2 s", "42 s", "3 m 20 s",
-// "2 h 5 m", "4 d 3 h".
+// Duration formats a duration in its two largest units: "0.2 s", "42 s", "3 m 20 s", "2 h 5 m", "4 d 3 h".
 func Duration(d time.Duration) string {
 	const day = 24 * time.Hour
 	switch d = max(d, 0); {
@@ -63,7 +60,7 @@ func Duration(d time.Duration) string {
 	return fmt.Sprintf("%d d %d h", d/day, d%day/time.Hour)
 }
 
-// Time is a moment in this machine's time zone; "-" for one that is not known.
+// Time formats a time with its zone, and the zero time as "-".
 func Time(t time.Time) string {
 	if t.IsZero() {
 		return "-"
@@ -71,16 +68,14 @@ func Time(t time.Time) string {
 	return t.Format("2006-01-02 15:04:05 MST")
 }
 
-// Item writes text in lines of the terminal's width; those after the first are indented by
-// two more.
+// Item writes wrapped text. Lines after the first are indented by two more blanks.
 func (s Style) Item(b *strings.Builder, indent, text string) {
 	for n, part := range Wrap(Clean(text), s.Columns-2-len(indent)) {
 		b.WriteString(indent + strings.Repeat(" ", 2*min(n, 1)) + part + "\n")
 	}
 }
 
-// Wrap breaks text at blanks into lines of at most width characters, where a word is not
-// longer than that.
+// Wrap breaks text at blanks into lines of at most width characters. A longer word gets a line of its own.
 func Wrap(text string, width int) (lines []string) {
 	line := ""
 	for _, word := range strings.Fields(text) {
@@ -103,6 +98,7 @@ func Clip(text string, most int) string {
 	return text
 }
 
+// Plural returns a count with its noun: "1 error", "2 errors".
 func Plural(n int, what string) string {
 	if n == 1 {
 		return "1 " + what
@@ -110,7 +106,7 @@ func Plural(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// FirstLine is the first line of an error's text.
+// FirstLine returns the first line of an error's text; empty for nil.
 func FirstLine(err error) string {
 	if err == nil {
 		return ""
@@ -119,6 +115,7 @@ func FirstLine(err error) string {
 	return line
 }
 
+// YesNo returns yes or no for a value, and NotKnown for nil.
 func YesNo(b *bool, yes, no string) string {
 	switch {
 	case b == nil:
@@ -129,6 +126,7 @@ func YesNo(b *bool, yes, no string) string {
 	return no
 }
 
+// OrUnknown returns text unless it is empty; then "none" if it was asked for, and otherwise NotKnown.
 func OrUnknown(text string, asked bool) string {
 	switch {
 	case text != "":
@@ -139,12 +137,13 @@ func OrUnknown(text string, asked bool) string {
 	return NotKnown
 }
 
-// What a field holds that does not apply, and one that cannot be known from here.
+// The placeholders for a field that does not apply, and for one that is unknown on this node.
 const (
 	None     = "-"
 	NotKnown = "?"
 )
 
+// OrNone joins names with commas, and returns "none" for an empty list.
 func OrNone(names []string) string {
 	if len(names) == 0 {
 		return "none"
@@ -152,6 +151,7 @@ func OrNone(names []string) string {
 	return strings.Join(names, ", ")
 }
 
+// OrUnset returns s, or "(not set)" if it is empty.
 func OrUnset(s string) string {
 	if s == "" {
 		return "(not set)"

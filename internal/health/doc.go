@@ -1,4 +1,4 @@
-// Package health answers load balancers and monitoring about this one node over HTTP, with the paths and codes of
-// Patroni's REST API. It changes nothing, and asks as little as a monitor of the agent does: of many processes that are
-// asked at once, one looks, and the others take its answer. Under systemd the process that reads requests is not the one that looks.
+// Package health serves this node's state to load balancers and monitoring over HTTP, with the paths and codes of Patroni's
+// REST API. It changes nothing, and costs no more than a monitor of the agent: of many concurrent processes one probes, and
+// the others use its result. Under systemd, the process that reads requests is not the one that probes.
 package health

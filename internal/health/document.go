@@ -2,7 +2,7 @@ package health
 
 import "pgsqlms/internal/wal"
 
-// document is the JSON of a node, with those of Patroni's fields that make sense here, under its names.
+// document is the JSON of a node. It has those of Patroni's fields that apply here, under Patroni's names.
 type document struct {
 	State       string       `json:"state"`          // running or stopped
 	Role        string       `json:"role,omitempty"` // primary or replica
@@ -23,14 +23,14 @@ type xlog struct {
 	Paused   *bool    `json:"paused,omitempty"`
 }
 
-// self says who answers.
+// self identifies the responder.
 type self struct {
 	Version string `json:"version"` // of pgsqlms
 	Scope   string `json:"scope"`   // the resource
 	Name    string `json:"name"`    // the node
 }
 
-func (l Look) document(version string) document {
+func (l Snapshot) document(version string) document {
 	d, c := l.Database, l.Cluster
 	doc := document{State: "stopped", Pause: c.Maintenance, Patroni: self{version, c.Resource, c.Node}}
 	if !c.Asked.IsZero() {

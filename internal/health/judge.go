@@ -2,71 +2,73 @@ package health
 
 import "time"
 
-// On a machine under load Pacemaker's tools take seconds, and clients must not lose a healthy primary for that. So what was
-// last said counts for a while. Nobody is harmed by a node that was cut off meanwhile: no other one is promoted before it is
-// fenced.
+// How long the last answers of Pacemaker and PostgreSQL stay valid. Under load Pacemaker's tools take seconds, and clients
+// must not lose a healthy primary for that. A node that was cut off meanwhile does no harm: no other is promoted before it
+// is fenced.
 const (
-	clusterPatience  = 15 * time.Second
-	databasePatience = 5 * time.Second
+	clusterValidity  = 15 * time.Second
+	databaseValidity = 5 * time.Second
 )
 
-// headPatience is how long a standby that does not stream goes by the primary's last known position although a primary may run.
-// Pacemaker takes seconds to miss a primary, and the standby to find the next one: its readers must not be thrown out for that.
-const headPatience = 15 * time.Second
+// primaryLSNValidity is how long a standby that does not stream uses the primary's last known LSN, although a primary may be
+// running. Pacemaker takes seconds to notice a lost primary, and the standby to find the next one; its readers must not be
+// disconnected for that.
+const primaryLSNValidity = 15 * time.Second
 
-// maintenancePatience is how long maintenance mode is believed without Pacemaker and without the standbys, enough for a reboot of
-// one. The other nodes may have ended that mode and promoted one of them, and they do not fence a node that has left in order.
-const maintenancePatience = 5 * time.Minute
+// maintenanceValidity is how long maintenance mode is trusted without Pacemaker and without the standbys: enough for one to
+// reboot. The other nodes may have ended that mode and promoted one of them, and they do not fence a node that left cleanly.
+const maintenanceValidity = 5 * time.Minute
 
-func lately(now, asked time.Time, patience time.Duration) bool {
+func isRecent(now, asked time.Time, patience time.Duration) bool {
 	age := now.Sub(asked)
 	return age >= 0 && age < patience
 }
 
-// At is what of a look still counts at a moment. Under maintenance mode Pacemaker promotes no other node, so neither a
-// quorum nor Pacemaker is needed, as long as the standbys show that none of them was promoted.
-func (l Look) At(now time.Time) Look {
-	if !lately(now, l.Database.Asked, databasePatience) {
+// At returns the snapshot without the parts that have expired by now. In maintenance mode Pacemaker promotes no other node,
+// so neither a quorum nor Pacemaker is needed, as long as the standbys show that none of them was promoted.
+func (l Snapshot) At(now time.Time) Snapshot {
+	if !isRecent(now, l.Database.Asked, databaseValidity) {
 		l.Database = Database{}
 	}
 	c := l.Cluster
-	heard := lately(now, c.Asked, clusterPatience)
-	l.answers = heard || c.Maintenance
-	l.counts = heard || c.Maintenance && (lately(now, c.Asked, maintenancePatience) || lately(now, l.Database.Followed, maintenancePatience))
+	heard := isRecent(now, c.Asked, clusterValidity)
+	l.pacemakerAlive = heard || c.Maintenance
+	l.clusterValid = heard || c.Maintenance && (isRecent(now, c.Asked, maintenanceValidity) || isRecent(now, l.Database.Followed, maintenanceValidity))
 	return l
 }
 
-// IsPrimary says whether clients may write here: the instance is the primary that the cluster's record names, nobody is
-// taking the role from it, and the cluster has a quorum.
-func (l Look) IsPrimary() bool {
+// IsPrimary reports whether clients may write here: the instance is the primary that the cluster's record names, it is not
+// being demoted or stopped, and the cluster has a quorum.
+func (l Snapshot) IsPrimary() bool {
 	d, c := l.Database, l.Cluster
-	return d.Running && d.Ours && !c.Leaving && l.counts && (c.Quorum || c.Maintenance)
+	return d.Running && d.RecordedPrimary && !c.Leaving && l.clusterValid && (c.Quorum || c.Maintenance)
 }
 
-// IsReplica says whether clients may read here.
-func (l Look) IsReplica() bool { return l.Database.Running && l.Database.Standby }
+// IsReplica reports whether clients may read here.
+func (l Snapshot) IsReplica() bool { return l.Database.Running && l.Database.Standby }
 
-// IsSync says whether commits may wait for this standby, by whichever kind of synchronous_standby_names.
-func (l Look) IsSync() bool { return l.IsReplica() && l.Database.Streams && l.Cluster.Confirms }
+// IsSync reports whether commits may wait for this standby, with any form of synchronous_standby_names.
+func (l Snapshot) IsSync() bool { return l.IsReplica() && l.Database.Streams && l.Cluster.Confirms }
 
-// lag is how much of the primary's WAL is not at a place of this standby's. Without a head that counts it is not known.
-func (l Look) lag(replayed bool) (bytes uint64, known bool) {
+// lag returns how far this standby's received or replayed LSN is behind the primary. It is unknown without a valid LSN of
+// the primary.
+func (l Snapshot) lag(replayed bool) (bytes uint64, known bool) {
 	d := l.Database
 	at := d.Receive
 	if replayed {
 		at = d.Replay
 	}
 	switch {
-	case d.Head == 0:
+	case d.PrimaryLSN == 0:
 		return 0, false
-	case at >= d.Head:
+	case at >= d.PrimaryLSN:
 		return 0, true
 	}
-	return uint64(d.Head - at), true
+	return uint64(d.PrimaryLSN - at), true
 }
 
-// within says whether the standby lacks no more than a limit, which may be none.
-func (l Look) within(most *uint64, replayed bool) bool {
+// within reports whether the lag is at most a limit. nil means no limit.
+func (l Snapshot) within(most *uint64, replayed bool) bool {
 	if most == nil {
 		return true
 	}
@@ -74,5 +76,5 @@ func (l Look) within(most *uint64, replayed bool) bool {
 	return known && lag <= *most
 }
 
-// readyLag is what a standby may lack that is ready: Patroni's default of maximum_lag_on_failover.
+// readyLag is the maximum lag of a ready standby: Patroni's default of maximum_lag_on_failover.
 const readyLag = 1 << 20

@@ -17,44 +17,44 @@ import (
 )
 
 const (
-	// mostClients are more than a cluster's load balancers and monitoring have connections at a time. Others wait.
-	mostClients = 256
+	// maxClients limits the concurrent connections; further ones wait. Load balancers and monitoring need fewer.
+	maxClients = 256
 
-	// answerWait is more than an answer takes.
+	// answerWait bounds the time for an answer.
 	answerWait = 15 * time.Second
 
-	// idleWait is how long a connection is kept for a next request.
+	// idleWait is how long an idle connection is kept open.
 	idleWait = 30 * time.Second
 
-	// lastWait is what requests under way get when the server ends, and what a client gets to read the last answer.
+	// lastWait is the time that running requests get when the server ends, and that a client gets to read the last answer.
 	lastWait = time.Second
 
-	// acceptAgain is the pause after a connection could not be accepted, as without a free file descriptor.
-	acceptAgain = 50 * time.Millisecond
+	// acceptRetry is the pause after a failed accept, as when no file descriptor is free.
+	acceptRetry = 50 * time.Millisecond
 )
 
-// Listen answers at an address until ctx ends.
+// Listen serves HTTP at an address until ctx ends.
 func Listen(ctx context.Context, address string, h http.Handler) error {
 	var config net.ListenConfig
 	listener, err := config.Listen(ctx, "tcp", address)
 	if err != nil {
 		return err
 	}
-	return serve(ctx, []net.Listener{listener}, converse(h))
+	return serve(ctx, []net.Listener{listener}, httpHandler(h))
 }
 
-// systemdLife is how long a process answers that systemd has started for its socket. The next request starts the next one, so
-// that an upgrade of the package is in use soon, and nothing runs where nobody asks.
+// systemdLife is the lifetime of a socket-activated process. The next request starts a new one, so an upgraded package is
+// soon in use, and nothing runs without requests.
 const systemdLife = 10 * time.Minute
 
-// ListenForSystemd answers at the sockets that systemd has passed on, for a while. passed is false if there is none: with
-// Accept=yes, what is passed is a connection.
+// ListenForSystemd serves HTTP on the listening sockets that systemd has passed, for systemdLife. passed is false if there
+// is none; with Accept=yes, systemd passes a connection.
 func ListenForSystemd(ctx context.Context, environment []string, h http.Handler) (passed bool, err error) {
-	return serveForSystemd(ctx, environment, converse(h))
+	return serveForSystemd(ctx, environment, httpHandler(h))
 }
 
-// serveForSystemd takes the sockets as sd_listen_fds(3) says: one for each ListenStream.
-func serveForSystemd(ctx context.Context, environment []string, talk conversation) (passed bool, err error) {
+// serveForSystemd serves the sockets that are passed as sd_listen_fds(3) describes: one for each ListenStream.
+func serveForSystemd(ctx context.Context, environment []string, talk connHandler) (passed bool, err error) {
 	const first = 3
 	count, _ := strconv.Atoi(command.Variable(environment, "LISTEN_FDS"))
 	if command.Variable(environment, "LISTEN_PID") != strconv.Itoa(os.Getpid()) || count < 1 {
@@ -78,11 +78,11 @@ func serveForSystemd(ctx context.Context, environment []string, talk conversatio
 	return true, serve(ctx, listeners, talk)
 }
 
-// conversation is what is done with a connection. When ctx ends, it finishes what is under way, and begins nothing else.
-type conversation func(ctx context.Context, conn net.Conn)
+// connHandler serves one connection. When ctx ends, it finishes the current request and begins no other.
+type connHandler func(ctx context.Context, conn net.Conn)
 
-// serve accepts connections until ctx ends, or a socket listens no more.
-func serve(ctx context.Context, listeners []net.Listener, talk conversation) error {
+// serve accepts connections until ctx ends or a socket stops listening.
+func serve(ctx context.Context, listeners []net.Listener, talk connHandler) error {
 	serving, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	var all sync.WaitGroup
@@ -98,7 +98,7 @@ func serve(ctx context.Context, listeners []net.Listener, talk conversation) err
 	}()
 	select {
 	case <-over:
-	case <-time.After(lastWait): // what is still under way breaks off with the process
+	case <-time.After(lastWait): // requests that still run end with the process
 	}
 	if ctx.Err() != nil {
 		return nil
@@ -106,8 +106,8 @@ func serve(ctx context.Context, listeners []net.Listener, talk conversation) err
 	return context.Cause(serving)
 }
 
-func accept(ctx context.Context, listener net.Listener, talk conversation, all *sync.WaitGroup) error {
-	places := make(chan struct{}, mostClients)
+func accept(ctx context.Context, listener net.Listener, talk connHandler, all *sync.WaitGroup) error {
+	places := make(chan struct{}, maxClients)
 	for {
 		places <- struct{}{}
 		conn, err := listener.Accept()
@@ -116,7 +116,7 @@ func accept(ctx context.Context, listener net.Listener, talk conversation, all *
 		}
 		if err != nil {
 			<-places
-			time.Sleep(acceptAgain)
+			time.Sleep(acceptRetry)
 			continue
 		}
 		all.Go(func() {
@@ -127,8 +127,8 @@ func accept(ctx context.Context, listener net.Listener, talk conversation, all *
 	}
 }
 
-// converse answers the requests of a connection.
-func converse(h http.Handler) conversation {
+// httpHandler returns a connHandler that answers HTTP requests.
+func httpHandler(h http.Handler) connHandler {
 	return func(ctx context.Context, conn net.Conn) {
 		in := bufio.NewReader(conn)
 		for {
@@ -149,7 +149,7 @@ func converse(h http.Handler) conversation {
 	}
 }
 
-// awaitRequest says whether another request has begun on a connection that is kept.
+// awaitRequest waits for another request on a kept connection, and reports whether one has begun.
 func awaitRequest(ctx context.Context, conn net.Conn, in *bufio.Reader) bool {
 	_ = conn.SetReadDeadline(time.Now().Add(idleWait))
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetReadDeadline(time.Now()) })
@@ -157,7 +157,7 @@ func awaitRequest(ctx context.Context, conn net.Conn, in *bufio.Reader) bool {
 	return stop() && err == nil
 }
 
-// drain reads what the client still sends. A connection that is closed before that is reset, and the answer may be lost.
+// drain reads what the client still sends. Closing a connection with unread data resets it, and the answer may be lost.
 func drain(conn net.Conn) {
 	if half, ok := conn.(interface{ CloseWrite() error }); ok && half.CloseWrite() == nil {
 		_ = conn.SetReadDeadline(time.Now().Add(lastWait))

@@ -7,64 +7,64 @@ import (
 	"time"
 )
 
-// Source is where a Handler has its answers from.
+// Source supplies the data from which a Handler answers.
 type Source interface {
-	Look(ctx context.Context) (Look, error)
+	Snapshot(ctx context.Context) (Snapshot, error)
 
-	// Metrics are the figures for Prometheus, in its text format.
+	// Metrics returns the metrics in the text format of Prometheus.
 	Metrics(ctx context.Context) (string, error)
 }
 
 // Local is the source that asks Pacemaker and PostgreSQL, with the rights of this process.
 type Local struct {
-	Looker  Looker
-	Measure func(context.Context) []byte // the figures for Prometheus; empty if there are none
+	Prober  Prober
+	Measure func(context.Context) []byte // returns the metrics; empty if there are none
 
-	// What was last found: it is asked for anew when somebody wants to know.
-	Clusters, Databases, Figures *Shelf
+	// The caches, which are refreshed on demand.
+	Clusters, Databases, MetricsCache *Cache
 }
 
-// Look is what was last found, or is found now.
-func (s *Local) Look(ctx context.Context) (Look, error) {
+// Snapshot returns the cached state of this node, refreshed if it is too old.
+func (s *Local) Snapshot(ctx context.Context) (Snapshot, error) {
 	ctx = context.WithoutCancel(ctx) // others wait for it, too
-	var l Look
-	renew(s.Clusters, &l.Cluster, func(last Cluster) Cluster { return s.Looker.Cluster(ctx, last) })
+	var l Snapshot
+	getCached(s.Clusters, &l.Cluster, func(last Cluster) Cluster { return s.Prober.Cluster(ctx, last) })
 	if c := l.Cluster; c.Resource != "" {
-		renew(s.Databases, &l.Database, func(last Database) Database { return s.Looker.Database(ctx, c, last) })
+		getCached(s.Databases, &l.Database, func(last Database) Database { return s.Prober.Database(ctx, c, last) })
 	}
 	return l, nil
 }
 
-// figures are metrics, and when they were made.
-type figures struct {
+// cachedMetrics are the metrics with the time at which they were made.
+type cachedMetrics struct {
 	Made time.Time `json:"made"`
 	Text string    `json:"text"`
 }
 
-var errNoFigures = errors.New("no figures: pgsqlms status says why")
+var errNoMetrics = errors.New("no figures: pgsqlms status says why")
 
-// Metrics are the last figures, unless they are so old that Prometheus would take the past for the present.
+// Metrics returns the cached metrics, or an error if they are so old that they would mislead Prometheus.
 func (s *Local) Metrics(ctx context.Context) (string, error) {
-	var f figures
-	renew(s.Figures, &f, func(figures) figures {
+	var f cachedMetrics
+	getCached(s.MetricsCache, &f, func(cachedMetrics) cachedMetrics {
 		text := s.Measure(context.WithoutCancel(ctx))
-		return figures{s.Looker.Now(), string(text)}
+		return cachedMetrics{s.Prober.Now(), string(text)}
 	})
-	if f.Text == "" || !lately(s.Looker.Now(), f.Made, clusterPatience) {
-		return "", errNoFigures
+	if f.Text == "" || !isRecent(s.Prober.Now(), f.Made, clusterValidity) {
+		return "", errNoMetrics
 	}
 	return f.Text, nil
 }
 
-// Finish waits for looks that are under way, so that the next process has them.
+// Finish waits for running probes, so that the next process finds their results.
 func (s *Local) Finish() {
-	for _, shelf := range []*Shelf{s.Clusters, s.Databases, s.Figures} {
+	for _, shelf := range []*Cache{s.Clusters, s.Databases, s.MetricsCache} {
 		shelf.Finish()
 	}
 }
 
-// renew reads what is on a shelf, and has it looked for. What cannot be read is nothing.
-func renew[T any](s *Shelf, found *T, look func(last T) T) {
+// getCached decodes a cache's value into found, refreshing it with look if needed. A value that cannot be decoded is zero.
+func getCached[T any](s *Cache, found *T, look func(last T) T) {
 	text := s.Get(func(before []byte) []byte {
 		text, err := json.Marshal(look(read[T](before)))
 		if err != nil {

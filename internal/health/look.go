@@ -15,59 +15,59 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Look is what was last found on this node. Each part says when that was.
-type Look struct {
-	Cluster  Cluster
-	Database Database
-	answers  bool // Pacemaker does, or need not
-	counts   bool // what it said of the primary
+// Snapshot is the last known state of this node. Each part has its own time.
+type Snapshot struct {
+	Cluster        Cluster
+	Database       Database
+	pacemakerAlive bool // Pacemaker answers, or maintenance mode is on
+	clusterValid   bool // its last answer is still valid for deciding on the primary
 }
 
-// Cluster is what Pacemaker says of this node.
+// Cluster is this node's state according to Pacemaker.
 type Cluster struct {
 	Asked       time.Time         `json:"asked,omitzero"`
 	Named       time.Time         `json:"named,omitzero"` // when the node's name was asked for
 	Node        string            `json:"node"`
-	Nodes       []string          `json:"nodes"` // all of the cluster
+	Nodes       []string          `json:"nodes"` // all nodes of the cluster
 	Resource    string            `json:"resource"`
 	Clone       string            `json:"clone"`
-	Parameters  map[string]string `json:"parameters"` // by which the instance is found
+	Parameters  map[string]string `json:"parameters"` // of the resource; they locate the instance
 	Record      string            `json:"record"`     // as election.ParseRecord reads it
 	Confirms    bool              `json:"confirms"`   // commits may wait for this node
-	Quorum      bool              `json:"quorum"`     // or it is not needed
+	Quorum      bool              `json:"quorum"`     // also true with no-quorum-policy=ignore
 	Maintenance bool              `json:"maintenance"`
 	Leaving     bool              `json:"leaving"` // the instance is being demoted or stopped
 }
 
-// Database is what the instance says, of which only what load balancers may know is told.
+// Database is the state of the instance, limited to what load balancers may know.
 type Database struct {
-	Asked   time.Time    `json:"asked,omitzero"`
-	Running bool         `json:"running"` // it answers, or refuses for nothing but a lack of connections
-	Standby bool         `json:"standby"`
-	Ours    bool         `json:"ours"` // a primary that the cluster's record knows
-	End     wal.Position `json:"end"`  // of a primary
+	Asked           time.Time    `json:"asked,omitzero"`
+	Running         bool         `json:"running"` // it answers, or refuses for nothing but a lack of connections
+	Standby         bool         `json:"standby"`
+	RecordedPrimary bool         `json:"ours"` // a primary that the cluster's record knows
+	End             wal.Position `json:"end"`  // of a primary
 
-	Streams bool    `json:"streams"`
-	Head    wal.LSN `json:"head"`    // how far the primary was, as the standby has last heard; zero if that does not count
-	Receive wal.LSN `json:"receive"` //
-	Replay  wal.LSN `json:"replay"`  //
-	Paused  bool    `json:"paused"`
+	Streams    bool    `json:"streams"`
+	PrimaryLSN wal.LSN `json:"head"` // the primary's last known LSN; zero if it is unknown or has expired
+	Receive    wal.LSN `json:"receive"`
+	Replay     wal.LSN `json:"replay"`
+	Paused     bool    `json:"paused"`
 
 	Standbys []Standby `json:"standbys"`
 
-	// What one look hands to the next.
-	Heard     Heard     `json:"heard,omitzero"`
-	Followers []string  `json:"followers"`         // the nodes that have streamed from this primary since Pacemaker last answered
-	Followed  time.Time `json:"followed,omitzero"` // when all of them last did
+	// State that is carried from one probe to the next.
+	LastPrimary PrimaryPosition `json:"heard,omitzero"`
+	Followers   []string        `json:"followers"`         // the nodes that have streamed from this primary since Pacemaker last answered
+	Followed    time.Time       `json:"followed,omitzero"` // when all of them last did
 }
 
-// Heard is the last that a standby knows of its primary's WAL.
-type Heard struct {
+// PrimaryPosition is the primary's end of WAL as a standby last knew it.
+type PrimaryPosition struct {
 	End     wal.Position `json:"end"`
 	Current time.Time    `json:"current"` // when it was last known that no primary is further
 }
 
-// Standby is one that streams from this node.
+// Standby is a standby that streams from this node.
 type Standby struct {
 	Name  string `json:"application_name"`
 	State string `json:"state"`
@@ -77,19 +77,19 @@ type Standby struct {
 // databaseWait is how long an instance may take to answer.
 const databaseWait = 2 * time.Second
 
-// nameFor is how long a node's name is taken for known.
-const nameFor = time.Minute
+// nodeNameValidity is how long the node's name is cached.
+const nodeNameValidity = time.Minute
 
-// Looker looks at this node.
-type Looker struct {
+// Prober queries Pacemaker and PostgreSQL on this node.
+type Prober struct {
 	Surveyor survey.Surveyor
 	Now      func() time.Time
 }
 
-// Cluster asks Pacemaker. Without an answer it is what was last said.
-func (l Looker) Cluster(ctx context.Context, last Cluster) Cluster {
+// Cluster queries Pacemaker. It returns last if there is no answer.
+func (l Prober) Cluster(ctx context.Context, last Cluster) Cluster {
 	node, named := last.Node, last.Named
-	if age := l.Now().Sub(named); age < 0 || age > nameFor {
+	if age := l.Now().Sub(named); age < 0 || age > nodeNameValidity {
 		node, named = "", l.Now()
 	}
 	f, err := l.Surveyor.Here(ctx, node)
@@ -99,8 +99,8 @@ func (l Looker) Cluster(ctx context.Context, last Cluster) Cluster {
 	return clusterOf(f, named)
 }
 
-// Database asks the instance that belongs to the resource. If it neither answers nor refuses, it is what it last said.
-func (l Looker) Database(ctx context.Context, c Cluster, last Database) Database {
+// Database queries the resource's instance. It returns last if the instance neither answers nor refuses.
+func (l Prober) Database(ctx context.Context, c Cluster, last Database) Database {
 	ctx, cancel := context.WithTimeout(ctx, databaseWait)
 	defer cancel()
 	asked := l.Now()
@@ -113,31 +113,32 @@ func (l Looker) Database(ctx context.Context, c Cluster, last Database) Database
 		return last
 	}
 	d.Asked = asked
-	return l.after(ctx, c, last, d)
+	return l.carryOver(ctx, c, last, d)
 }
 
-// after adds to a look what still counts of the one before.
-func (l Looker) after(ctx context.Context, c Cluster, last, d Database) Database {
+// carryOver returns d with what is still valid of the previous result.
+func (l Prober) carryOver(ctx context.Context, c Cluster, last, d Database) Database {
 	d.noteFollowers(c, last)
 	switch {
 	case !d.Standby:
-	case d.Head != 0:
-		d.Heard = Heard{wal.Position{Timeline: d.End.Timeline, LSN: d.Head}, d.Asked}
-	case lately(d.Asked, last.Heard.Current, headPatience): // after that it is lost: a primary may have written meanwhile
-		d.Heard, d.Head = last.Heard, max(last.Heard.End.LSN, d.Receive)
-		if !lately(d.Asked, d.Heard.Current, vacancyFor) && l.vacant(ctx, c, d.Heard.End.Timeline) {
-			d.Heard.Current = d.Asked
+	case d.PrimaryLSN != 0:
+		d.LastPrimary = PrimaryPosition{wal.Position{Timeline: d.End.Timeline, LSN: d.PrimaryLSN}, d.Asked}
+	case isRecent(d.Asked, last.LastPrimary.Current, primaryLSNValidity): // it expires then, because a primary may have written meanwhile
+		d.LastPrimary, d.PrimaryLSN = last.LastPrimary, max(last.LastPrimary.End.LSN, d.Receive)
+		if !isRecent(d.Asked, d.LastPrimary.Current, noPrimaryValidity) && l.noPrimarySince(ctx, c, d.LastPrimary.End.Timeline) {
+			d.LastPrimary.Current = d.Asked
 		}
 	}
 	return d
 }
 
-// vacancyFor is how long Pacemaker is not asked again whether there is a primary: it is busy with the failover.
-const vacancyFor = 3 * time.Second
+// noPrimaryValidity is how long Pacemaker is not asked again whether there is a primary, because it is busy with the
+// failover.
+const noPrimaryValidity = 3 * time.Second
 
-// vacant says whether no primary runs, and none has followed that of a timeline. Without a quorum, or under maintenance mode, one
-// may run that Pacemaker does not see.
-func (l Looker) vacant(ctx context.Context, c Cluster, t wal.Timeline) bool {
+// noPrimarySince reports whether no primary runs, and none was promoted after timeline t. It is false without a quorum and
+// in maintenance mode, where one may run that Pacemaker does not see.
+func (l Prober) noPrimarySince(ctx context.Context, c Cluster, t wal.Timeline) bool {
 	record, err := election.ParseRecord(c.Record)
 	if err != nil || record.History.Timeline != t || c.Maintenance {
 		return false
@@ -147,8 +148,9 @@ func (l Looker) vacant(ctx context.Context, c Cluster, t wal.Timeline) bool {
 	return err == nil && state.Quorum && f.PromotedNode() == ""
 }
 
-// noteFollowers looks for the proof that no other node was promoted. One standby is not enough, because it may go on streaming
-// from here after the promotion of another. A client such as pg_receivewal proves nothing.
+// noteFollowers records when all known standbys last streamed from here, which proves that no other node was promoted. One
+// standby is not enough, because it may keep streaming from here after another's promotion. A client such as pg_receivewal
+// proves nothing.
 func (d *Database) noteFollowers(c Cluster, last Database) {
 	d.Followed = last.Followed
 	if !c.Asked.After(last.Asked) {
@@ -164,7 +166,7 @@ func (d *Database) noteFollowers(c Cluster, last Database) {
 			d.Followers = append(d.Followers, node)
 		}
 	}
-	if d.Ours && len(d.Followers) > 0 && !slices.ContainsFunc(d.Followers, func(node string) bool { return !streams(node) }) {
+	if d.RecordedPrimary && len(d.Followers) > 0 && !slices.ContainsFunc(d.Followers, func(node string) bool { return !streams(node) }) {
 		d.Followed = d.Asked
 	}
 }
@@ -186,11 +188,11 @@ func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, e
 	s, err := i.Status(ctx)
 	switch {
 	case pg.IsTooManyConnections(err): // its clients are served, so it must not lose them for that
-		return ofControl(ctx, i, c)
+		return databaseFromControl(ctx, i, c)
 	case pg.IsTimeout(err), errors.Is(err, survey.ErrHangs):
 		return Database{}, err
-	case err != nil && isOnlyClosedToUs(ctx, i, err):
-		return ofControl(ctx, i, c)
+	case err != nil && refusesOnlyUs(ctx, i, err):
+		return databaseFromControl(ctx, i, c)
 	case err != nil:
 		return Database{}, nil //nolint:nilerr // it does not serve, which is an answer
 	}
@@ -199,7 +201,7 @@ func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, e
 		d.Standbys = append(d.Standbys, Standby{one.ApplicationName, one.State, one.SyncState})
 	}
 	if !s.InRecovery {
-		d.Ours = claims(ctx, i, c, s.Current.Timeline)
+		d.RecordedPrimary = isRecordedPrimary(ctx, i, c, s.Current.Timeline)
 		return d, nil
 	}
 	if s.Receive != nil {
@@ -211,32 +213,32 @@ func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, e
 	if s.Receiver != nil {
 		d.End.Timeline = s.Receiver.Timeline
 		if d.Streams && s.Receiver.End != nil {
-			d.Head = max(*s.Receiver.End, d.Receive)
+			d.PrimaryLSN = max(*s.Receiver.End, d.Receive)
 		}
 	}
 	return d, nil
 }
 
-// isOnlyClosedToUs says that a server which has refused the connection is ready for its clients: its socket is gone, say, or
-// pg_hba.conf wants a password.
-func isOnlyClosedToUs(ctx context.Context, i survey.Instance, refused error) bool {
+// refusesOnlyUs reports whether a server that refused the connection is ready for its clients, as when its socket is gone or
+// pg_hba.conf requires a password.
+func refusesOnlyUs(ctx context.Context, i survey.Instance, refused error) bool {
 	status, err := i.PostmasterStatus(ctx)
 	return err == nil && status == pg.StatusReady && !pg.IsStartingUp(refused)
 }
 
-// ofControl takes the role of an instance that does not let this program in from pg_control.
-func ofControl(ctx context.Context, i survey.Instance, c Cluster) (Database, error) {
+// databaseFromControl reads the role from pg_control, for an instance that refuses this program's connection.
+func databaseFromControl(ctx context.Context, i survey.Instance, c Cluster) (Database, error) {
 	control, err := i.Control(ctx)
 	if err != nil {
 		return Database{}, err
 	}
 	d := Database{Running: true, Standby: control.State != pg.StateInProduction, End: wal.Position{Timeline: control.Timeline}}
-	d.Ours = !d.Standby && claims(ctx, i, c, control.Timeline)
+	d.RecordedPrimary = !d.Standby && isRecordedPrimary(ctx, i, c, control.Timeline)
 	return d, nil
 }
 
-// claims says whether the cluster's record knows this node as the primary of a timeline.
-func claims(ctx context.Context, i survey.Instance, c Cluster, t wal.Timeline) bool {
+// isRecordedPrimary reports whether the cluster's record names this node as the primary of a timeline.
+func isRecordedPrimary(ctx context.Context, i survey.Instance, c Cluster, t wal.Timeline) bool {
 	record, err := election.ParseRecord(c.Record)
 	if err != nil {
 		return false

@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// clusterIn is what a node makes of a CIB of the lab, after a change in its text.
+// clusterIn returns a node's Cluster for a CIB from the lab, after a change to its text.
 func clusterIn(t *testing.T, node string, change func(string) string) Cluster {
 	t.Helper()
 	text, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
@@ -45,7 +45,7 @@ func TestCluster(t *testing.T) {
 	require.True(t, clusterIn(t, "n1", property("no-quorum-policy", "ignore")).Quorum, "the administrator needs none")
 	require.True(t, clusterIn(t, "n1", property("maintenance-mode", "true")).Maintenance)
 
-	// Pacemaker writes an action down when it begins.
+	// Pacemaker records an action in the CIB when it begins.
 	promoted := regexp.MustCompile(`(<lrm_rsc_op id="pgsqld_last_0"[^>]* operation=")promote("[^>]* op-status=")0"`)
 	for _, action := range []string{"demote", "stop"} {
 		begun := func(text string) string {
@@ -57,8 +57,8 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// shelved is a look as the next process reads it.
-func shelved(t *testing.T, d Database) Database {
+// roundTrip returns d as the next process would read it from the cache.
+func roundTrip(t *testing.T, d Database) Database {
 	t.Helper()
 	text, err := json.Marshal(d)
 	require.NoError(t, err)
@@ -87,21 +87,21 @@ func TestLagWithoutStream(t *testing.T) {
 		dir := t.TempDir()
 		mon := filepath.Join(dir, "mon")
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "crm_mon"), []byte("#!/bin/sh\nexec /bin/cat '"+mon+"'\n"), 0o755))
-		looker, l := Looker{Surveyor: survey.NewSurveyor([]string{"HA_SBIN_DIR=" + dir}, "")}, standbyNode()
+		looker, l := Prober{Surveyor: survey.NewSurveyor([]string{"HA_SBIN_DIR=" + dir}, "")}, standbyNode()
 		d := l.Database
-		l.Database = looker.after(t.Context(), l.Cluster, Database{}, d)
-		d.Streams, d.Head, d.End.Timeline = false, 0, 0
+		l.Database = looker.carryOver(t.Context(), l.Cluster, Database{}, d)
+		d.Streams, d.PrimaryLSN, d.End.Timeline = false, 0, 0
 		for n, p := range phases {
 			require.NoError(t, os.WriteFile(mon, []byte(p.mon), 0o600))
 			for range p.seconds {
 				d.Asked = d.Asked.Add(time.Second)
 				l.Cluster.Asked, l.Cluster.Record = d.Asked, p.record
-				l.Database = shelved(t, looker.after(t.Context(), l.Cluster, l.Database, d))
+				l.Database = roundTrip(t, looker.carryOver(t.Context(), l.Cluster, l.Database, d))
 			}
 			enough, little := uint64(1<<20), uint64(1)
-			require.Equal(t, p.want, replica(l.At(d.Asked), question{lag: &enough}), "%s, phase %d", name, n)
-			require.False(t, replica(l.At(d.Asked), question{lag: &little}), "%s: it has not replayed all", name)
-			require.False(t, ready(l.At(d.Asked), question{}), "%s: it does not stream", name)
+			require.Equal(t, p.want, replica(l.At(d.Asked), conditions{lag: &enough}), "%s, phase %d", name, n)
+			require.False(t, replica(l.At(d.Asked), conditions{lag: &little}), "%s: it has not replayed all", name)
+			require.False(t, ready(l.At(d.Asked), conditions{}), "%s: it does not stream", name)
 		}
 	}
 }
@@ -127,12 +127,12 @@ func TestPrimaryWithoutPacemaker(t *testing.T) {
 			for _, one := range names {
 				d.Standbys = append(d.Standbys, Standby{Name: one, State: "streaming"})
 			}
-			l.Database = shelved(t, Looker{}.after(t.Context(), l.Cluster, l.Database, d))
+			l.Database = roundTrip(t, Prober{}.carryOver(t.Context(), l.Cluster, l.Database, d))
 			return l.At(d.Asked).IsPrimary()
 		}
 		require.True(t, look(0, c.before), name)
-		require.True(t, look(maintenancePatience-time.Second, c.since), name)
-		require.Equal(t, c.want, look(maintenancePatience, c.since), name)
+		require.True(t, look(maintenanceValidity-time.Second, c.since), name)
+		require.Equal(t, c.want, look(maintenanceValidity, c.since), name)
 		require.Equal(t, c.want, look(time.Hour, c.since), name)
 		require.Equal(t, c.want, look(time.Hour+time.Minute, nil), "%s: a standby may be restarted", name)
 	}

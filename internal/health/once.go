@@ -11,10 +11,10 @@ import (
 	"time"
 )
 
-// requestWait is how long a client may take to say what it wants.
+// requestWait is how long a client may take to send its request.
 const requestWait = 5 * time.Second
 
-// Once answers the one request that in has, as systemd gives it to a process of its own.
+// Once answers a single request from in, as when systemd starts a process for each connection.
 func Once(ctx context.Context, in io.Reader, out io.Writer, h http.Handler) error {
 	type request struct {
 		*http.Request
@@ -38,11 +38,11 @@ func Once(ctx context.Context, in io.Reader, out io.Writer, h http.Handler) erro
 	}
 }
 
-// respond answers a request, or says why it could not be read.
+// respond writes the answer to a request, or the error for one that could not be read.
 func respond(ctx context.Context, out io.Writer, h http.Handler, asked *http.Request, unread error) error {
 	answer := &recorder{header: http.Header{}}
 	switch {
-	case errors.Is(unread, io.EOF): // a check of the port alone
+	case errors.Is(unread, io.EOF): // the client only checked the port
 		return nil
 	case errors.Is(unread, os.ErrDeadlineExceeded):
 		refuse(answer, http.StatusRequestTimeout, "expected a request within "+requestWait.String())
@@ -56,7 +56,7 @@ func respond(ctx context.Context, out io.Writer, h http.Handler, asked *http.Req
 	return answer.write(out, asked)
 }
 
-// recorder keeps an answer until it is whole.
+// recorder buffers a response until it is complete.
 type recorder struct {
 	header http.Header
 	code   int
@@ -86,7 +86,7 @@ func (r *recorder) write(out io.Writer, asked *http.Request) error {
 	if asked != nil && asked.ProtoMajor == 1 {
 		response.ProtoMinor = asked.ProtoMinor
 	}
-	var whole bytes.Buffer // one packet, mostly
+	var whole bytes.Buffer // so that it is usually sent in one packet
 	if err := response.Write(&whole); err != nil {
 		return err
 	}

@@ -15,24 +15,24 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// handler answers from a look that is there already.
-func handler(t testing.TB, l Look) *Handler { return handlerOf(local(t, l)) }
+// handler returns a Handler that answers from a fixed snapshot.
+func handler(t testing.TB, l Snapshot) *Handler { return handlerOf(local(t, l)) }
 
 func handlerOf(s Source) *Handler {
 	return &Handler{Version: "1.2.3", Source: s, Now: func() time.Time { return now }}
 }
 
-func local(t testing.TB, l Look) *Local {
+func local(t testing.TB, l Snapshot) *Local {
 	t.Helper()
-	kept := func(v any) *Shelf {
+	kept := func(v any) *Cache {
 		text, err := json.Marshal(v)
 		require.NoError(t, err)
-		return &Shelf{Fresh: time.Hour, kept: text, at: time.Now()}
+		return &Cache{Fresh: time.Hour, kept: text, at: time.Now()}
 	}
 	return &Local{
-		Looker:   Looker{Now: func() time.Time { return now }},
+		Prober:   Prober{Now: func() time.Time { return now }},
 		Clusters: kept(l.Cluster), Databases: kept(l.Database),
-		Measure: func(context.Context) []byte { return []byte("up 1\n") }, Figures: &Shelf{Wait: time.Minute},
+		Measure: func(context.Context) []byte { return []byte("up 1\n") }, MetricsCache: &Cache{Wait: time.Minute},
 	}
 }
 
@@ -56,7 +56,7 @@ func listening(t *testing.T, h http.Handler) (address string) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	over := make(chan error, 1)
-	go func() { over <- serve(t.Context(), []net.Listener{listener}, converse(h)) }()
+	go func() { over <- serve(t.Context(), []net.Listener{listener}, httpHandler(h)) }()
 	t.Cleanup(func() { require.NoError(t, <-over) })
 	return listener.Addr().String()
 }
@@ -130,7 +130,7 @@ func TestRequests(t *testing.T) {
 	require.Equal(t, "GET, HEAD, OPTIONS", header.Get("Allow"))
 }
 
-// The fields are Patroni's, and nothing is told by which somebody could come in.
+// The fields are Patroni's, and none reveals anything that would help an intruder.
 func TestDocument(t *testing.T) {
 	l := primaryNode()
 	l.Cluster.Parameters, l.Cluster.Record = map[string]string{"pgdata": "/secret/place"}, "serial=1"
@@ -147,7 +147,7 @@ func TestDocument(t *testing.T) {
 		"dcs_last_seen": 1795269600, "patroni": {"version": "1.2.3", "scope": "pgsqld", "name": "n1"}}`, body)
 }
 
-// A client that says nothing is let go, and one that only looks whether the port is open gets no answer.
+// A silent client times out, and one that only checks the port gets no answer.
 func TestSilentClients(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Millisecond)
 	defer cancel()
@@ -161,16 +161,16 @@ func TestSilentClients(t *testing.T) {
 	require.Empty(t, out.String())
 }
 
-// Without figures there is no answer that Prometheus could take for one.
+// Without current metrics the answer is 503, so that Prometheus stores nothing.
 func TestNoMetrics(t *testing.T) {
 	s := local(t, primaryNode())
 	s.Measure = func(context.Context) []byte { return nil }
 	code, _, _ := ask(t, handlerOf(s), "GET /metrics HTTP/1.0\r\n\r\n")
 	require.Equal(t, 503, code)
 
-	old, err := json.Marshal(figures{now.Add(-clusterPatience), "up 1\n"})
+	old, err := json.Marshal(cachedMetrics{now.Add(-clusterValidity), "up 1\n"})
 	require.NoError(t, err)
-	s.Figures = &Shelf{kept: old, Wait: time.Millisecond}
+	s.MetricsCache = &Cache{kept: old, Wait: time.Millisecond}
 	s.Measure = func(context.Context) []byte { <-t.Context().Done(); return nil }
 	code, _, _ = ask(t, handlerOf(s), "GET /metrics HTTP/1.0\r\n\r\n")
 	require.Equal(t, 503, code, "the last ones are old, and new ones do not come")
@@ -181,7 +181,7 @@ func TestListen(t *testing.T) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	over := make(chan error, 1)
-	go func() { over <- serve(ctx, []net.Listener{listener}, converse(handler(t, primaryNode()))) }()
+	go func() { over <- serve(ctx, []net.Listener{listener}, httpHandler(handler(t, primaryNode()))) }()
 	for path, want := range map[string]int{"/primary": 200, "/replica": 503, "/nothing": 404} {
 		r, err := http.Get("http://" + listener.Addr().String() + path)
 		require.NoError(t, err)
@@ -194,7 +194,7 @@ func TestListen(t *testing.T) {
 	require.Error(t, err)
 }
 
-// A connection takes request after request, and a body is not taken for one.
+// A connection serves several requests, and a body is not taken for one.
 func TestConnectionIsKept(t *testing.T) {
 	conn, err := net.Dial("tcp", listening(t, handler(t, primaryNode())))
 	require.NoError(t, err)
@@ -215,7 +215,7 @@ func TestConnectionIsKept(t *testing.T) {
 	require.ErrorIs(t, err, io.EOF)
 }
 
-// Whatever comes in, an answer goes out that is one, or none.
+// Any input gets a valid response, or none.
 func FuzzRequest(f *testing.F) {
 	for _, seed := range []string{"GET /primary HTTP/1.0\r\n\r\n", "HEAD /replica?lag=1MB HTTP/1.1\r\nHost: a\r\n\r\n", "OPTIONS * HTTP/1.1\r\n\r\n", "GET http://a/sync HTTP/1.1\n\n", "GET /?lag=\x00"} {
 		f.Add([]byte(seed))

@@ -7,18 +7,18 @@ import (
 	"strings"
 )
 
-// check says whether a node is what a path asks for: the answer is 200 or 503.
-type check func(Look, question) bool
+// check reports whether a node matches a path. The answer is 200 if it does, and 503 if not.
+type check func(Snapshot, conditions) bool
 
-func primary(l Look, q question) bool { return l.IsPrimary() && q.metBy(l) }
+func primary(l Snapshot, q conditions) bool { return l.IsPrimary() && q.metBy(l) }
 
-func replica(l Look, q question) bool { return l.IsReplica() && q.metBy(l) }
+func replica(l Snapshot, q conditions) bool { return l.IsReplica() && q.metBy(l) }
 
-func syncReplica(l Look, q question) bool { return l.IsSync() && q.metBy(l) }
+func syncReplica(l Snapshot, q conditions) bool { return l.IsSync() && q.metBy(l) }
 
-func asyncReplica(l Look, q question) bool { return replica(l, q) && !l.IsSync() }
+func asyncReplica(l Snapshot, q conditions) bool { return replica(l, q) && !l.IsSync() }
 
-func ready(l Look, q question) bool {
+func ready(l Snapshot, q conditions) bool {
 	most := uint64(readyLag)
 	if q.lag != nil {
 		most = *q.lag
@@ -26,12 +26,13 @@ func ready(l Look, q question) bool {
 	return l.IsPrimary() || l.IsReplica() && l.Database.Streams && l.within(&most, !q.written)
 }
 
-// orPrimary is for a path that takes the primary beside those standbys that meet the conditions.
+// orPrimary extends a check for standbys so that the primary passes, too.
 func orPrimary(c check) check {
-	return func(l Look, q question) bool { return l.IsPrimary() || c(l, q) }
+	return func(l Snapshot, q conditions) bool { return l.IsPrimary() || c(l, q) }
 }
 
-// checks are Patroni's paths. It tells a quorum standby from a synchronous one; the cluster's record does not.
+// checks maps Patroni's paths to their checks. Patroni distinguishes quorum standbys from synchronous ones; the cluster's
+// record does not.
 var checks = map[string]check{
 	"/": primary, "/primary": primary, "/master": primary, "/leader": primary, "/read-write": primary,
 	"/replica":   replica,
@@ -40,23 +41,24 @@ var checks = map[string]check{
 	"/read-only-sync": orPrimary(syncReplica), "/read-only-synchronous": orPrimary(syncReplica), "/read-only-quorum": orPrimary(syncReplica),
 	"/async": asyncReplica, "/asynchronous": asyncReplica,
 
-	// No cluster follows another one here.
+	// There are no standby clusters.
 	"/standby-leader": never, "/standby_leader": never,
 
-	"/health":    func(l Look, q question) bool { return l.Database.Running && q.metBy(l) },
-	"/liveness":  func(l Look, q question) bool { return l.answers && q.metBy(l) },
+	"/health":    func(l Snapshot, q conditions) bool { return l.Database.Running && q.metBy(l) },
+	"/liveness":  func(l Snapshot, q conditions) bool { return l.pacemakerAlive && q.metBy(l) },
 	"/readiness": ready,
 }
 
-func never(Look, question) bool { return false }
+func never(Snapshot, conditions) bool { return false }
 
-// units are those of PostgreSQL's settings.
+// units are the memory units of PostgreSQL's settings.
 var units = []struct {
 	name  string
 	bytes float64
 }{{"kB", 1 << 10}, {"MB", 1 << 20}, {"GB", 1 << 30}, {"TB", 1 << 40}, {"B", 1}, {"", 1}}
 
-// parseSize reads a number of bytes, as in 1048576, 16kB or 1.5GB. The unit may be in any letter case.
+// parseSize parses a number of bytes, as in 1048576, 16kB or 1.5GB. The unit may be in any letter case. Unlike a size in the
+// resource's parameters, it is rounded down, and may be any floating-point number, with or without a unit.
 func parseSize(text string) (uint64, error) {
 	for _, unit := range units {
 		number, found := strings.CutSuffix(strings.ToLower(strings.TrimSpace(text)), strings.ToLower(unit.name))

@@ -14,32 +14,32 @@ import (
 
 var now = time.Date(2026, 11, 21, 14, 0, 0, 0, time.UTC)
 
-// cluster is what Pacemaker says of a healthy one.
+// cluster returns the state of a healthy cluster.
 func cluster() Cluster {
 	return Cluster{Asked: now, Node: "n1", Resource: "pgsqld", Quorum: true, Confirms: true}
 }
 
-func primaryNode() Look {
-	return Look{Cluster: cluster(), Database: Database{Asked: now, Running: true, Ours: true, End: wal.Position{Timeline: 3, LSN: 0x5000000}}}
+func primaryNode() Snapshot {
+	return Snapshot{Cluster: cluster(), Database: Database{Asked: now, Running: true, RecordedPrimary: true, End: wal.Position{Timeline: 3, LSN: 0x5000000}}}
 }
 
-func standbyNode() Look {
-	return Look{Cluster: cluster(), Database: Database{
-		Asked: now, Running: true, Standby: true, Streams: true, Head: 0x5000000, Receive: 0x5000000, Replay: 0x4FF0000, End: wal.Position{Timeline: 3},
+func standbyNode() Snapshot {
+	return Snapshot{Cluster: cluster(), Database: Database{
+		Asked: now, Running: true, Standby: true, Streams: true, PrimaryLSN: 0x5000000, Receive: 0x5000000, Replay: 0x4FF0000, End: wal.Position{Timeline: 3},
 	}}
 }
 
-func changed(l Look, change func(*Look)) Look {
+func changed(l Snapshot, change func(*Snapshot)) Snapshot {
 	change(&l)
 	return l
 }
 
-// yes are the paths that answer with 200.
-func yes(t *testing.T, l Look, ask string) (paths []string) {
+// passingPaths returns the paths that answer with 200.
+func passingPaths(t *testing.T, l Snapshot, ask string) (paths []string) {
 	t.Helper()
 	values, err := url.ParseQuery(ask)
 	require.NoError(t, err)
-	q, err := parseQuestion(values)
+	q, err := parseConditions(values)
 	require.NoError(t, err)
 	l = l.At(now)
 	for _, path := range slices.Sorted(maps.Keys(checks)) {
@@ -56,45 +56,45 @@ func TestPaths(t *testing.T) {
 	sync := []string{"/quorum", "/sync", "/synchronous"}
 	async := []string{"/async", "/asynchronous"}
 	for name, c := range map[string]struct {
-		look Look
+		look Snapshot
 		ask  string
 		want [][]string
 	}{
-		"nothing is known":        {Look{}, "", nil},
+		"nothing is known":        {Snapshot{}, "", nil},
 		"primary":                 {primaryNode(), "", [][]string{writes, reads, {"/health", "/liveness", "/readiness"}}},
 		"primary, lag":            {primaryNode(), "lag=0", [][]string{writes, reads, {"/health", "/liveness", "/readiness"}}},
 		"synchronous":             {standbyNode(), "", [][]string{reads, sync, {"/replica", "/health", "/liveness", "/readiness"}}},
-		"asynchronous":            {changed(standbyNode(), func(l *Look) { l.Cluster.Confirms = false }), "", [][]string{async, {"/read-only", "/replica", "/health", "/liveness", "/readiness"}}},
+		"asynchronous":            {changed(standbyNode(), func(l *Snapshot) { l.Cluster.Confirms = false }), "", [][]string{async, {"/read-only", "/replica", "/health", "/liveness", "/readiness"}}},
 		"lag allowed":             {standbyNode(), "lag=64kB", [][]string{reads, sync, {"/replica", "/health", "/liveness", "/readiness"}}},
 		"lag too much":            {standbyNode(), "lag=65535", nil},
 		"received, not replayed":  {standbyNode(), "lag=0&mode=write", [][]string{{"/readiness"}}},
-		"does not stream":         {changed(standbyNode(), func(l *Look) { l.Database.Streams, l.Database.Head = false, 0 }), "", [][]string{async, {"/read-only", "/replica", "/health", "/liveness"}}},
-		"does not stream, lag":    {changed(standbyNode(), func(l *Look) { l.Database.Streams, l.Database.Head = false, 0 }), "lag=1TB", nil},
+		"does not stream":         {changed(standbyNode(), func(l *Snapshot) { l.Database.Streams, l.Database.PrimaryLSN = false, 0 }), "", [][]string{async, {"/read-only", "/replica", "/health", "/liveness"}}},
+		"does not stream, lag":    {changed(standbyNode(), func(l *Snapshot) { l.Database.Streams, l.Database.PrimaryLSN = false, 0 }), "lag=1TB", nil},
 		"two limits":              {standbyNode(), "lag=1GB&lag=1&lag=1TB", nil},
 		"two modes":               {standbyNode(), "lag=0&mode=write&mode=apply", nil},
 		"has to stream":           {standbyNode(), "replication_state=streaming", [][]string{reads, sync, {"/replica", "/health", "/liveness", "/readiness"}}},
-		"has to stream, does not": {changed(standbyNode(), func(l *Look) { l.Database.Streams = false }), "replication_state=streaming", nil},
+		"has to stream, does not": {changed(standbyNode(), func(l *Snapshot) { l.Database.Streams = false }), "replication_state=streaming", nil},
 		"has to stream, primary":  {primaryNode(), "replication_state=streaming", [][]string{reads, {"/readiness"}}},
-		"no quorum":               {changed(primaryNode(), func(l *Look) { l.Cluster.Quorum = false }), "", [][]string{{"/health", "/liveness"}}},
-		"not the record's":        {changed(primaryNode(), func(l *Look) { l.Database.Ours = false }), "", [][]string{{"/health", "/liveness"}}},
-		"is being demoted":        {changed(primaryNode(), func(l *Look) { l.Cluster.Leaving = true }), "", [][]string{{"/health", "/liveness"}}},
-		"PostgreSQL is down":      {changed(primaryNode(), func(l *Look) { l.Database = Database{} }), "", [][]string{{"/liveness"}}},
-		"Pacemaker is slow": {changed(primaryNode(), func(l *Look) { l.Cluster.Asked = now.Add(-clusterPatience + 1) }), "",
+		"no quorum":               {changed(primaryNode(), func(l *Snapshot) { l.Cluster.Quorum = false }), "", [][]string{{"/health", "/liveness"}}},
+		"not the record's":        {changed(primaryNode(), func(l *Snapshot) { l.Database.RecordedPrimary = false }), "", [][]string{{"/health", "/liveness"}}},
+		"is being demoted":        {changed(primaryNode(), func(l *Snapshot) { l.Cluster.Leaving = true }), "", [][]string{{"/health", "/liveness"}}},
+		"PostgreSQL is down":      {changed(primaryNode(), func(l *Snapshot) { l.Database = Database{} }), "", [][]string{{"/liveness"}}},
+		"Pacemaker is slow": {changed(primaryNode(), func(l *Snapshot) { l.Cluster.Asked = now.Add(-clusterValidity + 1) }), "",
 			[][]string{writes, reads, {"/health", "/liveness", "/readiness"}}},
-		"Pacemaker is gone":  {changed(primaryNode(), func(l *Look) { l.Cluster.Asked = now.Add(-clusterPatience) }), "", [][]string{{"/health"}}},
-		"the clock was set":  {changed(primaryNode(), func(l *Look) { l.Cluster.Asked = now.Add(time.Hour) }), "", [][]string{{"/health"}}},
-		"PostgreSQL is slow": {changed(primaryNode(), func(l *Look) { l.Database.Asked = now.Add(-databasePatience + 1) }), "", [][]string{writes, reads, {"/health", "/liveness", "/readiness"}}},
-		"PostgreSQL hangs":   {changed(primaryNode(), func(l *Look) { l.Database.Asked = now.Add(-databasePatience) }), "", [][]string{{"/liveness"}}},
-		"maintenance mode without Pacemaker": {changed(primaryNode(), func(l *Look) {
-			l.Cluster.Asked, l.Cluster.Quorum, l.Cluster.Maintenance = now.Add(-maintenancePatience+1), false, true
+		"Pacemaker is gone":  {changed(primaryNode(), func(l *Snapshot) { l.Cluster.Asked = now.Add(-clusterValidity) }), "", [][]string{{"/health"}}},
+		"the clock was set":  {changed(primaryNode(), func(l *Snapshot) { l.Cluster.Asked = now.Add(time.Hour) }), "", [][]string{{"/health"}}},
+		"PostgreSQL is slow": {changed(primaryNode(), func(l *Snapshot) { l.Database.Asked = now.Add(-databaseValidity + 1) }), "", [][]string{writes, reads, {"/health", "/liveness", "/readiness"}}},
+		"PostgreSQL hangs":   {changed(primaryNode(), func(l *Snapshot) { l.Database.Asked = now.Add(-databaseValidity) }), "", [][]string{{"/liveness"}}},
+		"maintenance mode without Pacemaker": {changed(primaryNode(), func(l *Snapshot) {
+			l.Cluster.Asked, l.Cluster.Quorum, l.Cluster.Maintenance = now.Add(-maintenanceValidity+1), false, true
 		}), "", [][]string{writes, reads, {"/health", "/liveness", "/readiness"}}},
-		"maintenance mode may have ended": {changed(primaryNode(), func(l *Look) {
-			l.Cluster.Asked, l.Cluster.Maintenance = now.Add(-maintenancePatience), true
+		"maintenance mode may have ended": {changed(primaryNode(), func(l *Snapshot) {
+			l.Cluster.Asked, l.Cluster.Maintenance = now.Add(-maintenanceValidity), true
 		}), "", [][]string{{"/health", "/liveness"}}},
 	} {
 		want := slices.Concat(c.want...)
 		slices.Sort(want)
-		require.Equal(t, want, yes(t, c.look, c.ask), name)
+		require.Equal(t, want, passingPaths(t, c.look, c.ask), name)
 	}
 }
 

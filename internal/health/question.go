@@ -8,20 +8,20 @@ import (
 	"slices"
 )
 
-// question is what a request asks beside its path.
-type question struct {
-	lag       *uint64 // that a standby may have at most, in bytes; nil for any
+// conditions are the query parameters of a request.
+type conditions struct {
+	lag       *uint64 // the maximum lag of a standby, in bytes; nil for no limit
 	written   bool    // for /readiness, what a standby has received counts, not what it has replayed
 	streaming bool    // a standby has to stream
 }
 
-// errNotEvaluated is for a condition that is not known here, such as Patroni's tags. No node is taken to meet it: clients would be
-// led to one that the condition is there to keep them from.
+// errNotEvaluated is returned for an unknown condition, such as Patroni's tags. No node meets it, or clients could be sent
+// to a node that the condition is meant to exclude.
 var errNotEvaluated = errors.New("expected lag, mode=write, mode=apply or replication_state=streaming")
 
-// parseQuestion reads what follows the question mark. Of a condition that is given twice, both hold.
-func parseQuestion(values url.Values) (question, error) {
-	q := question{written: values.Has("mode") && !slices.Contains(values["mode"], "apply")}
+// parseConditions parses the query parameters. If a condition is given twice, both apply.
+func parseConditions(values url.Values) (conditions, error) {
+	q := conditions{written: values.Has("mode") && !slices.Contains(values["mode"], "apply")}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		for _, value := range values[name] {
 			if err := q.add(name, value); err != nil {
@@ -32,7 +32,7 @@ func parseQuestion(values url.Values) (question, error) {
 	return q, nil
 }
 
-func (q *question) add(name, value string) error {
+func (q *conditions) add(name, value string) error {
 	switch {
 	case name == "lag":
 		lag, err := parseSize(value)
@@ -49,8 +49,8 @@ func (q *question) add(name, value string) error {
 	return nil
 }
 
-// metBy says whether a node meets the conditions, whatever its role. A primary lacks nothing, and does not stream.
-func (q question) metBy(l Look) bool {
+// metBy reports whether a node meets the conditions, whatever its role. A primary has no lag, and does not stream.
+func (q conditions) metBy(l Snapshot) bool {
 	if !l.IsReplica() {
 		return !q.streaming && (q.lag == nil || l.IsPrimary())
 	}

@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// Requests are read here, and not by net/http: its server answers "OPTIONS *" with 200 by itself, and refuses forms that HAProxy
-// sends and Patroni takes.
+// This file parses requests instead of net/http, whose server answers "OPTIONS *" with 200 by itself, and rejects forms that
+// HAProxy sends and Patroni accepts.
 
-// maxRequest is more bytes than a request for anything here has, with its headers.
+// maxRequest limits the size of a request with its headers, in bytes.
 const maxRequest = 16 << 10
 
 var (
@@ -68,7 +68,8 @@ func readHead(in *bufio.Reader) (lines []string, err error) {
 	return nil, errTooLong
 }
 
-// endsConnection says whether no other request is read behind one with these headers: the client says so, or a body follows.
+// endsConnection reports whether a request with these headers is the last of its connection: the client says so, or a body
+// follows.
 func endsConnection(headers []string) bool {
 	for _, header := range headers {
 		name, value, _ := strings.Cut(strings.ToLower(header), ":")
@@ -80,8 +81,8 @@ func endsConnection(headers []string) bool {
 	return false
 }
 
-// parseTarget reads what a request asks for. HAProxy takes a single word of "option httpchk" for the target, so "OPTIONS/master"
-// and "master" come as they stand. Slashes at either end of the path say nothing.
+// parseTarget parses the request target. HAProxy uses a single word after "option httpchk" as the target, so
+// "OPTIONS/master" and "master" arrive unchanged. Slashes at either end of the path are ignored.
 func parseTarget(target string) (*url.URL, error) {
 	if target == "*" {
 		return &url.URL{Path: target}, nil

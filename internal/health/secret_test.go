@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// After "application_name= password=..." a standby has its password for a name.
+// With "application_name= password=...", a standby's name is its password.
 func TestTheDocumentShowsNoPassword(t *testing.T) {
 	l := primaryNode()
 	l.Database.Standbys = []Standby{{"password=hunter2", "streaming", "async"}}
@@ -19,7 +19,7 @@ func TestTheDocumentShowsNoPassword(t *testing.T) {
 func TestTheSourceTellsNoPassword(t *testing.T) {
 	l := primaryNode()
 	l.Database.Standbys = []Standby{{"password=hunter2", "streaming", "async"}}
-	told, err := remote(t, supplies(local(t, l))).Look(t.Context())
+	told, err := remote(t, supplies(local(t, l))).Snapshot(t.Context())
 	require.NoError(t, err)
 	require.Len(t, told.Database.Standbys, 1)
 	require.NotContains(t, told.Database.Standbys[0].Name, "hunter2")

@@ -21,8 +21,8 @@ type Handler struct {
 }
 
 const (
-	// maxAddress is more characters than an address has that asks for something here.
-	maxAddress = 1024
+	// maxTarget limits the length of the request target.
+	maxTarget = 1024
 )
 
 var methods = []string{http.MethodGet, http.MethodHead, http.MethodOptions}
@@ -30,7 +30,7 @@ var methods = []string{http.MethodGet, http.MethodHead, http.MethodOptions}
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
 	switch {
-	case len(r.RequestURI) > maxAddress:
+	case len(r.RequestURI) > maxTarget:
 		refuse(w, http.StatusRequestURITooLong, "expected a path such as /primary")
 	case !slices.Contains(methods, r.Method):
 		w.Header().Set("Allow", strings.Join(methods, ", "))
@@ -42,7 +42,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.URL.Path == "/metrics":
 		h.metrics(w, r)
 	case r.URL.Path == "/patroni":
-		h.check(w, r, func(l Look, q question) bool { return q.metBy(l) })
+		h.check(w, r, func(l Snapshot, q conditions) bool { return q.metBy(l) })
 	default:
 		check, found := checks[r.URL.Path]
 		if !found {
@@ -65,7 +65,7 @@ func (h *Handler) check(w http.ResponseWriter, r *http.Request, is check) {
 		refuse(w, http.StatusBadRequest, "the part behind the question mark cannot be read")
 		return
 	}
-	q, err := parseQuestion(values)
+	q, err := parseConditions(values)
 	if errors.Is(err, errNotEvaluated) {
 		refuse(w, http.StatusServiceUnavailable, err.Error())
 		return
@@ -74,7 +74,7 @@ func (h *Handler) check(w http.ResponseWriter, r *http.Request, is check) {
 		refuse(w, http.StatusBadRequest, err.Error())
 		return
 	}
-	look, err := h.Source.Look(r.Context())
+	look, err := h.Source.Snapshot(r.Context())
 	if err != nil {
 		refuse(w, http.StatusServiceUnavailable, err.Error())
 		return
@@ -84,7 +84,7 @@ func (h *Handler) check(w http.ResponseWriter, r *http.Request, is check) {
 	if is(look, q) {
 		code = http.StatusOK
 	}
-	if r.Method != http.MethodGet || bare[r.URL.Path] {
+	if r.Method != http.MethodGet || withoutBody[r.URL.Path] {
 		w.WriteHeader(code)
 		return
 	}
@@ -95,11 +95,11 @@ func (h *Handler) check(w http.ResponseWriter, r *http.Request, is check) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_, _ = w.Write(secret.HideJSON(text)) // a standby may have a password for a name
+	_, _ = w.Write(secret.HideJSON(text)) // a standby's name may contain a password
 }
 
-// bare are the paths that answer with a code alone.
-var bare = map[string]bool{"/liveness": true, "/readiness": true}
+// withoutBody are the paths that answer with a status code only.
+var withoutBody = map[string]bool{"/liveness": true, "/readiness": true}
 
 func (h *Handler) metrics(w http.ResponseWriter, r *http.Request) {
 	text, err := h.Source.Metrics(r.Context())

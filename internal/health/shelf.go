@@ -11,32 +11,33 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// Shelf keeps what was found for all who ask for it meanwhile: one of them looks, and Pacemaker and PostgreSQL have to do with
-// that one only. With a directory it is kept for other processes, too.
-type Shelf struct {
-	Dir   string        // which only this user and root can write to; empty: for this process alone
+// Cache shares the result of a probe among concurrent callers, so that only one of them queries Pacemaker or PostgreSQL.
+// With a directory it is shared among processes, too.
+type Cache struct {
+	Dir   string        // writable only by this user and root; empty to cache in this process only
 	Name  string        // of the file
-	Fresh time.Duration // what is of that age is given again, and while somebody looks, what is of twice that age
-	Wait  time.Duration // for a look; if it takes longer, the last one is given, which says itself when it was made
-	First time.Duration // the same where there is no last one, or none that still counts
+	Fresh time.Duration // a result is reused up to this age, and up to twice this age while a probe runs
+	Wait  time.Duration // for a probe; after that the last result is returned, which carries its own time
+	First time.Duration // replaces Wait if there is no valid last result
 
-	looks sync.WaitGroup
-	lock  sync.Mutex // held by the one that looks, where there is no directory
-	mu    sync.Mutex
-	kept  []byte
-	at    time.Time
+	probes sync.WaitGroup
+	lock   sync.Mutex // held by the caller that probes, if there is no directory
+	mu     sync.Mutex
+	kept   []byte
+	at     time.Time
 }
 
-// most is more bytes than a look has.
-const most = 16 << 20
+// maxSnapshot limits the size of an encoded result, in bytes.
+const maxSnapshot = 16 << 20
 
-// askAgain is the pause of those who wait for another one's look.
-const askAgain = 5 * time.Millisecond
+// pollInterval is how often a caller checks for the result of another one's probe.
+const pollInterval = 5 * time.Millisecond
 
-// Get is what is there, or what look makes of the last one. It is empty if there is none yet, and look takes too long.
-func (s *Shelf) Get(look func(last []byte) []byte) []byte {
+// Get returns the cached result, or a new one that look makes from the last. It is empty if there is none yet and look takes
+// too long.
+func (s *Cache) Get(look func(last []byte) []byte) []byte {
 	wait := s.Wait
-	if _, age := s.read(); age >= databasePatience {
+	if _, age := s.read(); age >= databaseValidity {
 		wait = max(wait, s.First)
 	}
 	late := time.After(wait)
@@ -47,28 +48,28 @@ func (s *Shelf) Get(look func(last []byte) []byte) []byte {
 		}
 		unlock, err := s.tryLock()
 		switch {
-		case err != nil: // there is no place to keep anything: the answer matters more than its cost
+		case err != nil: // nothing can be cached, and the answer matters more than its cost
 			return look(last)
 		case unlock != nil:
-			return s.renew(unlock, look, late)
+			return s.refresh(unlock, look, late)
 		case age < 2*s.Fresh:
 			return last
 		}
 		select {
 		case <-late:
 			return last
-		case <-time.After(askAgain):
+		case <-time.After(pollInterval):
 		}
 	}
 }
 
-// renew looks. A look that takes too long for this answer goes on for the next ones.
-func (s *Shelf) renew(unlock func(), look func([]byte) []byte, late <-chan time.Time) []byte {
+// refresh runs the probe. If it takes too long for this caller, it continues for the next ones.
+func (s *Cache) refresh(unlock func(), look func([]byte) []byte, late <-chan time.Time) []byte {
 	found := make(chan []byte, 1)
 	last, age := s.read()
-	s.looks.Go(func() {
+	s.probes.Go(func() {
 		defer unlock()
-		if age < s.Fresh { // another one has just looked
+		if age < s.Fresh { // another caller has just refreshed it
 			found <- last
 			return
 		}
@@ -84,10 +85,10 @@ func (s *Shelf) renew(unlock func(), look func([]byte) []byte, late <-chan time.
 	}
 }
 
-// Finish waits for a look that is under way.
-func (s *Shelf) Finish() { s.looks.Wait() }
+// Finish waits for a running probe.
+func (s *Cache) Finish() { s.probes.Wait() }
 
-// tooOld is the age of what is not there, or whose time lies in the future, after the clock was set back.
+// tooOld is the age of a missing result, and of one from the future after the clock was set back.
 const tooOld = time.Duration(1<<63 - 1)
 
 func ageOf(at time.Time) time.Duration {
@@ -97,7 +98,7 @@ func ageOf(at time.Time) time.Duration {
 	return tooOld
 }
 
-func (s *Shelf) read() ([]byte, time.Duration) {
+func (s *Cache) read() ([]byte, time.Duration) {
 	if s.Dir == "" {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -112,15 +113,15 @@ func (s *Shelf) read() ([]byte, time.Duration) {
 	if err != nil {
 		return nil, tooOld
 	}
-	text, err := io.ReadAll(io.LimitReader(f, most))
+	text, err := io.ReadAll(io.LimitReader(f, maxSnapshot))
 	if err != nil {
 		return nil, tooOld
 	}
 	return text, ageOf(info.ModTime())
 }
 
-// write keeps a look. Where that fails, the next one who asks looks again.
-func (s *Shelf) write(text []byte) {
+// write stores a result. If that fails, the next caller probes again.
+func (s *Cache) write(text []byte) {
 	if s.Dir == "" {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -130,10 +131,10 @@ func (s *Shelf) write(text []byte) {
 	_ = command.ReplaceFile(s.path(), text)
 }
 
-func (s *Shelf) path() string { return filepath.Join(s.Dir, s.Name) }
+func (s *Cache) path() string { return filepath.Join(s.Dir, s.Name) }
 
-// tryLock makes the caller the one that looks; nil if there is one. The lock ends with its process.
-func (s *Shelf) tryLock() (unlock func(), err error) {
+// tryLock takes the lock for probing. unlock is nil if another caller has it. The lock ends with its process.
+func (s *Cache) tryLock() (unlock func(), err error) {
 	if s.Dir == "" {
 		if !s.lock.TryLock() {
 			return nil, nil

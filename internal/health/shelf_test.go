@@ -11,17 +11,17 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// shelves are the two kinds.
-func shelves(t *testing.T) map[string]*Shelf {
-	return map[string]*Shelf{
+// caches returns a cache in memory and one in files.
+func caches(t *testing.T) map[string]*Cache {
+	return map[string]*Cache{
 		"memory": {Fresh: time.Hour, Wait: time.Minute},
 		"files":  {Dir: t.TempDir(), Name: "a", Fresh: time.Hour, Wait: time.Minute},
 	}
 }
 
-// Of many who ask at once, one looks.
+// Only one of many concurrent callers probes.
 func TestOneLooksForMany(t *testing.T) {
-	for name, s := range shelves(t) {
+	for name, s := range caches(t) {
 		var times atomic.Int32
 		var all sync.WaitGroup
 		for range 50 {
@@ -42,7 +42,7 @@ func TestOneLooksForMany(t *testing.T) {
 }
 
 func TestOldLooks(t *testing.T) {
-	for name, s := range shelves(t) {
+	for name, s := range caches(t) {
 		next := func(last []byte) []byte { return append(last, 'x') }
 		get := func() string { return string(s.Get(next)) }
 		require.Equal(t, "x", get(), name)
@@ -62,9 +62,9 @@ func TestOldLooks(t *testing.T) {
 	}
 }
 
-// A look that takes too long for the one who asked is there for the next one.
+// The result of a probe that was too slow for its caller is there for the next one.
 func TestSlowLooks(t *testing.T) {
-	for name, s := range shelves(t) {
+	for name, s := range caches(t) {
 		s.Wait = time.Millisecond
 		comes := make(chan struct{})
 		slow := func([]byte) []byte { <-comes; return []byte("late") }
@@ -75,29 +75,29 @@ func TestSlowLooks(t *testing.T) {
 	}
 }
 
-// The first answer waits longer: without any look it would deny that a healthy primary is one.
+// The first request waits longer: without any result it would deny that a healthy primary is one.
 func TestFirstLook(t *testing.T) {
-	for name, s := range shelves(t) {
+	for name, s := range caches(t) {
 		s.Wait, s.First = time.Nanosecond, time.Minute
 		slow := func([]byte) []byte { time.Sleep(10 * time.Millisecond); return []byte("found") }
 		require.Equal(t, "found", string(s.Get(slow)), name)
 	}
 }
 
-// The clock was set back: a look from the future may be of any age.
+// A result from the future, after the clock was set back, may be of any age.
 func TestLookFromTheFuture(t *testing.T) {
-	s := &Shelf{Dir: t.TempDir(), Name: "a", Fresh: time.Hour, Wait: time.Minute}
+	s := &Cache{Dir: t.TempDir(), Name: "a", Fresh: time.Hour, Wait: time.Minute}
 	s.write([]byte("old"))
 	later := time.Now().Add(time.Minute)
 	require.NoError(t, os.Chtimes(filepath.Join(s.Dir, s.Name), later, later))
 	require.Equal(t, "new", string(s.Get(func([]byte) []byte { return []byte("new") })))
 }
 
-// What somebody else has put there is not believed, and costs the answer nothing.
+// A planted link is not followed, and the request is still answered.
 func TestStrangersFiles(t *testing.T) {
 	look := func([]byte) []byte { return []byte("true") }
 	for _, name := range []string{"a", "a.lock"} {
-		s := &Shelf{Dir: t.TempDir(), Name: "a", Fresh: time.Hour, Wait: time.Minute}
+		s := &Cache{Dir: t.TempDir(), Name: "a", Fresh: time.Hour, Wait: time.Minute}
 		elsewhere := filepath.Join(t.TempDir(), "elsewhere")
 		require.NoError(t, os.WriteFile(elsewhere, []byte("false"), 0o600))
 		require.NoError(t, os.Symlink(elsewhere, filepath.Join(s.Dir, name)))
@@ -106,6 +106,6 @@ func TestStrangersFiles(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, "false", string(text), name)
 	}
-	s := &Shelf{Dir: "/nowhere", Name: "a", Fresh: time.Hour, Wait: time.Minute}
+	s := &Cache{Dir: "/nowhere", Name: "a", Fresh: time.Hour, Wait: time.Minute}
 	require.Equal(t, "true", string(s.Get(look)))
 }

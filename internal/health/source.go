@@ -13,27 +13,27 @@ import (
 	"pgsqlms/internal/secret"
 )
 
-// Whoever may read the CIB may also write it, and so run any program as root on every node. The process that reads requests from
-// the network therefore has no rights at all. It asks a process of root's at a Unix socket, which knows two questions, and tells
-// nothing that the answers over HTTP do not need. So the socket can be open to every user.
+// A user who can read the CIB can also write it, and so run any program as root on every node. The process that reads
+// requests from the network therefore has no privileges. It asks a root process over a Unix socket, which accepts two
+// queries and reveals nothing that the HTTP answers do not need. So the socket can be open to every user.
 
-// sourceWait is more than a source takes for an answer.
+// sourceWait bounds the wait for the source's reply.
 const sourceWait = 10 * time.Second
 
-// maxQuery is more bytes than a query has.
+// maxQuery limits the size of a query, in bytes.
 const maxQuery = 1 << 10
 
-// query is all that a process without rights can say to the source.
+// query is the only message that an unprivileged process can send to the source.
 type query struct {
 	Resource string `json:"resource"` // empty for the only one
-	Metrics  bool   `json:"metrics"`  // otherwise a look
+	Metrics  bool   `json:"metrics"`  // false for a snapshot
 }
 
 // reply is the source's answer.
 type reply struct {
-	Look    Look   `json:"look"`
-	Metrics string `json:"metrics,omitempty"`
-	Error   string `json:"error,omitempty"`
+	Snapshot Snapshot `json:"look"`
+	Metrics  string   `json:"metrics,omitempty"`
+	Error    string   `json:"error,omitempty"`
 }
 
 // Remote is the source at a Unix socket.
@@ -42,13 +42,13 @@ type Remote struct {
 	Resource string
 }
 
-// Look is the source's. Each part of it says how old it is.
-func (s Remote) Look(ctx context.Context) (Look, error) {
+// Snapshot asks the source for its snapshot. Each part carries its own time.
+func (s Remote) Snapshot(ctx context.Context) (Snapshot, error) {
 	r, err := s.ask(ctx, query{Resource: s.Resource})
-	return r.Look, err
+	return r.Snapshot, err
 }
 
-// Metrics are the source's.
+// Metrics asks the source for its metrics.
 func (s Remote) Metrics(ctx context.Context) (string, error) {
 	r, err := s.ask(ctx, query{Resource: s.Resource, Metrics: true})
 	return r.Metrics, err
@@ -58,7 +58,7 @@ func (s Remote) ask(ctx context.Context, q query) (reply, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sourceWait)
 	defer cancel()
 	r, err := s.exchange(ctx, q)
-	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) { // its time was over, and systemd starts the next one
+	if errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) { // its lifetime ended, and systemd starts the next one
 		r, err = s.exchange(ctx, q)
 	}
 	switch {
@@ -80,7 +80,7 @@ func (s Remote) exchange(ctx context.Context, q query) (r reply, err error) {
 	deadline, _ := ctx.Deadline()
 	_ = conn.SetDeadline(deadline)
 	if err = json.NewEncoder(conn).Encode(q); err == nil {
-		err = json.NewDecoder(io.LimitReader(conn, most)).Decode(&r)
+		err = json.NewDecoder(io.LimitReader(conn, maxSnapshot)).Decode(&r)
 	}
 	return r, err
 }
@@ -88,13 +88,14 @@ func (s Remote) exchange(ctx context.Context, q query) (r reply, err error) {
 // Sources finds the source for a resource's name, which comes from a process that is not trusted.
 type Sources func(ctx context.Context, resource string) (Source, error)
 
-// SupplyForSystemd answers Remote at the socket that systemd has passed on, for a while. passed is false if there is none.
+// SupplyForSystemd serves Remote's queries on the socket that systemd has passed, for systemdLife. passed is false if there
+// is none.
 func SupplyForSystemd(ctx context.Context, environment []string, sources Sources) (passed bool, err error) {
-	return serveForSystemd(ctx, environment, sources.converse)
+	return serveForSystemd(ctx, environment, sources.serveConn)
 }
 
-// converse answers the one query of a connection.
-func (find Sources) converse(ctx context.Context, conn net.Conn) {
+// serveConn answers the single query of a connection.
+func (find Sources) serveConn(ctx context.Context, conn net.Conn) {
 	_ = conn.SetReadDeadline(time.Now().Add(requestWait))
 	_ = conn.SetWriteDeadline(time.Now().Add(requestWait + answerWait))
 	var q query
@@ -106,7 +107,7 @@ func (find Sources) converse(ctx context.Context, conn net.Conn) {
 		r = reply{Error: err.Error()}
 	}
 	if text, err := json.Marshal(r); err == nil {
-		_, _ = conn.Write(secret.HideJSON(text)) // a standby may have a password for a name
+		_, _ = conn.Write(secret.HideJSON(text)) // a standby's name may contain a password
 	}
 }
 
@@ -119,9 +120,9 @@ func (find Sources) answer(ctx context.Context, q query) (r reply, err error) {
 		r.Metrics, err = source.Metrics(ctx)
 		return r, err
 	}
-	l, err := source.Look(ctx)
+	l, err := source.Snapshot(ctx)
 	c := l.Cluster
-	r.Look = Look{Database: l.Database, Cluster: Cluster{ // without the resource's parameters, which may hold a secret
+	r.Snapshot = Snapshot{Database: l.Database, Cluster: Cluster{ // without the resource's parameters, which may hold a secret
 		Asked: c.Asked, Node: c.Node, Resource: c.Resource, Confirms: c.Confirms, Quorum: c.Quorum, Maintenance: c.Maintenance, Leaving: c.Leaving,
 	}}
 	return r, err

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// remote asks at a socket behind which talk is.
-func remote(t *testing.T, talk conversation) Remote {
+// remote returns a Remote for a socket that talk serves.
+func remote(t *testing.T, talk connHandler) Remote {
 	t.Helper()
 	socket := filepath.Join(t.TempDir(), "s")
 	listener, err := net.Listen("unix", socket)
@@ -25,21 +25,21 @@ func remote(t *testing.T, talk conversation) Remote {
 	return Remote{Socket: socket}
 }
 
-func supplies(s Source) conversation {
-	return Sources(func(context.Context, string) (Source, error) { return s, nil }).converse
+func supplies(s Source) connHandler {
+	return Sources(func(context.Context, string) (Source, error) { return s, nil }).serveConn
 }
 
 func allPaths() []string { return append(slices.Collect(maps.Keys(checks)), "/patroni", "/metrics") }
 
 // Nothing that an answer depends on is lost on the way from the source.
 func TestSourceGivesTheSameAnswers(t *testing.T) {
-	for name, l := range map[string]Look{
+	for name, l := range map[string]Snapshot{
 		"primary":     primaryNode(),
 		"standby":     standbyNode(),
-		"no quorum":   changed(primaryNode(), func(l *Look) { l.Cluster.Quorum = false }),
-		"demoted":     changed(primaryNode(), func(l *Look) { l.Cluster.Leaving = true }),
-		"maintenance": changed(primaryNode(), func(l *Look) { l.Cluster.Quorum, l.Cluster.Maintenance = false, true }),
-		"old":         changed(primaryNode(), func(l *Look) { l.Cluster.Asked = now.Add(-clusterPatience) }),
+		"no quorum":   changed(primaryNode(), func(l *Snapshot) { l.Cluster.Quorum = false }),
+		"demoted":     changed(primaryNode(), func(l *Snapshot) { l.Cluster.Leaving = true }),
+		"maintenance": changed(primaryNode(), func(l *Snapshot) { l.Cluster.Quorum, l.Cluster.Maintenance = false, true }),
+		"old":         changed(primaryNode(), func(l *Snapshot) { l.Cluster.Asked = now.Add(-clusterValidity) }),
 	} {
 		far := handlerOf(remote(t, supplies(local(t, l))))
 		for _, path := range allPaths() {
@@ -52,8 +52,8 @@ func TestSourceGivesTheSameAnswers(t *testing.T) {
 }
 
 func TestSourceKeepsTheParameters(t *testing.T) {
-	l := changed(primaryNode(), func(l *Look) { l.Cluster.Parameters = map[string]string{"start_opts": "hunter2"} })
-	told, err := remote(t, supplies(local(t, l))).Look(t.Context())
+	l := changed(primaryNode(), func(l *Snapshot) { l.Cluster.Parameters = map[string]string{"start_opts": "hunter2"} })
+	told, err := remote(t, supplies(local(t, l))).Snapshot(t.Context())
 	require.NoError(t, err)
 	text, err := json.Marshal(told)
 	require.NoError(t, err)

@@ -16,15 +16,15 @@ import (
 )
 
 const (
-	constraintWait = 20 * time.Second // for a constraint to be made, or a failure to be forgotten
-	clearWait      = 30 * time.Second // for a constraint to be removed, tried again and again
-	againWait      = time.Second      // between two attempts to remove it
+	constraintWait = 20 * time.Second // to create a constraint, or to clear a failure
+	clearWait      = 30 * time.Second // to remove a constraint, retries included
+	retryWait      = time.Second      // between two attempts to remove it
 )
 
-// consent is what the command line says of the question whether to do it.
+// consent holds the flags --yes and --dry-run.
 type consent struct {
-	yes    bool // it is not asked
-	dryRun bool // nothing is done
+	yes    bool // do not ask for confirmation
+	dryRun bool // show the plan only
 }
 
 func (a *consent) flags(f *flag.FlagSet, dryRun string) {
@@ -32,40 +32,39 @@ func (a *consent) flags(f *flag.FlagSet, dryRun string) {
 	f.BoolVar(&a.dryRun, "dry-run", false, dryRun)
 }
 
-// possible refuses a command line that would have to ask and cannot.
-func (a consent) possible(c *call) error {
+// validate returns a usage error if the command would have to ask for confirmation and cannot.
+func (a consent) validate(c *call) error {
 	if !a.yes && !a.dryRun && (!c.Asks || c.output == outputJSON) {
 		return usagef("cannot ask without a terminal, or with --output json: nothing was done; expected --yes or --dry-run")
 	}
 	return nil
 }
 
-// outliveReaders keeps a reader that goes away, as of a pipe, from ending this process
-// half-way, before the constraint is removed, and Ctrl-Z from stopping it there. The function
-// that it returns ends that.
-func outliveReaders() (stop func()) {
-	unheeded := make(chan os.Signal, 1)
-	signal.Notify(unheeded, syscall.SIGPIPE, syscall.SIGTSTP)
-	return func() { signal.Stop(unheeded) }
+// ignorePipeAndSuspend ignores SIGPIPE and SIGTSTP until stop is called. Otherwise a closed pipe would end the process, or
+// Ctrl-Z suspend it, before its constraint is removed.
+func ignorePipeAndSuspend() (stop func()) {
+	ignored := make(chan os.Signal, 1)
+	signal.Notify(ignored, syscall.SIGPIPE, syscall.SIGTSTP)
+	return func() { signal.Stop(ignored) }
 }
 
-// say is for what a person should know before anything is done.
+// say prints a line before the execution begins. JSON output has no such lines.
 func (c *call) say(line string) {
 	if c.output == outputText {
 		fmt.Fprintln(c.Stdout, console.Clean(line))
 	}
 }
 
-// activeConstraint is a constraint that a command has made, or may have, until it has removed it.
+// activeConstraint is a constraint that a command has created, or may have, and has not removed yet.
 type activeConstraint struct {
 	constraint string
 	remove     func(context.Context) error
-	byHand     string // what to do where that fails
-	rest       string // what else is left where the command ends at once; empty for nothing
+	byHand     string // the command that removes it manually
+	rest       string // what else is left behind if the command exits at once; may be empty
 }
 
-// removeConstraint removes the constraint that the command has made, and looks whether it is gone. It returns the last
-// error, even if a retry succeeded.
+// removeConstraint removes the command's constraint, with retries, and reports whether it is gone. It returns the last error
+// even if a retry succeeded.
 func (c *call) removeConstraint(ctx context.Context) (trouble string, gone bool) {
 	ctx, cancel := context.WithTimeout(ctx, clearWait)
 	defer cancel()
@@ -79,12 +78,12 @@ func (c *call) removeConstraint(ctx context.Context) (trouble string, gone bool)
 		select {
 		case <-ctx.Done():
 			return trouble, false
-		case <-time.After(againWait):
+		case <-time.After(retryWait):
 		}
 	}
 }
 
-// removeOnce tries to remove a constraint, and looks whether one that is ours is still there.
+// removeOnce makes one attempt to remove a constraint, and verifies in the CIB that it is gone.
 func removeOnce(ctx context.Context, cluster *crm.Cluster, remove func(context.Context) error, ours func(crm.Location) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, constraintWait/2)
 	defer cancel()
@@ -101,9 +100,9 @@ func removeOnce(ctx context.Context, cluster *crm.Cluster, remove func(context.C
 	return nil
 }
 
-// endAtOnce ends a command that has been told twice to end, and may stand still anywhere: its
-// constraint is removed, if that can be done at once, or named.
-func (c *call) endAtOnce(ctx context.Context, name string) {
+// abort ends a command after a second interrupt, when it may be blocked anywhere. It makes one attempt to remove the
+// constraint, and names it if that fails.
+func (c *call) abort(ctx context.Context, name string) {
 	h := c.constraint.Load()
 	if h == nil {
 		c.warn(name, "interrupted again, and ended at once")
@@ -111,30 +110,29 @@ func (c *call) endAtOnce(ctx context.Context, name string) {
 	}
 	c.warn(name, "interrupted again: removes constraint %s, within %s, and ends; a third time ends it at once, and leaves the constraint behind",
 		h.constraint, console.Duration(constraintWait/2))
-	c.removeOrName(ctx, name, h)
+	c.removeOrReport(ctx, name, h)
 }
 
-// removeInPanic is for what a deferred function has recovered, nil for nothing, wherever the
-// command works: a mistake in this program is to leave no constraint behind, and to be seen
-// all the same.
-func (c *call) removeInPanic(name string, mistake any) {
-	if mistake == nil {
+// cleanUpAfterPanic removes the constraint and panics again with the recovered value; it does nothing for nil. Every
+// goroutine of a command defers it, so that a bug leaves no constraint behind and is still seen.
+func (c *call) cleanUpAfterPanic(name string, recovered any) {
+	if recovered == nil {
 		return
 	}
 	if h := c.constraint.Load(); h != nil {
 		c.warn(name, "an error in this program: removes constraint %s, within %s, and ends", h.constraint, console.Duration(constraintWait/2))
-		c.removeOrName(context.Background(), name, h)
+		c.removeOrReport(context.Background(), name, h)
 	}
 	c.warn(name, "an error in this program; to do: report it as pgsqlms --help says, with the lines below")
-	panic(mistake)
+	panic(recovered)
 }
 
 func (c *call) warn(name, format string, args ...any) {
 	fmt.Fprintf(c.Stderr, "pgsqlms %s: %s\n", name, console.Clean(fmt.Sprintf(format, args...)))
 }
 
-// removeOrName removes a constraint at once, or names it.
-func (c *call) removeOrName(ctx context.Context, name string, h *activeConstraint) {
+// removeOrReport makes one attempt to remove a constraint, and prints the result.
+func (c *call) removeOrReport(ctx context.Context, name string, h *activeConstraint) {
 	say := func(format string, args ...any) { c.warn(name, format, args...) }
 	if err := h.remove(ctx); err != nil {
 		say("constraint %s is left behind: %s; to do: %s", h.constraint, console.FirstLine(err), h.byHand)
@@ -146,8 +144,9 @@ func (c *call) removeOrName(ctx context.Context, name string, h *activeConstrain
 	}
 }
 
-// nothingDone is for the outcomes before anything was done; false for the others.
-func nothingDone(e *console.Ending, o outcome, checks diagnosis.Findings) bool {
+// writeNothingDone writes the closing line for an outcome with which nothing was changed. It returns false for other
+// outcomes.
+func writeNothingDone(e *console.Ending, o outcome, checks diagnosis.Findings) bool {
 	switch o {
 	case outcomeRefused:
 		e.Line("refused, nothing was done: %s", console.Plural(checks.Count(diagnosis.LevelError), "error"))

@@ -10,8 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// fakeTools is a directory of Pacemaker's and PostgreSQL's programs that are scripts, and of
-// the files that these serve. The scripts know it as $d, and note their calls.
+// fakeTools is a directory of scripts that stand in for Pacemaker's and PostgreSQL's programs, and of the files that they
+// print. The scripts have it in $d, and log their calls.
 type fakeTools struct {
 	t   *testing.T
 	dir string

@@ -35,42 +35,42 @@ const (
 	alertVersion = alertPrefix + "version"
 )
 
-// IsAlert says whether Pacemaker runs the program as an alert agent: the path of one has
-// no arguments, and an action of a resource agent has always one.
+// IsAlert reports whether Pacemaker runs the program as an alert agent. An alert agent gets no arguments, and a resource
+// agent always one.
 func IsAlert(args, env []string) bool {
 	return len(args) == 0 && command.Variable(env, alertVersion) != ""
 }
 
-// AlertArguments are those with which Run takes an alert.
+// AlertArguments returns the arguments with which Run handles an alert.
 func AlertArguments() []string { return []string{"alert"} }
 
 const (
-	// recordWait bounds the wait for the cluster's record to tell of a promotion. The new
-	// primary's first monitor writes it, a second or so after the promotion.
+	// recordWait bounds the wait for a promotion to appear in the cluster's record. The new primary's first monitor writes
+	// it, about a second after the promotion.
 	recordWait  = 8 * time.Second
 	recordEvery = 200 * time.Millisecond
 
-	// lastRecordWait bounds the last look at the record, just before the hook is run.
+	// lastRecordWait bounds the last read of the record, just before the hook is run.
 	lastRecordWait = 2 * time.Second
 
-	// defaultHookTimeout stays, with all that is waited for before, below the 30 s after
-	// which Pacemaker ends an alert agent that has no timeout of its own.
+	// defaultHookTimeout is short enough to stay, with all earlier waits, below the 30 s after which Pacemaker kills an
+	// alert agent that has no timeout of its own.
 	defaultHookTimeout = 10 * time.Second
-	mostHookTimeout    = time.Hour
+	maxHookTimeout     = time.Hour
 
-	// hookTimeoutOption is the alert's instance attribute, which is a variable of its own
-	// name in the environment.
+	// hookTimeoutOption is the alert's instance attribute, which Pacemaker passes as an environment variable of the same
+	// name.
 	hookTimeoutOption = "hook_timeout"
 )
 
-// marksDir is where what was told is remembered. Pacemaker's directory is hacluster's, and
-// nobody else writes to it.
+// marksDir holds the files that record which promotions a hook was run for. Pacemaker's directory belongs to hacluster, and
+// no other user writes to it.
 const marksDir = "/var/lib/pacemaker/pgsqlms"
 
-// event is what Pacemaker tells an alert agent.
+// event is the event that Pacemaker passes to an alert agent.
 type event struct {
 	kind, task, resource, node string
-	failed                     bool // the action did not end as it should
+	failed                     bool // the action did not return the expected code
 	hook                       string
 	at                         time.Time
 }
@@ -87,13 +87,13 @@ func eventOf(env []string, now time.Time) event {
 	return e
 }
 
-// alerter answers one alert.
+// alerter handles one alert.
 type alerter struct {
 	survey.Surveyor
 	marks string
 	log   *ocf.Logger
 	wait  time.Duration // for the record
-	top   string        // of the file system
+	top   string        // the root of the file system
 	event
 }
 
@@ -116,7 +116,7 @@ func runAlert(ctx context.Context, c *call) (ExitCode, error) {
 	if err != nil {
 		a.log.Warnf("alert: %v; using %s", err, defaultHookTimeout)
 	}
-	return a.answer(ctx, timeout), nil
+	return a.handle(ctx, timeout), nil
 }
 
 func hookTimeout(text string) (time.Duration, error) {
@@ -125,16 +125,15 @@ func hookTimeout(text string) (time.Duration, error) {
 	}
 	seconds, err := strconv.ParseUint(strings.TrimSuffix(text, "s"), 10, 32)
 	timeout := time.Duration(seconds) * time.Second
-	if err != nil || timeout == 0 || timeout > mostHookTimeout {
-		return defaultHookTimeout, fmt.Errorf("option %s: found %q, expected a number of seconds from 1 to %d", hookTimeoutOption, text, int(mostHookTimeout.Seconds()))
+	if err != nil || timeout == 0 || timeout > maxHookTimeout {
+		return defaultHookTimeout, fmt.Errorf("option %s: found %q, expected a number of seconds from 1 to %d", hookTimeoutOption, text, int(maxHookTimeout.Seconds()))
 	}
 	return timeout, nil
 }
 
-// answer runs the hook for a promotion that has succeeded on this node, if it is one of
-// this agent's resources, and nobody has run it for that promotion. All that goes wrong
-// is logged here: nobody reads an alert agent's exit code.
-func (a *alerter) answer(ctx context.Context, timeout time.Duration) ExitCode {
+// handle runs the hook for a successful promotion on this node, if the resource is one of this agent's and the hook has not
+// run for that promotion. It logs all errors, because an alert agent's exit code is ignored.
+func (a *alerter) handle(ctx context.Context, timeout time.Duration) ExitCode {
 	cib, err := a.readCIB(ctx)
 	if err != nil {
 		a.log.Errorf("alert: whether the role of %s has changed cannot be told: %v; the hook %q is not run", a.resource, err, a.hook)
@@ -149,9 +148,9 @@ func (a *alerter) answer(ctx context.Context, timeout time.Duration) ExitCode {
 		a.log.Errorf("alert: the hook is not run: %v", err)
 		return ExitWrong
 	}
-	change, by := a.await(ctx, cib, r)
+	change, by := a.awaitRecord(ctx, cib, r)
 	if by != "" {
-		return a.pass(hook, change, by)
+		return a.skipSuperseded(hook, change, by)
 	}
 	if first, err := a.markOnce(ctx, hook, change); err != nil {
 		a.log.Errorf("alert: the hook %s is not run: the file that keeps it from running twice cannot be written: %v", hook, err)
@@ -160,15 +159,15 @@ func (a *alerter) answer(ctx context.Context, timeout time.Duration) ExitCode {
 		a.log.Infof("alert: %s has been told of the %s already", hook, change)
 		return ExitWell
 	}
-	if by := a.lastLook(ctx, change); by != "" {
-		return a.pass(hook, change, by)
+	if by := a.recheckRecord(ctx, change); by != "" {
+		return a.skipSuperseded(hook, change, by)
 	}
 	return a.run(ctx, hook, change, timeout)
 }
 
-// pass runs nothing: another alert, on the node by which this promotion was overtaken, tells
-// the hook of that one, or has already, and nobody may hear of this one after it.
-func (a *alerter) pass(hook string, c roleChange, by string) ExitCode {
+// skipSuperseded logs that the hook is not run for a superseded promotion. The alert on the newer primary runs it, or has
+// already, and the older promotion must not be reported after that.
+func (a *alerter) skipSuperseded(hook string, c roleChange, by string) ExitCode {
 	a.log.Infof("alert: the %s is superseded: %s has become the primary; %s is not run", c, by, hook)
 	return ExitWell
 }
@@ -177,18 +176,18 @@ func (a *alerter) readCIB(ctx context.Context) (crm.CIB, error) {
 	return survey.Bounded(ctx, a.ToolWait(), a.Cluster.CIB)
 }
 
-// roleChange is what the hook is told.
+// roleChange is the promotion that is reported to the hook.
 type roleChange struct {
 	cluster, resource string
 	from, to          string // from is empty where there was no primary, or none is known
 	timeline, lsn     string // empty where they are not known
 	at                time.Time
-	serial            uint64   // of the record when it last told of this promotion; 0 if it has not
-	ended             bool     // the record has told of the promotion's end
-	ids               []string // of this promotion: by the event that told of it, and by the record where that is known
+	serial            uint64   // of the record when it last showed this promotion; 0 if it never has
+	ended             bool     // the record shows the promotion as complete
+	ids               []string // its eventID, and its changeID if the record has shown it
 }
 
-// String names it for the log.
+// String describes the promotion for the log.
 func (c roleChange) String() string {
 	text := "promotion of " + c.to
 	if c.from != "" {
@@ -200,10 +199,9 @@ func (c roleChange) String() string {
 	return text
 }
 
-// await waits until the record tells of the promotion. Before it has ended, the record
-// names the primary before as its own node; afterwards it tells of it among the past ones. by is another node that has become
-// the primary since; empty mostly.
-func (a *alerter) await(ctx context.Context, cib crm.CIB, r crm.Resource) (c roleChange, by string) {
+// awaitRecord waits until the record shows the promotion as complete. Until then the record's node is the previous primary;
+// afterwards that is found among the past promotions. by is another node that was promoted since, and usually empty.
+func (a *alerter) awaitRecord(ctx context.Context, cib crm.CIB, r crm.Resource) (c roleChange, by string) {
 	c = roleChange{cluster: cib.Properties["cluster-name"], resource: r.Name, to: a.node, at: a.at,
 		ids: []string{eventID(a.node, a.at)}}
 	event := c.ids
@@ -228,7 +226,7 @@ func (a *alerter) await(ctx context.Context, cib crm.CIB, r crm.Resource) (c rol
 		case text == "":
 			begun = true // the first promotion: there was no primary
 		default:
-			if by = a.overtaken(ctx, c, p.record); by != "" {
+			if by = a.supersededBy(ctx, c, p.record); by != "" {
 				return c, by
 			}
 		}
@@ -244,11 +242,10 @@ func (a *alerter) await(ctx context.Context, cib crm.CIB, r crm.Resource) (c rol
 	}
 }
 
-// overtaken is the node that has become the primary since a promotion, given a record that
-// does not name the promoted node; empty for none. A record that had told of the promotion
-// has moved on when its serial is higher. One that never has may be from before it, as that
-// of a cluster that was put together again: there Pacemaker's word counts.
-func (a *alerter) overtaken(ctx context.Context, c roleChange, r election.Record) string {
+// supersededBy returns the node that was promoted after c, given a record that does not name c's node; empty for none. If
+// the record has shown c, a higher serial proves it. Otherwise the record may be older than c, as in a rebuilt cluster, and
+// Pacemaker's state decides.
+func (a *alerter) supersededBy(ctx context.Context, c roleChange, r election.Record) string {
 	if r.Node == "" || r.Node == c.to {
 		return ""
 	}
@@ -266,32 +263,32 @@ func (a *alerter) overtaken(ctx context.Context, c roleChange, r election.Record
 	return strings.Join(primaries, ", ")
 }
 
-// lastLook reads the record once more: the wait for it, or for another alert, may have taken
-// seconds.
-func (a *alerter) lastLook(ctx context.Context, c roleChange) (by string) {
+// recheckRecord reads the record once more, and returns a node that has superseded c. The wait for the record, or for
+// another alert, may have taken seconds.
+func (a *alerter) recheckRecord(ctx context.Context, c roleChange) (by string) {
 	ctx, cancel := context.WithTimeout(ctx, lastRecordWait)
 	defer cancel()
 	text, _, err := a.Cluster.Property(ctx, c.resource)
 	if p := progressOf(text, c.to); err == nil && !p.begun && !p.ended {
-		return a.overtaken(ctx, c, p.record)
+		return a.supersededBy(ctx, c, p.record)
 	}
 	return ""
 }
 
-// eventID is that of the event that told of a promotion.
+// eventID identifies a promotion by Pacemaker's event.
 func eventID(node string, at time.Time) string {
 	return fmt.Sprintf("node=%s at=%d", node, at.UnixMicro())
 }
 
-// isEventID tells it from a changeID; no node's name has a space in it.
+// isEventID reports whether an ID is an eventID rather than a changeID. No node name contains a space.
 func isEventID(id string) bool { return strings.Contains(id, " at=") }
 
-// changeID is a promotion's own: every end of one counts the record's serial up.
+// changeID identifies a promotion by the record's serial, which every completed promotion increments.
 func changeID(serial uint64, node string) string {
 	return fmt.Sprintf("node=%s serial=%d", node, serial)
 }
 
-// promotionProgress is how far the record is with a node's promotion.
+// promotionProgress is the state of a node's promotion in the record.
 type promotionProgress struct {
 	record       election.Record
 	begun, ended bool
@@ -310,7 +307,7 @@ func progressOf(text, node string) (p promotionProgress) {
 	return p
 }
 
-// primaryBefore is who was the primary before the promotion that a record tells of last.
+// primaryBefore returns the primary before the record's last promotion; empty if it is unknown.
 func primaryBefore(r election.Record) string {
 	if len(r.Past) > 0 && r.Past[0].Timeline == r.History.Timeline {
 		return r.Past[0].From
@@ -318,7 +315,7 @@ func primaryBefore(r election.Record) string {
 	return ""
 }
 
-// environment is what the hook gets.
+// environment returns the hook's environment variables.
 func (c roleChange) environment() []string {
 	serial := ""
 	if c.ended {

@@ -26,7 +26,7 @@ const (
 	recordAgain   = "serial=7 timeline=4 node=n2 from=3@0/1800000,2@0/1742318,1@0/1742110 sync=n2:1:n1,n3"
 )
 
-// alertEnv is what Pacemaker 2.1.5 sets in the lab for a promotion on n2.
+// alertEnv returns what Pacemaker 2.1.5 sets in the lab for a promotion on n2.
 func alertEnv(hook string) []string {
 	return []string{
 		"CRM_alert_kind=resource", "CRM_alert_task=promote", "CRM_alert_rsc=pgsqld", "CRM_alert_node=n2", "CRM_alert_rc=0",
@@ -35,19 +35,18 @@ func alertEnv(hook string) []string {
 	}
 }
 
-// alerting is a cluster with a record, a hook that writes down what it is given, and the
-// alerter for a promotion on n2.
-type alerting struct {
+// alertFixture is a cluster with a record, a hook that logs its environment, and the alerter for a promotion on n2.
+type alertFixture struct {
 	alerter
 	t    *testing.T
 	top  string
-	told string // the file
+	told string // the hook's log
 	said bytes.Buffer
 }
 
-func newAlerting(t *testing.T, inCIB, then string) *alerting {
+func newAlertFixture(t *testing.T, inCIB, then string) *alertFixture {
 	t.Helper()
-	a := &alerting{t: t, top: t.TempDir()}
+	a := &alertFixture{t: t, top: t.TempDir()}
 	require.NoError(t, os.Chmod(a.top, 0o755))
 	a.told = filepath.Join(a.top, "told")
 	hook := a.file("hook", "#!/bin/sh\nenv | grep ^PGSQLMS | sort >>"+a.told+"\necho moved the pool\necho more\n", 0o755)
@@ -61,7 +60,7 @@ func newAlerting(t *testing.T, inCIB, then string) *alerting {
 	return a
 }
 
-func (a *alerting) file(name, text string, mode os.FileMode) string {
+func (a *alertFixture) file(name, text string, mode os.FileMode) string {
 	a.t.Helper()
 	path := filepath.Join(a.top, name)
 	require.NoError(a.t, os.WriteFile(path, []byte(text), 0o600))
@@ -69,8 +68,8 @@ func (a *alerting) file(name, text string, mode os.FileMode) string {
 	return path
 }
 
-// cluster sets what the CIB has for a record, and what it has when it is asked again.
-func (a *alerting) cluster(inCIB, then string) {
+// cluster sets the record in the CIB, and the one that later queries return.
+func (a *alertFixture) cluster(inCIB, then string) {
 	a.t.Helper()
 	cib := `<cib><configuration><crm_config><cluster_property_set id="a"><nvpair name="cluster-name" value="pg"/>` +
 		`<nvpair name="pgsqlms-pgsqld" value="` + inCIB + `"/></cluster_property_set></crm_config><nodes><node id="1" uname="n1"/><node id="2" uname="n2"/>` +
@@ -82,7 +81,7 @@ func (a *alerting) cluster(inCIB, then string) {
 	}
 }
 
-func (a *alerting) heard() string {
+func (a *alertFixture) hookLog() string {
 	text, err := os.ReadFile(a.told)
 	if !os.IsNotExist(err) {
 		require.NoError(a.t, err)
@@ -101,50 +100,50 @@ PGSQLMS_TIME=2026-11-21T17:47:33Z
 PGSQLMS_TIMELINE=3
 `
 
-// The hook is told once of each promotion: not again by another alert for it, or when
-// Pacemaker promotes what is promoted already, or when the rule of the commits changes.
+// The hook runs once for each promotion: not again for a repeated alert, a repeated promote action, or a change of the
+// synchronous rule.
 func TestHookIsRunOnceForAChange(t *testing.T) {
-	a := newAlerting(t, recordBegun, recordEnded)
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	require.Equal(t, toldOnce, a.heard())
+	a := newAlertFixture(t, recordBegun, recordEnded)
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	require.Equal(t, toldOnce, a.hookLog())
 	require.Contains(t, a.said.String(), "promotion of n2 after n1, timeline 3 from 0/1742318, of which "+filepath.Join(a.top, "hook")+" was told: it ended with 0 after ")
 	require.Contains(t, a.said.String(), ": moved the pool\n")
 
 	for _, record := range []string{recordBegun, recordEnded, recordRulesOn} {
 		a.cluster(record, recordEnded)
-		require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
+		require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
 	}
-	require.Equal(t, toldOnce, a.heard())
+	require.Equal(t, toldOnce, a.hookLog())
 	require.Contains(t, a.said.String(), "has been told of the promotion of n2")
 
 	a.cluster(recordAgain, recordAgain)
 	a.at = a.at.Add(time.Minute)
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	require.Contains(t, a.heard(), "PGSQLMS_TIMELINE=4")
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	require.Contains(t, a.hookLog(), "PGSQLMS_TIMELINE=4")
 
 	other := a.file("other", "#!/bin/sh\necho other >>"+a.told+"\n", 0o755)
 	a.hook = other
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	require.Contains(t, a.heard(), "other", "each hook has its own mark")
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	require.Contains(t, a.hookLog(), "other", "each hook has its own mark")
 }
 
-// Two alerts at one moment run one hook.
+// Concurrent alerts run the hook once.
 func TestAlertsSideBySide(t *testing.T) {
-	a := newAlerting(t, recordBegun, recordEnded)
+	a := newAlertFixture(t, recordBegun, recordEnded)
 	done := make(chan ExitCode)
 	for range 4 {
-		go func() { done <- a.answer(t.Context(), time.Minute) }()
+		go func() { done <- a.handle(t.Context(), time.Minute) }()
 	}
 	for range 4 {
 		require.Equal(t, ExitWell, <-done)
 	}
-	require.Equal(t, toldOnce, a.heard())
+	require.Equal(t, toldOnce, a.hookLog())
 }
 
-// A mark that another process holds is waited for, not for ever, and never passed over.
+// The wait for a mark file that another process has locked is bounded, and the lock is never ignored.
 func TestMarkIsHeldByAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a := newAlerting(t, recordBegun, recordEnded)
+		a := newAlertFixture(t, recordBegun, recordEnded)
 		_, err := a.markOnce(t.Context(), "/hook", roleChange{ids: []string{"one"}})
 		require.NoError(t, err)
 		marks, err := os.ReadDir(a.marks)
@@ -158,105 +157,104 @@ func TestMarkIsHeldByAnother(t *testing.T) {
 	})
 }
 
-// An alert that comes after the new primary's first monitor takes the old primary from what the record tells of
-// the past.
+// An alert after the new primary's first monitor finds the old primary among the record's past promotions.
 func TestLateAlert(t *testing.T) {
 	const told = recordEnded + " past=3:1795283253:n1:n2:fenced:%:?+"
-	a := newAlerting(t, told, told)
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	require.Equal(t, toldOnce, a.heard())
+	a := newAlertFixture(t, told, told)
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	require.Equal(t, toldOnce, a.hookLog())
 }
 
-// A record that does not come is not waited for longer than its bound, and the hook is
-// told what is known, once.
+// The wait for the record is bounded. The hook then runs once, with what is known.
 func TestAlertWithoutARecord(t *testing.T) {
-	a := newAlerting(t, recordBegun, recordBegun)
+	a := newAlertFixture(t, recordBegun, recordBegun)
 	a.wait = 50 * time.Millisecond
 	began := time.Now()
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
 	require.Less(t, time.Since(began), 20*time.Second)
-	told := a.heard()
+	told := a.hookLog()
 	require.Contains(t, told, "PGSQLMS_OLD_PRIMARY=n1\n")
 	require.Contains(t, told, "PGSQLMS_SERIAL=\n")
 	require.Contains(t, told, "PGSQLMS_TIMELINE=\n")
 	a.cluster(recordEnded, recordEnded)
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	require.Equal(t, told, a.heard())
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	require.Equal(t, told, a.hookLog())
 
-	a = newAlerting(t, recordBefore, recordBefore)
+	a = newAlertFixture(t, recordBefore, recordBefore)
 	a.wait = 50 * time.Millisecond
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	require.Contains(t, a.heard(), "PGSQLMS_OLD_PRIMARY=\n")
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	require.Contains(t, a.hookLog(), "PGSQLMS_OLD_PRIMARY=\n")
 }
 
-// One that was told of before the record knew it is known again by its event, and from then on by its serial.
+// A promotion that was reported before the record had it is recognized by its event, and later by its serial.
 func TestHookIsRunOnceThoughTheRecordIsLate(t *testing.T) {
-	a := newAlerting(t, recordBefore, recordBefore)
+	a := newAlertFixture(t, recordBefore, recordBefore)
 	a.wait = 50 * time.Millisecond
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	told := a.heard()
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	told := a.hookLog()
 	require.Contains(t, told, "PGSQLMS_NEW_PRIMARY=n2\n")
 	a.cluster(recordEnded, recordEnded)
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
 	a.at = a.at.Add(time.Minute) // Pacemaker promotes what is promoted already
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	require.Equal(t, told, a.heard())
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	require.Equal(t, told, a.hookLog())
 	a.cluster(recordAgain, recordAgain)
 	a.at = a.at.Add(time.Minute)
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	require.Contains(t, a.heard(), "PGSQLMS_TIMELINE=4")
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	require.Contains(t, a.hookLog(), "PGSQLMS_TIMELINE=4")
 }
 
-// Where another node has become the primary since, the hook hears of that from there, and not of this one afterwards.
+// The hook is not run for a promotion that another node's has superseded.
 func TestAlertThatComesTooLate(t *testing.T) {
-	crmMon := func(a *alerting, primary string) {
+	crmMon := func(a *alertFixture, primary string) {
 		a.file("sbin/crm_mon", "#!/bin/sh\necho '<pacemaker-result><resources><clone id=\"pgsqld-clone\"><resource id=\"pgsqld\" role=\"Promoted\"><node name=\""+primary+"\"/></resource></clone></resources></pacemaker-result>'\n", 0o755)
 	}
-	for name, set := range map[string]func(a *alerting){
-		"while it is waited for":        func(a *alerting) { a.cluster(recordBegun, recordTaken) },
-		"before it was looked at":       func(a *alerting) { a.cluster(recordTaken, recordTaken); crmMon(a, "n3") },
-		"while the mark was waited for": func(a *alerting) { a.cluster(recordEnded, recordTaken) },
+	for name, set := range map[string]func(a *alertFixture){
+		"while it is waited for":        func(a *alertFixture) { a.cluster(recordBegun, recordTaken) },
+		"before it was looked at":       func(a *alertFixture) { a.cluster(recordTaken, recordTaken); crmMon(a, "n3") },
+		"while the mark was waited for": func(a *alertFixture) { a.cluster(recordEnded, recordTaken) },
 	} {
-		a := newAlerting(t, "", "")
+		a := newAlertFixture(t, "", "")
 		set(a)
-		require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute), name)
-		require.Empty(t, a.heard(), name)
+		require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute), name)
+		require.Empty(t, a.hookLog(), name)
 		require.Contains(t, a.said.String(), "is superseded: n3 has become the primary; "+filepath.Join(a.top, "hook")+" is not run\n", name)
 	}
 
 	// A record from before the promotion is no proof.
-	for name, set := range map[string]func(a *alerting){
-		"an older serial":         func(a *alerting) { a.cluster(recordBegun, recordBefore) },
-		"Pacemaker says it is it": func(a *alerting) { a.cluster(recordTaken, recordTaken); crmMon(a, "n2") },
-		"Pacemaker says nothing":  func(a *alerting) { a.cluster(recordTaken, recordTaken) },
+	for name, set := range map[string]func(a *alertFixture){
+		"an older serial":         func(a *alertFixture) { a.cluster(recordBegun, recordBefore) },
+		"Pacemaker says it is it": func(a *alertFixture) { a.cluster(recordTaken, recordTaken); crmMon(a, "n2") },
+		"Pacemaker says nothing":  func(a *alertFixture) { a.cluster(recordTaken, recordTaken) },
 	} {
-		a := newAlerting(t, "", "")
+		a := newAlertFixture(t, "", "")
 		set(a)
 		a.wait = 50 * time.Millisecond
-		require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute), name)
-		require.Contains(t, a.heard(), "PGSQLMS_NEW_PRIMARY=n2\n", name)
+		require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute), name)
+		require.Contains(t, a.hookLog(), "PGSQLMS_NEW_PRIMARY=n2\n", name)
 	}
 }
 
-// An alert that is repeated is known although others have come since; a record that counts anew is not taken for one of before.
+// A repeated alert is recognized after later ones, and a record that starts counting again is not mistaken for the earlier
+// one.
 func TestMarksOfEarlierChanges(t *testing.T) {
-	a := newAlerting(t, recordBegun, recordEnded)
+	a := newAlertFixture(t, recordBegun, recordEnded)
 	first := a.at
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
 	a.cluster(recordAgain, recordAgain)
 	a.at = first.Add(time.Minute)
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	told := a.heard()
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	told := a.hookLog()
 	require.Contains(t, told, "PGSQLMS_TIMELINE=4")
 	a.at, a.wait = first, 50*time.Millisecond
 	a.cluster("", "")
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	require.Equal(t, told, a.heard())
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	require.Equal(t, told, a.hookLog())
 
 	a.at = first.Add(2 * time.Minute)
 	a.cluster(recordEnded, recordEnded)
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	require.NotEqual(t, told, a.heard())
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	require.NotEqual(t, told, a.hookLog())
 }
 
 func TestNoted(t *testing.T) {
@@ -264,47 +262,47 @@ func TestNoted(t *testing.T) {
 	var told []string
 	for n := range 3 * keptEvents {
 		var first bool
-		told, first = noted(told, []string{at(n), changeID(uint64(n), "n2")})
+		told, first = mergeIDs(told, []string{at(n), changeID(uint64(n), "n2")})
 		require.True(t, first)
 	}
 	require.Len(t, told, keptEvents+1)
 	require.Equal(t, []string{at(3*keptEvents - 1), changeID(3*keptEvents-1, "n2")}, told[keptEvents-1:])
 	for n, first := range map[int]bool{0: true, 2*keptEvents - 1: true, 2 * keptEvents: false, 3*keptEvents - 1: false} {
-		_, is := noted(told, []string{at(n)})
+		_, is := mergeIDs(told, []string{at(n)})
 		require.Equal(t, first, is, n)
 	}
-	// The serial of a later change is not noted for an earlier one, of which nobody may have been told yet.
-	all, first := noted(told, []string{at(2 * keptEvents), changeID(99, "n2")})
+	// The serial of a later promotion, which may not be reported yet, is not stored for an earlier one.
+	all, first := mergeIDs(told, []string{at(2 * keptEvents), changeID(99, "n2")})
 	require.False(t, first)
 	require.Equal(t, told, all)
 	require.Less(t, keptEvents*(2*64+len(at(1<<60))+8)+100, maxMark)
 }
 
-// A hook that hangs is killed with what it has started, and not run again.
+// A hook that hangs is killed with its children, and not run again.
 func TestHookTimeout(t *testing.T) {
-	a := newAlerting(t, recordBegun, recordEnded)
+	a := newAlertFixture(t, recordBegun, recordEnded)
 	a.file("hook", "#!/bin/sh\necho $$ >"+a.told+"\nsleep 1000 & wait\n", 0o755)
 	began := time.Now()
-	require.Equal(t, ExitWrong, a.answer(t.Context(), 300*time.Millisecond))
+	require.Equal(t, ExitWrong, a.handle(t.Context(), 300*time.Millisecond))
 	require.Less(t, time.Since(began), 20*time.Second)
 	require.Contains(t, a.said.String(), "did not end within 300ms (hook_timeout) and was killed, with its process group\n")
-	group := strings.TrimSpace(a.heard())
+	group := strings.TrimSpace(a.hookLog())
 	require.Eventually(t, func() bool {
 		_, err := os.Stat("/proc/" + group)
 		return os.IsNotExist(err)
 	}, 5*time.Second, 10*time.Millisecond)
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute), "at most once, whatever became of it")
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute), "at most once, whatever became of it")
 }
 
 func TestHookThatFails(t *testing.T) {
-	a := newAlerting(t, recordBegun, recordEnded)
+	a := newAlertFixture(t, recordBegun, recordEnded)
 	a.file("hook", "#!/bin/sh\necho the pool is gone >&2\nexit 7\n", 0o755)
-	require.Equal(t, ExitWrong, a.answer(t.Context(), time.Minute))
+	require.Equal(t, ExitWrong, a.handle(t.Context(), time.Minute))
 	require.Regexp(t, `ended with 7 after [0-9.]+ s: the pool is gone`, a.said.String())
 }
 
 func TestHooksThatAreRefused(t *testing.T) {
-	a := newAlerting(t, recordBegun, recordEnded)
+	a := newAlertFixture(t, recordBegun, recordEnded)
 	open := filepath.Join(a.top, "open")
 	require.NoError(t, os.Mkdir(open, 0o755))
 	require.NoError(t, os.Chmod(open, 0o777))
@@ -319,21 +317,21 @@ func TestHooksThatAreRefused(t *testing.T) {
 	} {
 		a.hook = hook
 		a.said.Reset()
-		require.Equal(t, ExitWrong, a.answer(t.Context(), time.Minute), hook)
+		require.Equal(t, ExitWrong, a.handle(t.Context(), time.Minute), hook)
 		require.Contains(t, a.said.String(), complaint, hook)
 	}
 	require.NoDirExists(t, a.marks, "a hook that is mended may still be told")
 }
 
-// Where the mark cannot be kept for sure, the hook is not run.
+// The hook is not run if the mark cannot be stored safely.
 func TestMarksThatArePlanted(t *testing.T) {
-	a := newAlerting(t, recordBegun, recordEnded)
+	a := newAlertFixture(t, recordBegun, recordEnded)
 	require.NoError(t, os.Mkdir(a.marks, 0o700))
 	require.NoError(t, os.Chmod(a.marks, 0o777))
-	require.Equal(t, ExitUnknown, a.answer(t.Context(), time.Minute))
+	require.Equal(t, ExitUnknown, a.handle(t.Context(), time.Minute))
 	require.NoError(t, os.Chmod(a.marks, 0o700))
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	require.Equal(t, toldOnce, a.heard())
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	require.Equal(t, toldOnce, a.hookLog())
 
 	marks, err := os.ReadDir(a.marks)
 	require.NoError(t, err)
@@ -341,17 +339,17 @@ func TestMarksThatArePlanted(t *testing.T) {
 	mark := filepath.Join(a.marks, marks[0].Name())
 	require.NoError(t, os.Remove(mark))
 	require.NoError(t, os.Symlink(filepath.Join(a.top, "elsewhere"), mark))
-	require.Equal(t, ExitUnknown, a.answer(t.Context(), time.Minute))
+	require.Equal(t, ExitUnknown, a.handle(t.Context(), time.Minute))
 	require.NoFileExists(t, filepath.Join(a.top, "elsewhere"))
-	require.Equal(t, toldOnce, a.heard())
+	require.Equal(t, toldOnce, a.hookLog())
 }
 
-// What is no promotion, or of another resource, runs nothing and says nothing.
+// Other events, and promotions of other resources, run nothing and log nothing.
 func TestOtherAlerts(t *testing.T) {
-	a := newAlerting(t, recordBegun, recordEnded)
+	a := newAlertFixture(t, recordBegun, recordEnded)
 	a.resource = "vip"
-	require.Equal(t, ExitWell, a.answer(t.Context(), time.Minute))
-	require.Empty(t, a.heard()+a.said.String())
+	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
+	require.Empty(t, a.hookLog()+a.said.String())
 
 	for _, change := range []string{
 		"CRM_alert_kind=node", "CRM_alert_kind=fencing", "CRM_alert_task=demote", "CRM_alert_task=notify", "CRM_alert_rc=1", "CRM_alert_status=2",
@@ -363,10 +361,10 @@ func TestOtherAlerts(t *testing.T) {
 				env[n] = change
 			}
 		}
-		got := runs(t, append(env, "HA_SBIN_DIR=/nonexistent"), AlertArguments()...)
-		require.Equal(t, ran{code: ExitWell}, got, change)
+		got := runCommand(t, append(env, "HA_SBIN_DIR=/nonexistent"), AlertArguments()...)
+		require.Equal(t, runResult{code: ExitWell}, got, change)
 	}
-	require.Equal(t, ExitUsage, runs(t, nil, "alert").code)
+	require.Equal(t, ExitUsage, runCommand(t, nil, "alert").code)
 }
 
 // Pacemaker runs alert agents, and with them the hooks, as hacluster.

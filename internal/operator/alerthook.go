@@ -17,9 +17,8 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// checkedHook is the path to run for a hook: absolute, without links, a regular file that
-// can be executed, and that like every directory above it, up to top, only root or this
-// process's own user may change.
+// checkedHook validates a hook's path, and returns it with links resolved. It must be an absolute path to an executable
+// regular file. Only root and this process's user may be able to change the file, or any directory above it up to top.
 func checkedHook(path, top string) (string, error) {
 	if path == "" {
 		return "", errors.New("the alert has no recipient, expected the absolute path of a program; to do: pcs alert recipient add ALERT value=PATH")
@@ -42,7 +41,7 @@ func checkedHook(path, top string) (string, error) {
 		return "", fmt.Errorf("%s: cannot be executed; to do: chmod 0755 %[1]s", shell.Word(resolved))
 	}
 	for at := resolved; ; at = filepath.Dir(at) {
-		if err := onlyOurs(at); err != nil {
+		if err := checkOwnership(at); err != nil {
 			return "", err
 		}
 		if at == top {
@@ -51,8 +50,8 @@ func checkedHook(path, top string) (string, error) {
 	}
 }
 
-// onlyOurs refuses what another user may change.
-func onlyOurs(path string) error {
+// checkOwnership returns an error if another user could modify the path.
+func checkOwnership(path string) error {
 	info, err := os.Lstat(path)
 	if err != nil {
 		return err
@@ -70,26 +69,25 @@ func onlyOurs(path string) error {
 	return nil
 }
 
-// markWait bounds the wait for another alert that notes something down at this moment.
+// markWait bounds the wait for another alert that holds the lock of the mark file.
 const markWait = 2 * time.Second
 
-// What a mark keeps: the events of the last changes, as an alert may come again after those of
-// later ones, and the serial of the very last: a record that is deleted begins to count anew.
+// A mark file keeps the event IDs of the last promotions, because an alert may be repeated after later ones. It keeps only
+// the latest serial, because a deleted record starts counting again.
 const (
 	keptEvents = 16
-	maxMark    = 8192 // bytes; more than so many have
+	maxMark    = 8192 // bytes; more than keptEvents need
 )
 
-// markOnce notes down that a hook is told of a change, and says whether nobody had. It is
-// noted before the hook is run, and is on disk then: a hook that is cut short is not run
-// again. A change that was told of before the record had its serial is known by its event;
-// the serial is noted beside that when it comes. The marks are in a directory of this user's own; a mark's name is made of the
-// resource's and the hook's, of which neither is fit for one.
+// markOnce records that a hook is run for a promotion, and reports whether this is the first time. The mark is on disk
+// before the hook runs, so an interrupted hook is not run again. A promotion that was reported before the record had its
+// serial is recognized by its event, and the serial is added later. The directory belongs to this user. The file name is a
+// hash of the resource and the hook, as neither is a valid file name.
 func (a *alerter) markOnce(ctx context.Context, hook string, c roleChange) (first bool, err error) {
 	if err := os.Mkdir(a.marks, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
 		return false, err
 	}
-	if err := onlyOurs(a.marks); err != nil {
+	if err := checkOwnership(a.marks); err != nil {
 		return false, err
 	}
 	sum := sha256.Sum256([]byte(c.resource + "\x00" + hook))
@@ -107,16 +105,16 @@ func (a *alerter) markOnce(ctx context.Context, hook string, c roleChange) (firs
 		return false, err
 	}
 	told := strings.FieldsFunc(string(before), func(r rune) bool { return r == '\n' })
-	ids, first := noted(told, c.ids)
+	ids, first := mergeIDs(told, c.ids)
 	if !first && len(ids) == len(told) {
 		return false, nil
 	}
 	return first, errors.Join(f.Truncate(0), writeAtStart(f, strings.Join(ids, "\n")), f.Sync())
 }
 
-// noted is what a mark has to have for ids, an event's and perhaps a serial, given what it
-// has, and whether they are new to it.
-func noted(told, ids []string) (all []string, first bool) {
+// mergeIDs returns the new content of a mark file, given its present IDs and those of a promotion: an eventID and perhaps a
+// changeID. first reports whether the promotion is new.
+func mergeIDs(told, ids []string) (all []string, first bool) {
 	isTold := func(id string) bool { return slices.Contains(told, id) }
 	events := slices.DeleteFunc(slices.Clone(told), func(id string) bool { return !isEventID(id) })
 	switch {
@@ -133,7 +131,7 @@ func writeAtStart(f *os.File, text string) error {
 	return err
 }
 
-// lock holds others off until f is closed.
+// lock takes an exclusive lock, which lasts until f is closed.
 func lock(ctx context.Context, f *os.File) error {
 	ctx, cancel := context.WithTimeout(ctx, markWait)
 	defer cancel()

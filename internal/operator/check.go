@@ -27,7 +27,7 @@ func checkCommand() subcommand {
 	}
 }
 
-// checkView is what `pgsqlms check` shows, and its JSON.
+// checkView is the result of `pgsqlms check`, and its JSON.
 type checkView struct {
 	Taken    time.Time          `json:"time"`
 	AskedOn  string             `json:"asked_on"`
@@ -38,7 +38,7 @@ type checkView struct {
 	Findings diagnosis.Findings `json:"findings"`
 	Noticed  float64            `json:"lost_node_noticed_after"` // seconds, by Corosync's settings; 0 if not known
 
-	unanswered diagnosis.Findings // those of the unknown ones for which a probe has failed
+	unanswered diagnosis.Findings // the unknown findings whose probe has failed
 	verbose    bool
 }
 
@@ -71,13 +71,13 @@ func check(ctx context.Context, c *call, verbose bool) (ExitCode, error) {
 	return ExitWell, nil
 }
 
-// checkOrder is the order of the first checks; the others follow as the conditions do.
+// checkOrder lists the checks that are shown first; the others follow in the order of the conditions.
 var checkOrder = []string{
 	"pacemaker", "quorum", "fencing", "fence devices", "maintenance", "status", "promotable", "notify", "promoted-max", "promoted-node-max",
 	"clone-node-max", "globally-unique", "clone-max", "migration-threshold", "operations", "constraints",
 }
 
-// viewCheck makes the view. It does no input and output.
+// viewCheck makes the view. It does no I/O.
 func viewCheck(f survey.CheckFacts) checkView {
 	d := diagnosis.OfCheck(f)
 	v := checkView{Taken: f.Taken, AskedOn: f.Node, Resource: f.Resource.Name, Findings: diagnosis.Findings{}}
@@ -98,14 +98,14 @@ func viewCheck(f survey.CheckFacts) checkView {
 	return v
 }
 
-// statusInCheck is the verdict of status as one finding.
+// statusInCheck summarizes the result of status as one finding.
 func statusInCheck(s statusView) diagnosis.Case {
 	f := diagnosis.Finding{Check: "status", Level: diagnosis.LevelOK, Found: console.Plural(len(s.Problems), "problem")}
 	switch {
 	case len(s.Problems) > 0:
 		f.Level, f.Expected, f.ToDo = diagnosis.LevelError, "none", "pgsqlms status"
 	case !s.Well:
-		f.Level, f.Found, f.ToDo = diagnosis.LevelUnknown, s.doubt(), "pgsqlms status"
+		f.Level, f.Found, f.ToDo = diagnosis.LevelUnknown, s.unknownText(), "pgsqlms status"
 	}
 	return diagnosis.Case{Finding: f, Shown: diagnosis.InCheck}
 }

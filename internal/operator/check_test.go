@@ -24,8 +24,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// wellSettings are a node's that is set up as the quick starts say.
-func wellSettings() map[string]string {
+// goodSettings returns the settings of a node that follows the quick starts.
+func goodSettings() map[string]string {
 	return map[string]string{
 		"wal_level": "replica", "hot_standby": "on", "fsync": "on", "full_page_writes": "on", "max_wal_senders": "10",
 		"wal_log_hints": "on", "wal_keep_size": "1024", "max_slot_wal_keep_size": "-1", "restore_command": "",
@@ -41,7 +41,7 @@ func answerOf[T any](t *testing.T, r probe.Result[T]) T {
 	return value
 }
 
-// wellSetUp is what a check finds on n2 of a cluster in which all is well.
+// wellSetUp returns the facts of a check on n2 of a healthy cluster.
 func wellSetUp(t *testing.T) survey.CheckFacts {
 	f := survey.CheckFacts{
 		Detection: probe.Answered(crm.Detection{Token: time.Second, Consensus: 1200 * time.Millisecond}),
@@ -59,12 +59,12 @@ func wellSetUp(t *testing.T) survey.CheckFacts {
 		f.Replication[node] = survey.ReplicationTest{System: "7001"}
 	}
 	for _, node := range []string{"n1", "n2", "n3"} {
-		f.Checkups[node] = survey.Checkup{Checkup: pg.Checkup{Settings: wellSettings(), Doubt: time.Millisecond}}
+		f.Checkups[node] = survey.Checkup{Checkup: pg.Checkup{Settings: goodSettings(), Doubt: time.Millisecond}}
 	}
 	return f
 }
 
-// badlySetUp has everything wrong that can be found.
+// badlySetUp returns facts with every fault that a check can find.
 func badlySetUp(t *testing.T) survey.CheckFacts {
 	f := wellSetUp(t)
 	f.CIB = captured(t, "ban", "n2").CIB
@@ -81,7 +81,7 @@ func badlySetUp(t *testing.T) survey.CheckFacts {
 	f.AppName = "standby"
 	f.Replication["n1"] = survey.ReplicationTest{Err: errPgHba}
 	f.Replication["n3"] = survey.ReplicationTest{System: "8"}
-	s := wellSettings()
+	s := goodSettings()
 	maps.Copy(s, map[string]string{
 		"recovery_target_timeline": "current", "recovery_target_time": "2026-01-01", "fsync": "off", "wal_log_hints": "off", "max_wal_senders": "2",
 		"wal_keep_size": "0", "synchronous_standby_names": "*",
@@ -93,9 +93,9 @@ func badlySetUp(t *testing.T) survey.CheckFacts {
 	return f
 }
 
-// barelyKnown is a node without Pacemaker, PostgreSQL and systemd.
+// barelyKnown returns the facts of a node without Pacemaker, PostgreSQL and systemd.
 func barelyKnown(t *testing.T) survey.CheckFacts {
-	return survey.CheckFacts{Survey: situation(t, "nothing"), Version: "v1", ConninfoErr: errNobody, SpaceErr: errors.New("/data: permission denied"), Units: probe.Failed[map[string]string](survey.ErrNoSystemd)}
+	return survey.CheckFacts{Survey: situation(t, "nothing"), Version: "v1", ConninfoErr: errConnRefused, SpaceErr: errors.New("/data: permission denied"), Units: probe.Failed[map[string]string](survey.ErrNoSystemd)}
 }
 
 func TestCheckOfEachSituation(t *testing.T) {
@@ -137,7 +137,7 @@ func TestCheckFindsEach(t *testing.T) {
 		"sync more":     {"synchronous", diagnosis.LevelError, everywhere("synchronous_standby_names", "ANY 3 (n1, n2, n3)")},
 		"wal_level":     {"settings", diagnosis.LevelError, func(f *survey.CheckFacts) { f.Checkups["n3"].Settings["wal_level"] = "minimal" }},
 		"clock": {"clock", diagnosis.LevelError, func(f *survey.CheckFacts) {
-			f.Checkups["n3"] = survey.Checkup{Checkup: pg.Checkup{Settings: wellSettings(), Ahead: -2 * time.Minute}}
+			f.Checkups["n3"] = survey.Checkup{Checkup: pg.Checkup{Settings: goodSettings(), Ahead: -2 * time.Minute}}
 		}},
 		"minor": {"versions", diagnosis.LevelWarning, version("15.7")},
 		"major": {"versions", diagnosis.LevelError, version("16.1")},
@@ -245,13 +245,13 @@ func TestCheckFindsEach(t *testing.T) {
 		}},
 		"one host": {"primary_conninfo", diagnosis.LevelError, func(f *survey.CheckFacts) { f.Hosts = "n1" }},
 		"leads here": {"primary_conninfo", diagnosis.LevelError, func(f *survey.CheckFacts) {
-			f.ByAddress = silent(fmt.Errorf("%w: the name leads to this node itself", survey.ErrOtherCluster))
+			f.ByAddress = noAnswer(fmt.Errorf("%w: the name leads to this node itself", survey.ErrOtherCluster))
 		}},
 		"no stickiness":     {"stickiness", diagnosis.LevelWarning, func(f *survey.CheckFacts) { delete(f.Resource.Meta, "resource-stickiness") }},
 		"little stickiness": {"stickiness", diagnosis.LevelWarning, func(f *survey.CheckFacts) { f.Resource.Meta["resource-stickiness"] = "1000" }},
 		"lets itself in":    {"replication", diagnosis.LevelWarning, func(f *survey.CheckFacts) { f.SelfErr = nil }},
 		"does not listen": {"replication", diagnosis.LevelError, func(f *survey.CheckFacts) {
-			f.Replication["n3"] = survey.ReplicationTest{Err: errNobody}
+			f.Replication["n3"] = survey.ReplicationTest{Err: errConnRefused}
 		}},
 		"older program": {"versions", diagnosis.LevelWarning, func(f *survey.CheckFacts) { answerOf(t, f.Versions)["n3"] = "v0" }},
 		"unused slot":   {"kept WAL", diagnosis.LevelWarning, func(f *survey.CheckFacts) { withSlot(f, "n1", pg.Slot{Name: "old", Retained: 1 << 20}) }},
@@ -296,7 +296,7 @@ func TestCheckFindsEach(t *testing.T) {
 	}
 }
 
-// What two nodes need, and three do not.
+// Checks that apply to two nodes, and not to three.
 func TestCheckOfTwoNodes(t *testing.T) {
 	flags := func(all ...string) survey.CheckFacts {
 		return survey.CheckFacts{Quorum: probe.Answered(crm.Quorum{Flags: all, Expected: 2})}
@@ -324,7 +324,7 @@ func TestCheckOfTwoNodes(t *testing.T) {
 	} {
 		c.facts.Resource = crm.Resource{Name: "pgsqld", Clone: "pgsqld-clone"}
 		c.facts.State.Nodes = []crm.Node{{Name: "n1"}, {Name: "n2"}, {Name: "far", Remote: true}}
-		all := ofTwoNodes(c.facts)
+		all := twoNodeFindings(c.facts)
 		if c.check == "" {
 			require.Empty(t, all, name)
 			continue
@@ -337,16 +337,16 @@ func TestCheckOfTwoNodes(t *testing.T) {
 	ignored := flags("Quorate")
 	ignored.CIB.Properties = map[string]string{"no-quorum-policy": "ignore", "stonith-enabled": "false"}
 	ignored.State.Nodes = []crm.Node{{Name: "n1"}, {Name: "n2"}}
-	all := ofTwoNodes(ignored)
+	all := twoNodeFindings(ignored)
 	require.Len(t, all, 1, "it is said once")
 	require.Equal(t, "two_node: 1: docs/cookbook.md, Two nodes; then crm_attribute -n no-quorum-policy -v stop", all[0].ToDo, "the other way round both would stop")
 	three := flags("Quorate")
 	three.State.Nodes = []crm.Node{{Name: "n1"}, {Name: "n2"}, {Name: "n3"}}
-	require.Empty(t, ofTwoNodes(three))
+	require.Empty(t, twoNodeFindings(three))
 }
 
-// ofTwoNodes is what a check says of the quorum, beside that there is one, and of the delay of a fencing.
-func ofTwoNodes(f survey.CheckFacts) diagnosis.Findings {
+// twoNodeFindings returns the findings on the fencing delay, and those on the quorum that are not OK.
+func twoNodeFindings(f survey.CheckFacts) diagnosis.Findings {
 	f.State.Quorum, f.State.DC = true, "n1"
 	return slices.DeleteFunc(viewCheck(f).Findings, func(one diagnosis.Finding) bool {
 		return one.Check != "fencing delay" && (one.Check != "quorum" || one.Level == diagnosis.LevelOK)
@@ -361,7 +361,7 @@ func everywhere(name, value string) func(*survey.CheckFacts) {
 	}
 }
 
-// op changes the first of the operations of that kind, of start, stop and monitor.
+// op changes the first operation of a kind: 0 for start, 1 for stop, 2 for monitor.
 func op(kind int, change func(*crm.Op)) func(*survey.CheckFacts) {
 	return func(f *survey.CheckFacts) {
 		f.Resource.Ops = slices.Clone(f.Resource.Ops)
@@ -384,16 +384,16 @@ func param(name, value string) func(*survey.CheckFacts) {
 	}
 }
 
-// What cannot be told is no error, and none is made of a node that is not meant to run.
+// What is unknown is not an error, nor is a node that is not meant to run.
 func TestCheckKnowsWhatItCannotKnow(t *testing.T) {
 	for name, breaks := range map[string]func(*survey.CheckFacts){
 		"primary_conninfo": func(f *survey.CheckFacts) { f.ConninfoErr, f.AppName = errSlow, "" },
 		"in standby mode": func(f *survey.CheckFacts) {
 			f.State.Instances = slices.DeleteFunc(slices.Clone(f.State.Instances), func(i crm.Instance) bool { return i.Node == "n3" && i.Resource == "pgsqld" })
-			f.Replication["n3"] = survey.ReplicationTest{Err: errNobody}
+			f.Replication["n3"] = survey.ReplicationTest{Err: errConnRefused}
 			f.State.Nodes = slices.Clone(f.State.Nodes)
 			f.State.Nodes[slices.IndexFunc(f.State.Nodes, func(n crm.Node) bool { return n.Name == "n3" })].Standby = true
-			f.Others["n3"], f.Checkups["n3"] = silent(errNobody), survey.Checkup{Err: errNobody}
+			f.Others["n3"], f.Checkups["n3"] = noAnswer(errConnRefused), survey.Checkup{Err: errConnRefused}
 			f.Others["n1"].Report.Standbys[1].ApplicationName = "n3"
 		},
 		"no version": func(f *survey.CheckFacts) { delete(answerOf(t, f.Versions), "n3") },
@@ -407,8 +407,7 @@ func TestCheckKnowsWhatItCannotKnow(t *testing.T) {
 	}
 }
 
-// A node that is there for the quorum only is not looked at: neither is it missed, nor is it a
-// name to wait for.
+// A quorum-only node is neither reported as missing nor proposed as a synchronous standby.
 func TestCheckLeavesOutWhoRunsNothing(t *testing.T) {
 	f := wellSetUp(t)
 	f.CIB.NodeNames = append(slices.Clone(f.CIB.NodeNames), "n4")
@@ -430,7 +429,7 @@ func TestCheckLeavesOutWhoRunsNothing(t *testing.T) {
 	require.Zero(t, viewCheck(f).Errors, "%v", viewCheck(f).Findings)
 }
 
-// The slot of a standby that is away is not to be dropped.
+// check does not advise dropping the slot of an absent standby.
 func TestCheckKeepsSlotsThatAreWanted(t *testing.T) {
 	todo := func(change func(*survey.CheckFacts)) string {
 		f := wellSetUp(t)
@@ -457,8 +456,8 @@ func TestCheckKeepsSlotsThatAreWanted(t *testing.T) {
 	require.Contains(t, there, "on n2")
 }
 
-// A logical slot is its consumer's, and no physical one takes its place; one that PostgreSQL itself keeps on a standby is
-// left alone there.
+// A logical slot belongs to its consumer, and is not replaced by a physical one. One that PostgreSQL synchronizes to a
+// standby is left alone there.
 func TestCheckOfLogicalSlots(t *testing.T) {
 	said := func(node string, slot pg.Slot) (all []string) {
 		f := wellSetUp(t)
@@ -503,7 +502,7 @@ func TestCheckOfLogicalSlots(t *testing.T) {
 	}
 }
 
-// A ban that a rule holds now is told of, and not to be removed: what the rule goes by is to be looked at.
+// A ban that a rule imposes is reported, with the advice to check the rule's condition rather than to remove it.
 func TestCheckRemovesNoRule(t *testing.T) {
 	f := wellSetUp(t)
 	f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "on-the-net", Resource: "pgsqld-clone", Score: -crm.Infinity, Rule: true})
@@ -518,7 +517,7 @@ func TestCheckRemovesNoRule(t *testing.T) {
 	require.NotContains(t, all[n].ToDo, "delete")
 }
 
-// pcs makes an operation anew of what it is given: nothing else of it may be lost.
+// pcs replaces an operation with what it is given, so the advice must repeat all other options.
 func TestMendedOperationsKeepTheirOptions(t *testing.T) {
 	f := wellSetUp(t)
 	own := map[string]string{"interval": "1s", "timeout": "2s", "role": "Master", "OCF_CHECK_LEVEL": "10", "on-fail": "block"}
@@ -535,7 +534,7 @@ func TestMendedOperationsKeepTheirOptions(t *testing.T) {
 	}, todo)
 }
 
-// Sets are said not to be read.
+// check reports that it does not evaluate colocation sets.
 func TestCheckNamesColocationSets(t *testing.T) {
 	f := wellSetUp(t)
 	f.CIB.ColocationSets = []string{"all-together"}
@@ -545,7 +544,6 @@ func TestCheckNamesColocationSets(t *testing.T) {
 	require.Contains(t, viewCheck(f).Findings[n].Found, "all-together")
 }
 
-// withSlot adds a slot to a node, whose bound is 1 GB.
 // A slot that was idle for too long has not lost a standby's WAL: no rejoin is needed.
 func TestCheckOfAnIdleSlot(t *testing.T) {
 	for reason, rejoins := range map[string]bool{"": true, "wal_removed": true, "idle_timeout": false} {
@@ -558,7 +556,7 @@ func TestCheckOfAnIdleSlot(t *testing.T) {
 	}
 }
 
-// What is wrong is to be changed where it stands.
+// The advice names the file in which the wrong setting stands.
 func TestCheckNamesTheFile(t *testing.T) {
 	for place, want := range map[string]string{
 		"": "in postgresql.conf, on n3", "/etc/postgresql/15/main/postgresql.conf": "in postgresql.conf, on n3",
@@ -577,6 +575,7 @@ func TestCheckNamesTheFile(t *testing.T) {
 	}
 }
 
+// withSlot adds a slot to a node, and sets its max_slot_wal_keep_size to 1 GB.
 func withSlot(f *survey.CheckFacts, node string, slot pg.Slot) {
 	c := f.Checkups[node]
 	c.Slots = append(c.Slots, slot)
@@ -584,8 +583,7 @@ func withSlot(f *survey.CheckFacts, node string, slot pg.Slot) {
 	f.Checkups[node] = c
 }
 
-// What is kept without slots has another name before PostgreSQL 13, and is never set where a
-// clone would bring it over.
+// wal_keep_size has another name before PostgreSQL 13. The advice never puts it into a file that a clone would copy.
 func TestCheckNamesWhatIsKept(t *testing.T) {
 	for name, want := range map[string]string{"wal_keep_size": "wal_keep_size in", "wal_keep_segments": "wal_keep_segments in"} {
 		f := wellSetUp(t)

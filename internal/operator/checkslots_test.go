@@ -12,15 +12,15 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// bad are the codes of what a check finds, by the names of nodes.
-func bad(f survey.CheckFacts) (found []string) {
+// findingCodes returns the code and node of each finding of a check.
+func findingCodes(f survey.CheckFacts) (found []string) {
 	for _, one := range diagnosis.OfCheck(f).Select(func(one diagnosis.Case) bool { return one.Shown&diagnosis.InCheck != 0 }) {
 		found = append(found, string(one.Code)+" "+one.Node)
 	}
 	return found
 }
 
-// What the agent looks after with slots=true is nothing for a person, unless it comes near its limit.
+// Slots that the agent manages with slots=true are reported only when they come near the limit.
 func TestCheckLeavesTheAgentsSlotsAlone(t *testing.T) {
 	set := func(param string, retained uint64) survey.CheckFacts {
 		f := wellSetUp(t)
@@ -35,14 +35,14 @@ func TestCheckLeavesTheAgentsSlotsAlone(t *testing.T) {
 		withSlot(&f, "n2", pg.Slot{Name: "pgsqlms_n3", Retained: retained})
 		return f
 	}
-	before := bad(wellSetUp(t))
-	assert.Equal(t, before, bad(set("true", 16<<20)))
-	assert.Subset(t, bad(set("true", 600<<20)), []string{"slot-behind n2"})
-	assert.Subset(t, bad(set("false", 16<<20)), []string{"slot-unused n2"})
+	before := findingCodes(wellSetUp(t))
+	assert.Equal(t, before, findingCodes(set("true", 16<<20)))
+	assert.Subset(t, findingCodes(set("true", 600<<20)), []string{"slot-behind n2"})
+	assert.Subset(t, findingCodes(set("false", 16<<20)), []string{"slot-unused n2"})
 
 	f := set("true", 0)
 	f.Local.Report.SlotLimit = "-1"
-	assert.Subset(t, bad(f), []string{"slots-refused n2"})
+	assert.Subset(t, findingCodes(f), []string{"slots-refused n2"})
 }
 
 // PostgreSQL 16 and 17 let a standby stream by a slot that keeps nothing. That standby needs no rejoin.
@@ -54,7 +54,7 @@ func TestCheckOfALostSlotInUse(t *testing.T) {
 		found := diagnosis.OfCheck(f).Select(func(one diagnosis.Case) bool { return one.Code == "slot-lost-in-use" })
 		require.Len(t, found, 1, name)
 		assert.Contains(t, found[0].ToDo, todo)
-		assert.NotContains(t, bad(f), "slot-lost n1")
+		assert.NotContains(t, findingCodes(f), "slot-lost n1")
 	}
 }
 
@@ -74,9 +74,9 @@ func TestCheckOfFailoverSlots(t *testing.T) {
 			}
 		}
 		withSlot(&f, "n1", pg.Slot{Name: "cdc", Logical: true, Failover: true, Active: true})
-		before := bad(f)
+		before := findingCodes(f)
 		change(&f)
-		return slices.DeleteFunc(bad(f), func(one string) bool { return slices.Contains(before, one) })
+		return slices.DeleteFunc(findingCodes(f), func(one string) bool { return slices.Contains(before, one) })
 	}
 	assert.Empty(t, set(func(*survey.CheckFacts) {}))
 	for code, change := range map[string]func(*survey.CheckFacts){

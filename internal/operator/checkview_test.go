@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/console"
 )
 
-// Without --verbose a person reads what needs attention, and how much else there is.
+// Without --verbose, check lists what needs attention and counts the rest.
 func TestCheckShowsWhatNeedsAttention(t *testing.T) {
 	well := viewCheck(wellSetUp(t)).text(console.Style{Columns: console.LeastColumns})
 	require.NotContains(t, well, "\nok ")

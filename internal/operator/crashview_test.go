@@ -10,9 +10,10 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// A crash that was recovered in place is told, also on another node, and is neither a promotion nor a change of the role.
+// A crash that was recovered in place is shown, also on another node, and counts neither as a promotion nor as a role
+// change.
 func TestCrashesAreTold(t *testing.T) {
-	f := explained(t, "switchover", "n2", "switchover-n2")
+	f := capturedWithJournal(t, "switchover", "n2", "switchover-n2")
 	promotions, changes := historyOf(f).Promotions, explainAll(f, "", 3).Changes
 	elsewhere := past.Crash{Node: "n1", Time: time.Date(2026, 11, 21, 17, 47, 30, 0, time.UTC), Took: 1500 * time.Millisecond}
 	here := past.Crash{Node: "n2", Time: f.Taken.Add(-time.Second), Took: 300 * time.Millisecond}

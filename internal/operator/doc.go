@@ -1,10 +1,10 @@
-// Package operator holds the commands that a person runs, each in the files that begin with its name: the same binary that
-// Pacemaker runs answers questions about the cluster.
+// Package operator implements the commands that an administrator runs, in the same binary as the resource agent. Each
+// command is in the files that begin with its name.
 //
-// A command goes three steps. It looks (package survey), has judged what was found (package diagnosis), and shows its view
-// of that as text or as JSON. A source that does not answer makes the view poorer, and is named in it; it is never an error
-// of the command by itself.
+// A command surveys the cluster (package survey), has the result judged (package diagnosis), and prints its view of that as
+// text or JSON. A source that does not answer is named in the view; by itself it is never an error of the command. The
+// commands that change the cluster share runProcedure.
 //
-// What comes from the cluster and from PostgreSQL is data of other people: it is shown with what cannot be printed
-// replaced, and no shell, pattern or SQL text is made of it.
+// Text from the cluster and from PostgreSQL is untrusted: unprintable characters are replaced, and it never becomes part of
+// a shell command, a pattern or SQL.
 package operator

@@ -27,14 +27,14 @@ func explainCommand() subcommand {
 	}
 }
 
-const mostChanges = 100
+const maxChanges = 100
 
 func explain(ctx context.Context, c *call, last int) (ExitCode, error) {
 	if len(c.args) > 1 {
 		return ExitUsage, usagef("takes one node, found %s", strings.Join(c.args, " "))
 	}
-	if last < 0 || last > mostChanges {
-		return ExitUsage, usagef("--last %d: expected a number from 0 to %d", last, mostChanges)
+	if last < 0 || last > maxChanges {
+		return ExitUsage, usagef("--last %d: expected a number from 0 to %d", last, maxChanges)
 	}
 	s := survey.NewSurveyor(c.Environ, c.resource)
 	s.Patient = true
@@ -59,8 +59,7 @@ func explain(ctx context.Context, c *call, last int) (ExitCode, error) {
 	return v.exitCode(f.StateErr == nil), nil
 }
 
-// exitCode is well where somebody is promoted, or the node that was asked about is or
-// could be.
+// exitCode returns ExitWell if a node is promoted or, if a node was named, if that one is or could be.
 func (v explainView) exitCode(live bool) ExitCode {
 	for _, n := range v.Nodes {
 		if n.Node == v.Asked && n.Could {
@@ -76,8 +75,7 @@ func (v explainView) exitCode(live bool) ExitCode {
 	return ExitWrong
 }
 
-// surveyToExplain looks at everything, at the votes while nobody is promoted, and at the
-// past.
+// surveyToExplain surveys the cluster and its history, and the votes if no node is promoted.
 func surveyToExplain(ctx context.Context, s survey.Surveyor, j survey.Journals, now time.Time) (survey.Past, error) {
 	found, err := s.Look(ctx, now)
 	if err != nil {
@@ -89,7 +87,7 @@ func surveyToExplain(ctx context.Context, s survey.Surveyor, j survey.Journals, 
 	return s.ReadPast(ctx, found, j), nil
 }
 
-// text shows the view to a person.
+// text formats the view for a terminal.
 func (v explainView) text(s console.Style) string {
 	var b strings.Builder
 	color := console.Red
@@ -155,7 +153,7 @@ func (c changeView) text(s console.Style, b *strings.Builder) {
 		b.WriteString(s.Paint(line, console.Bold) + "\n")
 	}
 	if c.Begun != nil {
-		b.WriteString(c.length(s.Columns))
+		b.WriteString(c.durationText(s.Columns))
 	}
 	for _, line := range c.Why {
 		s.Item(b, "  ", "why there: "+line)
@@ -171,8 +169,8 @@ func (c changeView) text(s console.Style, b *strings.Builder) {
 	}
 }
 
-// length is how long it took, and what that was spent on.
-func (c changeView) length(width int) string {
+// durationText describes how long the change took, and what the time was spent on.
+func (c changeView) durationText(width int) string {
 	if len(c.Steps) == 0 {
 		return "  " + console.Time(*c.Begun) + "\n"
 	}

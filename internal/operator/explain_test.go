@@ -24,19 +24,19 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// explained is a survey of the lab with the journal of the node on which it was made.
-func explained(t *testing.T, name, node, journal string) survey.Past {
+// capturedWithJournal returns a survey from the lab, with the journal of the node on which it was made.
+func capturedWithJournal(t *testing.T, name, node, journal string) survey.Past {
 	t.Helper()
 	f := survey.Past{Survey: captured(t, name, node), FilesErr: errors.New("pg_wal was not captured")}
 	f.Taken = f.State.LastChange.Add(30 * time.Second)
 	if journal != "" {
-		journaled(t, &f, journal)
+		loadJournal(t, &f, journal)
 		f.Taken = f.Journal[len(f.Journal)-1].End().Add(5 * time.Second)
 	}
 	return f
 }
 
-// cibWith is a captured CIB with another text in the place of one.
+// cibWith returns a captured CIB with old replaced by text.
 func cibWith(t *testing.T, name, old, text string) crm.CIB {
 	t.Helper()
 	was, err := os.ReadFile("../crm/testdata/" + name + ".cib.xml")
@@ -47,35 +47,35 @@ func cibWith(t *testing.T, name, old, text string) crm.CIB {
 	return cib
 }
 
-// explanations are situations in which somebody asks why.
+// explanations returns the situations for the golden files of explain.
 func explanations(t *testing.T) map[string]survey.Past {
 	t.Helper()
-	switchover := explained(t, "switchover", "n2", "switchover-n2")
-	failover := explained(t, "failover", "n1", "failover-n1")
-	elsewhere := explained(t, "failover", "n3", "failover-n3")
-	fencing := explained(t, "fencefail", "n1", "fencefail-n1")
-	guard := explained(t, "guard", "n3", "guard-n3")
-	guardElsewhere := explained(t, "guard", "n2", "guard-n2")
+	switchover := capturedWithJournal(t, "switchover", "n2", "switchover-n2")
+	failover := capturedWithJournal(t, "failover", "n1", "failover-n1")
+	elsewhere := capturedWithJournal(t, "failover", "n3", "failover-n3")
+	fencing := capturedWithJournal(t, "fencefail", "n1", "fencefail-n1")
+	guard := capturedWithJournal(t, "guard", "n3", "guard-n3")
+	guardElsewhere := capturedWithJournal(t, "guard", "n2", "guard-n2")
 	// As Pacemaker shows it between the failed promotion and the demotion that follows.
-	refused := explained(t, "guard", "n3", "guard-n3")
+	refused := capturedWithJournal(t, "guard", "n3", "guard-n3")
 	for n := range refused.State.Instances {
 		if i := &refused.State.Instances[n]; i.Resource == "pgsqld" && i.Node == "n3" {
 			i.Role = crm.RolePromoted
 		}
 	}
-	limit := explained(t, "guard", "n3", "guard-n3")
+	limit := capturedWithJournal(t, "guard", "n3", "guard-n3")
 	limit.CIB = cibWith(t, "guard", "waits for n1 or n2; for a commit n1 needs 1 of n2, n3, and only n3 votes; the furthest is n3 at 0/1774488 on timeline 4",
 		"no standby is within maxlag: n3 could be promoted, but has a promotion score of -1000 from when there was a primary")
-	recovered := explained(t, "killpg2", "n1", "killpg-n1")
-	banned := explained(t, "roleban", "n1", "")
-	diverged := explained(t, "diverged", "n1", "n1-diverged")
+	recovered := capturedWithJournal(t, "killpg2", "n1", "killpg-n1")
+	banned := capturedWithJournal(t, "roleban", "n1", "")
+	diverged := capturedWithJournal(t, "diverged", "n1", "n1-diverged")
 
 	down := survey.Past{Survey: onDisk(t, "n3"), JournalErr: os.ErrPermission}
-	down.Local, down.Control.State = silent(errNobody), pg.StateShutDownRecovery
+	down.Local, down.Control.State = noAnswer(errConnRefused), pg.StateShutDownRecovery
 	down.Others["n2"] = primaryAt(at(4, 0x175EB40), streamingAt("n1", 0x175EB40))
 	down.Others["n1"] = standbyAt(at(4, 0x175EB40))
 
-	stopped := explained(t, "healthy", "n1", "")
+	stopped := capturedWithJournal(t, "healthy", "n1", "")
 	stopped.Resource.Meta["target-role"] = "Unpromoted"
 	for n := range stopped.State.Instances {
 		if stopped.State.Instances[n].Role == crm.RolePromoted {
@@ -90,7 +90,7 @@ func explanations(t *testing.T) map[string]survey.Past {
 }
 
 func withoutQuorum(t *testing.T) survey.Past {
-	f := explained(t, "lost", "n2", "")
+	f := capturedWithJournal(t, "lost", "n2", "")
 	f.State.Quorum = false
 	for n := range f.State.Instances {
 		f.State.Instances[n].Role = crm.RoleUnpromoted
@@ -122,14 +122,14 @@ func TestExplainAsJSON(t *testing.T) {
 	}
 }
 
-// History files that came with new data, or while this node was away, have the time at which they came, and nobody's name:
-// no change of the role is made of one.
+// History files that came with new data, or while this node was down, have only their arrival time and no node name. They
+// are not shown as role changes.
 func TestExplainWithHistoryFiles(t *testing.T) {
-	f := explained(t, "guard", "n2", "guard-n2")
+	f := capturedWithJournal(t, "guard", "n2", "guard-n2")
 	f.CIB.Properties[crm.PropertyName("pgsqld")] = "serial=7 timeline=6 node=n1 from=5@0/1784488,4@0/1774488,3@0/1742430,2@0/1742318,1@0/1742110 sync=n1:1:n2,n3"
 	came := f.Taken.Add(-20 * time.Second).Format(time.DateTime)
 	f.FilesErr = nil
-	f.Files = files(t, 6, "1\t0/1742110\tx\n2\t0/1742318\tx\n3\t0/1742430\tx\n4\t0/1774488\tx\n5\t0/1784488\tx\n", came, came, came, came, came)
+	f.Files = historyFiles(t, 6, "1\t0/1742110\tx\n2\t0/1742318\tx\n3\t0/1742430\tx\n4\t0/1774488\tx\n5\t0/1784488\tx\n", came, came, came, came, came)
 	for _, c := range explainAll(f, "", 9).Changes[1:] {
 		require.NotEmpty(t, c.To, "%+v", c)
 	}
@@ -137,7 +137,7 @@ func TestExplainWithHistoryFiles(t *testing.T) {
 
 // Before a new primary's first monitor the record knows only of its earlier promotion, whose reason is another.
 func TestExplainBeforeThePromotionIsRecorded(t *testing.T) {
-	f := explained(t, "failover", "n1", "failover-n1")
+	f := capturedWithJournal(t, "failover", "n1", "failover-n1")
 	op, _ := f.CIB.Last("pgsqld", "n1", "promote")
 	f.Journal = slices.DeleteFunc(f.Journal, func(e past.Entry) bool { return e.Time.After(op.At.Add(-20 * time.Second)) })
 	f.CIB.Properties[crm.PropertyName("pgsqld")] = "serial=4 timeline=3 node=n2 from=2@0/1742318,1@0/1742110 sync=n2:1:n1,n3"
@@ -146,13 +146,13 @@ func TestExplainBeforeThePromotionIsRecorded(t *testing.T) {
 	require.NotContains(t, v.Verdict, "there was no primary")
 }
 
-// A standby that has just died has the score of the time when it lived.
+// A standby that has just died still has its promotion score.
 func TestExplainOfADeadStandby(t *testing.T) {
 	for name, c := range map[string]struct {
 		answer survey.Answer
 		could  bool
-	}{"alive": {standbyAt(at(2, 0x1760000)), true}, "dead": {silent(errNobody), false}} {
-		f := explained(t, "healthy", "n1", "")
+	}{"alive": {standbyAt(at(2, 0x1760000)), true}, "dead": {noAnswer(errConnRefused), false}} {
+		f := capturedWithJournal(t, "healthy", "n1", "")
 		f.Local = primaryAt(at(2, 0x1760000), streamingAt("n2", 0x1760000))
 		if c.could {
 			f.Local.Report.Standbys = append(f.Local.Report.Standbys, streamingAt("n3", 0x1760000))
@@ -164,10 +164,9 @@ func TestExplainOfADeadStandby(t *testing.T) {
 	}
 }
 
-// The votes that stand while nobody is promoted are counted; one from before the last
-// promotion is not.
+// The current votes are counted while no node is promoted; one from before the last promotion is not.
 func TestExplainCountsVotes(t *testing.T) {
-	f := explained(t, "guard", "n3", "")
+	f := capturedWithJournal(t, "guard", "n3", "")
 	record, err := election.ParseRecord(f.CIB.Record(f.Resource.Name))
 	require.NoError(t, err)
 	vote := election.Vote{Node: "n3", Position: at(4, 0x1774488), History: record.History, Serial: record.Serial}
@@ -185,7 +184,7 @@ func TestExplainCountsVotes(t *testing.T) {
 	require.Empty(t, verdictOf().Vote)
 }
 
-// A rule of a network check, as pcs and crmsh have them in their manuals, is a reason only where it holds.
+// A connectivity rule, as in the manuals of pcs and crmsh, is a reason only on nodes where it applies.
 func TestExplainRules(t *testing.T) {
 	const rule = `<rsc_location id="net" rsc="pgsqld-clone"><rule id="net-rule" score="-INFINITY" role="Promoted" boolean-op="or">` +
 		`<expression id="net-1" attribute="pingd" operation="lt" value="1"/><expression id="net-2" attribute="pingd" operation="not_defined"/></rule></rsc_location>`
@@ -206,7 +205,7 @@ func TestExplainRules(t *testing.T) {
 	require.True(t, planSwitchover(f.Survey, "n3").Refused)
 }
 
-// What draws the primary's address draws the primary.
+// A location preference of the primary's address also attracts the primary.
 func TestExplainWhatDrawsThePrimary(t *testing.T) {
 	f := survey.Past{Survey: situation(t, "healthy"), FilesErr: survey.ErrNotAsked}
 	require.Empty(t, explainAll(f, "", 0).Because)
@@ -217,8 +216,8 @@ func TestExplainWhatDrawsThePrimary(t *testing.T) {
 	require.Equal(t, "crm_resource --clear -r pgsql-vip --node n2", because[0].ToDo)
 }
 
-// A remote node is none that could be promoted, nor one whose vote is missed: by its entry in the CIB, which is all that
-// is known without Pacemaker, or by Pacemaker's word.
+// A remote node is neither a candidate nor an awaited voter. It is recognized by Pacemaker's state or, without Pacemaker, by
+// its entry in the CIB.
 func TestRemoteNodes(t *testing.T) {
 	f := onDisk(t, "n3")
 	disk, err := os.ReadFile("../crm/testdata/disk.cib.xml")
@@ -228,7 +227,7 @@ func TestRemoteNodes(t *testing.T) {
 	require.Len(t, assess(f).Nodes, 3)
 	require.Equal(t, []string{"n1", "n2"}, f.Askable())
 
-	guest := explained(t, "guard", "n3", "")
+	guest := capturedWithJournal(t, "guard", "n3", "")
 	guest.CIB.NodeNames = append(slices.Clone(guest.CIB.NodeNames), "far")
 	guest.State.Nodes = append(slices.Clone(guest.State.Nodes), crm.Node{Name: "far", Online: true, Remote: true})
 	require.Len(t, explainAll(guest, "", 0).Nodes, 3)
@@ -243,8 +242,8 @@ func TestRemoteNodes(t *testing.T) {
 	require.NotEmpty(t, e.nomination())
 }
 
-// What is said of a lost quorum is what Pacemaker does by its policy. By ignore it is no reason for that nobody is promoted;
-// nothing is moved or stopped then either.
+// The message about a lost quorum follows no-quorum-policy. With ignore it is no reason for a missing primary, but a
+// switchover and a rejoin are still refused.
 func TestWithoutQuorum(t *testing.T) {
 	for policy, says := range map[string]string{
 		"stop": "so Pacemaker stops what runs in it", "freeze": "so Pacemaker leaves what runs", "demote": "so Pacemaker demotes the primary", "ignore": "and Pacemaker goes on all the same", "fence": "so Pacemaker fences its nodes", "suicide": "so Pacemaker fences its nodes",
@@ -266,26 +265,26 @@ func TestWithoutQuorum(t *testing.T) {
 		}
 		require.Equal(t, policy == "ignore", strings.Contains(refused(planSwitchover(f.Survey, "n1").Checks).Found, "no-quorum-policy=ignore"), policy)
 		f.State.Nodes = f.State.Nodes[:2]
-		rejoin := refused(planRejoin(survey.RejoinFacts{Survey: f.Survey}, choices{}).Checks)
+		rejoin := refused(planRejoin(survey.RejoinFacts{Survey: f.Survey}, rejoinOptions{}).Checks)
 		require.Equal(t, policy == "ignore", strings.HasPrefix(rejoin.ToDo, "two_node: 1: docs/cookbook.md, Two nodes; then crm_attribute -n no-quorum-policy -v stop"), rejoin)
 	}
 }
 
-// A primary that has died, or hangs, is not said to be well until Pacemaker notices.
+// A dead or hung primary is not reported as healthy while Pacemaker has not noticed it.
 func TestExplainOfAPrimaryThatDoesNotAnswer(t *testing.T) {
 	f := survey.Past{Survey: situation(t, "healthy"), FilesErr: survey.ErrNotAsked}
 	require.Equal(t, ExitWell, explainAll(f, "", 0).exitCode(true))
-	f.Others["n1"], f.ByAddress = silent(errSlow), silent(errSlow)
+	f.Others["n1"], f.ByAddress = noAnswer(errSlow), noAnswer(errSlow)
 	v := explainAll(f, "", 0)
 	require.Contains(t, v.Verdict, "n1 is the primary (says Pacemaker; its PostgreSQL does not answer)")
 	require.Contains(t, v.Because[0].Text, "its instance does not answer, though Pacemaker says that it runs")
 	require.Equal(t, ExitWrong, v.exitCode(true))
 	require.Equal(t, ExitWrong, explainAll(f, "n1", 0).exitCode(true))
-	f.Others["n1"] = silent(errPgHba)
+	f.Others["n1"] = noAnswer(errPgHba)
 	require.Equal(t, ExitWell, explainAll(f, "", 0).exitCode(true), "it is there, and does not let this node ask")
 
 	own := survey.Past{Survey: situation(t, "healthy"), FilesErr: survey.ErrNotAsked}
-	own.Node, own.Local = "n1", silent(errNobody)
+	own.Node, own.Local = "n1", noAnswer(errConnRefused)
 	require.Equal(t, ExitWrong, explainAll(own, "", 0).exitCode(true))
 }
 

@@ -13,8 +13,7 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// explainAll makes the view. It does no input and output. asked is the node in question;
-// empty for all.
+// explainAll makes the view. It does no I/O. asked is the node that was named; empty for all.
 func explainAll(f survey.Past, asked string, last int) explainView {
 	v := explainView{
 		Taken: f.Taken, AskedOn: f.Node, Resource: f.Resource.Name, Asked: asked,
@@ -31,15 +30,15 @@ func explainAll(f survey.Past, asked string, last int) explainView {
 	return v
 }
 
-// explainer has what was found, and what status and history make of it.
+// explainer holds the survey, its diagnosis and its history.
 type explainer struct {
 	survey.Past
 	*diagnosis.Diagnosis
 	past historyView
 }
 
-// changes are those of the role, the latest first; before them the time since the last primary,
-// while there is none.
+// changes returns the role changes, the latest first. While there is no primary, the first entry is the time since the last
+// one.
 func (e *explainer) changes() []changeView {
 	changes := []changeView{}
 	from := e.Sources()
@@ -50,7 +49,7 @@ func (e *explainer) changes() []changeView {
 }
 
 func (e *explainer) change(c past.Change) changeView {
-	v := changeView{To: c.To, Begun: &c.From, Ended: known(c.End), Spent: []spentView{}, Steps: []stepView{}, Why: []string{}, Unknown: []remark{}}
+	v := changeView{To: c.To, Begun: &c.From, Ended: timeOrNil(c.End), Spent: []spentView{}, Steps: []stepView{}, Why: []string{}, Unknown: []remark{}}
 	if p := c.Promotion; p != nil {
 		one := promotionViewOf(*p)
 		v.From, v.Timeline, v.LSN, v.Reason = one.From, one.Timeline, one.LSN, one.Reason
@@ -68,13 +67,13 @@ func (e *explainer) change(c past.Change) changeView {
 		v.Spent = append(v.Spent, spentView{spent.On, spent.Took.Seconds()})
 	}
 	v.Steps = e.stepViews(c.Steps)
-	v.Scores, v.Why = c.Scores, whyThere(c)
+	v.Scores, v.Why = c.Scores, reasonsForTarget(c)
 	e.addUnknown(&v, c)
 	return v
 }
 
-// whyThere is by what the role went to that node: a constraint, the votes, the scores.
-func whyThere(c past.Change) []string {
+// reasonsForTarget returns why the role went to that node: a constraint, the votes, or the scores.
+func reasonsForTarget(c past.Change) []string {
 	why := []string{}
 	if p := c.Promotion; p != nil {
 		switch {
@@ -95,7 +94,7 @@ func whyThere(c past.Change) []string {
 	return slices.Compact(why)
 }
 
-// scoresText has the highest first.
+// scoresText formats promotion scores, the highest first.
 func scoresText(scores map[string]int) string {
 	nodes := slices.SortedFunc(maps.Keys(scores), func(a, b string) int { return cmp.Or(cmp.Compare(scores[b], scores[a]), cmp.Compare(a, b)) })
 	texts := make([]string, 0, len(nodes))
@@ -105,7 +104,7 @@ func scoresText(scores map[string]int) string {
 	return strings.Join(texts, ", ")
 }
 
-// addUnknown names what other nodes know, or none.
+// addUnknown lists what this node cannot know about a change, and where to find it.
 func (e *explainer) addUnknown(v *changeView, c past.Change) {
 	add := func(text, todo string) { v.Unknown = append(v.Unknown, remark{Text: text, ToDo: todo}) }
 	has := func(is func(past.Step) bool) bool { return slices.ContainsFunc(c.Steps, is) }
@@ -117,7 +116,7 @@ func (e *explainer) addUnknown(v *changeView, c past.Change) {
 	}
 	if has(func(s past.Step) bool { return s.Kind == past.KindFencing && s.Unbegun && !s.Open }) {
 		v.AtLeast = true
-		add("when the fencing was requested: the agent did not run on this node then", "pgsqlms explain, on "+e.elsewhere(v.From))
+		add("when the fencing was requested: the agent did not run on this node then", "pgsqlms explain, on "+e.otherNode(v.From))
 	}
 	voted := has(func(s past.Step) bool { return s.Entry != nil && s.Entry.Kind != "" })
 	if c.To != "" && c.To != e.Node && !voted {
@@ -125,8 +124,8 @@ func (e *explainer) addUnknown(v *changeView, c past.Change) {
 	}
 }
 
-// elsewhere is a node that has seen what befell another one.
-func (e *explainer) elsewhere(but string) string {
+// otherNode returns a node other than this one and but, which may have seen what happened to but.
+func (e *explainer) otherNode(but string) string {
 	for _, name := range e.NodeNames() {
 		if name != but && name != e.Node {
 			return name
@@ -135,15 +134,15 @@ func (e *explainer) elsewhere(but string) string {
 	return "another node"
 }
 
-// lost says of a node from which the role is taken that it is lost, and not only told to give it up.
+// lost reports whether a node that is demoted was lost, rather than told to give up the role.
 func (e *explainer) lost(node string, steps []past.Step) bool {
 	member, _ := e.State.Node(node)
 	fenced := slices.ContainsFunc(steps, func(s past.Step) bool { return s.Kind == past.KindFencing && s.Node == node })
 	return fenced || member.Unclean
 }
 
-// what words a step.
-func (e *explainer) what(s past.Step, steps []past.Step) string {
+// stepText describes a step.
+func (e *explainer) stepText(s past.Step, steps []past.Step) string {
 	switch s.Kind {
 	case past.KindCalled:
 		node := strings.Join(s.Entry.Demotes, ", ")

@@ -30,18 +30,18 @@ func (e *explainer) operationText(s past.Step) string {
 	return text
 }
 
-// stepViews are the steps to show, of very many the first and the last ones.
+// stepViews returns the steps to show; of very many, only the first and the last ones.
 func (e *explainer) stepViews(steps []past.Step) []stepView {
 	views := []stepView{}
 	for n, s := range steps {
-		if alreadyTold(steps[:n], s) {
+		if isRedundant(steps[:n], s) {
 			continue
 		}
-		v := stepView{At: s.From, Node: s.Node, What: e.what(s, steps), coarse: s.Coarse || s.Unbegun}
+		v := stepView{At: s.From, Node: s.Node, What: e.stepText(s, steps), coarse: s.Coarse || s.Unbegun}
 		if s.Kind == past.KindCalled && len(s.Entry.Demotes) == 1 {
 			v.Node = s.Entry.Demotes[0]
 		}
-		if s.Kind == past.KindFencing && s.Code != 0 && len(views) > 0 && views[len(views)-1].repeats(v, s) {
+		if s.Kind == past.KindFencing && s.Code != 0 && len(views) > 0 && views[len(views)-1].mergeRepeat(v, s) {
 			continue
 		}
 		if !s.Open && s.To.After(s.From) && s.Kind != past.KindCalled {
@@ -53,18 +53,18 @@ func (e *explainer) stepViews(steps []past.Step) []stepView {
 	return shortened(views)
 }
 
-// alreadyTold says whether a step has nothing to tell that is not told before: Pacemaker begins anew when a
-// fencing fails, and the candidate does not vote before its promotion.
-func alreadyTold(before []past.Step, s past.Step) bool {
+// isRedundant reports whether a step adds nothing to the earlier ones. Pacemaker starts over when a fencing fails, and the
+// candidate does not vote before its promotion.
+func isRedundant(before []past.Step, s past.Step) bool {
 	same := func(b past.Step) bool {
 		return b.Kind == past.KindCalled && slices.Equal(b.Entry.Demotes, s.Entry.Demotes)
 	}
 	return s.Kind == past.KindVoted && s.Entry.Held == nil && s.Text == "" || s.Kind == past.KindCalled && slices.ContainsFunc(before, same)
 }
 
-// repeats counts a failure that repeats the one before: fence devices are tried again, and
-// fail again.
-func (v *stepView) repeats(next stepView, s past.Step) bool {
+// mergeRepeat merges the next step into v if it is the same failure, and reports whether it did. Fence devices are retried,
+// and often fail again.
+func (v *stepView) mergeRepeat(next stepView, s past.Step) bool {
 	if v.Node != next.Node || v.times == 0 && v.What != next.What || v.times > 0 && v.once != next.What {
 		return false
 	}
@@ -77,7 +77,7 @@ func (v *stepView) repeats(next stepView, s past.Step) bool {
 	return true
 }
 
-// The most steps that are shown of one change: a fence device may fail for a night.
+// The number of steps that are shown of one change. A fence device may fail all night.
 const (
 	firstSteps = 15
 	lastSteps  = 25

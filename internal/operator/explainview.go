@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// explainView is what `pgsqlms explain` shows, and its JSON.
+// explainView is the result of `pgsqlms explain`, and its JSON.
 type explainView struct {
 	Taken    time.Time `json:"time"`
 	AskedOn  string    `json:"asked_on"`
@@ -28,7 +28,7 @@ type explainView struct {
 	dead bool // the primary does not answer
 }
 
-// nodeVerdict is why a node is promoted, or not.
+// nodeVerdict says why a node is promoted or not.
 type nodeVerdict struct {
 	Node     string   `json:"node"`
 	Promoted bool     `json:"promoted"`
@@ -39,7 +39,7 @@ type nodeVerdict struct {
 	Vote     string   `json:"vote,omitempty"` // if no node is promoted: how far its WAL goes, by its own vote
 }
 
-// changeView is one change of the promoted role, or the time without one until now.
+// changeView is one change of the promoted role, or the current period without a primary.
 type changeView struct {
 	From     string       `json:"from,omitempty"`
 	To       string       `json:"to,omitempty"` // empty: no node has been promoted yet
@@ -57,26 +57,26 @@ type changeView struct {
 	Unknown []remark       `json:"unknown"` // what this node cannot tell, and where it can be told
 }
 
-// spentView is what a part of the time went to.
+// spentView is the time that one part of a change took.
 type spentView struct {
 	On      past.Part `json:"on"`
 	Seconds float64   `json:"seconds"`
 }
 
-// stepView is one thing that happened.
+// stepView is one event of a change.
 type stepView struct {
 	At      time.Time `json:"time"`
 	Seconds *float64  `json:"took_seconds"` // null: it is a moment, or its begin or end is not known
 	Node    string    `json:"node,omitempty"`
 	What    string    `json:"what"`
 
-	once  string // What, where it has happened several times
+	once  string // the text of one occurrence, if the step was repeated
 	times int
 
 	coarse bool // At is known to the second
 }
 
-// partText is for a person.
+// partText returns the printed name of a part.
 func partText(p past.Part) string {
 	switch p {
 	case past.PartStop:

@@ -13,11 +13,11 @@ import (
 	"pgsqlms/metadata"
 )
 
-// verdicts says who is promoted and why, or why nobody is, and the same of each node.
+// verdicts fills in which node is promoted and why, or why none is, and the verdict on each node.
 func (e *explainer) verdicts(v *explainView) {
 	v.Primary = e.PromotedNode()
 	if e.StateErr != nil {
-		v.Primary = e.Primary // PostgreSQL's own word
+		v.Primary = e.Primary // as PostgreSQL reports it
 	}
 	for _, n := range e.Nodes {
 		v.dead = v.dead || n.Name == v.Primary && e.Live() && slices.Contains([]diagnosis.State{diagnosis.StateSilent, diagnosis.StateCrashed, diagnosis.StateStopped, diagnosis.StateStarting}, n.State)
@@ -28,8 +28,8 @@ func (e *explainer) verdicts(v *explainView) {
 		}
 	}
 	if v.Primary != "" {
-		v.Verdict, v.Since = e.since(v)
-		v.Because = append(v.Because, e.amiss(v.Primary)...)
+		v.Verdict, v.Since = e.primaryText(v)
+		v.Because = append(v.Because, e.primaryProblems(v.Primary)...)
 		return
 	}
 	v.Because = append(v.Because, e.causes()...)
@@ -39,22 +39,23 @@ func (e *explainer) verdicts(v *explainView) {
 	} else {
 		v.Verdict += ": " + first.Text
 	}
-	v.Verdict = e.doubt(v.Verdict)
+	v.Verdict = e.unlessUnknown(v.Verdict)
 }
 
-// doubt is for a node without Pacemaker, where only PostgreSQL was asked.
-func (e *explainer) doubt(verdict string) string {
+// unlessUnknown returns the verdict, or that it is unknown if Pacemaker has not answered and only PostgreSQL was asked.
+func (e *explainer) unlessUnknown(verdict string) string {
 	if e.StateErr != nil {
 		return "which node is the primary cannot be told on this node: " + console.FirstLine(e.StateErr)
 	}
 	return verdict
 }
 
-// recordedFor is how long before Pacemaker's time of a promotion the time may be that is noted of it: its action's timeout.
-const recordedFor = 30 * time.Second
+// promotionSkew is how much earlier than Pacemaker's time of a promotion its recorded time may be: the timeout of the
+// action.
+const promotionSkew = 30 * time.Second
 
-// since is the sentence about the primary.
-func (e *explainer) since(v *explainView) (string, *time.Time) {
+// primaryText returns the sentence about the primary, and the time of its promotion.
+func (e *explainer) primaryText(v *explainView) (string, *time.Time) {
 	primary, changes := v.Primary, v.Changes
 	text := primary + " is the primary"
 	if v.dead {
@@ -68,7 +69,7 @@ func (e *explainer) since(v *explainView) (string, *time.Time) {
 		text += fmt.Sprintf(" since %s (%s ago)", console.Time(*at), console.Duration(e.Taken.Sub(*at)))
 	}
 	reason := ""
-	if p := e.lastOf(primary); p != nil && (at == nil || p.At.After(at.Add(-recordedFor))) { // an earlier one has another reason
+	if p := e.lastPromotionOf(primary); p != nil && (at == nil || p.At.After(at.Add(-promotionSkew))) { // an earlier one has another reason
 		reason = p.Reason
 	}
 	if len(changes) > 0 && changes[0].To == primary && changes[0].Reason != "" {
@@ -80,20 +81,19 @@ func (e *explainer) since(v *explainView) (string, *time.Time) {
 	return text, at
 }
 
-// promotedAt is when a primary was promoted, by the CIB, else by history; nil where
-// neither can tell.
+// promotedAt returns when a primary was promoted, from the CIB or else from the history; nil if neither has it.
 func (e *explainer) promotedAt(primary string) *time.Time {
 	if op, found := e.CIB.Last(e.Resource.Name, primary, "promote"); found && op.Done && op.Code == 0 {
-		return known(op.At)
+		return timeOrNil(op.At)
 	}
-	if p := e.lastOf(primary); p != nil && !p.AtMost {
+	if p := e.lastPromotionOf(primary); p != nil && !p.AtMost {
 		return p.At
 	}
 	return nil
 }
 
-// lastOf is the last promotion of a node; nil where history knows none.
-func (e *explainer) lastOf(node string) *promotionView {
+// lastPromotionOf returns the last promotion of a node; nil if the history has none.
+func (e *explainer) lastPromotionOf(node string) *promotionView {
 	for n := range slices.Backward(e.past.Promotions) {
 		if p := &e.past.Promotions[n]; p.To == node && p.At != nil && !p.Skipped {
 			return p
@@ -102,8 +102,8 @@ func (e *explainer) lastOf(node string) *promotionView {
 	return nil
 }
 
-// amiss is what is wrong with the primary, or may take the role away from it.
-func (e *explainer) amiss(primary string) []remark {
+// primaryProblems returns what is wrong with the primary, or may take the role away from it.
+func (e *explainer) primaryProblems(primary string) []remark {
 	if !e.Live() {
 		return remarks(e.AgainstAll())
 	}
@@ -112,8 +112,8 @@ func (e *explainer) amiss(primary string) []remark {
 	}))...)
 }
 
-// causes are why nobody is promoted, the one to look at first first: Pacemaker does not come to the later ones before the
-// earlier ones are mended.
+// causes returns why no node is promoted, the most important cause first. Pacemaker does not get to the later ones before
+// the earlier ones are fixed.
 func (e *explainer) causes() []remark {
 	found := e.AgainstAll()
 	causes := remarks(found)
@@ -124,9 +124,9 @@ func (e *explainer) causes() []remark {
 	case has(diagnosis.RecordOfOtherNodes): // which has the remedy; the agents say the same
 		return remarks(slices.DeleteFunc(found, func(one diagnosis.Case) bool { return one.Code == diagnosis.ElectionWaits }))
 	case has(diagnosis.NoneWithinLimit):
-		return append(causes, e.only("only if you accept to lose what that node lacks", metadata.MaxLag, "0")...)
+		return append(causes, e.lastResort("only if you accept to lose what that node lacks", metadata.MaxLag, "0")...)
 	case has(diagnosis.ElectionWaits):
-		return append(causes, e.only("only if these nodes are lost for good, and you accept to lose what only they held", metadata.SyncGuard, "false")...)
+		return append(causes, e.lastResort("only if these nodes are lost for good, and you accept to lose what only they held", metadata.SyncGuard, "false")...)
 	}
 	if reason := e.nomination(); reason != "" {
 		causes = append(causes, remark{Text: reason, ToDo: "bring back the node that is named; without a record of a primary, give the node with the right data a score: attrd_updater -n " +
@@ -149,9 +149,8 @@ func remarks(found []diagnosis.Case) []remark {
 	return said
 }
 
-// only is the way that costs data: a guard is switched off, and on again before the next
-// failover.
-func (e *explainer) only(when, parameter, off string) []remark {
+// lastResort returns the advice that may cost data: switch a guard off, and on again before the next failover.
+func (e *explainer) lastResort(when, parameter, off string) []remark {
 	set := "crm_resource -r " + shell.Word(e.Resource.Name) + " --set-parameter " + shell.Word(parameter) + " --parameter-value "
 	back := e.Resource.Params[parameter]
 	if back == "" || back == off {
@@ -164,8 +163,8 @@ func (e *explainer) only(when, parameter, off string) []remark {
 	return said
 }
 
-// nomination is what the votes come to that stand now, in words; empty where they have a winner, a node has a score, or
-// nobody has voted.
+// nomination describes the result of the current votes. It is empty if they have a winner, a node has a promotion score, or
+// no node has voted.
 func (e *explainer) nomination() string {
 	n := nominate(&e.Diagnosis.Survey)
 	if n.Reason == "" {
@@ -174,8 +173,8 @@ func (e *explainer) nomination() string {
 	return "the present votes say: " + n.Reason
 }
 
-// voteOf is what a node has said it holds. A vote of another serial than the record's was
-// left over from before the last promotion, and says nothing.
+// voteOf returns a node's current vote. A vote with another serial than the record's is from before the last promotion, and
+// is ignored.
 func (e *explainer) voteOf(node string) (election.Vote, bool) {
 	ballots, err := e.Votes.Get()
 	if err != nil {
@@ -189,7 +188,7 @@ func (e *explainer) voteOf(node string) (election.Vote, bool) {
 	return vote, err != nil || r.Serial == vote.Serial
 }
 
-// verdict is the one on one node.
+// verdict returns the verdict on one node.
 func (e *explainer) verdict(n diagnosis.Node, all *explainView) nodeVerdict {
 	primary := all.Primary
 	v := nodeVerdict{Node: n.Name, Promoted: n.Name == primary, Score: n.Score, Because: []remark{}}
@@ -230,7 +229,7 @@ func (e *explainer) verdict(n diagnosis.Node, all *explainView) nodeVerdict {
 	return v
 }
 
-// reasons are what keeps a node from being promoted.
+// reasons returns what prevents a node's promotion.
 func (e *explainer) reasons(node string) []remark {
 	said := remarks(e.Against(node))
 	for n := range said {

@@ -9,9 +9,9 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// failoverReady says whether the loss of the primary's node would be followed by a promotion without anybody's help: the
-// others keep a quorum, a standby can be promoted, a lost node can be fenced, and the standbys' votes alone tell where every
-// acknowledged commit is.
+// failoverReady reports whether the loss of the primary's node would lead to an automatic promotion: the others keep a
+// quorum, a standby can be promoted, a lost node can be fenced, and the standbys' votes alone locate every acknowledged
+// commit.
 func failoverReady(d *diagnosis.Diagnosis) bool {
 	if !d.Live() || d.Primary == "" || len(d.AgainstAll()) > 0 || d.Has(diagnosis.FencingOff) || d.Has(diagnosis.NoFenceDevice) || !quorumRemains(d) {
 		return false
@@ -28,7 +28,8 @@ func failoverReady(d *diagnosis.Diagnosis) bool {
 	return able && votesSuffice(d, voters)
 }
 
-// votesSuffice says whether an election among these nodes would have a winner. With a record that cannot be read it would not.
+// votesSuffice reports whether an election among these nodes would have a winner. It would not if the record cannot be
+// parsed.
 func votesSuffice(d *diagnosis.Diagnosis, voters []string) bool {
 	text := d.CIB.Record(d.Resource.Name)
 	record, err := election.ParseRecord(text)
@@ -36,13 +37,15 @@ func votesSuffice(d *diagnosis.Diagnosis, voters []string) bool {
 	return text == "" || unguarded || err == nil && (!record.Synchronous() || record.SettledBy(voters))
 }
 
-// failoverReadyIfKnown takes no yes without the promotion scores, nor if Corosync has not answered.
+// failoverReadyIfKnown returns failoverReady, and whether that is certain. True is not certain without the promotion scores,
+// or if Corosync has not answered.
 func failoverReadyIfKnown(d *diagnosis.Diagnosis) (ready, known bool) {
 	ready = failoverReady(d)
 	return ready, d.Live() && (!ready || !d.FromDisk && d.Corosync.Failure() == nil)
 }
 
-// writableIfKnown takes a yes only from the primary itself, which alone knows whether its commits wait.
+// writableIfKnown returns writable, and whether that is certain. True is certain only from the primary itself, which alone
+// knows whether its commits wait.
 func writableIfKnown(d *diagnosis.Diagnosis) (writes, known bool) {
 	if !writable(d) {
 		return false, d.Live() || d.Primary != ""
@@ -51,8 +54,8 @@ func writableIfKnown(d *diagnosis.Diagnosis) (writes, known bool) {
 	return true, primary != nil && (primary.Blind == "" || primary.SynchronousStandbyNames == "")
 }
 
-// quorumRemains says whether Pacemaker goes on without the primary's node, which is taken to have one vote. Corosync's figures
-// allow for two_node and a qdevice. A tie breaker does not count, because it may be the primary's node.
+// quorumRemains reports whether Pacemaker would continue without the primary's node, which is assumed to have one vote.
+// Corosync's figures include two_node and a qdevice. A tie breaker does not count, because it may be the primary's node.
 func quorumRemains(d *diagnosis.Diagnosis) bool {
 	if d.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore {
 		return true
@@ -70,10 +73,10 @@ func quorumRemains(d *diagnosis.Diagnosis) bool {
 	return left*2 > d.State.Members() || d.HasTwoNodes() && left == 1
 }
 
-// writable says whether clients can write, as far as anybody knows.
+// writable reports whether clients can write, as far as is known.
 func writable(d *diagnosis.Diagnosis) bool {
 	return d.Primary != "" && !slices.ContainsFunc(d.Nodes, func(n diagnosis.Node) bool {
-		// One that runs and turns this program away, as without its socket, does not hang.
+		// A server that refuses only this program, as when its socket is gone, does not hang.
 		closedToUs := n.Name == d.Node && n.State == diagnosis.StateSilent && (pg.IsRefused(d.Local.Err) || pg.IsAuth(d.Local.Err))
 		return n.Name == d.Primary && n.State != diagnosis.StateRunning && !closedToUs
 	}) && !d.Has(diagnosis.CommitsHang) && !d.Has(diagnosis.TwoPrimaries)

@@ -20,7 +20,7 @@ func levelColor(l diagnosis.Level) console.Color {
 	return console.Plain
 }
 
-// writeFindings writes one a line, with what was expected and what to do below it.
+// writeFindings writes one finding per line, with what was expected, and below it what to do.
 func writeFindings(s console.Style, b *strings.Builder, all diagnosis.Findings) {
 	width := 0
 	for _, f := range all {

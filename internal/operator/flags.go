@@ -14,7 +14,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// output is the form of what a command shows.
+// output is an output format.
 type output string
 
 const (
@@ -24,34 +24,34 @@ const (
 	outputNagios     output = "nagios"     // the same
 )
 
-// usualForms are those of a command that names no others.
-var usualForms = []output{outputText, outputJSON}
+// defaultFormats are the formats of a command that lists none of its own.
+var defaultFormats = []output{outputText, outputJSON}
 
-// outputFlag is --output.
+// outputFlag implements --output.
 type outputFlag struct {
-	to    *output
-	forms []output
+	to      *output
+	formats []output
 }
 
-// String and Set make it a flag.Value.
+// String implements flag.Value.
 func (o outputFlag) String() string { return "" }
 
-// Set takes one of the forms.
+// Set accepts one of the command's formats.
 func (o outputFlag) Set(s string) error {
-	if !slices.Contains(o.forms, output(s)) {
+	if !slices.Contains(o.formats, output(s)) {
 		return errors.New("expected " + o.list())
 	}
 	*o.to = output(s)
 	return nil
 }
 
-// list is "text, json or nagios".
+// list returns the formats as in "text, json or nagios".
 func (o outputFlag) list() string {
 	var b strings.Builder
-	for n, form := range o.forms {
+	for n, form := range o.formats {
 		switch {
 		case n == 0:
-		case n == len(o.forms)-1:
+		case n == len(o.formats)-1:
 			b.WriteString(" or ")
 		default:
 			b.WriteString(", ")
@@ -61,22 +61,22 @@ func (o outputFlag) list() string {
 	return b.String()
 }
 
-// parse reads a command's flags. They may stand before and after its other arguments.
+// parse parses a command's flags, which may come before or after its other arguments.
 func parse(cmd subcommand, p Process) (*call, error) {
 	c := &call{Process: p, output: outputText, now: time.Now, uid: os.Geteuid}
 	c.flags = flag.NewFlagSet(cmd.name, flag.ContinueOnError)
-	c.flags.SetOutput(io.Discard) // what is wrong is told in our own words
+	c.flags.SetOutput(io.Discard) // call.usage prints the error
 	c.flags.Usage = func() {}
 	c.flags.StringVar(&c.resource, "resource", "", "`name` of the pgsqlms resource, if the cluster has more than one")
-	if forms := cmd.forms; forms == nil || len(forms) > 0 {
+	if forms := cmd.formats; forms == nil || len(forms) > 0 {
 		if forms == nil {
-			forms = usualForms
+			forms = defaultFormats
 		}
 		o := outputFlag{&c.output, forms}
 		c.flags.Var(o, "output", "`form` of the output, "+o.list())
 	}
 	c.run = cmd.setup(c.flags)
-	if !slices.Contains(ofPrograms, cmd.name) {
+	if !slices.Contains(internalCommands, cmd.name) {
 		c.run = withRights(c.run)
 	}
 	rest := p.Args[1:]
@@ -93,14 +93,14 @@ func parse(cmd subcommand, p Process) (*call, error) {
 	if cmd.args == "" && len(c.args) > 0 {
 		return c, fmt.Errorf("takes no argument, found %q", c.args[0])
 	}
-	// A script's variable that is not set must not stand for "any node".
+	// An unset variable in a script must not mean "any node".
 	if slices.ContainsFunc(c.args, func(arg string) bool { return strings.TrimSpace(arg) == "" }) {
 		return c, fmt.Errorf("found an empty argument, expected%s", cmd.args)
 	}
 	return c, nil
 }
 
-// help is what --help prints.
+// help returns the text of --help.
 func (cmd subcommand) help(flags *flag.FlagSet) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "pgsqlms %s: %s\n\n", cmd.name, cmd.purpose)
@@ -130,7 +130,7 @@ func indent(text, by string) string {
 	return b.String()
 }
 
-// Manual is what the manual page pgsqlms(8) says of the commands, and of their exit codes.
+// Manual returns the commands and exit codes for the manual page pgsqlms(8).
 func Manual() (all []metadata.Command, exits []metadata.CommandExit, err error) {
 	for _, v := range commands() {
 		c, err := parse(v, Process{Args: []string{v.name}})

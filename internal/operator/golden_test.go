@@ -15,7 +15,7 @@ var update = flag.Bool("update", false, "write the golden files anew: go test ./
 
 func TestMain(m *testing.M) {
 	time.Local = time.UTC                                // times are shown in the machine's zone
-	if len(os.Args) > 1 && os.Args[1] == keepPoolsName { // the commands start their own program for the pools
+	if len(os.Args) > 1 && os.Args[1] == keepPoolsName { // the commands run their own executable to pause the pools
 		os.Exit(int(Run(context.Background(), Process{Args: os.Args[1:], Environ: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr})))
 	}
 	os.Exit(m.Run())

@@ -19,17 +19,16 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// hanging is storage that stands still from the moment on at which it is told to, until it
-// is let go, or the test ends.
-type hanging struct {
+// hangingStorage simulates storage that hangs once still is set, until it is released or the test ends.
+type hangingStorage struct {
 	survey.Hanging
 	still atomic.Bool
-	stood chan struct{} // has a value when somebody waits for it
+	stood chan struct{} // receives a value when a call blocks
 	goes  chan struct{}
 }
 
-func newHanging(t *testing.T) *hanging {
-	h := &hanging{stood: make(chan struct{}, 1), goes: make(chan struct{})}
+func newHangingStorage(t *testing.T) *hangingStorage {
+	h := &hangingStorage{stood: make(chan struct{}, 1), goes: make(chan struct{})}
 	t.Cleanup(h.goOn)
 	h.BeforeQuestion = func() {
 		if !h.still.Load() {
@@ -44,14 +43,14 @@ func newHanging(t *testing.T) *hanging {
 	return h
 }
 
-func (h *hanging) goOn() {
+func (h *hangingStorage) goOn() {
 	if h.still.Swap(false) {
 		close(h.goes)
 	}
 }
 
-// instanceOn is one of which nobody has heard, on that storage.
-func (h *hanging) instanceOn(t *testing.T, dir string) survey.Instance {
+// instanceOn returns an instance without a server on that storage.
+func (h *hangingStorage) instanceOn(t *testing.T, dir string) survey.Instance {
 	t.Helper()
 	me := command.User{Name: "nobody", UID: uint32(os.Geteuid()), Home: dir}
 	return survey.Instance{
@@ -60,8 +59,8 @@ func (h *hanging) instanceOn(t *testing.T, dir string) survey.Instance {
 	}
 }
 
-// newHangingNode is node n2 of a cluster that is well, on whose storage nothing answers.
-func newHangingNode(t *testing.T) (fakeTools, *hanging) {
+// newHangingNode returns node n2 of a healthy cluster, with storage that hangs.
+func newHangingNode(t *testing.T) (fakeTools, *hangingStorage) {
 	w := fakeTools{t: t, dir: t.TempDir()}
 	for _, kind := range []string{"mon", "cib"} {
 		text, err := os.ReadFile("../crm/testdata/healthy." + kind + ".xml")
@@ -71,13 +70,12 @@ func newHangingNode(t *testing.T) (fakeTools, *hanging) {
 	w.tool("crm_mon", `cat "$d/mon"`)
 	w.tool("cibadmin", `cat "$d/cib"`)
 	w.tool("crm_node", "echo n2")
-	h := newHanging(t)
+	h := newHangingStorage(t)
 	h.still.Store(true)
 	return w, h
 }
 
-// Where this node's storage hangs, the rest is shown all the same, in the usual time; and
-// the next look does not wait for what is known to hang.
+// If this node's storage hangs, status shows the rest in the usual time, and the next survey does not wait for it again.
 func TestStatusOnStorageThatHangs(t *testing.T) {
 	t.Parallel()
 	w, h := newHangingNode(t)
@@ -105,10 +103,10 @@ func TestStatusOnStorageThatHangs(t *testing.T) {
 	require.Eventually(t, func() bool { return h.Err() == nil }, 30*time.Second, time.Millisecond, "it is asked again")
 }
 
-// A check, whose questions are asked side by side, is as long as its bound.
+// A check runs its probes concurrently, and keeps to its timeout.
 func TestCheckOnStorageThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHanging(t)
+		h := newHangingStorage(t)
 		f := situation(t, "healthy")
 		f.Instance = h.instanceOn(t, t.TempDir())
 		h.still.Store(true)
@@ -124,7 +122,7 @@ func TestCheckOnStorageThatHangs(t *testing.T) {
 
 func TestHistoryOnStorageThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHanging(t)
+		h := newHangingStorage(t)
 		f := survey.Past{Survey: captured(t, "healthy", "n2")}
 		f.Instance = h.instanceOn(t, t.TempDir())
 		h.still.Store(true)
@@ -136,10 +134,10 @@ func TestHistoryOnStorageThatHangs(t *testing.T) {
 	})
 }
 
-// The journal may be on other storage than the data, and is given up by itself.
+// The journal may be on other storage than the data, and times out separately.
 func TestJournalOnStorageThatHangs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHanging(t)
+		h := newHangingStorage(t)
 		f := survey.Past{Survey: captured(t, "healthy", "n2"), JournalPath: "/hangs/pgsqld.journal"}
 		h.still.Store(true)
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
@@ -150,12 +148,11 @@ func TestJournalOnStorageThatHangs(t *testing.T) {
 	})
 }
 
-// The storage stops answering once the constraint is made: it is removed, and Ctrl-C is
-// heard.
+// If the storage hangs after the constraint is created, Ctrl-C still works and the constraint is removed.
 func TestRejoinOnStorageThatHangs(t *testing.T) {
 	t.Parallel()
-	w := newRejoining(t)
-	h := newHanging(t)
+	w := newRejoinFixture(t)
+	h := newHangingStorage(t)
 	w.r.found.Instance.Hanging = &h.Hanging
 	w.r.found.Instance.DataDir = w.data
 	w.tool("crm_mon", `cat "$d/mon"; touch "$d/looked"`)
@@ -171,19 +168,19 @@ func TestRejoinOnStorageThatHangs(t *testing.T) {
 		<-h.stood
 		cancel()
 	}()
-	code, err := w.r.carryOut(ctx)
+	code, err := w.r.execute(ctx)
 	require.NoError(t, err)
 	require.Equal(t, ExitUnknown, code)
 	require.Equal(t, outcomeInterrupted, w.r.v.Outcome)
 	require.NotContains(t, w.calls(), "pg_basebackup")
-	w.released()
-	w.asBefore()
+	w.requireBanRemoved()
+	w.requireDataUnchanged()
 }
 
-// Data that do not answer are no damaged ones: nothing is planned about them.
+// Data on hanging storage are not taken for damaged, and no repair is planned.
 func TestRejoinOfDataThatDoNotAnswer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := newHanging(t)
+		h := newHangingStorage(t)
 		f := situation(t, "diverged")
 		f.Instance = h.instanceOn(t, t.TempDir())
 		f.State.Instances = nil
@@ -197,7 +194,7 @@ func TestRejoinOfDataThatDoNotAnswer(t *testing.T) {
 	})
 }
 
-// It says so where a script looks for it.
+// The JSON output reports the hanging storage.
 func TestRejoinOfDataThatDoNotAnswerInJSON(t *testing.T) {
 	t.Parallel()
 	w, h := newHangingNode(t)
@@ -205,7 +202,7 @@ func TestRejoinOfDataThatDoNotAnswerInJSON(t *testing.T) {
 	c := &call{Process: Process{Environ: []string{"HA_SBIN_DIR=" + w.dir}, Stdout: &out, Stderr: &out}, output: outputJSON, now: time.Now}
 	s := survey.NewSurveyor(c.Environ, c.resource)
 	s.Hanging = &h.Hanging
-	code, err := rejoinBy(t.Context(), c, consent{yes: true}, choices{}, s)
+	code, err := rejoinBy(t.Context(), c, consent{yes: true}, rejoinOptions{}, s)
 	require.NoError(t, err)
 	require.Equal(t, ExitUnknown, code)
 	shown := map[string]any{}
@@ -215,11 +212,11 @@ func TestRejoinOfDataThatDoNotAnswerInJSON(t *testing.T) {
 	require.NotContains(t, w.calls(), "--create")
 }
 
-// The measure of the gap is given up too; the role has moved, and the constraint goes.
+// The measurement of the gap times out; the role moves, and the constraint is removed.
 func TestSwitchoverOnStorageThatHangs(t *testing.T) {
 	t.Parallel()
-	w := newMoving(t)
-	h := newHanging(t)
+	w := newSwitchoverFixture(t)
+	h := newHangingStorage(t)
 	w.tool("postgres", "echo host=127.0.0.1 port=1")
 	w.tool("crm_resource", `while [ ! -e "$d/hangs" ]; do sleep 0.02; done; touch "$d/moved" "$d/constraint"`)
 	w.m.found.Instance = h.instanceOn(t, w.dir)
@@ -233,21 +230,20 @@ func TestSwitchoverOnStorageThatHangs(t *testing.T) {
 		_ = os.WriteFile(w.dir+"/hangs", nil, 0o600)
 		stand()
 	}
-	code, err := w.m.carryOut(t.Context())
+	code, err := w.m.execute(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ExitWell, code, w.out.String())
-	w.cleared()
+	w.requireConstraintRemoved()
 }
 
-// stuck is a terminal that takes nothing any more from a text on; it never ends, for what
-// would come then.
-type stuck struct {
+// blockingWriter is a terminal that blocks forever once a given text is written.
+type blockingWriter struct {
 	at   string
-	took chan struct{} // closed then
+	took chan struct{} // closed when it blocks
 	ends <-chan struct{}
 }
 
-func (s *stuck) Write(text []byte) (int, error) {
+func (s *blockingWriter) Write(text []byte) (int, error) {
 	if bytes.Contains(text, []byte(s.at)) {
 		close(s.took)
 		<-s.ends
@@ -255,18 +251,18 @@ func (s *stuck) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// Who is told twice to end, ends wherever it stands, with its constraint removed, or named.
+// A second interrupt ends a command wherever it is blocked, with its constraint removed or named.
 func TestToldTwiceToEnd(t *testing.T) {
 	for name, c := range map[string]struct {
-		breaks func(w *rejoining)
+		breaks func(w *rejoinFixture)
 		says   string
 	}{
-		"removed": {func(*rejoining) {}, "pgsqlms rejoin: constraint pgsqlms-rejoin-pgsqld-clone-on-n1 is removed\n"},
-		"left": {func(w *rejoining) { w.write("stuck", "") }, "pgsqlms rejoin: constraint pgsqlms-rejoin-pgsqld-clone-on-n1 is left behind: " +
+		"removed": {func(*rejoinFixture) {}, "pgsqlms rejoin: constraint pgsqlms-rejoin-pgsqld-clone-on-n1 is removed\n"},
+		"left": {func(w *rejoinFixture) { w.write("stuck", "") }, "pgsqlms rejoin: constraint pgsqlms-rejoin-pgsqld-clone-on-n1 is left behind: " +
 			"cibadmin ended with exit code 1: no; to do: pcs constraint delete pgsqlms-rejoin-pgsqld-clone-on-n1, or crm configure delete pgsqlms-rejoin-pgsqld-clone-on-n1\n"},
 	} {
-		w := newRejoining(t)
-		out := &stuck{at: "pg_basebackup copies", took: make(chan struct{}), ends: make(chan struct{})}
+		w := newRejoinFixture(t)
+		out := &blockingWriter{at: "pg_basebackup copies", took: make(chan struct{}), ends: make(chan struct{})}
 		again := make(chan struct{})
 		w.r.c.Stdout, w.r.c.Again = out, again
 		ctx, cancel := context.WithCancel(t.Context())
@@ -276,7 +272,7 @@ func TestToldTwiceToEnd(t *testing.T) {
 			c.breaks(w)
 			close(again)
 		}()
-		code := w.r.c.carryOut(ctx, "rejoin", func(ctx context.Context, _ *call) (ExitCode, error) { return w.r.carryOut(ctx) })
+		code := w.r.c.runAction(ctx, "rejoin", func(ctx context.Context, _ *call) (ExitCode, error) { return w.r.execute(ctx) })
 		require.Equal(t, ExitUnknown, code, name)
 		require.Contains(t, w.out.String(), c.says, name)
 		require.Contains(t, w.out.String(), "whatever it has made in "+w.data+".pgsqlms-rejoin is left", name)
@@ -286,7 +282,7 @@ func TestToldTwiceToEnd(t *testing.T) {
 	again := make(chan struct{})
 	close(again)
 	quiet := &call{Process: Process{Stderr: &said, Again: again}}
-	code := quiet.carryOut(t.Context(), "status", func(ctx context.Context, _ *call) (ExitCode, error) {
+	code := quiet.runAction(t.Context(), "status", func(ctx context.Context, _ *call) (ExitCode, error) {
 		<-ctx.Done()
 		return ExitWell, nil
 	})

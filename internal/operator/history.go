@@ -46,7 +46,7 @@ var (
 	historyRight   = []bool{true, false, false, false, true, false, false}
 )
 
-// text shows the view to a person.
+// text formats the view for a terminal.
 func (v historyView) text(s console.Style) string {
 	var b strings.Builder
 	rows := make([][]console.Cell, 0, len(v.Promotions))
@@ -73,7 +73,7 @@ func (p promotionView) row() []console.Cell {
 		if text == "" {
 			return console.Cell{Text: console.None}
 		}
-		return console.Cell{Text: console.Clip(console.Clean(text), mostReason)}
+		return console.Cell{Text: console.Clip(console.Clean(text), maxReasonWidth)}
 	}
 	when := console.None
 	if p.At != nil {
@@ -91,8 +91,8 @@ func (p promotionView) row() []console.Cell {
 	}
 }
 
-// mostReason is, in characters, as much of a reason as leaves room for the rest.
-const mostReason = 44
+// maxReasonWidth is the width of the reason, in characters, that leaves room for the other columns.
+const maxReasonWidth = 44
 
 func (p promotionView) lostCell() console.Cell {
 	switch {
@@ -119,7 +119,7 @@ func (p promotionView) kept() string {
 	return ""
 }
 
-// footnotes explain the signs that are in the table, and what it was made from.
+// footnotes returns the notes on the table's symbols and sources.
 func (v historyView) footnotes() (notes []string) {
 	has := func(is func(promotionView) bool) bool { return slices.ContainsFunc(v.Promotions, is) }
 	if has(func(p promotionView) bool { return p.At != nil && p.AtMost }) {

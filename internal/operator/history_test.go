@@ -17,9 +17,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// files are a node's history files: of the last timeline with all its ancestors, and the
-// times at which each file was written there.
-func files(t *testing.T, last wal.Timeline, text string, written ...string) (found []pg.HistoryFile) {
+// historyFiles returns a node's history files for a timeline and its ancestors, with the times at which they were written.
+func historyFiles(t *testing.T, last wal.Timeline, text string, written ...string) (found []pg.HistoryFile) {
 	t.Helper()
 	h, err := wal.ParseHistory(last, text)
 	require.NoError(t, err)
@@ -35,8 +34,8 @@ func files(t *testing.T, last wal.Timeline, text string, written ...string) (fou
 	return found
 }
 
-// journaled is what the agent's journal on a node of the lab tells.
-func journaled(t *testing.T, f *survey.Past, name string) {
+// loadJournal adds a journal from the lab to a survey.
+func loadJournal(t *testing.T, f *survey.Past, name string) {
 	t.Helper()
 	var err error
 	f.Journal, err = past.Read("testdata/journals/"+name+".journal", "")
@@ -45,14 +44,14 @@ func journaled(t *testing.T, f *survey.Past, name string) {
 	f.JournalPath = past.Path(past.DefaultDir, "pgsqld")
 }
 
-// pasts are situations in which somebody asks for the past.
-func pasts(t *testing.T) map[string]survey.Past {
+// historySituations returns the situations for the golden files of history.
+func historySituations(t *testing.T) map[string]survey.Past {
 	t.Helper()
 	// n1 was promoted, crashed, was recovered; then its node died and n2 was promoted.
 	const three = "1\t0/1742110\tno recovery target specified\n\n2\t0/175E9C0\tno recovery target specified\n\n3\t0/175EAA0\tx\n"
 	full := survey.Past{Survey: captured(t, "after", "n2")}
-	full.Files = files(t, 4, three, "2026-11-21 14:03:31", "2026-11-21 14:04:37", "2026-11-21 14:04:53")
-	journaled(t, &full, "n2")
+	full.Files = historyFiles(t, 4, three, "2026-11-21 14:03:31", "2026-11-21 14:04:37", "2026-11-21 14:04:53")
+	loadJournal(t, &full, "n2")
 
 	// Right after an upgrade.
 	noJournal := survey.Past{Survey: captured(t, "after", "n2"), JournalPath: past.Path(past.DefaultDir, "pgsqld")}
@@ -60,12 +59,12 @@ func pasts(t *testing.T) map[string]survey.Past {
 
 	// Asked on n1, which was cut off and has come back diverged.
 	diverged := survey.Past{Survey: captured(t, "diverged", "n1")}
-	diverged.Files = files(t, 3, "1\t0/1742110\tx\n2\t0/1742228\tx\n", "2026-11-21 14:23:28", "2026-11-21 14:24:18")
-	journaled(t, &diverged, "n1-diverged")
+	diverged.Files = historyFiles(t, 3, "1\t0/1742110\tx\n2\t0/1742228\tx\n", "2026-11-21 14:23:28", "2026-11-21 14:24:18")
+	loadJournal(t, &diverged, "n1-diverged")
 
 	// A number that was left out, a timeline begun by hand, a file that is damaged.
 	odd := survey.Past{Survey: onDisk(t, "n3")}
-	odd.Files = append(files(t, 4, three, "2026-11-21 14:03:31", "2026-11-21 14:04:37", "2026-11-21 14:04:53"),
+	odd.Files = append(historyFiles(t, 4, three, "2026-11-21 14:03:31", "2026-11-21 14:04:37", "2026-11-21 14:04:53"),
 		pg.HistoryFile{History: wal.History{Timeline: 5}, Skipped: true, Modified: odd.Taken},
 		pg.HistoryFile{History: wal.History{Timeline: 6, Ancestors: []wal.Ancestor{{Timeline: 2, End: 0x1750000}}}, Modified: odd.Taken},
 		pg.HistoryFile{History: wal.History{Timeline: 7}, Err: errors.New("not a regular file")})
@@ -77,7 +76,7 @@ func pasts(t *testing.T) map[string]survey.Past {
 }
 
 func TestHistoryOfEachPast(t *testing.T) {
-	for name, f := range pasts(t) {
+	for name, f := range historySituations(t) {
 		t.Run(name, func(t *testing.T) {
 			text := historyOf(f).text(console.Style{Columns: console.LeastColumns})
 			golden(t, "history/"+name+".txt", text)
@@ -88,15 +87,15 @@ func TestHistoryOfEachPast(t *testing.T) {
 
 func TestHistoryAsJSON(t *testing.T) {
 	var out bytes.Buffer
-	require.NoError(t, writeJSON(&call{Process: Process{Stdout: &out}}, historyOf(pasts(t)["full"])))
+	require.NoError(t, writeJSON(&call{Process: Process{Stdout: &out}}, historyOf(historySituations(t)["full"])))
 	golden(t, "history/full.json", out.String())
 	require.True(t, json.Valid(out.Bytes()))
 }
 
-// What a node cannot tell is null, and the text claims nothing.
+// What a node does not know is null, and the text claims nothing about it.
 func TestHistoryThatCannotBeTold(t *testing.T) {
-	f := pasts(t)["odd"]
-	f.Files = files(t, 5, "1\t0/1742110\tx\n2\t0/175E9C0\tx\n3\t0/175EAA0\tx\n4\t0/175F000\tx\n", "2026-11-21 14:03:31", "2026-11-21 14:04:37", "2026-11-21 14:04:53", "2026-11-21 14:09:00")
+	f := historySituations(t)["odd"]
+	f.Files = historyFiles(t, 5, "1\t0/1742110\tx\n2\t0/175E9C0\tx\n3\t0/175EAA0\tx\n4\t0/175F000\tx\n", "2026-11-21 14:03:31", "2026-11-21 14:04:37", "2026-11-21 14:04:53", "2026-11-21 14:09:00")
 	v := historyOf(f)
 	require.Nil(t, v.Promotions[3].Lineage)
 	text := v.text(console.Style{Columns: console.MostColumns})
@@ -104,9 +103,9 @@ func TestHistoryThatCannotBeTold(t *testing.T) {
 	require.Contains(t, text, "cannot tell whether these timelines are in the cluster's history: 5")
 }
 
-// Another node's log that left the cluster's is known by what that node says.
+// Another node's diverged WAL is known from what that node publishes.
 func TestHistoryOfWhatOthersLost(t *testing.T) {
-	f := pasts(t)["full"]
+	f := historySituations(t)["full"]
 	lost := past.Divergence{Left: wal.Position{Timeline: 3, LSN: 0x175EAA0}, Bytes: 40}
 	told, ok := past.ParseDivergence(lost.String())
 	require.True(t, ok)

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// historyView is what `pgsqlms history` shows, and its JSON.
+// historyView is the result of `pgsqlms history`, and its JSON.
 type historyView struct {
 	AskedOn    string          `json:"asked_on"`
 	Resource   string          `json:"resource"`
@@ -23,13 +23,13 @@ type historyView struct {
 	Notes      []string        `json:"notes"`      // what could not be read, and why
 }
 
-// logSpan is how far back the journal goes.
+// logSpan says how far back the journal goes.
 type logSpan struct {
 	Source string     `json:"source"`
 	Since  *time.Time `json:"since"`
 }
 
-// promotionView is a promotion: a timeline that was begun.
+// promotionView is a promotion, that is, the start of a timeline.
 type promotionView struct {
 	At        *time.Time   `json:"time"`
 	AtMost    bool         `json:"time_is_a_bound"` // it was at that time or before, when this node heard of it
@@ -48,7 +48,7 @@ type promotionView struct {
 	Skipped   bool         `json:"skipped,omitempty"`            // never begun here: the number was left out, as another node may have begun it
 }
 
-// historyOf makes the view. It does no input and output.
+// historyOf makes the view. It does no I/O.
 func historyOf(f survey.Past) historyView {
 	v := historyView{AskedOn: f.Node, Resource: f.Resource.Name, Promotions: []promotionView{}, Notes: []string{}}
 	v.Repairs = repairsOf(past.KnownRepairs(f.CIB, f.Resource.Name, f.Journal))
@@ -63,7 +63,7 @@ func historyOf(f survey.Past) historyView {
 
 func promotionViewOf(p past.Promotion) promotionView {
 	v := promotionView{
-		At: known(p.Time), AtMost: p.AtMost, From: p.From, To: p.To, Timeline: p.Timeline, Parent: p.Parent.Timeline,
+		At: timeOrNil(p.Time), AtMost: p.AtMost, From: p.From, To: p.To, Timeline: p.Timeline, Parent: p.Parent.Timeline,
 		LostOn: p.LostOn, Settled: p.Lost.Settled, Skipped: p.Skipped, Risk: p.Risk, RiskOn: p.RiskOn,
 	}
 	if belongs := p.Belongs == past.InHistory; p.Belongs != past.BelongingUnknown {
@@ -81,7 +81,7 @@ func promotionViewOf(p past.Promotion) promotionView {
 	return v
 }
 
-// addRisks names the promotions that a diverged node contradicts. They are notes, which explain shows, too.
+// addRisks adds a note for each promotion that a diverged node contradicts. explain shows these notes, too.
 func (v *historyView) addRisks() {
 	for _, p := range v.Promotions {
 		if p.Risk != "" {

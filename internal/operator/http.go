@@ -21,7 +21,7 @@ func httpCommand() subcommand {
 		example: "pgsqlms http --listen 10.0.0.1:8008          # until Ctrl-C\n" +
 			"systemctl enable --now pgsqlms-http.socket   # instead: systemd runs it when somebody asks\n" +
 			"curl -i http://n1:8008/primary               # 200 on the primary, 503 elsewhere\n",
-		forms: []output{},
+		formats: []output{},
 		setup: func(f *flag.FlagSet) action {
 			address := f.String("listen", "", "serve at this `address` and port, not at the socket of systemd or standard input")
 			return func(ctx context.Context, c *call) (ExitCode, error) { return serveHTTP(ctx, c, *address) }
@@ -30,19 +30,19 @@ func httpCommand() subcommand {
 }
 
 const (
-	// freshLook is the age up to which a look is taken for the next request, too.
-	freshLook = 500 * time.Millisecond
+	// snapshotMaxAge is the age up to which a cached answer is reused for the next request.
+	snapshotMaxAge = 500 * time.Millisecond
 
-	// freshFigures is the same for what asks all nodes. Prometheus asks every 15 s.
-	freshFigures = 5 * time.Second
+	// metricsMaxAge is the same for the metrics, which query all nodes. Prometheus scrapes every 15 s.
+	metricsMaxAge = 5 * time.Second
 
-	// lookWait is how long an answer waits for each of its two looks: a load balancer that checks every second gives it up
-	// after one. firstLookWait is for the first answer after a while.
-	lookWait      = 400 * time.Millisecond
-	firstLookWait = 3 * time.Second
+	// probeWait is how long a request waits for each of its two probes: a load balancer that checks every second gives up
+	// after one. firstProbeWait applies to the first request after a pause.
+	probeWait      = 400 * time.Millisecond
+	firstProbeWait = 3 * time.Second
 
-	// figuresWait is more than a survey takes.
-	figuresWait = 8 * time.Second
+	// metricsWait exceeds the time that a survey takes.
+	metricsWait = 8 * time.Second
 )
 
 func serveHTTP(ctx context.Context, c *call, address string) (ExitCode, error) {
@@ -75,29 +75,29 @@ func exitOf(err error) (ExitCode, error) {
 	return ExitWell, nil
 }
 
-// localSource looks at a resource on this node, or at the only one where its name is empty.
+// localSource returns the source for a resource on this node. An empty name means the only resource.
 func (c *call) localSource(resource string) *health.Local {
 	s := survey.NewSurveyor(c.Environ, resource)
 	patient := s
-	patient.Patient = true // nobody waits for it longer than lookWait
+	patient.Patient = true // no request waits for it longer than probeWait
 	name := "pgsqlms-http"
 	if resource != "" {
 		name += "-" + past.FileName(resource)
 	}
-	shelf := func(of string, fresh, wait time.Duration) *health.Shelf {
-		return &health.Shelf{Dir: c.runtimeDir(), Name: name + "." + of, Fresh: fresh, Wait: wait, First: firstLookWait}
+	shelf := func(of string, fresh, wait time.Duration) *health.Cache {
+		return &health.Cache{Dir: c.runtimeDir(), Name: name + "." + of, Fresh: fresh, Wait: wait, First: firstProbeWait}
 	}
 	return &health.Local{
-		Looker:    health.Looker{Surveyor: patient, Now: c.now},
-		Clusters:  shelf("cluster", freshLook, lookWait),
-		Databases: shelf("database", freshLook, lookWait),
-		Measure:   func(ctx context.Context) []byte { return c.metrics(ctx, s) },
-		Figures:   shelf("metrics", freshFigures, figuresWait),
+		Prober:       health.Prober{Surveyor: patient, Now: c.now},
+		Clusters:     shelf("cluster", snapshotMaxAge, probeWait),
+		Databases:    shelf("database", snapshotMaxAge, probeWait),
+		Measure:      func(ctx context.Context) []byte { return c.metrics(ctx, s) },
+		MetricsCache: shelf("metrics", metricsMaxAge, metricsWait),
 	}
 }
 
-// runtimeDir is a directory in memory to which only this user and root can write: the one that systemd has made for the
-// service, or root's. Without one, processes do not share their answers.
+// runtimeDir returns a directory in memory that only this user and root can write to: the service's from systemd, or root's.
+// If there is none, processes do not share their answers.
 func (c *call) runtimeDir() string {
 	dir, _, _ := strings.Cut(command.Variable(c.Environ, "RUNTIME_DIRECTORY"), ":")
 	if dir == "" && c.uid() == 0 {
@@ -106,7 +106,7 @@ func (c *call) runtimeDir() string {
 	return dir
 }
 
-// metrics is the output of status for Prometheus; empty without a cluster.
+// metrics returns the output of status for Prometheus; empty without a cluster.
 func (c *call) metrics(ctx context.Context, s survey.Surveyor) []byte {
 	found, err := s.Look(ctx, c.now())
 	if err != nil {

@@ -26,7 +26,7 @@ func TestHTTPWithoutACluster(t *testing.T) {
 
 func TestHTTPCommandLine(t *testing.T) {
 	for _, args := range [][]string{{"http", "8008"}, {"http", "--listen", "8008"}, {"http", "--output", "json"}} {
-		r := runs(t, nil, args...)
+		r := runCommand(t, nil, args...)
 		require.Equal(t, ExitUsage, r.code, args)
 		require.Contains(t, r.errout, "to do: pgsqlms http --help", args)
 	}
@@ -36,7 +36,7 @@ func TestHTTPCommandLine(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer taken.Close()
-	r := runs(t, nil, "http", "--listen", taken.Addr().String())
+	r := runCommand(t, nil, "http", "--listen", taken.Addr().String())
 	require.Equal(t, ExitUnknown, r.code)
 	require.Contains(t, r.errout, "address already in use")
 }

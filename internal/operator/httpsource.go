@@ -11,21 +11,21 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// sourceVariable names the Unix socket at which `pgsqlms http` has its answers from. Without it, the process looks by itself. It is
-// no flag, so that it outlasts an administrator's own ExecStart.
+// sourceVariable names the Unix socket from which `pgsqlms http` gets its answers. Without it, the process probes by itself.
+// It is not a flag, so that it survives an administrator's own ExecStart.
 const sourceVariable = "PGSQLMS_HTTP_SOURCE"
 
-// httpSourceCommand is the process behind that socket. It is no command for people.
+// httpSourceCommand returns the internal command that serves that socket.
 func httpSourceCommand() subcommand {
 	return subcommand{
 		name:    "http-source",
 		purpose: "looks at this node for pgsqlms http, which has no right to",
-		forms:   []output{},
-		setup:   func(*flag.FlagSet) action { return supplyHTTP },
+		formats: []output{},
+		setup:   func(*flag.FlagSet) action { return serveHTTPSource },
 	}
 }
 
-func supplyHTTP(ctx context.Context, c *call) (ExitCode, error) {
+func serveHTTPSource(ctx context.Context, c *call) (ExitCode, error) {
 	all := sources{c: c, known: map[string]*health.Local{}}
 	passed, err := health.SupplyForSystemd(ctx, c.Environ, all.find)
 	if !passed {
@@ -34,7 +34,7 @@ func supplyHTTP(ctx context.Context, c *call) (ExitCode, error) {
 	return exitOf(err)
 }
 
-// sources are one for each resource that was asked about.
+// sources holds one source for each resource that was requested.
 type sources struct {
 	c      *call
 	mu     sync.Mutex
@@ -42,7 +42,8 @@ type sources struct {
 	asking sync.Mutex // held while Pacemaker is asked for a name
 }
 
-// find takes only names that the cluster has: each gets files in /run, and every user can ask.
+// find returns the source of a resource. It accepts only names that the cluster has, because each gets files in /run, and
+// every user can ask.
 func (s *sources) find(ctx context.Context, resource string) (health.Source, error) {
 	s.mu.Lock()
 	known := s.known[resource] != nil
@@ -58,7 +59,8 @@ func (s *sources) find(ctx context.Context, resource string) (health.Source, err
 	return s.known[resource], nil
 }
 
-// exists tries the CIB's file first, which is there also when Pacemaker is slow, or stopped in maintenance mode.
+// exists reports whether the cluster has the resource. It reads the CIB's file first, which is there even if Pacemaker is
+// slow, or stopped in maintenance mode.
 func (s *sources) exists(ctx context.Context, resource string) bool {
 	surveyor := survey.NewSurveyor(s.c.Environ, resource)
 	if cib, err := crm.CIBOnDisk(surveyor.CIBFile); err == nil {

@@ -12,21 +12,21 @@ import (
 	"pgsqlms/metadata"
 )
 
-// leastIdleWait is for Pacemaker to end what it has under way, unless its operations may take longer. Right after a
-// failure it always is at work for some seconds.
-const leastIdleWait = 30 * time.Second
+// minIdleWait is the wait for Pacemaker's pending actions, unless their timeouts are longer. Right after a failure Pacemaker
+// is always busy for some seconds.
+const minIdleWait = 30 * time.Second
 
-// idleWait is the wait of one command for Pacemaker to end what it has under way. A nil one does not wait.
+// idleWait is one command's wait for Pacemaker's pending actions. A nil idleWait does not wait.
 type idleWait struct {
-	cluster *crm.Cluster
-	any     bool // whatever it has under way counts, and not only what it does with the resource
-	say     func(string)
-	until   time.Time // zero until something is waited for
+	cluster      *crm.Cluster
+	allResources bool // wait for the actions of all resources, not only of this one
+	say          func(string)
+	until        time.Time // the deadline; zero until the first wait
 }
 
-// look looks again each time that Pacemaker has ended what it had under way, as long as that may be why the command would
-// refuse. The bound holds for all of it together: between two operations Pacemaker looks idle.
-func (w *idleWait) look(ctx context.Context, once func() (found survey.Survey, refused bool)) {
+// retry calls once again each time the pending actions have finished, as long as the command would refuse. One deadline
+// covers all rounds, because Pacemaker looks idle between two actions.
+func (w *idleWait) retry(ctx context.Context, once func() (found survey.Survey, refused bool)) {
 	for {
 		if found, refused := once(); !refused || w == nil || !w.wait(ctx, found) {
 			return
@@ -34,10 +34,10 @@ func (w *idleWait) look(ctx context.Context, once func() (found survey.Survey, r
 	}
 }
 
-// wait returns whether there was something to wait for, and time for it.
+// wait waits for the pending actions. It returns false if there were none, or the deadline had passed.
 func (w *idleWait) wait(ctx context.Context, found survey.Survey) bool {
 	resource := found.Resource.Name
-	if w.any {
+	if w.allResources {
 		resource = ""
 	}
 	busy := found.State.UnderWay(resource)
@@ -58,7 +58,7 @@ func (w *idleWait) wait(ctx context.Context, found survey.Survey) bool {
 		select {
 		case <-ctx.Done():
 			return true
-		case <-time.After(lookEvery):
+		case <-time.After(pollInterval):
 		}
 		if state, err := survey.Bounded(ctx, survey.PatientTool, w.cluster.State); err == nil && len(state.UnderWay(resource)) == 0 {
 			return true
@@ -66,9 +66,9 @@ func (w *idleWait) wait(ctx context.Context, found survey.Survey) bool {
 	}
 }
 
-// idleBound is as long as the operations under way may take.
+// idleBound returns how long the pending actions may take.
 func idleBound(r crm.Resource, busy []crm.Instance) time.Duration {
-	wait := leastIdleWait
+	wait := minIdleWait
 	tasks := map[string]string{crm.Starting: metadata.Start, crm.Stopping: metadata.Stop, crm.Promoting: metadata.Promote, crm.Demoting: metadata.Demote}
 	for _, i := range busy {
 		if task, known := tasks[i.Pending]; known && i.Resource == r.Name {

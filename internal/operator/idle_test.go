@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// busySurvey is of a cluster in which Pacemaker stops an instance of a resource, and the tools there, which say so until
-// they have been asked twice.
+// busySurvey returns a survey in which Pacemaker stops an instance of a resource, and tools that report this for the first
+// two queries.
 func busySurvey(t *testing.T, resource string) (survey.Survey, *crm.Cluster) {
 	t.Helper()
 	w := fakeTools{t: t, dir: t.TempDir()}
@@ -32,14 +32,14 @@ func busySurvey(t *testing.T, resource string) (survey.Survey, *crm.Cluster) {
 	return f, crm.New(w.dir, nil)
 }
 
-// Right after a failure Pacemaker is always at work: a command waits for that, says so once, and looks again.
+// A command waits for Pacemaker's pending actions, says so once, and surveys again.
 func TestCommandsWaitForPacemaker(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		busy, cluster := busySurvey(t, "pgsqld")
 		var said []string
 		idle := &idleWait{cluster: cluster, say: func(line string) { said = append(said, line) }}
 		looks := 0
-		idle.look(t.Context(), func() (survey.Survey, bool) {
+		idle.retry(t.Context(), func() (survey.Survey, bool) {
 			looks++
 			return busy, looks < 3 // it may be seen idle in between
 		})
@@ -59,13 +59,13 @@ func TestCommandsWaitForWhatIsInTheirWay(t *testing.T) {
 			looks   int
 		}{
 			"a dry run does not wait":       {nil, true, 1},
-			"nothing is in the way":         {&idleWait{cluster: cluster, any: true}, false, 1},
+			"nothing is in the way":         {&idleWait{cluster: cluster, allResources: true}, false, 1},
 			"rejoin: another resource":      {&idleWait{cluster: cluster}, true, 1},
-			"the time is over":              {&idleWait{cluster: cluster, any: true, until: time.Now()}, true, 1},
-			"it goes on until time is over": {&idleWait{cluster: crm.New(t.TempDir(), nil), any: true, until: time.Now().Add(time.Second)}, true, 2},
+			"the time is over":              {&idleWait{cluster: cluster, allResources: true, until: time.Now()}, true, 1},
+			"it goes on until time is over": {&idleWait{cluster: crm.New(t.TempDir(), nil), allResources: true, until: time.Now().Add(time.Second)}, true, 2},
 		} {
 			looks := 0
-			c.idle.look(t.Context(), func() (survey.Survey, bool) {
+			c.idle.retry(t.Context(), func() (survey.Survey, bool) {
 				looks++
 				return other, c.refused
 			})
@@ -74,7 +74,7 @@ func TestCommandsWaitForWhatIsInTheirWay(t *testing.T) {
 	})
 }
 
-// What was waited for may have been a failover: the role does not move on from there, unless to where it was told.
+// After a failover during the wait, the role moves again only to an explicit target.
 func TestSwitchoverAfterAFailover(t *testing.T) {
 	plan := planSwitchover(situation(t, "healthy"), "")
 	require.False(t, plan.Refused)
@@ -87,8 +87,8 @@ func TestSwitchoverAfterAFailover(t *testing.T) {
 
 func TestIdleBound(t *testing.T) {
 	r := crm.Resource{Name: "pgsqld", Ops: []crm.Op{{Name: "start", Timeout: "1h"}}}
-	for pending, want := range map[string]time.Duration{crm.Starting: time.Hour, crm.Migrating: leastIdleWait} {
+	for pending, want := range map[string]time.Duration{crm.Starting: time.Hour, crm.Migrating: minIdleWait} {
 		require.Equal(t, want, idleBound(r, []crm.Instance{{Resource: "pgsqld", Pending: pending}}))
-		require.Equal(t, leastIdleWait, idleBound(r, []crm.Instance{{Resource: "pgsql-vip", Pending: pending}}))
+		require.Equal(t, minIdleWait, idleBound(r, []crm.Instance{{Resource: "pgsql-vip", Pending: pending}}))
 	}
 }

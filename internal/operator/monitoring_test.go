@@ -18,7 +18,7 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// Each in the form for Prometheus, and the plugin's line and code.
+// The Prometheus and Nagios output of each situation.
 func TestStatusForMonitoring(t *testing.T) {
 	var lines strings.Builder
 	all := situations(t)
@@ -31,7 +31,7 @@ func TestStatusForMonitoring(t *testing.T) {
 		c := call{Process: Process{Stdout: &lines}}
 		code, said := nagiosVerdict(d, v)
 		lines.WriteString(name + ", " + string('0'+rune(code)) + ": ")
-		c.nagiosLine(code, said, nagiosFigures(v))
+		c.nagiosLine(code, said, nagiosPerfData(v))
 	}
 	golden(t, "status/nagios.txt", lines.String())
 }
@@ -61,9 +61,9 @@ func TestPrometheusFormat(t *testing.T) {
 	}
 }
 
-// An election that waits is told with the nodes that it waits for.
+// A waiting election is reported with the nodes that it waits for.
 func TestElectionForPrometheus(t *testing.T) {
-	f := explained(t, "guard", "n3", "").Survey
+	f := capturedWithJournal(t, "guard", "n3", "").Survey
 	record, err := election.ParseRecord(f.CIB.Record(f.Resource.Name))
 	require.NoError(t, err)
 	vote := election.Vote{Node: "n3", Position: at(4, 0x1774488), History: record.History, Serial: record.Serial}
@@ -123,20 +123,20 @@ func TestFailoverNeedsQuorum(t *testing.T) {
 		withoutN3(&f)
 		f.Resource.Params, f.CIB.Properties[crm.NoQuorumProperty] = map[string]string{"sync_guard": "false"}, c.policy
 		f.State.Nodes = []crm.Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}, {Name: "n3"}}[:c.nodes]
-		w := newMoving(t)
+		w := newSwitchoverFixture(t)
 		w.tool("corosync-quorumtool", fmt.Sprintf(`printf 'Total votes: %d\nQuorum: %d\nFlags: Quorate\n'`, c.total, c.needed))
 		w.m.c.uid = func() int { return 0 }
 		w.m.c.askForMetrics(t.Context(), survey.NewSurveyor(w.m.c.Environ, ""), &f)
 		d := diagnosis.Of(f)
 		text := prometheusText(d, viewStatus(d), "v1")
-		require.Contains(t, text, fmt.Sprintf(`pgsqlms_failover_ready{resource="pgsqld"} %v`, number(c.want)), name)
+		require.Contains(t, text, fmt.Sprintf(`pgsqlms_failover_ready{resource="pgsqld"} %v`, boolValue(c.want)), name)
 		_, said := nagiosVerdict(d, viewStatus(d))
 		require.Equal(t, !c.want, strings.Contains(said, "without n1 the other nodes have no quorum"), name)
 	}
 }
 
 func withoutN3(f *survey.Survey) {
-	f.Others = map[string]survey.Answer{"n1": primaryAt(at(2, 0x1742228), streamingAt("n2", 0x1742228)), "n3": silent(errNobody)}
+	f.Others = map[string]survey.Answer{"n1": primaryAt(at(2, 0x1742228), streamingAt("n2", 0x1742228)), "n3": noAnswer(errConnRefused)}
 	eachInstance(f, "pgsqld", func(i *crm.Instance) {
 		if i.Node == "n3" {
 			i.Role = crm.RoleStopped
@@ -144,7 +144,7 @@ func withoutN3(f *survey.Survey) {
 	})
 }
 
-// Every metric of the dashboard exists, and every metric is on it, or says something of the program.
+// Every metric on the dashboard exists, and the dashboard mentions every metric.
 func TestDashboard(t *testing.T) {
 	text, err := os.ReadFile("../../packaging/pgsqlms-grafana.json")
 	require.NoError(t, err)
@@ -185,11 +185,11 @@ func TestMistakesForNagios(t *testing.T) {
 		{"status", "--output", "nagios", "--nonsense"}, {"status", "--nonsense", "--output=nagios"}, {"status", "--output", "nagios", "n1"},
 		{"status", "--output", "nagios", "--watch"},
 	} {
-		r := runs(t, nil, args...)
+		r := runCommand(t, nil, args...)
 		require.Equal(t, nagiosUnknown, r.code, args)
 		require.Regexp(t, `^PGSQLMS UNKNOWN - [^\n|]+\n$`, r.out, args)
 	}
-	require.Equal(t, ExitUsage, runs(t, nil, "status", "--nonsense").code)
-	require.Equal(t, ExitUsage, runs(t, nil, "status", "--output", "prometheus", "--watch").code)
-	require.Equal(t, ExitUsage, runs(t, nil, "check", "--output", "prometheus").code, "only status has it")
+	require.Equal(t, ExitUsage, runCommand(t, nil, "status", "--nonsense").code)
+	require.Equal(t, ExitUsage, runCommand(t, nil, "status", "--output", "prometheus", "--watch").code)
+	require.Equal(t, ExitUsage, runCommand(t, nil, "check", "--output", "prometheus").code, "only status has it")
 }

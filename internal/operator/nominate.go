@@ -7,8 +7,8 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// nominate counts the votes that stand now. The nomination is empty where they have a winner, a node has a score, or nobody
-// has voted.
+// nominate evaluates the current votes. It returns an empty nomination if they have a winner, a node has a promotion score,
+// or no node has voted.
 func nominate(s *survey.Survey) election.Nomination {
 	ballots, err := s.Votes.Get()
 	if err != nil {
@@ -40,8 +40,8 @@ func nominate(s *survey.Survey) election.Nomination {
 	return n
 }
 
-// awaited are the nodes whose votes an election waits for, in order.
-func awaited(n election.Nomination) (nodes []string) {
+// awaitedNodes returns the nodes whose votes an election waits for, sorted.
+func awaitedNodes(n election.Nomination) (nodes []string) {
 	for _, w := range n.Awaits {
 		nodes = append(nodes, w.Of...)
 		if w.Primary != "" {

@@ -16,7 +16,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Process is what a command is given by its process.
+// Process holds a command's arguments, environment and standard streams.
 type Process struct {
 	Args     []string // without the program's name; the first is the command
 	Environ  []string
@@ -29,25 +29,24 @@ type Process struct {
 	Rows     int  // the same
 	Version  string
 
-	// Again is closed when the process is asked a second time to end; nil where nobody
-	// asks twice. The first time ends the context of Run.
+	// Again is closed on the second termination signal, and may be nil. The first signal cancels the context of Run.
 	Again <-chan struct{}
 }
 
 func (p Process) style() console.Style { return console.NewStyle(p.Terminal, p.Columns, p.Environ) }
 
-// ExitCode is how a command ends, for scripts.
+// ExitCode is a command's exit status.
 type ExitCode int
 
 // The exit codes of all commands.
 const (
-	ExitWell    ExitCode = 0 // done; of a question: all is well
+	ExitWell    ExitCode = 0 // done, or all is well
 	ExitWrong   ExitCode = 1 // something is wrong in the cluster, and the output says what
 	ExitUsage   ExitCode = 2 // the command line is not understood; nothing was done
-	ExitUnknown ExitCode = 3 // it cannot be told, or could not be done: the output or standard error says why
+	ExitUnknown ExitCode = 3 // the state is unknown, or the command failed; the output or standard error says why
 )
 
-// exitMeanings are what the exit codes say, for --help and the manual page.
+// exitMeanings describe the exit codes in --help and the manual page.
 var exitMeanings = []metadata.CommandExit{
 	{Code: int(ExitWell), Meaning: "all is well, or it is done"},
 	{Code: int(ExitWrong), Meaning: "something is wrong, and the output says what"},
@@ -55,47 +54,47 @@ var exitMeanings = []metadata.CommandExit{
 	{Code: int(ExitUnknown), Meaning: "it cannot be told or done, and the output or standard error says why"},
 }
 
-// subcommand is one word of the command line.
+// subcommand describes one command.
 type subcommand struct {
 	name    string
 	purpose string                     // one line, for the list and for the command's own help
 	args    string                     // what may follow the flags, for the usage line
-	example string                     // lines of a shell, each with what it is for
-	forms   []output                   // that --output knows; nil for the usual ones, empty for a command without it
-	setup   func(*flag.FlagSet) action // declares the command's own flags, and says what is run with them
+	example string                     // shell lines, each with a comment
+	formats []output                   // accepted by --output; nil for defaultFormats, empty if there is no such flag
+	setup   func(*flag.FlagSet) action // declares the command's own flags, and returns its action
 }
 
-// action is what a command does.
+// action runs a command.
 type action func(context.Context, *call) (ExitCode, error)
 
-// call is one command under way.
+// call is one invocation of a command.
 type call struct {
 	Process
 	flags      *flag.FlagSet
-	args       []string // what is left beside the flags
+	args       []string // the arguments that are not flags
 	resource   string   // --resource
 	output     output   // --output
 	now        func() time.Time
 	uid        func() int
 	constraint atomic.Pointer[activeConstraint]
 	run        action
-	oneLine    bool // JSON has a line for each document
+	oneLine    bool // print each JSON document on one line
 }
 
-// commands are in the order in which they are listed.
+// commands returns the commands for users, in the order in which they are listed.
 func commands() []subcommand {
 	return []subcommand{
 		statusCommand(), historyCommand(), explainCommand(), switchoverCommand(), restartCommand(), rejoinCommand(), checkCommand(), httpCommand(), alertCommand(),
 	}
 }
 
-// The words that ask what there is.
+// helpWords are the arguments that print the help.
 var helpWords = []string{"help", "--help", "-help", "-h"}
 
-// The words that ask which version this is.
+// versionWords are the arguments that print the version.
 var versionWords = []string{"version", "--version", "-version", "-V"}
 
-// Knows says whether the arguments are for this package, and not an action of Pacemaker's.
+// Knows reports whether the arguments name a command of this package rather than an action of the resource agent.
 func Knows(args []string) bool {
 	if len(args) == 0 {
 		return false
@@ -104,8 +103,8 @@ func Knows(args []string) bool {
 	return known || slices.Contains(helpWords, args[0]) || slices.Contains(versionWords, args[0])
 }
 
-// Mistyped says whether a person has given what is neither a command nor an action, or
-// nothing: whoever calls a resource agent has set a variable of OCF.
+// Mistyped reports whether a user has given no argument, or one that is neither a command nor an action. Any caller of a
+// resource agent sets an OCF variable.
 func Mistyped(args, env []string) bool {
 	if slices.ContainsFunc(env, func(kv string) bool { return strings.HasPrefix(kv, "OCF_") }) {
 		return false
@@ -122,8 +121,8 @@ func find(name string) (subcommand, bool) {
 	return all[n], true
 }
 
-// Run carries out the command that p asks for and returns the process's exit code. It
-// ends soon after ctx does, and some seconds after p.Again in any case.
+// Run runs the command that p names and returns its exit code. It returns soon after ctx ends, and within seconds of p.Again
+// in any case.
 func Run(ctx context.Context, p Process) ExitCode {
 	if !Knows(p.Args) {
 		found := "no command"
@@ -149,18 +148,18 @@ func Run(ctx context.Context, p Process) ExitCode {
 	case err != nil:
 		return c.usage(err)
 	}
-	return c.carryOut(ctx, cmd.name, c.run)
+	return c.runAction(ctx, cmd.name, c.run)
 }
 
-// carryOut runs the command until its end, or until somebody will not wait for that.
-func (c *call) carryOut(ctx context.Context, name string, run action) ExitCode {
+// runAction runs a command's action until it returns, or until a second interrupt.
+func (c *call) runAction(ctx context.Context, name string, run action) ExitCode {
 	type outcome struct {
 		code ExitCode
 		err  error
 	}
 	done := make(chan outcome, 1)
 	go func() {
-		defer func() { c.removeInPanic(name, recover()) }()
+		defer func() { c.cleanUpAfterPanic(name, recover()) }()
 		code, err := run(ctx, c)
 		done <- outcome{code, err}
 	}()
@@ -168,7 +167,7 @@ func (c *call) carryOut(ctx context.Context, name string, run action) ExitCode {
 	select {
 	case o = <-done:
 	case <-c.Again:
-		c.endAtOnce(context.WithoutCancel(ctx), name)
+		c.abort(context.WithoutCancel(ctx), name)
 		return ExitUnknown
 	}
 	switch {
@@ -180,15 +179,15 @@ func (c *call) carryOut(ctx context.Context, name string, run action) ExitCode {
 	return o.code
 }
 
-// errInterrupted is for a question that was interrupted: half an answer is none.
+// errInterrupted is returned by an interrupted read-only command, which shows no partial result.
 var errInterrupted = errors.New("interrupted")
 
-// usageError is a mistake in the command line that shows late.
+// usageError is an error in the command line that is found after the flags are parsed.
 type usageError struct{ error }
 
 func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
-// isUsage says whether another command line would mend it.
+// isUsage reports whether a different command line would avoid the error.
 func isUsage(err error) bool {
 	var usage usageError
 	var choice survey.ChoiceError
@@ -203,7 +202,7 @@ func (c *call) usage(err error) ExitCode {
 	return ExitUsage
 }
 
-// helpWidth is that of the longest line of the list of commands.
+// helpWidth is the length of the longest line in the list of commands.
 const helpWidth = 115
 
 // help lists the commands, or shows the help of the one that is named.

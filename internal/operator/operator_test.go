@@ -19,17 +19,17 @@ import (
 	"pgsqlms/metadata"
 )
 
-// ran is what a command left behind.
-type ran struct {
+// runResult is the exit code and output of a command.
+type runResult struct {
 	code        ExitCode
 	out, errout string
 }
 
-func runs(t *testing.T, environ []string, args ...string) ran {
+func runCommand(t *testing.T, environ []string, args ...string) runResult {
 	t.Helper()
 	var out, errout bytes.Buffer
 	code := Run(t.Context(), Process{Args: args, Environ: environ, Stdout: &out, Stderr: &errout, Version: "v0"})
-	return ran{code, out.String(), errout.String()}
+	return runResult{code, out.String(), errout.String()}
 }
 
 // No command has the name of an action, which are Pacemaker's.
@@ -46,18 +46,18 @@ func TestActionsStayActions(t *testing.T) {
 }
 
 func TestHelp(t *testing.T) {
-	list := runs(t, nil, "help")
+	list := runCommand(t, nil, "help")
 	require.Equal(t, ExitWell, list.code)
-	require.Equal(t, list, runs(t, nil, "--help"))
+	require.Equal(t, list, runCommand(t, nil, "--help"))
 	for _, c := range commands() {
 		require.Contains(t, list.out, "pgsqlms "+c.name)
 		require.Contains(t, list.out, c.purpose)
-		long := runs(t, nil, c.name, "--help")
+		long := runCommand(t, nil, c.name, "--help")
 		require.Equal(t, ExitWell, long.code)
-		require.Equal(t, long, runs(t, nil, c.name, "-h"))
-		require.Equal(t, long, runs(t, nil, "help", c.name))
+		require.Equal(t, long, runCommand(t, nil, c.name, "-h"))
+		require.Equal(t, long, runCommand(t, nil, "help", c.name))
 		require.Empty(t, long.errout)
-		require.Equal(t, c.forms == nil || len(c.forms) > 0, strings.Contains(long.out, "--output FORM"))
+		require.Equal(t, c.formats == nil || len(c.formats) > 0, strings.Contains(long.out, "--output FORM"))
 		for _, word := range []string{c.purpose, "--resource NAME", "example:\n  pgsqlms " + c.name, "exit code: 0"} {
 			require.Contains(t, long.out, word)
 		}
@@ -65,7 +65,7 @@ func TestHelp(t *testing.T) {
 			require.LessOrEqual(t, utf8.RuneCountInString(line), console.MostColumns, line)
 		}
 	}
-	require.Equal(t, ExitUsage, runs(t, nil, "help", "nonsense").code)
+	require.Equal(t, ExitUsage, runCommand(t, nil, "help", "nonsense").code)
 }
 
 func TestUsage(t *testing.T) {
@@ -73,7 +73,7 @@ func TestUsage(t *testing.T) {
 		{"status", "--nonsense"}, {"status", "--output", "xml"}, {"status", "n1"}, {"status", "--watch=0"},
 		{"status", "--watch", "0.1"}, {"status", "--watch", "NaN"}, {"status", "--watch", "1", "2"}, {"status", "--watch", "x\x1b"},
 	} {
-		got := runs(t, nil, args...)
+		got := runCommand(t, nil, args...)
 		require.Equal(t, ExitUsage, got.code, args)
 		require.Empty(t, got.out)
 		require.Contains(t, got.errout, "to do: pgsqlms status --help", args)
@@ -82,7 +82,7 @@ func TestUsage(t *testing.T) {
 	}
 }
 
-// Flags stand before and after what is no flag.
+// Flags may come before and after other arguments.
 func TestFlagsAnywhere(t *testing.T) {
 	c, err := parse(statusCommand(), Process{Args: []string{"status", "--watch", "5", "--output=json", "--resource", "r"}})
 	require.NoError(t, err)
@@ -92,7 +92,7 @@ func TestFlagsAnywhere(t *testing.T) {
 	require.Equal(t, &watchFlag{true, defaultWatch}, c.flags.Lookup("watch").Value)
 }
 
-// The tools of a cluster with one node, which is this one.
+// tools creates the fake tools of a cluster with only this node, and returns their environment.
 func tools(t *testing.T, cib string) []string {
 	t.Helper()
 	sbin := t.TempDir()
@@ -116,17 +116,17 @@ func TestWhichResource(t *testing.T) {
 	wrap := func(resources string) string {
 		return `<cib><configuration><nodes><node uname="n1"/></nodes><resources>` + resources + `</resources></configuration></cib>`
 	}
-	got := runs(t, tools(t, wrap("")), "status")
+	got := runCommand(t, tools(t, wrap("")), "status")
 	require.Equal(t, ExitUnknown, got.code)
 	require.Equal(t, "pgsqlms status: the cluster has no resource of ocf:heartbeat:pgsqlms\n", got.errout)
 	two := tools(t, wrap(primitive("a", "")+primitive("b", `<nvpair name="pgdata" value="data"/>`)))
-	got = runs(t, two, "status")
+	got = runCommand(t, two, "status")
 	require.Equal(t, ExitUsage, got.code)
 	require.Contains(t, got.errout, "say which with --resource, one of a, b")
-	got = runs(t, two, "status", "--watch", "--resource", "c")
+	got = runCommand(t, two, "status", "--watch", "--resource", "c")
 	require.Equal(t, ExitUsage, got.code)
 	require.Contains(t, got.errout, `has no resource "c" of ocf:heartbeat:pgsqlms, found a, b`)
-	got = runs(t, two, "status", "--resource", "b")
+	got = runCommand(t, two, "status", "--resource", "b")
 	require.Equal(t, ExitWrong, got.code, "a broken parameter leaves the rest to be shown")
 	require.Contains(t, strings.Join(strings.Fields(got.out), " "), `parameter pgdata of b: found "data", expected an absolute path`)
 }
@@ -157,7 +157,7 @@ func TestSurveyIsBounded(t *testing.T) {
 	require.Less(t, time.Since(began), survey.SurveyWait, "Ctrl-C ends it at once")
 }
 
-// A question that is interrupted says so, and shows nothing.
+// An interrupted command says so, and shows nothing.
 func TestInterrupted(t *testing.T) {
 	environ := tools(t, "")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -171,7 +171,7 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-// A look that is broken off does not count: a watch ends with the exit code of the one before.
+// An interrupted survey does not count: --watch ends with the exit code of the one before.
 func TestWatchEndsAsItsLastLook(t *testing.T) {
 	t.Parallel()
 	cib, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
@@ -194,7 +194,7 @@ func TestWatchEndsAsItsLastLook(t *testing.T) {
 	require.Empty(t, errout.String())
 }
 
-// Where a switchover or a check is asked for, tools that are slow are waited for; status says how long it has waited.
+// switchover, check and rejoin wait for slow tools; status says how long it has waited.
 func TestSlowPacemakerIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	mon, err := os.ReadFile("../crm/testdata/healthy.mon.xml")
@@ -204,14 +204,14 @@ func TestSlowPacemakerIsWaitedFor(t *testing.T) {
 	environ := tools(t, string(cib))
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
 	require.NoError(t, writeProgram(filepath.Join(sbin, "crm_mon"), []byte("#!/bin/sh\nsleep 2\ncat <<'END'\n"+string(mon)+"\nEND\n"), 0o755))
-	var status, check, move, rejoin ran
+	var status, check, move, rejoin runResult
 	var all sync.WaitGroup // each of them waits for crm_mon
-	all.Go(func() { status = runs(t, environ, "status") })
-	all.Go(func() { check = runs(t, environ, "check", "--verbose") })
-	all.Go(func() { move = runs(t, environ, "switchover", "n2", "--dry-run") })
-	all.Go(func() { rejoin = runs(t, environ, "rejoin", "--dry-run") })
+	all.Go(func() { status = runCommand(t, environ, "status") })
+	all.Go(func() { check = runCommand(t, environ, "check", "--verbose") })
+	all.Go(func() { move = runCommand(t, environ, "switchover", "n2", "--dry-run") })
+	all.Go(func() { rejoin = runCommand(t, environ, "rejoin", "--dry-run") })
 	all.Wait()
-	for name, got := range map[string]ran{"status": status, "check": check, "switchover": move} {
+	for name, got := range map[string]runResult{"status": status, "check": check, "switchover": move} {
 		patient := name != "status"
 		require.Equal(t, !patient, strings.Contains(got.out, "Pacemaker has not answered on this node within 1.2 s"), got.out)
 		require.NotContains(t, got.out, "Pacemaker does not answer", name)

@@ -11,7 +11,8 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// Who holds up a switchover without being part of the cluster is named before it begins; what has stood still for long refuses it.
+// Archivers, receivers and queries that would delay a switchover are named beforehand. An archiver that has hung for long
+// refuses it.
 func TestSwitchoverNamesWhoHoldsItUp(t *testing.T) {
 	for name, c := range map[string]struct {
 		waits   map[string]pg.Waits
@@ -53,7 +54,7 @@ func TestSwitchoverNamesWhoHoldsItUp(t *testing.T) {
 	}
 }
 
-// The old primary removes as a standby what it has not archived, so the target must have all of that.
+// As a standby the old primary removes the WAL that it has not archived, so the target must have all of it.
 func TestSwitchoverLeavesNoGapInTheArchive(t *testing.T) {
 	const older, oldest, later = "000000020000000000000016", "000000020000000000000017", "000000020000000000000018"
 	fails := pg.Backlog{Files: 9, Since: time.Hour, Fails: true, Oldest: oldest}

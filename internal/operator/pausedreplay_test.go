@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// To resume a replay that PostgreSQL has paused for a setting takes the standby away.
+// Resuming a replay that PostgreSQL paused for a setting shuts the standby down, so that is not advised.
 func TestPausedReplay(t *testing.T) {
 	const resume = "pg_wal_replay_resume()\""
 	for name, c := range map[string]struct {
@@ -28,7 +28,7 @@ func TestPausedReplay(t *testing.T) {
 		f.Local.Report.Version, f.Local.Report.Sizes = c.version, map[string]int{"max_connections": c.here}
 		primary.Report.Sizes = map[string]int{"max_connections": c.there}
 		if c.silent {
-			primary.Err = errNobody
+			primary.Err = errConnRefused
 		}
 		f.Others["n1"] = primary
 		f.Local.Report.ReplayPaused = true

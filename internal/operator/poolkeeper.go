@@ -18,29 +18,29 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// Pools are paused and resumed by a process of its own, in a session and, with systemd, a unit of its own: it resumes them whatever
-// ends the switchover.
-// It reads its task from a pipe. The pipe's end says that the switchover is over, or was killed.
+// A separate process pauses and resumes the pools. It has its own session and, with systemd, its own unit, so it resumes
+// them however the switchover ends. It reads its task from a pipe, whose end of file means that the switchover is over or
+// was killed.
 
-// keepPoolsName is the first argument of that process. It is no command for people.
+// keepPoolsName is the internal command of that process.
 const keepPoolsName = "keep-pools"
 
 const (
-	// pauseWait is how long the transactions under way may take. New ones wait meanwhile.
+	// pauseWait bounds the wait for running transactions. New ones wait meanwhile.
 	pauseWait = 10 * time.Second
 
-	// pausedAtMost is how long clients are held. PgBouncer ends connections that have waited: new ones after a minute
-	// (client_login_timeout), others after two (query_wait_timeout).
+	// pausedAtMost bounds the pause. PgBouncer closes waiting connections: new ones after a minute (client_login_timeout),
+	// others after two (query_wait_timeout).
 	pausedAtMost = 50 * time.Second
 
-	// resumeWait is how long a PgBouncer that does not answer is tried.
+	// resumeWait bounds the retries to resume a PgBouncer that does not answer.
 	resumeWait = time.Minute
 
-	// soon is between two looks while clients wait.
-	soon = 100 * time.Millisecond
+	// pausedPollInterval is the time between two queries of Pacemaker while the pools are paused.
+	pausedPollInterval = 100 * time.Millisecond
 )
 
-// poolTask is what the process is to do.
+// poolTask is the input of the process.
 type poolTask struct {
 	Pools     []string `json:"pools"` // connection strings
 	Resource  string   `json:"resource"`
@@ -49,10 +49,10 @@ type poolTask struct {
 	InPlace   bool     `json:"in_place"` // the target is the primary, and is restarted
 }
 
-// poolReport is what it says: once when it waits for its task, once when the pools are paused, or cannot be, and once when they
-// are resumed.
+// poolReport is the output of the process. It sends one when it is ready for its task, one when the pools are paused or
+// cannot be, and one when they are resumed.
 type poolReport struct {
-	WhyNot string       `json:"why_not,omitempty"` // paused
+	WhyNot string       `json:"why_not,omitempty"` // why the pools were not paused
 	Pools  []pausedPool `json:"pools"`
 }
 
@@ -68,16 +68,16 @@ func keepPoolsCommand() subcommand {
 	return subcommand{
 		name:    keepPoolsName,
 		purpose: "holds the clients of PgBouncer during a switchover, which runs it",
-		forms:   []output{},
+		formats: []output{},
 		setup:   func(*flag.FlagSet) action { return keepPools },
 	}
 }
 
 func keepPools(ctx context.Context, c *call) (ExitCode, error) {
-	stop := outliveReaders()
+	stop := ignorePipeAndSuspend()
 	defer stop()
 	say := json.NewEncoder(c.Stdout)
-	if say.Encode(poolReport{}) != nil { // nobody waits for it any more
+	if say.Encode(poolReport{}) != nil { // the command is gone
 		return ExitWell, nil
 	}
 	input := bufio.NewReader(c.Stdin)
@@ -99,7 +99,7 @@ func keepPools(ctx context.Context, c *call) (ExitCode, error) {
 	if err := k.pause(left); err != nil {
 		return ExitWrong, say.Encode(poolReport{WhyNot: err.Error(), Pools: k.resume()})
 	}
-	_ = say.Encode(poolReport{}) // who does not read it is gone
+	_ = say.Encode(poolReport{}) // this fails only if the command is gone
 	k.awaitPrimary(left)
 	resumed := k.resume()
 	if say.Encode(poolReport{Pools: resumed}) != nil {
@@ -117,7 +117,7 @@ func (p pausedPool) sentence() string {
 	return fmt.Sprintf("%s held its clients for at most %.1f s", p.Name, p.Seconds)
 }
 
-// poolsText is what became of the pools.
+// poolsText writes how long each pool was paused, or why it may still be.
 func poolsText(e *console.Ending, pools []pausedPool) {
 	for _, one := range pools {
 		e.Line("%s", one.sentence())
@@ -125,20 +125,20 @@ func poolsText(e *console.Ending, pools []pausedPool) {
 	}
 }
 
-// poolKeeper holds the clients of some pools.
+// poolKeeper pauses and resumes a set of pools.
 type poolKeeper struct {
 	poolTask
 	pools []*pool.Pool
 	crm   *crm.Cluster
 	now   func() time.Time
-	began time.Time // when the pause was asked for
+	began time.Time // when the pause was requested
 }
 
 func newPoolKeeper(c *call, task poolTask, pools []*pool.Pool) *poolKeeper {
 	return &poolKeeper{poolTask: task, pools: pools, crm: survey.NewSurveyor(c.Environ, c.resource).Cluster, now: c.now, began: c.now()}
 }
 
-// pause returns when all pools hold their clients, or one cannot. Those that have refused need not be resumed.
+// pause pauses all pools, and returns when they are paused or one has failed. It drops those from k that need no RESUME.
 func (k *poolKeeper) pause(ctx context.Context) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, pauseWait, errPauseWait)
 	defer cancel()
@@ -172,7 +172,7 @@ func (k *poolKeeper) pause(ctx context.Context) error {
 	return first
 }
 
-// withEach does something with all pools at once, and returns the error of each.
+// withEach calls do for all pools concurrently, and returns the error of each.
 func withEach(pools []*pool.Pool, do func(*pool.Pool) error) []error {
 	errs := make([]error, len(pools))
 	var all sync.WaitGroup
@@ -185,7 +185,7 @@ func withEach(pools []*pool.Pool, do func(*pool.Pool) error) []error {
 
 var errPauseWait = errors.New("the time is over")
 
-// explain says what kept a pool from being paused, and what to do.
+// explain returns an error that says why a pool was not paused, and what to do.
 func (k *poolKeeper) explain(ctx context.Context, p *pool.Pool, why error) error {
 	if errors.Is(why, pool.ErrUntouched) || !errors.Is(context.Cause(ctx), errPauseWait) {
 		found, expected, todo := poolTrouble(p, why)
@@ -199,7 +199,7 @@ func (k *poolKeeper) explain(ctx context.Context, p *pool.Pool, why error) error
 		p, console.Duration(pauseWait), held, p.ByHand("SHOW CLIENTS"))
 }
 
-// poolTrouble says why a pool cannot be paused.
+// poolTrouble describes why a pool cannot be paused.
 func poolTrouble(p *pool.Pool, why error) (found, expected, todo string) {
 	found = fmt.Sprintf("%s: %s", p, console.FirstLine(why))
 	switch {
@@ -222,10 +222,11 @@ func poolTrouble(p *pool.Pool, why error) (found, expected, todo string) {
 	return found, fmt.Sprintf("one that %s can pause", p.User()), p.ByHand("SHOW DATABASES")
 }
 
-// eachSocket is the way to all processes that share a port.
+// eachSocket is the advice for processes that share a port.
 const eachSocket = "give --pool once for each process, with its unix_socket_dir as host"
 
-// awaitPrimary returns when clients can write again, or have waited enough. When the switchover is over, any primary will do.
+// awaitPrimary waits until clients can write again, or pausedAtMost is over. After the switchover has ended, any primary
+// will do.
 func (k *poolKeeper) awaitPrimary(left context.Context) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(left), pausedAtMost-k.now().Sub(k.began))
 	defer cancel()
@@ -235,7 +236,7 @@ func (k *poolKeeper) awaitPrimary(left context.Context) {
 		case <-ctx.Done():
 		}
 	}
-	var quiet time.Time // since when another primary than the target has had its role, and nothing was under way
+	var quiet time.Time // since when a node other than the target has been the primary, with no pending action
 	for ctx.Err() == nil {
 		state, err := survey.Bounded(ctx, survey.PatientTool, k.crm.State)
 		primary := ""
@@ -254,12 +255,12 @@ func (k *poolKeeper) awaitPrimary(left context.Context) {
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(soon):
+		case <-time.After(pausedPollInterval):
 		}
 	}
 }
 
-// writable is the node on which clients can write: that of the only primary, if all that moves along is there.
+// writable returns the node on which clients can write: the only primary, if all colocated resources run there.
 func (k *poolKeeper) writable(s crm.State) string {
 	primaries := s.Primaries(k.Resource)
 	if len(primaries) != 1 {
@@ -272,7 +273,7 @@ func (k *poolKeeper) writable(s crm.State) string {
 	return primaries[0]
 }
 
-// resume resumes all pools, and says for how long their clients were held.
+// resume resumes all pools, and returns how long each was paused.
 func (k *poolKeeper) resume() []pausedPool {
 	ctx, cancel := context.WithTimeout(context.Background(), resumeWait)
 	defer cancel()

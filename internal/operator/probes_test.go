@@ -28,13 +28,13 @@ func isProbe(t reflect.Type) bool {
 	return t == reflect.TypeFor[error]() || t.PkgPath() == reflect.TypeFor[probe.Result[bool]]().PkgPath()
 }
 
-// opened is a field of a probe.Result that can be set.
-func opened(result reflect.Value, name string) reflect.Value {
+// settableField returns an unexported field of a probe.Result in a form that can be set.
+func settableField(result reflect.Value, name string) reflect.Value {
 	f := result.FieldByName(name)
 	return reflect.NewAt(f.Type(), unsafe.Pointer(f.UnsafeAddr())).Elem()
 }
 
-// hasProbes says whether a type is a probe, or has one in it.
+// hasProbes reports whether a type is a probe, or has one in it.
 func hasProbes(t reflect.Type) bool {
 	switch {
 	case isProbe(t):
@@ -53,7 +53,7 @@ func eachProbe(t *testing.T, v reflect.Value, path string, visit func(path strin
 	case !hasProbes(v.Type()):
 	case isProbe(v.Type()):
 		if v.Kind() == reflect.Struct {
-			eachProbe(t, opened(v, "value"), path, visit)
+			eachProbe(t, settableField(v, "value"), path, visit)
 		}
 		visit(strings.TrimPrefix(path, "."), v)
 	case v.Kind() == reflect.Map:
@@ -79,8 +79,8 @@ func eachProbe(t *testing.T, v reflect.Value, path string, visit func(path strin
 	}
 }
 
-// failing are copies of some facts by the path of the one probe that has failed in each.
-func failing[F any](t *testing.T, well func(*testing.T) F) map[string]F {
+// withEachProbeFailed returns copies of some facts, each with one failed probe, by that probe's path.
+func withEachProbeFailed[F any](t *testing.T, well func(*testing.T) F) map[string]F {
 	all, sample := map[string]F{}, well(t)
 	eachProbe(t, reflect.ValueOf(&sample).Elem(), "", func(path string, _ reflect.Value) {
 		f := well(t)
@@ -89,7 +89,7 @@ func failing[F any](t *testing.T, well func(*testing.T) F) map[string]F {
 				return
 			}
 			if v.SetZero(); v.Kind() == reflect.Struct {
-				v = opened(v, "err")
+				v = settableField(v, "err")
 			}
 			v.Set(reflect.ValueOf(errProbe))
 		})
@@ -129,13 +129,13 @@ func notOK(all diagnosis.Findings) diagnosis.Findings {
 	return slices.DeleteFunc(slices.Clone(all), func(f diagnosis.Finding) bool { return f.Level == diagnosis.LevelOK })
 }
 
-// Whichever probe fails, also one that is added later, the command that has asked it says so without --verbose.
+// A command reports every failed probe without --verbose, including probes that are added later.
 func TestEveryProbe(t *testing.T) {
 	well := everythingAnswered(t)
 	require.Contains(t, viewCheck(well).text(console.Style{}), "no error, 0 warnings")
 	require.Empty(t, notOK(planSwitchover(well.Survey, "n3").Checks))
 
-	all := failing(t, everythingAnswered)
+	all := withEachProbeFailed(t, everythingAnswered)
 	for path := range notNeeded {
 		require.Contains(t, all, path)
 	}
@@ -152,9 +152,9 @@ func TestEveryProbe(t *testing.T) {
 	}
 }
 
-// What status asks keeps every one of its forms from saying that all is well.
+// No output format of status says that all is well if one of its probes has failed.
 func TestEveryProbeOfStatus(t *testing.T) {
-	for path, f := range failing(t, func(t *testing.T) survey.Survey { return everythingAnswered(t).Survey }) {
+	for path, f := range withEachProbeFailed(t, func(t *testing.T) survey.Survey { return everythingAnswered(t).Survey }) {
 		if notNeeded[path] != "" || path == "Next" || strings.HasPrefix(path, "Waits") { // these two are not asked by status
 			continue
 		}
@@ -168,18 +168,18 @@ func TestEveryProbeOfStatus(t *testing.T) {
 	}
 }
 
-// Before a switchover or a restart each is named, and those that guard it refuse it.
+// A switchover and a restart name each failed probe, and are refused if it guards them.
 func TestEveryProbeOfAGuard(t *testing.T) {
 	refuses := []string{"StateErr", "LiveCIBErr", "Others[n1].Err", "Others[n1].Report.Backlog", "Start"}
-	for path, f := range failing(t, func(t *testing.T) survey.RestartFacts { f := restartable(t); withWaits(&f.Survey); return f }) {
+	for path, f := range withEachProbeFailed(t, func(t *testing.T) survey.RestartFacts { f := restartable(t); withWaits(&f.Survey); return f }) {
 		if notNeeded[path] != "" {
 			continue
 		}
 		if path == "Versions" || path == "Next" {
-			assert.True(t, planRestart(f, restartChoices{pending: true}).Refused, path)
+			assert.True(t, planRestart(f, restartOptions{pending: true}).Refused, path)
 			continue
 		}
-		move, restart := planSwitchover(f.Survey, "n3"), planRestart(f, restartChoices{})
+		move, restart := planSwitchover(f.Survey, "n3"), planRestart(f, restartOptions{})
 		if !strings.HasPrefix(path, "Waits[n2]") { // which has no part in it
 			assert.NotEmpty(t, notOK(move.Checks), path)
 		}
@@ -191,18 +191,18 @@ func TestEveryProbeOfAGuard(t *testing.T) {
 // A restart of one standby asks the primary whether commits wait for it.
 func TestRestartOfAStandbyNeedsThePrimarysAnswer(t *testing.T) {
 	for name, change := range map[string]func(*survey.RestartFacts){
-		"refused": func(f *survey.RestartFacts) { f.Others["n1"] = silent(errPgHba) },
+		"refused": func(f *survey.RestartFacts) { f.Others["n1"] = noAnswer(errPgHba) },
 		"blind": func(f *survey.RestartFacts) {
 			changeReport(f, "n1", func(r *pg.Report) { r.Blind, r.Standbys = "replicator", nil })
 		},
 	} {
 		f := restartable(t)
-		require.False(t, planRestart(f, restartChoices{nodes: []string{"n2"}}).Refused)
+		require.False(t, planRestart(f, restartOptions{nodes: []string{"n2"}}).Refused)
 		change(&f)
-		require.True(t, planRestart(f, restartChoices{nodes: []string{"n2"}}).Refused, name)
+		require.True(t, planRestart(f, restartOptions{nodes: []string{"n2"}}).Refused, name)
 		if name == "refused" {
 			r := restarter{v: restartView{restartPlan: restartPlan{From: "n1"}}}
-			require.ErrorContains(t, r.against(f.Survey, &instanceRestart{Node: "n2"}), "does not answer", "it is asked again before each restart")
+			require.ErrorContains(t, r.obstacle(f.Survey, &instanceRestart{Node: "n2"}), "does not answer", "it is asked again before each restart")
 		}
 		require.NotContains(t, prometheusText(diagnosis.Of(f.Survey), assess(f.Survey), "v1"), "pgsqlms_writable", name)
 	}
@@ -219,22 +219,22 @@ func TestSwitchoverNeedsTheTargetsAnswer(t *testing.T) {
 		return f
 	}
 	require.False(t, planSwitchover(behind(t).Survey, "n3").Refused)
-	all := failing(t, behind)
+	all := withEachProbeFailed(t, behind)
 	for _, path := range []string{"Waits[n3]", "Waits[n3].KeepsFrom"} {
 		require.Contains(t, all, path)
 		require.True(t, planSwitchover(all[path].Survey, "n3").Refused, path)
 	}
 }
 
-// A rejoin of a diverged node shows each probe that it goes by, if that has failed.
+// A rejoin of a diverged node shows each failed probe that it depends on.
 func TestEveryProbeOfARejoin(t *testing.T) {
 	ofSurvey := []string{"StateErr", "LiveCIBErr", "NodeErr", "ProcessesErr", "DivergedErr"}
 	unused := []string{"AskedErr", "UpstreamSQL.SlotsErr"} // the instance does not run, and has no slot
 	said := func(f survey.RejoinFacts) string {
-		p := planRejoin(f, choices{})
+		p := planRejoin(f, rejoinOptions{})
 		return fmt.Sprint(notOK(p.Checks), p.WhyClone)
 	}
-	for path, f := range failing(t, func(t *testing.T) survey.RejoinFacts { f := divergedFacts(t); withWaits(&f.Survey); return f }) {
+	for path, f := range withEachProbeFailed(t, func(t *testing.T) survey.RejoinFacts { f := divergedFacts(t); withWaits(&f.Survey); return f }) {
 		field, _, _ := strings.Cut(strings.ReplaceAll(path, "[", "."), ".")
 		if _, is := reflect.TypeFor[survey.Survey]().FieldByName(field); is && !slices.Contains(ofSurvey, path) || slices.Contains(unused, path) {
 			continue

@@ -21,8 +21,8 @@ type procedure interface {
 	// was confirmed still holds.
 	recheck(ctx context.Context) (outcome, error)
 
-	// carryOut executes the plan and prints the result.
-	carryOut(ctx context.Context) (ExitCode, error)
+	// runAction executes the plan and prints the result.
+	execute(ctx context.Context) (ExitCode, error)
 
 	// end prints an outcome and returns its exit code.
 	end(o outcome) (ExitCode, error)
@@ -43,7 +43,7 @@ func runProcedure(ctx context.Context, c *call, a consent, p procedure) (ExitCod
 	case a.dryRun:
 		return p.end(outcomeDryRun)
 	case a.yes:
-		return p.carryOut(ctx)
+		return p.execute(ctx)
 	case !confirmed(ctx, c):
 		return p.end(outcomeDeclined)
 	}
@@ -55,7 +55,7 @@ func runProcedure(ctx context.Context, c *call, a consent, p procedure) (ExitCod
 	case o != proceed:
 		return p.end(o)
 	}
-	return p.carryOut(ctx)
+	return p.execute(ctx)
 }
 
 // errNothingDone is returned by a command that was interrupted before it changed anything.

@@ -36,7 +36,7 @@ func (p *scriptedProcedure) recheck(context.Context) (outcome, error) {
 	return p.rechecked, p.recheckErr
 }
 
-func (p *scriptedProcedure) carryOut(context.Context) (ExitCode, error) {
+func (p *scriptedProcedure) execute(context.Context) (ExitCode, error) {
 	p.calls = append(p.calls, "execute")
 	return ExitWell, nil
 }
@@ -82,14 +82,14 @@ func TestProcedureSteps(t *testing.T) {
 }
 
 func TestAwait(t *testing.T) {
-	const bound = 10*lookEvery + lookEvery/2
+	const bound = 10*pollInterval + pollInterval/2
 	broken := errors.New("broken")
 	for name, c := range map[string]struct {
 		third, missing, fatal error // what is missing from the third check on, and the results
 		took                  time.Duration
 	}{
-		"holds":     {nil, nil, nil, 2 * lookEvery},
-		"fails":     {errNotYet, nil, broken, 2 * lookEvery},
+		"holds":     {nil, nil, nil, 2 * pollInterval},
+		"fails":     {errNotYet, nil, broken, 2 * pollInterval},
 		"times out": {broken, broken, nil, bound},
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// Corosync logs an error for each call of a user other than root. Without its word, a qdevice may be down.
+// Only root queries Corosync, which logs an error for any other user. Without its answer, a qdevice may be down.
 func TestFailoverReadyWithoutRoot(t *testing.T) {
 	const ready = `pgsqlms_failover_ready{resource="pgsqld"} 1`
 	for name, c := range map[string]struct {

@@ -21,7 +21,7 @@ func rejoinCommand() subcommand {
 			"pgsqlms rejoin --discard-old    # if there is no room for both\n",
 		setup: func(f *flag.FlagSet) action {
 			var a consent
-			var o choices
+			var o rejoinOptions
 			a.flags(f, "look, say what would be done, and do nothing")
 			f.BoolVar(&o.discard, "discard-old", false, "do not keep the old data: pg_rewind works in place, and pg_basebackup may remove them first")
 			f.BoolVar(&o.clone, "clone", false, "make a new copy with pg_basebackup, also if pg_rewind would be enough or the standby streams")
@@ -32,8 +32,8 @@ func rejoinCommand() subcommand {
 	}
 }
 
-func rejoin(ctx context.Context, c *call, a consent, o choices) (ExitCode, error) {
-	if err := a.possible(c); err != nil {
+func rejoin(ctx context.Context, c *call, a consent, o rejoinOptions) (ExitCode, error) {
+	if err := a.validate(c); err != nil {
 		return ExitUsage, err
 	}
 	s := survey.NewSurveyor(c.Environ, c.resource)
@@ -41,7 +41,7 @@ func rejoin(ctx context.Context, c *call, a consent, o choices) (ExitCode, error
 	return rejoinBy(ctx, c, a, o, s)
 }
 
-func rejoinBy(ctx context.Context, c *call, a consent, o choices, s survey.Surveyor) (ExitCode, error) {
+func rejoinBy(ctx context.Context, c *call, a consent, o rejoinOptions, s survey.Surveyor) (ExitCode, error) {
 	return runProcedure(ctx, c, a, &rejoinProcedure{c: c, s: s, o: o, dryRun: a.dryRun})
 }
 
@@ -49,7 +49,7 @@ func rejoinBy(ctx context.Context, c *call, a consent, o choices, s survey.Surve
 type rejoinProcedure struct {
 	c      *call
 	s      survey.Surveyor
-	o      choices
+	o      rejoinOptions
 	dryRun bool
 
 	found survey.RejoinFacts
@@ -69,7 +69,7 @@ func (p *rejoinProcedure) plan(ctx context.Context) (outcome, error) {
 	switch {
 	case errors.Is(err, survey.ErrHangs):
 		p.v.rejoinPlan = rejoinPlan{Node: facts.Node, Primary: facts.Source, Checks: diagnosis.Findings{}, Steps: []string{}}
-		p.v.idle, p.v.Reason = true, err.Error()
+		p.v.unchanged, p.v.Reason = true, err.Error()
 		return outcomeFailed, nil
 	case err != nil:
 		return proceed, err
@@ -83,30 +83,29 @@ func (p *rejoinProcedure) plan(ctx context.Context) (outcome, error) {
 
 func (p *rejoinProcedure) planText(s console.Style) string { return p.v.planText(s) }
 
-// recheck leaves the check to rejoiner.carryOut. That makes it under the lock of the data directory, and also without a
+// recheck leaves the check to rejoiner.runAction. That makes it under the lock of the data directory, and also without a
 // confirmation, because another rejoin may have run in between.
 func (p *rejoinProcedure) recheck(context.Context) (outcome, error) { return proceed, nil }
 
-func (p *rejoinProcedure) carryOut(ctx context.Context) (ExitCode, error) {
-	return newRejoiner(p.c, p.s, p.o, p.found, p.v).carryOut(ctx)
+func (p *rejoinProcedure) execute(ctx context.Context) (ExitCode, error) {
+	return newRejoiner(p.c, p.s, p.o, p.found, p.v).execute(ctx)
 }
 
 func (p *rejoinProcedure) end(o outcome) (ExitCode, error) { return p.v.end(p.c, o) }
 
-// planForRejoin looks, and plans. What Pacemaker has under way keeps it from refusing until that has had its time: right
-// after a failure there always is something.
-func planForRejoin(ctx context.Context, s survey.Surveyor, o choices, now func() time.Time, idle *idleWait) (facts survey.RejoinFacts, plan rejoinPlan, err error) {
-	idle.look(ctx, func() (survey.Survey, bool) {
+// planForRejoin surveys and plans. It refuses only after Pacemaker's pending actions have had time to finish, because there
+// always are some right after a failure.
+func planForRejoin(ctx context.Context, s survey.Surveyor, o rejoinOptions, now func() time.Time, idle *idleWait) (facts survey.RejoinFacts, plan rejoinPlan, err error) {
+	idle.retry(ctx, func() (survey.Survey, bool) {
 		facts, plan, err = planOnce(ctx, s, o, now())
 		return facts.Survey, err == nil && plan.Refused && !plan.Nothing
 	})
 	return facts, plan, err
 }
 
-// planOnce looks, and plans. How large the primary is, which takes it a while, it asks
-// only where the plan goes by that.
-func planOnce(ctx context.Context, s survey.Surveyor, o choices, now time.Time) (survey.RejoinFacts, rejoinPlan, error) {
-	facts, err := lookForRejoin(ctx, s, now)
+// planOnce surveys and plans once. It queries the primary's size, which is slow, only if the plan depends on it.
+func planOnce(ctx context.Context, s survey.Surveyor, o rejoinOptions, now time.Time) (survey.RejoinFacts, rejoinPlan, error) {
+	facts, err := surveyForRejoin(ctx, s, now)
 	if err != nil {
 		return facts, rejoinPlan{}, err
 	}
@@ -123,9 +122,9 @@ func planOnce(ctx context.Context, s survey.Surveyor, o choices, now time.Time) 
 	return facts, planRejoin(facts, o), nil
 }
 
-// lookForRejoin looks at the cluster, at this node's data and at the primary. An error that
-// wraps survey.ErrHangs says that the data do not answer, which is no damage that new ones would mend.
-func lookForRejoin(ctx context.Context, s survey.Surveyor, now time.Time) (survey.RejoinFacts, error) {
+// surveyForRejoin surveys the cluster, this node's data and the primary. An error that wraps survey.ErrHangs means that the
+// storage hangs, which new data would not cure.
+func surveyForRejoin(ctx context.Context, s survey.Surveyor, now time.Time) (survey.RejoinFacts, error) {
 	found, err := s.Look(ctx, now)
 	if err != nil {
 		return survey.RejoinFacts{Survey: found}, err
@@ -143,11 +142,11 @@ func lookForRejoin(ctx context.Context, s survey.Surveyor, now time.Time) (surve
 	return facts, nil
 }
 
-// choices are what the command line says of how to repair.
-type choices struct {
-	discard    bool // the old data
-	clone      bool // even where it could be rewound
-	checkpoint bool // at once
-	fromBackup bool // a new copy
-	onlyRewind bool // no new copy takes the place of a rewind that fails
+// rejoinOptions are the options of a rejoin.
+type rejoinOptions struct {
+	discard    bool // do not keep the old data
+	clone      bool // make a new copy even if pg_rewind would do
+	checkpoint bool // request an immediate checkpoint
+	fromBackup bool // restore the new copy from a backup
+	onlyRewind bool // do not fall back to a new copy if pg_rewind fails
 }

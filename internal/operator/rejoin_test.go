@@ -31,7 +31,7 @@ import (
 
 const gigabyte = 1 << 30
 
-// divergedFacts are of n1, an old primary that came back diverged, and is stopped.
+// divergedFacts returns the facts of n1, an old primary that came back diverged and is stopped.
 func divergedFacts(t *testing.T) survey.RejoinFacts {
 	t.Helper()
 	f := survey.RejoinFacts{
@@ -52,7 +52,7 @@ func divergedFacts(t *testing.T) survey.RejoinFacts {
 	return f
 }
 
-// standbyFacts are of n2, a standby that runs and does not stream.
+// standbyFacts returns the facts of n2, a standby that runs and does not stream.
 func standbyFacts(t *testing.T) survey.RejoinFacts {
 	t.Helper()
 	f := divergedFacts(t)
@@ -65,287 +65,287 @@ func standbyFacts(t *testing.T) survey.RejoinFacts {
 	return f
 }
 
-// rejoins are what may be found, and with which flags it was asked for.
-func rejoins(t *testing.T) map[string]rejoinCase {
+// rejoinCases returns the facts and options for the golden files of rejoin.
+func rejoinCases(t *testing.T) map[string]rejoinCase {
 	t.Helper()
 	all := map[string]rejoinCase{}
-	diverged := func(name string, o choices, change func(f *survey.RejoinFacts)) {
+	diverged := func(name string, o rejoinOptions, change func(f *survey.RejoinFacts)) {
 		f := divergedFacts(t)
 		change(&f)
 		all[name] = rejoinCase{f, o}
 	}
-	standby := func(name string, o choices, change func(f *survey.RejoinFacts)) {
+	standby := func(name string, o rejoinOptions, change func(f *survey.RejoinFacts)) {
 		f := standbyFacts(t)
 		change(&f)
 		all[name] = rejoinCase{f, o}
 	}
-	diverged("diverged", choices{}, func(*survey.RejoinFacts) {})
-	diverged("diverged-discard", choices{discard: true}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Checkpoint = 2 })
-	diverged("diverged-clone", choices{clone: true}, func(*survey.RejoinFacts) {})
-	diverged("not-rewindable", choices{}, func(f *survey.RejoinFacts) { f.Disk.Hints = false })
-	diverged("no-rights", choices{}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Allowed = false })
-	diverged("no-sql", choices{}, func(f *survey.RejoinFacts) {
-		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = refused{errPgHba, "28000"}, pg.RewindSource{}, 0
+	diverged("diverged", rejoinOptions{}, func(*survey.RejoinFacts) {})
+	diverged("diverged-discard", rejoinOptions{discard: true}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Checkpoint = 2 })
+	diverged("diverged-clone", rejoinOptions{clone: true}, func(*survey.RejoinFacts) {})
+	diverged("not-rewindable", rejoinOptions{}, func(f *survey.RejoinFacts) { f.Disk.Hints = false })
+	diverged("no-rights", rejoinOptions{}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Allowed = false })
+	diverged("no-sql", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = serverError{errPgHba, "28000"}, pg.RewindSource{}, 0
 	})
-	diverged("no-rights-for-sql", choices{}, func(f *survey.RejoinFacts) {
-		f.SQLErr, f.UpstreamSQL = refused{errors.New("permission denied for function pg_control_checkpoint"), "42501"}, pg.RewindSource{}
+	diverged("no-rights-for-sql", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.SQLErr, f.UpstreamSQL = serverError{errors.New("permission denied for function pg_control_checkpoint"), "42501"}, pg.RewindSource{}
 	})
-	diverged("sql-unanswered", choices{}, func(f *survey.RejoinFacts) {
-		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = refused{errors.New("n3:5432: the server refuses the connection: sorry, too many clients already (SQLSTATE 53300)"), "53300"}, pg.RewindSource{}, 0
+	diverged("sql-unanswered", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = serverError{errors.New("n3:5432: the server refuses the connection: sorry, too many clients already (SQLSTATE 53300)"), "53300"}, pg.RewindSource{}, 0
 	})
-	diverged("sql-never-answered", choices{}, func(f *survey.RejoinFacts) {
-		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = refused{errors.New(`n3:5432: the server refuses the connection: database "postgres" does not exist (SQLSTATE 3D000)`), "3D000"}, pg.RewindSource{}, 0
+	diverged("sql-never-answered", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = serverError{errors.New(`n3:5432: the server refuses the connection: database "postgres" does not exist (SQLSTATE 3D000)`), "3D000"}, pg.RewindSource{}, 0
 	})
-	diverged("sql-unanswered-clone", choices{clone: true}, func(f *survey.RejoinFacts) { f.SQLErr, f.UpstreamSQL, f.UpstreamSize = errSlow, pg.RewindSource{}, 0 })
-	diverged("no-room", choices{}, func(f *survey.RejoinFacts) { f.DataDirState.Free = gigabyte })
-	diverged("no-room-clone-discard", choices{clone: true, discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.Free = gigabyte })
-	diverged("no-room-no-sql-discard", choices{clone: true, discard: true}, func(f *survey.RejoinFacts) {
-		f.DataDirState.Free, f.SQLErr, f.UpstreamSQL, f.UpstreamSize = gigabyte, refused{errPgHba, "28000"}, pg.RewindSource{}, 0
+	diverged("sql-unanswered-clone", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) { f.SQLErr, f.UpstreamSQL, f.UpstreamSize = errSlow, pg.RewindSource{}, 0 })
+	diverged("no-room", rejoinOptions{}, func(f *survey.RejoinFacts) { f.DataDirState.Free = gigabyte })
+	diverged("no-room-clone-discard", rejoinOptions{clone: true, discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.Free = gigabyte })
+	diverged("no-room-no-sql-discard", rejoinOptions{clone: true, discard: true}, func(f *survey.RejoinFacts) {
+		f.DataDirState.Free, f.SQLErr, f.UpstreamSQL, f.UpstreamSize = gigabyte, serverError{errPgHba, "28000"}, pg.RewindSource{}, 0
 	})
-	diverged("no-room-sql-unanswered-discard", choices{clone: true, discard: true}, func(f *survey.RejoinFacts) {
-		f.DataDirState.Free, f.SQLErr, f.UpstreamSQL, f.UpstreamSize = gigabyte, refused{errors.New("sorry, too many clients already"), "53300"}, pg.RewindSource{}, 0
+	diverged("no-room-sql-unanswered-discard", rejoinOptions{clone: true, discard: true}, func(f *survey.RejoinFacts) {
+		f.DataDirState.Free, f.SQLErr, f.UpstreamSQL, f.UpstreamSize = gigabyte, serverError{errors.New("sorry, too many clients already"), "53300"}, pg.RewindSource{}, 0
 	})
-	diverged("tablespaces", choices{}, func(f *survey.RejoinFacts) { f.DataDirState.Tablespaces = 2 })
-	diverged("tablespaces-discard", choices{discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.Tablespaces, f.UpstreamSQL.Tablespaces = 2, 2 })
-	diverged("wal-link-clone", choices{clone: true, discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.WALLink = "/wal/15" })
-	diverged("mounted", choices{}, func(f *survey.RejoinFacts) {
+	diverged("tablespaces", rejoinOptions{}, func(f *survey.RejoinFacts) { f.DataDirState.Tablespaces = 2 })
+	diverged("tablespaces-discard", rejoinOptions{discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.Tablespaces, f.UpstreamSQL.Tablespaces = 2, 2 })
+	diverged("wal-link-clone", rejoinOptions{clone: true, discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.WALLink = "/wal/15" })
+	diverged("mounted", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Mounted, f.DataDirState.Writable = []string{f.DataDirState.DataDir}, false
 	})
-	diverged("mounted-inside", choices{discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.Mounted = []string{f.DataDirState.DataDir + "/pg_wal"} })
-	diverged("mounted-left-over", choices{}, func(f *survey.RejoinFacts) {
+	diverged("mounted-inside", rejoinOptions{discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.Mounted = []string{f.DataDirState.DataDir + "/pg_wal"} })
+	diverged("mounted-left-over", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Unfinished, f.Upstream.Divergence = true, nil
 		f.DataDirState.MountedWork = []string{f.DataDirState.Work + "/old/pg_wal"}
 	})
-	diverged("stuck-left-over", choices{}, func(f *survey.RejoinFacts) {
+	diverged("stuck-left-over", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Unfinished, f.Upstream.Divergence, f.DataDirState.StuckInWork = true, nil, f.DataDirState.Work+"/old/conf.d"
 	})
-	diverged("unremovable", choices{}, func(f *survey.RejoinFacts) { f.DataDirState.Unremovable = f.DataDirState.DataDir + "/conf.d" })
-	diverged("unremovable-discard", choices{discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.Unremovable = f.DataDirState.DataDir + "/conf.d" })
-	diverged("mounts-unknown", choices{}, func(f *survey.RejoinFacts) {
+	diverged("unremovable", rejoinOptions{}, func(f *survey.RejoinFacts) { f.DataDirState.Unremovable = f.DataDirState.DataDir + "/conf.d" })
+	diverged("unremovable-discard", rejoinOptions{discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.Unremovable = f.DataDirState.DataDir + "/conf.d" })
+	diverged("mounts-unknown", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirStateErr = errors.Join(pgrejoin.ErrMountsUnknown, &os.PathError{Op: "open", Path: "/var/lib/postgresql/15/main/x", Err: os.ErrPermission})
 	})
-	diverged("strange", choices{}, func(f *survey.RejoinFacts) {
+	diverged("strange", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Strange, f.DataErr, f.DiskErr = true, pg.ErrDamaged, pg.ErrDamaged
 	})
-	diverged("contested", choices{}, func(f *survey.RejoinFacts) {
+	diverged("contested", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Unfinished, f.DataDirState.Contested, f.DiskErr = true, f.DataDirState.Work+"/data", pg.ErrDamaged
 	})
-	diverged("constraint-left", choices{}, func(f *survey.RejoinFacts) { f.Upstream.Divergence, f.CIB.Locations = nil, keptAway("n1") })
-	standby("constraint-left-streaming", choices{}, func(f *survey.RejoinFacts) {
-		f.Local, f.CIB.Locations = standbyAt(at(2, 0x1742228)), keptAway("n2")
+	diverged("constraint-left", rejoinOptions{}, func(f *survey.RejoinFacts) { f.Upstream.Divergence, f.CIB.Locations = nil, leftoverBan("n1") })
+	standby("constraint-left-streaming", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.Local, f.CIB.Locations = standbyAt(at(2, 0x1742228)), leftoverBan("n2")
 	})
-	diverged("constraint-left-no-slot", choices{}, func(f *survey.RejoinFacts) {
-		f.Upstream.Divergence, f.CIB.Locations, f.Slot = nil, keptAway("n1"), "n1"
+	diverged("constraint-left-no-slot", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.Upstream.Divergence, f.CIB.Locations, f.Slot = nil, leftoverBan("n1"), "n1"
 	})
-	diverged("ruled-out", choices{}, func(f *survey.RejoinFacts) {
+	diverged("ruled-out", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.CIB.Locations = []crm.Location{{ID: "on-the-net", Resource: "pgsqld-clone", Score: -crm.Infinity, Rule: true}}
 		f.State.Bans = []crm.Ban{{ID: "on-the-net", Resource: "pgsqld-clone", Node: "n1", Score: -crm.Infinity}}
 	})
-	diverged("no-room-discard", choices{discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.Free = gigabyte })
-	diverged("no-room-at-all-discard", choices{discard: true}, func(f *survey.RejoinFacts) {
+	diverged("no-room-discard", rejoinOptions{discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.Free = gigabyte })
+	diverged("no-room-at-all-discard", rejoinOptions{discard: true}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Free, f.DataDirState.Size, f.UpstreamSize = gigabyte, gigabyte, 3*gigabyte
 	})
-	diverged("other-system", choices{}, func(f *survey.RejoinFacts) { f.Disk.System = "7002" })
-	diverged("other-version", choices{}, func(f *survey.RejoinFacts) { f.Upstream.Major = 16 })
-	diverged("no-primary", choices{}, func(f *survey.RejoinFacts) {
+	diverged("other-system", rejoinOptions{}, func(f *survey.RejoinFacts) { f.Disk.System = "7002" })
+	diverged("other-version", rejoinOptions{}, func(f *survey.RejoinFacts) { f.Upstream.Major = 16 })
+	diverged("no-primary", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.Source, f.State.Instances, f.FromErr = "", nil, survey.ErrNotAsked
 	})
-	diverged("primary-lost", choices{}, func(f *survey.RejoinFacts) {
+	diverged("primary-lost", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.State.Nodes[2].Unclean, f.Source, f.FromErr = true, "", survey.ErrNotAsked
 	})
-	diverged("primary-unreachable", choices{}, func(f *survey.RejoinFacts) { f.FromErr = errPgHba })
-	diverged("primary-by-hand", choices{}, func(f *survey.RejoinFacts) { f.Upstream.History.Ancestors[1].End = 0x1742000 })
-	diverged("half-done", choices{}, func(f *survey.RejoinFacts) {
+	diverged("primary-unreachable", rejoinOptions{}, func(f *survey.RejoinFacts) { f.FromErr = errPgHba })
+	diverged("primary-by-hand", rejoinOptions{}, func(f *survey.RejoinFacts) { f.Upstream.History.Ancestors[1].End = 0x1742000 })
+	diverged("half-done", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Exists, f.DataDirState.Unfinished, f.DataDirState.Size = false, true, 0
 		f.DiskErr, f.DataErr = pg.ErrDamaged, pg.ErrDamaged
 		f.Upstream.Divergence = nil
 	})
-	diverged("left-over", choices{}, func(f *survey.RejoinFacts) { f.DataDirState.Unfinished, f.Upstream.Divergence = true, nil })
-	diverged("follows", choices{}, func(f *survey.RejoinFacts) { f.Upstream.Divergence = nil })
-	diverged("half-done-tablespaces", choices{discard: true}, func(f *survey.RejoinFacts) {
+	diverged("left-over", rejoinOptions{}, func(f *survey.RejoinFacts) { f.DataDirState.Unfinished, f.Upstream.Divergence = true, nil })
+	diverged("follows", rejoinOptions{}, func(f *survey.RejoinFacts) { f.Upstream.Divergence = nil })
+	diverged("half-done-tablespaces", rejoinOptions{discard: true}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Exists, f.DataDirState.Unfinished, f.DataDirState.Size, f.DataDirState.Tablespaces = false, true, 0, 2 // which were noted
 		f.DiskErr, f.DataErr = pg.ErrDamaged, pg.ErrDamaged
 		f.Upstream.Divergence = nil
 	})
-	diverged("half-done-no-room", choices{}, func(f *survey.RejoinFacts) {
+	diverged("half-done-no-room", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Exists, f.DataDirState.Unfinished, f.DataDirState.Size, f.DataDirState.Free, f.DataDirState.Left = false, true, 0, gigabyte, gigabyte/2
 		f.DiskErr, f.DataErr = pg.ErrDamaged, pg.ErrDamaged
 		f.Upstream.Divergence = nil
 	})
-	diverged("moved", choices{discard: true}, func(f *survey.RejoinFacts) {
+	diverged("moved", rejoinOptions{discard: true}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Unfinished, f.DataDirState.Aside = true, f.DataDirState.Work+"/data"
 	})
-	diverged("moved-follows", choices{}, func(f *survey.RejoinFacts) {
+	diverged("moved-follows", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Unfinished, f.DataDirState.Aside, f.Upstream.Divergence = true, f.DataDirState.Work+"/data", nil
 	})
-	diverged("relative-link", choices{discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.WALLink, f.DataDirState.Relative = "../wal", "pg_wal" })
-	diverged("slow", choices{discard: true}, func(f *survey.RejoinFacts) {
+	diverged("relative-link", rejoinOptions{discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.WALLink, f.DataDirState.Relative = "../wal", "pg_wal" })
+	diverged("slow", rejoinOptions{discard: true}, func(f *survey.RejoinFacts) {
 		f.DiskErr = &os.PathError{Op: "run", Path: "pg_controldata", Err: context.DeadlineExceeded}
 	})
-	diverged("damaged", choices{}, func(f *survey.RejoinFacts) { f.DiskErr = pg.ErrDamaged })
-	diverged("not-mounted", choices{}, func(f *survey.RejoinFacts) {
+	diverged("damaged", rejoinOptions{}, func(f *survey.RejoinFacts) { f.DiskErr = pg.ErrDamaged })
+	diverged("not-mounted", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DiskErr, f.DataErr, f.DataDirState.Empty, f.DataDirState.Size = pg.ErrDamaged, pg.ErrDamaged, true, 0
 	})
-	diverged("not-mounted-in-fstab", choices{}, func(f *survey.RejoinFacts) {
+	diverged("not-mounted-in-fstab", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DiskErr, f.DataErr, f.DataDirState.Empty, f.DataDirState.Size = pg.ErrDamaged, pg.ErrDamaged, true, 0
 		f.DataDirState.Unmounted = []string{"/var/lib/postgresql"}
 	})
-	diverged("wal-not-mounted", choices{}, func(f *survey.RejoinFacts) {
+	diverged("wal-not-mounted", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Unmounted = []string{"/var/lib/postgresql", f.DataDirState.DataDir + "/pg_wal"}
 	})
-	diverged("no-configuration", choices{}, func(f *survey.RejoinFacts) {
+	diverged("no-configuration", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DiskErr, f.DataErr, f.DataDirState.Empty, f.DataDirState.Size = pg.ErrDamaged, pg.ErrDamaged, true, 0
 		f.FromErr = fmt.Errorf("%w: there is no /var/lib/postgresql/15/main/postgresql.conf", pgrejoin.ErrConfigurationGone)
 	})
-	diverged("own-unreadable", choices{}, func(f *survey.RejoinFacts) {
+	diverged("own-unreadable", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.OwnErr = &os.PathError{Op: "open", Path: "/var/lib/postgresql/15/main/server.key", Err: os.ErrPermission}
 	})
-	diverged("logs", choices{}, func(f *survey.RejoinFacts) { f.DataDirState.Free, f.DataDirState.Own = 5*gigabyte, gigabyte })
-	diverged("unsized", choices{}, func(f *survey.RejoinFacts) { f.DataDirState.Sized, f.DataDirState.Free = false, gigabyte })
-	diverged("not-compared-clone", choices{clone: true}, func(f *survey.RejoinFacts) { f.Upstream.Divergence, f.Upstream.Compared = nil, false })
-	diverged("not-compared", choices{}, func(f *survey.RejoinFacts) { f.Upstream.Divergence, f.Upstream.Compared = nil, false })
-	diverged("archive", choices{}, func(f *survey.RejoinFacts) {
+	diverged("logs", rejoinOptions{}, func(f *survey.RejoinFacts) { f.DataDirState.Free, f.DataDirState.Own = 5*gigabyte, gigabyte })
+	diverged("unsized", rejoinOptions{}, func(f *survey.RejoinFacts) { f.DataDirState.Sized, f.DataDirState.Free = false, gigabyte })
+	diverged("not-compared-clone", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) { f.Upstream.Divergence, f.Upstream.Compared = nil, false })
+	diverged("not-compared", rejoinOptions{}, func(f *survey.RejoinFacts) { f.Upstream.Divergence, f.Upstream.Compared = nil, false })
+	diverged("archive", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.Upstream.Divergence, f.Restore = nil, "cp /archive/%f %p"
-		f.Upstream.Refusal, f.Upstream.Cause = noLogThere, pg.CauseRemoved
+		f.Upstream.Refusal, f.Upstream.Cause = walRemoved, pg.CauseRemoved
 	})
-	diverged("archive-clone", choices{clone: true}, func(f *survey.RejoinFacts) {
+	diverged("archive-clone", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) {
 		f.Upstream.Divergence, f.Restore = nil, "cp /archive/%f %p"
-		f.Upstream.Refusal, f.Upstream.Cause = noLogThere, pg.CauseRemoved
+		f.Upstream.Refusal, f.Upstream.Cause = walRemoved, pg.CauseRemoved
 	})
-	standby("archive-replaying", choices{}, func(f *survey.RejoinFacts) {
-		f.Restore, f.Asked.Replaying, f.Asked.Refusal, f.Asked.Cause = "cp /archive/%f %p", true, noLogThere, pg.CauseRemoved
+	standby("archive-replaying", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.Restore, f.Asked.Replaying, f.Asked.Refusal, f.Asked.Cause = "cp /archive/%f %p", true, walRemoved, pg.CauseRemoved
 	})
-	standby("archive-lost", choices{}, func(f *survey.RejoinFacts) {
-		f.Restore, f.Asked.Refusal, f.Asked.Cause = "cp /archive/%f %p", noLogThere, pg.CauseRemoved
+	standby("archive-lost", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.Restore, f.Asked.Refusal, f.Asked.Cause = "cp /archive/%f %p", walRemoved, pg.CauseRemoved
 	})
-	standby("alone-clone", choices{clone: true}, func(f *survey.RejoinFacts) { f.AskedErr = errSlow })
+	standby("alone-clone", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) { f.AskedErr = errSlow })
 	hasBackups := func(f *survey.RejoinFacts) { f.Restore = "pgbackrest --stanza=main archive-get %f %p" }
-	diverged("backup", choices{fromBackup: true}, hasBackups)
-	diverged("backup-clone", choices{clone: true, fromBackup: true}, hasBackups)
-	diverged("backup-clone-discard", choices{clone: true, discard: true, fromBackup: true}, hasBackups)
-	diverged("backup-unknown", choices{clone: true, fromBackup: true}, func(f *survey.RejoinFacts) { f.Restore = "cp /archive/%f %p" })
-	diverged("own-files-apart", choices{}, func(f *survey.RejoinFacts) {
+	diverged("backup", rejoinOptions{fromBackup: true}, hasBackups)
+	diverged("backup-clone", rejoinOptions{clone: true, fromBackup: true}, hasBackups)
+	diverged("backup-clone-discard", rejoinOptions{clone: true, discard: true, fromBackup: true}, hasBackups)
+	diverged("backup-unknown", rejoinOptions{clone: true, fromBackup: true}, func(f *survey.RejoinFacts) { f.Restore = "cp /archive/%f %p" })
+	diverged("own-files-apart", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DiskErr = pg.ErrDamaged
 		f.DataDirState.Unfinished, f.DataDirState.OwnApart = true, "/var/lib/postgresql/15/main.pgsqlms-rejoin/own"
 	})
-	standby("streaming", choices{}, func(f *survey.RejoinFacts) { f.Local = standbyAt(at(2, 0x1742228)) })
-	standby("streaming-clone", choices{clone: true}, func(f *survey.RejoinFacts) { f.Local = standbyAt(at(2, 0x1742228)) })
+	standby("streaming", rejoinOptions{}, func(f *survey.RejoinFacts) { f.Local = standbyAt(at(2, 0x1742228)) })
+	standby("streaming-clone", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) { f.Local = standbyAt(at(2, 0x1742228)) })
 	waitsFor := func(f *survey.RejoinFacts, names string, rows ...pg.StandbyReport) {
 		f.Local, f.Others["n1"] = standbyAt(at(2, 0x1742228)), primaryAt(at(2, 0x1742228), rows...)
 		there := f.Others["n1"]
 		there.Report.SynchronousStandbyNames = names
 		f.Others["n1"] = there
 	}
-	standby("clone-of-the-last-synchronous", choices{clone: true}, func(f *survey.RejoinFacts) {
+	standby("clone-of-the-last-synchronous", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) {
 		waitsFor(f, "ANY 1 (n1, n2, n3)", streamingAt("n2", 0x1742228))
 	})
-	standby("clone-of-a-needed-synchronous", choices{clone: true}, func(f *survey.RejoinFacts) {
+	standby("clone-of-a-needed-synchronous", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) {
 		waitsFor(f, "ANY 2 (n1, n2, n3)", streamingAt("n2", 0x1742228), streamingAt("n3", 0x1742228))
 	})
-	standby("clone-of-an-asynchronous", choices{clone: true}, func(f *survey.RejoinFacts) {
+	standby("clone-of-an-asynchronous", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) {
 		row := streamingAt("n2", 0x1742228)
 		row.SyncState = "async"
 		waitsFor(f, "ANY 1 (n3)", row)
 	})
-	standby("clone-unseen", choices{clone: true}, func(f *survey.RejoinFacts) {
-		f.Local, f.Others["n1"] = standbyAt(at(2, 0x1742228)), silent(errPgHba)
+	standby("clone-unseen", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) {
+		f.Local, f.Others["n1"] = standbyAt(at(2, 0x1742228)), noAnswer(errPgHba)
 	})
-	standby("streaming-unseen", choices{}, func(f *survey.RejoinFacts) {
-		f.Local, f.Others["n1"] = standbyAt(at(2, 0x1742228)), silent(errPgHba)
+	standby("streaming-unseen", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.Local, f.Others["n1"] = standbyAt(at(2, 0x1742228)), noAnswer(errPgHba)
 	})
-	standby("streams-from-another", choices{}, func(f *survey.RejoinFacts) {
+	standby("streams-from-another", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.Local, f.Others["n1"] = standbyAt(at(2, 0x1742228)), primaryAt(at(2, 0x1742228), streamingAt("n3", 0x1742228))
 	})
-	standby("streams-again-and-again", choices{}, func(f *survey.RejoinFacts) {
+	standby("streams-again-and-again", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.Local = standbyAt(at(2, 0x1742228))
 		f.Local.Report.Receive--
 	})
-	standby("streams-another-timeline", choices{}, func(f *survey.RejoinFacts) { f.Local = standbyAt(at(1, 0x1742228)) })
-	standby("lost", choices{}, func(f *survey.RejoinFacts) {
-		f.Asked.Refusal, f.Asked.Cause = noLogThere, pg.CauseRemoved
+	standby("streams-another-timeline", rejoinOptions{}, func(f *survey.RejoinFacts) { f.Local = standbyAt(at(1, 0x1742228)) })
+	standby("lost", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.Asked.Refusal, f.Asked.Cause = walRemoved, pg.CauseRemoved
 	})
-	slots := func(name string, o choices, change func(f *survey.RejoinFacts)) {
+	slots := func(name string, o rejoinOptions, change func(f *survey.RejoinFacts)) {
 		diverged(name, o, func(f *survey.RejoinFacts) {
 			f.Slot, f.UpstreamSQL.Slots = "n1", []pg.Slot{{Name: "n1", Status: "reserved"}, {Name: "n2", Active: true}}
 			change(f)
 		})
 	}
-	slots("slot", choices{}, func(f *survey.RejoinFacts) {
+	slots("slot", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Slots = []pgrejoin.OwnSlot{{Name: "cdc", Kind: pgrejoin.SlotLogical}, {Name: "n2", Kind: pgrejoin.SlotPhysical}, {Name: "n3", Kind: pgrejoin.SlotPhysical}, {Name: "x", Kind: pgrejoin.SlotUnknown}}
 	})
-	slots("slot-missing", choices{}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Slots = f.UpstreamSQL.Slots[1:] })
-	slots("slot-lost-clone", choices{clone: true}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Slots[0].Status = pg.SlotLost })
-	slots("slot-lost-18-clone", choices{clone: true}, func(f *survey.RejoinFacts) {
+	slots("slot-missing", rejoinOptions{}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Slots = f.UpstreamSQL.Slots[1:] })
+	slots("slot-lost-clone", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Slots[0].Status = pg.SlotLost })
+	slots("slot-lost-18-clone", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) {
 		f.UpstreamSQL.Slots[0].Status, f.Programs, f.Data, f.Upstream.Major = pg.SlotLost, 18, 18, 18
 	})
-	slots("slot-not-to-be-seen", choices{}, func(f *survey.RejoinFacts) {
-		f.UpstreamSQL.Slots, f.UpstreamSQL.SlotsErr = nil, refused{errors.New("permission denied for view pg_replication_slots"), "42501"}
+	slots("slot-not-to-be-seen", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.UpstreamSQL.Slots, f.UpstreamSQL.SlotsErr = nil, serverError{errors.New("permission denied for view pg_replication_slots"), "42501"}
 	})
-	slots("slot-logical", choices{}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Slots[0].Logical = true })
-	slots("slot-in-use", choices{}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Slots[0].Active = true })
-	slots("slot-misnamed", choices{}, func(f *survey.RejoinFacts) { f.Slot = "n1'); drop" })
-	slots("slot-unseen", choices{}, func(f *survey.RejoinFacts) {
-		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = refused{errPgHba, "28000"}, pg.RewindSource{}, 0
+	slots("slot-logical", rejoinOptions{}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Slots[0].Logical = true })
+	slots("slot-in-use", rejoinOptions{}, func(f *survey.RejoinFacts) { f.UpstreamSQL.Slots[0].Active = true })
+	slots("slot-misnamed", rejoinOptions{}, func(f *survey.RejoinFacts) { f.Slot = "n1'); drop" })
+	slots("slot-unseen", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = serverError{errPgHba, "28000"}, pg.RewindSource{}, 0
 	})
-	diverged("slot-unknown", choices{}, func(f *survey.RejoinFacts) {
+	diverged("slot-unknown", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.SettingsErr = errors.New("cannot find out setting primary_slot_name: no such file")
 	})
-	standby("slot-refused-clone", choices{clone: true}, func(f *survey.RejoinFacts) {
-		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", refused{errPgHba, "28000"}, pg.RewindSource{}
+	standby("slot-refused-clone", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) {
+		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{errPgHba, "28000"}, pg.RewindSource{}
 		f.Asked.Refusal = `replication slot "n2" does not exist`
 		f.Asked.Cause = pg.CauseSlotMissing
 	})
-	standby("slot-invalidated", choices{}, func(f *survey.RejoinFacts) {
-		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", refused{errPgHba, "28000"}, pg.RewindSource{}
+	standby("slot-invalidated", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{errPgHba, "28000"}, pg.RewindSource{}
 		f.Asked.Refusal = `can no longer access replication slot "n2" (This replication slot has been invalidated due to "wal_removed".)`
 		f.Asked.Cause = pg.CauseSlotRemoved
 	})
-	standby("slot-idle", choices{}, func(f *survey.RejoinFacts) {
-		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", refused{errPgHba, "28000"}, pg.RewindSource{}
+	standby("slot-idle", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{errPgHba, "28000"}, pg.RewindSource{}
 		f.Asked.Refusal = `can no longer access replication slot "n2" (This replication slot has been invalidated due to "idle_timeout".)`
 		f.Asked.Cause = pg.CauseSlotInvalid
 	})
-	standby("slot-of-a-consumer", choices{}, func(f *survey.RejoinFacts) {
-		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", refused{errPgHba, "28000"}, pg.RewindSource{}
+	standby("slot-of-a-consumer", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{errPgHba, "28000"}, pg.RewindSource{}
 		f.Asked.Refusal = "cannot use a logical replication slot for physical replication"
 		f.Asked.Cause = pg.CauseSlotLogical
 	})
-	standby("slot-refused-otherwise", choices{}, func(f *survey.RejoinFacts) {
-		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", refused{errPgHba, "28000"}, pg.RewindSource{}
+	standby("slot-refused-otherwise", rejoinOptions{}, func(f *survey.RejoinFacts) {
+		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{errPgHba, "28000"}, pg.RewindSource{}
 		f.Asked.Refusal = "must be superuser or replication role to use replication slots"
 		f.Asked.Cause = pg.CauseSlotDenied
 	})
-	standby("slot-streaming-clone", choices{clone: true}, func(f *survey.RejoinFacts) {
+	standby("slot-streaming-clone", rejoinOptions{clone: true}, func(f *survey.RejoinFacts) {
 		f.Local, f.Slot, f.UpstreamSQL.Slots = standbyAt(at(2, 0x1742228)), "n2", []pg.Slot{{Name: "n2", Active: true, Status: "extended"}}
 		f.DataDirState.Slots = []pgrejoin.OwnSlot{{Name: "n1", Kind: pgrejoin.SlotPhysical}}
 	})
-	standby("alone", choices{}, func(f *survey.RejoinFacts) { f.AskedErr = errSlow })
-	standby("on-the-primary", choices{}, func(f *survey.RejoinFacts) {
+	standby("alone", rejoinOptions{}, func(f *survey.RejoinFacts) { f.AskedErr = errSlow })
+	standby("on-the-primary", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.Survey = situation(t, "lagging")
 		f.Node, f.FromErr = "n1", survey.ErrNotAsked
 	})
 	return all
 }
 
-// refused is what a server has said, with its code.
-type refused struct {
+// serverError is an error from a server, with its SQLSTATE.
+type serverError struct {
 	error
 	code string
 }
 
-func (r refused) Unwrap() error { return &pgconn.PgError{Code: r.code} }
+func (r serverError) Unwrap() error { return &pgconn.PgError{Code: r.code} }
 
-// keptAway is the constraint of a rejoin that was killed.
-func keptAway(node string) []crm.Location {
+// leftoverBan returns the constraint of a rejoin that was killed.
+func leftoverBan(node string) []crm.Location {
 	return []crm.Location{{ID: crm.RejoinID("pgsqld-clone", node), Resource: "pgsqld-clone", Node: node, Score: -crm.Infinity}}
 }
 
 type rejoinCase struct {
 	facts survey.RejoinFacts
-	choices
+	rejoinOptions
 }
 
-// What is said, and what would be done, of each situation.
+// The plan of each situation.
 func TestRejoinPlanOfEachSituation(t *testing.T) {
 	refused := []string{"backup-unknown", "no-room", "tablespaces", "wal-link-clone", "mounted", "other-system", "other-version", "no-primary", "primary-lost", "sql-unanswered", "no-room-no-sql-discard",
 		"slot-missing", "slot-lost-18-clone", "slot-logical", "slot-misnamed", "slot-refused-clone", "slot-invalidated", "slot-idle", "slot-of-a-consumer", "slot-refused-otherwise",
@@ -355,9 +355,9 @@ func TestRejoinPlanOfEachSituation(t *testing.T) {
 		"streams-from-another", "streams-again-and-again", "streams-another-timeline", "mounted-inside", "mounted-left-over",
 		"stuck-left-over", "unremovable-discard", "mounts-unknown", "strange", "contested", "not-mounted-in-fstab",
 		"wal-not-mounted", "clone-of-the-last-synchronous", "clone-of-a-needed-synchronous", "clone-unseen"}
-	for name, c := range rejoins(t) {
+	for name, c := range rejoinCases(t) {
 		t.Run(name, func(t *testing.T) {
-			p := planRejoin(c.facts, c.choices)
+			p := planRejoin(c.facts, c.rejoinOptions)
 			v := rejoinView{rejoinPlan: p, Resource: "pgsqld-clone"}
 			golden(t, "rejoin/"+name+".txt", v.planText(console.Style{Columns: console.LeastColumns}))
 			require.Equal(t, contains(refused, name), p.Refused)
@@ -370,14 +370,14 @@ func TestRejoinPlanOfEachSituation(t *testing.T) {
 	}
 }
 
-// The primary is asked for its size, which takes it a while, only where a plan goes by that.
+// The primary's size, which is slow to query, is needed only by plans that depend on it.
 func TestRejoinGoesByTheSizeOfACopyOnly(t *testing.T) {
-	cases := rejoins(t)
+	cases := rejoinCases(t)
 	for name, want := range map[string]bool{
 		"diverged": false, "streaming": false, "left-over": false, "constraint-left": false, "follows": false, "other-system": false,
 		"diverged-discard": true, "diverged-clone": true, "lost": true, "damaged": true, "no-room-clone-discard": true,
 	} {
-		require.Equal(t, want, planRejoin(cases[name].facts, cases[name].choices).BySize, name)
+		require.Equal(t, want, planRejoin(cases[name].facts, cases[name].rejoinOptions).BySize, name)
 	}
 }
 
@@ -391,7 +391,7 @@ func contains(list []string, text string) bool {
 }
 
 func TestRejoinWays(t *testing.T) {
-	cases := rejoins(t)
+	cases := rejoinCases(t)
 	for name, want := range map[string]diagnosis.Way{
 		"diverged": diagnosis.ByRewind, "diverged-discard": diagnosis.ByRewind, "tablespaces-discard": diagnosis.ByRewind, "diverged-clone": diagnosis.ByClone, "not-rewindable": diagnosis.ByClone,
 		"no-rights": diagnosis.ByClone, "no-sql": diagnosis.ByClone, "no-rights-for-sql": diagnosis.ByClone, "sql-unanswered-clone": diagnosis.ByClone, "no-room-clone-discard": diagnosis.ByClone, "half-done": diagnosis.ByClone, "lost": diagnosis.ByClone, "left-over": diagnosis.BySweep,
@@ -400,14 +400,14 @@ func TestRejoinWays(t *testing.T) {
 		"constraint-left": diagnosis.BySweep, "constraint-left-streaming": diagnosis.BySweep, "no-room-discard": diagnosis.ByRewind, "unremovable": diagnosis.ByRewind,
 	} {
 		c := cases[name]
-		p := planRejoin(c.facts, c.choices)
+		p := planRejoin(c.facts, c.rejoinOptions)
 		require.Equal(t, want, p.Way, name)
 		require.Equal(t, !c.discard && c.facts.DataDirState.Exists && want != diagnosis.BySweep, p.Keep, name)
 	}
-	require.True(t, planRejoin(cases["diverged-discard"].facts, choices{discard: true}).InPlace)
-	require.True(t, planRejoin(cases["no-room-clone-discard"].facts, choices{clone: true, discard: true}).DropFirst)
+	require.True(t, planRejoin(cases["diverged-discard"].facts, rejoinOptions{discard: true}).InPlace)
+	require.True(t, planRejoin(cases["no-room-clone-discard"].facts, rejoinOptions{clone: true, discard: true}).DropFirst)
 
-	// Whatever of the cluster or of this node speaks against it.
+	// Each fault of the cluster or of this node refuses the rejoin.
 	broken := map[string]func(f *survey.RejoinFacts){
 		"quorum":      func(f *survey.RejoinFacts) { f.State.Quorum = false },
 		"maintenance": func(f *survey.RejoinFacts) { f.State.Maintenance = true },
@@ -425,32 +425,32 @@ func TestRejoinWays(t *testing.T) {
 	for check, breaks := range broken {
 		f := divergedFacts(t)
 		breaks(&f)
-		p := planRejoin(f, choices{})
+		p := planRejoin(f, rejoinOptions{})
 		require.True(t, p.Refused, check)
 		for _, finding := range p.Checks {
 			require.False(t, finding.Level == diagnosis.LevelError && finding.Check != check, "%s: %v", check, finding)
 		}
 	}
 	for name, instead := range map[string]bool{"diverged-discard": false, "no-room-discard": true, "no-room-at-all-discard": true} {
-		p := planRejoin(cases[name].facts, cases[name].choices)
+		p := planRejoin(cases[name].facts, cases[name].rejoinOptions)
 		require.Equal(t, instead, p.NoRoom, name)
 		require.Equal(t, name == "no-room-at-all-discard", p.NoClone != "", name)
 	}
 	for name, only := range map[string]bool{"constraint-left": true, "constraint-left-streaming": true, "left-over": false, "moved-follows": false} {
-		require.Equal(t, only, planRejoin(cases[name].facts, cases[name].choices).OnlyRelease, name)
+		require.Equal(t, only, planRejoin(cases[name].facts, cases[name].rejoinOptions).OnlyRelease, name)
 	}
 	own := divergedFacts(t)
-	own.CIB.Locations = keptAway("n1")
-	require.False(t, planRejoin(own, choices{}).Refused, "one that was killed has left it")
+	own.CIB.Locations = leftoverBan("n1")
+	require.False(t, planRejoin(own, rejoinOptions{}).Refused, "one that was killed has left it")
 	same := divergedFacts(t)
 	same.Disk.Timeline = 3
-	require.Contains(t, planRejoin(same, choices{}).WhyClone, "pg_rewind needs two different timelines")
+	require.Contains(t, planRejoin(same, rejoinOptions{}).WhyClone, "pg_rewind needs two different timelines")
 	pending := divergedFacts(t)
 	pending.Upstream.Divergence.Pending = true
-	require.Equal(t, diagnosis.ByClone, planRejoin(pending, choices{}).Way)
+	require.Equal(t, diagnosis.ByClone, planRejoin(pending, rejoinOptions{}).Way)
 }
 
-// A node that is lost is still held for promoted until it is fenced, and so is one whose promotion failed.
+// Pacemaker shows a lost node as promoted until it is fenced, and also one whose promotion failed. Neither is a source.
 func TestRejoinTakesDataFromNoPrimaryThatIsLost(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(f *survey.RejoinFacts)
@@ -484,29 +484,29 @@ func TestRejoinTakesDataFromNoPrimaryThatIsLost(t *testing.T) {
 		require.Empty(t, node, name)
 		require.Equal(t, c.says, who, name)
 		require.ErrorContains(t, err, "n3 is no longer the primary: promoted is "+c.says, name)
-		require.True(t, planRejoin(f, choices{}).Refused, name)
+		require.True(t, planRejoin(f, rejoinOptions{}).Refused, name)
 	}
 }
 
-// Only a ban that holds now is one, whatever gives it.
+// Only bans that are in effect count, whatever constraint causes them.
 func TestRejoinGoesByTheBansInEffect(t *testing.T) {
 	f := divergedFacts(t)
 	ban := crm.Location{ID: "cli-ban-pgsqld-clone-on-n1", Resource: "pgsqld-clone", Node: "n1", Score: -crm.Infinity, Rule: true}
 	f.CIB.Locations = []crm.Location{ban}
-	require.False(t, planRejoin(f, choices{}).Refused, "its lifetime is over")
+	require.False(t, planRejoin(f, rejoinOptions{}).Refused, "its lifetime is over")
 
 	told := crm.Ban{ID: ban.ID, Resource: ban.Resource, Node: "n1", Score: -crm.Infinity}
 	f.State.Bans = []crm.Ban{told}
-	require.True(t, planRejoin(f, choices{}).Refused)
+	require.True(t, planRejoin(f, rejoinOptions{}).Refused)
 	f.CIB.Locations = []crm.Location{{ID: ban.ID, Node: "n1", Score: -crm.Infinity}}
-	require.True(t, planRejoin(f, choices{}).Refused, "by a pattern")
+	require.True(t, planRejoin(f, rejoinOptions{}).Refused, "by a pattern")
 	f.State.Bans[0].Promoted = true
-	require.False(t, planRejoin(f, choices{}).Refused, "it may be a standby")
+	require.False(t, planRejoin(f, rejoinOptions{}).Refused, "it may be a standby")
 	f.State.Bans[0], f.State.Bans[0].Node = told, "n2"
-	require.False(t, planRejoin(f, choices{}).Refused)
+	require.False(t, planRejoin(f, rejoinOptions{}).Refused)
 }
 
-// What is shown at the end.
+// The closing text of each outcome.
 func TestRejoinEndings(t *testing.T) {
 	var b strings.Builder
 	base := rejoinView{rejoinPlan: rejoinPlan{Node: "n1", Primary: "n3"}, Resource: "pgsqld-clone", primitive: "pgsqld", Cleared: true, Seconds: 83}
@@ -530,10 +530,10 @@ func TestRejoinEndings(t *testing.T) {
 		v.Outcome, v.Used, v.Copied, v.Left = outcomeDone, diagnosis.ByClone, 2*gigabyte, "/data/main.before-rejoin-20261121T175230Z"
 	})
 	show(func(v *rejoinView) {
-		v.Outcome, v.Reason, v.idle = outcomeFailed, "another rejoin of this data directory, or of one beside it, is under way: /data is locked", true
+		v.Outcome, v.Reason, v.unchanged = outcomeFailed, "another rejoin of this data directory, or of one beside it, is under way: /data is locked", true
 	})
 	show(func(v *rejoinView) {
-		v.Outcome, v.Reason, v.idle = outcomeRefused, "by now the primary is n2, and it was n3; run it again", true
+		v.Outcome, v.Reason, v.unchanged = outcomeRefused, "by now the primary is n2, and it was n3; run it again", true
 	})
 	show(func(v *rejoinView) {
 		v.Outcome, v.Reason, v.HalfDone = outcomeFailed, "pg_basebackup ended with exit code 1: no space left", "/data/main.pgsqlms-rejoin"
@@ -548,17 +548,17 @@ func TestRejoinEndings(t *testing.T) {
 	golden(t, "rejoin/endings.txt", b.String())
 }
 
-// rejoining is a node with data and fake tools, on which a rejoin is under way.
-type rejoining struct {
+// rejoinFixture is a node with data and fake tools, and a rejoiner for it.
+type rejoinFixture struct {
 	fakeTools
 	data string
 	out  bytes.Buffer
 	r    *rejoiner
 }
 
-func newRejoining(t *testing.T) *rejoining {
+func newRejoinFixture(t *testing.T) *rejoinFixture {
 	t.Helper()
-	w := &rejoining{fakeTools: fakeTools{t: t, dir: t.TempDir()}}
+	w := &rejoinFixture{fakeTools: fakeTools{t: t, dir: t.TempDir()}}
 	w.data = filepath.Join(w.dir, "data")
 	for _, file := range []string{"base/1/1", "global/pg_control", "PG_VERSION", "postgresql.auto.conf", "pg_hba.conf", "conf.d/mine.conf"} {
 		path := filepath.Join(w.data, file)
@@ -595,18 +595,18 @@ while [ -e "$d/hang" ]; do touch "$d/hanging"; sleep 0.05; done`)
 	f.Instance.Instance = pg.New(pg.Config{
 		BinDir: w.dir, PGData: w.data, Host: w.dir, Port: 5432, User: command.User{Name: me.Username, UID: uint32(uid), Home: w.dir},
 	})
-	v := rejoinView{rejoinPlan: planRejoin(f, choices{clone: true}), Resource: "pgsqld-clone", primitive: "pgsqld"}
+	v := rejoinView{rejoinPlan: planRejoin(f, rejoinOptions{clone: true}), Resource: "pgsqld-clone", primitive: "pgsqld"}
 	require.False(t, v.Refused)
-	w.r = newRejoiner(c, survey.NewSurveyor(c.Environ, c.resource), choices{}, f, v)
+	w.r = newRejoiner(c, survey.NewSurveyor(c.Environ, c.resource), rejoinOptions{}, f, v)
 	w.r.every = 10 * time.Millisecond
 	w.r.askSource = func(context.Context) (pg.Source, error) { return f.Upstream, nil }
 	w.r.tryBackup = func(context.Context) error { return nil }
-	w.r.look = func(context.Context) (survey.RejoinFacts, rejoinPlan, error) { return w.r.found, w.r.v.rejoinPlan, nil }
+	w.r.replan = func(context.Context) (survey.RejoinFacts, rejoinPlan, error) { return w.r.found, w.r.v.rejoinPlan, nil }
 	return w
 }
 
-// when does something once a file is there.
-func (w *rejoining) when(name string, do func()) {
+// whenFileExists calls do in the background once a file exists.
+func (w *rejoinFixture) whenFileExists(name string, do func()) {
 	go func() {
 		for range 3000 {
 			if _, err := os.Stat(filepath.Join(w.dir, name)); err == nil {
@@ -618,16 +618,16 @@ func (w *rejoining) when(name string, do func()) {
 	}()
 }
 
-// released wants the constraint to have been made, and to be gone.
-func (w *rejoining) released() {
+// requireBanRemoved asserts that the constraint was created and removed.
+func (w *rejoinFixture) requireBanRemoved() {
 	w.t.Helper()
 	require.NoFileExists(w.t, filepath.Join(w.dir, "constraint"), w.out.String())
 	require.Contains(w.t, w.calls(), "cibadmin --create --scope constraints --xml-text <rsc_location id=\"pgsqlms-rejoin-pgsqld-clone-on-n1\"")
 	require.Contains(w.t, w.calls(), "cibadmin --delete --xpath //constraints/rsc_location[@id='pgsqlms-rejoin-pgsqld-clone-on-n1']\n")
 }
 
-// asBefore wants the data to be what they were, and nothing beside them.
-func (w *rejoining) asBefore() {
+// requireDataUnchanged asserts that the data are unchanged, and that nothing is left beside them.
+func (w *rejoinFixture) requireDataUnchanged() {
 	w.t.Helper()
 	require.FileExists(w.t, filepath.Join(w.data, "base/1/1"))
 	left, err := filepath.Glob(w.data + "?*")
@@ -636,17 +636,17 @@ func (w *rejoining) asBefore() {
 }
 
 func TestRejoinPutsNewDataInPlace(t *testing.T) {
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	w.when("cleaned", cancel) // no PostgreSQL will start here
-	code, err := w.r.carryOut(ctx)
+	w.whenFileExists("cleaned", cancel) // no PostgreSQL will start here
+	code, err := w.r.execute(ctx)
 	require.NoError(t, err)
 	require.Equal(t, ExitUnknown, code)
 	require.Equal(t, outcomeInterrupted, w.r.v.Outcome, w.out.String())
 	require.True(t, w.r.v.Placed)
 	require.Contains(t, w.out.String(), "n1 has new data, and Pacemaker starts it")
 	require.NotContains(t, w.out.String(), "as they were")
-	w.released()
+	w.requireBanRemoved()
 	require.Contains(t, w.calls(), "crm_resource --cleanup --resource pgsqld --node n1\n")
 	require.FileExists(t, filepath.Join(w.r.v.Kept, "base/1/1"), "the old data are kept")
 	for file, want := range map[string]bool{
@@ -662,11 +662,11 @@ func TestRejoinPutsNewDataInPlace(t *testing.T) {
 }
 
 func TestRejoinDiscardsOldData(t *testing.T) {
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	w.r.v.Keep, w.r.v.NoRoom = false, true
 	ctx, cancel := context.WithCancel(t.Context())
-	w.when("cleaned", cancel)
-	_, err := w.r.carryOut(ctx)
+	w.whenFileExists("cleaned", cancel)
+	_, err := w.r.execute(ctx)
 	require.NoError(t, err)
 	require.Empty(t, w.r.v.Kept)
 	require.FileExists(t, filepath.Join(w.data, "conf.d/mine.conf"))
@@ -678,96 +678,96 @@ func TestRejoinDiscardsOldData(t *testing.T) {
 
 // Old data are not removed for a copy that the primary would not give.
 func TestRejoinDropsNothingForNoCopy(t *testing.T) {
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	w.r.v.Keep, w.r.v.NoRoom = false, true
 	w.r.tryBackup = func(context.Context) error {
-		return fmt.Errorf("a second connection for replication: %w", refused{errors.New("too many clients"), "53300"})
+		return fmt.Errorf("a second connection for replication: %w", serverError{errors.New("too many clients"), "53300"})
 	}
-	code, err := w.r.carryOut(t.Context())
+	code, err := w.r.execute(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ExitUnknown, code)
 	require.Contains(t, w.r.v.Reason, "n3 would not give pg_basebackup what it needs, and the old data were not removed for it: a second connection for replication: too many clients")
 	require.NotContains(t, w.calls(), "pg_basebackup")
-	w.released()
-	w.asBefore()
+	w.requireBanRemoved()
+	w.requireDataUnchanged()
 }
 
-// The constraint goes on every way out, and the data stay as they were.
+// The constraint is removed on every path, and the data stay unchanged.
 func TestRejoinLeavesAllAsItWas(t *testing.T) {
 	t.Run("after a signal in the middle", func(t *testing.T) {
 		for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
-			w := newRejoining(t)
+			w := newRejoinFixture(t)
 			w.write("hang", "")
 			ctx, stop := signal.NotifyContext(t.Context(), s)
-			w.when("hanging", func() { _ = syscall.Kill(syscall.Getpid(), s) })
-			code, err := w.r.carryOut(ctx)
+			w.whenFileExists("hanging", func() { _ = syscall.Kill(syscall.Getpid(), s) })
+			code, err := w.r.execute(ctx)
 			stop()
 			require.NoError(t, err)
 			require.Equal(t, ExitUnknown, code)
 			require.Equal(t, outcomeInterrupted, w.r.v.Outcome)
 			require.Contains(t, w.out.String(), "the data of n1 are as they were")
-			w.released()
-			w.asBefore()
+			w.requireBanRemoved()
+			w.requireDataUnchanged()
 		}
 	})
 	t.Run("when pg_basebackup fails", func(t *testing.T) {
-		w := newRejoining(t)
+		w := newRejoinFixture(t)
 		w.tool("pg_basebackup", `echo "pg_basebackup: error: no space" >&2; exit 1`)
-		code, err := w.r.carryOut(t.Context())
+		code, err := w.r.execute(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, ExitUnknown, code)
 		require.Contains(t, w.out.String(), "pg_basebackup ended with exit code 1: pg_basebackup: error: no space")
-		w.released()
-		w.asBefore()
+		w.requireBanRemoved()
+		w.requireDataUnchanged()
 	})
 	t.Run("when the constraint may have been made", func(t *testing.T) {
-		w := newRejoining(t)
+		w := newRejoinFixture(t)
 		w.tool("cibadmin", `case "$1" in --create) touch "$d/constraint"; exit 124;; --delete) rm -f "$d/constraint";; *) cat "$d/cib";; esac`)
-		code, err := w.r.carryOut(t.Context())
+		code, err := w.r.execute(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, ExitUnknown, code)
 		require.NotContains(t, w.calls(), "pg_basebackup")
-		w.released()
-		w.asBefore()
+		w.requireBanRemoved()
+		w.requireDataUnchanged()
 	})
 	t.Run("when it is not removed at once", func(t *testing.T) {
-		w := newRejoining(t)
+		w := newRejoinFixture(t)
 		w.tool("pg_basebackup", "exit 1")
 		w.write("stuck", "")
-		_, err := w.r.carryOut(t.Context())
+		_, err := w.r.execute(t.Context())
 		require.NoError(t, err)
-		w.released()
+		w.requireBanRemoved()
 	})
 	t.Run("when Pacemaker does not stop it", func(t *testing.T) {
-		w := newRejoining(t)
+		w := newRejoinFixture(t)
 		w.running()
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		defer cancel()
-		_, err := w.r.carryOut(ctx)
+		_, err := w.r.execute(ctx)
 		require.NoError(t, err)
 		require.NotContains(t, w.calls(), "pg_basebackup")
-		w.released()
-		w.asBefore()
+		w.requireBanRemoved()
+		w.requireDataUnchanged()
 	})
 	t.Run("when there was a failover meanwhile", func(t *testing.T) {
-		w := newRejoining(t)
+		w := newRejoinFixture(t)
 		w.write("after", w.promoted("n2"))
 		w.tool("cibadmin", `case "$1" in --create) touch "$d/constraint"; cp "$d/after" "$d/mon";; --delete) rm -f "$d/constraint";; *) cat "$d/cib";; esac`)
-		code, err := w.r.carryOut(t.Context())
+		code, err := w.r.execute(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, ExitUnknown, code)
 		require.Contains(t, w.out.String(), "n3 is no longer the primary: promoted is n2; nothing was done")
 		require.NotContains(t, w.calls(), "pg_basebackup")
-		w.released()
-		w.asBefore()
+		w.requireBanRemoved()
+		w.requireDataUnchanged()
 	})
 	t.Run("while another one is under way", func(t *testing.T) {
-		w := newRejoining(t)
+		w := newRejoinFixture(t)
 		w.r.c.output = outputJSON
 		other, err := w.r.found.Instance.LockRejoin()
 		require.NoError(t, err)
 		defer other.Close()
-		code, err := w.r.carryOut(t.Context())
+		code, err := w.r.execute(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, ExitUnknown, code)
 		require.NoFileExists(t, filepath.Join(w.dir, "calls"))
@@ -778,8 +778,8 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 	})
 }
 
-// running has crm_mon say that Pacemaker runs the instance here, as a standby.
-func (w *rejoining) running() {
+// running makes crm_mon report a running standby on this node.
+func (w *rejoinFixture) running() {
 	w.t.Helper()
 	mon, err := os.ReadFile(filepath.Join(w.dir, "mon"))
 	require.NoError(w.t, err)
@@ -788,8 +788,8 @@ func (w *rejoining) running() {
 	w.write("mon", strings.NewReplacer(stopped, `role="Unpromoted" active="true"`, onNone, `nodes_running_on="1"><node name="n1" id="1"/></resource>`).Replace(string(mon)))
 }
 
-// promoted is what crm_mon would say with another primary than n3.
-func (w *rejoining) promoted(node string) string {
+// promoted returns crm_mon's output with another primary than n3.
+func (w *rejoinFixture) promoted(node string) string {
 	w.t.Helper()
 	mon, err := os.ReadFile(filepath.Join(w.dir, "mon"))
 	require.NoError(w.t, err)
@@ -797,36 +797,36 @@ func (w *rejoining) promoted(node string) string {
 	return strings.NewReplacer(`role="Promoted"`, `role="Unpromoted"`, `role="Unpromoted"`, `role="Promoted"`).Replace(string(mon))
 }
 
-// The constraint would demote this node, should it be the primary by now: Pacemaker is asked again, and a constraint that is
-// there already is seen, whatever the CIB said before the question.
+// Pacemaker is queried again before the constraint is created: it would demote this node if that is the primary by now, and
+// it may exist already.
 func TestRejoinAsksAgainBeforeTheConstraint(t *testing.T) {
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	w.write("mon", w.promoted("n2"))
-	code, err := w.r.carryOut(t.Context())
+	code, err := w.r.execute(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ExitUnknown, code)
 	require.Contains(t, w.out.String(), "n3 is no longer the primary: promoted is n2; nothing was done")
 	require.NotContains(t, w.calls(), "--create")
-	w.asBefore()
+	w.requireDataUnchanged()
 
-	w = newRejoining(t)
+	w = newRejoinFixture(t)
 	w.write("constraint", "") // since the survey
 	w.tool("pg_basebackup", "exit 1")
-	_, err = w.r.carryOut(t.Context())
+	_, err = w.r.execute(t.Context())
 	require.NoError(t, err)
 	require.Contains(t, w.calls(), "pg_basebackup")
 	require.NotContains(t, w.calls(), "--create")
 	require.NoFileExists(t, filepath.Join(w.dir, "constraint"))
 
-	w = newRejoining(t) // the survey has seen one that is not there any more
-	w.r.found.CIB.Locations = keptAway("n1")
+	w = newRejoinFixture(t) // the survey has seen one that is not there any more
+	w.r.found.CIB.Locations = leftoverBan("n1")
 	w.tool("pg_basebackup", "exit 1")
-	_, err = w.r.carryOut(t.Context())
+	_, err = w.r.execute(t.Context())
 	require.NoError(t, err)
-	w.released()
+	w.requireBanRemoved()
 }
 
-// A yes may come hours after the question, and another rejoin may have been here first: what is found by then decides.
+// The recheck decides: the confirmation may come hours after the prompt, and another rejoin may have run.
 func TestRejoinLooksAgainAfterTheQuestion(t *testing.T) {
 	more := uint64(1 << 30)
 	for name, c := range map[string]struct {
@@ -851,42 +851,42 @@ func TestRejoinLooksAgainAfterTheQuestion(t *testing.T) {
 		}, outcomeRefused, ExitWrong, "by now quorum no, expected a quorum"},
 		"not known": {func(*rejoinPlan) error { return survey.ErrHangs }, outcomeFailed, ExitUnknown, "nothing was done: " + survey.ErrHangs.Error()},
 	} {
-		w := newRejoining(t)
-		w.r.look = func(context.Context) (survey.RejoinFacts, rejoinPlan, error) {
+		w := newRejoinFixture(t)
+		w.r.replan = func(context.Context) (survey.RejoinFacts, rejoinPlan, error) {
 			_, err := w.r.found.Instance.LockRejoin()
 			require.ErrorIs(t, err, pgrejoin.ErrRejoining, "nobody else begins meanwhile")
 			p := w.r.v.rejoinPlan
 			err = c.now(&p)
 			return w.r.found, p, err
 		}
-		code, err := w.r.carryOut(t.Context())
+		code, err := w.r.execute(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, c.outcome, w.r.v.Outcome, name)
 		require.Equal(t, c.code, code, name)
 		require.Contains(t, strings.Join(strings.Fields(w.out.String()), " "), c.says, name)
 		require.NoFileExists(t, filepath.Join(w.dir, "calls"), name)
-		w.asBefore()
+		w.requireDataUnchanged()
 	}
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err := w.r.carryOut(ctx)
+	_, err := w.r.execute(ctx)
 	require.NoError(t, err)
 	require.Equal(t, outcomeInterrupted, w.r.v.Outcome)
 	require.NoFileExists(t, filepath.Join(w.dir, "calls"))
 }
 
-// What is looked at again is the whole, by the same rules.
+// The recheck is a complete survey, by the same rules.
 func TestRejoinLooksAgainAtAll(t *testing.T) {
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	c := &call{Process: Process{Environ: []string{"HA_SBIN_DIR=" + w.dir}}, output: outputText, now: time.Now}
 	w.tool("crm_node", "echo n1")
 	w.tool("cibadmin", `echo '<cib><configuration><resources/></configuration></cib>'`)
-	_, _, err := newRejoiner(c, survey.NewSurveyor(c.Environ, c.resource), choices{}, w.r.found, w.r.v).look(t.Context())
+	_, _, err := newRejoiner(c, survey.NewSurveyor(c.Environ, c.resource), rejoinOptions{}, w.r.found, w.r.v).replan(t.Context())
 	require.ErrorContains(t, err, "the cluster has no resource")
 }
 
-// The same rule says before and afterwards whether a standby streams.
+// The same rule decides before and after a rejoin whether a standby streams.
 func TestRejoinedStreams(t *testing.T) {
 	base := standbyFacts(t)
 	base.Local = standbyAt(at(2, 0x1742228))
@@ -896,7 +896,7 @@ func TestRejoinedStreams(t *testing.T) {
 		says   string
 	}{
 		"streams":          {func(*survey.RejoinFacts) {}, "", ""},
-		"silent":           {func(f *survey.RejoinFacts) { f.Local = silent(errNobody) }, "", "PostgreSQL does not answer"},
+		"silent":           {func(f *survey.RejoinFacts) { f.Local = noAnswer(errConnRefused) }, "", "PostgreSQL does not answer"},
 		"primary":          {func(f *survey.RejoinFacts) { f.Local.Report.InRecovery = false }, "", "expected a standby"},
 		"no receiver":      {func(f *survey.RejoinFacts) { f.Local.Report.Receiver = nil }, "", "it runs, and does not stream"},
 		"again and again":  {func(f *survey.RejoinFacts) { f.Local.Report.Receive-- }, "", "that it has already replayed"},
@@ -910,7 +910,7 @@ func TestRejoinedStreams(t *testing.T) {
 			row.State = "catchup"
 			f.Others["n1"] = primaryAt(at(2, 0x1742228), row)
 		}, "", "for n1 it is in state catchup"},
-		"not seen": {func(f *survey.RejoinFacts) { f.Others["n1"] = silent(errPgHba) }, "n1 does not say whether to this node", ""},
+		"not seen": {func(f *survey.RejoinFacts) { f.Others["n1"] = noAnswer(errPgHba) }, "n1 does not say whether to this node", ""},
 	} {
 		f := base
 		f.Others = map[string]survey.Answer{"n1": base.Others["n1"]}
@@ -929,7 +929,7 @@ func TestRejoinedStreams(t *testing.T) {
 	}
 }
 
-// Why it does not stream the primary says itself, where it can be asked without being in the way.
+// The primary is asked why the standby does not stream, unless the query would disturb it.
 func TestRejoinSaysWhyItDoesNotStream(t *testing.T) {
 	streaming := standbyAt(at(2, 0x1742228))
 	idle := standbyAt(at(2, 0x1742228))
@@ -946,17 +946,17 @@ func TestRejoinSaysWhyItDoesNotStream(t *testing.T) {
 	}{
 		"refused":       {idle, refusal, nil, `; the primary says: replication slot "n2" does not exist`},
 		"refused again": {ends, refusal, nil, `; the primary says: replication slot "n2" does not exist`},
-		"unanswered":    {idle, pg.Upstream{}, errNobody, "; the primary does not answer it: " + errNobody.Error()},
+		"unanswered":    {idle, pg.Upstream{}, errConnRefused, "; the primary does not answer it: " + errConnRefused.Error()},
 		"nothing said":  {idle, pg.Upstream{}, nil, ""},
 		"streams":       {streaming, refusal, nil, ""},
-		"silent":        {silent(errNobody), refusal, nil, ""},
+		"silent":        {noAnswer(errConnRefused), refusal, nil, ""},
 		"a primary":     {primaryAt(at(2, 0x1742228)), refusal, nil, ""},
 	} {
 		r := rejoiner{last: c.last, askUpstream: func(context.Context) (pg.Upstream, error) { return c.says, c.fails }}
-		require.Equal(t, c.want, r.whyNot(t.Context()), name)
+		require.Equal(t, c.want, r.primaryRefusal(t.Context()), name)
 	}
 
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	w.r.askSelf = func(context.Context) (pg.Report, error) { return idle.Report, nil }
 	w.r.askUpstream = func(context.Context) (pg.Upstream, error) { return refusal, nil }
 	w.tool("crm_mon", "exit 1")
@@ -965,29 +965,29 @@ func TestRejoinSaysWhyItDoesNotStream(t *testing.T) {
 	require.ErrorContains(t, w.r.awaitStreaming(ctx), `: it runs, and does not stream; the primary says: replication slot "n2" does not exist`)
 }
 
-// Where nothing but the constraint of a killed rejoin is in the way, it goes, and nothing else is done: what runs is not
-// stopped for it.
+// If only the constraint of a killed rejoin is left, it is removed and nothing else is done. A running instance is not
+// stopped.
 func TestRejoinReleases(t *testing.T) {
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	w.write("constraint", "")
 	w.running()
 	w.r.v.Way, w.r.v.OnlyRelease = diagnosis.BySweep, true
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	w.when("cleaned", cancel)
-	code, err := w.r.carryOut(ctx)
+	w.whenFileExists("cleaned", cancel)
+	code, err := w.r.execute(ctx)
 	require.NoError(t, err)
 	require.Equal(t, ExitUnknown, code)
 	require.Contains(t, w.out.String(), "the data of n1 are as they were")
 	require.NoFileExists(t, filepath.Join(w.dir, "constraint"))
 	require.NotContains(t, w.calls(), "--create")
 	require.Contains(t, w.calls(), "crm_resource --cleanup --resource pgsqld --node n1\n")
-	w.asBefore()
+	w.requireDataUnchanged()
 }
 
-// Failures that Pacemaker remembers keep the new data down, so they are forgotten also after a Ctrl-C.
+// Failures are cleared even after Ctrl-C, because they would keep the new data from starting.
 func TestRejoinForgetsFailuresWhenInterrupted(t *testing.T) {
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	w.r.c.Stdout = writerFunc(func(text []byte) (int, error) {
 		if bytes.Contains(text, []byte("puts the new data")) {
@@ -995,7 +995,7 @@ func TestRejoinForgetsFailuresWhenInterrupted(t *testing.T) {
 		}
 		return w.out.Write(text)
 	})
-	code, err := w.r.carryOut(ctx)
+	code, err := w.r.execute(ctx)
 	require.NoError(t, err)
 	require.Equal(t, ExitUnknown, code)
 	require.Equal(t, outcomeInterrupted, w.r.v.Outcome, w.out.String())
@@ -1009,27 +1009,27 @@ func (f writerFunc) Write(text []byte) (int, error) { return f(text) }
 
 // PostgreSQL's programs take the passphrase of a client's key in their arguments only.
 func TestRejoinGivesNoPassphraseAway(t *testing.T) {
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	w.tool("postgres", `echo "host=n3 sslkey=k sslpassword=secret"`)
 	f := w.r.found
 	var err error
 	f.From, err = f.Instance.RejoinConninfo(t.Context())
 	require.NoError(t, err)
-	p := planRejoin(f, choices{})
+	p := planRejoin(f, rejoinOptions{})
 	require.True(t, p.Refused)
 	require.Contains(t, fmt.Sprint(p.Checks), "sslpassword in primary_conninfo")
 	require.NotContains(t, fmt.Sprint(p), "secret")
 }
 
-// Where the old data had to go first, a rejoin that is broken off says that it is half-done, keeps this node's own files,
-// and the next one uses them.
+// If the old data had to be removed first, a failed rejoin reports that it is half-done, and keeps this node's own files for
+// the next one.
 func TestRejoinHalfDone(t *testing.T) {
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	w.r.v.Keep, w.r.v.NoRoom = false, true
 	w.tool("pg_basebackup", `exit 1`)
-	_, err := w.r.carryOut(t.Context())
+	_, err := w.r.execute(t.Context())
 	require.NoError(t, err)
-	w.released()
+	w.requireBanRemoved()
 	require.NoDirExists(t, w.data)
 	require.Contains(t, w.out.String(), "the work is half-done in "+w.data+".pgsqlms-rejoin")
 	found, err := w.r.found.Instance.Instance.UnfinishedRejoin()
@@ -1038,46 +1038,46 @@ func TestRejoinHalfDone(t *testing.T) {
 
 	w.tool("pg_basebackup", `for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; echo 15 > "$t/PG_VERSION"`)
 	ctx, cancel := context.WithCancel(t.Context())
-	w.when("cleaned", cancel)
-	again := newRejoiner(w.r.c, survey.NewSurveyor(w.r.c.Environ, ""), choices{}, w.r.found, w.r.v)
-	again.askSource, again.tryBackup, again.look = w.r.askSource, w.r.tryBackup, w.r.look
-	_, err = again.carryOut(ctx)
+	w.whenFileExists("cleaned", cancel)
+	again := newRejoiner(w.r.c, survey.NewSurveyor(w.r.c.Environ, ""), rejoinOptions{}, w.r.found, w.r.v)
+	again.askSource, again.tryBackup, again.replan = w.r.askSource, w.r.tryBackup, w.r.replan
+	_, err = again.execute(ctx)
 	require.NoError(t, err)
 	require.FileExists(t, filepath.Join(w.data, "conf.d/mine.conf"))
 	require.NoDirExists(t, w.data+".pgsqlms-rejoin")
 }
 
-// What a rejoin has left behind beside whole data is only removed.
+// Leftovers of a rejoin beside intact data are only removed.
 func TestRejoinSweeps(t *testing.T) {
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	require.NoError(t, os.MkdirAll(w.data+".pgsqlms-rejoin/old/base", 0o700))
 	w.r.v.Way = diagnosis.BySweep
 	ctx, cancel := context.WithCancel(t.Context())
-	w.when("cleaned", cancel)
-	_, err := w.r.carryOut(ctx)
+	w.whenFileExists("cleaned", cancel)
+	_, err := w.r.execute(ctx)
 	require.NoError(t, err)
 	require.NotContains(t, w.calls(), "pg_basebackup")
-	w.released()
-	w.asBefore()
+	w.requireBanRemoved()
+	w.requireDataUnchanged()
 
-	w = newRejoining(t) // whose data are not whole, after all
+	w = newRejoinFixture(t) // whose data are not whole, after all
 	require.NoError(t, os.Remove(filepath.Join(w.data, "global/pg_control")))
 	require.NoError(t, os.Mkdir(w.data+".pgsqlms-rejoin", 0o700))
 	require.NoError(t, os.WriteFile(w.data+".pgsqlms-rejoin/own.complete", nil, 0o600))
 	w.r.v.Way = diagnosis.BySweep
-	_, err = w.r.carryOut(t.Context())
+	_, err = w.r.execute(t.Context())
 	require.NoError(t, err)
 	require.Contains(t, w.out.String(), "the data are not whole")
 	require.FileExists(t, w.data+".pgsqlms-rejoin/own.complete")
-	w.released()
+	w.requireBanRemoved()
 }
 
 func TestRejoinAsks(t *testing.T) {
-	got := runs(t, nil, "rejoin")
+	got := runCommand(t, nil, "rejoin")
 	require.Equal(t, ExitUsage, got.code)
 	require.Contains(t, got.errout, "expected --yes or --dry-run")
-	require.Equal(t, ExitUsage, runs(t, nil, "rejoin", "n2", "--yes").code)
+	require.Equal(t, ExitUsage, runCommand(t, nil, "rejoin", "n2", "--yes").code)
 }
 
-// noLogThere is what PostgreSQL says of a segment that it has not got any more.
-const noLogThere = "requested WAL segment 000000020000000000000001 has already been removed"
+// walRemoved is PostgreSQL's error for a segment that it has removed.
+const walRemoved = "requested WAL segment 000000020000000000000001 has already been removed"

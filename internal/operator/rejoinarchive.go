@@ -12,11 +12,11 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// archiveWait bounds what an archive gets before the data are changed.
+// archiveWait bounds the archiving that is done before the data are changed.
 const archiveWait = 10 * time.Minute
 
-// unarchived is what this node had to archive as the primary and has not. The new primary may not have the shared files. A
-// restore would follow the diverged ones.
+// unarchived returns the WAL files that this node has not archived as the primary, split at the timeline fork. The new
+// primary may lack the shared ones. The diverged ones must not be archived, because a restore would follow them.
 func unarchived(f survey.RejoinFacts) (shared, diverged []string) {
 	if !f.Archives {
 		return nil, nil
@@ -28,7 +28,7 @@ func unarchived(f survey.RejoinFacts) (shared, diverged []string) {
 	return log.Split(f.DataDirState.Unarchived)
 }
 
-// archive gives the shared files to the archive. The repair goes on whatever becomes of that.
+// archive runs archive_command for the shared WAL files. The repair continues even if that fails.
 func (r *rejoiner) archive(ctx context.Context) {
 	var left []string
 	if left, r.v.Withheld = unarchived(r.found); len(left) == 0 {
@@ -48,7 +48,7 @@ func filesNamed(names []string) string {
 	return console.Plural(len(names), "WAL file") + " that this node had not archived: " + firstToLast(names)
 }
 
-// withheldText says why the archive does not get files.
+// withheldText describes the diverged WAL files, and why they are not archived.
 func withheldText(names []string) string {
 	return console.Plural(len(names), "WAL file") + " past the fork, which a restore would follow: " + firstToLast(names)
 }
@@ -60,7 +60,7 @@ func firstToLast(names []string) string {
 	return names[0] + " to " + names[len(names)-1]
 }
 
-// archiveText is what is to be said of the log when the old data have been replaced.
+// archiveText writes what became of the old data's unarchived WAL.
 func (v rejoinView) archiveText(e *console.Ending) {
 	if v.Archived > 0 {
 		e.Line("the archive has got %s of this node's", console.Plural(v.Archived, "WAL file"))
@@ -80,8 +80,8 @@ func (v rejoinView) archiveText(e *console.Ending) {
 	}
 }
 
-// partial is the name of the file in which a log ends.
-func partial(end wal.Position, control pg.ControlData) string {
+// lastWALFile returns the path of the segment that contains the end of WAL.
+func lastWALFile(end wal.Position, control pg.ControlData) string {
 	if end.IsZero() || control.Segment == 0 {
 		return ""
 	}

@@ -17,7 +17,7 @@ func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 	const before, fork, after = "000000020000000000000016", "000000020000000000000017", "000000020000000000000018"
 	for name, damaged := range map[string]bool{"diverged": false, "damaged": true} {
 		t.Run(name, func(t *testing.T) {
-			w := newRejoining(t)
+			w := newRejoinFixture(t)
 			require.NoError(t, os.MkdirAll(filepath.Join(w.data, "pg_wal/archive_status"), 0o700))
 			for _, file := range []string{before, fork, after} {
 				w.write("data/pg_wal/"+file, strings.Repeat("x", 1<<20))
@@ -32,13 +32,13 @@ func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 			if damaged {
 				f.Disk, f.DiskErr, f.Upstream.Divergence = pg.RejoinControl{}, pg.ErrDamaged, nil
 			}
-			w.r.v.rejoinPlan = planRejoin(*f, choices{clone: true})
+			w.r.v.rejoinPlan = planRejoin(*f, rejoinOptions{clone: true})
 			assert.Subset(t, w.r.v.Steps, []string{
 				"archive_command gets 1 WAL file that this node had not archived: " + before,
 				"archive_command does not get 2 WAL files past the fork, which a restore would follow: " + fork + " to " + after,
 			})
 
-			w.carriesOut()
+			w.runUntilCleanup()
 			archived, err := os.ReadFile(filepath.Join(w.dir, "archive"))
 			require.NoError(t, err, w.out.String())
 			assert.Equal(t, before+"\n", string(archived))

@@ -38,10 +38,11 @@ case "$v $a" in
 *) [ -n "$(ls "$t")" ] && { echo "ERROR: the destination folder is not empty"; exit 1; };;
 esac` + restored
 
-// fromBackup is `rejoin --clone --from-backup --discard-old` on a node that was fenced. Without a version of Barman it has pgBackRest.
-func fromBackup(t *testing.T, barman string) *rejoining {
+// fromBackup prepares `rejoin --clone --from-backup --discard-old` on a node that was fenced. An empty Barman version means
+// pgBackRest.
+func fromBackup(t *testing.T, barman string) *rejoinFixture {
 	t.Helper()
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	w.write("data/postmaster.pid", "2147483646\n"+w.data+"\n")
 	w.tool("pgbackrest", fakePgBackRest)
 	w.r.found.Restore = filepath.Join(w.dir, "pgbackrest") + " --stanza=main archive-get %f %p"
@@ -50,18 +51,18 @@ func fromBackup(t *testing.T, barman string) *rejoining {
 		w.r.found.Restore = "barman-wal-restore backup main %f %p"
 		t.Setenv("PATH", w.dir+":"+os.Getenv("PATH"))
 	}
-	w.r.v.rejoinPlan = planRejoin(w.r.found, choices{clone: true, fromBackup: true, discard: true})
+	w.r.v.rejoinPlan = planRejoin(w.r.found, rejoinOptions{clone: true, fromBackup: true, discard: true})
 	require.False(t, w.r.v.Refused)
 	return w
 }
 
-// carriesOut goes as far as the start by Pacemaker.
-func (w *rejoining) carriesOut() {
+// runUntilCleanup runs the rejoin up to the point where Pacemaker would start the instance.
+func (w *rejoinFixture) runUntilCleanup() {
 	w.t.Helper()
 	ctx, cancel := context.WithCancel(w.t.Context())
 	defer cancel()
-	w.when("cleaned", cancel)
-	_, err := w.r.carryOut(ctx)
+	w.whenFileExists("cleaned", cancel)
+	_, err := w.r.execute(ctx)
 	require.NoError(w.t, err)
 }
 
@@ -81,7 +82,7 @@ var backupCases = map[string]struct {
 }
 
 // eachBackup runs a test for each program, and each state of the old data.
-func eachBackup(t *testing.T, test func(w *rejoining, delta bool)) {
+func eachBackup(t *testing.T, test func(w *rejoinFixture, delta bool)) {
 	for name, c := range backupCases {
 		t.Run(name, func(t *testing.T) {
 			w := fromBackup(t, c.barman)
@@ -97,8 +98,8 @@ func eachBackup(t *testing.T, test func(w *rejoining, delta bool)) {
 }
 
 func TestRejoinRestoresOverOldData(t *testing.T) {
-	eachBackup(t, func(w *rejoining, delta bool) {
-		w.carriesOut()
+	eachBackup(t, func(w *rejoinFixture, delta bool) {
+		w.runUntilCleanup()
 		require.True(w.t, w.r.v.Placed, w.out.String())
 		assert.FileExists(w.t, filepath.Join(w.data, "base/1/2"))
 		assert.FileExists(w.t, filepath.Join(w.data, "conf.d/mine.conf"))
@@ -108,14 +109,14 @@ func TestRejoinRestoresOverOldData(t *testing.T) {
 }
 
 func TestRejoinKeepsOldDataWithoutABackup(t *testing.T) {
-	eachBackup(t, func(w *rejoining, _ bool) {
+	eachBackup(t, func(w *rejoinFixture, _ bool) {
 		w.write("none", "")
-		w.carriesOut()
+		w.runUntilCleanup()
 		require.Equal(w.t, outcomeFailed, w.r.v.Outcome)
 		assert.Regexp(w.t, "exit code 75: ERROR: .075.: no backup set found|no valid backups|Unknown backup", w.r.v.Reason)
 		assert.FileExists(w.t, filepath.Join(w.data, "base/1/1"))
 		if _, err := os.Stat(filepath.Join(w.data, "PG_VERSION")); err == nil { // nothing keeps whole data from being started
-			w.asBefore()
+			w.requireDataUnchanged()
 		}
 	})
 }
@@ -123,7 +124,7 @@ func TestRejoinKeepsOldDataWithoutABackup(t *testing.T) {
 func TestRejoinPutsNoHalfRestoredDataBack(t *testing.T) {
 	w := fromBackup(t, "")
 	w.write("fails-late", "")
-	w.carriesOut()
+	w.runUntilCleanup()
 	require.Equal(t, outcomeFailed, w.r.v.Outcome)
 	require.NotEmpty(t, w.r.v.HalfDone)
 	require.NoDirExists(t, w.data)

@@ -18,10 +18,10 @@ import (
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 )
 
-// newRejoiningInPlace is a node whose data were not shut down, and are rewound where they are.
-func newRejoiningInPlace(t *testing.T) *rejoining {
+// newInPlaceFixture returns a node whose data were not shut down cleanly, and are rewound in place.
+func newInPlaceFixture(t *testing.T) *rejoinFixture {
 	t.Helper()
-	w := newRejoining(t)
+	w := newRejoinFixture(t)
 	w.write("state", "in production")
 	w.tool("pg_controldata", `cat <<END
 Database system identifier:           7001
@@ -39,50 +39,50 @@ END`)
 --single) while [ -e "$d/hang" ]; do touch "$d/hanging"; sleep 0.05; done; printf "shut down" > "$d/state";;
 *) echo;;
 esac`)
-	w.rewinds(`echo "pg_rewind: Done!"`)
-	w.r.v = rejoinView{rejoinPlan: planRejoin(w.r.found, choices{discard: true}), Resource: "pgsqld-clone", primitive: "pgsqld"}
+	w.setRewindScript(`echo "pg_rewind: Done!"`)
+	w.r.v = rejoinView{rejoinPlan: planRejoin(w.r.found, rejoinOptions{discard: true}), Resource: "pgsqld-clone", primitive: "pgsqld"}
 	require.True(t, w.r.v.InPlace)
 	w.r.askRewind = func(context.Context) (pg.RewindSource, error) { return w.r.found.UpstreamSQL, nil }
 	return w
 }
 
-// rewinds is what pg_rewind does once it is not only to look.
-func (w *rejoining) rewinds(script string) {
+// setRewindScript sets what pg_rewind does when it is not a dry run.
+func (w *rejoinFixture) setRewindScript(script string) {
 	w.tool("pg_rewind", `case "$*" in *--dry-run*) echo "pg_rewind: Done!"; exit;; esac
 `+script)
 }
 
-// Before pg_rewind changes anything, whatever breaks the work off leaves the data in their place.
+// Any interruption before pg_rewind changes something leaves the data in place.
 func TestRejoinInPlaceLeavesAllAsItWas(t *testing.T) {
 	t.Run("after a signal in the crash recovery", func(t *testing.T) {
-		w := newRejoiningInPlace(t)
+		w := newInPlaceFixture(t)
 		require.NoError(t, os.WriteFile(filepath.Join(w.data, "standby.signal"), nil, 0o600))
 		w.write("hang", "")
 		ctx, stop := signal.NotifyContext(t.Context(), syscall.SIGINT)
 		defer stop()
-		w.when("hanging", func() { _ = syscall.Kill(syscall.Getpid(), syscall.SIGINT) })
-		_, err := w.r.carryOut(ctx)
+		w.whenFileExists("hanging", func() { _ = syscall.Kill(syscall.Getpid(), syscall.SIGINT) })
+		_, err := w.r.execute(ctx)
 		require.NoError(t, err)
 		require.Equal(t, outcomeInterrupted, w.r.v.Outcome)
 		require.Contains(t, w.out.String(), "the data of n1 are as they were")
-		w.released()
-		w.asBefore()
+		w.requireBanRemoved()
+		w.requireDataUnchanged()
 		require.FileExists(t, filepath.Join(w.data, "standby.signal"))
 	})
 	t.Run("when pg_rewind cannot connect", func(t *testing.T) {
-		w := newRejoiningInPlace(t)
+		w := newInPlaceFixture(t)
 		w.r.v.NoRoom = true
-		w.rewinds(`echo "pg_rewind: error: could not connect to server: Connection refused" >&2; exit 1`)
-		_, err := w.r.carryOut(t.Context())
+		w.setRewindScript(`echo "pg_rewind: error: could not connect to server: Connection refused" >&2; exit 1`)
+		_, err := w.r.execute(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, outcomeFailed, w.r.v.Outcome)
 		require.Contains(t, w.out.String(), "could not connect to server")
 		require.NotContains(t, w.calls(), "pg_basebackup")
-		w.released()
-		w.asBefore()
+		w.requireBanRemoved()
+		w.requireDataUnchanged()
 	})
 	t.Run("when pg_rewind cannot, and the primary is gone", func(t *testing.T) {
-		w := newRejoiningInPlace(t)
+		w := newInPlaceFixture(t)
 		w.r.v.NoRoom = true
 		asked := 0
 		w.r.askSource = func(context.Context) (pg.Source, error) {
@@ -91,39 +91,39 @@ func TestRejoinInPlaceLeavesAllAsItWas(t *testing.T) {
 			}
 			return w.r.found.Upstream, nil
 		}
-		w.rewinds(`echo "pg_rewind: error: could not find previous WAL record" >&2; exit 1`)
-		_, err := w.r.carryOut(t.Context())
+		w.setRewindScript(`echo "pg_rewind: error: could not find previous WAL record" >&2; exit 1`)
+		_, err := w.r.execute(t.Context())
 		require.NoError(t, err)
 		require.Contains(t, w.r.v.Reason, "could not find previous WAL record; and no new copy takes its place: n3 cannot be asked any more")
 		require.NotContains(t, w.calls(), "pg_basebackup")
-		w.released()
-		w.asBefore()
+		w.requireBanRemoved()
+		w.requireDataUnchanged()
 	})
 	t.Run("when the primary was promoted again", func(t *testing.T) {
-		w := newRejoiningInPlace(t)
+		w := newInPlaceFixture(t)
 		w.r.askSource = func(context.Context) (pg.Source, error) {
 			again := w.r.found.Upstream
 			again.End.Timeline++
 			return again, nil
 		}
-		_, err := w.r.carryOut(t.Context())
+		_, err := w.r.execute(t.Context())
 		require.NoError(t, err)
 		require.Contains(t, w.out.String(), "n3 writes timeline 4, expected 3: it was promoted again")
 		require.NotContains(t, w.calls(), "--progress")
-		w.released()
-		w.asBefore()
+		w.requireBanRemoved()
+		w.requireDataUnchanged()
 	})
 }
 
-// Where pg_rewind cannot for a reason of the data, a new copy takes its place, and the old data go last.
+// If pg_rewind fails because of the data, a new copy is made, and the old data are removed last.
 func TestRejoinClonesInsteadOfARewindInPlace(t *testing.T) {
-	w := newRejoiningInPlace(t)
-	w.rewinds(`echo "pg_rewind: error: could not find previous WAL record" >&2; exit 1`)
+	w := newInPlaceFixture(t)
+	w.setRewindScript(`echo "pg_rewind: error: could not find previous WAL record" >&2; exit 1`)
 	w.tool("pg_basebackup", `[ -e "$d/data/base/1/1" ] || exit 1
 for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; echo 15 > "$t/PG_VERSION"`)
 	ctx, cancel := context.WithCancel(t.Context())
-	w.when("cleaned", cancel)
-	_, err := w.r.carryOut(ctx)
+	w.whenFileExists("cleaned", cancel)
+	_, err := w.r.execute(ctx)
 	require.NoError(t, err)
 	require.Equal(t, diagnosis.ByClone, w.r.v.Used, w.out.String())
 	require.FileExists(t, filepath.Join(w.data, "conf.d/mine.conf"))
@@ -131,14 +131,14 @@ for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; ec
 	require.NoDirExists(t, w.data+".pgsqlms-rejoin")
 }
 
-// What a crash recovery writes into the data directory itself is on disk when it says so; of a copy it need not be.
+// Crash recovery uses fsync in the data directory itself, and need not in a copy.
 func TestRejoinRecoversInPlaceWithFsync(t *testing.T) {
 	for discard, want := range map[bool]string{true: "postgres --single -D %s -c", false: "postgres --single -D %s -F -c"} {
-		w := newRejoiningInPlace(t)
-		w.rewinds("exit 1")
+		w := newInPlaceFixture(t)
+		w.setRewindScript("exit 1")
 		w.tool("pg_basebackup", "exit 1")
-		w.r.v.rejoinPlan = planRejoin(w.r.found, choices{discard: discard})
-		_, err := w.r.carryOut(t.Context())
+		w.r.v.rejoinPlan = planRejoin(w.r.found, rejoinOptions{discard: discard})
+		_, err := w.r.execute(t.Context())
 		require.NoError(t, err)
 		dir := w.data
 		if !discard {
@@ -148,17 +148,17 @@ func TestRejoinRecoversInPlaceWithFsync(t *testing.T) {
 	}
 }
 
-// Once pg_rewind has begun, its data are never taken for whole again; what lay elsewhere is known to the next one.
+// Once pg_rewind has begun, the data never count as intact again. The next rejoin knows of their tablespaces and WAL link.
 func TestRejoinInPlaceHalfDone(t *testing.T) {
-	w := newRejoiningInPlace(t)
+	w := newInPlaceFixture(t)
 	require.NoError(t, os.MkdirAll(filepath.Join(w.data, "pg_tblspc"), 0o700))
 	require.NoError(t, os.Symlink("/space/1", filepath.Join(w.data, "pg_tblspc/16384")))
 	require.NoError(t, os.Symlink("/wal/15", filepath.Join(w.data, "pg_wal")))
-	w.rewinds(`echo "pg_rewind: need to copy 12 MB (total source directory size is 40 MB)" >&2
+	w.setRewindScript(`echo "pg_rewind: need to copy 12 MB (total source directory size is 40 MB)" >&2
 echo "pg_rewind: error: server closed the connection unexpectedly" >&2; exit 1`)
-	_, err := w.r.carryOut(t.Context())
+	_, err := w.r.execute(t.Context())
 	require.NoError(t, err)
-	w.released()
+	w.requireBanRemoved()
 	require.Contains(t, w.out.String(), "the work is half-done in "+w.data+".pgsqlms-rejoin")
 	require.NoDirExists(t, w.data)
 	p, err := w.r.found.Instance.DataDirState(t.Context())
@@ -168,12 +168,12 @@ echo "pg_rewind: error: server closed the connection unexpectedly" >&2; exit 1`)
 	require.Positive(t, p.Left)
 	f := w.r.found
 	f.DataDirState, f.DiskErr, f.DataErr = p, pg.ErrDamaged, pg.ErrDamaged
-	require.True(t, planRejoin(f, choices{}).Refused)
+	require.True(t, planRejoin(f, rejoinOptions{}).Refused)
 }
 
-// Killed between the taking of the data and pg_rewind, they are found, looked at, and moved back.
+// If a rejoin is killed between moving the data aside and pg_rewind, the next one finds, inspects and restores them.
 func TestRejoinMovesDataBack(t *testing.T) {
-	w := newRejoiningInPlace(t)
+	w := newInPlaceFixture(t)
 	killed, err := w.r.found.Instance.LockRejoin()
 	require.NoError(t, err)
 	require.NoError(t, killed.Begin(t.Context()))
@@ -190,10 +190,10 @@ func TestRejoinMovesDataBack(t *testing.T) {
 
 	w.r.v.Way = diagnosis.BySweep
 	ctx, cancel := context.WithCancel(t.Context())
-	w.when("cleaned", cancel)
-	_, err = w.r.carryOut(ctx)
+	w.whenFileExists("cleaned", cancel)
+	_, err = w.r.execute(ctx)
 	require.NoError(t, err)
-	w.asBefore()
+	w.requireDataUnchanged()
 }
 
 // A checkpoint may be under way, and the next one is spread over checkpoint_timeout again; pg_basebackup waits for one too.
@@ -211,7 +211,7 @@ func TestRejoinWaitsAsLongAsACheckpointTakes(t *testing.T) {
 		require.Equal(t, time.Hour, r.copyStall(), "it need not wait")
 	}
 
-	w := newRejoiningInPlace(t)
+	w := newInPlaceFixture(t)
 	unsettled := w.r.found.UpstreamSQL
 	unsettled.Checkpoint = 2
 	w.r.askRewind = func(context.Context) (pg.RewindSource, error) { return unsettled, nil }
@@ -226,35 +226,35 @@ func TestRejoinWaitsAsLongAsACheckpointTakes(t *testing.T) {
 	require.Contains(t, w.out.String(), "the role in primary_conninfo may not ask for it")
 }
 
-// A primary that goes away, or is another one, ends the waiting for its checkpoint: this node is kept down meanwhile.
+// The wait for the checkpoint ends if the primary is lost or replaced, because this node is kept down meanwhile.
 func TestRejoinWaitsForNoPrimaryThatIsGone(t *testing.T) {
-	unsettled := func(w *rejoining) pg.RewindSource {
+	unsettled := func(w *rejoinFixture) pg.RewindSource {
 		s := w.r.found.UpstreamSQL
 		s.Checkpoint = 2
 		return s
 	}
 	for name, c := range map[string]struct {
 		says string
-		ask  func(w *rejoining, times int) (pg.RewindSource, error)
+		ask  func(w *rejoinFixture, times int) (pg.RewindSource, error)
 	}{
-		"it stops answering": {"n3 has not answered for 1 m", func(w *rejoining, times int) (pg.RewindSource, error) {
+		"it stops answering": {"n3 has not answered for 1 m", func(w *rejoinFixture, times int) (pg.RewindSource, error) {
 			if times > 3 {
 				return pg.RewindSource{}, errSlow
 			}
 			return unsettled(w), nil
 		}},
-		"another one was promoted": {"n3 is no longer the primary: promoted is n2", func(w *rejoining, _ int) (pg.RewindSource, error) {
+		"another one was promoted": {"n3 is no longer the primary: promoted is n2", func(w *rejoinFixture, _ int) (pg.RewindSource, error) {
 			w.write("mon", w.promoted("n2"))
 			return pg.RewindSource{}, errors.New("recovery is in progress")
 		}},
-		"it was promoted again": {"n3 writes timeline 4, expected 3", func(w *rejoining, _ int) (pg.RewindSource, error) {
+		"it was promoted again": {"n3 writes timeline 4, expected 3", func(w *rejoinFixture, _ int) (pg.RewindSource, error) {
 			s := unsettled(w)
 			s.Timeline++
 			return s, nil
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newRejoiningInPlace(t)
+			w := newInPlaceFixture(t)
 			clock, times := time.Unix(1_000_000, 0), 0
 			w.r.c.now = func() time.Time { return clock }
 			w.r.askRewind = func(context.Context) (pg.RewindSource, error) {
@@ -262,13 +262,13 @@ func TestRejoinWaitsForNoPrimaryThatIsGone(t *testing.T) {
 				clock = clock.Add(10 * time.Second)
 				return c.ask(w, times)
 			}
-			_, err := w.r.carryOut(t.Context())
+			_, err := w.r.execute(t.Context())
 			require.NoError(t, err)
 			require.Equal(t, outcomeFailed, w.r.v.Outcome)
 			require.Contains(t, w.out.String(), c.says)
 			require.NotContains(t, w.calls(), "pg_rewind")
-			w.released()
-			w.asBefore()
+			w.requireBanRemoved()
+			w.requireDataUnchanged()
 		})
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// rejoinPlan is what a repair of this node would do, and whether it may be tried.
+// rejoinPlan says how this node would be repaired, and whether the checks allow it.
 type rejoinPlan struct {
 	Node    string             `json:"node"`
 	Primary string             `json:"primary,omitempty"`
@@ -22,8 +22,8 @@ type rejoinPlan struct {
 	Steps []string `json:"steps"`
 }
 
-// planRejoin makes a plan of what was found.
-func planRejoin(f survey.RejoinFacts, o choices) rejoinPlan {
+// planRejoin makes the plan from the facts.
+func planRejoin(f survey.RejoinFacts, o rejoinOptions) rejoinPlan {
 	a := repair.Assess(f, diagnosis.Wishes{Discard: o.discard, Clone: o.clone, Backup: o.fromBackup})
 	if o.onlyRewind {
 		a.NoClone = cmp.Or(a.NoClone, metadata.Repair+"="+metadata.RepairRewind+" allows none")
@@ -35,7 +35,7 @@ func planRejoin(f survey.RejoinFacts, o choices) rejoinPlan {
 	return p
 }
 
-// rejoinSteps say what will happen.
+// rejoinSteps builds the list of steps that a plan shows.
 type rejoinSteps struct {
 	survey.RejoinFacts
 	diagnosis.Rejoin
@@ -85,8 +85,8 @@ func (p rejoinSteps) archiveSteps(add func(string, ...any)) {
 	}
 }
 
-// old says what becomes of the old data.
-func (p rejoinSteps) old() string {
+// oldDataText describes what happens to the old data.
+func (p rejoinSteps) oldDataText() string {
 	if p.Keep {
 		return "the old data are kept as " + p.DataDirState.DataDir + ".before-rejoin-TIME"
 	}
@@ -98,16 +98,16 @@ func (p rejoinSteps) rewindSteps(add func(string, ...any)) {
 		add("%s has not made its first checkpoint on timeline %d yet: the command waits for it", p.Source, p.UpstreamSQL.Timeline)
 	}
 	if p.InPlace {
-		add("pg_rewind removes what %s does not have, in the data directory itself; %s", p.Source, p.old())
+		add("pg_rewind removes what %s does not have, in the data directory itself; %s", p.Source, p.oldDataText())
 	} else {
-		add("%s is copied%s, and pg_rewind removes from the copy what %s does not have; %s", p.DataDirState.DataDir, p.sizeText(" (%s)"), p.Source, p.old())
+		add("%s is copied%s, and pg_rewind removes from the copy what %s does not have; %s", p.DataDirState.DataDir, p.sizeText(" (%s)"), p.Source, p.oldDataText())
 	}
 	switch {
 	case p.NoClone != "":
 	case p.InPlace && p.NoRoom:
-		add("if pg_rewind fails, the old data are removed, since there is no room for both, and %s", p.copies())
+		add("if pg_rewind fails, the old data are removed, since there is no room for both, and %s", p.fallbackText())
 	default:
-		add("if pg_rewind fails, %s instead", p.copies())
+		add("if pg_rewind fails, %s instead", p.fallbackText())
 	}
 }
 
@@ -119,21 +119,21 @@ func (p rejoinSteps) cloneSteps(add func(string, ...any)) {
 	case p.Differs:
 		add("%s makes the old data those of its last backup, and fetches only what differs, because %s", p.Backup, p.WhyClone)
 	case p.Backup != "":
-		add("%s restores its last backup%s, because %s; %s", p.Backup, p.sizeText(" (about %s)"), p.WhyClone, p.old())
+		add("%s restores its last backup%s, because %s; %s", p.Backup, p.sizeText(" (about %s)"), p.WhyClone, p.oldDataText())
 	default:
-		add("pg_basebackup copies %s%s, because %s; %s", p.Source, p.sizeText(" (about %s)"), p.WhyClone, p.old())
+		add("pg_basebackup copies %s%s, because %s; %s", p.Source, p.sizeText(" (about %s)"), p.WhyClone, p.oldDataText())
 	}
 }
 
-// copies says who makes a new copy where pg_rewind has failed.
-func (p rejoinSteps) copies() string {
+// fallbackText describes how a new copy is made if pg_rewind fails.
+func (p rejoinSteps) fallbackText() string {
 	if p.Backup != "" {
 		return p.Backup + " restores its last backup"
 	}
 	return "pg_basebackup makes a new copy of " + p.Source
 }
 
-// sizeText is what is copied, where that is known.
+// sizeText formats the size of the copy; empty if it is unknown.
 func (p rejoinSteps) sizeText(format string) string {
 	if p.Bytes == 0 {
 		return ""

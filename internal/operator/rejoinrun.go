@@ -19,50 +19,50 @@ import (
 	"pgsqlms/metadata"
 )
 
-// The bounds of a rejoin that do not follow from the operations' timeouts.
+// The timeouts of a rejoin that are not derived from the resource's operations.
 const (
-	leastCheckpointWait = 40 * time.Minute // for the primary's checkpoint, see checkpointWait
-	checkpointEnd       = 5 * time.Minute  // for the end of a checkpoint, the sync of all files, which PostgreSQL does not spread
-	recoverWait         = 2 * time.Hour    // for crash recovery, of which PostgreSQL tells no progress in single-user mode
-	stallWait           = time.Hour        // for pg_rewind or pg_basebackup to tell of progress; see copyStall
-	primaryWait         = time.Minute      // for a primary that does not answer: a failover is over by then, and shows
-	streamWait          = 2 * time.Minute  // for a standby that is up to stream, beside the time that its start may take
-	settleWait          = 10 * time.Second // for Pacemaker to forget a failure
+	minCheckpointWait = 40 * time.Minute // for the primary's checkpoint, see checkpointWait
+	checkpointEnd     = 5 * time.Minute  // for the end of a checkpoint, the sync of all files, which PostgreSQL does not spread
+	recoverWait       = 2 * time.Hour    // for crash recovery, which reports no progress in single-user mode
+	stallWait         = time.Hour        // for pg_rewind or pg_basebackup to report progress; see copyStall
+	primaryWait       = time.Minute      // for a primary that does not answer; a failover is complete and visible by then
+	streamWait        = 2 * time.Minute  // for a running standby to stream, in addition to its start timeout
+	settleWait        = 10 * time.Second // for Pacemaker to clear a failure
 )
 
-// atOnce is what is said where the primary's checkpoint is waited for.
-const atOnce = "--checkpoint asks for it at once"
+// checkpointHint is added to messages about waiting for the primary's checkpoint.
+const checkpointHint = "--checkpoint asks for it at once"
 
-// rejoiner carries a repair out.
+// rejoiner executes the plan of a rejoin.
 type rejoiner struct {
 	runner
 	crm   *crm.Cluster
 	found survey.RejoinFacts
 	v     rejoinView
 
-	checkpoint bool // the primary is asked for one at once
+	checkpoint bool // request an immediate checkpoint of the primary
 
 	meter console.Meter
 	work  *pgrejoin.Rejoin
-	clean bool          // the data were shut down
+	clean bool          // the data were shut down cleanly
 	ready bool          // the new data are in place
-	last  survey.Answer // of the instance with the new data
+	last  survey.Answer // the last answer of the instance with the new data
 
-	// The primary, by itself for the tests of one that goes away.
+	// Queries of the primary. Tests replace them to simulate its loss.
 	askSource  func(context.Context) (pg.Source, error)
 	askRewind  func(context.Context) (pg.RewindSource, error)
 	askPrimary func(context.Context, survey.RejoinFacts) survey.Answer
 	tryBackup  func(context.Context) error
 
-	// The instance with the new data, and what it is told; by themselves for the tests of one that does not stream.
+	// Queries of the repaired instance. Tests replace them to simulate a standby that does not stream.
 	askSelf     func(context.Context) (pg.Report, error)
 	askUpstream func(context.Context) (pg.Upstream, error)
 
-	// look is everything once more, by itself for the tests of what has changed meanwhile.
-	look func(context.Context) (survey.RejoinFacts, rejoinPlan, error)
+	// replan surveys and plans again. Tests replace it to simulate a change.
+	replan func(context.Context) (survey.RejoinFacts, rejoinPlan, error)
 }
 
-func newRejoiner(c *call, s survey.Surveyor, o choices, found survey.RejoinFacts, v rejoinView) *rejoiner {
+func newRejoiner(c *call, s survey.Surveyor, o rejoinOptions, found survey.RejoinFacts, v rejoinView) *rejoiner {
 	r := &rejoiner{runner: newRunner(c), crm: s.Cluster, checkpoint: o.checkpoint, found: found, v: v}
 	r.askSource = func(ctx context.Context) (pg.Source, error) {
 		return r.found.Instance.AskSource(ctx, r.found.From, wal.Position{}, wal.Position{})
@@ -74,7 +74,7 @@ func newRejoiner(c *call, s survey.Surveyor, o choices, found survey.RejoinFacts
 	r.tryBackup = func(ctx context.Context) error { return r.found.Instance.TryBackup(ctx, r.found.From) }
 	r.askSelf = func(ctx context.Context) (pg.Report, error) { return r.found.Instance.Report(ctx) }
 	r.askUpstream = func(ctx context.Context) (pg.Upstream, error) { return r.found.Instance.AskPrimary(ctx) }
-	r.look = func(ctx context.Context) (survey.RejoinFacts, rejoinPlan, error) {
+	r.replan = func(ctx context.Context) (survey.RejoinFacts, rejoinPlan, error) {
 		return planForRejoin(ctx, s, o, c.now, &idleWait{cluster: s.Cluster, say: func(line string) { r.say("%s", line) }})
 	}
 	r.meter = console.Meter{Terminal: c.Terminal, Columns: c.style().Columns, Now: c.now}
@@ -84,37 +84,36 @@ func newRejoiner(c *call, s survey.Surveyor, o choices, found survey.RejoinFacts
 	return r
 }
 
-// carryOut keeps Pacemaker away, makes new data, and lets Pacemaker in again, on every way
-// out: that part runs on when ctx has ended.
-func (r *rejoiner) carryOut(ctx context.Context) (ExitCode, error) {
+// runAction locks the data directory, checks the plan again, bans the resource from this node, makes the new data, and
+// removes the ban. The ban is removed on every path, even after ctx has ended.
+func (r *rejoiner) execute(ctx context.Context) (ExitCode, error) {
 	stop := r.begin()
 	defer stop()
 	var err error
 	if r.work, err = r.found.Instance.LockRejoin(); err != nil {
-		return r.v.undone(r.c, outcomeFailed, err.Error())
+		return r.v.endUnchanged(r.c, outcomeFailed, err.Error())
 	}
 	defer r.work.Close()
-	if o := r.lookAgain(ctx); o != proceed {
-		return r.v.undone(r.c, o, r.v.Reason)
+	if o := r.recheckLocked(ctx); o != proceed {
+		return r.v.endUnchanged(r.c, o, r.v.Reason)
 	}
 	uninterrupted := context.WithoutCancel(ctx)
-	r.c.constraint.Store(&activeConstraint{constraint: r.v.constraint(), remove: r.releaseOnce, byHand: r.v.clearByHand(), rest: "whatever it has made in " + r.work.Dir() +
+	r.c.constraint.Store(&activeConstraint{constraint: r.v.constraint(), remove: r.unbanOnce, byHand: r.v.clearByHand(), rest: "whatever it has made in " + r.work.Dir() +
 		" is left, and keeps PostgreSQL from being started; to do: pgsqlms rejoin, which takes it over"})
 	if r.v.OnlyRelease {
 		r.ready = true
-	} else if err = r.keepAway(uninterrupted); err == nil {
-		err = r.repair(ctx)
+	} else if err = r.ban(uninterrupted); err == nil {
+		err = r.rebuild(ctx)
 	}
 	r.meter.End()
-	r.release(uninterrupted)
-	o := r.ending(ctx, err)
+	r.unban(uninterrupted)
+	o := r.conclude(ctx, err)
 	r.v.Seconds = r.seconds()
 	return r.v.end(r.c, o)
 }
 
-// ending is how it has come out; once the new data are in place, after the wait for them to
-// stream.
-func (r *rejoiner) ending(ctx context.Context, err error) outcome {
+// conclude returns the outcome. If the new data are in place, it first has them started and waits until they stream.
+func (r *rejoiner) conclude(ctx context.Context, err error) outcome {
 	r.v.Left = r.work.Left()
 	switch {
 	case ctx.Err() != nil && !r.ready:
@@ -139,13 +138,12 @@ func (r *rejoiner) ending(ctx context.Context, err error) outcome {
 	return outcomeNotStreaming
 }
 
-// lookAgain looks at everything once more, under the lock: the question may have been answered
-// hours after it was asked, and another rejoin may have been here. What was planned is done if
-// it is still what there is to do; else the outcome says what has become of it.
-func (r *rejoiner) lookAgain(ctx context.Context) outcome {
+// recheckLocked plans again under the lock, and returns proceed if the plan is unchanged. The confirmation may have come
+// hours after the prompt, and another rejoin may have run meanwhile.
+func (r *rejoiner) recheckLocked(ctx context.Context) outcome {
 	r.say("checks again that nothing has changed")
 	was := r.v.rejoinPlan
-	found, now, err := r.look(ctx)
+	found, now, err := r.replan(ctx)
 	switch {
 	case ctx.Err() != nil:
 		r.v.Reason = "interrupted"
@@ -165,7 +163,7 @@ func (r *rejoiner) lookAgain(ctx context.Context) outcome {
 	return proceed
 }
 
-// changedTo says what of a plan is another in a later one: nobody has said yes to that.
+// changedTo describes how a later plan differs from the confirmed one; empty if the confirmation still covers it.
 func (p rejoinPlan) changedTo(now rejoinPlan) string {
 	for _, check := range now.Checks {
 		if check.Level == diagnosis.LevelError {
@@ -187,10 +185,9 @@ func (p rejoinPlan) changedTo(now rejoinPlan) string {
 	return ""
 }
 
-// keepAway makes the constraint, while the primary is the one of the plan: where this node has
-// become it, the constraint would demote it. One that a rejoin that was killed has left is
-// taken over.
-func (r *rejoiner) keepAway(ctx context.Context) error {
+// ban creates the constraint that keeps the resource from this node. It first verifies that the primary is unchanged,
+// because the constraint would demote this node if it had been promoted. A constraint left by a killed rejoin is reused.
+func (r *rejoiner) ban(ctx context.Context) error {
 	r.say("tells Pacemaker to keep %s away from %s", r.found.Resource.Clone, r.v.Node)
 	ctx, cancel := context.WithTimeout(ctx, constraintWait)
 	defer cancel()
@@ -213,27 +210,27 @@ func (r *rejoiner) keepAway(ctx context.Context) error {
 
 func (v rejoinView) constraint() string { return crm.RejoinID(v.Resource, v.Node) }
 
-// release removes the constraint.
-func (r *rejoiner) release(ctx context.Context) {
+// unban removes the constraint.
+func (r *rejoiner) unban(ctx context.Context) {
 	r.v.ClearError, r.v.Cleared = r.c.removeConstraint(ctx)
 	if r.v.Cleared {
 		r.say("the constraint is removed")
 	}
 }
 
-func (r *rejoiner) releaseOnce(ctx context.Context) error {
+func (r *rejoiner) unbanOnce(ctx context.Context) error {
 	return removeOnce(ctx, r.crm, func(ctx context.Context) error { return r.crm.Release(ctx, r.found.Resource.Clone, r.v.Node) }, r.isOurs)
 }
 
 func (r *rejoiner) isOurs(l crm.Location) bool { return l.ID == r.v.constraint() }
 
-// repair makes the new data and puts them in their place. Whatever of it fails leaves the
-// data as they were, or what it has made in a place that keeps them from being started.
-func (r *rejoiner) repair(ctx context.Context) (err error) {
+// rebuild makes the new data and moves them into place. A failure leaves either the old data unchanged, or a work directory
+// that prevents a start.
+func (r *rejoiner) rebuild(ctx context.Context) (err error) {
 	if err := r.awaitStopped(ctx); err != nil {
 		return err
 	}
-	defer func() { err = r.giveUp(err) }()
+	defer func() { err = r.cleanUpAfterError(err) }()
 	if err := r.work.TakeBack(); err != nil {
 		return err
 	}
@@ -257,19 +254,20 @@ func (r *rejoiner) repair(ctx context.Context) (err error) {
 	if err := r.work.Begin(ctx); err != nil {
 		return err
 	}
-	if err := r.make(ctx); err != nil {
+	if err := r.makeData(ctx); err != nil {
 		return err
 	}
 	r.say("puts the new data in their place, with this node's own files")
 	if r.v.Kept, err = r.work.Finish(r.v.Keep, r.c.now()); (err == nil || r.v.Kept != "") && r.found.Archives {
-		r.v.Partial = partial(r.found.End, r.found.Disk.ControlData)
+		r.v.Partial = lastWALFile(r.found.End, r.found.Disk.ControlData)
 	}
 	r.ready = err == nil
 	return err
 }
 
-// giveUp leaves nothing behind that is of no use. Where only that had failed, nothing has.
-func (r *rejoiner) giveUp(why error) error {
+// cleanUpAfterError removes what a failed rebuild has left, as far as it is of no use. It returns nil if only the cleanup
+// had failed, and has succeeded now.
+func (r *rejoiner) cleanUpAfterError(why error) error {
 	if why == nil {
 		return nil
 	}
@@ -277,15 +275,14 @@ func (r *rejoiner) giveUp(why error) error {
 	r.v.Placed = r.work.Placed()
 	if unfinished || err != nil {
 		r.v.HalfDone = r.work.Dir()
-	} else if r.v.Placed { // and nothing is left to be said of it
+	} else if r.v.Placed { // and the cleanup is complete
 		r.v.Placed, r.ready = false, true
 		return nil
 	}
 	return errors.Join(why, err)
 }
 
-// awaitStopped waits until Pacemaker has stopped the instance, and looks itself whether
-// anything of it runs.
+// awaitStopped waits until Pacemaker has stopped the instance and none of its processes is left.
 func (r *rejoiner) awaitStopped(ctx context.Context) error {
 	resource := r.found.Resource
 	wait := timeoutOf(resource, metadata.Stop) + 2*timeoutOf(resource, metadata.Notify) + settleWait
@@ -318,8 +315,7 @@ func (r *rejoiner) state(ctx context.Context) (crm.State, error) {
 	return survey.Bounded(ctx, survey.ToolWait, r.crm.State)
 }
 
-// stillPrimary says whether Pacemaker holds the same node for the primary, and no other, by
-// the rule by which it was chosen.
+// stillPrimary returns an error unless the planned primary is still the only promoted node, by the same rule that chose it.
 func (r *rejoiner) stillPrimary(state crm.State) error {
 	now := r.found.Survey
 	now.State = state
@@ -330,9 +326,9 @@ func (r *rejoiner) stillPrimary(state crm.State) error {
 	return nil
 }
 
-// sourceStands asks again, before old data are touched or given up: the primary has to be
-// the one that the plan was made for, and there.
-func (r *rejoiner) sourceStands(ctx context.Context) error {
+// verifySource returns an error unless the planned primary is reachable and unchanged. It is called before old data are
+// modified or removed.
+func (r *rejoiner) verifySource(ctx context.Context) error {
 	state, err := survey.Bounded(ctx, survey.PatientTool, r.crm.State)
 	if err == nil {
 		err = r.stillPrimary(state)
@@ -355,8 +351,8 @@ func (r *rejoiner) sourceStands(ctx context.Context) error {
 	return nil
 }
 
-// beforeRewind waits for the primary's checkpoint, and has pg_rewind look, where the data
-// were shut down, whether it can; if not, a new copy takes its place.
+// beforeRewind waits for the primary's checkpoint and, if the data were shut down cleanly, makes a dry run of pg_rewind. If
+// that fails, it falls back to a new copy.
 func (r *rejoiner) beforeRewind(ctx context.Context) error {
 	if err := r.awaitCheckpoint(ctx); err != nil {
 		return err
@@ -376,9 +372,8 @@ func (r *rejoiner) rewindable(ctx context.Context) error {
 	return r.work.Rewindable(ctx, r.found.From, stallWait)
 }
 
-// cloneInstead changes the way, unless there is no other. A primary that cannot be reached,
-// or stands still, is no reason: the data are as good as they were, and a copy would have
-// nowhere to come from.
+// cloneInstead switches the plan to a new copy after pg_rewind has failed, if a copy is allowed. It does not for a primary
+// that is unreachable or stalled: the data are no worse than before, and a copy would have no source.
 func (r *rejoiner) cloneInstead(ctx context.Context, why error) error {
 	if ctx.Err() != nil || errors.Is(why, pgrejoin.ErrConnectionLost) || errors.Is(why, pgrejoin.ErrStalled) {
 		return why
@@ -386,7 +381,7 @@ func (r *rejoiner) cloneInstead(ctx context.Context, why error) error {
 	if r.v.NoClone != "" {
 		return fmt.Errorf("%w; and a new copy cannot take its place: %s", why, r.v.NoClone)
 	}
-	if err := r.sourceStands(ctx); err != nil {
+	if err := r.verifySource(ctx); err != nil {
 		return fmt.Errorf("%w; and no new copy takes its place: %w", why, err)
 	}
 	r.say("pg_rewind cannot: %s", console.FirstLine(why))
@@ -394,16 +389,15 @@ func (r *rejoiner) cloneInstead(ctx context.Context, why error) error {
 	return nil
 }
 
-// awaitCheckpoint waits until the primary's last checkpoint is of the timeline it writes.
-// It ends when the primary is no longer the one of the plan, or does not answer for a
-// while: this node is kept down meanwhile.
+// awaitCheckpoint waits until the primary's last checkpoint is on its current timeline. It gives up if the primary changes
+// or stops answering for a while, because this node is kept down meanwhile.
 func (r *rejoiner) awaitCheckpoint(ctx context.Context) error {
 	announced, answered := false, r.c.now()
 	var check condition
 	check = func(ctx context.Context) (missing, fatal error) {
 		switch source, err := survey.Bounded(ctx, survey.SourceWait, r.askRewind); {
 		case err != nil:
-			return err, r.silent(ctx, err, r.c.now().Sub(answered))
+			return err, r.checkSilentPrimary(ctx, err, r.c.now().Sub(answered))
 		case source.Timeline != r.found.Upstream.End.Timeline:
 			return nil, r.promotedAgain(source.Timeline)
 		case source.Settled():
@@ -424,7 +418,7 @@ func (r *rejoiner) awaitCheckpoint(ctx context.Context) error {
 	wait := r.checkpointWait()
 	missing, err := r.await(ctx, wait, check)
 	if missing != nil {
-		return r.hintAtOnce(fmt.Errorf("%s has made no checkpoint on its timeline within %s", r.v.Primary, console.Duration(wait)))
+		return r.withCheckpointHint(fmt.Errorf("%s has made no checkpoint on its timeline within %s", r.v.Primary, console.Duration(wait)))
 	}
 	return err
 }
@@ -434,13 +428,13 @@ func (r *rejoiner) promotedAgain(timeline wal.Timeline) error {
 	return fmt.Errorf("%s writes timeline %d, expected %d: it was promoted again", r.v.Primary, timeline, r.found.Upstream.End.Timeline)
 }
 
-// checkpointWait is for the primary's checkpoint. One may be under way, and the next begins
-// when that is done; either is spread over the primary's checkpoint_timeout at most.
+// checkpointWait returns the timeout for the primary's checkpoint. One may be running, and the next begins after it; each is
+// spread over checkpoint_timeout at most.
 func (r *rejoiner) checkpointWait() time.Duration {
-	return max(leastCheckpointWait, 2*r.found.Upstream.CheckpointTimeout+checkpointEnd)
+	return max(minCheckpointWait, 2*r.found.Upstream.CheckpointTimeout+checkpointEnd)
 }
 
-// copyStall is for pg_basebackup to tell of progress, which waits for a checkpoint first.
+// copyStall returns how long pg_basebackup may report no progress. It waits for a checkpoint first.
 func (r *rejoiner) copyStall() time.Duration {
 	if r.checkpoint {
 		return stallWait
@@ -448,16 +442,16 @@ func (r *rejoiner) copyStall() time.Duration {
 	return max(stallWait, r.checkpointWait())
 }
 
-// hintAtOnce adds to an error what would have spared the wait.
-func (r *rejoiner) hintAtOnce(err error) error {
+// withCheckpointHint adds checkpointHint to an error, unless --checkpoint was given.
+func (r *rejoiner) withCheckpointHint(err error) error {
 	if r.checkpoint {
 		return err
 	}
-	return fmt.Errorf("%w (%s)", err, atOnce)
+	return fmt.Errorf("%w (%s)", err, checkpointHint)
 }
 
-// silent says what a primary that does not answer for so long amounts to; nil for to go on.
-func (r *rejoiner) silent(ctx context.Context, why error, since time.Duration) error {
+// checkSilentPrimary decides about a primary that has not answered for some time. It returns nil to keep waiting.
+func (r *rejoiner) checkSilentPrimary(ctx context.Context, why error, since time.Duration) error {
 	if state, err := r.state(ctx); err == nil {
 		if err := r.stillPrimary(state); err != nil {
 			return err
@@ -469,13 +463,14 @@ func (r *rejoiner) silent(ctx context.Context, why error, since time.Duration) e
 	return fmt.Errorf("%s has not answered for %s: %w", r.v.Primary, console.Duration(primaryWait), why)
 }
 
-// askCheckpoint has the primary make its checkpoint, where that was asked for and may be.
+// askCheckpoint requests a checkpoint if --checkpoint was given and the role has the right. Otherwise it prints that it
+// waits.
 func (r *rejoiner) askCheckpoint(ctx context.Context, source pg.RewindSource) (asked bool, err error) {
 	if r.checkpoint && source.MayCheckpoint {
 		r.say("asks %s for a checkpoint", r.v.Primary)
 		return true, r.found.Instance.CheckpointAt(ctx, r.found.From)
 	}
-	hint := atOnce
+	hint := checkpointHint
 	if r.checkpoint {
 		hint = "the role in primary_conninfo may not ask for it"
 	}
@@ -483,9 +478,8 @@ func (r *rejoiner) askCheckpoint(ctx context.Context, source pg.RewindSource) (a
 	return false, nil
 }
 
-// make makes the new data, in the way that was chosen, or by a new copy where a rewind
-// fails.
-func (r *rejoiner) make(ctx context.Context) error {
+// makeData makes the new data as planned, and falls back to a new copy if pg_rewind fails.
+func (r *rejoiner) makeData(ctx context.Context) error {
 	if r.v.Way == diagnosis.ByRewind {
 		err := r.rewind(ctx)
 		if err == nil {
@@ -509,9 +503,9 @@ func (r *rejoiner) make(ctx context.Context) error {
 	}
 	r.say("pg_basebackup copies %s to %s%s", r.v.Primary, r.work.Dir(), r.checkpointText())
 	r.meter.Start("fetched")
-	if err := r.work.BaseBackup(ctx, r.found.From, r.checkpoint, r.copyStall(), r.meter.Tell); err != nil {
+	if err := r.work.BaseBackup(ctx, r.found.From, r.checkpoint, r.copyStall(), r.meter.Update); err != nil {
 		if errors.Is(err, pgrejoin.ErrStalled) && r.meter.Done == 0 {
-			return r.hintAtOnce(err)
+			return r.withCheckpointHint(err)
 		}
 		return err
 	}
@@ -520,9 +514,9 @@ func (r *rejoiner) make(ctx context.Context) error {
 	return nil
 }
 
-// restore makes the new data from a backup. What was written since then comes from the archive, and the rest from the primary.
+// restore makes the new data from a backup. Later WAL comes from the archive, and then from the primary.
 func (r *rejoiner) restore(ctx context.Context) error {
-	if err := r.sourceStands(ctx); err != nil {
+	if err := r.verifySource(ctx); err != nil {
 		return err
 	}
 	if err := r.beforeRestore(ctx); err != nil {
@@ -536,7 +530,7 @@ func (r *rejoiner) restore(ctx context.Context) error {
 	return nil
 }
 
-// beforeRestore gives the old data to the restore, or removes them for room.
+// beforeRestore hands the old data to a delta restore, or removes them if there is no room for both.
 func (r *rejoiner) beforeRestore(ctx context.Context) error {
 	switch {
 	case r.v.Differs:
@@ -551,10 +545,9 @@ func (r *rejoiner) beforeRestore(ctx context.Context) error {
 	return r.work.Drop()
 }
 
-// drop removes the old data, for room: the last that can be found to keep pg_basebackup from
-// making new ones is looked at before.
+// drop removes the old data to make room. It first checks, as far as possible, that pg_basebackup would succeed.
 func (r *rejoiner) drop(ctx context.Context) error {
-	if err := r.sourceStands(ctx); err != nil {
+	if err := r.verifySource(ctx); err != nil {
 		return err
 	}
 	bounded, cancel := context.WithTimeout(ctx, survey.SourceWait)
@@ -567,15 +560,15 @@ func (r *rejoiner) drop(ctx context.Context) error {
 	return r.work.Drop()
 }
 
-// checkpointText says what pg_basebackup waits for without a word.
+// checkpointText describes the checkpoint for which pg_basebackup waits without any output.
 func (r *rejoiner) checkpointText() string {
 	if r.checkpoint {
 		return ""
 	}
-	return fmt.Sprintf("; it waits for a checkpoint of %s first, some minutes (%s)", r.v.Primary, atOnce)
+	return fmt.Sprintf("; it waits for a checkpoint of %s first, some minutes (%s)", r.v.Primary, checkpointHint)
 }
 
-// rewind makes a copy of the data follow the primary, or the data themselves.
+// rewind runs pg_rewind on a copy of the data, or on the data themselves.
 func (r *rejoiner) rewind(ctx context.Context) error {
 	prepare := r.copyToRewind
 	if r.v.InPlace {
@@ -586,7 +579,7 @@ func (r *rejoiner) rewind(ctx context.Context) error {
 	}
 	r.say("pg_rewind makes the data follow %s", r.v.Primary)
 	r.meter.Start("rewound")
-	if err := r.work.Rewind(ctx, r.found.From, stallWait, r.meter.Tell); err != nil {
+	if err := r.work.Rewind(ctx, r.found.From, stallWait, r.meter.Update); err != nil {
 		return err
 	}
 	r.v.Copied += r.meter.Done
@@ -598,7 +591,7 @@ func (r *rejoiner) copyToRewind(ctx context.Context) error {
 	r.say("copies the data to %s", r.work.Dir())
 	r.meter.Start("copied")
 	total := r.found.DataDirState.Size
-	if err := r.work.Copy(ctx, func(done uint64) { r.meter.Tell(done, total) }); err != nil {
+	if err := r.work.Copy(ctx, func(done uint64) { r.meter.Update(done, total) }); err != nil {
 		return err
 	}
 	r.v.Copied += r.meter.Done
@@ -606,8 +599,8 @@ func (r *rejoiner) copyToRewind(ctx context.Context) error {
 	return r.recover(ctx, r.work.Recover)
 }
 
-// takeToRewind takes the data directory's name away from the data last: what can fail
-// before fails while they are where they belong.
+// takeToRewind prepares a rewind in place. It renames the data directory last, so that earlier failures leave it where it
+// belongs.
 func (r *rejoiner) takeToRewind(ctx context.Context) error {
 	if !r.clean {
 		if err := r.recover(ctx, r.work.RecoverInPlace); err != nil {
@@ -617,7 +610,7 @@ func (r *rejoiner) takeToRewind(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := r.sourceStands(ctx); err != nil {
+	if err := r.verifySource(ctx); err != nil {
 		return err
 	}
 	return r.work.Take()
@@ -632,8 +625,8 @@ func (r *rejoiner) recover(ctx context.Context, work func(context.Context) error
 	return work(bounded)
 }
 
-// bringUp has Pacemaker forget the failures here, also when ctx has ended, since they would
-// keep the new data from being started; and waits until the instance streams.
+// bringUp clears the resource's failures on this node, and waits until the instance streams. It clears them even after ctx
+// has ended, because they would prevent the start.
 func (r *rejoiner) bringUp(ctx context.Context) error {
 	resource := r.found.Resource
 	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), constraintWait)
@@ -646,7 +639,7 @@ func (r *rejoiner) bringUp(ctx context.Context) error {
 	if err := r.awaitStreaming(ctx); err != nil {
 		return err
 	}
-	// The agent's next monitor would take it back; until then it would be held for diverged.
+	// Clear the status now. Until the next monitor does, the node would still be shown as diverged.
 	bounded, cancel = context.WithTimeout(context.WithoutCancel(ctx), survey.ToolWait)
 	defer cancel()
 	_ = r.crm.SetStatus(bounded, r.v.Node, resource.Name, "")
@@ -662,7 +655,7 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 	defer over.Stop()
 	var replayed wal.LSN
 	missing, err := r.poll(bounded, func(ctx context.Context) (missing, fatal error) {
-		doubt, missing := r.streaming(ctx)
+		doubt, missing := r.checkStreaming(ctx)
 		// Replay from the archive may take hours, so progress extends the wait.
 		if last := r.last.Report; r.v.Backup != "" && r.last.OK() && last.Replay > replayed {
 			replayed = last.Replay
@@ -680,14 +673,14 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 		return missing, nil
 	})
 	if missing != nil {
-		return fmt.Errorf("not within %s: %w%s", console.Duration(wait), missing, r.whyNot(ctx))
+		return fmt.Errorf("not within %s: %w%s", console.Duration(wait), missing, r.primaryRefusal(ctx))
 	}
 	return err
 }
 
-// whyNot is what the primary says to a standby that runs and does not stream; empty if nothing.
-// One that does would be in the way of the question, with the slot that it has.
-func (r *rejoiner) whyNot(ctx context.Context) string {
+// primaryRefusal returns the primary's reason for refusing a standby that runs and does not stream; empty if there is none.
+// It does not ask for a streaming standby, whose slot is in use.
+func (r *rejoiner) primaryRefusal(ctx context.Context) string {
 	last := r.last.Report
 	if !r.last.OK() || !last.InRecovery || last.Receiver != nil && last.Receiver.Status == "streaming" {
 		return ""
@@ -702,10 +695,9 @@ func (r *rejoiner) whyNot(ctx context.Context) string {
 	return ""
 }
 
-// streaming says what is missing for the instance to be a standby that streams from the
-// primary, by the rule by which one is left alone (survey.RejoinFacts.Streams); of one that does,
-// what could not be looked at.
-func (r *rejoiner) streaming(ctx context.Context) (doubt string, missing error) {
+// checkStreaming returns what the instance lacks to be a standby that streams from the primary, by the same rule that finds
+// nothing to repair (survey.RejoinFacts.Streams). If it streams, doubt says what could not be verified.
+func (r *rejoiner) checkStreaming(ctx context.Context) (doubt string, missing error) {
 	bounded, cancel := context.WithTimeout(ctx, survey.InstanceWait)
 	defer cancel()
 	now := r.found

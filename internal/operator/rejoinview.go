@@ -10,12 +10,12 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// The outcomes of a rejoin beside those of a switchover.
+// The outcomes of only a rejoin.
 const (
-	outcomeNotStreaming outcome = "not streaming" // the data are new, and it does not stream
+	outcomeNotStreaming outcome = "not streaming" // the new data are in place, but the standby does not stream
 )
 
-// rejoinView is what `pgsqlms rejoin` shows, and its JSON.
+// rejoinView is the result of `pgsqlms rejoin`, and its JSON.
 type rejoinView struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"`
@@ -39,10 +39,10 @@ type rejoinView struct {
 	ClearError string        `json:"constraint_error,omitempty"`
 	ToDo       string        `json:"to_do,omitempty"`
 
-	idle bool // it has failed before anything was done
+	unchanged bool // the rejoin ended before it changed anything
 }
 
-// planText is what is shown before the question.
+// planText returns the plan as it is shown before the confirmation prompt.
 func (v rejoinView) planText(s console.Style) string {
 	var b strings.Builder
 	title := fmt.Sprintf("rejoin of %s", console.OrUnknown(v.Node, true))
@@ -73,9 +73,9 @@ func (v *rejoinView) end(c *call, o outcome) (ExitCode, error) {
 	return printOutcome(c, o, v, v.endText)
 }
 
-// undone ends a rejoin that has done nothing, and says why.
-func (v *rejoinView) undone(c *call, o outcome, why string) (ExitCode, error) {
-	v.idle, v.Reason = true, why
+// endUnchanged ends a rejoin that has changed nothing, with the reason.
+func (v *rejoinView) endUnchanged(c *call, o outcome, why string) (ExitCode, error) {
+	v.unchanged, v.Reason = true, why
 	return v.end(c, o)
 }
 
@@ -83,7 +83,7 @@ func (v rejoinView) todo() string {
 	switch {
 	case v.HalfDone != "":
 		return "pgsqlms rejoin, on " + v.Node
-	case v.idle:
+	case v.unchanged:
 		return ""
 	case v.Outcome == outcomeNotStreaming, v.Outcome == outcomeTimeout, v.Outcome == outcomeFailed, v.Placed:
 		return "pgsqlms status"
@@ -95,7 +95,7 @@ func (v rejoinView) todo() string {
 	return ""
 }
 
-// clearByHand removes the constraint where this command cannot.
+// clearByHand returns the command that removes the constraint manually.
 func (v rejoinView) clearByHand() string {
 	return diagnosis.Deletion(v.constraint())
 }
@@ -126,15 +126,15 @@ func (v rejoinView) endText(s console.Style) string {
 	return e.String()
 }
 
-// outcomeText is how it came out.
+// outcomeText writes the line that states the outcome.
 func (v rejoinView) outcomeText(e *console.Ending) {
 	took := console.Duration(time.Duration(v.Seconds * float64(time.Second)))
 	switch {
-	case v.idle && v.Outcome == outcomeRefused:
+	case v.unchanged && v.Outcome == outcomeRefused:
 		e.Line("refused, nothing was done: %s", v.Reason)
-	case v.idle && v.Outcome != outcomeNothing:
+	case v.unchanged && v.Outcome != outcomeNothing:
 		e.Line("not repaired, nothing was done: %s", v.Reason)
-	case nothingDone(e, v.Outcome, v.Checks):
+	case writeNothingDone(e, v.Outcome, v.Checks):
 	case v.Outcome == outcomeNothing:
 		e.Line("%s streams from %s: nothing to repair", v.Node, v.Primary)
 	case v.Outcome == outcomeDone:
@@ -151,7 +151,7 @@ func (v rejoinView) outcomeText(e *console.Ending) {
 	}
 }
 
-// used says by which program the data were made; nothing where none was needed.
+// used names the program that made the data; empty if none was needed.
 func (v rejoinView) used() string {
 	switch v.Used {
 	case diagnosis.ByRewind:

@@ -23,19 +23,19 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Where the parameter repair allows it, the agent leaves a process that repairs a diverged or lost standby. It does what
-// `pgsqlms rejoin --yes --checkpoint` does, within the bounds of repair.Judge, and waits while somebody or something is in
-// the way. What it does is in the log, the journal, the CIB and the node's status, and the hooks of the alerts are told.
+// If the parameter repair allows it, the agent starts a background process that repairs a diverged or lost standby. It does
+// what `pgsqlms rejoin --yes --checkpoint` does, if repair.Judge agrees, and waits while something prevents that. It reports
+// to the log, the journal, the CIB, the node's status and the alert hooks.
 
 const (
-	// repairPatience is how long one such process waits for what is in its way.
-	repairPatience = 24 * time.Hour
+	// repairTimeout is how long the process waits for an obstacle to go away.
+	repairTimeout = 24 * time.Hour
 
-	// The pause between two looks: it doubles from the first to the longest.
+	// The pause between two surveys doubles from firstRepairPause to longestRepairPause.
 	firstRepairPause   = 5 * time.Second
 	longestRepairPause = 5 * time.Minute
 
-	// repairDelayShown is how long something is in the way before the node's status says so: most of it passes.
+	// repairDelayShown is how long an obstacle must last before the node's status shows it. Most pass sooner.
 	repairDelayShown = time.Minute
 )
 
@@ -43,7 +43,7 @@ func repairCommand() subcommand {
 	return subcommand{
 		name:    metadata.RepairProcess,
 		purpose: "repairs this node's diverged or lost standby; the agent runs it if the parameter repair allows it",
-		forms:   []output{},
+		formats: []output{},
 		setup:   func(*flag.FlagSet) action { return repairStandby },
 	}
 }
@@ -67,16 +67,16 @@ func repairStandby(ctx context.Context, c *call) (ExitCode, error) {
 	r := &repairer{
 		c: c, s: s, log: log, journal: past.Path(journals.Dir, resource), recent: past.RecentPath(journals.Recent, resource), began: c.now(),
 	}
-	r.rejoin = func(found foundToRepair, v rejoinView) *rejoiner {
-		return newRejoiner(c, s, found.wishes, found.RejoinFacts, v)
+	r.rejoin = func(found repairSurvey, v rejoinView) *rejoiner {
+		return newRejoiner(c, s, found.options, found.RejoinFacts, v)
 	}
 	return r.run(ctx), nil
 }
 
-// logLines has what a command shows to a person in the log.
+// logLines writes a command's output to the log.
 type logLines struct{ log *ocf.Logger }
 
-// Write makes it an io.Writer.
+// Write implements io.Writer.
 func (l logLines) Write(text []byte) (int, error) {
 	for line := range strings.Lines(string(text)) {
 		if line = strings.TrimSpace(line); line != "" {
@@ -86,26 +86,26 @@ func (l logLines) Write(text []byte) (int, error) {
 	return len(text), nil
 }
 
-// repairer is that process.
+// repairer is the state of the repair process.
 type repairer struct {
 	c               *call
 	s               survey.Surveyor
 	log             *ocf.Logger
 	journal, recent string // files, see past.Read
 	began           time.Time
-	shown           string // the last status that it has given the node
+	shown           string // the status that it last set for the node
 
-	rejoin func(foundToRepair, rejoinView) *rejoiner // by itself for the tests
+	rejoin func(repairSurvey, rejoinView) *rejoiner // tests replace it
 }
 
-// run looks until the standby streams, the process has given up, or ctx has ended.
+// run surveys and repairs until the standby streams, the process gives up, or ctx ends.
 func (r *repairer) run(ctx context.Context) ExitCode {
 	for pause := firstRepairPause; ; pause = min(2*pause, longestRepairPause) {
-		found, now := r.look(ctx)
+		found, now := r.judge(ctx)
 		if now.Repair {
-			now = r.repair(ctx, found)
-		} else if r.expire(ctx, found) {
-			now.Final = false // what stood in the way may have been the constraint
+			now = r.attempt(ctx, found)
+		} else if r.removeStaleBan(ctx, found) {
+			now.Final = false // the constraint may have been the obstacle
 		}
 		waited := r.c.now().Sub(r.began)
 		switch {
@@ -113,11 +113,11 @@ func (r *repairer) run(ctx context.Context) ExitCode {
 			return ExitUnknown
 		case now.Final && now.Reason == "":
 			return ExitWell
-		case now.Final, waited > repairPatience:
+		case now.Final, waited > repairTimeout:
 			r.giveUp(ctx, found, now.Reason)
 			return ExitWrong
 		case waited > repairDelayShown:
-			r.show(ctx, found, "; not repaired yet: "+now.Reason)
+			r.showReason(ctx, found, "; not repaired yet: "+now.Reason)
 		}
 		select {
 		case <-ctx.Done():
@@ -127,15 +127,15 @@ func (r *repairer) run(ctx context.Context) ExitCode {
 	}
 }
 
-// expire removes the constraint of a repair that was interrupted and cannot be resumed now, as each repair does at its end. The agent
-// starts no data that are half-made or diverged. It says whether the constraint is gone.
-func (r *repairer) expire(ctx context.Context, found foundToRepair) bool {
-	if !repair.OwnsConstraint(found.Facts) || found.FromDisk || !found.CIB.Quorum || found.Instance.Instance == nil { // of the quorum see noteInCIB
+// removeStaleBan removes the constraint of an interrupted repair that cannot be resumed now, as each repair does at its end,
+// and reports whether it did. This is safe because the agent starts no incomplete or diverged data.
+func (r *repairer) removeStaleBan(ctx context.Context, found repairSurvey) bool {
+	if !repair.OwnsConstraint(found.Facts) || found.FromDisk || !found.CIB.Quorum || found.Instance.Instance == nil { // noteInCIB says why a quorum is needed
 		return false
 	}
 	work, err := found.Instance.LockRejoin()
 	if err != nil {
-		return false // a person's rejoin has taken it over
+		return false // a manual rejoin has taken over
 	}
 	defer work.Close()
 	ctx, cancel := context.WithTimeout(ctx, constraintWait)
@@ -149,26 +149,26 @@ func (r *repairer) expire(ctx context.Context, found foundToRepair) bool {
 	return true
 }
 
-// foundToRepair is what a look has found, and the plan that a rejoin would have.
-type foundToRepair struct {
+// repairSurvey holds the facts for repair.Judge, and the plan of the rejoin.
+type repairSurvey struct {
 	repair.Facts
-	plan   rejoinPlan
-	wishes choices
+	plan    rejoinPlan
+	options rejoinOptions
 }
 
-// look plans a rejoin, and judges whether it may be done without a person.
-func (r *repairer) look(ctx context.Context) (found foundToRepair, now repair.Verdict) {
+// judge plans a rejoin, and decides whether it may run automatically.
+func (r *repairer) judge(ctx context.Context) (found repairSurvey, now repair.Verdict) {
 	idle := &idleWait{cluster: r.s.Cluster, say: r.c.say}
 	var err error
-	found.wishes = choices{checkpoint: true}
-	found.RejoinFacts, found.plan, err = planForRejoin(ctx, r.s, found.wishes, r.c.now, idle)
+	found.options = rejoinOptions{checkpoint: true}
+	found.RejoinFacts, found.plan, err = planForRejoin(ctx, r.s, found.options, r.c.now, idle)
 	if err != nil {
 		return found, repair.Verdict{Reason: console.FirstLine(err)}
 	}
 	allowed := survey.Parameters(found.Resource).Repair
 	if allowed == metadata.RepairRewind {
-		found.wishes.onlyRewind = true
-		found.plan = planRejoin(found.RejoinFacts, found.wishes)
+		found.options.onlyRewind = true
+		found.plan = planRejoin(found.RejoinFacts, found.options)
 	}
 	if found.Journal, err = past.Read(r.journal, r.recent); err != nil {
 		return found, repair.Verdict{Reason: "the journal, which tells how often it was tried, cannot be read: " + console.FirstLine(err)}
@@ -177,23 +177,23 @@ func (r *repairer) look(ctx context.Context) (found foundToRepair, now repair.Ve
 	return found, repair.Judge(allowed, found.Facts, r.c.now())
 }
 
-// repair makes new data as a rejoin does, and says what comes next.
-func (r *repairer) repair(ctx context.Context, found foundToRepair) repair.Verdict {
+// attempt runs one rejoin and records it. Its verdict says whether the process is done.
+func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdict {
 	entry := past.Entry{
 		Time: r.c.now(), Node: found.Node, Action: past.RepairAction, Repair: &past.Repair{Way: string(found.plan.Way)}, Diverged: found.divergence(),
 	}
-	if err := past.Append(r.journal, entry); err != nil { // without it nobody would know how often it was tried
+	if err := past.Append(r.journal, entry); err != nil { // the journal counts the attempts
 		return repair.Verdict{Reason: "the journal cannot be written: " + console.FirstLine(err)}
 	}
-	r.set(ctx, found, election.StatusRepair.Text(fmt.Sprintf(" since %s (%s)", console.Time(entry.Time), found.plan.Way)))
+	r.setStatus(ctx, found, election.StatusRepair.Text(fmt.Sprintf(" since %s (%s)", console.Time(entry.Time), found.plan.Way)))
 	v := rejoinView{rejoinPlan: found.plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name}
 	w := r.rejoin(found, v)
-	_, err := w.carryOut(ctx)
+	_, err := w.execute(ctx)
 	if err != nil {
 		r.log.Infof("repair: %v", err)
 	}
 	entry.Took, entry.Text = r.c.now().Sub(entry.Time), w.v.Reason
-	if w.v.idle { // something has changed, or another rejoin was faster: it was no attempt
+	if w.v.unchanged { // the plan changed, or another rejoin was faster: this does not count as an attempt
 		entry.Repair, entry.Diverged = nil, nil
 	} else {
 		entry.Repair = &past.Repair{
@@ -212,14 +212,14 @@ func (r *repairer) repair(ctx context.Context, found foundToRepair) repair.Verdi
 		return repair.Verdict{Reason: cmp.Or(w.v.Reason, string(w.v.Outcome))}
 	}
 	r.log.Warnf("this node's standby was repaired without a person (%s): %s", entry.Repair.Way, repairText(entry))
-	r.tell(ctx, found, repairEvent{kind: eventRepaired, entry: entry})
+	r.runHooks(ctx, found, repairEvent{kind: eventRepaired, entry: entry})
 	r.removeOld(found, entry)
 	return repair.Verdict{Final: true}
 }
 
-// noteInCIB tells all nodes of this node's last repairs. It adds to what the CIB has, since the journal may be that of a
-// new disk, and takes along what an earlier call could not write.
-func (r *repairer) noteInCIB(ctx context.Context, found foundToRepair, last past.Entry) error {
+// noteInCIB records this node's last repairs in the CIB, for all nodes. It merges them with those in the CIB, because the
+// journal may be on a new disk, and includes any that an earlier call failed to write.
+func (r *repairer) noteInCIB(ctx context.Context, found repairSurvey, last past.Entry) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*survey.PatientTool) // an interrupted repair is noted, too
 	defer cancel()
 	cib, err := r.s.Cluster.CIB(ctx)
@@ -233,18 +233,18 @@ func (r *repairer) noteInCIB(ctx context.Context, found foundToRepair, last past
 	return r.s.Cluster.SetRepairs(ctx, found.Resource.Name, found.Node, past.RepairNotes(known, found.Node))
 }
 
-// giveUp says that a person has to come.
-func (r *repairer) giveUp(ctx context.Context, found foundToRepair, why string) {
-	r.show(ctx, found, "; not repaired without a person: "+why)
+// cleanUpAfterError reports that the standby needs a manual repair.
+func (r *repairer) giveUp(ctx context.Context, found repairSurvey, why string) {
+	r.showReason(ctx, found, "; not repaired without a person: "+why)
 	if found.plan.Risk != "" {
 		why += ocf.HelpMark + diagnosis.SaveFirst(found.Node)
 	}
 	r.log.Warnf("this node's standby is not repaired without a person: %s", why)
-	r.tell(ctx, found, repairEvent{kind: eventNotRepaired, entry: past.Entry{Time: r.c.now(), Node: found.Node, Text: why, Diverged: found.divergence()}})
+	r.runHooks(ctx, found, repairEvent{kind: eventNotRepaired, entry: past.Entry{Time: r.c.now(), Node: found.Node, Text: why, Diverged: found.divergence()}})
 }
 
-// show adds to the node's status why it is not repaired.
-func (r *repairer) show(ctx context.Context, found foundToRepair, why string) {
+// showReason adds to the node's status why it is not repaired.
+func (r *repairer) showReason(ctx context.Context, found repairSurvey, why string) {
 	const mark = "; not repaired "
 	base, _, _ := strings.Cut(found.CIB.Status(found.Node, found.Resource.Name), ocf.HelpMark)
 	base, _, _ = strings.Cut(base, mark)
@@ -255,11 +255,11 @@ func (r *repairer) show(ctx context.Context, found foundToRepair, why string) {
 	if found.plan.Risk != "" {
 		todo = diagnosis.SaveFirst(found.Node)
 	}
-	r.set(ctx, found, strings.TrimPrefix(cmp.Or(found.plan.Ailment, base)+why, "; ")+ocf.HelpMark+todo)
+	r.setStatus(ctx, found, strings.TrimPrefix(cmp.Or(found.plan.Ailment, base)+why, "; ")+ocf.HelpMark+todo)
 }
 
-// set gives the node a status, unless that is its last one.
-func (r *repairer) set(ctx context.Context, found foundToRepair, text string) {
+// setStatus sets the node's status, unless the text is unchanged.
+func (r *repairer) setStatus(ctx context.Context, found repairSurvey, text string) {
 	if text == r.shown || found.Node == "" || found.Resource.Name == "" {
 		return
 	}
@@ -272,8 +272,8 @@ func (r *repairer) set(ctx context.Context, found foundToRepair, text string) {
 	r.shown = text
 }
 
-// removeOld removes what earlier repairs have kept, but for the last ones.
-func (r *repairer) removeOld(found foundToRepair, last past.Entry) {
+// removeOld removes the old data that earlier repairs have kept, except for the last repair_keep.
+func (r *repairer) removeOld(found repairSurvey, last past.Entry) {
 	p := survey.Parameters(found.Resource)
 	if p.IsWrong(metadata.RepairKeep) { // a mistyped number may be meant to keep more than the default does
 		r.log.Infof("repair: old data stay: the parameter %s cannot be read", metadata.RepairKeep)
@@ -291,8 +291,8 @@ func (r *repairer) removeOld(found foundToRepair, last past.Entry) {
 	}
 }
 
-// divergence is what only this node has.
-func (f foundToRepair) divergence() *past.Divergence {
+// divergence returns the WAL that only this node has; nil if it has not diverged.
+func (f repairSurvey) divergence() *past.Divergence {
 	d := cmp.Or(f.Upstream.Divergence, f.Asked.Divergence)
 	if d == nil {
 		return nil
@@ -300,7 +300,7 @@ func (f foundToRepair) divergence() *past.Divergence {
 	return &past.Divergence{Left: d.Left, Bytes: d.Bytes}
 }
 
-// repairText says what has become of this node's own WAL, and of the old data.
+// repairText describes what happened to this node's own WAL and to the old data.
 func repairText(e past.Entry) string {
 	text := "nothing was lost"
 	if e.Diverged != nil {
@@ -312,5 +312,5 @@ func repairText(e past.Entry) string {
 	return text
 }
 
-// isAgentsAlert says whether an alert runs this program.
+// isAgentsAlert reports whether a Pacemaker alert runs this program.
 func isAgentsAlert(a crm.Alert) bool { return filepath.Base(a.Path) == metadata.Name }

@@ -23,15 +23,15 @@ import (
 	"pgsqlms/metadata"
 )
 
-// toRepair is an old primary that came back diverged, as a look without a person finds it.
-func toRepair(t *testing.T, allowed string, change func(*foundToRepair)) (found foundToRepair) {
+// toRepair returns the repair process's survey of an old primary that came back diverged.
+func toRepair(t *testing.T, allowed string, change func(*repairSurvey)) (found repairSurvey) {
 	t.Helper()
 	found.RejoinFacts = divergedFacts(t)
 	if change != nil {
 		change(&found)
 	}
-	found.wishes = choices{checkpoint: true, onlyRewind: allowed == metadata.RepairRewind}
-	found.plan = planRejoin(found.RejoinFacts, found.wishes)
+	found.options = rejoinOptions{checkpoint: true, onlyRewind: allowed == metadata.RepairRewind}
+	found.plan = planRejoin(found.RejoinFacts, found.options)
 	return found
 }
 
@@ -39,64 +39,64 @@ func attempt(at time.Time, r past.Repair) past.Entry {
 	return past.Entry{Time: at, Action: past.RepairAction, Repair: &r}
 }
 
-// Each bound of a repair without a person, with a clock that the test sets.
+// Each limit of an automatic repair, with a fixed clock.
 func TestRepairIsBounded(t *testing.T) {
 	now := time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
 	ended := past.Repair{Way: "rewind", Ended: true}
-	attempts := func(ages ...time.Duration) func(*foundToRepair) {
-		return func(f *foundToRepair) {
+	attempts := func(ages ...time.Duration) func(*repairSurvey) {
+		return func(f *repairSurvey) {
 			for _, age := range ages {
 				f.Journal = append(f.Journal, attempt(now.Add(-age), ended))
 			}
 		}
 	}
-	allowing := func(most string, ages ...time.Duration) func(*foundToRepair) {
-		return func(f *foundToRepair) {
+	allowing := func(most string, ages ...time.Duration) func(*repairSurvey) {
+		return func(f *repairSurvey) {
 			f.Resource.Params[metadata.RepairAttempts] = most
 			attempts(ages...)(f)
 		}
 	}
-	lost := func(f *foundToRepair) {
+	lost := func(f *repairSurvey) {
 		f.Upstream.Divergence, f.Upstream.Cause, f.Upstream.Refusal = nil, pg.CauseRemoved, "requested WAL segment has already been removed"
 	}
 	for name, c := range map[string]struct {
 		allowed  string
-		change   func(*foundToRepair)
+		change   func(*repairSurvey)
 		do, over bool
 		why      string
 	}{
 		"rewind":                   {metadata.RepairRewind, nil, true, false, ""},
 		"copy":                     {metadata.RepairCopy, nil, true, false, ""},
 		"switched off":             {metadata.RepairOff, nil, false, true, ""},
-		"not rewindable":           {metadata.RepairRewind, func(f *foundToRepair) { f.Disk.Hints = false }, false, true, "pg_rewind cannot help"},
-		"not rewindable, copy":     {metadata.RepairCopy, func(f *foundToRepair) { f.Disk.Hints = false }, true, false, ""},
-		"no room":                  {metadata.RepairCopy, func(f *foundToRepair) { f.DataDirState.Free = gigabyte }, false, false, "are free, expected about"},
-		"maintenance mode":         {metadata.RepairCopy, func(f *foundToRepair) { f.State.Maintenance = true }, false, false, "maintenance mode is on"},
-		"no primary":               {metadata.RepairCopy, func(f *foundToRepair) { f.Source, f.State.Instances, f.FromErr = "", nil, survey.ErrNotAsked }, false, false, "expected one primary"},
-		"this node is the primary": {metadata.RepairCopy, func(f *foundToRepair) { f.Source = f.Node }, false, true, ""},
+		"not rewindable":           {metadata.RepairRewind, func(f *repairSurvey) { f.Disk.Hints = false }, false, true, "pg_rewind cannot help"},
+		"not rewindable, copy":     {metadata.RepairCopy, func(f *repairSurvey) { f.Disk.Hints = false }, true, false, ""},
+		"no room":                  {metadata.RepairCopy, func(f *repairSurvey) { f.DataDirState.Free = gigabyte }, false, false, "are free, expected about"},
+		"maintenance mode":         {metadata.RepairCopy, func(f *repairSurvey) { f.State.Maintenance = true }, false, false, "maintenance mode is on"},
+		"no primary":               {metadata.RepairCopy, func(f *repairSurvey) { f.Source, f.State.Instances, f.FromErr = "", nil, survey.ErrNotAsked }, false, false, "expected one primary"},
+		"this node is the primary": {metadata.RepairCopy, func(f *repairSurvey) { f.Source = f.Node }, false, true, ""},
 		"three attempts":           {metadata.RepairCopy, attempts(23*time.Hour, 2*time.Hour, time.Hour), false, true, "repair_attempts=3 allows no further repair within 24 h"},
 		"one is allowed":           {metadata.RepairCopy, allowing("1", time.Hour), false, true, "repair_attempts=1 allows"},
 		"four are allowed":         {metadata.RepairCopy, allowing("4", 3*time.Hour, 2*time.Hour, time.Hour), true, false, ""},
 		"the first is too old":     {metadata.RepairCopy, attempts(25*time.Hour, 2*time.Hour, time.Hour), true, false, ""},
-		"another node": {metadata.RepairCopy, func(f *foundToRepair) {
+		"another node": {metadata.RepairCopy, func(f *repairSurvey) {
 			f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n2"), Node: "n2"}}
 		},
 			false, false, "a rejoin of n2 is under way"},
-		"another node, which is gone": {metadata.RepairCopy, func(f *foundToRepair) {
+		"another node, which is gone": {metadata.RepairCopy, func(f *repairSurvey) {
 			f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n4"), Node: "n4"}}
 			f.State.Nodes = append(f.State.Nodes, crm.Node{Name: "n4"})
 		}, true, false, ""},
-		"only the constraint of the last allowed one is left": {metadata.RepairCopy, func(f *foundToRepair) {
+		"only the constraint of the last allowed one is left": {metadata.RepairCopy, func(f *repairSurvey) {
 			f.Resource.Params[metadata.RepairAttempts], f.Upstream.Divergence = "1", nil
 			f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n1"), Resource: "pgsqld-clone", Node: "n1", Score: -crm.Infinity}}
 			f.Journal = []past.Entry{attempt(now, past.Repair{})}
 		}, true, false, ""},
-		"a person's rejoin": {metadata.RepairCopy, func(f *foundToRepair) { f.DataDirState.Unfinished = true }, false, false, "a person's pgsqlms rejoin"},
-		"an interrupted one": {metadata.RepairCopy, func(f *foundToRepair) {
+		"a person's rejoin": {metadata.RepairCopy, func(f *repairSurvey) { f.DataDirState.Unfinished = true }, false, false, "a person's pgsqlms rejoin"},
+		"an interrupted one": {metadata.RepairCopy, func(f *repairSurvey) {
 			f.DataDirState.Unfinished = true
 			f.Journal = []past.Entry{attempt(now, past.Repair{})}
 		}, true, false, ""},
-		"data that are gone": {metadata.RepairCopy, func(f *foundToRepair) {
+		"data that are gone": {metadata.RepairCopy, func(f *repairSurvey) {
 			f.DataDirState.Exists, f.Upstream.Divergence, f.DataErr, f.DiskErr = false, nil, pg.ErrDamaged, pg.ErrDamaged
 		}, false, true, "gone: there is no"},
 		"lost":       {metadata.RepairRewind, lost, false, true, "pg_rewind would not bring the WAL that is missing"},
@@ -109,10 +109,10 @@ func TestRepairIsBounded(t *testing.T) {
 	}
 }
 
-// repairing is a node whose data are repaired without a person, with fake tools.
-func repairing(t *testing.T) (w *rejoining, r *repairer, found foundToRepair) {
+// newRepairFixture returns a node with fake tools, and a repairer for it.
+func newRepairFixture(t *testing.T) (w *rejoinFixture, r *repairer, found repairSurvey) {
 	t.Helper()
-	w = newRejoining(t)
+	w = newRejoinFixture(t)
 	w.r.askSelf = func(context.Context) (pg.Report, error) { return standbyAt(at(3, 0x1742340)).Report, nil }
 	w.r.askPrimary = func(context.Context, survey.RejoinFacts) survey.Answer {
 		return primaryAt(at(3, 0x1742340), streamingAt("n1", 0x1742340))
@@ -120,15 +120,15 @@ func repairing(t *testing.T) (w *rejoining, r *repairer, found foundToRepair) {
 	journal := filepath.Join(t.TempDir(), "pgsqld.journal") // whose directory is locked, as that of the data is
 	r = &repairer{
 		c: w.r.c, s: survey.NewSurveyor(w.r.c.Environ, "pgsqld"), log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
-		journal: journal, recent: journal + ".recent", rejoin: func(foundToRepair, rejoinView) *rejoiner { return w.r },
+		journal: journal, recent: journal + ".recent", rejoin: func(repairSurvey, rejoinView) *rejoiner { return w.r },
 	}
-	return w, r, foundToRepair{Facts: repair.Facts{RejoinFacts: w.r.found}, plan: w.r.v.rejoinPlan}
+	return w, r, repairSurvey{Facts: repair.Facts{RejoinFacts: w.r.found}, plan: w.r.v.rejoinPlan}
 }
 
 func TestRepairMakesNewData(t *testing.T) {
-	w, r, found := repairing(t)
-	require.Equal(t, repair.Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
-	w.released()
+	w, r, found := newRepairFixture(t)
+	require.Equal(t, repair.Verdict{Final: true}, r.attempt(t.Context(), found), w.out.String())
+	w.requireBanRemoved()
 	require.Contains(t, w.calls(), "under repair since ")
 	journal, err := past.Read(r.journal, r.recent)
 	require.NoError(t, err)
@@ -144,21 +144,21 @@ func TestRepairMakesNewData(t *testing.T) {
 func TestConstraintOfAnInterruptedRepairExpires(t *testing.T) {
 	for name, c := range map[string]struct {
 		last    *past.Repair
-		change  func(*rejoining, *foundToRepair)
+		change  func(*rejoinFixture, *repairSurvey)
 		removed bool
 	}{
 		"interrupted":                 {&past.Repair{}, nil, true},
 		"noted as ended by a release": {&past.Repair{Ended: true}, nil, true},
 		"a person's":                  {nil, nil, false},
 		"a person's, after a repair":  {&past.Repair{Ended: true, Streams: true}, nil, false},
-		"without a quorum":            {&past.Repair{}, func(_ *rejoining, f *foundToRepair) { f.CIB.Quorum = false }, false},
-		"a person has taken it over": {&past.Repair{}, func(w *rejoining, _ *foundToRepair) {
+		"without a quorum":            {&past.Repair{}, func(_ *rejoinFixture, f *repairSurvey) { f.CIB.Quorum = false }, false},
+		"a person has taken it over": {&past.Repair{}, func(w *rejoinFixture, _ *repairSurvey) {
 			other, err := w.r.found.Instance.LockRejoin()
 			require.NoError(t, err)
 			t.Cleanup(other.Close)
 		}, false},
 	} {
-		w, r, found := repairing(t)
+		w, r, found := newRepairFixture(t)
 		w.write("constraint", "")
 		var err error
 		found.CIB, err = r.s.Cluster.CIB(t.Context())
@@ -169,15 +169,15 @@ func TestConstraintOfAnInterruptedRepairExpires(t *testing.T) {
 		if c.change != nil {
 			c.change(w, &found)
 		}
-		require.Equal(t, c.removed, r.expire(t.Context(), found), name)
+		require.Equal(t, c.removed, r.removeStaleBan(t.Context(), found), name)
 		require.Equal(t, c.removed, strings.Contains(w.calls(), "cibadmin --delete"), name)
 	}
 }
 
-// Another node's history has the repair, and what the CIB had of this node before its journal began.
+// Another node's history shows the repair, and this node's earlier ones that only the CIB has.
 func TestRepairIsNotedInTheCIB(t *testing.T) {
 	const name = "pgsqlms.repairs-pgsqld-on-n1"
-	w, r, found := repairing(t)
+	w, r, found := newRepairFixture(t)
 	cib, err := os.ReadFile(filepath.Join(w.dir, "cib"))
 	require.NoError(t, err)
 	const set = `<cluster_property_set id="pgsqlms-lineage">`
@@ -186,7 +186,7 @@ func TestRepairIsNotedInTheCIB(t *testing.T) {
 	}
 	w.write("cib", with("node=n1 time=2020-01-01T12:00:00Z way=rewind ended=true reason=no+room"))
 	w.tool("crm_attribute", `printf %s "$8" > "$d/noted"`)
-	require.Equal(t, repair.Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
+	require.Equal(t, repair.Verdict{Final: true}, r.attempt(t.Context(), found), w.out.String())
 	require.Contains(t, w.calls(), "crm_attribute -t crm_config -s pgsqlms-lineage -n "+name+" -v ")
 	require.Equal(t, 1, strings.Count(w.calls(), "crm_attribute "), "the record is not written")
 
@@ -209,35 +209,35 @@ func TestRepairIsNotedInTheCIB(t *testing.T) {
 }
 
 func TestRepairSucceedsWithoutItsNote(t *testing.T) {
-	w, r, found := repairing(t)
+	w, r, found := newRepairFixture(t)
 	w.tool("crm_attribute", "echo refused >&2; exit 1")
-	require.Equal(t, repair.Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
+	require.Equal(t, repair.Verdict{Final: true}, r.attempt(t.Context(), found), w.out.String())
 	require.Regexp(t, "does not show this repair: .*refused", w.out.String())
 }
 
 func TestRepairIsNotNotedWithoutQuorum(t *testing.T) {
-	w, r, found := repairing(t)
+	w, r, found := newRepairFixture(t)
 	w.write("cib", `<cib have-quorum="0"><configuration/></cib>`)
 	w.tool("crm_attribute", "")
 	require.ErrorContains(t, r.noteInCIB(t.Context(), found, attempt(time.Now(), past.Repair{})), "no quorum")
 	require.NotContains(t, w.calls(), "crm_attribute")
 }
 
-// One that fails is counted, one that another rejoin or a change has prevented is not.
+// A failed attempt is counted; one that another rejoin or a changed plan has prevented is not.
 func TestRepairCountsItsAttempts(t *testing.T) {
-	attempts := func(change func(*rejoining)) int {
-		w, r, found := repairing(t)
+	attempts := func(change func(*rejoinFixture)) int {
+		w, r, found := newRepairFixture(t)
 		change(w)
-		now := r.repair(t.Context(), found)
+		now := r.attempt(t.Context(), found)
 		require.False(t, now.Final)
 		require.NotEmpty(t, now.Reason)
-		w.asBefore()
+		w.requireDataUnchanged()
 		journal, err := past.Read(r.journal, r.recent)
 		require.NoError(t, err)
 		return past.RepairsSince(journal, time.Time{})
 	}
-	require.Equal(t, 1, attempts(func(w *rejoining) { w.tool("pg_basebackup", "exit 1") }))
-	require.Zero(t, attempts(func(w *rejoining) {
+	require.Equal(t, 1, attempts(func(w *rejoinFixture) { w.tool("pg_basebackup", "exit 1") }))
+	require.Zero(t, attempts(func(w *rejoinFixture) {
 		other, err := w.r.found.Instance.LockRejoin()
 		require.NoError(t, err)
 		t.Cleanup(other.Close)
@@ -268,14 +268,14 @@ func TestRepairKeepsOldData(t *testing.T) {
 
 func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
 	for keep, left := range map[string]int{"": 2, "1": 1, "3": 3, "1O": 4} {
-		w, r, found := repairing(t)
+		w, r, found := newRepairFixture(t)
 		found.Resource.Params[metadata.RepairKeep] = keep
 		for _, day := range []string{"01", "02", "03"} {
 			kept := w.data + ".before-rejoin-202001" + day + "T120000Z"
 			require.NoError(t, os.Mkdir(kept, 0o700))
 			found.Journal = append(found.Journal, attempt(time.Time{}, past.Repair{Ended: true, Kept: kept}))
 		}
-		require.Equal(t, repair.Verdict{Final: true}, r.repair(t.Context(), found), w.out.String())
+		require.Equal(t, repair.Verdict{Final: true}, r.attempt(t.Context(), found), w.out.String())
 		there, err := pgrejoin.Of(found.Instance.Instance).OldData()
 		require.NoError(t, err)
 		require.Len(t, there, left, "repair_keep=%s", keep)
@@ -283,7 +283,7 @@ func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
 	}
 }
 
-// What only this node had is named wherever the repair is told.
+// Every report of a repair names the WAL that only this node had.
 func TestRepairIsTold(t *testing.T) {
 	bytesLost := past.Divergence{Left: at(2, 0x1742228), Bytes: 162472}
 	e := attempt(time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC), past.Repair{Way: "rewind", Ended: true, Streams: true, Kept: "/data.before-rejoin-20261121T120000Z"})
@@ -306,7 +306,7 @@ func TestRepairIsTold(t *testing.T) {
 	require.Contains(t, remarks[0].Text, "were not the primary's; old data: /data.before-rejoin-")
 }
 
-// The agent runs it, and a person is told so.
+// A user who runs the internal command is pointed to pgsqlms rejoin.
 func TestRepairIsNoCommandForPeople(t *testing.T) {
 	var out bytes.Buffer
 	require.Equal(t, ExitUsage, Run(t.Context(), Process{Args: []string{metadata.RepairProcess}, Stdout: &out, Stderr: &out}))

@@ -10,24 +10,24 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// The hooks of the alerts are told of a repair by the process that makes it: Pacemaker has no event for that.
+// The repair process runs the alert hooks itself, because Pacemaker has no event for a repair.
 
-// The values of PGSQLMS_EVENT beside "promoted".
+// The values of PGSQLMS_EVENT other than "promoted".
 const (
 	eventRepaired    = "repaired"
 	eventNotRepaired = "not-repaired"
 )
 
-// hookUser is as whom Pacemaker runs alert agents.
+// hookUser is the user as which Pacemaker runs alert agents.
 const hookUser = "hacluster"
 
-// repairEvent is what a hook is told.
+// repairEvent is the event that a hook receives for a repair.
 type repairEvent struct {
 	kind  string
 	entry past.Entry
 }
 
-// environment is what the hook gets.
+// environment returns the hook's environment variables.
 func (e repairEvent) environment(cluster, resource string) []string {
 	var left, timeline, bytes, way, kept string
 	if d := e.entry.Diverged; d != nil {
@@ -51,8 +51,8 @@ func (e repairEvent) environment(cluster, resource string) []string {
 	}
 }
 
-// tell runs the hooks. They are run as for a promotion, and whatever goes wrong is logged only.
-func (r *repairer) tell(ctx context.Context, found foundToRepair, e repairEvent) {
+// runHooks runs the hooks of all alerts, as for a promotion. Errors are only logged.
+func (r *repairer) runHooks(ctx context.Context, found repairSurvey, e repairEvent) {
 	cib, err := survey.Bounded(ctx, survey.PatientTool, r.s.Cluster.CIB)
 	if err != nil {
 		r.log.Infof("repair: the hooks of the alerts are not known: %v", err)
@@ -76,7 +76,7 @@ func (r *repairer) runHook(ctx context.Context, recipient, timeout string, envir
 		r.log.Infof("repair: the hook %s is not run: %v", hook, err)
 		return
 	}
-	wait, _ := hookTimeout(timeout) // which gives the default for a wrong one
+	wait, _ := hookTimeout(timeout) // returns the default for an invalid value
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
 	result, err := command.Run(ctx, command.Cmd{Path: hook, User: &user, Env: environment})

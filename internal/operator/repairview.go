@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// repairView is new data that the agent has made for a node without a person, or has tried to.
+// repairView is an automatic repair, or an attempt at one.
 type repairView struct {
 	At        time.Time `json:"time"`
 	Node      string    `json:"node"`                    // whose data were repaired

@@ -22,7 +22,7 @@ func restartCommand() subcommand {
 			"pgsqlms restart --yes               # all, without a question\n" +
 			"pgsqlms restart n3                  # only n3's\n",
 		setup: func(f *flag.FlagSet) action {
-			var o restartChoices
+			var o restartOptions
 			o.flags(f, "check, say what would be done, and do nothing")
 			f.BoolVar(&o.pending, "pending", false, "only instances with settings that wait for a restart, or with a newer PostgreSQL installed")
 			poolFlag(f, &o.conninfos, "for the primary's restart")
@@ -31,8 +31,8 @@ func restartCommand() subcommand {
 	}
 }
 
-// restartChoices are what the command line says.
-type restartChoices struct {
+// restartOptions are the options of a restart.
+type restartOptions struct {
 	consent
 	pending   bool
 	conninfos []string // of PgBouncers
@@ -40,8 +40,8 @@ type restartChoices struct {
 	nodes     []string // empty for all
 }
 
-func restart(ctx context.Context, c *call, o restartChoices) (ExitCode, error) {
-	if err := o.possible(c); err != nil {
+func restart(ctx context.Context, c *call, o restartOptions) (ExitCode, error) {
+	if err := o.validate(c); err != nil {
 		return ExitUsage, err
 	}
 	var err error
@@ -55,13 +55,13 @@ func restart(ctx context.Context, c *call, o restartChoices) (ExitCode, error) {
 }
 
 func (r *restarter) plan(ctx context.Context) (outcome, error) {
-	found, plan, err := r.look(ctx)
+	found, plan, err := r.surveyAndPlan(ctx)
 	if err := surveyError(ctx, err); err != nil {
 		return proceed, err
 	}
 	r.v = restartView{
 		restartPlan: plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name,
-		DryRun: r.o.dryRun, choices: r.o,
+		DryRun: r.o.dryRun, options: r.o,
 	}
 	switch {
 	case plan.Refused:
@@ -75,7 +75,7 @@ func (r *restarter) plan(ctx context.Context) (outcome, error) {
 func (r *restarter) planText(s console.Style) string { return r.v.planText(s) }
 
 func (r *restarter) recheck(ctx context.Context) (outcome, error) {
-	_, now, err := r.look(ctx)
+	_, now, err := r.surveyAndPlan(ctx)
 	if err := surveyError(ctx, err); err != nil {
 		return proceed, err
 	}
@@ -87,13 +87,13 @@ func (r *restarter) recheck(ctx context.Context) (outcome, error) {
 
 func (r *restarter) end(o outcome) (ExitCode, error) { return r.v.end(r.c, o) }
 
-// toldWait is how long the agents get to tell of new values: their monitors look every ten seconds.
-const toldWait = 15 * time.Second
+// newValuesWait is how long the agents get to publish new values of settings. Their monitors check every ten seconds.
+const newValuesWait = 15 * time.Second
 
-// look plans the restarts. Where PostgreSQL says that a setting of another node was changed whose new value decides the order,
-// it waits for that node's agent to tell it.
-func (r *restarter) look(ctx context.Context) (survey.RestartFacts, restartPlan, error) {
-	began, idle := r.c.now(), &idleWait{cluster: r.s.Cluster, any: true, say: r.c.say}
+// surveyAndPlan surveys the cluster and plans the restarts. If another node has a pending setting whose new value decides
+// the order, it waits for that node's agent to publish the value.
+func (r *restarter) surveyAndPlan(ctx context.Context) (survey.RestartFacts, restartPlan, error) {
+	began, idle := r.c.now(), &idleWait{cluster: r.s.Cluster, allResources: true, say: r.c.say}
 	for {
 		found, err := r.s.Look(ctx, r.c.now())
 		if err != nil {
@@ -101,7 +101,7 @@ func (r *restarter) look(ctx context.Context) (survey.RestartFacts, restartPlan,
 		}
 		found.Waits = found.AskWaits(ctx)
 		f := r.s.ForRestart(ctx, found, r.c.Version)
-		if len(f.Untold()) > 0 && r.c.now().Sub(began) < toldWait && ctx.Err() == nil {
+		if len(f.Untold()) > 0 && r.c.now().Sub(began) < newValuesWait && ctx.Err() == nil {
 			r.pause(ctx)
 			continue
 		}

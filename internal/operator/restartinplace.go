@@ -13,41 +13,41 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// inPlaceWait is how long a primary may take to be restarted in place: its monitor looks for the request every ten seconds.
+// inPlaceWait bounds the restart of a primary in place. Its monitor checks for the request every ten seconds.
 const inPlaceWait = 3 * time.Minute
 
-// inPlace has the agent on the primary's node restart PostgreSQL as a primary. The agent forgets a request that it has seen, and
-// one for an earlier run of the server.
-func (r *restarter) inPlace(ctx context.Context, i *instanceRestart) error {
-	found, err := r.ready(ctx, i)
+// restartInPlace has the agent on the primary's node restart PostgreSQL as a primary. The agent discards a request that it
+// has seen, and one for an earlier start of the server.
+func (r *restarter) restartInPlace(ctx context.Context, i *instanceRestart) error {
+	found, err := r.awaitReady(ctx, i)
 	if err != nil {
 		return err
 	}
-	return r.inPlaceHeld(ctx, found, i)
+	return r.pauseAndRestart(ctx, found, i)
 }
 
-// inPlaceHeld has the clients of the pools wait from before the request on: the agent may heed it at any moment.
-func (r *restarter) inPlaceHeld(ctx context.Context, found survey.Survey, i *instanceRestart) error {
+// pauseAndRestart pauses the pools and then requests the restart, because the agent may act on the request at any moment.
+func (r *restarter) pauseAndRestart(ctx context.Context, found survey.Survey, i *instanceRestart) error {
 	m := newMover(r.c, r.s, found, switchoverView{switchoverPlan: switchoverPlan{From: i.Node, Target: i.Node, pools: r.o.pools}})
 	m.began = r.began
-	if err := m.holdClients(ctx); err != nil {
+	if err := m.pausePools(ctx); err != nil {
 		r.v.Pools = m.v.Pools
 		return fmt.Errorf("%s was not restarted: %w", i.Node, err)
 	}
-	if m.held == nil {
-		return r.askAgent(ctx, found, i, func() {})
+	if m.keeper == nil {
+		return r.requestRestart(ctx, found, i, func() {})
 	}
-	err := r.askAgent(ctx, found, i, m.held.letGo)
-	m.held.letGo()
-	r.v.Pools = <-m.held.resumed // bounded by what the pools are waited for
+	err := r.requestRestart(ctx, found, i, m.keeper.release)
+	m.keeper.release()
+	r.v.Pools = <-m.keeper.resumed // bounded by the timeouts of the pools
 	if n := slices.IndexFunc(r.v.Pools, func(p pausedPool) bool { return p.Error != "" }); n >= 0 && err == nil {
 		return fmt.Errorf("%s was not resumed", r.v.Pools[n].Name)
 	}
 	return err
 }
 
-// askAgent makes the request and waits. It calls back once the new server accepts writes.
-func (r *restarter) askAgent(ctx context.Context, found survey.Survey, i *instanceRestart, back func()) error {
+// requestRestart requests the restart and waits for it. It calls back as soon as the new server accepts writes.
+func (r *restarter) requestRestart(ctx context.Context, found survey.Survey, i *instanceRestart, back func()) error {
 	before := found.ReportOf(i.Node)
 	if before == nil {
 		return fmt.Errorf("%s was not restarted: PostgreSQL there has not answered", i.Node)
@@ -56,12 +56,12 @@ func (r *restarter) askAgent(ctx context.Context, found survey.Survey, i *instan
 	began := r.c.now()
 	asked, stopAsking := context.WithCancel(ctx)
 	defer stopAsking()
-	gap := startGap(asked, r.c, r.runsOf(ctx, found, i.Node, before.Started))
+	gap := startGap(asked, r.c, r.restartProbes(ctx, found, i.Node, before.Started))
 	name := crm.RestartAttribute(found.Resource.Name)
 	defer func() {
 		bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), constraintWait)
 		defer cancel()
-		_ = r.s.Cluster.DeletePrivate(bounded, i.Node, name) // the agent has, or it is too old to be heeded in five minutes
+		_ = r.s.Cluster.DeletePrivate(bounded, i.Node, name) // if this fails, the agent has deleted it, or ignores it after five minutes
 	}()
 	if err := r.s.Cluster.SetPrivate(ctx, i.Node, name, fmt.Sprintf("%d@%d", before.Started.UnixMicro(), r.c.now().Unix())); err != nil {
 		return err
@@ -72,18 +72,18 @@ func (r *restarter) askAgent(ctx context.Context, found survey.Survey, i *instan
 	stopAsking()
 	if length := gap.wait(); length > 0 {
 		seconds := length.Seconds()
-		r.v.GapSeconds, r.v.GapSource = &seconds, fmt.Sprintf("it was asked over SQL every %s", console.Duration(askEvery))
+		r.v.GapSeconds, r.v.GapSource = &seconds, fmt.Sprintf("it was asked over SQL every %s", console.Duration(probeInterval))
 	}
 	i.Restarted, i.Seconds = true, r.c.now().Sub(began).Seconds()
 	r.say("%s is a primary again, and its standbys stream", i.Node)
 	return nil
 }
 
-// runsOf ask whether the server before the restart, and the one after it, is a primary.
-func (r *restarter) runsOf(ctx context.Context, found survey.Survey, node string, started time.Time) (askers [2]asker) {
+// restartProbes returns the probes for the server before the restart and the one after it.
+func (r *restarter) restartProbes(ctx context.Context, found survey.Survey, node string, started time.Time) (probes [2]primaryProbe) {
 	conninfo, err := survey.Bounded(ctx, survey.LookWait, found.Instance.Conninfo)
-	for n := range askers {
-		askers[n] = func(ctx context.Context) (bool, error) {
+	for n := range probes {
+		probes[n] = func(ctx context.Context) (bool, error) {
 			if node == found.Node {
 				report, err := found.Instance.Report(ctx)
 				return !report.InRecovery && report.Started.Equal(started) == (n == 0), err
@@ -95,12 +95,12 @@ func (r *restarter) runsOf(ctx context.Context, found survey.Survey, node string
 			return !a.Report.InRecovery && a.Report.Started.Equal(started) == (n == 0), a.Err
 		}
 	}
-	return askers
+	return probes
 }
 
 // awaitPrimaryBack waits until a new server runs as the primary, and as many standbys confirm commits as before.
 func (r *restarter) awaitPrimaryBack(ctx context.Context, was survey.Survey, node string, back func()) error {
-	before, need := was.ReportOf(node), confirming(was)
+	before, need := was.ReportOf(node), synchronousStandbys(was)
 	missing, err := r.await(ctx, inPlaceWait, func(ctx context.Context) (missing, fatal error) {
 		found, err := r.s.Look(ctx, r.c.now())
 		switch now := found.ReportOf(node); {
@@ -114,7 +114,7 @@ func (r *restarter) awaitPrimaryBack(ctx context.Context, was survey.Survey, nod
 			missing = errors.New("the agent there has not restarted it; its log says why")
 		case now.InRecovery:
 			missing = errors.New("it is a standby")
-		case confirming(found) < need:
+		case synchronousStandbys(found) < need:
 			back() // commits wait for the standbys by themselves
 			missing = errFewerStandbys
 		default:

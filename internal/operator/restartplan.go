@@ -20,7 +20,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// restartPlan is which instances are restarted and in which order, and whether that may be tried.
+// restartPlan says which instances are restarted in which order, and whether the checks allow it.
 type restartPlan struct {
 	From      string             `json:"from,omitempty"`   // the primary
 	Target    string             `json:"target,omitempty"` // of the switchover, by the promotion scores before the restarts; empty without one
@@ -30,7 +30,7 @@ type restartPlan struct {
 	Instances []instanceRestart  `json:"instances"` // in the order of their restarts
 	Steps     []string           `json:"steps"`
 
-	along []string // what moves with the role
+	along []string // the resources that are colocated with the primary
 }
 
 // instanceRestart is an instance that is to be restarted.
@@ -46,7 +46,7 @@ type instanceRestart struct {
 	Seconds    float64  `json:"away_seconds,omitempty"` // until it streamed again
 }
 
-// why says what the restart is for.
+// why describes why the instance needs a restart.
 func (i instanceRestart) why() string {
 	var because []string
 	if i.NewVersion != "" {
@@ -62,22 +62,22 @@ func (i instanceRestart) why() string {
 type restartPlanner struct {
 	*diagnosis.Diagnosis
 	facts survey.RestartFacts
-	o     restartChoices
+	o     restartOptions
 	plan  restartPlan
 }
 
-// planRestart judges a survey.
-func planRestart(f survey.RestartFacts, o restartChoices) restartPlan {
+// planRestart makes the plan from the facts.
+func planRestart(f survey.RestartFacts, o restartOptions) restartPlan {
 	p := restartPlanner{Diagnosis: diagnosis.Of(f.Survey), facts: f, o: o}
 	p.plan = restartPlan{From: p.PromotedNode(), Steps: []string{}, Instances: []instanceRestart{}}
 	if p.Live() && p.plan.From == "" {
-		p.wrong("primary", diagnosis.LevelError, "", "no node is promoted", "one node", "pgsqlms status")
+		p.addFinding("primary", diagnosis.LevelError, "", "no node is promoted", "one node", "pgsqlms status")
 	}
 	p.choose()
-	p.unanswered()
-	p.sizes()
-	in := planner{Diagnosis: p.Diagnosis}
-	if p.moves() {
+	p.checkUnanswered()
+	p.checkSizes()
+	in := switchoverPlanner{Diagnosis: p.Diagnosis}
+	if p.needsSwitchover() {
 		var move diagnosis.Switchover
 		in.Diagnosis, move = diagnosis.OfSwitchover(f.Survey, "")
 		in.From, in.Target, p.plan.Target = move.From, move.Target, move.Target
@@ -93,7 +93,7 @@ func planRestart(f survey.RestartFacts, o restartChoices) restartPlan {
 	return p.plan
 }
 
-// withPools checks the pools before any instance is restarted. They are needed for the primary alone.
+// withPools checks the pools before any instance is restarted, and adds their step. Only the primary's restart needs them.
 func (p *restartPlan) withPools(ctx context.Context, pools []*pool.Pool, cib crm.CIB) {
 	n := slices.IndexFunc(p.Instances, func(i instanceRestart) bool { return i.Primary })
 	if len(pools) == 0 || n < 0 {
@@ -112,13 +112,13 @@ func (p *restartPlan) withPools(ctx context.Context, pools []*pool.Pool, cib crm
 		names, during, console.Duration(pausedAtMost), console.Duration(pauseWait)))
 }
 
-// moves says whether the primary's role has to move.
-func (p *restartPlanner) moves() bool {
+// needsSwitchover reports whether the plan includes a switchover.
+func (p *restartPlanner) needsSwitchover() bool {
 	return slices.ContainsFunc(p.plan.Instances, func(i instanceRestart) bool { return i.Primary && !i.InPlace })
 }
 
-// wrong adds what is not as it should be.
-func (p *restartPlanner) wrong(check string, level diagnosis.Level, node, found, expected, todo string) {
+// addFinding adds a failed check to the plan.
+func (p *restartPlanner) addFinding(check string, level diagnosis.Level, node, found, expected, todo string) {
 	p.plan.Checks.Add(check, node, false, level, found, expected, todo)
 }
 
@@ -126,12 +126,12 @@ func (p *restartPlanner) wrong(check string, level diagnosis.Level, node, found,
 func (p *restartPlanner) choose() {
 	for _, name := range p.o.nodes {
 		if !slices.ContainsFunc(p.Nodes, func(v diagnosis.Node) bool { return v.Name == name && v.Role != diagnosis.RoleNone }) {
-			p.wrong("instances", diagnosis.LevelError, "", "no PostgreSQL runs on a node "+name, "one of "+console.OrNone(p.NodeNames()), "pgsqlms status")
+			p.addFinding("instances", diagnosis.LevelError, "", "no PostgreSQL runs on a node "+name, "one of "+console.OrNone(p.NodeNames()), "pgsqlms status")
 		}
 	}
 	nodes := slices.Clone(p.Nodes)
 	slices.SortStableFunc(nodes, func(a, b diagnosis.Node) int {
-		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(scoreOf(a), scoreOf(b)))
+		return cmp.Or(cmp.Compare(primaryLast(a), primaryLast(b)), cmp.Compare(scoreOf(a), scoreOf(b)))
 	})
 	for _, v := range nodes {
 		if v.Role == diagnosis.RoleNone || len(p.o.nodes) > 0 && !slices.Contains(p.o.nodes, v.Name) {
@@ -144,12 +144,12 @@ func (p *restartPlanner) choose() {
 		if p.o.pending && !p.isPending(v, i) {
 			continue
 		}
-		i.WritesWait = !i.Primary && p.isNeeded(v.Name)
+		i.WritesWait = !i.Primary && p.blocksCommits(v.Name)
 		p.plan.Instances = append(p.plan.Instances, i)
 	}
 }
 
-func rank(v diagnosis.Node) int {
+func primaryLast(v diagnosis.Node) int {
 	if v.Role == diagnosis.RolePrimary {
 		return 1
 	}
@@ -163,43 +163,43 @@ func scoreOf(v diagnosis.Node) int {
 	return *v.Score
 }
 
-// isPending says whether something waits for an instance's restart, and names what is not known of that.
+// isPending reports whether an instance needs a restart, and adds a finding if that is unknown.
 func (p *restartPlanner) isPending(v diagnosis.Node, i instanceRestart) bool {
 	switch tells, err := p.facts.Tells(v.Name); {
 	case !v.Asked:
-		p.wrong("pending", diagnosis.LevelError, v.Name, "PostgreSQL has not answered, so it is not known whether it needs a restart", "an answer", p.AskThere("pgsqlms restart --pending"))
+		p.addFinding("pending", diagnosis.LevelError, v.Name, "PostgreSQL has not answered, so it is not known whether it needs a restart", "an answer", p.AskThere("pgsqlms restart --pending"))
 	case err != nil:
-		p.wrong("pending", diagnosis.LevelError, v.Name, "it is not known whether a newer PostgreSQL is installed: "+console.FirstLine(err), "an answer", "run the command again")
+		p.addFinding("pending", diagnosis.LevelError, v.Name, "it is not known whether a newer PostgreSQL is installed: "+console.FirstLine(err), "an answer", "run the command again")
 	case !tells:
-		p.wrong("pending", diagnosis.LevelWarning, v.Name, "the agent there is of another version, so it is not known whether a newer PostgreSQL is installed", "this version",
+		p.addFinding("pending", diagnosis.LevelWarning, v.Name, "the agent there is of another version, so it is not known whether a newer PostgreSQL is installed", "this version",
 			"upgrade the agent there; or restart it whatever is installed: pgsqlms restart "+shell.Word(v.Name))
 	}
 	return len(i.Settings) > 0 || i.NewVersion != ""
 }
 
-// unanswered names what cannot be checked without an instance's answer. A standby that does not answer may be restarted all the
-// same, since that may be its cure.
-func (p *restartPlanner) unanswered() {
+// checkUnanswered adds findings for instances that have not answered. Such a standby may still be restarted, because that
+// may cure it.
+func (p *restartPlanner) checkUnanswered() {
 	primary := p.ReportOf(p.plan.From)
 	switch {
 	case len(p.plan.Instances) == 0 || p.plan.From == "":
 		return
 	case primary == nil:
-		p.wrong("primary", diagnosis.LevelError, p.plan.From, "PostgreSQL has not answered, so it is not known whether commits wait for a standby, and whether one starts again",
+		p.addFinding("primary", diagnosis.LevelError, p.plan.From, "PostgreSQL has not answered, so it is not known whether commits wait for a standby, and whether one starts again",
 			"an answer", p.AskThere("pgsqlms status"))
 	case primary.Blind != "" && primary.SynchronousStandbyNames != "":
-		p.wrong("primary", diagnosis.LevelError, p.plan.From, "the role "+primary.Blind+" may not see whether commits wait for a standby", "a role in pg_monitor", "run the command on "+p.plan.From)
+		p.addFinding("primary", diagnosis.LevelError, p.plan.From, "the role "+primary.Blind+" may not see whether commits wait for a standby", "a role in pg_monitor", "run the command on "+p.plan.From)
 	}
 	for _, i := range p.plan.Instances {
 		if !i.Primary && p.ReportOf(i.Node) == nil {
-			p.wrong(sizesCheck, diagnosis.LevelWarning, i.Node, "PostgreSQL has not answered, so it is not known whether it starts again with its settings", "an answer", "pgsqlms check, on "+i.Node)
+			p.addFinding(sizesCheck, diagnosis.LevelWarning, i.Node, "PostgreSQL has not answered, so it is not known whether it starts again with its settings", "an answer", "pgsqlms check, on "+i.Node)
 		}
 	}
 }
 
-// isNeeded says whether commits wait for a standby as long as it is away: without it fewer are left than
-// synchronous_standby_names asks for.
-func (p *restartPlanner) isNeeded(node string) bool {
+// blocksCommits reports whether commits wait while a standby is down, because fewer are left than synchronous_standby_names
+// requires.
+func (p *restartPlanner) blocksCommits(node string) bool {
 	primary := p.ReportOf(p.plan.From)
 	if primary == nil {
 		return false
@@ -211,7 +211,7 @@ func (p *restartPlanner) isNeeded(node string) bool {
 	left, counts := 0, false
 	for _, row := range primary.Standbys {
 		switch {
-		case row.State != "streaming" || !confirms(row.SyncState):
+		case row.State != "streaming" || !isSynchronous(row.SyncState):
 		case strings.EqualFold(row.ApplicationName, node):
 			counts = true
 		default:
@@ -221,14 +221,15 @@ func (p *restartPlanner) isNeeded(node string) bool {
 	return counts && left < names.Need
 }
 
-// confirms says whether commits may wait for a standby of that sync_state.
-func confirms(state string) bool {
+// isSynchronous reports whether commits may wait for a standby with this sync_state.
+func isSynchronous(state string) bool {
 	return slices.Contains([]string{"sync", "quorum", "potential"}, state)
 }
 
-// sizes looks at the settings of which a standby needs as much as its primary. PostgreSQL does not start as a standby with less
-// than the primary has had. So a primary for which one gets smaller is restarted first, and as a primary.
-func (p *restartPlanner) sizes() {
+// checkSizes checks the settings that must be at least as high on a standby as on its primary, such as max_connections.
+// PostgreSQL does not start as a standby with less than the primary had. So a primary whose value decreases is restarted
+// first, and in place.
+func (p *restartPlanner) checkSizes() {
 	primary := p.ReportOf(p.plan.From)
 	if primary == nil {
 		return
@@ -237,51 +238,51 @@ func (p *restartPlanner) sizes() {
 	for _, i := range p.plan.Instances {
 		sizes, untold := p.facts.NextSizes(i.Node)
 		if len(untold) > 0 {
-			p.wrong(sizesCheck, diagnosis.LevelError, i.Node, "the new value of "+strings.Join(untold, ", ")+" is not known: the agent there has not told it",
-				"an agent of this version, which tells it within "+console.Duration(toldWait), "pgsqlms check")
+			p.addFinding(sizesCheck, diagnosis.LevelError, i.Node, "the new value of "+strings.Join(untold, ", ")+" is not known: the agent there has not told it",
+				"an agent of this version, which tells it within "+console.Duration(newValuesWait), "pgsqlms check")
 			return
 		}
 		next[i.Node] = sizes
 	}
 	after := next[p.plan.From]
 	if smaller := pg.Smaller(after, primary.Sizes); len(smaller) > 0 {
-		p.shrink(smaller, after, next)
+		p.planDecrease(smaller, after, next)
 		return
 	}
 	most := maps.Clone(primary.Sizes)
 	for _, i := range p.plan.Instances {
 		if i.Primary {
-			p.enough(i.Node, next[i.Node], most, "a standby that may be the next primary")
+			p.checkEnough(i.Node, next[i.Node], most, "a standby that may be the next primary")
 			continue
 		}
-		p.enough(i.Node, next[i.Node], primary.Sizes, "the primary")
+		p.checkEnough(i.Node, next[i.Node], primary.Sizes, "the primary")
 		for name, size := range next[i.Node] {
 			most[name] = max(most[name], size)
 		}
 	}
 }
 
-// sizesCheck is the name under which what sizes finds is listed.
+// sizesCheck is the name under which checkSizes lists its findings.
 const sizesCheck = "sizes"
 
-// enough looks whether an instance could start as a standby of another one.
-func (p *restartPlanner) enough(node string, sizes, needed map[string]int, whose string) {
+// checkEnough adds an error for each setting that is too low for the instance to start as a standby of another one.
+func (p *restartPlanner) checkEnough(node string, sizes, needed map[string]int, whose string) {
 	for _, name := range pg.Smaller(sizes, needed) {
-		p.wrong(sizesCheck, diagnosis.LevelError, node, fmt.Sprintf("%s would be %d, less than the %d of %s: PostgreSQL would not start", name, sizes[name], needed[name], whose),
+		p.addFinding(sizesCheck, diagnosis.LevelError, node, fmt.Sprintf("%s would be %d, less than the %d of %s: PostgreSQL would not start", name, sizes[name], needed[name], whose),
 			"the same on all nodes", "set it to the same on all nodes, and have them read it: select pg_reload_conf()")
 	}
 }
 
-// shrink plans the restart of the primary in place. Its new values must not be more than a standby runs with, which would stop
-// to replay.
-func (p *restartPlanner) shrink(smaller []string, after map[string]int, next map[string]map[string]int) {
+// planDecrease plans the restart of the primary in place. None of its new values may exceed a standby's current one, or that
+// standby would pause its replay.
+func (p *restartPlanner) planDecrease(smaller []string, after map[string]int, next map[string]map[string]int) {
 	for _, v := range p.Nodes {
 		report := p.ReportOf(v.Name)
 		if v.Role != diagnosis.RoleStandby || report == nil {
 			continue
 		}
 		if bigger := pg.Smaller(report.Sizes, after); len(bigger) > 0 {
-			p.wrong(sizesCheck, diagnosis.LevelError, p.plan.From, fmt.Sprintf("%s gets smaller, and %s bigger than on %s: one needs the primary restarted first, and the other one the standbys",
+			p.addFinding(sizesCheck, diagnosis.LevelError, p.plan.From, fmt.Sprintf("%s gets smaller, and %s bigger than on %s: one needs the primary restarted first, and the other one the standbys",
 				strings.Join(smaller, ", "), strings.Join(bigger, ", "), v.Name), "one of both at a time", "set "+strings.Join(smaller, ", ")+" back on all nodes, restart, and make it smaller after that")
 			return
 		}
@@ -291,11 +292,11 @@ func (p *restartPlanner) shrink(smaller []string, after map[string]int, next map
 	first.InPlace = true
 	p.plan.Instances = slices.Insert(slices.Delete(p.plan.Instances, n, n+1), 0, first)
 	for _, i := range p.plan.Instances[1:] {
-		p.enough(i.Node, next[i.Node], after, "the primary")
+		p.checkEnough(i.Node, next[i.Node], after, "the primary")
 	}
 }
 
-// steps says what will happen.
+// steps lists the steps of the plan.
 func (p *restartPlanner) steps() {
 	for _, i := range p.plan.Instances {
 		why := ""
@@ -320,12 +321,12 @@ func (p *restartPlanner) steps() {
 	p.plan.Steps = append(p.plan.Steps, "each step begins when the instance before streams and confirms commits again; the first trouble ends the command")
 }
 
-// restartBound is as long as a standby may take to be stopped and started, and to stream.
+// restartBound returns how long a standby may take to stop, start and stream.
 func restartBound(f survey.Survey) time.Duration {
 	return timeoutOf(f.Resource, metadata.Stop) + timeoutOf(f.Resource, metadata.Start) + 4*timeoutOf(f.Resource, metadata.Notify) + streamWait
 }
 
-// changedFrom says what speaks against carrying out what was agreed to; empty for nothing.
+// changedFrom describes why the confirmed plan no longer holds; empty if it does.
 func (p restartPlan) changedFrom(agreed restartPlan) string {
 	nodes := func(p restartPlan) (names []string) {
 		for _, i := range p.Instances {
@@ -333,7 +334,7 @@ func (p restartPlan) changedFrom(agreed restartPlan) string {
 		}
 		return names
 	}
-	wrong := sinceAsked(p.Checks)
+	wrong := errorsSincePrompt(p.Checks)
 	switch {
 	case wrong != "":
 		return wrong

@@ -16,20 +16,20 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// restarter carries restarts out.
+// restarter is the procedure of pgsqlms restart.
 type restarter struct {
 	runner
 	s survey.Surveyor
-	o restartChoices
+	o restartOptions
 	v restartView
 }
 
-func newRestarter(c *call, s survey.Surveyor, o restartChoices) *restarter {
+func newRestarter(c *call, s survey.Surveyor, o restartOptions) *restarter {
 	return &restarter{runner: newRunner(c), s: s, o: o}
 }
 
-// carryOut restarts one instance after the other, and stops at the first trouble.
-func (r *restarter) carryOut(ctx context.Context) (ExitCode, error) {
+// runAction restarts one instance after the other, and stops at the first error.
+func (r *restarter) execute(ctx context.Context) (ExitCode, error) {
 	stop := r.begin()
 	defer stop()
 	var err error
@@ -37,11 +37,11 @@ func (r *restarter) carryOut(ctx context.Context) (ExitCode, error) {
 		i := &r.v.Instances[n]
 		switch {
 		case i.InPlace:
-			err = r.inPlace(ctx, i)
+			err = r.restartInPlace(ctx, i)
 		case i.Primary:
-			err = r.move(ctx, i)
+			err = r.restartBySwitchover(ctx, i)
 		default:
-			err = r.standby(ctx, i)
+			err = r.restartStandby(ctx, i)
 		}
 		if err != nil {
 			break
@@ -68,9 +68,9 @@ func (r *restarter) primary(ctx context.Context) string {
 	return strings.Join(state.Primaries(r.v.primitive), ", ")
 }
 
-// standby has Pacemaker stop a standby, and start it again as soon as the stop has begun.
-func (r *restarter) standby(ctx context.Context, i *instanceRestart) error {
-	was, err := r.ready(ctx, i)
+// restartStandby has Pacemaker stop a standby and start it again, and waits until it streams.
+func (r *restarter) restartStandby(ctx context.Context, i *instanceRestart) error {
+	was, err := r.awaitReady(ctx, i)
 	if err != nil {
 		return err
 	}
@@ -87,13 +87,13 @@ func (r *restarter) standby(ctx context.Context, i *instanceRestart) error {
 	return nil
 }
 
-// ready looks before an instance is restarted, and waits for what passes by itself, as a standby that replays what the primary
-// had written by then: a setting that got smaller there is in the WAL, and counts where it is replayed.
-func (r *restarter) ready(ctx context.Context, i *instanceRestart) (found survey.Survey, err error) {
+// awaitReady waits until an instance can be restarted. A standby must first replay what the primary had written when the
+// wait began: a decreased setting is in the WAL, and takes effect when it is replayed.
+func (r *restarter) awaitReady(ctx context.Context, i *instanceRestart) (found survey.Survey, err error) {
 	var written wal.LSN
 	missing, _ := r.await(ctx, readyWait, func(ctx context.Context) (missing, fatal error) {
 		if found, missing = r.s.Look(ctx, r.c.now()); missing == nil {
-			missing = r.against(found, i)
+			missing = r.obstacle(found, i)
 		}
 		primary, own := found.ReportOf(r.v.From), found.ReportOf(i.Node)
 		if missing != nil || primary == nil || own == nil || !own.InRecovery || own.ReplayPaused {
@@ -110,12 +110,12 @@ func (r *restarter) ready(ctx context.Context, i *instanceRestart) (found survey
 	return found, nil
 }
 
-// readyWait is how long the cluster gets to be ready for the next restart. A standby that was restarted has its promotion score
+// readyWait bounds the wait for the cluster to be ready for the next restart. A restarted standby has its promotion score
 // within seconds.
 const readyWait = time.Minute
 
-// against is what stands against the restart of a standby.
-func (r *restarter) against(found survey.Survey, i *instanceRestart) error {
+// obstacle returns what prevents the restart of an instance; nil for nothing.
+func (r *restarter) obstacle(found survey.Survey, i *instanceRestart) error {
 	d := diagnosis.Of(found)
 	wrong := d.Select(func(one diagnosis.Case) bool { return one.StopsSwitchover("", "") })
 	switch {
@@ -135,8 +135,8 @@ func (r *restarter) against(found survey.Survey, i *instanceRestart) error {
 	return nil
 }
 
-// halt makes the constraint that stops the instance, and removes it as soon as Pacemaker has begun to stop. So nothing keeps
-// the instance down if this command is killed a moment later. If it is killed before, the constraint ends by itself.
+// halt creates the constraint that stops the instance, and removes it as soon as the stop has begun. So nothing keeps the
+// instance down if the command is killed later. If it is killed earlier, the constraint expires.
 func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) error {
 	clone := found.Resource.Outer()
 	if err := r.stillStandby(ctx, found.Resource.Name, node); err != nil {
@@ -161,7 +161,8 @@ func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) 
 	return err
 }
 
-// stillStandby asks right before the constraint is made: it would stop a node that has become the primary since the last look.
+// stillStandby returns an error unless the node is an idle standby. It is called right before the constraint is created,
+// which would stop a node that was promoted since the last survey.
 func (r *restarter) stillStandby(ctx context.Context, resource, node string) error {
 	state, err := survey.Bounded(ctx, survey.PatientTool, r.s.Cluster.State)
 	placed, _ := state.On(resource, node)
@@ -174,10 +175,10 @@ func (r *restarter) stillStandby(ctx context.Context, resource, node string) err
 	return nil
 }
 
-// haltWait is how long Pacemaker gets to begin to stop an instance, and how long a constraint holds that nobody removes.
+// haltWait bounds the wait for Pacemaker to begin a stop. It is also the lifetime of the constraint.
 const haltWait = 90 * time.Second
 
-// awaitHalted waits until Pacemaker stops the instance.
+// awaitHalted waits until Pacemaker has begun to stop the instance.
 func (r *restarter) awaitHalted(ctx context.Context, resource, node string) error {
 	missing, _ := r.await(ctx, haltWait, func(ctx context.Context) (missing, fatal error) {
 		state, err := survey.Bounded(ctx, survey.PatientTool, r.s.Cluster.State)
@@ -195,7 +196,7 @@ func (r *restarter) awaitHalted(ctx context.Context, resource, node string) erro
 // awaitBack waits until an instance that was restarted streams, and as many standbys confirm commits as before.
 func (r *restarter) awaitBack(ctx context.Context, was survey.Survey, i *instanceRestart) error {
 	wait := restartBound(was)
-	before, need := was.ReportOf(i.Node), confirming(was)
+	before, need := was.ReportOf(i.Node), synchronousStandbys(was)
 	missing, err := r.await(ctx, wait, func(ctx context.Context) (missing, fatal error) {
 		found, err := r.s.Look(ctx, r.c.now())
 		if err != nil {
@@ -205,12 +206,12 @@ func (r *restarter) awaitBack(ctx context.Context, was survey.Survey, i *instanc
 			r.v.ToDo = "repair that; " + diagnosis.Cleanup(was.Resource.Name, i.Node)
 			return nil, fmt.Errorf("%s did not come back: %s failed: %s", i.Node, f.Operation, cmp.Or(f.Reason, f.Text))
 		}
-		switch state, now := notBack(found, i.Node), found.ReportOf(i.Node); {
+		switch state, now := stateUnlessStreaming(found, i.Node), found.ReportOf(i.Node); {
 		case state != "":
 			missing = errors.New(state)
 		case before != nil && now != nil && now.Started.Equal(before.Started):
 			missing = errors.New("it has not been restarted")
-		case !i.Primary && confirming(found) < need:
+		case !i.Primary && synchronousStandbys(found) < need:
 			missing = errFewerStandbys
 		}
 		return missing, nil
@@ -223,8 +224,8 @@ func (r *restarter) awaitBack(ctx context.Context, was survey.Survey, i *instanc
 
 var errFewerStandbys = errors.New("fewer standbys confirm commits than before")
 
-// notBack is what a restarted instance lacks to be a standby that streams; empty for nothing.
-func notBack(found survey.Survey, node string) string {
+// stateUnlessStreaming returns the state of a restarted instance; empty if it is a standby that streams.
+func stateUnlessStreaming(found survey.Survey, node string) string {
 	for _, v := range diagnosis.Of(found).Nodes {
 		if v.Name == node && (v.Role != diagnosis.RoleStandby || v.State != diagnosis.StateStreaming) {
 			return string(v.State)
@@ -233,11 +234,11 @@ func notBack(found survey.Survey, node string) string {
 	return ""
 }
 
-// confirming is how many standbys confirm commits, or would.
-func confirming(found survey.Survey) (n int) {
+// synchronousStandbys returns the number of streaming standbys that confirm commits, or could.
+func synchronousStandbys(found survey.Survey) (n int) {
 	if primary := found.ReportOf(found.PromotedNode()); primary != nil {
 		for _, row := range primary.Standbys {
-			if row.State == "streaming" && confirms(row.SyncState) {
+			if row.State == "streaming" && isSynchronous(row.SyncState) {
 				n++
 			}
 		}
@@ -245,7 +246,7 @@ func confirming(found survey.Survey) (n int) {
 	return n
 }
 
-// newFailure is one of the resource on a node that was not there before.
+// newFailure returns a failure of the resource on a node that is in now and not in before.
 func newFailure(before, now crm.State, resource, node string) (crm.Failure, bool) {
 	for _, f := range now.Failures {
 		if f.Resource() == resource && f.Node == node && !slices.Contains(before.Failures, f) {
@@ -255,16 +256,16 @@ func newFailure(before, now crm.State, resource, node string) (crm.Failure, bool
 	return crm.Failure{}, false
 }
 
-// move gives the primary's role to the best standby, which restarts the old primary.
-func (r *restarter) move(ctx context.Context, i *instanceRestart) error {
-	found, plan, err := r.readyToMove(ctx)
+// restartBySwitchover switches over to the best standby, which restarts the old primary.
+func (r *restarter) restartBySwitchover(ctx context.Context, i *instanceRestart) error {
+	found, plan, err := r.awaitSwitchoverChecks(ctx)
 	if err != nil {
 		return err
 	}
 	m := newMover(r.c, r.s, found, switchoverView{switchoverPlan: plan, Resource: found.Resource.Clone, primitive: found.Resource.Name})
 	m.began = r.began
 	moving := r.c.now()
-	if err := m.holdClients(ctx); err != nil {
+	if err := m.pausePools(ctx); err != nil {
 		return fmt.Errorf("the role was not moved: %w", err)
 	}
 	m.move(ctx)
@@ -284,10 +285,10 @@ func (r *restarter) move(ctx context.Context, i *instanceRestart) error {
 	return nil
 }
 
-// readyToMove waits until the checks of a switchover find nothing in its way.
-func (r *restarter) readyToMove(ctx context.Context) (found survey.Survey, plan switchoverPlan, err error) {
+// awaitSwitchoverChecks waits until the checks of a switchover pass.
+func (r *restarter) awaitSwitchoverChecks(ctx context.Context) (found survey.Survey, plan switchoverPlan, err error) {
 	missing, _ := r.await(ctx, readyWait, func(ctx context.Context) (missing, fatal error) {
-		switch found, plan, missing = lookForSwitchover(ctx, r.c, r.s, "", r.o.pools, nil); {
+		switch found, plan, missing = surveyForSwitchover(ctx, r.c, r.s, "", r.o.pools, nil); {
 		case missing != nil:
 		case plan.From != r.v.From:
 			missing = fmt.Errorf("the primary is %s, and it was %s", console.OrUnknown(plan.From, true), r.v.From)

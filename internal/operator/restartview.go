@@ -10,15 +10,15 @@ import (
 
 // The outcome of restarts beside those of a switchover.
 const (
-	outcomeStopped outcome = "stopped" // at the first trouble: some instances may be restarted, and the others are not
+	outcomeStopped outcome = "stopped" // at the first error; some instances may have been restarted
 )
 
-// restartView is what `pgsqlms restart` shows, and its JSON.
+// restartView is the result of `pgsqlms restart`, and its JSON.
 type restartView struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"`
 	restartPlan
-	choices    restartChoices
+	options    restartOptions
 	primitive  string
 	DryRun     bool         `json:"dry_run"`
 	Outcome    outcome      `json:"outcome"`
@@ -32,7 +32,7 @@ type restartView struct {
 	GoOn       string       `json:"go_on,omitempty"` // the command that does the rest
 }
 
-// planText is what is shown before the question.
+// planText returns the plan as it is shown before the confirmation prompt.
 func (v restartView) planText(s console.Style) string {
 	var b strings.Builder
 	title := "nothing to restart"
@@ -46,7 +46,7 @@ func (v restartView) planText(s console.Style) string {
 	return b.String()
 }
 
-// nodes are those of the plan's instances that were restarted, or that were not.
+// nodes returns the nodes of the plan that were restarted, or those that were not.
 func (v restartView) nodes(restarted bool) (names []string) {
 	for _, i := range v.Instances {
 		if i.Restarted == restarted {
@@ -61,8 +61,8 @@ func (v *restartView) end(c *call, o outcome) (ExitCode, error) {
 	v.Outcome = o
 	if left := v.nodes(false); len(left) > 0 && (o == outcomeStopped || o == outcomeInterrupted) {
 		v.GoOn = "pgsqlms restart " + shell.Line(left...)
-		if v.choices.pending {
-			v.GoOn = strings.Join(append([]string{"pgsqlms restart --pending"}, v.choices.nodes...), " ")
+		if v.options.pending {
+			v.GoOn = strings.Join(append([]string{"pgsqlms restart --pending"}, v.options.nodes...), " ")
 		}
 	}
 	return printOutcome(c, o, v, v.endText)
@@ -74,8 +74,8 @@ func (v restartView) endText(s console.Style) string {
 	switch {
 	case v.Outcome == outcomeRefused && v.Reason != "":
 		e.Line("refused, nothing was done: %s", v.Reason)
-	case nothingDone(e, v.Outcome, v.Checks):
-	case v.Outcome == outcomeNothing && v.choices.pending:
+	case writeNothingDone(e, v.Outcome, v.Checks):
+	case v.Outcome == outcomeNothing && v.options.pending:
 		e.Line("nothing waits for a restart")
 	case v.Outcome == outcomeNothing:
 		e.Line("no PostgreSQL runs: nothing to restart")

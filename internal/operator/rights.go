@@ -7,10 +7,10 @@ import (
 	"pgsqlms/metadata"
 )
 
-// ofPrograms are the commands that Pacemaker, systemd or this program start, each as the user that it needs.
-var ofPrograms = []string{"alert", "http", keepPoolsName, metadata.RepairProcess}
+// internalCommands are started by Pacemaker, systemd or this program, each as the user that it needs.
+var internalCommands = []string{"alert", "http", keepPoolsName, metadata.RepairProcess}
 
-// withRights runs a command only for a user to whom it tells the truth.
+// withRights wraps an action so that it refuses a user who lacks the rights for a complete survey.
 func withRights(run action) action {
 	return func(ctx context.Context, c *call) (ExitCode, error) {
 		switch err := survey.NewSurveyor(c.Environ, c.resource).MayLook(ctx, c.uid()); {

@@ -28,11 +28,11 @@ func TestAnotherUserIsToldToRunItAsRoot(t *testing.T) {
 		c, err := parse(cmd, Process{Args: args, Environ: environ, Stdout: &out, Stderr: &out})
 		require.NoError(t, err)
 		c.uid = func() int { return member }
-		require.Equal(t, ExitUnknown, c.carryOut(t.Context(), cmd.name, c.run), args)
+		require.Equal(t, ExitUnknown, c.runAction(t.Context(), cmd.name, c.run), args)
 		require.Regexp(t, `^[^\n]*uid 54321, expected root or nobody; to do: run it as root\n$`, out.String(), args)
 	}
 
-	for _, name := range ofPrograms {
+	for _, name := range internalCommands {
 		_, known := find(name)
 		require.True(t, known, name)
 	}

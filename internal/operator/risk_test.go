@@ -35,7 +35,7 @@ const (
 
 var unacknowledged = past.Divergence{Left: at(2, 0x1742228), Bytes: 162472}
 
-func (c fork) found(t *testing.T) (found foundToRepair) {
+func (c fork) found(t *testing.T) (found repairSurvey) {
 	t.Helper()
 	text, err := os.ReadFile("../crm/testdata/diverged.cib.xml")
 	require.NoError(t, err)
@@ -53,7 +53,7 @@ func (c fork) found(t *testing.T) (found foundToRepair) {
 		const set = `<cluster_property_set id="pgsqlms-lineage">`
 		replace(set, set+`<nvpair id="r" name="`+crm.RepairsProperty("pgsqld", "n2")+`" value="`+c.notes+`"/>`)
 	}
-	return toRepair(t, metadata.RepairCopy, func(f *foundToRepair) {
+	return toRepair(t, metadata.RepairCopy, func(f *repairSurvey) {
 		f.CIB, err = crm.ParseCIB(cib)
 		require.NoError(t, err)
 		f.Diverged = map[string]past.Divergence{"n1": c.n1}
@@ -113,11 +113,11 @@ func TestCommitsAtRisk(t *testing.T) {
 	}
 }
 
-// The first node that is found diverged is not repaired while it is open whether most nodes are, and does not wait for ever.
+// The first diverged node waits, for a bounded time, while it is unknown whether most nodes have diverged.
 func TestRepairWaitsForNodesThatMayHaveDiverged(t *testing.T) {
 	found := fork{record: settledRecord, n1: unacknowledged}.found(t)
 	found.Others = map[string]survey.Answer{"n3": primaryAt(at(3, 0x1742340))}
-	found.plan = planRejoin(found.RejoinFacts, found.wishes)
+	found.plan = planRejoin(found.RejoinFacts, found.options)
 	is := repair.Judge(metadata.RepairCopy, found.Facts, found.Taken)
 	require.Equal(t, repair.Verdict{Reason: is.Reason}, is)
 	require.Contains(t, is.Reason, "no standby streams on n2")
@@ -125,13 +125,13 @@ func TestRepairWaitsForNodesThatMayHaveDiverged(t *testing.T) {
 	require.True(t, repair.Judge(metadata.RepairCopy, found.Facts, found.Taken).Repair)
 }
 
-// What cannot be read is not taken for harmless, and is read again.
+// What cannot be read is not taken for harmless: the repair waits.
 func TestRepairWaitsForWhatIsUnknown(t *testing.T) {
 	unread := unacknowledged
 	unread.Alone = past.AloneBy("", os.ErrPermission)
 	unasked := fork{record: settledRecord, n1: unacknowledged}.found(t)
 	unasked.DivergedErr = errors.New("no answer")
-	for why, found := range map[string]foundToRepair{"cannot be read": fork{record: settledRecord, n1: unread}.found(t), "no answer": unasked} {
+	for why, found := range map[string]repairSurvey{"cannot be read": fork{record: settledRecord, n1: unread}.found(t), "no answer": unasked} {
 		is := repair.Judge(metadata.RepairCopy, found.Facts, found.Taken)
 		require.Equal(t, repair.Verdict{Reason: is.Reason}, is)
 		require.Contains(t, is.Reason, why)

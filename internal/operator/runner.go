@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/console"
 )
 
-// lookEvery is the pause between two queries of Pacemaker. crm_mon costs about 50 ms of CPU time.
-const lookEvery = 500 * time.Millisecond
+// pollInterval is the pause between two queries of Pacemaker. crm_mon costs about 50 ms of CPU time.
+const pollInterval = 500 * time.Millisecond
 
 // runner prints the steps of a procedure and does its waiting.
 type runner struct {
@@ -19,11 +19,11 @@ type runner struct {
 	every time.Duration // the pause between two checks of a wait
 }
 
-func newRunner(c *call) runner { return runner{c: c, every: lookEvery} }
+func newRunner(c *call) runner { return runner{c: c, every: pollInterval} }
 
 // begin starts the clock, and ignores SIGPIPE and SIGTSTP until stop is called.
 func (r *runner) begin() (stop func()) {
-	stop = outliveReaders()
+	stop = ignorePipeAndSuspend()
 	r.began = r.c.now()
 	return stop
 }

@@ -21,7 +21,7 @@ func statusCommand() subcommand {
 		name:    "status",
 		purpose: "which node is the primary, who streams from it, and what is wrong",
 		args:    " [--watch SECONDS]",
-		forms:   []output{outputText, outputJSON, outputPrometheus, outputNagios},
+		formats: []output{outputText, outputJSON, outputPrometheus, outputNagios},
 		example: "pgsqlms status                     # once\n" +
 			"pgsqlms status --watch 5           # again every 5 seconds, until Ctrl-C\n" +
 			"pgsqlms status --output json | jq '.nodes[] | {node, role, state, lag_bytes}'\n",
@@ -33,7 +33,7 @@ func statusCommand() subcommand {
 	}
 }
 
-// watchFlag is --watch: alone, with =SECONDS, or with SECONDS after it.
+// watchFlag implements --watch, which may stand alone, or have =SECONDS or SECONDS after it.
 type watchFlag struct {
 	on    bool
 	every time.Duration
@@ -41,13 +41,13 @@ type watchFlag struct {
 
 const defaultWatch = 2 * time.Second
 
-// String, Set and IsBoolFlag make it a flag.Value that may stand alone.
+// String implements flag.Value.
 func (w *watchFlag) String() string { return "" }
 
 // IsBoolFlag lets the flag stand without a value.
 func (w *watchFlag) IsBoolFlag() bool { return true }
 
-// Set takes a number of seconds, or what package flag gives a flag that stands alone.
+// Set accepts a number of seconds, or the "true" that package flag passes for a flag without a value.
 func (w *watchFlag) Set(s string) error {
 	switch s {
 	case "true":
@@ -84,8 +84,8 @@ func status(ctx context.Context, c *call, again watchFlag) (ExitCode, error) {
 	return watch(ctx, c, again, survey.NewSurveyor(c.Environ, c.resource))
 }
 
-// watch looks once, or with --watch until it is interrupted. A look that is broken off says
-// nothing: the one before counts then.
+// watch shows the status once, or with --watch until it is interrupted. An interrupted survey does not count: the exit code
+// is that of the one before.
 func watch(ctx context.Context, c *call, again watchFlag, s survey.Surveyor) (ExitCode, error) {
 	last, err := ExitUnknown, errInterrupted
 	for {
@@ -95,7 +95,7 @@ func watch(ctx context.Context, c *call, again watchFlag, s survey.Surveyor) (Ex
 			return code, wrong
 		case errors.Is(wrong, errInterrupted):
 			return last, err
-		case wrong != nil: // the next look may find more
+		case wrong != nil: // the next survey may succeed
 			fmt.Fprintf(c.Stderr, "pgsqlms status: %s\n", console.Clean(wrong.Error()))
 		}
 		last, err = code, nil
@@ -139,7 +139,7 @@ func statusOnce(ctx context.Context, c *call, redraw bool, s survey.Surveyor) (E
 	return ExitWell, nil
 }
 
-// print writes what a command has found in the form that was asked for.
+// print writes a view in the requested format.
 func (c *call) print(v any, text func(console.Style) string) error {
 	if c.output == outputJSON {
 		return writeJSON(c, v)
@@ -148,7 +148,7 @@ func (c *call) print(v any, text func(console.Style) string) error {
 	return err
 }
 
-// writeJSON writes one document: for people to read, or with --watch one a line.
+// writeJSON writes one JSON document: indented, or with --watch on one line.
 func writeJSON(c *call, v any) error {
 	var document bytes.Buffer
 	e := json.NewEncoder(&document)

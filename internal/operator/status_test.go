@@ -22,8 +22,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// captured is a survey with what Pacemaker said in the lab; PostgreSQL's part is added by
-// each test.
+// captured returns a survey with Pacemaker's output from the lab. Each test adds PostgreSQL's part.
 func captured(t *testing.T, name, node string) survey.Survey {
 	t.Helper()
 	read := func(suffix string) string {
@@ -42,7 +41,7 @@ func captured(t *testing.T, name, node string) survey.Survey {
 	return f
 }
 
-// onDisk is captured without Pacemaker.
+// onDisk returns a captured survey of a node without Pacemaker.
 func onDisk(t *testing.T, node string) survey.Survey {
 	t.Helper()
 	f := captured(t, "onedown", node)
@@ -62,7 +61,7 @@ func lsn(l wal.LSN) *wal.LSN { return &l }
 
 func length(d time.Duration) *time.Duration { return &d }
 
-// primaryAt is a primary's word, with its standbys.
+// primaryAt returns the answer of a primary with these standbys.
 func primaryAt(p wal.Position, standbys ...pg.StandbyReport) survey.Answer {
 	return survey.Answer{Report: pg.Report{
 		System: "7001", End: p, Standbys: standbys, SynchronousStandbyNames: "ANY 1 (n1, n2, n3)",
@@ -82,13 +81,13 @@ func standbyAt(p wal.Position) survey.Answer {
 	}}
 }
 
-func silent(err error) survey.Answer { return survey.Answer{Err: err} }
+func noAnswer(err error) survey.Answer { return survey.Answer{Err: err} }
 
 var (
-	errSlow    = &os.PathError{Op: "dial", Path: "n1:5432", Err: context.DeadlineExceeded}
-	errNobody  = &os.PathError{Op: "dial", Path: "/var/run/postgresql/.s.PGSQL.5432", Err: syscall.ECONNREFUSED}
-	errPgHba   = errors.New("n3:5432: the server refuses the connection: no pg_hba.conf entry (SQLSTATE 28000)")
-	errUnnamed = errors.New("n2:5432: lookup n2: no such host")
+	errSlow        = &os.PathError{Op: "dial", Path: "n1:5432", Err: context.DeadlineExceeded}
+	errConnRefused = &os.PathError{Op: "dial", Path: "/var/run/postgresql/.s.PGSQL.5432", Err: syscall.ECONNREFUSED}
+	errPgHba       = errors.New("n3:5432: the server refuses the connection: no pg_hba.conf entry (SQLSTATE 28000)")
+	errUnnamed     = errors.New("n2:5432: lookup n2: no such host")
 )
 
 // situationBuilders build the survey of each situation, as seen from one node.
@@ -126,8 +125,8 @@ func healthyCluster(t *testing.T) survey.Survey {
 func inMaintenanceMode(t *testing.T) survey.Survey {
 	f := captured(t, "maint", "n1")
 	f.Local = primaryAt(at(2, 0x1742228), streamingAt("n2", 0x1742228), streamingAt("n3", 0x1742228))
-	f.Others["n2"] = silent(errUnnamed)
-	f.Others["n3"] = silent(errPgHba)
+	f.Others["n2"] = noAnswer(errUnnamed)
+	f.Others["n3"] = noAnswer(errPgHba)
 	return f
 }
 
@@ -148,15 +147,15 @@ func lostPrimary(t *testing.T) survey.Survey {
 	f := captured(t, "lost", "n2")
 	f.Local = standbyAt(at(2, 0x1742228))
 	f.Local.Report.Receiver = nil
-	f.Others["n1"] = silent(errSlow)
-	f.Others["n3"] = silent(errSlow)
-	f.ByAddress = silent(errSlow)
+	f.Others["n1"] = noAnswer(errSlow)
+	f.Others["n3"] = noAnswer(errSlow)
+	f.ByAddress = noAnswer(errSlow)
 	return f
 }
 
 func divergedOldPrimary(t *testing.T) survey.Survey {
 	f := captured(t, "diverged", "n1")
-	f.Local, f.Control.State = silent(errNobody), pg.StateShutDown
+	f.Local, f.Control.State = noAnswer(errConnRefused), pg.StateShutDown
 	f.Others["n3"] = primaryAt(at(3, 0x1742340), streamingAt("n2", 0x1742340))
 	f.Others["n2"] = standbyAt(at(3, 0x1742340))
 	return f
@@ -164,7 +163,7 @@ func divergedOldPrimary(t *testing.T) survey.Survey {
 
 func withoutPacemaker(t *testing.T) survey.Survey {
 	f := onDisk(t, "n3")
-	f.Local, f.Control.State = silent(errNobody), pg.StateShutDownRecovery
+	f.Local, f.Control.State = noAnswer(errConnRefused), pg.StateShutDownRecovery
 	f.Others["n1"] = standbyAt(at(4, 0x175EB40))
 	f.Others["n2"] = primaryAt(at(4, 0x175EB40), streamingAt("n1", 0x175EB40))
 	return f
@@ -172,9 +171,9 @@ func withoutPacemaker(t *testing.T) survey.Survey {
 
 func nothingAnswers(t *testing.T) survey.Survey {
 	f := onDisk(t, "n3")
-	f.Local = silent(errSlow)
+	f.Local = noAnswer(errSlow)
 	f.Processes.Postmaster = 4711
-	f.Others["n1"], f.Others["n2"], f.ByAddress = silent(errSlow), silent(errSlow), silent(errSlow)
+	f.Others["n1"], f.Others["n2"], f.ByAddress = noAnswer(errSlow), noAnswer(errSlow), noAnswer(errSlow)
 	return f
 }
 
@@ -182,11 +181,11 @@ func bannedStandby(t *testing.T) survey.Survey {
 	f := captured(t, "ban", "n1")
 	f.Local = primaryAt(at(2, 0x1742228), streamingAt("n2", 0x1742228))
 	f.Others["n2"] = standbyAt(at(2, 0x1742228))
-	f.Others["n3"] = silent(errNobody)
+	f.Others["n3"] = noAnswer(errConnRefused)
 	return f
 }
 
-// A crash that Pacemaker has recovered in place, and still remembers.
+// crashedPrimary returns a crash that Pacemaker has recovered in place, and still lists as a failure.
 func crashedPrimary(t *testing.T) survey.Survey {
 	f := captured(t, "killpg", "n1")
 	f.Local = primaryAt(at(3, 0x175EAA0), streamingAt("n2", 0x175EAA0), streamingAt("n3", 0x175EAA0))
@@ -212,7 +211,7 @@ func hangingCommits(t *testing.T) survey.Survey {
 	return f
 }
 
-// The old primary of a switchover has been started as a standby a moment ago.
+// justDemoted returns a cluster whose old primary has just been started as a standby.
 func justDemoted(t *testing.T) survey.Survey {
 	f := captured(t, "healthy", "n1")
 	f.Local = primaryAt(at(2, 0x1760000), streamingAt("n2", 0x1760000))
@@ -240,7 +239,7 @@ func TestStatusOfEachSituation(t *testing.T) {
 	}
 }
 
-// Which of two primaries is to be stopped is said only where Pacemaker and the record agree.
+// status says which of two primaries to stop only if Pacemaker and the record agree.
 func TestStatusOfTwoPrimaries(t *testing.T) {
 	todo := func(f survey.Survey) string {
 		for _, p := range assess(f).Problems {
@@ -261,7 +260,7 @@ func TestStatusOfTwoPrimaries(t *testing.T) {
 	require.Contains(t, todo(f), "stop none of them before you know")
 }
 
-// A standby that streams, and of which nobody in the cluster has a connection.
+// A standby that streams from a server outside the cluster is a problem.
 func TestStatusOfWhoFollowsAnother(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*survey.Survey)
@@ -281,7 +280,7 @@ func TestStatusOfWhoFollowsAnother(t *testing.T) {
 		}, ""},
 		"one that cannot be asked": {func(f *survey.Survey) {
 			f.Others["n1"].Report.Standbys[1].ApplicationName = "x"
-			f.Local = silent(errSlow)
+			f.Local = noAnswer(errSlow)
 		}, ""},
 	} {
 		f := situation(t, "healthy")
@@ -302,13 +301,13 @@ func TestStatusOfWhoFollowsAnother(t *testing.T) {
 	}
 }
 
-// That Pacemaker recovers an instance is said only where it does.
+// status promises a recovery by Pacemaker only if there will be one.
 func TestStatusOfACrash(t *testing.T) {
 	todo := func(change func(*survey.Survey)) string {
 		f := captured(t, "healthy", "n3")
 		f.Others["n1"] = primaryAt(at(2, 0x1760000), streamingAt("n2", 0x1760000))
 		f.Others["n2"] = standbyAt(at(2, 0x1760000))
-		f.Local, f.Control.State = silent(errNobody), pg.StateInProduction
+		f.Local, f.Control.State = noAnswer(errConnRefused), pg.StateInProduction
 		change(&f)
 		for _, p := range assess(f).Problems {
 			if strings.Contains(p.Text, "was not shut down") {
@@ -339,7 +338,7 @@ func TestStatusOfACrash(t *testing.T) {
 	}), "crm_resource --cleanup -r pgsqld --node n3")
 }
 
-// JSON has the same, and lists that are lists where they are empty.
+// The JSON output; empty lists are not null.
 func TestStatusAsJSON(t *testing.T) {
 	all := situations(t)
 	for _, name := range []string{"healthy", "lagging", "nothing"} {
@@ -354,8 +353,7 @@ func TestStatusAsJSON(t *testing.T) {
 	}
 }
 
-// A name that a standby has chosen, and a reason, are shown without what they could do to
-// a terminal.
+// Control characters in names and reasons never reach the terminal.
 func TestStatusShowsNothingThatActs(t *testing.T) {
 	f := situation(t, "healthy")
 	f.CIB.Properties["cluster-name"] = "a\x1b[31mb"

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// The exit codes of Nagios' plugins, which are not ours.
+// The exit codes of Nagios plugins, which differ from ExitCode's constants.
 const (
 	nagiosOK ExitCode = iota
 	nagiosWarning
@@ -22,8 +22,8 @@ const (
 
 var nagiosWords = []string{"OK", "WARNING", "CRITICAL", "UNKNOWN"}
 
-// forNagios says whether a plugin was asked for, also by a command line that is not understood: Nagios would take the code
-// for that, 2, for a critical state.
+// forNagios reports whether the arguments ask for Nagios output, even if they cannot be parsed. Nagios would read ExitUsage,
+// 2, as a critical state.
 func forNagios(args []string) bool {
 	for n, arg := range args {
 		if arg == "--output=nagios" || arg == "-output=nagios" ||
@@ -34,7 +34,7 @@ func forNagios(args []string) bool {
 	return false
 }
 
-// nagios is status as a plugin: one line, and a code of its own meaning.
+// nagios runs status as a Nagios plugin, which prints one line and has Nagios' exit codes.
 func (c *call) nagios(ctx context.Context, s survey.Surveyor) (ExitCode, error) {
 	found, err := s.Look(ctx, c.now())
 	if ctx.Err() != nil {
@@ -47,7 +47,7 @@ func (c *call) nagios(ctx context.Context, s survey.Surveyor) (ExitCode, error) 
 	d := diagnosis.Of(found)
 	v := viewStatus(d)
 	code, said := nagiosVerdict(d, v)
-	c.nagiosLine(code, said, nagiosFigures(v))
+	c.nagiosLine(code, said, nagiosPerfData(v))
 	return code, nil
 }
 
@@ -64,8 +64,8 @@ func (c *call) nagiosLine(code ExitCode, said, figures string) {
 	fmt.Fprintln(c.Stdout, line)
 }
 
-// nagiosVerdict is critical if clients cannot write, or could not after the loss of one more node. Whoever is called at
-// night for the rest can do as well in the morning.
+// nagiosVerdict returns the plugin's code and text. It is critical if clients cannot write, or could not after the loss of
+// one more node. Everything else can wait until the morning.
 func nagiosVerdict(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
 	writes, ready := writable(d), failoverReady(d) || !d.Live()
 	code, said := nagiosOK, []string{d.Primary + " is the primary"}
@@ -77,7 +77,7 @@ func nagiosVerdict(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
 		code, said[0] = nagiosCritical, "clients cannot write"
 	case !ready && len(v.Problems) > 0:
 		code, said[0] = nagiosCritical, said[0]+", and no other node could take its place"
-	case !ready: // as somebody wants it, or for the moment
+	case !ready: // on purpose, or temporarily
 		code, said[0], remarks = nagiosWarning, said[0]+", and no other node could take its place", v.Notices
 	case len(v.Problems) > 0:
 		code = nagiosWarning
@@ -90,7 +90,7 @@ func nagiosVerdict(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
 	return code, strings.Join(append(said, nagiosRemarks(v, remarks)...), "; ")
 }
 
-// nagiosRemarks end the line. What is unknown is told only where no problem is.
+// nagiosRemarks returns the end of the line. Unknowns are listed only if there is no problem.
 func nagiosRemarks(v statusView, remarks []remark) (said []string) {
 	if len(v.Problems) == 0 {
 		remarks = slices.Concat(remarks, v.Unknown)
@@ -104,8 +104,8 @@ func nagiosRemarks(v statusView, remarks []remark) (said []string) {
 	return said
 }
 
-// nagiosFigures are the performance data: 'label'=value[unit];[warn];[crit];[min];[max]
-func nagiosFigures(v statusView) string {
+// nagiosPerfData returns the performance data: 'label'=value[unit];[warn];[crit];[min];[max]
+func nagiosPerfData(v statusView) string {
 	figures := []string{"problems=" + strconv.Itoa(len(v.Problems)) + ";;;0"}
 	for _, n := range v.Nodes {
 		name := strings.NewReplacer("'", "", "=", "", "|", "").Replace(console.Clean(n.Name))

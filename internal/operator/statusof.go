@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// assess says what there is, what is wrong, and what cannot be known.
+// assess diagnoses a survey and returns its status view.
 func assess(f survey.Survey) statusView { return viewStatus(diagnosis.Of(f)) }
 
 func viewStatus(d *diagnosis.Diagnosis) statusView {
@@ -38,26 +38,26 @@ func viewStatus(d *diagnosis.Diagnosis) statusView {
 		if f.Task == crm.ReportedTask { // Pacemaker calls every failure that it is told of simulated
 			reason = "reported by the agent when PostgreSQL was killed, or by crm_resource --fail"
 		}
-		v.Failures = append(v.Failures, failureView{f.Node, f.Operation, f.Code, f.Text, reason, known(f.At)})
+		v.Failures = append(v.Failures, failureView{f.Node, f.Operation, f.Code, f.Text, reason, timeOrNil(f.At)})
 	}
 	if node, at := d.LastPromotion(); node != "" {
 		v.Promotion = &eventView{node, at}
 	}
 	if len(d.State.Fencings) > 0 {
 		f := slices.MaxFunc(d.State.Fencings, func(x, y crm.Fencing) int { return x.Completed.Compare(y.Completed) })
-		v.Fencing = &fencingView{f.Action, f.Target, f.By, f.Status, known(f.Completed)}
+		v.Fencing = &fencingView{f.Action, f.Target, f.By, f.Status, timeOrNil(f.Completed)}
 	}
 	return v
 }
 
-// remarkOf is a finding as status and explain have it.
+// remarkOf converts a finding to the form that status and explain show.
 func remarkOf(one diagnosis.Case) remark {
 	return remark{one.Node, one.Found, one.ToDo, string(one.Code)}
 }
 
 func pacemakerOf(d *diagnosis.Diagnosis) pacemakerView {
 	fencing, maintenance := d.CIB.Fencing(), d.Maintained()
-	p := pacemakerView{Source: sourceLive, Fencing: &fencing, Maintenance: &maintenance, LastChange: known(d.CIB.Written)}
+	p := pacemakerView{Source: sourceLive, Fencing: &fencing, Maintenance: &maintenance, LastChange: timeOrNil(d.CIB.Written)}
 	if d.FromDisk {
 		p.Source = sourceDisk
 	}
@@ -86,7 +86,7 @@ func recordOf(d *diagnosis.Diagnosis) *recordView {
 	return &v
 }
 
-// constraintsOf are the constraints about the resource and what runs with it, whether they hold now or not.
+// constraintsOf returns the constraints on the resource and its colocated resources, whether they are in effect or not.
 func constraintsOf(d *diagnosis.Diagnosis) []constraintView {
 	views, inEffect := []constraintView{}, map[string]bool{}
 	for _, l := range d.AllConstraints() {

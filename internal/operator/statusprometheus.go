@@ -13,7 +13,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// metrics are what other exporters do not have, in the order in which they are shown.
+// metrics lists the metrics in the order of the output. They are those that other exporters lack.
 var metrics = []metadata.Metric{
 	{Name: "pgsqlms_info", Labels: "version, node", Help: "Version of pgsqlms, and the node that was asked."},
 	{Name: "pgsqlms_well", Help: "1 if pgsqlms status finds nothing wrong, and nothing unknown."},
@@ -31,10 +31,10 @@ var metrics = []metadata.Metric{
 	{Name: "pgsqlms_archived_age_seconds", Labels: "node", Help: "Time since the node has archived a WAL file, where archiving is on."},
 }
 
-// Metrics are for the reference.
+// Metrics returns the metrics, for the reference.
 func Metrics() []metadata.Metric { return metrics }
 
-// Codes are those that the label code may have.
+// Codes returns the possible values of the label code.
 func Codes() []string { return diagnosis.Codes(diagnosis.InStatus) }
 
 // sample is one value of a metric.
@@ -43,7 +43,7 @@ type sample struct {
 	value  float64
 }
 
-// askForMetrics asks what only the metrics need. While no node is promoted, that includes the votes.
+// askForMetrics adds to a survey what only the metrics need: Corosync's quorum, and the votes if no node is promoted.
 func (c *call) askForMetrics(ctx context.Context, s survey.Surveyor, f *survey.Survey) {
 	if f.StateErr == nil && f.PromotedNode() == "" {
 		s.AskVotes(ctx, f)
@@ -51,7 +51,7 @@ func (c *call) askForMetrics(ctx context.Context, s survey.Surveyor, f *survey.S
 	s.AskCorosync(ctx, f, c.uid())
 }
 
-// prometheusText is a status in the text format of Prometheus, version 0.0.4.
+// prometheusText formats a status in the text format of Prometheus, version 0.0.4.
 func prometheusText(d *diagnosis.Diagnosis, v statusView, version string) string {
 	samples := samplesOf(d, v, version)
 	var b strings.Builder
@@ -74,18 +74,18 @@ func samplesOf(d *diagnosis.Diagnosis, v statusView, version string) map[string]
 	}
 	waits := nominate(&d.Survey)
 	add("pgsqlms_info", 1, "version", version, "node", v.AskedOn)
-	add("pgsqlms_well", number(v.Well))
+	add("pgsqlms_well", boolValue(v.Well))
 	if writes, known := writableIfKnown(d); known {
-		add("pgsqlms_writable", number(writes))
+		add("pgsqlms_writable", boolValue(writes))
 	}
 	if ready, known := failoverReadyIfKnown(d); known {
-		add("pgsqlms_failover_ready", number(ready))
+		add("pgsqlms_failover_ready", boolValue(ready))
 	}
 	if is := len(waits.Awaits) > 0 || d.Has(diagnosis.ElectionWaits); is || d.Votes.Failure() == nil {
-		add("pgsqlms_election_waits", number(is))
+		add("pgsqlms_election_waits", boolValue(is))
 	}
 	all["pgsqlms_problem"], all["pgsqlms_notice"], all["pgsqlms_unknown"] = countCodes(v.Problems), countCodes(v.Notices), countCodes(v.Unknown)
-	for _, node := range awaited(waits) {
+	for _, node := range awaitedNodes(waits) {
 		add("pgsqlms_election_awaited", 1, "node", node)
 	}
 	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
@@ -94,9 +94,9 @@ func samplesOf(d *diagnosis.Diagnosis, v statusView, version string) map[string]
 	}
 	for _, n := range d.Nodes {
 		if err == nil {
-			add("pgsqlms_primary", number(n.Name == record.Node), "node", n.Name)
+			add("pgsqlms_primary", boolValue(n.Name == record.Node), "node", n.Name)
 		}
-		add("pgsqlms_diverged", number(n.IsDiverged()), "node", n.Name)
+		add("pgsqlms_diverged", boolValue(n.IsDiverged()), "node", n.Name)
 		if n.LagBytes != nil {
 			add("pgsqlms_lag_bytes", float64(*n.LagBytes), "node", n.Name)
 		}
@@ -107,7 +107,7 @@ func samplesOf(d *diagnosis.Diagnosis, v statusView, version string) map[string]
 	return all
 }
 
-// countCodes has a sample for each code and node: Prometheus takes no two of the same labels.
+// countCodes returns one sample for each code and node, because Prometheus rejects duplicate labels.
 func countCodes(found []remark) (samples []sample) {
 	for _, one := range found {
 		labels := []string{"code", one.Code, "node", one.Node}
@@ -120,14 +120,14 @@ func countCodes(found []remark) (samples []sample) {
 	return samples
 }
 
-func number(is bool) float64 {
+func boolValue(is bool) float64 {
 	if is {
 		return 1
 	}
 	return 0
 }
 
-// labelValue escapes what the format has a meaning for.
+// labelValue escapes the special characters of a label's value.
 var labelValue = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
 
 func labelText(pairs []string) string {

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 )
 
-// text shows the view to a person.
+// text formats the view for a terminal.
 func (v statusView) text(s console.Style) string {
 	var b strings.Builder
 	b.WriteString(v.title(s))
@@ -19,7 +19,7 @@ func (v statusView) text(s console.Style) string {
 	}
 	s.Table(&b, statusHeading, statusRight, rows, columnRestart, columnUpstream, columnBehind)
 	b.WriteByte('\n')
-	for _, line := range v.facts() {
+	for _, line := range v.summaryLines() {
 		s.Labelled(&b, line.label, line.text)
 	}
 	section(s, &b, "Not well", console.Red, v.Problems)
@@ -42,13 +42,13 @@ func (v statusView) title(s console.Style) string {
 	case len(v.Problems) > 0:
 		verdict = s.Paint(console.Plural(len(v.Problems), "problem"), console.Red)
 	case !v.Well:
-		verdict = s.Paint(v.doubt(), console.Yellow)
+		verdict = s.Paint(v.unknownText(), console.Yellow)
 	}
 	return fmt.Sprintf("%s, %s: %s\n\n", s.Paint(console.Clean(name), console.Bold), console.Time(v.Taken), verdict)
 }
 
-// doubt is the verdict where no problem was found, but not everything could be looked at.
-func (v statusView) doubt() string {
+// unknownText returns the verdict for a status that has no problem but is incomplete.
+func (v statusView) unknownText() string {
 	return fmt.Sprintf("%d unknown", len(v.Unknown))
 }
 
@@ -57,16 +57,15 @@ var (
 	statusRight   = []bool{false, false, false, false, true, true, true, true, false, true, false}
 )
 
-// Those of the columns that a narrow terminal goes without: of a setting that waits for a
-// restart there is a notice, too.
+// The columns that are left out on a narrow terminal. A pending restart also has a notice.
 const (
 	columnBehind   = 7
 	columnUpstream = 8
 	columnRestart  = 10
 )
 
-// mostState is as wide as the longest state that is ours.
-const mostState = 13
+// maxStateWidth is the length of the longest diagnosis.State.
+const maxStateWidth = 13
 
 func nodeRow(n diagnosis.Node) []console.Cell {
 	here := console.Cell{Text: " "}
@@ -81,7 +80,7 @@ func nodeRow(n diagnosis.Node) []console.Cell {
 		place = console.NotKnown
 	}
 	cells := []console.Cell{
-		here, {Text: console.Clean(n.Name)}, {Text: shownRole(n)}, {Text: console.Clip(console.Clean(string(n.State)), mostState), Color: stateColor(n.State)},
+		here, {Text: console.Clean(n.Name)}, {Text: shownRole(n)}, {Text: console.Clip(console.Clean(string(n.State)), maxStateWidth), Color: stateColor(n.State)},
 		{Text: place}, {Text: place}, {Text: silent}, {Text: silent}, {Text: console.None}, scoreCell(n), restartCell(n),
 	}
 	if n.Timeline != 0 {
@@ -152,8 +151,8 @@ func restartCell(n diagnosis.Node) console.Cell {
 
 type fact struct{ label, text string }
 
-// facts are the lines between the table and what is not well.
-func (v statusView) facts() (lines []fact) {
+// summaryLines returns the lines between the table and the problems.
+func (v statusView) summaryLines() (lines []fact) {
 	p := v.Pacemaker
 	add := func(label, format string, args ...any) {
 		lines = append(lines, fact{label, fmt.Sprintf(format, args...)})
@@ -186,7 +185,7 @@ func (v statusView) facts() (lines []fact) {
 	return lines
 }
 
-// when is a moment, and how long before the survey that was.
+// when formats a time, with its age at the survey.
 func (v statusView) when(t time.Time) string {
 	return fmt.Sprintf("%s (%s ago)", console.Time(t), console.Duration(v.Taken.Sub(t)))
 }

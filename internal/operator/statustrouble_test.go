@@ -17,7 +17,7 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// texts are those of remarks, each with its node and what to do.
+// texts formats remarks, each with its node and advice.
 func texts(remarks []remark) (all []string) {
 	for _, r := range remarks {
 		all = append(all, r.Node+": "+r.Text+" ("+r.ToDo+")")
@@ -25,7 +25,7 @@ func texts(remarks []remark) (all []string) {
 	return all
 }
 
-// A role that PostgreSQL does not tell who streams makes no trouble of that.
+// A role without pg_monitor makes the replication state unknown, not a problem.
 func TestStatusWithoutPgMonitor(t *testing.T) {
 	f := situation(t, "healthy")
 	for _, node := range []string{"n1", "n3"} {
@@ -47,7 +47,7 @@ func TestStatusWithoutPgMonitor(t *testing.T) {
 	require.Equal(t, map[string]diagnosis.State{"n1": diagnosis.StateRunning, "n2": diagnosis.StateStreaming, "n3": diagnosis.StateUnknown}, states)
 }
 
-// What follows the primary, and what fences, is looked at.
+// status covers colocated resources and fence devices.
 func TestStatusOfWhatIsBesideTheInstances(t *testing.T) {
 	vip := func(change func(*crm.Instance)) func(*survey.Survey) {
 		return func(f *survey.Survey) { eachInstance(f, "pgsql-vip", change) }
@@ -108,7 +108,7 @@ func TestStatusOfANodeThatIsGone(t *testing.T) {
 				how(&f.State.Nodes[n])
 			}
 		}
-		f.Others["n3"] = silent(errSlow)
+		f.Others["n3"] = noAnswer(errSlow)
 		primary := f.Others["n1"]
 		primary.Report.SynchronousStandbyNames = "ANY 2 (n1, n2, n3)"
 		f.Others["n1"] = primary
@@ -170,7 +170,7 @@ func TestStatusOfAStandbyOfAStandby(t *testing.T) {
 	f.Others["n1"] = primaryAt(at(2, 0x1742228), streamingAt("n2", 0x1742228))
 	f.Local.Report.Standbys = []pg.StandbyReport{streamingAt("n3", 0x1742228)}
 	require.Contains(t, strings.Join(texts(assess(f).Problems), "\n"), "n3: promotion score -1000: it streams from n2, and n1 is the primary")
-	f.Local.Report.Standbys, f.Others["n1"] = nil, silent(errPgHba) // nobody has a row of it: its receiver says an address
+	f.Local.Report.Standbys, f.Others["n1"] = nil, noAnswer(errPgHba) // nobody has a row of it: its receiver says an address
 	require.NotContains(t, strings.Join(texts(assess(f).Problems), "\n"), "is the primary: no commit waits")
 }
 
@@ -182,15 +182,14 @@ func eachInstance(f *survey.Survey, resource string, change func(*crm.Instance))
 	}
 }
 
-// Nobody is promoted because somebody has said so: that is the reason, and not that no
-// instance runs.
+// If the resource was stopped on purpose, that is given as the reason, rather than that no instance runs.
 func TestStatusOfWhatWasToldToStop(t *testing.T) {
 	for name, change := range map[string]func(*survey.Survey){
 		"its target-role is Stopped": func(f *survey.Survey) { f.Resource.Meta["target-role"] = "Stopped" },
 		"stop-all-resources":         func(f *survey.Survey) { f.CIB.Properties["stop-all-resources"] = "true" },
 	} {
 		f := situation(t, "healthy")
-		f.Local, f.Others = silent(errNobody), map[string]survey.Answer{"n1": silent(errNobody), "n3": silent(errNobody)}
+		f.Local, f.Others = noAnswer(errConnRefused), map[string]survey.Answer{"n1": noAnswer(errConnRefused), "n3": noAnswer(errConnRefused)}
 		f.State.Instances = slices.DeleteFunc(f.State.Instances, func(i crm.Instance) bool { return i.Resource == "pgsqld" || i.Resource == "pgsql-vip" })
 		change(&f)
 		found := strings.Join(texts(assess(f).Problems), "\n")
@@ -217,7 +216,7 @@ func TestStatusOnASmallTerminal(t *testing.T) {
 	require.False(t, Process{Terminal: true, Environ: []string{"TERM=dumb"}}.style().Moves)
 }
 
-// After a cleanup Pacemaker knows of no instance on the node until it has probed there: nobody has promoted anything by hand.
+// After a cleanup Pacemaker knows no instance on the node until it has probed it. That is not a manual promotion.
 func TestStatusAfterACleanup(t *testing.T) {
 	text, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
 	require.NoError(t, err)
@@ -238,8 +237,7 @@ func TestStatusAfterACleanup(t *testing.T) {
 	require.Contains(t, strings.Join(texts(v.Notices), "\n"), "n1: Pacemaker looks at the instance anew")
 }
 
-// A WAL receiver that hangs says that it streams, and the primary has given it up: that is nobody
-// who follows another server.
+// A hung WAL receiver still reports streaming after the primary has dropped it. It is not taken to follow another server.
 func TestStatusOfAReceiverThatHangs(t *testing.T) {
 	of := func(silent time.Duration) diagnosis.Node {
 		f := situation(t, "healthy")

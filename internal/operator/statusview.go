@@ -7,8 +7,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// statusView is what `pgsqlms status` shows, and its JSON. A field that is null, or a
-// list that is empty, is not known or does not apply; reasons say which.
+// statusView is the result of `pgsqlms status`, and its JSON. A null field or an empty list is unknown or does not apply;
+// the remarks say which.
 type statusView struct {
 	Taken    time.Time `json:"time"`
 	Cluster  string    `json:"cluster,omitempty"`
@@ -32,7 +32,7 @@ type statusView struct {
 	Unknown  []remark `json:"unknown"`  // what cannot be known from here, and where it can
 }
 
-// The sources of what is shown of Pacemaker.
+// The values of pacemakerView.Source.
 const (
 	sourceLive = "live" // the running cluster
 	sourceDisk = "disk" // this node's copy of the configuration; Pacemaker does not answer here
@@ -48,7 +48,7 @@ type pacemakerView struct {
 	LastChange  *time.Time `json:"last_change"`
 }
 
-// recordView is the cluster's own record of its write-ahead log (docs/election.md).
+// recordView is the cluster's record of its timeline and primary (docs/election.md).
 type recordView struct {
 	Text      string       `json:"text"`
 	Serial    uint64       `json:"serial"`
@@ -90,7 +90,7 @@ type constraintView struct {
 	Text     string `json:"text"`
 }
 
-// remark is something to say of a node, or of the whole cluster when Node is empty.
+// remark is a message about a node, or about the whole cluster if Node is empty.
 type remark struct {
 	Node string `json:"node,omitempty"`
 	Text string `json:"text"`
@@ -98,7 +98,7 @@ type remark struct {
 	Code string `json:"code,omitempty"`  // names the condition; it stays when the text changes
 }
 
-func known(t time.Time) *time.Time {
+func timeOrNil(t time.Time) *time.Time {
 	if t.IsZero() {
 		return nil
 	}

@@ -41,7 +41,7 @@ func switchover(ctx context.Context, c *call, a consent, conninfos []string) (Ex
 	if len(c.args) > 1 {
 		return ExitUsage, usagef("takes one node at most, found %q", c.args[1])
 	}
-	if err := a.possible(c); err != nil {
+	if err := a.validate(c); err != nil {
 		return ExitUsage, err
 	}
 	pools, err := openPools(conninfos, c.Environ)
@@ -55,11 +55,11 @@ func switchover(ctx context.Context, c *call, a consent, conninfos []string) (Ex
 	s := survey.NewSurveyor(c.Environ, c.resource)
 	s.Patient = true
 	look := func(ctx context.Context, target string) (survey.Survey, switchoverPlan, error) {
-		idle := &idleWait{cluster: s.Cluster, any: true, say: c.say}
+		idle := &idleWait{cluster: s.Cluster, allResources: true, say: c.say}
 		if a.dryRun {
 			idle = nil
 		}
-		return lookForSwitchover(ctx, c, s, target, pools, idle)
+		return surveyForSwitchover(ctx, c, s, target, pools, idle)
 	}
 	return runProcedure(ctx, c, a, &switchoverProcedure{c: c, s: s, target: target, dryRun: a.dryRun, look: look})
 }
@@ -111,29 +111,29 @@ func (p *switchoverProcedure) recheck(ctx context.Context) (outcome, error) {
 	return proceed, nil
 }
 
-func (p *switchoverProcedure) carryOut(ctx context.Context) (ExitCode, error) {
-	return newMover(p.c, p.s, p.found, p.v).carryOut(ctx)
+func (p *switchoverProcedure) execute(ctx context.Context) (ExitCode, error) {
+	return newMover(p.c, p.s, p.found, p.v).execute(ctx)
 }
 
 func (p *switchoverProcedure) end(o outcome) (ExitCode, error) { return p.v.end(p.c, o) }
 
-// lookForSwitchover looks at the cluster and plans a switchover. An empty target stands for the best standby.
-func lookForSwitchover(ctx context.Context, c *call, s survey.Surveyor, target string, pools []*pool.Pool, idle *idleWait) (survey.Survey, switchoverPlan, error) {
+// surveyForSwitchover surveys the cluster and plans a switchover. An empty target means the best standby.
+func surveyForSwitchover(ctx context.Context, c *call, s survey.Surveyor, target string, pools []*pool.Pool, idle *idleWait) (survey.Survey, switchoverPlan, error) {
 	found, plan, err := planWhenIdle(ctx, s, target, c.now, idle)
 	if err != nil {
 		return found, plan, err
 	}
 	if !plan.Refused && !plan.Done {
-		plan.lasts(found, moveLifetime(plan.Bound, found.CoordinatorAhead(ctx)))
+		plan.setLifetime(found, moveLifetime(plan.Bound, found.CoordinatorAhead(ctx)))
 	}
 	plan.withPools(ctx, pools, found.CIB.Addresses(plan.Followers))
 	return found, plan, nil
 }
 
-// planWhenIdle looks, and plans. What Pacemaker has under way keeps it from refusing until that has had its time.
+// planWhenIdle surveys and plans. It refuses only after Pacemaker's pending actions have had time to finish.
 func planWhenIdle(ctx context.Context, s survey.Surveyor, target string, now func() time.Time, idle *idleWait) (found survey.Survey, plan switchoverPlan, err error) {
 	var first *switchoverPlan
-	idle.look(ctx, func() (survey.Survey, bool) {
+	idle.retry(ctx, func() (survey.Survey, bool) {
 		if found, err = s.Look(ctx, now()); err != nil {
 			return found, false
 		}
@@ -150,8 +150,8 @@ func planWhenIdle(ctx context.Context, s survey.Surveyor, target string, now fun
 	return found, plan, err
 }
 
-// refuseAfterFailover is for a switchover without a target that has waited for Pacemaker. If that was a failover, the role
-// is not to move once more.
+// refuseAfterFailover refuses a switchover without a target if the primary changed while it waited for Pacemaker. After a
+// failover the role must not move once more.
 func (p *switchoverPlan) refuseAfterFailover(from string) {
 	if p.Refused || p.From == from {
 		return
@@ -161,16 +161,17 @@ func (p *switchoverPlan) refuseAfterFailover(from string) {
 	p.Refused, p.Steps = true, []string{}
 }
 
-// changedFrom says what speaks against carrying out what was agreed to; empty for nothing.
+// changedFrom describes why the confirmed plan no longer holds; empty if it does.
 func (p switchoverPlan) changedFrom(agreed switchoverPlan) string {
 	if p.From != agreed.From {
 		return fmt.Sprintf("the primary was %s when you were asked, and is %s now", agreed.From, console.OrUnknown(p.From, true))
 	}
-	return sinceAsked(p.Checks)
+	return errorsSincePrompt(p.Checks)
 }
 
-// sinceAsked is what a second look finds wrong, as what was agreed to had nothing wrong; empty for nothing.
-func sinceAsked(checks diagnosis.Findings) string {
+// errorsSincePrompt describes the errors that a recheck has found; empty for none. They are all new, because a plan with
+// errors is never confirmed.
+func errorsSincePrompt(checks diagnosis.Findings) string {
 	var wrong []string
 	for _, one := range checks {
 		if one.Level == diagnosis.LevelError {
@@ -183,7 +184,7 @@ func sinceAsked(checks diagnosis.Findings) string {
 	return "since you were asked, " + strings.Join(wrong, "; ")
 }
 
-// confirmed asks, and takes only yes for yes. Ctrl-C is a no.
+// confirmed prompts for confirmation, and reports whether the answer is yes. Ctrl-C means no.
 func confirmed(ctx context.Context, c *call) bool {
 	fmt.Fprint(c.Stdout, "\nDo it? yes or no: ")
 	answer := make(chan string, 1)
@@ -200,21 +201,21 @@ func confirmed(ctx context.Context, c *call) bool {
 	}
 }
 
-// The bounds of a switchover that do not follow from the operations' timeouts.
+// The times of a switchover that are not derived from the resource's operations.
 const (
-	askEvery  = 200 * time.Millisecond // between two questions to PostgreSQL
-	quietWait = 2 * time.Second        // for nothing to be under way, once the constraint is gone: what Pacemaker makes of that begins within a second
+	probeInterval = 200 * time.Millisecond // between two queries of PostgreSQL
+	quietWait     = 2 * time.Second        // how long Pacemaker must be idle after the constraint is removed; it reacts within a second
 )
 
-// mover carries a switchover out.
+// mover executes the plan of a switchover.
 type mover struct {
 	runner
-	crm   *crm.Cluster
-	found survey.Survey
-	v     switchoverView
-	moved time.Time // when the target was first seen with the role, and with the best score
-	said  progress
-	held  *heldPools // nil for none
+	crm      *crm.Cluster
+	found    survey.Survey
+	v        switchoverView
+	moved    time.Time // when the target was first seen with the role, and with the best score
+	progress progress
+	keeper   *keeperProcess // nil for none
 
 	followerWait time.Duration
 	settleWait   time.Duration
@@ -223,17 +224,17 @@ type mover struct {
 func newMover(c *call, s survey.Surveyor, found survey.Survey, v switchoverView) *mover {
 	return &mover{
 		runner: newRunner(c), crm: s.Cluster, found: found, v: v, followerWait: followerWait, settleWait: quietWait,
-		said: progress{
+		progress: progress{
 			found: found, resource: found.Resource.Name, from: v.From, target: v.Target, followers: v.Followers, before: found.State.Failures,
 		},
 	}
 }
 
-// carryOut moves the role, and says what came of it.
-func (m *mover) carryOut(ctx context.Context) (ExitCode, error) {
+// runAction pauses the pools, moves the role, and prints the result.
+func (m *mover) execute(ctx context.Context) (ExitCode, error) {
 	stop := m.begin()
 	defer stop()
-	if err := m.holdClients(ctx); err != nil {
+	if err := m.pausePools(ctx); err != nil {
 		m.v.Refused, m.v.Reason = true, err.Error()
 		return m.v.end(m.c, outcomeRefused)
 	}
@@ -241,15 +242,16 @@ func (m *mover) carryOut(ctx context.Context) (ExitCode, error) {
 	return m.finish()
 }
 
-// move moves the role, waits, and removes the constraint, on every way out: that part runs on when ctx has ended.
+// move creates the constraint, waits for the result, and removes the constraint. It is removed on every path, even after ctx
+// has ended.
 func (m *mover) move(ctx context.Context) {
 	asked, stopAsking := context.WithCancel(ctx)
 	defer stopAsking()
-	gap := startGap(asked, m.c, m.askers(ctx))
+	gap := startGap(asked, m.c, m.primaryProbes(ctx))
 	m.say("asks Pacemaker to move the role to %s", m.v.Target)
 
 	m.c.constraint.Store(&activeConstraint{constraint: crm.MoveID(m.found.Resource.Clone), remove: m.removeOnce, byHand: m.v.clearByHand()})
-	// Killed half-way it may have made the constraint or not, so Ctrl-C does not end it.
+	// Ctrl-C must not kill crm_resource: it would be unknown whether the constraint was created.
 	uninterrupted := context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(uninterrupted, constraintWait)
 	err := m.crm.MovePromoted(bounded, m.found.Resource.Clone, m.v.Target, m.found.State.Version, m.v.lifetime)
@@ -257,35 +259,35 @@ func (m *mover) move(ctx context.Context) {
 	if err != nil {
 		m.v.Outcome, m.v.Reason = outcomeFailed, console.FirstLine(err)
 	} else {
-		m.v.Outcome, m.v.Reason = m.wait(ctx)
+		m.v.Outcome, m.v.Reason = m.awaitOutcome(ctx)
 	}
 	m.v.Seconds = m.seconds()
-	if m.held != nil {
-		m.held.letGo()
+	if m.keeper != nil {
+		m.keeper.release()
 	}
 	m.removeConstraint(uninterrupted)
 	moved := m.v.Outcome == outcomeDone || m.v.Outcome == outcomeUnfollowed
 	switch {
 	case ctx.Err() != nil:
 	case m.v.Outcome == outcomeCancelled:
-		m.awaitReturn(ctx)
+		m.awaitAnyPrimary(ctx)
 	case moved:
 		m.awaitQuiet(ctx)
 	}
-	if known := m.last(uninterrupted); known && moved && m.v.Cleared && m.v.Primary != m.v.Target {
+	if known := m.recordPrimary(uninterrupted); known && moved && m.v.Cleared && m.v.Primary != m.v.Target {
 		m.v.Outcome = outcomeReturned
 	}
 	stopAsking()
-	m.v.measure(gap.wait(), m.said)
-	if m.held != nil {
-		m.v.Pools = <-m.held.resumed // bounded by what the pools are waited for
+	m.v.measure(gap.wait(), m.progress)
+	if m.keeper != nil {
+		m.v.Pools = <-m.keeper.resumed // bounded by the timeouts of the pools
 	}
 }
 
-// wait looks until the role is where it should be, has been refused, or the bound is over.
-func (m *mover) wait(ctx context.Context) (o outcome, reason string) {
+// awaitOutcome polls Pacemaker until the switchover has succeeded or failed, or its time is over.
+func (m *mover) awaitOutcome(ctx context.Context) (o outcome, reason string) {
 	missing, _ := m.await(ctx, m.v.Bound, func(ctx context.Context) (missing, fatal error) {
-		state, err := m.look(ctx)
+		state, err := m.queryState(ctx)
 		if err != nil {
 			return err, nil
 		}
@@ -303,25 +305,25 @@ func (m *mover) wait(ctx context.Context) (o outcome, reason string) {
 	return outcomeTimeout, fmt.Sprintf("not done within %s", console.Duration(m.v.Bound))
 }
 
-// outcomeOf is what a look means; empty where it is to be waited on.
+// outcomeOf returns the outcome that a cluster state implies; proceed to keep waiting.
 func (m *mover) outcomeOf(ctx context.Context, state crm.State) (outcome, string) {
-	if reason, refused := m.said.refused(state); refused {
+	if reason, refused := m.progress.promotionFailed(state); refused {
 		m.v.byAgent = true
 		return outcomeCancelled, reason
 	}
-	if other := m.said.elsewhere(state); other != "" {
-		return outcomeElsewhere, m.said.blamed(state, other+" was promoted meanwhile")
+	if other := m.progress.thirdPrimary(state); other != "" {
+		return outcomeElsewhere, m.progress.withFollowerFailure(state, other+" was promoted meanwhile")
 	}
-	if reason, lost := m.said.lost(state); lost {
-		return outcomeCancelled, m.said.blamed(state, reason)
+	if reason, lost := m.progress.targetLost(state); lost {
+		return outcomeCancelled, m.progress.withFollowerFailure(state, reason)
 	}
-	if !m.said.moved(state) || m.moved.IsZero() && !m.isBest(ctx) {
+	if !m.progress.moved(state) || m.moved.IsZero() && !m.targetHasBestScore(ctx) {
 		return proceed, ""
 	}
 	if m.moved.IsZero() {
 		m.moved = m.c.now()
 	}
-	missing := m.said.missing(state)
+	missing := m.progress.missing(state)
 	switch {
 	case len(missing) == 0:
 		return outcomeDone, ""
@@ -332,26 +334,26 @@ func (m *mover) outcomeOf(ctx context.Context, state crm.State) (outcome, string
 	return proceed, ""
 }
 
-// look asks Pacemaker once, and says what is new.
-func (m *mover) look(ctx context.Context) (crm.State, error) {
+// queryState queries Pacemaker once, and prints the steps that are new.
+func (m *mover) queryState(ctx context.Context) (crm.State, error) {
 	state, err := survey.Bounded(ctx, survey.PatientTool, m.crm.State)
 	if err != nil {
 		return state, err
 	}
-	for _, line := range m.said.advance(state, m.c.now()) {
+	for _, line := range m.progress.advance(state, m.c.now()) {
 		m.say("%s", line)
 	}
 	return state, nil
 }
 
-// isBest keeps the constraint until the new primary's score is written: without either,
-// Pacemaker would take the role away from it again.
-func (m *mover) isBest(ctx context.Context) bool {
+// targetHasBestScore reports whether the new primary's promotion score is written. The constraint must stay until then: with
+// neither, Pacemaker would demote it again.
+func (m *mover) targetHasBestScore(ctx context.Context) bool {
 	cib, err := survey.Bounded(ctx, survey.PatientTool, m.crm.CIB)
 	return err == nil && bestScored(cib, m.found.Resource, m.v.Target)
 }
 
-// removeConstraint removes the constraint that this switchover made.
+// removeConstraint removes the constraint that this switchover created.
 func (m *mover) removeConstraint(ctx context.Context) {
 	m.v.ClearError, m.v.Cleared = m.c.removeConstraint(ctx)
 	if m.v.Cleared {
@@ -366,24 +368,24 @@ func (m *mover) removeOnce(ctx context.Context) error {
 		func(l crm.Location) bool { return l.ID == crm.MoveID(clone) && l.Node == m.v.Target })
 }
 
-// awaitReturn waits, after a refusal, until some node is promoted again.
-func (m *mover) awaitReturn(ctx context.Context) {
+// awaitAnyPrimary waits, after a cancelled switchover, until some node is promoted again.
+func (m *mover) awaitAnyPrimary(ctx context.Context) {
 	_, _ = m.await(ctx, m.v.Bound, func(ctx context.Context) (missing, fatal error) {
-		if state, err := m.look(ctx); err != nil || len(state.Primaries(m.found.Resource.Name)) == 0 {
+		if state, err := m.queryState(ctx); err != nil || len(state.Primaries(m.found.Resource.Name)) == 0 {
 			return errNotYet, nil
 		}
 		return nil, nil
 	})
 }
 
-// awaitQuiet waits, once the constraint is gone, until there is one primary and nothing is
-// under way: a preference may give the role to another node now.
+// awaitQuiet waits, after the constraint is removed, until there is one primary and no pending action. A location preference
+// may move the role again.
 func (m *mover) awaitQuiet(ctx context.Context) {
 	var since time.Time // the first of the idle results in a row; a single slow query does not count as a period
 	_, _ = m.await(ctx, m.v.Bound, func(ctx context.Context) (missing, fatal error) {
-		state, err := m.look(ctx)
+		state, err := m.queryState(ctx)
 		switch now := m.c.now(); {
-		case err != nil || m.said.busy(state) || len(state.Primaries(m.found.Resource.Name)) != 1:
+		case err != nil || m.progress.busy(state) || len(state.Primaries(m.found.Resource.Name)) != 1:
 			since = time.Time{}
 		case since.IsZero():
 			since = now
@@ -394,9 +396,9 @@ func (m *mover) awaitQuiet(ctx context.Context) {
 	})
 }
 
-// last says who is the primary in the end, and whether that is known.
-func (m *mover) last(ctx context.Context) (known bool) {
-	state, err := m.look(ctx)
+// recordPrimary stores the final primary in the view, and reports whether Pacemaker answered.
+func (m *mover) recordPrimary(ctx context.Context) (known bool) {
+	state, err := m.queryState(ctx)
 	if err == nil {
 		m.v.Primary = strings.Join(state.Primaries(m.found.Resource.Name), ", ")
 	}

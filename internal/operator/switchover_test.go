@@ -26,8 +26,7 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// From what each situation looks like, whether a switchover may be tried, and what is in
-// its way.
+// The plan of each situation: whether a switchover is allowed, and what prevents it.
 func TestSwitchoverPlanOfEachSituation(t *testing.T) {
 	possible := []string{"healthy", "lagging", "demoted"}
 	for name, f := range situations(t) {
@@ -41,7 +40,7 @@ func TestSwitchoverPlanOfEachSituation(t *testing.T) {
 	}
 }
 
-// What speaks against the target's instance, or the primary's, and what is to be done about it.
+// Each fault of the target's or the primary's instance refuses a switchover, with its advice.
 func TestSwitchoverInstances(t *testing.T) {
 	for check, node := range map[string]string{"target": "n2", "primary": "n1"} {
 		cleanup, manage := "crm_resource --cleanup -r pgsqld --node "+node, "crm_resource --resource pgsqld-clone --meta --delete-parameter is-managed"
@@ -161,7 +160,7 @@ func TestSwitchoverTargets(t *testing.T) {
 	require.False(t, planSwitchover(f, "n2").Refused, "it is over, and a new move takes its place")
 }
 
-// The constraint outlasts the command by any clock that is less than the margin off, and by that of a coordinator that is further ahead.
+// The constraint outlasts the command on any clock within the margin, and on that of a DC that is further ahead.
 func TestSwitchoverLifetime(t *testing.T) {
 	const all, bound = 20*time.Second + time.Minute + 30*time.Second, time.Minute
 	for ahead, want := range map[time.Duration]time.Duration{
@@ -171,7 +170,7 @@ func TestSwitchoverLifetime(t *testing.T) {
 	}
 }
 
-// What prefers another node takes the role back once the switchover's own constraint is gone.
+// A preference for another node would take the role back once the switchover's constraint is removed.
 func TestSwitchoverAgainstAPreference(t *testing.T) {
 	prefer := func(id, node string, score int, role crm.Role) crm.Location {
 		return crm.Location{ID: id, Resource: "pgsqld-clone", Node: node, Score: score, Role: role}
@@ -217,13 +216,13 @@ func TestSwitchoverAgainstAPreference(t *testing.T) {
 	}
 }
 
-// Where the nodes let each other in for replication only, the primary's node alone knows how far its standbys are.
+// If the nodes allow each other only replication connections, only the primary's node knows the lag of its standbys.
 func TestSwitchoverWithoutSQL(t *testing.T) {
 	f := situation(t, "healthy")
 	for node := range f.Others {
-		f.Others[node] = silent(errPgHba)
+		f.Others[node] = noAnswer(errPgHba)
 	}
-	f.ByAddress = silent(errPgHba)
+	f.ByAddress = noAnswer(errPgHba)
 	for _, target := range []string{"", "n2", "n3"} {
 		p := planSwitchover(f, target)
 		require.True(t, p.Refused)
@@ -238,7 +237,7 @@ func TestSwitchoverWithoutSQL(t *testing.T) {
 	}
 }
 
-// Fencing that is no trouble is in nobody's way.
+// Fencing that causes no problem does not prevent a switchover.
 func TestSwitchoverFencing(t *testing.T) {
 	failed := crm.Fencing{Target: "n3", Status: "failed", Completed: time.Unix(100, 0)}
 	noDevice := func(f *survey.Survey) { f.State.Instances[0].Role = crm.RoleStopped }
@@ -289,18 +288,18 @@ func TestSwitchoverFencing(t *testing.T) {
 	}
 }
 
-// moving is a cluster of fake tools in which a switchover is under way.
-type moving struct {
+// switchoverFixture is a cluster of fake tools, and a mover for it.
+type switchoverFixture struct {
 	fakeTools
 	out bytes.Buffer
 	m   *mover
 }
 
-// newMoving makes tools that serve files: now.mon and now.cib until crm_resource has been
+// newSwitchoverFixture makes tools that serve files: now.mon and now.cib until crm_resource has been
 // called, then moved.mon and moved.cib; a delete goes back to now.cib.
-func newMoving(t *testing.T) *moving {
+func newSwitchoverFixture(t *testing.T) *switchoverFixture {
 	t.Helper()
-	w := &moving{fakeTools: fakeTools{t: t, dir: t.TempDir()}}
+	w := &switchoverFixture{fakeTools: fakeTools{t: t, dir: t.TempDir()}}
 	read := func(name string) string {
 		text, err := os.ReadFile("../crm/testdata/" + name)
 		require.NoError(t, err)
@@ -323,7 +322,7 @@ esac`)
 }
 
 // plan makes the mover.
-func (w *moving) plan(stdout, stderr io.Writer) {
+func (w *switchoverFixture) plan(stdout, stderr io.Writer) {
 	c := &call{Process: Process{Environ: []string{"HA_SBIN_DIR=" + w.dir}, Stdout: stdout, Stderr: stderr}, output: outputText, now: time.Now}
 	f := situation(w.t, "healthy")
 	v := switchoverView{switchoverPlan: planSwitchover(f, "n2"), Resource: "pgsqld-clone", primitive: "pgsqld"}
@@ -333,13 +332,13 @@ func (w *moving) plan(stdout, stderr io.Writer) {
 }
 
 // run runs the whole command, with look in place of the survey.
-func (w *moving) run(a consent, look func(context.Context, string) (survey.Survey, switchoverPlan, error)) (ExitCode, error) {
+func (w *switchoverFixture) run(a consent, look func(context.Context, string) (survey.Survey, switchoverPlan, error)) (ExitCode, error) {
 	c := w.m.c
 	return runProcedure(w.t.Context(), c, a, &switchoverProcedure{c: c, s: survey.NewSurveyor(c.Environ, ""), look: look})
 }
 
-// mon is now.mon with a change.
-func (w *moving) mon(how func(*etree.Document)) string {
+// mon returns now.mon with a change.
+func (w *switchoverFixture) mon(how func(*etree.Document)) string {
 	w.t.Helper()
 	doc := etree.NewDocument()
 	require.NoError(w.t, doc.ReadFromFile(filepath.Join(w.dir, "now.mon")))
@@ -349,12 +348,12 @@ func (w *moving) mon(how func(*etree.Document)) string {
 	return text
 }
 
-// onNode is the instance of pgsqld on a node.
+// onNode returns the element of pgsqld's instance on a node.
 func onNode(doc *etree.Document, node string) *etree.Element {
 	return doc.FindElement("//resource[@id='pgsqld']/node[@name='" + node + "']/..")
 }
 
-// demoted has n1's instance for a standby.
+// demoted makes n1's instance a standby.
 func demoted(doc *etree.Document) { onNode(doc, "n1").CreateAttr("role", "Unpromoted") }
 
 // moveConstraint is what crm_resource 2.1.5 writes for --move with a lifetime.
@@ -362,8 +361,8 @@ const moveConstraint = `<rsc_location id="cli-prefer-pgsqld-clone" rsc="pgsqld-c
 	`<expression id="cli-prefer-expr-pgsqld-clone" attribute="#uname" operation="eq" value="n2" type="string"/>` +
 	`<date_expression id="cli-prefer-lifetime-end-pgsqld-clone" operation="lt" end="2126-11-21 15:00:00Z"/></rule></rsc_location>`
 
-// cleared wants exactly the one constraint to have been removed.
-func (w *moving) cleared() {
+// requireConstraintRemoved asserts that exactly the switchover's own constraint was removed.
+func (w *switchoverFixture) requireConstraintRemoved() {
 	w.t.Helper()
 	require.NoFileExists(w.t, filepath.Join(w.dir, "constraint"))
 	require.True(w.t, w.m.v.Cleared)
@@ -372,7 +371,7 @@ func (w *moving) cleared() {
 	require.Equal(w.t, 1, strings.Count(w.calls(), "crm_resource"), w.calls())
 }
 
-// switched has n1's and n2's places exchanged, and the virtual IP on n2.
+// switched exchanges n1 and n2 in crm_mon's output, which also puts the virtual IP on n2.
 func switched(mon string) string { return exchange(mon, `node name="n1" id`, `node name="n2" id`) }
 
 func switchedScores(cib string) string {
@@ -390,8 +389,8 @@ func exchange(text, a, b string) string {
 }
 
 func TestSwitchoverDone(t *testing.T) {
-	w := newMoving(t)
-	code, err := w.m.carryOut(t.Context())
+	w := newSwitchoverFixture(t)
+	code, err := w.m.execute(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ExitWell, code, w.out.String())
 	require.Equal(t, outcomeDone, w.m.v.Outcome)
@@ -399,10 +398,10 @@ func TestSwitchoverDone(t *testing.T) {
 	for _, line := range []string{"n1 is demoted", "n2 is promoted", "pgsql-vip is started on n2", "the constraint is removed", "n2 is the primary now"} {
 		require.Contains(t, w.out.String(), line)
 	}
-	w.cleared()
+	w.requireConstraintRemoved()
 }
 
-// What moves along and cannot start does not keep the constraint there, and is no failure of the switchover.
+// A colocated resource that cannot start does not keep the constraint in place, and does not undo the switchover.
 func TestSwitchoverWithoutItsFollower(t *testing.T) {
 	stopped := func(mon string) string {
 		before, vip, found := strings.Cut(mon, `<resource id="pgsql-vip"`)
@@ -410,12 +409,12 @@ func TestSwitchoverWithoutItsFollower(t *testing.T) {
 		_, after, _ := strings.Cut(vip, "</resource>")
 		return before + `<resource id="pgsql-vip" resource_agent="ocf:heartbeat:IPaddr2" role="Stopped" managed="true"/>` + after
 	}
-	w := newMoving(t)
+	w := newSwitchoverFixture(t)
 	mon, err := os.ReadFile(filepath.Join(w.dir, "moved.mon"))
 	require.NoError(t, err)
 	w.write("moved.mon", stopped(string(mon)))
 	w.m.followerWait, w.m.v.Bound = 50*time.Millisecond, 10*time.Second
-	code, err := w.m.carryOut(t.Context())
+	code, err := w.m.execute(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ExitWrong, code, w.out.String())
 	require.Equal(t, outcomeUnfollowed, w.m.v.Outcome)
@@ -423,7 +422,7 @@ func TestSwitchoverWithoutItsFollower(t *testing.T) {
 	require.Contains(t, w.out.String(), "n2 is the primary now, after ")
 	require.Contains(t, w.out.String(), "but pgsql-vip did not start there within 0.1 s")
 	require.Less(t, w.m.v.Seconds, w.m.v.Bound.Seconds()/2)
-	w.cleared()
+	w.requireConstraintRemoved()
 
 	f := situation(t, "healthy")
 	require.Equal(t, []string{"pgsql-vip"}, planSwitchover(f, "n2").Followers)
@@ -437,38 +436,37 @@ func TestSwitchoverWithoutItsFollower(t *testing.T) {
 
 // The target is lost half-way, and Pacemaker promotes somebody else.
 func TestSwitchoverElsewhere(t *testing.T) {
-	w := newMoving(t)
+	w := newSwitchoverFixture(t)
 	mon, err := os.ReadFile(filepath.Join(w.dir, "now.mon"))
 	require.NoError(t, err)
 	w.write("moved.mon", exchange(string(mon), `node name="n1" id`, `node name="n3" id`))
 	w.m.v.Bound = 10 * time.Second
-	code, err := w.m.carryOut(t.Context())
+	code, err := w.m.execute(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ExitWrong, code, w.out.String())
 	require.Equal(t, outcomeElsewhere, w.m.v.Outcome)
 	require.Contains(t, w.out.String(), "not done: n3 was promoted meanwhile; the primary is n3\n")
-	w.cleared()
+	w.requireConstraintRemoved()
 }
 
 // The agent on the target refuses; the reason is its own.
 func TestSwitchoverCancelled(t *testing.T) {
-	w := newMoving(t)
+	w := newSwitchoverFixture(t)
 	mon, err := os.ReadFile(filepath.Join(w.dir, "now.mon"))
 	require.NoError(t, err)
 	w.write("moved.mon", strings.Replace(string(mon), "</pacemaker-result>", `<failures><failure op_key="pgsqld_promote_0" node="n2" task="promote"
  exitstatus="error" exitcode="1" exitreason="switchover cancelled: 24 bytes are missing"/></failures></pacemaker-result>`, 1))
-	code, err := w.m.carryOut(t.Context())
+	code, err := w.m.execute(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ExitWrong, code)
 	require.Contains(t, w.out.String(), "cancelled by the agent on n2: switchover cancelled: 24 bytes are missing\nthe primary is n1\n")
 	require.Contains(t, w.out.String(), "to do: crm_resource --cleanup -r pgsqld --node n2\n")
-	w.cleared()
+	w.requireConstraintRemoved()
 }
 
-// Pacemaker holds the target for promoted, and for failed, from the refusal until it is demoted. That is not the primary's
-// return.
+// Pacemaker shows the target as promoted and failed from its refusal until its demotion. That does not count as a primary.
 func TestSwitchoverCancelledWaitsForThePrimary(t *testing.T) {
-	w := newMoving(t)
+	w := newSwitchoverFixture(t)
 	mon := func(role1, role2 string, failed bool) string {
 		return w.mon(func(doc *etree.Document) {
 			for node, role := range map[string]string{"n1": role1, "n2": role2} {
@@ -487,16 +485,16 @@ func TestSwitchoverCancelledWaitsForThePrimary(t *testing.T) {
 	w.write("again.mon", mon("Promoted", "Unpromoted", false))
 	w.tool("crm_mon", `echo >>"$d/looks"
 case $(wc -l <"$d/looks") in 1|2|3) cat "$d/refused.mon";; 4|5|6) cat "$d/nobody.mon";; *) cat "$d/again.mon";; esac`)
-	code, err := w.m.carryOut(t.Context())
+	code, err := w.m.execute(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ExitWrong, code)
 	require.Contains(t, w.out.String(), "\nthe primary is n1\n")
 	require.NotContains(t, w.out.String(), "n2 is promoted")
-	w.cleared()
+	w.requireConstraintRemoved()
 }
 
-// A target that cannot have the role any more, and the old primary's return, end the wait at once, and with it the constraint:
-// it would give the role to a node that comes back later.
+// The wait ends at once if the target is lost or the old primary returns. The constraint would otherwise promote a node that
+// comes back later.
 func TestSwitchoverEndsWithItsTarget(t *testing.T) {
 	node := func(attr string) func(*etree.Document) {
 		return func(doc *etree.Document) {
@@ -524,14 +522,14 @@ func TestSwitchoverEndsWithItsTarget(t *testing.T) {
 		"blocked":     {instance("blocked"), "n2: Pacemaker has given the instance up (blocked)"},
 		"returned":    {func(*etree.Document) {}, "n1 was promoted again"},
 	} {
-		w := newMoving(t)
+		w := newSwitchoverFixture(t)
 		w.write("demoted.mon", w.mon(demoted))
 		w.write("lost.mon", w.mon(c.how))
 		w.tool("crm_mon", `if [ ! -e "$d/constraint" ]; then cat "$d/now.mon"; exit; fi
 echo >>"$d/looks"
 case $(wc -l <"$d/looks") in 1|2) cat "$d/demoted.mon";; *) cat "$d/lost.mon";; esac`)
 		w.m.v.Bound = 20 * time.Second
-		code, err := w.m.carryOut(t.Context())
+		code, err := w.m.execute(t.Context())
 		require.NoError(t, err, name)
 		require.Equal(t, ExitWrong, code, "%s: %s", name, w.out.String())
 		require.Equal(t, outcomeCancelled, w.m.v.Outcome, name)
@@ -540,11 +538,11 @@ case $(wc -l <"$d/looks") in 1|2) cat "$d/demoted.mon";; *) cat "$d/lost.mon";; 
 		require.Contains(t, w.out.String(), "\nthe primary is n1\n", name)
 		require.Contains(t, w.out.String(), "to do: pgsqlms status\n", name)
 		require.Less(t, w.m.v.Seconds, w.m.v.Bound.Seconds()/2, name)
-		w.cleared()
+		w.requireConstraintRemoved()
 	}
 }
 
-// While something is under way the old primary's role may be one that it is about to lose.
+// While an action is pending, the old primary may be about to lose the role.
 func TestSwitchoverWaitsWhileSomethingIsUnderWay(t *testing.T) {
 	state := func(role crm.Role, pending string) crm.State {
 		return crm.State{Nodes: []crm.Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}}, Instances: []crm.Instance{
@@ -560,14 +558,14 @@ func TestSwitchoverWaitsWhileSomethingIsUnderWay(t *testing.T) {
 		{state(crm.RolePromoted, "Demoting"), false}, {state(crm.RolePromoted, "Monitoring"), true}, {state(crm.RolePromoted, ""), true},
 	} {
 		p.advance(c.state, time.Unix(1, 0))
-		_, lost := p.lost(c.state)
+		_, lost := p.targetLost(c.state)
 		require.Equal(t, c.lost, lost, "%+v", c.state.Instances[0])
 	}
 }
 
 // A preference for another node takes the role back once the constraint is gone.
 func TestSwitchoverThatDoesNotLast(t *testing.T) {
-	w := newMoving(t)
+	w := newSwitchoverFixture(t)
 	w.write("back.mon", w.mon(func(doc *etree.Document) {
 		demoted(doc)
 		onNode(doc, "n1").CreateAttr("pending", "Promoting")
@@ -576,15 +574,15 @@ func TestSwitchoverThatDoesNotLast(t *testing.T) {
 if [ -e "$d/constraint" ]; then cat "$d/moved.mon"; exit; fi
 echo >>"$d/looks"
 case $(wc -l <"$d/looks") in 1) cat "$d/moved.mon";; 2|3) cat "$d/back.mon";; *) cat "$d/now.mon";; esac`)
-	code, err := w.m.carryOut(t.Context())
+	code, err := w.m.execute(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ExitWrong, code, w.out.String())
 	require.Equal(t, outcomeReturned, w.m.v.Outcome)
 	require.Contains(t, w.out.String(), "and lost it again when the constraint was removed; the primary is n1\n")
-	w.cleared()
+	w.requireConstraintRemoved()
 }
 
-// The answer to the question may come hours after the look: what was agreed to is done, or nothing.
+// The confirmation may come hours after the survey: the confirmed plan is executed, or nothing.
 func TestSwitchoverLooksAgainAfterTheAnswer(t *testing.T) {
 	t.Parallel()
 	moved := func(t *testing.T) survey.Survey {
@@ -607,7 +605,7 @@ func TestSwitchoverLooksAgainAfterTheAnswer(t *testing.T) {
 			return f
 		}, outcomeRefused, "since you were asked, n3: constraint cli-prefer-pgsqld-clone wants the role Promoted on n3 (INFINITY)"},
 	} {
-		w := newMoving(t)
+		w := newSwitchoverFixture(t)
 		w.m.c.Stdin = strings.NewReader("yes\n")
 		looks := 0
 		code, err := w.run(consent{}, func(_ context.Context, target string) (survey.Survey, switchoverPlan, error) {
@@ -630,7 +628,7 @@ func TestSwitchoverLooksAgainAfterTheAnswer(t *testing.T) {
 		require.Contains(t, strings.Join(strings.Fields(w.out.String()), " "), "refused, nothing was done: "+c.reason, name)
 		require.False(t, fileExists(filepath.Join(w.dir, "moved")), name)
 	}
-	w := newMoving(t)
+	w := newSwitchoverFixture(t)
 	looks := 0
 	_, err := w.run(consent{yes: true}, func(_ context.Context, target string) (survey.Survey, switchoverPlan, error) {
 		looks++
@@ -641,35 +639,34 @@ func TestSwitchoverLooksAgainAfterTheAnswer(t *testing.T) {
 	require.Equal(t, 1, looks, "nobody was asked")
 }
 
-// panics is a terminal on which a mistake shows.
-type panics struct{ at string }
+// panickingWriter is a terminal that panics at a given text.
+type panickingWriter struct{ at string }
 
-func (p panics) Write(text []byte) (int, error) {
+func (p panickingWriter) Write(text []byte) (int, error) {
 	if strings.Contains(string(text), p.at) {
 		panic("a mistake")
 	}
 	return len(text), nil
 }
 
-// A mistake in this program leaves no constraint behind, wherever it is, and is seen. It ends the process, so it is made in
-// another one.
+// A panic in any goroutine leaves no constraint behind, and is still seen. It ends the process, so the test runs a child.
 func TestSwitchoverWithAMistake(t *testing.T) {
 	const where, dir = "PGSQLMS_TEST_MISTAKE", "PGSQLMS_TEST_DIR"
 	if os.Getenv(where) != "" {
-		w := &moving{fakeTools: fakeTools{t: t, dir: os.Getenv(dir)}}
-		w.plan(panics{os.Getenv(where)}, os.Stderr)
-		w.m.c.carryOut(t.Context(), switchoverName, func(ctx context.Context, _ *call) (ExitCode, error) {
+		w := &switchoverFixture{fakeTools: fakeTools{t: t, dir: os.Getenv(dir)}}
+		w.plan(panickingWriter{os.Getenv(where)}, os.Stderr)
+		w.m.c.runAction(t.Context(), switchoverName, func(ctx context.Context, _ *call) (ExitCode, error) {
 			if os.Getenv(where) == "asker" {
 				w.m.c.constraint.Store(&activeConstraint{constraint: "cli-prefer-pgsqld-clone", remove: w.m.removeOnce})
 				wrong := func(context.Context) (bool, error) { panic("a mistake") }
-				startGap(ctx, w.m.c, [2]asker{wrong, wrong}).wait()
+				startGap(ctx, w.m.c, [2]primaryProbe{wrong, wrong}).wait()
 			}
-			return w.m.carryOut(ctx)
+			return w.m.execute(ctx)
 		})
 		return
 	}
 	for _, at := range []string{"n2 is promoted", "asker"} {
-		w := newMoving(t)
+		w := newSwitchoverFixture(t)
 		w.write("constraint", "")
 		bounded, cancel := context.WithTimeout(t.Context(), 30*time.Second)
 		child := exec.CommandContext(bounded, os.Args[0], "-test.run=^TestSwitchoverWithAMistake$")
@@ -683,12 +680,12 @@ func TestSwitchoverWithAMistake(t *testing.T) {
 	}
 }
 
-// Ctrl-Z would stop the command with its constraint in force. Only a process in a group of its own, whose parent is in another
-// one of the session, is stopped by it at all.
+// Ctrl-Z must not suspend the command while its constraint exists. SIGTSTP suspends only a process whose parent is in
+// another process group of the session, so the test runs a child.
 func TestSwitchoverIsNotStopped(t *testing.T) {
 	const child = "PGSQLMS_TEST_STOP"
 	if os.Getenv(child) != "" {
-		stop := outliveReaders()
+		stop := ignorePipeAndSuspend()
 		defer stop()
 		os.Stdout.WriteString("ready\n")
 		_, _ = bufio.NewReader(os.Stdin).ReadString('\n')
@@ -726,7 +723,7 @@ func TestSwitchoverIsNotStopped(t *testing.T) {
 	_ = cmd.Wait()
 }
 
-// By Pacemaker's word the gap ends with the old primary's return, not with the target's refusal.
+// The gap that Pacemaker shows ends with the old primary's return, not with the target's refusal.
 func TestSwitchoverProgressOfARefusal(t *testing.T) {
 	p := progress{resource: "pgsqld", from: "n1", target: "n2"}
 	look := func(old, target crm.Role, failed bool) crm.State {
@@ -741,69 +738,69 @@ func TestSwitchoverProgressOfARefusal(t *testing.T) {
 	} {
 		p.advance(s, time.Unix(int64(second), 0))
 	}
-	require.Equal(t, 4*time.Second, p.again.Sub(p.held))
+	require.Equal(t, 4*time.Second, p.nextPrimary.Sub(p.lastPrimary))
 }
 
-// The constraint goes on every way out.
+// The constraint is removed on every path.
 func TestSwitchoverRemovesItsConstraint(t *testing.T) {
 	t.Run("after a signal", func(t *testing.T) {
 		for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM} {
-			w := newMoving(t)
+			w := newSwitchoverFixture(t)
 			w.write("moved.mon", "broken")
 			ctx, stop := signal.NotifyContext(t.Context(), s)
 			time.AfterFunc(300*time.Millisecond, func() { _ = syscall.Kill(syscall.Getpid(), s) })
-			code, err := w.m.carryOut(ctx)
+			code, err := w.m.execute(ctx)
 			stop()
 			require.NoError(t, err)
 			require.Equal(t, ExitUnknown, code)
 			require.Equal(t, outcomeInterrupted, w.m.v.Outcome)
-			w.cleared()
+			w.requireConstraintRemoved()
 		}
 	})
 	t.Run("after a signal before crm_resource has ended", func(t *testing.T) {
-		w := newMoving(t)
+		w := newSwitchoverFixture(t)
 		w.tool("crm_resource", `sleep 0.3; touch "$d/moved" "$d/constraint"`)
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(100*time.Millisecond, cancel)
-		_, err := w.m.carryOut(ctx)
+		_, err := w.m.execute(ctx)
 		require.NoError(t, err)
-		w.cleared()
+		w.requireConstraintRemoved()
 	})
 	t.Run("after the bound", func(t *testing.T) {
-		w := newMoving(t)
+		w := newSwitchoverFixture(t)
 		w.write("moved.mon", "broken")
 		w.m.v.Bound = 200 * time.Millisecond
-		code, err := w.m.carryOut(t.Context())
+		code, err := w.m.execute(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, ExitUnknown, code)
 		require.Equal(t, outcomeTimeout, w.m.v.Outcome)
-		w.cleared()
+		w.requireConstraintRemoved()
 	})
 	t.Run("when crm_resource fails and has made it", func(t *testing.T) {
-		w := newMoving(t)
+		w := newSwitchoverFixture(t)
 		w.tool("crm_resource", `touch "$d/constraint"; echo 'timed out' >&2; exit 124`)
-		code, err := w.m.carryOut(t.Context())
+		code, err := w.m.execute(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, ExitUnknown, code)
 		require.Contains(t, w.out.String(), "the role was not moved: crm_resource ended with exit code 124: timed out")
-		w.cleared()
+		w.requireConstraintRemoved()
 	})
 	t.Run("when it does not succeed at once", func(t *testing.T) {
-		w := newMoving(t)
+		w := newSwitchoverFixture(t)
 		w.write("stuck", "")
-		code, err := w.m.carryOut(t.Context())
+		code, err := w.m.execute(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, ExitWell, code)
-		w.cleared()
+		w.requireConstraintRemoved()
 	})
 }
 
-// A question needs somebody to answer it.
+// The prompt needs a terminal, and accepts only yes.
 func TestSwitchoverAsks(t *testing.T) {
-	got := runs(t, nil, "switchover", "n2")
+	got := runCommand(t, nil, "switchover", "n2")
 	require.Equal(t, ExitUsage, got.code)
 	require.Contains(t, got.errout, "expected --yes or --dry-run")
-	require.Equal(t, ExitUsage, runs(t, nil, "switchover", "n2", "n3", "--yes").code)
+	require.Equal(t, ExitUsage, runCommand(t, nil, "switchover", "n2", "n3", "--yes").code)
 	for text, want := range map[string]bool{"yes\n": true, "Y\n": true, "no\n": false, "\n": false, "": false, "yess\n": false} {
 		c := &call{Process: Process{Stdin: strings.NewReader(text), Stdout: &bytes.Buffer{}}}
 		require.Equal(t, want, confirmed(t.Context(), c), text)
@@ -811,9 +808,9 @@ func TestSwitchoverAsks(t *testing.T) {
 }
 
 func TestSwitchoverAsJSON(t *testing.T) {
-	w := newMoving(t)
+	w := newSwitchoverFixture(t)
 	w.m.c.output = outputJSON
-	_, err := w.m.carryOut(t.Context())
+	_, err := w.m.execute(t.Context())
 	require.NoError(t, err)
 	var v switchoverView
 	require.NoError(t, json.Unmarshal(w.out.Bytes(), &v))
@@ -821,8 +818,8 @@ func TestSwitchoverAsJSON(t *testing.T) {
 	require.Equal(t, "n2", v.Primary)
 }
 
-// The gap is measured from the last question that the old primary answered as one to the
-// first answer of a new one, and never too short.
+// The gap lasts from the last query that the old primary answered as a primary to the first answer of a new one, and is
+// never underestimated.
 func TestGap(t *testing.T) {
 	start := time.Unix(1_000_000, 0)
 	at := func(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }

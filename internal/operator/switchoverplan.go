@@ -16,7 +16,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// switchoverPlan is what a switchover would do, and whether it may be tried.
+// switchoverPlan says what a switchover would do, and whether the checks allow it.
 type switchoverPlan struct {
 	From      string             `json:"from,omitempty"`
 	Target    string             `json:"target,omitempty"`
@@ -29,18 +29,18 @@ type switchoverPlan struct {
 	Bound     time.Duration      `json:"-"`
 
 	lifetime time.Duration // of the constraint, by this node's clock
-	pools    []*pool.Pool  // whose clients wait meanwhile
+	pools    []*pool.Pool  // to be paused during the switchover
 }
 
-// planSwitchover judges a survey. An empty target stands for the best standby.
+// planSwitchover makes the plan from a survey. An empty target means the best standby.
 func planSwitchover(f survey.Survey, target string) switchoverPlan {
 	d, move := diagnosis.OfSwitchover(f, target)
-	p := planner{Diagnosis: d}
+	p := switchoverPlanner{Diagnosis: d}
 	p.From, p.Target, p.Followers = move.From, move.Target, append([]string{}, move.Along...)
 	p.Steps, p.Checks = []string{}, diagnosis.Findings{}
 	p.conditions()
 	if p.Target != "" && p.Target == p.From {
-		p.Done = !slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool { // what else is wrong with the cluster does not take the role away
+		p.Done = !slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool { // other errors do not take the role away
 			return f.Level == diagnosis.LevelError && slices.Contains([]string{"pacemaker", "quorum", "primary"}, f.Check)
 		})
 		p.Refused = !p.Done
@@ -54,19 +54,19 @@ func planSwitchover(f survey.Survey, target string) switchoverPlan {
 		return p.switchoverPlan
 	}
 	p.Bound = switchoverBound(f.Resource)
-	p.lasts(f, moveLifetime(p.Bound, 0))
+	p.setLifetime(f, moveLifetime(p.Bound, 0))
 	p.steps()
 	return p.switchoverPlan
 }
 
-// switchoverChecks is the order in which they are listed; others follow.
+// switchoverChecks are listed first, in this order; the others follow.
 var switchoverChecks = []string{
 	"pacemaker", "quorum", "fencing", "fence devices", "maintenance", "promotable", "failed actions", "transition",
 	"primary", "target", "streaming", "lag", "score", "replay", "settings", "constraints", "status",
 }
 
-// lasts sets what the constraint lasts.
-func (p *switchoverPlan) lasts(f survey.Survey, lifetime time.Duration) {
+// setLifetime sets the lifetime of the constraint.
+func (p *switchoverPlan) setLifetime(f survey.Survey, lifetime time.Duration) {
 	p.lifetime = lifetime
 	p.Command = moveCommand(f, p.Target, lifetime)
 }
@@ -75,14 +75,13 @@ func moveCommand(f survey.Survey, target string, lifetime time.Duration) string 
 	return "crm_resource " + shell.Line(crm.MoveArguments(f.Resource.Clone, target, f.State.Version, lifetime)...)
 }
 
-// lifetimeMargin is what the constraint lasts beyond all that this command waits for. Its
-// end is told by this node's clock and judged by the coordinator's, and `pgsqlms check` calls
-// it an error where two are a tenth of this apart.
+// lifetimeMargin is how long the constraint outlasts all waits of the command. Its end is computed with this node's clock
+// and evaluated with the DC's; `pgsqlms check` reports an error if two clocks differ by a tenth of this.
 const lifetimeMargin = 10 * diagnosis.ClockError
 
-// moveLifetime is what the constraint lasts where nobody removes it, as after SIGKILL or the
-// loss of this node. ahead is by how much the coordinator's clock is before this node's: more
-// than an error of it is added, or the constraint could be over before it begins.
+// moveLifetime returns how long the constraint lasts if it is not removed, as after SIGKILL or the loss of this node. ahead
+// is how far the DC's clock is ahead of this node's. It is added if it exceeds diagnosis.ClockError, or the constraint could
+// expire before it begins.
 func moveLifetime(bound, ahead time.Duration) time.Duration {
 	lifetime := constraintWait + bound + clearWait + lifetimeMargin
 	if ahead > diagnosis.ClockError {
@@ -91,13 +90,13 @@ func moveLifetime(bound, ahead time.Duration) time.Duration {
 	return lifetime
 }
 
-type planner struct {
+type switchoverPlanner struct {
 	*diagnosis.Diagnosis
 	switchoverPlan
 }
 
-// conditions lists what stands in the way, and warns of what else is wrong.
-func (p *planner) conditions() {
+// conditions adds the checks: errors for what prevents the switchover, and warnings for other problems.
+func (p *switchoverPlanner) conditions() {
 	for _, one := range p.Found {
 		f := one.Finding
 		switch {
@@ -123,14 +122,15 @@ func (p *planner) conditions() {
 	}
 }
 
-// isWorthKnowing says whether something that status tells is repeated: what is unknown, and the problems of other nodes than the two.
-func (p *planner) isWorthKnowing(one diagnosis.Case) bool {
+// isWorthKnowing reports whether a finding of status is repeated as a warning: anything unknown, and problems of nodes other
+// than the primary and the target.
+func (p *switchoverPlanner) isWorthKnowing(one diagnosis.Case) bool {
 	ofBoth := one.About != "" && (one.About == p.From || one.About == p.Target)
 	return one.Level == diagnosis.LevelUnknown && p.Live() || one.Level == diagnosis.LevelError && !ofBoth
 }
 
-// steps says what will happen.
-func (p *planner) steps() {
+// steps lists the steps of the plan.
+func (p *switchoverPlanner) steps() {
 	p.Steps = append(p.Steps,
 		fmt.Sprintf("%s makes a checkpoint and is shut down cleanly: its clients lose their connections, and no client can write", p.From),
 		fmt.Sprintf("%s starts again as a standby", p.From),
@@ -142,8 +142,7 @@ func (p *planner) steps() {
 		crm.MoveID(p.Resource.Clone)))
 }
 
-// timeoutOf is what an operation of the resource may take: as it is configured, else as
-// the meta-data recommend.
+// timeoutOf returns the configured timeout of an operation, or else the one that the meta-data recommend.
 func timeoutOf(r crm.Resource, name string) (longest time.Duration) {
 	for _, op := range r.Ops {
 		if d, ok := crm.Duration(op.Timeout); ok && op.Name == name {
@@ -161,20 +160,18 @@ func timeoutOf(r crm.Resource, name string) (longest time.Duration) {
 	return longest
 }
 
-// followerWait is how long what moves along is waited for once the target has the role: as
-// long as Pacemaker gives to an operation that has no timeout of its own (20 s: Pacemaker
-// Explained, "Operation Properties"), to stop and to start.
+// followerWait bounds the wait for colocated resources after the target is promoted: a stop and a start at Pacemaker's
+// default timeout (20 s: Pacemaker Explained, "Operation Properties").
 const followerWait = 2 * 20 * time.Second
 
-// switchoverBound is as long as Pacemaker may take: each action with the notifications
-// before and after it, and what moves along.
+// switchoverBound returns how long Pacemaker may take: the demotion and the promotion, each with its notifications, and the
+// colocated resources.
 func switchoverBound(r crm.Resource) time.Duration {
 	notify := 2 * timeoutOf(r, metadata.Notify)
 	return timeoutOf(r, metadata.Demote) + notify + timeoutOf(r, metadata.Promote) + notify + followerWait
 }
 
-// bestScored says whether a node has the best promotion score, so that Pacemaker leaves
-// the role there when the constraint is gone.
+// bestScored reports whether a node has the best promotion score, so that it keeps the role when the constraint is removed.
 func bestScored(cib crm.CIB, r crm.Resource, node string) bool {
 	own, found := cib.Score(node, r.Name)
 	if !found || own <= election.ScoreHeld {

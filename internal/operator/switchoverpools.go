@@ -18,14 +18,14 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// checkpointBefore bounds the checkpoint that is made before the clients are held. They go on writing meanwhile.
+// checkpointBefore bounds the checkpoint that precedes the pause. Clients can still write during it.
 const checkpointBefore = 5 * time.Minute
 
 const (
-	// keeperWait bounds the start of the process that holds the clients. Nobody waits for it yet.
+	// keeperWait bounds the start of the process that pauses the pools. No client waits yet.
 	keeperWait = 10 * time.Second
 
-	// keeperWork is more than it takes for anything that it has to do.
+	// keeperWork exceeds the time that the process can take for any of its steps.
 	keeperWork = pauseWait + pausedAtMost + 2*resumeWait
 )
 
@@ -37,7 +37,7 @@ func poolFlag(f *flag.FlagSet, conninfos *[]string, when string) {
 	})
 }
 
-// openPools reads the connection strings of --pool.
+// openPools parses the connection strings of --pool.
 func openPools(conninfos, environ []string) (pools []*pool.Pool, err error) {
 	for _, one := range conninfos {
 		p, err := pool.New(one, environ)
@@ -49,7 +49,7 @@ func openPools(conninfos, environ []string) (pools []*pool.Pool, err error) {
 	return pools, nil
 }
 
-// withPools adds to a plan what is known of the pools, and what becomes of their clients.
+// withPools checks the pools, and adds their findings and steps to the plan.
 func (p *switchoverPlan) withPools(ctx context.Context, pools []*pool.Pool, moving []string) {
 	if len(pools) == 0 || p.Done {
 		return
@@ -66,14 +66,14 @@ func (p *switchoverPlan) withPools(ctx context.Context, pools []*pool.Pool, movi
 	p.Steps = append(append([]string{hold}, p.Steps...), resume)
 }
 
-// checkPools adds a finding for each pool, and returns their names. A pool that is asked at an address that moves along could not
-// be resumed: another one would answer there, and this one hold its clients until somebody notices.
+// checkPools adds a finding for each pool, and returns their names. It refuses a pool at an address that moves with the
+// primary: RESUME would reach another PgBouncer, and this one would stay paused until somebody notices.
 func checkPools(ctx context.Context, checks *diagnosis.Findings, pools []*pool.Pool, moving []string) string {
 	troubles := withEach(pools, func(p *pool.Pool) error {
 		if p.IsAt(ctx, moving) {
 			return errMoves
 		}
-		return p.Look(ctx)
+		return p.Check(ctx)
 	})
 	var names []string
 	for n, one := range pools {
@@ -93,18 +93,19 @@ func checkPools(ctx context.Context, checks *diagnosis.Findings, pools []*pool.P
 
 var errMoves = errors.New("its address moves with the role")
 
-// heldPools are the pools of a switchover under way, in the hands of their process.
-type heldPools struct {
-	lifeline *os.File // its end tells the process that the switchover is over
-	output   *os.File
-	reports  *json.Decoder
-	over     context.Context // ends with the lifeline
-	end      func()
-	resumed  chan []pausedPool
+// keeperProcess is the command's handle on the process that has paused the pools.
+type keeperProcess struct {
+	input   *os.File // closing it tells the process that the switchover is over
+	output  *os.File
+	reports *json.Decoder
+	over    context.Context // ends when that pipe is closed
+	end     func()
+	resumed chan []pausedPool
 }
 
-// holdClients has all pools paused before the role moves, or the primary is restarted where it is. The error says why they are not.
-func (m *mover) holdClients(ctx context.Context) error {
+// pausePools has all pools paused before a switchover, or a restart of the primary in place. It returns an error if they are
+// not.
+func (m *mover) pausePools(ctx context.Context) error {
 	if len(m.v.pools) == 0 {
 		return nil
 	}
@@ -113,14 +114,15 @@ func (m *mover) holdClients(ctx context.Context) error {
 	for _, p := range m.v.pools {
 		task.Pools = append(task.Pools, p.Conninfo)
 	}
-	// If the process is killed, this one resumes the pools, and may not be able to log in then. The process tells of a failure.
+	// Log in now: if the process is killed, the command resumes the pools, and may be unable to log in then. The process
+	// reports a failed login.
 	withEach(m.v.pools, func(p *pool.Pool) error { return p.Open(ctx) })
 	h, err := startKeeper(ctx, m.c, task)
 	if err != nil {
 		closePools(m.v.pools)
 		return err
 	}
-	stop := context.AfterFunc(ctx, h.letGo)
+	stop := context.AfterFunc(ctx, h.release)
 	defer stop()
 	k := newPoolKeeper(m.c, task, m.v.pools)
 	r, err := h.report(keeperWork)
@@ -129,7 +131,7 @@ func (m *mover) holdClients(ctx context.Context) error {
 	}
 	if ctx.Err() != nil {
 		if r.WhyNot == "" {
-			r.Pools = h.follow(k)
+			r.Pools = h.awaitResumed(k)
 		}
 		r.WhyNot = "interrupted"
 	}
@@ -140,10 +142,10 @@ func (m *mover) holdClients(ctx context.Context) error {
 		return errors.New(r.WhyNot)
 	}
 	m.say("the clients of the pools wait")
-	m.held = h
+	m.keeper = h
 	go func() {
-		defer func() { m.c.removeInPanic(switchoverName, recover()) }()
-		resumed := h.follow(k)
+		defer func() { m.c.cleanUpAfterPanic(switchoverName, recover()) }()
+		resumed := h.awaitResumed(k)
 		closePools(k.pools)
 		h.resumed <- resumed
 	}()
@@ -156,8 +158,8 @@ func closePools(pools []*pool.Pool) {
 	}
 }
 
-// follow waits until the clients go on. If the process was killed, this one takes its place.
-func (h *heldPools) follow(k *poolKeeper) []pausedPool {
+// awaitResumed waits until the pools are resumed. If the process was killed, it resumes them itself.
+func (h *keeperProcess) awaitResumed(k *poolKeeper) []pausedPool {
 	r, err := h.report(keeperWork)
 	if err == nil {
 		return r.Pools
@@ -166,7 +168,7 @@ func (h *heldPools) follow(k *poolKeeper) []pausedPool {
 	return k.resume()
 }
 
-// checkpoint leaves little to write to the one that is made while the clients wait.
+// checkpoint requests a checkpoint, so that the one during the pause has little to write.
 func (m *mover) checkpoint(ctx context.Context) {
 	if m.found.Instance.Instance == nil {
 		return
@@ -183,12 +185,12 @@ func (m *mover) checkpoint(ctx context.Context) {
 	}
 }
 
-// inOwnUnit starts a program in a unit of its own. systemd ends whatever a service or a session has started together with it: the
-// process that resumes the pools must not be among that.
+// inOwnUnit is the prefix that starts a program in a systemd unit of its own. systemd kills all processes of a service or
+// session with it, and the process that resumes the pools must survive that.
 var inOwnUnit = []string{"/usr/bin/systemd-run", "--scope", "--quiet", "--no-ask-password"}
 
 // startKeeper starts the process, which pauses the pools at once.
-func startKeeper(ctx context.Context, c *call, task poolTask) (h *heldPools, err error) {
+func startKeeper(ctx context.Context, c *call, task poolTask) (h *keeperProcess, err error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, fmt.Errorf("the pools are not paused: %w", err)
@@ -204,7 +206,7 @@ func startKeeper(ctx context.Context, c *call, task poolTask) (h *heldPools, err
 		h, err = openKeeper(ctx, c, program)
 	}
 	if err == nil {
-		if err = json.NewEncoder(h.lifeline).Encode(task); err != nil {
+		if err = json.NewEncoder(h.input).Encode(task); err != nil {
 			h.close()
 		}
 	}
@@ -214,12 +216,13 @@ func startKeeper(ctx context.Context, c *call, task poolTask) (h *heldPools, err
 	return h, nil
 }
 
-// openKeeper returns when the process waits for its task. One that comes too late finds its pipes closed, and does nothing.
-func openKeeper(ctx context.Context, c *call, program []string) (*heldPools, error) {
-	stdin, lifeline, inErr := os.Pipe()
+// openKeeper starts the process, and returns when it waits for its task. One that starts too late finds its pipes closed,
+// and does nothing.
+func openKeeper(ctx context.Context, c *call, program []string) (*keeperProcess, error) {
+	stdin, input, inErr := os.Pipe()
 	output, stdout, outErr := os.Pipe()
 	defer func() { _, _ = stdin.Close(), stdout.Close() }()
-	h := &heldPools{lifeline: lifeline, output: output, reports: json.NewDecoder(output), resumed: make(chan []pausedPool, 1)}
+	h := &keeperProcess{input: input, output: output, reports: json.NewDecoder(output), resumed: make(chan []pausedPool, 1)}
 	h.over, h.end = context.WithCancel(context.WithoutCancel(ctx))
 	err := errors.Join(inErr, outErr)
 	if err == nil {
@@ -229,7 +232,7 @@ func openKeeper(ctx context.Context, c *call, program []string) (*heldPools, err
 			Path: program[0], Args: program[1:], Inherited: c.Environ, Env: []string{"HOME=" + command.Variable(c.Environ, "HOME")},
 			Dir: dir, Stdin: stdin, Stdout: stdout, Stderr: terminal,
 		})
-		_ = stdout.Close() // so that its end can be seen
+		_ = stdout.Close() // so that its exit is seen as end of file
 	}
 	if err == nil {
 		_, err = h.report(keeperWait)
@@ -241,21 +244,21 @@ func openKeeper(ctx context.Context, c *call, program []string) (*heldPools, err
 	return h, nil
 }
 
-// report waits for what the process says next.
-func (h *heldPools) report(bound time.Duration) (r poolReport, err error) {
+// report waits for the next report of the process.
+func (h *keeperProcess) report(bound time.Duration) (r poolReport, err error) {
 	if err = h.output.SetReadDeadline(time.Now().Add(bound)); err == nil {
 		err = h.reports.Decode(&r)
 	}
 	return r, err
 }
 
-// letGo tells the process that the switchover is over.
-func (h *heldPools) letGo() {
+// release tells the process that the switchover is over.
+func (h *keeperProcess) release() {
 	h.end()
-	_ = h.lifeline.Close()
+	_ = h.input.Close()
 }
 
-func (h *heldPools) close() {
-	h.letGo()
+func (h *keeperProcess) close() {
+	h.release()
 	_ = h.output.Close()
 }

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/pool"
 )
 
-// A PgBouncer on a database node is there under the virtual address, too. After the switchover that is another one's.
+// A PgBouncer on a database node also answers at the virtual IP, which leads to another one after the switchover.
 func TestPoolAtAnAddressThatMoves(t *testing.T) {
 	text, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
 	require.NoError(t, err)

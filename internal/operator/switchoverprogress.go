@@ -11,24 +11,24 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// progress follows a switchover by what Pacemaker says. It does no input and output.
+// progress tracks a switchover through Pacemaker's states. It does no I/O.
 type progress struct {
 	resource, from, target string
-	found                  survey.Survey // from before it began
+	found                  survey.Survey // from before the switchover
 	followers              []string
-	before                 []crm.Failure // those that were there when it began
+	before                 []crm.Failure // the failures from before the switchover
 
-	passed  []string  // what was said already
-	held    time.Time // when somebody was last seen with the role, before nobody was
-	demoted bool      // nobody was seen with it
-	again   time.Time // when somebody was first seen with it after that
+	printed     []string  // the steps that were already printed
+	lastPrimary time.Time // when a primary was last seen before the gap
+	demoted     bool      // a state without a primary was seen
+	nextPrimary time.Time // when a primary was first seen after the gap
 }
 
-// advance is what is new in a look, in the words of the terminal.
+// advance takes the next state, and returns the steps to print that are new in it.
 func (p *progress) advance(s crm.State, now time.Time) (lines []string) {
 	say := func(is bool, line string) {
-		if is && !slices.Contains(p.passed, line) {
-			p.passed = append(p.passed, line)
+		if is && !slices.Contains(p.printed, line) {
+			p.printed = append(p.printed, line)
 			lines = append(lines, line)
 		}
 	}
@@ -36,9 +36,9 @@ func (p *progress) advance(s crm.State, now time.Time) (lines []string) {
 	case len(s.Primaries(p.resource)) == 0:
 		p.demoted = true
 	case !p.demoted:
-		p.held = now
-	case p.again.IsZero():
-		p.again = now
+		p.lastPrimary = now
+	case p.nextPrimary.IsZero():
+		p.nextPrimary = now
 	}
 	from, _ := s.On(p.resource, p.from)
 	target, _ := s.On(p.resource, p.target)
@@ -46,11 +46,11 @@ func (p *progress) advance(s crm.State, now time.Time) (lines []string) {
 	say(from.Pending == "Demoting", p.from+" is being demoted")
 	say(away, p.from+" is demoted")
 	say(target.Pending == "Promoting", p.target+" is being promoted")
-	if reason, refused := p.refused(s); refused {
+	if reason, refused := p.promotionFailed(s); refused {
 		say(true, "the promotion of "+p.target+" failed: "+reason)
 	}
 	say(target.Role == crm.RolePromoted && !target.Failed, p.target+" is promoted")
-	say(slices.Contains(p.passed, p.from+" is demoted") && !away, p.from+" is promoted again")
+	say(slices.Contains(p.printed, p.from+" is demoted") && !away, p.from+" is promoted again")
 	for _, name := range p.followers {
 		say(p.started(s, name), name+" is started on "+p.target)
 	}
@@ -62,9 +62,8 @@ func (p *progress) started(s crm.State, name string) bool {
 	return found && i.Role != crm.RoleStopped && i.Pending == "" && !i.Failed
 }
 
-// refused says whether the promotion of the target has failed since, and why: so says the
-// agent there.
-func (p *progress) refused(s crm.State) (reason string, is bool) {
+// promotionFailed reports whether the target's promotion has failed since the start, with the agent's exit reason.
+func (p *progress) promotionFailed(s crm.State) (reason string, is bool) {
 	for _, f := range s.Failures {
 		if f.Resource() == p.resource && f.Node == p.target && f.Task == "promote" && !slices.Contains(p.before, f) {
 			if f.Reason == "" {
@@ -76,13 +75,13 @@ func (p *progress) refused(s crm.State) (reason string, is bool) {
 	return "", false
 }
 
-// moved says that the target has the role, and nobody else.
+// moved reports whether the target is the only promoted node.
 func (p *progress) moved(s crm.State) bool {
 	i, found := s.On(p.resource, p.target)
 	return found && i.Role == crm.RolePromoted && !i.Failed && len(s.Promoted(p.resource)) == 1
 }
 
-// missing are those of what moves along that do not run on the target.
+// missing returns the colocated resources that do not run on the target.
 func (p *progress) missing(s crm.State) (names []string) {
 	for _, name := range p.followers {
 		if !p.started(s, name) {
@@ -92,9 +91,9 @@ func (p *progress) missing(s crm.State) (names []string) {
 	return names
 }
 
-// elsewhere is a node that is neither the old primary nor the target, and has the role;
-// empty for none. It has it after a failure, and keeps it.
-func (p *progress) elsewhere(s crm.State) string {
+// thirdPrimary returns a promoted node that is neither the old primary nor the target; empty for none. It was promoted after
+// a failure, and keeps the role.
+func (p *progress) thirdPrimary(s crm.State) string {
 	for _, node := range s.Primaries(p.resource) {
 		if node != p.from && node != p.target {
 			return node
@@ -103,53 +102,53 @@ func (p *progress) elsewhere(s crm.State) string {
 	return ""
 }
 
-// lost says why the target cannot have the role any more, or that the old primary has it
-// again: to wait on would only keep the role pinned to a node that may come back later.
-func (p *progress) lost(s crm.State) (reason string, is bool) {
+// targetLost reports whether the target can no longer be promoted, or the old primary is promoted again, and why. Waiting
+// longer would only pin the role to a node that may come back later.
+func (p *progress) targetLost(s crm.State) (reason string, is bool) {
 	if why := diagnosis.Of(p.found.ByPacemaker(s)).WhyUnfit(p.target); why != "" {
 		return why, true
 	}
-	if slices.Contains(p.passed, p.from+" is demoted") && slices.Equal(s.Primaries(p.resource), []string{p.from}) && !p.busy(s) {
+	if slices.Contains(p.printed, p.from+" is demoted") && slices.Equal(s.Primaries(p.resource), []string{p.from}) && !p.busy(s) {
 		return p.from + " was promoted again", true
 	}
 	return "", false
 }
 
-// busy says that an action other than a monitor is under way on the resource.
+// busy reports whether an action other than a monitor is pending on the resource.
 func (p *progress) busy(s crm.State) bool {
 	return slices.ContainsFunc(s.Instances, func(i crm.Instance) bool {
 		return i.Resource == p.resource && i.UnderWay()
 	})
 }
 
-// asker asks one instance whether it is a primary.
-type asker func(ctx context.Context) (bool, error)
+// primaryProbe asks one instance whether it is a primary.
+type primaryProbe func(ctx context.Context) (bool, error)
 
-// askers are those of the old primary and of the target, where both can be asked over SQL.
-func (m *mover) askers(ctx context.Context) (askers [2]asker) {
+// primaryProbes returns the probes for the old primary and the target; nil for one that cannot be queried over SQL.
+func (m *mover) primaryProbes(ctx context.Context) (probes [2]primaryProbe) {
 	if m.found.Instance.Instance == nil { // its parameters are wrong
-		return askers
+		return probes
 	}
 	conninfo, err := survey.Bounded(ctx, survey.LookWait, m.found.Instance.Conninfo)
 	for n, node := range []string{m.v.From, m.v.Target} {
 		switch {
 		case node == m.found.Node:
-			askers[n] = func(ctx context.Context) (bool, error) {
+			probes[n] = func(ctx context.Context) (bool, error) {
 				r, err := m.found.Instance.Report(ctx)
 				return !r.InRecovery, err
 			}
 		case err == nil && m.found.Others[node].OK():
 			there := conninfo.At(node)
-			askers[n] = func(ctx context.Context) (bool, error) {
+			probes[n] = func(ctx context.Context) (bool, error) {
 				a := m.found.Ask(ctx, there)
 				return !a.Report.InRecovery, a.Err
 			}
 		}
 	}
-	return askers
+	return probes
 }
 
-// gap is how long neither of two instances said that it is a primary.
+// gap measures how long neither of two instances answered as a primary.
 type gap struct {
 	mu       sync.Mutex
 	lastOld  time.Time // when the old primary was last asked and still was one
@@ -157,20 +156,20 @@ type gap struct {
 	running  sync.WaitGroup
 }
 
-// startGap asks both again and again until ctx ends. Without one of them it asks neither.
-func startGap(ctx context.Context, c *call, askers [2]asker) *gap {
+// startGap runs both probes repeatedly until ctx ends. If one is nil, it runs neither.
+func startGap(ctx context.Context, c *call, probes [2]primaryProbe) *gap {
 	g := &gap{}
-	if askers[0] == nil || askers[1] == nil {
+	if probes[0] == nil || probes[1] == nil {
 		return g
 	}
-	for n, ask := range askers {
+	for n, ask := range probes {
 		g.running.Go(func() {
-			defer func() { c.removeInPanic(switchoverName, recover()) }()
+			defer func() { c.cleanUpAfterPanic(switchoverName, recover()) }()
 			for ctx.Err() == nil {
 				g.once(ctx, ask, n == 0)
 				select {
 				case <-ctx.Done():
-				case <-time.After(askEvery):
+				case <-time.After(probeInterval):
 				}
 			}
 		})
@@ -178,7 +177,7 @@ func startGap(ctx context.Context, c *call, askers [2]asker) *gap {
 	return g
 }
 
-func (g *gap) once(ctx context.Context, ask asker, old bool) {
+func (g *gap) once(ctx context.Context, ask primaryProbe, old bool) {
 	asked := time.Now()
 	primary, err := survey.Bounded(ctx, survey.InstanceWait, ask)
 	if err == nil && primary {
@@ -186,17 +185,17 @@ func (g *gap) once(ctx context.Context, ask asker, old bool) {
 	}
 }
 
-// mostPause is more than what lies between two answers of a primary that was one all the
-// time: the old one is one again when it answers after that.
-const mostPause = survey.InstanceWait + askEvery
+// maxAnswerInterval exceeds the time between two answers of an uninterrupted primary. If the old one answers as a primary
+// after a longer time, it was promoted again.
+const maxAnswerInterval = survey.InstanceWait + probeInterval
 
-// note takes an answer. The old primary was one at some moment after it was asked, the new
-// one at some moment before it answered, so the gap is never measured too short.
+// note records an answer. The old primary was one at some moment after it was asked, and the new one at some moment before
+// it answered, so the gap is never underestimated.
 func (g *gap) note(old bool, asked, answered time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
-	case !old, !g.lastOld.IsZero() && asked.Sub(g.lastOld) > mostPause:
+	case !old, !g.lastOld.IsZero() && asked.Sub(g.lastOld) > maxAnswerInterval:
 		if g.firstNew.IsZero() {
 			g.firstNew = answered
 		}
@@ -205,7 +204,7 @@ func (g *gap) note(old bool, asked, answered time.Time) {
 	}
 }
 
-// wait is the gap's length when all have stopped asking; 0 where it was not seen whole.
+// wait waits for the probes to stop, and returns the length of the gap; 0 if its start or end was not seen.
 func (g *gap) wait() time.Duration {
 	g.running.Wait()
 	g.mu.Lock()
@@ -216,9 +215,9 @@ func (g *gap) wait() time.Duration {
 	return g.firstNew.Sub(g.lastOld)
 }
 
-// blamed puts before an outcome of a switchover what has failed on the target of all that is to
-// run with the primary: where that cannot start, Pacemaker takes the role away again.
-func (p *progress) blamed(s crm.State, outcome string) string {
+// withFollowerFailure prefixes a reason with the new failure of a colocated resource on the target, if there is one. If such
+// a resource cannot start, Pacemaker takes the role away again.
+func (p *progress) withFollowerFailure(s crm.State, outcome string) string {
 	for _, f := range s.Failures {
 		if f.Node != p.target || !slices.Contains(p.followers, f.Resource()) || slices.Contains(p.before, f) {
 			continue

@@ -10,24 +10,24 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// outcome is how a switchover ended.
+// outcome is how a switchover, a restart or a rejoin ended.
 type outcome string
 
 const (
 	proceed outcome = "" // none yet: the command goes on
 
-	outcomeRefused     outcome = "refused"      // a check says no; nothing was done
-	outcomeNothing     outcome = "nothing"      // the target is the primary already
-	outcomeDryRun      outcome = "dry run"      // nothing was done
-	outcomeDeclined    outcome = "declined"     // the question was not answered with yes
-	outcomeDone        outcome = "done"         //
-	outcomeUnfollowed  outcome = "not followed" // the target has the role, and what moves along did not start there
+	outcomeRefused     outcome = "refused"  // a check failed; nothing was done
+	outcomeNothing     outcome = "nothing"  // there was nothing to do
+	outcomeDryRun      outcome = "dry run"  // nothing was done
+	outcomeDeclined    outcome = "declined" // the plan was not confirmed
+	outcomeDone        outcome = "done"
+	outcomeUnfollowed  outcome = "not followed" // the target is promoted, but a colocated resource did not start there
 	outcomeElsewhere   outcome = "elsewhere"    // a third node has the role
 	outcomeReturned    outcome = "returned"     // the target had the role, and lost it again when the constraint was removed
 	outcomeCancelled   outcome = "cancelled"    // the target's promotion failed, or it cannot have the role any more
-	outcomeFailed      outcome = "failed"       // Pacemaker was not told to move the role
-	outcomeTimeout     outcome = "timeout"      //
-	outcomeInterrupted outcome = "interrupted"  //
+	outcomeFailed      outcome = "failed"       // the request failed; for a rejoin, any step did
+	outcomeTimeout     outcome = "timeout"
+	outcomeInterrupted outcome = "interrupted"
 )
 
 // exitCode returns the exit code of a command that ends with this outcome.
@@ -55,13 +55,13 @@ func writePlanHead(s console.Style, b *strings.Builder, resource, title string, 
 	writeFindings(s, b, checks)
 }
 
-// switchoverView is what `pgsqlms switchover` shows, and its JSON.
+// switchoverView is the result of `pgsqlms switchover`, and its JSON.
 type switchoverView struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"`
 	switchoverPlan
 	primitive  string
-	byAgent    bool         // it was the target's agent that cancelled it
+	byAgent    bool         // the target's agent cancelled the switchover
 	DryRun     bool         `json:"dry_run"`
 	Outcome    outcome      `json:"outcome"`
 	Reason     string       `json:"reason,omitempty"`
@@ -76,13 +76,13 @@ type switchoverView struct {
 	ToDo       string       `json:"to_do,omitempty"`
 }
 
-// measure takes the gap that PostgreSQL was asked for, or the one that Pacemaker showed.
+// measure stores the time without a primary: as measured over SQL, or else as Pacemaker showed it.
 func (v *switchoverView) measure(bySQL time.Duration, p progress) {
 	gap := bySQL
-	v.GapSource = fmt.Sprintf("both instances were asked over SQL every %s", console.Duration(askEvery))
-	if gap == 0 && !p.held.IsZero() && !p.again.IsZero() {
-		gap = p.again.Sub(p.held)
-		v.GapSource = fmt.Sprintf("as Pacemaker says, asked every %s", console.Duration(lookEvery))
+	v.GapSource = fmt.Sprintf("both instances were asked over SQL every %s", console.Duration(probeInterval))
+	if gap == 0 && !p.lastPrimary.IsZero() && !p.nextPrimary.IsZero() {
+		gap = p.nextPrimary.Sub(p.lastPrimary)
+		v.GapSource = fmt.Sprintf("as Pacemaker says, asked every %s", console.Duration(pollInterval))
 	}
 	if gap == 0 {
 		v.GapSource = ""
@@ -92,7 +92,7 @@ func (v *switchoverView) measure(bySQL time.Duration, p progress) {
 	v.GapSeconds = &seconds
 }
 
-// planText is what is shown before the question.
+// planText returns the plan as it is shown before the confirmation prompt.
 func (v switchoverView) planText(s console.Style) string {
 	var b strings.Builder
 	title := "no target"
@@ -132,7 +132,7 @@ func (v switchoverView) todo() string {
 	return ""
 }
 
-// clearByHand removes the constraint where this command cannot.
+// clearByHand returns the command that removes the constraint manually.
 func (v switchoverView) clearByHand() string {
 	return "crm_resource --clear -r " + shell.Word(v.Resource) + " --node " + shell.Word(v.Target)
 }
@@ -142,7 +142,7 @@ func (v switchoverView) endText(s console.Style) string {
 	switch {
 	case v.Outcome == outcomeRefused && v.Reason != "":
 		e.Line("refused, nothing was done: %s", v.Reason)
-	case nothingDone(e, v.Outcome, v.Checks):
+	case writeNothingDone(e, v.Outcome, v.Checks):
 	case v.Outcome == outcomeNothing:
 		e.Line("%s is the primary already: nothing to do", v.Primary)
 	case v.Outcome == outcomeDone:

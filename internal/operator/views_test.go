@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// What one command calls a problem the others do not pass over: each goes by the same findings.
+// No command ignores what another one reports as a problem, because all use the same findings.
 func TestCommandsAgree(t *testing.T) {
 	all := situations(t)
 	for name, change := range map[string]func(*survey.Survey){
@@ -55,7 +55,7 @@ func TestCommandsAgree(t *testing.T) {
 			}
 		}
 		if in := d.Select(func(one diagnosis.Case) bool { return one.StopsRejoin(f.Node) }); len(in) > 0 {
-			require.True(t, planRejoin(survey.RejoinFacts{Survey: f}, choices{}).Refused, "%s: %v", name, in)
+			require.True(t, planRejoin(survey.RejoinFacts{Survey: f}, rejoinOptions{}).Refused, "%s: %v", name, in)
 		}
 	}
 	require.NotZero(t, stopped[true])

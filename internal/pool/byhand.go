@@ -12,12 +12,12 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// ownUser is whom the console lets in without a password, over the Unix socket and from PgBouncer's own Unix user.
+// ownUser is the user that the console admits without a password, over the Unix socket and from PgBouncer's own Unix user.
 const ownUser = "pgbouncer"
 
-// ByHand is how a person gives the admin console a command, with the login that was given.
+// ByHand returns the psql command line that sends a command to the admin console, with the given login.
 func (p *Pool) ByHand(command string) string {
-	values, _ := libpq.Parse(p.Conninfo) // New has read it
+	values, _ := libpq.Parse(p.Conninfo) // New has validated it
 	plain := []string{"host", "port", "user", "dbname"}
 	if !slices.ContainsFunc(slices.Collect(maps.Keys(values)), func(name string) bool { return !slices.Contains(plain, name) }) {
 		return shell.Line("psql", "-h", p.config.Host, "-p", p.port(), "-U", p.config.User, console, "-c", command)
@@ -26,7 +26,7 @@ func (p *Pool) ByHand(command string) string {
 	return shell.Line("psql", readable(values), "-c", command)
 }
 
-// readable is a connection string with quotes only where they are needed, as a shell's come on top of them.
+// readable formats a connection string with quotes only where needed, because shell quotes are added around it.
 func readable(values libpq.Values) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
@@ -41,18 +41,18 @@ func readable(values libpq.Values) string {
 
 func (p *Pool) port() string { return strconv.Itoa(int(p.config.Port)) }
 
-// ResumeByHand is how a person resumes the pool, by a way that is open while it is paused.
+// ResumeByHand returns instructions for resuming the pool manually, in a way that works while it is paused.
 func (p *Pool) ResumeByHand() string {
-	if !p.settings.authQuery && !p.overProcesses() {
+	if !p.settings.authQuery && !p.isAmbiguous() {
 		return p.ByHand(p.command(resumeVerb))
 	}
 	return p.ResumeAtSocket()
 }
 
-// overProcesses says whether the address that was given may lead to any of several processes.
-func (p *Pool) overProcesses() bool { return p.settings.sharePort && !p.overSocket() }
+// isAmbiguous reports whether the given address may reach any of several processes.
+func (p *Pool) isAmbiguous() bool { return p.settings.sharePort && !p.overSocket() }
 
-// ResumeAtSocket is how a person resumes the pool without a login that needs PostgreSQL.
+// ResumeAtSocket returns instructions for resuming the pool without a login that needs PostgreSQL.
 func (p *Pool) ResumeAtSocket() string {
 	dir, port := p.settings.socketDir, cmp.Or(p.settings.port, p.port())
 	if p.settings.port == "" && p.overSocket() {
@@ -62,7 +62,7 @@ func (p *Pool) ResumeAtSocket() string {
 		return shell.Line("psql", "-h", dir, "-p", port, "-U", ownUser, console, "-c", p.command(resumeVerb))
 	}
 	switch {
-	case p.overProcesses():
+	case p.isAmbiguous():
 		return "on PgBouncer's host, as its Unix user, with the unix_socket_dir of each process: " + psql("DIRECTORY")
 	case filepath.IsAbs(dir):
 		socket := filepath.Join(dir, ".s.PGSQL."+port)

@@ -16,11 +16,11 @@ import (
 	"pgsqlms/internal/secret"
 )
 
-// defaultPort is PgBouncer's own.
+// defaultPort is PgBouncer's default port.
 const defaultPort = "6432"
 
-// New reads a connection string of libpq. Its database is the one to pause; without one, all of them are. What it leaves
-// out is taken from libpq's files, and from its variables in environ.
+// New returns the pool for a libpq connection string. Its dbname is the database to pause; without one, all are paused.
+// Missing values come from libpq's files, and from its variables in environ.
 func New(conninfo string, environ []string) (*Pool, error) {
 	given, err := libpq.Parse(conninfo)
 	if err != nil {
@@ -76,8 +76,8 @@ func consoleConfig(client libpq.Client, values libpq.Values, server libpq.Server
 	return config, err
 }
 
-// thisProcess is the command as a client of libpq. Where systemd or cron has set no HOME, it is that of the user's account.
-// PGDATABASE does not choose what is paused, and a variable that is empty counts as not set.
+// thisProcess returns the libpq defaults of this process. If systemd or cron has set no HOME, the account's home is used.
+// PGDATABASE does not choose what is paused, and an empty variable counts as unset.
 func thisProcess(environ []string) libpq.Client {
 	c := libpq.Client{
 		Version: libpq.Newest, Home: command.Variable(environ, "HOME"), SystemDirs: libpq.UsualSystemDirs,

@@ -11,19 +11,19 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// session is a connection to the admin console. It outlasts an answer that does not come in time, which pgconn's Exec would close
-// it for: while a pool is paused, there may be no other way to the same process.
+// session is a connection to the admin console. It survives an answer that times out, for which pgconn's Exec would close
+// it: while a pool is paused, there may be no other way to reach the same process.
 type session struct {
 	conn   *pgconn.PgConn
-	unread int    // answers that nobody has waited for to their end; that to PAUSE is not counted, as it may never come
-	next   answer // what has come of the next one
+	unread int    // answers not yet read completely; the one to PAUSE is not counted, as it may never come
+	next   answer // the part of the next answer that has arrived
 	paused bool   // PAUSE was sent here
 }
 
-// rows are one of the console's tables. Which columns it has depends on PgBouncer's version.
+// rows are the result of a SHOW command. The columns depend on PgBouncer's version.
 type rows []map[string]string
 
-// ErrNoLogin says that the console has neither accepted nor refused a login in time.
+// ErrNoLogin means that the console has neither accepted nor refused a login in time.
 var ErrNoLogin = errors.New("the server did not answer in time")
 
 func connect(ctx context.Context, config *pgconn.Config) (*session, error) {
@@ -45,7 +45,7 @@ func (s *session) close() {
 	_ = s.conn.Close(ctx)
 }
 
-// ask gives a command that waits for no client. Late answers to earlier commands are passed over.
+// ask runs a command that does not wait for clients. It skips late answers to earlier commands.
 func (s *session) ask(ctx context.Context, command string) (rows, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
@@ -66,7 +66,7 @@ func (s *session) ask(ctx context.Context, command string) (rows, error) {
 	}
 }
 
-// pause gives PAUSE, which is answered when the last transaction has ended. The console takes other commands meanwhile.
+// pause runs PAUSE, which is answered when the last transaction has ended. The console accepts other commands meanwhile.
 func (s *session) pause(ctx context.Context, command string) error {
 	s.paused = true
 	if err := s.send(command); err != nil {
@@ -88,7 +88,7 @@ func (s *session) send(command string) error {
 	return errors.Join(s.conn.Frontend().Flush(), socket.SetWriteDeadline(time.Time{}))
 }
 
-// answer is what the console has said to one command.
+// answer is the console's response to one command.
 type answer struct {
 	names   []string
 	rows    rows
@@ -101,7 +101,7 @@ func (s *session) receive(ctx context.Context) (answer, error) {
 	for {
 		message, err := s.conn.ReceiveMessage(ctx)
 		if err != nil {
-			return answer{}, errors.New(pg.NotConnected(err)) // not a refusal, also where PgBouncer says why it hangs up
+			return answer{}, errors.New(pg.NotConnected(err)) // not a refusal, even if PgBouncer says why it disconnects
 		}
 		if _, whole := message.(*pgproto3.ReadyForQuery); whole {
 			a := s.next
@@ -131,7 +131,7 @@ func (a *answer) add(message pgproto3.BackendMessage) {
 	}
 }
 
-// refusal is what PgBouncer has answered; nil where it has not.
+// refusal returns PgBouncer's error response in err; nil if there is none.
 func refusal(err error) *pgconn.PgError {
 	var said *pgconn.PgError
 	errors.As(err, &said)

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// bouncer answers as the admin console of one process of PgBouncer does.
+// bouncer simulates the admin console of one PgBouncer process.
 type bouncer struct {
 	config    map[string]string
 	old       bool // version 1.18 has no SHOW STATE
@@ -36,7 +36,7 @@ func newBouncer() *bouncer {
 	}
 }
 
-// listen leads the connections to an address to the processes in turn.
+// listen distributes the connections to an address among the processes in turn.
 func listen(t *testing.T, network, address string, processes ...*bouncer) net.Listener {
 	t.Helper()
 	l, err := net.Listen(network, address)
@@ -54,7 +54,7 @@ func listen(t *testing.T, network, address string, processes ...*bouncer) net.Li
 	return l
 }
 
-// poolAt is a pool at a TCP address.
+// poolAt returns a pool at a TCP address.
 func poolAt(t *testing.T, l net.Listener, more string) *Pool {
 	t.Helper()
 	host, port, _ := net.SplitHostPort(l.Addr().String())
@@ -81,8 +81,8 @@ func (b *bouncer) holds() bool {
 	return len(b.paused) > 0
 }
 
-// cut ends all connections.
-func (b *bouncer) cut() {
+// closeAll closes all connections.
+func (b *bouncer) closeAll() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for conn := range b.clients {
@@ -138,7 +138,7 @@ func refuse(to *pgproto3.Backend, why string) {
 	to.Send(&pgproto3.ErrorResponse{Severity: "ERROR", Code: "08P01", Message: why})
 }
 
-// answer says whether there is one.
+// answer handles a command, and reports whether it was answered.
 func (b *bouncer) answer(to *pgproto3.Backend, question string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// Why a pool cannot be paused.
+// The reasons why a pool cannot be paused.
 var (
 	ErrPaused     = errors.New("it is paused already")
 	ErrNoDatabase = errors.New("PgBouncer lists no such database")
@@ -19,7 +19,7 @@ var (
 	ErrBalanced   = errors.New("connections to this address reach more than one process")
 )
 
-// settings are those of PgBouncer's that matter here. Where they were not shown, they are zero.
+// settings are the relevant settings of PgBouncer. Those that it did not show are zero.
 type settings struct {
 	admins    []string
 	sharePort bool   // so_reuseport
@@ -28,8 +28,8 @@ type settings struct {
 	port      string
 }
 
-// Look says why the pool cannot be paused; nil if nothing is known against it.
-func (p *Pool) Look(ctx context.Context) error {
+// Check returns why the pool cannot be paused; nil if no reason is known.
+func (p *Pool) Check(ctx context.Context) error {
 	s, err := connect(ctx, p.config)
 	if err != nil {
 		return err
@@ -49,10 +49,10 @@ func (p *Pool) Look(ctx context.Context) error {
 	case p.settings.admins != nil && p.User() != ownUser && !slices.Contains(p.settings.admins, p.User()):
 		return ErrNoAdmin
 	}
-	return p.oneProcess(ctx, s)
+	return p.checkSingleProcess(ctx, s)
 }
 
-// SharesPort says whether Look has found a process that may be one of several at its port.
+// SharesPort reports whether Check has found a process that may be one of several on its port.
 func (p *Pool) SharesPort() bool { return p.settings.sharePort }
 
 func (p *Pool) readSettings(ctx context.Context, s *session) error {
@@ -74,12 +74,12 @@ func (p *Pool) readSettings(ctx context.Context, s *session) error {
 	return nil
 }
 
-// state is what the console shows of a pool.
+// state is the pause state that the console shows.
 type state struct {
-	listed         bool // its database
+	listed         bool // SHOW DATABASES lists the pool's database
 	databasePaused bool
 	allPaused      bool // or suspended
-	allKnown       bool // versions before 1.19 do not tell allPaused
+	allKnown       bool // false before 1.19, which does not show allPaused
 }
 
 func (p *Pool) state(ctx context.Context, s *session) (found state, err error) {
@@ -101,12 +101,13 @@ func (p *Pool) state(ctx context.Context, s *session) (found state, err error) {
 	return found, nil
 }
 
-// otherLogins is how many more connections are made to see where they lead. A load balancer that takes its servers in turn shows
-// at the first.
+// otherLogins is the number of further connections that test where the address leads. A round-robin load balancer is found
+// by the first.
 const otherLogins = 4
 
-// oneProcess says why another connection may reach another process than s has: a pause belongs to one process.
-func (p *Pool) oneProcess(ctx context.Context, s *session) error {
+// checkSingleProcess returns an error if another connection may reach a different process than s did. A pause applies to one
+// process only.
+func (p *Pool) checkSingleProcess(ctx context.Context, s *session) error {
 	if p.overSocket() {
 		return nil
 	}
@@ -138,10 +139,10 @@ func (p *Pool) oneProcess(ctx context.Context, s *session) error {
 	return nil
 }
 
-// client tells a connection from those of other processes.
+// client identifies a connection, distinct from those of other processes.
 type client struct{ address, port, since, memory string }
 
-// consoleClients are the connections to the admin console of the process that s has reached.
+// consoleClients returns the admin console connections of the process that s has reached.
 func consoleClients(ctx context.Context, s *session) (found []client, err error) {
 	table, err := s.ask(ctx, "SHOW CLIENTS")
 	for _, row := range table {

@@ -19,17 +19,17 @@ const (
 	resumeVerb = "RESUME"
 )
 
-// ErrUntouched says that the pool is as it was: there is nothing to resume.
+// ErrUntouched means that the pool is unchanged, so there is nothing to resume.
 var ErrUntouched = errors.New("the pool is as it was")
 
-// untouched marks an error as ErrUntouched, and leaves it its words.
+// untouched marks an error as ErrUntouched, and keeps its text.
 type untouched struct{ error }
 
 func (e untouched) Is(target error) bool { return target == ErrUntouched }
 func (e untouched) Unwrap() error        { return e.error }
 
-// Open logs in, and keeps the connection for Pause and Resume. Where several pools are of one PgBouncer, all have to be opened
-// before the first is paused. Its error is ErrUntouched.
+// Open logs in, and keeps the connection for Pause and Resume. Pools of the same PgBouncer must all be opened before the
+// first is paused. Every error matches ErrUntouched.
 func (p *Pool) Open(ctx context.Context) error {
 	if p.held != nil {
 		return nil
@@ -46,7 +46,7 @@ func (p *Pool) Open(ctx context.Context) error {
 	return nil
 }
 
-// Close gives up the connection of Open. A pause lasts beyond it.
+// Close closes the connection of Open. A pause outlasts it.
 func (p *Pool) Close() {
 	if p.held != nil {
 		p.held.close()
@@ -54,8 +54,8 @@ func (p *Pool) Close() {
 	}
 }
 
-// Pause has the pool finish what its clients have begun, and hold what they ask next. Unless the error is ErrUntouched, the
-// pool has to be resumed then.
+// Pause waits for the running transactions, and holds back new ones. The pool must be resumed afterwards, unless the error
+// is ErrUntouched.
 func (p *Pool) Pause(ctx context.Context) error {
 	if err := p.Open(ctx); err != nil {
 		return err
@@ -74,7 +74,7 @@ func (p *Pool) Pause(ctx context.Context) error {
 	return err
 }
 
-// InUse says what has kept Pause waiting: how many connections to PostgreSQL clients hold, and in which mode.
+// InUse returns what has kept Pause waiting: the number of server connections that clients hold, and the pool mode.
 func (p *Pool) InUse(ctx context.Context) (connections int, mode string) {
 	if p.held == nil {
 		return 0, ""
@@ -88,8 +88,8 @@ func (p *Pool) InUse(ctx context.Context) (connections int, mode string) {
 	return connections, mode
 }
 
-// Resume has the clients go on, and returns nil only when PgBouncer shows that they do. It tries until ctx ends. A pool that is
-// not paused, as after a restart of PgBouncer, is resumed, too.
+// Resume resumes the pool, and returns nil only when PgBouncer shows it as resumed. It retries until ctx ends. It also
+// succeeds for a pool that is not paused, as after a restart of PgBouncer.
 func (p *Pool) Resume(ctx context.Context) error {
 	defer p.Close()
 	var why error
@@ -98,18 +98,18 @@ func (p *Pool) Resume(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		if why == nil || ctx.Err() == nil { // an attempt that was cut short tells less than the one before
+		if why == nil || ctx.Err() == nil { // an attempt that ctx cut short is less informative than the one before
 			why = err
 		}
 		select {
 		case <-ctx.Done():
 			return why
-		case <-time.After(againWait):
+		case <-time.After(retryWait):
 		}
 	}
 }
 
-// resume tries the connection that is held, and then a new one. The former is kept: it may only be slow.
+// resume tries the held connection, and then a new one. The held one stays open, because it may only be slow.
 func (p *Pool) resume(ctx context.Context) error {
 	if p.held != nil && p.resumeOn(ctx, p.held) == nil {
 		return nil
@@ -139,7 +139,7 @@ func (p *Pool) resumeOn(ctx context.Context, s *session) error {
 	}
 	paused := state.databasePaused
 	if p.database == "" {
-		// Before 1.19 only the words of the refusal tell: all of the console's errors have one SQLSTATE.
+		// Before 1.19 only the text of the error shows it: all errors of the console have the same SQLSTATE.
 		paused = state.allPaused || !state.allKnown && refused != nil && !strings.Contains(refused.Message, "not paused")
 	}
 	switch {
@@ -150,7 +150,7 @@ func (p *Pool) resumeOn(ctx context.Context, s *session) error {
 	case refused == nil || s.paused:
 		return nil
 	}
-	if err := p.oneProcess(ctx, s); err != nil {
+	if err := p.checkSingleProcess(ctx, s); err != nil {
 		return fmt.Errorf("a process that is not paused has answered: %w", err)
 	}
 	return nil

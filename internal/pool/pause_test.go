@@ -15,7 +15,7 @@ func within(t *testing.T, bound time.Duration) context.Context {
 	return ctx
 }
 
-// inVain is how long a test waits for what does not come; inTime, for what does.
+// inVain is how long a test waits for something that must not happen, and inTime for something that must.
 const (
 	inVain = time.Second
 	inTime = 4 * time.Second
@@ -25,9 +25,9 @@ func TestPauseAndResume(t *testing.T) {
 	b := newBouncer()
 	l := listen(t, "tcp", "127.0.0.1:0", b)
 	p, other := poolAt(t, l, "dbname=rw"), poolAt(t, l, "dbname=rw")
-	require.NoError(t, p.Look(t.Context()))
+	require.NoError(t, p.Check(t.Context()))
 	require.NoError(t, p.Pause(t.Context()))
-	require.ErrorIs(t, other.Look(t.Context()), ErrPaused)
+	require.ErrorIs(t, other.Check(t.Context()), ErrPaused)
 	err := other.Pause(t.Context())
 	require.ErrorIs(t, err, ErrPaused)
 	require.ErrorIs(t, err, ErrUntouched, "it is somebody else's to resume")
@@ -39,16 +39,16 @@ func TestPauseAndResume(t *testing.T) {
 func TestLookRefuses(t *testing.T) {
 	sharing := newBouncer()
 	sharing.config["so_reuseport"] = "1"
-	require.ErrorIs(t, poolOf(t, "", sharing).Look(t.Context()), ErrSharedPort)
-	require.ErrorIs(t, poolOf(t, "", newBouncer(), newBouncer()).Look(t.Context()), ErrBalanced)
-	require.ErrorIs(t, poolOf(t, "dbname=wr", newBouncer()).Look(t.Context()), ErrNoDatabase)
-	require.ErrorIs(t, poolOf(t, "user=stats", newBouncer()).Look(t.Context()), ErrNoAdmin)
+	require.ErrorIs(t, poolOf(t, "", sharing).Check(t.Context()), ErrSharedPort)
+	require.ErrorIs(t, poolOf(t, "", newBouncer(), newBouncer()).Check(t.Context()), ErrBalanced)
+	require.ErrorIs(t, poolOf(t, "dbname=wr", newBouncer()).Check(t.Context()), ErrNoDatabase)
+	require.ErrorIs(t, poolOf(t, "user=stats", newBouncer()).Check(t.Context()), ErrNoAdmin)
 
 	dir := t.TempDir()
 	listen(t, "unix", filepath.Join(dir, ".s.PGSQL.6432"), sharing)
 	p, err := New("user=admin host="+dir, nil)
 	require.NoError(t, err)
-	require.NoError(t, p.Look(t.Context()), "a Unix socket is one process's")
+	require.NoError(t, p.Check(t.Context()), "a Unix socket is one process's")
 	require.True(t, p.SharesPort())
 }
 
@@ -65,7 +65,7 @@ func TestResumeOnTheConnectionThatPaused(t *testing.T) {
 	}
 }
 
-// A client that does not end its transaction is told of, and the pool is resumed without a new login.
+// A transaction that does not end is reported, and the pool is resumed without a new login.
 func TestPauseIsBounded(t *testing.T) {
 	for _, late := range []bool{false, true} {
 		b := newBouncer()
@@ -79,7 +79,7 @@ func TestPauseIsBounded(t *testing.T) {
 		require.Equal(t, 2, connections)
 		require.Equal(t, "session", mode)
 		require.NoError(t, p.Resume(within(t, inTime)))
-		require.NoError(t, p.Look(t.Context()))
+		require.NoError(t, p.Check(t.Context()))
 	}
 }
 
@@ -105,13 +105,13 @@ func TestResumeIsVerified(t *testing.T) {
 	}
 }
 
-// After a broken connection, the word of a process that is not paused does not count for the one that is.
+// After a broken connection, an answer from a process that is not paused does not count for the one that is.
 func TestResumeAfterABrokenConnection(t *testing.T) {
 	first, second := newBouncer(), newBouncer()
 	first.config["so_reuseport"], second.config["so_reuseport"] = "1", "1"
 	p := poolOf(t, "sslmode=disable dbname=rw", first, second)
 	require.NoError(t, p.Pause(t.Context()))
-	first.cut()
+	first.closeAll()
 	require.NoError(t, p.Resume(within(t, inTime)))
 	require.NotEmpty(t, second.questions())
 	require.False(t, first.holds())
@@ -133,7 +133,7 @@ func TestResumeTriesAgain(t *testing.T) {
 	require.Equal(t, []string{"RESUME"}, b.questions())
 }
 
-// The way out by hand needs no login that waits for the paused pool.
+// The manual instructions need no login that would wait for the paused pool.
 func TestResumeByHandWithAuthQuery(t *testing.T) {
 	for dir, want := range map[string]string{
 		"/run/my pool": `on PgBouncer's host: runuser -u "$(stat -c %U '/run/my pool/.s.PGSQL.6432')" -- psql -h '/run/my pool' -p 6432 -U pgbouncer pgbouncer -c 'RESUME "rw"'`,

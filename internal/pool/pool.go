@@ -1,7 +1,7 @@
-// Package pool has PgBouncer hold its clients, by the commands of its admin console.
+// Package pool pauses and resumes PgBouncer through its admin console.
 //
-// A pool that is paused has closed its connections to PostgreSQL. Its clients stay connected, and what they ask waits. Those that
-// are resumed are led to whatever server is at the configured address then.
+// A paused pool has closed its connections to PostgreSQL. Its clients stay connected, and their queries wait. After a resume
+// they go to whichever server is at the configured address then.
 package pool
 
 import (
@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// console is the name of the database that is no database, but PgBouncer's admin console.
+	// console is the name of the virtual database that is PgBouncer's admin console.
 	console = "pgbouncer"
 
-	// answerWait bounds a connection, and each answer that waits for no client.
+	// answerWait bounds a login, and each answer that does not wait for clients.
 	answerWait = 5 * time.Second
 
-	// againWait is between two attempts to reach one that has to be resumed.
-	againWait = 300 * time.Millisecond
+	// retryWait is the pause between two attempts to resume a pool.
+	retryWait = 300 * time.Millisecond
 )
 
 // A Pool is a PgBouncer, or one of its databases.
@@ -45,10 +45,10 @@ func (p *Pool) String() string {
 	return fmt.Sprintf("database %s of PgBouncer at %s", p.database, p.address)
 }
 
-// User is who gives the commands: one of PgBouncer's admin_users.
+// User returns the user that runs the commands, who must be in admin_users.
 func (p *Pool) User() string { return p.config.User }
 
-// IsAt says whether the pool is asked at one of these IP addresses.
+// IsAt reports whether the pool's host resolves to one of these IP addresses.
 func (p *Pool) IsAt(ctx context.Context, addresses []string) bool {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
@@ -63,10 +63,10 @@ func (p *Pool) command(verb string) string {
 	return verb + ` "` + strings.ReplaceAll(p.database, `"`, `""`) + `"`
 }
 
-// covers says whether a database is among those to pause.
+// covers reports whether a database is among those to pause.
 func (p *Pool) covers(database string) bool { return p.database == "" || p.database == database }
 
-// overSocket says whether the pool is asked at a Unix socket, which belongs to one process.
+// overSocket reports whether the pool is reached over a Unix socket, which belongs to one process.
 func (p *Pool) overSocket() bool {
 	network, _ := pgconn.NetworkAddress(p.config.Host, p.config.Port)
 	return network == "unix"
