@@ -61,3 +61,9 @@ func section(s console.Style, b *strings.Builder, heading string, c console.Colo
 		}
 	}
 }
+
+// writePlanHead writes the title of a plan and its checks.
+func writePlanHead(s console.Style, b *strings.Builder, resource, title string, checks diagnosis.Findings) {
+	fmt.Fprintf(b, "%s: %s\n\n", s.Paint(console.Clean(resource), console.Bold), console.Clean(title))
+	writeFindings(s, b, checks)
+}

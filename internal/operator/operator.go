@@ -234,3 +234,14 @@ func names() string {
 	}
 	return strings.Join(list, ", ")
 }
+
+// say prints a line before the execution begins. JSON output has no such lines.
+func (c *call) say(line string) {
+	if c.output == outputText {
+		fmt.Fprintln(c.Stdout, console.Clean(line))
+	}
+}
+
+func (c *call) warn(name, format string, args ...any) {
+	fmt.Fprintf(c.Stderr, "pgsqlms %s: %s\n", name, console.Clean(fmt.Sprintf(format, args...)))
+}

@@ -4,6 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
+	"slices"
+	"strings"
+
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
@@ -139,4 +142,26 @@ func (p rejoinSteps) sizeText(format string) string {
 		return ""
 	}
 	return fmt.Sprintf(format, console.Bytes(p.Bytes))
+}
+
+// changedTo describes how a later plan differs from the confirmed one; empty if the confirmation still covers it.
+func (p rejoinPlan) changedTo(now rejoinPlan) string {
+	for _, check := range now.Checks {
+		if check.Level == diagnosis.LevelError {
+			return check.Sentence() + ", expected " + cmp.Or(check.Expected, "otherwise")
+		}
+	}
+	switch {
+	case now.Primary != p.Primary:
+		return fmt.Sprintf("the primary is %s, and it was %s", now.Primary, p.Primary)
+	case now.Way != p.Way, now.InPlace != p.InPlace, now.OnlyRelease != p.OnlyRelease:
+		return fmt.Sprintf("it would be a %s (%s), and it was to be a %s (%s)", now.Way, cmp.Or(now.WhyClone, now.Ailment), p.Way, cmp.Or(p.WhyClone, p.Ailment))
+	case (now.DropFirst || now.NoRoom) && !p.DropFirst && !p.NoRoom:
+		return "there is no room any more for old and new data side by side"
+	case now.LostBytes != nil && (p.LostBytes == nil || *now.LostBytes > *p.LostBytes):
+		return "more would be lost: " + now.Lost
+	case slices.ContainsFunc(now.LostSlots, func(slot string) bool { return !slices.Contains(p.LostSlots, slot) }):
+		return "more would be lost: " + strings.Join(now.LostSlotsText, "; ")
+	}
+	return ""
 }

@@ -6,13 +6,9 @@ import (
 	"time"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/shell"
-)
-
-// The outcomes of only a rejoin.
-const (
-	outcomeNotStreaming outcome = "not streaming" // the new data are in place, but the standby does not stream
 )
 
 // rejoinView is the result of `pgsqlms rejoin`, and its JSON.
@@ -164,3 +160,5 @@ func (v rejoinView) used() string {
 	}
 	return ""
 }
+
+func (v rejoinView) constraint() string { return crm.RejoinID(v.Resource, v.Node) }

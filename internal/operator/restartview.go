@@ -8,11 +8,6 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// The outcome of restarts beside those of a switchover.
-const (
-	outcomeStopped outcome = "stopped" // at the first error; some instances may have been restarted
-)
-
 // restartView is the result of `pgsqlms restart`, and its JSON.
 type restartView struct {
 	Taken    time.Time `json:"time"`

@@ -6,6 +6,10 @@ import (
 	"fmt"
 	"time"
 
+	"os"
+	"os/signal"
+	"syscall"
+
 	"pgsqlms/internal/console"
 )
 
@@ -71,4 +75,12 @@ func (r *runner) pause(ctx context.Context) {
 	case <-ctx.Done():
 	case <-time.After(r.every):
 	}
+}
+
+// ignorePipeAndSuspend ignores SIGPIPE and SIGTSTP until stop is called. Otherwise a closed pipe would end the process, or
+// Ctrl-Z suspend it, before its constraint is removed.
+func ignorePipeAndSuspend() (stop func()) {
+	ignored := make(chan os.Signal, 1)
+	signal.Notify(ignored, syscall.SIGPIPE, syscall.SIGTSTP)
+	return func() { signal.Stop(ignored) }
 }

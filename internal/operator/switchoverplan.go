@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
@@ -183,4 +184,23 @@ func bestScored(cib crm.CIB, r crm.Resource, node string) bool {
 		}
 	}
 	return true
+}
+
+// refuseAfterFailover refuses a switchover without a target if the primary changed while it waited for Pacemaker. After a
+// failover the role must not move once more.
+func (p *switchoverPlan) refuseAfterFailover(from string) {
+	if p.Refused || p.From == from {
+		return
+	}
+	p.Checks.Add("primary", "", false, diagnosis.LevelError, p.From+" has become the primary while the command waited",
+		"the primary that there was", "pgsqlms switchover NODE, if another node is to have the role")
+	p.Refused, p.Steps = true, []string{}
+}
+
+// changedFrom describes why the confirmed plan no longer holds; empty if it does.
+func (p switchoverPlan) changedFrom(agreed switchoverPlan) string {
+	if p.From != agreed.From {
+		return fmt.Sprintf("the primary was %s when you were asked, and is %s now", agreed.From, console.OrUnknown(p.From, true))
+	}
+	return errorsSincePrompt(p.Checks)
 }

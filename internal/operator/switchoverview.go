@@ -10,51 +10,6 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// outcome is how a switchover, a restart or a rejoin ended.
-type outcome string
-
-const (
-	proceed outcome = "" // none yet: the command goes on
-
-	outcomeRefused     outcome = "refused"  // a check failed; nothing was done
-	outcomeNothing     outcome = "nothing"  // there was nothing to do
-	outcomeDryRun      outcome = "dry run"  // nothing was done
-	outcomeDeclined    outcome = "declined" // the plan was not confirmed
-	outcomeDone        outcome = "done"
-	outcomeUnfollowed  outcome = "not followed" // the target is promoted, but a colocated resource did not start there
-	outcomeElsewhere   outcome = "elsewhere"    // a third node has the role
-	outcomeReturned    outcome = "returned"     // the target had the role, and lost it again when the constraint was removed
-	outcomeCancelled   outcome = "cancelled"    // the target's promotion failed, or it cannot have the role any more
-	outcomeFailed      outcome = "failed"       // the request failed; for a rejoin, any step did
-	outcomeTimeout     outcome = "timeout"
-	outcomeInterrupted outcome = "interrupted"
-)
-
-// exitCode returns the exit code of a command that ends with this outcome.
-func (o outcome) exitCode() ExitCode {
-	switch o {
-	case outcomeDone, outcomeNothing, outcomeDryRun:
-		return ExitWell
-	case outcomeDeclined, outcomeFailed, outcomeTimeout, outcomeInterrupted:
-		return ExitUnknown
-	}
-	return ExitWrong
-}
-
-// printOutcome prints the view of a procedure that has ended, and returns the exit code.
-func printOutcome[V switchoverView | restartView | rejoinView](c *call, o outcome, v *V, text func(console.Style) string) (ExitCode, error) {
-	if err := c.print(v, text); err != nil {
-		return ExitUnknown, err
-	}
-	return o.exitCode(), nil
-}
-
-// writePlanHead writes the title of a plan and its checks.
-func writePlanHead(s console.Style, b *strings.Builder, resource, title string, checks diagnosis.Findings) {
-	fmt.Fprintf(b, "%s: %s\n\n", s.Paint(console.Clean(resource), console.Bold), console.Clean(title))
-	writeFindings(s, b, checks)
-}
-
 // switchoverView is the result of `pgsqlms switchover`, and its JSON.
 type switchoverView struct {
 	Taken    time.Time `json:"time"`

@@ -2,17 +2,12 @@ package operator
 
 import (
 	"context"
-	"flag"
 	"fmt"
-	"os"
-	"os/signal"
 	"slices"
-	"syscall"
 	"time"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/diagnosis"
 )
 
 const (
@@ -20,40 +15,6 @@ const (
 	clearWait      = 30 * time.Second // to remove a constraint, retries included
 	retryWait      = time.Second      // between two attempts to remove it
 )
-
-// consent holds the flags --yes and --dry-run.
-type consent struct {
-	yes    bool // do not ask for confirmation
-	dryRun bool // show the plan only
-}
-
-func (a *consent) flags(f *flag.FlagSet, dryRun string) {
-	f.BoolVar(&a.yes, "yes", false, "do it without asking")
-	f.BoolVar(&a.dryRun, "dry-run", false, dryRun)
-}
-
-// validate returns a usage error if the command would have to ask for confirmation and cannot.
-func (a consent) validate(c *call) error {
-	if !a.yes && !a.dryRun && (!c.Asks || c.output == outputJSON) {
-		return usagef("cannot ask without a terminal, or with --output json: nothing was done; expected --yes or --dry-run")
-	}
-	return nil
-}
-
-// ignorePipeAndSuspend ignores SIGPIPE and SIGTSTP until stop is called. Otherwise a closed pipe would end the process, or
-// Ctrl-Z suspend it, before its constraint is removed.
-func ignorePipeAndSuspend() (stop func()) {
-	ignored := make(chan os.Signal, 1)
-	signal.Notify(ignored, syscall.SIGPIPE, syscall.SIGTSTP)
-	return func() { signal.Stop(ignored) }
-}
-
-// say prints a line before the execution begins. JSON output has no such lines.
-func (c *call) say(line string) {
-	if c.output == outputText {
-		fmt.Fprintln(c.Stdout, console.Clean(line))
-	}
-}
 
 // activeConstraint is a constraint that a command has created, or may have, and has not removed yet.
 type activeConstraint struct {
@@ -127,10 +88,6 @@ func (c *call) cleanUpAfterPanic(name string, recovered any) {
 	panic(recovered)
 }
 
-func (c *call) warn(name, format string, args ...any) {
-	fmt.Fprintf(c.Stderr, "pgsqlms %s: %s\n", name, console.Clean(fmt.Sprintf(format, args...)))
-}
-
 // removeOrReport makes one attempt to remove a constraint, and prints the result.
 func (c *call) removeOrReport(ctx context.Context, name string, h *activeConstraint) {
 	say := func(format string, args ...any) { c.warn(name, format, args...) }
@@ -142,20 +99,4 @@ func (c *call) removeOrReport(ctx context.Context, name string, h *activeConstra
 	if h.rest != "" {
 		say("%s", h.rest)
 	}
-}
-
-// writeNothingDone writes the closing line for an outcome with which nothing was changed. It returns false for other
-// outcomes.
-func writeNothingDone(e *console.Ending, o outcome, checks diagnosis.Findings) bool {
-	switch o {
-	case outcomeRefused:
-		e.Line("refused, nothing was done: %s", console.Plural(checks.Count(diagnosis.LevelError), "error"))
-	case outcomeDryRun:
-		e.Line("nothing was done")
-	case outcomeDeclined:
-		e.Line("not confirmed, nothing was done")
-	default:
-		return false
-	}
-	return true
 }

@@ -1,0 +1,159 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"pgsqlms/internal/diagnosis"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/survey"
+)
+
+// rebuild makes the new data and moves them into place. A failure leaves either the old data unchanged, or a work directory
+// that prevents a start.
+func (r *rejoiner) rebuild(ctx context.Context) (err error) {
+	if err := r.awaitStopped(ctx); err != nil {
+		return err
+	}
+	defer func() { err = r.cleanUpAfterError(err) }()
+	if err := r.work.TakeBack(); err != nil {
+		return err
+	}
+	if r.v.Way != diagnosis.BySweep {
+		r.archive(ctx)
+	}
+	switch r.v.Way {
+	case diagnosis.BySweep:
+		r.say("removes %s", r.work.Dir())
+		unfinished, err := r.work.Abandon()
+		if err == nil && unfinished {
+			err = errors.New("the data are not whole, and what was put aside of them stays")
+		}
+		r.ready = err == nil
+		return err
+	case diagnosis.ByRewind:
+		if err := r.beforeRewind(ctx); err != nil {
+			return err
+		}
+	}
+	if err := r.work.Begin(ctx); err != nil {
+		return err
+	}
+	if err := r.makeData(ctx); err != nil {
+		return err
+	}
+	r.say("puts the new data in their place, with this node's own files")
+	if r.v.Kept, err = r.work.Finish(r.v.Keep, r.c.now()); (err == nil || r.v.Kept != "") && r.found.Archives {
+		r.v.Partial = lastWALFile(r.found.End, r.found.Disk.ControlData)
+	}
+	r.ready = err == nil
+	return err
+}
+
+// cleanUpAfterError removes what a failed rebuild has left, as far as it is of no use. It returns nil if only the cleanup
+// had failed, and has succeeded now.
+func (r *rejoiner) cleanUpAfterError(why error) error {
+	if why == nil {
+		return nil
+	}
+	unfinished, err := r.work.Abandon()
+	r.v.Placed = r.work.Placed()
+	if unfinished || err != nil {
+		r.v.HalfDone = r.work.Dir()
+	} else if r.v.Placed { // and the cleanup is complete
+		r.v.Placed, r.ready = false, true
+		return nil
+	}
+	return errors.Join(why, err)
+}
+
+// makeData makes the new data as planned, and falls back to a new copy if pg_rewind fails.
+func (r *rejoiner) makeData(ctx context.Context) error {
+	if r.v.Way == diagnosis.ByRewind {
+		err := r.rewind(ctx)
+		if err == nil {
+			r.v.Used = diagnosis.ByRewind
+			return nil
+		}
+		if err := r.cloneInstead(ctx, err); err != nil {
+			return err
+		}
+		if err := r.work.Discard(); err != nil {
+			return err
+		}
+	}
+	if r.v.Backup != "" {
+		return r.restore(ctx)
+	}
+	if r.v.NoRoom {
+		if err := r.drop(ctx); err != nil {
+			return err
+		}
+	}
+	r.say("pg_basebackup copies %s to %s%s", r.v.Primary, r.work.Dir(), r.checkpointText())
+	r.meter.Start("fetched")
+	if err := r.work.BaseBackup(ctx, r.found.From, r.checkpoint, r.copyStall(), r.meter.Update); err != nil {
+		if errors.Is(err, pgrejoin.ErrStalled) && r.meter.Done == 0 {
+			return r.withCheckpointHint(err)
+		}
+		return err
+	}
+	r.v.Used, r.v.Copied = diagnosis.ByClone, r.meter.Done
+	r.meter.End()
+	return nil
+}
+
+// restore makes the new data from a backup. Later WAL comes from the archive, and then from the primary.
+func (r *rejoiner) restore(ctx context.Context) error {
+	if err := r.verifySource(ctx); err != nil {
+		return err
+	}
+	if err := r.beforeRestore(ctx); err != nil {
+		return err
+	}
+	r.say("%s restores its last backup to %s", r.v.Backup, r.work.Dir())
+	if err := r.work.Restore(ctx, r.v.FromBackup, r.v.Node, stallWait); err != nil {
+		return err
+	}
+	r.v.Used = diagnosis.ByClone
+	return nil
+}
+
+// beforeRestore hands the old data to a delta restore, or removes them if there is no room for both.
+func (r *rejoiner) beforeRestore(ctx context.Context) error {
+	switch {
+	case r.v.Differs:
+		return r.work.Take()
+	case !r.v.NoRoom:
+		return nil
+	}
+	if err := r.work.FindBackup(ctx, r.v.FromBackup); err != nil {
+		return err
+	}
+	r.say("removes the old data")
+	return r.work.Drop()
+}
+
+// drop removes the old data to make room. It first checks, as far as possible, that pg_basebackup would succeed.
+func (r *rejoiner) drop(ctx context.Context) error {
+	if err := r.verifySource(ctx); err != nil {
+		return err
+	}
+	bounded, cancel := context.WithTimeout(ctx, survey.SourceWait)
+	err := r.tryBackup(bounded)
+	cancel()
+	if err != nil {
+		return fmt.Errorf("%s would not give pg_basebackup what it needs, and the old data were not removed for it: %w", r.v.Primary, err)
+	}
+	r.say("removes the old data")
+	return r.work.Drop()
+}
+
+// checkpointText describes the checkpoint for which pg_basebackup waits without any output.
+func (r *rejoiner) checkpointText() string {
+	if r.checkpoint {
+		return ""
+	}
+	return fmt.Sprintf("; it waits for a checkpoint of %s first, some minutes (%s)", r.v.Primary, checkpointHint)
+}

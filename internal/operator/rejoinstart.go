@@ -1,0 +1,102 @@
+package operator
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/survey"
+	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
+)
+
+// bringUp clears the resource's failures on this node, and waits until the instance streams. It clears them even after ctx
+// has ended, because they would prevent the start.
+func (r *rejoiner) bringUp(ctx context.Context) error {
+	resource := r.found.Resource
+	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), constraintWait)
+	err := r.crm.Cleanup(bounded, resource.Name, r.v.Node)
+	cancel()
+	if err != nil {
+		return fmt.Errorf("Pacemaker did not forget the failures of %s here: %w; to do: %s", resource.Name, err, diagnosis.Cleanup(resource.Name, r.v.Node)) //nolint:staticcheck // a name
+	}
+	r.say("Pacemaker forgets what failed here, and starts PostgreSQL")
+	if err := r.awaitStreaming(ctx); err != nil {
+		return err
+	}
+	// Clear the status now. Until the next monitor does, the node would still be shown as diverged.
+	bounded, cancel = context.WithTimeout(context.WithoutCancel(ctx), survey.ToolWait)
+	defer cancel()
+	_ = r.crm.SetStatus(bounded, r.v.Node, resource.Name, "")
+	return nil
+}
+
+func (r *rejoiner) awaitStreaming(ctx context.Context) error {
+	resource, cleaned := r.found.Resource, r.c.now()
+	wait := timeoutOf(resource, metadata.Start) + 2*timeoutOf(resource, metadata.Notify) + streamWait
+	bounded, cancel := context.WithCancel(ctx)
+	defer cancel()
+	over := time.AfterFunc(wait, cancel)
+	defer over.Stop()
+	var replayed wal.LSN
+	missing, err := r.poll(bounded, func(ctx context.Context) (missing, fatal error) {
+		doubt, missing := r.checkStreaming(ctx)
+		// Replay from the archive may take hours, so progress extends the wait.
+		if last := r.last.Report; r.v.Backup != "" && r.last.OK() && last.Replay > replayed {
+			replayed = last.Replay
+			over.Reset(wait)
+		}
+		if missing == nil {
+			r.say("%s", strings.TrimSuffix("it streams; "+doubt, "; "))
+			return nil, nil
+		}
+		if state, err := r.state(ctx); err == nil && r.c.now().Sub(cleaned) > settleWait {
+			if f, failed := newFailure(crm.State{}, state, resource.Name, r.v.Node); failed {
+				return nil, fmt.Errorf("%s failed: %s", f.Operation, cmp.Or(f.Reason, f.Text))
+			}
+		}
+		return missing, nil
+	})
+	if missing != nil {
+		return fmt.Errorf("not within %s: %w%s", console.Duration(wait), missing, r.primaryRefusal(ctx))
+	}
+	return err
+}
+
+// primaryRefusal returns the primary's reason for refusing a standby that runs and does not stream; empty if there is none.
+// It does not ask for a streaming standby, whose slot is in use.
+func (r *rejoiner) primaryRefusal(ctx context.Context) string {
+	last := r.last.Report
+	if !r.last.OK() || !last.InRecovery || last.Receiver != nil && last.Receiver.Status == "streaming" {
+		return ""
+	}
+	asked, err := survey.Bounded(ctx, survey.SourceWait, r.askUpstream)
+	switch {
+	case err != nil:
+		return "; the primary does not answer it: " + console.FirstLine(err)
+	case asked.Refusal != "":
+		return "; the primary says: " + asked.Refusal
+	}
+	return ""
+}
+
+// checkStreaming returns what the instance lacks to be a standby that streams from the primary, by the same rule that finds
+// nothing to repair (survey.RejoinFacts.Streams). If it streams, doubt says what could not be verified.
+func (r *rejoiner) checkStreaming(ctx context.Context) (doubt string, missing error) {
+	bounded, cancel := context.WithTimeout(ctx, survey.InstanceWait)
+	defer cancel()
+	now := r.found
+	now.Local.Report, now.Local.Err = r.askSelf(bounded)
+	r.last = now.Local
+	if now.Local.OK() && now.Local.Report.Receiver != nil {
+		asked, stop := context.WithTimeout(ctx, survey.NeighbourWait)
+		defer stop()
+		now.Others, now.ByAddress = map[string]survey.Answer{now.Source: r.askPrimary(asked, now)}, survey.Answer{Err: survey.ErrNotAsked}
+	}
+	return now.StreamsAgain()
+}

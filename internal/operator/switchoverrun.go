@@ -1,0 +1,227 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/survey"
+)
+
+// The times of a switchover that are not derived from the resource's operations.
+const (
+	probeInterval = 200 * time.Millisecond // between two queries of PostgreSQL
+	quietWait     = 2 * time.Second        // how long Pacemaker must be idle after the constraint is removed; it reacts within a second
+)
+
+// mover executes the plan of a switchover.
+type mover struct {
+	runner
+	crm      *crm.Cluster
+	found    survey.Survey
+	v        switchoverView
+	moved    time.Time // when the target was first seen with the role, and with the best score
+	progress progress
+	keeper   *keeperProcess // nil for none
+
+	followerWait time.Duration
+	settleWait   time.Duration
+}
+
+func newMover(c *call, s survey.Surveyor, found survey.Survey, v switchoverView) *mover {
+	return &mover{
+		runner: newRunner(c), crm: s.Cluster, found: found, v: v, followerWait: followerWait, settleWait: quietWait,
+		progress: progress{
+			found: found, resource: found.Resource.Name, from: v.From, target: v.Target, followers: v.Followers, before: found.State.Failures,
+		},
+	}
+}
+
+// runAction pauses the pools, moves the role, and prints the result.
+func (m *mover) execute(ctx context.Context) (ExitCode, error) {
+	stop := m.begin()
+	defer stop()
+	if err := m.pausePools(ctx); err != nil {
+		m.v.Refused, m.v.Reason = true, err.Error()
+		return m.v.end(m.c, outcomeRefused)
+	}
+	m.move(ctx)
+	return m.finish()
+}
+
+// move creates the constraint, waits for the result, and removes the constraint. It is removed on every path, even after ctx
+// has ended.
+func (m *mover) move(ctx context.Context) {
+	asked, stopAsking := context.WithCancel(ctx)
+	defer stopAsking()
+	gap := startGap(asked, m.c, m.primaryProbes(ctx))
+	m.say("asks Pacemaker to move the role to %s", m.v.Target)
+
+	m.c.constraint.Store(&activeConstraint{constraint: crm.MoveID(m.found.Resource.Clone), remove: m.removeOnce, byHand: m.v.clearByHand()})
+	// Ctrl-C must not kill crm_resource: it would be unknown whether the constraint was created.
+	uninterrupted := context.WithoutCancel(ctx)
+	bounded, cancel := context.WithTimeout(uninterrupted, constraintWait)
+	err := m.crm.MovePromoted(bounded, m.found.Resource.Clone, m.v.Target, m.found.State.Version, m.v.lifetime)
+	cancel()
+	if err != nil {
+		m.v.Outcome, m.v.Reason = outcomeFailed, console.FirstLine(err)
+	} else {
+		m.v.Outcome, m.v.Reason = m.awaitOutcome(ctx)
+	}
+	m.v.Seconds = m.seconds()
+	if m.keeper != nil {
+		m.keeper.release()
+	}
+	m.removeConstraint(uninterrupted)
+	moved := m.v.Outcome == outcomeDone || m.v.Outcome == outcomeUnfollowed
+	switch {
+	case ctx.Err() != nil:
+	case m.v.Outcome == outcomeCancelled:
+		m.awaitAnyPrimary(ctx)
+	case moved:
+		m.awaitQuiet(ctx)
+	}
+	if known := m.recordPrimary(uninterrupted); known && moved && m.v.Cleared && m.v.Primary != m.v.Target {
+		m.v.Outcome = outcomeReturned
+	}
+	stopAsking()
+	m.v.measure(gap.wait(), m.progress)
+	if m.keeper != nil {
+		m.v.Pools = <-m.keeper.resumed // bounded by the timeouts of the pools
+	}
+}
+
+// awaitOutcome polls Pacemaker until the switchover has succeeded or failed, or its time is over.
+func (m *mover) awaitOutcome(ctx context.Context) (o outcome, reason string) {
+	missing, _ := m.await(ctx, m.v.Bound, func(ctx context.Context) (missing, fatal error) {
+		state, err := m.queryState(ctx)
+		if err != nil {
+			return err, nil
+		}
+		if o, reason = m.outcomeOf(ctx, state); o == proceed {
+			return errNotYet, nil
+		}
+		return nil, nil
+	})
+	switch {
+	case missing == nil:
+		return o, reason
+	case ctx.Err() != nil:
+		return outcomeInterrupted, "interrupted"
+	}
+	return outcomeTimeout, fmt.Sprintf("not done within %s", console.Duration(m.v.Bound))
+}
+
+// outcomeOf returns the outcome that a cluster state implies; proceed to keep waiting.
+func (m *mover) outcomeOf(ctx context.Context, state crm.State) (outcome, string) {
+	if reason, refused := m.progress.promotionFailed(state); refused {
+		m.v.byAgent = true
+		return outcomeCancelled, reason
+	}
+	if other := m.progress.thirdPrimary(state); other != "" {
+		return outcomeElsewhere, m.progress.withFollowerFailure(state, other+" was promoted meanwhile")
+	}
+	if reason, lost := m.progress.targetLost(state); lost {
+		return outcomeCancelled, m.progress.withFollowerFailure(state, reason)
+	}
+	if !m.progress.moved(state) || m.moved.IsZero() && !m.targetHasBestScore(ctx) {
+		return proceed, ""
+	}
+	if m.moved.IsZero() {
+		m.moved = m.c.now()
+	}
+	missing := m.progress.missing(state)
+	switch {
+	case len(missing) == 0:
+		return outcomeDone, ""
+	case m.c.now().Sub(m.moved) >= m.followerWait:
+		m.v.NotStarted = missing
+		return outcomeUnfollowed, fmt.Sprintf("%s did not start there within %s", strings.Join(missing, ", "), console.Duration(m.followerWait))
+	}
+	return proceed, ""
+}
+
+// queryState queries Pacemaker once, and prints the steps that are new.
+func (m *mover) queryState(ctx context.Context) (crm.State, error) {
+	state, err := survey.Bounded(ctx, survey.PatientTool, m.crm.State)
+	if err != nil {
+		return state, err
+	}
+	for _, line := range m.progress.advance(state, m.c.now()) {
+		m.say("%s", line)
+	}
+	return state, nil
+}
+
+// targetHasBestScore reports whether the new primary's promotion score is written. The constraint must stay until then: with
+// neither, Pacemaker would demote it again.
+func (m *mover) targetHasBestScore(ctx context.Context) bool {
+	cib, err := survey.Bounded(ctx, survey.PatientTool, m.crm.CIB)
+	return err == nil && bestScored(cib, m.found.Resource, m.v.Target)
+}
+
+// removeConstraint removes the constraint that this switchover created.
+func (m *mover) removeConstraint(ctx context.Context) {
+	m.v.ClearError, m.v.Cleared = m.c.removeConstraint(ctx)
+	if m.v.Cleared {
+		m.say("the constraint is removed")
+	}
+}
+
+func (m *mover) removeOnce(ctx context.Context) error {
+	clone := m.found.Resource.Clone
+	return removeOnce(ctx, m.crm,
+		func(ctx context.Context) error { return m.crm.Unmove(ctx, clone, m.v.Target) },
+		func(l crm.Location) bool { return l.ID == crm.MoveID(clone) && l.Node == m.v.Target })
+}
+
+// awaitAnyPrimary waits, after a cancelled switchover, until some node is promoted again.
+func (m *mover) awaitAnyPrimary(ctx context.Context) {
+	_, _ = m.await(ctx, m.v.Bound, func(ctx context.Context) (missing, fatal error) {
+		if state, err := m.queryState(ctx); err != nil || len(state.Primaries(m.found.Resource.Name)) == 0 {
+			return errNotYet, nil
+		}
+		return nil, nil
+	})
+}
+
+// awaitQuiet waits, after the constraint is removed, until there is one primary and no pending action. A location preference
+// may move the role again.
+func (m *mover) awaitQuiet(ctx context.Context) {
+	var since time.Time // the first of the idle results in a row; a single slow query does not count as a period
+	_, _ = m.await(ctx, m.v.Bound, func(ctx context.Context) (missing, fatal error) {
+		state, err := m.queryState(ctx)
+		switch now := m.c.now(); {
+		case err != nil || m.progress.busy(state) || len(state.Primaries(m.found.Resource.Name)) != 1:
+			since = time.Time{}
+		case since.IsZero():
+			since = now
+		case now.Sub(since) >= m.settleWait:
+			return nil, nil
+		}
+		return errNotYet, nil
+	})
+}
+
+// recordPrimary stores the final primary in the view, and reports whether Pacemaker answered.
+func (m *mover) recordPrimary(ctx context.Context) (known bool) {
+	state, err := m.queryState(ctx)
+	if err == nil {
+		m.v.Primary = strings.Join(state.Primaries(m.found.Resource.Name), ", ")
+	}
+	return err == nil
+}
+
+// finish prints the outcome. A constraint or a paused pool that is left behind makes the exit code ExitWrong.
+func (m *mover) finish() (ExitCode, error) {
+	code, err := m.v.end(m.c, m.v.Outcome)
+	paused := slices.ContainsFunc(m.v.Pools, func(p pausedPool) bool { return p.Error != "" })
+	if code == ExitWell && (!m.v.Cleared || paused) {
+		code = ExitWrong
+	}
+	return code, err
+}
