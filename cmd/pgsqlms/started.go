@@ -30,7 +30,7 @@ var errStat = errors.New("not as proc(5) has it")
 // processAge returns the time since a process was created. The fields of these files have no labels, and the program's name,
 // in parentheses, may itself contain spaces and parentheses.
 func processAge(stat, uptime string) (time.Duration, error) {
-	const startTime = 22 - 3 // proc(5): the 22nd; the third is the first behind the name
+	const startTime = 22 - 3 // proc(5): field 22; the first after the name is field 3
 	text, err := os.ReadFile(stat)
 	if err != nil {
 		return 0, err

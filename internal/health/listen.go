@@ -61,7 +61,7 @@ func serveForSystemd(ctx context.Context, environment []string, talk connHandler
 		return false, nil
 	}
 	if listens, err := syscall.GetsockoptInt(first, syscall.SOL_SOCKET, syscall.SO_ACCEPTCONN); err != nil || listens == 0 {
-		return false, nil //nolint:nilerr // it is something else
+		return false, nil //nolint:nilerr // not a listening socket
 	}
 	var listeners []net.Listener
 	for n := range count {

@@ -26,7 +26,7 @@ type Local struct {
 
 // Snapshot returns the cached state of this node, refreshed if it is too old.
 func (s *Local) Snapshot(ctx context.Context) (Snapshot, error) {
-	ctx = context.WithoutCancel(ctx) // others wait for it, too
+	ctx = context.WithoutCancel(ctx) // other requests share this probe
 	var l Snapshot
 	getCached(s.Clusters, &l.Cluster, func(last Cluster) Cluster { return s.Prober.Cluster(ctx, last) })
 	if c := l.Cluster; c.Resource != "" {

@@ -27,7 +27,7 @@ func readRequest(in *bufio.Reader) (*http.Request, error) {
 		return nil, err
 	}
 	words := strings.Fields(lines[0])
-	if len(words) == 2 { // no blank behind the method
+	if len(words) == 2 { // no blank after the method
 		method, _, _ := strings.Cut(words[0], "/")
 		words = append([]string{method}, words...)
 	}

@@ -137,7 +137,7 @@ func (a *alerter) handle(ctx context.Context, timeout time.Duration) ExitCode {
 	}
 	r, found := cib.Resource(a.resource)
 	if !found {
-		return ExitWell // of another agent
+		return ExitWell // a resource of another agent
 	}
 	hook, err := checkedHook(a.hook, a.top)
 	if err != nil {

@@ -69,7 +69,7 @@ func (e *explainer) primaryText(v *explainView) (string, *time.Time) {
 		text += fmt.Sprintf(" since %s (%s ago)", console.Time(*at), console.Duration(e.Taken.Sub(*at)))
 	}
 	reason := ""
-	if p := e.lastPromotionOf(primary); p != nil && (at == nil || p.At.After(at.Add(-promotionSkew))) { // an earlier one has another reason
+	if p := e.lastPromotionOf(primary); p != nil && (at == nil || p.At.After(at.Add(-promotionSkew))) { // not the reason of an earlier promotion
 		reason = p.Reason
 	}
 	if len(changes) > 0 && changes[0].To == primary && changes[0].Reason != "" {
@@ -121,7 +121,7 @@ func (e *explainer) causes() []remark {
 		return slices.ContainsFunc(found, func(one diagnosis.Case) bool { return one.Code == c })
 	}
 	switch {
-	case has(diagnosis.RecordOfOtherNodes): // which has the remedy; the agents say the same
+	case has(diagnosis.RecordOfOtherNodes): // this finding has the remedy; ElectionWaits would repeat it
 		return remarks(slices.DeleteFunc(found, func(one diagnosis.Case) bool { return one.Code == diagnosis.ElectionWaits }))
 	case has(diagnosis.NoneWithinLimit):
 		return append(causes, e.lastResort("only if you accept to lose what that node lacks", metadata.MaxLag, "0")...)
@@ -233,7 +233,7 @@ func (e *explainer) verdict(n diagnosis.Node, all *explainView) nodeVerdict {
 func (e *explainer) reasons(node string) []remark {
 	said := remarks(e.Against(node))
 	for n := range said {
-		said[n].Node = "" // which the verdict names
+		said[n].Node = "" // the verdict names the node
 	}
 	return said
 }

@@ -130,7 +130,7 @@ func surveyForRejoin(ctx context.Context, s survey.Surveyor, now time.Time) (sur
 		return survey.RejoinFacts{Survey: found}, err
 	}
 	if found.Instance.Instance == nil {
-		return survey.RejoinFacts{Survey: found}, found.Local.Err // its parameters
+		return survey.RejoinFacts{Survey: found}, found.Local.Err // the resource's parameters are invalid
 	}
 	facts := survey.ForRejoin(ctx, found)
 	if ctx.Err() != nil {

@@ -56,7 +56,7 @@ func repairStandby(ctx context.Context, c *call) (ExitCode, error) {
 	journals := survey.SystemJournals(c.Environ)
 	lock, err := command.TryLock(past.RepairLock(journals.Recent, resource))
 	if err != nil {
-		return ExitWell, nil //nolint:nilerr // another one is at it
+		return ExitWell, nil //nolint:nilerr // another repair process is running
 	}
 	defer lock.Close()
 	log := ocf.NewLogger(metadata.Name, resource, c.Environ, c.Stderr, c.Terminal)

@@ -35,7 +35,7 @@ func viewStatus(d *diagnosis.Diagnosis) statusView {
 	v.Well = len(v.Problems) == 0 && len(v.Unknown) == 0
 	for _, f := range d.State.Failures {
 		reason := f.Reason
-		if f.Task == crm.ReportedTask { // Pacemaker calls every failure that it is told of simulated
+		if f.Task == crm.ReportedTask { // Pacemaker labels every reported failure as simulated
 			reason = "reported by the agent when PostgreSQL was killed, or by crm_resource --fail"
 		}
 		v.Failures = append(v.Failures, failureView{f.Node, f.Operation, f.Code, f.Text, reason, timeOrNil(f.At)})

@@ -132,7 +132,7 @@ func (p *Pool) checkSingleProcess(ctx context.Context, s *session) error {
 		if err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(first, func(c client) bool { return slices.Contains(seen, c) }) { // s at least is still there
+		if !slices.ContainsFunc(first, func(c client) bool { return slices.Contains(seen, c) }) { // the same process would list s at least
 			return ErrBalanced
 		}
 	}

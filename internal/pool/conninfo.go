@@ -68,7 +68,7 @@ func consoleConfig(client libpq.Client, values libpq.Values, server libpq.Server
 	if name := cmp.Or(values["application_name"], values["fallback_application_name"]); name != "" {
 		config.RuntimeParams["application_name"] = name
 	}
-	if config.Password == "" && server.OverSocket() { // no other machine is behind a socket
+	if config.Password == "" && server.OverSocket() { // a socket is always on this host
 		local := config.Copy()
 		local.Host = "localhost"
 		config.Password, err = client.Password(values, local)
