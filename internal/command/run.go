@@ -17,9 +17,8 @@ import (
 const (
 	// maxOutput caps what is kept of each output stream, in bytes.
 	maxOutput = 8 << 20
-	// outputDelay is how long a finished or killed program's output is still
-	// waited for. A descendant that keeps the pipe open, as a server started
-	// from here does, would otherwise hold us as long as it lives.
+	// outputDelay is how long a finished or killed program's output is still waited for. A descendant that keeps the pipe open,
+	// as a server started from here does, would otherwise block us for as long as it runs.
 	outputDelay = time.Second
 )
 
@@ -45,8 +44,7 @@ type Cmd struct {
 	Env  []string // KEY=value, on top of the clean environment
 	Dir  string   // "/" when empty
 
-	// Inherited is what the program gets instead of the clean environment, see the function
-	// of that name.
+	// Inherited replaces the clean environment if it is set; see the function Inherited.
 	Inherited []string
 
 	// Stdin is the input of a program run by Start. Otherwise, or if it is nil, the input is empty.

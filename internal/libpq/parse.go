@@ -106,8 +106,7 @@ func cutKeyword(s string) (keyword, rest string) {
 	return s, ""
 }
 
-// cutValue takes one value off s: in single quotes, or up to white space. In
-// both a backslash takes the next character as it is.
+// cutValue cuts one value off s: in single quotes, or up to white space. In both forms a backslash escapes the next character.
 func cutValue(s string) (value, rest string, err error) {
 	var b strings.Builder
 	quoted := strings.HasPrefix(s, "'")

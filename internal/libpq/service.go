@@ -61,8 +61,8 @@ func (c Client) systemServices() (string, file, error) {
 	return filepath.Join(dirs[0], name), file{}, nil
 }
 
-// readSection reads the first section of a name. Nothing is quoted in a service file, a blank beside the equals sign belongs to
-// the keyword or to the value, and of a keyword that is given twice the first value counts.
+// readSection adds the values from the first section with that name. A service file has no quoting, a space next to the equals
+// sign belongs to the keyword or the value, and the first value of a repeated keyword counts.
 func (c Client) readSection(path string, f file, name string, values Values) (found bool, err error) {
 	if f.err != nil {
 		return false, refusef("the service file cannot be read: %w", f.err)

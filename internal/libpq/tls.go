@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// systemRoots is the value of sslrootcert that names no file, but the authorities that the system trusts.
+// systemRoots is the value of sslrootcert that selects the system's trusted authorities instead of a file.
 const systemRoots = "system"
 
 // tlsVersions maps the lower-case names of TLS versions to Go's constants; libpq ignores case.

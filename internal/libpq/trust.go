@@ -25,7 +25,7 @@ func badCertificate(format string, args ...any) error {
 	return certificateError{fmt.Errorf(format, args...)}
 }
 
-// CertificateCause returns the error of a certificate among those of several attempts; nil for none.
+// CertificateCause returns the certificate error among the errors of several attempts; nil if there is none.
 func CertificateCause(err error) error {
 	var cause certificateError
 	if errors.As(err, &cause) {
@@ -122,8 +122,9 @@ func (t trust) verify(sent []*x509.Certificate) error {
 	return verifyName(sent[0], t.host)
 }
 
-// verifyName compares the host with the alternative names of a certificate. The Common Name counts where none of these is of
-// the host's kind, a name or an address. See "Client Verification of Server Certificates" in PostgreSQL's manual.
+// verifyName compares the host with the alternative names of a certificate. The Common Name counts only if there is no
+// alternative name of the host's kind, DNS name or IP address. See "Client Verification of Server Certificates" in PostgreSQL's
+// manual.
 func verifyName(cert *x509.Certificate, host string) error {
 	ip := net.ParseIP(host)
 	names := slices.Clone(cert.DNSNames)

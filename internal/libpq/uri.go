@@ -46,8 +46,7 @@ func (r uriReader) readUserinfo(values Values, s string) error {
 	return nil
 }
 
-// readHosts keeps several hosts, and their ports, as comma-separated lists, as
-// libpq does.
+// readHosts parses the host list. Like libpq, it stores several hosts and their ports as comma-separated lists.
 func (r uriReader) readHosts(values Values, s string) error {
 	var hosts, ports []string
 	for part := range strings.SplitSeq(s, ",") {

@@ -119,7 +119,7 @@ func markNoResponse(ctx context.Context, err error) error {
 	return err
 }
 
-// wasReached reports whether the error is the answer of a server, or the end of ctx.
+// wasReached reports whether err is a server's answer or a timeout.
 func wasReached(err error) bool {
 	var server *pgconn.PgError
 	return errors.As(err, &server) || IsTimeout(err)

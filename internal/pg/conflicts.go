@@ -29,7 +29,7 @@ WHERE backend_type = 'client backend' AND pid <> pg_catalog.pg_backend_pid()
     OR NOT EXISTS (SELECT FROM blocking) AND backend_xmin IS NOT NULL
        AND pg_catalog.clock_timestamp() - xact_start > `
 
-// Conflicts returns the sessions for which a standby's replay has waited that long.
+// Conflicts returns the sessions that have blocked a standby's replay for that long.
 func (c *Conn) Conflicts(ctx context.Context, waited time.Duration) ([]Session, error) {
 	tables, err := c.query(ctx, conflictsSQL+strconv.FormatFloat(waited.Seconds(), 'f', 3, 64)+" * interval '1 second')")
 	if err != nil || len(tables) != 1 {

@@ -17,7 +17,7 @@ type Server struct {
 	Primary  bool
 }
 
-// IsOn reports whether the server's host has this name, or an address of that name.
+// IsOn reports whether the server's host is name, or shares an address with it.
 func (s Server) IsOn(ctx context.Context, name string) bool {
 	host, _, err := net.SplitHostPort(s.Address)
 	if err != nil || host == name {

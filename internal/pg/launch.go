@@ -32,8 +32,8 @@ func (e *GaveUpError) Unwrap() error { return e.How }
 // Pid returns the postmaster's process ID.
 func (l *Launched) Pid() int { return l.process.Pid }
 
-// Exited reports whether the server has already ended, and how: nil for exit code 0, a GaveUpError where its log says why.
-// While it has not ended, PostmasterStatus and Connect tell how far it is.
+// Exited reports whether the server has exited, and how: nil for exit code 0, a GaveUpError if its log gives a reason. Until
+// then, PostmasterStatus and Connect show its progress.
 func (l *Launched) Exited() (bool, error) {
 	ended, how := l.process.Exited()
 	if how == nil || l.Killed() {

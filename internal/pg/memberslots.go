@@ -73,9 +73,9 @@ func (m MemberSlots) Bounded() bool { return SlotsBounded(m.Limit) }
 // does not exist.
 func SlotsBounded(limit string) bool { return limit != "" && limit != "-1" && limit != "0" }
 
-// slotStatusSQL is the wal_status of the slot s, and SlotLost for each one that has been invalidated. PostgreSQL 16 and 17 let
-// a standby stream by such a slot, which keeps nothing, and show it as unreserved in the meantime (pg_get_replication_slots in
-// slotfuncs.c). If there is no invalidation_reason, safe_wal_size tells: a valid slot is unreserved only past the limit.
+// slotStatusSQL selects the wal_status of slot s, or SlotLost if it is invalidated. PostgreSQL 16 and 17 let a standby stream
+// by such a slot, which keeps nothing, and show it as unreserved in the meantime (pg_get_replication_slots in slotfuncs.c). If
+// there is no invalidation_reason, safe_wal_size decides: a valid slot is unreserved only past the limit.
 const slotStatusSQL = `(SELECT CASE
     WHEN j ->> 'invalidation_reason' IS NOT NULL THEN '` + SlotLost + `'
     WHEN j -> 'invalidation_reason' IS NULL AND j ->> 'wal_status' = 'unreserved'

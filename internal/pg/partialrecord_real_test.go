@@ -34,7 +34,7 @@ func TestRealHalfSegment(t *testing.T) {
 		standby.waitLogged("is ahead of the ") // the primary refuses; the receiver of 18.6 waits for it
 		require.False(t, standby.askPrimary().AtHalf, "another start does not help yet")
 	}
-	// One of them has received the new timeline's first segment before, as far as it went.
+	// One of them had already received part of the new timeline's first segment.
 	first := must(os.ReadFile(c.data(fmt.Sprintf("pg_wal/00000001%016X", at/segment))))
 	clear(first[uint64(must(a.History(2)).Parent().End)%segment:])
 	c.plant(fmt.Sprintf("pg_wal/00000002%016X", at/segment), string(first))

@@ -85,8 +85,7 @@ func (c *Conn) InRecovery(ctx context.Context) (bool, error) {
 	return r.bool(0), nil
 }
 
-// Checkpoint runs a CHECKPOINT and waits for its end, or for ctx's. The server
-// goes on with it in either case.
+// Checkpoint runs a CHECKPOINT and waits until it finishes or ctx ends. The server completes it in either case.
 func (c *Conn) Checkpoint(ctx context.Context) error {
 	_, err := c.query(ctx, "CHECKPOINT")
 	return err

@@ -21,8 +21,8 @@ func (i *Instance) ToReplay(ctx context.Context, file string, segment uint64) (b
 	return bytes, err
 }
 
-// Backlog returns what a server that crashed has to replay: the bytes from the last checkpoint's redo location on, and the end
-// of the last file that belongs to the WAL. The WAL ends somewhere in that file.
+// Backlog returns how many bytes of WAL a crashed server has to replay from the last checkpoint's redo location, and the end of
+// the last segment in use. The WAL ends somewhere in that segment.
 func (i *Instance) Backlog(ctx context.Context, c ControlData) (end wal.Position, bytes uint64, err error) {
 	if c.Redo == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
 		return end, 0, fmt.Errorf("%s does not say where a replay begins", i.path("global/pg_control"))

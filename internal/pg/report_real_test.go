@@ -112,7 +112,7 @@ func TestRealReportAt(t *testing.T) {
 	require.Error(t, err, "no other one may")
 }
 
-// What a check reads, on every version: wal_status is there since PostgreSQL 13.
+// Checkup works on every version; wal_status exists since PostgreSQL 13.
 func TestRealCheckup(t *testing.T) {
 	primary := newPrimary(t).start()
 	primary.sql("SELECT pg_create_physical_replication_slot('a', true), pg_create_physical_replication_slot('b')")

@@ -134,7 +134,7 @@ func FuzzParseVersion(f *testing.F) {
 	})
 }
 
-// What is received after a restart begins with a segment, and the replay is beyond that.
+// After a restart the receive position is a segment boundary behind the replay position.
 func TestStatusStreams(t *testing.T) {
 	streaming := func(end *wal.LSN) *Receiver { return &Receiver{Status: "streaming", Timeline: 1, End: end} }
 	for name, c := range map[string]struct {

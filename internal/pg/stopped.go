@@ -78,8 +78,7 @@ func (i *Instance) markControlDamage(err error) error {
 	return err
 }
 
-// RejoinControl runs pg_controldata as Control does, with the same errors, which wrap
-// ErrDamaged where they are about the file itself.
+// RejoinControl runs pg_controldata as Control does. Its errors also wrap ErrDamaged if the file itself is bad.
 func (i *Instance) RejoinControl(ctx context.Context) (RejoinControl, error) {
 	basic, err := i.Control(ctx)
 	if err != nil {

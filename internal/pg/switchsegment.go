@@ -14,7 +14,7 @@ func (c *Conn) SwitchSegment(ctx context.Context) error {
 	return err
 }
 
-// keepsSegments is the condition that a primary keeps older segments for its standbys.
+// keepsSegments is the SQL condition that a primary retains older segments for its standbys.
 const keepsSegments = `(COALESCE(pg_catalog.current_setting('wal_keep_size', true), pg_catalog.current_setting('wal_keep_segments', true)) <> '0'
        OR EXISTS (SELECT FROM pg_catalog.pg_replication_slots WHERE slot_type = 'physical' AND restart_lsn IS NOT NULL))`
 
@@ -30,7 +30,7 @@ WHERE pg_catalog.current_setting('synchronous_standby_names') <> ''
 // EndFirstSegment makes an archiving primary switch away from the segment in which its timeline began, if it still writes to
 // it. It does so only if standbys can get that segment afterwards, from the primary or the archive.
 func (c *Conn) EndFirstSegment(ctx context.Context, began wal.LSN) error {
-	// pg_walfile_name takes a segment's first byte for the end of the segment before, until PostgreSQL 17.
+	// Before PostgreSQL 17, pg_walfile_name assigns a segment's first byte to the previous segment.
 	_, err := c.query(ctx, switchSegmentSQL+`
 WHERE pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()) = pg_catalog.pg_walfile_name(`+literal((began+1).String())+`)
   AND (pg_catalog.current_setting('restore_command') <> '' OR `+keepsSegments+")")

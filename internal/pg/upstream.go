@@ -31,8 +31,8 @@ type Upstream struct {
 	// cluster's.
 	Behind bool
 
-	// Refusal is why it does not send its WAL to this standby, in PostgreSQL's own words where it has any; empty when it does.
-	// It never holds a password.
+	// Refusal is why it does not send WAL to this standby, in PostgreSQL's words if there are any; empty if it does. It never
+	// contains a password.
 	Refusal string
 	Cause   Cause // classifies Refusal
 

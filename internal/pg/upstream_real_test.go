@@ -377,7 +377,7 @@ func TestRealAskPrimaryThatRefuses(t *testing.T) {
 	standby.asks(where + "user=rep")
 	require.Equal(t, primary.sends(), standby.askPrimary())
 
-	// What root may read and the system user may not, and what never ends.
+	// Files that only root may read, and files that never end.
 	standby.asks("host=x sslmode=verify-ca sslrootcert=/etc/shadow")
 	_, err := standby.AskPrimary(t.Context())
 	require.ErrorIs(t, err, os.ErrPermission)

@@ -36,7 +36,7 @@ func (s *server) standingBySQL() Standing {
 	defer c.Close()
 	w, err := c.walEnds(s.t.Context())
 	require.NoError(s.t, err)
-	standing, err := s.Instance.walPosition(s.t.Context(), w, wal.Position{})
+	standing, err := s.walPosition(s.t.Context(), w, wal.Position{})
 	require.NoError(s.t, err)
 	return standing
 }
@@ -337,7 +337,7 @@ func TestRealStandingWhileReplaying(t *testing.T) {
 	require.Positive(t, understated, "it had replayed all before it could be asked, this test proves nothing")
 }
 
-// Without a primary to ask, there is no WAL receiver to tell by.
+// The position is found without primary_conninfo, where no WAL receiver ever runs.
 func TestRealStandingWithoutAPrimary(t *testing.T) {
 	standby, want := backlogged(t)
 	standby.again(anHourLate, "primary_conninfo = ''")

@@ -5,8 +5,7 @@ import (
 	"strings"
 )
 
-// Ancestor is a timeline from which a later one descends, and the LSN at which it was left: the WAL before End is shared by
-// both.
+// Ancestor is a timeline from which a later one descends, with the LSN at which it was left. Both share the WAL before End.
 type Ancestor struct {
 	Timeline Timeline
 	End      LSN
@@ -51,7 +50,7 @@ func (h *History) clampEnds() {
 	}
 }
 
-// parseAncestor parses one line. What follows the LSN is the reason of the switch, for people.
+// parseAncestor parses one line of a history file. The text after the LSN is the human-readable reason for the switch.
 func parseAncestor(line string) (a Ancestor, blank bool, err error) {
 	line = strings.TrimLeft(line, " \t\r\v\f")
 	if line == "" || line[0] == '#' {
@@ -119,7 +118,7 @@ func (h History) Contains(p Position) bool {
 	return found && p.LSN <= end
 }
 
-// Parent returns the timeline from which h's forked off, and where. It is the zero Ancestor for a timeline without a history.
+// Parent returns the timeline that h forked from and the switch point; the zero Ancestor if there is none.
 func (h History) Parent() Ancestor {
 	if len(h.Ancestors) == 0 {
 		return Ancestor{}

@@ -12,8 +12,8 @@ type Position struct {
 	LSN      LSN
 }
 
-// ParsePosition parses the form in which PAF's instances tell each other where they are, "<timeline>#<lsn>", both in decimal,
-// as in "2#73617832".
+// ParsePosition parses the form in which PAF's instances exchange their positions, "<timeline>#<lsn>", both in decimal, as in
+// "2#73617832".
 func ParsePosition(s string) (Position, error) {
 	timeline, lsn, found := strings.Cut(s, "#")
 	if !found {

@@ -50,7 +50,7 @@ func (m *Machine) prepare(dir string) (err error) {
 	if m.User, err = command.LookupUser(context.Background(), "postgres"); err != nil {
 		return err
 	}
-	if err = errors.Join(os.Chmod(dir, 0o755), os.Chown(dir, int(m.User.UID), int(m.User.GID))); err != nil {
+	if err = errors.Join(os.Chmod(dir, 0o755), os.Chown(dir, int(m.User.UID), int(m.User.GID))); err != nil { //nolint:gosec // a directory
 		return err
 	}
 	m.Template = filepath.Join(dir, "template")

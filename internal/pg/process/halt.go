@@ -62,7 +62,7 @@ func (t *Table) HaltReceiver(ctx context.Context) (halted bool, err error) {
 			err = command.Pause(ctx, time.Millisecond)
 		}
 		if err != nil && r.receiver == 0 {
-			return false, nil // it replays
+			return false, nil // it is still replaying
 		}
 		if err != nil {
 			return false, errBusy
@@ -70,7 +70,7 @@ func (t *Table) HaltReceiver(ctx context.Context) (halted bool, err error) {
 	}
 }
 
-// haltOnce tries once to halt the WAL receiver, or the startup process, which would start one, and tells whether it did.
+// haltOnce tries once to halt the WAL receiver, or the startup process, which would start one, and reports whether it did.
 func (t *Table) haltOnce(r recoveryProcesses) (bool, error) {
 	if r.receiver != 0 {
 		idle, err := t.stopIdle(r.receiver)
@@ -153,7 +153,7 @@ func (t *Table) stopIdle(pid int) (idle bool, err error) {
 	if err := t.Signal(syscall.SIGSTOP, pid); err != nil {
 		return false, err
 	}
-	for range 100 { // the signal is there at once, the state a moment later
+	for range 100 { // the signal arrives at once, the state changes a moment later
 		now, err := readStatus(base)
 		if err != nil {
 			return false, nil //nolint:nilerr // it is gone

@@ -65,7 +65,7 @@ func parsePidFile(text string) PidFile {
 	}
 }
 
-// parsePid parses a process ID. A single-user server writes its own negated.
+// parsePid parses a process ID. A single-user server writes its ID as a negative number.
 func parsePid(s string) int {
 	pid, err := strconv.ParseInt(strings.TrimPrefix(s, "-"), 10, 32)
 	if err != nil || pid < 1 {
@@ -84,7 +84,7 @@ func parseStatus(s string) PostmasterStatus {
 
 // ReadPidFile reads postmaster.pid as the system user.
 func (t *Table) ReadPidFile() (PidFile, error) {
-	text, err := safefile.ReadAs(t.owner, t.path("postmaster.pid"), safefile.MaxSmall)
+	text, err := safefile.ReadAs(t.owner, t.pidFilePath(), safefile.MaxSmall)
 	return parsePidFile(string(text)), err
 }
 

@@ -136,12 +136,12 @@ func (t *Table) worksIn(base string, dir directory) (bool, error) {
 	return path == dir.path+deletedMark, err
 }
 
-// deletedMark is what the kernel adds to the path of a file or directory that
-// was removed, for a program also when an upgrade replaced it.
+// deletedMark is the suffix that the kernel adds to the path of a removed file or directory, including an executable that an
+// upgrade replaced.
 const deletedMark = " (deleted)"
 
-// ServerPrograms are the names that the server's program has: postmaster up to 15, and with
-// edb- in EDB's Postgres Advanced Server.
+// ServerPrograms are the possible names of the server executable: postmaster exists up to 15, and the edb- names in EDB's
+// Postgres Advanced Server.
 var ServerPrograms = []string{"postgres", "postmaster", "edb-postgres", "edb-postmaster"}
 
 func IsServerProgram(path string) bool {
@@ -194,8 +194,7 @@ func parseStatusFile(text string) (processStatus, error) {
 	return processStatus{parent: parent, uid: uint32(uid), state: state[0]}, nil
 }
 
-// isChildTitle reports whether the process calls itself a child of a postmaster: each sets its command line to "postgres: " and
-// what it does.
+// isChildTitle reports whether the process has the title of a postmaster's child: "postgres: " followed by its activity.
 func (t *Table) isChildTitle(pid int) bool {
 	f, err := os.Open(filepath.Join(t.proc, strconv.Itoa(pid), "cmdline"))
 	if err != nil {

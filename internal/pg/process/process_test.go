@@ -156,7 +156,7 @@ func (f *fakeProc) server(pid, parent int, title string) {
 }
 
 func (f *fakeProc) writePidFile(text string) {
-	require.NoError(f.t, os.WriteFile(f.table.path("postmaster.pid"), []byte(text), 0o600))
+	require.NoError(f.t, os.WriteFile(f.table.pidFilePath(), []byte(text), 0o600))
 }
 
 func (f *fakeProc) found() Processes {

@@ -57,9 +57,8 @@ func isUnusablePidFile(err error) bool {
 	}, func(known error) bool { return errors.Is(err, known) })
 }
 
-// serverProcesses collects the processes of the data directory. Where root may
-// not look at other users' processes, as in a container without the capability
-// SYS_PTRACE, the system user still may look at its own.
+// serverProcesses collects the processes of the data directory. If root may not inspect other users' processes, as in a
+// container without the capability SYS_PTRACE, the system user can still inspect its own.
 func (t *Table) serverProcesses() (found []process, err error) {
 	dir, err := t.dataDirectory()
 	if err != nil {
@@ -130,7 +129,7 @@ func listPids(proc string) ([]int, error) {
 			pids = append(pids, pid)
 		}
 	}
-	if len(pids) == 0 { // not even ourselves: this is no /proc
+	if len(pids) == 0 { // not even our own process: this is not /proc
 		return nil, fmt.Errorf("%s shows no process, expected the proc file system", proc)
 	}
 	slices.Sort(pids)
@@ -179,8 +178,8 @@ func (t *Table) postmaster(byPid map[int]process, pidInFile int) int {
 	return best
 }
 
-// descends reports whether p was started by the postmaster or by one of its children, as a child of the archiver's is for the
-// moment before it runs its command.
+// descends reports whether p descends from the postmaster. That includes a child of the archiver in the moment before it
+// executes its command.
 func descends(byPid map[int]process, p process, master int) bool {
 	for range len(byPid) {
 		if p.parent == master {

@@ -47,11 +47,11 @@ func parseKey(s string) (uint32, error) {
 }
 
 // attached counts the processes that have the segment attached, by the table the kernel shows in /proc/sysvipc/shm. Columns are
-// found by their names in the first line. A segment whose key, owner or creator is another is not the one.
+// found by their names in the first line. A segment with a different key, owner or creator does not count.
 //
 // Key and ID are not enough: the key is the data directory's inode number since PostgreSQL 12 (PGSharedMemoryCreate in
-// sysv_shmem.c), which a directory on another file system may have too, and the kernel counts IDs again after a reboot. The
-// creator is the server whose number is in postmaster.pid.
+// sysv_shmem.c), which a directory on another file system may have too, and the kernel reuses IDs after a reboot. The creator
+// is the server whose number is in postmaster.pid.
 func attached(table string, segment sharedMemory, uid uint32, creator int) (int, error) {
 	head, rows, _ := strings.Cut(table, "\n")
 	columns := strings.Fields(head)

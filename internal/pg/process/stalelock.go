@@ -16,7 +16,7 @@ import (
 //
 // Nothing is removed while the data directory has processes or attached shared memory, or if that cannot be determined.
 func (t *Table) ClearStaleLock() (bool, error) {
-	before, err := safefile.ReadAs(t.owner, t.path("postmaster.pid"), safefile.MaxSmall)
+	before, err := safefile.ReadAs(t.owner, t.pidFilePath(), safefile.MaxSmall)
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -35,12 +35,12 @@ func (t *Table) ClearStaleLock() (bool, error) {
 
 // removeUnchanged removes postmaster.pid unless a server has written it again.
 func (t *Table) removeUnchanged(before []byte) error {
-	now, err := safefile.Read(t.path("postmaster.pid"), safefile.MaxSmall)
+	now, err := safefile.Read(t.pidFilePath(), safefile.MaxSmall)
 	if err != nil {
 		return err
 	}
 	if string(now) != string(before) {
 		return errors.New("a server has just written it")
 	}
-	return os.Remove(t.path("postmaster.pid"))
+	return os.Remove(t.pidFilePath())
 }

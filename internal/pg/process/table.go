@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// Table is the part of the kernel's process table that belongs to one data directory. It keeps no state: each method looks
-// again.
+// Table is the part of the kernel's process table that belongs to one data directory. It keeps no state: each method reads
+// /proc again.
 type Table struct {
 	dataDir string
 	owner   command.User // owns the data directory
@@ -28,4 +28,4 @@ func NewTable(dataDir string, owner, runner command.User) *Table {
 
 func (t *Table) asUser(fn func() error) error   { return command.AsUser(t.owner, fn) }
 func (t *Table) asRunner(fn func() error) error { return command.AsUser(t.runner, fn) }
-func (t *Table) path(name string) string        { return filepath.Join(t.dataDir, name) }
+func (t *Table) pidFilePath() string            { return filepath.Join(t.dataDir, "postmaster.pid") }

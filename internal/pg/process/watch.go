@@ -49,15 +49,15 @@ func (w *Watched) Ended(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	err = conn.Read(func(fd uintptr) bool { // the kernel calls it readable once the process has ended
+	err = conn.Read(func(fd uintptr) bool { // a pidfd becomes readable when the process exits
 		ready, err := unix.Poll([]unix.PollFd{{Fd: int32(fd), Events: unix.POLLIN}}, 0)
 		return err == nil && ready > 0
 	})
 	return errors.Join(ctx.Err(), err)
 }
 
-// LeftLock reports whether a postmaster that has ended left its postmaster.pid behind. It removes the file at every shutdown,
-// also at an immediate one: only one that was killed leaves it.
+// LeftLock reports whether a postmaster that has ended left its postmaster.pid behind. Every shutdown removes the file, even an
+// immediate one, so only a killed postmaster leaves it.
 func (t *Table) LeftLock(pid int) (bool, error) {
 	lock, err := t.ReadPidFile()
 	if errors.Is(err, fs.ErrNotExist) {

@@ -190,7 +190,7 @@ const ticksPerSecond = 100
 
 // RunsFor returns how long ago a process was started, 0 if it is gone.
 func (t *Table) RunsFor(pid int) time.Duration {
-	const startTime = 22 - 3 // behind the name, which may hold spaces and ends with the last bracket
+	const startTime = 22 - 3 // counted after the name, which may hold spaces and ends at the last parenthesis
 	text, _ := os.ReadFile(filepath.Join(t.proc, strconv.Itoa(pid), "stat"))
 	now, _ := os.ReadFile(filepath.Join(t.proc, "uptime"))
 	fields, times := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:])), strings.Fields(string(now))

@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// dataNames are what PostgreSQL itself keeps on the first level of its data directory, from
-// 12 to 18 ("Database File Layout" in its manual, and subdirs of initdb.c).
+// dataNames are the top-level entries that PostgreSQL itself keeps in its data directory, from 12 to 18 ("Database File Layout"
+// in its manual, and subdirs of initdb.c).
 var dataNames = []string{
 	"PG_VERSION", "base", "global", "pg_commit_ts", "pg_dynshmem", "pg_logical", "pg_multixact", "pg_notify", "pg_replslot", "pg_serial",
 	"pg_snapshots", "pg_stat", "pg_stat_tmp", "pg_subtrans", "pg_tblspc", "pg_twophase", "pg_wal", "pg_xact",

@@ -675,7 +675,7 @@ func TestRealToolThatStalls(t *testing.T) {
 	require.ErrorIs(t, r.Rewindable(t.Context(), s.conninfoTo(s), 300*time.Millisecond), ErrStalled)
 }
 
-// What a rejoin has kept is found beside the data, and nothing else is.
+// OldData finds the directories that a rejoin has kept, and nothing else.
 func TestRealOldData(t *testing.T) {
 	s := newServer(t)
 	for _, name := range []string{"data.before-rejoin-20261121T175230Z", "data.before-rejoin-20261120T175230Z", "data.bak", "other.before-rejoin-20261121T175230Z"} {

@@ -72,7 +72,7 @@ func inShell(t require.TestingT, text string) (words []string) {
 	return words
 }
 
-// Whatever words there are, quoting them gets them through.
+// Any words survive quoting and splitting.
 func TestSplitOptionsGivesQuotedWordsBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		words := rapid.SliceOf(rapid.StringMatching(`[^\x00]*`)).Draw(t, "words")

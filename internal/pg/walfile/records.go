@@ -29,7 +29,7 @@ const (
 	infoSwitch  = 0x40 // the rest of the segment is empty
 )
 
-// ErrEnd means that no whole record follows: the WAL ends here, or what follows is what the file held before it was used again.
+// ErrEnd means that no complete record follows: the WAL ends here, or the rest is left over from before the file was recycled.
 var ErrEnd = errors.New("the write-ahead log ends here")
 
 // recordReader reads the WAL record by record and validates each as the server does: the address in every page header, the link
@@ -201,8 +201,8 @@ func (r *recordReader) isBegin(lsn wal.LSN) bool {
 	return err == nil && begin == lsn
 }
 
-// firstBefore returns the first record of the segment of the last byte before end, or of an earlier one when none begins there
-// before end.
+// firstBefore returns the first record in the segment that holds the last byte before end, or in an earlier segment if none
+// starts there before end.
 func (r *recordReader) firstBefore(end wal.LSN) (wal.LSN, error) {
 	segment := wal.LSN(r.segment)
 	for start, limit := roundUp(end, r.segment), end; start >= segment; limit = start {
@@ -251,7 +251,7 @@ func BeforePageHeader(at wal.LSN, segment uint64) wal.LSN {
 }
 
 // filled returns how many bytes of the file that begins there belong to the WAL, in whole pages. With archive_timeout most
-// files may be all but empty: behind a switch their pages are zeros (CopyXLogRecordToWAL in xlog.c).
+// files may be all but empty: after a segment switch their pages are zeros (CopyXLogRecordToWAL in xlog.c).
 func (r *recordReader) filled(file wal.LSN) uint64 {
 	unused := func(page int) bool {
 		_, _, err := r.header(file + wal.LSN(page)*PageSize)
