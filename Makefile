@@ -101,6 +101,13 @@ faults: root host-tools build failpoint-agent ## inject faults and check that no
 	$(BUILD) -o bin/faults ./test/cmd/faults
 	bin/faults $(if $(N),-n $(N)) $(if $(SEED),-seed $(SEED)) $(if $(RUNS),-runs $(RUNS)) $(if $(FOR),-for $(FOR)) $(FAULTSFLAGS) $(SCENARIOS)
 
+# With SEED alone that seed is replayed. Otherwise seeds are played for a minute, or as FOR or RUNS say.
+.PHONY: sim
+sim: ## play random faults in the simulator; FOR, RUNS, SEED and SIMFLAGS as in docs/dev/simulator.md
+	$(GO) test -c -o bin/sim ./test/sim
+	bin/sim -test.run '^TestSearch$$' $(if $(SEED),-seed $(SEED)) $(if $(RUNS),-runs $(RUNS)) \
+		$(if $(FOR),-for $(FOR),$(if $(SEED)$(RUNS),,-for 1m)) $(SIMFLAGS)
+
 .PHONY: fmt
 fmt: ## format the Go files
 	gofmt -w $(GO_DIRS)

@@ -47,3 +47,9 @@ func (v view) Store(recent, _ string) error {
 	v.journal.stored, v.journal.recent = v.Journal(), nil
 	return nil
 }
+
+// StoreEntry adds an entry to the journal on the disk. It replaces one of the same action and time, as it does for past.Read.
+func (h *Host) StoreEntry(e past.Entry) {
+	earlier := func(other past.Entry) bool { return other.Action == e.Action && other.Time.Equal(e.Time) }
+	h.journal.stored = append(slices.DeleteFunc(h.journal.stored, earlier), e)
+}

@@ -36,6 +36,16 @@ func (net *Network) SetCut(side, other []*Node, cut bool) {
 	net.world.changed(LinksChanged, nil)
 }
 
+// SetCuts cuts the links of which the function says so, and mends all others, in one change.
+func (net *Network) SetCuts(cut func(a, b *Node) bool) {
+	for _, a := range net.world.Nodes {
+		for _, b := range net.world.Nodes {
+			net.cut[a.Index][b.Index] = a != b && (cut(a, b) || cut(b, a))
+		}
+	}
+	net.world.changed(LinksChanged, nil)
+}
+
 // Send runs deliver on the node to, a fraction of a millisecond later. Messages between two nodes keep their order. One is lost
 // if the link is cut or the receiver has no power when it is sent, and waits for a receiver that is frozen.
 func (net *Network) Send(from, to *Node, deliver func()) {

@@ -1,0 +1,235 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
+	"pgsqlms/metadata"
+	"pgsqlms/test/sim/machine"
+)
+
+// This file has an administrator's work: that which a plan orders as if it were a fault, and the repairs that need a person.
+
+// console returns a node at which a command is typed: the DC, or else any on which Pacemaker runs, or else the first.
+func (c *cluster) console() *machine.Node {
+	if dc := c.pacemaker.DC(); dc != nil {
+		return dc
+	}
+	for _, n := range c.nodes {
+		if n.Running() && c.pacemaker.IsUp(n.Node) {
+			return n.Node
+		}
+	}
+	return c.world.Nodes[0]
+}
+
+// attendEvery is how often the administrator looks at a cluster that is not calm.
+const attendEvery = 8 * time.Second
+
+// attendUntil is pollUntil while the administrator repairs what needs a person.
+func (c *cluster) attendUntil(limit time.Duration, done func() bool) bool {
+	next := c.world.Elapsed() + attendEvery
+	return c.pollUntil(limit, func() bool {
+		if now := c.world.Elapsed(); now >= next {
+			next = now + attendEvery
+			c.attend()
+		}
+		return done()
+	})
+}
+
+func (c *cluster) attend() {
+	c.restoreSetup()
+	dc := c.pacemaker.DC()
+	if dc == nil || !c.pacemaker.Idle() {
+		return
+	}
+	primary := c.primary()
+	for _, n := range c.nodes {
+		repairs := slices.ContainsFunc(n.Processes(), func(p *machine.Process) bool {
+			return p.Name == metadata.RepairProcess || p.Name == rejoinProcess
+		})
+		switch {
+		case repairs || !n.Running() || !c.pacemaker.IsUp(n.Node) || n.harms > 0:
+		case primary != nil && n != primary && c.needsRejoin(n, primary):
+			n.Start(rejoinProcess, c.rejoinByHand)
+		case !n.server.running() && c.pacemaker.FailCount(dc, n.Node) > 0:
+			n.Notef("the administrator cleans up the failures")
+			c.pacemaker.Cleanup(dc, n.Node)
+		}
+	}
+}
+
+// needsRejoin reports whether pgsqlms status would advise that command.
+func (c *cluster) needsRejoin(n, primary *node) bool {
+	lost := c.postgres.Diverged(n.Node, primary.Node) || c.postgres.LacksWAL(n.Node, primary.Node)
+	return lost || n.rejoinBegun || c.hasConstraint(crm.RejoinID(c.clone, n.Name))
+}
+
+func (c *cluster) hasConstraint(id string) bool {
+	for _, l := range c.pacemaker.Constraints(c.console()) {
+		if l.ID == id {
+			return true
+		}
+	}
+	return false
+}
+
+// restoreSetup starts Pacemaker where it has ended by itself, and takes back what the administrator has set and no longer
+// wants: that may have failed, or an older CIB may have brought it back.
+func (c *cluster) restoreSetup() {
+	for _, n := range c.nodes {
+		if n.Running() && n.heldStopped == 0 && !c.pacemaker.IsUp(n.Node) {
+			c.pacemaker.Start(n.Node)
+		}
+	}
+	dc := c.pacemaker.DC()
+	if dc == nil {
+		return
+	}
+	state := c.pacemaker.State(dc)
+	for _, n := range c.nodes {
+		if found, _ := state.Node(n.Name); found.Standby && n.heldStandby == 0 {
+			c.pacemaker.SetStandby(dc, n.Node, false)
+		}
+	}
+	if state.Maintenance && c.maintenance == 0 {
+		c.pacemaker.SetMaintenance(dc, false)
+	}
+	for _, l := range c.pacemaker.Constraints(dc) {
+		if (crm.IsHalt(l.ID) || strings.HasPrefix(l.ID, "cli-")) && c.commands == 0 {
+			c.pacemaker.Unban(dc, l.ID)
+		}
+	}
+}
+
+// commandWait is how long a command of the administrator waits for its result at most.
+const commandWait = 30 * time.Second
+
+// await has a command go on when its result is there.
+func (i *injection) await(done func() bool, then func()) {
+	i.commands++
+	deadline := i.world.Elapsed() + commandWait
+	var look func()
+	look = func() {
+		if !done() && i.world.Elapsed() < deadline {
+			i.world.After(250*time.Millisecond, look)
+			return
+		}
+		i.commands--
+		then()
+	}
+	look()
+}
+
+// switchover moves the primary to a standby that streams, as pgsqlms switchover does.
+func switchover(i *injection) func() {
+	from := i.primary()
+	if from == nil || i.commands > 0 {
+		return nil
+	}
+	to := machine.Pick(i.random, i.others(from)...)
+	if to.server.streamsFrom() != from.Node || !i.pacemaker.Move(i.console(), to.Node, 0) {
+		return nil
+	}
+	from.askedToHandOver = true
+	to.Notef("is the target")
+	i.await(func() bool { return i.primary() == to && i.pacemaker.Idle() }, func() { i.pacemaker.ClearMove(i.console()) })
+	return nil
+}
+
+func standbyMode(i *injection) func() {
+	i.node.heldStandby++
+	i.node.askedToHandOver = true
+	i.pacemaker.SetStandby(i.console(), i.node.Node, true)
+	return func() {
+		if i.node.heldStandby--; i.node.heldStandby == 0 {
+			i.pacemaker.SetStandby(i.console(), i.node.Node, false)
+		}
+	}
+}
+
+// maintenance is not begun while the cluster is being stopped on a node, nor is that stopped during maintenance: PostgreSQL would run
+// on there, unknown to Pacemaker.
+func maintenance(i *injection) func() {
+	if slices.ContainsFunc(i.nodes, func(n *node) bool { return n.heldStopped > 0 }) {
+		return nil
+	}
+	i.maintenance++
+	i.pacemaker.SetMaintenance(i.console(), true)
+	return func() {
+		if i.maintenance--; i.maintenance == 0 {
+			i.pacemaker.SetMaintenance(i.console(), false)
+		}
+	}
+}
+
+// restart does what pgsqlms restart does: it asks the primary's agent, and has Pacemaker stop a standby.
+func restart(i *injection) func() {
+	n, at := i.node, i.console()
+	if n == i.primary() {
+		n.Start("pgsqlms restart", func(p *machine.Process) int {
+			if report, err := i.postgres.Open(p)(pg.Config{}).Report(p.Context()); err == nil {
+				i.pacemaker.SetPrivate(n.Node, n.Node, crm.RestartAttribute(i.resource), fmt.Sprintf("%d@%d", report.Started.UnixMicro(), n.Now().Unix()))
+			}
+			return 0
+		})
+		return nil
+	}
+	id := crm.HaltID(i.clone, n.Name)
+	if i.pacemaker.Ban(at, id, n.Node, at.Now().Add(2*commandWait)) {
+		i.await(func() bool { return !n.server.running() && i.pacemaker.Idle() }, func() { i.pacemaker.Unban(i.console(), id) })
+	}
+	return nil
+}
+
+// stopNode stops Pacemaker, and perhaps Corosync.
+func stopNode(i *injection) func() {
+	if i.inMaintenance() {
+		return nil
+	}
+	n := i.node
+	n.heldStopped++
+	n.askedToHandOver = true
+	machine.Pick(i.random, i.pacemaker.StopPacemaker, i.pacemaker.StopCluster)(n.Node)
+	return func() { i.startAgain(n) }
+}
+
+func coldStart(i *injection) func() {
+	if i.inMaintenance() {
+		return nil
+	}
+	for _, n := range i.nodes {
+		n.heldStopped++
+		n.askedToHandOver = true
+		i.world.After(i.random.Between(0, machine.Pick(i.random, 0, 3*time.Second)), func() { i.pacemaker.StopCluster(n.Node) })
+	}
+	return func() { i.oneByOne(i.startAgain) }
+}
+
+func (c *cluster) inMaintenance() bool {
+	return c.maintenance > 0 || slices.ContainsFunc(c.nodes, func(n *node) bool {
+		return c.pacemaker.IsUp(n.Node) && c.pacemaker.State(n.Node).Maintenance
+	})
+}
+
+// startAgain leaves a Pacemaker that is still stopping to restoreSetup.
+func (c *cluster) startAgain(n *node) {
+	if n.heldStopped--; n.heldStopped == 0 && n.Running() && !c.pacemaker.IsUp(n.Node) {
+		c.pacemaker.Start(n.Node)
+	}
+}
+
+func abortTransition(i *injection) func() {
+	i.pacemaker.SetUnrelatedAttribute(i.node.Node)
+	return nil
+}
+
+func reconfigure(i *injection) func() {
+	i.pacemaker.ChangeConfiguration(i.node.Node)
+	return nil
+}

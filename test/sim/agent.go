@@ -1,0 +1,98 @@
+package sim
+
+import (
+	"bytes"
+	"io"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/agent"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/metadata"
+	"pgsqlms/test/sim/machine"
+	"pgsqlms/test/sim/pacemaker"
+	"pgsqlms/test/sim/pacemaker/scheduler"
+)
+
+// system returns the surroundings of a process.
+func (c *cluster) system(p *machine.Process) system.System {
+	return system.System{Host: c.of(p.Node).host.For(p), Cluster: c.pacemaker.For(p), Open: c.postgres.Open(p)}
+}
+
+// runAction is the real agent, as Pacemaker runs it.
+func (c *cluster) runAction(p *machine.Process, action string, environ []string, stderr io.Writer) int {
+	switch n := c.of(p.Node); action {
+	case metadata.Monitor:
+		n.wasHealthy = c.healthy(n)
+	case metadata.Start:
+		n.startBegan = c.world.Elapsed()
+	}
+	return int(agent.RunOn(p.Context(), c.system(p), agent.Process{
+		Args: []string{action}, Environ: environ, Stdout: io.Discard, Stderr: agentLog{c, p, stderr}, Started: time.Now(), Version: "simulated",
+	}))
+}
+
+// runBackground is a process that the agent leaves.
+func (c *cluster) runBackground(p *machine.Process, argument string, environ []string) int {
+	if argument == metadata.RepairProcess {
+		c.repairStandby(p)
+		return 0
+	}
+	return c.runAction(p, argument, environ, io.Discard)
+}
+
+// agentLog passes a process's standard error on, puts it into the timeline, and looks for a panic.
+type agentLog struct {
+	cluster *cluster
+	process *machine.Process
+	next    io.Writer
+}
+
+// stackTrace is in what the agent logs of a panic from which it has recovered.
+var stackTrace = []byte("runtime/debug.Stack")
+
+func (l agentLog) Write(line []byte) (int, error) {
+	if !l.process.Alive() {
+		return len(line), nil
+	}
+	if bytes.Contains(line, stackTrace) {
+		l.cluster.violate(Panicked, "%s on %s: %s", l.process.Name, l.process.Node.Name, line)
+	}
+	if l.cluster.world.Verbose {
+		if _, text, logged := strings.Cut(string(line), "]: "); logged {
+			l.process.Node.Debugf("  %s: %s", l.process.Name, strings.TrimSpace(text))
+		}
+	}
+	return l.next.Write(line)
+}
+
+// checkAction reports a recurring monitor that fails, and so has PostgreSQL stopped, although that was healthy all along.
+func (c *cluster) checkAction(r pacemaker.Result) {
+	if r.Task != scheduler.Monitor || r.Interval == 0 || r.Killed && !r.TimedOut {
+		return
+	}
+	switch r.Code {
+	case ocf.Success, ocf.RunningPromoted, ocf.Degraded, ocf.DegradedPromoted:
+		if !r.TimedOut {
+			return
+		}
+	}
+	if n := c.of(r.Node); n.wasHealthy && !c.harmed(n) {
+		c.violate(HealthyStopped, "the monitor on %s has ended with %d after %s: %s", n.Name, r.Code, r.Took.Round(time.Millisecond), r.Reason)
+	}
+}
+
+// healthy reports whether a node's PostgreSQL is the primary or streams from it.
+func (c *cluster) healthy(n *node) bool {
+	primary := c.primary()
+	return primary != nil && !c.harmed(n) && (n == primary || n.server.streamsFrom() == primary.Node)
+}
+
+// harmedFor is how long after a fault of PostgreSQL or of its node a monitor may fail for it: the agent waits for three monitors.
+const harmedFor = 90 * time.Second
+
+// harmed reports whether PostgreSQL itself, its storage or the whole node has had a fault lately.
+func (c *cluster) harmed(n *node) bool {
+	return n.harms > 0 || n.liedAt != never || n.harmEnded != never && c.world.Elapsed()-n.harmEnded < harmedFor
+}

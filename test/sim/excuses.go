@@ -1,0 +1,95 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"pgsqlms/metadata"
+	"pgsqlms/test/sim/machine"
+)
+
+// This file has what docs/election.md takes out of the guarantee, as far as the simulator can make it happen. Nothing else is
+// excused. Asynchronous commits never enter the ledger.
+
+// never is the time of what has not happened.
+const never time.Duration = -1
+
+// exposure is what has happened to a node, as far as a check has to know.
+type exposure struct {
+	liedAt         time.Duration   // when it was reported as fenced, and ran on
+	reachableSince []time.Duration // from each node; never while it is not
+	startBegan     time.Duration   // the last start action
+	lastAway       time.Duration   // when it last could not have voted
+	damagedAt      time.Duration   // its WAL
+	selfRestarted  time.Duration   // PostgreSQL, after the crash of a backend
+	runWasFull     time.Duration   // until when nothing could be written below /run
+
+	harms           int // faults of PostgreSQL, its storage or the whole node that last yet
+	harmEnded       time.Duration
+	askedToHandOver bool // by the administrator
+}
+
+func newExposure(nodes int) exposure {
+	return exposure{
+		liedAt: never, damagedAt: never, selfRestarted: never, harmEnded: never, runWasFull: never,
+		reachableSince: slices.Repeat([]time.Duration{never}, nodes),
+	}
+}
+
+func (c *cluster) watchExposure(change machine.Change) {
+	if change.Kind == machine.PoweredOff {
+		c.of(change.Node).liedAt = never
+	}
+	for _, n := range c.nodes {
+		c.observe(n)
+	}
+}
+
+// observe brings a node's exposure up to date.
+func (c *cluster) observe(n *node) {
+	now := c.world.Elapsed()
+	for i, from := range c.nodes {
+		if !c.world.Data.Reaches(from.Node, n.Node) || !n.server.answers() {
+			n.reachableSince[i] = never
+		} else if n.reachableSince[i] == never {
+			n.reachableSince[i] = now
+		}
+	}
+	present := n.Running() && n.server.answers() && c.pacemaker.IsUp(n.Node) && c.pacemaker.Quorate(n.Node)
+	if !present {
+		n.lastAway = now
+	}
+	if from := n.server.streamsFrom(); present && n.liedAt != never && from != nil && c.of(from).liedAt == never && now > n.liedAt+rejoinedAfter {
+		n.liedAt = never
+	}
+}
+
+// rejoinedAfter is when a node that was wrongly reported as fenced counts as a member again, if it looks like one.
+const rejoinedAfter = 30 * time.Second
+
+// excusedByLie reports whether a commit is one of those under "If fencing reports success wrongly".
+func (c *cluster) excusedByLie(d commit) bool {
+	old := d.node
+	if old.liedAt == never {
+		// "With two nodes, a fence device that reports success wrongly lets both go on alone."
+		return c.plan.Setup.Sync == metadata.SyncPrefer && len(c.nodes) == 2 && !d.Synchronous && c.others(old)[0].liedAt != never
+	}
+	return !d.Synchronous || slices.ContainsFunc(c.others(old), func(standby *node) bool {
+		startedOutOfReach := standby.startBegan > old.liedAt && old.reachableSince[standby.Index] > standby.startBegan
+		unwritable := standby.host.RunFull || standby.runWasFull > old.liedAt
+		return standby.server.holds(d.Commit) && (standby.liedAt != never || unwritable || startedOutOfReach)
+	})
+}
+
+// excusedByDamage reports whether a commit was lost with a primary's damaged WAL, and either PostgreSQL has restarted by itself, or
+// all nodes that hold the commit have been away since.
+func (c *cluster) excusedByDamage(d commit) bool {
+	return slices.ContainsFunc(c.nodes, func(damaged *node) bool {
+		if damaged.damagedAt == never || damaged.server.holds(d.Commit) {
+			return false
+		}
+		return damaged.selfRestarted >= damaged.damagedAt || !slices.ContainsFunc(c.nodes, func(n *node) bool {
+			return n.server.holds(d.Commit) && n.lastAway < damaged.damagedAt
+		})
+	})
+}

@@ -1,0 +1,176 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/election"
+)
+
+const (
+	// startWait bounds the first start of the cluster.
+	startWait = 3 * time.Minute
+
+	// lastFaultsWait is how long the faults may go on after the last one has begun.
+	lastFaultsWait = 20 * time.Second
+
+	// primaryWait bounds the wait for a primary after the faults. An action that was begun before may take its timeout, two minutes
+	// for a demotion, and standbys take their primary for lost after five monitors and a minute.
+	primaryWait = 5 * time.Minute
+
+	// recoveryWait bounds the wait for all standbys. An automatic repair may wait five minutes for other nodes.
+	recoveryWait = 10 * time.Minute
+)
+
+// start boots the nodes in any order, and waits until the guarantee holds: a primary's monitor has written the record.
+func (c *cluster) start() {
+	r := c.world.Rand("first boot")
+	for _, n := range c.nodes {
+		c.world.After(r.Between(0, 3*time.Second), n.boot)
+	}
+	ready := func() bool { return c.allStream() && c.recordIsSynchronous() == c.plan.Setup.synchronous() }
+	if !c.pollUntil(startWait, ready) {
+		c.violate(NotRecovered, "it has not started within %s: %s", startWait, c.describe())
+	}
+	c.runUntil(2*c.plan.Setup.StandbyMonitor, func() bool { return false })
+	c.startClients()
+}
+
+func (c *cluster) recordIsSynchronous() bool {
+	r, err := election.ParseRecord(c.pacemaker.Record(c.lastPrimary().Node))
+	return err == nil && r.Synchronous()
+}
+
+func (c *cluster) allStream() bool {
+	primary := c.primary()
+	return primary != nil && !slices.ContainsFunc(c.others(primary), func(n *node) bool { return n.server.streamsFrom() != primary.Node })
+}
+
+// calm reports whether commits are acknowledged, Pacemaker is idle, and each node streams that no fault is keeping from it.
+func (c *cluster) calm() bool {
+	primary := c.primary()
+	if primary == nil || c.ledger.last.node != primary || c.ledger.last.begun < c.lastFault+time.Second || !c.pacemaker.Idle() {
+		return false
+	}
+	return c.faultsLast() || c.allStream()
+}
+
+func (c *cluster) faultsLast() bool {
+	return slices.ContainsFunc(c.ongoing, func(o *ongoing) bool { return o.timer.Pending() })
+}
+
+// expectPrimary ends the faults, but for nodes that stay away, and checks that there is a primary without a person's help, or a
+// status that says for whom the cluster waits.
+func (c *cluster) expectPrimary() {
+	c.pollUntil(lastFaultsWait, func() bool { return !c.faultsLast() })
+	c.endFaults(func(f Fault) bool { return f.For != Forever || !describe(f.Kind).takesNodeAway })
+	c.lastFault = c.world.Elapsed()
+	c.world.Notef("the faults are over")
+	settled := c.pollUntil(primaryWait, func() bool {
+		c.restoreSetup()
+		if c.pendingFences > 0 {
+			c.lastFault = c.world.Elapsed()
+		}
+		if c.world.Elapsed() < c.lastFault+noticedWithin {
+			return false
+		}
+		return c.primary() != nil && c.pacemaker.Idle() || c.awaitsAbsentNode() || c.nothingCanRun()
+	})
+	if !settled {
+		c.violate(NoPrimary, "%s after the faults: %s", primaryWait, c.describe())
+	}
+}
+
+// noticedWithin is the time in which Corosync notices the last fault.
+const noticedWithin = 5 * time.Second
+
+// awaitsAbsentNode reports whether a status says that the election waits, and names a node that indeed cannot vote.
+func (c *cluster) awaitsAbsentNode() bool {
+	dc := c.pacemaker.DC()
+	return dc != nil && slices.ContainsFunc(c.nodes, func(shows *node) bool {
+		status := c.pacemaker.Status(dc, shows.Node)
+		return election.StatusCodeOf(status) == election.StatusWaits && slices.ContainsFunc(c.nodes, func(n *node) bool {
+			return strings.Contains(status, n.Name) && !n.server.answers()
+		})
+	})
+}
+
+// nothingCanRun reports whether Pacemaker may start PostgreSQL nowhere, so that no agent can show anything: for want of a quorum, or
+// after failures, which it shows itself.
+func (c *cluster) nothingCanRun() bool {
+	away := 0
+	for _, n := range c.nodes {
+		if n.heldOff+n.heldStopped > 0 {
+			away++
+		}
+	}
+	dc := c.pacemaker.DC()
+	if dc == nil {
+		return 2*away >= len(c.nodes)
+	}
+	return c.pacemaker.Idle() && !slices.ContainsFunc(c.nodes, func(n *node) bool {
+		return n.server.running() || n.heldOff+n.heldStopped+n.heldStandby == 0 && c.pacemaker.FailCount(dc, n.Node) == 0
+	})
+}
+
+// expectRecovery brings all nodes back, and checks that with an administrator's help all is as at the beginning.
+func (c *cluster) expectRecovery() {
+	c.endFaults(func(Fault) bool { return true })
+	c.lastFault = c.world.Elapsed()
+	if c.attendUntil(recoveryWait, func() bool { return c.calm() && c.held() == "" }) {
+		return
+	}
+	if held := c.held(); held != "" {
+		c.violate(StillHeld, "%s, %s after the faults: %s", held, recoveryWait, c.describe())
+	}
+	c.violate(NotRecovered, "%s after the faults: %s", recoveryWait, c.describe())
+}
+
+// held returns a WAL receiver, lock or constraint that is held; empty if there is none. The watcher's lock is held for good.
+func (c *cluster) held() string {
+	for _, n := range c.nodes {
+		if c.postgres.ReceiverHalted(n.Node) {
+			return "the WAL receiver of " + n.Name
+		}
+		for _, lock := range n.host.Locks() {
+			if lock.Holder.Name != "watch-postmaster" {
+				return fmt.Sprintf("the lock %s on %s, by %s", lock.File, n.Name, lock.Holder.Name)
+			}
+		}
+	}
+	if dc := c.pacemaker.DC(); dc != nil {
+		for _, l := range c.pacemaker.Constraints(dc) {
+			return "the constraint " + l.ID
+		}
+	}
+	return ""
+}
+
+// describe says what each node does.
+func (c *cluster) describe() string {
+	var nodes []string
+	for _, n := range c.nodes {
+		text := n.Name + " " + n.describe()
+		if dc := c.pacemaker.DC(); dc != nil && c.pacemaker.Status(dc, n.Node) != "" {
+			text += fmt.Sprintf(" (%q)", c.pacemaker.Status(dc, n.Node))
+		}
+		nodes = append(nodes, text)
+	}
+	return strings.Join(nodes, ", ")
+}
+
+func (n *node) describe() string {
+	switch from := n.server.streamsFrom(); {
+	case !n.On():
+		return "is off"
+	case !n.server.running():
+		return "is stopped"
+	case n.server.writable():
+		return "takes writes"
+	case from != nil:
+		return "streams from " + from.Name
+	}
+	return "does not stream"
+}

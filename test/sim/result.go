@@ -1,0 +1,86 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"pgsqlms/test/sim/machine"
+)
+
+// Check names a guarantee.
+type Check string
+
+// The checks, by what it means if one fails.
+const (
+	CommitLost     Check = "an acknowledged commit is lost"
+	TwoPrimaries   Check = "two nodes acknowledge commits"
+	NoPrimary      Check = "there is no primary, and no status names who is awaited"
+	NotRecovered   Check = "the cluster does not recover"
+	StillHeld      Check = "something stays held"
+	HealthyStopped Check = "a healthy PostgreSQL is given up"
+	Panicked       Check = "the agent panics"
+)
+
+// Violation is a guarantee that was not kept.
+type Violation struct {
+	Check  Check
+	At     time.Duration
+	Detail string
+}
+
+// Result is what has come of a plan.
+type Result struct {
+	Plan      Plan
+	Violation *Violation // the first one, which ends the run
+	Injected  int        // how many of the faults
+	Counts
+	// Digest is a hash of all calls that the agent has made, with their arguments and times.
+	Digest uint64
+	// LongestGap is the longest time without an acknowledged commit, from the first fault on.
+	LongestGap time.Duration
+	Timeline   []machine.Entry
+}
+
+// Counts are the figures of one or more runs.
+type Counts struct {
+	Failovers   int // another node has become the primary, and no administrator had asked for it
+	Switchovers int // one had
+	Faults      int
+	Commits     int // acknowledged
+	Excused     int // of those, lost in a way that the manual allows
+	Simulated   time.Duration
+}
+
+// Add adds the figures of other runs.
+func (c *Counts) Add(other Counts) {
+	c.Failovers += other.Failovers
+	c.Switchovers += other.Switchovers
+	c.Faults += other.Faults
+	c.Commits += other.Commits
+	c.Excused += other.Excused
+	c.Simulated += other.Simulated
+}
+
+// Report describes the run for a person, with at most so many of the timeline's last lines.
+func (r Result) Report(lines int) string {
+	var b strings.Builder
+	if r.Violation != nil {
+		fmt.Fprintf(&b, "seed %d: %s: %s\n", r.Plan.Seed, r.Violation.Check, r.Violation.Detail)
+	} else {
+		fmt.Fprintf(&b, "seed %d: no violation\n", r.Plan.Seed)
+	}
+	fmt.Fprintf(&b, "cluster: %s\nfaults:\n", r.Plan.Setup)
+	for _, f := range r.Plan.Faults {
+		fmt.Fprintf(&b, "  %s\n", f)
+	}
+	b.WriteString("timeline, in seconds:\n")
+	omitted := max(0, len(r.Timeline)-lines)
+	if omitted > 0 {
+		fmt.Fprintf(&b, "  (%d earlier lines)\n", omitted)
+	}
+	for _, e := range r.Timeline[omitted:] {
+		fmt.Fprintln(&b, e)
+	}
+	return b.String()
+}

@@ -1,0 +1,209 @@
+package sim
+
+import (
+	"bytes"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"os/exec"
+	"runtime"
+	"runtime/debug"
+	"strconv"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+)
+
+// This file is "make sim". It is a test because synctest needs one.
+
+var (
+	searchFor = flag.Duration("for", 0, "play seeds for so long")
+	runs      = flag.Uint64("runs", 0, "play so many seeds")
+	firstSeed = flag.Uint64("seed", 0, "the first seed, by default from the clock; without -for and -runs, the one seed to replay")
+	workers   = flag.Int("workers", runtime.NumCPU(), "how many seeds are played at a time")
+	keepGoing = flag.Bool("keep-going", false, "go on after a violation")
+	digests   = flag.Bool("digests", false, "print each seed's digest of the agent's calls")
+	shrink    = flag.Bool("shrink", true, "leave out the faults that a violation does not need")
+	detail    = flag.Int("detail", 0, "of a replay: 1 adds each action and the agent's log, 2 each call")
+	isWorker  = flag.Bool("worker", false, "play the seeds on standard input; for the search itself")
+)
+
+// reportLines is how much of the timeline a search prints.
+const reportLines = 60
+
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(800) // the heap is small, and nearly all of it garbage
+	m.Run()
+}
+
+// outcome is what a worker answers for a seed.
+type outcome struct {
+	Counts Counts
+	Digest uint64
+	Report string // of a violation
+}
+
+func TestSearch(t *testing.T) {
+	switch {
+	case *isWorker:
+		work(t)
+	case *searchFor > 0 || *runs > 0:
+		search(t)
+	case *firstSeed > 0:
+		replay(t)
+	default:
+		t.Skip("is run by make sim")
+	}
+}
+
+// playShrunk plays a seed, and shrinks its plan if there is a violation.
+func playShrunk(t *testing.T, seed uint64) (whole, shrunk Result) {
+	whole = Play(t, NewPlan(seed), Brief)
+	if whole.Violation == nil || !*shrink {
+		return whole, whole
+	}
+	return whole, Shrink(whole, func(p Plan) Result { return Play(t, p, Brief) })
+}
+
+func replay(t *testing.T) {
+	_, r := playShrunk(t, *firstSeed)
+	fmt.Print(Play(t, r.Plan, Detail(*detail)).Report(math.MaxInt))
+	if r.Violation != nil {
+		t.Fail()
+	}
+}
+
+// work answers on file descriptor 3, since package testing writes to standard output.
+func work(t *testing.T) {
+	seeds, answers := json.NewDecoder(os.Stdin), json.NewEncoder(os.NewFile(3, "answers"))
+	for seed := uint64(0); seeds.Decode(&seed) == nil; {
+		whole, shrunk := playShrunk(t, seed)
+		o := outcome{Counts: whole.Counts, Digest: whole.Digest}
+		if whole.Violation != nil {
+			o.Report = shrunk.Report(reportLines)
+		}
+		require.NoError(t, answers.Encode(o))
+	}
+}
+
+// searcher hands seeds to processes of one thread each. That is quicker than threads of one process, and a panic outside of an
+// action's own goroutine, which ends the process, can be told with its seed.
+type searcher struct {
+	first uint64
+	began time.Time
+	taken atomic.Uint64
+
+	mu             sync.Mutex
+	counts         Counts
+	played, failed int
+	cpu            time.Duration
+}
+
+func search(t *testing.T) {
+	s := &searcher{first: *firstSeed, began: time.Now()}
+	if s.first == 0 {
+		s.first = uint64(time.Now().Unix()) % 1e6 * 1e6
+	}
+	var running sync.WaitGroup
+	for range *workers {
+		running.Go(func() {
+			for !s.over() {
+				if err := s.useWorker(); err != nil {
+					t.Error(err)
+					return
+				}
+			}
+		})
+	}
+	running.Wait()
+	took, c := time.Since(s.began), s.counts
+	fmt.Printf("%d seeds from %d: %d faults, %d failovers, %d switchovers, %d commits, %s of simulated time\n",
+		s.played, s.first, c.Faults, c.Failovers, c.Switchovers, c.Commits, c.Simulated.Round(time.Minute))
+	fmt.Printf("%.0f failovers a minute with %d workers, %s of CPU time each; %d violations in %s\n", float64(c.Failovers)/took.Minutes(),
+		*workers, (s.cpu / time.Duration(max(1, c.Failovers))).Round(time.Millisecond), s.failed, took.Round(time.Second))
+	if s.failed > 0 {
+		t.Fail()
+	}
+}
+
+func (s *searcher) over() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.failed > 0 && !*keepGoing || *searchFor > 0 && time.Since(s.began) > *searchFor || *runs > 0 && s.taken.Load() >= *runs
+}
+
+// seedLimit bounds one seed, with its shrinking. Simulated time stands still for good if a goroutine waits for a sync.Mutex whose
+// holder is in a call.
+const seedLimit = 10 * time.Minute
+
+// useWorker starts a worker, and gives it seeds until the search is over or the worker has ended.
+func (s *searcher) useWorker() error {
+	answers, theirEnd, err := os.Pipe()
+	if err != nil {
+		return err
+	}
+	defer answers.Close()
+	var output bytes.Buffer
+	cmd := exec.Command(os.Args[0], "-test.run=^TestSearch$", "-worker", "-shrink="+strconv.FormatBool(*shrink))
+	cmd.Env, cmd.ExtraFiles, cmd.Stdout, cmd.Stderr = append(os.Environ(), "GOMAXPROCS=1"), []*os.File{theirEnd}, &output, &output
+	seeds, err := cmd.StdinPipe()
+	if err == nil {
+		err = cmd.Start()
+	}
+	if theirEnd.Close(); err != nil {
+		return err
+	}
+	seed, err := s.feed(seeds, answers)
+	if seeds.Close(); err != nil {
+		_ = cmd.Process.Signal(syscall.SIGQUIT) // which has it print its goroutines
+	}
+	_ = cmd.Wait()
+	if err != nil {
+		s.add(seed, outcome{Report: fmt.Sprintf("seed %d: the simulation has crashed or hangs (%v):\n%.6000s\n", seed, err, &output)})
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.cpu += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
+	return nil
+}
+
+// feed returns an error, and the seed, if the worker does not answer.
+func (s *searcher) feed(seeds io.Writer, answers *os.File) (uint64, error) {
+	decoder := json.NewDecoder(answers)
+	for !s.over() {
+		index := s.taken.Add(1) - 1
+		if *runs > 0 && index >= *runs {
+			break
+		}
+		seed := s.first + index
+		fmt.Fprintln(seeds, seed)
+		_ = answers.SetReadDeadline(time.Now().Add(seedLimit))
+		var o outcome
+		if err := decoder.Decode(&o); err != nil {
+			return seed, err
+		}
+		s.add(seed, o)
+	}
+	return 0, nil
+}
+
+func (s *searcher) add(seed uint64, o outcome) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.played++
+	s.counts.Add(o.Counts)
+	if *digests {
+		fmt.Printf("digest %d %016x\n", seed, o.Digest)
+	}
+	if o.Report != "" {
+		s.failed++
+		fmt.Printf("%sfound after %s; to replay it: make sim SEED=%d\n\n", o.Report, time.Since(s.began).Round(time.Second), seed)
+	}
+}

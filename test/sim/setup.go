@@ -1,0 +1,105 @@
+package sim
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"pgsqlms/metadata"
+	"pgsqlms/test/sim/machine"
+)
+
+// Setup is how the administrator has configured the cluster.
+type Setup struct {
+	Nodes int
+	// List is a fixed synchronous_standby_names. Without it and without Sync, replication is asynchronous.
+	List string
+	// The agent's parameters; empty for the default.
+	Sync, SyncStandbys, AfterCrash, Repair string
+	// HostList says that primary_conninfo names all nodes instead of the virtual IP.
+	HostList bool
+	// Archive says that archive_mode is on.
+	Archive bool
+	// The intervals of the monitors.
+	PrimaryMonitor, StandbyMonitor time.Duration
+	// CommitEvery is the longest pause between two commits of a client.
+	CommitEvery time.Duration
+}
+
+// DefaultSetup returns the cluster of the quick start, with ANY 1 of three nodes.
+func DefaultSetup() Setup {
+	return Setup{
+		Nodes: 3, List: "ANY 1 (n1, n2, n3)",
+		PrimaryMonitor: time.Second, StandbyMonitor: 2 * time.Second, CommitEvery: 100 * time.Millisecond,
+	}
+}
+
+func randomSetup(r *machine.Rand) Setup {
+	s := Setup{
+		Nodes:       machine.Pick(r, 2, 3, 3, 3, 3, 4, 5, 5),
+		AfterCrash:  machine.Pick(r, "", "", metadata.AfterCrashRecover, metadata.AfterCrashFailover),
+		Repair:      machine.Pick(r, "", metadata.RepairRewind, metadata.RepairCopy),
+		HostList:    r.Chance(0.4),
+		Archive:     r.Chance(0.15),
+		CommitEvery: machine.Pick(r, 100*time.Millisecond, 400*time.Millisecond, 2*time.Second),
+	}
+	s.PrimaryMonitor = machine.Pick(r, time.Second, time.Second, 3*time.Second, 5*time.Second, 15*time.Second)
+	s.StandbyMonitor = s.PrimaryMonitor + time.Second
+	method := "ANY 1"
+	if r.Chance(0.3) {
+		method = fmt.Sprintf("%s %d", machine.Pick(r, "ANY", "FIRST"), 1+r.IntN(min(2, s.Nodes-1)))
+	}
+	switch r.IntN(8) {
+	case 0:
+	case 1, 2:
+		s.List = fmt.Sprintf("%s (%s)", method, strings.Join(s.nodeNames(), ", "))
+	default:
+		s.Sync = machine.Pick(r, metadata.SyncStrict, metadata.SyncPrefer, metadata.SyncPrefer)
+		if method != "ANY 1" {
+			s.SyncStandbys = fmt.Sprintf("%s (%s)", method, strings.Join(s.nodeNames(), ", "))
+		}
+	}
+	return s
+}
+
+func (s Setup) nodeNames() (names []string) {
+	for i := range s.Nodes {
+		names = append(names, fmt.Sprintf("n%d", i+1))
+	}
+	return names
+}
+
+func (s Setup) synchronous() bool { return s.List != "" || s.Sync != "" }
+
+// parameters returns the resource's parameters that differ from their defaults, as names and values.
+func (s Setup) parameters() (set [][2]string) {
+	for _, p := range [][2]string{
+		{metadata.Sync, s.Sync}, {metadata.SyncStandbys, s.SyncStandbys}, {metadata.AfterCrash, s.AfterCrash}, {metadata.Repair, s.Repair},
+	} {
+		if p[1] != "" {
+			set = append(set, p)
+		}
+	}
+	return set
+}
+
+func (s Setup) String() string {
+	parts := []string{fmt.Sprintf("%d nodes", s.Nodes)}
+	switch {
+	case s.List != "":
+		parts = append(parts, s.List)
+	case s.Sync == "":
+		parts = append(parts, "asynchronous")
+	}
+	for _, p := range s.parameters() {
+		parts = append(parts, p[0]+"="+p[1])
+	}
+	if s.Archive {
+		parts = append(parts, "archive")
+	}
+	address := "virtual IP"
+	if s.HostList {
+		address = "host list"
+	}
+	return strings.Join(append(parts, address, fmt.Sprintf("monitors every %s and %s", s.PrimaryMonitor, s.StandbyMonitor)), "; ")
+}
