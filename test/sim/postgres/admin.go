@@ -49,7 +49,7 @@ func (c *Cluster) Rewind(m, from *machine.Node) error {
 	}
 	d := n.data
 	start := source.checkpoint
-	for start.prev != nil && !(start.isCheckpoint() && d.wal.holds(start)) {
+	for start.prev != nil && (!start.isCheckpoint() || !d.wal.holds(start)) {
 		start = start.prev
 	}
 	if start.begin < source.wal.oldest {

@@ -40,15 +40,20 @@ func (i *instance) enter(ctx context.Context, n *node, hangs func() bool) (*serv
 
 // connect connects to this node's server. The question that follows is answered in the same moment.
 func (i *instance) connect(ctx context.Context, name string) (*server, error) {
+	return i.connectDespite(ctx, name, Allow)
+}
+
+// connectDespite is connect for a kind of connection that one denial does not apply to.
+func (i *instance) connectDespite(ctx context.Context, name string, harmless Denial) (*server, error) {
 	if err := i.caller.Call(ctx, machine.Query, name, ""); err != nil {
 		return nil, err
 	}
 	n := i.node
 	s, err := i.enter(ctx, n, func() bool { return n.postmaster.stopped || n.denial == NoAnswer })
-	if err = cmp.Or(err, denialErrors[n.denial]); err != nil {
-		return nil, err
+	if err == nil && n.denial != harmless {
+		err = denialErrors[n.denial]
 	}
-	return s, nil
+	return s, err
 }
 
 func (i *instance) Connect(ctx context.Context) (system.Conn, error) {

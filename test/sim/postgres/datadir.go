@@ -116,9 +116,9 @@ func (d *dataDir) flush(upTo *record, mark pg.ArchiveMark) {
 func (d *dataDir) removeOldWAL(config Config, archives bool) {
 	end := d.wal.last().end
 	keep := segmentStart(min(d.checkpoint.begin, end-min(end, wal.LSN(config.WALKeep))))
-	slotsKeep := segmentStart(end - min(end, wal.LSN(config.SlotLimit)))
+	slotsKeep := min(keep, segmentStart(end-min(end, wal.LSN(config.SlotLimit))))
 	for _, s := range d.slots {
-		if s.restart < min(slotsKeep, segmentStart(d.checkpoint.begin), segmentStart(end-min(end, wal.LSN(config.WALKeep)))) {
+		if s.restart < slotsKeep {
 			s.restart = 0
 		} else {
 			keep = min(keep, segmentStart(s.restart))

@@ -137,4 +137,4 @@ func noContext[T any](call func(system.Postgres) (T, error)) func(system.Postgre
 	return func(db system.Postgres, _ context.Context) (T, error) { return call(db) }
 }
 
-func resume(db system.Postgres, _ context.Context) error { return db.ResumeReceiver() }
+var resume = func(db system.Postgres, _ context.Context) error { return db.ResumeReceiver() }

@@ -1,6 +1,8 @@
 package postgres
 
 import (
+	"time"
+
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -15,6 +17,14 @@ func (c *Cluster) End(m *machine.Node) wal.Position { return c.on(m).data.wal.la
 
 // Running reports whether a node has a postmaster.
 func (c *Cluster) Running(m *machine.Node) bool { return c.on(m).postmaster != nil }
+
+// Started returns pg_postmaster_start_time(), or the zero time without a postmaster.
+func (c *Cluster) Started(m *machine.Node) time.Time {
+	if p := c.on(m).postmaster; p != nil {
+		return p.started
+	}
+	return time.Time{}
+}
 
 // Healthy reports whether a server accepts connections, and neither it nor its disk hangs.
 func (c *Cluster) Healthy(m *machine.Node) bool {

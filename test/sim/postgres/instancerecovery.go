@@ -156,11 +156,11 @@ func (i *instance) StandbyUnasked(ctx context.Context) (bool, error) {
 	return false, fmt.Errorf("pg_control says %q of the instance that runs", control.State)
 }
 
-// connectBriefly is connect for a question that the agent waits no longer than answerWait for.
+// connectBriefly makes a replication connection, which max_connections does not limit, within answerWait.
 func (i *instance) connectBriefly(ctx context.Context, name string) (*server, error) {
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
-	return i.connect(ctx, name)
+	return i.connectDespite(ctx, name, TooManyConnections)
 }
 
 func (i *instance) ReplayedOwn(ctx context.Context) (bool, error) {

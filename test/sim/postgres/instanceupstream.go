@@ -125,7 +125,9 @@ type follower struct {
 }
 
 func (i *instance) follower(ctx context.Context) (follower, error) {
-	s, err := i.connectBriefly(ctx, "AskPrimary")
+	ctx, cancel := context.WithTimeout(ctx, answerWait)
+	defer cancel()
+	s, err := i.connect(ctx, "AskPrimary")
 	switch {
 	case err != nil:
 		return follower{}, err
@@ -262,7 +264,8 @@ func (d *dataDir) staleTarget(f follower, theirs wal.History) wal.Timeline {
 		}
 	}
 	newest := d.histories[last].modified
-	if !f.Complete || last != theirs.Timeline || !newest.After(f.started) || theirs.IsAncestor(target.Timeline) || target.modified.After(newest) {
+	if !f.Complete || last != theirs.Timeline || !newest.After(f.started) ||
+		theirs.IsAncestor(target.Timeline) || target.modified.After(newest) {
 		return 0
 	}
 	return target.Timeline

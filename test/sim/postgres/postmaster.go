@@ -129,8 +129,10 @@ func (p *postmaster) quitChildren(then func()) {
 		wait = killChildrenAfter
 	}
 	reap := func() {
-		n.lingering = nil
-		p.run(then)
+		p.run(func() {
+			n.lingering = nil
+			then()
+		})
 	}
 	if slices.ContainsFunc(left, (*process).blocked) {
 		n.DataDisk.After(wait, reap)

@@ -116,7 +116,9 @@ func TestHungDisk(t *testing.T) {
 
 func TestKindsOfConnectionError(t *testing.T) {
 	play(t, "", func(f *fixture) {
-		for denial, is := range []func(error) bool{TooManyConnections: pg.IsTooManyConnections, BadAuth: pg.IsAuth, NoAnswer: pg.IsTimeout} {
+		for denial, is := range []func(error) bool{
+			TooManyConnections: pg.IsTooManyConnections, BadAuth: pg.IsAuth, NoAnswer: pg.IsTimeout,
+		} {
 			f.Deny(f.n1, Denial(denial))
 			_, err := ask(f, f.n1, system.Postgres.Connect)
 			require.True(f, is == nil && err == nil || is(err), err)

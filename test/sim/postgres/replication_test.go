@@ -112,6 +112,7 @@ func TestDivergedStandbyConfirmsByItsFirstReport(t *testing.T) {
 		c := f.commit(f.n2)
 		f.until("n3 connects", func() bool { return c.Acknowledged })
 		require.False(f, f.Holds(f.n3, c))
+		require.Same(f, f.n3, c.ConfirmedBy[0])
 		require.Equal(f, wal.Timeline(1), f.End(f.n3).Timeline)
 		require.EqualValues(f, 5*commitSize, must(f, f.n3, system.Postgres.AskPrimary).Divergence.Bytes)
 

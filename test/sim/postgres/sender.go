@@ -86,7 +86,8 @@ func (s *server) refuseStreaming(slotName string, from wal.Position) (string, pg
 	case from.Timeline != s.timeline && !found:
 		return fmt.Sprintf("requested timeline %d is not in this server's history", from.Timeline), pg.CauseOther
 	case found && end < from.LSN:
-		return fmt.Sprintf("requested starting point %s on timeline %d is not in this server's history", from.LSN, from.Timeline), pg.CauseOther
+		return fmt.Sprintf("requested starting point %s on timeline %d is not in this server's history",
+			from.LSN, from.Timeline), pg.CauseOther
 	case found && end == from.LSN:
 		return "", pg.CauseOther
 	case from.LSN > s.sendable():

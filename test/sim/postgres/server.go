@@ -154,7 +154,7 @@ func (s *server) endSessions() {
 	s.node.changed.Notify()
 }
 
-// end has all processes exit at once. The kernel closes the sockets of those that are not stopped.
+// end has all processes exit at once. The kernel closes their sockets.
 func (s *server) end() {
 	s.ended = true
 	s.node.lingering = append(s.node.lingerers(), s.children()...)
@@ -164,7 +164,7 @@ func (s *server) end() {
 	for _, w := range s.senders {
 		w.socket.close()
 	}
-	if r := s.recovery; r != nil && r.receiver != nil && !r.receiver.stopped {
+	if r := s.recovery; r != nil && r.receiver != nil {
 		r.receiver.socket.close()
 	}
 	s.endSessions()

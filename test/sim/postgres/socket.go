@@ -42,6 +42,10 @@ func (s *socket) send(message func()) {
 	}
 	to := s.peer
 	s.transmit(func() {
+		if to.closed {
+			to.node.World.Data.Send(to.node.Node, s.node.Node, s.lose) // a reset
+			return
+		}
 		to.unread++
 		to.owner.run(func() {
 			if to.unread--; !to.closed {

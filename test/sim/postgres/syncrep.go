@@ -15,7 +15,8 @@ type Commit struct {
 	Node         *machine.Node
 	Position     wal.Position // of the end of its record
 	Acknowledged bool
-	Synchronous  bool // it was acknowledged because standbys had confirmed it
+	Synchronous  bool            // it was acknowledged because standbys had confirmed it
+	ConfirmedBy  []*machine.Node // those standbys
 
 	record *record
 	done   func(*Commit)
@@ -50,8 +51,9 @@ func (c *Cluster) Load(m *machine.Node, bytes uint64) bool {
 // syncRep is the state of synchronous replication (syncrep.c).
 type syncRep struct {
 	list            standbyList
-	standbysDefined bool      // the checkpointer has seen that the list is not empty
-	confirmed       wal.LSN   // commits up to here need not wait. It never goes back, whatever becomes of the standbys
+	standbysDefined bool    // the checkpointer has seen that the list is not empty
+	confirmed       wal.LSN // commits up to here need not wait. It never goes back, whatever becomes of the standbys
+	confirmedBy     []*machine.Node
 	commits         []*Commit // not yet acknowledged, in the order of their records
 }
 
@@ -121,11 +123,16 @@ func (s *server) confirm() {
 	if s.list.need == 0 {
 		return
 	}
-	if senders := s.synchronousSenders(); len(senders) >= s.list.need {
-		slices.SortFunc(senders, func(a, b *sender) int { return cmp.Compare(b.flushed, a.flushed) })
-		s.confirmed = max(s.confirmed, senders[s.list.need-1].flushed)
-		s.releaseCommits()
+	senders := s.synchronousSenders()
+	slices.SortFunc(senders, func(a, b *sender) int { return cmp.Compare(b.flushed, a.flushed) })
+	if len(senders) < s.list.need || senders[s.list.need-1].flushed <= s.confirmed {
+		return
 	}
+	s.confirmed, s.confirmedBy = senders[s.list.need-1].flushed, nil
+	for _, w := range senders[:s.list.need] {
+		s.confirmedBy = append(s.confirmedBy, w.receiver.node.Node)
+	}
+	s.releaseCommits()
 }
 
 func (s *server) releaseCommits() {
@@ -135,7 +142,9 @@ func (s *server) releaseCommits() {
 			return
 		}
 		s.commits = s.commits[1:]
-		c.Acknowledged, c.Synchronous = true, s.standbysDefined
+		if c.Acknowledged = true; s.standbysDefined {
+			c.Synchronous, c.ConfirmedBy = true, s.confirmedBy
+		}
 		c.done(c)
 	}
 }
