@@ -44,7 +44,7 @@ func TestSplitOptions(t *testing.T) {
 		require.NotContains(t, err.Error(), "\n")
 	}
 	_, err := Split("-c a=$b")
-	require.EqualError(t, err, `start_opts: at character 6: '$' has a meaning for a shell, and none is used here; put it in single quotes`)
+	require.EqualError(t, err, `at character 6: '$' has a meaning for a shell, and none is used here; put it in single quotes`)
 }
 
 // If the splitter accepts a text, a shell makes the same words of it.
