@@ -34,7 +34,7 @@ func (a *agent) quickestWay(ctx context.Context, s crm.State) way {
 	if !crashed || a.host.IsReplaced() {
 		return byPacemaker
 	}
-	m := readMemory(a.memoryFile())
+	m := a.readLastMonitor()
 	if quickest := a.wayByReplay(ctx, control, m, s); quickest != inPlace {
 		return quickest
 	}
@@ -42,17 +42,17 @@ func (a *agent) quickestWay(ctx context.Context, s crm.State) way {
 }
 
 // wayByReplay chooses by how much there is to replay, and by the parameter after_crash.
-func (a *agent) wayByReplay(ctx context.Context, control pg.ControlData, m memory, s crm.State) way {
+func (a *agent) wayByReplay(ctx context.Context, control pg.ControlData, m lastMonitor, s crm.State) way {
 	_, left, err := a.db.Backlog(ctx, control)
 	var handover, restart bool
-	switch cmp.Or(m.AfterCrash, a.conf.AfterCrash) {
+	switch cmp.Or(m.Parameters.AfterCrash, a.conf.AfterCrash) {
 	case metadata.AfterCrashFailover:
 		handover = true
 	case metadata.AfterCrashRecover:
 		restart = true
 	default:
 		handover = err == nil && left > worthAHandover
-		restart = err == nil && left <= worthAFailover || m.nobodyFollowed(a.req.Node())
+		restart = err == nil && left <= worthAFailover || m.Scores.nobodyFollowed(a.req.Node())
 	}
 	if handover && a.standbysSuffice(ctx, m, s) {
 		return byStandby
@@ -64,7 +64,7 @@ func (a *agent) wayByReplay(ctx context.Context, control pg.ControlData, m memor
 }
 
 // provedWay is the restart in place if that loses nothing.
-func (a *agent) provedWay(ctx context.Context, control pg.ControlData, m memory, s crm.State) way {
+func (a *agent) provedWay(ctx context.Context, control pg.ControlData, m lastMonitor, s crm.State) way {
 	err := a.endOrphans(ctx) // they may still write WAL, and send it
 	if err == nil {
 		proof := restartProof{self: a.req.Node(), guard: a.conf.SyncGuard, record: m.Record}
@@ -90,27 +90,27 @@ func (a *agent) crashedPrimary(ctx context.Context) (pg.ControlData, bool) {
 }
 
 // mayRestart leaves a second crash to Pacemaker, and a start with parameters that the watcher does not have.
-func (a *agent) mayRestart(m memory) bool {
-	return !a.restartedWithin(restartInterval) && cmp.Or(m.StartsWith, a.startsWith()) == a.startsWith()
+func (a *agent) mayRestart(m lastMonitor) bool {
+	return !a.restartedWithin(restartInterval) && cmp.Or(m.Parameters.StartsWith, a.startsWith()) == a.startsWith()
 }
 
 // startsWith are the parameters that a server is started with, of those that can be changed while it runs.
 func (a *agent) startsWith() string { return a.conf.BinDir + " " + a.conf.StartOpts }
 
 // nobodyFollowed says that the primary's last monitor found no standby that could be promoted.
-func (s scoreboard) nobodyFollowed(self string) bool {
+func (s scoreState) nobodyFollowed(self string) bool {
 	return len(s.Scores) > 0 && !anyPositiveBeside(s.Scores, self)
 }
 
 // standbysSuffice says that the cluster can do without this node, which may come back diverged: the election needs no vote of
 // its, Pacemaker has a candidate, and enough standbys are left to confirm that one's commits.
-func (a *agent) standbysSuffice(ctx context.Context, m memory, s crm.State) bool {
+func (a *agent) standbysSuffice(ctx context.Context, m lastMonitor, s crm.State) bool {
 	record, err := election.ParseRecord(m.Record)
 	if err != nil || !a.conf.SyncGuard || !record.PromotedLast(a.req.Node()) {
 		return false
 	}
 	var voters []string
-	for node, score := range m.Scores {
+	for node, score := range m.Scores.Scores {
 		if i, _ := s.On(a.req.Instance, node); score >= 0 && i.Role == crm.RoleUnpromoted && i.Managed && !i.Failed && !i.UnderWay() {
 			voters = append(voters, node)
 		}
@@ -133,4 +133,22 @@ func (a *agent) runThisAgent(ctx context.Context, nodes []string) bool {
 func (a *agent) mayBePromoted(s crm.State, node string) bool {
 	i, _ := s.On(a.req.Instance, node)
 	return !slices.ContainsFunc(s.Bans, func(b crm.Ban) bool { return b.Node == node && (b.Resource == i.Clone || b.Resource == i.Resource) })
+}
+
+// crashState has the parameter after_crash and those of startsWith, for the watcher, which may be older than their present values.
+type crashState struct {
+	AfterCrash string `json:"afterCrash,omitempty"`
+	StartsWith string `json:"startsWith,omitempty"`
+}
+
+// noteParameters leaves their present values for the watcher.
+func (a *agent) noteParameters() {
+	a.remember(func(m *memory) { m.AfterCrash, m.StartsWith = a.conf.AfterCrash, a.startsWith() })
+}
+
+// lastMonitor is what the primary's last monitor has left in the state file. The watcher outlives many, and reads it anew.
+type lastMonitor struct {
+	Parameters crashState
+	Scores     scoreState
+	Record     string
 }

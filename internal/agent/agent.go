@@ -46,7 +46,7 @@ type agent struct {
 	disk system.RecordFile // of the record
 
 	runDir string // where what later actions need to know is left
-	memory recollection
+	memory *stateFile[memory]
 
 	wayIn    string   // what is wrong with the way on which the instance is asked; empty for nothing
 	stalled  string   // what is wrong with the primary's storage; empty for nothing
@@ -59,9 +59,10 @@ type agent struct {
 	// waits for it before it ends.
 	background sync.WaitGroup
 
-	journal *journal
-	term    election.Term // that the election has the promotion begin
-	lost    election.Loss // what the election says that this node lacks
+	journal  *journal
+	launcher *launcher
+	term     election.Term // that the election has the promotion begin
+	lost     election.Loss // what the election says that this node lacks
 
 	stopsInDoubt bool // more nodes may be stopped than the lists say, see completeStops
 }
@@ -78,11 +79,6 @@ var actions = map[string]action{
 	metadata.Notify:      (*agent).notify,
 	metadata.Reload:      (*agent).reload,
 	metadata.ValidateAll: (*agent).validate,
-	followAction:         (*agent).follow,
-	replayedAction:       (*agent).awaitReplay,
-	causeAction:          (*agent).findCause,
-	archiveAction:        (*agent).archiveLeft,
-	restartAction:        (*agent).restartPrimary,
 }
 
 // Run carries out the action that p asks for and returns the process's exit code.
@@ -106,12 +102,8 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 		}
 		fmt.Fprint(p.Stdout, xml)
 		return ocf.Success
-	case past.StoreAction:
-		return storeJournal(sys.Host, p, req)
 	case system.StoreRecordAction:
 		return system.StoreRecord(p.Environ, req.Instance, p.Stderr)
-	case watchAction:
-		return newAgent(ctx, sys, p, req, log).watchTillEnd(ctx)
 	case metadata.Methods:
 		fmt.Fprintln(p.Stdout, strings.Join(metadata.MethodNames(), "\n"))
 		return ocf.Success
@@ -122,6 +114,11 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 		}
 	}
 	do, known := actions[req.Action]
+	if b, found := backgroundProcess(processName(req.Action)); found && b.unbounded != nil {
+		return b.unbounded(ctx, sys, p, req, log)
+	} else if found && b.run != nil {
+		do, known = b.run, true
+	}
 	if !known {
 		err := reasonNoAction.With(req.Action, strings.Join(metadata.MethodNames(), ", "))
 		log.ExitReason(ocf.Explain(err))
@@ -182,15 +179,15 @@ func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request
 		runDir: cmp.Or(env("HA_RSCTMP"), past.DefaultRecentDir),
 		node:   req.Node(), environ: p.Environ, program: p.Version,
 	}
-	a.openInstance()
+	a.db = sys.Open(a.conf.instance())
+	a.memory = openState(a.memoryFile(), log, reconcile)
+	a.wire()
 	return a
 }
 
-// leaveProcess starts this program anew, for work that goes on when the action is over. env is added to
-// the action's environment.
-func (a *agent) leaveProcess(ctx context.Context, action string, env ...string) error {
-	a.keepMemory() // which that process reads
-	return a.host.Start(ctx, action, append(slices.Clone(a.environ), env...))
+// wire builds the parts of the agent, each from those below it.
+func (a *agent) wire() {
+	a.launcher = newLauncher(a.host, a.environ, a.limitsOf, a.keepMemory)
 }
 
 func (a *agent) openInstance() { a.db = a.open(a.conf.instance()) }
@@ -221,3 +218,6 @@ func lists(n ocf.Notification) election.Lists {
 		Start: n.Start, Stop: n.Stop, Promote: n.Promote, Demote: n.Demote,
 	}
 }
+
+// knownName returns what nodeName has found before.
+func (a *agent) knownName() string { return a.node }

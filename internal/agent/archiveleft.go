@@ -23,18 +23,12 @@ import (
 // has the rest archived. An archive that has a file may refuse it, and PostgreSQL then archives nothing after it: such
 // files are found, and taken for archived.
 
-// archiveAction is the first argument of that process. It is no action of Pacemaker's.
-const archiveAction = "archive-left-wal"
-
 const (
 	// archiveEvery is the pause between two looks of the primary's monitors at the archive.
 	archiveEvery = time.Minute
 
 	// archivePause is how long an archive that takes nothing is left to PostgreSQL alone, before it is tried with other files.
 	archivePause = 10 * time.Minute
-
-	// toldAgainAfter is how long what was told to the other nodes is taken to be known there.
-	toldAgainAfter = 10 * time.Minute
 
 	// promotionWatched is how long the process waits for the end of the promotion. After that the monitors start another.
 	promotionWatched = 5 * time.Minute
@@ -52,13 +46,7 @@ const (
 
 // archiveLater starts the process, unless there is one.
 func (a *agent) archiveLater(ctx context.Context) {
-	lock, err := a.host.TryLock(a.path(".archive"))
-	if err != nil {
-		return
-	}
-	lock.Close()
-	ownTime := fmt.Sprintf("OCF_RESKEY_CRM_meta_timeout=%d", leftFor.Milliseconds())
-	if err := a.leaveProcess(ctx, archiveAction, ownTime); err != nil {
+	if err := a.launcher.start(ctx, archiveAction); err != nil {
 		a.log.Infof("whether the archive has all WAL is looked at by a later monitor: %v", err)
 	}
 }
@@ -66,7 +54,7 @@ func (a *agent) archiveLater(ctx context.Context) {
 // followArchive is for a primary's monitors. They tell how far the archive reaches, or see to it that it gets there.
 func (a *agent) followArchive(ctx context.Context, t wal.Timeline) {
 	m := a.remembered()
-	if !a.req.Recurring() || a.within(m.ArchiveSeen, archiveEvery) {
+	if !a.req.Recurring() || system.Within(a.host, m.ArchiveSeen, archiveEvery) {
 		return
 	}
 	a.remember(func(m *memory) { m.ArchiveSeen = a.host.Now() })
@@ -83,7 +71,7 @@ func (a *agent) followArchive(ctx context.Context, t wal.Timeline) {
 	last, left := reach(files, t)
 	switch {
 	case !archives(files, t):
-	case m.mayMissInArchive(a.host, t, left):
+	case m.mayMissInArchive(a.host, a.promotedAt(), t, left):
 		a.archiveLater(ctx)
 	case len(left) == 0 && last != "":
 		a.tellReach(ctx, last)
@@ -91,8 +79,8 @@ func (a *agent) followArchive(ctx context.Context, t wal.Timeline) {
 }
 
 // mayMissInArchive says whether a primary on timeline t has to look after what was written before it.
-func (m memory) mayMissInArchive(clock system.Clock, t wal.Timeline, left []string) bool {
-	return system.Within(clock, m.Promoted, leftFor) && m.ArchiveOf != t || len(left) > 0 && !system.Within(clock, m.ArchiveFailed, archivePause)
+func (s archiveState) mayMissInArchive(clock system.Clock, promoted time.Time, t wal.Timeline, left []string) bool {
+	return system.Within(clock, promoted, leftFor) && s.ArchiveOf != t || len(left) > 0 && !system.Within(clock, s.ArchiveFailed, archivePause)
 }
 
 // gap says what lies between the last file that the archive has and the first later one that is here.
@@ -158,14 +146,14 @@ func (a *agent) closeGap(ctx context.Context, files []pg.LogFile) {
 
 // tellReach lets every node know the last file up to which the archive has all.
 func (a *agent) tellReach(ctx context.Context, last string) {
-	m := a.remembered()
-	told := strings.Join(slices.Concat([]string{last}, m.Nodes, m.Ready), " ") // who was away has forgotten it
-	if m.ArchiveTold == told && a.within(m.ArchiveToldAt, toldAgainAfter) {
+	m, scores := a.remembered(), a.lastScores()
+	told := strings.Join(slices.Concat([]string{last}, scores.Nodes, scores.Ready), " ") // who was away has forgotten it
+	if m.ArchiveTold == told && system.Within(a.host, m.ArchiveToldAt, toldAgainAfter) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, scoreWait)
 	defer cancel()
-	err := forEach(m.Nodes, func(node string) error { return a.crm.SetPrivate(ctx, node, a.attribute(attrArchived), last) })
+	err := forEach(scores.Nodes, func(node string) error { return a.crm.SetPrivate(ctx, node, a.attribute(attrArchived), last) })
 	if err != nil {
 		a.log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
 		return
@@ -221,7 +209,7 @@ func reach(files []pg.LogFile, t wal.Timeline) (last string, left []string) {
 
 // archiveLeft is the action of the process.
 func (a *agent) archiveLeft(ctx context.Context) (ocf.ExitCode, error) {
-	lock, err := a.host.TryLock(a.path(".archive"))
+	lock, err := a.host.TryLock(a.path(archiveLock))
 	if err != nil {
 		return ocf.Success, nil //nolint:nilerr // there is another one
 	}
@@ -571,3 +559,23 @@ func (l *leftLog) await(ctx context.Context, done func(pg.Archived) (bool, error
 		return done(now)
 	})
 }
+
+// archiveState is what is remembered of the archive, see followArchive.
+type archiveState struct {
+	ArchiveSeen   time.Time    `json:"archiveSeen,omitzero"` // by a primary's monitor
+	ArchiveTold   string       `json:"archiveTold,omitempty"`
+	ArchiveToldAt time.Time    `json:"archiveToldAt,omitzero"`
+	ArchiveOf     wal.Timeline `json:"archiveOf,omitempty"`    // begun here, and what the archive may lack from before is marked
+	ArchiveGap    string       `json:"archiveGap,omitempty"`   // the first file after what it lacks, whichever node has told that
+	ArchiveFailed time.Time    `json:"archiveFailed,omitzero"` // when it last took nothing, also of another timeline
+}
+
+func (s archiveState) keptByStart() archiveState {
+	return archiveState{ArchiveOf: s.ArchiveOf, ArchiveGap: s.ArchiveGap}
+}
+
+// archiveLock ends the name of the file that the process holds.
+const archiveLock = ".archive"
+
+// attrArchived is a private node attribute: the last file of the log up to which the archive has all, told to every node by the primary.
+const attrArchived = "archived"

@@ -77,16 +77,16 @@ func TestHowFarTheArchiveReachesIsTold(t *testing.T) {
 func TestAnArchiveThatTakesNothingIsNotAskedEveryMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		left := []string{walFile3}
-		m := memory{archiveMemory: archiveMemory{ArchiveOf: 2}}
-		assert.True(t, m.mayMissInArchive(localHost, 2, left))
-		assert.False(t, m.mayMissInArchive(localHost, 2, nil))
+		m := memory{archiveState: archiveState{ArchiveOf: 2}}
+		assert.True(t, m.mayMissInArchive(localHost, m.Promoted, 2, left))
+		assert.False(t, m.mayMissInArchive(localHost, m.Promoted, 2, nil))
 		m.ArchiveFailed = time.Now()
 		time.Sleep(archiveEvery)
-		assert.False(t, m.mayMissInArchive(localHost, 2, left))
+		assert.False(t, m.mayMissInArchive(localHost, m.Promoted, 2, left))
 		m.Promoted = time.Now()
-		assert.True(t, m.mayMissInArchive(localHost, 3, nil), "a new timeline has begun")
+		assert.True(t, m.mayMissInArchive(localHost, m.Promoted, 3, nil), "a new timeline has begun")
 		time.Sleep(archivePause)
-		assert.True(t, m.mayMissInArchive(localHost, 2, left))
+		assert.True(t, m.mayMissInArchive(localHost, m.Promoted, 2, left))
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -32,7 +33,7 @@ func (a *agent) afterPromote(context.Context) error {
 // cutCascade is for a standby's monitor. Once it streams and the primary answers, the address has arrived and no more of them come.
 func (a *agent) cutCascade(ctx context.Context, status pg.Status) {
 	m := a.remembered()
-	if !a.req.Recurring() || !a.within(m.Switched, cascadeFor) {
+	if !a.req.Recurring() || !system.Within(a.host, m.Switched, cascadeFor) {
 		return
 	}
 	if len(status.Standbys) > 0 {

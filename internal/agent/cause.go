@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
@@ -15,9 +16,6 @@ import (
 // act, before the demotion. The clients wait for that transition: a process of its own asks, while the
 // old primary is shut down or fenced, and leaves the answer to the new primary's first monitor.
 // On every node that process also puts the promotion scores into the journal, which the promotion is about to change.
-
-// causeAction is the first argument of that process. It is no action of Pacemaker's.
-const causeAction = past.CauseAction
 
 const (
 	// causeWait is what it has for the questions.
@@ -41,7 +39,7 @@ func (a *agent) findCauseLater(ctx context.Context) {
 	if a.req.Notify.Phase() == prePromote && len(a.req.Notify.Demote) > 0 {
 		return
 	}
-	if err := a.leaveProcess(ctx, causeAction); err != nil {
+	if err := a.launcher.start(ctx, causeAction); err != nil {
 		a.log.Debugf("the cause of this role change is not looked for: %v", err)
 	}
 }
@@ -130,7 +128,7 @@ func (a *agent) reignBegan(ctx context.Context) time.Time {
 // has succeeded, and knows of no old primary any more. So it does after a switchover's demotion has failed.
 func (a *agent) oldPrimary(t election.Transition, record *election.Record) string {
 	found := a.foundCause()
-	recent := a.within(found.Asked, causeFor) && found.Asked.After(past.ReignBegan(record))
+	recent := system.Within(a.host, found.Asked, causeFor) && found.Asked.After(past.ReignBegan(record))
 	resumed := slices.Contains([]election.Cause{election.CauseFenced, election.CauseMoved, election.CauseSwitched}, found.Cause)
 	if t.OldPrimary == "" && record != nil && found.From == record.Node && resumed && recent {
 		return found.From

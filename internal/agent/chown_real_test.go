@@ -73,5 +73,5 @@ func (a realInstance) reconfigure(t *testing.T) {
 		"OCF_RESKEY_pgdata=" + a.conf.DataDir, "OCF_RESKEY_bindir=" + a.conf.BinDir, "OCF_RESKEY_pghost=" + a.conf.Host,
 	}, time.Now())
 	a.conf = readConfig(t.Context(), system.Local(nil), req, filepath.Dir(a.conf.logPath))
-	a.openInstance()
+	a.useInstance()
 }

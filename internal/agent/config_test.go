@@ -43,7 +43,8 @@ func TestDemotionWithoutTheSystemUser(t *testing.T) {
 	}{{hang, ocf.ErrGeneric}, {broken, ocf.ErrGeneric}, {unknown, ocf.ErrInstalled}} {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		req := ocf.ParseRequest([]string{"demote"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"}, time.Now())
-		a := &agent{req: req, conf: readConfig(ctx, withNameService(c.answer), req, "")}
+		a := testAgentOn(t, &fakeCluster{}, req)
+		a.conf = readConfig(ctx, withNameService(c.answer), req, "")
 		cancel()
 		assert.Equal(t, c.want, ocf.CodeOf(a.startStandby(t.Context())))
 		assert.Equal(t, c.want, ocf.CodeOf(a.validateAll(t.Context())), "nor does a start")

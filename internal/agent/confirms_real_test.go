@@ -89,6 +89,7 @@ func (a realInstance) startAfterLook(t *testing.T) error {
 // knowsOnly puts a record into the CIB, and has the node forget those that it has seen.
 func (a realInstance) knowsOnly(record string) {
 	a.crm.(*fakeCluster).property, a.disk = record, &fakeDisk{}
+	a.wire()
 	a.remember(func(m *memory) { m.Record = "" })
 }
 

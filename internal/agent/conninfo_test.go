@@ -12,7 +12,7 @@ import (
 
 // During a failover no primary can be reached for a while. A mistake in primary_conninfo stays.
 func TestAStandbyTellsAtOnceWhatLibpqRefuses(t *testing.T) {
-	a := &agent{}
+	a, _ := newTestAgent(nil)
 	require.Empty(t, a.whyNotStreaming(pg.Upstream{}, syscall.ECONNREFUSED, 1).text)
 	require.Equal(t, "does not stream: "+libpq.ErrRefused.Error(), a.whyNotStreaming(pg.Upstream{}, libpq.ErrRefused, 1).text)
 }

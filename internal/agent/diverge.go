@@ -134,7 +134,6 @@ func leftAt(record *election.Record, h wal.History, p wal.Position) *pg.Divergen
 // still to replay, and is held against the cluster's record; or against the primary itself,
 // where the record is not of its present reign.
 func (a *agent) refuseLeft(ctx context.Context) error {
-	a.promises().remove() // what was halted does not run any more
 	promoted := a.primariesNow(ctx)
 	if len(promoted) == 0 {
 		return nil

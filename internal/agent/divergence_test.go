@@ -62,7 +62,7 @@ func TestWhoIsBelievedThatAStandbyHasDiverged(t *testing.T) {
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			a, cluster := newTestAgent(nil)
-			a.runDir = t.TempDir()
+			a.useRunDir(t.TempDir())
 			cluster.property = c.record
 			assert.Equal(t, c.believed, a.hasDiverged(t.Context(), c.up, c.promoted...))
 		})

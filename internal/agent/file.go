@@ -20,6 +20,10 @@ func (a *agent) path(ending string) string {
 	return filepath.Join(a.runDir, "pgsqlms-"+past.FileName(a.req.Instance)+ending)
 }
 
+// dirName returns the directory of these files.
+func (a *agent) dirName() string { return a.runDir }
+
+// file returns the resource's file with this ending.
 func (a *agent) file(ending string) file { return file{a.host, a.path(ending)} }
 
 // read fills in what stands in the file.

@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"pgsqlms/internal/crm"
@@ -14,9 +13,6 @@ import (
 // By then no action of the agent's is under way on the standby, and none that begins before may
 // wait: so the vote leaves a process of its own that waits for the new primary, has the WAL
 // receiver go on, and ends.
-
-// followAction is the first argument of that process. It is no action of Pacemaker's.
-const followAction = "follow-new-primary"
 
 const (
 	// followPause comes first: there is no new primary so soon, and the election needs the processor.
@@ -31,8 +27,7 @@ const (
 
 // followLater starts the process that waits for the new primary.
 func (a *agent) followLater(ctx context.Context) {
-	ownTime := fmt.Sprintf("OCF_RESKEY_CRM_meta_timeout=%d", (2 * promiseWait).Milliseconds()) // the vote's may be over sooner
-	if err := a.leaveProcess(ctx, followAction, ownTime); err != nil {
+	if err := a.launcher.start(ctx, followAction); err != nil {
 		a.log.Warnf("the WAL receiver goes on at the next monitor only: %v", err)
 	}
 }

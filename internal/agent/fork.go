@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/pg"
 )
 
 // A diverged instance that somebody starts by hand connects to the primary, and no agent is there to refuse it. Its WAL receiver
@@ -48,4 +49,14 @@ func (a *agent) leaveForkLate(ctx context.Context) {
 	defer conn.Close()
 	a.leaveFork(ctx, conn)
 	a.remember(func(m *memory) { m.AtFork = false })
+}
+
+// noteHalfSegment records, before a promotion, whether the standby has received only a part of its last segment.
+func (a *agent) noteHalfSegment(status pg.Status) {
+	a.remember(func(m *memory) { m.AtHalf = status.HasHalfSegment() })
+}
+
+// noteFork records, after a promotion, whether the new primary has to begin the next segment.
+func (a *agent) noteFork() {
+	a.remember(func(m *memory) { m.AtFork = m.AtHalf || a.req.Notify.Present() && a.transition().Kind.MayFork() })
 }

@@ -59,7 +59,7 @@ func (a *agent) keepDown(ctx context.Context, clone string) error {
 	if err != nil {
 		return errors.Join(err, a.host.OverwriteFile(a.deathFile(), nil))
 	}
-	return a.host.WriteFile(a.deathFile(), []byte(watchAction)) // see isReported
+	return a.host.WriteFile(a.deathFile(), []byte(byWatcher)) // see isReported
 }
 
 // awaitSuccessor waits until another node serves or a promotion has come to nothing, and gives Pacemaker's last answer.
@@ -118,4 +118,9 @@ func (a *agent) removeKeptDown(ctx context.Context, clone string) error {
 		_ = a.host.Remove(a.keptDownFile()) // a start may have done so
 	}
 	return err
+}
+
+// recallKeptDown records a constraint of keepDown that was found in the CIB.
+func (a *agent) recallKeptDown(clone string) {
+	_ = a.host.WriteFile(a.keptDownFile(), []byte(clone)) // else it stays, and has no effect any more
 }

@@ -19,8 +19,8 @@ import (
 // followedByTwo is what the monitors of b remember while its commits wait for a or c.
 func followedByTwo() memory {
 	return memory{
-		Record:     "serial=2 timeline=2 node=b from=1@0/1000 sync=b:1:a,c",
-		scoreboard: scoreboard{Scores: map[string]int{"a": election.ScoreBest, "b": election.ScorePrimary, "c": election.ScoreBest}},
+		recordState: recordState{Record: "serial=2 timeline=2 node=b from=1@0/1000 sync=b:1:a,c"},
+		scoreState:  scoreState{Scores: map[string]int{"a": election.ScoreBest, "b": election.ScorePrimary, "c": election.ScoreBest}},
 	}
 }
 
@@ -98,12 +98,12 @@ func TestACrashedPrimaryIsKeptDownOnlyWhereTheStandbysSuffice(t *testing.T) {
 		a, cluster := newTestAgent(withoutPAF())
 		m, s := followedByTwo(), promotedOn("b")
 		c.change(&m, &s)
-		assert.Equal(t, c.suffice, a.standbysSuffice(t.Context(), m, s), name)
+		assert.Equal(t, c.suffice, a.standbysSuffice(t.Context(), m.forWatcher(), s), name)
 		a.conf.SyncGuard = false
-		assert.False(t, a.standbysSuffice(t.Context(), m, s), "%s, without the guard", name)
+		assert.False(t, a.standbysSuffice(t.Context(), m.forWatcher(), s), "%s, without the guard", name)
 		a.conf.SyncGuard = true
 		delete(cluster.private, "c version-pgsqld")
-		assert.False(t, a.standbysSuffice(t.Context(), m, s), "%s, with PAF", name)
+		assert.False(t, a.standbysSuffice(t.Context(), m.forWatcher(), s), "%s, with PAF", name)
 	}
 }
 
@@ -130,7 +130,9 @@ func TestACrashedPrimaryIsLetStart(t *testing.T) {
 				task := cmp.Or(c.task, "promote")
 				cluster.then.Failures = []crm.Failure{{Operation: "pgsqld_" + task + "_0", Task: task, Node: c.failedOn, At: time.Now().Add(-c.age)}}
 			}
-			a.crm, a.runDir = cluster, t.TempDir()
+			a.crm = cluster
+			a.wire()
+			a.useRunDir(t.TempDir())
 			began := time.Now()
 			require.NoError(t, a.handOver(t.Context(), "pgsqld-clone"))
 			assert.Equal(t, c.after, time.Since(began))
@@ -140,7 +142,7 @@ func TestACrashedPrimaryIsLetStart(t *testing.T) {
 			assert.Empty(t, cluster.failed)
 			by, err := os.ReadFile(a.deathFile())
 			require.NoError(t, err)
-			assert.Equal(t, watchAction, string(by), "no action waits for a restart, and no monitor reports it at once")
+			assert.Equal(t, byWatcher, string(by), "no action waits for a restart, and no monitor reports it at once")
 		}))
 	}
 }
@@ -149,7 +151,9 @@ func TestACrashedPrimaryIsLetStart(t *testing.T) {
 func TestWithoutTheConstraintTheDeathIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, fake := newTestAgent(nil)
-		a.crm, a.runDir = &takingOver{fakeCluster: fake, then: promotedOn("b"), hangs: true}, t.TempDir()
+		a.crm = &takingOver{fakeCluster: fake, then: promotedOn("b"), hangs: true}
+		a.wire()
+		a.useRunDir(t.TempDir())
 		require.NoError(t, a.claimDeath(restartClaim))
 		time.AfterFunc(judgeWait/2, func() {
 			by, _ := os.ReadFile(a.deathFile())
@@ -184,8 +188,8 @@ func TestAStartRemovesTheConstraintThatAWatcherHasLeft(t *testing.T) {
 			_, err := a.start(t.Context())
 			require.Error(t, err, "there are no data")
 		}
-		a.openInstance()
-		a.runDir = t.TempDir()
+		a.useInstance()
+		a.useRunDir(t.TempDir())
 		require.NoError(t, a.keepDown(t.Context(), "pgsqld-clone"))
 		cluster.failing = errors.New("no answer")
 		start()
@@ -195,7 +199,7 @@ func TestAStartRemovesTheConstraintThatAWatcherHasLeft(t *testing.T) {
 		assert.Empty(t, cluster.keptDown, "the next one tries again")
 
 		require.NoError(t, a.keepDown(t.Context(), "pgsqld-clone"))
-		a.runDir = t.TempDir()
+		a.useRunDir(t.TempDir())
 		var err error
 		cluster.cib, err = crm.ParseCIB(`<cib><configuration><resources><clone id="pgsqld-clone"><primitive id="pgsqld" type="pgsqlms"/></clone></resources>
 			<constraints><rsc_location id="pgsqlms-crashed-pgsqld-clone-on-b" rsc="pgsqld-clone"/></constraints></configuration></cib>`)

@@ -65,9 +65,9 @@ func newRealAgent(t *testing.T) realInstance {
 		Parameters: parameters.Parameters{BinDir: bin, PGData: data, DataDir: data, Host: dir, Port: 5432},
 		user:       user, logPath: filepath.Join(dir, "log"),
 	}
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	a.req.Deadline = time.Now().Add(time.Minute)
-	a.openInstance()
+	a.useInstance()
 	t.Cleanup(func() {
 		_ = a.db.Shutdown(context.Background(), pg.Kill)
 		require.NoError(t, a.endOrphans(context.Background()))

@@ -206,18 +206,18 @@ func recentJournal(environ []string, req ocf.Request) string {
 
 // storeJournalLater is for a monitor, after a role change.
 func (a *agent) storeJournalLater(ctx context.Context) {
-	if !a.host.ToStore(recentJournal(a.environ, a.req)) {
+	if !a.host.ToStore(past.RecentPath(a.dirName(), a.req.Instance)) {
 		return
 	}
-	if err := a.leaveProcess(ctx, past.StoreAction); err != nil {
+	if err := a.launcher.start(ctx, journalAction); err != nil {
 		a.log.Debugf("the journal is not stored: %v", err)
 	}
 }
 
 // storeJournal is the process that it starts.
-func storeJournal(journal system.Journal, p Process, req ocf.Request) ocf.ExitCode {
+func storeJournal(_ context.Context, sys system.System, p Process, req ocf.Request, _ *ocf.Logger) ocf.ExitCode {
 	dir := cmp.Or(command.Variable(p.Environ, past.DirVariable), past.DefaultDir)
-	if journal.Store(recentJournal(p.Environ, req), past.Path(dir, req.Instance)) != nil {
+	if sys.Host.Store(recentJournal(p.Environ, req), past.Path(dir, req.Instance)) != nil {
 		return ocf.ErrGeneric
 	}
 	return ocf.Success

@@ -3,7 +3,6 @@ package agent
 import (
 	"context"
 	"fmt"
-	"io"
 	"testing"
 	"time"
 
@@ -123,11 +122,7 @@ func TestCauseOfAPromotion(t *testing.T) {
 		"failed": {election.Failover, crm.State{Failures: []crm.Failure{{Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "a", At: time.Now()}}},
 			crm.CIB{}, election.CauseFailed, "monitor"},
 	} {
-		a := &agent{
-			host: localHost,
-			crm:  &fakeCluster{state: c.state, cib: c.cib}, log: ocf.NewLogger("pgsqlms", "pgsqld", nil, io.Discard, false),
-			req: ocf.Request{Instance: "pgsqld"}, runDir: t.TempDir(),
-		}
+		a := testAgentOn(t, &fakeCluster{state: c.state, cib: c.cib}, ocf.Request{Instance: "pgsqld"})
 		found := a.causeOf(t.Context(), election.Transition{Kind: c.kind, OldPrimary: "a", Candidate: "b"})
 		assert.Equal(t, [2]string{string(c.cause), c.subject}, [2]string{string(found.Cause), found.Subject}, name)
 
@@ -170,11 +165,12 @@ func TestCauseIsOfThisReign(t *testing.T) {
 		"failed now":                          {record, crm.State{Nodes: leaving, Failures: failed(time.Second, ocf.ErrGeneric)}, election.CauseFailed},
 		"degraded":                            {record, crm.State{Nodes: leaving, Failures: failed(time.Second, ocf.DegradedPromoted)}, election.CauseShutdown},
 	} {
-		a := &agent{host: localHost, crm: &fakeCluster{state: c.state, property: c.record}, req: ocf.Request{Instance: "pgsqld"}}
+		a := testAgentOn(t, &fakeCluster{state: c.state, property: c.record}, ocf.Request{Instance: "pgsqld"})
 		assert.Equal(t, c.want, a.causeOf(t.Context(), election.Transition{Kind: election.Handover, OldPrimary: "a", Candidate: "b"}).Cause, name)
 	}
 
-	a := &agent{host: localHost, runDir: t.TempDir()}
+	a, _ := newTestAgent(nil)
+	a.useRunDir(t.TempDir())
 	require.NoError(t, a.causes().replace(roleCause{From: "a", Asked: ago(10 * time.Minute), Cause: election.CauseFenced}))
 	before, err := election.ParseRecord(record)
 	require.NoError(t, err)
@@ -191,15 +187,16 @@ func TestScoresAreJournaled(t *testing.T) {
 		node, demote string
 		cause        bool
 	}{{"a", "a", false}, {"b", "a", true}, {"c", "a", false}, {"b", "", false}} {
-		req := ocf.ParseRequest([]string{causeAction}, []string{
+		req := ocf.ParseRequest([]string{string(causeAction)}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + c.node, "OCF_RESKEY_CRM_meta_notify_type=pre",
 			"OCF_RESKEY_CRM_meta_notify_operation=demote", "OCF_RESKEY_CRM_meta_notify_promoted_uname=a",
 			"OCF_RESKEY_CRM_meta_notify_unpromoted_uname=b c", "OCF_RESKEY_CRM_meta_notify_promote_uname=b",
 			"OCF_RESKEY_CRM_meta_notify_demote_uname=" + c.demote,
 		}, time.Now())
 		var written []past.Entry
-		a := &agent{host: localHost, crm: &fakeCluster{scores: scores}, req: req, runDir: t.TempDir()}
+		a := testAgentOn(t, &fakeCluster{scores: scores}, req)
 		a.journal = newJournal(req, func(e past.Entry) { written = append(written, e) })
+		a.wire()
 		a.journal.end(a.findCause(t.Context()))
 		require.Len(t, written, 1, c)
 		assert.Equal(t, scores, written[0].Scores, c)
@@ -210,7 +207,8 @@ func TestScoresAreJournaled(t *testing.T) {
 
 // A primary whose fencing succeeded at the second attempt is in no transition's list by the time of the promotion.
 func TestOldPrimaryOfALateFencing(t *testing.T) {
-	a := &agent{host: localHost, runDir: t.TempDir()}
+	a, _ := newTestAgent(nil)
+	a.useRunDir(t.TempDir())
 	lost := roleCause{From: "a", Asked: time.Now(), Cause: election.CauseFenced}
 	require.NoError(t, a.causes().replace(lost))
 	assert.Equal(t, "a", a.oldPrimary(election.Transition{}, &election.Record{Node: "a"}))
@@ -225,7 +223,8 @@ func TestOldPrimaryOfALateFencing(t *testing.T) {
 // A primary whose demotion failed is in no list either of the transition that completes the switchover.
 func TestOldPrimaryOfAFailedDemotion(t *testing.T) {
 	for _, cause := range []election.Cause{election.CauseMoved, election.CauseSwitched} {
-		a := &agent{host: localHost, runDir: t.TempDir()}
+		a, _ := newTestAgent(nil)
+		a.useRunDir(t.TempDir())
 		require.NoError(t, a.causes().replace(roleCause{From: "a", Asked: time.Now(), Cause: cause}))
 		r := election.Record{Past: []election.Promotion{{From: a.oldPrimary(election.Transition{}, &election.Record{Node: "a"}), To: "b"}}}
 		a.tellCause(&r, time.Now())

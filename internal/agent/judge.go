@@ -30,11 +30,6 @@ type observation struct {
 	waited  time.Duration
 }
 
-// hangs is how long monitors may go without an answer from a PostgreSQL that is up, before it
-// counts as hung. A loaded machine is slow for a while; a restart would not make it faster.
-// They have no answer for three times the timeout that is recommended.
-var hangs = persistence{looks: 3, span: 30 * time.Second}
-
 // missed says whether PostgreSQL is up and let the question run into its bound, or
 // refuses it although it was up before: it recovers by itself from the crash of one of its processes
 // (restart_after_crash). Ended and started by Pacemaker, it would begin with that anew.

@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
@@ -20,20 +20,6 @@ import (
 
 // writtenBy stands in the attribute before the version of the agent. An older one that takes its place does not keep it up.
 const writtenBy = " agent="
-
-// knowledgeMemory is what monitors remember, so that they need not ask each time.
-type knowledgeMemory struct {
-	CIBWritten time.Time `json:"cibWritten,omitzero"` // the time of the CIB's file when the record was last read
-
-	// What the attribute was last known to say, and when; of a standby also the timeline that it received then.
-	Told   string       `json:"told,omitempty"`
-	ToldAt time.Time    `json:"toldAt,omitzero"`
-	ToldOn wal.Timeline `json:"toldOn,omitempty"`
-
-	Unstored string `json:"unstored,omitempty"` // why the last write to the disk has failed
-
-	OutsideSeen int `json:"outsideSeen,omitempty"` // monitors in a row that found a primary outside the cluster
-}
 
 // cibChanged says whether Pacemaker has saved the CIB since it was last asked. It is a hint that costs no program.
 func (a *agent) cibChanged() (changed bool) {
@@ -175,7 +161,7 @@ func (a *agent) vouch(ctx context.Context, record election.Record) error {
 	s, err := a.storeOrWarn(ctx, election.Stored.Confirmed)
 	k, m := s.Knowledge(true), a.remembered()
 	k.Version = record.Version()
-	if err != nil || m.Told == a.knowledgeText(k) && a.within(m.ToldAt, verifyEvery) {
+	if err != nil || m.Told == a.knowledgeText(k) && system.Within(a.host, m.ToldAt, verifyEvery) {
 		return err
 	}
 	if err := a.publishAndWait(ctx, k); err != nil {
@@ -191,7 +177,7 @@ func (a *agent) followRecord(ctx context.Context, status pg.Status) {
 		return
 	}
 	_, halted := a.promised()
-	streams, changed := status.Streams() && !halted, a.cibChanged() || status.Streams() && a.remembered().Recorded.IsZero()
+	streams, changed := status.Streams() && !halted, a.cibChanged() || status.Streams() && a.lastSeen().Recorded.IsZero()
 	if !changed && (!streams || a.isInformed(status.Receiver.Timeline)) {
 		return
 	}
@@ -208,7 +194,7 @@ func (a *agent) followRecord(ctx context.Context, status pg.Status) {
 		err = a.becomeInformed(ctx, record, status.Receiver.Timeline)
 	}
 	if err != nil {
-		a.remember(func(m *memory) { m.CIBWritten = time.Time{} })
+		a.expireCIB()
 		a.log.Infof("the cluster's record cannot be looked at: %v", err)
 	}
 }
@@ -216,7 +202,7 @@ func (a *agent) followRecord(ctx context.Context, status pg.Status) {
 // isInformed says that becomeInformed has nothing to do.
 func (a *agent) isInformed(t wal.Timeline) bool {
 	m, s := a.remembered(), a.stored()
-	return m.Told == a.knowledgeText(s.Knowledge(true)) && m.ToldOn == t && (a.within(m.ToldAt, verifyEvery) || !s.Record.Synchronous() && !s.FollowsOutside)
+	return m.Told == a.knowledgeText(s.Knowledge(true)) && m.ToldOn == t && (system.Within(a.host, m.ToldAt, verifyEvery) || !s.Record.Synchronous() && !s.FollowsOutside)
 }
 
 // becomeInformed makes a standby unbroken that receives a timeline from the record's primary, if that one has no later record.
@@ -288,11 +274,11 @@ func (a *agent) primaryVouches(ctx context.Context, record *election.Record, t w
 func (a *agent) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
 	missing, stopped, err := a.unconfirmed(ctx, record, have, want)
 	since := a.remembered().ListAwaited
-	if err != nil || len(missing) == 0 || a.within(since, untoldWait) {
+	if err != nil || len(missing) == 0 || system.Within(a.host, since, untoldWait) {
 		return err == nil && len(missing) == 0, err
 	}
 	a.remember(func(m *memory) { m.ListAwaited = a.host.Now() })
-	if !a.within(since, 2*untoldWait) {
+	if !system.Within(a.host, since, 2*untoldWait) {
 		return false, nil
 	}
 	a.log.Warnf("synchronous_standby_names is left as it is: the cluster's record has not been stored by %s", strings.Join(missing, ", "))
@@ -361,3 +347,6 @@ func (a *agent) setup(ctx context.Context, record *election.Record, votes []elec
 	s.Nodes = cib.DatabaseNodes(a.req.Instance)
 	return s, nil
 }
+
+// attrStored is a private node attribute: what a node has stored of the record, and whom it has voted for; see knowledge.go.
+const attrStored = "stored"

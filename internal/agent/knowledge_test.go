@@ -27,6 +27,7 @@ func monitoredWith(t *testing.T, node, record string, private map[string]string)
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=2000",
 	}, time.Now())
 	a.disk = &fakeDisk{stored: election.Stored{}.Seeing(r)}
+	a.wire()
 	c.state, c.property = threeNodes(func(*crm.State) {}), record
 	return a, c, r
 }
@@ -34,6 +35,7 @@ func monitoredWith(t *testing.T, node, record string, private map[string]string)
 func TestAStandbyThatDoesNotStreamConfirmsARecord(t *testing.T) {
 	a, c, _ := monitoredWith(t, "a", "serial=5 timeline=1 node=b revision=2 sync=b:1:a", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
 	a.host = justSavedCIB{a.host}
+	a.wire()
 	c.property = "serial=5 timeline=1 node=b revision=3 sync=b:1:a,c"
 	a.followRecord(t.Context(), pg.Status{InRecovery: true})
 	assert.Equal(t, "stored=5.3 unbroken=yes agent=", c.private["a stored-pgsqld"])

@@ -44,7 +44,7 @@ func isBack(record *election.Record, me election.Vote, votes []election.Vote) bo
 // and nobody is promoted before the standbys find that there is no primary.
 func (a *agent) giveUp(ctx context.Context, why error) error {
 	a.trouble(ctx, why.Error())
-	if err := a.hold(ctx, a.node); err != nil {
+	if err := a.hold(ctx, a.knownName()); err != nil {
 		a.log.Warnf("Pacemaker may try the same promotion again: %v", err)
 	}
 	a.endPromise()

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
@@ -85,7 +86,7 @@ func (a *agent) storeSeen(ctx context.Context, change func(election.Stored) elec
 // A standby that streams leaves rules without a revision alone: they may be the latest ones of
 // a primary with an older agent.
 func (a *agent) putBack(ctx context.Context, present, r election.Record) {
-	if present.Serial == r.Serial && present.Revision == 0 && a.req.Recurring() && !a.req.RolePromoted() && !a.remembered().NotStreaming {
+	if present.Serial == r.Serial && present.Revision == 0 && a.req.Recurring() && !a.req.RolePromoted() && !a.notStreaming() {
 		return
 	}
 	a.log.Warnf("the CIB has an older record of the cluster's timelines (%s) than this node has seen, as after the return of a node that was cut off: it is restored to %s; look whether other settings were put back, too", present, r)
@@ -150,18 +151,18 @@ func (a *agent) keepRecord(ctx context.Context, self string, status pg.Status, h
 	if a.keepsList() && !a.staysAsynchronous(ctx, status, present) {
 		return a.keepList(ctx, self, status, h, present, nil)
 	}
-	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, a.remembered().Nodes, synchronous(status.Standbys))
+	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, a.lastScores().Nodes, synchronous(status.Standbys))
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	m := a.remembered()
+	m := a.lastSeen()
 	wanted, changed := present.Promoted(self, h, rule), true
 	if present.Describes(self, h) && len(present.Next) == 0 {
 		wanted, changed = present.Update(rule, m.RuleHeldAt, flushed(status.Standbys, h.Parent().End))
 	}
 	if !changed {
 		if m.RuleHeldAt == 0 {
-			a.remember(func(m *memory) { m.RuleHeldAt = status.Current.LSN })
+			a.setRuleHeldAt(status.Current.LSN)
 		}
 	} else if err := a.writeRecord(ctx, present, &wanted, false); err != nil {
 		return err
@@ -182,7 +183,7 @@ func (a *agent) writeRecord(ctx context.Context, present, wanted *election.Recor
 	if present.Version().Serial == wanted.Serial || a.keepsList() {
 		wanted.Revision++
 	}
-	a.tellCause(wanted, m.Promoted)
+	a.tellCause(wanted, a.promotedAt())
 	if !proposes || !a.stored().Record.SameReign(wanted) {
 		if _, err := a.storeOrWarn(ctx, seeing(*wanted)); err != nil {
 			return err
@@ -216,7 +217,7 @@ func (a *agent) recordNow(ctx context.Context) (*election.Record, error) {
 	if a.cibChanged() {
 		a.remember(func(m *memory) { m.Recorded = time.Time{} })
 	}
-	if a.within(a.remembered().Recorded, verifyEvery) {
+	if system.Within(a.host, a.remembered().Recorded, verifyEvery) {
 		if r, err := election.ParseRecord(a.remembered().Record); err == nil {
 			return &r, nil
 		}
@@ -439,3 +440,52 @@ func (a *agent) lowerOldPrimary(ctx context.Context, self string, record *electi
 	}
 	return a.awaitScore(ctx, old, election.ScoreBest)
 }
+
+// recordState is what monitors remember of the record, so that they need not ask each time.
+type recordState struct {
+	// The cluster's durable record as last seen or written, and when.
+	Record   string    `json:"record,omitempty"`
+	Recorded time.Time `json:"recorded,omitzero"`
+
+	// A place in the WAL that was reached after the rule in the record had come into
+	// force; zero while none is known.
+	RuleHeldAt wal.LSN `json:"since,omitempty"`
+
+	CIBWritten time.Time `json:"cibWritten,omitzero"` // the time of the CIB's file when the record was last read
+
+	// What the attribute was last known to say, and when; of a standby also the timeline that it received then.
+	Told   string       `json:"told,omitempty"`
+	ToldAt time.Time    `json:"toldAt,omitzero"`
+	ToldOn wal.Timeline `json:"toldOn,omitempty"`
+
+	Unstored string `json:"unstored,omitempty"` // why the last write to the disk has failed
+
+	OutsideSeen int `json:"outsideSeen,omitempty"` // monitors in a row that found a primary outside the cluster
+}
+
+func (s recordState) keptByPromotion() recordState {
+	return recordState{Record: s.Record, Recorded: s.Recorded}
+}
+
+// withLaterRecord returns s with the record of the state file, if that is later than this process's own.
+func (s recordState) withLaterRecord(onDisk, own recordState) recordState {
+	if onDisk.Record != "" && (own.Record == "" || newer(onDisk.Record, own.Record)) {
+		s.Record, s.Recorded = onDisk.Record, onDisk.Recorded
+	}
+	return s
+}
+
+// lastSeen returns what this node last knew of the record, without asking the cluster.
+func (a *agent) lastSeen() recordState { return a.remembered().recordState }
+
+// setRuleHeldAt records an LSN that was reached while the record's rule was in force; zero for none.
+func (a *agent) setRuleHeldAt(at wal.LSN) { a.remember(func(m *memory) { m.RuleHeldAt = at }) }
+
+// expireRecord makes the primary's next monitor read the record from the CIB.
+func (a *agent) expireRecord() { a.remember(func(m *memory) { m.Recorded = time.Time{} }) }
+
+// expireCIB makes the standby's next monitor take the CIB for changed.
+func (a *agent) expireCIB() { a.remember(func(m *memory) { m.CIBWritten = time.Time{} }) }
+
+// republishStored makes the next monitor publish again what this node has stored.
+func (a *agent) republishStored() { a.remember(func(m *memory) { m.Told = "" }) }

@@ -80,7 +80,7 @@ func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
 	const present = "serial=1 timeline=2 node=b from=1@0/1F4 sync=b:0"
 	a, cluster := newTestAgent(nil)
 	a.req = promotedMonitor()
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	a.remember(func(m *memory) {
 		m.Record, m.Recorded, m.Nodes = present, time.Now(), []string{"a", "b", "c"}
 	})
@@ -90,7 +90,7 @@ func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
 	require.ErrorIs(t, a.keepRecord(t.Context(), "b", status, h), context.DeadlineExceeded)
 	wanted := cluster.property // the fake has it written, and says that it failed
 	require.Contains(t, wanted, "sync=b:1:c")
-	a.memory = recollection{} // killed
+	a.killed() // killed
 	assert.Equal(t, wanted, a.remembered().Record)
 	assert.Zero(t, a.remembered().Recorded)
 

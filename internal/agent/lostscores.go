@@ -51,11 +51,3 @@ func (a *agent) keepRole(ctx context.Context) error {
 	}
 	return a.awaitScore(wait, self, election.ScorePrimary)
 }
-
-// storeLostNowAndThen is for a standby that has not streamed for a while although there are scores: no primary may be left
-// to look after them.
-func (a *agent) storeLostNowAndThen(ctx context.Context, scores map[string]int) {
-	if looks := a.remembered().NotStreamingCount; a.req.Recurring() && looks > 0 && looks%a.perSettled() == 0 {
-		a.storeLost(ctx, scores)
-	}
-}

@@ -21,10 +21,8 @@ const missWait = 500 * time.Millisecond
 
 // answered forgets the monitors that had no answer. A count in an attribute ends by itself, see countedBefore.
 func (a *agent) answered() {
-	a.remember(func(m *memory) {
-		m.Misses, m.Refused = 0, 0
-		m.Replays, m.ReplayFileSince, m.ReplayLeftFirst, m.ReplayFirstSeen, m.LogEnd = "", time.Time{}, 0, time.Time{}, ""
-	})
+	a.remember(func(m *memory) { m.Misses, m.Refused = 0, 0 })
+	a.forgetReplay()
 }
 
 // missed counts one more monitor without an answer, and returns how many there were in
@@ -78,3 +76,12 @@ func (a *agent) countedBefore(text string) int {
 	}
 	return misses
 }
+
+// judgeState counts monitors in a row that PostgreSQL did not answer, and those that it refused for the time being.
+type judgeState struct {
+	Misses  int `json:"misses,omitempty"`
+	Refused int `json:"refused,omitempty"`
+}
+
+// attrMisses is a private node attribute: monitors in a row without an answer, and when: <number>@<milliseconds>; see misses.go.
+const attrMisses = "misses"

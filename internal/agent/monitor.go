@@ -5,13 +5,10 @@ import (
 	"errors"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )
-
-// connectEvery is the pause between two connections while PostgreSQL starts: each
-// costs it a process.
-const connectEvery = 50 * time.Millisecond
 
 // monitor tells the truth about the instance. While PostgreSQL answers, that costs
 // one connection and no other process, unless a promotion score has changed.
@@ -65,7 +62,7 @@ func (a *agent) heard(ctx context.Context, status pg.Status) (ocf.ExitCode, erro
 		return a.byDetour(ctx, status)
 	}
 	a.degradeAgain()
-	a.wayIn = a.storeTrouble()
+	a.setWayIn(a.storeTrouble())
 	return a.report(ctx, status)
 }
 
@@ -90,8 +87,8 @@ func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, err
 		return ocf.RunningPromoted, nil
 	}
 	a.noteTouch()
-	a.remember(func(m *memory) { m.AfterCrash, m.StartsWith = a.conf.AfterCrash, a.startsWith() })
-	if time.Since(began) < scoreWait && a.remembered().Stall.Looks < 2 { // otherwise the cluster or the storage does not answer
+	a.noteParameters()
+	if time.Since(began) < scoreWait && !a.isStalled() { // otherwise the cluster or the storage does not answer
 		a.trouble(ctx, "")
 		a.tellVersion(ctx)
 		a.tellNextStart(ctx)
@@ -102,9 +99,6 @@ func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, err
 }
 
 const (
-	// beginning is the time in which the virtual IP of a new primary is started, and standbys connect to it. Clients wait
-	// for both.
-	beginning = time.Second
 
 	// soon is how long another monitor may take to come, to have left to it what this one would do.
 	soon = 2 * time.Second
@@ -115,12 +109,8 @@ const (
 // agent keeps cannot wait: clients may wait for a standby in it that is gone.
 func (a *agent) leavesToNext() bool {
 	return a.req.RolePromoted() && a.req.Interval <= soon && !a.keepsList() &&
-		a.within(a.remembered().Promoted, beginning)
+		system.Within(a.host, a.promotedAt(), beginning)
 }
-
-// lookPart is the part of an action's time that PostgreSQL gets to answer. The rest is
-// for finding out why it did not.
-const lookPart = 0.8
 
 // listenWait is what a postmaster that runs gets to listen, before it writes its status into
 // postmaster.pid. A monitor may come into that moment when somebody restarts it.
@@ -293,3 +283,7 @@ func (a *agent) control(up bool) (pg.ControlData, error) {
 // examineWait is what pg_controldata, which reads one file of 8 kB, gets at least. It
 // is below the tenth of the recommended 10 s that Deadline leaves.
 const examineWait = 800 * time.Millisecond
+
+// beginning is the time in which the virtual IP of a new primary is started, and standbys connect to it. Clients wait
+// for both.
+const beginning = time.Second

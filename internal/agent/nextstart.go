@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 )
@@ -15,7 +16,7 @@ const nextStartEvery = 10 * time.Second
 // would change nothing, as after every start, no program is run.
 func (a *agent) tellNextStart(ctx context.Context) {
 	m := a.remembered()
-	if !a.req.Recurring() || a.within(m.NextStartLooked, nextStartEvery) {
+	if !a.req.Recurring() || system.Within(a.host, m.NextStartLooked, nextStartEvery) {
 		return
 	}
 	a.remember(func(m *memory) { m.NextStartLooked = a.host.Now() })
@@ -68,3 +69,15 @@ func (a *agent) publishNextStart(ctx context.Context, text string) error {
 	}
 	return err
 }
+
+// restartState is what the other nodes were told of the next start, and when it was last looked for, see tellNextStart.
+type restartState struct {
+	NextStart       string    `json:"nextStart,omitempty"`
+	NextStartLooked time.Time `json:"nextStartLooked,omitzero"`
+	NextProgram     string    `json:"nextProgram,omitempty"` // the installed file of which NextStart has the version
+}
+
+func (s restartState) keptByStart() restartState { return restartState{NextStart: s.NextStart} }
+
+// republishNextStart makes the next monitor publish it again.
+func (a *agent) republishNextStart() { a.remember(func(m *memory) { m.NextStart = "" }) }

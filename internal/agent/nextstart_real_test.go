@@ -20,7 +20,7 @@ func TestRealAnUpgradeIsAskedOnceForItsVersion(t *testing.T) {
 	defer os.RemoveAll(dir)
 	require.NoError(t, os.Chmod(dir, 0o777)) // the program writes there as the system user
 	a.conf.BinDir = dir
-	a.openInstance()
+	a.useInstance()
 	for n, version := range []string{"15.97", "15.98"} {
 		upgraded := filepath.Join(dir, "new")
 		require.NoError(t, os.WriteFile(upgraded, []byte("#!/bin/sh\necho run >>"+dir+"/runs\necho 'postgres (PostgreSQL) "+version+"'\n"), 0o755))

@@ -25,27 +25,26 @@ var patience = persistence{looks: 3, span: 30 * time.Second}
 // isPatient says whether this monitor still waits as patience has it.
 func (a *agent) isPatient() bool { return a.remembered().NoPrimaryCount+1 < a.looksFor(patience) }
 
-// never is for nominate: the scores that there are count.
-func never() bool { return false }
-
 // nominate gives somebody a first score if nobody has any, or anyway. waiting says what
 // is awaited when that is not possible yet, and has no text otherwise.
-func (a *agent) nominate(ctx context.Context, patient bool, anyway func() bool) (waiting notice, err error) {
+func (a *agent) nominate(ctx context.Context, o occasion) (result nominated, err error) {
 	self, err := a.nodeName(ctx)
 	if err != nil {
-		return waiting, err
+		return result, err
 	}
 	members, err := a.crm.Members(ctx)
 	if err != nil {
-		return waiting, err
+		return result, err
 	}
 	scores, err := a.readScores(ctx, members)
 	if err != nil {
-		return waiting, err
+		return result, err
 	}
-	if anyPositive(scores) && !anyway() {
-		a.storeLostNowAndThen(ctx, scores)
-		return waiting, nil
+	if anyPositive(scores) && (o.abandoned == nil || !o.abandoned()) {
+		if o.verifyScores {
+			a.storeLost(ctx, scores)
+		}
+		return result, nil
 	}
 	var promoted bool
 	var me election.Vote
@@ -54,13 +53,13 @@ func (a *agent) nominate(ctx context.Context, patient bool, anyway func() bool) 
 		func() { promoted = !anyPositive(scores) && a.someonePromoted(ctx, self) },
 		func() (err error) { me, record, err = a.ownVote(ctx, self); return err })
 	if err != nil || promoted {
-		return waiting, err
+		return result, err
 	}
-	a.rememberNow(func(m *memory) { m.Voted = true })
+	a.noteOwnAccord()
 	if err := a.voteOnce(ctx, me); err != nil {
-		return waiting, err
+		return result, err
 	}
-	v := election.Vacancy{Members: members, Votes: []election.Vote{me}, Record: a.doubted(ctx, self, record), Guard: a.conf.SyncGuard, Patient: patient, Waiting: a.conf.waiting()}
+	v := election.Vacancy{Members: members, Votes: []election.Vote{me}, Record: a.doubted(ctx, self, record), Guard: a.conf.SyncGuard, Patient: o.patient, Waiting: a.conf.waiting()}
 	if a.remembered().WasPrimary {
 		v.WerePrimary = []string{me.Node}
 	}
@@ -106,14 +105,14 @@ func anyPositiveBeside(scores map[string]int, self string) bool {
 }
 
 // nominateAmong counts the votes that stand with this node's own, the only one in v.
-func (a *agent) nominateAmong(ctx context.Context, v election.Vacancy, scores map[string]int) (waiting notice, err error) {
+func (a *agent) nominateAmong(ctx context.Context, v election.Vacancy, scores map[string]int) (result nominated, err error) {
 	votes, err := a.presentVotes(ctx, without(v.Members, v.Votes[0].Node))
 	if err != nil {
-		return waiting, err
+		return result, err
 	}
 	v.Votes = append(v.Votes, votes...)
 	if v.Setup, err = a.setup(ctx, v.Record, v.Votes); err != nil {
-		return waiting, err
+		return result, err
 	}
 	n := election.Nominate(v)
 	if n.Node == "" && len(n.Awaits) > 0 {
@@ -125,20 +124,21 @@ func (a *agent) nominateAmong(ctx context.Context, v election.Vacancy, scores ma
 	}
 	if n.Node == "" {
 		err = errors.Join(err, a.outrankLostPrimary(ctx, v))
-		return whyWaiting(ctx, a.crm, v, n), err
+		return nominated{waiting: whyWaiting(ctx, a.crm, v, n)}, err
 	}
 	if score, scored := scores[n.Node]; scored && a.lagged(score) && !n.Outcome.Settled && !a.reachesEnd(ctx, v, n.Node) {
-		return notice{text: election.StatusNoneWithinLimit.Text(fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary", n.Node, score))}, nil
+		return nominated{waiting: notice{text: election.StatusNoneWithinLimit.Text(fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary", n.Node, score))}}, nil
 	}
 	a.log.Infof("no node has a promotion score, that of %s is now %d: %s", n.Node, election.ScoreFirstStart, n.Reason)
 	a.journal.nominated(n.Node)
 	failpoint.Hit("start-nominate")
 	if n.Node == v.Votes[0].Node && scores[n.Node] == election.ScoreFirstStart {
+		result.renewed = true
 		if err := a.drawAttention(ctx, n.Node); err != nil {
-			return waiting, err
+			return result, err
 		}
 	}
-	return waiting, a.crm.SetScore(ctx, n.Node, a.req.Instance, election.ScoreFirstStart)
+	return result, a.crm.SetScore(ctx, n.Node, a.req.Instance, election.ScoreFirstStart)
 }
 
 // outrankLostPrimary does for an election that waits what a promotion does: the CIB of a primary that was cut off is not to replace
@@ -175,14 +175,6 @@ func (a *agent) withStoppedPrimary(ctx context.Context, v election.Vacancy) []el
 		return append(v.Votes, vote)
 	}
 	return v.Votes
-}
-
-// drawAttention takes back this node's score, which is given again next. After a failed promotion Pacemaker starts the
-// instance again and promotes nobody, and it looks anew only when something changes. Only the node itself does so, which
-// is not monitored while it is promoted, and not with every monitor: each change breaks off what Pacemaker is at.
-func (a *agent) drawAttention(ctx context.Context, self string) error {
-	a.remember(func(m *memory) { m.PrimaryUnreachableCount = 0 })
-	return a.crm.SetScore(ctx, self, a.req.Instance, election.ScoreHeld)
 }
 
 // lagged says whether a score is one with which a standby is not to be promoted because of
@@ -229,4 +221,47 @@ func (a *agent) hold(ctx context.Context, self string) error {
 	wanted[self] = election.ScoreBannedHeld
 	failpoint.Hit("promote-hold")
 	return errors.Join(err, a.writeScores(ctx, scores, wanted))
+}
+
+// voteState is what is remembered for this node's elections.
+type voteState struct {
+	WasPrimary bool      `json:"wasPrimary,omitempty"` // before it was started
+	Yielded    time.Time `json:"yielded,omitzero"`     // when this node gave its role away after a crash
+
+	// The clone whose promoted role a constraint keeps from this node, see stepBack.
+	SteppedBack string `json:"steppedBack,omitempty"`
+}
+
+func (s voteState) keptByStart() voteState { return voteState{SteppedBack: s.SteppedBack} }
+
+// noteWasPrimary records whether the instance was a primary before it was started.
+func (a *agent) noteWasPrimary(was bool) { a.remember(func(m *memory) { m.WasPrimary = was }) }
+
+// isSeeking reports whether anything is left of a time without a primary: a vote, or the claim of a former primary.
+func (a *agent) isSeeking() bool { return a.remembered().WasPrimary || a.votedOfOwnAccord() }
+
+// stopSeeking takes both back, for a standby that streams: from now on it receives more than its vote says.
+func (a *agent) stopSeeking(ctx context.Context) {
+	a.endCandidacy(ctx)
+	a.noteWasPrimary(false)
+}
+
+// occasion is what the caller of nominate knows.
+type occasion struct {
+	patient      bool        // wait for the last primary, and for the votes of all nodes that are up
+	verifyScores bool        // if there are scores, look whether they stand in the CIB
+	abandoned    func() bool // reports that the scores prove no primary; nil if they do
+}
+
+// nominated is the result of nominate.
+type nominated struct {
+	waiting notice // what is awaited; without a text if nothing is
+	renewed bool   // this node has given itself its score again, to make Pacemaker compute a transition
+}
+
+// drawAttention takes back this node's score, which is given again next. After a failed promotion Pacemaker starts the
+// instance again and promotes nobody, and it looks anew only when something changes. Only the node itself does so, which
+// is not monitored while it is promoted, and not with every monitor: each change breaks off what Pacemaker is at.
+func (a *agent) drawAttention(ctx context.Context, self string) error {
+	return a.crm.SetScore(ctx, self, a.req.Instance, election.ScoreHeld)
 }

@@ -42,14 +42,14 @@ func TestMaxLagOutlivesThePrimary(t *testing.T) {
 		record, err := election.ParseRecord(c.record)
 		require.NoError(t, err)
 		v := election.Vacancy{Members: []string{"b", "c"}, Votes: []election.Vote{own}, Record: &record, Guard: true}
-		waiting, err := a.nominateAmong(t.Context(), v, map[string]int{"b": c.score})
+		result, err := a.nominateAmong(t.Context(), v, map[string]int{"b": c.score})
 		require.NoError(t, err)
 		if c.waits {
-			assert.Contains(t, waiting.text, "no standby is within maxlag: b could be promoted", c.name)
+			assert.Contains(t, result.waiting.text, "no standby is within maxlag: b could be promoted", c.name)
 			assert.Empty(t, cluster.scores, c.name)
 			continue
 		}
-		assert.Empty(t, waiting.text, c.name)
+		assert.Empty(t, result.waiting.text, c.name)
 		assert.Equal(t, map[string]int{"b": election.ScoreFirstStart}, cluster.scores, c.name)
 	}
 }

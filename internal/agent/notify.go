@@ -197,12 +197,12 @@ func (a *agent) castVote(ctx context.Context) error {
 		a.withdraw(ctx)
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}
-	vote.Replays = vote.Replays || a.within(a.remembered().Yielded, yieldedFor)
+	vote.Replays = vote.Replays || system.Within(a.host, a.remembered().Yielded, yieldedFor)
 	if err := a.publishVote(ctx, vote); err != nil {
 		return err
 	}
 	// A vote of its own accord is taken back by the monitor that finds it streaming, as it may from the candidate. This one is not.
-	a.remember(func(m *memory) { m.Voted = false })
+	a.noteOnRequest()
 	failpoint.Hit("notify-voted")
 	return a.awaitVoteShown(ctx, vote)
 }

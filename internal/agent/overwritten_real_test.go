@@ -21,6 +21,7 @@ func TestRealOverwrittenListIsWarnedOf(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	var log bytes.Buffer
 	a.log, a.req, a.conf.Sync = ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true), recurringMonitor(), metadata.SyncStrict
+	a.wire()
 	a.crm.(*fakeCluster).state = threeNodes(func(*crm.State) {})
 	setting := func() string { return a.sql(t, "SHOW synchronous_standby_names") }
 	monitors := func() {
@@ -47,6 +48,7 @@ func TestRealOverwrittenSlotNameIsWarnedOf(t *testing.T) {
 	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\n")
 	var log bytes.Buffer
 	s.b.log = ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true)
+	s.b.wire()
 	s.look(s.a, s.b, s.b)
 	assert.NotContains(t, log.String(), "WARNING")
 

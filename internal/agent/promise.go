@@ -60,7 +60,7 @@ func (a *agent) promised() (p promise, bound bool) {
 // would wait for the virtual IP, whose start waits for a notification, which waits for that monitor.
 func (a *agent) hasJustVoted() bool {
 	p, bound := a.promised()
-	return bound && !p.Diverged && p.Renewed == 0 && a.within(p.Given, promiseFresh)
+	return bound && !p.Diverged && p.Renewed == 0 && system.Within(a.host, p.Given, promiseFresh)
 }
 
 // stands says whether this node is still bound by the given promise, and not by a later one.
@@ -103,7 +103,7 @@ func (a *agent) haltReceiverForVote(ctx context.Context) error {
 // It may even run as the primary, because after a reload Pacemaker takes a primary for a standby and promotes it
 // again. Its commits would hang while the standbys' receivers are halted.
 func (a *agent) candidateWasLast() bool {
-	record, err := election.ParseRecord(a.remembered().Record)
+	record, err := election.ParseRecord(a.lastSeen().Record)
 	return err == nil && record.PromotedLast(a.transition().Candidate)
 }
 
@@ -119,7 +119,7 @@ func (a *agent) keepReceiverHalted(ctx context.Context) error {
 	if a.transition().Kind == election.Switchover {
 		return nil // the old primary has told where its WAL ends
 	}
-	if p, bound := a.promised(); bound && a.within(p.Given, promiseFresh) || a.candidateWasLast() {
+	if p, bound := a.promised(); bound && system.Within(a.host, p.Given, promiseFresh) || a.candidateWasLast() {
 		return nil
 	}
 	return a.haltReceiverForVote(ctx)
@@ -211,3 +211,6 @@ func (a *agent) refuseHalted(ctx context.Context) error {
 	}
 	return nil
 }
+
+// dropPromise forgets the promise of a WAL receiver that does not run any more.
+func (a *agent) dropPromise() { a.promises().remove() }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"time"
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
@@ -15,16 +14,6 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
-)
-
-const (
-	// attributeWait bounds the wait for a private attribute of another node. Attribute
-	// managers exchange them in milliseconds; a node that has said nothing for seconds
-	// has nothing to say.
-	attributeWait = 2 * time.Second
-
-	// attributeEvery is the pause between two questions, each a short process.
-	attributeEvery = 30 * time.Millisecond
 )
 
 // promote makes the standby the primary, if it may, and returns as soon as it accepts
@@ -51,9 +40,11 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 		return refuse(err)
 	}
 	failpoint.Hit("promote-decided")
-	a.remember(func(m *memory) { m.AtHalf = status.HasHalfSegment() })
+	a.noteHalfSegment(status)
 	if err := a.carryOut(ctx, p); err != nil {
-		if a.leftToGoOn(p, err) {
+		if startup, goesOn := a.goesOn(p, err); goesOn {
+			a.rememberPromotion()
+			a.leaveToMonitors(p, startup)
 			return ocf.Success, nil
 		}
 		return refuse(reasonPromote.Because(err, a.conf.DataDir))
@@ -269,7 +260,7 @@ func (a *agent) cancel(ctx context.Context, me election.Vote, reason *ocf.Error)
 // last record was the checkpoint of its shutdown, so the candidate's must be one.
 func (a *agent) mayFollowSilent(ctx context.Context, me election.Vote, old string, silence error) error {
 	if a.stopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
-		return a.cancel(ctx, me, reasonMaybeFenced.Because(silence, old, a.runDir))
+		return a.cancel(ctx, me, reasonMaybeFenced.Because(silence, old, a.dirName()))
 	}
 	complete, err := a.db.EndsWithShutdown(ctx, me.Position)
 	wait, cancel := context.WithTimeout(ctx, attributeWait)
@@ -342,7 +333,7 @@ func (a *agent) elect(ctx context.Context, me election.Vote, record *election.Re
 // termUnguarded is for an election that does not wait for votes. If this node has not followed the last primary to its end, that one
 // may have gone on through promotions of its own, and may come back with their record.
 func (a *agent) termUnguarded(me election.Vote, votes []election.Vote, r *election.Record) election.Term {
-	if r == nil || a.conf.SyncGuard && r.Synchronous() || a.transition().OldPrimary != "" || a.remembered().ToldOn == r.History.Timeline {
+	if r == nil || a.conf.SyncGuard && r.Synchronous() || a.transition().OldPrimary != "" || a.lastSeen().ToldOn == r.History.Timeline {
 		return 0
 	}
 	if me.Node == r.Successor() || slices.Contains(election.NodesOf(votes), r.Successor()) {
@@ -417,7 +408,7 @@ func (a *agent) ends(ctx context.Context) (map[string]wal.Position, error) {
 // await takes the promotion off Pacemaker's list until somebody comes back.
 func (a *agent) await(ctx context.Context, o election.Outcome) error {
 	a.trouble(ctx, o.String())
-	err := a.hold(ctx, a.node)
+	err := a.hold(ctx, a.knownName())
 	if len(o.Outside) > 0 {
 		return reasonFollowsOutside.Because(err, o)
 	}
@@ -446,18 +437,6 @@ func (a *agent) losersScore(ctx context.Context, winner, loser string) int {
 // writeBoth makes Pacemaker prefer the winner over this node.
 func (a *agent) writeBoth(ctx context.Context, winner, loser string, score int) error {
 	return a.writeScores(ctx, nil, map[string]int{winner: election.ScoreBest, loser: score})
-}
-
-// rememberPromotion leaves the monitors a note: who voted has a claim to a score
-// before it is connected, and what was published is to be taken back.
-func (a *agent) rememberPromotion() {
-	a.remember(func(m *memory) {
-		record, recorded, half := m.Record, m.Recorded, m.AtHalf
-		*m = m.keptByStart()
-		m.Record, m.Recorded, m.AtHalf = record, recorded, half
-		m.Promoted, m.Voters, m.Published = a.host.Now(), a.transition().Voters, true
-		m.AtFork = half || a.req.Notify.Present() && a.transition().Kind.MayFork()
-	})
 }
 
 // shown is a position as PostgreSQL's own messages have it.

@@ -234,17 +234,18 @@ func newTestAgent(private map[string]string) (*agent, *fakeCluster) {
 	log := ocf.NewLogger("pgsqlms", "pgsqld", nil, &bytes.Buffer{}, true)
 	req := ocf.ParseRequest([]string{"promote"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now())
-	a := &agent{req: req, log: log, crm: cluster, node: "b", conf: config{Parameters: parameters.Parameters{SyncGuard: true}}, runDir: "/dev/null"} // nothing is left for another one
+	a := &agent{req: req, log: log, crm: cluster, node: "b", conf: config{Parameters: parameters.Parameters{SyncGuard: true}}}
 	a.disk = &fakeDisk{}
 	a.host, a.open = localHost, system.OpenLocal
 	a.db = &fakeInstance{endsWithShutdown: func(context.Context, wal.Position) (bool, error) { return false, nil }}
+	a.useRunDir("/dev/null") // nothing is left for another action
 	return a, cluster
 }
 
 // next is the agent of the next action, which has nothing but what this one has left.
 func (a *agent) next() {
 	a.keepMemory()
-	a.memory = recollection{}
+	a.killed()
 }
 
 // decide is without a record, as before the first promotion by this agent.
@@ -438,4 +439,35 @@ type fakeInstance struct {
 
 func (f *fakeInstance) EndsWithShutdown(ctx context.Context, end wal.Position) (bool, error) {
 	return f.endsWithShutdown(ctx, end)
+}
+
+// killed is the agent of the next action, when this one was killed before it wrote the state file.
+func (a *agent) killed() {
+	a.memory = openState(a.memoryFile(), a.log, reconcile)
+	a.wire()
+}
+
+// useRunDir gives the agent a directory for its files.
+func (a *agent) useRunDir(dir string) {
+	a.runDir = dir
+	a.wire()
+	a.killed()
+}
+
+func readMemory(f file) memory { return openState[memory](f, nil, nil).onDisk() }
+
+func (m memory) forWatcher() lastMonitor { return lastMonitor{m.crashState, m.scoreState, m.Record} }
+
+// useInstance gives the agent the real instance that its configuration describes.
+func (a *agent) useInstance() {
+	a.db = a.open(a.conf.instance())
+	a.wire()
+}
+
+// testAgentOn is a test agent with this cluster and request.
+func testAgentOn(t *testing.T, cluster system.Cluster, req ocf.Request) *agent {
+	a, _ := newTestAgent(nil)
+	a.crm, a.req, a.node = cluster, req, req.Node()
+	a.useRunDir(t.TempDir())
+	return a
 }

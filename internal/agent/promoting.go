@@ -19,9 +19,6 @@ import (
 // has acknowledged, so neither is waited for any longer than it takes to see that it hangs.
 
 const (
-	// restorePatience is how long a restore_command may bring nothing. A backup server that does
-	// not answer is given up by most programs after 20 s or more, and asked about five times.
-	restorePatience = 5 * time.Second
 
 	// replayRate is what PostgreSQL replays in a second, at the least. A standby that is started
 	// again replays what it had replayed since its last restartpoint, and that is worth waiting for.
@@ -29,9 +26,6 @@ const (
 
 	// conflictPatience is what queries get to end by themselves that replay waits for.
 	conflictPatience = 2 * time.Second
-
-	// obstacleEvery is the pause between two looks at what holds a promotion up.
-	obstacleEvery = 500 * time.Millisecond
 )
 
 // promotion is one under way, ordered by this action or by one before it.
@@ -208,3 +202,10 @@ func (a *agent) endConflicts(ctx context.Context, p *promotion, waited time.Dura
 		p.ended = append(p.ended, s.PID)
 	}
 }
+
+// restorePatience is how long a restore_command may bring nothing. A backup server that does
+// not answer is given up by most programs after 20 s or more, and asked about five times.
+const restorePatience = 5 * time.Second
+
+// obstacleEvery is the pause between two looks at what holds a promotion up.
+const obstacleEvery = 500 * time.Millisecond

@@ -5,8 +5,10 @@ import (
 	"errors"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
 )
 
 // A promotion may have more to replay than its action has time. It is never begun anew: to fail
@@ -16,21 +18,6 @@ import (
 
 // stuckPromotion is how long it may then do nothing more. After that another node is tried.
 const stuckPromotion = 2 * time.Minute
-
-// leftToGoOn says whether a promotion that has not come to its end in time goes on by itself.
-func (a *agent) leftToGoOn(p *promotion, err error) bool {
-	if !p.ordered || !errors.Is(err, context.DeadlineExceeded) || !a.req.Notify.Present() {
-		return false
-	}
-	w, found := a.startupProcess()
-	if !found {
-		return false
-	}
-	a.rememberPromotion()
-	a.remember(func(m *memory) { m.Promoting, m.PromotingSince, m.PromotingFrom = w.Doing, a.host.Now(), p.before })
-	a.log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", a.conf.DataDir, w.Doing)
-	return true
-}
 
 // promotes is a monitor's look at a standby that Pacemaker has promoted. While its promotion goes
 // on, it is what it should be.
@@ -51,7 +38,7 @@ func (a *agent) promotes(ctx context.Context) (bool, error) {
 		a.remember(func(m *memory) { m.Promoting, m.PromotingSince = p.doing.title, a.host.Now() })
 		return true, nil
 	}
-	if !a.within(m.PromotingSince, stuckPromotion) {
+	if !system.Within(a.host, m.PromotingSince, stuckPromotion) {
 		return false, reasonPromote.Because(errors.New("startup "+p.doing.title), a.conf.DataDir)
 	}
 	return true, nil
@@ -63,4 +50,35 @@ func (a *agent) promotingResult(err error) (ocf.ExitCode, error) {
 		return refuse(err)
 	}
 	return ocf.RunningPromoted, nil
+}
+
+// promotionState is what is remembered of a promotion that still needs attention.
+type promotionState struct {
+	// This primary may still write to the WAL segment in which it has left another node's WAL; see leaveFork.
+	AtFork bool `json:"atFork,omitempty"`
+	AtHalf bool `json:"atHalf,omitempty"` // and the other standbys may wait for the next one
+
+	// What PostgreSQL was doing for a promotion that goes on after its action, and since when;
+	// see promotes.
+	Promoting      string       `json:"promoting,omitempty"`
+	PromotingSince time.Time    `json:"progressed,omitzero"`
+	PromotingFrom  wal.Timeline `json:"promotingFrom,omitempty"`
+}
+
+func (s promotionState) keptByPromotion() promotionState { return promotionState{AtHalf: s.AtHalf} }
+
+// goesOn reports whether a promotion that has not ended in time goes on by itself, and returns the startup process.
+func (a *agent) goesOn(p *promotion, err error) (pg.Worker, bool) {
+	if !p.ordered || !errors.Is(err, context.DeadlineExceeded) || !a.req.Notify.Present() {
+		return pg.Worker{}, false
+	}
+	return a.startupProcess()
+}
+
+// leaveToMonitors records such a promotion, so that the monitors look after it.
+func (a *agent) leaveToMonitors(p *promotion, startup pg.Worker) {
+	a.remember(func(m *memory) {
+		m.Promoting, m.PromotingSince, m.PromotingFrom = startup.Doing, a.host.Now(), p.before
+	})
+	a.log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", a.conf.DataDir, startup.Doing)
 }

@@ -1,103 +1,132 @@
 package agent
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
 	"reflect"
 	"sync"
+
+	"pgsqlms/internal/ocf"
 )
 
-// recollection is the memory of one action. It is read from its file when it is first asked for, and
-// written when the action ends, if anything has changed. What another process needs, or what must not be
-// lost with an action that is killed, is written at once.
-type recollection struct {
+// stateFile is the state of one process. It is read from its file when it is first asked for, and written when the action ends,
+// if anything has changed. What another process needs, or what must not be lost with an action that is killed, is saved at once.
+type stateFile[T any] struct {
+	file      file
+	log       *ocf.Logger
+	reconcile func(merged *T, onDisk, own T) // corrects a merge; may be nil
+
 	mu     sync.Mutex
-	read   bool
-	before memory // what stands in the file, as far as this action knows
-	now    memory
+	loaded bool
+	before T // what stands in the file, as far as this process knows
+	now    T
 }
 
-func (a *agent) memoryFile() file { return a.file(".json") }
+// openState describes a state file. It reads nothing yet. T is a struct that package json can encode.
+func openState[T any](f file, log *ocf.Logger, reconcile func(merged *T, onDisk, own T)) *stateFile[T] {
+	return &stateFile[T]{file: f, log: log, reconcile: reconcile}
+}
 
-// readMemory returns an empty memory when there is none, or none that can be read.
-func readMemory(f file) memory {
-	var m memory
-	if f.read(&m) != nil {
-		return memory{}
+// onDisk reads the file anew. It returns an empty state when there is none, or none that can be read.
+func (s *stateFile[T]) onDisk() T {
+	var found, empty T
+	if s.file.read(&found) != nil {
+		return empty
 	}
-	return m
+	return found
 }
 
-// remembered is what this action knows from those before it, and what it has learned itself.
-func (a *agent) remembered() memory {
-	var m memory
-	a.remember(func(now *memory) { m = *now })
-	return m
+// isNew reports whether no action has left a state since the node was booted.
+func (s *stateFile[T]) isNew() bool {
+	_, err := s.file.files.Stat(s.file.path)
+	return errors.Is(err, fs.ErrNotExist)
 }
 
-// remember changes the memory. The next action has it when this one has ended.
-func (a *agent) remember(change func(*memory)) {
-	r := &a.memory
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if !r.read {
-		r.before = readMemory(a.memoryFile())
-		r.now, r.read = r.before, true
+// all returns the whole state as a section.
+func (s *stateFile[T]) all() section[T] {
+	return section[T]{update: s.update, flush: s.flush, log: s.log}
+}
+
+func (s *stateFile[T]) update(change func(*T)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.loaded {
+		s.before = s.onDisk()
+		s.now, s.loaded = s.before, true
 	}
-	change(&r.now)
+	change(&s.now)
 }
 
-// rememberNow is for what is to be known even if this action is killed.
-func (a *agent) rememberNow(change func(*memory)) {
-	a.remember(change)
-	a.keepMemory()
-}
-
-// keepMemory writes down what has changed. A failure costs questions to the cluster at the next monitors
-// and nothing else.
-func (a *agent) keepMemory() {
-	if err := a.writeMemory(); err != nil {
-		a.log.Debugf("cannot write %s: %v", a.memoryFile().path, err)
-	}
-}
-
-// writeMemory leaves what another process of the agent has written meanwhile.
-func (a *agent) writeMemory() error {
-	r, f := &a.memory, a.memoryFile()
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if reflect.DeepEqual(r.now, r.before) {
+// flush writes what has changed, and leaves what another process of the agent has written meanwhile.
+func (s *stateFile[T]) flush() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if reflect.DeepEqual(s.now, s.before) {
 		return nil
 	}
-	m := merged(readMemory(f), r.before, r.now)
-	if err := f.replace(m); err != nil && f.overwrite(m) != nil {
-		return err
+	latest := s.onDisk()
+	merged := latest
+	copyChanged(reflect.ValueOf(&merged).Elem(), reflect.ValueOf(&s.before).Elem(), reflect.ValueOf(&s.now).Elem())
+	if s.reconcile != nil {
+		s.reconcile(&merged, latest, s.now)
 	}
-	r.before, r.now = m, m
+	if err := s.file.replace(merged); err != nil && s.file.overwrite(merged) != nil {
+		return fmt.Errorf("cannot write %s: %w", s.file.path, err)
+	}
+	s.before, s.now = merged, merged
 	return nil
 }
 
-// merged is the latest memory with what has changed between the other two. The later record of the cluster
-// is kept, whoever has seen it.
-func merged(latest, before, now memory) memory {
-	result, old, changed := latest, reflect.ValueOf(before), reflect.ValueOf(now)
-	for _, f := range reflect.VisibleFields(changed.Type()) {
-		if value := changed.FieldByIndex(f.Index); !f.Anonymous && !reflect.DeepEqual(value.Interface(), old.FieldByIndex(f.Index).Interface()) {
-			reflect.ValueOf(&result).Elem().FieldByIndex(f.Index).Set(value)
+// copyChanged sets each field of a struct that differs between two others. It descends into embedded structs.
+func copyChanged(into, before, now reflect.Value) {
+	for n := range now.NumField() {
+		switch field := now.Field(n); {
+		case now.Type().Field(n).Anonymous:
+			copyChanged(into.Field(n), before.Field(n), field)
+		case !reflect.DeepEqual(field.Addr().Interface(), before.Field(n).Addr().Interface()):
+			into.Field(n).Set(field)
 		}
 	}
-	if latest.Record != "" && (now.Record == "" || newer(latest.Record, now.Record)) {
-		result.Record, result.Recorded = latest.Record, latest.Recorded
-	}
-	return result
 }
 
-// forget is for an action after which the instance is another one. What the cluster shows of the node is
-// kept, and what a start was to mend.
-func (a *agent) forget() {
-	kept := a.remembered().keptByStart()
-	kept.InTouch = kept.InTouch && a.staysInTouch()
-	a.memoryFile().remove()
-	a.memory.mu.Lock()
-	a.memory.before, a.memory.now = memory{}, kept
-	a.memory.mu.Unlock()
-	a.keepMemory()
+// reset replaces the state, also what other processes have written.
+func (s *stateFile[T]) reset(kept T) {
+	var empty T
+	s.file.remove()
+	s.mu.Lock()
+	s.before, s.now, s.loaded = empty, kept, true
+	s.mu.Unlock()
+	s.all().keep()
+}
+
+// section is the part of a state file that one package owns.
+type section[T any] struct {
+	update func(change func(*T)) // changes it; the next action has the change when this one has ended
+	flush  func() error          // writes the whole file now
+	log    *ocf.Logger
+}
+
+// field returns a part of a section.
+func field[T, F any](s section[T], of func(*T) *F) section[F] {
+	return section[F]{update: func(change func(*F)) { s.update(func(t *T) { change(of(t)) }) }, flush: s.flush, log: s.log}
+}
+
+// get returns what this process knows from the actions before it, and what it has learned itself.
+func (s section[T]) get() (value T) {
+	s.update(func(now *T) { value = *now })
+	return value
+}
+
+// save changes the section and writes the file, for what must be known even if this process is killed.
+func (s section[T]) save(change func(*T)) {
+	s.update(change)
+	s.keep()
+}
+
+// keep writes the file. A failure costs questions to the cluster at the next monitors, and nothing else.
+func (s section[T]) keep() {
+	if err := s.flush(); err != nil {
+		s.log.Debugf("%v", err)
+	}
 }

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/metadata"
 )
 
@@ -21,12 +21,7 @@ func (a *agent) repairLater(ctx context.Context) {
 	if a.conf.Repair == metadata.RepairOff || a.req.Node() == "" { // a person runs the action
 		return
 	}
-	lock, err := a.host.TryLock(past.RepairLock(a.runDir, a.req.Instance))
-	if err != nil {
-		return // there is one
-	}
-	lock.Close()
-	if err := a.leaveProcess(ctx, metadata.RepairProcess); err != nil {
+	if err := a.launcher.start(ctx, repairAction); err != nil {
 		a.log.Infof("the data of this node are not repaired: %v", err)
 	}
 }
@@ -34,7 +29,7 @@ func (a *agent) repairLater(ctx context.Context) {
 // repairLost is for the monitor of a standby whose next WAL the primary has removed, and which no archive helps.
 func (a *agent) repairLost(ctx context.Context) {
 	m := a.remembered()
-	if a.conf.Repair == metadata.RepairOff || m.NotStreamingCount < a.looksFor(settled) || a.within(m.RepairBegun, lostAgain) {
+	if a.conf.Repair == metadata.RepairOff || system.Within(a.host, m.RepairBegun, lostAgain) {
 		return
 	}
 	a.remember(func(m *memory) { m.RepairBegun = a.host.Now() })
@@ -65,3 +60,8 @@ func (a *agent) resumeRepair(ctx context.Context) {
 
 // banWait is for the CIB on a node that has just booted, and leaves a probe most of its timeout.
 const banWait = 3 * time.Second
+
+// divergeState is what is remembered of repairs.
+type divergeState struct {
+	RepairBegun time.Time `json:"repairBegun,omitzero"` // when a process was last started to repair a lost standby
+}

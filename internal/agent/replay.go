@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -29,20 +30,11 @@ const (
 	// replayStands is how long the replay may stay at one file of the log. A file has 16 MB as a rule.
 	replayStands = 2 * time.Minute
 
-	// endPart is the part of a vote's time that reading the files to the end of the log may take.
-	endPart = 0.5
-
-	// yieldedFor is how long after a crash this node still lets another one win the election.
-	yieldedFor = 10 * time.Second
-
 	// replayWatched is how long a process of its own waits for the end of a replay, and connectSoon the pause
 	// between its attempts to connect. The monitors go on after that.
 	replayWatched = time.Hour
 	connectSoon   = 500 * time.Millisecond
 )
-
-// replayedAction is the first argument of the process that waits for the end of a replay. It is no action of Pacemaker's.
-const replayedAction = "await-replay"
 
 // handsOver says whether a start need not wait for the end of the replay, because another node is to be promoted if
 // the election allows it.
@@ -87,12 +79,9 @@ func (a *agent) replayMoves() func() bool {
 
 // leaveReplaying ends a start whose server goes on replaying. What it was before is remembered for the monitors.
 func (a *agent) leaveReplaying(ctx context.Context, wasPrimary bool) {
-	file, _ := a.db.Replaying()
-	a.remember(func(m *memory) {
-		m.WasPrimary, m.NotStreaming = wasPrimary, true // the first monitor after the replay looks for a primary
-		m.Replays, m.ReplayFileSince = file, a.host.Now()
-	})
-	a.log.Infof("PostgreSQL recovers from a crash, is at %s and goes on with that: the start has succeeded", file)
+	a.noteReplaying()
+	a.noteWasPrimary(wasPrimary)
+	a.noteNotStreaming() // the first monitor after the replay looks for a primary
 	a.watchReplay(ctx)
 	scores, err := a.readScores(ctx, []string{a.req.Node()})
 	switch {
@@ -112,7 +101,7 @@ func (a *agent) stepDown(ctx context.Context) {
 		vote.Replays = true // also where the replay has just ended: the role is on its way
 		err = a.voteOnce(ctx, vote)
 	}
-	a.rememberNow(func(m *memory) { m.Voted = true })
+	a.noteOwnAccord()
 	ctx, cancel := context.WithTimeout(ctx, 3*attributeWait)
 	defer cancel()
 	record, unread := a.record(ctx)
@@ -134,7 +123,7 @@ func (a *agent) stepDown(ctx context.Context) {
 // yield is for a crashed primary that is up again, where the parameter after_crash wants another node promoted. In that
 // election it votes as a node does that cannot be promoted yet; in any later one it is a candidate as the others are.
 func (a *agent) yield(ctx context.Context) {
-	a.remember(func(m *memory) { m.WasPrimary, m.NotStreaming, m.Yielded = true, true, a.host.Now() })
+	a.remember(func(m *memory) { m.WasPrimary, m.Yielded = true, a.host.Now() })
 	a.log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)", a.conf.AfterCrash)
 	a.stepDown(ctx)
 }
@@ -181,8 +170,7 @@ func (a *agent) replaysYet() bool {
 // watchReplay leaves a process that waits for the end of the replay. A monitor may come much later, and
 // the cluster may have no primary until this node can be promoted.
 func (a *agent) watchReplay(ctx context.Context) {
-	ownTime := fmt.Sprintf("OCF_RESKEY_CRM_meta_timeout=%d", (2 * replayWatched).Milliseconds())
-	if err := a.leaveProcess(ctx, replayedAction, ownTime); err != nil {
+	if err := a.launcher.start(ctx, replayedAction); err != nil {
 		a.log.Infof("the end of the replay is seen by the next monitor only: %v", err)
 	}
 }
@@ -203,12 +191,12 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	ctx, cancelLast := context.WithTimeout(ctx, 3*attributeWait)
 	defer cancelLast()
-	waiting, err := a.nominate(ctx, true, never)
+	result, err := a.nominate(ctx, occasion{patient: true})
 	if err != nil {
 		a.log.Infof("the replay has ended, and a monitor finds out who is to be promoted: %v", err)
 	}
-	if waiting.text != "" {
-		a.log.Infof("the replay has ended; %s", waiting.text)
+	if result.waiting.text != "" {
+		a.log.Infof("the replay has ended; %s", result.waiting.text)
 	}
 	return ocf.Success, nil
 }
@@ -222,10 +210,10 @@ func (a *agent) replayGoesOn(ctx context.Context, segment uint64) bool {
 	}
 	m := a.remembered()
 	if file == "" { // no file of the log is open during the checkpoint that ends a replay
-		return a.within(m.ReplayFileSince, replayStands) || a.restartedWithin(replayStands)
+		return system.Within(a.host, m.ReplayFileSince, replayStands) || a.restartedWithin(replayStands)
 	}
 	if file == m.Replays && !m.ReplayFileSince.IsZero() {
-		return a.within(m.ReplayFileSince, replayStands)
+		return system.Within(a.host, m.ReplayFileSince, replayStands)
 	}
 	now := a.host.Now()
 	if m.ReplayFirstSeen.IsZero() && !filepath.IsAbs(file) {
@@ -256,7 +244,7 @@ func (a *agent) replaying(ctx context.Context, s observation) (ocf.ExitCode, err
 		}
 		return code, nil
 	}
-	if _, err := a.nominate(wait, true, never); err != nil {
+	if _, err := a.nominate(wait, occasion{patient: true, verifyScores: a.scoresDue()}); err != nil {
 		a.log.Infof("this node replays its WAL, and has not voted: %v", err)
 	}
 	return ocf.Success, nil
@@ -266,7 +254,7 @@ func (a *agent) replaying(ctx context.Context, s observation) (ocf.ExitCode, err
 // the replay takes so long that another node should take over. Only the rules of synchronous replication prove
 // here that one may: otherwise the replay would be begun again for nothing.
 func (a *agent) longReplay(ctx context.Context, segment uint64) (left uint64, long bool) {
-	left, err := a.db.ToReplay(ctx, a.remembered().Replays, segment)
+	left, err := a.leftToReplay(ctx, segment)
 	if err != nil || a.conf.AfterCrash == metadata.AfterCrashRecover || !a.conf.SyncGuard || left <= worthAFailover {
 		return left, false
 	}
@@ -304,3 +292,28 @@ func (a *agent) replayText(ctx context.Context, segment uint64) string {
 	}
 	return text
 }
+
+// forgetReplay records that the server accepts connections.
+func (a *agent) forgetReplay() {
+	a.remember(func(m *memory) {
+		m.Replays, m.ReplayFileSince, m.ReplayLeftFirst, m.ReplayFirstSeen, m.LogEnd = "", time.Time{}, 0, time.Time{}, ""
+	})
+}
+
+// noteReplaying records that a start leaves the server replaying.
+func (a *agent) noteReplaying() {
+	file, _ := a.db.Replaying()
+	a.remember(func(m *memory) { m.Replays, m.ReplayFileSince = file, a.host.Now() })
+	a.log.Infof("PostgreSQL recovers from a crash, is at %s and goes on with that: the start has succeeded", file)
+}
+
+// leftToReplay returns the bytes of WAL after the file that the server was last seen to replay.
+func (a *agent) leftToReplay(ctx context.Context, segment uint64) (uint64, error) {
+	return a.db.ToReplay(ctx, a.remembered().Replays, segment)
+}
+
+// yieldedFor is how long after a crash this node still lets another one win the election.
+const yieldedFor = 10 * time.Second
+
+// endPart is the part of a vote's time that reading the files to the end of the log may take.
+const endPart = 0.5

@@ -63,7 +63,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		require.True(t, crashed)
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
 			a.conf.AfterCrash, a.conf.SyncGuard = value, true
-			found = append(found, a.wayByReplay(t.Context(), control, m, promotedOn("b")))
+			found = append(found, a.wayByReplay(t.Context(), control, m.forWatcher(), promotedOn("b")))
 		}
 		return found
 	}
@@ -73,7 +73,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		require.Eventually(t, func() bool { _, err := a.ask(t.Context()); return err == nil }, time.Minute, pollEvery)
 	}
 	a.crm.(*fakeCluster).private = withoutPAF()
-	unproved := memory{scoreboard: followedByTwo().scoreboard}
+	unproved := memory{scoreState: followedByTwo().scoreState}
 	a.sql(t, strings.Repeat("INSERT INTO t VALUES (1); SELECT pg_switch_wal();", 6)) // as archive_timeout leaves them
 	control := crash(worthAHandover>>24 - 3)
 	_, left, err := a.db.Backlog(t.Context(), control)
@@ -88,7 +88,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	control = crash(worthAFailover>>24 + 3)
 	require.Equal(t, []bool{true, false, true}, decisions(control))
 	require.Equal(t, []way{byPacemaker, inPlace, byPacemaker}, ways(unproved))
-	alone := memory{scoreboard: scoreboard{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}}}
+	alone := memory{scoreState: scoreState{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}}}
 	require.Equal(t, []way{inPlace, inPlace, byPacemaker}, ways(alone), "no standby could take over")
 
 	// The same log, replayed by a primary that PostgreSQL itself has started again.
@@ -105,8 +105,9 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		"unproved":     {"b:1:a,c", metadata.AfterCrashAuto, election.ScoreBest, false},
 		"asynchronous": {"b:0", metadata.AfterCrashAuto, election.ScoreBest, false},
 	} {
-		a.remember(func(m *memory) { *m = memory{Replays: first} })
+		a.remember(func(m *memory) { *m = memory{serverState: serverState{Replays: first}} })
 		a.disk = &fakeDisk{}
+		a.wire()
 		a.conf.AfterCrash, a.conf.SyncGuard = c.afterCrash, true
 		cluster.property = "serial=2 timeline=2 node=b from=1@0/1000 sync=" + c.sync
 		cluster.scores = map[string]int{"b": election.ScorePrimary, "c": c.ready}

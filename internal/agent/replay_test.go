@@ -25,7 +25,7 @@ func TestWhoMayTakeOverWhileThePrimaryReplays(t *testing.T) {
 			a, cluster := newTestAgent(map[string]string{})
 			a.conf.AfterCrash = c.afterCrash
 			a.req.Deadline = time.Now().Add(time.Minute)
-			a.openInstance()
+			a.useInstance()
 			cluster.scores = map[string]int{"b": election.ScorePrimary, "c": election.ScoreBest}
 			cluster.property = "serial=2 timeline=2 node=b from=1@0/1000 sync=" + c.sync
 			a.leaveReplaying(t.Context(), true)

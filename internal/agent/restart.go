@@ -23,9 +23,6 @@ const (
 	// restartClaim is the text of the death file as long as the watcher may still start the server.
 	restartClaim = "restart"
 
-	// A second crash within restartInterval is left to Pacemaker, which may have a better node.
-	restartInterval = 5 * time.Minute
-
 	// restartWait bounds the wait for the watcher to launch a server. The watcher gives up before: a stop that fails
 	// has the node fenced.
 	restartWait = judgeWait + 5*time.Second
@@ -104,7 +101,7 @@ func (a *agent) noteRestart() error { return a.host.WriteFile(a.restartedFile(),
 
 func (a *agent) restartedWithin(d time.Duration) bool {
 	info, err := a.host.Stat(a.restartedFile())
-	return err == nil && a.within(info.Modified, d)
+	return err == nil && system.Within(a.host, info.Modified, d)
 }
 
 // claimRestart creates the death file for the watcher, in one step with its text: an empty one would be taken for an
@@ -117,7 +114,7 @@ func (a *agent) claimRestart() error {
 		err = a.host.RenameNew(text, a.deathFile())
 	}
 	if err != nil {
-		return errors.Join(err, a.claimDeath(watchAction))
+		return errors.Join(err, a.claimDeath(byWatcher))
 	}
 	lock, err := a.host.Stat(a.watchLock())
 	if err == nil && lock.Perm == 0 {
@@ -161,7 +158,7 @@ func (a *agent) claimOrAwait(ctx context.Context) error {
 // takeOver is claimOrAwait for an action that ends the server, also one that the watcher has just started. It does not wait for
 // the shutdown of restartPrimary, which may take longer than restartWait: a stop that fails has the node fenced.
 func (a *agent) takeOver(ctx context.Context) error {
-	_ = a.host.EndLockHolder(a.watchLock(), restartAction) // claimOrAwait finds out whether that holds it still
+	_ = a.host.EndLockHolder(a.watchLock(), string(restartAction)) // claimOrAwait finds out whether that holds it still
 	err := a.claimOrAwait(ctx)
 	if err == nil {
 		_ = a.host.WriteFile(a.deathFile(), []byte(a.req.Action))
@@ -172,7 +169,7 @@ func (a *agent) takeOver(ctx context.Context) error {
 // isTakenOver says to the watcher that an action ends the server.
 func (a *agent) isTakenOver() bool {
 	by, err := a.host.ReadFile(a.deathFile())
-	return err == nil && !slices.Contains([]string{"", restartClaim, watchAction}, string(by))
+	return err == nil && !slices.Contains([]string{"", restartClaim, byWatcher}, string(by))
 }
 
 // findServer looks for the server's processes, for a monitor that has no answer and for a start. After it has found no
@@ -207,3 +204,9 @@ func (a *agent) letWatcherClaim(ctx context.Context) {
 		return a.watchLockIsFree(), nil
 	})
 }
+
+// byWatcher is the text of the death file when the watcher has told Pacemaker.
+const byWatcher = string(watchAction)
+
+// A second crash within restartInterval is left to Pacemaker, which may have a better node.
+const restartInterval = 5 * time.Minute

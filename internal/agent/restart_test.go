@@ -19,7 +19,7 @@ import (
 // An action never finds the server down while the watcher may still start it.
 func TestADeathBelongsToOneProcess(t *testing.T) {
 	a, _ := newTestAgent(nil)
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	require.NoError(t, a.claimOrAwait(t.Context()))
 	require.ErrorIs(t, a.claimRestart(), fs.ErrExist, "the watcher comes too late")
 	require.NoError(t, a.claimOrAwait(t.Context()), "another action does not wait for the first one")
@@ -29,7 +29,7 @@ func TestADeathBelongsToOneProcess(t *testing.T) {
 		"the server has been started": func(system.Lock) error { return os.Truncate(a.deathFile(), 0) },
 	} {
 		t.Run(how, func(t *testing.T) {
-			a.runDir = t.TempDir()
+			a.useRunDir(t.TempDir())
 			watcher, err := a.lockWatch()
 			require.NoError(t, err)
 			defer watcher.Close()
@@ -45,9 +45,9 @@ func TestADeathBelongsToOneProcess(t *testing.T) {
 // A stop does not wait for the end of a restart that `pgsqlms restart` has asked for: one that fails has the node fenced.
 func TestAStopEndsARestartThatWasAskedFor(t *testing.T) {
 	a, _ := newTestAgent(nil)
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	require.NoError(t, os.WriteFile(a.watchLock(), nil, 0o600))
-	restart := exec.Command("flock", "--no-fork", a.watchLock(), "cat", "-", restartAction) // one process, which holds the lock
+	restart := exec.Command("flock", "--no-fork", a.watchLock(), "cat", "-", string(restartAction)) // one process, which holds the lock
 	stdin, err := restart.StdinPipe()
 	require.NoError(t, err)
 	defer stdin.Close()

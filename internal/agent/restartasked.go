@@ -19,15 +19,9 @@ import (
 // less than its primary had. Pacemaker starts standbys alone. So `pgsqlms restart` asks the agent by a private attribute, and a
 // process that a monitor leaves shuts the primary down and starts it again where it is.
 
-// restartAction is the first argument of that process. It is no action of Pacemaker's.
-const restartAction = "restart-primary"
-
 const (
 	// askedFor is how long the request holds, by two nodes' clocks.
 	askedFor = 5 * time.Minute
-
-	// restartTime is what the process may take in all.
-	restartTime = "OCF_RESKEY_CRM_meta_timeout=120000"
 )
 
 // restartIfAsked is for a primary's monitor.
@@ -48,7 +42,7 @@ func (a *agent) restartIfAsked(ctx context.Context) error {
 		return fmt.Errorf("a restart was asked for with %q, and not of this server, which has run since %d", asked, report.Started.UnixMicro())
 	}
 	a.log.Infof("pgsqlms restart asks for a restart of the primary in place")
-	return a.leaveProcess(ctx, restartAction, restartTime)
+	return a.launcher.start(ctx, restartAction)
 }
 
 // isAskedFor says whether a request is for the server that was started at a time, and no older than askedFor.
@@ -141,7 +135,7 @@ func (a *agent) takeWatch(ctx context.Context) (lock system.Lock, err error) {
 		if lock, err = a.lockWatch(); err == nil {
 			return true, nil
 		}
-		return false, a.host.EndLockHolder(a.watchLock(), watchAction)
+		return false, a.host.EndLockHolder(a.watchLock(), string(watchAction))
 	})
 	return lock, err
 }

@@ -38,12 +38,14 @@ func TestRealPrimaryIsRestartedWhereItIsAskedFor(t *testing.T) {
 	defer cancel()
 
 	a.crm = actingCluster{cluster, func() { require.NoError(t, a.claimDeath("stop")) }}
+	a.wire()
 	_, err := a.restartPrimary(ctx)
 	require.ErrorIs(t, err, fs.ErrExist)
 	require.Equal(t, before, started())
 	require.True(t, a.isTakenOver(), "the claim of the stop")
 
 	a.crm = cluster
+	a.wire()
 	began := time.Now()
 	_, err = a.restartPrimary(ctx)
 	require.NoError(t, err)

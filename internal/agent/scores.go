@@ -8,32 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
-)
-
-const (
-	// scoreWait bounds all a monitor asks of the cluster: with attrd hanging the
-	// primary must still be found healthy within 2 s.
-	scoreWait = 1500 * time.Millisecond
-
-	// probeWait is the same for a probe that finds a primary: right after Pacemaker's start
-	// its daemons are busy, and without a score the primary is demoted when maintenance mode
-	// ends (seen at a high load).
-	probeWait = 3 * attributeWait
-
-	// verifyEvery is how long the scores last seen are believed. What else changes
-	// them, a node's reboot, an administrator, Pacemaker's restart, is made good
-	// within that time.
-	verifyEvery = time.Minute
-
-	// connectGrace is how long after a promotion a node that voted keeps its score
-	// without being connected: wal_retrieve_retry_interval (5 s by default) passes
-	// before a standby tries the new primary, and a primary that is lost meanwhile
-	// must have a candidate.
-	connectGrace = 10 * time.Second
 )
 
 // refreshScores gives every node the promotion score it should have. Whatever goes
@@ -64,7 +43,7 @@ func (a *agent) updateScores(ctx context.Context, status pg.Status) error {
 	if !a.rightful(ctx, self, history) {
 		return nil
 	}
-	before := a.remembered()
+	before := a.lastScores()
 	var unkept error
 	keep := func() { unkept = a.keepRecord(ctx, self, status, history) }
 	err = sideBySide(
@@ -73,7 +52,13 @@ func (a *agent) updateScores(ctx context.Context, status pg.Status) error {
 				keep()
 			}
 		},
-		func() error { return a.giveScores(ctx, self, status, history) })
+		func() error {
+			leftovers, err := a.giveScores(ctx, self, status, history)
+			if leftovers {
+				a.scheduleCleanup()
+			}
+			return err
+		})
 	if len(before.Nodes) == 0 { // which a setting of * goes by
 		keep()
 	}
@@ -83,31 +68,31 @@ func (a *agent) updateScores(ctx context.Context, status pg.Status) error {
 	return errors.Join(err, unkept)
 }
 
-// giveScores writes the scores that are not as they should be.
-func (a *agent) giveScores(ctx context.Context, self string, status pg.Status, h wal.History) error {
-	m := a.remembered()
-	if err := a.learn(ctx, &m.scoreboard, status); err != nil {
-		return err // and nothing of it is remembered: it may be half of what there is
+// giveScores writes the scores that are not as they should be. leftovers reports that an earlier agent may have left attributes.
+func (a *agent) giveScores(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
+	m := a.lastScores()
+	if leftovers, err = a.learn(ctx, &m, status); err != nil {
+		return false, err // and nothing of it is remembered: it may be half of what there is
 	}
 	failpoint.Hit("monitor-scores")
-	wanted := a.keepOrder(&m.scoreboard, election.Scores(a.situation(self, status, m, h)))
-	err := a.writeScores(ctx, m.Scores, wanted)
+	wanted := a.keepOrder(&m, election.Scores(a.situation(self, status, m, h)))
+	err = a.writeScores(ctx, m.Scores, wanted)
 	m.Scores = wanted
 	if err != nil {
 		m.Verified = time.Time{}
 	}
-	a.remember(func(r *memory) { r.scoreboard = m.scoreboard })
-	return err
+	a.remember(func(r *memory) { r.scoreState = m })
+	return leftovers, err
 }
 
 // keepOrder keeps the standbys in the order that they have for settled's time: under load they
 // pass each other again and again, and each change of a score makes Pacemaker compute a
 // transition. Who can be promoted and who cannot is not put off.
-func (a *agent) keepOrder(m *scoreboard, wanted map[string]int) map[string]int {
+func (a *agent) keepOrder(m *scoreState, wanted map[string]int) map[string]int {
 	if !onlyOrder(m.Scores, wanted) {
 		return wanted
 	}
-	if a.within(m.Ordered, settled.span) {
+	if system.Within(a.host, m.Ordered, settled.span) {
 		return maps.Clone(m.Scores)
 	}
 	m.Ordered = a.host.Now()
@@ -135,7 +120,7 @@ func onlyOrder(have, want map[string]int) bool {
 // perhaps the primary's: so all of it is done again where learn sees a node appear.
 func (a *agent) takeBack(ctx context.Context) {
 	m := a.remembered()
-	if !m.Published || a.within(m.CutShort, verifyEvery) {
+	if !m.Published || system.Within(a.host, m.CutShort, verifyEvery) {
 		return
 	}
 	private := forEach([][]string{{attrVote, attrBallot}, {attrShutdown}}, func(names []string) (err error) {
@@ -148,10 +133,7 @@ func (a *agent) takeBack(ctx context.Context) {
 		}
 		return err
 	})
-	var ofPAF error
-	if a.crm.MayHaveLastingScores(ctx, a.req.Instance) {
-		ofPAF = forEach(m.Nodes, func(node string) error { return a.crm.DeleteLastingScore(ctx, node, a.req.Instance) })
-	}
+	ofPAF := a.deleteLastingScores(ctx)
 	if err := errors.Join(private, ofPAF); err != nil {
 		a.log.Infof("the votes of the last promotion could not be taken back: %v", err)
 		if ctx.Err() != nil { // so many programs with each monitor would keep a busy machine busy
@@ -175,20 +157,20 @@ func readyNames(status pg.Status) []string {
 
 // learn reads the cluster's nodes and their scores, when what is remembered of them
 // may no longer be so.
-func (a *agent) learn(ctx context.Context, m *scoreboard, status pg.Status) (err error) {
+func (a *agent) learn(ctx context.Context, m *scoreState, status pg.Status) (leftovers bool, err error) {
 	ready := readyNames(status)
 	same := slices.Equal(ready, m.Ready) || a.restartedWithin(beginning) // they are about to connect again
 	m.Ready = ready
 	due := a.verifyDue(m.Verified)
 	if !a.req.Probe() && !due && same {
-		return nil
+		return false, nil
 	}
 	known := m.Nodes
 	if m.Nodes, err = a.crm.Members(ctx); err != nil {
-		return err
+		return false, err
 	}
 	if m.Scores, err = a.readScores(ctx, m.Nodes); err != nil {
-		return err
+		return false, err
 	}
 	if !m.Verified.IsZero() && due {
 		a.storeLost(ctx, m.Scores)
@@ -196,17 +178,14 @@ func (a *agent) learn(ctx context.Context, m *scoreboard, status pg.Status) (err
 	m.Verified = a.host.Now()
 	// What an agent before this one has left is for the next monitor; what it has left on a
 	// node that was not there yet, for this one.
-	if a.req.Probe() || known != nil && joined(known, m.Nodes) {
-		m.Published = true
-	}
-	return nil
+	return a.req.Probe() || known != nil && joined(known, m.Nodes), nil
 }
 
 // verifyDue says whether scores that were read then are to be read again. That is once sooner after a promotion: the CIB may
 // have lost the score of a node that was fenced before it.
 func (a *agent) verifyDue(verified time.Time) bool {
-	calm := a.remembered().Promoted.Add(2 * connectGrace)
-	return !a.within(verified, verifyEvery) || verified.Before(calm) && a.host.Now().After(calm)
+	calm := a.promotedAt().Add(2 * connectGrace)
+	return !system.Within(a.host, verified, verifyEvery) || verified.Before(calm) && a.host.Now().After(calm)
 }
 
 func joined(before, now []string) bool {
@@ -238,13 +217,13 @@ func (a *agent) writeScores(ctx context.Context, have, want map[string]int) erro
 	})
 }
 
-func (a *agent) situation(self string, status pg.Status, m memory, h wal.History) election.Situation {
+func (a *agent) situation(self string, status pg.Status, m scoreState, h wal.History) election.Situation {
 	s := election.Situation{
 		Primary: self, Current: status.Current.LSN, MaxLag: a.conf.MaxLag,
 		Nodes: m.Nodes, Previous: m.Scores,
 	}
-	if a.within(m.Promoted, connectGrace) {
-		s.Kept = m.Voters
+	if system.Within(a.host, a.promotedAt(), connectGrace) {
+		s.Kept = a.promotedBy()
 	}
 	if a.restartedWithin(connectGrace) {
 		s.Kept = m.Nodes
@@ -283,4 +262,28 @@ func forEach[T any](names []T, do func(T) error) error {
 		}
 	}
 	return first
+}
+
+// scoreState is what a primary's monitors remember of the promotion scores.
+type scoreState struct {
+	// The scores as last seen or written, and when they were last read from the cluster.
+	Scores   map[string]int `json:"scores,omitempty"`
+	Nodes    []string       `json:"nodes,omitempty"`
+	Verified time.Time      `json:"verified,omitzero"`
+	Ordered  time.Time      `json:"ordered,omitzero"` // when the standbys' order among themselves was last changed
+
+	// Who could be promoted at the last monitor: when that changes, a node may have been
+	// lost and come back without its score.
+	Ready []string `json:"ready,omitempty"`
+}
+
+// lastScores returns the nodes and scores that the primary's last monitor has seen.
+func (a *agent) lastScores() scoreState { return a.remembered().scoreState }
+
+// deleteLastingScores deletes the scores that PAF has left as permanent attributes.
+func (a *agent) deleteLastingScores(ctx context.Context) error {
+	if !a.crm.MayHaveLastingScores(ctx, a.req.Instance) {
+		return nil
+	}
+	return forEach(a.remembered().Nodes, func(node string) error { return a.crm.DeleteLastingScore(ctx, node, a.req.Instance) })
 }

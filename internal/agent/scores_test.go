@@ -39,9 +39,9 @@ func TestStandbyThatDivergedIsNotReady(t *testing.T) {
 func TestHalfOfWhatIsLearnedIsForgotten(t *testing.T) {
 	a, cluster := newTestAgent(map[string]string{})
 	cluster.failing = errors.New("could not connect to the cluster")
-	before := memory{scoreboard: scoreboard{Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"}}}
+	before := memory{scoreState: scoreState{Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"}}}
 	a.remember(func(m *memory) { *m = before })
-	err := a.giveScores(t.Context(), "b", pg.Status{}, wal.History{Timeline: 2})
+	_, err := a.giveScores(t.Context(), "b", pg.Status{}, wal.History{Timeline: 2})
 	assert.ErrorContains(t, err, "could not connect")
 	assert.Equal(t, before, a.remembered())
 }
@@ -55,12 +55,14 @@ func TestAScoreThatTheCIBHasLostIsWrittenAgain(t *testing.T) {
 		<node_state id="1" uname="b"><transient_attributes id="1"><instance_attributes id="s1"><nvpair id="a" name="master-pgsqld" value="1001"/></instance_attributes></transient_attributes></node_state>
 		<node_state id="2" uname="c"/></status></cib>`)
 	assert.NoError(t, err)
-	var m scoreboard
+	var m scoreState
 	m.Nodes, m.Verified = []string{"b", "c"}, time.Now().Add(-verifyEvery/2)
-	assert.NoError(t, a.learn(t.Context(), &m, pg.Status{}))
+	_, err = a.learn(t.Context(), &m, pg.Status{})
+	assert.NoError(t, err)
 	assert.Equal(t, "c", cluster.unstored, "it was looked at a moment ago")
 	m.Verified = time.Now().Add(-2 * verifyEvery)
-	assert.NoError(t, a.learn(t.Context(), &m, pg.Status{}))
+	_, err = a.learn(t.Context(), &m, pg.Status{})
+	assert.NoError(t, err)
 	assert.Empty(t, cluster.unstored)
 }
 
@@ -73,7 +75,7 @@ func TestAStandbyWithoutAPrimaryHasLostScoresWrittenAgain(t *testing.T) {
 		unstored string
 	}{{0, "b"}, {a.perSettled(), ""}} {
 		a.remember(func(m *memory) { m.NotStreamingCount = c.looks })
-		_, err := a.nominate(t.Context(), true, never)
+		_, err := a.nominate(t.Context(), occasion{patient: true, verifyScores: a.scoresDue()})
 		assert.NoError(t, err)
 		assert.Equal(t, c.unstored, cluster.unstored, "after %d monitors", c.looks)
 	}
@@ -115,7 +117,7 @@ func TestVotesAreTakenBackUntilTheyAreGone(t *testing.T) {
 func TestTheOrderOfTheStandbysIsKeptForAWhile(t *testing.T) {
 	inBubble(func(t *testing.T) {
 		a, _ := newTestAgent(nil)
-		m := scoreboard{Scores: map[string]int{"a": 1001, "b": 1000, "c": 990}}
+		m := scoreState{Scores: map[string]int{"a": 1001, "b": 1000, "c": 990}}
 		swapped := map[string]int{"a": 1001, "b": 990, "c": 1000}
 		give := func(wanted map[string]int) map[string]int {
 			m.Scores = a.keepOrder(&m, wanted)

@@ -27,8 +27,8 @@ const (
 	slotsSoon  = 10 * time.Second
 )
 
-// slotsMemory is what is remembered of the slots.
-type slotsMemory struct {
+// slotsState is what is remembered of the slots.
+type slotsState struct {
 	SlotsSeen    time.Time `json:"slotsSeen,omitzero"`
 	SlotsReady   []string  `json:"slotsReady,omitempty"`   // who streamed from the primary then
 	SlotsAwaited bool      `json:"slotsAwaited,omitempty"` // the primary had none for this standby, one is to be made anew, or something went wrong
@@ -39,7 +39,10 @@ type slotsMemory struct {
 	SlotManaged managedValue `json:"slotManaged,omitzero"`
 }
 
-var managedSlot = managedSetting{"primary_slot_name", metadata.Slots, func(m *memory) *managedValue { return &m.SlotManaged }}
+// managedSlot is the setting by which a standby streams from its slot.
+func (a *agent) managedSlot() managedSetting {
+	return managedSetting{name: "primary_slot_name", parameter: metadata.Slots, log: a.log, last: field(a.sectionOfSlots(), func(s *slotsState) *managedValue { return &s.SlotManaged })}
+}
 
 // slotPlaces are from where a primary keeps WAL for each member, by the names of the slots. Its own place is there, too.
 type slotPlaces struct {
@@ -84,7 +87,7 @@ func (a *agent) slotsDue() bool {
 	if m.SlotsAwaited {
 		pause = slotsSoon
 	}
-	return !a.within(m.SlotsSeen, pause) || m.SlotsSeen.Before(m.Promoted) || !slices.Equal(m.SlotsReady, m.Ready)
+	return !system.Within(a.host, m.SlotsSeen, pause) || m.SlotsSeen.Before(a.promotedAt()) || !slices.Equal(m.SlotsReady, a.lastScores().Ready)
 }
 
 // followSlots is for a monitor: whatever goes wrong with the slots is a warning.
@@ -92,7 +95,8 @@ func (a *agent) followSlots(ctx context.Context, look slotsLook) {
 	if !a.slotsDue() {
 		return
 	}
-	a.remember(func(m *memory) { m.SlotsSeen, m.SlotsReady = a.host.Now(), m.Ready })
+	ready := a.lastScores().Ready
+	a.remember(func(m *memory) { m.SlotsSeen, m.SlotsReady = a.host.Now(), ready })
 	ctx, cancel := context.WithTimeout(ctx, scoreWait)
 	defer cancel()
 	if err := a.withSlots(ctx, look); err != nil {
@@ -152,7 +156,7 @@ func (a *agent) slotsOfPrimary(status pg.Status) slotsLook {
 		if err != nil {
 			return err
 		}
-		streaming := neededFrom(status.Standbys, a.remembered().Nodes, h.Parent().End)
+		streaming := neededFrom(status.Standbys, a.lastScores().Nodes, h.Parent().End)
 		k.releaseRows(ctx, func(name string) bool { _, streams := streaming[name]; return !streams })
 		if err := k.keep(ctx, streaming); err != nil {
 			return err
@@ -206,7 +210,7 @@ func neededFrom(standbys []pg.Standby, nodes []string, begin wal.LSN) map[string
 // tellSlots writes this node's private attribute, if there is something new.
 func (a *agent) tellSlots(ctx context.Context, self string, places slotPlaces) error {
 	text, m := places.String(), a.remembered()
-	if m.SlotsTold == text && a.within(m.SlotsToldAt, toldAgainAfter) {
+	if m.SlotsTold == text && system.Within(a.host, m.SlotsToldAt, toldAgainAfter) {
 		return nil
 	}
 	if err := a.crm.SetPrivate(ctx, self, a.attribute(attrSlots), text); err != nil {
@@ -346,12 +350,12 @@ func (k *slotKeeper) streamBy(ctx context.Context, own string, there bool) error
 	if !there {
 		own = ""
 	}
-	k.a.overwritten(managedSlot, k.has.Used)
+	k.a.managedSlot().overwritten(k.has.Used)
 	if k.has.Used == own || k.has.Used != "" && !pg.IsMemberSlot(k.has.Used) {
 		return nil
 	}
 	k.a.log.Infof("primary_slot_name is set to '%s'", own)
-	return k.a.changeManaged(ctx, k.conn, managedSlot, own)
+	return k.a.managedSlot().change(ctx, k.conn, own)
 }
 
 // leaveSlot is for a standby that the primary refuses for its slot. It streams without one until the primary has it. left says
@@ -371,3 +375,6 @@ func (a *agent) leaveSlot(ctx context.Context, why pg.Cause) (left bool) {
 	}
 	return left && err == nil
 }
+
+// attrSlots is a private node attribute: a primary's: from where its slots keep WAL for each member; see slotPlaces.
+const attrSlots = "slots"

@@ -32,6 +32,7 @@ func newSlotted(t *testing.T, settings string) *slotted {
 	s.cluster.cib.NodeNames = []string{"a", "b", "c"}
 	for node, i := range map[string]realInstance{"a": s.a, "b": s.b, "c": s.c} {
 		i.crm, i.conf.Slots, i.node = s.cluster, true, node
+		i.wire()
 		i.req = ocf.ParseRequest([]string{"monitor"}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=1000", "OCF_RESKEY_CRM_meta_timeout=60000",
 		}, time.Now())

@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -12,26 +13,9 @@ import (
 )
 
 const (
-	// watchWait bounds what a standby's monitor asks of the cluster, and of the primary,
-	// when it does not stream. A transition that was broken off waits for the monitors
-	// under way before another one begins, with whatever is still to be started in it.
-	watchWait = 1500 * time.Millisecond
 
 	// electionPart is the part of a monitor's time that these questions get at most while there is no primary.
 	electionPart = 0.7
-
-	// shownFor is how long a node's status stays while nothing but its numbers changes:
-	// positions and counts of bytes move between any two monitors.
-	shownFor = time.Minute
-)
-
-var (
-	// settled is how long monitors must find the same before it is shown, as every change
-	// of a node's status makes Pacemaker compute a transition, and a failover passes by
-	// itself; unreachable is the same for a primary that cannot be reached at all, as there
-	// is none during a failover.
-	settled     = persistence{looks: 2, span: 15 * time.Second}
-	unreachable = persistence{looks: 5, span: time.Minute}
 )
 
 // watch looks after a standby that is up. One that streams costs nothing. One that does
@@ -61,7 +45,11 @@ func (a *agent) watch(ctx context.Context, status pg.Status) error {
 	}
 	wait, cancel := a.electionWait(ctx)
 	defer cancel()
-	waiting, err := a.nominate(wait, a.isPatient(), func() bool { return a.abandoned(ctx) })
+	result, err := a.nominate(wait, occasion{patient: a.isPatient(), verifyScores: a.scoresDue(), abandoned: func() bool { return a.abandoned(ctx) }})
+	waiting := result.waiting
+	if result.renewed {
+		a.remember(func(m *memory) { m.PrimaryUnreachableCount = 0 })
+	}
 	a.countUndecided(err)
 	if err != nil {
 		a.log.Warnf("it is not known whether a node should be promoted: %v", err)
@@ -105,7 +93,7 @@ func (a *agent) countUndecided(err error) {
 }
 
 // countSameReplay counts the monitors in a row that found the replay at the same place.
-func (m *memory) countSameReplay(replay *wal.LSN) {
+func (m *standbyState) countSameReplay(replay *wal.LSN) {
 	switch {
 	case replay == nil:
 		m.LastReplayLSN, m.SameReplayCount = 0, 0
@@ -143,16 +131,15 @@ func (a *agent) promoted(ctx context.Context, wait time.Duration) (nodes []strin
 // clearTrouble is for a standby that streams again: it forgets what was the matter, and takes back the
 // vote given while there was no primary, since from now on the standby receives more than that vote says.
 func (a *agent) clearTrouble(ctx context.Context) {
-	m := a.remembered()
-	if !m.NotStreaming && !m.WasPrimary && !m.Voted && m.Trouble == a.wayIn {
+	if !a.remembered().NotStreaming && !a.isSeeking() && !a.showsTrouble() {
 		return
 	}
-	if m.Trouble != a.wayIn {
+	if a.showsTrouble() {
 		a.trouble(ctx, "")
 	}
-	voted := m.Voted && !a.withdraw(ctx)
+	a.stopSeeking(ctx)
 	a.remember(func(m *memory) {
-		m.Voted, m.WasPrimary, m.NotStreaming, m.Summoned = voted, false, false, time.Time{}
+		m.NotStreaming = false
 		m.NoPrimaryCount, m.NotStreamingCount, m.PrimaryUnreachableCount, m.PrimaryAcceptsCount = 0, 0, 0, 0
 		m.countSameReplay(nil)
 	})
@@ -176,7 +163,7 @@ func (a *agent) show(ctx context.Context, n notice) {
 	n.subject = cmp.Or(n.subject, n.text)
 	text, m := n.text, a.remembered()
 	same := m.Trouble == text
-	if same && text == "" || text != "" && m.Subject == n.subject && a.within(m.Shown, shownFor) {
+	if same && text == "" || text != "" && m.Subject == n.subject && system.Within(a.host, m.Shown, shownFor) {
 		return
 	}
 	ctx, cancel := a.lastWord(ctx)
@@ -209,7 +196,7 @@ func (a *agent) diagnoseStandby(ctx context.Context) error {
 	up, err := a.db.AskPrimary(wait)
 	willing := err == nil && up.LetsStream()
 	a.countAnswers(err == nil, willing)
-	m := a.remembered()
+	m := a.remembered().standbyState
 	if a.hasDiverged(ctx, up) {
 		return a.diverged(ctx, *up.Divergence)
 	}
@@ -226,7 +213,9 @@ func (a *agent) diagnoseStandby(ctx context.Context) error {
 		if err := a.useArchive(ctx); err != nil {
 			return err
 		}
-		a.repairLost(ctx)
+		if m.NotStreamingCount >= a.looksFor(settled) {
+			a.repairLost(ctx)
+		}
 	}
 	if willing {
 		if err := a.helpToStream(ctx, up, m); err != nil {
@@ -245,7 +234,7 @@ func (a *agent) diagnoseStandby(ctx context.Context) error {
 }
 
 // helpToStream is for a standby that the primary would let stream, and that does not.
-func (a *agent) helpToStream(ctx context.Context, up pg.Upstream, m memory) error {
+func (a *agent) helpToStream(ctx context.Context, up pg.Upstream, m standbyState) error {
 	if err := a.passArchive(ctx); err != nil {
 		return err
 	}
@@ -299,10 +288,6 @@ func (a *agent) restartHelps(ctx context.Context, up pg.Upstream) bool {
 	a.remember(func(m *memory) { m.Restarted = up.Timeline })
 	return true
 }
-
-// silentWait is what a primary gets to answer that has not answered the monitor before. While
-// this one asks, no notification of a failover is begun on this node.
-const silentWait = 300 * time.Millisecond
 
 // askWait is watchWait for the first monitor that asks and once in settled's time, as there
 // are networks on which an answer takes longer than silentWait.
@@ -376,3 +361,68 @@ func (a *agent) standbyResult(ctx context.Context, status pg.Status) (ocf.ExitCo
 	}
 	return ocf.Success, nil
 }
+
+// standbyState is what the last monitors found of a standby.
+type standbyState struct {
+	// The last switchover to another node, and the nodes that ran an instance then; see cutCascade.
+	Switched time.Time `json:"switched,omitzero"`
+	Peers    []string  `json:"peers,omitempty"`
+
+	// Of a standby that does not stream. Each count is of monitors in a row.
+	NotStreaming            bool    `json:"lonely,omitempty"`    // the last monitor did not find it streaming
+	NoPrimaryCount          int     `json:"alone,omitempty"`     // there was no primary
+	Undecided               int     `json:"undecided,omitempty"` // the cluster did not answer in time whom to promote
+	NotStreamingCount       int     `json:"mute,omitempty"`      // there was a primary, and it did not stream from it
+	LastReplayLSN           wal.LSN `json:"stood,omitempty"`     // how far it had replayed then
+	SameReplayCount         int     `json:"stands,omitempty"`    // it had replayed no further than that
+	PrimaryUnreachableCount int     `json:"silent,omitempty"`    // nobody answered at the primary's address
+	PrimaryAcceptsCount     int     `json:"willing,omitempty"`   // the primary would have let it stream
+
+	// The primary's timeline for which this instance was to be started again; see
+	// restartHelps.
+	Restarted wal.Timeline `json:"restarted,omitempty"`
+}
+
+func (m standbyState) keptByStart() standbyState { return standbyState{Restarted: m.Restarted} }
+
+// noteNotStreaming makes the next monitor that finds the standby not streaming look for a primary at once.
+func (a *agent) noteNotStreaming() { a.remember(func(m *memory) { m.NotStreaming = true }) }
+
+// scoresDue reports whether this monitor is to look whether the scores stand in the CIB. A standby that has not streamed for a
+// while does so now and then: no primary may be left to look after them.
+func (a *agent) scoresDue() bool {
+	looks := a.remembered().NotStreamingCount
+	return a.req.Recurring() && looks > 0 && looks%a.perSettled() == 0
+}
+
+// nodestatusState is what this node shows to the cluster.
+type nodestatusState struct {
+	// What this node's status in the cluster says of its instance, and when that was written.
+	Trouble string    `json:"trouble,omitempty"`
+	Subject string    `json:"subject,omitempty"` // of notice
+	Shown   time.Time `json:"shown,omitzero"`
+
+	// The reason that a monitor has given for the result "degraded", see degrade.
+	Degraded string `json:"degraded,omitempty"`
+
+	// The version of this program that the other nodes were told.
+	Version string `json:"version,omitempty"`
+}
+
+func (s nodestatusState) keptByStart() nodestatusState {
+	s.Degraded = ""
+	return s
+}
+
+// setWayIn sets what is shown when nothing worse is: what is wrong with the agent's connection, or with its disk.
+func (a *agent) setWayIn(text string) { a.wayIn = text }
+
+// setStalled sets what is shown of a primary's storage that hangs. It outranks setWayIn.
+func (a *agent) setStalled(text string) { a.stalled = text }
+
+// showsTrouble reports whether the node's status says anything but what setWayIn has set.
+func (a *agent) showsTrouble() bool { return a.remembered().Trouble != a.wayIn }
+
+// shownFor is how long a node's status stays while nothing but its numbers changes:
+// positions and counts of bytes move between any two monitors.
+const shownFor = time.Minute

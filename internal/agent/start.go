@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"slices"
+	"time"
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
@@ -46,6 +47,7 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	wasPrimary := a.wasPrimary(control.State)
 	a.storeSeen(ctx, func(s election.Stored) election.Stored { return s.Of(control.SystemIdentifier) })
+	a.dropPromise()
 	if err := a.refuseLeft(ctx); err != nil {
 		return refuse(err)
 	}
@@ -53,20 +55,22 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 		return refuse(err)
 	}
 	a.recant(ctx)
-	a.handover = a.handsOver(ctx, control)
-	if err := a.startStandby(ctx); err != nil {
+	handover := a.handsOver(ctx, control)
+	replaying, err := a.startAfterCrash(ctx, handover)
+	if err != nil {
 		return refuse(err)
 	}
 	failpoint.Hit("start-up")
 	a.forget()
-	if a.replays {
+	if replaying {
 		a.leaveReplaying(ctx, wasPrimary)
 		return ocf.Success, nil
 	}
 	if err := a.refuseDiverged(ctx); err != nil {
 		return refuse(err)
 	}
-	if a.handover && a.conf.AfterCrash == metadata.AfterCrashFailover {
+	if handover && a.conf.AfterCrash == metadata.AfterCrashFailover {
+		a.noteNotStreaming()
 		a.yield(ctx)
 		return ocf.Success, nil
 	}
@@ -266,11 +270,48 @@ func (a *agent) firstScore(ctx context.Context, wasPrimary bool) {
 	if len(n.Promote) > 0 {
 		return // by this very transition
 	}
-	waiting, err := a.nominate(ctx, true, never)
+	result, err := a.nominate(ctx, occasion{patient: true})
 	if err != nil {
 		a.log.Warnf("it is not known whether this node should be promoted first: %v", err)
 	}
-	if waiting.text != "" {
-		a.log.Infof("%s", waiting.text)
+	if result.waiting.text != "" {
+		a.log.Infof("%s", result.waiting.text)
 	}
+}
+
+// serverState is what is remembered of the running server.
+type serverState struct {
+	// The last promotion on this node, and who voted in it. Voters keep a score until
+	// they have had the time to connect.
+	Promoted time.Time `json:"promoted,omitzero"`
+	Voters   []string  `json:"voters,omitempty"`
+
+	// The replay of a server that accepts no connections yet: its WAL file and since when it is at that file;
+	// when a monitor first saw it replay, and how many bytes were left then.
+	Replays         string    `json:"replays,omitempty"`
+	ReplayFileSince time.Time `json:"moved,omitzero"`
+	ReplayFirstSeen time.Time `json:"began,omitzero"`
+	ReplayLeftFirst uint64    `json:"leftOnce,omitempty"`
+
+	LogEnd   string `json:"logEnd,omitempty"`   // where the WAL ends that it replays, and
+	LogEndOf int    `json:"logEndOf,omitempty"` // the startup process that replays it
+}
+
+// notePromotion records that this server has just been promoted, and who has voted.
+func (a *agent) notePromotion() {
+	a.remember(func(m *memory) { m.Promoted, m.Voters = a.host.Now(), a.transition().Voters })
+}
+
+// promotedAt returns when this server was promoted; zero if that is not known.
+func (a *agent) promotedAt() time.Time { return a.remembered().Promoted }
+
+// promotedBy returns the nodes that voted in this server's promotion.
+func (a *agent) promotedBy() []string { return a.remembered().Voters }
+
+// startAfterCrash is startStandby for the start action. replaying reports that the server accepts no connections yet, and
+// makes progress. With handover, the start does not wait for the end of a replay at all.
+func (a *agent) startAfterCrash(ctx context.Context, handover bool) (replaying bool, err error) {
+	a.handover = handover
+	err = a.startStandby(ctx)
+	return a.replays, err
 }

@@ -17,7 +17,7 @@ func TestRealMemoryThatIsReadOnly(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, syscall.Mount("tmpfs", dir, "tmpfs", 0, ""))
 	t.Cleanup(func() { require.NoError(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
-	a.runDir = dir
+	a.useRunDir(dir)
 	missed := func() int {
 		a.next()
 		return a.missed()
@@ -40,7 +40,7 @@ func TestRealMemoryThatIsFull(t *testing.T) {
 	require.NoError(t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=64k"))
 	t.Cleanup(func() { require.NoError(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
 	require.ErrorIs(t, os.WriteFile(dir+"/junk", make([]byte, 1<<20), 0o600), syscall.ENOSPC)
-	a.runDir = dir
+	a.useRunDir(dir)
 	for n := range hangs.looks {
 		a.next()
 		require.Equal(t, n+1, a.missed())

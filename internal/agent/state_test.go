@@ -17,15 +17,15 @@ import (
 
 func TestMemorySurvives(t *testing.T) {
 	a, _ := newTestAgent(nil)
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	assert.Equal(t, memory{}, a.remembered(), "none yet")
-	m := memory{scoreboard: scoreboard{Scores: map[string]int{"n1": 1001}, Verified: time.Now().UTC().Round(0)}, Misses: 2, Restarted: 7}
+	m := memory{scoreState: scoreState{Scores: map[string]int{"n1": 1001}, Verified: time.Now().UTC().Round(0)}, judgeState: judgeState{Misses: 2}, standbyState: standbyState{Restarted: 7}}
 	a.remember(func(now *memory) { *now = m })
 	a.next()
 	assert.Equal(t, m, a.remembered())
 	a.forget()
-	a.memory = recollection{}
-	assert.Equal(t, memory{Restarted: 7}, a.remembered())
+	a.killed()
+	assert.Equal(t, memory{standbyState: standbyState{Restarted: 7}}, a.remembered())
 }
 
 // During an upgrade agents of two versions take turns on a node.
@@ -35,10 +35,15 @@ func TestMemoryOfAnotherVersion(t *testing.T) {
 		"began":"2026-11-21T14:04:39Z","leftOnce":8}`
 	at := time.Date(2026, 11, 21, 14, 4, 37, 0, time.UTC)
 	m := memory{
-		NotStreaming: true, NoPrimaryCount: 1, NotStreamingCount: 2, LastReplayLSN: 3, SameReplayCount: 4,
-		PrimaryUnreachableCount: 5, PrimaryAcceptsCount: 6, WasPrimary: true, Voted: true,
-		RuleHeldAt: 7, Promoting: "recovering", PromotingSince: at,
-		Replays: "000000020000000000000001", ReplayFileSince: at.Add(time.Second), ReplayFirstSeen: at.Add(2 * time.Second), ReplayLeftFirst: 8,
+		standbyState: standbyState{
+			NotStreaming: true, NoPrimaryCount: 1, NotStreamingCount: 2, LastReplayLSN: 3, SameReplayCount: 4,
+			PrimaryUnreachableCount: 5, PrimaryAcceptsCount: 6,
+		},
+		voteState: voteState{WasPrimary: true}, ballotState: ballotState{Voted: true}, recordState: recordState{RuleHeldAt: 7},
+		promotionState: promotionState{Promoting: "recovering", PromotingSince: at},
+		serverState: serverState{
+			Replays: "000000020000000000000001", ReplayFileSince: at.Add(time.Second), ReplayFirstSeen: at.Add(2 * time.Second), ReplayLeftFirst: 8,
+		},
 	}
 	f := file{localHost, filepath.Join(t.TempDir(), "pgsqlms-pgsqld.json")}
 	require.NoError(t, os.WriteFile(f.path, []byte(text), 0o600))
@@ -51,7 +56,8 @@ func TestMemoryOfAnotherVersion(t *testing.T) {
 
 func TestMemoryThatCannotBeRead(t *testing.T) {
 	a, _ := newTestAgent(nil)
-	a.runDir, a.req.Instance = t.TempDir(), "a/b"
+	a.req.Instance = "a/b"
+	a.useRunDir(t.TempDir())
 	assert.Equal(t, a.runDir, filepath.Dir(a.memoryFile().path), "a resource's name is one part of the path")
 	require.NoError(t, os.WriteFile(a.memoryFile().path, []byte("{"), 0o600))
 	assert.Equal(t, memory{}, a.remembered())
@@ -67,7 +73,8 @@ func TestMemoryThatCannotBeWritten(t *testing.T) {
 // for one stands in for that. Monitors without an answer must still be counted.
 func TestMemoryWithoutRoomForAnother(t *testing.T) {
 	a, _ := newTestAgent(nil)
-	a.runDir, a.req.Instance = t.TempDir(), strings.Repeat("r", 238)
+	a.req.Instance = strings.Repeat("r", 238)
+	a.useRunDir(t.TempDir())
 	for _, misses := range []int{1, 12345, 3} {
 		a.remember(func(m *memory) { m.Misses = misses })
 		if misses == 1 {
@@ -75,7 +82,7 @@ func TestMemoryWithoutRoomForAnother(t *testing.T) {
 			require.NoError(t, os.WriteFile(a.memoryFile().path, []byte(strings.Repeat(" ", 500)), 0o600))
 		}
 		require.NoError(t, a.writeMemory())
-		assert.Equal(t, memory{Misses: misses}, readMemory(a.memoryFile()))
+		assert.Equal(t, memory{judgeState: judgeState{Misses: misses}}, readMemory(a.memoryFile()))
 	}
 }
 
@@ -120,9 +127,9 @@ func TestWithinIgnoresTheFuture(t *testing.T) {
 // The processes that an action leaves behind remember things beside the monitors.
 func TestMemoryOfTwoAtATime(t *testing.T) {
 	one, _ := newTestAgent(nil)
-	one.runDir = t.TempDir()
+	one.useRunDir(t.TempDir())
 	other, _ := newTestAgent(nil)
-	other.runDir = one.runDir
+	other.useRunDir(one.runDir)
 	one.remember(func(m *memory) { m.Misses, m.Promoting = 1, "recovering" })
 	one.keepMemory()
 
@@ -131,5 +138,8 @@ func TestMemoryOfTwoAtATime(t *testing.T) {
 	one.remember(func(m *memory) { m.Misses, m.Record = 2, older })
 	other.keepMemory()
 	one.keepMemory()
-	assert.Equal(t, memory{Misses: 2, Promoting: "recovering", Voted: true, Record: newer}, readMemory(one.memoryFile()))
+	assert.Equal(t, memory{
+		judgeState: judgeState{Misses: 2}, promotionState: promotionState{Promoting: "recovering"},
+		ballotState: ballotState{Voted: true}, recordState: recordState{Record: newer},
+	}, readMemory(one.memoryFile()))
 }

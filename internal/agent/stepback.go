@@ -2,8 +2,6 @@ package agent
 
 import (
 	"context"
-	"errors"
-	"io/fs"
 	"time"
 
 	"pgsqlms/internal/crm"
@@ -51,7 +49,7 @@ func (a *agent) stepForward(ctx context.Context) {
 	}
 	wait, cancel := context.WithTimeout(ctx, answersWait)
 	defer cancel()
-	if _, _, err := a.crm.Private(wait, a.req.Node(), a.attribute(attrVote)); err != nil {
+	if !a.attrdAnswers(wait) {
 		return
 	}
 	ctx, cancelLast := a.lastWord(ctx)
@@ -66,7 +64,7 @@ func (a *agent) stepForward(ctx context.Context) {
 // recallConstraints is for the first start after a boot. The node has then forgotten that it stepped back or was kept down, and
 // would leave the constraint in place.
 func (a *agent) recallConstraints(ctx context.Context) {
-	if _, err := a.host.Stat(a.memoryFile().path); !errors.Is(err, fs.ErrNotExist) || a.req.Node() == "" {
+	if !a.memory.isNew() || a.req.Node() == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
@@ -79,9 +77,9 @@ func (a *agent) recallConstraints(ctx context.Context) {
 	for _, l := range cib.Locations {
 		switch l.ID {
 		case crm.StepBackID(resource.Clone, a.req.Node()):
-			a.remember(func(m *memory) { m.SteppedBack = resource.Clone })
+			a.recallStepBack(resource.Clone)
 		case crm.CrashedID(resource.Clone, a.req.Node()):
-			_ = a.host.WriteFile(a.keptDownFile(), []byte(resource.Clone)) // else it stays, and has no effect any more
+			a.recallKeptDown(resource.Clone)
 		}
 	}
 }
@@ -89,3 +87,6 @@ func (a *agent) recallConstraints(ctx context.Context) {
 // hangs says whether no vote is known because this node's own attribute manager hangs. One that refuses a connection is
 // only being started again.
 func (e evidence) hangs() bool { return pg.IsTimeout(e.asked) }
+
+// recallStepBack records a constraint of stepBack that was found in the CIB.
+func (a *agent) recallStepBack(clone string) { a.remember(func(m *memory) { m.SteppedBack = clone }) }

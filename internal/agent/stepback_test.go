@@ -38,7 +38,7 @@ func stepsBackAndForth(t *testing.T, transition election.Transition) {
 	a.stepForward(t.Context())
 	assert.Equal(t, "somebody else's", cluster.steppedBack, "it is taken away once")
 
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	a.rememberNow(func(m *memory) { m.Trouble = "something" })
 	a.recallConstraints(t.Context())
 	a.stepForward(t.Context())

@@ -69,9 +69,6 @@ func (a *agent) withdraw(ctx context.Context) bool {
 	return err == nil
 }
 
-// withdrawWait is for three processes that take milliseconds.
-const withdrawWait = time.Second
-
 // step is one way to end PostgreSQL, and the part of the remaining time it is given.
 type step struct {
 	mode pg.ShutdownMode

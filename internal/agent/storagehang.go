@@ -67,7 +67,7 @@ func (a *agent) judgeStorage(ctx context.Context, look storageLook) error {
 	if v == stallEndured {
 		next = "no standby can take over"
 	}
-	a.stalled = election.StatusStorageHangs.Text(": the primary waits for its disk and writes no WAL; "+next) + ocf.HelpMark + repairStorage
+	a.setStalled(election.StatusStorageHangs.Text(": the primary waits for its disk and writes no WAL; "+next) + ocf.HelpMark + repairStorage)
 	a.trouble(ctx, "")
 	return nil
 }
@@ -76,11 +76,11 @@ const repairStorage = "repair the storage (dmesg, multipath -ll), or thaw it (fs
 
 // isReplaceable says that the last monitors found a standby to promote, and that its election would need no vote of this node.
 func (a *agent) isReplaceable() bool {
-	m := a.remembered()
+	m := a.lastScores()
 	if m.nobodyFollowed(a.req.Node()) {
 		return false
 	}
-	record, err := election.ParseRecord(m.Record)
+	record, err := election.ParseRecord(a.lastSeen().Record)
 	return err != nil || !a.conf.SyncGuard || !record.Synchronous() || record.SettledBy(m.Ready)
 }
 
@@ -144,3 +144,11 @@ func (a *agent) stopHung(ctx context.Context) (ocf.ExitCode, error) {
 	a.retire(ctx)
 	return ocf.Success, nil
 }
+
+// storageState is what the monitors have seen of a primary's storage.
+type storageState struct {
+	Stall stall `json:"stall,omitzero"`
+}
+
+// isStalled reports whether more than one monitor in a row has found the storage standing still.
+func (a *agent) isStalled() bool { return a.remembered().Stall.Looks >= 2 }

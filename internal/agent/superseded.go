@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -51,7 +50,7 @@ func (a *agent) settleTwoPrimaries(ctx context.Context) error {
 	if n := a.req.Notify; len(n.Promoted) < 2 || !slices.Contains(n.Promoted, a.req.Node()) {
 		return nil
 	}
-	defer a.remember(func(m *memory) { m.Recorded = time.Time{} }) // the next monitor looks again
+	defer a.expireRecord() // the next monitor looks again
 	if err := a.lookAtRecord(ctx); err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
@@ -33,15 +34,12 @@ const (
 	listEvery    = 15 * time.Second
 	changedEvery = 2 * time.Second
 
-	// untoldWait is how long a standby may stream without its agent having said that it knows the parameter.
-	untoldWait = 30 * time.Second
-
 	// fixedFor is how long the setting is left alone once start_opts was found to fix it. Only a restart changes that.
 	fixedFor = 10 * time.Minute
 )
 
-// listMemory is what is remembered of the list.
-type listMemory struct {
+// syncrepState is what is remembered of the list.
+type syncrepState struct {
 	// Of a standby: its own setting is ready for a promotion, and the others know that its agent knows the parameter.
 	ListReady bool   `json:"listReady,omitempty"`
 	ListWish  string `json:"listWish,omitempty"` // listWanted of then
@@ -102,7 +100,7 @@ func (a *agent) nextRule(ctx context.Context, self string, status pg.Status, rec
 	if len(wished) == len(listed) && !slices.ContainsFunc(wished, func(n string) bool { return !slices.Contains(listed, n) }) {
 		pause = listEvery
 	}
-	if len(stopped) == 0 && m.ListSeen == seen && a.within(m.ListLooked, pause) {
+	if len(stopped) == 0 && m.ListSeen == seen && system.Within(a.host, m.ListLooked, pause) {
 		return have, nil
 	}
 	c, err := a.company(ctx, self, ready, have, stopped)
@@ -156,7 +154,7 @@ func (a *agent) company(ctx context.Context, self string, ready []string, have e
 				first = a.host.Now()
 			}
 			since[node.Name] = first
-			if slices.Contains(stopped, node.Name) || !a.within(first, stoppedWait) {
+			if slices.Contains(stopped, node.Name) || !system.Within(a.host, first, stoppedWait) {
 				c.Away = append(c.Away, node.Name)
 			}
 		}
@@ -214,7 +212,7 @@ func (a *agent) allKnowList(ctx context.Context, nodes []string) (bool, error) {
 		return true, nil
 	case m.ListUntold.IsZero():
 		a.remember(func(m *memory) { m.ListUntold = a.host.Now() })
-	case !a.within(m.ListUntold, untoldWait) && !m.ListUntoldSaid:
+	case !system.Within(a.host, m.ListUntold, untoldWait) && !m.ListUntoldSaid:
 		a.log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync", strings.Join(untold, " and "))
 		a.remember(func(m *memory) { m.ListUntoldSaid = true })
 	}
@@ -233,7 +231,7 @@ func (a *agent) staysAsynchronous(ctx context.Context, status pg.Status, record 
 
 // keepList brings the record and the setting up to date, in the order that loses nothing.
 func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h wal.History, present *election.Record, stopped []string) error {
-	nodes := a.remembered().Nodes
+	nodes := a.lastScores().Nodes
 	have, err := a.ruleOf(status.SynchronousStandbyNames, self, nodes, synchronous(status.Standbys))
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
@@ -245,7 +243,7 @@ func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h w
 	if asked != nil { // the record is kept all the same
 		asked = fmt.Errorf("it is not known which standbys there are: %w", asked)
 	}
-	m := a.remembered()
+	m, heldAt := a.remembered(), a.lastSeen().RuleHeldAt
 	record, begins := reignOf(present, self, h, have)
 	at := flushed(status.Standbys, h.Parent().End)
 	at[self] = status.Current.LSN
@@ -264,7 +262,7 @@ func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h w
 		case m.ListChanging, // what was written then would come into force with any reload
 			free && a.otherOrder(status.SynchronousStandbyNames, want):
 			asked = errors.Join(asked, a.changeList(ctx, want))
-		case !changed && m.RuleHeldAt == 0:
+		case !changed && heldAt == 0:
 			asked = errors.Join(asked, a.noteListHeld(ctx))
 		}
 		return asked
@@ -275,7 +273,7 @@ func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h w
 // heldSince is the place in the WAL from which on commits have gone by the list; zero keeps the earlier rules in the record. That
 // the primary was alone stays there until a standby is unbroken: no election would do without the primary before.
 func (a *agent) heldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
-	at := a.remembered().RuleHeldAt
+	at := a.lastSeen().RuleHeldAt
 	if at == 0 || !record.Alone() || have.IsAlone() {
 		return at
 	}
@@ -372,17 +370,20 @@ func (a *agent) setSetting(ctx context.Context, value string) error {
 		return err
 	}
 	defer conn.Close()
-	return a.changeManaged(ctx, conn, managedList, value)
+	return a.managedList().change(ctx, conn, value)
 }
 
-var managedList = managedSetting{listSetting, metadata.Sync, func(m *memory) *managedValue { return &m.ListManaged }}
+// managedList is the setting that the agent keeps.
+func (a *agent) managedList() managedSetting {
+	return managedSetting{name: listSetting, parameter: metadata.Sync, log: a.log, last: field(a.sectionOfList(), func(s *syncrepState) *managedValue { return &s.ListManaged })}
+}
 
 // watchList notices a list that somebody else has changed. A standby then sets its own again, as a primary does anyway.
 func (a *agent) watchList(status pg.Status) {
 	switch {
 	case !a.keepsList():
 		a.remember(func(m *memory) { m.ListManaged = managedValue{} })
-	case a.overwritten(managedList, status.SynchronousStandbyNames):
+	case a.managedList().overwritten(status.SynchronousStandbyNames):
 		a.remember(func(m *memory) { m.ListReady = false })
 	}
 }
@@ -390,7 +391,7 @@ func (a *agent) watchList(status pg.Status) {
 // stillFixed says whether it is in vain to change the setting. PostgreSQL is asked only after a change has failed.
 func (a *agent) stillFixed(ctx context.Context) bool {
 	m := a.remembered()
-	return a.within(m.ListFixed, fixedFor) || (m.ListChanging || !m.ListFixed.IsZero()) && a.isListFixed(ctx)
+	return system.Within(a.host, m.ListFixed, fixedFor) || (m.ListChanging || !m.ListFixed.IsZero()) && a.isListFixed(ctx)
 }
 
 // isListFixed asks PostgreSQL whether its command line has the setting, which outweighs whatever the agent changes.
@@ -422,14 +423,15 @@ func (a *agent) noteListHeld(ctx context.Context) error {
 	}
 	defer conn.Close()
 	at, err := conn.CommitsWaitFrom(ctx)
-	a.remember(func(m *memory) { m.RuleHeldAt = at })
+	a.setRuleHeldAt(at)
 	return err
 }
 
 // changeList is setList for a primary. What is remembered is written first: if this action is killed, the next one must not
 // take a place for held that was reached before the change.
 func (a *agent) changeList(ctx context.Context, want election.Rule) error {
-	a.rememberNow(func(m *memory) { m.RuleHeldAt, m.ListSeen, m.ListChanging = 0, "", true })
+	a.setRuleHeldAt(0)
+	a.rememberNow(func(m *memory) { m.ListSeen, m.ListChanging = "", true })
 	if err := a.setList(ctx, want); err != nil {
 		return err
 	}
@@ -565,3 +567,21 @@ func (a *agent) doubted(ctx context.Context, self string, record *election.Recor
 	doubted := record.Doubting(others)
 	return &doubted
 }
+
+func (s syncrepState) keptByStart() syncrepState { return syncrepState{InTouch: s.InTouch} }
+
+// keptByStop returns what holds after the instance was down. inTouch is staysInTouch's answer.
+func (s syncrepState) keptByStop(inTouch bool) syncrepState {
+	return syncrepState{InTouch: s.InTouch && inTouch}
+}
+
+// republishList makes the next monitor prepare the list again, after Pacemaker has been down on this node.
+func (a *agent) republishList() {
+	a.remember(func(m *memory) { m.ListReady, m.InTouch = false, false })
+}
+
+// untoldWait is how long a standby may stream without its agent having said that it knows the parameter.
+const untoldWait = 30 * time.Second
+
+// attrKeepsList is a private node attribute: the node's agent knows the parameter sync, and has prepared its setting.
+const attrKeepsList = "keeps-list"

@@ -115,7 +115,7 @@ func TestRealListWasChangedByAMonitorThatWasKilled(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "")
 	monitor()
 	require.Equal(t, `ANY 1 ("a")`, a.sql(t, "SHOW synchronous_standby_names"))
-	a.memory = recollection{} // it was killed
+	a.killed() // it was killed
 	monitor()
 	assert.True(t, alone(), "what was acknowledged since the last monitor may be here only")
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollEvery)
@@ -209,7 +209,7 @@ func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
 	a.run(t, "initdb", "-D", a.conf.DataDir, "-A", "peer", "--no-sync", "--no-locale")
 	a.configure(t, "listen_addresses = ''\nshared_buffers = 4MB\n")
 	a.conf.StartOpts = "-c 'synchronous_standby_names=ANY 1 (a)'"
-	a.openInstance()
+	a.useInstance()
 	require.NoError(t, a.startStandby(t.Context()))
 	cluster := a.crm.(*fakeCluster)
 	cluster.state = threeNodes(func(*crm.State) {})

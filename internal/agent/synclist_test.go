@@ -150,7 +150,7 @@ func TestReplicationStaysAsynchronousUntilAllAgentsKnowTheParameter(t *testing.T
 	a, cluster := newTestAgent(map[string]string{"a keeps-list-pgsqld": "yes"})
 	cluster.state = threeNodes(func(*crm.State) {})
 	a.req, a.conf.Sync, a.conf.Host = promotedMonitor(), metadata.SyncStrict, t.TempDir()
-	a.openInstance()
+	a.useInstance()
 	a.remember(func(m *memory) { m.Nodes = []string{"a", "b", "c"} })
 	status := pg.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c")}
 	record := func() *election.Record {
@@ -170,7 +170,7 @@ func TestAWrongValueOfSyncChangesNothing(t *testing.T) {
 		a, cluster := newTestAgent(map[string]string{"a keeps-list-pgsqld": "yes", "c keeps-list-pgsqld": "yes"})
 		cluster.state = threeNodes(func(*crm.State) {})
 		a.req, a.conf.Host = promotedMonitor(), t.TempDir()
-		a.openInstance()
+		a.useInstance()
 		a.remember(func(m *memory) { m.Nodes = []string{"a", "b", "c"} })
 		status := pg.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c"), SynchronousStandbyNames: setting}
 		require.NoError(t, a.keepRecord(t.Context(), "b", status, wal.History{Timeline: 1}))

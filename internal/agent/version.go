@@ -31,5 +31,11 @@ func (a *agent) tellVersion(ctx context.Context) {
 // Pacemaker, and a probe follows each start of that, also while PostgreSQL runs on under
 // maintenance mode.
 func (a *agent) tellAgain() {
-	a.remember(func(m *memory) { m.Version, m.NextStart, m.Told, m.ListReady, m.InTouch = "", "", "", false, false })
+	a.republishVersion()
+	a.republishNextStart()
+	a.republishStored()
+	a.republishList()
 }
+
+// republishVersion makes the next monitor publish the version again.
+func (a *agent) republishVersion() { a.remember(func(m *memory) { m.Version = "" }) }

@@ -18,6 +18,7 @@ func TestTheVersionIsTold(t *testing.T) {
 	name := "b " + crm.VersionAttribute("pgsqld")
 	tell := func(version string) {
 		a.program = version
+		a.wire()
 		if !a.req.Recurring() {
 			a.tellAgain()
 		}

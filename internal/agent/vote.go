@@ -296,3 +296,50 @@ func (a *agent) position(ctx context.Context, node, name string) (wal.Position, 
 	}
 	return p, true, nil
 }
+
+// ballotState is what is remembered of the votes that this node has published or asked for.
+type ballotState struct {
+	Voted bool `json:"voted,omitempty"` // this node's vote of its own accord may still be published
+
+	Summoned    time.Time     `json:"summoned,omitzero"`      // when it asked stopped standbys where their WAL ends
+	SummonedFor time.Duration `json:"summoned_for,omitempty"` // how long their answers count
+	Testified   bool          `json:"testified,omitempty"`    // it is such a standby, and has answered
+
+	// The votes of the last promotion are still to be taken back.
+	Published bool      `json:"published,omitempty"`
+	CutShort  time.Time `json:"cutShort,omitzero"` // when a monitor had too little time for that
+}
+
+// noteOwnAccord records that this node is about to vote without being asked. It takes that vote back when it streams again.
+func (a *agent) noteOwnAccord() { a.rememberNow(func(m *memory) { m.Voted = true }) }
+
+// noteOnRequest records that this node's vote was given for a promotion, and stays while the node streams.
+func (a *agent) noteOnRequest() { a.remember(func(m *memory) { m.Voted = false }) }
+
+// votedOfOwnAccord reports whether such a vote may still be published.
+func (a *agent) votedOfOwnAccord() bool { return a.remembered().Voted }
+
+// endCandidacy takes back a vote of this node's own accord, and ends its request to stopped standbys.
+func (a *agent) endCandidacy(ctx context.Context) {
+	voted := a.remembered().Voted && !a.withdraw(ctx)
+	a.remember(func(m *memory) { m.Voted, m.Summoned = voted, time.Time{} })
+}
+
+// scheduleCleanup has one of the primary's next monitors delete the published votes.
+func (a *agent) scheduleCleanup() { a.remember(func(m *memory) { m.Published = true }) }
+
+// attrdAnswers reports whether this node's vote can be read.
+func (a *agent) attrdAnswers(ctx context.Context) bool {
+	_, _, err := a.crm.Private(ctx, a.req.Node(), a.attribute(attrVote))
+	return err == nil
+}
+
+// The private node attributes of an election. Those that PAF has too keep its name and form, as both agents run in one cluster
+// during a migration.
+const (
+	attrVote     = "lsn_location" // PAF's: <timeline>#<lsn in decimal>
+	attrBallot   = "ballot"       // what a vote says of its node's timelines; election.Vote's Ballot
+	attrShutdown = "shutdown_lsn" // where the WAL of a demoted primary ended, same form
+	attrSummons  = "summons"      // an election wants to know where the WAL of this stopped instance ends; see witness.go
+	attrWitness  = "witness"      // the answer
+)

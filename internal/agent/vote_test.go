@@ -53,7 +53,8 @@ func TestSwitchoverFromPAFThatHoldsMore(t *testing.T) {
 
 // The process of a vote that came to nothing leaves the promise of the next one alone.
 func TestPromiseOfALaterVote(t *testing.T) {
-	a := &agent{host: localHost, runDir: t.TempDir()}
+	a, _ := newTestAgent(nil)
+	a.useRunDir(t.TempDir())
 	require.NoError(t, a.note(promise{Given: time.Now()}))
 	first, bound := a.promised()
 	require.True(t, bound)
@@ -70,7 +71,7 @@ func TestNothingIsHaltedWithoutAPromise(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	blocked := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(blocked, nil, 0o600))
-	a.runDir = blocked
+	a.useRunDir(blocked)
 	require.NoError(t, a.haltReceiverForVote(t.Context())) // without an instance to look for a receiver in
 }
 
@@ -89,9 +90,9 @@ func TestAMonitorEndsAForgottenPromise(t *testing.T) {
 // agentWithoutServer has a data directory in which nothing runs.
 func agentWithoutServer(t *testing.T) (*agent, *fakeCluster) {
 	a, cluster := newTestAgent(map[string]string{})
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	a.conf.DataDir, a.conf.Host, a.conf.Port = t.TempDir(), t.TempDir(), 5432
-	a.openInstance()
+	a.useInstance()
 	return a, cluster
 }
 
@@ -145,7 +146,8 @@ func TestAPromotionWithoutAnOrderDoesNotGoOn(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.req = ocf.ParseRequest([]string{"promote"}, []string{"OCF_RESKEY_CRM_meta_notify_promote_uname=b"}, time.Now())
 	require.True(t, a.req.Notify.Present())
-	require.False(t, a.leftToGoOn(&promotion{}, context.DeadlineExceeded))
+	_, goesOn := a.goesOn(&promotion{}, context.DeadlineExceeded)
+	require.False(t, goesOn)
 }
 
 // After a reload Pacemaker promotes the primary again: its standbys go on confirming. So do they for a primary that was
@@ -153,7 +155,7 @@ func TestAPromotionWithoutAnOrderDoesNotGoOn(t *testing.T) {
 func TestVoteForTheLastPrimaryHaltsNothing(t *testing.T) {
 	for last, halts := range map[string]bool{"c": false, "a": true, "c next=c:0:2@0/1F4": false, "c next=a:0:2@0/1F4": true} {
 		a, _ := newTestAgent(nil)
-		a.runDir = t.TempDir()
+		a.useRunDir(t.TempDir())
 		a.req = ocf.ParseRequest([]string{"notify"}, []string{
 			"OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_notify_type=pre", "OCF_RESKEY_CRM_meta_notify_operation=promote",
 			"OCF_RESKEY_CRM_meta_notify_active_uname=b c", "OCF_RESKEY_CRM_meta_notify_promote_uname=c",

@@ -18,19 +18,10 @@ import (
 // for its end, and tells Pacemaker at once. It is started by whoever finds that there is none; if it
 // is killed, the next monitor starts another one, or finds the dead postmaster itself.
 
-// watchAction is the first argument of that process. It is no action of Pacemaker's.
-const watchAction = "watch-postmaster"
-
 const (
-	// judgeWait bounds what the watcher does after the postmaster's end, but for the replay of a server that it has started.
-	judgeWait = 10 * time.Second
 
 	// recoveredAfter is how long after a report the recovery is taken for over.
 	recoveredAfter = 15 * time.Second
-
-	// reportedFor is how long a monitor leaves a death to the watcher that reports it. Pacemaker
-	// begins to recover the instance within a fraction of that.
-	reportedFor = 5 * time.Second
 )
 
 // watchPostmaster sees to it that one process watches the postmaster.
@@ -41,14 +32,14 @@ func (a *agent) watchPostmaster(ctx context.Context) {
 	lock, err := a.lockWatch()
 	if err != nil { // there is one
 		if a.host.InstalledSince(a.watchLock()) {
-			_ = a.host.EndLockHolder(a.watchLock(), watchAction) // the next monitor starts one of this program
+			_ = a.host.EndLockHolder(a.watchLock(), string(watchAction)) // the next monitor starts one of this program
 		}
 		return
 	}
 	_ = a.host.Remove(a.deathFile()) // under the lock: it is no watcher's claim
 	_ = lock.Chmod(0o600)            // see claimOrAwait
 	lock.Close()
-	if err := a.leaveProcess(ctx, watchAction); err != nil {
+	if err := a.launcher.start(ctx, watchAction); err != nil {
 		a.log.Debugf("a dead postmaster is noticed by the monitors only: %v", err)
 	}
 }
@@ -75,7 +66,7 @@ func (a *agent) deathFile() string { return a.path(".death") }
 func (a *agent) isReported() bool {
 	by, err := a.host.ReadFile(a.deathFile())
 	info, missing := a.host.Stat(a.deathFile())
-	return err == nil && missing == nil && string(by) == watchAction && a.within(info.Modified, reportedFor)
+	return err == nil && missing == nil && string(by) == byWatcher && system.Within(a.host, info.Modified, reportedFor)
 }
 
 // watchTillEnd is the watcher. Nothing bounds its wait but the postmaster's life.
@@ -225,7 +216,7 @@ func (a *agent) countRestart(crash past.Crash) {
 	defer a.log.Rest() // the watcher may wait for months
 	time.Sleep(countPause)
 	a.countCrash(context.Background())
-	err := a.host.Note(past.RecentPath(a.runDir, a.req.Instance), crash.Entry())
+	err := a.host.Note(past.RecentPath(a.dirName(), a.req.Instance), crash.Entry())
 	if err = errors.Join(err, noteCrash(a.crm, a.req.Instance, crash)); err != nil {
 		a.log.Infof("history and explain may not know on every node that the postmaster was killed: %v", err)
 	}
@@ -262,7 +253,7 @@ func (a *agent) reportDeath(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err // a monitor would believe that Pacemaker has been told
 	}
-	if err := a.host.WriteFile(a.deathFile(), []byte(watchAction)); err != nil {
+	if err := a.host.WriteFile(a.deathFile(), []byte(byWatcher)); err != nil {
 		return err
 	}
 	a.log.Warnf("the postmaster of %s was killed: Pacemaker is told", a.conf.DataDir)
@@ -305,3 +296,10 @@ func (a *agent) correctCount(ctx context.Context) {
 
 // claimDeath creates the death file: this process then deals with the postmaster's death. fs.ErrExist says that another one does.
 func (a *agent) claimDeath(by string) error { return a.host.CreateFile(a.deathFile(), []byte(by)) }
+
+// reportedFor is how long a monitor leaves a death to the watcher that reports it. Pacemaker
+// begins to recover the instance within a fraction of that.
+const reportedFor = 5 * time.Second
+
+// judgeWait bounds what the watcher does after the postmaster's end, but for the replay of a server that it has started.
+const judgeWait = 10 * time.Second

@@ -127,6 +127,7 @@ func TestRealFailedRestartIsJudgedAnew(t *testing.T) {
 			a.configure(t, "shared_buffers = 'much'\n")
 			cluster := a.crm.(*fakeCluster)
 			a.crm = &changingCluster{fakeCluster: cluster, managed: []bool{true, managed}}
+			a.wire()
 			postmaster, err := a.db.Watch()
 			require.NoError(t, err)
 			defer postmaster.Close()
@@ -227,10 +228,11 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		}()
 
 		stopping, _ := newTestAgent(map[string]string{})
-		stopping.conf, stopping.runDir = a.conf, a.runDir
+		stopping.conf = a.conf
+		stopping.useRunDir(a.runDir)
 		stopping.req = ocf.ParseRequest([]string{"stop"}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000"}, time.Now())
-		stopping.openInstance()
+		stopping.useInstance()
 		time.Sleep(delay) // not for anything: it is the moment that is tested
 		_, err = stopping.stop(t.Context())
 		require.NoError(t, err)
@@ -280,7 +282,7 @@ func TestRealNoRestartWithoutItsNote(t *testing.T) {
 // An action that has no room for its claim forbids the watcher to start anything nevertheless.
 func TestRealDeathWithoutRoomForAClaim(t *testing.T) {
 	a, _ := newTestAgent(nil)
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	require.NoError(t, syscall.Mount("tmpfs", a.runDir, "tmpfs", 0, "nr_inodes=8"))
 	defer func() { require.NoError(t, syscall.Unmount(a.runDir, syscall.MNT_DETACH)) }()
 	lock, err := a.lockWatch()
@@ -312,8 +314,10 @@ func TestRealNoRestartByAProgramThatWasReplaced(t *testing.T) {
 	a.promoted(t)
 	a.down(t, pg.Kill)
 	a.host = system.LocalHost("/proc/self/exe", nil)
+	a.wire()
 	require.Equal(t, inPlace, a.quickestWay(t.Context(), crm.State{}))
 	a.host = system.LocalHost("/bin/sh", nil)
+	a.wire()
 	require.Equal(t, byPacemaker, a.quickestWay(t.Context(), crm.State{}))
 }
 
@@ -325,6 +329,7 @@ func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
 	a.rememberNow(func(m *memory) { *m = followedByTwo() })
 	cluster := &takingOver{fakeCluster: a.crm.(*fakeCluster), then: promotedOn("a")}
 	a.crm, cluster.private = cluster, withoutPAF()
+	a.wire()
 	postmaster, err := a.db.Watch()
 	require.NoError(t, err)
 	defer postmaster.Close()
@@ -347,6 +352,7 @@ func TestRealAPromotionSeesToAWatcher(t *testing.T) {
 	a := realAgent(t, "")
 	program := filepath.Join(t.TempDir(), "agent")
 	a.host = system.LocalHost(program, nil)
+	a.wire()
 	require.NoError(t, os.WriteFile(program, []byte("#!/bin/sh\n: >\"$0.$1\"\n"), 0o700))
 	a.req = ocf.ParseRequest([]string{metadata.Promote}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000",
@@ -355,7 +361,7 @@ func TestRealAPromotionSeesToAWatcher(t *testing.T) {
 	code, err := a.promote(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ocf.Success, code)
-	require.Eventually(t, func() bool { _, err := os.Stat(program + "." + watchAction); return err == nil }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { _, err := os.Stat(program + "." + string(watchAction)); return err == nil }, time.Minute, pollEvery)
 }
 
 func TestRealARefusedPromotionPutsTheCountRight(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 // The fail count is left alone as long as Pacemaker recovers the instance, and put right once.
 func TestFailCountOfAReportedDeath(t *testing.T) {
 	a, cluster := newTestAgent(nil)
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	require.NoError(t, os.WriteFile(a.reportedFile(), []byte("3"), 0o600))
 	a.countOnce(t.Context())
 	require.Empty(t, cluster.countedOnce, "the recovery goes on")
@@ -30,7 +30,7 @@ func TestFailCountOfAReportedDeath(t *testing.T) {
 // A watcher whose time is over leaves the report to the monitors.
 func TestNoReportIsClaimedTooLate(t *testing.T) {
 	a, cluster := newTestAgent(nil)
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	require.Error(t, a.reportDeath(ctx))
@@ -43,7 +43,7 @@ func TestNoReportIsClaimedTooLate(t *testing.T) {
 // Two deaths and a refused promotion must not reach a migration-threshold of five.
 func TestASecondDeathPutsTheFirstOnesCountRight(t *testing.T) {
 	a, cluster := newTestAgent(nil)
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	require.NoError(t, a.reportDeath(t.Context()))
 	require.Empty(t, cluster.countedOnce)
 	require.NoError(t, a.reportDeath(t.Context()))
@@ -52,7 +52,7 @@ func TestASecondDeathPutsTheFirstOnesCountRight(t *testing.T) {
 
 func TestACrashThatIsOnlyCountedPutsTheCountRightFirst(t *testing.T) {
 	a, cluster := newTestAgent(nil)
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	require.NoError(t, a.reportDeath(t.Context()))
 	a.countCrash(t.Context())
 	require.Len(t, cluster.countedOnce, 1)
@@ -64,7 +64,7 @@ func TestNoReportThatWouldReachTheThresholdTooSoon(t *testing.T) {
 		uncorrected, reported bool
 	}{{3, false, true}, {3, true, true}, {2, false, false}, {2, true, false}, {1, false, true}, {1, true, false}} {
 		a, cluster := newTestAgent(nil)
-		a.runDir = t.TempDir()
+		a.useRunDir(t.TempDir())
 		require.NoError(t, os.WriteFile(a.deathFile(), []byte(restartClaim), 0o600))
 		if c.uncorrected {
 			require.NoError(t, os.WriteFile(a.reportedFile(), []byte("1"), 0o600))
@@ -79,9 +79,10 @@ func TestNoReportThatWouldReachTheThresholdTooSoon(t *testing.T) {
 
 func TestAWatcherOfAnotherProgramIsToldByItsAge(t *testing.T) {
 	a, _ := newTestAgent(nil)
-	a.runDir = t.TempDir()
+	a.useRunDir(t.TempDir())
 	program := a.path(".program")
 	a.host = system.LocalHost(program, nil)
+	a.wire()
 	require.NoError(t, os.WriteFile(program, nil, 0o600))
 	require.NoError(t, os.WriteFile(a.watchLock(), nil, 0o600))
 	require.False(t, a.host.InstalledSince(a.watchLock()))

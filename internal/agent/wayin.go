@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -56,7 +57,7 @@ func (a *agent) degradeAgain() {
 func (a *agent) byDetour(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	why := reasonElsewhere.With(where(status.Detour.Host, status.Detour.Port), a.conf.where())
 	why.Help = a.rightAddress(*status.Detour)
-	a.wayIn = ocf.Explain(why)
+	a.setWayIn(ocf.Explain(why))
 	code, err := a.report(ctx, status)
 	if err != nil {
 		return code, err
@@ -105,7 +106,7 @@ func (a *agent) unasked(ctx context.Context, s observation, code ocf.ExitCode) (
 		}
 	}
 	why := a.whyKeptOut(s)
-	a.wayIn = ocf.Explain(why)
+	a.setWayIn(ocf.Explain(why))
 	wait, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
 	if code == ocf.RunningPromoted {
@@ -137,8 +138,8 @@ func (a *agent) whyKeptOut(s observation) *ocf.Error {
 // still hold: whoever is promoted next has to win an election. A primary without a
 // score of its own would be demoted.
 func (a *agent) keepScore(ctx context.Context) {
-	m := a.remembered()
-	if !a.req.RolePromoted() || a.within(m.Verified, verifyEvery) {
+	m := a.lastScores()
+	if !a.req.RolePromoted() || system.Within(a.host, m.Verified, verifyEvery) {
 		return
 	}
 	self, err := a.nodeName(ctx)
@@ -156,13 +157,14 @@ func (a *agent) keepScore(ctx context.Context) {
 		return
 	}
 	m.Verified, m.Scores[self] = a.host.Now(), election.ScorePrimary
-	a.remember(func(r *memory) { r.scoreboard = m.scoreboard })
+	a.remember(func(r *memory) { r.scoreState = m })
 }
 
 // standUnasked is watch for a standby that cannot say whether it streams: where no node has a
 // promotion score, it votes.
 func (a *agent) standUnasked(ctx context.Context) {
-	waiting, err := a.nominate(ctx, a.isPatient(), never)
+	result, err := a.nominate(ctx, occasion{patient: a.isPatient(), verifyScores: a.scoresDue()})
+	waiting := result.waiting
 	if err != nil {
 		a.log.Warnf("it is not known whether a node should be promoted: %v", err)
 		return

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 )
@@ -30,7 +31,7 @@ const answerTo = " summons="
 // summons is what the answers have to name, or empty if this node has summoned nobody since it lost its primary.
 func (a *agent) summons(self string) string {
 	m := a.remembered()
-	if !a.within(m.Summoned, m.SummonedFor) {
+	if !system.Within(a.host, m.Summoned, m.SummonedFor) {
 		return ""
 	}
 	return fmt.Sprintf("%s@%d", self, m.Summoned.UnixMilli())
