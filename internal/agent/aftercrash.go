@@ -29,73 +29,73 @@ const (
 
 // quickestWay is the watcher's choice. The last monitor has left most of what it needs. A wrong choice
 // costs time and no commit: a restart in place has its proof, and on the other ways the election has the last word.
-func (a *agent) quickestWay(ctx context.Context, s crm.State) way {
-	control, crashed := a.crashedPrimary(ctx)
-	if !crashed || a.host.IsReplaced() {
+func (cr *crashHandler) quickestWay(ctx context.Context, s crm.State) way {
+	control, crashed := cr.crashedPrimary(ctx)
+	if !crashed || cr.host.IsReplaced() {
 		return byPacemaker
 	}
-	m := a.readLastMonitor()
-	if quickest := a.wayByReplay(ctx, control, m, s); quickest != inPlace {
+	m := cr.readLastMonitor()
+	if quickest := cr.wayByReplay(ctx, control, m, s); quickest != inPlace {
 		return quickest
 	}
-	return a.provedWay(ctx, control, m, s)
+	return cr.provedWay(ctx, control, m, s)
 }
 
 // wayByReplay chooses by how much there is to replay, and by the parameter after_crash.
-func (a *agent) wayByReplay(ctx context.Context, control pg.ControlData, m lastMonitor, s crm.State) way {
-	_, left, err := a.db.Backlog(ctx, control)
+func (cr *crashHandler) wayByReplay(ctx context.Context, control pg.ControlData, m lastMonitor, s crm.State) way {
+	_, left, err := cr.db.Backlog(ctx, control)
 	var handover, restart bool
-	switch cmp.Or(m.Parameters.AfterCrash, a.conf.AfterCrash) {
+	switch cmp.Or(m.Parameters.AfterCrash, cr.conf.AfterCrash) {
 	case metadata.AfterCrashFailover:
 		handover = true
 	case metadata.AfterCrashRecover:
 		restart = true
 	default:
 		handover = err == nil && left > worthAHandover
-		restart = err == nil && left <= worthAFailover || m.Scores.nobodyFollowed(a.req.Node())
+		restart = err == nil && left <= worthAFailover || m.Scores.nobodyFollowed(cr.req.Node())
 	}
-	if handover && a.standbysSuffice(ctx, m, s) {
+	if handover && cr.standbysSuffice(ctx, m, s) {
 		return byStandby
 	}
-	if restart && a.mayRestart(m) {
+	if restart && cr.mayRestart(m) {
 		return inPlace
 	}
 	return byPacemaker
 }
 
 // provedWay is the restart in place if that loses nothing.
-func (a *agent) provedWay(ctx context.Context, control pg.ControlData, m lastMonitor, s crm.State) way {
-	err := a.endOrphans(ctx) // they may still write WAL, and send it
+func (cr *crashHandler) provedWay(ctx context.Context, control pg.ControlData, m lastMonitor, s crm.State) way {
+	err := cr.server.endOrphans(ctx) // they may still write WAL, and send it
 	if err == nil {
-		proof := restartProof{self: a.req.Node(), guard: a.conf.SyncGuard, record: m.Record}
-		err = proveRestart(ctx, a.db, control, proof, runningStandbys(s, a.req.Instance, a.req.Node()))
+		proof := restartProof{self: cr.req.Node(), guard: cr.conf.SyncGuard, record: m.Record}
+		err = proveRestart(ctx, cr.db, control, proof, runningStandbys(s, cr.req.Instance, cr.req.Node()))
 	}
 	if err == nil {
 		return inPlace
 	}
-	a.log.Warnf("the crashed primary is not started in place: %v", err)
-	if errors.Is(err, errWALShort) && a.standbysSuffice(ctx, m, s) { // it would lose the election, whatever after_crash says
+	cr.log.Warnf("the crashed primary is not started in place: %v", err)
+	if errors.Is(err, errWALShort) && cr.standbysSuffice(ctx, m, s) { // it would lose the election, whatever after_crash says
 		return byStandby
 	}
 	return byPacemaker
 }
 
 // crashedPrimary says whether a start of these files would be a primary's crash recovery.
-func (a *agent) crashedPrimary(ctx context.Context) (pg.ControlData, bool) {
-	if standby, err := a.db.StandbySignal(); err != nil || standby {
+func (cr *crashHandler) crashedPrimary(ctx context.Context) (pg.ControlData, bool) {
+	if standby, err := cr.db.StandbySignal(); err != nil || standby {
 		return pg.ControlData{}, false
 	}
-	control, err := a.db.Control(ctx)
+	control, err := cr.db.Control(ctx)
 	return control, err == nil && control.State == pg.StateInProduction
 }
 
 // mayRestart leaves a second crash to Pacemaker, and a start with parameters that the watcher does not have.
-func (a *agent) mayRestart(m lastMonitor) bool {
-	return !a.restartedWithin(restartInterval) && cmp.Or(m.Parameters.StartsWith, a.startsWith()) == a.startsWith()
+func (cr *crashHandler) mayRestart(m lastMonitor) bool {
+	return !cr.server.restartedWithin(restartInterval) && cmp.Or(m.Parameters.StartsWith, cr.startsWith()) == cr.startsWith()
 }
 
 // startsWith are the parameters that a server is started with, of those that can be changed while it runs.
-func (a *agent) startsWith() string { return a.conf.BinDir + " " + a.conf.StartOpts }
+func (cr *crashHandler) startsWith() string { return cr.conf.BinDir + " " + cr.conf.StartOpts }
 
 // nobodyFollowed says that the primary's last monitor found no standby that could be promoted.
 func (s scoreState) nobodyFollowed(self string) bool {
@@ -104,34 +104,34 @@ func (s scoreState) nobodyFollowed(self string) bool {
 
 // standbysSuffice says that the cluster can do without this node, which may come back diverged: the election needs no vote of
 // its, Pacemaker has a candidate, and enough standbys are left to confirm that one's commits.
-func (a *agent) standbysSuffice(ctx context.Context, m lastMonitor, s crm.State) bool {
+func (cr *crashHandler) standbysSuffice(ctx context.Context, m lastMonitor, s crm.State) bool {
 	record, err := election.ParseRecord(m.Record)
-	if err != nil || !a.conf.SyncGuard || !record.PromotedLast(a.req.Node()) {
+	if err != nil || !cr.conf.SyncGuard || !record.PromotedLast(cr.req.Node()) {
 		return false
 	}
 	var voters []string
 	for node, score := range m.Scores.Scores {
-		if i, _ := s.On(a.req.Instance, node); score >= 0 && i.Role == crm.RoleUnpromoted && i.Managed && !i.Failed && !i.UnderWay() {
+		if i, _ := s.On(cr.req.Instance, node); score >= 0 && i.Role == crm.RoleUnpromoted && i.Managed && !i.Failed && !i.UnderWay() {
 			voters = append(voters, node)
 		}
 	}
 	return record.SettledBy(voters) &&
 		!slices.ContainsFunc(record.Sync, func(r election.Rule) bool { return r.Need >= len(voters) }) &&
-		slices.ContainsFunc(voters, func(node string) bool { return a.mayBePromoted(s, node) }) &&
-		a.runThisAgent(ctx, voters)
+		slices.ContainsFunc(voters, func(node string) bool { return cr.mayBePromoted(s, node) }) &&
+		cr.runThisAgent(ctx, voters)
 }
 
 // runThisAgent says that none of the nodes has PAF, which would promote whoever is there.
-func (a *agent) runThisAgent(ctx context.Context, nodes []string) bool {
+func (cr *crashHandler) runThisAgent(ctx context.Context, nodes []string) bool {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	versions, err := a.crm.PrivateOfAll(ctx, crm.VersionAttribute(a.req.Instance))
+	versions, err := cr.crm.PrivateOfAll(ctx, crm.VersionAttribute(cr.req.Instance))
 	return err == nil && !slices.ContainsFunc(nodes, func(node string) bool { return versions[node] == "" })
 }
 
 // mayBePromoted says that no constraint speaks against the promoted role on a node.
-func (a *agent) mayBePromoted(s crm.State, node string) bool {
-	i, _ := s.On(a.req.Instance, node)
+func (cr *crashHandler) mayBePromoted(s crm.State, node string) bool {
+	i, _ := s.On(cr.req.Instance, node)
 	return !slices.ContainsFunc(s.Bans, func(b crm.Ban) bool { return b.Node == node && (b.Resource == i.Clone || b.Resource == i.Resource) })
 }
 
@@ -142,8 +142,8 @@ type crashState struct {
 }
 
 // noteParameters leaves their present values for the watcher.
-func (a *agent) noteParameters() {
-	a.remember(func(m *memory) { m.AfterCrash, m.StartsWith = a.conf.AfterCrash, a.startsWith() })
+func (cr *crashHandler) noteParameters() {
+	cr.state.update(func(m *crashState) { m.AfterCrash, m.StartsWith = cr.conf.AfterCrash, cr.startsWith() })
 }
 
 // lastMonitor is what the primary's last monitor has left in the state file. The watcher outlives many, and reads it anew.

@@ -34,37 +34,51 @@ type Process struct {
 
 // agent is one action under way.
 type agent struct {
-	req  ocf.Request
+	req  *request
 	conf config
 	log  *ocf.Logger
-	db   system.Postgres
+
 	crm  system.Cluster
-	host system.Host
+	db   system.Postgres
 	open func(pg.Config) system.Postgres
-	node string // cached by nodeName
+	host system.Host
+	disk system.RecordFile
 
-	disk system.RecordFile // of the record
+	runDir  string   // where what later actions need to know is left
+	environ []string // of the action
+	program string   // the version of this one
 
-	runDir string // where what later actions need to know is left
-	memory *stateFile[memory]
-
-	wayIn    string   // what is wrong with the way on which the instance is asked; empty for nothing
-	stalled  string   // what is wrong with the primary's storage; empty for nothing
-	replays  bool     // the instance that was started lets nobody in yet, and makes progress
-	handover bool     // the start need not wait for the end of the replay, see handsOver
-	environ  []string // of the action
-	program  string   // the version of this one
+	memory   *stateFile[memory]
+	journal  *journal
+	launcher *launcher
 
 	// background is what a promotion does in the cluster while PostgreSQL is promoted. The action
 	// waits for it before it ends.
 	background sync.WaitGroup
 
-	journal  *journal
-	launcher *launcher
-	term     election.Term // that the election has the promotion begin
-	lost     election.Loss // what the election says that this node lacks
-
-	stopsInDoubt bool // more nodes may be stopped than the lists say, see completeStops
+	dir        *runFiles
+	peers      *peerView
+	status     *statusReporter
+	claim      *deathClaim
+	server     *serverControl
+	validator  *configValidator
+	scores     *scoreKeeper
+	cause      *causeFinder
+	records    *recordKeeper
+	storage    *storageWatch
+	judge      *monitorJudge
+	promoter   *promotionDriver
+	archive    *archiveKeeper
+	slots      *slotManager
+	list       *listKeeper
+	divergence *divergenceJudge
+	ballots    *ballotBox
+	receiver   *receiverHold
+	voter      *electionVoter
+	crashes    *crashHandler
+	restarts   *plannedRestart
+	standby    *standbyMonitor
+	primary    *primaryMonitor
 }
 
 type action func(*agent, context.Context) (ocf.ExitCode, error)
@@ -132,8 +146,7 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	journal := newJournal(req, noteDown(sys.Host, p, req, log))
 	code, err := inTime(req, func() (ocf.ExitCode, error) {
 		return contained(log, func() (ocf.ExitCode, error) {
-			a := newAgent(ctx, sys, p, req, log)
-			a.journal = journal
+			a := newAgent(ctx, sys, p, req, log, journal)
 			defer a.keepMemory()
 			return do(a, ctx)
 		})
@@ -171,15 +184,16 @@ func inTime(req ocf.Request, do func() (ocf.ExitCode, error)) (ocf.ExitCode, err
 	return code, err
 }
 
-func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger) *agent {
+func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *journal) *agent {
 	env := func(name string) string { return command.Variable(p.Environ, name) }
 	a := &agent{
-		req: req, conf: readConfig(ctx, sys, req, env("PGSQLMS_LOG_DIR")), log: log,
+		req: newRequest(req, sys.Cluster), conf: readConfig(ctx, sys, req, env("PGSQLMS_LOG_DIR")), log: log, journal: journal,
 		crm: sys.Cluster, host: sys.Host, open: sys.Open, disk: sys.Host.RecordFile(req.Instance),
-		runDir: cmp.Or(env("HA_RSCTMP"), past.DefaultRecentDir),
-		node:   req.Node(), environ: p.Environ, program: p.Version,
+		runDir:  cmp.Or(env("HA_RSCTMP"), past.DefaultRecentDir),
+		environ: p.Environ, program: p.Version,
 	}
 	a.db = sys.Open(a.conf.instance())
+	a.dir = newRunFiles(a.req, a.host, a.runDir)
 	a.memory = openState(a.memoryFile(), log, reconcile)
 	a.wire()
 	return a
@@ -188,29 +202,104 @@ func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request
 // wire builds the parts of the agent, each from those below it.
 func (a *agent) wire() {
 	a.launcher = newLauncher(a.host, a.environ, a.limitsOf, a.keepMemory)
+	all := a.memory.all()
+	a.peers = newPeerView(a.req, a.log, a.crm)
+	a.status = newStatusReporter(
+		a.req, a.log, a.crm, a.host, a.program, field(all, func(m *memory) *nodestatusState { return &m.nodestatusState }),
+	)
+	a.claim = newDeathClaim(a.req, a.log, a.db, a.host, a.launcher, a.dir)
+	a.server = newServerControl(
+		a.req, &a.conf, a.log, a.db, a.open, a.host, field(all, func(m *memory) *serverState { return &m.serverState }),
+		a.dir, a.claim,
+	)
+	a.validator = newConfigValidator(a.req, &a.conf, a.crm, a.db)
+	a.scores = newScoreKeeper(
+		a.req, &a.conf, a.log, a.crm, a.host, field(all, func(m *memory) *scoreState { return &m.scoreState }), a.server,
+	)
+	a.cause = newCauseFinder(a.req, a.log, a.crm, a.host, a.journal, a.launcher, a.dir, a.scores)
+	a.records = newRecordKeeper(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, a.disk, a.program,
+		field(all, func(m *memory) *recordState { return &m.recordState }), a.journal, a.peers, a.server, a.cause,
+		a.notStreaming,
+	)
+	a.storage = newStorageWatch(
+		a.req, &a.conf, a.log, a.db, a.host, field(all, func(m *memory) *storageState { return &m.storageState }), a.dir,
+		a.status, a.server, a.scores, a.records,
+	)
+	a.judge = newMonitorJudge(
+		a.req, &a.conf, a.log, a.crm, a.db, field(all, func(m *memory) *judgeState { return &m.judgeState }), a.server,
+		a.validator,
+	)
+	a.promoter = newPromotionDriver(
+		a.req, &a.conf, a.log, a.db, a.host, field(all, func(m *memory) *promotionState { return &m.promotionState }),
+		a.server,
+	)
+	a.archive = newArchiveKeeper(
+		a.req, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *archiveState { return &m.archiveState }), a.launcher,
+		a.dir, a.server, a.scores,
+	)
+	a.slots = newSlotManager(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *slotsState { return &m.slotsState }),
+		a.server, a.scores,
+	)
+	a.list = newListKeeper(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *syncrepState { return &m.syncrepState }),
+		a.peers, a.server, a.scores, a.records,
+	)
+	a.divergence = newDivergenceJudge(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *divergeState { return &m.divergeState }),
+		a.journal, a.launcher, a.peers, a.status, a.server, a.scores, a.records,
+	)
+	a.ballots = newBallotBox(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *ballotState { return &m.ballotState }),
+		a.journal, a.peers, a.server, a.scores, a.records, a.archive,
+	)
+	a.receiver = newReceiverHold(
+		a.req, a.log, a.crm, a.db, a.host, a.launcher, a.dir, a.server, a.records, a.divergence, a.ballots,
+	)
+	a.voter = newElectionVoter(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *voteState { return &m.voteState }),
+		a.journal, &a.background, a.dir, a.peers, a.status, a.server, a.scores, a.cause, a.records, a.list, a.ballots,
+		a.receiver,
+	)
+	a.crashes = newCrashHandler(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *crashState { return &m.crashState }), a.dir,
+		a.claim, a.server, a.scores, a.records, a.readLastMonitor,
+	)
+	a.restarts = newPlannedRestart(
+		a.req, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *restartState { return &m.restartState }), a.launcher,
+		a.status, a.claim, a.server,
+	)
+	a.standby = newStandbyMonitor(
+		a.req, &a.conf, a.log, a.db, a.host, field(all, func(m *memory) *standbyState { return &m.standbyState }), a.peers,
+		a.status, a.server, a.scores, a.records, a.slots, a.list, a.divergence, a.receiver, a.voter, a.restarts,
+	)
+	a.primary = newPrimaryMonitor(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, a.server, a.scores, a.records, a.list, a.ballots,
+	)
 }
 
-func (a *agent) openInstance() { a.db = a.open(a.conf.instance()) }
+func (srv *serverControl) openInstance() { srv.db = srv.open(srv.conf.instance()) }
 
 // refuse is how an action ends with an error that carries its exit code.
 func refuse(err error) (ocf.ExitCode, error) { return ocf.CodeOf(err), err }
 
 // nodeName is this node's name in the cluster: from Pacemaker, or asked for where a
 // person runs the action.
-func (a *agent) nodeName(ctx context.Context) (string, error) {
-	if a.node != "" {
-		return a.node, nil
+func (rq *request) nodeName(ctx context.Context) (string, error) {
+	if rq.node != "" {
+		return rq.node, nil
 	}
-	name, err := a.crm.NodeName(ctx)
+	name, err := rq.names.NodeName(ctx)
 	if err != nil {
 		return "", reasonTools.Because(err)
 	}
-	a.node = name
+	rq.node = name
 	return name, nil
 }
 
 // transition is the promotion under way as Pacemaker's lists describe it.
-func (a *agent) transition() election.Transition { return election.Classify(lists(a.req.Notify)) }
+func (rq *request) transition() election.Transition { return election.Classify(lists(rq.Notify)) }
 
 func lists(n ocf.Notification) election.Lists {
 	return election.Lists{
@@ -220,4 +309,4 @@ func lists(n ocf.Notification) election.Lists {
 }
 
 // knownName returns what nodeName has found before.
-func (a *agent) knownName() string { return a.node }
+func (rq *request) knownName() string { return rq.node }

@@ -18,14 +18,14 @@ import (
 const restoreCommand = "restore_command"
 
 // passArchive is for the monitor of a standby that the new primary would let stream.
-func (a *agent) passArchive(ctx context.Context) error {
-	programs := a.db.RestoreHangs(restorePatience)
-	if programs == "" || !a.writesWaitForThisNode(ctx) {
+func (sb *standbyMonitor) passArchive(ctx context.Context) error {
+	programs := sb.db.RestoreHangs(restorePatience)
+	if programs == "" || !sb.writesWaitForThisNode(ctx) {
 		return nil
 	}
-	a.log.Warnf("writes wait for this standby, and it waits for restore_command (%s), which has brought nothing for %s: "+
+	sb.log.Warnf("writes wait for this standby, and it waits for restore_command (%s), which has brought nothing for %s: "+
 		"it is started again without it", programs, restorePatience)
-	return a.startAgain(ctx, a.db.WithSetting(restoreCommand, ""))
+	return sb.server.startAgain(ctx, sb.db.WithSetting(restoreCommand, ""))
 }
 
 // errArchiveHangs says that a server which is being started waits for restore_command.
@@ -33,46 +33,46 @@ var errArchiveHangs = errors.New("restore_command does not answer")
 
 // archiveHangs tells whether a start waits for an archive that does not answer. A backup needs one where there
 // is no primary.
-func (a *agent) archiveHangs() func() bool {
+func (srv *serverControl) archiveHangs() func() bool {
 	looked := time.Now()
 	return func() bool {
 		if time.Since(looked) < restorePatience {
 			return false
 		}
 		looked = looked.Add(obstacleEvery)
-		return a.db.RestoreHangs(restorePatience) != "" && (len(a.req.Notify.Promoted) > 0 || !a.mayBeBackup())
+		return srv.db.RestoreHangs(restorePatience) != "" && (len(srv.req.Notify.Promoted) > 0 || !srv.mayBeBackup())
 	}
 }
 
-func (a *agent) startWithoutArchive(ctx context.Context) error {
-	a.log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it", a.conf.DataDir, restorePatience)
-	return a.startAgain(ctx, a.db.WithSetting(restoreCommand, ""))
+func (srv *serverControl) startWithoutArchive(ctx context.Context) error {
+	srv.log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it", srv.conf.DataDir, restorePatience)
+	return srv.startAgain(ctx, srv.db.WithSetting(restoreCommand, ""))
 }
 
 // archiveAgain is how long a standby does without its archive before that is tried once more.
 const archiveAgain = 10 * time.Minute
 
 // useArchive is for the monitor of a standby whose next WAL the primary has not kept. It may be in the archive.
-func (a *agent) useArchive(ctx context.Context) error {
-	if a.db.RunsWithout(restoreCommand) < archiveAgain {
+func (sb *standbyMonitor) useArchive(ctx context.Context) error {
+	if sb.db.RunsWithout(restoreCommand) < archiveAgain {
 		return nil
 	}
-	a.log.Warnf("the primary has removed WAL that this standby needs, and it runs without restore_command: it is started again with it")
-	return a.startAgain(ctx, a.db)
+	sb.log.Warnf("the primary has removed WAL that this standby needs, and it runs without restore_command: it is started again with it")
+	return sb.server.startAgain(ctx, sb.db)
 }
 
 // startAgain restarts a standby within an action.
-func (a *agent) startAgain(ctx context.Context, as system.Postgres) error {
-	f := a.newFarewell(ctx, nil, true)
+func (srv *serverControl) startAgain(ctx context.Context, as system.Postgres) error {
+	f := srv.newFarewell(ctx, nil, true)
 	f.leastWait = 0
-	if err := a.shutDown(ctx, restartSteps, f); err != nil {
+	if err := srv.shutDown(ctx, restartSteps, f); err != nil {
 		return err
 	}
 	failpoint.Hit("standby-down")
-	configured := a.db
-	defer func() { a.db = configured }()
-	a.db = as
-	return a.startStandby(ctx)
+	configured := srv.db
+	defer func() { srv.db = configured }()
+	srv.db = as
+	return srv.startStandby(ctx)
 }
 
 // restartSteps are both safe for a standby. The first spares it replaying.
@@ -80,12 +80,12 @@ var restartSteps = []step{{pg.Fast, 0.3}, {pg.Immediate, 0.5}}
 
 // writesWaitForThisNode says whether the new primary needs more standbys for a commit than there are
 // beside this one.
-func (a *agent) writesWaitForThisNode(ctx context.Context) bool {
-	self, err := a.nodeName(ctx)
+func (sb *standbyMonitor) writesWaitForThisNode(ctx context.Context) bool {
+	self, err := sb.req.nodeName(ctx)
 	if err != nil {
 		return false
 	}
-	record, err := a.recordSoon(ctx)
+	record, err := sb.records.recordSoon(ctx)
 	if err != nil || record == nil || len(record.Sync) == 0 {
 		return false
 	}
@@ -96,9 +96,9 @@ func (a *agent) writesWaitForThisNode(ctx context.Context) bool {
 	if !rule.WaitsFor(self) {
 		return false
 	}
-	scores, err := a.readScores(ctx, without(without(rule.Of, self), rule.Primary))
+	scores, err := sb.scores.readScores(ctx, without(without(rule.Of, self), rule.Primary))
 	if err != nil {
-		a.log.Infof("it is not known whether writes wait for this standby: %v", err)
+		sb.log.Infof("it is not known whether writes wait for this standby: %v", err)
 		return false
 	}
 	for _, score := range scores {

@@ -19,11 +19,11 @@ func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
 	b := realInstance{realAgent(t, "")}
 	b.down(t, pg.Fast)
 	primary := b.copied(t)
-	require.NoError(t, primary.startStandby(t.Context()))
+	require.NoError(t, primary.server.startStandby(t.Context()))
 	primary.promoted(t)
 	b.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
 		"restore_command = 'test -e hold && sleep 100; exit 1'\n")
-	require.NoError(t, b.startStandby(t.Context()))
+	require.NoError(t, b.server.startStandby(t.Context()))
 	streams := func() bool {
 		return b.sql(t, "SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'") == "1"
 	}
@@ -33,13 +33,13 @@ func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
 	_, err := b.db.HaltReceiver(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, b.db.ResumeReceiver())
-	b.req = recurringMonitor()
+	b.req.Request = recurringMonitor()
 	cluster := b.crm.(*fakeCluster)
 	cluster.scores["c"] = 1001
 	monitor := func() error {
-		status, err := b.look(t.Context())
+		status, err := b.server.look(t.Context())
 		require.NoError(t, err)
-		return b.watch(t.Context(), status)
+		return b.standby.watch(t.Context(), status)
 	}
 	require.Eventually(t, func() bool { return b.db.RestoreHangs(restorePatience) != "" }, time.Minute, pollEvery)
 	cluster.property = "serial=1 timeline=1 node=c sync=c:0"
@@ -53,7 +53,7 @@ func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
 	require.Positive(t, b.db.RunsWithout(restoreCommand))
 	require.Eventually(t, streams, 30*time.Second, pollEvery, "sooner than the command ends")
 
-	require.NoError(t, b.useArchive(t.Context()))
+	require.NoError(t, b.standby.useArchive(t.Context()))
 	require.Positive(t, b.db.RunsWithout(restoreCommand), "it is not tried every minute")
 }
 
@@ -65,10 +65,10 @@ func TestRealStartDoesNotWaitForTheArchive(t *testing.T) {
 	require.NoError(t, os.WriteFile(hold, nil, 0o644))
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second)
 	defer cancel()
-	require.NoError(t, a.startStandby(ctx))
+	require.NoError(t, a.server.startStandby(ctx))
 	require.Empty(t, a.sql(t, "SHOW restore_command"))
 
 	require.NoError(t, os.Remove(hold))
-	require.NoError(t, a.startAgain(ctx, a.db))
+	require.NoError(t, a.server.startAgain(ctx, a.db))
 	require.NotEmpty(t, a.sql(t, "SHOW restore_command"))
 }

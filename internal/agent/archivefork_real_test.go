@@ -24,10 +24,10 @@ func TestRealNewPrimaryArchivesItsFirstSegment(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a := realInstance{realAgent(t, c.settings)}
 			a.promoted(t)
-			a.req = recurringMonitor()
+			a.req.Request = recurringMonitor()
 			a.sql(t, c.sql+";")
 			before := a.segmentNow(t)
-			_, err := a.archiveLeft(t.Context())
+			_, err := a.archive.archiveLeft(t.Context())
 			require.NoError(t, err)
 			assert.Equal(t, c.ends, a.segmentNow(t) != before)
 		})

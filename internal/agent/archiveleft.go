@@ -45,36 +45,36 @@ const (
 )
 
 // archiveLater starts the process, unless there is one.
-func (a *agent) archiveLater(ctx context.Context) {
-	if err := a.launcher.start(ctx, archiveAction); err != nil {
-		a.log.Infof("whether the archive has all WAL is looked at by a later monitor: %v", err)
+func (ar *archiveKeeper) archiveLater(ctx context.Context) {
+	if err := ar.launcher.start(ctx, archiveAction); err != nil {
+		ar.log.Infof("whether the archive has all WAL is looked at by a later monitor: %v", err)
 	}
 }
 
 // followArchive is for a primary's monitors. They tell how far the archive reaches, or see to it that it gets there.
-func (a *agent) followArchive(ctx context.Context, t wal.Timeline) {
-	m := a.remembered()
-	if !a.req.Recurring() || system.Within(a.host, m.ArchiveSeen, archiveEvery) {
+func (ar *archiveKeeper) followArchive(ctx context.Context, t wal.Timeline) {
+	m := ar.state.get()
+	if !ar.req.Recurring() || system.Within(ar.host, m.ArchiveSeen, archiveEvery) {
 		return
 	}
-	a.remember(func(m *memory) { m.ArchiveSeen = a.host.Now() })
-	h, err := a.history(t)
+	ar.state.update(func(m *archiveState) { m.ArchiveSeen = ar.host.Now() })
+	h, err := ar.server.history(t)
 	if err != nil {
 		return
 	}
-	files, err := a.db.LogFiles(h)
+	files, err := ar.db.LogFiles(h)
 	if err != nil {
-		a.log.Debugf("it is not known what the archive has: %v", err)
+		ar.log.Debugf("it is not known what the archive has: %v", err)
 		return
 	}
-	a.closeGap(ctx, files)
+	ar.closeGap(ctx, files)
 	last, left := reach(files, t)
 	switch {
 	case !archives(files, t):
-	case m.mayMissInArchive(a.host, a.promotedAt(), t, left):
-		a.archiveLater(ctx)
+	case m.mayMissInArchive(ar.host, ar.server.promotedAt(), t, left):
+		ar.archiveLater(ctx)
 	case len(left) == 0 && last != "":
-		a.tellReach(ctx, last)
+		ar.tellReach(ctx, last)
 	}
 }
 
@@ -98,22 +98,22 @@ func gap(last string, files []pg.LogFile, segmentBytes uint64) (from, to string)
 }
 
 // tellGap lets `pgsqlms check` know of what no node has any more.
-func (a *agent) tellGap(ctx context.Context, from, to string) {
-	a.log.Warnf("the archive lacks WAL from %s to before %s: the last primary had not archived it, and it is not here any more", from, to)
-	if err := a.crm.SetPrivate(ctx, a.req.Node(), crm.ArchiveGapAttribute(a.req.Instance), from+" "+to); err != nil {
-		a.log.Infof("pgsqlms check does not know what the archive lacks: %v", err)
+func (ar *archiveKeeper) tellGap(ctx context.Context, from, to string) {
+	ar.log.Warnf("the archive lacks WAL from %s to before %s: the last primary had not archived it, and it is not here any more", from, to)
+	if err := ar.crm.SetPrivate(ctx, ar.req.Node(), crm.ArchiveGapAttribute(ar.req.Instance), from+" "+to); err != nil {
+		ar.log.Infof("pgsqlms check does not know what the archive lacks: %v", err)
 	}
-	a.rememberNow(func(m *memory) { m.ArchiveGap = to })
+	ar.state.save(func(m *archiveState) { m.ArchiveGap = to })
 }
 
 // inheritGaps has a new primary look after the gaps that earlier ones have told, because only a primary sees a backup. Asked
 // here, it costs the monitors nothing.
-func (a *agent) inheritGaps(ctx context.Context) {
+func (ar *archiveKeeper) inheritGaps(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, promotionWatched)
 	defer cancel()
-	told, err := a.crm.PrivateOfAll(ctx, crm.ArchiveGapAttribute(a.req.Instance))
+	told, err := ar.crm.PrivateOfAll(ctx, crm.ArchiveGapAttribute(ar.req.Instance))
 	if err != nil {
-		a.log.Debugf("it is not known whether an earlier primary has found a gap in the archive: %v", err)
+		ar.log.Debugf("it is not known whether an earlier primary has found a gap in the archive: %v", err)
 		return
 	}
 	last := ""
@@ -123,42 +123,42 @@ func (a *agent) inheritGaps(ctx context.Context) {
 			last = max(last, to)
 		}
 	}
-	a.rememberNow(func(m *memory) { m.ArchiveGap = last })
+	ar.state.save(func(m *archiveState) { m.ArchiveGap = last })
 }
 
 // closeGap is for a monitor: after a backup that began later nobody needs what is missing. A backup from a primary leaves a file.
-func (a *agent) closeGap(ctx context.Context, files []pg.LogFile) {
-	after := a.remembered().ArchiveGap
+func (ar *archiveKeeper) closeGap(ctx context.Context, files []pg.LogFile) {
+	after := ar.state.get().ArchiveGap
 	if after == "" || !slices.ContainsFunc(files, func(f pg.LogFile) bool { return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:] }) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, scoreWait)
 	defer cancel()
-	name := crm.ArchiveGapAttribute(a.req.Instance)
-	told, err := a.crm.PrivateOfAll(ctx, name)
+	name := crm.ArchiveGapAttribute(ar.req.Instance)
+	told, err := ar.crm.PrivateOfAll(ctx, name)
 	if err == nil {
-		err = forEach(slices.Collect(maps.Keys(told)), func(node string) error { return a.crm.DeletePrivate(ctx, node, name) })
+		err = forEach(slices.Collect(maps.Keys(told)), func(node string) error { return ar.crm.DeletePrivate(ctx, node, name) })
 	}
 	if err == nil {
-		a.remember(func(m *memory) { m.ArchiveGap = "" })
+		ar.state.update(func(m *archiveState) { m.ArchiveGap = "" })
 	}
 }
 
 // tellReach lets every node know the last file up to which the archive has all.
-func (a *agent) tellReach(ctx context.Context, last string) {
-	m, scores := a.remembered(), a.lastScores()
+func (ar *archiveKeeper) tellReach(ctx context.Context, last string) {
+	m, scores := ar.state.get(), ar.scores.lastScores()
 	told := strings.Join(slices.Concat([]string{last}, scores.Nodes, scores.Ready), " ") // who was away has forgotten it
-	if m.ArchiveTold == told && system.Within(a.host, m.ArchiveToldAt, toldAgainAfter) {
+	if m.ArchiveTold == told && system.Within(ar.host, m.ArchiveToldAt, toldAgainAfter) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, scoreWait)
 	defer cancel()
-	err := forEach(scores.Nodes, func(node string) error { return a.crm.SetPrivate(ctx, node, a.attribute(attrArchived), last) })
+	err := forEach(scores.Nodes, func(node string) error { return ar.crm.SetPrivate(ctx, node, ar.req.attribute(attrArchived), last) })
 	if err != nil {
-		a.log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
+		ar.log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
 		return
 	}
-	a.remember(func(m *memory) { m.ArchiveTold, m.ArchiveToldAt = told, a.host.Now() })
+	ar.state.update(func(m *archiveState) { m.ArchiveTold, m.ArchiveToldAt = told, ar.host.Now() })
 }
 
 // archives says whether a primary on timeline t archives: then its own files have marks.
@@ -167,17 +167,17 @@ func archives(files []pg.LogFile, t wal.Timeline) bool {
 }
 
 // tellLastReach is for a primary that was shut down: by then its archiver has come further than its monitors have told.
-func (a *agent) tellLastReach(ctx context.Context, self string, t wal.Timeline) {
-	h, err := a.history(t)
+func (ar *archiveKeeper) tellLastReach(ctx context.Context, self string, t wal.Timeline) {
+	h, err := ar.server.history(t)
 	if err != nil {
 		return
 	}
-	files, err := a.db.LogFiles(h)
+	files, err := ar.db.LogFiles(h)
 	if last, _ := reach(files, t); err == nil && last != "" && archives(files, t) {
-		err = a.crm.SetPrivate(ctx, self, a.attribute(attrArchived), last)
+		err = ar.crm.SetPrivate(ctx, self, ar.req.attribute(attrArchived), last)
 	}
 	if err != nil {
-		a.log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
+		ar.log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
 	}
 }
 
@@ -208,31 +208,31 @@ func reach(files []pg.LogFile, t wal.Timeline) (last string, left []string) {
 }
 
 // archiveLeft is the action of the process.
-func (a *agent) archiveLeft(ctx context.Context) (ocf.ExitCode, error) {
-	lock, err := a.host.TryLock(a.path(archiveLock))
+func (ar *archiveKeeper) archiveLeft(ctx context.Context) (ocf.ExitCode, error) {
+	lock, err := ar.host.TryLock(ar.dir.path(archiveLock))
 	if err != nil {
 		return ocf.Success, nil //nolint:nilerr // there is another one
 	}
 	defer lock.Close()
-	conn, err := a.db.Connect(ctx)
+	conn, err := ar.db.Connect(ctx)
 	if err != nil {
 		return refuse(err)
 	}
 	defer conn.Close()
-	l := leftLog{a: a, conn: conn}
+	l := leftLog{ar: ar, conn: conn}
 	archives, err := conn.Archives(ctx)
 	if err == nil && archives {
 		err = l.bringIn(ctx)
 	}
 	if err != nil {
-		a.log.Infof("a later monitor sees to it that the archive has all WAL: %v", err)
+		ar.log.Infof("a later monitor sees to it that the archive has all WAL: %v", err)
 	}
 	return ocf.Success, nil
 }
 
 // leftLog is what was written on timelines that have been left.
 type leftLog struct {
-	a    *agent
+	ar   *archiveKeeper
 	conn system.Conn
 
 	seen []string // files that the standby had marked as archived
@@ -252,12 +252,12 @@ func (l *leftLog) promoted(ctx context.Context) (wal.Timeline, error) {
 	if err != nil {
 		return 0, err
 	}
-	if !status.InRecovery && l.a.remembered().ArchiveOf == status.Current.Timeline {
+	if !status.InRecovery && l.ar.state.get().ArchiveOf == status.Current.Timeline {
 		return status.Current.Timeline, nil
 	}
 	wait, cancel := context.WithTimeout(ctx, promotionWatched)
 	defer cancel()
-	told, err := l.a.crm.PrivateOfAll(wait, l.a.attribute(attrArchived))
+	told, err := l.ar.crm.PrivateOfAll(wait, l.ar.req.attribute(attrArchived))
 	if err == nil && status.InRecovery {
 		status, err = l.awaitPromotion(wait, told)
 	}
@@ -269,11 +269,11 @@ func (l *leftLog) promoted(ctx context.Context) (wal.Timeline, error) {
 
 // awaitPromotion takes the marks away before the promotion ends, because the first checkpoint after it removes files.
 func (l *leftLog) awaitPromotion(ctx context.Context, told map[string]string) (status pg.Status, err error) {
-	t, err := l.a.db.NewestTimeline()
+	t, err := l.ar.db.NewestTimeline()
 	if err != nil {
 		return status, err
 	}
-	h, err := l.a.history(t)
+	h, err := l.ar.server.history(t)
 	if err != nil {
 		return status, err
 	}
@@ -291,7 +291,7 @@ func (l *leftLog) awaitPromotion(ctx context.Context, told map[string]string) (s
 
 // review is for a new primary: it takes the marks from what the archive may lack, and tells what is missing here.
 func (l *leftLog) review(ctx context.Context, t wal.Timeline, told map[string]string) error {
-	h, err := l.a.history(t)
+	h, err := l.ar.server.history(t)
 	if err != nil {
 		return err
 	}
@@ -299,17 +299,17 @@ func (l *leftLog) review(ctx context.Context, t wal.Timeline, told map[string]st
 	if err := l.doubt(h, last); err != nil {
 		return err
 	}
-	l.a.inheritGaps(ctx)
+	l.ar.inheritGaps(ctx)
 	if last == "" {
-		l.a.log.Infof("it is not known what the last primary had archived: all WAL of its timeline that is here is archived again")
-	} else if files, err := l.a.db.LogFiles(h); err == nil {
-		control, _ := l.a.db.Control(ctx) // without it there is none to be seen
+		l.ar.log.Infof("it is not known what the last primary had archived: all WAL of its timeline that is here is archived again")
+	} else if files, err := l.ar.db.LogFiles(h); err == nil {
+		control, _ := l.ar.db.Control(ctx) // without it there is none to be seen
 		if from, to := gap(last, files, control.Segment); from != "" {
-			l.a.tellGap(ctx, from, to)
+			l.ar.tellGap(ctx, from, to)
 		}
 	}
 	l.archiveFork(ctx, h)
-	l.a.rememberNow(func(m *memory) { m.ArchiveOf = t })
+	l.ar.state.save(func(m *archiveState) { m.ArchiveOf = t })
 	return nil
 }
 
@@ -320,13 +320,13 @@ func (l *leftLog) archiveFork(ctx context.Context, h wal.History) {
 		return
 	}
 	if err := l.conn.EndFirstSegment(ctx, h.Parent().End); err != nil {
-		l.a.log.Infof("the archive gets the first WAL file of timeline %d only when that is full: %v", h.Timeline, err)
+		l.ar.log.Infof("the archive gets the first WAL file of timeline %d only when that is full: %v", h.Timeline, err)
 	}
 }
 
 // doubt takes the marks from complete files after the last one that is known to be in the archive.
 func (l *leftLog) doubt(h wal.History, last string) error {
-	files, err := l.a.db.LogFiles(h)
+	files, err := l.ar.db.LogFiles(h)
 	if err != nil {
 		return err
 	}
@@ -338,16 +338,16 @@ func (l *leftLog) doubt(h wal.History, last string) error {
 		doubtful = append(doubtful, f.Name)
 	}
 	l.seen = append(l.seen, doubtful...)
-	return l.a.db.MarkLogFiles(doubtful, pg.Unmarked)
+	return l.ar.db.MarkLogFiles(doubtful, pg.Unmarked)
 }
 
 // settle has the archiver take what the archive lacks.
 func (l *leftLog) settle(ctx context.Context, t wal.Timeline) error {
-	h, err := l.a.history(t)
+	h, err := l.ar.server.history(t)
 	if err != nil {
 		return err
 	}
-	files, err := l.a.db.LogFiles(h)
+	files, err := l.ar.db.LogFiles(h)
 	if err != nil {
 		return err
 	}
@@ -357,23 +357,23 @@ func (l *leftLog) settle(ctx context.Context, t wal.Timeline) error {
 	}
 	has, err := l.refused(ctx, h, names)
 	if err != nil {
-		l.a.log.Debugf("%s of the last timeline are left to the archiver: %v", filesText(names), err)
-		l.a.rememberNow(func(m *memory) { m.ArchiveFailed = l.a.host.Now() })
+		l.ar.log.Debugf("%s of the last timeline are left to the archiver: %v", filesText(names), err)
+		l.ar.state.save(func(m *archiveState) { m.ArchiveFailed = l.ar.host.Now() })
 	}
 	rest := slices.DeleteFunc(names, func(name string) bool { return slices.Contains(has, name) })
 	if len(has) > 0 {
-		l.a.log.Warnf("the archive refuses %s of the last timeline, and takes others: they are taken for archived", filesText(has))
+		l.ar.log.Warnf("the archive refuses %s of the last timeline, and takes others: they are taken for archived", filesText(has))
 	}
 	if len(rest) > 0 && err == nil {
-		l.a.log.Infof("%s of the last timeline, which the last primary may not have archived, are archived here", filesText(rest))
+		l.ar.log.Infof("%s of the last timeline, which the last primary may not have archived, are archived here", filesText(rest))
 	}
-	if err := l.a.db.MarkLogFiles(has, pg.ArchiveDone); err != nil {
+	if err := l.ar.db.MarkLogFiles(has, pg.ArchiveDone); err != nil {
 		return err
 	}
-	if err := l.a.db.ArchiveRest(rest); err != nil {
+	if err := l.ar.db.ArchiveRest(rest); err != nil {
 		return err
 	}
-	return l.a.db.WakeArchiver()
+	return l.ar.db.WakeArchiver()
 }
 
 func filesText(names []string) string {
@@ -390,7 +390,7 @@ var (
 
 // refused are the files that the archive refuses because it has them. With an error, they are those found until then.
 func (l *leftLog) refused(ctx context.Context, h wal.History, names []string) ([]string, error) {
-	if err := l.a.db.MarkLogFiles(names, pg.Unmarked); err != nil {
+	if err := l.ar.db.MarkLogFiles(names, pg.Unmarked); err != nil {
 		return nil, err
 	}
 	var histories, others []string
@@ -472,7 +472,7 @@ func (l *leftLog) refusedFirst(ctx context.Context, h wal.History, names []strin
 // offerEach is for files that the archive seems to have. The search has tried some of them only, and one that a lost node had
 // begun leaves gaps. An archive that has gone away meanwhile refuses them, too: that is an error.
 func (l *leftLog) offerEach(ctx context.Context, h wal.History, names []string) error {
-	if _, err := l.a.db.Archive(ctx, names); err != nil && !errors.Is(err, pg.ErrNoArchiveCommand) {
+	if _, err := l.ar.db.Archive(ctx, names); err != nil && !errors.Is(err, pg.ErrNoArchiveCommand) {
 		return err
 	}
 	return l.takesOthers(ctx, h)
@@ -482,20 +482,20 @@ func (l *leftLog) offerEach(ctx context.Context, h wal.History, names []string) 
 func (l *leftLog) offer(ctx context.Context, name string) (taken bool, err error) {
 	before, err := l.conn.Archived(ctx)
 	if err == nil {
-		err = l.a.db.MarkLogFile(name, pg.ArchiveReady)
+		err = l.ar.db.MarkLogFile(name, pg.ArchiveReady)
 	}
 	if err != nil {
 		return false, err
 	}
 	tries := failures{of: func(failed string) bool { return failed == name }, last: before}
 	err = l.await(ctx, func(now pg.Archived) (bool, error) {
-		if taken, err = l.a.db.IsArchived(name); taken || err != nil {
+		if taken, err = l.ar.db.IsArchived(name); taken || err != nil {
 			return taken, err
 		}
 		if !tries.enough(now) {
 			return false, nil
 		}
-		return true, l.a.db.MarkLogFile(name, pg.Unmarked)
+		return true, l.ar.db.MarkLogFile(name, pg.Unmarked)
 	})
 	return taken, err
 }
@@ -516,7 +516,7 @@ func (l *leftLog) takesOthers(ctx context.Context, h wal.History) error {
 		case tries.enough(now):
 			return false, errArchiveFails
 		}
-		files, err := l.a.db.LogFiles(h)
+		files, err := l.ar.db.LogFiles(h)
 		if err == nil && !slices.ContainsFunc(files, func(f pg.LogFile) bool { return isOwn(f) && f.Mark == pg.ArchiveReady }) {
 			err = l.conn.SwitchSegment(ctx)
 		}
@@ -548,7 +548,7 @@ func (l *leftLog) await(ctx context.Context, done func(pg.Archived) (bool, error
 	return poll(ctx, archiveLook, func() (bool, error) {
 		if time.Since(woken) >= archiveTries*time.Second { // between its tries it pauses for a second
 			woken = time.Now()
-			if err := l.a.db.WakeArchiver(); err != nil {
+			if err := l.ar.db.WakeArchiver(); err != nil {
 				return false, err
 			}
 		}

@@ -39,9 +39,9 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			b := a.copied(t)
 			a.configure(t, command)
 			b.configure(t, command+"primary_conninfo = 'host="+a.conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
-			require.NoError(t, a.startStandby(t.Context()))
+			require.NoError(t, a.server.startStandby(t.Context()))
 			a.promoted(t)
-			require.NoError(t, b.startStandby(t.Context()))
+			require.NoError(t, b.server.startStandby(t.Context()))
 
 			files := func() (names []string) {
 				entries, err := os.ReadDir(archive)
@@ -73,10 +73,10 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			require.Eventually(t, func() bool { return b.sql(t, "SELECT pg_last_wal_replay_lsn() >= '"+end+"'") == "t" }, time.Minute, pollEvery)
 			a.down(t, pg.Immediate)
 
-			b.req = recurringMonitor()
+			b.req.Request = recurringMonitor()
 			over := make(chan ocf.ExitCode, 1)
 			go func() {
-				code, _ := b.archiveLeft(t.Context())
+				code, _ := b.archive.archiveLeft(t.Context())
 				over <- code
 			}()
 			require.NoError(t, os.Remove(filepath.Join(archive, "hold")))
@@ -101,9 +101,9 @@ func archiving(t *testing.T) (a realInstance, archive string) {
 	a.run(t, "initdb", "-D", a.conf.DataDir, "-A", "peer", "--no-sync", "--no-locale", "--wal-segsize=1")
 	a.configure(t, "listen_addresses = ''\nshared_buffers = 4MB\narchive_mode = on\nwal_keep_size = '1GB'\n"+
 		"archive_command = 'test ! -f "+archive+"/%f && cp %p "+archive+"/%f'\n")
-	require.NoError(t, a.startStandby(t.Context()))
+	require.NoError(t, a.server.startStandby(t.Context()))
 	a.promoted(t)
-	a.req = recurringMonitor()
+	a.req.Request = recurringMonitor()
 	return a, archive
 }
 
@@ -117,8 +117,8 @@ func (a realInstance) archivesAll(t *testing.T) {
 func (a realInstance) promotedAgain(t *testing.T) {
 	t.Helper()
 	a.down(t, pg.Fast)
-	a.req = recurringMonitor()
-	require.NoError(t, a.startStandby(t.Context()))
+	a.req.Request = recurringMonitor()
+	require.NoError(t, a.server.startStandby(t.Context()))
 	a.promoted(t)
 }
 
@@ -143,7 +143,7 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 	require.NoError(t, a.db.MarkLogFiles(append([]string{has}, lacks...), pg.Unmarked))
 	a.remember(func(m *memory) { m.ArchiveOf = 5 })
 
-	_, err := a.archiveLeft(t.Context())
+	_, err := a.archive.archiveLeft(t.Context())
 	require.NoError(t, err)
 	done, err := a.db.IsArchived(has)
 	require.NoError(t, err)
@@ -160,13 +160,13 @@ func TestRealBackupClosesAGapOfAnotherPrimary(t *testing.T) {
 	cluster := a.crm.(*fakeCluster)
 	cluster.private["a archive-gap-pgsqld"] = "000000010000000000000001 000000010000000000000002"
 	cluster.private["b archived-pgsqld"] = "00000002.history"
-	_, err := a.archiveLeft(t.Context())
+	_, err := a.archive.archiveLeft(t.Context())
 	require.NoError(t, err)
 	a.forget()
 	monitor := func() {
-		a.req = recurringMonitor()
+		a.req.Request = recurringMonitor()
 		a.remember(func(m *memory) { m.ArchiveSeen = time.Time{} })
-		a.followArchive(t.Context(), 2)
+		a.archive.followArchive(t.Context(), 2)
 	}
 	monitor()
 	require.Contains(t, cluster.private, "a archive-gap-pgsqld")
@@ -185,9 +185,9 @@ func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
 	a.configure(t, "archive_command = 'false'\n")
 	b.configure(t, "primary_conninfo = 'host="+a.conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
 		map[bool]string{true: "wal_keep_segments", false: "wal_keep_size"}[b.before13(t)]+" = 0\n")
-	require.NoError(t, a.startStandby(t.Context()))
+	require.NoError(t, a.server.startStandby(t.Context()))
 	a.promoted(t)
-	require.NoError(t, b.startStandby(t.Context()))
+	require.NoError(t, b.server.startStandby(t.Context()))
 	lacks := func() bool {
 		r, err := a.db.Report(t.Context())
 		w, _ := pg.New(b.conf.instance()).Waits(t.Context())

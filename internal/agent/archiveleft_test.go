@@ -60,7 +60,7 @@ func TestHowFarTheArchiveReachesIsTold(t *testing.T) {
 		a.remember(func(m *memory) { m.Nodes = []string{"a", "b"} })
 		told := func(last string) bool {
 			clear(cluster.private)
-			a.tellReach(t.Context(), last)
+			a.archive.tellReach(t.Context(), last)
 			return cluster.private["a archived-pgsqld"] == last && cluster.private["b archived-pgsqld"] == last
 		}
 		assert.True(t, told(walFile3))

@@ -25,7 +25,7 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	astray.down(t, pg.Fast)
 	primary := astray.copied(t)
 	require.NoError(t, primary.db.SkipTimeline(t.Context(), 2))
-	require.NoError(t, primary.startStandby(t.Context()))
+	require.NoError(t, primary.server.startStandby(t.Context()))
 	require.NoError(t, primary.db.SkipTimeline(t.Context(), 2))
 	primary.promoted(t)
 
@@ -33,13 +33,13 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "1\t%s\tno recovery target specified\n", held), 0o600))
 	require.NoError(t, os.Chown(file, int(astray.conf.user.UID), int(astray.conf.user.GID)))
 	astray.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
-	require.NoError(t, astray.startStandby(t.Context()))
+	require.NoError(t, astray.server.startStandby(t.Context()))
 	require.Eventually(t, func() bool { _, err := astray.db.History(3); return err == nil }, time.Minute, pollEvery)
 
-	astray.req = recurringMonitor()
+	astray.req.Request = recurringMonitor()
 	astray.crm.(*fakeCluster).scores["c"] = 1001
 	monitor := func(replayed wal.LSN) error {
-		return astray.watch(t.Context(), pg.Status{InRecovery: true, Replay: &replayed})
+		return astray.standby.watch(t.Context(), pg.Status{InRecovery: true, Replay: &replayed})
 	}
 	for n, replayed := range []wal.LSN{held - 2, held - 1, held} {
 		require.NoError(t, monitor(replayed), "monitor %d: it replays", n)
@@ -56,7 +56,7 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	require.NoError(t, monitor(held))
 
 	astray.down(t, pg.Fast)
-	require.NoError(t, astray.startStandby(t.Context()))
+	require.NoError(t, astray.server.startStandby(t.Context()))
 	require.Eventually(t, func() bool {
 		return astray.sql(t, "SELECT received_tli FROM pg_stat_wal_receiver WHERE status = 'streaming'") == "3"
 	}, time.Minute, pollEvery)

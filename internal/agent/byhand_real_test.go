@@ -16,7 +16,7 @@ import (
 // A monitor may come into the moment in which somebody restarts PostgreSQL.
 func TestRealMonitorDuringARestartByHand(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
-	a.req = recurringMonitor()
+	a.req.Request = recurringMonitor()
 	a.req.Deadline = time.Now().Add(time.Minute)
 	a.down(t, pg.Fast)
 	monitored := make(chan ocf.ExitCode, 1)
@@ -25,7 +25,7 @@ func TestRealMonitorDuringARestartByHand(t *testing.T) {
 		monitored <- code
 	}()
 	require.Eventually(t, func() bool {
-		_, err := os.Lstat(a.deathFile())
+		_, err := os.Lstat(a.claim.deathFile())
 		return err == nil
 	}, time.Minute, time.Millisecond, "the monitor has found no server")
 	a.run(t, "pg_ctl", "start", "-w", "-D", a.conf.DataDir, "-l", a.conf.logPath)
@@ -41,10 +41,10 @@ func TestRealMonitorDuringARestartByHand(t *testing.T) {
 func TestRealMonitorWaitsForNoDeadServer(t *testing.T) {
 	for how, waits := range map[pg.ShutdownMode]bool{pg.Fast: true, pg.Immediate: false, pg.Kill: false} {
 		a := realInstance{realAgent(t, "")}
-		a.req = recurringMonitor()
+		a.req.Request = recurringMonitor()
 		a.down(t, how)
 		found, err := a.db.Processes()
 		require.NoError(t, err)
-		require.Equal(t, waits, a.isBeingRestarted(a.examine(nil, found)), "%s", how)
+		require.Equal(t, waits, a.judge.isBeingRestarted(a.judge.examine(nil, found)), "%s", how)
 	}
 }

@@ -25,43 +25,43 @@ func mayCascade(r ocf.Request) bool {
 }
 
 // afterPromote only leaves a note: the start of the virtual IP waits for it.
-func (a *agent) afterPromote(context.Context) error {
-	a.remember(func(m *memory) { m.Switched, m.Peers = a.host.Now(), a.transition().Voters })
+func (sb *standbyMonitor) afterPromote(context.Context) error {
+	sb.state.update(func(m *standbyState) { m.Switched, m.Peers = sb.host.Now(), sb.req.transition().Voters })
 	return nil
 }
 
 // cutCascade is for a standby's monitor. Once it streams and the primary answers, the address has arrived and no more of them come.
-func (a *agent) cutCascade(ctx context.Context, status pg.Status) {
-	m := a.remembered()
-	if !a.req.Recurring() || !system.Within(a.host, m.Switched, cascadeFor) {
+func (sb *standbyMonitor) cutCascade(ctx context.Context, status pg.Status) {
+	m := sb.state.get()
+	if !sb.req.Recurring() || !system.Within(sb.host, m.Switched, cascadeFor) {
 		return
 	}
 	if len(status.Standbys) > 0 {
-		a.endSendersTo(ctx, m.Peers)
+		sb.endSendersTo(ctx, m.Peers)
 	}
-	if _, halted := a.promised(); halted || !status.Streams() { // a vote's promise holds the receiver where it is
+	if _, halted := sb.receiver.promised(); halted || !status.Streams() { // a vote's promise holds the receiver where it is
 		return
 	}
-	wait, cancel := context.WithTimeout(ctx, a.askWait())
+	wait, cancel := context.WithTimeout(ctx, sb.askWait())
 	defer cancel()
-	up, err := a.db.AskPrimary(wait)
+	up, err := sb.db.AskPrimary(wait)
 	if err != nil {
 		return
 	}
 	if up.LetsStream() && up.Timeline > status.Receiver.Timeline {
-		a.reconnect(ctx, up.Address)
+		sb.reconnect(ctx, up.Address)
 	}
-	a.remember(func(m *memory) { m.Switched, m.Peers = time.Time{}, nil })
+	sb.state.update(func(m *standbyState) { m.Switched, m.Peers = time.Time{}, nil })
 }
 
 // endSendersTo leaves all others alone: a backup or a replica outside the cluster may stream from a standby.
-func (a *agent) endSendersTo(ctx context.Context, nodes []string) {
-	for pid, listener := range a.audience(ctx) {
+func (sb *standbyMonitor) endSendersTo(ctx context.Context, nodes []string) {
+	for pid, listener := range sb.server.audience(ctx) {
 		if !slices.Contains(nodes, listener.Name) {
 			continue
 		}
-		if err := a.db.EndSender(pg.Worker{PID: pid}); err != nil {
-			a.log.Infof("the connection that %s made during the switchover is left to PostgreSQL: %v", listener.Name, err)
+		if err := sb.db.EndSender(pg.Worker{PID: pid}); err != nil {
+			sb.log.Infof("the connection that %s made during the switchover is left to PostgreSQL: %v", listener.Name, err)
 		}
 	}
 }

@@ -19,15 +19,15 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	old := realInstance{realAgent(t, "")}
 	old.down(t, pg.Fast)
 	primary, standby, outsider := old.copied(t), old.copied(t), old.copied(t)
-	require.NoError(t, old.startStandby(t.Context()))
-	require.NoError(t, primary.startStandby(t.Context()))
+	require.NoError(t, old.server.startStandby(t.Context()))
+	require.NoError(t, primary.server.startStandby(t.Context()))
 	primary.promoted(t)
 
 	address := filepath.Join(old.conf.Host, "address")
 	require.NoError(t, os.Symlink(old.conf.Host, address))
 	for name, i := range map[string]realInstance{"c": standby, "barman": outsider} {
 		i.configure(t, "primary_conninfo = 'host="+address+" port=5432 user=postgres application_name="+name+"'\nwal_retrieve_retry_interval = '100ms'\n")
-		require.NoError(t, i.startStandby(t.Context()))
+		require.NoError(t, i.server.startStandby(t.Context()))
 	}
 	sender := func(of realInstance, name string) string {
 		return of.sql(t, "SELECT pid FROM pg_stat_replication WHERE state = 'streaming' AND application_name = '"+name+"'")
@@ -39,15 +39,15 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 		}
 	}
 	monitor := func(i realInstance, afterSwitchover bool) {
-		i.req = recurringMonitor()
+		i.req.Request = recurringMonitor()
 		if afterSwitchover {
 			i.req.Notify = ocf.Notification{Active: []string{"a", "b", "c"}, Promoted: []string{"b"}, Demote: []string{"b"}, Promote: []string{"a"}}
-			require.NoError(t, i.afterPromote(t.Context()))
+			require.NoError(t, i.standby.afterPromote(t.Context()))
 			i.next()
 		}
-		status, err := i.ask(t.Context())
+		status, err := i.server.ask(t.Context())
 		require.NoError(t, err)
-		_, err = i.standbyResult(t.Context(), status)
+		_, err = i.standby.standbyResult(t.Context(), status)
 		require.NoError(t, err)
 	}
 	await("both stream from the old primary", func() bool { return sender(old, "c") != "" && sender(old, "barman") != "" })
@@ -58,19 +58,19 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	await("the walsender is ended, and the standby comes again", func() bool { now := sender(old, "c"); return now != "" && now != toStandby })
 	require.Equal(t, toOutsider, sender(old, "barman"))
 
-	await("it streams", func() bool { s, err := standby.ask(t.Context()); return err == nil && s.Streams() })
+	await("it streams", func() bool { s, err := standby.server.ask(t.Context()); return err == nil && s.Streams() })
 	require.NoError(t, os.Symlink(primary.conf.Host, address+".new"))
 	require.NoError(t, os.Rename(address+".new", address))
-	require.NoError(t, standby.note(promise{Given: time.Now()}))
+	require.NoError(t, standby.receiver.note(promise{Given: time.Now()}))
 	monitor(standby, true)
 	stays("it has voted since", "")
-	standby.promises().remove()
+	standby.receiver.promises().remove()
 	monitor(standby, true)
 	await("it streams from the new primary", func() bool { return sender(primary, "c") != "" })
 	require.Zero(t, standby.remembered().Switched, "the primary is asked once")
 
 	await("on its timeline", func() bool {
-		s, err := standby.ask(t.Context())
+		s, err := standby.server.ask(t.Context())
 		return err == nil && s.Streams() && s.Receiver.Timeline == 2
 	})
 	toStandby = sender(primary, "c")

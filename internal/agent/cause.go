@@ -35,12 +35,12 @@ type roleCause struct {
 }
 
 // findCauseLater starts the process, with the first notification of a transition that changes the role.
-func (a *agent) findCauseLater(ctx context.Context) {
-	if a.req.Notify.Phase() == prePromote && len(a.req.Notify.Demote) > 0 {
+func (ca *causeFinder) findCauseLater(ctx context.Context) {
+	if ca.req.Notify.Phase() == prePromote && len(ca.req.Notify.Demote) > 0 {
 		return
 	}
-	if err := a.launcher.start(ctx, causeAction); err != nil {
-		a.log.Debugf("the cause of this role change is not looked for: %v", err)
+	if err := ca.launcher.start(ctx, causeAction); err != nil {
+		ca.log.Debugf("the cause of this role change is not looked for: %v", err)
 	}
 }
 
@@ -51,61 +51,61 @@ func needsCause(n ocf.Notification, self string) bool {
 }
 
 // causes is the file with the cause.
-func (a *agent) causes() file { return a.file("-cause.json") }
+func (ca *causeFinder) causes() file { return ca.dir.file("-cause.json") }
 
 // foundCause is what that process has left, empty if it has found nothing.
-func (a *agent) foundCause() roleCause {
+func (ca *causeFinder) foundCause() roleCause {
 	var found roleCause
-	if a.causes().read(&found) != nil {
+	if ca.causes().read(&found) != nil {
 		return roleCause{}
 	}
 	return found
 }
 
 // findCause is what the process does that findCauseLater starts.
-func (a *agent) findCause(ctx context.Context) (ocf.ExitCode, error) {
+func (ca *causeFinder) findCause(ctx context.Context) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithTimeout(ctx, causeWait)
 	defer cancel()
-	n := a.req.Notify
+	n := ca.req.Notify
 	var unwritten error
 	_ = sideBySide(
 		func() {
-			if needsCause(n, a.req.Node()) {
-				unwritten = a.causes().replace(a.causeOf(ctx, a.transition()))
+			if needsCause(n, ca.req.Node()) {
+				unwritten = ca.causes().replace(ca.causeOf(ctx, ca.req.transition()))
 			}
 		},
 		func() error {
 			soon, cancel := context.WithTimeout(ctx, attributeWait) // later they are those after the promotion
 			defer cancel()
-			scores, err := a.readScores(soon, slices.Concat(n.Available, n.Active, n.Promoted, n.Unpromoted, n.Start))
+			scores, err := ca.scores.readScores(soon, slices.Concat(n.Available, n.Active, n.Promoted, n.Unpromoted, n.Start))
 			if err == nil {
-				a.journal.scores(scores)
+				ca.journal.scores(scores)
 			}
 			return err
 		})
 	return ocf.Success, unwritten
 }
 
-func (a *agent) causeOf(ctx context.Context, t election.Transition) roleCause {
+func (ca *causeFinder) causeOf(ctx context.Context, t election.Transition) roleCause {
 	reign := past.Reign{From: t.OldPrimary, To: t.Candidate}
-	found := roleCause{From: t.OldPrimary, Asked: a.host.Now()}
+	found := roleCause{From: t.OldPrimary, Asked: ca.host.Now()}
 	if t.Kind == election.Switchover {
-		if cib, err := a.crm.CIB(ctx); err == nil {
-			found.Cause, found.Subject = reign.Moved(cib, a.req.Instance)
+		if cib, err := ca.crm.CIB(ctx); err == nil {
+			found.Cause, found.Subject = reign.Moved(cib, ca.req.Instance)
 		}
 	}
 	if found.Cause != "" {
 		return found
 	}
-	if state, err := a.crm.State(ctx); err == nil {
-		reign.Until = a.host.Now().Add(time.Second) // a fencing may have ended meanwhile
+	if state, err := ca.crm.State(ctx); err == nil {
+		reign.Until = ca.host.Now().Add(time.Second) // a fencing may have ended meanwhile
 		if node, _ := state.Node(t.OldPrimary); node.Online && !node.Unclean {
 			state.Fencings = nil // it has come back from each of them
 		}
 		if len(state.Fencings)+len(state.Failures) > 0 {
-			reign.Since = a.reignBegan(ctx)
+			reign.Since = ca.reignBegan(ctx)
 		}
-		found.Cause, found.Subject = reign.Ended(state, a.req.Instance)
+		found.Cause, found.Subject = reign.Ended(state, ca.req.Instance)
 	}
 	switch {
 	case found.Cause != "":
@@ -118,17 +118,17 @@ func (a *agent) causeOf(ctx context.Context, t election.Transition) roleCause {
 }
 
 // reignBegan is when the present primary was promoted; zero if the CIB does not tell.
-func (a *agent) reignBegan(ctx context.Context) time.Time {
-	text, _, _ := a.crm.Property(ctx, a.req.Instance)
+func (ca *causeFinder) reignBegan(ctx context.Context) time.Time {
+	text, _, _ := ca.crm.Property(ctx, ca.req.Instance)
 	record, _ := election.ParseRecord(text)
 	return past.ReignBegan(&record)
 }
 
 // oldPrimary is whom a promotion follows. Where fencing failed at first, Pacemaker begins anew once it
 // has succeeded, and knows of no old primary any more. So it does after a switchover's demotion has failed.
-func (a *agent) oldPrimary(t election.Transition, record *election.Record) string {
-	found := a.foundCause()
-	recent := system.Within(a.host, found.Asked, causeFor) && found.Asked.After(past.ReignBegan(record))
+func (ca *causeFinder) oldPrimary(t election.Transition, record *election.Record) string {
+	found := ca.foundCause()
+	recent := system.Within(ca.host, found.Asked, causeFor) && found.Asked.After(past.ReignBegan(record))
 	resumed := slices.Contains([]election.Cause{election.CauseFenced, election.CauseMoved, election.CauseSwitched}, found.Cause)
 	if t.OldPrimary == "" && record != nil && found.From == record.Node && resumed && recent {
 		return found.From
@@ -137,12 +137,12 @@ func (a *agent) oldPrimary(t election.Transition, record *election.Record) strin
 }
 
 // tellCause adds to a new primary's record what is known of its promotion.
-func (a *agent) tellCause(r *election.Record, promoted time.Time) {
+func (ca *causeFinder) tellCause(r *election.Record, promoted time.Time) {
 	if promoted.IsZero() || len(r.Past) == 0 || r.Past[0].Cause != "" {
 		return
 	}
 	from := r.Past[0].From
-	found := a.foundCause()
+	found := ca.foundCause()
 	before := past.ReignBegan(&election.Record{Past: r.Past[1:]})
 	switch age := promoted.Sub(found.Asked); {
 	case from == "":

@@ -46,8 +46,8 @@ func TestDemotionWithoutTheSystemUser(t *testing.T) {
 		a := testAgentOn(t, &fakeCluster{}, req)
 		a.conf = readConfig(ctx, withNameService(c.answer), req, "")
 		cancel()
-		assert.Equal(t, c.want, ocf.CodeOf(a.startStandby(t.Context())))
-		assert.Equal(t, c.want, ocf.CodeOf(a.validateAll(t.Context())), "nor does a start")
+		assert.Equal(t, c.want, ocf.CodeOf(a.server.startStandby(t.Context())))
+		assert.Equal(t, c.want, ocf.CodeOf(a.validator.validateAll(t.Context())), "nor does a start")
 	}
 }
 

@@ -24,16 +24,16 @@ func divergedPair(t *testing.T) (old, primary realInstance) {
 	old = realInstance{realAgent(t, "")}
 	old.down(t, pg.Fast)
 	primary = old.copied(t)
-	require.NoError(t, old.startStandby(t.Context()))
+	require.NoError(t, old.server.startStandby(t.Context()))
 	old.promoted(t)
 	old.sql(t, "CREATE TABLE alone AS SELECT generate_series(1, 100000)")
 	old.down(t, pg.Kill)
 
-	require.NoError(t, primary.startStandby(t.Context()))
+	require.NoError(t, primary.server.startStandby(t.Context()))
 	primary.promoted(t)
 	primary.sql(t, "CREATE TABLE pad AS SELECT generate_series(1, 3000)")
 	primary.down(t, pg.Fast)
-	require.NoError(t, primary.startStandby(t.Context()))
+	require.NoError(t, primary.server.startStandby(t.Context()))
 	primary.promoted(t)
 	old.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres application_name=b'\n")
 	old.crm.(*fakeCluster).promoted = []string{"c"}
@@ -80,10 +80,10 @@ func (a realInstance) hangingCommit(t *testing.T) (ended <-chan struct{}) {
 // startAfterLook is what a start does with a configuration that is right.
 func (a realInstance) startAfterLook(t *testing.T) error {
 	t.Helper()
-	if err := a.refuseLeft(t.Context()); err != nil {
+	if err := a.divergence.refuseLeft(t.Context()); err != nil {
 		return err
 	}
-	return a.startStandby(t.Context())
+	return a.server.startStandby(t.Context())
 }
 
 // knowsOnly puts a record into the CIB, and has the node forget those that it has seen.
@@ -136,7 +136,7 @@ func TestRealDivergedStartConfirmsNothing(t *testing.T) {
 
 	// The trap: PostgreSQL itself would have it acknowledged.
 	old.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres application_name=b'\n")
-	require.NoError(t, old.startStandby(t.Context()))
+	require.NoError(t, old.server.startStandby(t.Context()))
 	select {
 	case <-ended:
 	case <-time.After(time.Minute):
@@ -151,38 +151,38 @@ func TestRealDivergedAtThePromotion(t *testing.T) {
 	ended := primary.hangingCommit(t)
 	address := primary.conf.Host
 	old.configure(t, "primary_conninfo = 'host=/nowhere'\n")
-	require.NoError(t, old.startStandby(t.Context()))
+	require.NoError(t, old.server.startStandby(t.Context()))
 	old.req.Notify.Promote = []string{"c"}
 	old.crm.(*fakeCluster).property = begunRecord(t, primary, "c")
-	require.NoError(t, old.note(promise{Given: time.Now()}))
+	require.NoError(t, old.receiver.note(promise{Given: time.Now()}))
 	require.Eventually(t, func() bool { halted, err := old.db.HaltReceiver(t.Context()); return err == nil && halted }, time.Minute, pollEvery)
 	old.configure(t, "primary_conninfo = 'host="+address+" port=5432 user=postgres application_name=b'\n")
 	require.NoError(t, old.db.Reload(context.Background()))
 	stillHangs(t, ended)
 	require.Eventually(t, func() bool { return old.sql(t, "SHOW primary_conninfo") != "host=/nowhere" }, time.Minute, pollEvery)
-	require.NoError(t, old.note(promise{Given: time.Now()}))
-	_, err := old.follow(t.Context())
+	require.NoError(t, old.receiver.note(promise{Given: time.Now()}))
+	_, err := old.receiver.follow(t.Context())
 	require.NoError(t, err)
 	stillHangs(t, ended)
-	p, bound := old.promised()
+	p, bound := old.receiver.promised()
 	require.True(t, bound && p.Diverged)
-	require.NoError(t, old.refuseHalted(t.Context()), "the new primary has no record yet")
+	require.NoError(t, old.receiver.refuseHalted(t.Context()), "the new primary has no record yet")
 	stillHangs(t, ended)
 	old.crm.(*fakeCluster).property = finalRecord(t, primary, "c")
-	require.ErrorContains(t, old.refuseHalted(t.Context()), "diverged: left timeline ")
+	require.ErrorContains(t, old.receiver.refuseHalted(t.Context()), "diverged: left timeline ")
 
-	require.NoError(t, old.note(promise{}))
-	old.endForgotten(t.Context())
-	require.True(t, old.staysHalted() && old.halted(t), "the vote has run out, and the record tells")
+	require.NoError(t, old.receiver.note(promise{}))
+	old.receiver.endForgotten(t.Context())
+	require.True(t, old.receiver.staysHalted() && old.halted(t), "the vote has run out, and the record tells")
 
 	require.NoError(t, os.WriteFile(filepath.Join(old.conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
 	require.NoError(t, old.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err = old.ask(t.Context()); return pg.IsAuth(err) }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { _, err = old.server.ask(t.Context()); return pg.IsAuth(err) }, time.Minute, pollEvery)
 	_, err = old.unasked(t.Context(), observation{asked: err}, ocf.Success)
 	require.ErrorContains(t, err, "diverged: left timeline ")
 
 	primary.sql(t, "SET synchronous_commit = local; ALTER ROLE postgres NOLOGIN")
-	require.NoError(t, old.refuseHalted(t.Context()))
+	require.NoError(t, old.receiver.refuseHalted(t.Context()))
 	assert.True(t, old.halted(t), "a primary that refuses the connection has said nothing of its log")
 }
 
@@ -191,12 +191,12 @@ func TestRealNothingStaysHaltedWithoutAPromise(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.down(t, pg.Fast)
 	a.configure(t, "primary_conninfo = 'host=/nowhere'\n")
-	require.NoError(t, a.startStandby(t.Context()))
-	require.NoError(t, a.note(promise{Given: time.Now()}))
+	require.NoError(t, a.server.startStandby(t.Context()))
+	require.NoError(t, a.receiver.note(promise{Given: time.Now()}))
 	done := make(chan error, 1)
-	go func() { _, err := a.follow(t.Context()); done <- err }()
+	go func() { _, err := a.receiver.follow(t.Context()); done <- err }()
 	require.Eventually(t, func() bool { return a.halted(t) }, time.Minute, pollEvery)
-	a.promises().remove()
+	a.receiver.promises().remove()
 	require.NoError(t, <-done)
 	require.Eventually(t, func() bool { return !a.halted(t) }, 10*time.Second, pollEvery)
 }
@@ -215,32 +215,32 @@ func TestRealReceiverStaysHaltedInDoubt(t *testing.T) {
 	for record, d := range map[string]pg.Divergence{"": {Pending: true}, "garbage": {}} {
 		a.crm.(*fakeCluster).property = record
 		given := promise{Given: time.Now()}
-		require.NoError(t, a.note(given))
+		require.NoError(t, a.receiver.note(given))
 		require.Eventually(t, func() bool { _, err := a.db.HaltReceiver(t.Context()); return err == nil && a.halted(t) }, time.Minute, pollEvery)
-		a.meet(t.Context(), given, pg.Upstream{Divergence: &d})
-		assert.True(t, a.staysHalted() && a.halted(t), "record %q", record)
+		a.receiver.meet(t.Context(), given, pg.Upstream{Divergence: &d})
+		assert.True(t, a.receiver.staysHalted() && a.halted(t), "record %q", record)
 	}
-	a.req = recurringMonitor()
-	require.NoError(t, a.watch(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming"}}))
+	a.req.Request = recurringMonitor()
+	require.NoError(t, a.standby.watch(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming"}}))
 	assert.True(t, a.remembered().NotStreaming, "whatever the halted receiver has last said of itself")
 }
 
 func TestRealAVoteHaltsTheReceiver(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
-	require.Eventually(t, func() bool { return a.haltReceiverForVote(t.Context()) == nil && a.halted(t) }, 30*time.Second, pollEvery)
-	a.endPromise()
+	require.Eventually(t, func() bool { return a.receiver.haltReceiverForVote(t.Context()) == nil && a.halted(t) }, 30*time.Second, pollEvery)
+	a.receiver.endPromise()
 }
 
 func TestRealWALAfterTheVoteRefusesThePromotion(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
-	a.req = recurringMonitor()
-	holds, err := a.standing(t.Context())
+	a.req.Request = recurringMonitor()
+	holds, err := a.server.standing(t.Context())
 	require.NoError(t, err)
 	vote := election.Vote{Node: "b", Position: holds.End}
-	require.NoError(t, a.lookAgain(t.Context(), vote, nil, nil))
+	require.NoError(t, a.voter.lookAgain(t.Context(), vote, nil, nil))
 	vote.Position.LSN--
 	var refusal *ocf.Error
-	require.ErrorAs(t, a.lookAgain(t.Context(), vote, nil, nil), &refusal)
+	require.ErrorAs(t, a.voter.lookAgain(t.Context(), vote, nil, nil), &refusal)
 	require.Equal(t, reasonMoved.Name, refusal.Name)
 }
 
@@ -248,11 +248,11 @@ func TestRealWALAfterTheVoteRefusesThePromotion(t *testing.T) {
 func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
 	old, primary := divergedPair(t)
 	old.configure(t, "primary_conninfo = 'host=/nowhere'\n")
-	require.NoError(t, old.startStandby(t.Context()))
-	require.Eventually(t, func() bool { s, err := old.standing(t.Context()); return err == nil && s.Whole() }, time.Minute, pollEvery)
-	old.req = recurringMonitor()
+	require.NoError(t, old.server.startStandby(t.Context()))
+	require.Eventually(t, func() bool { s, err := old.server.standing(t.Context()); return err == nil && s.Whole() }, time.Minute, pollEvery)
+	old.req.Request = recurringMonitor()
 	old.req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}
-	h, err := old.history(2)
+	h, err := old.server.history(2)
 	require.NoError(t, err)
 	of := func(node string) string { return (*election.Record)(nil).Promoted(node, h, election.Rule{}).String() }
 	for name, c := range map[string]struct {
@@ -263,28 +263,28 @@ func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
 		"another was promoted since": {of("c"), of("a"), true},
 		"it has left that log":       {finalRecord(t, primary, "c"), finalRecord(t, primary, "c"), true},
 	} {
-		old.endPromise()
+		old.receiver.endPromise()
 		old.knowsOnly(c.record)
 		old.remember(func(m *memory) { m.Record, m.Voted = c.remembered, true })
-		require.NoError(t, old.beforePromote(t.Context()), name)
-		_, bound := old.promised()
+		require.NoError(t, old.voter.beforePromote(t.Context()), name)
+		_, bound := old.receiver.promised()
 		assert.Equal(t, c.halts, bound, name)
-		old.clearTrouble(t.Context())
+		old.standby.clearTrouble(t.Context())
 		assert.NotEmpty(t, old.crm.(*fakeCluster).private["b ballot-pgsqld"], "%s: a monitor that finds it streaming leaves this vote", name)
 	}
-	old.endPromise()
+	old.receiver.endPromise()
 }
 
 // Nobody votes in a switchover, so nothing else would keep it from the new primary.
 func TestRealDivergedStartInASwitchover(t *testing.T) {
 	old, primary := divergedPair(t)
 	old.crm.(*fakeCluster).property = finalRecord(t, primary, "c")
-	old.req = ocf.ParseRequest([]string{"start"}, []string{
+	old.req.Request = ocf.ParseRequest([]string{"start"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_notify_start_uname=b",
 		"OCF_RESKEY_CRM_meta_notify_master_uname=c", "OCF_RESKEY_CRM_meta_notify_demote_uname=c", "OCF_RESKEY_CRM_meta_notify_promote_uname=a",
 	}, time.Now())
-	require.Equal(t, election.Switchover, old.transition().Kind)
-	require.ErrorContains(t, old.refuseLeft(t.Context()), "diverged: left timeline ")
+	require.Equal(t, election.Switchover, old.req.transition().Kind)
+	require.ErrorContains(t, old.divergence.refuseLeft(t.Context()), "diverged: left timeline ")
 }
 
 // Of gigabytes only the beginning is read in time.
@@ -292,12 +292,12 @@ func TestRealALongLogIsReadAtTheFork(t *testing.T) {
 	old, primary := divergedPair(t)
 	record, err := election.ParseRecord(finalRecord(t, primary, "c"))
 	require.NoError(t, err)
-	held, h, err := old.onDisk(t.Context())
+	held, h, err := old.server.onDisk(t.Context())
 	require.NoError(t, err)
 	left := leftAt(&record, h, held.End)
 	require.NotNil(t, left)
 	held.End, held.Read = left.Left, false
 	held.End.LSN -= 8
 	require.Nil(t, leftAt(&record, h, held.End))
-	require.NotNil(t, leftAt(&record, h, old.endPastFork(t.Context(), &record, h, held)))
+	require.NotNil(t, leftAt(&record, h, old.divergence.endPastFork(t.Context(), &record, h, held)))
 }

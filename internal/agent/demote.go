@@ -16,17 +16,17 @@ import (
 // cluster a second shutdown, and a crashed one a second crash recovery.
 func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("demote-begin")
-	a.completeStops()
-	if err := a.takeOver(ctx); err != nil {
+	a.voter.completeStops()
+	if err := a.claim.takeOver(ctx); err != nil {
 		return refuse(reasonAsk.Because(err, a.conf.DataDir))
 	}
 	a.forget()
-	if a.storageHung() {
+	if a.storage.storageHung() {
 		return a.demoteHung(ctx)
 	}
 	defer a.background.Wait()
 	a.background.Go(func() { // the notification has done so, as a rule
-		if err := a.consentToMove(ctx); err != nil {
+		if err := a.records.consentToMove(ctx); err != nil {
 			a.log.Infof("the promotion of another node may wait for this one's vote: %v", err)
 		}
 	})
@@ -40,14 +40,16 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	var standby bool
 	var who map[int]pg.Listener
 	_ = sideBySide(
-		func() { who = a.audience(ctx) },
-		func() error { standby = a.isStandby(ctx); return nil })
+		func() { who = a.server.audience(ctx) },
+		func() error { standby = a.server.isStandby(ctx); return nil })
 	if standby {
 		return ocf.Success, nil
 	}
 	err = sideBySide(
-		func() { a.forgetEnd(ctx) },
-		func() error { return a.shutDown(ctx, demoteSteps, a.newFarewell(ctx, who, !a.stoppedNext())) })
+		func() { a.ballots.forgetEnd(ctx) },
+		func() error {
+			return a.server.shutDown(ctx, demoteSteps, a.server.newFarewell(ctx, who, !a.req.stoppedNext()))
+		})
 	if err != nil {
 		return refuse(err)
 	}
@@ -63,31 +65,31 @@ const roleWait = 3 * time.Second
 // by an action that has failed since or was killed, answers as one, and would become a
 // second primary by itself. Nothing takes the order back but a restart: so it is shut
 // down as a primary is. PostgreSQL removes what is left of an order when it starts.
-func (a *agent) isStandby(ctx context.Context) bool {
+func (srv *serverControl) isStandby(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, roleWait)
 	defer cancel()
-	if a.stoppedNext() {
-		if _, err := a.ask(ctx); pg.IsStartingUp(err) {
+	if srv.req.stoppedNext() {
+		if _, err := srv.ask(ctx); pg.IsStartingUp(err) {
 			return false // it recovers from a crash, and need not come to the end of that
 		}
 	}
-	if !a.inRecovery(ctx) {
+	if !srv.inRecovery(ctx) {
 		return false
 	}
-	promoting, err := a.db.Promoting(ctx)
+	promoting, err := srv.db.Promoting(ctx)
 	switch {
 	case err != nil:
-		a.log.Warnf("cannot tell whether the standby in %s is being promoted, it is shut down: %v", a.conf.DataDir, err)
+		srv.log.Warnf("cannot tell whether the standby in %s is being promoted, it is shut down: %v", srv.conf.DataDir, err)
 		return false
 	case promoting:
-		a.log.Warnf("the instance in %s is being promoted, it is shut down before it is a primary", a.conf.DataDir)
+		srv.log.Warnf("the instance in %s is being promoted, it is shut down before it is a primary", srv.conf.DataDir)
 		return false
 	}
-	return a.inRecovery(ctx) // no order: there was none, or it has been carried out meanwhile
+	return srv.inRecovery(ctx) // no order: there was none, or it has been carried out meanwhile
 }
 
-func (a *agent) inRecovery(ctx context.Context) bool {
-	status, err := a.look(ctx)
+func (srv *serverControl) inRecovery(ctx context.Context) bool {
+	status, err := srv.look(ctx)
 	return err == nil && status.InRecovery
 }
 
@@ -95,24 +97,24 @@ func (a *agent) inRecovery(ctx context.Context) bool {
 // a primary or of a standby that could not be asked.
 func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 	control, err := a.db.Control(ctx)
-	if err != nil && a.stoppedNext() {
+	if err != nil && a.req.stoppedNext() {
 		a.log.Warnf("it cannot be proved that the shutdown was clean, so PostgreSQL is not started again: %v", err)
 		return ocf.Success, nil
 	}
 	if err != nil {
-		return refuse(a.orLate(reasonControl.Because(err, a.conf.DataDir)))
+		return refuse(a.req.orLate(reasonControl.Because(err, a.conf.DataDir)))
 	}
 	if clean := control.State == pg.StateShutDown || control.State == pg.StateShutDownRecovery; !clean {
 		unclean := reasonDemoteState.With(control.State, pg.StateShutDown)
-		if a.stoppedNext() {
+		if a.req.stoppedNext() {
 			a.log.Warnf("%v; the stop that follows goes on from there", unclean)
 			return ocf.Success, nil
 		}
 		return refuse(unclean)
 	}
-	if a.stoppedNext() {
+	if a.req.stoppedNext() {
 		if control.State == pg.StateShutDown { // else the last checkpoint is not the end of its WAL
-			a.publishEnd(ctx, behindCheckpoint(control))
+			a.ballots.publishEnd(ctx, behindCheckpoint(control))
 		}
 		return ocf.Success, nil
 	}
@@ -122,10 +124,10 @@ func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	err = sideBySide(
 		func() {
-			a.publishEnd(ctx, end)
+			a.ballots.publishEnd(ctx, end)
 			failpoint.Hit("demote-published")
 		},
-		func() error { return a.startStandby(ctx) })
+		func() error { return a.server.startStandby(ctx) })
 	if err != nil {
 		return refuse(err)
 	}
@@ -136,27 +138,27 @@ func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 // demoteStopped is demote on an instance that does not run, because it crashed or was
 // stopped by hand.
 func (a *agent) demoteStopped(ctx context.Context) (ocf.ExitCode, error) {
-	if err := a.endOrphans(ctx); err != nil {
+	if err := a.server.endOrphans(ctx); err != nil {
 		return refuse(err)
 	}
-	if a.stoppedNext() || a.isKeptDown() { // a transition may be older than the constraint
-		a.publishStopped(ctx)
+	if a.req.stoppedNext() || a.crashes.isKeptDown() { // a transition may be older than the constraint
+		a.ballots.publishStopped(ctx)
 		return ocf.Success, nil
 	}
-	a.forgetEnd(ctx)
+	a.ballots.forgetEnd(ctx)
 	return a.followUp(ctx)
 }
 
 // publishStopped tells where the WAL of an instance ends that was down already, by an action
 // before this one perhaps, which did not get that far; of one that was not shut down nothing
 // is known, and what was said of an earlier reign is not true any more.
-func (a *agent) publishStopped(ctx context.Context) {
+func (bl *ballotBox) publishStopped(ctx context.Context) {
 	var control pg.ControlData
 	err := sideBySide(
-		func() { a.forgetEnd(ctx) },
-		func() (err error) { control, err = a.db.Control(ctx); return err })
-	if err == nil && control.State == pg.StateShutDown && !a.mayBeBackup() {
-		a.publishEnd(ctx, behindCheckpoint(control))
+		func() { bl.forgetEnd(ctx) },
+		func() (err error) { control, err = bl.db.Control(ctx); return err })
+	if err == nil && control.State == pg.StateShutDown && !bl.server.mayBeBackup() {
+		bl.publishEnd(ctx, behindCheckpoint(control))
 	}
 }
 
@@ -167,14 +169,14 @@ func behindCheckpoint(control pg.ControlData) wal.Position {
 }
 
 // stoppedNext says whether this transition stops this node's instance.
-func (a *agent) stoppedNext() bool {
-	return slices.Contains(a.req.Notify.Stop, a.req.Node())
+func (rq *request) stoppedNext() bool {
+	return slices.Contains(rq.Notify.Stop, rq.Node())
 }
 
 // followUp starts an old primary as a standby whose WAL does not tell where it ends, and
 // tells the candidate that when it has replayed all it had.
 func (a *agent) followUp(ctx context.Context) (ocf.ExitCode, error) {
-	if err := a.startStandby(ctx); err != nil {
+	if err := a.server.startStandby(ctx); err != nil {
 		return refuse(err)
 	}
 	failpoint.Hit("demote-started")
@@ -184,7 +186,7 @@ func (a *agent) followUp(ctx context.Context) (ocf.ExitCode, error) {
 	case !s.Whole(): // less than what there is would have a candidate take itself for complete
 		a.log.Warnf("the standby is up, and still replays what it had, %s by now: the other nodes are not told where the WAL ended", shown(s.End))
 	default:
-		a.publishEnd(ctx, s.End)
+		a.ballots.publishEnd(ctx, s.End)
 		failpoint.Hit("demote-published")
 	}
 	return ocf.Success, nil
@@ -193,29 +195,29 @@ func (a *agent) followUp(ctx context.Context) (ocf.ExitCode, error) {
 // forgetEnd takes back where this node's WAL ended in an earlier demotion, which the monitors
 // of a primary do after a while: a candidate that stands there would believe to hold all
 // that was written in the reign which ends now.
-func (a *agent) forgetEnd(ctx context.Context) {
+func (bl *ballotBox) forgetEnd(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	self, err := a.nodeName(ctx)
+	self, err := bl.req.nodeName(ctx)
 	if err == nil {
-		err = a.crm.DeletePrivate(ctx, self, a.attribute(attrShutdown))
+		err = bl.crm.DeletePrivate(ctx, self, bl.req.attribute(attrShutdown))
 	}
 	if err != nil {
-		a.log.Warnf("the note of where the WAL ended in an earlier demotion cannot be deleted: %v", err)
+		bl.log.Warnf("the note of where the WAL ended in an earlier demotion cannot be deleted: %v", err)
 	}
 }
 
 // publishEnd must not fail the demotion: a candidate that hears nothing cancels.
-func (a *agent) publishEnd(ctx context.Context, end wal.Position) {
+func (bl *ballotBox) publishEnd(ctx context.Context, end wal.Position) {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	self, err := a.nodeName(ctx)
+	self, err := bl.req.nodeName(ctx)
 	if err == nil {
 		err = sideBySide(
-			func() { a.tellLastReach(ctx, self, end.Timeline) },
-			func() error { return a.crm.SetPrivate(ctx, self, a.attribute(attrShutdown), end.String()) })
+			func() { bl.archive.tellLastReach(ctx, self, end.Timeline) },
+			func() error { return bl.crm.SetPrivate(ctx, self, bl.req.attribute(attrShutdown), end.String()) })
 	}
 	if err != nil {
-		a.log.Warnf("cannot tell the other nodes where the WAL ended (%s): %v", shown(end), err)
+		bl.log.Warnf("cannot tell the other nodes where the WAL ended (%s): %v", shown(end), err)
 	}
 }

@@ -38,7 +38,7 @@ func TestRealDemotionOfAHalfPromoted(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, promoting)
 	require.Never(t, func() bool {
-		status, err := a.look(t.Context())
+		status, err := a.server.look(t.Context())
 		return err == nil && !status.InRecovery
 	}, time.Second, 100*time.Millisecond)
 }

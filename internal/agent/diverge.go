@@ -14,19 +14,19 @@ import (
 // that somebody promoted by hand, would take every other node for diverged. promoted are
 // those that Pacemaker holds for promoted, where it says so: a new primary may not have
 // written down yet that the promotion which the record knows to be begun is done.
-func (a *agent) hasDiverged(ctx context.Context, up pg.Upstream, promoted ...string) bool {
+func (dv *divergenceJudge) hasDiverged(ctx context.Context, up pg.Upstream, promoted ...string) bool {
 	if up.Divergence == nil || up.Divergence.Pending {
 		return false
 	}
-	believed, _ := a.believes(ctx, up, promoted)
+	believed, _ := dv.believes(ctx, up, promoted)
 	return believed
 }
 
 // believes says whether a server's history is the cluster's, if that is known.
-func (a *agent) believes(ctx context.Context, up pg.Upstream, promoted []string) (believed, known bool) {
-	record, err := a.recordSoon(ctx)
+func (dv *divergenceJudge) believes(ctx context.Context, up pg.Upstream, promoted []string) (believed, known bool) {
+	record, err := dv.records.recordSoon(ctx)
 	if err != nil {
-		a.log.Warnf("this standby seems to have diverged, but the cluster's record cannot be read to confirm it: %v", err)
+		dv.log.Warnf("this standby seems to have diverged, but the cluster's record cannot be read to confirm it: %v", err)
 		return false, false
 	}
 	if record == nil {
@@ -39,30 +39,30 @@ func (a *agent) believes(ctx context.Context, up pg.Upstream, promoted []string)
 // diverged shows what is the matter, and is the reason to stop the instance. It cannot
 // be promoted either: in an election it has left the lineage, and a score that a new
 // primary still leaves to it, for having voted, is taken away before.
-func (a *agent) diverged(ctx context.Context, d pg.Divergence) error {
-	a.disqualify(ctx)
-	e := reasonDiverged.With(d.Left.Timeline, d.Left.LSN, d.Bytes, a.conf.DataDir)
-	a.trouble(ctx, e.Text)
-	a.tellDiverged(ctx, d)
-	a.repairLater(ctx)
+func (dv *divergenceJudge) diverged(ctx context.Context, d pg.Divergence) error {
+	dv.scores.disqualify(ctx)
+	e := reasonDiverged.With(d.Left.Timeline, d.Left.LSN, d.Bytes, dv.conf.DataDir)
+	dv.status.trouble(ctx, e.Text)
+	dv.tellDiverged(ctx, d)
+	dv.repairLater(ctx)
 	return e
 }
 
 // disqualify gives this node the score of one that is not connected, if it has one with
 // which it could be promoted.
-func (a *agent) disqualify(ctx context.Context) {
-	ctx, cancel := a.lastWord(ctx)
+func (sc *scoreKeeper) disqualify(ctx context.Context) {
+	ctx, cancel := sc.req.lastWord(ctx)
 	defer cancel()
-	self, err := a.nodeName(ctx)
+	self, err := sc.req.nodeName(ctx)
 	var scores map[string]int
 	if err == nil {
-		scores, err = a.readScores(ctx, []string{self})
+		scores, err = sc.readScores(ctx, []string{self})
 	}
 	if err == nil && anyPositive(scores) {
-		err = a.crm.SetScore(ctx, self, a.req.Instance, election.ScoreNotConnected)
+		err = sc.crm.SetScore(ctx, self, sc.req.Instance, election.ScoreNotConnected)
 	}
 	if err != nil {
-		a.log.Warnf("this node's promotion score cannot be taken away: %v", err)
+		sc.log.Warnf("this node's promotion score cannot be taken away: %v", err)
 	}
 }
 
@@ -70,41 +70,41 @@ func (a *agent) disqualify(ctx context.Context) {
 // record, nil where they did not or it cannot be told. It is for when the primary cannot
 // be asked: the record has the places at which the primary's timelines begin, and who
 // has replayed past one of them can follow no more, whoever answers.
-func (a *agent) leftRecord(ctx context.Context) *pg.Divergence {
+func (dv *divergenceJudge) leftRecord(ctx context.Context) *pg.Divergence {
 	ctx, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
-	record, err := a.record(ctx)
+	record, err := dv.records.record(ctx)
 	if err != nil || record == nil {
 		return nil
 	}
-	s, err := a.db.Standing(ctx)
+	s, err := dv.db.Standing(ctx)
 	if err != nil {
-		a.log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
+		dv.log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
 		return nil
 	}
-	h, err := a.history(s.Replayed.Timeline)
+	h, err := dv.server.history(s.Replayed.Timeline)
 	if err != nil {
-		a.log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
+		dv.log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
 		return nil
 	}
 	return leftAt(record, h, s.Replayed)
 }
 
 // diskLeftRecord says the same of all WAL that is here, replayed or not. It needs no SQL.
-func (a *agent) diskLeftRecord(ctx context.Context) bool {
-	record, err := a.recordSoon(ctx)
+func (dv *divergenceJudge) diskLeftRecord(ctx context.Context) bool {
+	record, err := dv.records.recordSoon(ctx)
 	if err != nil || record == nil {
 		return false
 	}
 	wait, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
-	held, h, err := a.onDisk(wait)
-	return err == nil && leftAt(record, h, a.endPastFork(ctx, record, h, held)) != nil
+	held, h, err := dv.server.onDisk(wait)
+	return err == nil && leftAt(record, h, dv.endPastFork(ctx, record, h, held)) != nil
 }
 
 // endPastFork is the end of a log, as far as it matters. One that is too long to be read in time is read at the place where the
 // record's lineage leaves its timeline.
-func (a *agent) endPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.Standing) wal.Position {
+func (dv *divergenceJudge) endPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.Standing) wal.Position {
 	if held.Read || record == nil {
 		return held.End
 	}
@@ -114,7 +114,7 @@ func (a *agent) endPastFork(ctx context.Context, record *election.Record, h wal.
 	}
 	ctx, cancel := context.WithTimeout(ctx, watchWait/2)
 	defer cancel()
-	if end := a.db.EndAfter(ctx, fork, record.History); end != fork {
+	if end := dv.db.EndAfter(ctx, fork, record.History); end != fork {
 		return end
 	}
 	return held.End
@@ -133,27 +133,27 @@ func leftAt(record *election.Record, h wal.History, p wal.Position) *pg.Divergen
 // log it has left. What this node holds is read from its disk, with what a crashed server has
 // still to replay, and is held against the cluster's record; or against the primary itself,
 // where the record is not of its present reign.
-func (a *agent) refuseLeft(ctx context.Context) error {
-	promoted := a.primariesNow(ctx)
+func (dv *divergenceJudge) refuseLeft(ctx context.Context) error {
+	promoted := dv.peers.primariesNow(ctx)
 	if len(promoted) == 0 {
 		return nil
 	}
-	held, h, err := a.onDisk(ctx)
+	held, h, err := dv.server.onDisk(ctx)
 	if err != nil {
 		return nil //nolint:nilerr // PostgreSQL says better what is the matter with its files
 	}
 	wait, cancel := context.WithTimeout(ctx, 3*watchWait) // a node that has just booted is busy
 	defer cancel()
-	record, err := a.record(wait)
+	record, err := dv.records.record(wait)
 	if err != nil {
-		a.log.Warnf("the primary is asked whether this node can follow it, as the cluster's record cannot be read: %v", err)
+		dv.log.Warnf("the primary is asked whether this node can follow it, as the cluster's record cannot be read: %v", err)
 	}
-	end := a.endPastFork(ctx, record, h, held)
+	end := dv.endPastFork(ctx, record, h, held)
 	at, left, known := record.LeftFor(promoted, h, end)
 	if known && !left && held.Read {
 		return nil
 	}
-	return a.refuseUnlessFollows(ctx, held, promoted, divergence(at, left, end))
+	return dv.refuseUnlessFollows(ctx, held, promoted, divergence(at, left, end))
 }
 
 // divergence describes a log that ends at p and left the primary's log at another place. It is nil if
@@ -167,70 +167,70 @@ func divergence(at wal.Position, left bool, p wal.Position) *pg.Divergence {
 
 // refuseUnlessFollows asks the primary, whose word is worth more than the record's: that may be
 // of a life of the cluster before a restore.
-func (a *agent) refuseUnlessFollows(ctx context.Context, held pg.Standing, promoted []string, left *pg.Divergence) error {
+func (dv *divergenceJudge) refuseUnlessFollows(ctx context.Context, held pg.Standing, promoted []string, left *pg.Divergence) error {
 	wait, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
-	up, err := a.db.AskPrimaryFirst(wait, held)
+	up, err := dv.db.AskPrimaryFirst(wait, held)
 	if d := up.Divergence; d != nil && !d.Pending {
-		if believed, known := a.believes(ctx, up, promoted); believed || !known && !up.Behind {
-			return a.diverged(ctx, *d)
+		if believed, known := dv.believes(ctx, up, promoted); believed || !known && !up.Behind {
+			return dv.diverged(ctx, *d)
 		}
 	}
 	switch {
 	case compared(up, err) && up.Compared && up.Divergence == nil:
 		return nil
 	case left != nil:
-		return a.diverged(ctx, *left)
+		return dv.diverged(ctx, *left)
 	case err != nil:
-		a.log.Warnf("it is not known before the start whether this node can follow the primary: %v", err)
+		dv.log.Warnf("it is not known before the start whether this node can follow the primary: %v", err)
 	}
 	return nil
 }
 
 // primariesNow are the nodes that are promoted, and stay so or hand all their WAL over, by what Pacemaker tells of the
 // transition. Before any other promotion there is a vote. To a start by hand Pacemaker tells nothing, and is asked.
-func (a *agent) primariesNow(ctx context.Context) []string {
-	if a.req.Notify.Present() {
-		if !a.primaryStays() && a.transition().Kind != election.Switchover {
+func (pv *peerView) primariesNow(ctx context.Context) []string {
+	if pv.req.Notify.Present() {
+		if !pv.req.primaryStays() && pv.req.transition().Kind != election.Switchover {
 			return nil
 		}
-		return a.req.Notify.Promoted
+		return pv.req.Notify.Promoted
 	}
-	promoted, _ := a.promoted(ctx, watchWait)
-	return without(promoted, a.req.Node())
+	promoted, _ := pv.promoted(ctx, watchWait)
+	return without(promoted, pv.req.Node())
 }
 
 // onDisk is what this node's files hold of the log, and the history of its timeline.
-func (a *agent) onDisk(ctx context.Context) (pg.Standing, wal.History, error) {
-	s, err := a.db.StandingOnDisk(ctx)
+func (srv *serverControl) onDisk(ctx context.Context) (pg.Standing, wal.History, error) {
+	s, err := srv.db.StandingOnDisk(ctx)
 	if err != nil {
-		a.log.Infof("what this node holds cannot be read from its files: %v", err)
+		srv.log.Infof("what this node holds cannot be read from its files: %v", err)
 		return s, wal.History{}, err
 	}
-	h, err := a.history(s.End.Timeline)
+	h, err := srv.history(s.End.Timeline)
 	return s, h, err
 }
 
 // refuseDiverged is for a start, where the cluster has a primary: an instance that has
 // left its history is not to serve.
-func (a *agent) refuseDiverged(ctx context.Context) error {
-	if !a.primaryStays() {
+func (dv *divergenceJudge) refuseDiverged(ctx context.Context) error {
+	if !dv.req.primaryStays() {
 		return nil
 	}
-	a.awaitOwnWAL(ctx)
+	dv.awaitOwnWAL(ctx)
 	wait, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
-	up, err := a.db.AskPrimary(wait)
+	up, err := dv.db.AskPrimary(wait)
 	if err != nil {
-		a.log.Infof("the primary cannot be asked whether this standby may follow: %v", err)
+		dv.log.Infof("the primary cannot be asked whether this standby may follow: %v", err)
 	}
 	if !compared(up, err) {
-		if d := a.leftRecord(ctx); d != nil {
-			return a.diverged(ctx, *d)
+		if d := dv.leftRecord(ctx); d != nil {
+			return dv.diverged(ctx, *d)
 		}
 	}
-	if a.hasDiverged(wait, up, a.req.Notify.Promoted...) {
-		return a.diverged(ctx, *up.Divergence)
+	if dv.hasDiverged(wait, up, dv.req.Notify.Promoted...) {
+		return dv.diverged(ctx, *up.Divergence)
 	}
 	return nil
 }
@@ -240,11 +240,11 @@ func (a *agent) refuseDiverged(ctx context.Context) error {
 // before; and an instance that died before the first checkpoint after its promotion lets
 // clients in long before, as it takes itself for the standby that it was. Unseen here, its
 // divergence costs one more start, which PostgreSQL then refuses.
-func (a *agent) awaitOwnWAL(ctx context.Context) {
+func (dv *divergenceJudge) awaitOwnWAL(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
-	err := poll(wait, connectEvery, func() (bool, error) { return a.db.ReplayedOwn(wait) })
+	err := poll(wait, connectEvery, func() (bool, error) { return dv.db.ReplayedOwn(wait) })
 	if err != nil {
-		a.log.Infof("the primary is asked before this instance has replayed the WAL it was started with: %v", err)
+		dv.log.Infof("the primary is asked before this instance has replayed the WAL it was started with: %v", err)
 	}
 }

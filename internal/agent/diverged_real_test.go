@@ -37,7 +37,7 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	old.down(t, pg.Fast)
 	primary := old.copied(t)
 
-	require.NoError(t, old.startStandby(t.Context()))
+	require.NoError(t, old.server.startStandby(t.Context()))
 	checkpointer, err := strconv.Atoi(old.sql(t, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))
 	require.NoError(t, err)
 	require.NoError(t, syscall.Kill(checkpointer, syscall.SIGSTOP))
@@ -48,15 +48,15 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	old.sql(t, "CREATE TABLE junk AS SELECT generate_series(1, 100000)")
 	old.down(t, pg.Kill)
 
-	require.NoError(t, primary.startStandby(t.Context()))
+	require.NoError(t, primary.server.startStandby(t.Context()))
 	primary.promoted(t)
 	primary.sql(t, "CREATE TABLE pad AS SELECT generate_series(1, 3000)")
 	primary.down(t, pg.Fast)
-	require.NoError(t, primary.startStandby(t.Context()))
+	require.NoError(t, primary.server.startStandby(t.Context()))
 	primary.promoted(t)
 
 	old.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres'\nrecovery_min_apply_delay = '1h'\n")
-	require.NoError(t, old.startStandby(t.Context()))
+	require.NoError(t, old.server.startStandby(t.Context()))
 	replayed, err := old.db.ReplayedOwn(t.Context())
 	require.NoError(t, err)
 	require.False(t, replayed)
@@ -69,7 +69,7 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	})
 	old.req.Notify.Promoted = []string{"c"}
 	old.crm.(*fakeCluster).property = begunRecord(t, primary, "c")
-	require.ErrorContains(t, old.refuseDiverged(t.Context()), "diverged: left timeline 2 at ")
+	require.ErrorContains(t, old.divergence.refuseDiverged(t.Context()), "diverged: left timeline 2 at ")
 
 	// One that runs nevertheless is told by its monitor, which asks the primary too, once that one has its record.
 	old.crm.(*fakeCluster).scores["c"] = 1001
@@ -78,7 +78,7 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	h, err := primary.db.History(3)
 	require.NoError(t, err)
 	old.crm.(*fakeCluster).property = begun.Promoted("c", h, election.Rule{}).String()
-	old.req = recurringMonitor()
-	require.NoError(t, old.watch(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
-	require.ErrorContains(t, old.watch(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 2 at ")
+	old.req.Request = recurringMonitor()
+	require.NoError(t, old.standby.watch(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
+	require.ErrorContains(t, old.standby.watch(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 2 at ")
 }

@@ -64,7 +64,7 @@ func TestWhoIsBelievedThatAStandbyHasDiverged(t *testing.T) {
 			a, cluster := newTestAgent(nil)
 			a.useRunDir(t.TempDir())
 			cluster.property = c.record
-			assert.Equal(t, c.believed, a.hasDiverged(t.Context(), c.up, c.promoted...))
+			assert.Equal(t, c.believed, a.divergence.hasDiverged(t.Context(), c.up, c.promoted...))
 		})
 	}
 }

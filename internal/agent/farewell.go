@@ -51,15 +51,15 @@ type activity struct {
 }
 
 // audience asks who receives WAL, as long as there is somebody to ask.
-func (a *agent) audience(ctx context.Context) map[int]pg.Listener {
+func (srv *serverControl) audience(ctx context.Context) map[int]pg.Listener {
 	ctx, cancel := part(ctx, audiencePart)
 	defer cancel()
 	ctx, cancelWait := context.WithTimeout(ctx, audienceWait)
 	defer cancelWait()
-	db := a.db
+	db := srv.db
 	found, err := command.Within(ctx, 0, func() ([]pg.Listener, error) { return db.Audience(ctx) })
 	if err != nil {
-		a.log.Debugf("it is not known who receives WAL: %v", err)
+		srv.log.Debugf("it is not known who receives WAL: %v", err)
 	}
 	who := map[int]pg.Listener{}
 	for _, l := range found {
@@ -70,20 +70,20 @@ func (a *agent) audience(ctx context.Context) map[int]pg.Listener {
 
 // newFarewell is for a shutdown that begins now. startsAgain says that the same action starts the
 // instance again on this node.
-func (a *agent) newFarewell(ctx context.Context, who map[int]pg.Listener, startsAgain bool) *farewell {
+func (srv *serverControl) newFarewell(ctx context.Context, who map[int]pg.Listener, startsAgain bool) *farewell {
 	f := &farewell{
-		began: time.Now(), receivers: who, startsAgain: startsAgain, nodes: a.req.Notify.Available,
+		began: time.Now(), receivers: who, startsAgain: startsAgain, nodes: srv.req.Notify.Available,
 		activities: map[int]activity{}, attempts: map[int]int{},
 	}
-	if deadline, ok := ctx.Deadline(); ok && !a.succeeded() {
+	if deadline, ok := ctx.Deadline(); ok && !srv.req.succeeded() {
 		f.leastWait = time.Until(deadline) / 2
 	}
 	return f
 }
 
 // hasten ends the processes that have held up the shutdown for long enough.
-func (a *agent) hasten(f *farewell) {
-	workers, err := a.db.Workers()
+func (srv *serverControl) hasten(f *farewell) {
+	workers, err := srv.db.Workers()
 	if err != nil {
 		return // the shutdown goes on as it does without this
 	}
@@ -93,15 +93,15 @@ func (a *agent) hasten(f *farewell) {
 		}
 		f.attempts[w.PID]++
 		if f.attempts[w.PID] == 1 {
-			a.log.Warnf("the shutdown of %s is held up by %s", a.conf.DataDir, f.described(w))
+			srv.log.Warnf("the shutdown of %s is held up by %s", srv.conf.DataDir, f.described(w))
 		}
 		if w.Kind == pg.Archiver {
-			err = a.db.EndPrograms(w, f.attempts[w.PID] > 1)
+			err = srv.db.EndPrograms(w, f.attempts[w.PID] > 1)
 		} else {
-			err = a.db.EndSender(w)
+			err = srv.db.EndSender(w)
 		}
 		if err != nil {
-			a.log.Warnf("%v", err)
+			srv.log.Warnf("%v", err)
 		}
 	}
 }

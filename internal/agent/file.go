@@ -16,15 +16,15 @@ type file struct {
 }
 
 // path is that of the resource's file with this ending.
-func (a *agent) path(ending string) string {
-	return filepath.Join(a.runDir, "pgsqlms-"+past.FileName(a.req.Instance)+ending)
+func (d *runFiles) path(ending string) string {
+	return filepath.Join(d.runDir, "pgsqlms-"+past.FileName(d.req.Instance)+ending)
 }
 
 // dirName returns the directory of these files.
-func (a *agent) dirName() string { return a.runDir }
+func (d *runFiles) dirName() string { return d.runDir }
 
 // file returns the resource's file with this ending.
-func (a *agent) file(ending string) file { return file{a.host, a.path(ending)} }
+func (d *runFiles) file(ending string) file { return file{d.host, d.path(ending)} }
 
 // read fills in what stands in the file.
 func (f file) read(into any) error {

@@ -26,69 +26,69 @@ const (
 )
 
 // followLater starts the process that waits for the new primary.
-func (a *agent) followLater(ctx context.Context) {
-	if err := a.launcher.start(ctx, followAction); err != nil {
-		a.log.Warnf("the WAL receiver goes on at the next monitor only: %v", err)
+func (hd *receiverHold) followLater(ctx context.Context) {
+	if err := hd.launcher.start(ctx, followAction); err != nil {
+		hd.log.Warnf("the WAL receiver goes on at the next monitor only: %v", err)
 	}
 }
 
 // follow waits for what ends this node's promise.
-func (a *agent) follow(ctx context.Context) (ocf.ExitCode, error) {
-	given, bound := a.promised()
+func (hd *receiverHold) follow(ctx context.Context) (ocf.ExitCode, error) {
+	given, bound := hd.promised()
 	if !bound {
 		return ocf.Success, nil
 	}
-	if !a.replaysYet() {
+	if !hd.server.replaysYet() {
 		time.Sleep(followPause)
 	}
 	ctx, cancel := context.WithDeadline(ctx, given.Given.Add(promiseWait))
 	defer cancel()
-	appeared := a.newPrimary(ctx)
+	appeared := hd.newPrimary(ctx)
 	var halted time.Time
 	for ctx.Err() == nil {
-		if !a.stands(given) { // it was ended, or a later vote has a process of its own
-			a.wakeReleased()
+		if !hd.stands(given) { // it was ended, or a later vote has a process of its own
+			hd.wakeReleased()
 			return ocf.Success, nil
 		}
-		p, _ := a.promised()
+		p, _ := hd.promised()
 		select {
 		case up := <-appeared:
-			a.meet(ctx, p, up)
+			hd.meet(ctx, p, up)
 			return ocf.Success, nil
 		case <-time.After(followEvery):
 		}
 		if p.Ordered {
-			if heard, err := a.db.PromotionHeard(); err == nil && heard {
-				a.endPromise()
+			if heard, err := hd.db.PromotionHeard(); err == nil && heard {
+				hd.endPromise()
 				return ocf.Success, nil
 			}
 		} else if time.Since(halted) > haltedFor {
-			if found, err := a.db.HaltReceiver(ctx); found { // one may have come after the replay
+			if found, err := hd.db.HaltReceiver(ctx); found { // one may have come after the replay
 				halted = time.Now()
 			} else if err != nil && ctx.Err() == nil {
-				a.log.Warnf("this node has voted, and may confirm WAL to the old primary: %v", err)
+				hd.log.Warnf("this node has voted, and may confirm WAL to the old primary: %v", err)
 			}
 		}
 	}
-	a.endInVain(given)
+	hd.endInVain(given)
 	return ocf.Success, nil
 }
 
 // wakeReleased is for a promise that another process has ended while this one halted the receiver.
-func (a *agent) wakeReleased() {
-	if _, bound := a.promised(); !bound {
-		a.endPromise()
+func (hd *receiverHold) wakeReleased() {
+	if _, bound := hd.promised(); !bound {
+		hd.endPromise()
 	}
 }
 
 // newPrimary gives the new primary as soon as it answers.
-func (a *agent) newPrimary(ctx context.Context) <-chan pg.Upstream {
+func (hd *receiverHold) newPrimary(ctx context.Context) <-chan pg.Upstream {
 	appeared := make(chan pg.Upstream, 1)
 	go func() {
-		if up, there, err := a.db.AwaitPrimary(ctx); there {
+		if up, there, err := hd.db.AwaitPrimary(ctx); there {
 			appeared <- up
 		} else if err != nil {
-			a.log.Infof("the new primary cannot be waited for: %v", err)
+			hd.log.Infof("the new primary cannot be waited for: %v", err)
 		}
 	}()
 	return appeared
@@ -97,80 +97,80 @@ func (a *agent) newPrimary(ctx context.Context) <-chan pg.Upstream {
 // meet lets the WAL receiver connect to a new primary, unless this node's log has diverged from that one's: then the
 // receiver would confirm commits that this node does not hold, and the monitor stops the instance.
 // In doubt it stays halted, too, until a monitor knows better.
-func (a *agent) meet(ctx context.Context, p promise, up pg.Upstream) {
+func (hd *receiverHold) meet(ctx context.Context, p promise, up pg.Upstream) {
 	diverged, known := false, true
 	if up.Divergence != nil {
-		diverged, known = a.believes(ctx, up, a.req.Notify.Promote)
+		diverged, known = hd.divergence.believes(ctx, up, hd.req.Notify.Promote)
 	}
 	if known && !diverged {
-		a.endPromise() // first: clients wait for it, and the log starts a program
-		a.log.Infof("there is a new primary: the WAL receiver goes on")
+		hd.endPromise() // first: clients wait for it, and the log starts a program
+		hd.log.Infof("there is a new primary: the WAL receiver goes on")
 		return
 	}
-	a.log.Warnf("this node cannot follow the new primary, and does not connect to it")
+	hd.log.Warnf("this node cannot follow the new primary, and does not connect to it")
 	p.Diverged = true
-	_ = a.note(p)
-	if a.endReplay(ctx) && diverged && !up.Divergence.Pending {
-		_ = a.diverged(ctx, *up.Divergence)
+	_ = hd.note(p)
+	if hd.endReplay(ctx) && diverged && !up.Divergence.Pending {
+		_ = hd.divergence.diverged(ctx, *up.Divergence)
 	}
 }
 
 // endReplay ends a server that still replays a log which may not be the new primary's, and says whether there was one. At the
 // end of the replay its WAL receiver would connect, and confirm what it does not hold. The next start judges the instance.
-func (a *agent) endReplay(ctx context.Context) bool {
-	if !a.replaysYet() {
+func (hd *receiverHold) endReplay(ctx context.Context) bool {
+	if !hd.server.replaysYet() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, promiseWait)
 	defer cancel()
-	if err := a.db.Shutdown(ctx, pg.Immediate); err != nil {
-		a.log.Warnf("the server that replays a diverged log cannot be ended: %v", err)
+	if err := hd.db.Shutdown(ctx, pg.Immediate); err != nil {
+		hd.log.Warnf("the server that replays a diverged log cannot be ended: %v", err)
 	}
 	return true
 }
 
 // endInVain is for a vote after which no new primary has appeared: it takes back the vote, and then ends its promise. A
 // later vote has a promise of its own, which is not touched.
-func (a *agent) endInVain(given promise) {
+func (hd *receiverHold) endInVain(given promise) {
 	ctx := context.Background() // the time of the wait is over, and withdraw has its own
-	if !a.stands(given) {
+	if !hd.stands(given) {
 		return
 	}
-	if a.promotionGoesOn(ctx, given.Renewed) {
-		given.Given, given.Renewed = a.host.Now(), given.Renewed+1
-		if a.note(given) == nil {
-			a.followLater(ctx)
+	if hd.promotionGoesOn(ctx, given.Renewed) {
+		given.Given, given.Renewed = hd.host.Now(), given.Renewed+1
+		if hd.note(given) == nil {
+			hd.followLater(ctx)
 			return
 		}
 	}
-	a.log.Infof("there is no new primary within %s of this node's vote: the vote is taken back", promiseWait)
-	a.withdraw(ctx)
+	hd.log.Infof("there is no new primary within %s of this node's vote: the vote is taken back", promiseWait)
+	hd.ballots.withdraw(ctx)
 	time.Sleep(takenBackWait)
-	if p, _ := a.promised(); a.stands(given) {
-		a.endUnlessLeft(ctx, p)
+	if p, _ := hd.promised(); hd.stands(given) {
+		hd.endUnlessLeft(ctx, p)
 	}
 }
 
 // promotionGoesOn says whether the cluster's record tells of another node's promotion that was begun, and not of its end: the
 // new primary may have much to replay. For a minute it is enough that it was begun since this node voted. After that, and
 // without a vote, Pacemaker has to hold that node for promoted.
-func (a *agent) promotionGoesOn(ctx context.Context, renewed int) bool {
-	record, err := a.recordSoon(ctx)
+func (hd *receiverHold) promotionGoesOn(ctx context.Context, renewed int) bool {
+	record, err := hd.records.recordSoon(ctx)
 	if err != nil || record == nil || len(record.Next) == 0 || renewed >= renewalsWhilePromoted {
 		return false
 	}
 	node := record.Next[len(record.Next)-1].Rule.Primary
-	if node == a.req.Node() {
+	if node == hd.req.Node() {
 		return false
 	}
 	if renewed < mostRenewals {
-		if votes, _ := a.presentVotes(ctx, []string{a.req.Node()}); len(votes) > 0 && record.Serial > votes[0].Serial {
+		if votes, _ := hd.ballots.presentVotes(ctx, []string{hd.req.Node()}); len(votes) > 0 && record.Serial > votes[0].Serial {
 			return true
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	state, _ := a.crm.State(ctx)
-	i, found := state.On(a.req.Instance, node)
+	state, _ := hd.crm.State(ctx)
+	i, found := state.On(hd.req.Instance, node)
 	return found && !i.Failed && (i.Role == crm.RolePromoted || i.Pending == crm.Promoting)
 }

@@ -18,45 +18,47 @@ const forkWait = time.Second
 
 // leaveFork has a new primary begin the next segment. With AtHalf, the other standbys ask for that one before they stream at all,
 // see pg.Status.HasHalfSegment. Without a connection, or after a failure, a monitor does it.
-func (a *agent) leaveFork(ctx context.Context, conn system.Conn) {
-	if conn == nil || !a.remembered().AtFork {
+func (pr *promotionDriver) leaveFork(ctx context.Context, conn system.Conn) {
+	if conn == nil || !pr.state.get().AtFork {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, forkWait)
 	defer cancel()
 	leave := conn.SwitchSegmentIfSynchronous
-	if a.remembered().AtHalf {
+	if pr.state.get().AtHalf {
 		leave = conn.SwitchSegment
 	}
 	if err := leave(ctx); err != nil {
-		a.log.Infof("the next WAL segment may not have begun: %v", err)
+		pr.log.Infof("the next WAL segment may not have begun: %v", err)
 		return
 	}
-	a.remember(func(m *memory) { m.AtFork = false })
+	pr.state.update(func(m *promotionState) { m.AtFork = false })
 }
 
 // leaveForkLate is for a primary's monitor. It tries once: on a slow disk each attempt would cost another segment.
-func (a *agent) leaveForkLate(ctx context.Context) {
-	if !a.remembered().AtFork {
+func (pr *promotionDriver) leaveForkLate(ctx context.Context) {
+	if !pr.state.get().AtFork {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, forkWait)
 	defer cancel()
-	conn, err := a.db.Connect(ctx)
+	conn, err := pr.db.Connect(ctx)
 	if err != nil {
 		return
 	}
 	defer conn.Close()
-	a.leaveFork(ctx, conn)
-	a.remember(func(m *memory) { m.AtFork = false })
+	pr.leaveFork(ctx, conn)
+	pr.state.update(func(m *promotionState) { m.AtFork = false })
 }
 
 // noteHalfSegment records, before a promotion, whether the standby has received only a part of its last segment.
-func (a *agent) noteHalfSegment(status pg.Status) {
-	a.remember(func(m *memory) { m.AtHalf = status.HasHalfSegment() })
+func (pr *promotionDriver) noteHalfSegment(status pg.Status) {
+	pr.state.update(func(m *promotionState) { m.AtHalf = status.HasHalfSegment() })
 }
 
 // noteFork records, after a promotion, whether the new primary has to begin the next segment.
-func (a *agent) noteFork() {
-	a.remember(func(m *memory) { m.AtFork = m.AtHalf || a.req.Notify.Present() && a.transition().Kind.MayFork() })
+func (pr *promotionDriver) noteFork() {
+	pr.state.update(func(m *promotionState) {
+		m.AtFork = m.AtHalf || pr.req.Notify.Present() && pr.req.transition().Kind.MayFork()
+	})
 }

@@ -34,7 +34,7 @@ func TestRealDivergedStartByHandConfirmsNothing(t *testing.T) {
 	primary.leftFork(t)
 	ended := primary.hangingCommit(t)
 
-	require.NoError(t, old.startStandby(t.Context()))
+	require.NoError(t, old.server.startStandby(t.Context()))
 	require.Eventually(t, func() bool {
 		log, _ := os.ReadFile(old.conf.logPath)
 		return strings.Contains(string(log), "End of WAL reached on timeline")
@@ -44,7 +44,7 @@ func TestRealDivergedStartByHandConfirmsNothing(t *testing.T) {
 
 // leftFork plays monitors until one has got a connection in its time.
 func (a realInstance) leftFork(t *testing.T) {
-	require.Eventually(t, func() bool { a.leaveForkLate(t.Context()); return !a.remembered().AtFork }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { a.promoter.leaveForkLate(t.Context()); return !a.remembered().AtFork }, time.Minute, pollEvery)
 }
 
 func TestRealForkIsLeftOnlyWhereItHelpsAndDoesNoHarm(t *testing.T) {

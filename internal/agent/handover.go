@@ -26,101 +26,101 @@ const (
 )
 
 // keptDownFile has the clone's name as long as there may be such a constraint.
-func (a *agent) keptDownFile() string { return a.path(".keptdown") }
+func (cr *crashHandler) keptDownFile() string { return cr.dir.path(".keptdown") }
 
-func (a *agent) isKeptDown() bool {
-	_, err := a.host.Stat(a.keptDownFile())
+func (cr *crashHandler) isKeptDown() bool {
+	_, err := cr.host.Stat(cr.keptDownFile())
 	return err == nil
 }
 
 // handOver has a standby promoted, and then lets the crashed instance start.
-func (a *agent) handOver(ctx context.Context, clone string) error {
-	began := a.host.Now()
-	err := a.keepDown(ctx, clone)
+func (cr *crashHandler) handOver(ctx context.Context, clone string) error {
+	began := cr.host.Now()
+	err := cr.keepDown(ctx, clone)
 	ctx = context.WithoutCancel(ctx)
-	defer a.insistOnStart(ctx, clone) // also after an error: the constraint may have been made
+	defer cr.insistOnStart(ctx, clone) // also after an error: the constraint may have been made
 	if err != nil {
-		a.log.Infof("the crashed PostgreSQL cannot be kept down while a standby takes over: %v", err)
-		return a.reportIfUnmeant(ctx)
+		cr.log.Infof("the crashed PostgreSQL cannot be kept down while a standby takes over: %v", err)
+		return cr.reportIfUnmeant(ctx)
 	}
-	a.log.Warnf("the postmaster of %s was killed: a standby takes over, and PostgreSQL is started here after that", a.conf.DataDir)
-	if s := a.awaitSuccessor(ctx, began); !a.failedSince(s, began, func(f crm.Failure) bool { return f.Node == a.req.Node() }) {
-		a.countCrash(ctx) // else a monitor has had it counted
+	cr.log.Warnf("the postmaster of %s was killed: a standby takes over, and PostgreSQL is started here after that", cr.conf.DataDir)
+	if s := cr.awaitSuccessor(ctx, began); !cr.failedSince(s, began, func(f crm.Failure) bool { return f.Node == cr.req.Node() }) {
+		cr.countCrash(ctx) // else a monitor has had it counted
 	}
 	return nil
 }
 
 // keepDown gives up the watcher's claim last. Until then every action waits, so the constraint meets no server that was started meanwhile.
-func (a *agent) keepDown(ctx context.Context, clone string) error {
-	err := a.host.WriteFile(a.keptDownFile(), []byte(clone))
+func (cr *crashHandler) keepDown(ctx context.Context, clone string) error {
+	err := cr.host.WriteFile(cr.keptDownFile(), []byte(clone))
 	if err == nil {
-		err = a.crm.KeepCrashedDown(ctx, clone, a.req.Node(), a.host.Now().Add(keptDownFor))
+		err = cr.crm.KeepCrashedDown(ctx, clone, cr.req.Node(), cr.host.Now().Add(keptDownFor))
 	}
 	if err != nil {
-		return errors.Join(err, a.host.OverwriteFile(a.deathFile(), nil))
+		return errors.Join(err, cr.host.OverwriteFile(cr.claim.deathFile(), nil))
 	}
-	return a.host.WriteFile(a.deathFile(), []byte(byWatcher)) // see isReported
+	return cr.host.WriteFile(cr.claim.deathFile(), []byte(byWatcher)) // see isReported
 }
 
 // awaitSuccessor waits until another node serves or a promotion has come to nothing, and gives Pacemaker's last answer.
-func (a *agent) awaitSuccessor(ctx context.Context, began time.Time) (last crm.State) {
+func (cr *crashHandler) awaitSuccessor(ctx context.Context, began time.Time) (last crm.State) {
 	ctx, cancel := context.WithTimeout(ctx, handoverWait)
 	defer cancel()
 	time.Sleep(handoverLook)
 	_ = poll(ctx, handoverLook, func() (bool, error) {
-		s, err := a.crm.State(ctx)
+		s, err := cr.crm.State(ctx)
 		if err != nil {
 			return false, nil //nolint:nilerr // it is asked again
 		}
 		last = s
-		serves := len(without(s.Primaries(a.req.Instance), a.req.Node())) > 0
-		refused := a.failedSince(s, began, func(f crm.Failure) bool { return f.Task == metadata.Promote })
+		serves := len(without(s.Primaries(cr.req.Instance), cr.req.Node())) > 0
+		refused := cr.failedSince(s, began, func(f crm.Failure) bool { return f.Task == metadata.Promote })
 		return (serves || refused) && len(s.UnderWay("")) == 0, nil
 	})
 	return last
 }
 
 // failedSince says whether Pacemaker has such a failure of the resource from that time on. It tells whole seconds.
-func (a *agent) failedSince(s crm.State, since time.Time, such func(crm.Failure) bool) bool {
+func (cr *crashHandler) failedSince(s crm.State, since time.Time, such func(crm.Failure) bool) bool {
 	return slices.ContainsFunc(s.Failures, func(f crm.Failure) bool {
-		return f.Resource() == a.req.Instance && !f.At.Before(since.Truncate(time.Second)) && such(f)
+		return f.Resource() == cr.req.Instance && !f.At.Before(since.Truncate(time.Second)) && such(f)
 	})
 }
 
 // insistOnStart tries again and again to take the constraint away: the coordinator's clock may be behind, by which it ends.
-func (a *agent) insistOnStart(ctx context.Context, clone string) {
+func (cr *crashHandler) insistOnStart(ctx context.Context, clone string) {
 	ctx, cancel := context.WithTimeout(ctx, 2*keptDownFor)
 	defer cancel()
 	var last error
 	_ = poll(ctx, handoverLook, func() (bool, error) {
-		last = a.removeKeptDown(ctx, clone)
+		last = cr.removeKeptDown(ctx, clone)
 		return last == nil, nil
 	})
 	if last != nil {
-		a.log.Warnf("the constraint %s could not be removed: %v", crm.CrashedID(clone, a.req.Node()), last)
+		cr.log.Warnf("the constraint %s could not be removed: %v", crm.CrashedID(clone, cr.req.Node()), last)
 	}
 }
 
 // letStart is for a start: a watcher that was killed has left its constraint, which has ended.
-func (a *agent) letStart(ctx context.Context) {
-	if clone, err := a.host.ReadFile(a.keptDownFile()); err == nil {
-		if err := a.removeKeptDown(ctx, string(clone)); err != nil {
-			a.log.Infof("the next start removes the constraint %s: %v", crm.CrashedID(string(clone), a.req.Node()), err)
+func (cr *crashHandler) letStart(ctx context.Context) {
+	if clone, err := cr.host.ReadFile(cr.keptDownFile()); err == nil {
+		if err := cr.removeKeptDown(ctx, string(clone)); err != nil {
+			cr.log.Infof("the next start removes the constraint %s: %v", crm.CrashedID(string(clone), cr.req.Node()), err)
 		}
 	}
 }
 
-func (a *agent) removeKeptDown(ctx context.Context, clone string) error {
+func (cr *crashHandler) removeKeptDown(ctx context.Context, clone string) error {
 	ctx, cancel := context.WithTimeout(ctx, judgeWait)
 	defer cancel()
-	err := a.crm.LetCrashedStart(ctx, clone, a.req.Node())
+	err := cr.crm.LetCrashedStart(ctx, clone, cr.req.Node())
 	if err == nil {
-		_ = a.host.Remove(a.keptDownFile()) // a start may have done so
+		_ = cr.host.Remove(cr.keptDownFile()) // a start may have done so
 	}
 	return err
 }
 
 // recallKeptDown records a constraint of keepDown that was found in the CIB.
-func (a *agent) recallKeptDown(clone string) {
-	_ = a.host.WriteFile(a.keptDownFile(), []byte(clone)) // else it stays, and has no effect any more
+func (cr *crashHandler) recallKeptDown(clone string) {
+	_ = cr.host.WriteFile(cr.keptDownFile(), []byte(clone)) // else it stays, and has no effect any more
 }

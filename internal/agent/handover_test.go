@@ -98,12 +98,12 @@ func TestACrashedPrimaryIsKeptDownOnlyWhereTheStandbysSuffice(t *testing.T) {
 		a, cluster := newTestAgent(withoutPAF())
 		m, s := followedByTwo(), promotedOn("b")
 		c.change(&m, &s)
-		assert.Equal(t, c.suffice, a.standbysSuffice(t.Context(), m.forWatcher(), s), name)
+		assert.Equal(t, c.suffice, a.crashes.standbysSuffice(t.Context(), m.forWatcher(), s), name)
 		a.conf.SyncGuard = false
-		assert.False(t, a.standbysSuffice(t.Context(), m.forWatcher(), s), "%s, without the guard", name)
+		assert.False(t, a.crashes.standbysSuffice(t.Context(), m.forWatcher(), s), "%s, without the guard", name)
 		a.conf.SyncGuard = true
 		delete(cluster.private, "c version-pgsqld")
-		assert.False(t, a.standbysSuffice(t.Context(), m.forWatcher(), s), "%s, with PAF", name)
+		assert.False(t, a.crashes.standbysSuffice(t.Context(), m.forWatcher(), s), "%s, with PAF", name)
 	}
 }
 
@@ -134,13 +134,13 @@ func TestACrashedPrimaryIsLetStart(t *testing.T) {
 			a.wire()
 			a.useRunDir(t.TempDir())
 			began := time.Now()
-			require.NoError(t, a.handOver(t.Context(), "pgsqld-clone"))
+			require.NoError(t, a.crashes.handOver(t.Context(), "pgsqld-clone"))
 			assert.Equal(t, c.after, time.Since(began))
 			assert.Equal(t, "pgsqld-clone b", cluster.was)
 			assert.Empty(t, cluster.keptDown)
 			assert.Len(t, cluster.counted, c.counted)
 			assert.Empty(t, cluster.failed)
-			by, err := os.ReadFile(a.deathFile())
+			by, err := os.ReadFile(a.claim.deathFile())
 			require.NoError(t, err)
 			assert.Equal(t, byWatcher, string(by), "no action waits for a restart, and no monitor reports it at once")
 		}))
@@ -154,14 +154,14 @@ func TestWithoutTheConstraintTheDeathIsReported(t *testing.T) {
 		a.crm = &takingOver{fakeCluster: fake, then: promotedOn("b"), hangs: true}
 		a.wire()
 		a.useRunDir(t.TempDir())
-		require.NoError(t, a.claimDeath(restartClaim))
+		require.NoError(t, a.claim.claimDeath(restartClaim))
 		time.AfterFunc(judgeWait/2, func() {
-			by, _ := os.ReadFile(a.deathFile())
+			by, _ := os.ReadFile(a.claim.deathFile())
 			assert.Equal(t, restartClaim, string(by), "actions wait as long as the constraint may still come")
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), judgeWait)
 		defer cancel()
-		require.NoError(t, a.handOver(ctx, "pgsqld-clone"))
+		require.NoError(t, a.crashes.handOver(ctx, "pgsqld-clone"))
 		assert.Equal(t, []string{"b pgsqld"}, fake.failed)
 		assert.Empty(t, fake.keptDown)
 	})
@@ -176,7 +176,7 @@ func TestTheWatcherTriesAgainToRemoveItsConstraint(t *testing.T) {
 			defer cluster.mu.Unlock()
 			cluster.failing = nil
 		})
-		a.insistOnStart(t.Context(), "pgsqld-clone")
+		a.crashes.insistOnStart(t.Context(), "pgsqld-clone")
 		assert.Empty(t, cluster.keptDown)
 	})
 }
@@ -190,7 +190,7 @@ func TestAStartRemovesTheConstraintThatAWatcherHasLeft(t *testing.T) {
 		}
 		a.useInstance()
 		a.useRunDir(t.TempDir())
-		require.NoError(t, a.keepDown(t.Context(), "pgsqld-clone"))
+		require.NoError(t, a.crashes.keepDown(t.Context(), "pgsqld-clone"))
 		cluster.failing = errors.New("no answer")
 		start()
 		require.NotEmpty(t, cluster.keptDown)
@@ -198,7 +198,7 @@ func TestAStartRemovesTheConstraintThatAWatcherHasLeft(t *testing.T) {
 		start()
 		assert.Empty(t, cluster.keptDown, "the next one tries again")
 
-		require.NoError(t, a.keepDown(t.Context(), "pgsqld-clone"))
+		require.NoError(t, a.crashes.keepDown(t.Context(), "pgsqld-clone"))
 		a.useRunDir(t.TempDir())
 		var err error
 		cluster.cib, err = crm.ParseCIB(`<cib><configuration><resources><clone id="pgsqld-clone"><primitive id="pgsqld" type="pgsqlms"/></clone></resources>

@@ -25,7 +25,7 @@ func realAgent(t *testing.T, settings string) *agent {
 	a := newRealAgent(t)
 	a.run(t, "initdb", "-D", a.conf.DataDir, "-A", "peer", "--no-sync", "--no-locale")
 	a.configure(t, "listen_addresses = ''\nshared_buffers = 4MB\n"+settings)
-	require.NoError(t, a.startStandby(t.Context()))
+	require.NoError(t, a.server.startStandby(t.Context()))
 	return a.agent
 }
 
@@ -70,7 +70,7 @@ func newRealAgent(t *testing.T) realInstance {
 	a.useInstance()
 	t.Cleanup(func() {
 		_ = a.db.Shutdown(context.Background(), pg.Kill)
-		require.NoError(t, a.endOrphans(context.Background()))
+		require.NoError(t, a.server.endOrphans(context.Background()))
 		if t.Failed() {
 			log, _ := os.ReadFile(a.conf.logPath)
 			t.Logf("%s", log)
@@ -127,7 +127,7 @@ func (a realInstance) needsReload(t *testing.T) {
 func (a realInstance) promoted(t *testing.T) {
 	t.Helper()
 	require.NoError(t, a.db.Promote(t.Context()))
-	require.Eventually(t, func() bool { return !a.inRecovery(t.Context()) }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { return !a.server.inRecovery(t.Context()) }, time.Minute, pollEvery)
 }
 
 // down waits until nothing of it runs.

@@ -143,9 +143,9 @@ func (j *journal) record(before, now string) {
 }
 
 // promotion is what the cluster's record is to tell of the one that begins now.
-func (a *agent) promotion(to string, before *election.Record) election.Promotion {
-	t := a.transition()
-	p := election.Promotion{Time: a.host.Now().Unix(), From: a.oldPrimary(t, before), To: to, Lost: a.lost}
+func (vt *electionVoter) promotion(to string, before *election.Record) election.Promotion {
+	t := vt.req.transition()
+	p := election.Promotion{Time: vt.host.Now().Unix(), From: vt.cause.oldPrimary(t, before), To: to, Lost: vt.lost}
 	switch {
 	case t.Kind == election.Switchover: // it has proved to hold everything
 		p.Lost = election.Loss{Known: true, Settled: true}
@@ -156,37 +156,37 @@ func (a *agent) promotion(to string, before *election.Record) election.Promotion
 }
 
 // tellOutcome keeps what an election knows of what its winner lacks.
-func (a *agent) tellOutcome(o election.Outcome) {
-	a.journal.elected(o)
-	a.lost = election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
+func (vt *electionVoter) tellOutcome(o election.Outcome) {
+	vt.journal.elected(o)
+	vt.lost = election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
 }
 
 // tellDiverged has the other nodes know how much this one holds that nobody else has, and whether it ran without a standby.
-func (a *agent) tellDiverged(ctx context.Context, found pg.Divergence) {
-	d := past.Divergence{Left: found.Left, Bytes: found.Bytes, Alone: a.ranAlone(ctx)}
-	a.journal.diverged(d)
-	ctx, cancel := a.lastWord(ctx)
+func (dv *divergenceJudge) tellDiverged(ctx context.Context, found pg.Divergence) {
+	d := past.Divergence{Left: found.Left, Bytes: found.Bytes, Alone: dv.ranAlone(ctx)}
+	dv.journal.diverged(d)
+	ctx, cancel := dv.req.lastWord(ctx)
 	defer cancel()
-	self, err := a.nodeName(ctx)
-	if err == nil && a.keepsList() { // first: without it the divergence passes for a harmless one
-		err = a.crm.SetPrivate(ctx, self, crm.AloneAttribute(a.req.Instance), d.AloneText())
+	self, err := dv.req.nodeName(ctx)
+	if err == nil && dv.records.keepsList() { // first: without it the divergence passes for a harmless one
+		err = dv.crm.SetPrivate(ctx, self, crm.AloneAttribute(dv.req.Instance), d.AloneText())
 	}
 	if err == nil {
-		err = a.crm.SetPrivate(ctx, self, crm.DivergedAttribute(a.req.Instance), d.String())
+		err = dv.crm.SetPrivate(ctx, self, crm.DivergedAttribute(dv.req.Instance), d.String())
 	}
 	if err != nil {
-		a.log.Debugf("the other nodes are not told what was lost: %v", err)
+		dv.log.Debugf("the other nodes are not told what was lost: %v", err)
 	}
 }
 
 // ranAlone reads this node's own setting from its files, since a diverged instance may not run.
-func (a *agent) ranAlone(ctx context.Context) past.Alone {
-	if !a.keepsList() {
+func (dv *divergenceJudge) ranAlone(ctx context.Context) past.Alone {
+	if !dv.records.keepsList() {
 		return past.NotAlone
 	}
-	ctx, cancel := a.lastWord(ctx)
+	ctx, cancel := dv.req.lastWord(ctx)
 	defer cancel()
-	settings, err := a.db.Settings(ctx, listSetting)
+	settings, err := dv.db.Settings(ctx, listSetting)
 	return past.AloneBy(settings[listSetting], err)
 }
 
@@ -206,7 +206,7 @@ func recentJournal(environ []string, req ocf.Request) string {
 
 // storeJournalLater is for a monitor, after a role change.
 func (a *agent) storeJournalLater(ctx context.Context) {
-	if !a.host.ToStore(past.RecentPath(a.dirName(), a.req.Instance)) {
+	if !a.host.ToStore(past.RecentPath(a.dir.dirName(), a.req.Instance)) {
 		return
 	}
 	if err := a.launcher.start(ctx, journalAction); err != nil {

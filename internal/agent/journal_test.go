@@ -123,15 +123,15 @@ func TestCauseOfAPromotion(t *testing.T) {
 			crm.CIB{}, election.CauseFailed, "monitor"},
 	} {
 		a := testAgentOn(t, &fakeCluster{state: c.state, cib: c.cib}, ocf.Request{Instance: "pgsqld"})
-		found := a.causeOf(t.Context(), election.Transition{Kind: c.kind, OldPrimary: "a", Candidate: "b"})
+		found := a.cause.causeOf(t.Context(), election.Transition{Kind: c.kind, OldPrimary: "a", Candidate: "b"})
 		assert.Equal(t, [2]string{string(c.cause), c.subject}, [2]string{string(found.Cause), found.Subject}, name)
 
-		require.NoError(t, a.causes().replace(found))
+		require.NoError(t, a.cause.causes().replace(found))
 		promoted := time.Now().Add(time.Second)
 		told := func(from string, at time.Time) election.Promotion {
 			h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 9}}}
 			r := (&election.Record{Node: from}).Promoted("b", h, election.Rule{})
-			a.tellCause(&r, at)
+			a.cause.tellCause(&r, at)
 			return r.Past[0]
 		}
 		assert.Equal(t, election.Promotion{Timeline: 2, Time: promoted.Unix(), From: "a", To: "b", Cause: c.cause, Subject: c.subject}, told("a", promoted), name)
@@ -166,17 +166,17 @@ func TestCauseIsOfThisReign(t *testing.T) {
 		"degraded":                            {record, crm.State{Nodes: leaving, Failures: failed(time.Second, ocf.DegradedPromoted)}, election.CauseShutdown},
 	} {
 		a := testAgentOn(t, &fakeCluster{state: c.state, property: c.record}, ocf.Request{Instance: "pgsqld"})
-		assert.Equal(t, c.want, a.causeOf(t.Context(), election.Transition{Kind: election.Handover, OldPrimary: "a", Candidate: "b"}).Cause, name)
+		assert.Equal(t, c.want, a.cause.causeOf(t.Context(), election.Transition{Kind: election.Handover, OldPrimary: "a", Candidate: "b"}).Cause, name)
 	}
 
 	a, _ := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	require.NoError(t, a.causes().replace(roleCause{From: "a", Asked: ago(10 * time.Minute), Cause: election.CauseFenced}))
+	require.NoError(t, a.cause.causes().replace(roleCause{From: "a", Asked: ago(10 * time.Minute), Cause: election.CauseFenced}))
 	before, err := election.ParseRecord(record)
 	require.NoError(t, err)
-	assert.Empty(t, a.oldPrimary(election.Transition{}, &before), "it was found out about the reign before")
+	assert.Empty(t, a.cause.oldPrimary(election.Transition{}, &before), "it was found out about the reign before")
 	r := before.Promoted("b", before.History.After(4, 0x30), election.Rule{})
-	a.tellCause(&r, time.Now())
+	a.cause.tellCause(&r, time.Now())
 	assert.Empty(t, r.Past[0].Cause, "it was found out about the reign before")
 }
 
@@ -197,11 +197,11 @@ func TestScoresAreJournaled(t *testing.T) {
 		a := testAgentOn(t, &fakeCluster{scores: scores}, req)
 		a.journal = newJournal(req, func(e past.Entry) { written = append(written, e) })
 		a.wire()
-		a.journal.end(a.findCause(t.Context()))
+		a.journal.end(a.cause.findCause(t.Context()))
 		require.Len(t, written, 1, c)
 		assert.Equal(t, scores, written[0].Scores, c)
 		assert.Equal(t, c.demote != "", written[0].Planned, c)
-		assert.Equal(t, c.cause, a.foundCause().From == "a", c)
+		assert.Equal(t, c.cause, a.cause.foundCause().From == "a", c)
 	}
 }
 
@@ -210,14 +210,14 @@ func TestOldPrimaryOfALateFencing(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
 	lost := roleCause{From: "a", Asked: time.Now(), Cause: election.CauseFenced}
-	require.NoError(t, a.causes().replace(lost))
-	assert.Equal(t, "a", a.oldPrimary(election.Transition{}, &election.Record{Node: "a"}))
-	assert.Equal(t, "c", a.oldPrimary(election.Transition{OldPrimary: "c"}, &election.Record{Node: "a"}))
-	assert.Empty(t, a.oldPrimary(election.Transition{}, &election.Record{Node: "b"}), "there was another primary since")
-	assert.Empty(t, a.oldPrimary(election.Transition{}, nil))
+	require.NoError(t, a.cause.causes().replace(lost))
+	assert.Equal(t, "a", a.cause.oldPrimary(election.Transition{}, &election.Record{Node: "a"}))
+	assert.Equal(t, "c", a.cause.oldPrimary(election.Transition{OldPrimary: "c"}, &election.Record{Node: "a"}))
+	assert.Empty(t, a.cause.oldPrimary(election.Transition{}, &election.Record{Node: "b"}), "there was another primary since")
+	assert.Empty(t, a.cause.oldPrimary(election.Transition{}, nil))
 	lost.Cause = election.CauseShutdown
-	require.NoError(t, a.causes().replace(lost))
-	assert.Empty(t, a.oldPrimary(election.Transition{}, &election.Record{Node: "a"}), "the cluster was down")
+	require.NoError(t, a.cause.causes().replace(lost))
+	assert.Empty(t, a.cause.oldPrimary(election.Transition{}, &election.Record{Node: "a"}), "the cluster was down")
 }
 
 // A primary whose demotion failed is in no list either of the transition that completes the switchover.
@@ -225,11 +225,11 @@ func TestOldPrimaryOfAFailedDemotion(t *testing.T) {
 	for _, cause := range []election.Cause{election.CauseMoved, election.CauseSwitched} {
 		a, _ := newTestAgent(nil)
 		a.useRunDir(t.TempDir())
-		require.NoError(t, a.causes().replace(roleCause{From: "a", Asked: time.Now(), Cause: cause}))
-		r := election.Record{Past: []election.Promotion{{From: a.oldPrimary(election.Transition{}, &election.Record{Node: "a"}), To: "b"}}}
-		a.tellCause(&r, time.Now())
+		require.NoError(t, a.cause.causes().replace(roleCause{From: "a", Asked: time.Now(), Cause: cause}))
+		r := election.Record{Past: []election.Promotion{{From: a.cause.oldPrimary(election.Transition{}, &election.Record{Node: "a"}), To: "b"}}}
+		a.cause.tellCause(&r, time.Now())
 		assert.Equal(t, "a", r.Past[0].From)
 		assert.Equal(t, cause, r.Past[0].Cause)
-		assert.Empty(t, a.oldPrimary(election.Transition{}, &election.Record{Node: "c"}), "there was another primary since")
+		assert.Empty(t, a.cause.oldPrimary(election.Transition{}, &election.Record{Node: "c"}), "there was another primary since")
 	}
 }

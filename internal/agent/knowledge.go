@@ -22,28 +22,28 @@ import (
 const writtenBy = " agent="
 
 // cibChanged says whether Pacemaker has saved the CIB since it was last asked. It is a hint that costs no program.
-func (a *agent) cibChanged() (changed bool) {
-	if saved, err := a.host.CIBSaved(); err == nil {
-		a.remember(func(m *memory) { changed, m.CIBWritten = !m.CIBWritten.Equal(saved), saved })
+func (rec *recordKeeper) cibChanged() (changed bool) {
+	if saved, err := rec.host.CIBSaved(); err == nil {
+		rec.state.update(func(m *recordState) { changed, m.CIBWritten = !m.CIBWritten.Equal(saved), saved })
 	}
 	return changed
 }
 
 // published is what the nodes tell.
-func (a *agent) published(ctx context.Context) (map[string]election.Knowledge, error) {
-	known, _, err := a.publishedOrReplaced(ctx)
+func (rec *recordKeeper) published(ctx context.Context) (map[string]election.Knowledge, error) {
+	known, _, err := rec.publishedOrReplaced(ctx)
 	return known, err
 }
 
 // publishedOrReplaced also names the nodes on which another agent has taken the place of the one that told.
-func (a *agent) publishedOrReplaced(ctx context.Context) (known map[string]election.Knowledge, replaced []string, err error) {
+func (rec *recordKeeper) publishedOrReplaced(ctx context.Context) (known map[string]election.Knowledge, replaced []string, err error) {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
 	var texts, versions map[string]string
 	var unasked error
 	err = sideBySide(
-		func() { versions, unasked = a.crm.PrivateOfAll(ctx, crm.VersionAttribute(a.req.Instance)) },
-		func() (err error) { texts, err = a.crm.PrivateOfAll(ctx, a.attribute(attrStored)); return err })
+		func() { versions, unasked = rec.crm.PrivateOfAll(ctx, crm.VersionAttribute(rec.req.Instance)) },
+		func() (err error) { texts, err = rec.crm.PrivateOfAll(ctx, rec.req.attribute(attrStored)); return err })
 	known = map[string]election.Knowledge{}
 	for node, text := range texts {
 		if k, valid := knowledgeIn(text, versions[node]); valid {
@@ -56,9 +56,9 @@ func (a *agent) publishedOrReplaced(ctx context.Context) (known map[string]elect
 }
 
 // ownKnowledge is what this node tells, if anything.
-func (a *agent) ownKnowledge(ctx context.Context) (election.Knowledge, error) {
-	text, _, err := a.crm.Private(ctx, a.req.Node(), a.attribute(attrStored))
-	k, _ := knowledgeIn(text, a.program)
+func (rec *recordKeeper) ownKnowledge(ctx context.Context) (election.Knowledge, error) {
+	text, _, err := rec.crm.Private(ctx, rec.req.Node(), rec.req.attribute(attrStored))
+	k, _ := knowledgeIn(text, rec.program)
 	return k, err
 }
 
@@ -72,52 +72,54 @@ func knowledgeIn(text, version string) (k election.Knowledge, valid bool) {
 	return k, err == nil
 }
 
-func (a *agent) knowledgeText(k election.Knowledge) string { return k.String() + writtenBy + a.program }
+func (rec *recordKeeper) knowledgeText(k election.Knowledge) string {
+	return k.String() + writtenBy + rec.program
+}
 
-func (a *agent) publish(ctx context.Context, k election.Knowledge) error {
-	a.remember(func(m *memory) { m.Told = "" })
-	return a.crm.SetPrivate(ctx, a.req.Node(), a.attribute(attrStored), a.knowledgeText(k))
+func (rec *recordKeeper) publish(ctx context.Context, k election.Knowledge) error {
+	rec.state.update(func(m *recordState) { m.Told = "" })
+	return rec.crm.SetPrivate(ctx, rec.req.Node(), rec.req.attribute(attrStored), rec.knowledgeText(k))
 }
 
 // publishAndWait returns when the other nodes can have it: what they are asked next, they have answered since.
-func (a *agent) publishAndWait(ctx context.Context, k election.Knowledge) error {
-	if err := a.publish(ctx, k); err != nil {
+func (rec *recordKeeper) publishAndWait(ctx context.Context, k election.Knowledge) error {
+	if err := rec.publish(ctx, k); err != nil {
 		return err
 	}
-	return a.awaitAttribute(ctx, a.req.Node(), a.attribute(attrStored), a.knowledgeText(k))
+	return rec.peers.awaitAttribute(ctx, rec.req.Node(), rec.req.attribute(attrStored), rec.knowledgeText(k))
 }
 
 // storeVote stores that this node lets the candidates be promoted, and tells the others. Without candidates it stores the record
 // only. The result is for the ballot.
-func (a *agent) storeVote(ctx context.Context, record *election.Record, candidates ...string) (*election.Knowledge, error) {
-	if !record.Synchronous() || a.req.Node() == "" {
-		if k := a.stored().Knowledge(false); record != nil && k.FollowsOutside {
+func (rec *recordKeeper) storeVote(ctx context.Context, record *election.Record, candidates ...string) (*election.Knowledge, error) {
+	if !record.Synchronous() || rec.req.Node() == "" {
+		if k := rec.stored().Knowledge(false); record != nil && k.FollowsOutside {
 			return &k, nil
 		}
 		return nil, nil
 	}
-	known, err := a.published(ctx)
-	s, unstored := a.storeOrWarn(ctx, func(s election.Stored) election.Stored { return s.Seeing(*record).Voting(known, candidates...) })
+	known, err := rec.published(ctx)
+	s, unstored := rec.storeOrWarn(ctx, func(s election.Stored) election.Stored { return s.Seeing(*record).Voting(known, candidates...) })
 	if unstored != nil {
 		return nil, unstored
 	}
-	told := known[a.req.Node()]
+	told := known[rec.req.Node()]
 	k := s.Knowledge(told.Unbroken)
 	if err == nil && k.String() != told.String() {
 		ctx, cancel := context.WithTimeout(ctx, attributeWait)
 		defer cancel()
-		err = a.publish(ctx, k)
+		err = rec.publish(ctx, k)
 	}
 	if err != nil { // the vote does not claim to be unbroken then, or tells the same by itself
-		a.log.Infof("the other nodes are not told what this one has stored: %v", err)
+		rec.log.Infof("the other nodes are not told what this one has stored: %v", err)
 	}
 	return &k, nil
 }
 
 // consentToMove stores the vote that a switchover or a handover does not ask for. A primary that is stopped next votes by where
 // its WAL ends, for whichever of the other nodes Pacemaker chooses in the end.
-func (a *agent) consentToMove(ctx context.Context) error {
-	t, self := a.transition(), a.req.Node()
+func (rec *recordKeeper) consentToMove(ctx context.Context) error {
+	t, self := rec.req.transition(), rec.req.Node()
 	var candidates []string
 	switch {
 	case t.Kind == election.Switchover && t.Candidate != "":
@@ -125,175 +127,175 @@ func (a *agent) consentToMove(ctx context.Context) error {
 	case t.Kind == election.Handover && t.OldPrimary == self:
 		candidates = t.Voters
 	}
-	s := a.stored()
+	s := rec.stored()
 	if len(s.Voting(nil, candidates...).VotedFor) == len(s.VotedFor) || !s.Record.Synchronous() {
 		return nil
 	}
-	record, err := a.recordSoon(ctx)
+	record, err := rec.recordSoon(ctx)
 	if err == nil {
-		_, err = a.storeVote(ctx, record, candidates...)
+		_, err = rec.storeVote(ctx, record, candidates...)
 	}
 	return err
 }
 
 // markBroken is for an instance that is down: the primary may go on without its confirmation from now on.
-func (a *agent) markBroken(ctx context.Context) {
-	if a.req.Node() == "" {
+func (rec *recordKeeper) markBroken(ctx context.Context) {
+	if rec.req.Node() == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, withdrawWait)
 	defer cancel()
-	k, err := a.ownKnowledge(ctx)
+	k, err := rec.ownKnowledge(ctx)
 	if k.Unbroken {
 		k.Unbroken = false
-		err = a.publish(ctx, k)
+		err = rec.publish(ctx, k)
 	}
 	if err != nil {
-		a.log.Infof("the primary may wait for this stopped standby before it changes its list: %v", err)
+		rec.log.Infof("the primary may wait for this stopped standby before it changes its list: %v", err)
 	}
 }
 
 // vouch is for the primary, when the record is up to date: it tells which one that is.
-func (a *agent) vouch(ctx context.Context, record election.Record) error {
+func (rec *recordKeeper) vouch(ctx context.Context, record election.Record) error {
 	if !record.Synchronous() {
 		return nil
 	}
-	s, err := a.storeOrWarn(ctx, election.Stored.Confirmed)
-	k, m := s.Knowledge(true), a.remembered()
+	s, err := rec.storeOrWarn(ctx, election.Stored.Confirmed)
+	k, m := s.Knowledge(true), rec.state.get()
 	k.Version = record.Version()
-	if err != nil || m.Told == a.knowledgeText(k) && system.Within(a.host, m.ToldAt, verifyEvery) {
+	if err != nil || m.Told == rec.knowledgeText(k) && system.Within(rec.host, m.ToldAt, verifyEvery) {
 		return err
 	}
-	if err := a.publishAndWait(ctx, k); err != nil {
+	if err := rec.publishAndWait(ctx, k); err != nil {
 		return err
 	}
-	a.remember(func(m *memory) { m.Told, m.ToldAt = a.knowledgeText(k), a.host.Now() })
+	rec.state.update(func(m *recordState) { m.Told, m.ToldAt = rec.knowledgeText(k), rec.host.Now() })
 	return nil
 }
 
 // followRecord is for a standby's monitor. It stores the record when that may have changed, and has the primary vouch for it.
-func (a *agent) followRecord(ctx context.Context, status pg.Status) {
-	if !a.req.Recurring() {
+func (sb *standbyMonitor) followRecord(ctx context.Context, status pg.Status) {
+	if !sb.req.Recurring() {
 		return
 	}
-	_, halted := a.promised()
-	streams, changed := status.Streams() && !halted, a.cibChanged() || status.Streams() && a.lastSeen().Recorded.IsZero()
-	if !changed && (!streams || a.isInformed(status.Receiver.Timeline)) {
+	_, halted := sb.receiver.promised()
+	streams, changed := status.Streams() && !halted, sb.records.cibChanged() || status.Streams() && sb.records.lastSeen().Recorded.IsZero()
+	if !changed && (!streams || sb.records.isInformed(status.Receiver.Timeline)) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
-	record, err := a.record(ctx)
+	record, err := sb.records.record(ctx)
 	switch {
 	case err != nil:
 	case !streams: // the primary waits for its confirmation all the same
 		if record.Synchronous() {
-			_, err = a.tellStored(ctx)
+			_, err = sb.records.tellStored(ctx)
 		}
-	case !a.haltOnLeftTimeline(ctx, record, status) && !a.isInformed(status.Receiver.Timeline):
-		err = a.becomeInformed(ctx, record, status.Receiver.Timeline)
+	case !sb.receiver.haltOnLeftTimeline(ctx, record, status) && !sb.records.isInformed(status.Receiver.Timeline):
+		err = sb.records.becomeInformed(ctx, record, status.Receiver.Timeline)
 	}
 	if err != nil {
-		a.expireCIB()
-		a.log.Infof("the cluster's record cannot be looked at: %v", err)
+		sb.records.expireCIB()
+		sb.log.Infof("the cluster's record cannot be looked at: %v", err)
 	}
 }
 
 // isInformed says that becomeInformed has nothing to do.
-func (a *agent) isInformed(t wal.Timeline) bool {
-	m, s := a.remembered(), a.stored()
-	return m.Told == a.knowledgeText(s.Knowledge(true)) && m.ToldOn == t && (system.Within(a.host, m.ToldAt, verifyEvery) || !s.Record.Synchronous() && !s.FollowsOutside)
+func (rec *recordKeeper) isInformed(t wal.Timeline) bool {
+	m, s := rec.state.get(), rec.stored()
+	return m.Told == rec.knowledgeText(s.Knowledge(true)) && m.ToldOn == t && (system.Within(rec.host, m.ToldAt, verifyEvery) || !s.Record.Synchronous() && !s.FollowsOutside)
 }
 
 // becomeInformed makes a standby unbroken that receives a timeline from the record's primary, if that one has no later record.
-func (a *agent) becomeInformed(ctx context.Context, record *election.Record, t wal.Timeline) error {
+func (rec *recordKeeper) becomeInformed(ctx context.Context, record *election.Record, t wal.Timeline) error {
 	done, err := record == nil, error(nil)
 	if record != nil {
-		done, err = a.askForWord(ctx, record, t)
+		done, err = rec.askForWord(ctx, record, t)
 	}
 	if done {
-		a.remember(func(m *memory) {
-			m.Told, m.ToldAt, m.ToldOn = a.knowledgeText(a.stored().Knowledge(true)), a.host.Now(), t
+		rec.state.update(func(m *recordState) {
+			m.Told, m.ToldAt, m.ToldOn = rec.knowledgeText(rec.stored().Knowledge(true)), rec.host.Now(), t
 		})
 	}
 	return err
 }
 
 // tellStored brings the attribute up to date with the disk, and returns what it says then. It makes no node unbroken.
-func (a *agent) tellStored(ctx context.Context) (election.Knowledge, error) {
-	told, err := a.ownKnowledge(ctx)
-	k := a.stored().Knowledge(told.Unbroken)
+func (rec *recordKeeper) tellStored(ctx context.Context) (election.Knowledge, error) {
+	told, err := rec.ownKnowledge(ctx)
+	k := rec.stored().Knowledge(told.Unbroken)
 	if err == nil && k.String() != told.String() {
-		err = a.publishAndWait(ctx, k)
+		err = rec.publishAndWait(ctx, k)
 	}
 	return k, err
 }
 
 // askForWord tells what this node has stored before it reads what the primary has: one of the two then sees the other's latest.
 // done is false where the next monitor is to ask again.
-func (a *agent) askForWord(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
-	s := a.stored()
+func (rec *recordKeeper) askForWord(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
+	s := rec.stored()
 	if !record.Synchronous() || s.Record.Version() != record.Version() {
-		return a.lookForOutsider(ctx, record, t)
+		return rec.lookForOutsider(ctx, record, t)
 	}
-	told, err := a.tellStored(ctx)
+	told, err := rec.tellStored(ctx)
 	if err != nil {
 		return false, err
 	}
-	vouched, err := a.primaryVouches(ctx, record, t)
+	vouched, err := rec.primaryVouches(ctx, record, t)
 	if err != nil {
 		return false, err
 	}
 	if !vouched { // of another timeline than the record's no word comes before the record has changed
-		done, err := a.lookForOutsider(ctx, record, t)
-		return done && (t != record.History.Timeline || a.stored().FollowsOutside), err
+		done, err := rec.lookForOutsider(ctx, record, t)
+		return done && (t != record.History.Timeline || rec.stored().FollowsOutside), err
 	}
-	if s, err = a.store(ctx, election.Stored.Confirmed); err == nil && s.Knowledge(true).String() != told.String() {
-		err = a.publish(ctx, s.Knowledge(true))
+	if s, err = rec.store(ctx, election.Stored.Confirmed); err == nil && s.Knowledge(true).String() != told.String() {
+		err = rec.publish(ctx, s.Knowledge(true))
 	}
 	return err == nil, err
 }
 
 // primaryVouches says that the record's primary has no later record, and has made way for no other node. One with an older agent
 // publishes nothing, and writes no revision: Pacemaker's word has to do.
-func (a *agent) primaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
+func (rec *recordKeeper) primaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
 	if len(record.Next) > 0 || record.History.Timeline != t {
 		return false, nil
 	}
-	known, replaced, err := a.publishedOrReplaced(ctx)
+	known, replaced, err := rec.publishedOrReplaced(ctx)
 	older := record.Revision == 0 || slices.Contains(replaced, record.Node)
 	if k, found := known[record.Node]; err != nil || found || !older {
 		return err == nil && k.VouchesFor(record.Version()), err
 	}
-	promoted, err := a.crm.Promoted(ctx, a.req.Instance)
+	promoted, err := rec.crm.Promoted(ctx, rec.req.Instance)
 	return slices.Contains(promoted, record.Node), err
 }
 
 // confirmed says whether the setting may change from have to want. Where that takes longer than some monitors it warns, now and
 // then, and has stopped instances probed: their stop may not have got as far as markBroken.
-func (a *agent) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
-	missing, stopped, err := a.unconfirmed(ctx, record, have, want)
-	since := a.remembered().ListAwaited
-	if err != nil || len(missing) == 0 || system.Within(a.host, since, untoldWait) {
+func (sy *listKeeper) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
+	missing, stopped, err := sy.unconfirmed(ctx, record, have, want)
+	since := sy.state.get().ListAwaited
+	if err != nil || len(missing) == 0 || system.Within(sy.host, since, untoldWait) {
 		return err == nil && len(missing) == 0, err
 	}
-	a.remember(func(m *memory) { m.ListAwaited = a.host.Now() })
-	if !system.Within(a.host, since, 2*untoldWait) {
+	sy.state.update(func(m *syncrepState) { m.ListAwaited = sy.host.Now() })
+	if !system.Within(sy.host, since, 2*untoldWait) {
 		return false, nil
 	}
-	a.log.Warnf("synchronous_standby_names is left as it is: the cluster's record has not been stored by %s", strings.Join(missing, ", "))
-	return false, forEach(stopped, func(node string) error { return a.crm.Probe(ctx, a.req.Instance, node) })
+	sy.log.Warnf("synchronous_standby_names is left as it is: the cluster's record has not been stored by %s", strings.Join(missing, ", "))
+	return false, forEach(stopped, func(node string) error { return sy.crm.Probe(ctx, sy.req.Instance, node) })
 }
 
 // unconfirmed are the nodes whose confirmation of the record is missing before the setting may change from have to want.
 // stopped are those of them that a probe can ask. Pacemaker is asked last: a node that it calls stopped then has heard of the
 // record by the time it is unbroken again.
-func (a *agent) unconfirmed(ctx context.Context, record election.Record, have, want election.Rule) (missing, stopped []string, err error) {
-	known, err := a.published(ctx)
+func (sy *listKeeper) unconfirmed(ctx context.Context, record election.Record, have, want election.Rule) (missing, stopped []string, err error) {
+	known, err := sy.records.published(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	s, err := a.crm.State(ctx)
+	s, err := sy.crm.State(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -303,14 +305,14 @@ func (a *agent) unconfirmed(ctx context.Context, record election.Record, have, w
 		if name == have.Primary || node.Remote {
 			continue
 		}
-		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(a.req.Instance, name)}
+		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(sy.req.Instance, name)}
 		if k, found := known[name]; found {
 			p.Knowledge = &k
-			if k.Unbroken && k.Version.Before(record.Version()) && a.isAway(s, node) {
+			if k.Unbroken && k.Version.Before(record.Version()) && sy.peers.isAway(s, node) {
 				stopped = append(stopped, name)
 			}
 		} else {
-			p.HasCopy = p.Away && !node.Online || node.Online && a.hasCopy(ctx, name, record.String()) == nil
+			p.HasCopy = p.Away && !node.Online || node.Online && sy.records.hasCopy(ctx, name, record.String()) == nil
 		}
 		peers = append(peers, p)
 	}
@@ -321,8 +323,8 @@ func (a *agent) unconfirmed(ctx context.Context, record election.Record, have, w
 }
 
 // hasCopy says whether a node's own copy of the CIB has the record.
-func (a *agent) hasCopy(ctx context.Context, node, record string) error {
-	there, err := a.crm.PropertyAt(ctx, node, a.req.Instance)
+func (rec *recordKeeper) hasCopy(ctx context.Context, node, record string) error {
+	there, err := rec.crm.PropertyAt(ctx, node, rec.req.Instance)
 	if err == nil && there != record {
 		err = errors.New("it has another one")
 	}
@@ -333,18 +335,18 @@ func (a *agent) hasCopy(ctx context.Context, node, record string) error {
 }
 
 // setup is what an election has to know of the cluster.
-func (a *agent) setup(ctx context.Context, record *election.Record, votes []election.Vote) (election.Setup, error) {
-	s := election.Setup{Keeping: election.KeepingOf(a.conf.Sync)}
-	if s.Keeping == election.Fixed || !a.conf.SyncGuard || !record.NeedsNodes(votes) {
+func (vt *electionVoter) setup(ctx context.Context, record *election.Record, votes []election.Vote) (election.Setup, error) {
+	s := election.Setup{Keeping: election.KeepingOf(vt.conf.Sync)}
+	if s.Keeping == election.Fixed || !vt.conf.SyncGuard || !record.NeedsNodes(votes) {
 		return s, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	cib, err := a.crm.CIB(ctx)
+	cib, err := vt.crm.CIB(ctx)
 	if err != nil {
 		return s, fmt.Errorf("it is not known which nodes the cluster has: %w", err)
 	}
-	s.Nodes = cib.DatabaseNodes(a.req.Instance)
+	s.Nodes = cib.DatabaseNodes(vt.req.Instance)
 	return s, nil
 }
 

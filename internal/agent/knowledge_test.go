@@ -22,8 +22,8 @@ func monitoredWith(t *testing.T, node, record string, private map[string]string)
 	r, err := election.ParseRecord(record)
 	require.NoError(t, err)
 	a, c := newTestAgent(private)
-	a.node, a.conf.Sync = node, metadata.SyncPrefer
-	a.req = ocf.ParseRequest([]string{"monitor"}, []string{
+	a.req.node, a.conf.Sync = node, metadata.SyncPrefer
+	a.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=2000",
 	}, time.Now())
 	a.disk = &fakeDisk{stored: election.Stored{}.Seeing(r)}
@@ -37,7 +37,7 @@ func TestAStandbyThatDoesNotStreamConfirmsARecord(t *testing.T) {
 	a.host = justSavedCIB{a.host}
 	a.wire()
 	c.property = "serial=5 timeline=1 node=b revision=3 sync=b:1:a,c"
-	a.followRecord(t.Context(), pg.Status{InRecovery: true})
+	a.standby.followRecord(t.Context(), pg.Status{InRecovery: true})
 	assert.Equal(t, "stored=5.3 unbroken=yes agent=", c.private["a stored-pgsqld"])
 }
 
@@ -45,7 +45,7 @@ func TestAStoppedStandbyThatIsUnbrokenIsProbed(t *testing.T) {
 	a, c, r := monitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
 	c.state = threeNodes(func(s *crm.State) { stoppedOn(s, "a", "c"); s.Nodes[0].Standby = true })
 	for _, probed := range [][]string{nil, {"a"}} {
-		confirmed, err := a.confirmed(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
+		confirmed, err := a.list.confirmed(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
 		require.NoError(t, err)
 		assert.False(t, confirmed)
 		assert.Equal(t, probed, c.probed)
@@ -58,7 +58,7 @@ func TestPacemakerVouchesForAPrimaryWhoseAgentWasRolledBack(t *testing.T) {
 		a, c, r := monitoredWith(t, "a", "serial=5 timeline=1 node=b revision=1 sync=b:1:a,c",
 			map[string]string{"b stored-pgsqld": told, "b " + crm.VersionAttribute("pgsqld"): "1.0"})
 		c.promoted = []string{"b"}
-		vouched, err := a.primaryVouches(t.Context(), &r, 1)
+		vouched, err := a.records.primaryVouches(t.Context(), &r, 1)
 		require.NoError(t, err)
 		assert.Equal(t, want, vouched, told)
 	}
@@ -66,10 +66,10 @@ func TestPacemakerVouchesForAPrimaryWhoseAgentWasRolledBack(t *testing.T) {
 
 func TestTheCIBIsPreferredOnlyWhenALooserListIsConfirmed(t *testing.T) {
 	a, c, r := monitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
-	require.NoError(t, a.moveList(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0]))
+	require.NoError(t, a.list.moveList(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0]))
 	assert.Zero(t, c.preferred)
 
-	require.NoError(t, a.makeLasting(t.Context(), r))
+	require.NoError(t, a.list.makeLasting(t.Context(), r))
 	assert.Equal(t, 1, c.preferred)
 	assert.Contains(t, c.property, "revision=4", "Pacemaker saves the CIB when it changes")
 }
@@ -88,7 +88,7 @@ func TestAnElectionThatWaitsOutranksTheCIBOfALostPrimary(t *testing.T) {
 		a, cluster, r := monitoredWith(t, "a", "serial=5 timeline=1 node=b revision=2 sync=b:1:a", c.private)
 		cluster.state = threeNodes(c.state)
 		for range 2 {
-			require.NoError(t, a.outrankLostPrimary(t.Context(), election.Vacancy{Members: []string{"a", "c"}, Votes: []election.Vote{{Node: "a"}}, Record: &r}))
+			require.NoError(t, a.list.outrankLostPrimary(t.Context(), election.Vacancy{Members: []string{"a", "c"}, Votes: []election.Vote{{Node: "a"}}, Record: &r}))
 		}
 		assert.Equal(t, c.raised, cluster.preferred, name)
 	}
@@ -98,7 +98,7 @@ func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
 	for told, want := range map[string]wal.LSN{"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100} {
 		a, _, r := monitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": told})
 		a.remember(func(m *memory) { m.RuleHeldAt = 0x100 })
-		assert.Equal(t, want, a.heldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), told)
+		assert.Equal(t, want, a.list.heldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), told)
 	}
 }
 

@@ -11,26 +11,26 @@ import (
 // lookAgain is the winner's last look before it is promoted: whether anybody has sent WAL since the
 // vote. Fencing was reported by then, so who sends it says that
 // this was not true; and two primaries are worse than none.
-func (a *agent) lookAgain(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
-	if a.transition().Kind == election.Switchover {
+func (vt *electionVoter) lookAgain(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
+	if vt.req.transition().Kind == election.Switchover {
 		return nil
 	}
-	s, err := a.standing(ctx)
+	s, err := vt.server.standing(ctx)
 	if err != nil {
 		return reasonOwnVote.Because(err)
 	}
 	if s.End.Compare(me.Position) > 0 {
-		return a.giveUp(ctx, reasonMoved.With(shown(me.Position), shown(s.End)))
+		return vt.giveUp(ctx, reasonMoved.With(shown(me.Position), shown(s.End)))
 	}
 	if isBack(record, me, votes) {
 		return nil // what waits to be read is its server's refusal, or this node's own word by way of the virtual IP
 	}
-	from, err := a.db.StillSent()
+	from, err := vt.db.StillSent()
 	if err != nil {
-		a.log.Infof("it cannot be told whether the old primary still sends WAL: %v", err)
+		vt.log.Infof("it cannot be told whether the old primary still sends WAL: %v", err)
 	}
-	if from != "" && !a.sentByStandby(ctx, from) {
-		return a.giveUp(ctx, reasonStillSends.With(from))
+	if from != "" && !vt.sentByStandby(ctx, from) {
+		return vt.giveUp(ctx, reasonStillSends.With(from))
 	}
 	return nil
 }
@@ -42,23 +42,23 @@ func isBack(record *election.Record, me election.Vote, votes []election.Vote) bo
 
 // giveUp leaves everything to the old primary, which lives: this node's WAL receiver goes on,
 // and nobody is promoted before the standbys find that there is no primary.
-func (a *agent) giveUp(ctx context.Context, why error) error {
-	a.trouble(ctx, why.Error())
-	if err := a.hold(ctx, a.knownName()); err != nil {
-		a.log.Warnf("Pacemaker may try the same promotion again: %v", err)
+func (vt *electionVoter) giveUp(ctx context.Context, why error) error {
+	vt.status.trouble(ctx, why.Error())
+	if err := vt.scores.hold(ctx, vt.req.knownName()); err != nil {
+		vt.log.Warnf("Pacemaker may try the same promotion again: %v", err)
 	}
-	a.endPromise()
+	vt.receiver.endPromise()
 	return why
 }
 
 // sentByStandby says whether the server at an address, to which this standby is connected, is one
 // itself: it passes on what it had received.
-func (a *agent) sentByStandby(ctx context.Context, address string) bool {
+func (vt *electionVoter) sentByStandby(ctx context.Context, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	standby, err := a.db.SenderIsStandby(ctx, address)
+	standby, err := vt.db.SenderIsStandby(ctx, address)
 	if err != nil {
-		a.log.Infof("the server at %s does not say whether it is a standby: %v", address, err)
+		vt.log.Infof("the server at %s does not say whether it is a standby: %v", address, err)
 	}
 	return err == nil && standby
 }
@@ -68,16 +68,16 @@ var errVotesGone = errors.New("another node has taken back the vote that it gave
 // votesStand asks for the votes once more, when the record says that this promotion has begun. Who has
 // taken back its vote before that may have confirmed more to the old primary; who looks at the record
 // later goes on with its promise.
-func (a *agent) votesStand(ctx context.Context, votes []election.Vote) error {
+func (vt *electionVoter) votesStand(ctx context.Context, votes []election.Vote) error {
 	votes = slices.DeleteFunc(slices.Clone(votes), func(v election.Vote) bool { return v.Replays || v.Witness }) // it receives nothing
-	if a.transition().Kind == election.Switchover || len(votes) == 0 {
+	if vt.req.transition().Kind == election.Switchover || len(votes) == 0 {
 		return nil
 	}
 	var nodes []string
 	for _, v := range votes {
 		nodes = append(nodes, v.Node)
 	}
-	present, err := a.presentVotes(ctx, nodes)
+	present, err := vt.ballots.presentVotes(ctx, nodes)
 	if err != nil {
 		return reasonVotes.Because(err)
 	}

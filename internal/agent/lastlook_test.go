@@ -22,15 +22,15 @@ func TestLastPrimaryThatIsBack(t *testing.T) {
 // A node that has taken back its vote may have confirmed more since, however fresh this node's own vote is.
 func TestVotesStandUntilTheRecordIsWritten(t *testing.T) {
 	a, cluster := newTestAgent(map[string]string{"c lsn_location-pgsqld": "2#501", "a lsn_location-pgsqld": "2#400"})
-	votes, err := a.presentVotes(t.Context(), []string{"a", "c"})
+	votes, err := a.ballots.presentVotes(t.Context(), []string{"a", "c"})
 	require.NoError(t, err)
 	require.Len(t, votes, 2)
-	require.NoError(t, a.votesStand(t.Context(), votes))
+	require.NoError(t, a.voter.votesStand(t.Context(), votes))
 
 	cluster.private["c lsn_location-pgsqld"] = "2#502"
-	require.ErrorIs(t, a.votesStand(t.Context(), votes), errVotesGone, "another one")
+	require.ErrorIs(t, a.voter.votesStand(t.Context(), votes), errVotesGone, "another one")
 	delete(cluster.private, "c lsn_location-pgsqld")
-	require.ErrorIs(t, a.votesStand(t.Context(), votes), errVotesGone, "taken back")
+	require.ErrorIs(t, a.voter.votesStand(t.Context(), votes), errVotesGone, "taken back")
 	votes[1].Replays = true
-	require.NoError(t, a.votesStand(t.Context(), votes), "who replays receives nothing")
+	require.NoError(t, a.voter.votesStand(t.Context(), votes), "who replays receives nothing")
 }

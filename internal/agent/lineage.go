@@ -26,55 +26,55 @@ import (
 
 // record reads it; nil when there is none. One that cannot be read is an error while the
 // guard is on, since it may be all that speaks against a promotion.
-func (a *agent) record(ctx context.Context) (*election.Record, error) {
-	text, _, err := a.crm.Property(ctx, a.req.Instance)
+func (rec *recordKeeper) record(ctx context.Context) (*election.Record, error) {
+	text, _, err := rec.crm.Property(ctx, rec.req.Instance)
 	if err != nil {
 		return nil, err
 	}
-	r, err := a.inForce(ctx, text)
-	if err != nil && a.conf.SyncGuard {
+	r, err := rec.inForce(ctx, text)
+	if err != nil && rec.conf.SyncGuard {
 		return nil, fmt.Errorf("the cluster's record of its timelines cannot be read (correct it, or delete it with crm_attribute --type crm_config --name %s --delete): %w",
-			shell.Word(crm.PropertyName(a.req.Instance)), err)
+			shell.Word(crm.PropertyName(rec.req.Instance)), err)
 	}
 	return r, nil // without the guard one that cannot be read counts for nothing
 }
 
 // inForce is the record to go by, given the CIB's text. A newer one than this node has seen is
 // stored, and an older one replaced. A record that was deleted stays so.
-func (a *agent) inForce(ctx context.Context, text string) (*election.Record, error) {
+func (rec *recordKeeper) inForce(ctx context.Context, text string) (*election.Record, error) {
 	if text == "" {
-		a.remember(func(m *memory) { m.Record, m.Recorded = "", a.host.Now() })
-		a.storeSeen(ctx, election.Stored.Deleted)
+		rec.state.update(func(m *recordState) { m.Record, m.Recorded = "", rec.host.Now() })
+		rec.storeSeen(ctx, election.Stored.Deleted)
 		return nil, nil
 	}
 	present, err := election.ParseRecord(text)
 	if err != nil {
 		return nil, err
 	}
-	seen := a.stored()
-	if last, err := election.ParseRecord(a.remembered().Record); err == nil && !last.Version().Before(seen.Record.Version()) {
+	seen := rec.stored()
+	if last, err := election.ParseRecord(rec.state.get().Record); err == nil && !last.Version().Before(seen.Record.Version()) {
 		seen.Record = &last // an older agent has seen it, or the disk has failed
 	}
 	r, outdated := seen.InForce(present)
-	if own := seen.Record; a.wroteRules(own, &present) {
+	if own := seen.Record; rec.wroteRules(own, &present) {
 		r, outdated = *own, true
 	}
 	if outdated {
-		a.putBack(ctx, present, r)
-	} else if before := a.remembered().Record; before != text {
-		a.journal.record(before, text)
-		a.remember(func(m *memory) { m.Record, m.Recorded = text, a.host.Now() })
+		rec.putBack(ctx, present, r)
+	} else if before := rec.state.get().Record; before != text {
+		rec.journal.record(before, text)
+		rec.state.update(func(m *recordState) { m.Record, m.Recorded = text, rec.host.Now() })
 	}
-	if r.Node != a.req.Node() || !a.stored().Record.SameReign(&r) || r.Revision == 0 { // a primary stores its own revisions when it acts on them
-		a.storeSeen(ctx, seeing(r))
+	if r.Node != rec.req.Node() || !rec.stored().Record.SameReign(&r) || r.Revision == 0 { // a primary stores its own revisions when it acts on them
+		rec.storeSeen(ctx, seeing(r))
 	}
 	return &r, nil
 }
 
 // storeSeen does not fail the reading of the record: whatever relies on the disk stores again.
-func (a *agent) storeSeen(ctx context.Context, change func(election.Stored) election.Stored) {
-	if _, err := a.store(ctx, change); err != nil {
-		a.log.Infof("%v", err)
+func (rec *recordKeeper) storeSeen(ctx context.Context, change func(election.Stored) election.Stored) {
+	if _, err := rec.store(ctx, change); err != nil {
+		rec.log.Infof("%v", err)
 	}
 }
 
@@ -85,27 +85,27 @@ func (a *agent) storeSeen(ctx context.Context, change func(election.Stored) elec
 //
 // A standby that streams leaves rules without a revision alone: they may be the latest ones of
 // a primary with an older agent.
-func (a *agent) putBack(ctx context.Context, present, r election.Record) {
-	if present.Serial == r.Serial && present.Revision == 0 && a.req.Recurring() && !a.req.RolePromoted() && !a.notStreaming() {
+func (rec *recordKeeper) putBack(ctx context.Context, present, r election.Record) {
+	if present.Serial == r.Serial && present.Revision == 0 && rec.req.Recurring() && !rec.req.RolePromoted() && !rec.notStreaming() {
 		return
 	}
-	a.log.Warnf("the CIB has an older record of the cluster's timelines (%s) than this node has seen, as after the return of a node that was cut off: it is restored to %s; look whether other settings were put back, too", present, r)
-	a.remember(func(m *memory) { m.Record = r.String() })
-	if err := a.crm.SetProperty(ctx, a.req.Instance, r.String()); err != nil {
-		a.log.Warnf("the record of the cluster's timelines cannot be restored: %v", err)
+	rec.log.Warnf("the CIB has an older record of the cluster's timelines (%s) than this node has seen, as after the return of a node that was cut off: it is restored to %s; look whether other settings were put back, too", present, r)
+	rec.state.update(func(m *recordState) { m.Record = r.String() })
+	if err := rec.crm.SetProperty(ctx, rec.req.Instance, r.String()); err != nil {
+		rec.log.Warnf("the record of the cluster's timelines cannot be restored: %v", err)
 	}
 }
 
 // wroteRules says whether the record in the CIB has other rules than this primary has written
 // in the reign that it names. Nobody else writes them, so they are of an older CIB.
-func (a *agent) wroteRules(known, present *election.Record) bool {
-	return known.SameReign(present) && a.isPromoted() && known.Node == a.req.Node() && present.Revision <= known.Revision &&
+func (rec *recordKeeper) wroteRules(known, present *election.Record) bool {
+	return known.SameReign(present) && rec.req.isPromoted() && known.Node == rec.req.Node() && present.Revision <= known.Revision &&
 		known.WithoutPast().String() != present.WithoutPast().String()
 }
 
 // isPromoted says that Pacemaker holds this node for promoted.
-func (a *agent) isPromoted() bool {
-	return a.req.RolePromoted() || slices.Contains(a.req.Notify.Promoted, a.req.Node())
+func (rq *request) isPromoted() bool {
+	return rq.RolePromoted() || slices.Contains(rq.Notify.Promoted, rq.Node())
 }
 
 // newer says whether a record supersedes another, both in writing.
@@ -120,91 +120,91 @@ func newer(one, other string) bool {
 
 // beforeStart looks whether the node that is about to start an instance has brought an
 // older record along, when it joined. Without a primary everybody looks.
-func (a *agent) beforeStart(ctx context.Context) error {
-	n := a.req.Notify
-	if len(n.Promoted) > 0 && !slices.Contains(n.Promoted, a.req.Node()) {
+func (rec *recordKeeper) beforeStart(ctx context.Context) error {
+	n := rec.req.Notify
+	if len(n.Promoted) > 0 && !slices.Contains(n.Promoted, rec.req.Node()) {
 		return nil
 	}
-	return a.lookAtRecord(ctx)
+	return rec.lookAtRecord(ctx)
 }
 
 // lookAtRecord has this node know the record as it is, to notice an older one later.
-func (a *agent) lookAtRecord(ctx context.Context) error {
+func (rec *recordKeeper) lookAtRecord(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	_, err := a.record(ctx)
+	_, err := rec.record(ctx)
 	return err
 }
 
 // keepRecord brings the durable record up to date, when it is this primary's to write.
-func (a *agent) keepRecord(ctx context.Context, self string, status pg.Status, h wal.History) error {
-	if !a.req.RolePromoted() {
+func (sy *listKeeper) keepRecord(ctx context.Context, self string, status pg.Status, h wal.History) error {
+	if !sy.req.RolePromoted() {
 		return nil
 	}
-	present, err := a.recordNow(ctx)
+	present, err := sy.records.recordNow(ctx)
 	if err != nil {
 		return err
 	}
 	if present.Replaces(self, h) {
 		return errSuperseded
 	}
-	if a.keepsList() && !a.staysAsynchronous(ctx, status, present) {
-		return a.keepList(ctx, self, status, h, present, nil)
+	if sy.records.keepsList() && !sy.staysAsynchronous(ctx, status, present) {
+		return sy.keepList(ctx, self, status, h, present, nil)
 	}
-	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, a.lastScores().Nodes, synchronous(status.Standbys))
+	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, sy.scores.lastScores().Nodes, synchronous(status.Standbys))
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	m := a.lastSeen()
+	m := sy.records.lastSeen()
 	wanted, changed := present.Promoted(self, h, rule), true
 	if present.Describes(self, h) && len(present.Next) == 0 {
 		wanted, changed = present.Update(rule, m.RuleHeldAt, flushed(status.Standbys, h.Parent().End))
 	}
 	if !changed {
 		if m.RuleHeldAt == 0 {
-			a.setRuleHeldAt(status.Current.LSN)
+			sy.records.setRuleHeldAt(status.Current.LSN)
 		}
-	} else if err := a.writeRecord(ctx, present, &wanted, false); err != nil {
+	} else if err := sy.records.writeRecord(ctx, present, &wanted, false); err != nil {
 		return err
 	}
-	return a.vouch(ctx, wanted)
+	return sy.records.vouch(ctx, wanted)
 }
 
 // writeRecord makes wanted the cluster's, in the place of present, and gives it its version. This node has it on its disk first,
 // unless it only proposes a looser rule: one that never comes into force is not to outlast the node.
-func (a *agent) writeRecord(ctx context.Context, present, wanted *election.Record, proposes bool) error {
+func (rec *recordKeeper) writeRecord(ctx context.Context, present, wanted *election.Record, proposes bool) error {
 	failpoint.Hit("monitor-record")
-	m := a.remembered()
+	m := rec.state.get()
 	if present == nil {
-		if last := a.lastSerial(ctx); last > 0 { // a node that is away may have seen more
-			wanted.Serial = max(last+1, wanted.InTerm(a.termByClock()).Serial)
+		if last := rec.lastSerial(ctx); last > 0 { // a node that is away may have seen more
+			wanted.Serial = max(last+1, wanted.InTerm(rec.termByClock()).Serial)
 		}
 	}
-	if present.Version().Serial == wanted.Serial || a.keepsList() {
+	if present.Version().Serial == wanted.Serial || rec.keepsList() {
 		wanted.Revision++
 	}
-	a.tellCause(wanted, a.promotedAt())
-	if !proposes || !a.stored().Record.SameReign(wanted) {
-		if _, err := a.storeOrWarn(ctx, seeing(*wanted)); err != nil {
+	rec.cause.tellCause(wanted, rec.server.promotedAt())
+	if !proposes || !rec.stored().Record.SameReign(wanted) {
+		if _, err := rec.storeOrWarn(ctx, seeing(*wanted)); err != nil {
 			return err
 		}
 	}
-	a.journal.record(m.Record, wanted.String())
-	a.log.Infof("the cluster's record of its timelines is now: %s", wanted)
+	rec.journal.record(m.Record, wanted.String())
+	rec.log.Infof("the cluster's record of its timelines is now: %s", wanted)
 	// Remembered first: of a write that was given up nobody knows whether it was done, and
 	// what is remembered is what putBack takes for the later one.
-	a.rememberNow(func(m *memory) { m.Record, m.Recorded, m.RuleHeldAt = wanted.String(), time.Time{}, 0 })
-	if err := a.crm.SetProperty(ctx, a.req.Instance, wanted.String()); err != nil {
+	rec.state.save(func(m *recordState) { m.Record, m.Recorded, m.RuleHeldAt = wanted.String(), time.Time{}, 0 })
+	if err := rec.crm.SetProperty(ctx, rec.req.Instance, wanted.String()); err != nil {
 		return err
 	}
-	a.remember(func(m *memory) { m.Recorded = a.host.Now() })
+	rec.state.update(func(m *recordState) { m.Recorded = rec.host.Now() })
 	return nil
 }
 
 // lastSerial is the highest serial that a node has stored of a record that was deleted, or cannot be read.
-func (a *agent) lastSerial(ctx context.Context) uint64 {
-	last := a.stored().LastSerial
-	known, _ := a.published(ctx) // this node's own is the latest one as a rule
+func (rec *recordKeeper) lastSerial(ctx context.Context) uint64 {
+	last := rec.stored().LastSerial
+	known, _ := rec.published(ctx) // this node's own is the latest one as a rule
 	for _, k := range known {
 		last = max(last, k.Version.Serial)
 	}
@@ -213,23 +213,23 @@ func (a *agent) lastSerial(ctx context.Context) uint64 {
 
 // recordNow is the record as it stands, or as it stood when it was last looked at and the CIB has not changed since. What
 // cannot be read is replaced: this primary is the one to say what is so.
-func (a *agent) recordNow(ctx context.Context) (*election.Record, error) {
-	if a.cibChanged() {
-		a.remember(func(m *memory) { m.Recorded = time.Time{} })
+func (rec *recordKeeper) recordNow(ctx context.Context) (*election.Record, error) {
+	if rec.cibChanged() {
+		rec.state.update(func(m *recordState) { m.Recorded = time.Time{} })
 	}
-	if system.Within(a.host, a.remembered().Recorded, verifyEvery) {
-		if r, err := election.ParseRecord(a.remembered().Record); err == nil {
+	if system.Within(rec.host, rec.state.get().Recorded, verifyEvery) {
+		if r, err := election.ParseRecord(rec.state.get().Record); err == nil {
 			return &r, nil
 		}
 		return nil, nil
 	}
-	text, _, err := a.crm.Property(ctx, a.req.Instance)
+	text, _, err := rec.crm.Property(ctx, rec.req.Instance)
 	if err != nil {
 		return nil, err
 	}
-	r, err := a.inForce(ctx, text)
-	a.remember(func(m *memory) {
-		if m.Recorded = a.host.Now(); err != nil {
+	r, err := rec.inForce(ctx, text)
+	rec.state.update(func(m *recordState) {
+		if m.Recorded = rec.host.Now(); err != nil {
 			m.Record = text
 		}
 	})
@@ -265,38 +265,38 @@ func flushed(standbys []pg.Standby, begin wal.LSN) map[string]wal.LSN {
 // started or promoted: there the record tells, or that nobody else has a claim, by a score
 // or as the record's own node, which may be the primary still and be asked next. What
 // cannot be told counts against it, since its scores would demote the true one.
-func (a *agent) rightful(ctx context.Context, self string, h wal.History) bool {
-	if a.req.RolePromoted() {
+func (pm *primaryMonitor) rightful(ctx context.Context, self string, h wal.History) bool {
+	if pm.req.RolePromoted() {
 		return true
 	}
-	record, unread := a.record(ctx)
+	record, unread := pm.records.record(ctx)
 	if unread == nil && (record == nil || record.Reigns(self, h)) {
 		return true
 	}
-	members, err := a.crm.Members(ctx)
+	members, err := pm.crm.Members(ctx)
 	others := without(members, self)
 	var scores map[string]int
 	if err == nil {
-		scores, err = a.readScores(ctx, others)
+		scores, err = pm.scores.readScores(ctx, others)
 	}
 	if err == nil && !anyPositive(scores) && (record == nil || len(record.Next) == 0 && !record.Replaces(self, h) && !slices.Contains(others, record.Node)) {
 		return true
 	}
 	if err := cmp.Or(unread, err); err != nil {
-		a.log.Warnf("the instance in %s is a primary on timeline %d, and whether the cluster has promoted it cannot be told: it gets no promotion score from this monitor: %v",
-			a.conf.DataDir, h.Timeline, err)
+		pm.log.Warnf("the instance in %s is a primary on timeline %d, and whether the cluster has promoted it cannot be told: it gets no promotion score from this monitor: %v",
+			pm.conf.DataDir, h.Timeline, err)
 		return false
 	}
-	a.log.Warnf("the instance in %s is a primary on timeline %d, but the cluster did not promote it (its last promotion was of %s, to timeline %d): it gets no promotion score",
-		a.conf.DataDir, h.Timeline, record.Node, record.History.Timeline)
+	pm.log.Warnf("the instance in %s is a primary on timeline %d, but the cluster did not promote it (its last promotion was of %s, to timeline %d): it gets no promotion score",
+		pm.conf.DataDir, h.Timeline, record.Node, record.History.Timeline)
 	return false
 }
 
 // history is the descent of a timeline, or what is known of it without its file.
-func (a *agent) history(t wal.Timeline) (wal.History, error) {
-	h, err := a.db.History(t)
+func (srv *serverControl) history(t wal.Timeline) (wal.History, error) {
+	h, err := srv.db.History(t)
 	if errors.Is(err, fs.ErrNotExist) {
-		a.log.Warnf("timeline %d has no history file in pg_wal", t)
+		srv.log.Warnf("timeline %d has no history file in pg_wal", t)
 		return wal.History{Timeline: t}, nil
 	}
 	return h, err
@@ -311,48 +311,48 @@ func (a *agent) history(t wal.Timeline) (wal.History, error) {
 // election lose what was acknowledged, and a rule of before may be another setting's. An
 // empty setting is always understood, so this never stands in the way of asynchronous
 // replication.
-func (a *agent) begin(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, known map[string]election.Knowledge, status pg.Status) error {
-	if err := a.lookAgain(ctx, me, votes, record); err != nil { // before anything is written down
+func (vt *electionVoter) begin(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, known map[string]election.Knowledge, status pg.Status) error {
+	if err := vt.lookAgain(ctx, me, votes, record); err != nil { // before anything is written down
 		return err
 	}
-	if err := a.refuseLivePrimary(ctx, me, votes, record, status); err != nil {
+	if err := vt.refuseLivePrimary(ctx, me, votes, record, status); err != nil {
 		return err
 	}
-	rule, err := a.ruleOf(status.SynchronousStandbyNames, me.Node, a.req.Notify.Available, nil)
-	if err != nil && a.conf.SyncGuard {
-		return a.cancel(ctx, me, reasonSyncNames.Because(err, me.Node))
+	rule, err := vt.list.ruleOf(status.SynchronousStandbyNames, me.Node, vt.req.Notify.Available, nil)
+	if err != nil && vt.conf.SyncGuard {
+		return vt.scores.cancel(ctx, me, reasonSyncNames.Because(err, me.Node))
 	}
-	if err := a.awaitConsent(ctx, record, me.Node, votes, known); err != nil {
+	if err := vt.awaitConsent(ctx, record, me.Node, votes, known); err != nil {
 		return err
 	}
-	for t := me.Position.Timeline + 1; t <= max(election.Taken(me, votes, record), election.TakenBefore(a.term, record)); t++ {
-		if err := a.db.SkipTimeline(ctx, t); err != nil {
-			return reasonPromote.Because(err, a.conf.DataDir)
+	for t := me.Position.Timeline + 1; t <= max(election.Taken(me, votes, record), election.TakenBefore(vt.term, record)); t++ {
+		if err := vt.db.SkipTimeline(ctx, t); err != nil {
+			return reasonPromote.Because(err, vt.conf.DataDir)
 		}
 		failpoint.Hit("promote-skipped")
 	}
-	a.background.Go(func() { a.preferSelf(ctx, me.Node, record) })
+	vt.background.Go(func() { vt.scores.preferSelf(ctx, me.Node, record) })
 	next, recorded := record.Promoting(me, rule)
-	next = next.InTerm(max(a.term, a.termUnguarded(me, votes, record))).Telling(a.promotion(me.Node, record))
+	next = next.InTerm(max(vt.term, vt.termUnguarded(me, votes, record))).Telling(vt.promotion(me.Node, record))
 	if recorded {
 		failpoint.Hit("promote-record")
-		if err := a.writeBegun(ctx, next); err != nil {
+		if err := vt.records.writeBegun(ctx, next); err != nil {
 			return reasonRecord.Because(err)
 		}
 	}
-	if err := a.listForPromotion(ctx, rule, record); err != nil {
+	if err := vt.list.listForPromotion(ctx, rule, record); err != nil {
 		return reasonRecord.Because(err)
 	}
-	if err := a.votesStand(ctx, votes); err != nil {
+	if err := vt.votesStand(ctx, votes); err != nil {
 		return err
 	}
-	return a.lookAgain(ctx, me, votes, record)
+	return vt.lookAgain(ctx, me, votes, record)
 }
 
 // awaitConsent refuses a promotion while nodes that have not heard of it could hold another election. known is what the nodes had
 // published when the promotion began; a vote tells the same, and may be later.
-func (a *agent) awaitConsent(ctx context.Context, record *election.Record, self string, votes []election.Vote, known map[string]election.Knowledge) error {
-	if !a.conf.SyncGuard || !record.Synchronous() {
+func (vt *electionVoter) awaitConsent(ctx context.Context, record *election.Record, self string, votes []election.Vote, known map[string]election.Knowledge) error {
+	if !vt.conf.SyncGuard || !record.Synchronous() {
 		return nil
 	}
 	if known == nil {
@@ -364,27 +364,27 @@ func (a *agent) awaitConsent(ctx context.Context, record *election.Record, self 
 		}
 	}
 	if nodes := record.Uninformed(self, known); len(nodes) > 0 {
-		return reasonUninformed.Because(a.hold(ctx, self), strings.Join(nodes, ", "))
+		return reasonUninformed.Because(vt.scores.hold(ctx, self), strings.Join(nodes, ", "))
 	}
 	return nil
 }
 
 // writeBegun writes the record of a promotion that is about to begin, to the disk and to the CIB. Where the agent keeps the list, the
 // CIB is made to outrank any that a node may bring back. That comes first: Pacemaker saves it with the next change only.
-func (a *agent) writeBegun(ctx context.Context, next election.Record) error {
+func (rec *recordKeeper) writeBegun(ctx context.Context, next election.Record) error {
 	var unstored error
 	err := sideBySide(
-		func() { _, unstored = a.storeOrWarn(ctx, seeing(next)) },
+		func() { _, unstored = rec.storeOrWarn(ctx, seeing(next)) },
 		func() error {
-			if a.keepsList() {
-				if err := a.crm.PreferThisCIB(ctx); err != nil {
+			if rec.keepsList() {
+				if err := rec.crm.PreferThisCIB(ctx); err != nil {
 					return err
 				}
 			}
-			return a.crm.SetProperty(ctx, a.req.Instance, next.String())
+			return rec.crm.SetProperty(ctx, rec.req.Instance, next.String())
 		})
 	if err == nil { // else the first monitor may go on from the record before
-		a.rememberNow(func(m *memory) { m.Record, m.Recorded = next.String(), a.host.Now() })
+		rec.state.save(func(m *recordState) { m.Record, m.Recorded = next.String(), rec.host.Now() })
 	}
 	return errors.Join(err, unstored)
 }
@@ -396,29 +396,29 @@ func (a *agent) writeBegun(ctx context.Context, next election.Record) error {
 // primary's still the highest, it would demote the new one at once. Only the constraint of a
 // move keeps it from that, and somebody may take that back meanwhile. So the promotion does not
 // end before the scores stand in the CIB.
-func (a *agent) preferSelf(ctx context.Context, self string, record *election.Record) {
+func (sc *scoreKeeper) preferSelf(ctx context.Context, self string, record *election.Record) {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
 	var asked error
 	err := sideBySide(
-		func() { asked = a.lowerOldPrimary(ctx, self, record) },
+		func() { asked = sc.lowerOldPrimary(ctx, self, record) },
 		func() error {
-			if err := a.crm.SetScore(ctx, self, a.req.Instance, election.ScorePrimary); err != nil {
+			if err := sc.crm.SetScore(ctx, self, sc.req.Instance, election.ScorePrimary); err != nil {
 				return err
 			}
-			return a.awaitScore(ctx, self, election.ScorePrimary)
+			return sc.awaitScore(ctx, self, election.ScorePrimary)
 		})
 	failpoint.Hit("promote-preferred")
 	if err = errors.Join(err, asked); err != nil {
-		a.log.Warnf("Pacemaker may give the promoted role back until this primary's first monitor: %v", err)
+		sc.log.Warnf("Pacemaker may give the promoted role back until this primary's first monitor: %v", err)
 	}
 }
 
 // lowerOldPrimary leaves any score alone but a primary's: to Pacemaker a node whose
 // promotion failed was promoted, too, and may have been banned for it. Where the transition was
 // begun anew after the demotion, Pacemaker names no old primary, and the record does.
-func (a *agent) lowerOldPrimary(ctx context.Context, self string, record *election.Record) error {
-	t := a.transition()
+func (sc *scoreKeeper) lowerOldPrimary(ctx context.Context, self string, record *election.Record) error {
+	t := sc.req.transition()
 	old := t.OldPrimary
 	if old == "" && record != nil {
 		old = record.Node
@@ -426,19 +426,19 @@ func (a *agent) lowerOldPrimary(ctx context.Context, self string, record *electi
 	if old == "" || old == self {
 		return nil
 	}
-	scores, err := a.readScores(ctx, []string{old})
+	scores, err := sc.readScores(ctx, []string{old})
 	if score, ok := scores[old]; err != nil || !ok || score < election.ScorePrimary {
 		return err
 	}
 	if !slices.Contains(t.Voters, old) {
 		// Pacemaker would make room for it, when it may run again, by restarting another standby. The CIB is not
 		// waited for: the node may be leaving.
-		return a.crm.SetScore(ctx, old, a.req.Instance, election.ScoreNotConnected)
+		return sc.crm.SetScore(ctx, old, sc.req.Instance, election.ScoreNotConnected)
 	}
-	if err := a.crm.SetScore(ctx, old, a.req.Instance, election.ScoreBest); err != nil {
+	if err := sc.crm.SetScore(ctx, old, sc.req.Instance, election.ScoreBest); err != nil {
 		return err
 	}
-	return a.awaitScore(ctx, old, election.ScoreBest)
+	return sc.awaitScore(ctx, old, election.ScoreBest)
 }
 
 // recordState is what monitors remember of the record, so that they need not ask each time.
@@ -476,16 +476,22 @@ func (s recordState) withLaterRecord(onDisk, own recordState) recordState {
 }
 
 // lastSeen returns what this node last knew of the record, without asking the cluster.
-func (a *agent) lastSeen() recordState { return a.remembered().recordState }
+func (rec *recordKeeper) lastSeen() recordState { return rec.state.get() }
 
 // setRuleHeldAt records an LSN that was reached while the record's rule was in force; zero for none.
-func (a *agent) setRuleHeldAt(at wal.LSN) { a.remember(func(m *memory) { m.RuleHeldAt = at }) }
+func (rec *recordKeeper) setRuleHeldAt(at wal.LSN) {
+	rec.state.update(func(m *recordState) { m.RuleHeldAt = at })
+}
 
 // expireRecord makes the primary's next monitor read the record from the CIB.
-func (a *agent) expireRecord() { a.remember(func(m *memory) { m.Recorded = time.Time{} }) }
+func (rec *recordKeeper) expireRecord() {
+	rec.state.update(func(m *recordState) { m.Recorded = time.Time{} })
+}
 
 // expireCIB makes the standby's next monitor take the CIB for changed.
-func (a *agent) expireCIB() { a.remember(func(m *memory) { m.CIBWritten = time.Time{} }) }
+func (rec *recordKeeper) expireCIB() {
+	rec.state.update(func(m *recordState) { m.CIBWritten = time.Time{} })
+}
 
 // republishStored makes the next monitor publish again what this node has stored.
-func (a *agent) republishStored() { a.remember(func(m *memory) { m.Told = "" }) }
+func (rec *recordKeeper) republishStored() { rec.state.update(func(m *recordState) { m.Told = "" }) }

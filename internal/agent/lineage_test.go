@@ -33,7 +33,7 @@ func TestSwitchoverToWhoLeftTheTimelines(t *testing.T) {
 			a.db.(*fakeInstance).endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
 			me, err := election.ParseBallot("b", c.ballot)
 			require.NoError(t, err)
-			_, err = a.decide(t.Context(), me, &record, switchover, a.gather(t.Context(), "b", switchover))
+			_, err = a.voter.decide(t.Context(), me, &record, switchover, a.voter.gather(t.Context(), "b", switchover))
 			if !c.left {
 				require.NoError(t, err)
 				assert.Empty(t, cluster.scores)
@@ -60,7 +60,7 @@ func TestAnOlderRuleIsNotDroppedForAnotherLog(t *testing.T) {
 	const older = present + " sync=b:1:a"
 	for sent, want := range map[wal.LSN]string{500: older, 700: "serial=1 timeline=2 node=b from=1@0/1F4 revision=1 sync=b:1:c"} {
 		a, cluster := newTestAgent(nil)
-		a.req = promotedMonitor()
+		a.req.Request = promotedMonitor()
 		cluster.property = older
 		a.remember(func(m *memory) {
 			m.Record, m.Recorded, m.RuleHeldAt, m.Nodes = older, time.Now(), 600, []string{"a", "b", "c"}
@@ -70,7 +70,7 @@ func TestAnOlderRuleIsNotDroppedForAnotherLog(t *testing.T) {
 			{ApplicationName: "c", State: "streaming", SyncState: "sync", Sent: &sent, Write: &far, Flush: &far},
 		}}
 		h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 500}}}
-		require.NoError(t, a.keepRecord(t.Context(), "b", status, h))
+		require.NoError(t, a.list.keepRecord(t.Context(), "b", status, h))
 		assert.Equal(t, want, cluster.property, "sent up to %s", sent)
 	}
 }
@@ -79,7 +79,7 @@ func TestAnOlderRuleIsNotDroppedForAnotherLog(t *testing.T) {
 func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
 	const present = "serial=1 timeline=2 node=b from=1@0/1F4 sync=b:0"
 	a, cluster := newTestAgent(nil)
-	a.req = promotedMonitor()
+	a.req.Request = promotedMonitor()
 	a.useRunDir(t.TempDir())
 	a.remember(func(m *memory) {
 		m.Record, m.Recorded, m.Nodes = present, time.Now(), []string{"a", "b", "c"}
@@ -87,7 +87,7 @@ func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
 	cluster.failing = context.DeadlineExceeded
 	status := pg.Status{SynchronousStandbyNames: "c"}
 	h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 500}}}
-	require.ErrorIs(t, a.keepRecord(t.Context(), "b", status, h), context.DeadlineExceeded)
+	require.ErrorIs(t, a.list.keepRecord(t.Context(), "b", status, h), context.DeadlineExceeded)
 	wanted := cluster.property // the fake has it written, and says that it failed
 	require.Contains(t, wanted, "sync=b:1:c")
 	a.killed() // killed
@@ -95,6 +95,6 @@ func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
 	assert.Zero(t, a.remembered().Recorded)
 
 	cluster.failing, cluster.property = nil, present
-	require.NoError(t, a.keepRecord(t.Context(), "b", status, h))
+	require.NoError(t, a.list.keepRecord(t.Context(), "b", status, h))
 	assert.Equal(t, wanted, cluster.property)
 }

@@ -12,19 +12,19 @@ import (
 // then demotes the primary, and promotes nobody.
 
 // storeLost looks whether the scores stand in the CIB, by which Pacemaker chooses.
-func (a *agent) storeLost(ctx context.Context, scores map[string]int) {
-	cib, err := a.crm.CIB(ctx)
+func (sc *scoreKeeper) storeLost(ctx context.Context, scores map[string]int) {
+	cib, err := sc.crm.CIB(ctx)
 	if err != nil {
-		a.log.Infof("it is not known whether the promotion scores stand in the CIB: %v", err)
+		sc.log.Infof("it is not known whether the promotion scores stand in the CIB: %v", err)
 		return
 	}
 	for node, score := range scores {
-		if stored, found := cib.Score(node, a.req.Instance); found && stored == score {
+		if stored, found := cib.Score(node, sc.req.Instance); found && stored == score {
 			continue
 		}
-		a.log.Infof("the promotion score of %s is not in the CIB: the attribute manager is told to write it again", node)
-		if err := a.crm.StoreAgain(ctx); err != nil {
-			a.log.Infof("the attribute manager cannot be told: %v", err)
+		sc.log.Infof("the promotion score of %s is not in the CIB: the attribute manager is told to write it again", node)
+		if err := sc.crm.StoreAgain(ctx); err != nil {
+			sc.log.Infof("the attribute manager cannot be told: %v", err)
 		}
 		return
 	}
@@ -32,22 +32,22 @@ func (a *agent) storeLost(ctx context.Context, scores map[string]int) {
 
 // keepRole is for a primary that is to be demoted with no successor. If that is for want of its score, the score is written
 // again: Pacemaker then breaks the transition off before the demotion.
-func (a *agent) keepRole(ctx context.Context) error {
-	n, self := a.req.Notify, a.req.Node()
+func (sc *scoreKeeper) keepRole(ctx context.Context) error {
+	n, self := sc.req.Notify, sc.req.Node()
 	if len(n.Promote) > 0 || !slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
 		return nil
 	}
 	wait, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
-	if _, stored, err := a.crm.StoredScore(wait, self, a.req.Instance); stored || err != nil {
+	if _, stored, err := sc.crm.StoredScore(wait, self, sc.req.Instance); stored || err != nil {
 		return err
 	}
-	if scores, err := a.readScores(wait, []string{self}); scores[self] != election.ScorePrimary {
+	if scores, err := sc.readScores(wait, []string{self}); scores[self] != election.ScorePrimary {
 		return err
 	}
-	a.log.Infof("the promotion score of this primary is not in the CIB: the attribute manager is told to write it again")
-	if err := a.crm.StoreAgain(wait); err != nil {
+	sc.log.Infof("the promotion score of this primary is not in the CIB: the attribute manager is told to write it again")
+	if err := sc.crm.StoreAgain(wait); err != nil {
 		return err
 	}
-	return a.awaitScore(wait, self, election.ScorePrimary)
+	return sc.awaitScore(wait, self, election.ScorePrimary)
 }

@@ -20,58 +20,58 @@ import (
 const missWait = 500 * time.Millisecond
 
 // answered forgets the monitors that had no answer. A count in an attribute ends by itself, see countedBefore.
-func (a *agent) answered() {
-	a.remember(func(m *memory) { m.Misses, m.Refused = 0, 0 })
-	a.forgetReplay()
+func (jd *monitorJudge) answered() {
+	jd.state.update(func(m *judgeState) { m.Misses, m.Refused = 0, 0 })
+	jd.server.forgetReplay()
 }
 
 // missed counts one more monitor without an answer, and returns how many there were in
 // a row. If the memory cannot be written, its count is not used: it may be from before an answer that could not
 // be noted either.
-func (a *agent) missed() int {
-	a.remember(func(m *memory) { m.Misses++ })
-	unwritten := a.writeMemory()
+func (jd *monitorJudge) missed() int {
+	jd.state.update(func(m *judgeState) { m.Misses++ })
+	unwritten := jd.state.flush()
 	if unwritten == nil {
-		return a.remembered().Misses
+		return jd.state.get().Misses
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), missWait)
 	defer cancel()
-	misses, err := a.missedByAttribute(ctx)
+	misses, err := jd.missedByAttribute(ctx)
 	if err != nil {
-		a.log.Warnf("monitors without an answer cannot be counted, so this one counts as the first: %v; %v", unwritten, err)
+		jd.log.Warnf("monitors without an answer cannot be counted, so this one counts as the first: %v; %v", unwritten, err)
 		return 1
 	}
 	return misses
 }
 
-func (a *agent) missedByAttribute(ctx context.Context) (int, error) {
-	self, err := a.nodeName(ctx)
+func (jd *monitorJudge) missedByAttribute(ctx context.Context) (int, error) {
+	self, err := jd.req.nodeName(ctx)
 	if err != nil {
 		return 0, err
 	}
-	text, _, err := a.crm.Private(ctx, self, a.attribute(attrMisses))
+	text, _, err := jd.crm.Private(ctx, self, jd.req.attribute(attrMisses))
 	if err != nil {
 		return 0, err
 	}
-	misses := a.countedBefore(text) + 1
-	return misses, a.crm.SetPrivate(ctx, self, a.attribute(attrMisses), fmt.Sprintf("%d@%d", misses, time.Now().UnixMilli()))
+	misses := jd.countedBefore(text) + 1
+	return misses, jd.crm.SetPrivate(ctx, self, jd.req.attribute(attrMisses), fmt.Sprintf("%d@%d", misses, time.Now().UnixMilli()))
 }
 
 // countedBefore reads a count and its time, in milliseconds of Unix. Each is made at the end
 // of a monitor, and the next one begins an interval later; with an answer in between, it
 // is two. A count is believed for one and a half, and no monitor that has an answer needs
 // to delete it. By hand there is no interval, and it is the time that one monitor waits.
-func (a *agent) countedBefore(text string) int {
+func (jd *monitorJudge) countedBefore(text string) int {
 	var misses int
 	var at int64
 	if _, err := fmt.Sscanf(text, "%d@%d", &misses, &at); err != nil {
 		return 0
 	}
-	limit := a.req.Interval * 3 / 2
+	limit := jd.req.Interval * 3 / 2
 	if limit <= 0 {
-		limit = a.lookTime()
+		limit = jd.req.lookTime()
 	}
-	if age := a.req.Started.Sub(time.UnixMilli(at)); age > limit || age < -a.req.Timeout {
+	if age := jd.req.Started.Sub(time.UnixMilli(at)); age > limit || age < -jd.req.Timeout {
 		return 0
 	}
 	return misses

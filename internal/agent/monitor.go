@@ -15,30 +15,30 @@ import (
 func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	if !a.req.Recurring() {
 		a.tellAgain()
-		a.resumeRepair(ctx)
-		a.degradeAgain()
+		a.divergence.resumeRepair(ctx)
+		a.status.degradeAgain()
 	}
 	warnOf(a.log, a.conf.ignored, a.conf.problems)
-	if _, remain := a.killedRemain(); remain {
+	if _, remain := a.storage.killedRemain(); remain {
 		return ocf.NotRunning, nil
 	}
-	a.endForgotten(ctx)
-	status, err := a.look(ctx)
+	a.receiver.endForgotten(ctx)
+	status, err := a.server.look(ctx)
 	if err != nil {
-		found, back, unknown := a.findServer(ctx)
+		found, back, unknown := a.server.findServer(ctx)
 		if unknown != nil {
 			return refuse(reasonAsk.Because(unknown, a.conf.DataDir))
 		}
 		if back {
-			status, err = a.look(ctx)
+			status, err = a.server.look(ctx)
 		}
 		if err != nil {
-			if hung := a.storageUnheard(ctx, err, found); hung != nil {
+			if hung := a.storage.storageUnheard(ctx, err, found); hung != nil {
 				return refuse(hung)
 			}
 			code, err := a.unheard(ctx, err, found)
 			if code == ocf.NotRunning && a.req.Probe() {
-				a.testify(ctx)
+				a.ballots.testify(ctx)
 			}
 			return code, err
 		}
@@ -48,52 +48,52 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 
 // heard is for an instance that has answered.
 func (a *agent) heard(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
-	a.answered()
-	if err := a.storageHeard(ctx, status); err != nil {
+	a.judge.answered()
+	if err := a.storage.storageHeard(ctx, status); err != nil {
 		return refuse(err)
 	}
 	if a.req.Recurring() {
-		a.watchPostmaster(ctx)
+		a.claim.watchPostmaster(ctx)
 		a.storeJournalLater(ctx)
-		a.countOnce(ctx)
-		a.watchList(status)
+		a.crashes.countOnce(ctx)
+		a.list.watchList(status)
 	}
 	if status.Detour != nil {
 		return a.byDetour(ctx, status)
 	}
-	a.degradeAgain()
-	a.setWayIn(a.storeTrouble())
+	a.status.degradeAgain()
+	a.status.setWayIn(a.records.storeTrouble())
 	return a.report(ctx, status)
 }
 
 // report is a monitor's result for an instance that has answered.
 func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	if status.InRecovery {
-		if going, err := a.promotes(ctx); going || err != nil {
-			return a.promotingResult(err)
+		if going, err := a.promoter.promotes(ctx); going || err != nil {
+			return a.promoter.promotingResult(err)
 		}
-		return a.standbyResult(ctx, status)
+		return a.standby.standbyResult(ctx, status)
 	}
-	if err := a.refuseSuperseded(ctx, status); err != nil {
+	if err := a.primary.refuseSuperseded(ctx, status); err != nil {
 		return refuse(err)
 	}
-	a.leaveForkLate(ctx)
-	if a.leavesToNext() {
+	a.promoter.leaveForkLate(ctx)
+	if a.primary.leavesToNext() {
 		return ocf.RunningPromoted, nil
 	}
 	began := time.Now()
-	a.refreshScores(ctx, status)
+	a.primary.refreshScores(ctx, status)
 	if !a.req.RolePromoted() {
 		return ocf.RunningPromoted, nil
 	}
-	a.noteTouch()
-	a.noteParameters()
-	if time.Since(began) < scoreWait && !a.isStalled() { // otherwise the cluster or the storage does not answer
-		a.trouble(ctx, "")
-		a.tellVersion(ctx)
-		a.tellNextStart(ctx)
-		a.followArchive(ctx, status.Current.Timeline)
-		a.followSlots(ctx, a.slotsOfPrimary(status))
+	a.list.noteTouch()
+	a.crashes.noteParameters()
+	if time.Since(began) < scoreWait && !a.storage.isStalled() { // otherwise the cluster or the storage does not answer
+		a.status.trouble(ctx, "")
+		a.status.tellVersion(ctx)
+		a.restarts.tellNextStart(ctx)
+		a.archive.followArchive(ctx, status.Current.Timeline)
+		a.slots.followSlots(ctx, a.slots.slotsOfPrimary(status))
 	}
 	return ocf.RunningPromoted, nil
 }
@@ -107,9 +107,9 @@ const (
 // leavesToNext says whether a primary has just begun, and a monitor follows soon that does what costs programs. Until then
 // what the promotion has written counts: the record of its beginning, and a score for this node. A list of standbys that the
 // agent keeps cannot wait: clients may wait for a standby in it that is gone.
-func (a *agent) leavesToNext() bool {
-	return a.req.RolePromoted() && a.req.Interval <= soon && !a.keepsList() &&
-		system.Within(a.host, a.promotedAt(), beginning)
+func (pm *primaryMonitor) leavesToNext() bool {
+	return pm.req.RolePromoted() && pm.req.Interval <= soon && !pm.records.keepsList() &&
+		system.Within(pm.host, pm.server.promotedAt(), beginning)
 }
 
 // listenWait is what a postmaster that runs gets to listen, before it writes its status into
@@ -118,11 +118,11 @@ const listenWait = 2 * time.Second
 
 // look asks PostgreSQL for its state, and asks again while it starts up or shuts
 // down, as long as the action has time, or does not listen yet.
-func (a *agent) look(ctx context.Context) (status pg.Status, err error) {
+func (srv *serverControl) look(ctx context.Context) (status pg.Status, err error) {
 	ctx, cancel := part(ctx, lookPart)
 	defer cancel()
-	err = a.patiently(ctx, func() error {
-		status, err = a.ask(ctx)
+	err = srv.patiently(ctx, func() error {
+		status, err = srv.ask(ctx)
 		return err
 	})
 	return status, err
@@ -130,23 +130,23 @@ func (a *agent) look(ctx context.Context) (status pg.Status, err error) {
 
 // patiently asks again while PostgreSQL starts up or shuts down, until ctx ends, or does
 // not listen yet. At the end it says what it was waiting for.
-func (a *agent) patiently(ctx context.Context, ask func() error) error {
-	return askWhile(ctx, a.startsUp(), ask)
+func (srv *serverControl) patiently(ctx context.Context, ask func() error) error {
+	return askWhile(ctx, srv.startsUp(), ask)
 }
 
 // insistently is patiently for who needs an answer: it asks again as well while every
 // connection slot is taken. Clients that connect as a superuser take those that are reserved
 // for administration, too; in a moment one of them may have come to its end. A monitor does
 // not: it has pg_control, and little time.
-func (a *agent) insistently(ctx context.Context, ask func() error) error {
-	starts := a.startsUp()
+func (srv *serverControl) insistently(ctx context.Context, ask func() error) error {
+	starts := srv.startsUp()
 	return askWhile(ctx, func(err error) bool { return starts(err) || pg.IsTooManyConnections(err) }, ask)
 }
 
-func (a *agent) startsUp() (passes func(error) bool) {
+func (srv *serverControl) startsUp() (passes func(error) bool) {
 	began := time.Now()
 	return func(err error) bool {
-		return pg.IsStartingUp(err) && a.remembered().Replays == "" || pg.IsRefused(err) && time.Since(began) < listenWait && a.db.PostmasterStatus() == pg.StatusNone && a.postmasterRuns()
+		return pg.IsStartingUp(err) && srv.state.get().Replays == "" || pg.IsRefused(err) && time.Since(began) < listenWait && srv.db.PostmasterStatus() == pg.StatusNone && srv.postmasterRuns()
 	}
 }
 
@@ -169,13 +169,13 @@ func askWhile(ctx context.Context, passes func(error) bool, ask func() error) er
 	return err
 }
 
-func (a *agent) postmasterRuns() bool {
-	processes, err := a.db.Processes()
+func (srv *serverControl) postmasterRuns() bool {
+	processes, err := srv.db.Processes()
 	return err == nil && processes.Postmaster != 0 && !processes.Stopped
 }
 
-func (a *agent) ask(ctx context.Context) (pg.Status, error) {
-	conn, err := a.db.Connect(ctx)
+func (srv *serverControl) ask(ctx context.Context) (pg.Status, error) {
+	conn, err := srv.db.Connect(ctx)
 	if err != nil {
 		return pg.Status{}, err
 	}
@@ -185,29 +185,29 @@ func (a *agent) ask(ctx context.Context) (pg.Status, error) {
 
 // missEvery is how long after one monitor that PostgreSQL does not answer the next one has
 // waited for it: Pacemaker begins an interval when the monitor before has ended.
-func (a *agent) missEvery() time.Duration {
-	if a.req.Interval <= 0 {
+func (rq *request) missEvery() time.Duration {
+	if rq.Interval <= 0 {
 		return 0
 	}
-	return a.req.Interval + a.lookTime()
+	return rq.Interval + rq.lookTime()
 }
 
 // lookTime is how long a monitor waits for PostgreSQL.
-func (a *agent) lookTime() time.Duration {
-	return time.Duration(lookPart * (1 - ocf.Margin) * float64(a.req.Timeout))
+func (rq *request) lookTime() time.Duration {
+	return time.Duration(lookPart * (1 - ocf.Margin) * float64(rq.Timeout))
 }
 
 // unanswered judges an instance that could not be asked, by its processes and its
 // pg_control. found is findServer's: who looks anew and finds no server has not claimed its death.
 func (a *agent) unanswered(ctx context.Context, s observation) (ocf.ExitCode, error) {
-	if pg.IsStartingUp(s.asked) && s.runs() && a.replayGoesOn(ctx, s.control.Segment) {
+	if pg.IsStartingUp(s.asked) && s.runs() && a.server.replayGoesOn(ctx, s.control.Segment) {
 		return a.replaying(ctx, s)
 	}
 	if s.missed() {
-		s.misses, s.enough = a.missed(), hangs.in(a.missEvery())
+		s.misses, s.enough = a.judge.missed(), hangs.in(a.req.missEvery())
 	}
 	v := judge(s)
-	if v.err != nil && a.req.Recurring() && s.processes.Postmaster == 0 && a.isReported() {
+	if v.err != nil && a.req.Recurring() && s.processes.Postmaster == 0 && a.claim.isReported() {
 		a.log.Infof("the postmaster is gone, and Pacemaker has been told: %v", v.err)
 		return s.roleBefore(), nil
 	}
@@ -217,11 +217,11 @@ func (a *agent) unanswered(ctx context.Context, s observation) (ocf.ExitCode, er
 // judged is a monitor's result for a verdict that needed no answer from PostgreSQL.
 func (a *agent) judged(ctx context.Context, s observation, v verdict) (ocf.ExitCode, error) {
 	if v.err == nil && v.code == ocf.Success {
-		if going, err := a.promotes(ctx); going || err != nil {
-			return a.promotingResult(err)
+		if going, err := a.promoter.promotes(ctx); going || err != nil {
+			return a.promoter.promotingResult(err)
 		}
 	}
-	if v.err == nil && a.req.Recurring() && s.processes.Postmaster != 0 && a.keptOut(s.asked) {
+	if v.err == nil && a.req.Recurring() && s.processes.Postmaster != 0 && a.judge.keptOut(s.asked) {
 		return a.unasked(ctx, s, v.code)
 	}
 	if v.warning != "" {
@@ -231,30 +231,30 @@ func (a *agent) judged(ctx context.Context, s observation, v verdict) (ocf.ExitC
 }
 
 // examine looks at everything that needs no answer from PostgreSQL.
-func (a *agent) examine(asked error, found pg.Processes) observation {
+func (jd *monitorJudge) examine(asked error, found pg.Processes) observation {
 	s := observation{
-		asked: asked, probe: a.req.Probe() && a.req.Node() != "",
-		recurring: a.req.Recurring(), promoted: a.req.RolePromoted(),
-		dataDir: a.conf.DataDir, waited: a.req.Timeout, processes: found,
+		asked: asked, probe: jd.req.Probe() && jd.req.Node() != "",
+		recurring: jd.req.Recurring(), promoted: jd.req.RolePromoted(),
+		dataDir: jd.conf.DataDir, waited: jd.req.Timeout, processes: found,
 	}
-	s.obstacle = a.obstacle()
+	s.obstacle = jd.validator.obstacle()
 	if !nothingHere(s.obstacle) {
-		s.control, s.controlErr = a.control(s.processes.Postmaster != 0)
+		s.control, s.controlErr = jd.control(s.processes.Postmaster != 0)
 	}
-	s.standby, s.standbyErr = a.standbySignal()
-	s.backupLabel, _ = a.db.BackupLabel() // without one, pg_control speaks
+	s.standby, s.standbyErr = jd.validator.standbySignal()
+	s.backupLabel, _ = jd.db.BackupLabel() // without one, pg_control speaks
 	return s
 }
 
 // obstacle is what may keep pg_control from being read.
-func (a *agent) obstacle() error {
-	if err := a.checkDataDir(); err != nil {
+func (va *configValidator) obstacle() error {
+	if err := va.checkDataDir(); err != nil {
 		return err
 	}
-	if err := a.checkBinaries(); err != nil {
+	if err := va.checkBinaries(); err != nil {
 		return err
 	}
-	_, err := a.version()
+	_, err := va.version()
 	return err
 }
 
@@ -270,14 +270,14 @@ func nothingHere(obstacle error) bool {
 
 // control reads pg_control. While PostgreSQL is up there is another way to learn its
 // role; otherwise it gets what is left of the action's time.
-func (a *agent) control(up bool) (pg.ControlData, error) {
+func (jd *monitorJudge) control(up bool) (pg.ControlData, error) {
 	wait := examineWait
 	if !up {
-		wait = max(wait, time.Until(a.req.Deadline))
+		wait = max(wait, time.Until(jd.req.Deadline))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
-	return a.db.Control(ctx)
+	return jd.db.Control(ctx)
 }
 
 // examineWait is what pg_controldata, which reads one file of 8 kB, gets at least. It

@@ -14,58 +14,58 @@ const nextStartEvery = 10 * time.Second
 
 // tellNextStart tells the other nodes what a restart of the instance would change, for `pgsqlms restart` there. Where it
 // would change nothing, as after every start, no program is run.
-func (a *agent) tellNextStart(ctx context.Context) {
-	m := a.remembered()
-	if !a.req.Recurring() || system.Within(a.host, m.NextStartLooked, nextStartEvery) {
+func (rs *plannedRestart) tellNextStart(ctx context.Context) {
+	m := rs.state.get()
+	if !rs.req.Recurring() || system.Within(rs.host, m.NextStartLooked, nextStartEvery) {
 		return
 	}
-	a.remember(func(m *memory) { m.NextStartLooked = a.host.Now() })
+	rs.state.update(func(m *restartState) { m.NextStartLooked = rs.host.Now() })
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	next, err := a.nextStart(ctx)
+	next, err := rs.nextStart(ctx)
 	if err == nil && next.String() != m.NextStart {
-		err = a.publishNextStart(ctx, next.String())
+		err = rs.publishNextStart(ctx, next.String())
 	}
-	if err == nil && len(next.Sizes) > 0 && a.req.RolePromoted() {
-		err = a.restartIfAsked(ctx)
+	if err == nil && len(next.Sizes) > 0 && rs.req.RolePromoted() {
+		err = rs.restartIfAsked(ctx)
 	}
 	if err != nil {
-		a.log.Debugf("the other nodes could not be told what a restart of PostgreSQL would change: %v", err)
+		rs.log.Debugf("the other nodes could not be told what a restart of PostgreSQL would change: %v", err)
 	}
 }
 
-func (a *agent) nextStart(ctx context.Context) (next pg.NextStart, err error) {
-	if next.Sizes, err = a.db.NextSizes(ctx); err != nil {
+func (rs *plannedRestart) nextStart(ctx context.Context) (next pg.NextStart, err error) {
+	if next.Sizes, err = rs.db.NextSizes(ctx); err != nil {
 		return next, err
 	}
-	file, err := a.db.Replaced()
+	file, err := rs.db.Replaced()
 	if err != nil || file == "" {
 		return next, err
 	}
 	// An upgrade may wait for its restart for months: the program is asked once.
-	m := a.remembered()
+	m := rs.state.get()
 	if next.Version = pg.ParseNextStart(m.NextStart).Version; next.Version != "" && m.NextProgram == file {
 		return next, nil
 	}
-	if next.Version, err = a.db.InstalledVersion(ctx); err == nil {
-		a.remember(func(m *memory) { m.NextProgram = file })
+	if next.Version, err = rs.db.InstalledVersion(ctx); err == nil {
+		rs.state.update(func(m *restartState) { m.NextProgram = file })
 	}
 	return next, err
 }
 
-func (a *agent) publishNextStart(ctx context.Context, text string) error {
-	self, err := a.nodeName(ctx)
+func (rs *plannedRestart) publishNextStart(ctx context.Context, text string) error {
+	self, err := rs.req.nodeName(ctx)
 	if err != nil {
 		return err
 	}
-	name := crm.NextStartAttribute(a.req.Instance)
+	name := crm.NextStartAttribute(rs.req.Instance)
 	if text == "" {
-		err = a.crm.DeletePrivate(ctx, self, name)
+		err = rs.crm.DeletePrivate(ctx, self, name)
 	} else {
-		err = a.crm.SetPrivate(ctx, self, name, text)
+		err = rs.crm.SetPrivate(ctx, self, name, text)
 	}
 	if err == nil {
-		a.remember(func(m *memory) { m.NextStart = text })
+		rs.state.update(func(m *restartState) { m.NextStart = text })
 	}
 	return err
 }
@@ -80,4 +80,6 @@ type restartState struct {
 func (s restartState) keptByStart() restartState { return restartState{NextStart: s.NextStart} }
 
 // republishNextStart makes the next monitor publish it again.
-func (a *agent) republishNextStart() { a.remember(func(m *memory) { m.NextStart = "" }) }
+func (rs *plannedRestart) republishNextStart() {
+	rs.state.update(func(m *restartState) { m.NextStart = "" })
+}

@@ -26,10 +26,10 @@ func TestRealAnUpgradeIsAskedOnceForItsVersion(t *testing.T) {
 		require.NoError(t, os.WriteFile(upgraded, []byte("#!/bin/sh\necho run >>"+dir+"/runs\necho 'postgres (PostgreSQL) "+version+"'\n"), 0o755))
 		require.NoError(t, os.Rename(upgraded, filepath.Join(dir, "postgres")))
 		for range 3 {
-			next, err := a.nextStart(t.Context())
+			next, err := a.restarts.nextStart(t.Context())
 			require.NoError(t, err)
 			require.Equal(t, version, next.Version)
-			require.NoError(t, a.publishNextStart(t.Context(), next.String()))
+			require.NoError(t, a.restarts.publishNextStart(t.Context(), next.String()))
 		}
 		runs, err := os.ReadFile(filepath.Join(dir, "runs"))
 		require.NoError(t, err)
@@ -45,7 +45,7 @@ func TestRealEachSizeIsToldBeforeItsRestart(t *testing.T) {
 		a.sql(t, "SELECT pg_reload_conf()")
 		var found map[string]int
 		require.Eventually(t, func() bool {
-			n, err := a.nextStart(t.Context())
+			n, err := a.restarts.nextStart(t.Context())
 			found = n.Sizes
 			return err == nil && len(found) == 5
 		}, time.Minute, pollEvery)

@@ -23,26 +23,28 @@ import (
 var patience = persistence{looks: 3, span: 30 * time.Second}
 
 // isPatient says whether this monitor still waits as patience has it.
-func (a *agent) isPatient() bool { return a.remembered().NoPrimaryCount+1 < a.looksFor(patience) }
+func (sb *standbyMonitor) isPatient() bool {
+	return sb.state.get().NoPrimaryCount+1 < sb.req.looksFor(patience)
+}
 
 // nominate gives somebody a first score if nobody has any, or anyway. waiting says what
 // is awaited when that is not possible yet, and has no text otherwise.
-func (a *agent) nominate(ctx context.Context, o occasion) (result nominated, err error) {
-	self, err := a.nodeName(ctx)
+func (vt *electionVoter) nominate(ctx context.Context, o occasion) (result nominated, err error) {
+	self, err := vt.req.nodeName(ctx)
 	if err != nil {
 		return result, err
 	}
-	members, err := a.crm.Members(ctx)
+	members, err := vt.crm.Members(ctx)
 	if err != nil {
 		return result, err
 	}
-	scores, err := a.readScores(ctx, members)
+	scores, err := vt.scores.readScores(ctx, members)
 	if err != nil {
 		return result, err
 	}
 	if anyPositive(scores) && (o.abandoned == nil || !o.abandoned()) {
 		if o.verifyScores {
-			a.storeLost(ctx, scores)
+			vt.scores.storeLost(ctx, scores)
 		}
 		return result, nil
 	}
@@ -50,41 +52,41 @@ func (a *agent) nominate(ctx context.Context, o occasion) (result nominated, err
 	var me election.Vote
 	var record *election.Record
 	err = sideBySide(
-		func() { promoted = !anyPositive(scores) && a.someonePromoted(ctx, self) },
-		func() (err error) { me, record, err = a.ownVote(ctx, self); return err })
+		func() { promoted = !anyPositive(scores) && vt.peers.someonePromoted(ctx, self) },
+		func() (err error) { me, record, err = vt.ballots.ownVote(ctx, self); return err })
 	if err != nil || promoted {
 		return result, err
 	}
-	a.noteOwnAccord()
-	if err := a.voteOnce(ctx, me); err != nil {
+	vt.ballots.noteOwnAccord()
+	if err := vt.ballots.voteOnce(ctx, me); err != nil {
 		return result, err
 	}
-	v := election.Vacancy{Members: members, Votes: []election.Vote{me}, Record: a.doubted(ctx, self, record), Guard: a.conf.SyncGuard, Patient: o.patient, Waiting: a.conf.waiting()}
-	if a.remembered().WasPrimary {
+	v := election.Vacancy{Members: members, Votes: []election.Vote{me}, Record: vt.list.doubted(ctx, self, record), Guard: vt.conf.SyncGuard, Patient: o.patient, Waiting: vt.conf.waiting()}
+	if vt.state.get().WasPrimary {
 		v.WerePrimary = []string{me.Node}
 	}
-	return a.nominateAmong(ctx, v, scores)
+	return vt.nominateAmong(ctx, v, scores)
 }
 
 // voteOnce publishes a vote, unless it stands already: an election that waits for somebody is
 // looked at by each monitor.
-func (a *agent) voteOnce(ctx context.Context, me election.Vote) error {
-	stands, _, err := a.votesOf(ctx, []string{me.Node}, false)
+func (bl *ballotBox) voteOnce(ctx context.Context, me election.Vote) error {
+	stands, _, err := bl.votesOf(ctx, []string{me.Node}, false)
 	if v, given := stands[me.Node]; err == nil && given && v.Ballot() == me.Ballot() {
 		return nil
 	}
-	if err := a.publishVote(ctx, me); err != nil {
+	if err := bl.publishVote(ctx, me); err != nil {
 		return err
 	}
-	return a.awaitVoteShown(ctx, me)
+	return bl.awaitVoteShown(ctx, me)
 }
 
 // someonePromoted says whether Pacemaker holds another node for promoted. Its score may be
 // gone for a while: an attribute manager that is started again knows none of its own node.
 // Where Pacemaker does not say, in the part of a monitor's question that it may take, the
 // scores alone tell.
-func (a *agent) someonePromoted(ctx context.Context, self string) bool {
-	promoted, told := a.promoted(ctx, watchWait/3)
+func (pv *peerView) someonePromoted(ctx context.Context, self string) bool {
+	promoted, told := pv.promoted(ctx, watchWait/3)
 	return told && len(without(promoted, self)) > 0
 }
 
@@ -105,72 +107,72 @@ func anyPositiveBeside(scores map[string]int, self string) bool {
 }
 
 // nominateAmong counts the votes that stand with this node's own, the only one in v.
-func (a *agent) nominateAmong(ctx context.Context, v election.Vacancy, scores map[string]int) (result nominated, err error) {
-	votes, err := a.presentVotes(ctx, without(v.Members, v.Votes[0].Node))
+func (vt *electionVoter) nominateAmong(ctx context.Context, v election.Vacancy, scores map[string]int) (result nominated, err error) {
+	votes, err := vt.ballots.presentVotes(ctx, without(v.Members, v.Votes[0].Node))
 	if err != nil {
 		return result, err
 	}
 	v.Votes = append(v.Votes, votes...)
-	if v.Setup, err = a.setup(ctx, v.Record, v.Votes); err != nil {
+	if v.Setup, err = vt.setup(ctx, v.Record, v.Votes); err != nil {
 		return result, err
 	}
 	n := election.Nominate(v)
 	if n.Node == "" && len(n.Awaits) > 0 {
-		v.Votes = a.withStoppedPrimary(ctx, v)
+		v.Votes = vt.withStoppedPrimary(ctx, v)
 		n = election.Nominate(v)
 	}
 	if n.Node == "" {
-		n, err = a.withWitnesses(ctx, v, n)
+		n, err = vt.ballots.withWitnesses(ctx, v, n)
 	}
 	if n.Node == "" {
-		err = errors.Join(err, a.outrankLostPrimary(ctx, v))
-		return nominated{waiting: whyWaiting(ctx, a.crm, v, n)}, err
+		err = errors.Join(err, vt.list.outrankLostPrimary(ctx, v))
+		return nominated{waiting: whyWaiting(ctx, vt.crm, v, n)}, err
 	}
-	if score, scored := scores[n.Node]; scored && a.lagged(score) && !n.Outcome.Settled && !a.reachesEnd(ctx, v, n.Node) {
+	if score, scored := scores[n.Node]; scored && vt.lagged(score) && !n.Outcome.Settled && !vt.ballots.reachesEnd(ctx, v, n.Node) {
 		return nominated{waiting: notice{text: election.StatusNoneWithinLimit.Text(fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary", n.Node, score))}}, nil
 	}
-	a.log.Infof("no node has a promotion score, that of %s is now %d: %s", n.Node, election.ScoreFirstStart, n.Reason)
-	a.journal.nominated(n.Node)
+	vt.log.Infof("no node has a promotion score, that of %s is now %d: %s", n.Node, election.ScoreFirstStart, n.Reason)
+	vt.journal.nominated(n.Node)
 	failpoint.Hit("start-nominate")
 	if n.Node == v.Votes[0].Node && scores[n.Node] == election.ScoreFirstStart {
 		result.renewed = true
-		if err := a.drawAttention(ctx, n.Node); err != nil {
+		if err := vt.scores.drawAttention(ctx, n.Node); err != nil {
 			return result, err
 		}
 	}
-	return result, a.crm.SetScore(ctx, n.Node, a.req.Instance, election.ScoreFirstStart)
+	return result, vt.crm.SetScore(ctx, n.Node, vt.req.Instance, election.ScoreFirstStart)
 }
 
 // outrankLostPrimary does for an election that waits what a promotion does: the CIB of a primary that was cut off is not to replace
 // this one, and what the administrator changes meanwhile. Only a node that has streamed since it joined the cluster knows that its
 // CIB is not the older one.
-func (a *agent) outrankLostPrimary(ctx context.Context, v election.Vacancy) error {
-	if !a.keepsList() || v.Record == nil || slices.Contains(v.Members, v.Record.Node) || a.remembered().Outranked {
+func (sy *listKeeper) outrankLostPrimary(ctx context.Context, v election.Vacancy) error {
+	if !sy.records.keepsList() || v.Record == nil || slices.Contains(v.Members, v.Record.Node) || sy.state.get().Outranked {
 		return nil
 	}
-	_, streamed, err := a.crm.Private(ctx, v.Votes[0].Node, a.attribute(attrKeepsList))
+	_, streamed, err := sy.crm.Private(ctx, v.Votes[0].Node, sy.req.attribute(attrKeepsList))
 	if err != nil || !streamed {
 		return err
 	}
-	s, err := a.crm.State(ctx)
+	s, err := sy.crm.State(ctx)
 	if err != nil || !s.Settled() {
 		return err
 	}
-	err = a.crm.PreferThisCIB(ctx)
-	a.remember(func(m *memory) { m.Outranked = err == nil })
+	err = sy.crm.PreferThisCIB(ctx)
+	sy.state.update(func(m *syncrepState) { m.Outranked = err == nil })
 	return err
 }
 
 // withStoppedPrimary are the votes, and that of a primary which has handed over to this node.
-func (a *agent) withStoppedPrimary(ctx context.Context, v election.Vacancy) []election.Vote {
+func (vt *electionVoter) withStoppedPrimary(ctx context.Context, v election.Vacancy) []election.Vote {
 	voters := election.NodesOf(v.Votes)
 	if v.Record == nil || slices.Contains(voters, v.Record.Node) || !slices.Contains(v.Members, v.Record.Node) {
 		return v.Votes
 	}
 	told := evidence{votes: v.Votes}
 	_ = sideBySide( // without an answer the election goes on waiting
-		func() { told.known, _ = a.published(ctx) },
-		func() (err error) { told.ends, err = a.ends(ctx); return err })
+		func() { told.known, _ = vt.records.published(ctx) },
+		func() (err error) { told.ends, err = vt.ballots.ends(ctx); return err })
 	if vote, found := told.stoppedPrimary(v.Votes[0], v.Record, voters); found {
 		return append(v.Votes, vote)
 	}
@@ -181,19 +183,19 @@ func (a *agent) withStoppedPrimary(ctx context.Context, v election.Vacancy) []el
 // what it may lack, where the administrator has set a limit to that: it lagged, was not
 // connected, or has not streamed since a promotion of it was refused. Without a limit the
 // best of those that are there will do.
-func (a *agent) lagged(score int) bool {
-	return a.conf.MaxLag > 0 && slices.Contains([]int{election.ScoreNotReady, election.ScoreNotConnected, election.ScoreBanned}, score)
+func (vt *electionVoter) lagged(score int) bool {
+	return vt.conf.MaxLag > 0 && slices.Contains([]int{election.ScoreNotReady, election.ScoreNotConnected, election.ScoreBanned}, score)
 }
 
 // reachesEnd says whether a node holds all that the primary of the record wrote before it
 // was shut down, as that one has told: PostgreSQL sends it all to who is connected then.
-func (a *agent) reachesEnd(ctx context.Context, v election.Vacancy, node string) bool {
+func (bl *ballotBox) reachesEnd(ctx context.Context, v election.Vacancy, node string) bool {
 	if v.Record == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	end, told, err := a.position(ctx, v.Record.Node, attrShutdown)
+	end, told, err := bl.position(ctx, v.Record.Node, attrShutdown)
 	if err != nil || !told {
 		return false
 	}
@@ -206,12 +208,12 @@ func (a *agent) reachesEnd(ctx context.Context, v election.Vacancy, node string)
 // A node whose instance is stopped has a score too, and would pass for a candidate.
 // This node is banned until it streams or is nominated: a location rule for it would
 // make up for any other score.
-func (a *agent) hold(ctx context.Context, self string) error {
-	members, err := a.crm.Members(ctx)
+func (sc *scoreKeeper) hold(ctx context.Context, self string) error {
+	members, err := sc.crm.Members(ctx)
 	if err != nil {
 		return err
 	}
-	scores, err := a.readScores(ctx, members)
+	scores, err := sc.readScores(ctx, members)
 	wanted := map[string]int{}
 	for node, score := range scores {
 		if score >= 0 {
@@ -220,7 +222,7 @@ func (a *agent) hold(ctx context.Context, self string) error {
 	}
 	wanted[self] = election.ScoreBannedHeld
 	failpoint.Hit("promote-hold")
-	return errors.Join(err, a.writeScores(ctx, scores, wanted))
+	return errors.Join(err, sc.writeScores(ctx, scores, wanted))
 }
 
 // voteState is what is remembered for this node's elections.
@@ -235,15 +237,19 @@ type voteState struct {
 func (s voteState) keptByStart() voteState { return voteState{SteppedBack: s.SteppedBack} }
 
 // noteWasPrimary records whether the instance was a primary before it was started.
-func (a *agent) noteWasPrimary(was bool) { a.remember(func(m *memory) { m.WasPrimary = was }) }
+func (vt *electionVoter) noteWasPrimary(was bool) {
+	vt.state.update(func(m *voteState) { m.WasPrimary = was })
+}
 
 // isSeeking reports whether anything is left of a time without a primary: a vote, or the claim of a former primary.
-func (a *agent) isSeeking() bool { return a.remembered().WasPrimary || a.votedOfOwnAccord() }
+func (vt *electionVoter) isSeeking() bool {
+	return vt.state.get().WasPrimary || vt.ballots.votedOfOwnAccord()
+}
 
 // stopSeeking takes both back, for a standby that streams: from now on it receives more than its vote says.
-func (a *agent) stopSeeking(ctx context.Context) {
-	a.endCandidacy(ctx)
-	a.noteWasPrimary(false)
+func (vt *electionVoter) stopSeeking(ctx context.Context) {
+	vt.ballots.endCandidacy(ctx)
+	vt.noteWasPrimary(false)
 }
 
 // occasion is what the caller of nominate knows.
@@ -262,6 +268,6 @@ type nominated struct {
 // drawAttention takes back this node's score, which is given again next. After a failed promotion Pacemaker starts the
 // instance again and promotes nobody, and it looks anew only when something changes. Only the node itself does so, which
 // is not monitored while it is promoted, and not with every monitor: each change breaks off what Pacemaker is at.
-func (a *agent) drawAttention(ctx context.Context, self string) error {
-	return a.crm.SetScore(ctx, self, a.req.Instance, election.ScoreHeld)
+func (sc *scoreKeeper) drawAttention(ctx context.Context, self string) error {
+	return sc.crm.SetScore(ctx, self, sc.req.Instance, election.ScoreHeld)
 }

@@ -25,11 +25,11 @@ const postStop = "post-stop"
 
 // phases has what to do in a notification, by its phase. In the others there is nothing to do.
 var phases = map[string]func(*agent, context.Context) error{
-	"pre-start":  (*agent).beforeStart,
+	"pre-start":  func(a *agent, ctx context.Context) error { return a.records.beforeStart(ctx) },
 	"pre-demote": (*agent).beforeDemote,
-	prePromote:   (*agent).beforePromote,
-	postPromote:  (*agent).afterPromote,
-	postStop:     (*agent).afterStop,
+	prePromote:   func(a *agent, ctx context.Context) error { return a.voter.beforePromote(ctx) },
+	postPromote:  func(a *agent, ctx context.Context) error { return a.standby.afterPromote(ctx) },
+	postStop:     func(a *agent, ctx context.Context) error { return a.list.afterStop(ctx) },
 }
 
 // idle says whether a request is a notification that asks for nothing. Most do, Pacemaker waits
@@ -66,12 +66,12 @@ func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 // beforeDemote is for what a demotion and a promotion would have to wait for, as long as
 // clients can still write.
 func (a *agent) beforeDemote(ctx context.Context) error {
-	noted := a.noteStops(a.req.Notify.Demote)
-	a.findCauseLater(ctx)
-	role := errors.Join(a.settleTwoPrimaries(ctx), a.keepRole(ctx))
+	noted := a.voter.noteStops(a.req.Notify.Demote)
+	a.cause.findCauseLater(ctx)
+	role := errors.Join(a.primary.settleTwoPrimaries(ctx), a.scores.keepRole(ctx))
 	var vote error
 	checkpoint := sideBySide(
-		func() { vote = errors.Join(a.consentToMove(ctx), a.voteForPAF(ctx, a.req.Node())) },
+		func() { vote = errors.Join(a.records.consentToMove(ctx), a.ballots.voteForPAF(ctx, a.req.Node())) },
 		func() error { return a.checkpoint(ctx) })
 	return errors.Join(noted, role, vote, checkpoint)
 }
@@ -90,17 +90,17 @@ const (
 // shutdown has little left to write. One that took long is followed by another one, as long
 // as half of the action's time is left and another node waits for the role.
 func (a *agent) checkpoint(ctx context.Context) error {
-	if !slices.Contains(a.req.Notify.Demote, a.req.Node()) || a.storageHung() {
+	if !slices.Contains(a.req.Notify.Demote, a.req.Node()) || a.storage.storageHung() {
 		return nil
 	}
-	conn, err := a.connectToPrimary(ctx)
+	conn, err := a.server.connectToPrimary(ctx)
 	if err != nil {
 		a.log.Infof("no checkpoint before the demotion: %v", err)
 		return nil
 	}
 	defer conn.Close()
 	failpoint.Hit("notify-checkpoint")
-	return checkpointOften(ctx, conn, func() bool { return time.Until(a.req.Deadline) >= a.req.Timeout/2 && a.succeeded() })
+	return checkpointOften(ctx, conn, func() bool { return time.Until(a.req.Deadline) >= a.req.Timeout/2 && a.req.succeeded() })
 }
 
 // checkpointOften leaves a shutdown little to write. another says whether there is time for one more.
@@ -119,15 +119,15 @@ func checkpointOften(ctx context.Context, conn system.Conn, another func() bool)
 
 // succeeded says whether another node is promoted next. Where nobody is, what is written
 // until the demotion is lost to most, and that should not be put off.
-func (a *agent) succeeded() bool {
-	return len(without(a.req.Notify.Promote, a.req.Node())) > 0
+func (rq *request) succeeded() bool {
+	return len(without(rq.Notify.Promote, rq.Node())) > 0
 }
 
 // connectToPrimary gives up soon on one that hangs: the transition waits for it.
-func (a *agent) connectToPrimary(ctx context.Context) (system.Conn, error) {
+func (srv *serverControl) connectToPrimary(ctx context.Context) (system.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, roleWait)
 	defer cancel()
-	conn, err := a.db.Connect(ctx)
+	conn, err := srv.db.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -143,80 +143,80 @@ func (a *agent) connectToPrimary(ctx context.Context) (system.Conn, error) {
 }
 
 // beforePromote prepares the election. A switchover has none: it needs the old primary's word only.
-func (a *agent) beforePromote(ctx context.Context) error {
-	if err := a.req.Notify.Problem(); err != nil {
+func (vt *electionVoter) beforePromote(ctx context.Context) error {
+	if err := vt.req.Notify.Problem(); err != nil {
 		return err
 	}
-	noted := a.noteStops(a.req.Notify.Promote)
-	if a.transition().Kind == election.Switchover {
+	noted := vt.noteStops(vt.req.Notify.Promote)
+	if vt.req.transition().Kind == election.Switchover {
 		return noted
 	}
-	return errors.Join(noted, sideBySide(func() { a.findCauseLater(ctx) }, func() error { return a.castVote(ctx) }))
+	return errors.Join(noted, sideBySide(func() { vt.cause.findCauseLater(ctx) }, func() error { return vt.castVote(ctx) }))
 }
 
 // castVote tells where this node's WAL ends. The candidate looks whether it should be one.
-func (a *agent) castVote(ctx context.Context) error {
-	self, t := a.req.Node(), a.transition()
+func (vt *electionVoter) castVote(ctx context.Context) error {
+	self, t := vt.req.Node(), vt.req.transition()
 	if !slices.Contains(t.Voters, self) {
 		return nil
 	}
 	failpoint.Hit("notify-vote")
-	release := a.endPromise
-	if a.staysHalted() { // from an earlier vote, until its log has been compared
+	release := vt.receiver.endPromise
+	if vt.receiver.staysHalted() { // from an earlier vote, until its log has been compared
 		release = func() {}
 	}
 	halt := func() error {
-		err := a.haltReceiverForVote(ctx)
+		err := vt.receiver.haltReceiverForVote(ctx)
 		if err != nil {
 			release()
-			a.withdraw(ctx)
+			vt.ballots.withdraw(ctx)
 			return fmt.Errorf("this node cannot vote: %w", err)
 		}
 		return nil
 	}
-	spared := a.candidateWasLast() // by what this node remembers, which may be of a promotion before
+	spared := vt.receiver.candidateWasLast() // by what this node remembers, which may be of a promotion before
 	if !spared {
 		if err := halt(); err != nil {
 			return err
 		}
 	}
 	if self == t.Candidate {
-		return a.stepAside(ctx, self, t)
+		return vt.stepAside(ctx, self, t)
 	}
-	vote, free, err := a.voteFor(ctx, t.Candidate)
+	vote, free, err := vt.voteFor(ctx, t.Candidate)
 	if spared && !free {
 		if err := halt(); err != nil {
 			return err
 		}
-		vote, free, err = a.voteFor(ctx, t.Candidate)
+		vote, free, err = vt.voteFor(ctx, t.Candidate)
 	}
 	if free {
 		release()
 	}
 	if err != nil { // the receiver stays halted: it may hold more than the winner, and is compared with that one first
-		a.withdraw(ctx)
+		vt.ballots.withdraw(ctx)
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}
-	vote.Replays = vote.Replays || system.Within(a.host, a.remembered().Yielded, yieldedFor)
-	if err := a.publishVote(ctx, vote); err != nil {
+	vote.Replays = vote.Replays || system.Within(vt.host, vt.state.get().Yielded, yieldedFor)
+	if err := vt.ballots.publishVote(ctx, vote); err != nil {
 		return err
 	}
 	// A vote of its own accord is taken back by the monitor that finds it streaming, as it may from the candidate. This one is not.
-	a.noteOnRequest()
+	vt.ballots.noteOnRequest()
 	failpoint.Hit("notify-voted")
-	return a.awaitVoteShown(ctx, vote)
+	return vt.ballots.awaitVoteShown(ctx, vote)
 }
 
 // voteFor is this node's vote, and whether its WAL receiver may go on meanwhile.
-func (a *agent) voteFor(ctx context.Context, candidate string) (vote election.Vote, free bool, err error) {
-	vote, record, err := a.ownVote(ctx, a.req.Node())
+func (vt *electionVoter) voteFor(ctx context.Context, candidate string) (vote election.Vote, free bool, err error) {
+	vote, record, err := vt.ballots.ownVote(ctx, vt.req.Node())
 	return vote, err == nil && mayStreamOn(record, candidate, vote), err
 }
 
 // awaitVoteShown waits until both parts of a vote can be read back.
-func (a *agent) awaitVoteShown(ctx context.Context, v election.Vote) error {
+func (bl *ballotBox) awaitVoteShown(ctx context.Context, v election.Vote) error {
 	return forEach([][2]string{{attrBallot, v.Ballot()}, {attrVote, v.Position.String()}}, func(part [2]string) error {
-		return a.awaitAttribute(ctx, v.Node, a.attribute(part[0]), part[1])
+		return bl.peers.awaitAttribute(ctx, v.Node, bl.req.attribute(part[0]), part[1])
 	})
 }
 
@@ -224,30 +224,30 @@ func (a *agent) awaitVoteShown(ctx context.Context, v election.Vote) error {
 // none of which holds more than it does after the old primary's clean shutdown. Given before
 // that, with the WAL there is by then, it costs the clients no time. The ballot, of no record,
 // keeps it from being counted in a later election.
-func (a *agent) voteForPAF(ctx context.Context, self string) error {
-	t := a.transition()
-	if a.req.Notify.Problem() != nil || t.Kind != election.Switchover || self == t.Candidate || !slices.Contains(t.Voters, self) {
+func (bl *ballotBox) voteForPAF(ctx context.Context, self string) error {
+	t := bl.req.transition()
+	if bl.req.Notify.Problem() != nil || t.Kind != election.Switchover || self == t.Candidate || !slices.Contains(t.Voters, self) {
 		return nil
 	}
 	failpoint.Hit("notify-vote")
-	s, err := a.db.Standing(ctx)
+	s, err := bl.db.Standing(ctx)
 	if err != nil {
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}
-	v, err := a.voteOf(self, s)
+	v, err := bl.voteOf(self, s)
 	if err != nil {
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}
-	return a.publishVote(ctx, v)
+	return bl.publishVote(ctx, v)
 }
 
 // awaitAttribute waits until a value can be read back: attrd answers an update before
 // it is applied, and until then a vote from an earlier transition stands there.
-func (a *agent) awaitAttribute(ctx context.Context, node, name, want string) error {
+func (pv *peerView) awaitAttribute(ctx context.Context, node, name, want string) error {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
 	return poll(ctx, attributeEvery, func() (bool, error) {
-		value, ok, err := a.crm.Private(ctx, node, name)
+		value, ok, err := pv.crm.Private(ctx, node, name)
 		return ok && value == want, err
 	})
 }

@@ -34,7 +34,7 @@ func TestRealOrphansMayEndByThemselves(t *testing.T) {
 	processes, err := a.db.Processes()
 	require.NoError(t, err)
 	require.NoError(t, syscall.Kill(processes.Postmaster, syscall.SIGKILL))
-	require.NoError(t, a.endOrphans(t.Context()))
+	require.NoError(t, a.server.endOrphans(t.Context()))
 	require.FileExists(t, ended)
 	<-over
 }

@@ -11,10 +11,10 @@ const logDir = past.DefaultDir
 
 // prepareOutput makes the file that a new postmaster writes to, owned by its user.
 // Without it PostgreSQL's output is lost, which is no reason not to start.
-func (a *agent) prepareOutput() {
-	if err := a.host.PrepareLog(a.conf.logPath, a.conf.user); err != nil {
-		a.log.Warnf("PostgreSQL's output goes to /dev/null: %v", err)
-		a.conf.logPath = ""
-		a.openInstance()
+func (srv *serverControl) prepareOutput() {
+	if err := srv.host.PrepareLog(srv.conf.logPath, srv.conf.user); err != nil {
+		srv.log.Warnf("PostgreSQL's output goes to /dev/null: %v", err)
+		srv.conf.logPath = ""
+		srv.openInstance()
 	}
 }

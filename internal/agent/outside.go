@@ -29,50 +29,50 @@ func isUnrecorded(record *election.Record, t wal.Timeline) bool {
 
 // outsider asks where primary_conninfo leads, while the cluster has no primary. A primary there is outside the cluster. Where this
 // node is on a timeline that the record lacks, so is any server that answers and is no node: another site's standby, for instance.
-func (a *agent) outsider(ctx context.Context, unrecorded bool) (s pg.Server, outside bool) {
-	s, _ = a.db.FirstServer(ctx)
+func (rec *recordKeeper) outsider(ctx context.Context, unrecorded bool) (s pg.Server, outside bool) {
+	s, _ = rec.db.FirstServer(ctx)
 	if s.Primary || !unrecorded || s.Address == "" {
 		return s, s.Primary
 	}
-	members, err := a.crm.Members(ctx)
-	return s, err == nil && !slices.ContainsFunc(members, func(node string) bool { return a.host.IsOn(ctx, s, node) })
+	members, err := rec.crm.Members(ctx)
+	return s, err == nil && !slices.ContainsFunc(members, func(node string) bool { return rec.host.IsOn(ctx, s, node) })
 }
 
 // lookForOutsider is for a standby that receives timeline t, of which no primary of the cluster has told. done is false where the
 // next monitor is to look again.
-func (a *agent) lookForOutsider(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
-	s, err := a.crm.State(ctx)
+func (rec *recordKeeper) lookForOutsider(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
+	s, err := rec.crm.State(ctx)
 	if err != nil {
 		return false, err
 	}
-	if len(s.Promoted(a.req.Instance)) > 0 {
-		a.remember(func(m *memory) { m.OutsideSeen = 0 })
-		_, err := a.store(ctx, func(s election.Stored) election.Stored { s.FollowsOutside = false; return s })
+	if len(s.Promoted(rec.req.Instance)) > 0 {
+		rec.state.update(func(m *recordState) { m.OutsideSeen = 0 })
+		_, err := rec.store(ctx, func(s election.Stored) election.Stored { s.FollowsOutside = false; return s })
 		return true, err
 	}
-	last, _ := s.On(a.req.Instance, record.Successor())
+	last, _ := s.On(rec.req.Instance, record.Successor())
 	ours := last.Role != crm.RoleUnpromoted && (t <= record.History.Timeline || len(record.Next) > 0) // it may have outlived its fencing
-	if ours || len(s.UnderWay(a.req.Instance)) > 0 || a.stored().FollowsOutside {
-		return a.stored().FollowsOutside, nil
+	if ours || len(s.UnderWay(rec.req.Instance)) > 0 || rec.stored().FollowsOutside {
+		return rec.stored().FollowsOutside, nil
 	}
-	server, outside := a.outsider(ctx, isUnrecorded(record, t))
-	a.remember(func(m *memory) {
+	server, outside := rec.outsider(ctx, isUnrecorded(record, t))
+	rec.state.update(func(m *recordState) {
 		if m.OutsideSeen++; !outside {
 			m.OutsideSeen = 0
 		}
 	})
-	if a.remembered().OutsideSeen < outsideLooks {
+	if rec.state.get().OutsideSeen < outsideLooks {
 		return false, nil
 	}
-	a.log.Infof("this standby follows the server at %s, which the cluster has not promoted: no node is promoted without an administrator", server.Address)
-	_, err = a.store(ctx, followingOutside)
+	rec.log.Infof("this standby follows the server at %s, which the cluster has not promoted: no node is promoted without an administrator", server.Address)
+	_, err = rec.store(ctx, followingOutside)
 	return err == nil, err
 }
 
 // refuseLivePrimary is for the winner of an election that cannot tell by its halted WAL receiver alone whether a primary sends to
 // it: the last one is a standby again, or there is no record, or the record lacks the winner's timeline.
-func (a *agent) refuseLivePrimary(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, status pg.Status) error {
-	t, back := a.transition(), isBack(record, me, votes)
+func (vt *electionVoter) refuseLivePrimary(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, status pg.Status) error {
+	t, back := vt.req.transition(), isBack(record, me, votes)
 	unrecorded := isUnrecorded(record, me.Position.Timeline)
 	wait := silentWait // as a rule nothing is there, and clients wait
 	switch {
@@ -87,14 +87,14 @@ func (a *agent) refuseLivePrimary(ctx context.Context, me election.Vote, votes [
 	}
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	server, outside := a.outsider(asking, unrecorded && t.OldPrimary == "")
+	server, outside := vt.records.outsider(asking, unrecorded && t.OldPrimary == "")
 	if !outside {
 		return nil
 	}
 	if !slices.ContainsFunc(votes, func(v election.Vote) bool { return v.Reigns }) { // no node of the cluster says that it is this one
-		if _, err := a.store(ctx, followingOutside); err != nil {
-			a.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
+		if _, err := vt.records.store(ctx, followingOutside); err != nil {
+			vt.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
 		}
 	}
-	return a.giveUp(ctx, reasonLivePrimary.With(server.Address))
+	return vt.giveUp(ctx, reasonLivePrimary.With(server.Address))
 }

@@ -74,15 +74,15 @@ func TestRealPromotionWithoutSQL(t *testing.T) {
 	require.NoError(t, a.db.Reload(t.Context()))
 	var asked error
 	require.Eventually(t, func() bool {
-		_, asked = a.ask(t.Context())
+		_, asked = a.server.ask(t.Context())
 		return pg.IsAuth(asked)
 	}, time.Minute, pollEvery)
 
-	a.req = recurringMonitor() // for a node's name
-	read, err := a.standing(t.Context())
+	a.req.Request = recurringMonitor() // for a node's name
+	read, err := a.server.standing(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, told.End, read.End)
-	status, err := a.candidateUnasked(t.Context(), asked)
+	status, err := a.promoter.candidateUnasked(t.Context(), asked)
 	require.NoError(t, err)
 	require.True(t, status.InRecovery)
 	done, err := a.db.PromotedUnasked(t.Context(), 1)
@@ -92,9 +92,9 @@ func TestRealPromotionWithoutSQL(t *testing.T) {
 
 	require.NoError(t, os.WriteFile(hba, open, 0o600))
 	require.NoError(t, a.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err := a.ask(t.Context()); return err == nil }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { _, err := a.server.ask(t.Context()); return err == nil }, time.Minute, pollEvery)
 	a.sql(t, "create table t()")
-	status, err = a.candidateUnasked(t.Context(), asked)
+	status, err = a.promoter.candidateUnasked(t.Context(), asked)
 	require.NoError(t, err)
 	require.False(t, status.InRecovery)
 }
@@ -134,9 +134,9 @@ func TestRealPromotionGoesOnWithoutSQL(t *testing.T) {
 	defer os.Remove(hold)
 	require.NoError(t, os.WriteFile(filepath.Join(a.conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
 	require.NoError(t, a.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err := a.ask(t.Context()); return pg.IsAuth(err) }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { _, err := a.server.ask(t.Context()); return pg.IsAuth(err) }, time.Minute, pollEvery)
 	require.NoError(t, a.db.Promote(t.Context()))
-	a.req = promotedMonitor()
+	a.req.Request = promotedMonitor()
 	a.remember(func(m *memory) { m.PromotingSince, m.PromotingFrom = time.Now(), 1 })
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()

@@ -20,16 +20,16 @@ import (
 func TestRealOverwrittenListIsWarnedOf(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	var log bytes.Buffer
-	a.log, a.req, a.conf.Sync = ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true), recurringMonitor(), metadata.SyncStrict
+	a.log, a.req.Request, a.conf.Sync = ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true), recurringMonitor(), metadata.SyncStrict
 	a.wire()
 	a.crm.(*fakeCluster).state = threeNodes(func(*crm.State) {})
 	setting := func() string { return a.sql(t, "SHOW synchronous_standby_names") }
 	monitors := func() {
 		for range 3 {
-			status, err := a.ask(t.Context())
+			status, err := a.server.ask(t.Context())
 			require.NoError(t, err)
-			a.watchList(status)
-			a.prepareList(t.Context(), status)
+			a.list.watchList(status)
+			a.list.prepareList(t.Context(), status)
 		}
 	}
 	monitors()

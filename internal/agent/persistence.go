@@ -19,4 +19,4 @@ func (l persistence) in(every time.Duration) int {
 }
 
 // looksFor is that number at the interval of this monitor.
-func (a *agent) looksFor(l persistence) int { return l.in(a.req.Interval) }
+func (rq *request) looksFor(l persistence) int { return l.in(rq.Interval) }

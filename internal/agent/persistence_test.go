@@ -40,7 +40,7 @@ func TestHowManyMonitorsALengthOfTimeTakes(t *testing.T) {
 
 func everySecond(timeout string) *agent {
 	a, _ := newTestAgent(nil)
-	a.req = ocf.ParseRequest([]string{"monitor"}, []string{
+	a.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b",
 		"OCF_RESKEY_CRM_meta_interval=1000", "OCF_RESKEY_CRM_meta_timeout=" + timeout,
 	}, time.Now())
@@ -49,10 +49,10 @@ func everySecond(timeout string) *agent {
 
 // Each monitor that has no answer waits for it, so that fewer of them make as long a time.
 func TestMonitorsThatWaitForAnAnswer(t *testing.T) {
-	assert.Equal(t, 5, hangs.in(everySecond("10000").missEvery()))
-	assert.Equal(t, 3, hangs.in(everySecond("60000").missEvery()))
+	assert.Equal(t, 5, hangs.in(everySecond("10000").req.missEvery()))
+	assert.Equal(t, 3, hangs.in(everySecond("60000").req.missEvery()))
 	a, _ := newTestAgent(nil)
-	assert.Equal(t, 3, hangs.in(a.missEvery()), "by hand")
+	assert.Equal(t, 3, hangs.in(a.req.missEvery()), "by hand")
 }
 
 // A count is of one monitor after the other: an answer in between comes a second later.
@@ -64,8 +64,8 @@ func TestACountOfEverySecond(t *testing.T) {
 		}
 		next, afterAnAnswer := text(time.Second), text(2*time.Second)
 		time.Sleep(8 * time.Second) // PostgreSQL is asked, and storage is slow
-		assert.Equal(t, 2, a.countedBefore(next))
-		assert.Zero(t, a.countedBefore(afterAnAnswer))
+		assert.Equal(t, 2, a.judge.countedBefore(next))
+		assert.Zero(t, a.judge.countedBefore(afterAnAnswer))
 	})(t)
 }
 
@@ -73,7 +73,7 @@ func TestACountOfEverySecond(t *testing.T) {
 func TestHowOftenAReceiverIsEnded(t *testing.T) {
 	ended := func(a *agent) (at []int) {
 		for n := 1; n <= 40; n++ {
-			if a.mayReconnect(n) {
+			if a.standby.mayReconnect(n) {
 				at = append(at, n)
 			}
 		}
@@ -97,6 +97,6 @@ func TestReplayThatStands(t *testing.T) {
 func TestWhyItDoesNotStreamIsShownAfterAWhile(t *testing.T) {
 	up := pg.Upstream{Refusal: "no entry"}
 	for n, shown := range map[int]bool{1: false, 2: false, 15: false, 16: true} {
-		assert.Equal(t, shown, everySecond("10000").whyNotStreaming(up, nil, n).text != "", n)
+		assert.Equal(t, shown, everySecond("10000").standby.whyNotStreaming(up, nil, n).text != "", n)
 	}
 }

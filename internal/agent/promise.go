@@ -48,31 +48,31 @@ func (p promise) forgotten(clock system.Clock) bool {
 	return !system.Within(clock, p.Given, promiseWait+2*takenBackWait)
 }
 
-func (a *agent) promises() file { return a.file(".promise") }
+func (hd *receiverHold) promises() file { return hd.dir.file(".promise") }
 
 // promised is the promise that this node is bound by, if it is.
-func (a *agent) promised() (p promise, bound bool) {
-	err := a.promises().read(&p)
+func (hd *receiverHold) promised() (p promise, bound bool) {
+	err := hd.promises().read(&p)
 	return p, err == nil
 }
 
 // hasJustVoted says that the process of a vote waits for the new primary, and will compare the logs. A monitor that asked, too,
 // would wait for the virtual IP, whose start waits for a notification, which waits for that monitor.
-func (a *agent) hasJustVoted() bool {
-	p, bound := a.promised()
-	return bound && !p.Diverged && p.Renewed == 0 && system.Within(a.host, p.Given, promiseFresh)
+func (hd *receiverHold) hasJustVoted() bool {
+	p, bound := hd.promised()
+	return bound && !p.Diverged && p.Renewed == 0 && system.Within(hd.host, p.Given, promiseFresh)
 }
 
 // stands says whether this node is still bound by the given promise, and not by a later one.
-func (a *agent) stands(given promise) bool {
-	p, bound := a.promised()
+func (hd *receiverHold) stands(given promise) bool {
+	p, bound := hd.promised()
 	return bound && p.Given.Equal(given.Given)
 }
 
-func (a *agent) note(p promise) error {
-	err := a.promises().replace(p)
+func (hd *receiverHold) note(p promise) error {
+	err := hd.promises().replace(p)
 	if err != nil {
-		a.log.Warnf("it cannot be noted for how long the WAL receiver is halted: %v", err)
+		hd.log.Warnf("it cannot be noted for how long the WAL receiver is halted: %v", err)
 	}
 	return err
 }
@@ -80,20 +80,20 @@ func (a *agent) note(p promise) error {
 // haltReceiverForVote makes this standby confirm no more WAL, and returns an error if it cannot. A primary has
 // nothing to halt, nor has a standby that still replays what it found at its start. If the promise cannot be written
 // down, nothing is halted, because no process would end that. Then a commit can be lost only if fencing has lied.
-func (a *agent) haltReceiverForVote(ctx context.Context) error {
-	given := promise{Given: a.host.Now()}
-	if a.note(given) != nil {
+func (hd *receiverHold) haltReceiverForVote(ctx context.Context) error {
+	given := promise{Given: hd.host.Now()}
+	if hd.note(given) != nil {
 		return nil
 	}
-	a.followLater(ctx)
+	hd.followLater(ctx)
 	failpoint.Hit("vote-promised")
-	if a.replaysYet() {
+	if hd.server.replaysYet() {
 		return nil // the process that was started halts the receiver as soon as there is one
 	}
-	_, err := a.db.HaltReceiver(ctx)
-	if !a.stands(given) { // the process of an earlier vote has ended both at once
-		_ = a.note(given)
-		a.followLater(ctx)
+	_, err := hd.db.HaltReceiver(ctx)
+	if !hd.stands(given) { // the process of an earlier vote has ended both at once
+		_ = hd.note(given)
+		hd.followLater(ctx)
 	}
 	failpoint.Hit("vote-halted")
 	return err
@@ -102,9 +102,9 @@ func (a *agent) haltReceiverForVote(ctx context.Context) error {
 // candidateWasLast says that the last primary is to be promoted again: no other one is left to confirm WAL to.
 // It may even run as the primary, because after a reload Pacemaker takes a primary for a standby and promotes it
 // again. Its commits would hang while the standbys' receivers are halted.
-func (a *agent) candidateWasLast() bool {
-	record, err := election.ParseRecord(a.lastSeen().Record)
-	return err == nil && record.PromotedLast(a.transition().Candidate)
+func (hd *receiverHold) candidateWasLast() bool {
+	record, err := election.ParseRecord(hd.records.lastSeen().Record)
+	return err == nil && record.PromotedLast(hd.req.transition().Candidate)
 }
 
 // mayStreamOn says that a voter need not be halted: the candidate was the primary last, and the voter has not left its log.
@@ -115,49 +115,49 @@ func mayStreamOn(record *election.Record, candidate string, v election.Vote) boo
 
 // keepReceiverHalted gives the promise again if it has ended or was never given: the promotion of a
 // candidate may come long after its notification.
-func (a *agent) keepReceiverHalted(ctx context.Context) error {
-	if a.transition().Kind == election.Switchover {
+func (hd *receiverHold) keepReceiverHalted(ctx context.Context) error {
+	if hd.req.transition().Kind == election.Switchover {
 		return nil // the old primary has told where its WAL ends
 	}
-	if p, bound := a.promised(); bound && system.Within(a.host, p.Given, promiseFresh) || a.candidateWasLast() {
+	if p, bound := hd.promised(); bound && system.Within(hd.host, p.Given, promiseFresh) || hd.candidateWasLast() {
 		return nil
 	}
-	return a.haltReceiverForVote(ctx)
+	return hd.haltReceiverForVote(ctx)
 }
 
 // endPromise lets the WAL receiver go on, and forgets the promise.
-func (a *agent) endPromise() {
-	if err := a.db.ResumeReceiver(); err != nil {
-		a.log.Warnf("the WAL receiver cannot be woken: %v", err)
+func (hd *receiverHold) endPromise() {
+	if err := hd.db.ResumeReceiver(); err != nil {
+		hd.log.Warnf("the WAL receiver cannot be woken: %v", err)
 		return
 	}
-	a.promises().remove()
+	hd.promises().remove()
 }
 
 // ordered is for an instance that was just told to promote. PostgreSQL ends its WAL receiver first, which a halted one
 // would never do. So it is woken as soon as PostgreSQL has heard of the order: no other receiver is started after that.
-func (a *agent) ordered(ctx context.Context) {
-	p, bound := a.promised()
-	if !bound && a.transition().Kind == election.Switchover {
+func (hd *receiverHold) ordered(ctx context.Context) {
+	p, bound := hd.promised()
+	if !bound && hd.req.transition().Kind == election.Switchover {
 		return
 	}
 	if bound {
 		p.Ordered = true
-		_ = a.note(p)
+		_ = hd.note(p)
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	if err := poll(ctx, time.Millisecond, a.db.PromotionHeard); err == nil {
-		a.endPromise()
+	if err := poll(ctx, time.Millisecond, hd.db.PromotionHeard); err == nil {
+		hd.endPromise()
 	} // else the process that waits beside it does it
 }
 
 // endForgotten is for every monitor, also of an instance that does not answer: it ends a promise
 // that nobody has ended.
-func (a *agent) endForgotten(ctx context.Context) {
-	if p, bound := a.promised(); bound && !p.Diverged && p.forgotten(a.host) {
-		if a.endUnlessLeft(ctx, p) {
-			a.log.Warnf("the WAL receiver was halted for a vote, and no process has woken it: it goes on")
+func (hd *receiverHold) endForgotten(ctx context.Context) {
+	if p, bound := hd.promised(); bound && !p.Diverged && p.forgotten(hd.host) {
+		if hd.endUnlessLeft(ctx, p) {
+			hd.log.Warnf("the WAL receiver was halted for a vote, and no process has woken it: it goes on")
 		}
 	}
 }
@@ -165,52 +165,52 @@ func (a *agent) endForgotten(ctx context.Context) {
 // endUnlessLeft ends a promise after which no primary was met, and says whether it has. There may be one all the same, out of
 // reach so far: if the record says that this node has left its log, the receiver stays halted. So it does
 // as long as it could meet the primary of before.
-func (a *agent) endUnlessLeft(ctx context.Context, p promise) bool {
-	left := !p.Ordered && a.diskLeftRecord(ctx)
+func (hd *receiverHold) endUnlessLeft(ctx context.Context, p promise) bool {
+	left := !p.Ordered && hd.divergence.diskLeftRecord(ctx)
 	var oldAnswers, oldMay bool
 	if !p.Ordered && !left {
-		oldAnswers, oldMay = a.mayMeetOldPrimary(ctx)
+		oldAnswers, oldMay = hd.divergence.mayMeetOldPrimary(ctx)
 	}
 	switch {
-	case !a.stands(p):
-	case left, oldAnswers, oldMay && !a.replaysYet():
+	case !hd.stands(p):
+	case left, oldAnswers, oldMay && !hd.server.replaysYet():
 		p.Diverged = true
-		_ = a.note(p)
-		a.endReplay(ctx)
+		_ = hd.note(p)
+		hd.endReplay(ctx)
 	default:
-		a.endPromise()
+		hd.endPromise()
 		return true
 	}
 	return false
 }
 
 // staysHalted says that the WAL receiver waits for a comparison with the primary's log. To PostgreSQL it may stream all the while.
-func (a *agent) staysHalted() bool {
-	p, bound := a.promised()
+func (hd *receiverHold) staysHalted() bool {
+	p, bound := hd.promised()
 	return bound && p.Diverged
 }
 
 // refuseHalted is for the monitor of a standby whose WAL receiver is halted because it cannot
 // follow the new primary.
-func (a *agent) refuseHalted(ctx context.Context) error {
-	p, bound := a.promised()
+func (hd *receiverHold) refuseHalted(ctx context.Context) error {
+	p, bound := hd.promised()
 	if !bound || !p.Diverged {
 		return nil
 	}
 	wait, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
-	up, err := a.db.AskPrimaryAnyway(wait)
+	up, err := hd.db.AskPrimaryAnyway(wait)
 	if d := up.Divergence; d != nil && !d.Unread { // also one that is pending: a halted replay would never come to it
-		if believed, _ := a.believes(wait, up, nil); believed {
-			return a.diverged(ctx, *d)
+		if believed, _ := hd.divergence.believes(wait, up, nil); believed {
+			return hd.divergence.diverged(ctx, *d)
 		}
 	}
-	follows := err == nil && up.Compared && up.Divergence == nil && !a.stored().Record.HasLeft(up.Timeline)
-	if follows && p.forgotten(a.host) { // until then there is nobody whom it could follow
-		a.endPromise()
+	follows := err == nil && up.Compared && up.Divergence == nil && !hd.records.stored().Record.HasLeft(up.Timeline)
+	if follows && p.forgotten(hd.host) { // until then there is nobody whom it could follow
+		hd.endPromise()
 	}
 	return nil
 }
 
 // dropPromise forgets the promise of a WAL receiver that does not run any more.
-func (a *agent) dropPromise() { a.promises().remove() }
+func (hd *receiverHold) dropPromise() { hd.promises().remove() }

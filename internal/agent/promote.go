@@ -21,11 +21,11 @@ import (
 func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("promote-begin")
 	defer a.background.Wait()
-	a.completeStops()
-	conn, status, err := a.candidate(ctx)
+	a.voter.completeStops()
+	conn, status, err := a.promoter.candidate(ctx)
 	if err != nil {
 		conn = nil
-		status, err = a.candidateUnasked(ctx, err)
+		status, err = a.promoter.candidateUnasked(ctx, err)
 	}
 	if err != nil {
 		return refuse(err)
@@ -35,24 +35,24 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	if !status.InRecovery {
 		return a.promoteAgain(ctx, status)
 	}
-	if err := a.prepare(ctx, status); err != nil {
-		a.correctCount(ctx) // or this failure and one that is counted twice could reach migration-threshold
+	if err := a.voter.prepare(ctx, status); err != nil {
+		a.crashes.correctCount(ctx) // or this failure and one that is counted twice could reach migration-threshold
 		return refuse(err)
 	}
 	failpoint.Hit("promote-decided")
-	a.noteHalfSegment(status)
+	a.promoter.noteHalfSegment(status)
 	if err := a.carryOut(ctx, p); err != nil {
-		if startup, goesOn := a.goesOn(p, err); goesOn {
+		if startup, goesOn := a.promoter.goesOn(p, err); goesOn {
 			a.rememberPromotion()
-			a.leaveToMonitors(p, startup)
+			a.promoter.leaveToMonitors(p, startup)
 			return ocf.Success, nil
 		}
 		return refuse(reasonPromote.Because(err, a.conf.DataDir))
 	}
 	failpoint.Hit("promote-writes")
 	a.rememberPromotion()
-	a.leaveFork(ctx, p.conn)
-	a.watchPostmaster(ctx)
+	a.promoter.leaveFork(ctx, p.conn)
+	a.claim.watchPostmaster(ctx)
 	return ocf.Success, nil
 }
 
@@ -61,13 +61,13 @@ func (a *agent) carryOut(ctx context.Context, p *promotion) (err error) {
 	if p.before, err = a.db.NewestTimeline(); err != nil {
 		return err
 	}
-	if err := a.order(ctx, p); err != nil {
+	if err := a.promoter.order(ctx, p); err != nil {
 		return err
 	}
-	a.background.Go(func() { a.ordered(ctx) })
-	a.background.Go(func() { a.archiveLater(ctx) })
+	a.background.Go(func() { a.receiver.ordered(ctx) })
+	a.background.Go(func() { a.archive.archiveLater(ctx) })
 	failpoint.Hit("promote-told")
-	return a.seeThrough(ctx, p)
+	return a.promoter.seeThrough(ctx, p)
 }
 
 // answerPart is the part of a promotion's time in which a candidate must answer: with the
@@ -77,11 +77,11 @@ const answerPart = 0.2
 // candidate connects to the instance that is to be promoted. One that starts up has until
 // the end of answerPart: when one of its backends dies, PostgreSQL ends all sessions and
 // recovers by itself, and a promotion that comes by then would fail for no reason.
-func (a *agent) candidate(ctx context.Context) (conn system.Conn, status pg.Status, err error) {
+func (pr *promotionDriver) candidate(ctx context.Context) (conn system.Conn, status pg.Status, err error) {
 	ctx, cancel := part(ctx, answerPart)
 	defer cancel()
-	err = a.insistently(ctx, func() error {
-		conn, err = a.db.Connect(ctx)
+	err = pr.server.insistently(ctx, func() error {
+		conn, err = pr.db.Connect(ctx)
 		if err != nil {
 			return err
 		}
@@ -100,15 +100,15 @@ func (a *agent) promoteAgain(ctx context.Context, status pg.Status) (ocf.ExitCod
 	if !a.req.Notify.Present() {
 		return ocf.Success, nil
 	}
-	self, err := a.nodeName(ctx)
+	self, err := a.req.nodeName(ctx)
 	if err != nil {
 		return refuse(err)
 	}
-	h, err := a.history(status.Current.Timeline)
+	h, err := a.server.history(status.Current.Timeline)
 	if err != nil {
 		return refuse(reasonAsk.Because(err, a.conf.DataDir))
 	}
-	record, err := a.record(ctx)
+	record, err := a.records.record(ctx)
 	if err != nil {
 		return refuse(reasonOwnVote.Because(err))
 	}
@@ -121,45 +121,45 @@ func (a *agent) promoteAgain(ctx context.Context, status pg.Status) (ocf.ExitCod
 
 // prepare refuses a promotion that could lose what another node holds, and makes one
 // that may go on known to the cluster.
-func (a *agent) prepare(ctx context.Context, status pg.Status) error {
-	if !a.req.Notify.Present() {
-		if a.req.Node() != "" { // the cluster asks, and says nothing: notify is off
-			v, _ := a.req.Meta("notify")
-			return reasonUntold.Because(a.hold(ctx, a.req.Node()), v)
+func (vt *electionVoter) prepare(ctx context.Context, status pg.Status) error {
+	if !vt.req.Notify.Present() {
+		if vt.req.Node() != "" { // the cluster asks, and says nothing: notify is off
+			v, _ := vt.req.Meta("notify")
+			return reasonUntold.Because(vt.scores.hold(ctx, vt.req.Node()), v)
 		}
-		return a.mayPromoteByHand(status)
+		return vt.mayPromoteByHand(status)
 	}
-	if err := a.req.Notify.Problem(); err != nil {
+	if err := vt.req.Notify.Problem(); err != nil {
 		return reasonNotifyLists.Because(err)
 	}
-	self, err := a.nodeName(ctx)
+	self, err := vt.req.nodeName(ctx)
 	if err != nil {
 		return err
 	}
-	t := a.transition()
+	t := vt.req.transition()
 	var me election.Vote
 	var record *election.Record
 	var told evidence
 	err = sideBySide(
-		func() { told = a.gather(ctx, self, t) },
-		func() (err error) { me, record, err = a.awaitOwnVote(ctx, self); return err })
+		func() { told = vt.gather(ctx, self, t) },
+		func() (err error) { me, record, err = vt.awaitOwnVote(ctx, self); return err })
 	if err != nil {
-		return reasonOwnVote.Because(errors.Join(err, a.hold(ctx, self)))
+		return reasonOwnVote.Because(errors.Join(err, vt.scores.hold(ctx, self)))
 	}
-	votes, err := a.decide(ctx, me, record, t, told)
+	votes, err := vt.decide(ctx, me, record, t, told)
 	if err != nil {
 		return err
 	}
-	return a.begin(ctx, me, votes, record, told.known, status)
+	return vt.begin(ctx, me, votes, record, told.known, status)
 }
 
 // mayPromoteByHand is for crm_resource --force-promote, where no other node can be
 // asked for a vote. As long as WAL comes in, there is a primary.
-func (a *agent) mayPromoteByHand(status pg.Status) error {
+func (vt *electionVoter) mayPromoteByHand(status pg.Status) error {
 	if status.Receiver != nil && status.Receiver.Status == "streaming" {
-		return reasonByHand.With(a.conf.DataDir)
+		return reasonByHand.With(vt.conf.DataDir)
 	}
-	a.log.Warnf("promoted by hand: no node was asked whether it holds more WAL")
+	vt.log.Warnf("promoted by hand: no node was asked whether it holds more WAL")
 	return nil
 }
 
@@ -178,24 +178,24 @@ type evidence struct {
 }
 
 // gather asks for what does not hang on what this node holds.
-func (a *agent) gather(ctx context.Context, self string, t election.Transition) (e evidence) {
-	votes := a.votes
+func (vt *electionVoter) gather(ctx context.Context, self string, t election.Transition) (e evidence) {
+	votes := vt.ballots.votes
 	if t.Kind == election.Switchover { // where nobody has to vote
-		votes = a.presentTimelines
+		votes = vt.ballots.presentTimelines
 	}
-	return a.gatherWith(ctx, self, t, votes)
+	return vt.gatherWith(ctx, self, t, votes)
 }
 
-func (a *agent) gatherWith(ctx context.Context, self string, t election.Transition, votes func(context.Context, []string) ([]election.Vote, error)) (e evidence) {
+func (vt *electionVoter) gatherWith(ctx context.Context, self string, t election.Transition, votes func(context.Context, []string) ([]election.Vote, error)) (e evidence) {
 	var running sync.WaitGroup
-	running.Go(func() { e.ends, e.endAsked = a.ends(ctx) })
+	running.Go(func() { e.ends, e.endAsked = vt.ballots.ends(ctx) })
 	running.Go(func() {
-		if known, err := a.published(ctx); err == nil {
+		if known, err := vt.records.published(ctx); err == nil {
 			e.known = known
 		}
 	})
 	running.Go(func() { // without them the election waits
-		e.witnesses, _ = a.witnesses(ctx, self, append([]string{t.OldPrimary}, t.Voters...))
+		e.witnesses, _ = vt.ballots.witnesses(ctx, self, append([]string{t.OldPrimary}, t.Voters...))
 	})
 	e.votes, e.asked = votes(ctx, without(t.Voters, self))
 	running.Wait()
@@ -203,23 +203,23 @@ func (a *agent) gatherWith(ctx context.Context, self string, t election.Transiti
 }
 
 // decide says whether this kind of promotion is safe. It returns the votes it was told of.
-func (a *agent) decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) ([]election.Vote, error) {
-	a.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, shown(me.Position))
-	a.journal.candidate(t, me.Position, told.votes)
+func (vt *electionVoter) decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) ([]election.Vote, error) {
+	vt.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, shown(me.Position))
+	vt.journal.candidate(t, me.Position, told.votes)
 	if told.hangs() || told.asked != nil && t.Kind != election.Switchover { // a switchover asks once only
-		a.stepBack(ctx)
+		vt.stepBack(ctx)
 	}
 	if t.Kind == election.Switchover {
 		if !record.Follows(me) {
-			return nil, a.cancel(ctx, me, reasonNoLineage.With("this node has left the cluster's timelines, it is at "+shown(me.Position)))
+			return nil, vt.scores.cancel(ctx, me, reasonNoLineage.With("this node has left the cluster's timelines, it is at "+shown(me.Position)))
 		}
 		if began := record.Began(t.OldPrimary); me.Position.Timeline < began {
-			return nil, a.cancel(ctx, me, reasonNoLineage.With(fmt.Sprintf(
+			return nil, vt.scores.cancel(ctx, me, reasonNoLineage.With(fmt.Sprintf(
 				"this node has nothing of what %s wrote on timeline %d, it is at %s", t.OldPrimary, began, shown(me.Position))))
 		}
-		return told.votes, cmp.Or(a.maySwitchOver(ctx, me, t.OldPrimary, told), told.asked)
+		return told.votes, cmp.Or(vt.maySwitchOver(ctx, me, t.OldPrimary, told), told.asked)
 	}
-	return a.elect(ctx, me, record, t, told)
+	return vt.elect(ctx, me, record, t, told)
 }
 
 // sideBySide does something while something else is asked, and gives the answer. Each
@@ -237,48 +237,48 @@ func without(nodes []string, self string) []string {
 
 // maySwitchOver needs proof that the candidate holds everything the old primary
 // wrote. Nobody else can then hold more.
-func (a *agent) maySwitchOver(ctx context.Context, me election.Vote, old string, told evidence) error {
-	end, verdict, err := a.awaitEnd(ctx, me, old, told)
+func (vt *electionVoter) maySwitchOver(ctx context.Context, me election.Vote, old string, told evidence) error {
+	end, verdict, err := vt.awaitEnd(ctx, me, old, told)
 	switch verdict {
 	case election.Complete:
 		return nil
 	case election.Incomplete:
-		return a.cancel(ctx, me, reasonSwitchover.With(shown(me.Position), old, shown(end)))
+		return vt.scores.cancel(ctx, me, reasonSwitchover.With(shown(me.Position), old, shown(end)))
 	}
-	return a.mayFollowSilent(ctx, me, old, err)
+	return vt.mayFollowSilent(ctx, me, old, err)
 }
 
 // cancel keeps Pacemaker from trying the same again at once.
-func (a *agent) cancel(ctx context.Context, me election.Vote, reason *ocf.Error) error {
-	if err := a.crm.SetScore(ctx, me.Node, a.req.Instance, election.ScoreBanned); err != nil {
-		a.log.Warnf("Pacemaker may try this switchover again: %v", err)
+func (sc *scoreKeeper) cancel(ctx context.Context, me election.Vote, reason *ocf.Error) error {
+	if err := sc.crm.SetScore(ctx, me.Node, sc.req.Instance, election.ScoreBanned); err != nil {
+		sc.log.Warnf("Pacemaker may try this switchover again: %v", err)
 	}
 	return reason
 }
 
 // mayFollowSilent is for an old primary that published nothing, as PAF does not: its
 // last record was the checkpoint of its shutdown, so the candidate's must be one.
-func (a *agent) mayFollowSilent(ctx context.Context, me election.Vote, old string, silence error) error {
-	if a.stopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
-		return a.cancel(ctx, me, reasonMaybeFenced.Because(silence, old, a.dirName()))
+func (vt *electionVoter) mayFollowSilent(ctx context.Context, me election.Vote, old string, silence error) error {
+	if vt.stopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
+		return vt.scores.cancel(ctx, me, reasonMaybeFenced.Because(silence, old, vt.dir.dirName()))
 	}
-	complete, err := a.db.EndsWithShutdown(ctx, me.Position)
+	complete, err := vt.db.EndsWithShutdown(ctx, me.Position)
 	wait, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	if vote, ok, _ := a.position(wait, old, attrVote); ok && election.Compare(me.Position, vote) == election.Incomplete {
-		return a.cancel(ctx, me, reasonSwitchover.With(shown(me.Position), old, shown(vote)))
+	if vote, ok, _ := vt.ballots.position(wait, old, attrVote); ok && election.Compare(me.Position, vote) == election.Incomplete {
+		return vt.scores.cancel(ctx, me, reasonSwitchover.With(shown(me.Position), old, shown(vote)))
 	}
 	if err != nil || !complete {
-		return a.cancel(ctx, me, reasonNoEvidence.Because(errors.Join(silence, err), old, attributeWait, shown(me.Position)))
+		return vt.scores.cancel(ctx, me, reasonNoEvidence.Because(errors.Join(silence, err), old, attributeWait, shown(me.Position)))
 	}
-	a.log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); the last record here, before %s, is a shutdown checkpoint",
+	vt.log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); the last record here, before %s, is a shutdown checkpoint",
 		old, shown(me.Position))
 	return nil
 }
 
 // awaitEnd waits for what the old primary published in its demotion, where it has not been
 // told yet.
-func (a *agent) awaitEnd(ctx context.Context, me election.Vote, old string, told evidence) (end wal.Position, v election.Verdict, err error) {
+func (vt *electionVoter) awaitEnd(ctx context.Context, me election.Vote, old string, told evidence) (end wal.Position, v election.Verdict, err error) {
 	if v = election.Compare(me.Position, told.ends[old]); v != election.Unknown {
 		return told.ends[old], v, nil
 	}
@@ -287,7 +287,7 @@ func (a *agent) awaitEnd(ctx context.Context, me election.Vote, old string, told
 	var last error
 	err = poll(wait, attributeEvery, func() (bool, error) {
 		var ok bool
-		if end, ok, last = a.position(wait, old, attrShutdown); last != nil || !ok {
+		if end, ok, last = vt.ballots.position(wait, old, attrShutdown); last != nil || !ok {
 			return false, nil
 		}
 		v = election.Compare(me.Position, end)
@@ -305,55 +305,57 @@ func (a *agent) awaitEnd(ctx context.Context, me election.Vote, old string, told
 // elect counts the votes of the nodes that run an instance. The promotion goes to the
 // one that holds the most WAL of the cluster's own lineage, and waits when a vote is
 // missing without which an acknowledged commit might be lost.
-func (a *agent) elect(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) ([]election.Vote, error) {
+func (vt *electionVoter) elect(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) ([]election.Vote, error) {
 	if told.asked != nil {
 		return nil, reasonVotes.Because(told.asked)
 	}
-	q, err := a.question(ctx, me, record, t, told)
+	q, err := vt.question(ctx, me, record, t, told)
 	if err != nil {
 		return nil, reasonVotes.Because(err)
 	}
 	o := election.Confirm(q)
-	a.log.Infof("%s", o)
-	a.tellOutcome(o)
+	vt.log.Infof("%s", o)
+	vt.tellOutcome(o)
 	switch {
 	case o.Winner == me.Node:
-		a.term = o.Term
+		vt.term = o.Term
 		return q.Others, nil
 	case o.Winner != "":
-		err := a.writeBoth(ctx, o.Winner, me.Node, a.losersScore(ctx, o.Winner, me.Node))
+		err := vt.scores.writeBoth(ctx, o.Winner, me.Node, vt.scores.losersScore(ctx, o.Winner, me.Node))
 		if o.Reigns {
 			return nil, reasonReigns.Because(err, o.Winner)
 		}
 		return nil, reasonBetter.Because(err, o.Winner, shown(o.Position), shown(me.Position))
 	}
-	return nil, a.await(ctx, o)
+	return nil, vt.await(ctx, o)
 }
 
 // termUnguarded is for an election that does not wait for votes. If this node has not followed the last primary to its end, that one
 // may have gone on through promotions of its own, and may come back with their record.
-func (a *agent) termUnguarded(me election.Vote, votes []election.Vote, r *election.Record) election.Term {
-	if r == nil || a.conf.SyncGuard && r.Synchronous() || a.transition().OldPrimary != "" || a.lastSeen().ToldOn == r.History.Timeline {
+func (vt *electionVoter) termUnguarded(me election.Vote, votes []election.Vote, r *election.Record) election.Term {
+	if r == nil || vt.conf.SyncGuard && r.Synchronous() || vt.req.transition().OldPrimary != "" || vt.records.lastSeen().ToldOn == r.History.Timeline {
 		return 0
 	}
 	if me.Node == r.Successor() || slices.Contains(election.NodesOf(votes), r.Successor()) {
 		return 0
 	}
-	return a.termByClock()
+	return vt.records.termByClock()
 }
 
 // termByClock is later than any that votes have begun, and than one which was taken from the clock a minute ago.
-func (a *agent) termByClock() election.Term { return election.Term(a.host.Now().Unix() / 60) }
+func (rec *recordKeeper) termByClock() election.Term {
+	return election.Term(rec.host.Now().Unix() / 60)
+}
 
 // question is the election's. An old primary that was stopped cleanly counts as a voter
 // that cannot win.
-func (a *agent) question(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) (q election.Question, err error) {
+func (vt *electionVoter) question(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) (q election.Question, err error) {
 	if told.endAsked != nil {
-		a.log.Infof("the end of the WAL of the old primary is not known: %v", told.endAsked)
+		vt.log.Infof("the end of the WAL of the old primary is not known: %v", told.endAsked)
 	}
 	q = election.Question{
-		Candidate: me, Others: slices.Concat(told.votes, told.witnesses), Record: a.doubted(ctx, me.Node, record),
-		OldPrimary: t.OldPrimary, End: told.ends[t.OldPrimary], Guard: a.conf.SyncGuard, Waiting: a.conf.waiting(),
+		Candidate: me, Others: slices.Concat(told.votes, told.witnesses), Record: vt.list.doubted(ctx, me.Node, record),
+		OldPrimary: t.OldPrimary, End: told.ends[t.OldPrimary], Guard: vt.conf.SyncGuard, Waiting: vt.conf.waiting(),
 	}
 	if t.Kind == election.Handover && q.End.Timeline == me.Position.Timeline {
 		if k := told.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.Prefers(me.Node, told.votes) {
@@ -362,7 +364,7 @@ func (a *agent) question(ctx context.Context, me election.Vote, record *election
 	} else if v, found := told.stoppedPrimary(me, record, t.Voters); found && t.OldPrimary == "" {
 		q.Others, q.End = append(q.Others, v), v.Position
 	}
-	q.Setup, err = a.setup(ctx, record, append([]election.Vote{me}, q.Others...))
+	q.Setup, err = vt.setup(ctx, record, append([]election.Vote{me}, q.Others...))
 	return q, err
 }
 
@@ -392,10 +394,10 @@ func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, runn
 }
 
 // ends are the places where the WAL of old primaries ended that were stopped cleanly. One that died has said nothing.
-func (a *agent) ends(ctx context.Context) (map[string]wal.Position, error) {
+func (bl *ballotBox) ends(ctx context.Context) (map[string]wal.Position, error) {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	texts, err := a.crm.PrivateOfAll(ctx, a.attribute(attrShutdown))
+	texts, err := bl.crm.PrivateOfAll(ctx, bl.req.attribute(attrShutdown))
 	ends := map[string]wal.Position{}
 	for node, text := range texts {
 		if end, bad := wal.ParsePosition(text); bad == nil {
@@ -406,9 +408,9 @@ func (a *agent) ends(ctx context.Context) (map[string]wal.Position, error) {
 }
 
 // await takes the promotion off Pacemaker's list until somebody comes back.
-func (a *agent) await(ctx context.Context, o election.Outcome) error {
-	a.trouble(ctx, o.String())
-	err := a.hold(ctx, a.knownName())
+func (vt *electionVoter) await(ctx context.Context, o election.Outcome) error {
+	vt.status.trouble(ctx, o.String())
+	err := vt.scores.hold(ctx, vt.req.knownName())
 	if len(o.Outside) > 0 {
 		return reasonFollowsOutside.Because(err, o)
 	}
@@ -424,10 +426,10 @@ func (a *agent) await(ctx context.Context, o election.Outcome) error {
 // losersScore is for a node whose promotion is refused. Where it has stepped aside
 // before, and was chosen all the same, a location rule, of a move perhaps, is stronger than
 // any score but Pacemaker's -INFINITY.
-func (a *agent) losersScore(ctx context.Context, winner, loser string) int {
+func (sc *scoreKeeper) losersScore(ctx context.Context, winner, loser string) int {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	scores, err := a.readScores(ctx, []string{winner, loser})
+	scores, err := sc.readScores(ctx, []string{winner, loser})
 	if err == nil && scores[winner] == election.ScoreBest && scores[loser] == election.ScoreFirstStart {
 		return election.ScoreBanned
 	}
@@ -435,8 +437,8 @@ func (a *agent) losersScore(ctx context.Context, winner, loser string) int {
 }
 
 // writeBoth makes Pacemaker prefer the winner over this node.
-func (a *agent) writeBoth(ctx context.Context, winner, loser string, score int) error {
-	return a.writeScores(ctx, nil, map[string]int{winner: election.ScoreBest, loser: score})
+func (sc *scoreKeeper) writeBoth(ctx context.Context, winner, loser string, score int) error {
+	return sc.writeScores(ctx, nil, map[string]int{winner: election.ScoreBest, loser: score})
 }
 
 // shown is a position as PostgreSQL's own messages have it.

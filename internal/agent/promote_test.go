@@ -234,7 +234,7 @@ func newTestAgent(private map[string]string) (*agent, *fakeCluster) {
 	log := ocf.NewLogger("pgsqlms", "pgsqld", nil, &bytes.Buffer{}, true)
 	req := ocf.ParseRequest([]string{"promote"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now())
-	a := &agent{req: req, log: log, crm: cluster, node: "b", conf: config{Parameters: parameters.Parameters{SyncGuard: true}}}
+	a := &agent{req: newRequest(req, cluster), log: log, crm: cluster, conf: config{Parameters: parameters.Parameters{SyncGuard: true}}}
 	a.disk = &fakeDisk{}
 	a.host, a.open = localHost, system.OpenLocal
 	a.db = &fakeInstance{endsWithShutdown: func(context.Context, wal.Position) (bool, error) { return false, nil }}
@@ -250,7 +250,7 @@ func (a *agent) next() {
 
 // decide is without a record, as before the first promotion by this agent.
 func decide(a *agent, t election.Transition) error {
-	_, err := a.decide(context.Background(), candidate, nil, t, a.gather(context.Background(), "b", t))
+	_, err := a.voter.decide(context.Background(), candidate, nil, t, a.voter.gather(context.Background(), "b", t))
 	return err
 }
 
@@ -361,7 +361,7 @@ func TestSwitchoverNeedsTheOldPrimarysTimeline(t *testing.T) {
 				require.NoError(t, err)
 				me := candidate
 				me.History = wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x100}}}
-				_, err = a.decide(t.Context(), me, &record, switchover, a.gather(t.Context(), "b", switchover))
+				_, err = a.voter.decide(t.Context(), me, &record, switchover, a.voter.gather(t.Context(), "b", switchover))
 				if !refused {
 					require.NoError(t, err)
 					return
@@ -450,7 +450,7 @@ func (a *agent) killed() {
 // useRunDir gives the agent a directory for its files.
 func (a *agent) useRunDir(dir string) {
 	a.runDir = dir
-	a.wire()
+	a.dir = newRunFiles(a.req, a.host, a.runDir)
 	a.killed()
 }
 
@@ -467,7 +467,7 @@ func (a *agent) useInstance() {
 // testAgentOn is a test agent with this cluster and request.
 func testAgentOn(t *testing.T, cluster system.Cluster, req ocf.Request) *agent {
 	a, _ := newTestAgent(nil)
-	a.crm, a.req, a.node = cluster, req, req.Node()
+	a.crm, a.req.Request, a.req.node = cluster, req, req.Node()
 	a.useRunDir(t.TempDir())
 	return a
 }

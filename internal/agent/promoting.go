@@ -48,86 +48,86 @@ func (p *promotion) close() {
 }
 
 // order tells PostgreSQL to promote.
-func (a *agent) order(ctx context.Context, p *promotion) error {
-	err := a.db.Promote(ctx)
+func (pr *promotionDriver) order(ctx context.Context, p *promotion) error {
+	err := pr.db.Promote(ctx)
 	p.ordered = err == nil
 	return err
 }
 
 // seeThrough waits until the instance accepts writes, and clears away what holds it up.
-func (a *agent) seeThrough(ctx context.Context, p *promotion) error {
+func (pr *promotionDriver) seeThrough(ctx context.Context, p *promotion) error {
 	p.looked = time.Now()
 	p.doing.since = p.looked
 	return poll(ctx, pollEvery, func() (bool, error) {
-		if done, err := a.acceptsWrites(ctx, p); done || err != nil {
+		if done, err := pr.acceptsWrites(ctx, p); done || err != nil {
 			return done, err
 		}
 		if time.Since(p.looked) < obstacleEvery {
 			return false, nil
 		}
 		p.looked = time.Now()
-		return false, a.clearWay(ctx, p)
+		return false, pr.clearWay(ctx, p)
 	})
 }
 
 // acceptsWrites asks over the connection that was open before: a promotion does not close
 // it. Without one, the files tell.
-func (a *agent) acceptsWrites(ctx context.Context, p *promotion) (bool, error) {
+func (pr *promotionDriver) acceptsWrites(ctx context.Context, p *promotion) (bool, error) {
 	if p.conn == nil {
-		return a.db.PromotedUnasked(ctx, p.before)
+		return pr.db.PromotedUnasked(ctx, p.before)
 	}
 	inRecovery, err := p.conn.InRecovery(ctx)
 	return err == nil && !inRecovery, err
 }
 
 // clearWay looks whom the startup process waits for, and ends the wait.
-func (a *agent) clearWay(ctx context.Context, p *promotion) error {
-	a.endSlotSync(ctx, p)
-	w, found := a.startupProcess()
+func (pr *promotionDriver) clearWay(ctx context.Context, p *promotion) error {
+	pr.endSlotSync(ctx, p)
+	w, found := pr.server.startupProcess()
 	if !found {
 		return nil
 	}
 	if p.doing.title == "" {
 		p.doing.title = w.Doing
 	}
-	if p.doing.title != w.Doing || a.db.Restoring(restorePatience) {
+	if p.doing.title != w.Doing || pr.db.Restoring(restorePatience) {
 		p.doing = activity{title: w.Doing, since: time.Now()}
 	}
 	idle := time.Since(p.doing.since)
 	switch {
-	case len(w.Programs) > 0 && p.mayRestart && idle >= a.restoreWait(ctx, p):
-		return a.leaveArchive(ctx, p, w)
+	case len(w.Programs) > 0 && p.mayRestart && idle >= pr.restoreWait(ctx, p):
+		return pr.leaveArchive(ctx, p, w)
 	case conflicts(w) && idle >= conflictPatience:
-		a.endConflicts(ctx, p, idle)
+		pr.endConflicts(ctx, p, idle)
 	}
 	return nil
 }
 
 // endSlotSync ends what copies logical slots from the old primary. The promotion would end it, too, but may wait for that primary's
 // answer first.
-func (a *agent) endSlotSync(ctx context.Context, p *promotion) {
-	workers, _ := a.db.Workers()
+func (pr *promotionDriver) endSlotSync(ctx context.Context, p *promotion) {
+	workers, _ := pr.db.Workers()
 	for _, w := range workers {
 		if w.Kind != pg.SlotSync {
 			continue
 		}
-		a.log.Infof("the slot sync worker (process %d) is ended: the promotion of %s would wait for it", w.PID, a.conf.DataDir)
-		if err := a.db.EndSlotSync(w); err != nil {
-			a.log.Warnf("%v", err)
+		pr.log.Infof("the slot sync worker (process %d) is ended: the promotion of %s would wait for it", w.PID, pr.conf.DataDir)
+		if err := pr.db.EndSlotSync(w); err != nil {
+			pr.log.Warnf("%v", err)
 		}
 	}
 	if p.conn == nil {
 		return
 	}
 	if ended, err := p.conn.EndSlotSyncSessions(ctx); err != nil {
-		a.log.Infof("it cannot be told whether the promotion waits for pg_sync_replication_slots(): %v", err)
+		pr.log.Infof("it cannot be told whether the promotion waits for pg_sync_replication_slots(): %v", err)
 	} else if ended {
-		a.log.Infof("a session that runs pg_sync_replication_slots() is ended: the promotion of %s waits for it", a.conf.DataDir)
+		pr.log.Infof("a session that runs pg_sync_replication_slots() is ended: the promotion of %s waits for it", pr.conf.DataDir)
 	}
 }
 
-func (a *agent) startupProcess() (pg.Worker, bool) {
-	workers, _ := a.db.Workers()
+func (srv *serverControl) startupProcess() (pg.Worker, bool) {
+	workers, _ := srv.db.Workers()
 	for _, w := range workers {
 		if w.Kind == pg.Startup {
 			return w, true
@@ -142,8 +142,8 @@ func conflicts(w pg.Worker) bool { return strings.HasSuffix(w.Doing, " waiting")
 
 // restoreWait is how long restore_command may hold the promotion up: as long as it would take to
 // do without it.
-func (a *agent) restoreWait(ctx context.Context, p *promotion) time.Duration {
-	control, err := a.db.Control(ctx)
+func (pr *promotionDriver) restoreWait(ctx context.Context, p *promotion) time.Duration {
+	control, err := pr.db.Control(ctx)
 	if err != nil || p.conn == nil {
 		return restorePatience
 	}
@@ -157,23 +157,23 @@ func (a *agent) restoreWait(ctx context.Context, p *promotion) time.Duration {
 // leaveArchive starts the standby again without restore_command, and orders its promotion anew. To
 // end the command would end the standby as well, see pg.EndPrograms, and it would be asked again.
 // Once the new timeline has begun, which standby.signal tells, it is too late for that.
-func (a *agent) leaveArchive(ctx context.Context, p *promotion, w pg.Worker) error {
-	if standby, err := a.db.StandbySignal(); err != nil || !standby {
+func (pr *promotionDriver) leaveArchive(ctx context.Context, p *promotion, w pg.Worker) error {
+	if standby, err := pr.db.StandbySignal(); err != nil || !standby {
 		return nil //nolint:nilerr // it goes on as it is
 	}
-	a.log.Warnf("the promotion of %s is held up by restore_command (%s), which has brought nothing for %s: "+
-		"the standby is started again without it, and promoted with the WAL that it has", a.conf.DataDir, w.Names(), restorePatience)
+	pr.log.Warnf("the promotion of %s is held up by restore_command (%s), which has brought nothing for %s: "+
+		"the standby is started again without it, and promoted with the WAL that it has", pr.conf.DataDir, w.Names(), restorePatience)
 	asked := p.conn != nil
 	p.close()
 	p.ordered = false
-	if err := a.startAgain(ctx, a.db.WithSetting(restoreCommand, "")); err != nil {
+	if err := pr.server.startAgain(ctx, pr.db.WithSetting(restoreCommand, "")); err != nil {
 		return err
 	}
-	if err := a.order(ctx, p); err != nil {
+	if err := pr.order(ctx, p); err != nil {
 		return err
 	}
 	if asked {
-		p.conn, _ = a.db.Connect(ctx) // else the files tell
+		p.conn, _ = pr.db.Connect(ctx) // else the files tell
 	}
 	p.doing = activity{since: time.Now()}
 	return nil
@@ -181,23 +181,23 @@ func (a *agent) leaveArchive(ctx context.Context, p *promotion, w pg.Worker) err
 
 // endConflicts ends the queries for which replay waits. Their clients read from a node that is
 // about to be the primary, and can ask again.
-func (a *agent) endConflicts(ctx context.Context, p *promotion, waited time.Duration) {
+func (pr *promotionDriver) endConflicts(ctx context.Context, p *promotion, waited time.Duration) {
 	if p.conn == nil {
 		return
 	}
 	sessions, err := p.conn.Conflicts(ctx, waited)
 	if err != nil {
-		a.log.Infof("it cannot be told which queries hold up replay: %v", err)
+		pr.log.Infof("it cannot be told which queries hold up replay: %v", err)
 		return
 	}
 	for _, s := range sessions {
 		again := slices.Contains(p.ended, s.PID)
 		if !again {
-			a.log.Warnf("the promotion of %s is held up by a query of %q (user %s, from %s, process %d), %s old: it is ended",
-				a.conf.DataDir, s.Name, s.User, cmp.Or(s.Address, "this node"), s.PID, s.Since.Round(time.Second))
+			pr.log.Warnf("the promotion of %s is held up by a query of %q (user %s, from %s, process %d), %s old: it is ended",
+				pr.conf.DataDir, s.Name, s.User, cmp.Or(s.Address, "this node"), s.PID, s.Since.Round(time.Second))
 		}
 		if err := p.conn.EndConflict(ctx, s, again); err != nil {
-			a.log.Warnf("%v", err)
+			pr.log.Warnf("%v", err)
 		}
 		p.ended = append(p.ended, s.PID)
 	}

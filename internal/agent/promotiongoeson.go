@@ -21,31 +21,31 @@ const stuckPromotion = 2 * time.Minute
 
 // promotes is a monitor's look at a standby that Pacemaker has promoted. While its promotion goes
 // on, it is what it should be.
-func (a *agent) promotes(ctx context.Context) (bool, error) {
-	m := a.remembered()
-	if !a.req.RolePromoted() || m.PromotingSince.IsZero() {
+func (pr *promotionDriver) promotes(ctx context.Context) (bool, error) {
+	m := pr.state.get()
+	if !pr.req.RolePromoted() || m.PromotingSince.IsZero() {
 		return false, nil
 	}
 	wait, cancel := part(ctx, lookPart)
 	defer cancel()
 	p := &promotion{before: m.PromotingFrom}
-	p.conn, _ = a.db.Connect(wait) // else the files tell
+	p.conn, _ = pr.db.Connect(wait) // else the files tell
 	defer p.close()
-	if err := a.seeThrough(wait, p); err == nil || !pg.IsTimeout(err) {
+	if err := pr.seeThrough(wait, p); err == nil || !pg.IsTimeout(err) {
 		return err == nil, nil
 	}
 	if p.doing.title != m.Promoting {
-		a.remember(func(m *memory) { m.Promoting, m.PromotingSince = p.doing.title, a.host.Now() })
+		pr.state.update(func(m *promotionState) { m.Promoting, m.PromotingSince = p.doing.title, pr.host.Now() })
 		return true, nil
 	}
-	if !system.Within(a.host, m.PromotingSince, stuckPromotion) {
-		return false, reasonPromote.Because(errors.New("startup "+p.doing.title), a.conf.DataDir)
+	if !system.Within(pr.host, m.PromotingSince, stuckPromotion) {
+		return false, reasonPromote.Because(errors.New("startup "+p.doing.title), pr.conf.DataDir)
 	}
 	return true, nil
 }
 
 // promotingResult is a monitor's result while a promotion goes on.
-func (a *agent) promotingResult(err error) (ocf.ExitCode, error) {
+func (pr *promotionDriver) promotingResult(err error) (ocf.ExitCode, error) {
 	if err != nil {
 		return refuse(err)
 	}
@@ -68,17 +68,17 @@ type promotionState struct {
 func (s promotionState) keptByPromotion() promotionState { return promotionState{AtHalf: s.AtHalf} }
 
 // goesOn reports whether a promotion that has not ended in time goes on by itself, and returns the startup process.
-func (a *agent) goesOn(p *promotion, err error) (pg.Worker, bool) {
-	if !p.ordered || !errors.Is(err, context.DeadlineExceeded) || !a.req.Notify.Present() {
+func (pr *promotionDriver) goesOn(p *promotion, err error) (pg.Worker, bool) {
+	if !p.ordered || !errors.Is(err, context.DeadlineExceeded) || !pr.req.Notify.Present() {
 		return pg.Worker{}, false
 	}
-	return a.startupProcess()
+	return pr.server.startupProcess()
 }
 
 // leaveToMonitors records such a promotion, so that the monitors look after it.
-func (a *agent) leaveToMonitors(p *promotion, startup pg.Worker) {
-	a.remember(func(m *memory) {
-		m.Promoting, m.PromotingSince, m.PromotingFrom = startup.Doing, a.host.Now(), p.before
+func (pr *promotionDriver) leaveToMonitors(p *promotion, startup pg.Worker) {
+	pr.state.update(func(m *promotionState) {
+		m.Promoting, m.PromotingSince, m.PromotingFrom = startup.Doing, pr.host.Now(), p.before
 	})
-	a.log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", a.conf.DataDir, startup.Doing)
+	pr.log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", pr.conf.DataDir, startup.Doing)
 }

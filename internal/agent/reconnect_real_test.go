@@ -20,7 +20,7 @@ func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 	standby := realInstance{realAgent(t, "")}
 	standby.down(t, pg.Fast)
 	primary := standby.copied(t)
-	require.NoError(t, primary.startStandby(t.Context()))
+	require.NoError(t, primary.server.startStandby(t.Context()))
 	primary.promoted(t)
 
 	address := filepath.Join(standby.conf.Host, "address")
@@ -33,7 +33,7 @@ func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 	require.NoError(t, os.Chmod(socket, 0o777))
 
 	standby.configure(t, "primary_conninfo = 'host="+address+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
-	require.NoError(t, standby.startStandby(t.Context()))
+	require.NoError(t, standby.server.startStandby(t.Context()))
 	waits := func() bool {
 		return standby.sql(t, "SELECT wait_event ILIKE 'LibPQWalReceiverConnect' FROM pg_stat_activity WHERE backend_type = 'walreceiver'") == "t"
 	}
@@ -41,11 +41,11 @@ func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 	require.NoError(t, os.Symlink(filepath.Join(primary.conf.Host, ".s.PGSQL.5432"), socket+".new"))
 	require.NoError(t, os.Rename(socket+".new", socket))
 
-	standby.req = recurringMonitor()
+	standby.req.Request = recurringMonitor()
 	standby.crm.(*fakeCluster).scores["c"] = 1001
-	require.NoError(t, standby.watch(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
+	require.NoError(t, standby.standby.watch(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
 	require.True(t, waits(), "the trap is not there, this test proves nothing")
-	require.NoError(t, standby.watch(t.Context(), pg.Status{InRecovery: true}))
+	require.NoError(t, standby.standby.watch(t.Context(), pg.Status{InRecovery: true}))
 	require.Eventually(t, func() bool {
 		return standby.sql(t, "SELECT status FROM pg_stat_wal_receiver") == "streaming"
 	}, time.Minute, pollEvery)

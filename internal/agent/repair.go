@@ -17,44 +17,44 @@ import (
 const lostAgain = time.Hour
 
 // repairLater starts that process, unless there is one.
-func (a *agent) repairLater(ctx context.Context) {
-	if a.conf.Repair == metadata.RepairOff || a.req.Node() == "" { // a person runs the action
+func (dv *divergenceJudge) repairLater(ctx context.Context) {
+	if dv.conf.Repair == metadata.RepairOff || dv.req.Node() == "" { // a person runs the action
 		return
 	}
-	if err := a.launcher.start(ctx, repairAction); err != nil {
-		a.log.Infof("the data of this node are not repaired: %v", err)
+	if err := dv.launcher.start(ctx, repairAction); err != nil {
+		dv.log.Infof("the data of this node are not repaired: %v", err)
 	}
 }
 
 // repairLost is for the monitor of a standby whose next WAL the primary has removed, and which no archive helps.
-func (a *agent) repairLost(ctx context.Context) {
-	m := a.remembered()
-	if a.conf.Repair == metadata.RepairOff || system.Within(a.host, m.RepairBegun, lostAgain) {
+func (dv *divergenceJudge) repairLost(ctx context.Context) {
+	m := dv.state.get()
+	if dv.conf.Repair == metadata.RepairOff || system.Within(dv.host, m.RepairBegun, lostAgain) {
 		return
 	}
-	a.remember(func(m *memory) { m.RepairBegun = a.host.Now() })
-	a.repairLater(ctx)
+	dv.state.update(func(m *divergeState) { m.RepairBegun = dv.host.Now() })
+	dv.repairLater(ctx)
 }
 
 // resumeRepair is for a probe, the only action on a node that the constraint of a repair bans. A repair that was interrupted, as
 // by a loss of power, has left that constraint, or a directory that keeps the instance from being started.
-func (a *agent) resumeRepair(ctx context.Context) {
-	if a.conf.Repair == metadata.RepairOff || !a.req.Probe() {
+func (dv *divergenceJudge) resumeRepair(ctx context.Context) {
+	if dv.conf.Repair == metadata.RepairOff || !dv.req.Probe() {
 		return
 	}
-	if found, err := a.db.UnfinishedRejoin(); err == nil && found != "" {
-		a.repairLater(ctx)
+	if found, err := dv.db.UnfinishedRejoin(); err == nil && found != "" {
+		dv.repairLater(ctx)
 		return
 	}
 	bounded, cancel := context.WithTimeout(ctx, banWait)
 	defer cancel()
-	cib, err := a.crm.CIB(bounded)
+	cib, err := dv.crm.CIB(bounded)
 	if err != nil {
-		a.log.Infof("it is not known whether a repair of this node was interrupted: %v", err)
+		dv.log.Infof("it is not known whether a repair of this node was interrupted: %v", err)
 		return
 	}
-	if r, found := cib.Resource(a.req.Instance); found && cib.HasRejoin(r.Clone, a.req.Node()) {
-		a.repairLater(ctx)
+	if r, found := cib.Resource(dv.req.Instance); found && cib.HasRejoin(r.Clone, dv.req.Node()) {
+		dv.repairLater(ctx)
 	}
 }
 

@@ -38,133 +38,133 @@ const (
 
 // handsOver says whether a start need not wait for the end of the replay, because another node is to be promoted if
 // the election allows it.
-func (a *agent) handsOver(ctx context.Context, control pg.ControlData) bool {
-	n := a.req.Notify
-	if !a.wasPrimary(control.State) || control.State == pg.StateShutDown || !slices.Contains(n.Promote, a.req.Node()) ||
-		len(without(a.transition().Voters, a.req.Node())) == 0 {
+func (cr *crashHandler) handsOver(ctx context.Context, control pg.ControlData) bool {
+	n := cr.req.Notify
+	if !cr.server.wasPrimary(control.State) || control.State == pg.StateShutDown || !slices.Contains(n.Promote, cr.req.Node()) ||
+		len(without(cr.req.transition().Voters, cr.req.Node())) == 0 {
 		return false
 	}
-	switch a.conf.AfterCrash {
+	switch cr.conf.AfterCrash {
 	case metadata.AfterCrashRecover:
 		return false
 	case metadata.AfterCrashFailover:
 		return true
 	}
-	_, left, err := a.db.Backlog(ctx, control)
+	_, left, err := cr.db.Backlog(ctx, control)
 	if err != nil {
-		a.log.Infof("it is not known how much WAL there is to replay: %v", err)
+		cr.log.Infof("it is not known how much WAL there is to replay: %v", err)
 		return false
 	}
-	a.log.Infof("the last primary has crashed and has %d MB of WAL to replay: with more than %d MB another node takes over", left>>20, worthAFailover>>20)
+	cr.log.Infof("the last primary has crashed and has %d MB of WAL to replay: with more than %d MB another node takes over", left>>20, worthAFailover>>20)
 	return left > worthAFailover
 }
 
 // replayMoves is asked again and again by a start. It says whether the server has been seen to go from one file of the
 // log to another, and the start need not wait any longer. For a demotion, whose server was shut down, and for
 // a person, it never says so.
-func (a *agent) replayMoves() func() bool {
+func (srv *serverControl) replayMoves() func() bool {
 	began, looked, first := time.Now(), time.Time{}, ""
 	return func() bool {
-		if a.req.Action != metadata.Start || a.req.Node() == "" || time.Since(looked) < replayLook {
+		if srv.req.Action != metadata.Start || srv.req.Node() == "" || time.Since(looked) < replayLook {
 			return false
 		}
 		looked = time.Now()
-		file, _ := a.db.Replaying()
+		file, _ := srv.db.Replaying()
 		if first == "" {
 			first = file
 		}
-		return (a.handover || time.Since(began) >= replayHere) && file != "" && file != first
+		return (srv.handover || time.Since(began) >= replayHere) && file != "" && file != first
 	}
 }
 
 // leaveReplaying ends a start whose server goes on replaying. What it was before is remembered for the monitors.
 func (a *agent) leaveReplaying(ctx context.Context, wasPrimary bool) {
-	a.noteReplaying()
-	a.noteWasPrimary(wasPrimary)
-	a.noteNotStreaming() // the first monitor after the replay looks for a primary
+	a.server.noteReplaying()
+	a.voter.noteWasPrimary(wasPrimary)
+	a.standby.noteNotStreaming() // the first monitor after the replay looks for a primary
 	a.watchReplay(ctx)
-	scores, err := a.readScores(ctx, []string{a.req.Node()})
+	scores, err := a.scores.readScores(ctx, []string{a.req.Node()})
 	switch {
 	case err != nil, anyPositive(scores), slices.Contains(a.req.Notify.Promote, a.req.Node()):
-		a.stepDown(ctx)
+		a.voter.stepDown(ctx)
 	case len(a.req.Notify.Promote) == 0:
-		a.firstScore(ctx, wasPrimary)
+		a.voter.firstScore(ctx, wasPrimary)
 	}
 }
 
 // stepDown is for a crashed primary that Pacemaker is about to promote again. Its vote is given first: with asynchronous
 // replication it alone may hold the last commits. Then Pacemaker promotes the best standby, whose election decides
 // whether that needs to wait for this node.
-func (a *agent) stepDown(ctx context.Context) {
-	vote, _, err := a.ownVote(ctx, a.req.Node())
+func (vt *electionVoter) stepDown(ctx context.Context) {
+	vote, _, err := vt.ballots.ownVote(ctx, vt.req.Node())
 	if err == nil {
 		vote.Replays = true // also where the replay has just ended: the role is on its way
-		err = a.voteOnce(ctx, vote)
+		err = vt.ballots.voteOnce(ctx, vote)
 	}
-	a.noteOwnAccord()
+	vt.ballots.noteOwnAccord()
 	ctx, cancel := context.WithTimeout(ctx, 3*attributeWait)
 	defer cancel()
-	record, unread := a.record(ctx)
-	if err != nil && unread == nil && a.conf.SyncGuard && record.Synchronous() {
-		a.log.Warnf("this node has not voted, and counts as absent in the election: %v", err)
+	record, unread := vt.records.record(ctx)
+	if err != nil && unread == nil && vt.conf.SyncGuard && record.Synchronous() {
+		vt.log.Warnf("this node has not voted, and counts as absent in the election: %v", err)
 		err = nil
 	}
-	if err != nil || a.conf.AfterCrash == metadata.AfterCrashRecover {
-		err = errors.Join(err, a.hold(ctx, a.req.Node()))
+	if err != nil || vt.conf.AfterCrash == metadata.AfterCrashRecover {
+		err = errors.Join(err, vt.scores.hold(ctx, vt.req.Node()))
 	} else {
-		err = a.crm.SetScore(ctx, a.req.Node(), a.req.Instance, election.ScoreBannedHeld)
+		err = vt.crm.SetScore(ctx, vt.req.Node(), vt.req.Instance, election.ScoreBannedHeld)
 	}
 	// Without the score in place Pacemaker would go on to promote this node.
-	if err = errors.Join(err, a.awaitScore(ctx, a.req.Node(), election.ScoreBannedHeld)); err != nil {
-		a.log.Warnf("Pacemaker may promote this node before it has replayed its WAL: %v", err)
+	if err = errors.Join(err, vt.scores.awaitScore(ctx, vt.req.Node(), election.ScoreBannedHeld)); err != nil {
+		vt.log.Warnf("Pacemaker may promote this node before it has replayed its WAL: %v", err)
 	}
 }
 
 // yield is for a crashed primary that is up again, where the parameter after_crash wants another node promoted. In that
 // election it votes as a node does that cannot be promoted yet; in any later one it is a candidate as the others are.
-func (a *agent) yield(ctx context.Context) {
-	a.remember(func(m *memory) { m.WasPrimary, m.Yielded = true, a.host.Now() })
-	a.log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)", a.conf.AfterCrash)
-	a.stepDown(ctx)
+func (vt *electionVoter) yield(ctx context.Context) {
+	vt.state.update(func(m *voteState) { m.WasPrimary, m.Yielded = true, vt.host.Now() })
+	vt.log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)", vt.conf.AfterCrash)
+	vt.stepDown(ctx)
 }
 
 // replayingVote is the vote of a node whose server accepts no connections yet. Its files tell what it holds. If there is
 // more than can be read in time, or nobody needs to know, the vote names the end of the last file: this node then counts
 // as one that may hold more than the others, and never wins by it.
-func (a *agent) replayingVote(ctx context.Context, self string, record *election.Record) (election.Vote, error) {
-	end, err := a.logEnd(ctx, a.conf.SyncGuard && record.SettledBy(without(a.transition().Voters, self)))
+func (bl *ballotBox) replayingVote(ctx context.Context, self string, record *election.Record) (election.Vote, error) {
+	end, err := bl.server.logEnd(ctx, bl.conf.SyncGuard && record.SettledBy(without(bl.req.transition().Voters, self)))
 	if err != nil {
 		return election.Vote{}, err
 	}
-	history, err := a.history(end.Timeline)
+	history, err := bl.server.history(end.Timeline)
 	return election.Vote{Node: self, Position: end, History: history, Replays: true}, err
 }
 
 // logEnd is where the log ends in pg_wal, or roughly the end of its last file. No more comes while a server replays.
-func (a *agent) logEnd(ctx context.Context, roughly bool) (wal.Position, error) {
-	startup, _ := a.startupProcess()
-	if m := a.remembered(); m.LogEnd != "" && m.LogEndOf == startup.PID && startup.PID != 0 {
+func (srv *serverControl) logEnd(ctx context.Context, roughly bool) (wal.Position, error) {
+	startup, _ := srv.startupProcess()
+	if m := srv.state.get(); m.LogEnd != "" && m.LogEndOf == startup.PID && startup.PID != 0 {
 		return wal.ParsePosition(m.LogEnd)
 	}
 	if !roughly {
 		wait, cancel := part(ctx, endPart)
 		defer cancel()
-		if s, err := a.db.StandingOnDisk(wait); err == nil && s.Read {
-			a.remember(func(m *memory) { m.LogEnd, m.LogEndOf = s.End.String(), startup.PID })
+		if s, err := srv.db.StandingOnDisk(wait); err == nil && s.Read {
+			srv.state.update(func(m *serverState) { m.LogEnd, m.LogEndOf = s.End.String(), startup.PID })
 			return s.End, nil
 		}
 	}
-	control, err := a.db.Control(ctx)
+	control, err := srv.db.Control(ctx)
 	if err != nil {
 		return wal.Position{}, err
 	}
-	end, _, err := a.db.Backlog(ctx, control)
+	end, _, err := srv.db.Backlog(ctx, control)
 	return end, err
 }
 
 // replaysYet says whether the instance was left replaying, and accepts no connections yet.
-func (a *agent) replaysYet() bool {
-	return a.remembered().Replays != "" && a.db.PostmasterStatus() == pg.StatusStarting
+func (srv *serverControl) replaysYet() bool {
+	return srv.state.get().Replays != "" && srv.db.PostmasterStatus() == pg.StatusStarting
 }
 
 // watchReplay leaves a process that waits for the end of the replay. A monitor may come much later, and
@@ -180,8 +180,8 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithTimeout(ctx, replayWatched)
 	defer cancel()
 	err := poll(ctx, connectSoon, func() (bool, error) {
-		_, err := a.ask(ctx)
-		if err != nil && !a.postmasterRuns() {
+		_, err := a.server.ask(ctx)
+		if err != nil && !a.server.postmasterRuns() {
 			return false, err
 		}
 		return !pg.IsStartingUp(err), nil
@@ -191,7 +191,7 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	ctx, cancelLast := context.WithTimeout(ctx, 3*attributeWait)
 	defer cancelLast()
-	result, err := a.nominate(ctx, occasion{patient: true})
+	result, err := a.voter.nominate(ctx, occasion{patient: true})
 	if err != nil {
 		a.log.Infof("the replay has ended, and a monitor finds out who is to be promoted: %v", err)
 	}
@@ -203,24 +203,24 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 
 // replayGoesOn says whether a server that starts up has gone on since it was last looked at, or has
 // not stood for long.
-func (a *agent) replayGoesOn(ctx context.Context, segment uint64) bool {
-	file, err := a.db.Replaying()
+func (srv *serverControl) replayGoesOn(ctx context.Context, segment uint64) bool {
+	file, err := srv.db.Replaying()
 	if err != nil {
 		return false
 	}
-	m := a.remembered()
+	m := srv.state.get()
 	if file == "" { // no file of the log is open during the checkpoint that ends a replay
-		return system.Within(a.host, m.ReplayFileSince, replayStands) || a.restartedWithin(replayStands)
+		return system.Within(srv.host, m.ReplayFileSince, replayStands) || srv.restartedWithin(replayStands)
 	}
 	if file == m.Replays && !m.ReplayFileSince.IsZero() {
-		return system.Within(a.host, m.ReplayFileSince, replayStands)
+		return system.Within(srv.host, m.ReplayFileSince, replayStands)
 	}
-	now := a.host.Now()
+	now := srv.host.Now()
 	if m.ReplayFirstSeen.IsZero() && !filepath.IsAbs(file) {
 		m.ReplayFirstSeen = now
-		m.ReplayLeftFirst, _ = a.db.ToReplay(ctx, file, segment)
+		m.ReplayLeftFirst, _ = srv.db.ToReplay(ctx, file, segment)
 	}
-	a.remember(func(r *memory) {
+	srv.state.update(func(r *serverState) {
 		r.Replays, r.ReplayFileSince, r.ReplayFirstSeen, r.ReplayLeftFirst = file, now, m.ReplayFirstSeen, m.ReplayLeftFirst
 	})
 	return true
@@ -235,16 +235,16 @@ func (a *agent) replaying(ctx context.Context, s observation) (ocf.ExitCode, err
 		}
 		return ocf.Success, nil
 	}
-	a.show(ctx, notice{"replay", a.replayText(ctx, s.control.Segment)})
+	a.status.show(ctx, notice{"replay", a.server.replayText(ctx, s.control.Segment)})
 	wait, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
 	if code := s.roleBefore(); code != ocf.Success {
-		if left, long := a.longReplay(wait, s.control.Segment); long {
+		if left, long := a.crashes.longReplay(wait, s.control.Segment); long {
 			return refuse(reasonLongReplay.With(left >> 20))
 		}
 		return code, nil
 	}
-	if _, err := a.nominate(wait, occasion{patient: true, verifyScores: a.scoresDue()}); err != nil {
+	if _, err := a.voter.nominate(wait, occasion{patient: true, verifyScores: a.standby.scoresDue()}); err != nil {
 		a.log.Infof("this node replays its WAL, and has not voted: %v", err)
 	}
 	return ocf.Success, nil
@@ -253,20 +253,20 @@ func (a *agent) replaying(ctx context.Context, s observation) (ocf.ExitCode, err
 // longReplay is for a primary that PostgreSQL itself has started again after one of its processes crashed. It says whether
 // the replay takes so long that another node should take over. Only the rules of synchronous replication prove
 // here that one may: otherwise the replay would be begun again for nothing.
-func (a *agent) longReplay(ctx context.Context, segment uint64) (left uint64, long bool) {
-	left, err := a.leftToReplay(ctx, segment)
-	if err != nil || a.conf.AfterCrash == metadata.AfterCrashRecover || !a.conf.SyncGuard || left <= worthAFailover {
+func (cr *crashHandler) longReplay(ctx context.Context, segment uint64) (left uint64, long bool) {
+	left, err := cr.server.leftToReplay(ctx, segment)
+	if err != nil || cr.conf.AfterCrash == metadata.AfterCrashRecover || !cr.conf.SyncGuard || left <= worthAFailover {
 		return left, false
 	}
-	record, err := a.record(ctx)
+	record, err := cr.records.record(ctx)
 	if err != nil || !record.Synchronous() {
 		return left, false
 	}
-	members, err := a.crm.Members(ctx)
+	members, err := cr.crm.Members(ctx)
 	if err != nil {
 		return left, false
 	}
-	scores, err := a.readScores(ctx, without(members, a.req.Node()))
+	scores, err := cr.scores.readScores(ctx, without(members, cr.req.Node()))
 	var ready []string
 	for node, score := range scores {
 		if score >= 0 {
@@ -277,39 +277,39 @@ func (a *agent) longReplay(ctx context.Context, segment uint64) (left uint64, lo
 }
 
 // replayText says how far the replay is, and how long it will still take at the pace it had.
-func (a *agent) replayText(ctx context.Context, segment uint64) string {
-	m := a.remembered()
+func (srv *serverControl) replayText(ctx context.Context, segment uint64) string {
+	m := srv.state.get()
 	if filepath.IsAbs(m.Replays) {
 		return "replays its WAL when all files are written to the disk, now " + m.Replays
 	}
-	left, err := a.db.ToReplay(ctx, m.Replays, segment)
+	left, err := srv.db.ToReplay(ctx, m.Replays, segment)
 	if err != nil {
 		return fmt.Sprintf("replays its WAL, now %s", m.Replays)
 	}
 	text := fmt.Sprintf("replays its WAL, now %s: %d MB are left", m.Replays, left>>20)
 	if done := m.ReplayLeftFirst - left; m.ReplayLeftFirst > left && done > 0 {
-		text += fmt.Sprintf(", about %d s", int(a.host.Now().Sub(m.ReplayFirstSeen).Seconds()*float64(left)/float64(done)))
+		text += fmt.Sprintf(", about %d s", int(srv.host.Now().Sub(m.ReplayFirstSeen).Seconds()*float64(left)/float64(done)))
 	}
 	return text
 }
 
 // forgetReplay records that the server accepts connections.
-func (a *agent) forgetReplay() {
-	a.remember(func(m *memory) {
+func (srv *serverControl) forgetReplay() {
+	srv.state.update(func(m *serverState) {
 		m.Replays, m.ReplayFileSince, m.ReplayLeftFirst, m.ReplayFirstSeen, m.LogEnd = "", time.Time{}, 0, time.Time{}, ""
 	})
 }
 
 // noteReplaying records that a start leaves the server replaying.
-func (a *agent) noteReplaying() {
-	file, _ := a.db.Replaying()
-	a.remember(func(m *memory) { m.Replays, m.ReplayFileSince = file, a.host.Now() })
-	a.log.Infof("PostgreSQL recovers from a crash, is at %s and goes on with that: the start has succeeded", file)
+func (srv *serverControl) noteReplaying() {
+	file, _ := srv.db.Replaying()
+	srv.state.update(func(m *serverState) { m.Replays, m.ReplayFileSince = file, srv.host.Now() })
+	srv.log.Infof("PostgreSQL recovers from a crash, is at %s and goes on with that: the start has succeeded", file)
 }
 
 // leftToReplay returns the bytes of WAL after the file that the server was last seen to replay.
-func (a *agent) leftToReplay(ctx context.Context, segment uint64) (uint64, error) {
-	return a.db.ToReplay(ctx, a.remembered().Replays, segment)
+func (srv *serverControl) leftToReplay(ctx context.Context, segment uint64) (uint64, error) {
+	return srv.db.ToReplay(ctx, srv.state.get().Replays, segment)
 }
 
 // yieldedFor is how long after a crash this node still lets another one win the election.

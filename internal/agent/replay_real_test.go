@@ -39,7 +39,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		a.down(t, pg.Immediate)
 		control, err := a.db.Control(t.Context())
 		require.NoError(t, err)
-		exact, err := a.logEnd(t.Context(), false)
+		exact, err := a.server.logEnd(t.Context(), false)
 		require.NoError(t, err)
 		flushed, err := wal.ParseLSN(end)
 		require.NoError(t, err)
@@ -54,23 +54,23 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	decisions := func(control pg.ControlData) (found []bool) {
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
 			a.conf.AfterCrash = value
-			found = append(found, a.handsOver(t.Context(), control))
+			found = append(found, a.crashes.handsOver(t.Context(), control))
 		}
 		return found
 	}
 	ways := func(m memory) (found []way) {
-		control, crashed := a.crashedPrimary(t.Context())
+		control, crashed := a.crashes.crashedPrimary(t.Context())
 		require.True(t, crashed)
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
 			a.conf.AfterCrash, a.conf.SyncGuard = value, true
-			found = append(found, a.wayByReplay(t.Context(), control, m.forWatcher(), promotedOn("b")))
+			found = append(found, a.crashes.wayByReplay(t.Context(), control, m.forWatcher(), promotedOn("b")))
 		}
 		return found
 	}
 	again := func() {
 		_, err := a.db.Launch(t.Context())
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { _, err := a.ask(t.Context()); return err == nil }, time.Minute, pollEvery)
+		require.Eventually(t, func() bool { _, err := a.server.ask(t.Context()); return err == nil }, time.Minute, pollEvery)
 	}
 	a.crm.(*fakeCluster).private = withoutPAF()
 	unproved := memory{scoreState: followedByTwo().scoreState}
@@ -111,7 +111,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		a.conf.AfterCrash, a.conf.SyncGuard = c.afterCrash, true
 		cluster.property = "serial=2 timeline=2 node=b from=1@0/1000 sync=" + c.sync
 		cluster.scores = map[string]int{"b": election.ScorePrimary, "c": c.ready}
-		_, long := a.longReplay(t.Context(), control.Segment)
+		_, long := a.crashes.longReplay(t.Context(), control.Segment)
 		require.Equal(t, c.long, long, name)
 	}
 
@@ -134,21 +134,21 @@ func statusAfterDivergedReplay(t *testing.T, record string) string {
 	_, err := a.db.Launch(t.Context())
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
-		w, found := a.startupProcess()
+		w, found := a.server.startupProcess()
 		return found && syscall.Kill(w.PID, syscall.SIGSTOP) == nil
 	}, time.Minute, time.Millisecond)
 	a.remember(func(m *memory) { m.Replays = "000000020000000000000001" })
-	require.True(t, a.replaysYet(), "the replay was over before it was stopped")
+	require.True(t, a.server.replaysYet(), "the replay was over before it was stopped")
 
 	follows := pg.Upstream{Timeline: 3, Compared: true}
-	require.NoError(t, a.note(promise{}))
-	a.meet(t.Context(), promise{}, follows)
-	require.True(t, a.postmasterRuns())
+	require.NoError(t, a.receiver.note(promise{}))
+	a.receiver.meet(t.Context(), promise{}, follows)
+	require.True(t, a.server.postmasterRuns())
 
 	diverged := pg.Upstream{Timeline: 3, Compared: true, Divergence: &pg.Divergence{Left: wal.Position{Timeline: 2, LSN: 1}, Bytes: 1}}
 	a.conf.SyncGuard, a.crm.(*fakeCluster).property = true, record
-	a.meet(t.Context(), promise{}, diverged)
-	require.Eventually(t, func() bool { return !a.postmasterRuns() }, time.Minute, pollEvery)
+	a.receiver.meet(t.Context(), promise{}, diverged)
+	require.Eventually(t, func() bool { return !a.server.postmasterRuns() }, time.Minute, pollEvery)
 	return a.crm.(*fakeCluster).status["b"]
 }
 
@@ -157,34 +157,34 @@ func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
 	primary := realInstance{realAgent(t, "wal_keep_size = '1GB'\n")}
 	primary.down(t, pg.Fast)
 	a := primary.copied(t)
-	require.NoError(t, primary.startStandby(t.Context()))
+	require.NoError(t, primary.server.startStandby(t.Context()))
 	primary.promoted(t)
 	a.configure(t, "hot_standby = off\nprimary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres'\n")
-	a.req = recurringMonitor()
+	a.req.Request = recurringMonitor()
 	a.req.Action = metadata.Start
 	started := make(chan error, 1)
-	go func() { started <- a.startStandby(t.Context()) }()
+	go func() { started <- a.server.startStandby(t.Context()) }()
 	require.Eventually(t, func() bool {
 		primary.sql(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
 		return len(started) > 0
 	}, time.Minute, 3*time.Second)
 	require.NoError(t, <-started)
-	require.True(t, a.replays)
+	require.True(t, a.server.replays)
 }
 
 // The checkpoint at the end of a replay has as long as one file of the log.
 func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.down(t, pg.Fast) // no process has a file of the log open
-	require.False(t, a.replayGoesOn(t.Context(), 16<<20), "no replay was seen")
+	require.False(t, a.server.replayGoesOn(t.Context(), 16<<20), "no replay was seen")
 	a.remember(func(m *memory) {
 		m.Replays, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-replayStands/2)
 	})
-	require.True(t, a.replayGoesOn(t.Context(), 16<<20))
+	require.True(t, a.server.replayGoesOn(t.Context(), 16<<20))
 	a.remember(func(m *memory) { m.ReplayFileSince = time.Now().Add(-replayStands) })
-	require.False(t, a.replayGoesOn(t.Context(), 16<<20))
-	require.NoError(t, a.noteRestart())
-	require.True(t, a.replayGoesOn(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")
+	require.False(t, a.server.replayGoesOn(t.Context(), 16<<20))
+	require.NoError(t, a.server.noteRestart())
+	require.True(t, a.server.replayGoesOn(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")
 }
 
 // Before it replays anything, a crashed server has each file written to the disk: minutes, where there are very many.
@@ -203,11 +203,11 @@ func TestRealWritingAllFilesIsProgress(t *testing.T) {
 		server, err := a.db.Launch(t.Context())
 		require.NoError(t, err)
 		for ended := false; !ended && a.db.PostmasterStatus() != pg.StatusReady; ended, _ = server.Exited() {
-			if a.replayGoesOn(t.Context(), 16<<20) && strings.HasPrefix(a.remembered().Replays, many) {
+			if a.server.replayGoesOn(t.Context(), 16<<20) && strings.HasPrefix(a.remembered().Replays, many) {
 				return true
 			}
 		}
 		return false
 	}, 2*time.Minute, pollEvery)
-	require.Contains(t, a.replayText(t.Context(), 16<<20), "when all files are written to the disk")
+	require.Contains(t, a.server.replayText(t.Context(), 16<<20), "when all files are written to the disk")
 }

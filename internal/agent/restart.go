@@ -36,87 +36,87 @@ const (
 var errRestarting = errors.New("the crashed PostgreSQL is being started again, and that hangs")
 
 // recoverInPlace starts a crashed primary again, and says whether it accepts connections.
-func (a *agent) recoverInPlace(ctx context.Context) bool {
-	server, err := a.launchInPlace(ctx)
+func (cr *crashHandler) recoverInPlace(ctx context.Context) bool {
+	server, err := cr.server.launchInPlace(ctx)
 	if err == nil {
 		// No action waits for the replay, so it may outlast the watcher's time. The monitors see whether it makes progress.
 		replay, cancel := context.WithTimeout(context.WithoutCancel(ctx), replayWatched)
 		defer cancel()
-		err = a.awaitInPlace(replay, server)
+		err = cr.server.awaitInPlace(replay, server)
 	}
 	if err != nil {
-		a.log.Warnf("the crashed primary could not be started in place: %v", err)
+		cr.log.Warnf("the crashed primary could not be started in place: %v", err)
 	}
 	return err == nil
 }
 
 // restartInPlace starts a primary again, and returns when it accepts connections.
-func (a *agent) restartInPlace(ctx context.Context) error {
-	server, err := a.launchInPlace(ctx)
+func (srv *serverControl) restartInPlace(ctx context.Context) error {
+	server, err := srv.launchInPlace(ctx)
 	if err != nil {
 		return err
 	}
-	return a.awaitInPlace(ctx, server)
+	return srv.awaitInPlace(ctx, server)
 }
 
 // launchInPlace returns when the actions can find the server. claimRestart has succeeded before.
-func (a *agent) launchInPlace(ctx context.Context) (system.Launched, error) {
-	defer func() { _ = a.host.OverwriteFile(a.deathFile(), nil) }() // the actions find the server then, or none is coming
-	if err := a.noteRestart(); err != nil {                         // without the note it would start the server again and again
+func (srv *serverControl) launchInPlace(ctx context.Context) (system.Launched, error) {
+	defer func() { _ = srv.host.OverwriteFile(srv.claim.deathFile(), nil) }() // the actions find the server then, or none is coming
+	if err := srv.noteRestart(); err != nil {                                 // without the note it would start the server again and again
 		return nil, err
 	}
-	if err := a.endOrphans(ctx); err != nil {
+	if err := srv.endOrphans(ctx); err != nil {
 		return nil, err
 	}
-	a.clearStaleLock()
-	a.prepareOutput()
-	server, err := a.db.Launch(ctx)
+	srv.clearStaleLock()
+	srv.prepareOutput()
+	server, err := srv.db.Launch(ctx)
 	if err == nil {
 		// A server in its first moments may not be found by its working directory, and a stop would end without it.
 		err = poll(ctx, pollEvery, func() (bool, error) {
 			ended, _ := server.Exited()
-			return ended || a.db.PostmasterStatus() != pg.StatusNone, nil
+			return ended || srv.db.PostmasterStatus() != pg.StatusNone, nil
 		})
 	}
 	return server, err
 }
 
-func (a *agent) awaitInPlace(ctx context.Context, server system.Launched) error {
+func (srv *serverControl) awaitInPlace(ctx context.Context, server system.Launched) error {
 	err := poll(ctx, pollEvery, func() (bool, error) {
 		if ended, how := server.Exited(); ended {
-			return false, a.ended(how)
+			return false, srv.ended(how)
 		}
-		return a.db.PostmasterStatus() == pg.StatusReady, nil
+		return srv.db.PostmasterStatus() == pg.StatusReady, nil
 	})
 	if err == nil {
-		_ = a.noteRestart() // the standbys have connectGrace from now on
+		_ = srv.noteRestart() // the standbys have connectGrace from now on
 	}
 	return err
 }
 
 // restartedFile is the path of an empty file whose time is that of the last restart in place.
-func (a *agent) restartedFile() string { return a.path(".restarted") }
+func (srv *serverControl) restartedFile() string { return srv.dir.path(".restarted") }
 
-func (a *agent) noteRestart() error { return a.host.WriteFile(a.restartedFile(), nil) }
+func (srv *serverControl) noteRestart() error { return srv.host.WriteFile(srv.restartedFile(), nil) }
 
-func (a *agent) restartedWithin(d time.Duration) bool {
-	info, err := a.host.Stat(a.restartedFile())
-	return err == nil && system.Within(a.host, info.Modified, d)
+func (srv *serverControl) restartedWithin(d time.Duration) bool {
+	info, err := srv.host.Stat(srv.restartedFile())
+	return err == nil && system.Within(srv.host, info.Modified, d)
 }
 
 // claimRestart creates the death file for the watcher, in one step with its text: an empty one would be taken for an
 // action's. After any error the watcher may start nothing. fs.ErrExist says that another process deals with the death.
-func (a *agent) claimRestart() error {
-	text := a.path(".restart")
-	defer a.host.Remove(text)
-	err := a.host.WriteFile(text, []byte(restartClaim))
+func (cl *deathClaim) claimRestart() error {
+	text := cl.dir.path(".restart")
+	defer cl.host.Remove(text)
+	err := cl.host.WriteFile(text, []byte(restartClaim))
 	if err == nil {
-		err = a.host.RenameNew(text, a.deathFile())
+		err = cl.host.RenameNew(text, cl.deathFile())
 	}
 	if err != nil {
-		return errors.Join(err, a.claimDeath(byWatcher))
+		return errors.Join(err, cl.claimDeath(byWatcher))
 	}
-	lock, err := a.host.Stat(a.watchLock())
+	lock, err := cl.host.Stat(cl.watchLock())
 	if err == nil && lock.Perm == 0 {
 		err = errForbidden
 	}
@@ -128,26 +128,26 @@ var errForbidden = errors.New("an action has forbidden the watcher to start Post
 
 // claimOrAwait is for an action that finds the server dead, or is to end it. After it the watcher starts nothing
 // any more. What it has started runs, or has failed.
-func (a *agent) claimOrAwait(ctx context.Context) error {
-	err := a.claimDeath(a.req.Action)
+func (cl *deathClaim) claimOrAwait(ctx context.Context) error {
+	err := cl.claimDeath(cl.req.Action)
 	if err == nil {
 		return nil
 	}
 	if !errors.Is(err, fs.ErrExist) {
-		_ = a.host.Chmod(a.watchLock(), 0) // a full file system has room for that; on a read-only one the watcher claims nothing
+		_ = cl.host.Chmod(cl.watchLock(), 0) // a full file system has room for that; on a read-only one the watcher claims nothing
 	}
 	ctx, cancel := context.WithTimeout(ctx, restartWait)
 	defer cancel()
 	err = poll(ctx, pollEvery, func() (bool, error) {
-		if info, err := a.host.Stat(a.deathFile()); err != nil || !info.Own {
+		if info, err := cl.host.Stat(cl.deathFile()); err != nil || !info.Own {
 			return true, nil //nolint:nilerr // the watcher has made none
 		}
-		if by, err := a.host.ReadFile(a.deathFile()); err == nil && string(by) != restartClaim {
+		if by, err := cl.host.ReadFile(cl.deathFile()); err == nil && string(by) != restartClaim {
 			return true, nil
 		}
 		// A watcher that was killed has left its claim. The lock is free when it is gone, and when the server that
 		// it was about to execute runs.
-		return a.watchLockIsFree(), nil
+		return cl.watchLockIsFree(), nil
 	})
 	if err != nil {
 		return errRestarting
@@ -157,40 +157,40 @@ func (a *agent) claimOrAwait(ctx context.Context) error {
 
 // takeOver is claimOrAwait for an action that ends the server, also one that the watcher has just started. It does not wait for
 // the shutdown of restartPrimary, which may take longer than restartWait: a stop that fails has the node fenced.
-func (a *agent) takeOver(ctx context.Context) error {
-	_ = a.host.EndLockHolder(a.watchLock(), string(restartAction)) // claimOrAwait finds out whether that holds it still
-	err := a.claimOrAwait(ctx)
+func (cl *deathClaim) takeOver(ctx context.Context) error {
+	_ = cl.host.EndLockHolder(cl.watchLock(), string(restartAction)) // claimOrAwait finds out whether that holds it still
+	err := cl.claimOrAwait(ctx)
 	if err == nil {
-		_ = a.host.WriteFile(a.deathFile(), []byte(a.req.Action))
+		_ = cl.host.WriteFile(cl.deathFile(), []byte(cl.req.Action))
 	}
 	return err
 }
 
 // isTakenOver says to the watcher that an action ends the server.
-func (a *agent) isTakenOver() bool {
-	by, err := a.host.ReadFile(a.deathFile())
+func (cl *deathClaim) isTakenOver() bool {
+	by, err := cl.host.ReadFile(cl.deathFile())
 	return err == nil && !slices.Contains([]string{"", restartClaim, byWatcher}, string(by))
 }
 
 // findServer looks for the server's processes, for a monitor that has no answer and for a start. After it has found no
 // postmaster, the watcher starts none. back says that the watcher had just started one.
-func (a *agent) findServer(ctx context.Context) (found pg.Processes, back bool, err error) {
-	found, err = a.db.Processes()
+func (srv *serverControl) findServer(ctx context.Context) (found pg.Processes, back bool, err error) {
+	found, err = srv.db.Processes()
 	if err != nil || found.Postmaster != 0 {
 		return found, false, err
 	}
-	a.letWatcherClaim(ctx)
-	if err := a.claimOrAwait(ctx); err != nil {
+	srv.claim.letWatcherClaim(ctx)
+	if err := srv.claim.claimOrAwait(ctx); err != nil {
 		return found, false, err
 	}
-	found, err = a.db.Processes()
+	found, err = srv.db.Processes()
 	return found, found.Postmaster != 0, err
 }
 
 // letWatcherClaim keeps a monitor from taking a death away from the watcher, whose ways are quicker than Pacemaker's. A killed
 // postmaster looks gone as soon as its exit begins, and the watcher is woken only when the kernel has freed its memory.
-func (a *agent) letWatcherClaim(ctx context.Context) {
-	if killed, _ := a.db.HasLock(); !killed || !a.req.Recurring() {
+func (cl *deathClaim) letWatcherClaim(ctx context.Context) {
+	if killed, _ := cl.db.HasLock(); !killed || !cl.req.Recurring() {
 		return
 	}
 	ctx, cancelPart := part(ctx, claimPart)
@@ -198,10 +198,10 @@ func (a *agent) letWatcherClaim(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, claimWait)
 	defer cancel()
 	_ = poll(ctx, pollEvery, func() (bool, error) {
-		if _, err := a.host.Stat(a.deathFile()); err == nil {
+		if _, err := cl.host.Stat(cl.deathFile()); err == nil {
 			return true, nil
 		}
-		return a.watchLockIsFree(), nil
+		return cl.watchLockIsFree(), nil
 	})
 }
 

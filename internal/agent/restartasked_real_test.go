@@ -37,22 +37,22 @@ func TestRealPrimaryIsRestartedWhereItIsAskedFor(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 
-	a.crm = actingCluster{cluster, func() { require.NoError(t, a.claimDeath("stop")) }}
+	a.crm = actingCluster{cluster, func() { require.NoError(t, a.claim.claimDeath("stop")) }}
 	a.wire()
-	_, err := a.restartPrimary(ctx)
+	_, err := a.restarts.restartPrimary(ctx)
 	require.ErrorIs(t, err, fs.ErrExist)
 	require.Equal(t, before, started())
-	require.True(t, a.isTakenOver(), "the claim of the stop")
+	require.True(t, a.claim.isTakenOver(), "the claim of the stop")
 
 	a.crm = cluster
 	a.wire()
 	began := time.Now()
-	_, err = a.restartPrimary(ctx)
+	_, err = a.restarts.restartPrimary(ctx)
 	require.NoError(t, err)
 	require.Less(t, time.Since(began), 2*time.Minute)
 	require.NotEqual(t, before, started())
 	require.Equal(t, "f", a.sql(t, "select pg_is_in_recovery()"))
-	require.NoFileExists(t, a.deathFile())
+	require.NoFileExists(t, a.claim.deathFile())
 }
 
 // A primary that does not come back with smaller settings does not start as a standby either. Its node's status says what it needs.
@@ -70,7 +70,7 @@ func TestRealARestartThatEndsHalfwayTellsTheWayOut(t *testing.T) {
 		}, time.Minute, pollEvery)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		_, err := a.restartPrimary(ctx)
+		_, err := a.restarts.restartPrimary(ctx)
 		return err
 	}
 	require.NoError(t, restart("50"))
@@ -81,7 +81,7 @@ func TestRealARestartThatEndsHalfwayTellsTheWayOut(t *testing.T) {
 	require.Contains(t, cluster.status["b"], "; to do: if it stays down, set max_connections=50 there, then crm_resource --cleanup -r pgsqld")
 	require.Equal(t, cluster.status["b"], readMemory(a.memoryFile()).Trouble, "a later monitor takes it away")
 	a.configure(t, "max_connections = 40\n")
-	require.Error(t, a.startStandby(t.Context()))
+	require.Error(t, a.server.startStandby(t.Context()))
 	a.configure(t, "max_connections = 50\n")
-	require.NoError(t, a.startStandby(t.Context()))
+	require.NoError(t, a.server.startStandby(t.Context()))
 }

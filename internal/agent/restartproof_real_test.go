@@ -24,10 +24,10 @@ func followedPrimary(t *testing.T, settings string) (primary, standby realInstan
 	primary = realInstance{realAgent(t, "primary_conninfo = 'host=/nowhere port=5432 user=postgres'\n"+settings)}
 	primary.down(t, pg.Fast)
 	standby = primary.copied(t)
-	require.NoError(t, primary.startStandby(t.Context()))
+	require.NoError(t, primary.server.startStandby(t.Context()))
 	primary.promoted(t)
 	standby.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres'\n")
-	require.NoError(t, standby.startStandby(t.Context()))
+	require.NoError(t, standby.server.startStandby(t.Context()))
 	primary.crm.(*fakeCluster).state = crm.State{Quorum: true, Instances: []crm.Instance{
 		{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true},
 		{Resource: "pgsqld", Node: standby.conf.Host, Role: crm.RoleUnpromoted, Managed: true},
@@ -76,9 +76,9 @@ func (a realInstance) killedAndWatched(t *testing.T) bool {
 	require.NoError(t, err)
 	defer postmaster.Close()
 	a.down(t, pg.Kill)
-	restarted, err := a.dealWithDeath(t.Context(), postmaster)
+	restarted, err := a.crashes.dealWithDeath(t.Context(), postmaster)
 	require.NoError(t, err)
-	require.Equal(t, restarted, a.postmasterRuns())
+	require.Equal(t, restarted, a.server.postmasterRuns())
 	return restarted
 }
 
@@ -86,7 +86,7 @@ func TestRealNoRestartInPlaceOnDamagedWAL(t *testing.T) {
 	primary, _ := followedPrimary(t, "")
 	primary.writeRows(t)
 	require.True(t, primary.killedAndWatched(t), "its WAL is whole")
-	require.NoError(t, os.Remove(primary.restartedFile()))
+	require.NoError(t, os.Remove(primary.server.restartedFile()))
 	primary.writeRows(t)()
 	require.False(t, primary.killedAndWatched(t))
 	require.Equal(t, []string{"b pgsqld"}, primary.crm.(*fakeCluster).failed)
@@ -173,7 +173,7 @@ func TestRealAStandbyMustKnowWhatItHasFlushed(t *testing.T) {
 	damage()
 	standby.down(t, pg.Fast)
 	require.ErrorContains(t, primary.proof(t, standby), "it is not known how far")
-	require.NoError(t, standby.startStandby(t.Context()))
+	require.NoError(t, standby.server.startStandby(t.Context()))
 	require.Eventually(t, func() bool { return standby.sql(t, "select pg_last_wal_receive_lsn()") != "" }, time.Minute, pollEvery)
 	require.ErrorIs(t, primary.proof(t, standby), errWALShort, "it names the beginning of the segment as received")
 	standby.promoted(t)
@@ -184,12 +184,12 @@ func TestRealARestartedStandbyThatStillReplaysProvesNothing(t *testing.T) {
 	primary, standby := followedPrimary(t, "")
 	standby.down(t, pg.Fast)
 	standby.configure(t, "recovery_min_apply_delay = '1h'\n")
-	require.NoError(t, standby.startStandby(t.Context()))
+	require.NoError(t, standby.server.startStandby(t.Context()))
 	primary.writeRows(t)
 	primary.writeRows(t)()
 	primary.down(t, pg.Kill)
 	standby.down(t, pg.Fast)
-	require.NoError(t, standby.startStandby(t.Context()))
+	require.NoError(t, standby.server.startStandby(t.Context()))
 	require.ErrorContains(t, primary.proof(t, standby), "it has not yet replayed")
 }
 
@@ -201,8 +201,8 @@ func TestRealTheWatcherHeedsOnFail(t *testing.T) {
 	for _, onFail := range []string{"restart", "fence"} {
 		cluster.cib = cibWith(t, `<op id="o" name="monitor" interval="1s" role="Promoted" on-fail="`+onFail+`"/>`)
 		require.Equal(t, onFail == "restart", a.killedAndWatched(t), onFail)
-		_ = os.Remove(a.restartedFile())
+		_ = os.Remove(a.server.restartedFile())
 	}
 	require.Empty(t, cluster.failed)
-	require.NoFileExists(t, a.deathFile(), "the monitor waits for nobody")
+	require.NoFileExists(t, a.claim.deathFile(), "the monitor waits for nobody")
 }

@@ -17,35 +17,35 @@ import (
 
 // refreshScores gives every node the promotion score it should have. Whatever goes
 // wrong with it is a warning: the primary is healthy all the same.
-func (a *agent) refreshScores(ctx context.Context, status pg.Status) {
+func (pm *primaryMonitor) refreshScores(ctx context.Context, status pg.Status) {
 	wait := scoreWait
 	// After a probe no monitor comes as long as maintenance mode lasts. A change of the list takes seven programs in a row, and
 	// commits wait for it.
-	if a.req.Probe() || a.keepsList() {
-		wait = max(scoreWait, min(probeWait, time.Until(a.req.Deadline)/2))
+	if pm.req.Probe() || pm.records.keepsList() {
+		wait = max(scoreWait, min(probeWait, time.Until(pm.req.Deadline)/2))
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	if err := a.updateScores(ctx, status); err != nil {
-		a.log.Warnf("the promotion scores could not be brought up to date: %v", err)
+	if err := pm.updateScores(ctx, status); err != nil {
+		pm.log.Warnf("the promotion scores could not be brought up to date: %v", err)
 	}
 }
 
-func (a *agent) updateScores(ctx context.Context, status pg.Status) error {
-	self, err := a.nodeName(ctx)
+func (pm *primaryMonitor) updateScores(ctx context.Context, status pg.Status) error {
+	self, err := pm.req.nodeName(ctx)
 	if err != nil {
 		return err
 	}
-	history, err := a.history(status.Current.Timeline)
+	history, err := pm.server.history(status.Current.Timeline)
 	if err != nil {
 		return fmt.Errorf("the history of timeline %d: %w", status.Current.Timeline, err)
 	}
-	if !a.rightful(ctx, self, history) {
+	if !pm.rightful(ctx, self, history) {
 		return nil
 	}
-	before := a.lastScores()
+	before := pm.scores.lastScores()
 	var unkept error
-	keep := func() { unkept = a.keepRecord(ctx, self, status, history) }
+	keep := func() { unkept = pm.list.keepRecord(ctx, self, status, history) }
 	err = sideBySide(
 		func() {
 			if len(before.Nodes) > 0 {
@@ -53,9 +53,9 @@ func (a *agent) updateScores(ctx context.Context, status pg.Status) error {
 			}
 		},
 		func() error {
-			leftovers, err := a.giveScores(ctx, self, status, history)
+			leftovers, err := pm.scores.giveScores(ctx, self, status, history)
 			if leftovers {
-				a.scheduleCleanup()
+				pm.ballots.scheduleCleanup()
 			}
 			return err
 		})
@@ -63,39 +63,39 @@ func (a *agent) updateScores(ctx context.Context, status pg.Status) error {
 		keep()
 	}
 	if err == nil && unkept == nil && !before.Verified.IsZero() { // the first monitor after a promotion runs beside the start of what depends on it
-		a.takeBack(ctx)
+		pm.ballots.takeBack(ctx)
 	}
 	return errors.Join(err, unkept)
 }
 
 // giveScores writes the scores that are not as they should be. leftovers reports that an earlier agent may have left attributes.
-func (a *agent) giveScores(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
-	m := a.lastScores()
-	if leftovers, err = a.learn(ctx, &m, status); err != nil {
+func (sc *scoreKeeper) giveScores(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
+	m := sc.lastScores()
+	if leftovers, err = sc.learn(ctx, &m, status); err != nil {
 		return false, err // and nothing of it is remembered: it may be half of what there is
 	}
 	failpoint.Hit("monitor-scores")
-	wanted := a.keepOrder(&m, election.Scores(a.situation(self, status, m, h)))
-	err = a.writeScores(ctx, m.Scores, wanted)
+	wanted := sc.keepOrder(&m, election.Scores(sc.situation(self, status, m, h)))
+	err = sc.writeScores(ctx, m.Scores, wanted)
 	m.Scores = wanted
 	if err != nil {
 		m.Verified = time.Time{}
 	}
-	a.remember(func(r *memory) { r.scoreState = m })
+	sc.state.update(func(r *scoreState) { *r = m })
 	return leftovers, err
 }
 
 // keepOrder keeps the standbys in the order that they have for settled's time: under load they
 // pass each other again and again, and each change of a score makes Pacemaker compute a
 // transition. Who can be promoted and who cannot is not put off.
-func (a *agent) keepOrder(m *scoreState, wanted map[string]int) map[string]int {
+func (sc *scoreKeeper) keepOrder(m *scoreState, wanted map[string]int) map[string]int {
 	if !onlyOrder(m.Scores, wanted) {
 		return wanted
 	}
-	if system.Within(a.host, m.Ordered, settled.span) {
+	if system.Within(sc.host, m.Ordered, settled.span) {
 		return maps.Clone(m.Scores)
 	}
-	m.Ordered = a.host.Now()
+	m.Ordered = sc.host.Now()
 	return wanted
 }
 
@@ -118,30 +118,30 @@ func onlyOrder(have, want map[string]int) bool {
 // that are there then. A value that stays meanwhile is harmless: the next promotion is on
 // a higher timeline. A node that was off meanwhile has its score of PAF's when it joins,
 // perhaps the primary's: so all of it is done again where learn sees a node appear.
-func (a *agent) takeBack(ctx context.Context) {
-	m := a.remembered()
-	if !m.Published || system.Within(a.host, m.CutShort, verifyEvery) {
+func (bl *ballotBox) takeBack(ctx context.Context) {
+	m := bl.state.get()
+	if !m.Published || system.Within(bl.host, m.CutShort, verifyEvery) {
 		return
 	}
 	private := forEach([][]string{{attrVote, attrBallot}, {attrShutdown}}, func(names []string) (err error) {
 		for _, name := range names { // a vote without its ballot would pass for PAF's
-			values, asked := a.crm.PrivateOfAll(ctx, a.attribute(name))
+			values, asked := bl.crm.PrivateOfAll(ctx, bl.req.attribute(name))
 			err = errors.Join(err, asked)
 			for node := range values {
-				err = errors.Join(err, a.crm.DeletePrivate(ctx, node, a.attribute(name)))
+				err = errors.Join(err, bl.crm.DeletePrivate(ctx, node, bl.req.attribute(name)))
 			}
 		}
 		return err
 	})
-	ofPAF := a.deleteLastingScores(ctx)
+	ofPAF := bl.scores.deleteLastingScores(ctx)
 	if err := errors.Join(private, ofPAF); err != nil {
-		a.log.Infof("the votes of the last promotion could not be taken back: %v", err)
+		bl.log.Infof("the votes of the last promotion could not be taken back: %v", err)
 		if ctx.Err() != nil { // so many programs with each monitor would keep a busy machine busy
-			a.remember(func(m *memory) { m.CutShort = a.host.Now() })
+			bl.state.update(func(m *ballotState) { m.CutShort = bl.host.Now() })
 		}
 		return
 	}
-	a.remember(func(m *memory) { m.Published = false })
+	bl.state.update(func(m *ballotState) { m.Published = false })
 }
 
 // readyNames are the names of the standbys that stream or catch up.
@@ -157,35 +157,35 @@ func readyNames(status pg.Status) []string {
 
 // learn reads the cluster's nodes and their scores, when what is remembered of them
 // may no longer be so.
-func (a *agent) learn(ctx context.Context, m *scoreState, status pg.Status) (leftovers bool, err error) {
+func (sc *scoreKeeper) learn(ctx context.Context, m *scoreState, status pg.Status) (leftovers bool, err error) {
 	ready := readyNames(status)
-	same := slices.Equal(ready, m.Ready) || a.restartedWithin(beginning) // they are about to connect again
+	same := slices.Equal(ready, m.Ready) || sc.server.restartedWithin(beginning) // they are about to connect again
 	m.Ready = ready
-	due := a.verifyDue(m.Verified)
-	if !a.req.Probe() && !due && same {
+	due := sc.verifyDue(m.Verified)
+	if !sc.req.Probe() && !due && same {
 		return false, nil
 	}
 	known := m.Nodes
-	if m.Nodes, err = a.crm.Members(ctx); err != nil {
+	if m.Nodes, err = sc.crm.Members(ctx); err != nil {
 		return false, err
 	}
-	if m.Scores, err = a.readScores(ctx, m.Nodes); err != nil {
+	if m.Scores, err = sc.readScores(ctx, m.Nodes); err != nil {
 		return false, err
 	}
 	if !m.Verified.IsZero() && due {
-		a.storeLost(ctx, m.Scores)
+		sc.storeLost(ctx, m.Scores)
 	}
-	m.Verified = a.host.Now()
+	m.Verified = sc.host.Now()
 	// What an agent before this one has left is for the next monitor; what it has left on a
 	// node that was not there yet, for this one.
-	return a.req.Probe() || known != nil && joined(known, m.Nodes), nil
+	return sc.req.Probe() || known != nil && joined(known, m.Nodes), nil
 }
 
 // verifyDue says whether scores that were read then are to be read again. That is once sooner after a promotion: the CIB may
 // have lost the score of a node that was fenced before it.
-func (a *agent) verifyDue(verified time.Time) bool {
-	calm := a.promotedAt().Add(2 * connectGrace)
-	return !system.Within(a.host, verified, verifyEvery) || verified.Before(calm) && a.host.Now().After(calm)
+func (sc *scoreKeeper) verifyDue(verified time.Time) bool {
+	calm := sc.server.promotedAt().Add(2 * connectGrace)
+	return !system.Within(sc.host, verified, verifyEvery) || verified.Before(calm) && sc.host.Now().After(calm)
 }
 
 func joined(before, now []string) bool {
@@ -193,13 +193,13 @@ func joined(before, now []string) bool {
 }
 
 // readScores are the scores of those nodes that have one.
-func (a *agent) readScores(ctx context.Context, nodes []string) (map[string]int, error) {
-	return a.crm.Scores(ctx, a.req.Instance, nodes)
+func (sc *scoreKeeper) readScores(ctx context.Context, nodes []string) (map[string]int, error) {
+	return sc.crm.Scores(ctx, sc.req.Instance, nodes)
 }
 
 // writeScores writes those that differ, side by side: Pacemaker then sees them as few
 // changes.
-func (a *agent) writeScores(ctx context.Context, have, want map[string]int) error {
+func (sc *scoreKeeper) writeScores(ctx context.Context, have, want map[string]int) error {
 	var differ []string
 	for node, score := range want {
 		if old, ok := have[node]; !ok || old != score {
@@ -207,8 +207,8 @@ func (a *agent) writeScores(ctx context.Context, have, want map[string]int) erro
 		}
 	}
 	return forEach(differ, func(node string) error {
-		a.log.Infof("promotion score of %s: %d", node, want[node])
-		err := a.crm.SetScore(ctx, node, a.req.Instance, want[node])
+		sc.log.Infof("promotion score of %s: %d", node, want[node])
+		err := sc.crm.SetScore(ctx, node, sc.req.Instance, want[node])
 		failpoint.Hit("monitor-score")
 		if have == nil {
 			failpoint.Hit("notify-score") // of two that are written together
@@ -217,15 +217,15 @@ func (a *agent) writeScores(ctx context.Context, have, want map[string]int) erro
 	})
 }
 
-func (a *agent) situation(self string, status pg.Status, m scoreState, h wal.History) election.Situation {
+func (sc *scoreKeeper) situation(self string, status pg.Status, m scoreState, h wal.History) election.Situation {
 	s := election.Situation{
-		Primary: self, Current: status.Current.LSN, MaxLag: a.conf.MaxLag,
+		Primary: self, Current: status.Current.LSN, MaxLag: sc.conf.MaxLag,
 		Nodes: m.Nodes, Previous: m.Scores,
 	}
-	if system.Within(a.host, a.promotedAt(), connectGrace) {
-		s.Kept = a.promotedBy()
+	if system.Within(sc.host, sc.server.promotedAt(), connectGrace) {
+		s.Kept = sc.server.promotedBy()
 	}
-	if a.restartedWithin(connectGrace) {
+	if sc.server.restartedWithin(connectGrace) {
 		s.Kept = m.Nodes
 	}
 	for _, b := range status.Standbys {
@@ -278,12 +278,12 @@ type scoreState struct {
 }
 
 // lastScores returns the nodes and scores that the primary's last monitor has seen.
-func (a *agent) lastScores() scoreState { return a.remembered().scoreState }
+func (sc *scoreKeeper) lastScores() scoreState { return sc.state.get() }
 
 // deleteLastingScores deletes the scores that PAF has left as permanent attributes.
-func (a *agent) deleteLastingScores(ctx context.Context) error {
-	if !a.crm.MayHaveLastingScores(ctx, a.req.Instance) {
+func (sc *scoreKeeper) deleteLastingScores(ctx context.Context) error {
+	if !sc.crm.MayHaveLastingScores(ctx, sc.req.Instance) {
 		return nil
 	}
-	return forEach(a.remembered().Nodes, func(node string) error { return a.crm.DeleteLastingScore(ctx, node, a.req.Instance) })
+	return forEach(sc.state.get().Nodes, func(node string) error { return sc.crm.DeleteLastingScore(ctx, node, sc.req.Instance) })
 }

@@ -41,7 +41,7 @@ func TestHalfOfWhatIsLearnedIsForgotten(t *testing.T) {
 	cluster.failing = errors.New("could not connect to the cluster")
 	before := memory{scoreState: scoreState{Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"}}}
 	a.remember(func(m *memory) { *m = before })
-	_, err := a.giveScores(t.Context(), "b", pg.Status{}, wal.History{Timeline: 2})
+	_, err := a.scores.giveScores(t.Context(), "b", pg.Status{}, wal.History{Timeline: 2})
 	assert.ErrorContains(t, err, "could not connect")
 	assert.Equal(t, before, a.remembered())
 }
@@ -57,25 +57,25 @@ func TestAScoreThatTheCIBHasLostIsWrittenAgain(t *testing.T) {
 	assert.NoError(t, err)
 	var m scoreState
 	m.Nodes, m.Verified = []string{"b", "c"}, time.Now().Add(-verifyEvery/2)
-	_, err = a.learn(t.Context(), &m, pg.Status{})
+	_, err = a.scores.learn(t.Context(), &m, pg.Status{})
 	assert.NoError(t, err)
 	assert.Equal(t, "c", cluster.unstored, "it was looked at a moment ago")
 	m.Verified = time.Now().Add(-2 * verifyEvery)
-	_, err = a.learn(t.Context(), &m, pg.Status{})
+	_, err = a.scores.learn(t.Context(), &m, pg.Status{})
 	assert.NoError(t, err)
 	assert.Empty(t, cluster.unstored)
 }
 
 func TestAStandbyWithoutAPrimaryHasLostScoresWrittenAgain(t *testing.T) {
 	a, cluster := newTestAgent(map[string]string{})
-	a.req = promotedMonitor()
+	a.req.Request = promotedMonitor()
 	cluster.scores, cluster.unstored = map[string]int{"b": 1001, "c": 1000}, "b"
 	for _, c := range []struct {
 		looks    int
 		unstored string
-	}{{0, "b"}, {a.perSettled(), ""}} {
+	}{{0, "b"}, {a.req.perSettled(), ""}} {
 		a.remember(func(m *memory) { m.NotStreamingCount = c.looks })
-		_, err := a.nominate(t.Context(), occasion{patient: true, verifyScores: a.scoresDue()})
+		_, err := a.voter.nominate(t.Context(), occasion{patient: true, verifyScores: a.standby.scoresDue()})
 		assert.NoError(t, err)
 		assert.Equal(t, c.unstored, cluster.unstored, "after %d monitors", c.looks)
 	}
@@ -88,12 +88,12 @@ func TestVotesAreNotTakenBackByEachMonitorOfABusyMachine(t *testing.T) {
 		over, cancel := context.WithCancel(t.Context())
 		cancel()
 		cluster.failing = over.Err()
-		a.takeBack(over)
+		a.ballots.takeBack(over)
 		cluster.failing = nil
-		a.takeBack(t.Context())
+		a.ballots.takeBack(t.Context())
 		assert.True(t, a.remembered().Published)
 		time.Sleep(verifyEvery + time.Second)
-		a.takeBack(t.Context())
+		a.ballots.takeBack(t.Context())
 		assert.False(t, a.remembered().Published)
 	})(t)
 }
@@ -103,11 +103,11 @@ func TestVotesAreTakenBackUntilTheyAreGone(t *testing.T) {
 	a, cluster := newTestAgent(map[string]string{})
 	cluster.failing = errors.New("could not connect to attrd")
 	a.remember(func(m *memory) { m.Published, m.Nodes = true, []string{"b", "c"} })
-	a.takeBack(t.Context())
+	a.ballots.takeBack(t.Context())
 	assert.True(t, a.remembered().Published, "still to be taken back")
 	cluster.failing = nil
 	cluster.private["c lsn_location-pgsqld"] = "2#500"
-	a.takeBack(t.Context())
+	a.ballots.takeBack(t.Context())
 	assert.False(t, a.remembered().Published)
 	assert.Empty(t, cluster.private)
 }
@@ -120,7 +120,7 @@ func TestTheOrderOfTheStandbysIsKeptForAWhile(t *testing.T) {
 		m := scoreState{Scores: map[string]int{"a": 1001, "b": 1000, "c": 990}}
 		swapped := map[string]int{"a": 1001, "b": 990, "c": 1000}
 		give := func(wanted map[string]int) map[string]int {
-			m.Scores = a.keepOrder(&m, wanted)
+			m.Scores = a.scores.keepOrder(&m, wanted)
 			return m.Scores
 		}
 		first := map[string]int{"a": 1001, "b": 1000, "c": 990}
@@ -152,11 +152,11 @@ func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, _ := newTestAgent(nil)
-			a.req = ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b",
+			a.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b",
 				"OCF_RESKEY_CRM_meta_role=" + c.role, fmt.Sprintf("OCF_RESKEY_CRM_meta_interval=%d", c.interval)}, time.Now())
 			a.conf.Sync = c.sync
 			a.remember(func(m *memory) { m.Promoted = time.Now().Add(-c.promoted) })
-			assert.Equal(t, c.leaves, a.leavesToNext())
+			assert.Equal(t, c.leaves, a.primary.leavesToNext())
 		})
 	}
 }
@@ -164,8 +164,8 @@ func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 func TestScoresAreVerifiedOnceSoonAfterAPromotion(t *testing.T) {
 	a, _ := agentWithoutServer(t)
 	ago := func(seconds time.Duration) time.Time { return time.Now().Add(-seconds * time.Second) }
-	assert.False(t, a.verifyDue(ago(25)))
+	assert.False(t, a.scores.verifyDue(ago(25)))
 	a.remember(func(m *memory) { m.Promoted = ago(30) })
-	assert.True(t, a.verifyDue(ago(25)))
-	assert.False(t, a.verifyDue(ago(5)))
+	assert.True(t, a.scores.verifyDue(ago(25)))
+	assert.False(t, a.scores.verifyDue(ago(5)))
 }

@@ -8,8 +8,8 @@ import (
 
 // setIn names the place of a wrong setting, where postgresql.conf is not it: there it may be
 // right, and count for nothing.
-func (a *agent) setIn(name string, refused *ocf.Error) error {
-	place := a.db.SetBesides(name)
+func (va *configValidator) setIn(name string, refused *ocf.Error) error {
+	place := va.db.SetBesides(name)
 	if place == "" {
 		return refused
 	}

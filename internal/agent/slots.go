@@ -40,8 +40,8 @@ type slotsState struct {
 }
 
 // managedSlot is the setting by which a standby streams from its slot.
-func (a *agent) managedSlot() managedSetting {
-	return managedSetting{name: "primary_slot_name", parameter: metadata.Slots, log: a.log, last: field(a.sectionOfSlots(), func(s *slotsState) *managedValue { return &s.SlotManaged })}
+func (sl *slotManager) managedSlot() managedSetting {
+	return managedSetting{name: "primary_slot_name", parameter: metadata.Slots, log: sl.log, last: field(sl.state, func(s *slotsState) *managedValue { return &s.SlotManaged })}
 }
 
 // slotPlaces are from where a primary keeps WAL for each member, by the names of the slots. Its own place is there, too.
@@ -79,46 +79,46 @@ func parseSlotPlaces(text string) (p slotPlaces, err error) {
 
 // slotsDue says whether it is time for a monitor to look at the slots. A new primary does so at once, and whenever another
 // standby has come.
-func (a *agent) slotsDue() bool {
-	if !a.conf.Slots || !a.req.Recurring() {
+func (sl *slotManager) slotsDue() bool {
+	if !sl.conf.Slots || !sl.req.Recurring() {
 		return false
 	}
-	m, pause := a.remembered(), slotsEvery
+	m, pause := sl.state.get(), slotsEvery
 	if m.SlotsAwaited {
 		pause = slotsSoon
 	}
-	return !system.Within(a.host, m.SlotsSeen, pause) || m.SlotsSeen.Before(a.promotedAt()) || !slices.Equal(m.SlotsReady, a.lastScores().Ready)
+	return !system.Within(sl.host, m.SlotsSeen, pause) || m.SlotsSeen.Before(sl.server.promotedAt()) || !slices.Equal(m.SlotsReady, sl.scores.lastScores().Ready)
 }
 
 // followSlots is for a monitor: whatever goes wrong with the slots is a warning.
-func (a *agent) followSlots(ctx context.Context, look slotsLook) {
-	if !a.slotsDue() {
+func (sl *slotManager) followSlots(ctx context.Context, look slotsLook) {
+	if !sl.slotsDue() {
 		return
 	}
-	ready := a.lastScores().Ready
-	a.remember(func(m *memory) { m.SlotsSeen, m.SlotsReady = a.host.Now(), ready })
+	ready := sl.scores.lastScores().Ready
+	sl.state.update(func(m *slotsState) { m.SlotsSeen, m.SlotsReady = sl.host.Now(), ready })
 	ctx, cancel := context.WithTimeout(ctx, scoreWait)
 	defer cancel()
-	if err := a.withSlots(ctx, look); err != nil {
-		a.remember(func(m *memory) { m.SlotsAwaited = true })
-		a.log.Warnf("the replication slots of the cluster's nodes could not be brought up to date: %v", err)
+	if err := sl.withSlots(ctx, look); err != nil {
+		sl.state.update(func(m *slotsState) { m.SlotsAwaited = true })
+		sl.log.Warnf("the replication slots of the cluster's nodes could not be brought up to date: %v", err)
 	}
 }
 
 // slotsLook is what is done with the slots of this node's instance.
 type slotsLook = func(context.Context, *slotKeeper) error
 
-func (a *agent) withSlots(ctx context.Context, look slotsLook) error {
-	self, err := a.nodeName(ctx)
+func (sl *slotManager) withSlots(ctx context.Context, look slotsLook) error {
+	self, err := sl.req.nodeName(ctx)
 	if err != nil {
 		return err
 	}
-	conn, err := a.db.Connect(ctx)
+	conn, err := sl.db.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	k := &slotKeeper{a: a, conn: conn, self: self}
+	k := &slotKeeper{sl: sl, conn: conn, self: self}
 	if k.has, err = conn.MemberSlots(ctx); err != nil {
 		return err
 	}
@@ -128,7 +128,7 @@ func (a *agent) withSlots(ctx context.Context, look slotsLook) error {
 
 // slotKeeper looks after the slots of this node's instance.
 type slotKeeper struct {
-	a    *agent
+	sl   *slotManager
 	conn system.Conn
 	self string
 	has  pg.MemberSlots
@@ -140,23 +140,23 @@ func (k *slotKeeper) noteLimit() {
 	if !k.has.Bounded() {
 		refused = cmp.Or(k.has.Limit, "none")
 	}
-	if refused == k.a.remembered().SlotsRefused {
+	if refused == k.sl.state.get().SlotsRefused {
 		return
 	}
-	k.a.remember(func(m *memory) { m.SlotsRefused = refused })
+	k.sl.state.update(func(m *slotsState) { m.SlotsRefused = refused })
 	if refused != "" {
-		k.a.log.Warnf("no replication slot is made: max_slot_wal_keep_size: found %s, expected a limit such as 10GB", refused)
+		k.sl.log.Warnf("no replication slot is made: max_slot_wal_keep_size: found %s, expected a limit such as 10GB", refused)
 	}
 }
 
 // slotsOfPrimary keeps slots for all that stream, and tells the standbys from where each member needs WAL.
-func (a *agent) slotsOfPrimary(status pg.Status) slotsLook {
+func (sl *slotManager) slotsOfPrimary(status pg.Status) slotsLook {
 	return func(ctx context.Context, k *slotKeeper) error {
-		h, err := a.history(status.Current.Timeline)
+		h, err := sl.server.history(status.Current.Timeline)
 		if err != nil {
 			return err
 		}
-		streaming := neededFrom(status.Standbys, a.lastScores().Nodes, h.Parent().End)
+		streaming := neededFrom(status.Standbys, sl.scores.lastScores().Nodes, h.Parent().End)
 		k.releaseRows(ctx, func(name string) bool { _, streams := streaming[name]; return !streams })
 		if err := k.keep(ctx, streaming); err != nil {
 			return err
@@ -171,7 +171,7 @@ func (a *agent) slotsOfPrimary(status pg.Status) slotsLook {
 			}
 		}
 		k.noteInvalidated()
-		return a.tellSlots(ctx, k.self, told)
+		return sl.tellSlots(ctx, k.self, told)
 	}
 }
 
@@ -185,10 +185,10 @@ func (k *slotKeeper) noteInvalidated() {
 		}
 	}
 	slices.Sort(names)
-	if len(names) > 0 && !k.a.remembered().SlotsAwaited {
-		k.a.log.Warnf("a standby streams by a replication slot that was invalidated, and keeps no WAL: %s; it is made anew", strings.Join(names, ", "))
+	if len(names) > 0 && !k.sl.state.get().SlotsAwaited {
+		k.sl.log.Warnf("a standby streams by a replication slot that was invalidated, and keeps no WAL: %s; it is made anew", strings.Join(names, ", "))
 	}
-	k.a.remember(func(m *memory) { m.SlotsAwaited = len(names) > 0 })
+	k.sl.state.update(func(m *slotsState) { m.SlotsAwaited = len(names) > 0 })
 }
 
 // neededFrom is how far the members are that stream, by the names of their slots. A standby that has left the timeline which began
@@ -208,27 +208,27 @@ func neededFrom(standbys []pg.Standby, nodes []string, begin wal.LSN) map[string
 }
 
 // tellSlots writes this node's private attribute, if there is something new.
-func (a *agent) tellSlots(ctx context.Context, self string, places slotPlaces) error {
-	text, m := places.String(), a.remembered()
-	if m.SlotsTold == text && system.Within(a.host, m.SlotsToldAt, toldAgainAfter) {
+func (sl *slotManager) tellSlots(ctx context.Context, self string, places slotPlaces) error {
+	text, m := places.String(), sl.state.get()
+	if m.SlotsTold == text && system.Within(sl.host, m.SlotsToldAt, toldAgainAfter) {
 		return nil
 	}
-	if err := a.crm.SetPrivate(ctx, self, a.attribute(attrSlots), text); err != nil {
+	if err := sl.crm.SetPrivate(ctx, self, sl.req.attribute(attrSlots), text); err != nil {
 		return err
 	}
-	a.remember(func(m *memory) { m.SlotsTold, m.SlotsToldAt = text, a.host.Now() })
+	sl.state.update(func(m *slotsState) { m.SlotsTold, m.SlotsToldAt = text, sl.host.Now() })
 	return nil
 }
 
 // slotsOfStandby keeps the slots that the primary has, no further than it has told, and has this standby stream by its own.
-func (a *agent) slotsOfStandby(ctx context.Context, k *slotKeeper) error {
-	told, err := a.toldSlots(ctx)
+func (sl *slotManager) slotsOfStandby(ctx context.Context, k *slotKeeper) error {
+	told, err := sl.toldSlots(ctx)
 	if err != nil {
 		return err
 	}
 	own := pg.MemberSlot(k.self)
 	_, there := told.from[own]
-	a.remember(func(m *memory) { m.SlotsAwaited = !there && k.has.Bounded() })
+	sl.state.update(func(m *slotsState) { m.SlotsAwaited = !there && k.has.Bounded() })
 	if told.timeline == 0 {
 		return nil
 	}
@@ -241,8 +241,8 @@ func (a *agent) slotsOfStandby(ctx context.Context, k *slotKeeper) error {
 }
 
 // toldSlots are the latest primary's.
-func (a *agent) toldSlots(ctx context.Context) (last slotPlaces, err error) {
-	values, err := a.crm.PrivateOfAll(ctx, a.attribute(attrSlots))
+func (sl *slotManager) toldSlots(ctx context.Context) (last slotPlaces, err error) {
+	values, err := sl.crm.PrivateOfAll(ctx, sl.req.attribute(attrSlots))
 	for node, text := range values {
 		told, err := parseSlotPlaces(text)
 		if err != nil {
@@ -267,8 +267,8 @@ func (k *slotKeeper) releaseRows(ctx context.Context, away func(slot string) boo
 		if slot.Active || slot.Lost || !slot.Rows && slot.CatalogXmin == catalogXmin {
 			continue
 		}
-		if err := k.a.db.ReleaseRows(ctx, name, catalogXmin); err != nil {
-			k.a.log.Infof("replication slot %s keeps VACUUM from removing rows: %v", name, err)
+		if err := k.sl.db.ReleaseRows(ctx, name, catalogXmin); err != nil {
+			k.sl.log.Infof("replication slot %s keeps VACUUM from removing rows: %v", name, err)
 		}
 	}
 }
@@ -300,7 +300,7 @@ func (k *slotKeeper) keepOne(ctx context.Context, name string, from wal.LSN) err
 			return err
 		}
 	}
-	k.a.log.Infof("replication slot %s is made", name)
+	k.sl.log.Infof("replication slot %s is made", name)
 	return k.conn.MakeSlot(ctx, name)
 }
 
@@ -310,7 +310,7 @@ func (k *slotKeeper) dropUnused(ctx context.Context) error {
 		if slot.Active {
 			continue
 		}
-		k.a.log.Infof("replication slot %s is dropped: max_slot_wal_keep_size does not limit the WAL that it keeps", name)
+		k.sl.log.Infof("replication slot %s is dropped: max_slot_wal_keep_size does not limit the WAL that it keeps", name)
 		if err := k.conn.DropSlot(ctx, name); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -329,7 +329,7 @@ func (k *slotKeeper) dropLeft(ctx context.Context, known map[string]wal.LSN) err
 	if len(doubtful) == 0 {
 		return nil
 	}
-	cib, err := k.a.crm.CIB(ctx)
+	cib, err := k.sl.crm.CIB(ctx)
 	if err != nil || len(cib.NodeNames) == 0 {
 		return err
 	}
@@ -337,7 +337,7 @@ func (k *slotKeeper) dropLeft(ctx context.Context, known map[string]wal.LSN) err
 		doubtful = without(doubtful, pg.MemberSlot(node))
 	}
 	for _, name := range doubtful {
-		k.a.log.Infof("replication slot %s is dropped: its node has left the cluster", name)
+		k.sl.log.Infof("replication slot %s is dropped: its node has left the cluster", name)
 		if err := k.conn.DropSlot(ctx, name); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -350,28 +350,28 @@ func (k *slotKeeper) streamBy(ctx context.Context, own string, there bool) error
 	if !there {
 		own = ""
 	}
-	k.a.managedSlot().overwritten(k.has.Used)
+	k.sl.managedSlot().overwritten(k.has.Used)
 	if k.has.Used == own || k.has.Used != "" && !pg.IsMemberSlot(k.has.Used) {
 		return nil
 	}
-	k.a.log.Infof("primary_slot_name is set to '%s'", own)
-	return k.a.managedSlot().change(ctx, k.conn, own)
+	k.sl.log.Infof("primary_slot_name is set to '%s'", own)
+	return k.sl.managedSlot().change(ctx, k.conn, own)
 }
 
 // leaveSlot is for a standby that the primary refuses for its slot. It streams without one until the primary has it. left says
 // that the primary has to be asked anew.
-func (a *agent) leaveSlot(ctx context.Context, why pg.Cause) (left bool) {
-	if !a.conf.Slots || !why.OfSlot() {
+func (sl *slotManager) leaveSlot(ctx context.Context, why pg.Cause) (left bool) {
+	if !sl.conf.Slots || !why.OfSlot() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, scoreWait)
 	defer cancel()
-	err := a.withSlots(ctx, func(ctx context.Context, k *slotKeeper) error {
+	err := sl.withSlots(ctx, func(ctx context.Context, k *slotKeeper) error {
 		left = pg.IsMemberSlot(k.has.Used)
 		return k.streamBy(ctx, "", false)
 	})
 	if err != nil {
-		a.log.Warnf("the primary refuses the slot of this standby, and primary_slot_name cannot be changed: %v", err)
+		sl.log.Warnf("the primary refuses the slot of this standby, and primary_slot_name cannot be changed: %v", err)
 	}
 	return left && err == nil
 }

@@ -31,14 +31,14 @@ func newSlotted(t *testing.T, settings string) *slotted {
 	s := &slotted{t: t, cluster: a.crm.(*fakeCluster), a: a, b: a.copied(t), c: a.copied(t)}
 	s.cluster.cib.NodeNames = []string{"a", "b", "c"}
 	for node, i := range map[string]realInstance{"a": s.a, "b": s.b, "c": s.c} {
-		i.crm, i.conf.Slots, i.node = s.cluster, true, node
+		i.crm, i.conf.Slots, i.req.node = s.cluster, true, node
 		i.wire()
-		i.req = ocf.ParseRequest([]string{"monitor"}, []string{
+		i.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=1000", "OCF_RESKEY_CRM_meta_timeout=60000",
 		}, time.Now())
 		i.remember(func(m *memory) { m.Nodes = s.cluster.cib.NodeNames })
 		i.configure(t, "primary_conninfo = 'host="+a.conf.Host+" port=5432 user=postgres application_name="+node+"'\nwal_retrieve_retry_interval = '100ms'\n")
-		require.NoError(t, i.startStandby(t.Context()))
+		require.NoError(t, i.server.startStandby(t.Context()))
 		if node == "a" {
 			i.promoted(t)
 		}
@@ -51,13 +51,13 @@ func newSlotted(t *testing.T, settings string) *slotted {
 func (s *slotted) look(all ...realInstance) {
 	s.t.Helper()
 	for _, i := range all {
-		status, err := i.ask(s.t.Context())
+		status, err := i.server.ask(s.t.Context())
 		require.NoError(s.t, err)
-		look := i.slotsOfStandby
+		look := i.slots.slotsOfStandby
 		if !status.InRecovery {
-			look = i.slotsOfPrimary(status)
+			look = i.slots.slotsOfPrimary(status)
 		}
-		require.NoError(s.t, i.withSlots(s.t.Context(), look))
+		require.NoError(s.t, i.slots.withSlots(s.t.Context(), look))
 	}
 }
 
@@ -66,8 +66,8 @@ func (s *slotted) stream(all ...realInstance) {
 	s.t.Helper()
 	for _, i := range all {
 		require.Eventually(s.t, func() bool {
-			return s.a.sql(s.t, "SELECT count(*) FROM pg_stat_replication WHERE application_name = '"+i.node+"' AND state = 'streaming' AND replay_lsn = pg_current_wal_lsn()") == "1"
-		}, time.Minute, pollEvery, "%s streams", i.node)
+			return s.a.sql(s.t, "SELECT count(*) FROM pg_stat_replication WHERE application_name = '"+i.req.node+"' AND state = 'streaming' AND replay_lsn = pg_current_wal_lsn()") == "1"
+		}, time.Minute, pollEvery, "%s streams", i.req.node)
 	}
 }
 
@@ -126,7 +126,7 @@ func TestRealSlotsFollowTheMembers(t *testing.T) {
 	s.a.down(t, pg.Fast)
 	s.b.promoted(t)
 	s.c.configure(t, "primary_conninfo = 'host="+s.b.conf.Host+" port=5432 user=postgres application_name=c'\n")
-	require.NoError(t, s.c.startStandby(t.Context()))
+	require.NoError(t, s.c.server.startStandby(t.Context()))
 	s.a = s.b
 	s.write()
 	s.stream(s.c)
@@ -171,9 +171,9 @@ func TestRealStandbyLeavesASlotThatKeepsItFromStreaming(t *testing.T) {
 	require.Equal(t, "pgsqlms_b", s.b.sql(t, "SHOW primary_slot_name"))
 	s.b.down(t, pg.Fast)
 	s.a.sql(t, "SELECT pg_drop_replication_slot('pgsqlms_b')")
-	require.NoError(t, s.b.startStandby(t.Context()))
+	require.NoError(t, s.b.server.startStandby(t.Context()))
 	require.Eventually(t, func() bool { // each look has a second only
-		return s.b.diagnoseStandby(t.Context()) == nil && s.b.sql(t, "SHOW primary_slot_name") == ""
+		return s.b.standby.diagnoseStandby(t.Context()) == nil && s.b.sql(t, "SHOW primary_slot_name") == ""
 	}, time.Minute, pollEvery)
 	s.stream(s.b)
 	s.look(s.a, s.b)
@@ -209,7 +209,7 @@ func TestRealUnusedSlotsKeepNoRows(t *testing.T) {
 
 	s.a.down(t, pg.Fast)
 	s.b.promoted(t)
-	require.NoError(t, s.a.startStandby(t.Context()))
+	require.NoError(t, s.a.server.startStandby(t.Context()))
 	require.Equal(t, "1", keepRows())
 	s.look(s.a)
 	require.Equal(t, "0", keepRows())
@@ -279,7 +279,7 @@ func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
 	s.a.sql(t, "DROP TABLE dropped")                                                          // a row that dies in its own transaction conflicts with nothing
 	s.await(s.a, "SELECT count(*) FROM pg_stat_replication WHERE age(backend_xmin) > 0", "0") // b holds nothing back
 	s.a.sql(t, "VACUUM pg_class")
-	require.NoError(t, s.c.startStandby(t.Context()))
+	require.NoError(t, s.c.server.startStandby(t.Context()))
 	s.write()
 	s.stream(s.c)
 	require.Equal(t, "f", s.c.sql(t, "SELECT conflicting FROM pg_replication_slots WHERE slot_name = 'cdc'"))
@@ -301,7 +301,7 @@ func TestRealInvalidatedSlotIsMadeAnew(t *testing.T) {
 	s.await(s.a, "SELECT wal_status"+ofC, "lost")
 	s.stream(s.b)
 	s.c.configure(t, "restore_command = 'cp "+s.b.conf.DataDir+"/pg_wal/%f %p'\n")
-	require.NoError(t, s.c.startStandby(t.Context()))
+	require.NoError(t, s.c.server.startStandby(t.Context()))
 	if major, _ := s.a.db.Version(); major >= pg.SlotRefusedMajor {
 		s.look(s.a, s.c)
 	}

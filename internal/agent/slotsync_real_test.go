@@ -36,8 +36,8 @@ func TestRealPromotionDoesNotWaitForSlotSync(t *testing.T) {
 			require.NoError(t, err)
 			p := &promotion{conn: conn}
 			defer p.close()
-			require.NoError(t, a.order(ctx, p))
-			require.NoError(t, a.seeThrough(ctx, p))
+			require.NoError(t, a.promoter.order(ctx, p))
+			require.NoError(t, a.promoter.seeThrough(ctx, p))
 		})
 	}
 }
@@ -51,14 +51,14 @@ func (a realInstance) syncsByWorker(t *testing.T) {
 	t.Cleanup(func() { silent.Close() })
 	require.NoError(t, os.Chmod(socket, 0o777))
 	a.configure(t, "primary_conninfo = 'host="+a.conf.Host+" port=5433 dbname=postgres'\nsync_replication_slots = on\n")
-	require.NoError(t, a.startStandby(t.Context()))
+	require.NoError(t, a.server.startStandby(t.Context()))
 }
 
 // syncsByHand leaves a session in pg_sync_replication_slots(). It is connected to a primary, whose answer waits for a lock.
 func (a realInstance) syncsByHand(t *testing.T) {
 	t.Helper()
 	primary := a.copied(t)
-	require.NoError(t, primary.startStandby(t.Context()))
+	require.NoError(t, primary.server.startStandby(t.Context()))
 	primary.promoted(t)
 	inBackground := func(i realInstance, text string) {
 		go command.Run(t.Context(), command.Cmd{
@@ -70,7 +70,7 @@ func (a realInstance) syncsByHand(t *testing.T) {
 		return primary.sql(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1"
 	}, time.Minute, pollEvery)
 	a.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 dbname=postgres'\n")
-	require.NoError(t, a.startStandby(t.Context()))
+	require.NoError(t, a.server.startStandby(t.Context()))
 	inBackground(a, "SELECT pg_sync_replication_slots()")
 	require.Eventually(t, func() bool {
 		return primary.sql(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'") == "1"

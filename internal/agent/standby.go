@@ -22,70 +22,70 @@ const (
 // not is asked why: there may be no primary, or it cannot follow the one there is. A
 // diverged one is an error: it serves what never was in the cluster's database, and
 // will not get better by waiting.
-func (a *agent) watch(ctx context.Context, status pg.Status) error {
-	a.followRecord(ctx, status)
-	if err := a.refuseHalted(ctx); err != nil {
+func (sb *standbyMonitor) watch(ctx context.Context, status pg.Status) error {
+	sb.followRecord(ctx, status)
+	if err := sb.receiver.refuseHalted(ctx); err != nil {
 		return err
 	}
-	if status.Streams() && !a.staysHalted() {
-		a.clearTrouble(ctx)
-		a.tellVersion(ctx)
-		a.prepareList(ctx, status)
-		a.noteTouch()
-		a.tellNextStart(ctx)
-		a.followSlots(ctx, a.slotsOfStandby)
+	if status.Streams() && !sb.receiver.staysHalted() {
+		sb.clearTrouble(ctx)
+		sb.status.tellVersion(ctx)
+		sb.list.prepareList(ctx, status)
+		sb.list.noteTouch()
+		sb.restarts.tellNextStart(ctx)
+		sb.slots.followSlots(ctx, sb.slots.slotsOfStandby)
 		return nil
 	}
-	if !a.req.Recurring() {
+	if !sb.req.Recurring() {
 		return nil
 	}
-	if !a.remembered().NotStreaming { // the monitor of a standby that has just been started, or has just lost its primary
-		a.remember(func(m *memory) { m.NotStreaming = true })
+	if !sb.state.get().NotStreaming { // the monitor of a standby that has just been started, or has just lost its primary
+		sb.state.update(func(m *standbyState) { m.NotStreaming = true })
 		return nil
 	}
-	wait, cancel := a.electionWait(ctx)
+	wait, cancel := sb.electionWait(ctx)
 	defer cancel()
-	result, err := a.nominate(wait, occasion{patient: a.isPatient(), verifyScores: a.scoresDue(), abandoned: func() bool { return a.abandoned(ctx) }})
+	result, err := sb.voter.nominate(wait, occasion{patient: sb.isPatient(), verifyScores: sb.scoresDue(), abandoned: func() bool { return sb.abandoned(ctx) }})
 	waiting := result.waiting
 	if result.renewed {
-		a.remember(func(m *memory) { m.PrimaryUnreachableCount = 0 })
+		sb.state.update(func(m *standbyState) { m.PrimaryUnreachableCount = 0 })
 	}
-	a.countUndecided(err)
+	sb.countUndecided(err)
 	if err != nil {
-		a.log.Warnf("it is not known whether a node should be promoted: %v", err)
+		sb.log.Warnf("it is not known whether a node should be promoted: %v", err)
 		return nil
 	}
 	if waiting.text == "" {
-		if a.hasJustVoted() {
+		if sb.receiver.hasJustVoted() {
 			return nil
 		}
-		a.remember(func(m *memory) {
+		sb.state.update(func(m *standbyState) {
 			m.NoPrimaryCount, m.NotStreamingCount = 0, m.NotStreamingCount+1
 			m.countSameReplay(status.Replay)
 		})
-		return a.diagnoseStandby(ctx)
+		return sb.diagnoseStandby(ctx)
 	}
-	a.remember(func(m *memory) {
+	sb.state.update(func(m *standbyState) {
 		m.NoPrimaryCount, m.NotStreamingCount = m.NoPrimaryCount+1, 0
 		m.countSameReplay(nil)
 	})
-	if a.remembered().NoPrimaryCount >= a.looksFor(settled) {
-		a.show(ctx, waiting)
+	if sb.state.get().NoPrimaryCount >= sb.req.looksFor(settled) {
+		sb.status.show(ctx, waiting)
 	}
 	return nil
 }
 
 // electionWait is watchWait, and twice as long after each monitor for which that was too short: on a starved machine nobody
 // would be promoted for as long as it is starved.
-func (a *agent) electionWait(ctx context.Context) (context.Context, context.CancelFunc) {
+func (sb *standbyMonitor) electionWait(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancelPart := part(ctx, electionPart)
-	ctx, cancel := context.WithTimeout(ctx, watchWait<<min(a.remembered().Undecided, 4))
+	ctx, cancel := context.WithTimeout(ctx, watchWait<<min(sb.state.get().Undecided, 4))
 	return ctx, func() { cancel(); cancelPart() }
 }
 
 // countUndecided counts the monitors in a row that could not find out whom to promote.
-func (a *agent) countUndecided(err error) {
-	a.remember(func(m *memory) {
+func (sb *standbyMonitor) countUndecided(err error) {
+	sb.state.update(func(m *standbyState) {
 		if m.Undecided++; err == nil {
 			m.Undecided = 0
 		}
@@ -109,36 +109,36 @@ func (m *standbyState) countSameReplay(replay *wal.LSN) {
 // Pacemaker holds nobody for promoted. One that merely cannot be reached from this node
 // goes on acknowledging, and a vote that is given meanwhile says less and less of what
 // this node holds. Where Pacemaker does not say, there is one.
-func (a *agent) abandoned(ctx context.Context) bool {
-	if a.remembered().PrimaryUnreachableCount < a.looksFor(unreachable) {
+func (sb *standbyMonitor) abandoned(ctx context.Context) bool {
+	if sb.state.get().PrimaryUnreachableCount < sb.req.looksFor(unreachable) {
 		return false
 	}
-	promoted, told := a.promoted(ctx, watchWait)
+	promoted, told := sb.peers.promoted(ctx, watchWait)
 	return told && len(promoted) == 0
 }
 
 // promoted are the nodes whose instance is promoted, by Pacemaker's word; told is false if it did not answer in time.
-func (a *agent) promoted(ctx context.Context, wait time.Duration) (nodes []string, told bool) {
+func (pv *peerView) promoted(ctx context.Context, wait time.Duration) (nodes []string, told bool) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	nodes, err := a.crm.Promoted(ctx, a.req.Instance)
+	nodes, err := pv.crm.Promoted(ctx, pv.req.Instance)
 	if err != nil {
-		a.log.Infof("Pacemaker does not say which node it has promoted: %v", err)
+		pv.log.Infof("Pacemaker does not say which node it has promoted: %v", err)
 	}
 	return nodes, err == nil
 }
 
 // clearTrouble is for a standby that streams again: it forgets what was the matter, and takes back the
 // vote given while there was no primary, since from now on the standby receives more than that vote says.
-func (a *agent) clearTrouble(ctx context.Context) {
-	if !a.remembered().NotStreaming && !a.isSeeking() && !a.showsTrouble() {
+func (sb *standbyMonitor) clearTrouble(ctx context.Context) {
+	if !sb.state.get().NotStreaming && !sb.voter.isSeeking() && !sb.status.showsTrouble() {
 		return
 	}
-	if a.showsTrouble() {
-		a.trouble(ctx, "")
+	if sb.status.showsTrouble() {
+		sb.status.trouble(ctx, "")
 	}
-	a.stopSeeking(ctx)
-	a.remember(func(m *memory) {
+	sb.voter.stopSeeking(ctx)
+	sb.state.update(func(m *standbyState) {
 		m.NotStreaming = false
 		m.NoPrimaryCount, m.NotStreamingCount, m.PrimaryUnreachableCount, m.PrimaryAcceptsCount = 0, 0, 0, 0
 		m.countSameReplay(nil)
@@ -150,112 +150,112 @@ func (a *agent) clearTrouble(ctx context.Context) {
 type notice struct{ subject, text string }
 
 // trouble shows a text as it is.
-func (a *agent) trouble(ctx context.Context, text string) { a.show(ctx, notice{text: text}) }
+func (ns *statusReporter) trouble(ctx context.Context, text string) { ns.show(ctx, notice{text: text}) }
 
 // show shows in crm_mon -A what is the matter with this node's instance; nothing
 // when the text is empty. A change of its numbers alone is not written often: Pacemaker
 // computes a transition. What has not changed is written again now and then, which
 // costs none: the attribute ends with Pacemaker, and what is remembered of it does not.
-func (a *agent) show(ctx context.Context, n notice) {
+func (ns *statusReporter) show(ctx context.Context, n notice) {
 	if n.text == "" {
-		n = notice{text: cmp.Or(a.stalled, a.wayIn)}
+		n = notice{text: cmp.Or(ns.stalled, ns.wayIn)}
 	}
 	n.subject = cmp.Or(n.subject, n.text)
-	text, m := n.text, a.remembered()
+	text, m := n.text, ns.state.get()
 	same := m.Trouble == text
-	if same && text == "" || text != "" && m.Subject == n.subject && system.Within(a.host, m.Shown, shownFor) {
+	if same && text == "" || text != "" && m.Subject == n.subject && system.Within(ns.host, m.Shown, shownFor) {
 		return
 	}
-	ctx, cancel := a.lastWord(ctx)
+	ctx, cancel := ns.req.lastWord(ctx)
 	defer cancel()
-	self, err := a.nodeName(ctx)
+	self, err := ns.req.nodeName(ctx)
 	if err == nil {
-		err = a.crm.SetStatus(ctx, self, a.req.Instance, text)
+		err = ns.crm.SetStatus(ctx, self, ns.req.Instance, text)
 	}
 	if err != nil {
-		a.log.Warnf("the node's status cannot be shown (%s): %v", text, err)
+		ns.log.Warnf("the node's status cannot be shown (%s): %v", text, err)
 		return
 	}
 	if text != "" && !same {
-		a.log.Warnf("%s", text)
+		ns.log.Warnf("%s", text)
 	}
-	a.remember(func(m *memory) { m.Trouble, m.Subject, m.Shown = text, n.subject, a.host.Now() })
+	ns.state.update(func(m *nodestatusState) { m.Trouble, m.Subject, m.Shown = text, n.subject, ns.host.Now() })
 }
 
 // lastWord is a context for writing to the cluster's attributes at the end of an action, when the
 // action's own context may have ended.
-func (a *agent) lastWord(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), min(scoreWait, time.Until(a.req.Deadline)))
+func (rq *request) lastWord(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), min(scoreWait, time.Until(rq.Deadline)))
 }
 
 // diagnoseStandby finds out why a standby does not stream, by asking the primary what PostgreSQL's
 // WAL receiver asks it.
-func (a *agent) diagnoseStandby(ctx context.Context) error {
-	wait, cancel := context.WithTimeout(ctx, a.askWait())
+func (sb *standbyMonitor) diagnoseStandby(ctx context.Context) error {
+	wait, cancel := context.WithTimeout(ctx, sb.askWait())
 	defer cancel()
-	up, err := a.db.AskPrimary(wait)
+	up, err := sb.db.AskPrimary(wait)
 	willing := err == nil && up.LetsStream()
-	a.countAnswers(err == nil, willing)
-	m := a.remembered().standbyState
-	if a.hasDiverged(ctx, up) {
-		return a.diverged(ctx, *up.Divergence)
+	sb.countAnswers(err == nil, willing)
+	m := sb.state.get()
+	if sb.divergence.hasDiverged(ctx, up) {
+		return sb.divergence.diverged(ctx, *up.Divergence)
 	}
-	if record := a.stored().Record; up.Timeline != 0 && record.HasLeft(up.Timeline) {
-		if _, reason := a.oldPrimaryAnswers(ctx, record); reason != nil {
-			a.trouble(ctx, ocf.Explain(reason))
+	if record := sb.records.stored().Record; up.Timeline != 0 && record.HasLeft(up.Timeline) {
+		if _, reason := sb.divergence.oldPrimaryAnswers(ctx, record); reason != nil {
+			sb.status.trouble(ctx, ocf.Explain(reason))
 			return nil
 		}
 	}
-	if a.leaveSlot(ctx, up.Cause) {
+	if sb.slots.leaveSlot(ctx, up.Cause) {
 		return nil
 	}
 	if up.Cause.Removed() {
-		if err := a.useArchive(ctx); err != nil {
+		if err := sb.useArchive(ctx); err != nil {
 			return err
 		}
-		if m.NotStreamingCount >= a.looksFor(settled) {
-			a.repairLost(ctx)
+		if m.NotStreamingCount >= sb.req.looksFor(settled) {
+			sb.divergence.repairLost(ctx)
 		}
 	}
 	if willing {
-		if err := a.helpToStream(ctx, up, m); err != nil {
+		if err := sb.helpToStream(ctx, up, m); err != nil {
 			return err
 		}
 	}
-	if m.NotStreamingCount >= a.looksFor(settled) && !compared(up, err) {
-		if d := a.leftRecord(ctx); d != nil {
-			return a.diverged(ctx, *d)
+	if m.NotStreamingCount >= sb.req.looksFor(settled) && !compared(up, err) {
+		if d := sb.divergence.leftRecord(ctx); d != nil {
+			return sb.divergence.diverged(ctx, *d)
 		}
 	}
-	if why := a.whyNotStreaming(up, err, m.NotStreamingCount); why.text != "" {
-		a.show(ctx, why)
+	if why := sb.whyNotStreaming(up, err, m.NotStreamingCount); why.text != "" {
+		sb.status.show(ctx, why)
 	}
 	return nil
 }
 
 // helpToStream is for a standby that the primary would let stream, and that does not.
-func (a *agent) helpToStream(ctx context.Context, up pg.Upstream, m standbyState) error {
-	if err := a.passArchive(ctx); err != nil {
+func (sb *standbyMonitor) helpToStream(ctx context.Context, up pg.Upstream, m standbyState) error {
+	if err := sb.passArchive(ctx); err != nil {
 		return err
 	}
-	if m.SameReplayCount >= a.looksFor(settled) && a.restartHelps(ctx, up) {
+	if m.SameReplayCount >= sb.req.looksFor(settled) && sb.restartHelps(ctx, up) {
 		if up.AtHalf {
-			return reasonHalfSegment.With(up.Timeline, a.conf.DataDir)
+			return reasonHalfSegment.With(up.Timeline, sb.conf.DataDir)
 		}
-		return reasonAstray.With(up.Astray, up.Timeline, a.conf.DataDir)
+		return reasonAstray.With(up.Astray, up.Timeline, sb.conf.DataDir)
 	}
-	if a.mayReconnect(m.PrimaryAcceptsCount) && a.db.RestoreHangs(0) == "" { // its end would have the archive asked from the beginning
-		a.reconnect(ctx, up.Address)
+	if sb.mayReconnect(m.PrimaryAcceptsCount) && sb.db.RestoreHangs(0) == "" { // its end would have the archive asked from the beginning
+		sb.reconnect(ctx, up.Address)
 	}
 	return nil
 }
 
 // whyNotStreaming is why a standby does not stream, once that has lasted for so many monitors.
-func (a *agent) whyNotStreaming(up pg.Upstream, asked error, times int) (why notice) {
+func (sb *standbyMonitor) whyNotStreaming(up pg.Upstream, asked error, times int) (why notice) {
 	switch {
-	case asked != nil && times >= a.looksFor(unreachable), pg.IsConninfoRefused(asked): // which does not pass by itself
+	case asked != nil && times >= sb.req.looksFor(unreachable), pg.IsConninfoRefused(asked): // which does not pass by itself
 		why.text = "does not stream: " + asked.Error()
-	case asked != nil || times < a.looksFor(settled):
+	case asked != nil || times < sb.req.looksFor(settled):
 	case up.Refusal != "":
 		why = notice{string(up.Cause), "does not stream: " + up.Refusal}
 	case up.Divergence != nil && up.Divergence.Unread:
@@ -277,22 +277,22 @@ func compared(up pg.Upstream, err error) bool {
 // restartHelps says whether the instance waits for a timeline that is not the cluster's, or for the end of a record that is lost.
 // It is asked for once for each timeline of the primary's: where an archive brings its
 // history file at every start, the file's age proves nothing.
-func (a *agent) restartHelps(ctx context.Context, up pg.Upstream) bool {
-	if up.Astray == 0 && !up.AtHalf || a.remembered().Restarted == up.Timeline {
+func (sb *standbyMonitor) restartHelps(ctx context.Context, up pg.Upstream) bool {
+	if up.Astray == 0 && !up.AtHalf || sb.state.get().Restarted == up.Timeline {
 		return false
 	}
-	record, err := a.recordSoon(ctx)
+	record, err := sb.records.recordSoon(ctx)
 	if err != nil || record != nil && !record.IsOf(up.History) {
 		return false // it may be somebody's who was promoted by hand
 	}
-	a.remember(func(m *memory) { m.Restarted = up.Timeline })
+	sb.state.update(func(m *standbyState) { m.Restarted = up.Timeline })
 	return true
 }
 
 // askWait is watchWait for the first monitor that asks and once in settled's time, as there
 // are networks on which an answer takes longer than silentWait.
-func (a *agent) askWait() time.Duration {
-	if m := a.remembered(); m.PrimaryUnreachableCount == 0 || (m.NotStreamingCount-1)%a.perSettled() == 0 {
+func (sb *standbyMonitor) askWait() time.Duration {
+	if m := sb.state.get(); m.PrimaryUnreachableCount == 0 || (m.NotStreamingCount-1)%sb.req.perSettled() == 0 {
 		return watchWait
 	}
 	return silentWait
@@ -301,8 +301,8 @@ func (a *agent) askWait() time.Duration {
 // countAnswers counts the monitors in a row in which nobody answered where the primary should
 // be, and those in which somebody did who would let this standby stream. After some of the
 // former, a promotion score that somebody still has proves no primary.
-func (a *agent) countAnswers(answered, willing bool) {
-	a.remember(func(m *memory) {
+func (sb *standbyMonitor) countAnswers(answered, willing bool) {
+	sb.state.update(func(m *standbyState) {
 		m.PrimaryUnreachableCount++
 		if answered {
 			m.PrimaryUnreachableCount = 0
@@ -315,48 +315,48 @@ func (a *agent) countAnswers(answered, willing bool) {
 }
 
 // perSettled is how many monitors there are in settled's time.
-func (a *agent) perSettled() int { return a.looksFor(settled) - 1 }
+func (rq *request) perSettled() int { return rq.looksFor(settled) - 1 }
 
 // recordSoon reads the cluster's record within what a monitor asks of the cluster.
-func (a *agent) recordSoon(ctx context.Context) (*election.Record, error) {
+func (rec *recordKeeper) recordSoon(ctx context.Context) (*election.Record, error) {
 	ctx, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
-	return a.record(ctx)
+	return rec.record(ctx)
 }
 
 // mayReconnect says whether the WAL receiver is to be ended that found nobody so far, given
 // the monitors in a row that found a primary which would have this standby. Where they come
 // often it is the second, as the first may have come while the connection was being made,
 // and then one in settled's time: one that takes long would never come about.
-func (a *agent) mayReconnect(willing int) bool {
-	every := a.perSettled()
+func (sb *standbyMonitor) mayReconnect(willing int) bool {
+	every := sb.req.perSettled()
 	return every == 1 || willing >= 2 && (willing-2)%every == 0
 }
 
 // reconnect helps a WAL receiver on that waits for a primary which is no longer there,
 // or not yet.
-func (a *agent) reconnect(ctx context.Context, address string) {
-	restarted, err := a.db.RestartReceiver(ctx)
+func (sb *standbyMonitor) reconnect(ctx context.Context, address string) {
+	restarted, err := sb.db.RestartReceiver(ctx)
 	switch {
 	case err != nil:
-		a.log.Warnf("the WAL receiver cannot be started again: %v", err)
+		sb.log.Warnf("the WAL receiver cannot be started again: %v", err)
 	case restarted:
-		a.log.Infof("the primary at %s would let this standby stream: the WAL receiver, which waits for something else, was told to start again", address)
+		sb.log.Infof("the primary at %s would let this standby stream: the WAL receiver, which waits for something else, was told to start again", address)
 	}
 }
 
 // primaryStays says whether there is a primary, and is not soon to be another one, by what
 // Pacemaker tells of the transition.
-func (a *agent) primaryStays() bool {
-	n := a.req.Notify
+func (rq *request) primaryStays() bool {
+	n := rq.Notify
 	return len(n.Promoted) > 0 && len(n.Promote) == 0 && len(n.Demote) == 0
 }
 
 // standbyResult is a monitor's result for an instance in recovery.
-func (a *agent) standbyResult(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
-	a.stepForward(ctx)
-	a.cutCascade(ctx, status)
-	if err := a.watch(ctx, status); err != nil {
+func (sb *standbyMonitor) standbyResult(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
+	sb.voter.stepForward(ctx)
+	sb.cutCascade(ctx, status)
+	if err := sb.watch(ctx, status); err != nil {
 		return refuse(err)
 	}
 	return ocf.Success, nil
@@ -386,13 +386,15 @@ type standbyState struct {
 func (m standbyState) keptByStart() standbyState { return standbyState{Restarted: m.Restarted} }
 
 // noteNotStreaming makes the next monitor that finds the standby not streaming look for a primary at once.
-func (a *agent) noteNotStreaming() { a.remember(func(m *memory) { m.NotStreaming = true }) }
+func (sb *standbyMonitor) noteNotStreaming() {
+	sb.state.update(func(m *standbyState) { m.NotStreaming = true })
+}
 
 // scoresDue reports whether this monitor is to look whether the scores stand in the CIB. A standby that has not streamed for a
 // while does so now and then: no primary may be left to look after them.
-func (a *agent) scoresDue() bool {
-	looks := a.remembered().NotStreamingCount
-	return a.req.Recurring() && looks > 0 && looks%a.perSettled() == 0
+func (sb *standbyMonitor) scoresDue() bool {
+	looks := sb.state.get().NotStreamingCount
+	return sb.req.Recurring() && looks > 0 && looks%sb.req.perSettled() == 0
 }
 
 // nodestatusState is what this node shows to the cluster.
@@ -415,13 +417,13 @@ func (s nodestatusState) keptByStart() nodestatusState {
 }
 
 // setWayIn sets what is shown when nothing worse is: what is wrong with the agent's connection, or with its disk.
-func (a *agent) setWayIn(text string) { a.wayIn = text }
+func (ns *statusReporter) setWayIn(text string) { ns.wayIn = text }
 
 // setStalled sets what is shown of a primary's storage that hangs. It outranks setWayIn.
-func (a *agent) setStalled(text string) { a.stalled = text }
+func (ns *statusReporter) setStalled(text string) { ns.stalled = text }
 
 // showsTrouble reports whether the node's status says anything but what setWayIn has set.
-func (a *agent) showsTrouble() bool { return a.remembered().Trouble != a.wayIn }
+func (ns *statusReporter) showsTrouble() bool { return ns.state.get().Trouble != ns.wayIn }
 
 // shownFor is how long a node's status stays while nothing but its numbers changes:
 // positions and counts of bytes move between any two monitors.

@@ -17,7 +17,7 @@ func TestStatusIsNotRewrittenForItsNumbers(t *testing.T) {
 		show := func(text, want string) {
 			t.Helper()
 			subject, _, _ := strings.Cut(text, ":")
-			a.show(t.Context(), notice{subject, text})
+			a.status.show(t.Context(), notice{subject, text})
 			assert.Equal(t, want, cluster.status["b"])
 		}
 		const first = "waits for n2: n3 leads with 0/5000060, 120 bytes behind"
@@ -51,15 +51,15 @@ func TestAnElectionIsNotGivenUpForASlowCluster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	asks := func() time.Duration {
-		ctx, cancel := a.electionWait(ctx)
+		ctx, cancel := a.standby.electionWait(ctx)
 		defer cancel()
 		end, _ := ctx.Deadline()
 		return time.Until(end).Round(time.Second / 2)
 	}
 	for _, want := range []time.Duration{watchWait, 2 * watchWait, 4 * watchWait, 8 * watchWait, 14 * time.Second, 14 * time.Second} {
 		assert.Equal(t, want, asks())
-		a.countUndecided(context.DeadlineExceeded)
+		a.standby.countUndecided(context.DeadlineExceeded)
 	}
-	a.countUndecided(nil)
+	a.standby.countUndecided(nil)
 	assert.Equal(t, watchWait, asks())
 }

@@ -38,7 +38,7 @@ func reconcile(merged *memory, onDisk, own memory) {
 // forget resets the state file after a start, a stop or a demotion.
 func (a *agent) forget() {
 	kept := a.remembered().keptByStart()
-	kept.syncrepState = kept.syncrepState.keptByStop(a.staysInTouch())
+	kept.syncrepState = kept.syncrepState.keptByStop(a.req.staysInTouch())
 	a.memory.reset(kept)
 }
 
@@ -49,24 +49,18 @@ func (a *agent) rememberPromotion() {
 		kept.recordState, kept.promotionState = m.recordState.keptByPromotion(), m.promotionState.keptByPromotion()
 		*m = kept
 	})
-	a.notePromotion()
-	a.noteFork()
-	a.scheduleCleanup()
+	a.server.notePromotion()
+	a.promoter.noteFork()
+	a.ballots.scheduleCleanup()
 }
 
-func (a *agent) memoryFile() file                 { return a.file(".json") }
+func (a *agent) memoryFile() file                 { return a.dir.file(".json") }
 func (a *agent) remembered() memory               { return a.memory.all().get() }
 func (a *agent) remember(change func(*memory))    { a.memory.update(change) }
 func (a *agent) rememberNow(change func(*memory)) { a.memory.all().save(change) }
 func (a *agent) keepMemory()                      { a.memory.all().keep() }
 func (a *agent) writeMemory() error               { return a.memory.flush() }
 func (a *agent) notStreaming() bool               { return a.remembered().NotStreaming }
-func (a *agent) sectionOfSlots() section[slotsState] {
-	return field(a.memory.all(), func(m *memory) *slotsState { return &m.slotsState })
-}
-func (a *agent) sectionOfList() section[syncrepState] {
-	return field(a.memory.all(), func(m *memory) *syncrepState { return &m.syncrepState })
-}
 func (a *agent) readLastMonitor() lastMonitor {
 	m := a.memory.onDisk()
 	return lastMonitor{m.crashState, m.scoreState, m.Record}

@@ -23,7 +23,7 @@ const earlyWait = 400 * time.Millisecond
 // way it breaks the transition off and computes another (Transient attribute change),
 // and nothing has failed. A vote may still be one from before this transition, or be
 // missing: then the promotion begins, and has the last word.
-func (a *agent) stepAside(ctx context.Context, self string, t election.Transition) error {
+func (vt *electionVoter) stepAside(ctx context.Context, self string, t election.Transition) error {
 	voters := without(t.Voters, self)
 	if len(voters) == 0 {
 		return nil
@@ -32,49 +32,49 @@ func (a *agent) stepAside(ctx context.Context, self string, t election.Transitio
 	var me election.Vote
 	var record *election.Record
 	err := sideBySide(
-		func() { told = a.gatherWith(ctx, self, t, a.earlyVotes) },
-		func() (err error) { me, record, err = a.ownVote(ctx, self); return err })
+		func() { told = vt.gatherWith(ctx, self, t, vt.ballots.earlyVotes) },
+		func() (err error) { me, record, err = vt.ballots.ownVote(ctx, self); return err })
 	if err == nil && told.asked == nil && len(told.votes) < len(voters) { // it has taken its time itself
-		told.votes, told.asked = a.earlyVotes(ctx, voters)
+		told.votes, told.asked = vt.ballots.earlyVotes(ctx, voters)
 	}
 	if told.hangs() {
-		a.stepBack(ctx)
+		vt.stepBack(ctx)
 	}
 	if err = cmp.Or(err, told.asked); err != nil || len(told.votes) < len(voters) {
 		return err
 	}
-	q, err := a.question(ctx, me, record, t, told)
+	q, err := vt.question(ctx, me, record, t, told)
 	if err != nil {
 		return err
 	}
 	o := election.Decide(q)
 	if len(o.Replaying) > 0 && !slices.Contains(o.Replaying, self) {
-		a.trouble(ctx, o.String())
-		return errors.Join(a.hold(ctx, self), a.awaitScore(ctx, self, election.ScoreBannedHeld))
+		vt.status.trouble(ctx, o.String())
+		return errors.Join(vt.scores.hold(ctx, self), vt.scores.awaitScore(ctx, self, election.ScoreBannedHeld))
 	}
 	if o.Winner == "" || o.Winner == self {
 		return nil
 	}
 	if o.Reigns {
-		a.log.Infof("%s: stepping aside before the promotion begins", o)
+		vt.log.Infof("%s: stepping aside before the promotion begins", o)
 	} else {
-		a.log.Infof("%s holds more WAL (%s) than this node (%s): stepping aside before the promotion begins",
+		vt.log.Infof("%s holds more WAL (%s) than this node (%s): stepping aside before the promotion begins",
 			o.Winner, shown(o.Position), shown(me.Position))
 	}
 	failpoint.Hit("notify-aside")
-	if err := a.writeBoth(ctx, o.Winner, self, election.ScoreFirstStart); err != nil {
+	if err := vt.scores.writeBoth(ctx, o.Winner, self, election.ScoreFirstStart); err != nil {
 		return err
 	}
-	return errors.Join(a.awaitScore(ctx, o.Winner, election.ScoreBest), a.awaitScore(ctx, self, election.ScoreFirstStart))
+	return errors.Join(vt.scores.awaitScore(ctx, o.Winner, election.ScoreBest), vt.scores.awaitScore(ctx, self, election.ScoreFirstStart))
 }
 
 // earlyVotes waits for the votes of all nodes. If one is still missing when the time is over, it returns none.
-func (a *agent) earlyVotes(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
+func (bl *ballotBox) earlyVotes(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
 	began := time.Now()
 	wait, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
 	err = poll(wait, attributeEvery, func() (bool, error) {
-		found, missing, err := a.votesOf(wait, nodes, true)
+		found, missing, err := bl.votesOf(wait, nodes, true)
 		if votes = inOrder(nodes, found); len(missing) > 0 {
 			votes = nil
 		}
@@ -85,11 +85,11 @@ func (a *agent) earlyVotes(ctx context.Context, nodes []string) (votes []electio
 
 // awaitScore waits until a score stands in the CIB: by then Pacemaker's coordinator has
 // heard of it, or is about to. Should it fire the promotion all the same, that is refused.
-func (a *agent) awaitScore(ctx context.Context, node string, score int) error {
+func (sc *scoreKeeper) awaitScore(ctx context.Context, node string, score int) error {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
 	return poll(ctx, attributeEvery, func() (bool, error) {
-		stored, ok, err := a.crm.StoredScore(ctx, node, a.req.Instance)
+		stored, ok, err := sc.crm.StoredScore(ctx, node, sc.req.Instance)
 		return ok && stored == score, err
 	})
 }

@@ -21,44 +21,44 @@ const (
 )
 
 // stepBack keeps the promoted role from this node.
-func (a *agent) stepBack(ctx context.Context) {
-	ctx, cancel := a.lastWord(ctx)
+func (vt *electionVoter) stepBack(ctx context.Context) {
+	ctx, cancel := vt.req.lastWord(ctx)
 	defer cancel()
-	cib, err := a.crm.CIB(ctx)
+	cib, err := vt.crm.CIB(ctx)
 	if err != nil {
-		a.log.Warnf("Pacemaker may choose this node again, whose attribute manager does not answer: %v", err)
+		vt.log.Warnf("Pacemaker may choose this node again, whose attribute manager does not answer: %v", err)
 		return
 	}
-	resource, _ := cib.Resource(a.req.Instance)
+	resource, _ := cib.Resource(vt.req.Instance)
 	if resource.Clone != "" {
-		err = a.crm.StepBack(ctx, resource.Clone, a.req.Node(), a.host.Now().Add(steppedBackFor))
+		err = vt.crm.StepBack(ctx, resource.Clone, vt.req.Node(), vt.host.Now().Add(steppedBackFor))
 	}
 	if err != nil || resource.Clone == "" {
-		a.log.Warnf("Pacemaker may choose this node again, whose attribute manager does not answer: %v", err)
+		vt.log.Warnf("Pacemaker may choose this node again, whose attribute manager does not answer: %v", err)
 		return
 	}
-	a.rememberNow(func(m *memory) { m.SteppedBack = resource.Clone })
-	a.log.Warnf("the attribute manager of this node does not answer: a constraint keeps the promoted role from the node until it does")
+	vt.state.save(func(m *voteState) { m.SteppedBack = resource.Clone })
+	vt.log.Warnf("the attribute manager of this node does not answer: a constraint keeps the promoted role from the node until it does")
 }
 
 // stepForward removes the constraint once the attribute manager answers. Every monitor of a standby calls it.
-func (a *agent) stepForward(ctx context.Context) {
-	clone := a.remembered().SteppedBack
+func (vt *electionVoter) stepForward(ctx context.Context) {
+	clone := vt.state.get().SteppedBack
 	if clone == "" {
 		return
 	}
 	wait, cancel := context.WithTimeout(ctx, answersWait)
 	defer cancel()
-	if !a.attrdAnswers(wait) {
+	if !vt.ballots.attrdAnswers(wait) {
 		return
 	}
-	ctx, cancelLast := a.lastWord(ctx)
+	ctx, cancelLast := vt.req.lastWord(ctx)
 	defer cancelLast()
-	if err := a.crm.StepForward(ctx, clone, a.req.Node()); err != nil {
-		a.log.Warnf("a constraint still keeps the promoted role from this node: %v", err)
+	if err := vt.crm.StepForward(ctx, clone, vt.req.Node()); err != nil {
+		vt.log.Warnf("a constraint still keeps the promoted role from this node: %v", err)
 		return
 	}
-	a.remember(func(m *memory) { m.SteppedBack = "" })
+	vt.state.update(func(m *voteState) { m.SteppedBack = "" })
 }
 
 // recallConstraints is for the first start after a boot. The node has then forgotten that it stepped back or was kept down, and
@@ -77,9 +77,9 @@ func (a *agent) recallConstraints(ctx context.Context) {
 	for _, l := range cib.Locations {
 		switch l.ID {
 		case crm.StepBackID(resource.Clone, a.req.Node()):
-			a.recallStepBack(resource.Clone)
+			a.voter.recallStepBack(resource.Clone)
 		case crm.CrashedID(resource.Clone, a.req.Node()):
-			a.recallKeptDown(resource.Clone)
+			a.crashes.recallKeptDown(resource.Clone)
 		}
 	}
 }
@@ -89,4 +89,6 @@ func (a *agent) recallConstraints(ctx context.Context) {
 func (e evidence) hangs() bool { return pg.IsTimeout(e.asked) }
 
 // recallStepBack records a constraint of stepBack that was found in the CIB.
-func (a *agent) recallStepBack(clone string) { a.remember(func(m *memory) { m.SteppedBack = clone }) }
+func (vt *electionVoter) recallStepBack(clone string) {
+	vt.state.update(func(m *voteState) { m.SteppedBack = clone })
+}

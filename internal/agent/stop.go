@@ -17,21 +17,21 @@ import (
 // where the instance is: a failed stop gets the node fenced.
 func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("stop-begin")
-	if err := a.takeOver(ctx); err != nil {
+	if err := a.claim.takeOver(ctx); err != nil {
 		return refuse(reasonStop.Because(err, a.conf.DataDir, "a server that is being started"))
 	}
-	a.recant(ctx) // the next start would not know of it any more
+	a.ballots.recant(ctx) // the next start would not know of it any more
 	a.forget()
-	if a.storageHung() {
+	if a.storage.storageHung() {
 		return a.stopHung(ctx)
 	}
-	if err := a.shutDown(ctx, stopSteps, a.newFarewell(ctx, a.audience(ctx), false)); err != nil {
+	if err := a.server.shutDown(ctx, stopSteps, a.server.newFarewell(ctx, a.server.audience(ctx), false)); err != nil {
 		return refuse(err)
 	}
-	if err := a.ownersDown(ctx); err != nil {
+	if err := a.server.ownersDown(ctx); err != nil {
 		return refuse(err)
 	}
-	if err := a.othersDown(); err != nil {
+	if err := a.server.othersDown(); err != nil {
 		return refuse(err)
 	}
 	failpoint.Hit("stop-down")
@@ -41,10 +41,10 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 
 // retire ends every stop: the other nodes are to rely on this instance no longer.
 func (a *agent) retire(ctx context.Context) {
-	_ = sideBySide(func() { a.withdraw(ctx) }, func() error {
+	_ = sideBySide(func() { a.ballots.withdraw(ctx) }, func() error {
 		// A restart may be broken off, and a primary would then wait for this node for ever.
-		if !slices.Contains(a.req.Notify.Start, a.req.Node()) || !a.staysInTouch() {
-			a.markBroken(ctx)
+		if !slices.Contains(a.req.Notify.Start, a.req.Node()) || !a.req.staysInTouch() {
+			a.records.markBroken(ctx)
 		}
 		return nil
 	})
@@ -53,18 +53,18 @@ func (a *agent) retire(ctx context.Context) {
 // withdraw takes this node's vote back, and says whether it could: an instance that is
 // down cannot be promoted, and must not be nominated. Nor are its monitors' misses those
 // of the next. A failure is no reason to fail a stop.
-func (a *agent) withdraw(ctx context.Context) bool {
-	self := a.req.Node()
+func (bl *ballotBox) withdraw(ctx context.Context) bool {
+	self := bl.req.Node()
 	if self == "" {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, withdrawWait)
 	defer cancel()
 	err := forEach([]string{attrVote, attrBallot, attrMisses}, func(name string) error {
-		return a.crm.DeletePrivate(ctx, self, a.attribute(name))
+		return bl.crm.DeletePrivate(ctx, self, bl.req.attribute(name))
 	})
 	if err != nil {
-		a.log.Infof("the vote of this node could not be taken back: %v", err)
+		bl.log.Infof("the vote of this node could not be taken back: %v", err)
 	}
 	return err == nil
 }
@@ -84,31 +84,31 @@ var stopSteps = []step{{pg.Fast, 0.7}, {pg.Immediate, 0.5}, {pg.Kill, 1}}
 var demoteSteps = []step{{pg.Fast, 1}}
 
 // shutDown takes the steps in turn until nothing of the instance is left.
-func (a *agent) shutDown(ctx context.Context, steps []step, f *farewell) error {
+func (srv *serverControl) shutDown(ctx context.Context, steps []step, f *farewell) error {
 	for _, s := range steps {
-		down, err := a.shutDownOnce(ctx, s, f)
+		down, err := srv.shutDownOnce(ctx, s, f)
 		if err != nil || down {
 			return err
 		}
-		a.log.Warnf("the instance in %s is not down after a shutdown of mode %s", a.conf.DataDir, s.mode)
+		srv.log.Warnf("the instance in %s is not down after a shutdown of mode %s", srv.conf.DataDir, s.mode)
 	}
-	return a.notDown()
+	return srv.notDown()
 }
 
-func (a *agent) shutDownOnce(ctx context.Context, s step, f *farewell) (bool, error) {
+func (srv *serverControl) shutDownOnce(ctx context.Context, s step, f *farewell) (bool, error) {
 	ctx, cancel := part(ctx, s.part)
 	defer cancel()
-	processes, err := a.db.Processes()
+	processes, err := srv.db.Processes()
 	if err != nil {
-		return false, a.unlisted(err)
+		return false, srv.unlisted(err)
 	}
 	if processes.Postmaster == 0 {
-		return true, a.endOrphans(ctx)
+		return true, srv.endOrphans(ctx)
 	}
-	if err := a.db.Shutdown(ctx, s.mode); err != nil {
-		return false, reasonStop.Because(err, a.conf.DataDir, left(processes))
+	if err := srv.db.Shutdown(ctx, s.mode); err != nil {
+		return false, reasonStop.Because(err, srv.conf.DataDir, left(processes))
 	}
-	return a.awaitDown(ctx, s.mode, f), nil
+	return srv.awaitDown(ctx, s.mode, f), nil
 }
 
 // resendEvery is how often PostgreSQL is told again to shut down: a postmaster in its
@@ -120,84 +120,84 @@ const resendEvery = time.Second
 // awaitDown waits as awaitNothing does, and tells PostgreSQL again meanwhile. What
 // cannot be told once more is told a second later: the first time, it could. A fast
 // shutdown waits for others, and not for ever.
-func (a *agent) awaitDown(ctx context.Context, mode pg.ShutdownMode, f *farewell) bool {
+func (srv *serverControl) awaitDown(ctx context.Context, mode pg.ShutdownMode, f *farewell) bool {
 	for {
-		down := a.awaitNothingFor(ctx, resendEvery)
+		down := srv.awaitNothingFor(ctx, resendEvery)
 		if down || ctx.Err() != nil {
 			return down
 		}
-		if processes, err := a.db.Processes(); err == nil && processes.Postmaster == 0 {
+		if processes, err := srv.db.Processes(); err == nil && processes.Postmaster == 0 {
 			// PostgreSQL's logger lives as long as any program that the server has started.
-			return a.endOrphans(ctx) == nil
+			return srv.endOrphans(ctx) == nil
 		}
-		if err := a.db.Shutdown(ctx, mode); err != nil {
-			a.log.Debugf("the shutdown could not be asked for again: %v", err)
+		if err := srv.db.Shutdown(ctx, mode); err != nil {
+			srv.log.Debugf("the shutdown could not be asked for again: %v", err)
 		}
 		if mode == pg.Fast {
-			a.hasten(f)
+			srv.hasten(f)
 		}
 	}
 }
 
 // awaitNothing waits until nothing of the instance runs, and says whether that came.
-func (a *agent) awaitNothing(ctx context.Context) bool {
+func (srv *serverControl) awaitNothing(ctx context.Context) bool {
 	nothing := false
 	_ = poll(ctx, pollEvery, func() (bool, error) {
-		processes, err := a.db.Processes()
+		processes, err := srv.db.Processes()
 		nothing = err == nil && !processes.Running()
 		return nothing, nil
 	})
 	return nothing
 }
 
-func (a *agent) notDown() error {
-	processes, err := a.db.Processes()
+func (srv *serverControl) notDown() error {
+	processes, err := srv.db.Processes()
 	switch {
 	case err != nil:
-		return a.unlisted(err)
+		return srv.unlisted(err)
 	case !processes.Running():
 		return nil
 	}
-	return reasonStop.With(a.conf.DataDir, left(processes))
+	return reasonStop.With(srv.conf.DataDir, left(processes))
 }
 
 // ownersDown is for data that were given to another user under a server. That is down;
 // beside it the new owner may have started one of its own, as PostgreSQL takes no notice
 // of another user's (CreateLockFile in miscinit.c).
-func (a *agent) ownersDown(ctx context.Context) error {
-	if a.conf.runsAs == nil {
+func (srv *serverControl) ownersDown(ctx context.Context) error {
+	if srv.conf.runsAs == nil {
 		return nil
 	}
-	a.conf.runsAs = nil
-	a.openInstance()
-	return a.shutDown(ctx, stopSteps, a.newFarewell(ctx, a.audience(ctx), false))
+	srv.conf.runsAs = nil
+	srv.openInstance()
+	return srv.shutDown(ctx, stopSteps, srv.newFarewell(ctx, srv.audience(ctx), false))
 }
 
 // othersDown is for a data directory to which somebody else may have led us. What runs
 // there is its owner's, and is not signalled. Nor is it said to be down: it may be ours,
 // with a system_user that is wrong, and who can lead us there can hide ours elsewhere.
-func (a *agent) othersDown() error {
-	d := a.conf.data
+func (srv *serverControl) othersDown() error {
+	d := srv.conf.data
 	if d.Planted == "" {
 		return nil
 	}
-	pids, err := a.db.RunningAs(d.Owner.UID)
+	pids, err := srv.db.RunningAs(d.Owner.UID)
 	switch {
 	case err != nil:
-		return a.unlisted(err)
+		return srv.unlisted(err)
 	case len(pids) == 0:
 		return nil
 	}
-	return reasonStop.With(a.conf.DataDir, fmt.Sprintf("processes %s of uid %d, which system_user is not, and on the way there %s",
+	return reasonStop.With(srv.conf.DataDir, fmt.Sprintf("processes %s of uid %d, which system_user is not, and on the way there %s",
 		strings.Trim(fmt.Sprint(pids), "[]"), d.Owner.UID, d.Planted))
 }
 
-func (a *agent) unlisted(err error) error {
+func (srv *serverControl) unlisted(err error) error {
 	var moved *pg.MovedAwayError
 	if errors.As(err, &moved) {
-		return reasonStop.With(a.conf.DataDir, moved)
+		return reasonStop.With(srv.conf.DataDir, moved)
 	}
-	return reasonStop.Because(err, a.conf.DataDir, "its processes cannot be listed")
+	return reasonStop.Because(err, srv.conf.DataDir, "its processes cannot be listed")
 }
 
 // orphanPatience is what backends get to notice that their postmaster is gone: they
@@ -206,31 +206,31 @@ const orphanPatience = 2 * time.Second
 
 // endOrphans makes sure that no backend and no shared memory of a postmaster that is
 // gone is left. Only processes of this data directory are ever signalled.
-func (a *agent) endOrphans(ctx context.Context) error {
-	processes, err := a.db.Processes()
+func (srv *serverControl) endOrphans(ctx context.Context) error {
+	processes, err := srv.db.Processes()
 	if err != nil {
-		return a.unlisted(err)
+		return srv.unlisted(err)
 	}
 	if !processes.Running() {
 		return nil
 	}
-	a.log.Warnf("the postmaster of %s is gone, waiting for %s", a.conf.DataDir, left(processes))
-	if a.awaitNothingFor(ctx, orphanPatience) {
+	srv.log.Warnf("the postmaster of %s is gone, waiting for %s", srv.conf.DataDir, left(processes))
+	if srv.awaitNothingFor(ctx, orphanPatience) {
 		return nil
 	}
-	if err := a.db.KillOrphans(ctx); err != nil {
-		return reasonStop.Because(err, a.conf.DataDir, left(processes))
+	if err := srv.db.KillOrphans(ctx); err != nil {
+		return reasonStop.Because(err, srv.conf.DataDir, left(processes))
 	}
-	if a.awaitNothingFor(ctx, orphanPatience) {
+	if srv.awaitNothingFor(ctx, orphanPatience) {
 		return nil
 	}
-	return a.notDown()
+	return srv.notDown()
 }
 
-func (a *agent) awaitNothingFor(ctx context.Context, d time.Duration) bool {
+func (srv *serverControl) awaitNothingFor(ctx context.Context, d time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
-	return a.awaitNothing(ctx)
+	return srv.awaitNothing(ctx)
 }
 
 // left names what is there of an instance, for a message.

@@ -11,7 +11,7 @@ import (
 // stopped. Its notifications have them all. If the old primary is left out, its loss looks like a switchover, in which no
 // votes are counted. So the notification before such an action leaves its lists to the node that acts.
 
-func (a *agent) stopsFile() file { return a.file(".stops") }
+func (vt *electionVoter) stopsFile() file { return vt.dir.file(".stops") }
 
 // hasStopsToNote says whether a notification has any for this node. acting are the nodes on which the action runs.
 func hasStopsToNote(r ocf.Request, acting []string) bool {
@@ -19,25 +19,25 @@ func hasStopsToNote(r ocf.Request, acting []string) bool {
 }
 
 // noteStops is for that notification.
-func (a *agent) noteStops(acting []string) error {
-	if !hasStopsToNote(a.req, acting) {
+func (vt *electionVoter) noteStops(acting []string) error {
+	if !hasStopsToNote(vt.req.Request, acting) {
 		return nil
 	}
-	a.stopsFile().remove() // of a transition that was broken off, should there be no room for this one's
-	return a.stopsFile().replace(lists(a.req.Notify))
+	vt.stopsFile().remove() // of a transition that was broken off, should there be no room for this one's
+	return vt.stopsFile().replace(lists(vt.req.Notify))
 }
 
 // completeStops gives an action the list of stops that its notification had.
-func (a *agent) completeStops() {
-	told := lists(a.req.Notify)
+func (vt *electionVoter) completeStops() {
+	told := lists(vt.req.Notify)
 	var noted election.Lists
-	err := a.stopsFile().read(&noted)
-	a.stopsFile().remove()
+	err := vt.stopsFile().read(&noted)
+	vt.stopsFile().remove()
 	switch {
 	case len(told.Stop) != 1:
 	case err == nil && noted.Completes(told):
-		a.req.Notify.Stop = noted.Stop
+		vt.req.Notify.Stop = noted.Stop
 	default:
-		a.stopsInDoubt = true
+		vt.stopsInDoubt = true
 	}
 }

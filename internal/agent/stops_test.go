@@ -20,7 +20,7 @@ func nextAction(a *agent, action string, lists ...string) {
 	for _, list := range append(lists, "active_uname=c a b") {
 		env = append(env, "OCF_RESKEY_CRM_meta_notify_"+list)
 	}
-	a.req = ocf.ParseRequest([]string{action}, env, time.Now())
+	a.req.Request = ocf.ParseRequest([]string{action}, env, time.Now())
 }
 
 // The lists are those of Pacemaker 2.1.5 when it fences the primary a and the standby c, and promotes b.
@@ -44,16 +44,16 @@ func TestAPromotionLearnsOfStopsFromItsNotification(t *testing.T) {
 			a, _ := agentWithoutServer(t)
 			for _, more := range c.notified {
 				nextAction(a, "notify", append(append(more, roles...), "type=pre", "operation=promote")...)
-				require.False(t, idle(a.req))
+				require.False(t, idle(a.req.Request))
 				_, err := a.notify(t.Context())
 				require.NoError(t, err)
 			}
 			nextAction(a, "promote", append(roles, "stop_uname=c")...)
 			_, err := a.promote(t.Context())
 			require.Error(t, err, "there is no PostgreSQL")
-			assert.Equal(t, c.want, a.transition())
-			assert.Equal(t, c.doubt, a.stopsInDoubt)
-			assert.NoFileExists(t, a.stopsFile().path)
+			assert.Equal(t, c.want, a.req.transition())
+			assert.Equal(t, c.doubt, a.voter.stopsInDoubt)
+			assert.NoFileExists(t, a.voter.stopsFile().path)
 		})
 	}
 }
@@ -74,7 +74,7 @@ func TestAShutdownCheckpointIsNoProofIfThePrimaryMayBeFenced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := newTestAgent(map[string]string{})
 		a.db.(*fakeInstance).endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
-		a.stopsInDoubt = true
+		a.voter.stopsInDoubt = true
 		require.ErrorContains(t, decide(a, switchover), "may have been fenced")
 		cluster.private["a shutdown_lsn-pgsqld"] = "2#500"
 		assert.NoError(t, decide(a, switchover), "its own word is one")

@@ -18,48 +18,48 @@ import (
 // killWait is what killed processes get to end, or to be found in state D.
 const killWait = 10 * time.Second
 
-func (a *agent) hungFile() file { return a.file(".hung") }
+func (sto *storageWatch) hungFile() file { return sto.dir.file(".hung") }
 
 // storageHung says that a monitor has failed for the storage, and that no server has run well here since.
-func (a *agent) storageHung() bool {
-	_, err := a.host.Stat(a.hungFile().path)
+func (sto *storageWatch) storageHung() bool {
+	_, err := sto.host.Stat(sto.hungFile().path)
 	return err == nil
 }
 
 // storageHeard judges the storage of an instance that has answered. Only a primary has waiters.
-func (a *agent) storageHeard(ctx context.Context, status pg.Status) error {
-	return a.judgeStorage(ctx, storageLook{Written: status.Current.LSN, Waiters: a.db.WithSwitches(status.Waiters)})
+func (sto *storageWatch) storageHeard(ctx context.Context, status pg.Status) error {
+	return sto.judgeStorage(ctx, storageLook{Written: status.Current.LSN, Waiters: sto.db.WithSwitches(status.Waiters)})
 }
 
 // storageUnheard judges it by the processes alone: clients that hang soon take all connections. A server that merely refuses the
 // agent may be healthy beside one process that hangs, so there the WAL writer has to stand still, too.
-func (a *agent) storageUnheard(ctx context.Context, asked error, found pg.Processes) error {
-	if !a.req.RolePromoted() || found.Postmaster == 0 {
+func (sto *storageWatch) storageUnheard(ctx context.Context, asked error, found pg.Processes) error {
+	if !sto.req.RolePromoted() || found.Postmaster == 0 {
 		return nil
 	}
 	var look storageLook
-	switch waiters, walWriter := a.db.Blocked(found); {
+	switch waiters, walWriter := sto.db.Blocked(found); {
 	case pg.IsTimeout(asked):
 		look.Waiters = waiters
 	case walWriter != 0:
 		look = storageLook{Waiters: waiters, WALWriter: walWriter}
 	}
-	return a.judgeStorage(ctx, look)
+	return sto.judgeStorage(ctx, look)
 }
 
 // judgeStorage counts a look, shows a stall in the node's status, and returns the monitor's failure.
-func (a *agent) judgeStorage(ctx context.Context, look storageLook) error {
-	s := a.remembered().Stall.after(look, a.req.Interval+time.Since(a.req.Started))
-	a.remember(func(m *memory) { m.Stall = s })
-	v := judgeStall(s, a.req.Recurring() && s.lasts(hangs) && a.isReplaceable())
+func (sto *storageWatch) judgeStorage(ctx context.Context, look storageLook) error {
+	s := sto.state.get().Stall.after(look, sto.req.Interval+time.Since(sto.req.Started))
+	sto.state.update(func(m *storageState) { m.Stall = s })
+	v := judgeStall(s, sto.req.Recurring() && s.lasts(hangs) && sto.isReplaceable())
 	if v == stallFail {
-		_ = a.hungFile().replace(s) // without it the shutdown takes its timeouts, and the node is fenced
+		_ = sto.hungFile().replace(s) // without it the shutdown takes its timeouts, and the node is fenced
 		why := reasonStorage.With(hangs.span, s.Waiters[0].PID)
-		why.Help = fmt.Sprintf("%s; then crm_resource --cleanup -r %s --node %s", repairStorage, shell.Word(a.req.Instance), shell.Word(a.req.Node()))
-		a.trouble(ctx, ocf.Explain(why))
+		why.Help = fmt.Sprintf("%s; then crm_resource --cleanup -r %s --node %s", repairStorage, shell.Word(sto.req.Instance), shell.Word(sto.req.Node()))
+		sto.status.trouble(ctx, ocf.Explain(why))
 		return why
 	}
-	a.hungFile().remove()
+	sto.hungFile().remove()
 	if v == stallNone {
 		return nil
 	}
@@ -67,78 +67,78 @@ func (a *agent) judgeStorage(ctx context.Context, look storageLook) error {
 	if v == stallEndured {
 		next = "no standby can take over"
 	}
-	a.setStalled(election.StatusStorageHangs.Text(": the primary waits for its disk and writes no WAL; "+next) + ocf.HelpMark + repairStorage)
-	a.trouble(ctx, "")
+	sto.status.setStalled(election.StatusStorageHangs.Text(": the primary waits for its disk and writes no WAL; "+next) + ocf.HelpMark + repairStorage)
+	sto.status.trouble(ctx, "")
 	return nil
 }
 
 const repairStorage = "repair the storage (dmesg, multipath -ll), or thaw it (fsfreeze -u)"
 
 // isReplaceable says that the last monitors found a standby to promote, and that its election would need no vote of this node.
-func (a *agent) isReplaceable() bool {
-	m := a.lastScores()
-	if m.nobodyFollowed(a.req.Node()) {
+func (sto *storageWatch) isReplaceable() bool {
+	m := sto.scores.lastScores()
+	if m.nobodyFollowed(sto.req.Node()) {
 		return false
 	}
-	record, err := election.ParseRecord(a.lastSeen().Record)
-	return err != nil || !a.conf.SyncGuard || !record.Synchronous() || record.SettledBy(m.Ready)
+	record, err := election.ParseRecord(sto.records.lastSeen().Record)
+	return err != nil || !sto.conf.SyncGuard || !record.Synchronous() || record.SettledBy(m.Ready)
 }
 
 // killedRemain returns what is left of a killed server while its storage still hangs. It does not run, and keeps another from starting.
-func (a *agent) killedRemain() (pg.Processes, bool) {
-	if !a.storageHung() {
+func (sto *storageWatch) killedRemain() (pg.Processes, bool) {
+	if !sto.storageHung() {
 		return pg.Processes{}, false
 	}
-	found, err := a.db.Processes()
-	return found, err == nil && a.db.OnlyKilled(found)
+	found, err := sto.db.Processes()
+	return found, err == nil && sto.db.OnlyKilled(found)
 }
 
 // refuseHung is for a start.
-func (a *agent) refuseHung() error {
-	if found, remain := a.killedRemain(); remain {
+func (sto *storageWatch) refuseHung() error {
+	if found, remain := sto.killedRemain(); remain {
 		return reasonStorageStill.With(left(found))
 	}
-	a.hungFile().remove()
+	sto.hungFile().remove()
 	return nil
 }
 
 // killHung ends the server as a crash would. Any shutdown would wait for the storage.
-func (a *agent) killHung(ctx context.Context) error {
+func (sto *storageWatch) killHung(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, killWait)
 	defer cancel()
 	err := poll(ctx, pollEvery, func() (bool, error) {
-		found, err := a.db.Processes()
+		found, err := sto.db.Processes()
 		switch {
 		case err != nil:
 			return false, err
 		case !found.Running():
 			return true, nil
-		case a.db.OnlyKilled(found):
-			a.log.Warnf("PostgreSQL is killed, and these end only when its storage answers: %s", left(found))
+		case sto.db.OnlyKilled(found):
+			sto.log.Warnf("PostgreSQL is killed, and these end only when its storage answers: %s", left(found))
 			return true, nil
 		}
-		return false, a.db.KillAll(found)
+		return false, sto.db.KillAll(found)
 	})
 	if err != nil {
-		return a.notDown()
+		return sto.server.notDown()
 	}
 	return nil
 }
 
 // demoteHung leaves no standby. If no stop follows, it fails, so that one does.
 func (a *agent) demoteHung(ctx context.Context) (ocf.ExitCode, error) {
-	err := sideBySide(func() { a.forgetEnd(ctx) }, func() error { return a.killHung(ctx) })
+	err := sideBySide(func() { a.ballots.forgetEnd(ctx) }, func() error { return a.storage.killHung(ctx) })
 	switch {
 	case err != nil:
 		return refuse(err)
-	case !a.stoppedNext():
+	case !a.req.stoppedNext():
 		return refuse(reasonStorageStill.With("it was killed"))
 	}
 	return ocf.Success, nil
 }
 
 func (a *agent) stopHung(ctx context.Context) (ocf.ExitCode, error) {
-	if err := a.killHung(ctx); err != nil {
+	if err := a.storage.killHung(ctx); err != nil {
 		return refuse(err)
 	}
 	a.retire(ctx)
@@ -151,4 +151,4 @@ type storageState struct {
 }
 
 // isStalled reports whether more than one monitor in a row has found the storage standing still.
-func (a *agent) isStalled() bool { return a.remembered().Stall.Looks >= 2 }
+func (sto *storageWatch) isStalled() bool { return sto.state.get().Stall.Looks >= 2 }

@@ -17,33 +17,33 @@ import (
 const storeWait = 2 * time.Second
 
 // stored is what this node has on its disk. A file that cannot be read counts as none.
-func (a *agent) stored() election.Stored {
-	s, err := a.disk.Read()
+func (rec *recordKeeper) stored() election.Stored {
+	s, err := rec.disk.Read()
 	if err != nil {
-		a.log.Debugf("this node's own copy of the record cannot be read: %v", err)
+		rec.log.Debugf("this node's own copy of the record cannot be read: %v", err)
 	}
 	return s
 }
 
 // store changes it, and returns when that is flushed. The first start after a boot also has it copied, so that no monitor reads the disk.
 // After an error the result is what should have been stored.
-func (a *agent) store(ctx context.Context, change func(election.Stored) election.Stored) (after election.Stored, err error) {
+func (rec *recordKeeper) store(ctx context.Context, change func(election.Stored) election.Stored) (after election.Stored, err error) {
 	ctx, cancel := context.WithTimeout(ctx, storeWait)
 	defer cancel()
 	var last error
 	err = poll(ctx, pollEvery, func() (bool, error) {
-		before := a.stored()
+		before := rec.stored()
 		after, last = change(before), nil
-		if from, to := recordfile.Encode(before), recordfile.Encode(after); (from != to || !a.disk.IsCopied() && a.req.Action == metadata.Start) && a.req.Node() != "" { // a person's call changes nothing
-			if last = a.disk.Replace(ctx, from, to); last == nil {
-				a.remember(func(m *memory) { m.Unstored = "" })
+		if from, to := recordfile.Encode(before), recordfile.Encode(after); (from != to || !rec.disk.IsCopied() && rec.req.Action == metadata.Start) && rec.req.Node() != "" { // a person's call changes nothing
+			if last = rec.disk.Replace(ctx, from, to); last == nil {
+				rec.state.update(func(m *recordState) { m.Unstored = "" })
 			}
 		}
 		return !errors.Is(last, recordfile.ErrChanged), nil
 	})
 	if err = cmp.Or(last, err); err != nil {
 		err = fmt.Errorf("this node cannot store the record on its disk: %w", err)
-		a.remember(func(m *memory) { m.Unstored = err.Error() })
+		rec.state.update(func(m *recordState) { m.Unstored = err.Error() })
 		return after, err
 	}
 	return after, nil
@@ -51,18 +51,18 @@ func (a *agent) store(ctx context.Context, change func(election.Stored) election
 
 // storeOrWarn is store for what a list that the agent keeps relies on. With the administrator's own list an election loses
 // nothing for want of it, as long as the CIB keeps the record.
-func (a *agent) storeOrWarn(ctx context.Context, change func(election.Stored) election.Stored) (election.Stored, error) {
-	s, err := a.store(ctx, change)
-	if err != nil && (!a.keepsList() || !a.conf.SyncGuard) {
-		a.log.Warnf("only the CIB keeps the cluster's record here: %v", err)
+func (rec *recordKeeper) storeOrWarn(ctx context.Context, change func(election.Stored) election.Stored) (election.Stored, error) {
+	s, err := rec.store(ctx, change)
+	if err != nil && (!rec.keepsList() || !rec.conf.SyncGuard) {
+		rec.log.Warnf("only the CIB keeps the cluster's record here: %v", err)
 		return s, nil
 	}
 	return s, err
 }
 
 // storeTrouble is the node's status while it cannot store the record, and gives no vote for that reason; otherwise it is empty.
-func (a *agent) storeTrouble() string {
-	if why := a.remembered().Unstored; why != "" && a.keepsList() {
+func (rec *recordKeeper) storeTrouble() string {
+	if why := rec.state.get().Unstored; why != "" && rec.keepsList() {
 		return "gives no vote" + ocf.HelpMark + "repair this: " + why
 	}
 	return ""

@@ -16,25 +16,25 @@ import (
 
 // refuseSuperseded ends a primary that the record shows to be replaced. It does not wait for Pacemaker, which may have demoted
 // the successor, and would let clients go on writing here through a round of notifications.
-func (a *agent) refuseSuperseded(ctx context.Context, status pg.Status) error {
-	self := a.req.Node()
-	if !a.isPromoted() {
+func (pm *primaryMonitor) refuseSuperseded(ctx context.Context, status pg.Status) error {
+	self := pm.req.Node()
+	if !pm.req.isPromoted() {
 		return nil
 	}
 	wait, cancel := context.WithTimeout(ctx, supersededWait)
 	defer cancel()
-	record, err := a.recordNow(wait)
+	record, err := pm.records.recordNow(wait)
 	if err != nil {
 		return nil //nolint:nilerr // the record is not written either without being read
 	}
-	h, err := a.db.History(status.Current.Timeline)
+	h, err := pm.db.History(status.Current.Timeline)
 	if err != nil {
 		h = wal.History{Timeline: status.Current.Timeline}
 	}
 	if !record.Replaces(self, h) {
 		return nil
 	}
-	err = sideBySide(func() { a.disqualify(ctx) }, func() error { return a.db.Shutdown(ctx, pg.Immediate) })
+	err = sideBySide(func() { pm.scores.disqualify(ctx) }, func() error { return pm.db.Shutdown(ctx, pg.Immediate) })
 	return reasonSuperseded.Because(err, record.Successor(), h.Timeline)
 }
 
@@ -46,29 +46,29 @@ var errSuperseded = errors.New("the cluster's record names a later primary")
 
 // settleTwoPrimaries is for the notification before one of two primaries is demoted. The successor writes its record back, should
 // the CIB have the old primary's, and the old one gives up.
-func (a *agent) settleTwoPrimaries(ctx context.Context) error {
-	if n := a.req.Notify; len(n.Promoted) < 2 || !slices.Contains(n.Promoted, a.req.Node()) {
+func (pm *primaryMonitor) settleTwoPrimaries(ctx context.Context) error {
+	if n := pm.req.Notify; len(n.Promoted) < 2 || !slices.Contains(n.Promoted, pm.req.Node()) {
 		return nil
 	}
-	defer a.expireRecord() // the next monitor looks again
-	if err := a.lookAtRecord(ctx); err != nil {
+	defer pm.records.expireRecord() // the next monitor looks again
+	if err := pm.records.lookAtRecord(ctx); err != nil {
 		return err
 	}
 	wait, cancel := context.WithTimeout(ctx, roleWait)
 	defer cancel()
-	status, err := a.ask(wait)
+	status, err := pm.server.ask(wait)
 	if err != nil || status.InRecovery {
 		return nil //nolint:nilerr // its monitor tells
 	}
-	return a.refuseSuperseded(ctx, status)
+	return pm.refuseSuperseded(ctx, status)
 }
 
 // oldPrimaryAnswers is the reason for which a standby may not connect: primary_conninfo leads to a primary on a timeline that the
 // cluster has left. silent says that no server was reached, so that this may be so a moment later.
-func (a *agent) oldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) (silent bool, reason error) {
+func (dv *divergenceJudge) oldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) (silent bool, reason error) {
 	ctx, cancel := context.WithTimeout(ctx, watchWait)
 	defer cancel()
-	s, err := a.db.FirstServer(ctx)
+	s, err := dv.db.FirstServer(ctx)
 	if err == nil && s.Primary && record.HasLeft(s.Timeline, promoted...) {
 		return false, reasonOldPrimaryAnswers.With(s.Address, s.Timeline)
 	}
@@ -77,54 +77,54 @@ func (a *agent) oldPrimaryAnswers(ctx context.Context, record *election.Record, 
 
 // refuseOldPrimary is for a start. A standby that has something of the cluster's timeline is safe: PostgreSQL does not stream
 // from a primary that is behind.
-func (a *agent) refuseOldPrimary(ctx context.Context, control pg.ControlData) error {
-	if a.req.Node() == "" {
+func (dv *divergenceJudge) refuseOldPrimary(ctx context.Context, control pg.ControlData) error {
+	if dv.req.Node() == "" {
 		return nil
 	}
-	record, err := a.recordSoon(ctx)
+	record, err := dv.records.recordSoon(ctx)
 	if err != nil {
-		record = a.stored().Record
+		record = dv.records.stored().Record
 	}
-	promoted := without(a.req.Notify.Promoted, a.req.Node())
+	promoted := without(dv.req.Notify.Promoted, dv.req.Node())
 	if !record.HasLeft(control.LatestTimeline(), promoted...) {
 		return nil
 	}
-	_, reason := a.oldPrimaryAnswers(ctx, record, promoted...)
+	_, reason := dv.oldPrimaryAnswers(ctx, record, promoted...)
 	if reason != nil {
-		a.trouble(ctx, ocf.Explain(reason))
+		dv.status.trouble(ctx, ocf.Explain(reason))
 	}
 	return reason
 }
 
 // mayMeetOldPrimary is for a halted WAL receiver: the cluster has left its timeline, and the old primary answers, or may.
-func (a *agent) mayMeetOldPrimary(ctx context.Context) (answers, may bool) {
-	record, err := a.recordSoon(ctx)
+func (dv *divergenceJudge) mayMeetOldPrimary(ctx context.Context) (answers, may bool) {
+	record, err := dv.records.recordSoon(ctx)
 	if err != nil || record == nil {
 		return false, false
 	}
-	control, err := a.db.Control(ctx)
+	control, err := dv.db.Control(ctx)
 	if err != nil || !record.HasLeft(control.LatestTimeline()) {
 		return false, false
 	}
-	silent, reason := a.oldPrimaryAnswers(ctx, record)
+	silent, reason := dv.oldPrimaryAnswers(ctx, record)
 	return reason != nil, silent || reason != nil
 }
 
 // haltOnLeftTimeline halts a WAL receiver that is sent WAL from beyond the place at which the cluster has left its timeline, and
 // says whether it was so. It has met the old primary after all: the monitors compare it with the new one.
-func (a *agent) haltOnLeftTimeline(ctx context.Context, record *election.Record, status pg.Status) bool {
+func (hd *receiverHold) haltOnLeftTimeline(ctx context.Context, record *election.Record, status pg.Status) bool {
 	if record == nil || status.Receiver.End == nil {
 		return false
 	}
 	left, found := record.History.SwitchPoint(status.Receiver.Timeline)
-	if !found || *status.Receiver.End <= left || a.note(promise{Given: a.host.Now(), Diverged: true}) != nil {
+	if !found || *status.Receiver.End <= left || hd.note(promise{Given: hd.host.Now(), Diverged: true}) != nil {
 		return false
 	}
-	_, err := a.db.HaltReceiver(ctx)
-	a.log.Warnf("this standby is sent WAL of timeline %d beyond %s, where the cluster has left it: its WAL receiver is halted", status.Receiver.Timeline, left)
+	_, err := hd.db.HaltReceiver(ctx)
+	hd.log.Warnf("this standby is sent WAL of timeline %d beyond %s, where the cluster has left it: its WAL receiver is halted", status.Receiver.Timeline, left)
 	if err != nil {
-		a.promises().remove() // the next monitor tries again
-		a.log.Infof("the WAL receiver goes on: %v", err)
+		hd.promises().remove() // the next monitor tries again
+		hd.log.Infof("the WAL receiver goes on: %v", err)
 	}
 	return true
 }

@@ -73,17 +73,17 @@ type syncrepState struct {
 
 // keepsList says whether the setting is the agent's. A wrong value of the parameter changes nothing: replication that the record
 // calls asynchronous stays so, and any other keeps all its safeguards, with the list as it is (mayChangeList).
-func (a *agent) keepsList() bool {
-	if a.conf.syncUnknown() {
-		record := a.stored().Record
+func (rec *recordKeeper) keepsList() bool {
+	if rec.conf.syncUnknown() {
+		record := rec.stored().Record
 		return record == nil || record.Synchronous()
 	}
-	return a.conf.Sync != ""
+	return rec.conf.Sync != ""
 }
 
 // ruleOf reads the setting of a primary.
-func (a *agent) ruleOf(setting, primary string, nodes, connected []string) (election.Rule, error) {
-	if a.keepsList() {
+func (sy *listKeeper) ruleOf(setting, primary string, nodes, connected []string) (election.Rule, error) {
+	if sy.records.keepsList() {
 		return election.KeptRule(setting, primary, nodes, connected)
 	}
 	return election.RuleFor(setting, primary, nodes, connected)
@@ -91,31 +91,31 @@ func (a *agent) ruleOf(setting, primary string, nodes, connected []string) (elec
 
 // nextRule is whom commits are to wait for, given the rule in force. stopped are nodes whose standby has just been
 // stopped, and is not started again.
-func (a *agent) nextRule(ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string) (election.Rule, error) {
-	m := a.remembered()
+func (sy *listKeeper) nextRule(ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string) (election.Rule, error) {
+	m := sy.state.get()
 	ready := nearlyThere(status)
-	seen := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") + a.conf.SyncStandbys
+	seen := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") + sy.conf.SyncStandbys
 	listed, pause := have.Listed(), changedEvery
-	wished := a.conf.wish.Rule(self, ready).Of
+	wished := sy.conf.wish.Rule(self, ready).Of
 	if len(wished) == len(listed) && !slices.ContainsFunc(wished, func(n string) bool { return !slices.Contains(listed, n) }) {
 		pause = listEvery
 	}
-	if len(stopped) == 0 && m.ListSeen == seen && system.Within(a.host, m.ListLooked, pause) {
+	if len(stopped) == 0 && m.ListSeen == seen && system.Within(sy.host, m.ListLooked, pause) {
 		return have, nil
 	}
-	c, err := a.company(ctx, self, ready, have, stopped)
+	c, err := sy.company(ctx, self, ready, have, stopped)
 	if err != nil {
 		return have, err
 	}
-	a.remember(func(m *memory) { m.ListSeen, m.ListLooked = seen, a.host.Now() })
-	known, err := a.allKnowList(ctx, c.Streams)
+	sy.state.update(func(m *syncrepState) { m.ListSeen, m.ListLooked = seen, sy.host.Now() })
+	known, err := sy.allKnowList(ctx, c.Streams)
 	if err != nil || !known {
 		return have, err
 	}
 	c.IsAlone = have.IsAlone() && record.Alone()
 	want := c.Rule()
 	if !have.Same(want) { // if this action does not get that far, the next one is not to take the record back
-		a.remember(func(m *memory) { m.ListSeen = "" })
+		sy.state.update(func(m *syncrepState) { m.ListSeen = "" })
 	}
 	return want, nil
 }
@@ -131,48 +131,48 @@ func nearlyThere(status pg.Status) (names []string) {
 }
 
 // company asks Pacemaker who is there.
-func (a *agent) company(ctx context.Context, self string, ready []string, have election.Rule, stopped []string) (c election.Company, err error) {
-	s, err := a.crm.State(ctx)
+func (sy *listKeeper) company(ctx context.Context, self string, ready []string, have election.Rule, stopped []string) (c election.Company, err error) {
+	s, err := sy.crm.State(ctx)
 	if err != nil {
 		return c, err
 	}
-	c = election.Company{Primary: self, Listed: have.Listed(), Wish: a.conf.wish, Prefer: a.conf.mayPrefer()}
-	before, since := a.remembered().ListStopped, map[string]time.Time{}
-	for _, node := range a.standbyNodes(s, self, c.Listed...) {
+	c = election.Company{Primary: self, Listed: have.Listed(), Wish: sy.conf.wish, Prefer: sy.conf.mayPrefer()}
+	before, since := sy.state.get().ListStopped, map[string]time.Time{}
+	for _, node := range sy.standbyNodes(s, self, c.Listed...) {
 		c.Others = append(c.Others, node.Name)
 		switch {
 		case !node.IsKnown():
 		case !node.Online:
 			c.Away = append(c.Away, node.Name)
-		case !s.IsStopped(a.req.Instance, node.Name):
+		case !s.IsStopped(sy.req.Instance, node.Name):
 			if slices.Contains(ready, node.Name) {
 				c.Streams = append(c.Streams, node.Name)
 			}
 		default:
 			first, seen := before[node.Name]
 			if !seen {
-				first = a.host.Now()
+				first = sy.host.Now()
 			}
 			since[node.Name] = first
-			if slices.Contains(stopped, node.Name) || !system.Within(a.host, first, stoppedWait) {
+			if slices.Contains(stopped, node.Name) || !system.Within(sy.host, first, stoppedWait) {
 				c.Away = append(c.Away, node.Name)
 			}
 		}
 	}
-	a.remember(func(m *memory) { m.ListStopped = since })
-	c.Sure = !a.conf.syncUnknown() && a.noneComesBackUnknowing(ctx, s) // only a value that was understood lets commits wait for fewer
+	sy.state.update(func(m *syncrepState) { m.ListStopped = since })
+	c.Sure = !sy.conf.syncUnknown() && sy.noneComesBackUnknowing(ctx, s) // only a value that was understood lets commits wait for fewer
 	return c, nil
 }
 
 // standbyNodes are the others that may run an instance: not one that is there for the quorum only. One that commits wait for is
 // a standby's, also while a constraint keeps PostgreSQL from it, as during a rejoin.
-func (a *agent) standbyNodes(s crm.State, self string, listed ...string) []crm.Node {
+func (sy *listKeeper) standbyNodes(s crm.State, self string, listed ...string) []crm.Node {
 	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return n.Name == self || n.Remote })
 	allowed := slices.DeleteFunc(slices.Clone(others), func(n crm.Node) bool {
-		_, runs := s.On(a.req.Instance, n.Name)
-		return a.isBanned(s, n.Name) && !runs && !slices.Contains(listed, n.Name)
+		_, runs := s.On(sy.req.Instance, n.Name)
+		return sy.peers.isBanned(s, n.Name) && !runs && !slices.Contains(listed, n.Name)
 	})
-	if len(allowed) < a.conf.wish.Need { // a ban does not lower the number that is wished for
+	if len(allowed) < sy.conf.wish.Need { // a ban does not lower the number that is wished for
 		return others
 	}
 	return allowed
@@ -180,7 +180,7 @@ func (a *agent) standbyNodes(s crm.State, self string, listed ...string) []crm.N
 
 // noneComesBackUnknowing says whether a node that is away can neither run on, nor have a quorum without any that is here now: it would go by its
 // own copy of the record.
-func (a *agent) noneComesBackUnknowing(ctx context.Context, s crm.State) bool {
+func (sy *listKeeper) noneComesBackUnknowing(ctx context.Context, s crm.State) bool {
 	if !s.Fencing || !s.Settled() {
 		return false
 	}
@@ -193,91 +193,91 @@ func (a *agent) noneComesBackUnknowing(ctx context.Context, s crm.State) bool {
 	if here*2 > s.Members() {
 		return true
 	}
-	q, err := a.crm.Quorum(ctx)
+	q, err := sy.crm.Quorum(ctx)
 	return err == nil && q.Has(crm.FlagWaitForAll)
 }
 
 // allKnowList says whether the agents of these nodes know the parameter. The list is left as it is until they do: an
 // older one that is promoted would leave the setting to the administrator.
-func (a *agent) allKnowList(ctx context.Context, nodes []string) (bool, error) {
-	told, err := a.crm.PrivateOfAll(ctx, a.attribute(attrKeepsList))
+func (sy *listKeeper) allKnowList(ctx context.Context, nodes []string) (bool, error) {
+	told, err := sy.crm.PrivateOfAll(ctx, sy.req.attribute(attrKeepsList))
 	if err != nil {
 		return false, err
 	}
 	untold := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return told[n] != "" })
-	m := a.remembered()
+	m := sy.state.get()
 	switch {
 	case len(untold) == 0:
-		a.remember(func(m *memory) { m.ListUntold, m.ListUntoldSaid = time.Time{}, false })
+		sy.state.update(func(m *syncrepState) { m.ListUntold, m.ListUntoldSaid = time.Time{}, false })
 		return true, nil
 	case m.ListUntold.IsZero():
-		a.remember(func(m *memory) { m.ListUntold = a.host.Now() })
-	case !system.Within(a.host, m.ListUntold, untoldWait) && !m.ListUntoldSaid:
-		a.log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync", strings.Join(untold, " and "))
-		a.remember(func(m *memory) { m.ListUntoldSaid = true })
+		sy.state.update(func(m *syncrepState) { m.ListUntold = sy.host.Now() })
+	case !system.Within(sy.host, m.ListUntold, untoldWait) && !m.ListUntoldSaid:
+		sy.log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync", strings.Join(untold, " and "))
+		sy.state.update(func(m *syncrepState) { m.ListUntoldSaid = true })
 	}
 	return false, nil
 }
 
 // staysAsynchronous says whether asynchronous replication goes on as before the parameter was set: until the agents of the standbys
 // know it. The record would call this primary alone, and no other node could be promoted.
-func (a *agent) staysAsynchronous(ctx context.Context, status pg.Status, record *election.Record) bool {
+func (sy *listKeeper) staysAsynchronous(ctx context.Context, status pg.Status, record *election.Record) bool {
 	if status.SynchronousStandbyNames != "" || record.Synchronous() {
 		return false
 	}
-	known, err := a.allKnowList(ctx, nearlyThere(status))
+	known, err := sy.allKnowList(ctx, nearlyThere(status))
 	return err != nil || !known
 }
 
 // keepList brings the record and the setting up to date, in the order that loses nothing.
-func (a *agent) keepList(ctx context.Context, self string, status pg.Status, h wal.History, present *election.Record, stopped []string) error {
-	nodes := a.lastScores().Nodes
-	have, err := a.ruleOf(status.SynchronousStandbyNames, self, nodes, synchronous(status.Standbys))
+func (sy *listKeeper) keepList(ctx context.Context, self string, status pg.Status, h wal.History, present *election.Record, stopped []string) error {
+	nodes := sy.scores.lastScores().Nodes
+	have, err := sy.ruleOf(status.SynchronousStandbyNames, self, nodes, synchronous(status.Standbys))
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	want, asked, free := have, error(nil), a.mayChangeList(ctx, have)
+	want, asked, free := have, error(nil), sy.mayChangeList(ctx, have)
 	if free {
-		want, asked = a.nextRule(ctx, self, status, present, have, stopped)
+		want, asked = sy.nextRule(ctx, self, status, present, have, stopped)
 	}
 	if asked != nil { // the record is kept all the same
 		asked = fmt.Errorf("it is not known which standbys there are: %w", asked)
 	}
-	m, heldAt := a.remembered(), a.lastSeen().RuleHeldAt
+	m, heldAt := sy.state.get(), sy.records.lastSeen().RuleHeldAt
 	record, begins := reignOf(present, self, h, have)
 	at := flushed(status.Standbys, h.Parent().End)
 	at[self] = status.Current.LSN
-	record, changed := record.Keep(have, want, a.heldSince(ctx, record, have), at)
+	record, changed := record.Keep(have, want, sy.heldSince(ctx, record, have), at)
 	if changed = changed || begins || record.Revision == 0; changed {
-		record.AloneSince = aloneSince(record, a.host.Now())
-		if err := a.writeRecord(ctx, present, &record, have.Loosens(want)); err != nil {
+		record.AloneSince = aloneSince(record, sy.host.Now())
+		if err := sy.records.writeRecord(ctx, present, &record, have.Loosens(want)); err != nil {
 			return err
 		}
 	}
-	if err := a.vouch(ctx, record); err != nil {
+	if err := sy.records.vouch(ctx, record); err != nil {
 		return err
 	}
 	if have.Same(want) {
 		switch {
 		case m.ListChanging, // what was written then would come into force with any reload
-			free && a.otherOrder(status.SynchronousStandbyNames, want):
-			asked = errors.Join(asked, a.changeList(ctx, want))
+			free && sy.otherOrder(status.SynchronousStandbyNames, want):
+			asked = errors.Join(asked, sy.changeList(ctx, want))
 		case !changed && heldAt == 0:
-			asked = errors.Join(asked, a.noteListHeld(ctx))
+			asked = errors.Join(asked, sy.noteListHeld(ctx))
 		}
 		return asked
 	}
-	return a.moveList(ctx, record, have, want)
+	return sy.moveList(ctx, record, have, want)
 }
 
 // heldSince is the place in the WAL from which on commits have gone by the list; zero keeps the earlier rules in the record. That
 // the primary was alone stays there until a standby is unbroken: no election would do without the primary before.
-func (a *agent) heldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
-	at := a.lastSeen().RuleHeldAt
+func (sy *listKeeper) heldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
+	at := sy.records.lastSeen().RuleHeldAt
 	if at == 0 || !record.Alone() || have.IsAlone() {
 		return at
 	}
-	known, err := a.published(ctx)
+	known, err := sy.records.published(ctx)
 	if err != nil || !slices.ContainsFunc(have.Of, func(node string) bool { k, tells := known[node]; return !tells || k.Unbroken }) {
 		return 0
 	}
@@ -286,46 +286,46 @@ func (a *agent) heldSince(ctx context.Context, record election.Record, have elec
 
 // mayChangeList says no to parameters that cannot be read, unless the primary is alone. Any standby is better than none, so the
 // list is kept as by default from then on.
-func (a *agent) mayChangeList(ctx context.Context, have election.Rule) bool {
-	a.remember(func(m *memory) { m.ListByDefault = a.conf.listUnknown() && (m.ListByDefault || have.IsAlone()) })
-	return (!a.conf.listUnknown() || a.remembered().ListByDefault) && !a.stillFixed(ctx)
+func (sy *listKeeper) mayChangeList(ctx context.Context, have election.Rule) bool {
+	sy.state.update(func(m *syncrepState) { m.ListByDefault = sy.conf.listUnknown() && (m.ListByDefault || have.IsAlone()) })
+	return (!sy.conf.listUnknown() || sy.state.get().ListByDefault) && !sy.stillFixed(ctx)
 }
 
 // otherOrder says that a setting has the right standbys, and not the method or the order that is wished for.
-func (a *agent) otherOrder(setting string, want election.Rule) bool {
+func (sy *listKeeper) otherOrder(setting string, want election.Rule) bool {
 	found, _ := election.ParseWish(setting) // the caller has read it
-	matters := a.conf.wish.IsSet() || found.Priority && len(want.Of) > 1
-	return matters && a.remembered().ListUntold.IsZero() && len(want.Of) > 0 && setting != a.conf.wish.Setting(want)
+	matters := sy.conf.wish.IsSet() || found.Priority && len(want.Of) > 1
+	return matters && sy.state.get().ListUntold.IsZero() && len(want.Of) > 0 && setting != sy.conf.wish.Setting(want)
 }
 
 // moveList changes a primary's setting when the record knows both rules. A looser one waits until no election can go by the older
 // rule alone: the standbys confirm with their next monitor, and a later monitor here comes back to it.
-func (a *agent) moveList(ctx context.Context, record election.Record, have, want election.Rule) error {
+func (sy *listKeeper) moveList(ctx context.Context, record election.Record, have, want election.Rule) error {
 	failpoint.Hit("monitor-list")
 	if have.Loosens(want) {
-		if confirmed, err := a.confirmed(ctx, record, have, want); !confirmed {
+		if confirmed, err := sy.confirmed(ctx, record, have, want); !confirmed {
 			return err
 		}
-		if err := a.knownEverywhere(ctx, record.String()); err != nil {
+		if err := sy.records.knownEverywhere(ctx, record.String()); err != nil {
 			return err
 		}
-		if err := a.makeLasting(ctx, record); err != nil {
+		if err := sy.makeLasting(ctx, record); err != nil {
 			return err
 		}
 	}
-	a.remember(func(m *memory) { m.ListAwaited = time.Time{} })
-	return a.changeList(ctx, want)
+	sy.state.update(func(m *syncrepState) { m.ListAwaited = time.Time{} })
+	return sy.changeList(ctx, want)
 }
 
 // makeLasting stores a proposed record, and has the CIB outrank any that a node may bring back, for the sake of older agents,
 // which store nothing. Pacemaker saves that with the next change only, so the record is written once more. It must not come
 // earlier: the CIB of a primary that is cut off would replace what the administrator has changed since.
-func (a *agent) makeLasting(ctx context.Context, proposed election.Record) error {
-	if err := a.crm.PreferThisCIB(ctx); err != nil {
+func (sy *listKeeper) makeLasting(ctx context.Context, proposed election.Record) error {
+	if err := sy.crm.PreferThisCIB(ctx); err != nil {
 		return err
 	}
 	again := proposed
-	return a.writeRecord(ctx, &proposed, &again, false)
+	return sy.records.writeRecord(ctx, &proposed, &again, false)
 }
 
 // reignOf is the record of this primary's timeline, and whether it is a new one.
@@ -349,106 +349,106 @@ func aloneSince(r election.Record, now time.Time) uint64 {
 
 // knownEverywhere says whether every node of the partition has the record in its own copy of the CIB. It is all that a node with
 // an older agent goes by.
-func (a *agent) knownEverywhere(ctx context.Context, record string) error {
-	members, err := a.crm.Members(ctx)
+func (rec *recordKeeper) knownEverywhere(ctx context.Context, record string) error {
+	members, err := rec.crm.Members(ctx)
 	if err != nil {
 		return err
 	}
-	return forEach(members, func(node string) error { return a.hasCopy(ctx, node, record) })
+	return forEach(members, func(node string) error { return rec.hasCopy(ctx, node, record) })
 }
 
 // setList changes the setting of this node's instance.
-func (a *agent) setList(ctx context.Context, want election.Rule) error {
-	return a.setSetting(ctx, a.conf.wish.Setting(want))
+func (sy *listKeeper) setList(ctx context.Context, want election.Rule) error {
+	return sy.setSetting(ctx, sy.conf.wish.Setting(want))
 }
 
 const listSetting = "synchronous_standby_names"
 
-func (a *agent) setSetting(ctx context.Context, value string) error {
-	conn, err := a.db.Connect(ctx)
+func (sy *listKeeper) setSetting(ctx context.Context, value string) error {
+	conn, err := sy.db.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
-	return a.managedList().change(ctx, conn, value)
+	return sy.managedList().change(ctx, conn, value)
 }
 
 // managedList is the setting that the agent keeps.
-func (a *agent) managedList() managedSetting {
-	return managedSetting{name: listSetting, parameter: metadata.Sync, log: a.log, last: field(a.sectionOfList(), func(s *syncrepState) *managedValue { return &s.ListManaged })}
+func (sy *listKeeper) managedList() managedSetting {
+	return managedSetting{name: listSetting, parameter: metadata.Sync, log: sy.log, last: field(sy.state, func(s *syncrepState) *managedValue { return &s.ListManaged })}
 }
 
 // watchList notices a list that somebody else has changed. A standby then sets its own again, as a primary does anyway.
-func (a *agent) watchList(status pg.Status) {
+func (sy *listKeeper) watchList(status pg.Status) {
 	switch {
-	case !a.keepsList():
-		a.remember(func(m *memory) { m.ListManaged = managedValue{} })
-	case a.managedList().overwritten(status.SynchronousStandbyNames):
-		a.remember(func(m *memory) { m.ListReady = false })
+	case !sy.records.keepsList():
+		sy.state.update(func(m *syncrepState) { m.ListManaged = managedValue{} })
+	case sy.managedList().overwritten(status.SynchronousStandbyNames):
+		sy.state.update(func(m *syncrepState) { m.ListReady = false })
 	}
 }
 
 // stillFixed says whether it is in vain to change the setting. PostgreSQL is asked only after a change has failed.
-func (a *agent) stillFixed(ctx context.Context) bool {
-	m := a.remembered()
-	return system.Within(a.host, m.ListFixed, fixedFor) || (m.ListChanging || !m.ListFixed.IsZero()) && a.isListFixed(ctx)
+func (sy *listKeeper) stillFixed(ctx context.Context) bool {
+	m := sy.state.get()
+	return system.Within(sy.host, m.ListFixed, fixedFor) || (m.ListChanging || !m.ListFixed.IsZero()) && sy.isListFixed(ctx)
 }
 
 // isListFixed asks PostgreSQL whether its command line has the setting, which outweighs whatever the agent changes.
-func (a *agent) isListFixed(ctx context.Context) bool {
-	found, err := a.db.Checkup(ctx)
+func (sy *listKeeper) isListFixed(ctx context.Context) bool {
+	found, err := sy.db.Checkup(ctx)
 	if err != nil {
 		return false
 	}
 	if found.Places[listSetting] != metadata.StartOpts {
-		a.remember(func(m *memory) { m.ListFixed = time.Time{} })
+		sy.state.update(func(m *syncrepState) { m.ListFixed = time.Time{} })
 		return false
 	}
 	// What was written in vain would come into force at a start without the option, and the record would not know it.
-	if a.setSetting(ctx, found.Settings[listSetting]) != nil {
+	if sy.setSetting(ctx, found.Settings[listSetting]) != nil {
 		return false
 	}
-	if a.remembered().ListFixed.IsZero() {
-		a.log.Infof("synchronous_standby_names is left as it is: start_opts sets it; pgsqlms status says what to do")
+	if sy.state.get().ListFixed.IsZero() {
+		sy.log.Infof("synchronous_standby_names is left as it is: start_opts sets it; pgsqlms status says what to do")
 	}
-	a.remember(func(m *memory) { m.ListFixed, m.ListChanging = a.host.Now(), false })
+	sy.state.update(func(m *syncrepState) { m.ListFixed, m.ListChanging = sy.host.Now(), false })
 	return true
 }
 
 // noteListHeld remembers a place in the WAL that was reached when commits went by the list.
-func (a *agent) noteListHeld(ctx context.Context) error {
-	conn, err := a.db.Connect(ctx)
+func (sy *listKeeper) noteListHeld(ctx context.Context) error {
+	conn, err := sy.db.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	at, err := conn.CommitsWaitFrom(ctx)
-	a.setRuleHeldAt(at)
+	sy.records.setRuleHeldAt(at)
 	return err
 }
 
 // changeList is setList for a primary. What is remembered is written first: if this action is killed, the next one must not
 // take a place for held that was reached before the change.
-func (a *agent) changeList(ctx context.Context, want election.Rule) error {
-	a.setRuleHeldAt(0)
-	a.rememberNow(func(m *memory) { m.ListSeen, m.ListChanging = "", true })
-	if err := a.setList(ctx, want); err != nil {
+func (sy *listKeeper) changeList(ctx context.Context, want election.Rule) error {
+	sy.records.setRuleHeldAt(0)
+	sy.state.save(func(m *syncrepState) { m.ListSeen, m.ListChanging = "", true })
+	if err := sy.setList(ctx, want); err != nil {
 		return err
 	}
-	a.remember(func(m *memory) { m.ListChanging = false })
+	sy.state.update(func(m *syncrepState) { m.ListChanging = false })
 	failpoint.Hit("monitor-listed")
 	if want.IsAlone() {
-		a.log.Warnf("no standby is left to confirm commits, and this primary goes on alone: no other node can be promoted until one has caught up")
+		sy.log.Warnf("no standby is left to confirm commits, and this primary goes on alone: no other node can be promoted until one has caught up")
 	} else {
-		a.log.Infof("commits wait for %d of %s", want.Need, strings.Join(want.Of, ", "))
+		sy.log.Infof("commits wait for %d of %s", want.Need, strings.Join(want.Of, ", "))
 	}
 	return nil
 }
 
 // afterStop is for the primary: commits need not wait any longer for a standby that was stopped or lost.
-func (a *agent) afterStop(ctx context.Context) error {
-	n, self := a.req.Notify, a.req.Node()
-	if !a.keepsList() || !slices.Contains(n.Promoted, self) || slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
+func (sy *listKeeper) afterStop(ctx context.Context) error {
+	n, self := sy.req.Notify, sy.req.Node()
+	if !sy.records.keepsList() || !slices.Contains(n.Promoted, self) || slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
 		return nil
 	}
 	stopped := slices.DeleteFunc(slices.Clone(n.Stop), func(node string) bool { return slices.Contains(n.Start, node) })
@@ -457,111 +457,111 @@ func (a *agent) afterStop(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeWait)
 	defer cancel()
-	status, err := a.ask(ctx)
+	status, err := sy.server.ask(ctx)
 	if err != nil || status.InRecovery {
 		return err
 	}
-	history, err := a.history(status.Current.Timeline)
+	history, err := sy.server.history(status.Current.Timeline)
 	if err != nil {
 		return err
 	}
-	present, err := a.recordNow(ctx)
+	present, err := sy.records.recordNow(ctx)
 	if err != nil {
 		return err
 	}
 	if present.Replaces(self, history) {
 		return errSuperseded
 	}
-	return a.keepList(ctx, self, status, history, present, stopped)
+	return sy.keepList(ctx, self, status, history, present, stopped)
 }
 
 // prepareList is for a standby that streams: the setting that it would have as a primary waits for the others, and may be narrowed
 // then. It costs nothing after the first monitor.
-func (a *agent) prepareList(ctx context.Context, status pg.Status) {
-	m := a.remembered()
-	if !a.keepsList() || !a.req.Recurring() || m.ListReady && m.ListWish == a.conf.listWanted() {
+func (sy *listKeeper) prepareList(ctx context.Context, status pg.Status) {
+	m := sy.state.get()
+	if !sy.records.keepsList() || !sy.req.Recurring() || m.ListReady && m.ListWish == sy.conf.listWanted() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	if err := a.makeListReady(ctx, status); err != nil {
-		a.log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
+	if err := sy.makeListReady(ctx, status); err != nil {
+		sy.log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
 		return
 	}
-	a.remember(func(m *memory) { m.ListReady, m.ListWish = true, a.conf.listWanted() })
+	sy.state.update(func(m *syncrepState) { m.ListReady, m.ListWish = true, sy.conf.listWanted() })
 }
 
-func (a *agent) makeListReady(ctx context.Context, status pg.Status) error {
-	self, err := a.nodeName(ctx)
+func (sy *listKeeper) makeListReady(ctx context.Context, status pg.Status) error {
+	self, err := sy.req.nodeName(ctx)
 	if err != nil {
 		return err
 	}
-	s, err := a.crm.State(ctx)
+	s, err := sy.crm.State(ctx)
 	if err != nil {
 		return err
 	}
 	var others []string
-	for _, node := range a.standbyNodes(s, self) {
+	for _, node := range sy.standbyNodes(s, self) {
 		others = append(others, node.Name)
 	}
-	want := a.conf.wish.Rule(self, others)
+	want := sy.conf.wish.Rule(self, others)
 	have, err := election.RuleFor(status.SynchronousStandbyNames, self, nil, nil)
-	if !a.conf.listUnknown() && len(want.Of) > 0 && (err != nil || !have.Same(want)) {
-		if err := a.setList(ctx, want); err != nil && !a.isListFixed(ctx) {
+	if !sy.conf.listUnknown() && len(want.Of) > 0 && (err != nil || !have.Same(want)) {
+		if err := sy.setList(ctx, want); err != nil && !sy.isListFixed(ctx) {
 			return err
 		}
 	}
-	return a.crm.SetPrivate(ctx, self, a.attribute(attrKeepsList), "yes")
+	return sy.crm.SetPrivate(ctx, self, sy.req.attribute(attrKeepsList), "yes")
 }
 
 // listForPromotion sees to it that a new primary does not begin alone: its first monitor finds out whether it may.
 // Only one that was alone before may stay so if its setting cannot be changed.
-func (a *agent) listForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
-	others := without(a.req.Notify.Available, rule.Primary)
-	if !a.keepsList() || !rule.IsAlone() || len(others) == 0 {
+func (sy *listKeeper) listForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
+	others := without(sy.req.Notify.Available, rule.Primary)
+	if !sy.records.keepsList() || !rule.IsAlone() || len(others) == 0 {
 		return nil
 	}
-	err := a.setList(ctx, a.conf.wish.Rule(rule.Primary, others))
+	err := sy.setList(ctx, sy.conf.wish.Rule(rule.Primary, others))
 	if err == nil {
 		return nil
 	}
-	if a.conf.SyncGuard && before.Synchronous() && (!before.Alone() || !before.PromotedLast(rule.Primary)) {
+	if sy.conf.SyncGuard && before.Synchronous() && (!before.Alone() || !before.PromotedLast(rule.Primary)) {
 		return fmt.Errorf("its synchronous_standby_names is empty, expected the other nodes: %w", err)
 	}
-	a.log.Warnf("this primary begins alone: %v", err)
+	sy.log.Warnf("this primary begins alone: %v", err)
 	return nil
 }
 
 // noteTouch is for every monitor that finds a primary, or a standby that streams.
-func (a *agent) noteTouch() {
-	if m := a.remembered(); a.keepsList() && a.req.Recurring() && (!m.InTouch || m.Outranked) {
-		a.remember(func(m *memory) { m.InTouch, m.Outranked = true, false })
+func (sy *listKeeper) noteTouch() {
+	if m := sy.state.get(); sy.records.keepsList() && sy.req.Recurring() && (!m.InTouch || m.Outranked) {
+		sy.state.update(func(m *syncrepState) { m.InTouch, m.Outranked = true, false })
 	}
 }
 
 // staysInTouch says whether an action after which the instance is another one leaves that so: another primary may go on alone as soon as
 // this instance is down.
-func (a *agent) staysInTouch() bool {
-	n, self := a.req.Notify, a.req.Node()
+func (rq *request) staysInTouch() bool {
+	n, self := rq.Notify, rq.Node()
 	return len(without(n.Promoted, self)) == 0 && len(without(n.Promote, self)) == 0
 }
 
 // doubted is the record for an election. Of two nodes, one that was stopped, or whose Pacemaker was, may have missed that the other one
 // was promoted, or went on alone, and is lost by now; with Pacemaker stopped and Corosync not, it has a quorum all the same. Where there
 // are more nodes, a majority of them has the record.
-func (a *agent) doubted(ctx context.Context, self string, record *election.Record) *election.Record {
-	if !a.conf.mayPrefer() || a.remembered().InTouch || !record.Synchronous() {
+func (sy *listKeeper) doubted(ctx context.Context, self string, record *election.Record) *election.Record {
+	if !sy.conf.mayPrefer() || sy.state.get().InTouch || !record.Synchronous() {
 		return record
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	cib, err := a.crm.CIB(ctx)
+	cib, err := sy.crm.CIB(ctx)
 	if err == nil && len(cib.NodeNames) > 2 {
 		return record
 	}
 	others := without(cib.NodeNames, self)
 	if err != nil {
-		a.log.Infof("it is not known how many nodes there are: %v", err)
+		sy.log.Infof("it is not known how many nodes there are: %v", err)
 		others = []string{record.Node}
 	}
 	doubted := record.Doubting(others)
@@ -576,8 +576,8 @@ func (s syncrepState) keptByStop(inTouch bool) syncrepState {
 }
 
 // republishList makes the next monitor prepare the list again, after Pacemaker has been down on this node.
-func (a *agent) republishList() {
-	a.remember(func(m *memory) { m.ListReady, m.InTouch = false, false })
+func (sy *listKeeper) republishList() {
+	sy.state.update(func(m *syncrepState) { m.ListReady, m.InTouch = false, false })
 }
 
 // untoldWait is how long a standby may stream without its agent having said that it knows the parameter.

@@ -23,18 +23,18 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	a.promoted(t)
 	cluster := a.crm.(*fakeCluster)
 	cluster.private["a keeps-list-pgsqld"] = "yes"
-	a.req = promotedMonitor()
+	a.req.Request = promotedMonitor()
 	a.conf.Sync = metadata.SyncPrefer
-	history, err := a.history(2)
+	history, err := a.server.history(2)
 	require.NoError(t, err)
 	cluster.state = threeNodes(func(s *crm.State) { off(s, false, "c") })
 	monitor := func(streams ...string) error {
 		t.Helper()
-		status, err := a.ask(t.Context())
+		status, err := a.server.ask(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, streams...)
 		a.remember(func(m *memory) { m.ListLooked = time.Time{} })
-		return a.keepRecord(t.Context(), "b", status, history)
+		return a.list.keepRecord(t.Context(), "b", status, history)
 	}
 	rules := func() []election.Rule {
 		r, err := election.ParseRecord(cluster.property)
@@ -84,17 +84,17 @@ func alonePrimary(t *testing.T, settings string) (a realInstance, monitor func()
 	cluster := a.crm.(*fakeCluster)
 	cluster.private["a keeps-list-pgsqld"] = "yes"
 	cluster.state = threeNodes(func(s *crm.State) { stoppedOn(s, "c") })
-	a.req = promotedMonitor()
+	a.req.Request = promotedMonitor()
 	a.conf.Sync = metadata.SyncPrefer
-	history, err := a.history(2)
+	history, err := a.server.history(2)
 	require.NoError(t, err)
 	monitorOf := func(streams ...string) {
 		t.Helper()
-		status, err := a.ask(t.Context())
+		status, err := a.server.ask(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, streams...)
 		a.remember(func(m *memory) { m.ListLooked = time.Time{} })
-		require.NoError(t, a.keepRecord(t.Context(), "b", status, history))
+		require.NoError(t, a.list.keepRecord(t.Context(), "b", status, history))
 	}
 	alone = func() bool {
 		r, err := election.ParseRecord(cluster.property)
@@ -210,29 +210,29 @@ func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
 	a.configure(t, "listen_addresses = ''\nshared_buffers = 4MB\n")
 	a.conf.StartOpts = "-c 'synchronous_standby_names=ANY 1 (a)'"
 	a.useInstance()
-	require.NoError(t, a.startStandby(t.Context()))
+	require.NoError(t, a.server.startStandby(t.Context()))
 	cluster := a.crm.(*fakeCluster)
 	cluster.state = threeNodes(func(*crm.State) {})
-	a.req, a.conf.Sync = recurringMonitor(), metadata.SyncStrict
-	status, err := a.ask(t.Context())
+	a.req.Request, a.conf.Sync = recurringMonitor(), metadata.SyncStrict
+	status, err := a.server.ask(t.Context())
 	require.NoError(t, err)
-	a.prepareList(t.Context(), status)
+	a.list.prepareList(t.Context(), status)
 	assert.True(t, a.remembered().ListReady, "a standby does not try again")
 	assert.Equal(t, "yes", cluster.private["b keeps-list-pgsqld"])
 
 	a.promoted(t)
 	a.forget()
-	a.req = promotedMonitor()
+	a.req.Request = promotedMonitor()
 	cluster.private["a keeps-list-pgsqld"], cluster.private["c keeps-list-pgsqld"] = "yes", "yes"
-	history, err := a.history(2)
+	history, err := a.server.history(2)
 	require.NoError(t, err)
 	tries := 0
 	for range 4 {
-		status, err := a.ask(t.Context())
+		status, err := a.server.ask(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, "a", "c")
 		a.remember(func(m *memory) { m.ListLooked = time.Time{} })
-		if a.keepRecord(t.Context(), "b", status, history) != nil {
+		if a.list.keepRecord(t.Context(), "b", status, history) != nil {
 			tries++
 		}
 	}
@@ -258,7 +258,7 @@ func TestRealListAsItIsWishedFor(t *testing.T) {
 	a.conf.wish, a.conf.wrongWish = election.Wish{}, true
 	monitor()
 	assert.Equal(t, `FIRST 2 ("c", "a")`, a.sql(t, "SHOW synchronous_standby_names"))
-	assert.True(t, a.otherOrder(`FIRST 1 ("c", "a")`, election.Rule{Need: 1, Of: []string{"a", "c"}}), "the method goes with the wish")
+	assert.True(t, a.list.otherOrder(`FIRST 1 ("c", "a")`, election.Rule{Need: 1, Of: []string{"a", "c"}}), "the method goes with the wish")
 }
 
 func TestRealMistypedWishKeepsNoPrimaryAlone(t *testing.T) {
@@ -266,7 +266,7 @@ func TestRealMistypedWishKeepsNoPrimaryAlone(t *testing.T) {
 	a.conf.wrongWish = true
 	monitor()
 	assert.Equal(t, `ANY 1 ("a")`, a.sql(t, "SHOW synchronous_standby_names"))
-	assert.True(t, a.mayChangeList(t.Context(), election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), "a may be lost next")
+	assert.True(t, a.list.mayChangeList(t.Context(), election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), "a may be lost next")
 }
 
 // A standby joins the list only when the listed one has stored the record that says so. Its copy of the CIB is not enough, nor is
@@ -275,30 +275,30 @@ func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "")
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollEvery)
 	cluster := a.crm.(*fakeCluster)
-	before := a.stored().Record.Version()
-	history, err := a.history(2)
+	before := a.records.stored().Record.Version()
+	history, err := a.server.history(2)
 	require.NoError(t, err)
 	setting := func(told string, change func(*crm.State)) string {
 		t.Helper()
 		cluster.state, cluster.private["a stored-pgsqld"], cluster.private["c keeps-list-pgsqld"] = threeNodes(change), told, "yes"
-		status, err := a.ask(t.Context())
+		status, err := a.server.ask(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, "a", "c")
 		a.remember(func(m *memory) { m.ListLooked = time.Time{} })
-		require.NoError(t, a.keepRecord(t.Context(), "b", status, history))
+		require.NoError(t, a.list.keepRecord(t.Context(), "b", status, history))
 		return a.sql(t, "SHOW synchronous_standby_names")
 	}
 	old := election.Knowledge{Version: before, Unbroken: true}.String()
 	assert.Equal(t, `ANY 1 ("a")`, setting(old, func(*crm.State) {}))
 	assert.Contains(t, cluster.property, "sync=b:1:a,c")
 	assert.Zero(t, cluster.preferred, "this primary may be cut off")
-	assert.Equal(t, before, a.stored().Record.Version(), "what is only proposed is not stored")
+	assert.Equal(t, before, a.records.stored().Record.Version(), "what is only proposed is not stored")
 	assert.Equal(t, `ANY 1 ("a")`, setting(old, func(s *crm.State) { stoppedOn(s, "a") }))
 	assert.Equal(t, `ANY 1 ("a")`, setting("", func(s *crm.State) { off(s, true, "a") }))
 
 	record, err := election.ParseRecord(cluster.property)
 	require.NoError(t, err)
 	assert.Equal(t, `ANY 1 ("a", "c")`, setting(election.Knowledge{Version: record.Version()}.String(), func(*crm.State) {}))
-	assert.Equal(t, cluster.property, a.stored().Record.String())
+	assert.Equal(t, cluster.property, a.records.stored().Record.String())
 	assert.Equal(t, 1, cluster.preferred, "no node with an older agent brings the record of before back")
 }

@@ -20,9 +20,9 @@ func (a *agent) validate(ctx context.Context) (ocf.ExitCode, error) {
 	if len(a.conf.ignored) > 0 && len(a.conf.problems) == 0 {
 		return refuse(a.conf.ignored[0])
 	}
-	err := a.validateAll(ctx)
+	err := a.validator.validateAll(ctx)
 	if err == nil {
-		err = a.orLate(a.checkControl(ctx))
+		err = a.req.orLate(a.validator.checkControl(ctx))
 	}
 	if err != nil {
 		return refuse(err)
@@ -31,16 +31,16 @@ func (a *agent) validate(ctx context.Context) (ocf.ExitCode, error) {
 }
 
 // validateAll is what start checks as well.
-func (a *agent) validateAll(ctx context.Context) error {
-	for _, problem := range a.conf.problems {
-		return a.orLate(problem)
+func (va *configValidator) validateAll(ctx context.Context) error {
+	for _, problem := range va.conf.problems {
+		return va.req.orLate(problem)
 	}
 	for _, check := range []func(context.Context) error{
-		a.checkMeta, a.checkFeatureSet, a.checkTools, a.checkRejoin, a.checkData, a.checkInstalled, a.checkTemplate,
-		a.checkPidFile, a.checkStandby, a.checkSettings,
+		va.checkMeta, va.checkFeatureSet, va.checkTools, va.checkRejoin, va.checkData, va.checkInstalled, va.checkTemplate,
+		va.checkPidFile, va.checkStandby, va.checkSettings,
 	} {
 		if err := check(ctx); err != nil {
-			return a.orLate(err)
+			return va.req.orLate(err)
 		}
 	}
 	return nil
@@ -49,13 +49,13 @@ func (a *agent) validateAll(ctx context.Context) error {
 // orLate takes a refusal back that comes from the end of the action's time, or from a
 // program that did not come to its end for another reason: what could not be found out is
 // no reason to ban the node.
-func (a *agent) orLate(err error) error {
+func (rq *request) orLate(err error) error {
 	var refused *ocf.Error
 	switch {
 	case !errors.As(err, &refused):
 		return err
 	case pg.IsTimeout(err):
-		return reasonLate.Because(refused.Err, a.req.Timeout)
+		return reasonLate.Because(refused.Err, rq.Timeout)
 	case errors.Is(err, command.ErrNotRun):
 		return reasonUnchecked.Because(refused.Err)
 	}
@@ -64,39 +64,39 @@ func (a *agent) orLate(err error) error {
 
 // checkControl wants a pg_control that can be believed, of an instance that does not
 // run: one that does is judged by what it says. start looks at it by itself.
-func (a *agent) checkControl(ctx context.Context) error {
-	processes, err := a.db.Processes()
+func (va *configValidator) checkControl(ctx context.Context) error {
+	processes, err := va.db.Processes()
 	if err != nil {
-		return reasonAsk.Because(err, a.conf.DataDir)
+		return reasonAsk.Because(err, va.conf.DataDir)
 	}
 	if processes.Postmaster != 0 {
 		return nil
 	}
-	if _, err = a.db.Control(ctx); err != nil {
-		return reasonControl.Because(err, a.conf.DataDir)
+	if _, err = va.db.Control(ctx); err != nil {
+		return reasonControl.Because(err, va.conf.DataDir)
 	}
 	return nil
 }
 
 // checkMeta wants the clone's meta attributes that the agent cannot do without. Those
 // that are absent have the value wanted as their default, except notify.
-func (a *agent) checkMeta(context.Context) error {
-	if !a.promotable() {
-		return reasonClone.With(a.req.Instance)
+func (va *configValidator) checkMeta(context.Context) error {
+	if !va.promotable() {
+		return reasonClone.With(va.req.Instance)
 	}
-	if v, told := a.req.Meta("notify"); !ocf.IsTrue(v) && (told || a.described()) {
+	if v, told := va.req.Meta("notify"); !ocf.IsTrue(v) && (told || va.described()) {
 		return reasonNotify.With(v)
 	}
 	for _, name := range []string{"promoted_max", "master_max"} {
-		if v, ok := a.req.Meta(name); ok && v != "1" {
+		if v, ok := va.req.Meta(name); ok && v != "1" {
 			return reasonPromotedMax.With(v)
 		}
 	}
-	if v, ok := a.req.Meta("clone_node_max"); ok && v != "1" {
+	if v, ok := va.req.Meta("clone_node_max"); ok && v != "1" {
 		return reasonCloneNodeMax.With(v)
 	}
 	// The instances of a unique clone have names and scores of their own.
-	if v, _ := a.req.Meta("globally_unique"); ocf.IsTrue(v) {
+	if v, _ := va.req.Meta("globally_unique"); ocf.IsTrue(v) {
 		return reasonUnique.With(v)
 	}
 	return nil
@@ -105,24 +105,24 @@ func (a *agent) checkMeta(context.Context) error {
 // promotable says whether the resource is a promotable clone: Pacemaker gives the
 // limits of the promoted role to the actions of no other. Run by hand, an action has
 // no word of the node, nor reliably of the clone.
-func (a *agent) promotable() bool {
-	_, clone := a.req.Meta("clone")
-	_, promoted := a.req.Meta("promoted_max")
-	_, master := a.req.Meta("master_max")
-	return a.req.Node() == "" || clone && (promoted || master)
+func (va *configValidator) promotable() bool {
+	_, clone := va.req.Meta("clone")
+	_, promoted := va.req.Meta("promoted_max")
+	_, master := va.req.Meta("master_max")
+	return va.req.Node() == "" || clone && (promoted || master)
 }
 
 // described says whether the meta attributes of a resource were given. `crm_resource --validate`,
 // which pcs runs before it creates a resource, knows of none yet.
-func (a *agent) described() bool {
-	_, class := a.req.Meta("class") // as with crm_resource --force-start
-	return class || a.req.Node() != ""
+func (va *configValidator) described() bool {
+	_, class := va.req.Meta("class") // as with crm_resource --force-start
+	return class || va.req.Node() != ""
 }
 
 // checkFeatureSet wants what notify variables can be trusted since: Pacemaker 1.1.13,
 // feature set 3.0.10.
-func (a *agent) checkFeatureSet(context.Context) error {
-	found := a.req.FeatureSet()
+func (va *configValidator) checkFeatureSet(context.Context) error {
+	found := va.req.FeatureSet()
 	if !atLeast(found, []int{3, 0, 10}) {
 		return reasonFeatureSet.With(found)
 	}
@@ -147,29 +147,29 @@ func atLeast(version string, lowest []int) bool {
 	return true
 }
 
-func (a *agent) checkTools(context.Context) error {
-	if err := a.crm.Check(); err != nil {
+func (va *configValidator) checkTools(context.Context) error {
+	if err := va.crm.Check(); err != nil {
 		return reasonTools.Because(err)
 	}
 	return nil
 }
 
-func (a *agent) checkInstalled(ctx context.Context) error {
-	if err := a.checkBinaries(); err != nil {
+func (va *configValidator) checkInstalled(ctx context.Context) error {
+	if err := va.checkBinaries(); err != nil {
 		return err
 	}
-	if _, err := a.version(); err != nil {
+	if _, err := va.version(); err != nil {
 		return err
 	}
-	if err := a.db.CheckVersion(ctx); err != nil {
-		return reasonVersion.Because(rest{err, pg.ErrVersionMismatch}, a.conf.BinDir, a.conf.DataDir)
+	if err := va.db.CheckVersion(ctx); err != nil {
+		return reasonVersion.Because(rest{err, pg.ErrVersionMismatch}, va.conf.BinDir, va.conf.DataDir)
 	}
 	return nil
 }
 
-func (a *agent) checkBinaries() error {
-	if err := a.db.CheckBinaries(); err != nil {
-		return reasonBinaries.Because(rest{err, pg.ErrBinary}, a.conf.BinDir)
+func (va *configValidator) checkBinaries() error {
+	if err := va.db.CheckBinaries(); err != nil {
+		return reasonBinaries.Because(rest{err, pg.ErrBinary}, va.conf.BinDir)
 	}
 	return nil
 }
@@ -185,15 +185,15 @@ func (r rest) Error() string {
 func (r rest) Unwrap() error { return r.error }
 
 // version is the data's major version, or the refusal that fits why there is none.
-func (a *agent) version() (int, error) {
-	major, err := a.db.Version()
+func (va *configValidator) version() (int, error) {
+	major, err := va.db.Version()
 	switch {
 	case err == nil:
 		return major, nil
 	case errors.Is(err, fs.ErrPermission):
 		return 0, reasonDataDirPerm.Because(err)
 	case errors.Is(err, pg.ErrVersionUnsupported):
-		return 0, reasonVersion.Because(err, a.conf.BinDir, a.conf.DataDir)
+		return 0, reasonVersion.Because(err, va.conf.BinDir, va.conf.DataDir)
 	}
 	return 0, reasonDataDir.Because(err)
 }
@@ -201,21 +201,21 @@ func (a *agent) version() (int, error) {
 // checkRejoin refuses data that `pgsqlms rejoin` is at work on, or left half-done: beside
 // them, or in their place, is the directory in which it works. It comes before the check
 // of the data directory, which may be gone for that reason.
-func (a *agent) checkRejoin(context.Context) error {
-	found, err := a.db.UnfinishedRejoin()
+func (va *configValidator) checkRejoin(context.Context) error {
+	found, err := va.db.UnfinishedRejoin()
 	switch {
 	case err != nil:
 		return reasonDataDir.Because(err)
 	case found != "":
-		return reasonRejoin.With(a.conf.DataDir, found)
+		return reasonRejoin.With(va.conf.DataDir, found)
 	}
 	return nil
 }
 
-func (a *agent) checkData(context.Context) error { return a.checkDataDir() }
+func (va *configValidator) checkData(context.Context) error { return va.checkDataDir() }
 
-func (a *agent) checkDataDir() error {
-	err := a.db.CheckDataDir()
+func (va *configValidator) checkDataDir() error {
+	err := va.db.CheckDataDir()
 	switch {
 	case err == nil:
 		return nil
@@ -227,13 +227,13 @@ func (a *agent) checkDataDir() error {
 
 // checkTemplate refuses a recovery.conf, with which the server would not start, and the
 // template of one, which somebody may believe to have an effect.
-func (a *agent) checkTemplate(context.Context) error {
-	major, err := a.version()
+func (va *configValidator) checkTemplate(context.Context) error {
+	major, err := va.version()
 	if err != nil {
 		return err
 	}
-	for _, file := range []string{a.conf.Template, filepath.Join(a.conf.DataDir, "recovery.conf")} {
-		if a.exists(file) {
+	for _, file := range []string{va.conf.Template, filepath.Join(va.conf.DataDir, "recovery.conf")} {
+		if va.exists(file) {
 			return reasonTemplate.With(file, major)
 		}
 	}
@@ -242,39 +242,39 @@ func (a *agent) checkTemplate(context.Context) error {
 
 // checkPidFile refuses a postmaster.pid that is no file. The server would read it, of a
 // named pipe for ever.
-func (a *agent) checkPidFile(context.Context) error {
-	file := filepath.Join(a.conf.DataDir, "postmaster.pid")
-	if mode, err := a.db.FileType(file); err == nil && !mode.IsRegular() {
+func (va *configValidator) checkPidFile(context.Context) error {
+	file := filepath.Join(va.conf.DataDir, "postmaster.pid")
+	if mode, err := va.db.FileType(file); err == nil && !mode.IsRegular() {
 		return reasonPidFile.With(file)
 	}
 	return nil
 }
 
 // checkStandby wants to be able to make the instance a standby.
-func (a *agent) checkStandby(context.Context) error {
-	if _, err := a.db.StandbySignal(); errors.Is(err, pg.ErrNotRegular) {
+func (va *configValidator) checkStandby(context.Context) error {
+	if _, err := va.db.StandbySignal(); errors.Is(err, pg.ErrNotRegular) {
 		return reasonSignalFile.Because(err)
 	}
-	err := a.db.CheckWritable()
+	err := va.db.CheckWritable()
 	if err != nil {
-		return reasonStandbySignal.Because(fmt.Errorf("%s may not write to %s: %w", a.conf.user.Name, a.conf.DataDir, err))
+		return reasonStandbySignal.Because(fmt.Errorf("%s may not write to %s: %w", va.conf.user.Name, va.conf.DataDir, err))
 	}
 	return nil
 }
 
 // exists says whether there is a file of that name, or anything else.
-func (a *agent) exists(file string) bool { return a.lstat(file) == nil }
+func (va *configValidator) exists(file string) bool { return va.lstat(file) == nil }
 
 // lstat looks as the system user: the file is below its directory.
-func (a *agent) lstat(file string) error {
-	_, err := a.db.FileType(file)
+func (va *configValidator) lstat(file string) error {
+	_, err := va.db.FileType(file)
 	return err
 }
 
 // standbySignal says whether what runs was started as a standby and has not been
 // promoted, whatever it is that has the file's name.
-func (a *agent) standbySignal() (bool, error) {
-	err := a.lstat(filepath.Join(a.conf.DataDir, "standby.signal"))
+func (va *configValidator) standbySignal() (bool, error) {
+	err := va.lstat(filepath.Join(va.conf.DataDir, "standby.signal"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -283,48 +283,48 @@ func (a *agent) standbySignal() (bool, error) {
 
 // checkSettings wants the settings with which a standby can follow any promotion. They
 // are read as the server will read them, with start_opts.
-func (a *agent) checkSettings(ctx context.Context) error {
+func (va *configValidator) checkSettings(ctx context.Context) error {
 	names := append([]string{
 		"data_directory", "primary_conninfo", "recovery_target_timeline", "hot_standby", "wal_level",
 	}, recoveryTargets...)
-	settings, err := a.db.Settings(ctx, names...)
+	settings, err := va.db.Settings(ctx, names...)
 	if err != nil {
-		return reasonSettings.Because(err, a.conf.PGData)
+		return reasonSettings.Because(err, va.conf.PGData)
 	}
-	return a.checkSettingValues(ctx, settings)
+	return va.checkSettingValues(ctx, settings)
 }
 
 var recoveryTargets = []string{
 	"recovery_target", "recovery_target_lsn", "recovery_target_name", "recovery_target_time", "recovery_target_xid",
 }
 
-func (a *agent) checkSettingValues(ctx context.Context, settings map[string]string) error {
-	if err := a.checkDataDirectory(settings["data_directory"]); err != nil {
+func (va *configValidator) checkSettingValues(ctx context.Context, settings map[string]string) error {
+	if err := va.checkDataDirectory(settings["data_directory"]); err != nil {
 		return err
 	}
 	if v := settings["recovery_target_timeline"]; v != "latest" {
-		return a.setIn("recovery_target_timeline", reasonTimeline.With(v))
+		return va.setIn("recovery_target_timeline", reasonTimeline.With(v))
 	}
 	for _, name := range recoveryTargets {
 		if v := settings[name]; v != "" {
-			return a.setIn(name, reasonTarget.With(name, v))
+			return va.setIn(name, reasonTarget.With(name, v))
 		}
 	}
 	if v := settings["hot_standby"]; v != "on" {
-		return a.setIn("hot_standby", reasonHotStandby.With(v))
+		return va.setIn("hot_standby", reasonHotStandby.With(v))
 	}
 	if v := settings["wal_level"]; v != "replica" && v != "logical" {
-		return a.setIn("wal_level", reasonWALLevel.With(v))
+		return va.setIn("wal_level", reasonWALLevel.With(v))
 	}
-	return a.checkApplicationName(ctx, settings["primary_conninfo"])
+	return va.checkApplicationName(ctx, settings["primary_conninfo"])
 }
 
 // checkDataDirectory wants PostgreSQL to run where the agent looks after it. The
 // setting is never empty: without one it is the directory that postgres was given.
-func (a *agent) checkDataDirectory(setting string) error {
-	same, err := a.db.IsDataDir(setting)
+func (va *configValidator) checkDataDirectory(setting string) error {
+	same, err := va.db.IsDataDir(setting)
 	if !same {
-		return reasonDataDirSetting.Because(err, setting, a.conf.DataDir)
+		return reasonDataDirSetting.Because(err, setting, va.conf.DataDir)
 	}
 	return nil
 }
@@ -333,18 +333,18 @@ func (a *agent) checkDataDirectory(setting string) error {
 // standby in pg_stat_replication. The conninfo itself is never shown: it may hold a
 // password. What else libpq refuses of it prevents no start: the instance may become the
 // primary, and as a standby it says why it does not stream.
-func (a *agent) checkApplicationName(ctx context.Context, conninfo string) error {
-	self, err := a.nodeName(ctx)
+func (va *configValidator) checkApplicationName(ctx context.Context, conninfo string) error {
+	self, err := va.req.nodeName(ctx)
 	if err != nil {
 		return err
 	}
-	read, err := a.db.ReadConninfo(ctx, conninfo)
+	read, err := va.db.ReadConninfo(ctx, conninfo)
 	switch name := read.ApplicationName(); {
 	case name == self:
 		return nil
 	case err != nil:
-		return a.setIn("primary_conninfo", reasonAppName.Because(fmt.Errorf("primary_conninfo cannot be read: %w", err), name, self))
+		return va.setIn("primary_conninfo", reasonAppName.Because(fmt.Errorf("primary_conninfo cannot be read: %w", err), name, self))
 	default:
-		return a.setIn("primary_conninfo", reasonAppName.With(name, self))
+		return va.setIn("primary_conninfo", reasonAppName.With(name, self))
 	}
 }

@@ -10,32 +10,34 @@ import (
 // Pacemaker's start and after an upgrade: `pgsqlms check` on any of them compares. The attribute is
 // private, so that no transition comes of it. It is the monitors' business, as nothing waits
 // for those, and they remember what was told.
-func (a *agent) tellVersion(ctx context.Context) {
-	if !a.req.Recurring() || a.remembered().Version == a.program {
+func (ns *statusReporter) tellVersion(ctx context.Context) {
+	if !ns.req.Recurring() || ns.state.get().Version == ns.program {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	self, err := a.nodeName(ctx)
+	self, err := ns.req.nodeName(ctx)
 	if err == nil {
-		err = a.crm.SetPrivate(ctx, self, crm.VersionAttribute(a.req.Instance), a.program)
+		err = ns.crm.SetPrivate(ctx, self, crm.VersionAttribute(ns.req.Instance), ns.program)
 	}
 	if err != nil {
-		a.log.Debugf("the other nodes could not be told that this is version %s: %v", a.program, err)
+		ns.log.Debugf("the other nodes could not be told that this is version %s: %v", ns.program, err)
 		return // the next monitor does
 	}
-	a.remember(func(m *memory) { m.Version = a.program })
+	ns.state.update(func(m *nodestatusState) { m.Version = ns.program })
 }
 
 // tellAgain has the next monitor tell the version, and the next start: the attributes go with the node's
 // Pacemaker, and a probe follows each start of that, also while PostgreSQL runs on under
 // maintenance mode.
 func (a *agent) tellAgain() {
-	a.republishVersion()
-	a.republishNextStart()
-	a.republishStored()
-	a.republishList()
+	a.status.republishVersion()
+	a.restarts.republishNextStart()
+	a.records.republishStored()
+	a.list.republishList()
 }
 
 // republishVersion makes the next monitor publish the version again.
-func (a *agent) republishVersion() { a.remember(func(m *memory) { m.Version = "" }) }
+func (ns *statusReporter) republishVersion() {
+	ns.state.update(func(m *nodestatusState) { m.Version = "" })
+}

@@ -22,10 +22,10 @@ func TestTheVersionIsTold(t *testing.T) {
 		if !a.req.Recurring() {
 			a.tellAgain()
 		}
-		a.tellVersion(t.Context())
+		a.status.tellVersion(t.Context())
 	}
 	by := func(interval string) {
-		a.req = ocf.ParseRequest([]string{"monitor"}, []string{
+		a.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=" + interval, "OCF_RESKEY_CRM_meta_timeout=60000",
 		}, time.Now())
 	}

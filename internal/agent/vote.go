@@ -15,7 +15,7 @@ import (
 )
 
 // ownVote is what this node holds, and the record that it was held against.
-func (a *agent) ownVote(ctx context.Context, self string) (election.Vote, *election.Record, error) {
+func (bl *ballotBox) ownVote(ctx context.Context, self string) (election.Vote, *election.Record, error) {
 	var record *election.Record
 	var knowledge *election.Knowledge
 	var recordErr error
@@ -24,32 +24,32 @@ func (a *agent) ownVote(ctx context.Context, self string) (election.Vote, *elect
 		func() {
 			wait, cancel := context.WithTimeout(ctx, attributeWait)
 			defer cancel()
-			if record, recordErr = a.record(wait); recordErr == nil {
-				knowledge, recordErr = a.storeVote(ctx, record, a.votesFor()...)
+			if record, recordErr = bl.records.record(wait); recordErr == nil {
+				knowledge, recordErr = bl.records.storeVote(ctx, record, bl.votesFor()...)
 			}
 		},
-		func() (err error) { s, err = a.standing(ctx); return err })
+		func() (err error) { s, err = bl.server.standing(ctx); return err })
 	var v election.Vote
 	switch {
 	case recordErr != nil:
 		return election.Vote{}, nil, recordErr
 	case pg.IsStartingUp(err):
-		v, err = a.replayingVote(ctx, self, record)
+		v, err = bl.replayingVote(ctx, self, record)
 	case err != nil:
-		return election.Vote{}, nil, fmt.Errorf("the instance in %s: %w", a.conf.DataDir, err)
+		return election.Vote{}, nil, fmt.Errorf("the instance in %s: %w", bl.conf.DataDir, err)
 	case !s.Whole():
 		return election.Vote{}, nil, fmt.Errorf("%w: it has replayed it up to %s", errReplaying, shown(s.Replayed))
 	default:
-		v, err = a.voteOf(self, s)
+		v, err = bl.voteOf(self, s)
 	}
 	v.Serial, v.Knowledge = record.Version().Serial, knowledge
 	return v, record, err
 }
 
 // votesFor is the candidate of the promotion that this action prepares or carries out. A vote of a node's own accord is for none.
-func (a *agent) votesFor() []string {
-	if a.req.Action == metadata.Promote || a.req.Action == metadata.Notify {
-		return a.req.Notify.Promote
+func (bl *ballotBox) votesFor() []string {
+	if bl.req.Action == metadata.Promote || bl.req.Action == metadata.Notify {
+		return bl.req.Notify.Promote
 	}
 	return nil
 }
@@ -57,19 +57,19 @@ func (a *agent) votesFor() []string {
 // standing is what the instance says that it holds, or what its files say where it gives no
 // answer: its socket may be gone, its role, or the way in that pg_hba.conf left. Nothing is
 // received meanwhile, for the WAL receiver is halted.
-func (a *agent) standing(ctx context.Context) (pg.Standing, error) {
-	s, err := a.db.Standing(ctx)
+func (srv *serverControl) standing(ctx context.Context) (pg.Standing, error) {
+	s, err := srv.db.Standing(ctx)
 	if err == nil || pg.IsStartingUp(err) {
 		return s, err
 	}
-	if inRecovery, lookErr := a.db.Recovers(); lookErr != nil || !inRecovery {
+	if inRecovery, lookErr := srv.db.Recovers(); lookErr != nil || !inRecovery {
 		return s, err
 	}
-	onDisk, diskErr := a.db.StandingOnDisk(ctx)
+	onDisk, diskErr := srv.db.StandingOnDisk(ctx)
 	if diskErr != nil {
 		return s, errors.Join(err, diskErr)
 	}
-	a.log.Warnf("PostgreSQL does not say how much WAL it holds, so its files are read: %v", err)
+	srv.log.Warnf("PostgreSQL does not say how much WAL it holds, so its files are read: %v", err)
 	return onDisk, nil
 }
 
@@ -89,8 +89,8 @@ const (
 // tries again what fails: a promotion that cannot count its own vote takes the scores of
 // all nodes away, which one slow process is no reason for. A record that is not to be
 // understood does not pass.
-func (a *agent) awaitOwnVote(ctx context.Context, self string) (v election.Vote, r *election.Record, err error) {
-	if err := a.keepReceiverHalted(ctx); err != nil {
+func (vt *electionVoter) awaitOwnVote(ctx context.Context, self string) (v election.Vote, r *election.Record, err error) {
+	if err := vt.receiver.keepReceiverHalted(ctx); err != nil {
 		return v, r, err
 	}
 	wait, cancel := part(ctx, ownVotePart)
@@ -98,7 +98,7 @@ func (a *agent) awaitOwnVote(ctx context.Context, self string) (v election.Vote,
 	var asked error
 	var failing time.Time // since when
 	err = poll(wait, ownVoteEvery, func() (bool, error) {
-		if v, r, asked = a.ownVote(ctx, self); asked == nil && v.Replays {
+		if v, r, asked = vt.ballots.ownVote(ctx, self); asked == nil && v.Replays {
 			asked = errReplaying
 		}
 		switch {
@@ -114,7 +114,7 @@ func (a *agent) awaitOwnVote(ctx context.Context, self string) (v election.Vote,
 		case time.Since(failing) > ownVotePatience:
 			return false, asked
 		}
-		a.log.Infof("this node cannot tell yet how much WAL it holds: %v", asked)
+		vt.log.Infof("this node cannot tell yet how much WAL it holds: %v", asked)
 		return false, nil
 	})
 	if errors.Is(err, context.DeadlineExceeded) && asked != nil {
@@ -127,8 +127,8 @@ func (a *agent) awaitOwnVote(ctx context.Context, self string) (v election.Vote,
 // started, so it cannot tell how much it holds.
 var errReplaying = errors.New("PostgreSQL still replays the WAL it found at its start")
 
-func (a *agent) voteOf(self string, s pg.Standing) (election.Vote, error) {
-	history, err := a.history(s.End.Timeline)
+func (bl *ballotBox) voteOf(self string, s pg.Standing) (election.Vote, error) {
+	history, err := bl.server.history(s.End.Timeline)
 	if err != nil {
 		return election.Vote{}, err
 	}
@@ -137,25 +137,25 @@ func (a *agent) voteOf(self string, s pg.Standing) (election.Vote, error) {
 
 // publishVote writes what PAF has no room for first: who sees the vote can then see
 // the ballot too.
-func (a *agent) publishVote(ctx context.Context, v election.Vote) error {
+func (bl *ballotBox) publishVote(ctx context.Context, v election.Vote) error {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
 	if v.Replays {
-		a.log.Infof("this node still replays its WAL, which ends before %s, and cannot be promoted yet", shown(v.Position))
+		bl.log.Infof("this node still replays its WAL, which ends before %s, and cannot be promoted yet", shown(v.Position))
 	} else {
-		a.log.Infof("this node votes: WAL up to %s", shown(v.Position))
+		bl.log.Infof("this node votes: WAL up to %s", shown(v.Position))
 	}
-	a.journal.holds(v.Position)
-	if err := a.crm.SetPrivate(ctx, v.Node, a.attribute(attrBallot), v.Ballot()); err != nil {
+	bl.journal.holds(v.Position)
+	if err := bl.crm.SetPrivate(ctx, v.Node, bl.req.attribute(attrBallot), v.Ballot()); err != nil {
 		return err
 	}
 	failpoint.Hit("notify-ballot")
-	return a.crm.SetPrivate(ctx, v.Node, a.attribute(attrVote), v.Position.String())
+	return bl.crm.SetPrivate(ctx, v.Node, bl.req.attribute(attrVote), v.Position.String())
 }
 
 // votes waits for the votes of others. A node that has given none counts as absent; an
 // attribute manager that cannot be asked is an error.
-func (a *agent) votes(ctx context.Context, others []string) ([]election.Vote, error) {
+func (bl *ballotBox) votes(ctx context.Context, others []string) ([]election.Vote, error) {
 	wait, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
 	var found map[string]election.Vote
@@ -163,7 +163,7 @@ func (a *agent) votes(ctx context.Context, others []string) ([]election.Vote, er
 	asked := errNoAnswer
 	last := time.Now().Add(attributeWait * 3 / 4) // by when the votes that there are have to do
 	_ = poll(wait, attributeEvery, func() (bool, error) {
-		f, m, err := a.votesOf(wait, others, time.Now().Before(last))
+		f, m, err := bl.votesOf(wait, others, time.Now().Before(last))
 		if err == nil {
 			found, missing, asked = f, m, nil
 		} else if wait.Err() == nil {
@@ -179,31 +179,31 @@ func (a *agent) votes(ctx context.Context, others []string) ([]election.Vote, er
 	}
 	for _, node := range others {
 		if why, ok := missing[node]; ok {
-			a.log.Warnf("%s counts as absent: %v within %s", node, why, attributeWait)
+			bl.log.Warnf("%s counts as absent: %v within %s", node, why, attributeWait)
 			continue
 		}
-		a.log.Infof("vote of %s: WAL up to %s", node, shown(found[node].Position))
+		bl.log.Infof("vote of %s: WAL up to %s", node, shown(found[node].Position))
 	}
 	return inOrder(others, found), nil
 }
 
 // presentVotes are the votes that stand at this moment.
-func (a *agent) presentVotes(ctx context.Context, nodes []string) ([]election.Vote, error) {
+func (bl *ballotBox) presentVotes(ctx context.Context, nodes []string) ([]election.Vote, error) {
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	found, _, err := a.votesOf(ctx, nodes, false)
+	found, _, err := bl.votesOf(ctx, nodes, false)
 	return inOrder(nodes, found), err
 }
 
 // presentTimelines are the votes that stand, for a switchover: it wants to know the numbers of timelines that others may have
 // begun, and no ballot tells more of them.
-func (a *agent) presentTimelines(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
+func (bl *ballotBox) presentTimelines(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
 	if len(nodes) == 0 {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	positions, err := a.crm.PrivateOfAll(ctx, a.attribute(attrVote))
+	positions, err := bl.crm.PrivateOfAll(ctx, bl.req.attribute(attrVote))
 	for _, node := range nodes {
 		if p, unread := wal.ParsePosition(positions[node]); unread == nil {
 			votes = append(votes, election.Vote{Node: node, Position: p, History: wal.History{Timeline: p.Timeline}})
@@ -232,12 +232,12 @@ var (
 // votesOf are the votes that nodes have published, and why there is none of the others; of
 // all of them together, as long as one is missing, there is none. Who voted had a ballot
 // before, so the votes are asked for first.
-func (a *agent) votesOf(ctx context.Context, nodes []string, together bool) (found map[string]election.Vote, missing map[string]error, err error) {
+func (bl *ballotBox) votesOf(ctx context.Context, nodes []string, together bool) (found map[string]election.Vote, missing map[string]error, err error) {
 	found, missing = map[string]election.Vote{}, map[string]error{}
 	if len(nodes) == 0 {
 		return found, missing, nil
 	}
-	positions, err := a.crm.PrivateOfAll(ctx, a.attribute(attrVote))
+	positions, err := bl.crm.PrivateOfAll(ctx, bl.req.attribute(attrVote))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -247,12 +247,12 @@ func (a *agent) votesOf(ctx context.Context, nodes []string, together bool) (fou
 	}
 	var ballots map[string]string
 	if len(voted) > 0 {
-		if ballots, err = a.crm.PrivateOfAll(ctx, a.attribute(attrBallot)); err != nil {
+		if ballots, err = bl.crm.PrivateOfAll(ctx, bl.req.attribute(attrBallot)); err != nil {
 			return nil, nil, err
 		}
 	}
 	for _, node := range nodes {
-		if v, why := a.voteIn(node, positions[node], ballots[node]); why != nil {
+		if v, why := bl.voteIn(node, positions[node], ballots[node]); why != nil {
 			missing[node] = why
 		} else {
 			found[node] = v
@@ -263,13 +263,13 @@ func (a *agent) votesOf(ctx context.Context, nodes []string, together bool) (fou
 
 // voteIn is what a node has published. Without a ballot it is a vote of PAF's agent; with
 // one that belongs to another vote, it is on its way.
-func (a *agent) voteIn(node, position, ballot string) (election.Vote, error) {
+func (bl *ballotBox) voteIn(node, position, ballot string) (election.Vote, error) {
 	if position == "" {
 		return election.Vote{}, errNoVote
 	}
 	p, err := wal.ParsePosition(position)
 	if err != nil {
-		return election.Vote{}, fmt.Errorf("%w: attribute %s of %s: %w", errNoVote, a.attribute(attrVote), node, err)
+		return election.Vote{}, fmt.Errorf("%w: attribute %s of %s: %w", errNoVote, bl.req.attribute(attrVote), node, err)
 	}
 	if ballot == "" {
 		return election.Vote{Node: node, Position: p}, nil
@@ -285,14 +285,14 @@ func (a *agent) voteIn(node, position, ballot string) (election.Vote, error) {
 }
 
 // position is a private attribute that holds a position.
-func (a *agent) position(ctx context.Context, node, name string) (wal.Position, bool, error) {
-	value, ok, err := a.crm.Private(ctx, node, a.attribute(name))
+func (bl *ballotBox) position(ctx context.Context, node, name string) (wal.Position, bool, error) {
+	value, ok, err := bl.crm.Private(ctx, node, bl.req.attribute(name))
 	if err != nil || !ok {
 		return wal.Position{}, false, err
 	}
 	p, err := wal.ParsePosition(value)
 	if err != nil {
-		return wal.Position{}, false, fmt.Errorf("attribute %s of %s: %w", a.attribute(name), node, err)
+		return wal.Position{}, false, fmt.Errorf("attribute %s of %s: %w", bl.req.attribute(name), node, err)
 	}
 	return p, true, nil
 }
@@ -311,26 +311,26 @@ type ballotState struct {
 }
 
 // noteOwnAccord records that this node is about to vote without being asked. It takes that vote back when it streams again.
-func (a *agent) noteOwnAccord() { a.rememberNow(func(m *memory) { m.Voted = true }) }
+func (bl *ballotBox) noteOwnAccord() { bl.state.save(func(m *ballotState) { m.Voted = true }) }
 
 // noteOnRequest records that this node's vote was given for a promotion, and stays while the node streams.
-func (a *agent) noteOnRequest() { a.remember(func(m *memory) { m.Voted = false }) }
+func (bl *ballotBox) noteOnRequest() { bl.state.update(func(m *ballotState) { m.Voted = false }) }
 
 // votedOfOwnAccord reports whether such a vote may still be published.
-func (a *agent) votedOfOwnAccord() bool { return a.remembered().Voted }
+func (bl *ballotBox) votedOfOwnAccord() bool { return bl.state.get().Voted }
 
 // endCandidacy takes back a vote of this node's own accord, and ends its request to stopped standbys.
-func (a *agent) endCandidacy(ctx context.Context) {
-	voted := a.remembered().Voted && !a.withdraw(ctx)
-	a.remember(func(m *memory) { m.Voted, m.Summoned = voted, time.Time{} })
+func (bl *ballotBox) endCandidacy(ctx context.Context) {
+	voted := bl.state.get().Voted && !bl.withdraw(ctx)
+	bl.state.update(func(m *ballotState) { m.Voted, m.Summoned = voted, time.Time{} })
 }
 
 // scheduleCleanup has one of the primary's next monitors delete the published votes.
-func (a *agent) scheduleCleanup() { a.remember(func(m *memory) { m.Published = true }) }
+func (bl *ballotBox) scheduleCleanup() { bl.state.update(func(m *ballotState) { m.Published = true }) }
 
 // attrdAnswers reports whether this node's vote can be read.
-func (a *agent) attrdAnswers(ctx context.Context) bool {
-	_, _, err := a.crm.Private(ctx, a.req.Node(), a.attribute(attrVote))
+func (bl *ballotBox) attrdAnswers(ctx context.Context) bool {
+	_, _, err := bl.crm.Private(ctx, bl.req.Node(), bl.req.attribute(attrVote))
 	return err == nil
 }
 

@@ -55,14 +55,14 @@ func TestSwitchoverFromPAFThatHoldsMore(t *testing.T) {
 func TestPromiseOfALaterVote(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	require.NoError(t, a.note(promise{Given: time.Now()}))
-	first, bound := a.promised()
+	require.NoError(t, a.receiver.note(promise{Given: time.Now()}))
+	first, bound := a.receiver.promised()
 	require.True(t, bound)
-	require.True(t, a.stands(first))
-	require.NoError(t, a.note(promise{Given: time.Now().Add(time.Second)}))
-	require.False(t, a.stands(first))
-	a.endInVain(first)
-	_, bound = a.promised()
+	require.True(t, a.receiver.stands(first))
+	require.NoError(t, a.receiver.note(promise{Given: time.Now().Add(time.Second)}))
+	require.False(t, a.receiver.stands(first))
+	a.receiver.endInVain(first)
+	_, bound = a.receiver.promised()
 	require.True(t, bound)
 }
 
@@ -72,17 +72,17 @@ func TestNothingIsHaltedWithoutAPromise(t *testing.T) {
 	blocked := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(blocked, nil, 0o600))
 	a.useRunDir(blocked)
-	require.NoError(t, a.haltReceiverForVote(t.Context())) // without an instance to look for a receiver in
+	require.NoError(t, a.receiver.haltReceiverForVote(t.Context())) // without an instance to look for a receiver in
 }
 
 // A monitor wakes what was halted for a vote and forgotten, also where the instance gives no answer.
 func TestAMonitorEndsAForgottenPromise(t *testing.T) {
 	a, _ := agentWithoutServer(t)
-	a.req = monitorOf("Unpromoted", "3.16.1")
+	a.req.Request = monitorOf("Unpromoted", "3.16.1")
 	for age, bound := range map[time.Duration]bool{0: true, time.Minute: false} {
-		require.NoError(t, a.note(promise{Given: time.Now().Add(-age)}))
+		require.NoError(t, a.receiver.note(promise{Given: time.Now().Add(-age)}))
 		_, _ = a.monitor(t.Context())
-		_, still := a.promised()
+		_, still := a.receiver.promised()
 		require.Equal(t, bound, still, age)
 	}
 }
@@ -101,8 +101,8 @@ func TestWhoCannotVoteStaysHalted(t *testing.T) {
 	a, cluster := agentWithoutServer(t)
 	a.req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}
 	cluster.failing = errors.New("busy")
-	require.ErrorContains(t, a.beforePromote(t.Context()), "this node cannot vote")
-	_, bound := a.promised()
+	require.ErrorContains(t, a.voter.beforePromote(t.Context()), "this node cannot vote")
+	_, bound := a.receiver.promised()
 	require.True(t, bound)
 }
 
@@ -130,10 +130,10 @@ func TestAPromiseLastsAsLongAsThePromotion(t *testing.T) {
 			cluster.property = "serial=4 timeline=2 node=a sync=a:0" + c.next
 			c.is.Resource, c.is.Node = "pgsqld", "c"
 			cluster.state.Instances = []crm.Instance{c.is}
-			require.NoError(t, a.note(promise{Given: time.Now().Add(-promiseWait), Renewed: c.renewed}))
-			given, _ := a.promised()
-			a.endInVain(given)
-			now, bound := a.promised()
+			require.NoError(t, a.receiver.note(promise{Given: time.Now().Add(-promiseWait), Renewed: c.renewed}))
+			given, _ := a.receiver.promised()
+			a.receiver.endInVain(given)
+			now, bound := a.receiver.promised()
 			require.Equal(t, c.lasts, bound)
 			require.Equal(t, c.lasts, now.Given.After(given.Given))
 			require.Equal(t, c.lasts, len(cluster.private) > 0, "the vote")
@@ -144,9 +144,9 @@ func TestAPromiseLastsAsLongAsThePromotion(t *testing.T) {
 // An action that runs out of time before PostgreSQL was told to promote has failed.
 func TestAPromotionWithoutAnOrderDoesNotGoOn(t *testing.T) {
 	a, _ := newTestAgent(nil)
-	a.req = ocf.ParseRequest([]string{"promote"}, []string{"OCF_RESKEY_CRM_meta_notify_promote_uname=b"}, time.Now())
+	a.req.Request = ocf.ParseRequest([]string{"promote"}, []string{"OCF_RESKEY_CRM_meta_notify_promote_uname=b"}, time.Now())
 	require.True(t, a.req.Notify.Present())
-	_, goesOn := a.goesOn(&promotion{}, context.DeadlineExceeded)
+	_, goesOn := a.promoter.goesOn(&promotion{}, context.DeadlineExceeded)
 	require.False(t, goesOn)
 }
 
@@ -156,14 +156,14 @@ func TestVoteForTheLastPrimaryHaltsNothing(t *testing.T) {
 	for last, halts := range map[string]bool{"c": false, "a": true, "c next=c:0:2@0/1F4": false, "c next=a:0:2@0/1F4": true} {
 		a, _ := newTestAgent(nil)
 		a.useRunDir(t.TempDir())
-		a.req = ocf.ParseRequest([]string{"notify"}, []string{
+		a.req.Request = ocf.ParseRequest([]string{"notify"}, []string{
 			"OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_notify_type=pre", "OCF_RESKEY_CRM_meta_notify_operation=promote",
 			"OCF_RESKEY_CRM_meta_notify_active_uname=b c", "OCF_RESKEY_CRM_meta_notify_promote_uname=c",
 		}, time.Now())
 		a.remember(func(m *memory) {
 			m.Record = "serial=1 timeline=2 from=1@0/1742110 sync=c:0 node=" + last
 		})
-		require.Equal(t, !halts, a.candidateWasLast(), last)
+		require.Equal(t, !halts, a.receiver.candidateWasLast(), last)
 	}
 }
 
@@ -171,7 +171,7 @@ func TestVoteForTheLastPrimaryHaltsNothing(t *testing.T) {
 // does not tell how a promotion has ended that was begun before.
 func TestSwitchoverAsksForTimelinesOnly(t *testing.T) {
 	a, _ := newTestAgent(map[string]string{"a lsn_location-pgsqld": "2#400", "c lsn_location-pgsqld": "7#500", "c ballot-pgsqld": "unread"})
-	votes, err := a.presentTimelines(t.Context(), []string{"a", "c"})
+	votes, err := a.ballots.presentTimelines(t.Context(), []string{"a", "c"})
 	require.NoError(t, err)
 	require.Equal(t, wal.Timeline(7), election.Taken(candidate, votes, nil))
 	begun := &election.Record{Serial: 1, History: wal.History{Timeline: 7}, Next: []election.Attempt{{Rule: election.Rule{Primary: "c"}}}}
@@ -184,8 +184,8 @@ func TestThePrimaryThatStaysLooksAtTheRecord(t *testing.T) {
 	a.remember(func(m *memory) { m.Record, m.Recorded = "serial=7 timeline=1 node=b", time.Now() })
 	cluster.property = "serial=7 timeline=1 node=c"
 	a.req.Notify = ocf.Notification{Active: []string{"b", "c"}, Promoted: []string{"b", "c"}, Demote: []string{"c"}}
-	require.NoError(t, a.settleTwoPrimaries(t.Context()))
-	record, err := a.recordNow(t.Context())
+	require.NoError(t, a.primary.settleTwoPrimaries(t.Context()))
+	record, err := a.records.recordNow(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, "c", record.Node)
 }
@@ -203,12 +203,12 @@ func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, cluster := agentWithoutServer(t)
-			a.req = ocf.ParseRequest([]string{"monitor"}, []string{
+			a.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
 				"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=2000"}, time.Now())
 			cluster.scores["c"] = election.ScoreBest
 			a.remember(func(m *memory) { m.NotStreaming = true })
-			require.NoError(t, a.note(c.promise))
-			require.NoError(t, a.watch(t.Context(), pg.Status{InRecovery: true}))
+			require.NoError(t, a.receiver.note(c.promise))
+			require.NoError(t, a.standby.watch(t.Context(), pg.Status{InRecovery: true}))
 			assert.Equal(t, c.asks, a.remembered().PrimaryUnreachableCount > 0)
 		})
 	}

@@ -50,15 +50,15 @@ func TestRealDeathOfPostmaster(t *testing.T) {
 			require.NoError(t, err)
 			defer postmaster.Close()
 			if c.claimed {
-				require.NoError(t, a.claimDeath("stop"))
+				require.NoError(t, a.claim.claimDeath("stop"))
 			}
 			realInstance{a}.down(t, c.how)
 			require.NoError(t, postmaster.Ended(t.Context()))
-			restarted, err := a.dealWithDeath(t.Context(), postmaster)
+			restarted, err := a.crashes.dealWithDeath(t.Context(), postmaster)
 			require.NoError(t, err)
 			require.False(t, restarted, "it is a standby")
 			require.Equal(t, c.want, cluster.failed)
-			require.Equal(t, c.want == nil && !c.claimed, a.claimDeath("monitor") == nil, "whoever comes later leaves it")
+			require.Equal(t, c.want == nil && !c.claimed, a.claim.claimDeath("monitor") == nil, "whoever comes later leaves it")
 		})
 	}
 }
@@ -76,14 +76,14 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 		defer postmaster.Close()
 		require.NoError(t, syscall.Kill(postmaster.Pid(), syscall.SIGKILL))
 		require.NoError(t, postmaster.Ended(t.Context()))
-		restarted, err := a.dealWithDeath(t.Context(), postmaster)
+		restarted, err := a.crashes.dealWithDeath(t.Context(), postmaster)
 		require.NoError(t, err)
 		return restarted
 	}
 	require.True(t, kill())
 	require.Equal(t, "f", a.sql(t, "select pg_is_in_recovery() from (select count(*) from t) t"))
 	crash := past.Crash{Node: "b", Time: time.Unix(1_800_000_000, 0).UTC(), Took: time.Second}
-	a.countRestart(crash)
+	a.crashes.countRestart(crash)
 	journal, err := past.Read(past.Path(t.TempDir(), "pgsqld"), past.RecentPath(a.runDir, "pgsqld"))
 	require.NoError(t, err)
 	require.Equal(t, []past.Crash{crash}, past.KnownCrashes(nil, journal))
@@ -100,8 +100,8 @@ func TestRealReplayInPlaceOutlastsTheWatchersTime(t *testing.T) {
 	a.promoted(t)
 	a.sql(t, "create table t as select generate_series(1, 300000)")
 	a.down(t, pg.Kill)
-	require.NoError(t, a.claimRestart())
-	require.True(t, a.recoverInPlace(overOnceLaunched{t.Context(), a.deathFile()}))
+	require.NoError(t, a.claim.claimRestart())
+	require.True(t, a.crashes.recoverInPlace(overOnceLaunched{t.Context(), a.claim.deathFile()}))
 	require.Equal(t, "300000", a.sql(t, "select count(*) from t"))
 }
 
@@ -132,7 +132,7 @@ func TestRealFailedRestartIsJudgedAnew(t *testing.T) {
 			require.NoError(t, err)
 			defer postmaster.Close()
 			a.down(t, pg.Kill)
-			restarted, err := a.dealWithDeath(t.Context(), postmaster)
+			restarted, err := a.crashes.dealWithDeath(t.Context(), postmaster)
 			require.NoError(t, err)
 			require.False(t, restarted)
 			require.Equal(t, managed, len(cluster.failed) == 1)
@@ -156,34 +156,34 @@ func (c *changingCluster) State(context.Context) (crm.State, error) {
 // moment, or in its last, looks like a postmaster.
 func TestRealActionsWaitForTheServerItself(t *testing.T) {
 	a := realAgent(t, "")
-	watcher, err := a.lockWatch()
+	watcher, err := a.claim.lockWatch()
 	require.NoError(t, err)
 	defer watcher.Close()
-	require.NoError(t, a.claimRestart())
-	require.True(t, a.postmasterRuns())
+	require.NoError(t, a.claim.claimRestart())
+	require.True(t, a.server.postmasterRuns())
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	require.ErrorIs(t, a.claimOrAwait(ctx), errRestarting)
+	require.ErrorIs(t, a.claim.claimOrAwait(ctx), errRestarting)
 }
 
 // A monitor may see a death before the watcher is woken. It leaves it to one that lives, but not for ever.
 func TestRealAMonitorLeavesADeathToTheWatcher(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.down(t, pg.Kill)
-	a.req = recurringMonitor()
-	watcher, err := a.lockWatch()
+	a.req.Request = recurringMonitor()
+	watcher, err := a.claim.lockWatch()
 	require.NoError(t, err)
 	defer watcher.Close()
 	claimed := make(chan error, 1)
-	time.AfterFunc(claimWait/10, func() { claimed <- errors.Join(a.claimRestart(), os.Truncate(a.deathFile(), 0)) })
-	_, _, err = a.findServer(t.Context())
+	time.AfterFunc(claimWait/10, func() { claimed <- errors.Join(a.claim.claimRestart(), os.Truncate(a.claim.deathFile(), 0)) })
+	_, _, err = a.server.findServer(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, <-claimed)
 
-	require.NoError(t, os.Remove(a.deathFile()))
-	_, _, err = a.findServer(t.Context())
+	require.NoError(t, os.Remove(a.claim.deathFile()))
+	_, _, err = a.server.findServer(t.Context())
 	require.NoError(t, err)
-	require.ErrorIs(t, a.claimRestart(), fs.ErrExist, "a watcher that hangs has lost its turn")
+	require.ErrorIs(t, a.claim.claimRestart(), fs.ErrExist, "a watcher that hangs has lost its turn")
 }
 
 // No action says that a killed server is down as long as the watcher may start it.
@@ -191,11 +191,11 @@ func TestRealNoActionFindsTheServerDownTooEarly(t *testing.T) {
 	a := realInstance{realAgent(t, "primary_conninfo = 'application_name=b'\n")}
 	a.promoted(t)
 	a.down(t, pg.Kill)
-	watcher, err := a.lockWatch()
+	watcher, err := a.claim.lockWatch()
 	require.NoError(t, err)
 	defer watcher.Close()
-	require.NoError(t, a.claimRestart())
-	a.req = ocf.ParseRequest([]string{"start"}, []string{
+	require.NoError(t, a.claim.claimRestart())
+	a.req.Request = ocf.ParseRequest([]string{"start"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000", "OCF_RESKEY_crm_feature_set=3.16.2",
 		"OCF_RESKEY_CRM_meta_clone=0", "OCF_RESKEY_CRM_meta_promoted_max=1", "OCF_RESKEY_CRM_meta_notify=true",
 	}, time.Now())
@@ -218,19 +218,19 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, syscall.Kill(postmaster.Pid(), syscall.SIGKILL))
 		require.NoError(t, postmaster.Ended(t.Context()))
-		watcher, err := a.lockWatch()
+		watcher, err := a.claim.lockWatch()
 		require.NoError(t, err)
 		ended := make(chan error)
 		go func() {
 			defer watcher.Close()
-			_, err := a.dealWithDeath(t.Context(), postmaster)
+			_, err := a.crashes.dealWithDeath(t.Context(), postmaster)
 			ended <- err
 		}()
 
 		stopping, _ := newTestAgent(map[string]string{})
 		stopping.conf = a.conf
 		stopping.useRunDir(a.runDir)
-		stopping.req = ocf.ParseRequest([]string{"stop"}, []string{
+		stopping.req.Request = ocf.ParseRequest([]string{"stop"}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000"}, time.Now())
 		stopping.useInstance()
 		time.Sleep(delay) // not for anything: it is the moment that is tested
@@ -247,7 +247,7 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		}
 		require.Empty(t, cluster.failed, "a stop after %s", delay)
 		postmaster.Close()
-		for _, name := range []string{a.deathFile(), a.restartedFile()} {
+		for _, name := range []string{a.claim.deathFile(), a.server.restartedFile()} {
 			_ = os.Remove(name)
 		}
 		_, err = a.db.Launch(t.Context())
@@ -261,10 +261,10 @@ func TestRealNoRestartWithOldParameters(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.promoted(t)
 	a.down(t, pg.Kill)
-	a.rememberNow(func(m *memory) { m.StartsWith = a.startsWith() })
-	require.Equal(t, inPlace, a.quickestWay(t.Context(), crm.State{}))
+	a.rememberNow(func(m *memory) { m.StartsWith = a.crashes.startsWith() })
+	require.Equal(t, inPlace, a.crashes.quickestWay(t.Context(), crm.State{}))
 	a.conf.StartOpts = "-c work_mem=8MB"
-	require.Equal(t, byPacemaker, a.quickestWay(t.Context(), crm.State{}))
+	require.Equal(t, byPacemaker, a.crashes.quickestWay(t.Context(), crm.State{}))
 }
 
 // A restart that cannot be noted would be followed by another one at each crash.
@@ -272,11 +272,11 @@ func TestRealNoRestartWithoutItsNote(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.promoted(t)
 	a.down(t, pg.Kill)
-	require.NoError(t, os.Mkdir(a.restartedFile(), 0o700))
+	require.NoError(t, os.Mkdir(a.server.restartedFile(), 0o700))
 	long := time.Now().Add(-time.Hour)
-	require.NoError(t, os.Chtimes(a.restartedFile(), long, long))
-	require.Error(t, a.restartInPlace(t.Context()))
-	require.False(t, a.postmasterRuns())
+	require.NoError(t, os.Chtimes(a.server.restartedFile(), long, long))
+	require.Error(t, a.server.restartInPlace(t.Context()))
+	require.False(t, a.server.postmasterRuns())
 }
 
 // An action that has no room for its claim forbids the watcher to start anything nevertheless.
@@ -285,7 +285,7 @@ func TestRealDeathWithoutRoomForAClaim(t *testing.T) {
 	a.useRunDir(t.TempDir())
 	require.NoError(t, syscall.Mount("tmpfs", a.runDir, "tmpfs", 0, "nr_inodes=8"))
 	defer func() { require.NoError(t, syscall.Unmount(a.runDir, syscall.MNT_DETACH)) }()
-	lock, err := a.lockWatch()
+	lock, err := a.claim.lockWatch()
 	require.NoError(t, err)
 	defer lock.Close()
 	var filled []string
@@ -296,16 +296,16 @@ func TestRealDeathWithoutRoomForAClaim(t *testing.T) {
 		}
 	}
 	require.ErrorIs(t, err, syscall.ENOSPC)
-	require.NoError(t, a.claimOrAwait(t.Context()))
-	require.NoFileExists(t, a.deathFile())
+	require.NoError(t, a.claim.claimOrAwait(t.Context()))
+	require.NoFileExists(t, a.claim.deathFile())
 	for _, name := range filled {
 		require.NoError(t, os.Remove(name))
 	}
-	require.ErrorIs(t, a.claimRestart(), errForbidden)
+	require.ErrorIs(t, a.claim.claimRestart(), errForbidden)
 	require.NoError(t, lock.Close())
-	a.watchPostmaster(t.Context())
-	require.NoError(t, a.claimRestart(), "the next watcher may")
-	require.ErrorIs(t, a.claimRestart(), fs.ErrExist)
+	a.claim.watchPostmaster(t.Context())
+	require.NoError(t, a.claim.claimRestart(), "the next watcher may")
+	require.ErrorIs(t, a.claim.claimRestart(), fs.ErrExist)
 }
 
 // Its successor may be PAF, whose stop would not wait for the server that is being started.
@@ -315,10 +315,10 @@ func TestRealNoRestartByAProgramThatWasReplaced(t *testing.T) {
 	a.down(t, pg.Kill)
 	a.host = system.LocalHost("/proc/self/exe", nil)
 	a.wire()
-	require.Equal(t, inPlace, a.quickestWay(t.Context(), crm.State{}))
+	require.Equal(t, inPlace, a.crashes.quickestWay(t.Context(), crm.State{}))
 	a.host = system.LocalHost("/bin/sh", nil)
 	a.wire()
-	require.Equal(t, byPacemaker, a.quickestWay(t.Context(), crm.State{}))
+	require.Equal(t, byPacemaker, a.crashes.quickestWay(t.Context(), crm.State{}))
 }
 
 // The watcher itself takes the way by a standby: Pacemaker hears of no failure, and the server stays down.
@@ -334,17 +334,17 @@ func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
 	require.NoError(t, err)
 	defer postmaster.Close()
 	a.down(t, pg.Kill)
-	restarted, err := a.dealWithDeath(t.Context(), postmaster)
+	restarted, err := a.crashes.dealWithDeath(t.Context(), postmaster)
 	require.NoError(t, err)
-	require.False(t, restarted || a.postmasterRuns())
+	require.False(t, restarted || a.server.postmasterRuns())
 	require.Equal(t, "pgsqld-clone b", cluster.was)
 	require.Empty(t, cluster.failed)
 	require.Empty(t, cluster.keptDown)
 
-	require.NoError(t, a.keepDown(t.Context(), "pgsqld-clone"))
+	require.NoError(t, a.crashes.keepDown(t.Context(), "pgsqld-clone"))
 	_, err = a.demote(t.Context())
 	require.NoError(t, err)
-	require.False(t, a.postmasterRuns(), "the demotion of a switchover that was under way leaves it down")
+	require.False(t, a.server.postmasterRuns(), "the demotion of a switchover that was under way leaves it down")
 }
 
 // The first monitor of the new role may be far away.
@@ -354,7 +354,7 @@ func TestRealAPromotionSeesToAWatcher(t *testing.T) {
 	a.host = system.LocalHost(program, nil)
 	a.wire()
 	require.NoError(t, os.WriteFile(program, []byte("#!/bin/sh\n: >\"$0.$1\"\n"), 0o700))
-	a.req = ocf.ParseRequest([]string{metadata.Promote}, []string{
+	a.req.Request = ocf.ParseRequest([]string{metadata.Promote}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000",
 		"OCF_RESKEY_CRM_meta_notify_unpromoted_uname=b", "OCF_RESKEY_CRM_meta_notify_promote_uname=b",
 	}, time.Now())
@@ -366,7 +366,7 @@ func TestRealAPromotionSeesToAWatcher(t *testing.T) {
 
 func TestRealARefusedPromotionPutsTheCountRight(t *testing.T) {
 	a := realAgent(t, "")
-	require.NoError(t, os.WriteFile(a.reportedFile(), []byte("2"), 0o600))
+	require.NoError(t, os.WriteFile(a.crashes.reportedFile(), []byte("2"), 0o600))
 	_, err := a.promote(t.Context())
 	require.Error(t, err, "Pacemaker has named no voters")
 	require.Equal(t, []int{2}, a.crm.(*fakeCluster).countedOnce)

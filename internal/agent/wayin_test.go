@@ -25,7 +25,7 @@ func monitorOf(role, featureSet string) ocf.Request {
 func TestAPrimaryThatKeepsTheAgentOut(t *testing.T) {
 	for featureSet, want := range map[string]ocf.ExitCode{"3.16.1": ocf.DegradedPromoted, "3.3.0": ocf.RunningPromoted} {
 		a, _ := newTestAgent(map[string]string{})
-		a.req = monitorOf("Promoted", featureSet)
+		a.req.Request = monitorOf("Promoted", featureSet)
 		cluster := a.crm.(*fakeCluster)
 		cluster.scores = map[string]int{"c": 1000}
 		code, _ := a.unasked(t.Context(), observation{asked: serverError("28P01", "no password"), processes: pg.Processes{Postmaster: 42}}, ocf.RunningPromoted)
@@ -39,16 +39,16 @@ func TestAPrimaryThatKeepsTheAgentOut(t *testing.T) {
 // others judge.
 func TestWhoIsKeptOut(t *testing.T) {
 	a, _ := newTestAgent(map[string]string{})
-	a.req = monitorOf("Promoted", "3.16.1")
-	require.True(t, a.keptOut(serverError("28000", "no entry")))
-	require.True(t, a.keptOut(syscall.ENOENT))
-	require.True(t, a.keptOut(errors.New("garbage")))
-	require.False(t, a.keptOut(serverError("57P03", "the database system is starting up")))
+	a.req.Request = monitorOf("Promoted", "3.16.1")
+	require.True(t, a.judge.keptOut(serverError("28000", "no entry")))
+	require.True(t, a.judge.keptOut(syscall.ENOENT))
+	require.True(t, a.judge.keptOut(errors.New("garbage")))
+	require.False(t, a.judge.keptOut(serverError("57P03", "the database system is starting up")))
 	full := serverError("53300", "sorry, too many clients already")
-	for range a.looksFor(refusedFor) - 1 {
-		require.False(t, a.keptOut(full))
+	for range a.req.looksFor(refusedFor) - 1 {
+		require.False(t, a.judge.keptOut(full))
 	}
-	require.True(t, a.keptOut(full))
-	a.answered()
-	require.False(t, a.keptOut(full))
+	require.True(t, a.judge.keptOut(full))
+	a.judge.answered()
+	require.False(t, a.judge.keptOut(full))
 }

@@ -29,16 +29,16 @@ const probeAskedWait = 4 * time.Second
 const answerTo = " summons="
 
 // summons is what the answers have to name, or empty if this node has summoned nobody since it lost its primary.
-func (a *agent) summons(self string) string {
-	m := a.remembered()
-	if !system.Within(a.host, m.Summoned, m.SummonedFor) {
+func (bl *ballotBox) summons(self string) string {
+	m := bl.state.get()
+	if !system.Within(bl.host, m.Summoned, m.SummonedFor) {
 		return ""
 	}
 	return fmt.Sprintf("%s@%d", self, m.Summoned.UnixMilli())
 }
 
 // withWitnesses is for a nomination that has come to nothing. Answers count for the node that has summoned, and for no other.
-func (a *agent) withWitnesses(ctx context.Context, v election.Vacancy, n election.Nomination) (election.Nomination, error) {
+func (bl *ballotBox) withWitnesses(ctx context.Context, v election.Vacancy, n election.Nomination) (election.Nomination, error) {
 	me := v.Votes[0]
 	awaited := slices.DeleteFunc(slices.Clone(v.Members), func(node string) bool {
 		return !slices.ContainsFunc(n.Outcome.Awaits, func(w election.Wait) bool { return slices.Contains(w.Of, node) })
@@ -50,10 +50,10 @@ func (a *agent) withWitnesses(ctx context.Context, v election.Vacancy, n electio
 	if n.Outcome.Leader != me.Node || another || len(awaited) == 0 {
 		return n, nil
 	}
-	if a.summons(me.Node) == "" {
-		return n, a.summon(ctx, me.Node, awaited)
+	if bl.summons(me.Node) == "" {
+		return n, bl.summon(ctx, me.Node, awaited)
 	}
-	witnesses, err := a.witnesses(ctx, me.Node, election.NodesOf(v.Votes))
+	witnesses, err := bl.witnesses(ctx, me.Node, election.NodesOf(v.Votes))
 	v.Votes = slices.Concat(v.Votes, witnesses)
 	if again := election.Nominate(v); again.Outcome.Leader == me.Node {
 		n = again
@@ -62,52 +62,52 @@ func (a *agent) withWitnesses(ctx context.Context, v election.Vacancy, n electio
 }
 
 // summon asks those of the nodes that are stopped on purpose. Nobody is asked as long as a primary may run.
-func (a *agent) summon(ctx context.Context, self string, nodes []string) error {
-	s, err := a.crm.State(ctx)
-	if err != nil || !s.Settled() || len(s.Promoted(a.req.Instance)) > 0 {
+func (bl *ballotBox) summon(ctx context.Context, self string, nodes []string) error {
+	s, err := bl.crm.State(ctx)
+	if err != nil || !s.Settled() || len(s.Promoted(bl.req.Instance)) > 0 {
 		return err
 	}
-	away := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return !slices.Contains(nodes, n.Name) || !a.isAway(s, n) })
+	away := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return !slices.Contains(nodes, n.Name) || !bl.peers.isAway(s, n) })
 	if len(away) == 0 {
 		return nil
 	}
 	// Also after an error the summons stands: the request may have gone out.
-	a.rememberNow(func(m *memory) { m.Summoned, m.SummonedFor = a.host.Now(), max(summonsStands, 3*a.req.Interval) })
+	bl.state.save(func(m *ballotState) { m.Summoned, m.SummonedFor = bl.host.Now(), max(summonsStands, 3*bl.req.Interval) })
 	return forEach(away, func(n crm.Node) error {
-		a.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", n.Name)
-		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(probeAskedWait, time.Until(a.req.Deadline)/2))
+		bl.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", n.Name)
+		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(probeAskedWait, time.Until(bl.req.Deadline)/2))
 		defer cancel()
-		if err := a.crm.SetPrivate(wait, n.Name, a.attribute(attrSummons), a.summons(self)); err != nil {
+		if err := bl.crm.SetPrivate(wait, n.Name, bl.req.attribute(attrSummons), bl.summons(self)); err != nil {
 			return err
 		}
-		return a.crm.Probe(wait, a.req.Instance, n.Name)
+		return bl.crm.Probe(wait, bl.req.Instance, n.Name)
 	})
 }
 
 // isAway says that a node's instance is stopped because somebody wants that. One that has failed there is not probed: Pacemaker
 // would forget the failure.
-func (a *agent) isAway(s crm.State, n crm.Node) bool {
-	failed := slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == n.Name && f.Resource() == a.req.Instance })
-	return n.Online && !n.Maintenance && s.IsStopped(a.req.Instance, n.Name) && !failed && (n.Standby || a.isBanned(s, n.Name))
+func (pv *peerView) isAway(s crm.State, n crm.Node) bool {
+	failed := slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == n.Name && f.Resource() == pv.req.Instance })
+	return n.Online && !n.Maintenance && s.IsStopped(pv.req.Instance, n.Name) && !failed && (n.Standby || pv.isBanned(s, n.Name))
 }
 
 // isBanned says that a constraint keeps the instance from a node. A crashed primary is started in a moment, and votes then.
-func (a *agent) isBanned(s crm.State, node string) bool {
+func (pv *peerView) isBanned(s crm.State, node string) bool {
 	return slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
-		clone := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == a.req.Instance && i.Clone == b.Resource })
-		return b.Node == node && !b.Promoted && !crm.IsCrashed(b.ID) && b.Score <= -crm.Infinity && (clone || b.Resource == a.req.Instance)
+		clone := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == pv.req.Instance && i.Clone == b.Resource })
+		return b.Node == node && !b.Promoted && !crm.IsCrashed(b.ID) && b.Score <= -crm.Infinity && (clone || b.Resource == pv.req.Instance)
 	})
 }
 
 // witnesses are the answers to this node's summons, but for those of nodes that run an instance by now.
-func (a *agent) witnesses(ctx context.Context, self string, running []string) (votes []election.Vote, err error) {
-	summons := a.summons(self)
+func (bl *ballotBox) witnesses(ctx context.Context, self string, running []string) (votes []election.Vote, err error) {
+	summons := bl.summons(self)
 	if summons == "" {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	answers, err := a.crm.PrivateOfAll(ctx, a.attribute(attrWitness))
+	answers, err := bl.crm.PrivateOfAll(ctx, bl.req.attribute(attrWitness))
 	for node, answer := range answers {
 		ballot, to, _ := strings.Cut(answer, answerTo)
 		if v, err := election.ParseBallot(node, ballot); err == nil && v.Witness && to == summons && !slices.Contains(running, node) {
@@ -119,55 +119,55 @@ func (a *agent) witnesses(ctx context.Context, self string, running []string) (v
 }
 
 // testify is for a probe that has found the instance stopped. Whatever goes wrong, the election goes on waiting.
-func (a *agent) testify(ctx context.Context) {
-	self := a.req.Node()
-	if a.stored().Record.Synchronous() {
-		a.markBroken(ctx)
+func (bl *ballotBox) testify(ctx context.Context) {
+	self := bl.req.Node()
+	if bl.records.stored().Record.Synchronous() {
+		bl.records.markBroken(ctx)
 	}
-	if standby, err := a.db.StandbySignal(); self == "" || err != nil || !standby {
+	if standby, err := bl.db.StandbySignal(); self == "" || err != nil || !standby {
 		return
 	}
 	ctx, cancel := part(ctx, lookPart)
 	defer cancel()
 	wait, cancelWait := context.WithTimeout(ctx, attributeWait)
 	defer cancelWait()
-	summons, summoned, err := a.crm.Private(wait, self, a.attribute(attrSummons))
+	summons, summoned, err := bl.crm.Private(wait, self, bl.req.attribute(attrSummons))
 	if err != nil || !summoned {
 		return
 	}
-	_ = a.crm.DeletePrivate(wait, self, a.attribute(attrSummons)) // else the next probe answers once more
-	v, err := a.testimony(ctx, self, summons[:max(0, strings.LastIndexByte(summons, '@'))])
+	_ = bl.crm.DeletePrivate(wait, self, bl.req.attribute(attrSummons)) // else the next probe answers once more
+	v, err := bl.testimony(ctx, self, summons[:max(0, strings.LastIndexByte(summons, '@'))])
 	if err == nil {
-		a.log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s", shown(v.Position))
-		a.rememberNow(func(m *memory) { m.Testified = true })
-		err = a.crm.SetPrivate(ctx, self, a.attribute(attrWitness), v.Ballot()+answerTo+summons)
+		bl.log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s", shown(v.Position))
+		bl.state.save(func(m *ballotState) { m.Testified = true })
+		err = bl.crm.SetPrivate(ctx, self, bl.req.attribute(attrWitness), v.Ballot()+answerTo+summons)
 	}
 	if err != nil {
-		a.log.Warnf("an election waits for this node, and its files do not tell how much WAL it holds: %v; let Pacemaker start PostgreSQL here", err)
+		bl.log.Warnf("an election waits for this node, and its files do not tell how much WAL it holds: %v; let Pacemaker start PostgreSQL here", err)
 	}
 }
 
 // recant comes before PostgreSQL runs again: from then on it may confirm more than the answer says.
-func (a *agent) recant(ctx context.Context) {
-	if !a.remembered().Testified {
+func (bl *ballotBox) recant(ctx context.Context) {
+	if !bl.state.get().Testified {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, attributeWait)
 	defer cancel()
-	if err := a.crm.DeletePrivate(ctx, a.req.Node(), a.attribute(attrWitness)); err != nil {
-		a.log.Infof("what this node said of its WAL could not be taken back: %v", err)
+	if err := bl.crm.DeletePrivate(ctx, bl.req.Node(), bl.req.attribute(attrWitness)); err != nil {
+		bl.log.Infof("what this node said of its WAL could not be taken back: %v", err)
 	}
 }
 
 // testimony is what the files hold. Those that are being replaced may say less than the node has confirmed.
-func (a *agent) testimony(ctx context.Context, self, candidate string) (v election.Vote, err error) {
-	record, err := a.record(ctx)
+func (bl *ballotBox) testimony(ctx context.Context, self, candidate string) (v election.Vote, err error) {
+	record, err := bl.records.record(ctx)
 	if err != nil {
 		return v, err
 	}
-	held, diskErr := a.db.StandingOnDisk(ctx)
-	rejoin, rejoinErr := a.db.UnfinishedRejoin()
-	restored, labelErr := a.db.BackupLabel()
+	held, diskErr := bl.db.StandingOnDisk(ctx)
+	rejoin, rejoinErr := bl.db.UnfinishedRejoin()
+	restored, labelErr := bl.db.BackupLabel()
 	switch err := errors.Join(diskErr, rejoinErr, labelErr); {
 	case err != nil:
 		return v, err
@@ -178,10 +178,10 @@ func (a *agent) testimony(ctx context.Context, self, candidate string) (v electi
 	case record == nil:
 		return v, errors.New("the cluster has no record")
 	}
-	if v, err = a.voteOf(self, held); err != nil {
+	if v, err = bl.voteOf(self, held); err != nil {
 		return v, err
 	}
 	v.Serial, v.Witness = record.Serial, true
-	v.Knowledge, err = a.storeVote(ctx, record, candidate)
+	v.Knowledge, err = bl.records.storeVote(ctx, record, candidate)
 	return v, err
 }

@@ -19,7 +19,7 @@ func TestRealAStoppedStandbyTestifies(t *testing.T) {
 	held, err := a.db.Standing(t.Context())
 	require.NoError(t, err)
 	a.down(t, pg.Fast)
-	a.req = recurringMonitor()
+	a.req.Request = recurringMonitor()
 	cluster := a.crm.(*fakeCluster)
 	cluster.property = "serial=7 timeline=1 node=a sync=a:1:b,c"
 	answer := func(summoned bool) string {
@@ -27,13 +27,13 @@ func TestRealAStoppedStandbyTestifies(t *testing.T) {
 		if summoned {
 			cluster.private["b summons-pgsqld"] = "c@1"
 		}
-		a.testify(t.Context())
+		a.ballots.testify(t.Context())
 		return cluster.private["b witness-pgsqld"]
 	}
 	want := election.Vote{Position: held.End, Serial: 7, Witness: true}
 	want.Knowledge = &election.Knowledge{Version: election.Version{Serial: 7}, VotedFor: election.Backed{"c": 1}}
 	require.Equal(t, want.Ballot()+" summons=c@1", answer(true))
-	a.recant(t.Context())
+	a.ballots.recant(t.Context())
 	require.Empty(t, cluster.private["b witness-pgsqld"], "before a start")
 	require.Empty(t, answer(false))
 

@@ -33,7 +33,7 @@ func waitsForC(t *testing.T) (cluster *fakeCluster, a *agent, nominee func(other
 			other.Node = node
 			v.Votes = append(slices.Clone(v.Votes), other)
 		}
-		n, err := a.withWitnesses(t.Context(), v, election.Nominate(v))
+		n, err := a.ballots.withWitnesses(t.Context(), v, election.Nominate(v))
 		require.NoError(t, err)
 		return n.Node
 	}
@@ -82,12 +82,12 @@ func TestOnlyAnAnswerToThePresentSummonsCounts(t *testing.T) {
 	require.Empty(t, answer("serial=7 timeline=1 lsn=0/3000", summons), "it alone may hold commits")
 	require.Equal(t, "b", answer(less, summons))
 	require.Len(t, cluster.probed, 1)
-	running, err := a.witnesses(t.Context(), "b", []string{"c"})
+	running, err := a.ballots.witnesses(t.Context(), "b", []string{"c"})
 	require.NoError(t, err)
 	require.Empty(t, running, "it runs by now")
 
-	a.clearTrouble(t.Context()) // b streams again
-	require.Empty(t, a.summons("b"))
+	a.standby.clearTrouble(t.Context()) // b streams again
+	require.Empty(t, a.ballots.summons("b"))
 	a.remember(func(m *memory) { m.Summoned = time.Now().Add(-summonsStands) })
 	require.Empty(t, nominee())
 	require.Len(t, cluster.probed, 2)
