@@ -46,7 +46,7 @@ func TestRealDivergenceBehindARefusal(t *testing.T) {
 	require.Eventually(t, func() bool {
 		up, err := a.db.AskPrimary(t.Context())
 		return err == nil && strings.HasPrefix(up.Refusal, "Peer authentication failed")
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 	standing, err := a.db.Standing(t.Context())
 	require.NoError(t, err)
 	held := standing.End.LSN

@@ -123,7 +123,7 @@ func (cr *crashHandler) standbysSuffice(ctx context.Context, m lastMonitor, s cr
 
 // runThisAgent says that none of the nodes has PAF, which would promote whoever is there.
 func (cr *crashHandler) runThisAgent(ctx context.Context, nodes []string) bool {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	versions, err := cr.crm.PrivateOfAll(ctx, crm.VersionAttribute(cr.req.Instance))
 	return err == nil && !slices.ContainsFunc(nodes, func(node string) bool { return versions[node] == "" })

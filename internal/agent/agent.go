@@ -48,7 +48,7 @@ type agent struct {
 	environ []string // of the action
 	program string   // the version of this one
 
-	memory   *stateFile[memory]
+	memory   *stateFile[actionState]
 	journal  *journal
 	launcher *launcher
 
@@ -205,73 +205,73 @@ func (a *agent) wire() {
 	all := a.memory.all()
 	a.peers = newPeerView(a.req, a.log, a.crm)
 	a.status = newStatusReporter(
-		a.req, a.log, a.crm, a.host, a.program, field(all, func(m *memory) *nodestatusState { return &m.nodestatusState }),
+		a.req, a.log, a.crm, a.host, a.program, field(all, func(m *actionState) *nodestatusState { return &m.nodestatusState }),
 	)
 	a.claim = newDeathClaim(a.req, a.log, a.db, a.host, a.launcher, a.dir)
 	a.server = newServerControl(
-		a.req, &a.conf, a.log, a.db, a.open, a.host, field(all, func(m *memory) *serverState { return &m.serverState }),
+		a.req, &a.conf, a.log, a.db, a.open, a.host, field(all, func(m *actionState) *serverState { return &m.serverState }),
 		a.dir, a.claim,
 	)
 	a.validator = newConfigValidator(a.req, &a.conf, a.crm, a.db)
 	a.scores = newScoreKeeper(
-		a.req, &a.conf, a.log, a.crm, a.host, field(all, func(m *memory) *scoreState { return &m.scoreState }), a.server,
+		a.req, &a.conf, a.log, a.crm, a.host, field(all, func(m *actionState) *scoreState { return &m.scoreState }), a.server,
 	)
 	a.cause = newCauseFinder(a.req, a.log, a.crm, a.host, a.journal, a.launcher, a.dir, a.scores)
 	a.records = newRecordKeeper(
 		a.req, &a.conf, a.log, a.crm, a.db, a.host, a.disk, a.program,
-		field(all, func(m *memory) *recordState { return &m.recordState }), a.journal, a.peers, a.server, a.cause,
+		field(all, func(m *actionState) *recordState { return &m.recordState }), a.journal, a.peers, a.server, a.cause,
 		a.notStreaming,
 	)
 	a.storage = newStorageWatch(
-		a.req, &a.conf, a.log, a.db, a.host, field(all, func(m *memory) *storageState { return &m.storageState }), a.dir,
+		a.req, &a.conf, a.log, a.db, a.host, field(all, func(m *actionState) *storageState { return &m.storageState }), a.dir,
 		a.status, a.server, a.scores, a.records,
 	)
 	a.judge = newMonitorJudge(
-		a.req, &a.conf, a.log, a.crm, a.db, field(all, func(m *memory) *judgeState { return &m.judgeState }), a.server,
+		a.req, &a.conf, a.log, a.crm, a.db, field(all, func(m *actionState) *judgeState { return &m.judgeState }), a.server,
 		a.validator,
 	)
 	a.promoter = newPromotionDriver(
-		a.req, &a.conf, a.log, a.db, a.host, field(all, func(m *memory) *promotionState { return &m.promotionState }),
+		a.req, &a.conf, a.log, a.db, a.host, field(all, func(m *actionState) *promotionState { return &m.promotionState }),
 		a.server,
 	)
 	a.archive = newArchiveKeeper(
-		a.req, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *archiveState { return &m.archiveState }), a.launcher,
+		a.req, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *archiveState { return &m.archiveState }), a.launcher,
 		a.dir, a.server, a.scores,
 	)
 	a.slots = newSlotManager(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *slotsState { return &m.slotsState }),
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *slotsState { return &m.slotsState }),
 		a.server, a.scores,
 	)
 	a.list = newListKeeper(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *syncrepState { return &m.syncrepState }),
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *syncrepState { return &m.syncrepState }),
 		a.peers, a.server, a.scores, a.records,
 	)
 	a.divergence = newDivergenceJudge(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *divergeState { return &m.divergeState }),
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *divergeState { return &m.divergeState }),
 		a.journal, a.launcher, a.peers, a.status, a.server, a.scores, a.records,
 	)
 	a.ballots = newBallotBox(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *ballotState { return &m.ballotState }),
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *ballotState { return &m.ballotState }),
 		a.journal, a.peers, a.server, a.scores, a.records, a.archive,
 	)
 	a.receiver = newReceiverHold(
 		a.req, a.log, a.crm, a.db, a.host, a.launcher, a.dir, a.server, a.records, a.divergence, a.ballots,
 	)
 	a.voter = newElectionVoter(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *voteState { return &m.voteState }),
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *voteState { return &m.voteState }),
 		a.journal, &a.background, a.dir, a.peers, a.status, a.server, a.scores, a.cause, a.records, a.list, a.ballots,
 		a.receiver,
 	)
 	a.crashes = newCrashHandler(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *crashState { return &m.crashState }), a.dir,
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *crashState { return &m.crashState }), a.dir,
 		a.claim, a.server, a.scores, a.records, a.readLastMonitor,
 	)
 	a.restarts = newPlannedRestart(
-		a.req, a.log, a.crm, a.db, a.host, field(all, func(m *memory) *restartState { return &m.restartState }), a.launcher,
+		a.req, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *restartState { return &m.restartState }), a.launcher,
 		a.status, a.claim, a.server,
 	)
 	a.standby = newStandbyMonitor(
-		a.req, &a.conf, a.log, a.db, a.host, field(all, func(m *memory) *standbyState { return &m.standbyState }), a.peers,
+		a.req, &a.conf, a.log, a.db, a.host, field(all, func(m *actionState) *standbyState { return &m.standbyState }), a.peers,
 		a.status, a.server, a.scores, a.records, a.slots, a.list, a.divergence, a.receiver, a.voter, a.restarts,
 	)
 	a.primary = newPrimaryMonitor(
@@ -287,14 +287,14 @@ func refuse(err error) (ocf.ExitCode, error) { return ocf.CodeOf(err), err }
 // nodeName is this node's name in the cluster: from Pacemaker, or asked for where a
 // person runs the action.
 func (rq *request) nodeName(ctx context.Context) (string, error) {
-	if rq.node != "" {
-		return rq.node, nil
+	if rq.knownNode != "" {
+		return rq.knownNode, nil
 	}
 	name, err := rq.names.NodeName(ctx)
 	if err != nil {
 		return "", reasonTools.Because(err)
 	}
-	rq.node = name
+	rq.knownNode = name
 	return name, nil
 }
 
@@ -309,4 +309,4 @@ func lists(n ocf.Notification) election.Lists {
 }
 
 // knownName returns what nodeName has found before.
-func (rq *request) knownName() string { return rq.node }
+func (rq *request) knownName() string { return rq.knownNode }

@@ -25,7 +25,7 @@ func (sb *standbyMonitor) passArchive(ctx context.Context) error {
 	}
 	sb.log.Warnf("writes wait for this standby, and it waits for restore_command (%s), which has brought nothing for %s: "+
 		"it is started again without it", programs, restorePatience)
-	return sb.server.startAgain(ctx, sb.db.WithSetting(restoreCommand, ""))
+	return sb.server.restartStandby(ctx, sb.db.WithSetting(restoreCommand, ""))
 }
 
 // errArchiveHangs says that a server which is being started waits for restore_command.
@@ -46,7 +46,7 @@ func (srv *serverControl) archiveHangs() func() bool {
 
 func (srv *serverControl) startWithoutArchive(ctx context.Context) error {
 	srv.log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it", srv.conf.DataDir, restorePatience)
-	return srv.startAgain(ctx, srv.db.WithSetting(restoreCommand, ""))
+	return srv.restartStandby(ctx, srv.db.WithSetting(restoreCommand, ""))
 }
 
 // archiveAgain is how long a standby does without its archive before that is tried once more.
@@ -58,12 +58,12 @@ func (sb *standbyMonitor) useArchive(ctx context.Context) error {
 		return nil
 	}
 	sb.log.Warnf("the primary has removed WAL that this standby needs, and it runs without restore_command: it is started again with it")
-	return sb.server.startAgain(ctx, sb.db)
+	return sb.server.restartStandby(ctx, sb.db)
 }
 
-// startAgain restarts a standby within an action.
-func (srv *serverControl) startAgain(ctx context.Context, as system.Postgres) error {
-	f := srv.newFarewell(ctx, nil, true)
+// restartStandby restarts a standby within an action.
+func (srv *serverControl) restartStandby(ctx context.Context, as system.Postgres) error {
+	f := srv.newShutdownWait(ctx, nil, true)
 	f.leastWait = 0
 	if err := srv.shutDown(ctx, restartSteps, f); err != nil {
 		return err
@@ -85,7 +85,7 @@ func (sb *standbyMonitor) writesWaitForThisNode(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	record, err := sb.records.recordSoon(ctx)
+	record, err := sb.records.readBriefly(ctx)
 	if err != nil || record == nil || len(record.Sync) == 0 {
 		return false
 	}
@@ -96,7 +96,7 @@ func (sb *standbyMonitor) writesWaitForThisNode(ctx context.Context) bool {
 	if !rule.WaitsFor(self) {
 		return false
 	}
-	scores, err := sb.scores.readScores(ctx, without(without(rule.Of, self), rule.Primary))
+	scores, err := sb.scores.read(ctx, without(without(rule.Of, self), rule.Primary))
 	if err != nil {
 		sb.log.Infof("it is not known whether writes wait for this standby: %v", err)
 		return false

@@ -27,7 +27,7 @@ func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
 	streams := func() bool {
 		return b.sql(t, "SELECT count(*) FROM pg_stat_wal_receiver WHERE status = 'streaming'") == "1"
 	}
-	require.Eventually(t, streams, time.Minute, pollEvery)
+	require.Eventually(t, streams, time.Minute, pollInterval)
 
 	require.NoError(t, os.WriteFile(filepath.Join(b.conf.DataDir, "hold"), nil, 0o644))
 	_, err := b.db.HaltReceiver(t.Context())
@@ -37,11 +37,11 @@ func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
 	cluster := b.crm.(*fakeCluster)
 	cluster.scores["c"] = 1001
 	monitor := func() error {
-		status, err := b.server.look(t.Context())
+		status, err := b.server.awaitStatus(t.Context())
 		require.NoError(t, err)
 		return b.standby.watch(t.Context(), status)
 	}
-	require.Eventually(t, func() bool { return b.db.RestoreHangs(restorePatience) != "" }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { return b.db.RestoreHangs(restorePatience) != "" }, time.Minute, pollInterval)
 	cluster.property = "serial=1 timeline=1 node=c sync=c:0"
 	for range 3 {
 		require.NoError(t, monitor())
@@ -51,7 +51,7 @@ func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
 	cluster.property = "serial=1 timeline=1 node=c sync=c:1:b"
 	require.NoError(t, monitor())
 	require.Positive(t, b.db.RunsWithout(restoreCommand))
-	require.Eventually(t, streams, 30*time.Second, pollEvery, "sooner than the command ends")
+	require.Eventually(t, streams, 30*time.Second, pollInterval, "sooner than the command ends")
 
 	require.NoError(t, b.standby.useArchive(t.Context()))
 	require.Positive(t, b.db.RunsWithout(restoreCommand), "it is not tried every minute")
@@ -69,6 +69,6 @@ func TestRealStartDoesNotWaitForTheArchive(t *testing.T) {
 	require.Empty(t, a.sql(t, "SHOW restore_command"))
 
 	require.NoError(t, os.Remove(hold))
-	require.NoError(t, a.server.startAgain(ctx, a.db))
+	require.NoError(t, a.server.restartStandby(ctx, a.db))
 	require.NotEmpty(t, a.sql(t, "SHOW restore_command"))
 }

@@ -44,15 +44,15 @@ const (
 	archiveLook   = 200 * time.Millisecond
 )
 
-// archiveLater starts the process, unless there is one.
-func (ar *archiveKeeper) archiveLater(ctx context.Context) {
+// backfillLater starts the process, unless there is one.
+func (ar *archiveKeeper) backfillLater(ctx context.Context) {
 	if err := ar.launcher.start(ctx, archiveAction); err != nil {
 		ar.log.Infof("whether the archive has all WAL is looked at by a later monitor: %v", err)
 	}
 }
 
-// followArchive is for a primary's monitors. They tell how far the archive reaches, or see to it that it gets there.
-func (ar *archiveKeeper) followArchive(ctx context.Context, t wal.Timeline) {
+// monitor is for a primary's monitors. They tell how far the archive reaches, or see to it that it gets there.
+func (ar *archiveKeeper) monitor(ctx context.Context, t wal.Timeline) {
 	m := ar.state.get()
 	if !ar.req.Recurring() || system.Within(ar.host, m.ArchiveSeen, archiveEvery) {
 		return
@@ -72,9 +72,9 @@ func (ar *archiveKeeper) followArchive(ctx context.Context, t wal.Timeline) {
 	switch {
 	case !archives(files, t):
 	case m.mayMissInArchive(ar.host, ar.server.promotedAt(), t, left):
-		ar.archiveLater(ctx)
+		ar.backfillLater(ctx)
 	case len(left) == 0 && last != "":
-		ar.tellReach(ctx, last)
+		ar.publishArchived(ctx, last)
 	}
 }
 
@@ -97,8 +97,8 @@ func gap(last string, files []pg.LogFile, segmentBytes uint64) (from, to string)
 	return "", ""
 }
 
-// tellGap lets `pgsqlms check` know of what no node has any more.
-func (ar *archiveKeeper) tellGap(ctx context.Context, from, to string) {
+// publishGap lets `pgsqlms check` know of what no node has any more.
+func (ar *archiveKeeper) publishGap(ctx context.Context, from, to string) {
 	ar.log.Warnf("the archive lacks WAL from %s to before %s: the last primary had not archived it, and it is not here any more", from, to)
 	if err := ar.crm.SetPrivate(ctx, ar.req.Node(), crm.ArchiveGapAttribute(ar.req.Instance), from+" "+to); err != nil {
 		ar.log.Infof("pgsqlms check does not know what the archive lacks: %v", err)
@@ -132,7 +132,7 @@ func (ar *archiveKeeper) closeGap(ctx context.Context, files []pg.LogFile) {
 	if after == "" || !slices.ContainsFunc(files, func(f pg.LogFile) bool { return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:] }) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, scoreWait)
+	ctx, cancel := context.WithTimeout(ctx, monitorQueryTimeout)
 	defer cancel()
 	name := crm.ArchiveGapAttribute(ar.req.Instance)
 	told, err := ar.crm.PrivateOfAll(ctx, name)
@@ -144,14 +144,14 @@ func (ar *archiveKeeper) closeGap(ctx context.Context, files []pg.LogFile) {
 	}
 }
 
-// tellReach lets every node know the last file up to which the archive has all.
-func (ar *archiveKeeper) tellReach(ctx context.Context, last string) {
-	m, scores := ar.state.get(), ar.scores.lastScores()
+// publishArchived lets every node know the last file up to which the archive has all.
+func (ar *archiveKeeper) publishArchived(ctx context.Context, last string) {
+	m, scores := ar.state.get(), ar.scores.last()
 	told := strings.Join(slices.Concat([]string{last}, scores.Nodes, scores.Ready), " ") // who was away has forgotten it
-	if m.ArchiveTold == told && system.Within(ar.host, m.ArchiveToldAt, toldAgainAfter) {
+	if m.ArchiveTold == told && system.Within(ar.host, m.ArchiveToldAt, republishInterval) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, scoreWait)
+	ctx, cancel := context.WithTimeout(ctx, monitorQueryTimeout)
 	defer cancel()
 	err := forEach(scores.Nodes, func(node string) error { return ar.crm.SetPrivate(ctx, node, ar.req.attribute(attrArchived), last) })
 	if err != nil {
@@ -166,8 +166,8 @@ func archives(files []pg.LogFile, t wal.Timeline) bool {
 	return slices.ContainsFunc(files, func(f pg.LogFile) bool { return f.Timeline() == t })
 }
 
-// tellLastReach is for a primary that was shut down: by then its archiver has come further than its monitors have told.
-func (ar *archiveKeeper) tellLastReach(ctx context.Context, self string, t wal.Timeline) {
+// publishAtShutdown is for a primary that was shut down: by then its archiver has come further than its monitors have told.
+func (ar *archiveKeeper) publishAtShutdown(ctx context.Context, self string, t wal.Timeline) {
 	h, err := ar.server.history(t)
 	if err != nil {
 		return
@@ -207,8 +207,8 @@ func reach(files []pg.LogFile, t wal.Timeline) (last string, left []string) {
 	return last, left
 }
 
-// archiveLeft is the action of the process.
-func (ar *archiveKeeper) archiveLeft(ctx context.Context) (ocf.ExitCode, error) {
+// backfill is the action of the process.
+func (ar *archiveKeeper) backfill(ctx context.Context) (ocf.ExitCode, error) {
 	lock, err := ar.host.TryLock(ar.dir.path(archiveLock))
 	if err != nil {
 		return ocf.Success, nil //nolint:nilerr // there is another one
@@ -219,7 +219,7 @@ func (ar *archiveKeeper) archiveLeft(ctx context.Context) (ocf.ExitCode, error) 
 		return refuse(err)
 	}
 	defer conn.Close()
-	l := leftLog{ar: ar, conn: conn}
+	l := archiveBackfill{ar: ar, conn: conn}
 	archives, err := conn.Archives(ctx)
 	if err == nil && archives {
 		err = l.bringIn(ctx)
@@ -230,15 +230,15 @@ func (ar *archiveKeeper) archiveLeft(ctx context.Context) (ocf.ExitCode, error) 
 	return ocf.Success, nil
 }
 
-// leftLog is what was written on timelines that have been left.
-type leftLog struct {
+// archiveBackfill is what was written on timelines that have been left.
+type archiveBackfill struct {
 	ar   *archiveKeeper
 	conn system.Conn
 
 	seen []string // files that the standby had marked as archived
 }
 
-func (l *leftLog) bringIn(ctx context.Context) error {
+func (l *archiveBackfill) bringIn(ctx context.Context) error {
 	t, err := l.promoted(ctx)
 	if err != nil {
 		return err
@@ -247,7 +247,7 @@ func (l *leftLog) bringIn(ctx context.Context) error {
 }
 
 // promoted waits for the end of the promotion, and returns the new timeline. By then the archive may lack only what has no mark.
-func (l *leftLog) promoted(ctx context.Context) (wal.Timeline, error) {
+func (l *archiveBackfill) promoted(ctx context.Context) (wal.Timeline, error) {
 	status, err := l.conn.Status(ctx)
 	if err != nil {
 		return 0, err
@@ -268,7 +268,7 @@ func (l *leftLog) promoted(ctx context.Context) (wal.Timeline, error) {
 }
 
 // awaitPromotion takes the marks away before the promotion ends, because the first checkpoint after it removes files.
-func (l *leftLog) awaitPromotion(ctx context.Context, told map[string]string) (status pg.Status, err error) {
+func (l *archiveBackfill) awaitPromotion(ctx context.Context, told map[string]string) (status pg.Status, err error) {
 	t, err := l.ar.db.NewestTimeline()
 	if err != nil {
 		return status, err
@@ -290,7 +290,7 @@ func (l *leftLog) awaitPromotion(ctx context.Context, told map[string]string) (s
 }
 
 // review is for a new primary: it takes the marks from what the archive may lack, and tells what is missing here.
-func (l *leftLog) review(ctx context.Context, t wal.Timeline, told map[string]string) error {
+func (l *archiveBackfill) review(ctx context.Context, t wal.Timeline, told map[string]string) error {
 	h, err := l.ar.server.history(t)
 	if err != nil {
 		return err
@@ -305,7 +305,7 @@ func (l *leftLog) review(ctx context.Context, t wal.Timeline, told map[string]st
 	} else if files, err := l.ar.db.LogFiles(h); err == nil {
 		control, _ := l.ar.db.Control(ctx) // without it there is none to be seen
 		if from, to := gap(last, files, control.Segment); from != "" {
-			l.ar.tellGap(ctx, from, to)
+			l.ar.publishGap(ctx, from, to)
 		}
 	}
 	l.archiveFork(ctx, h)
@@ -315,7 +315,7 @@ func (l *leftLog) review(ctx context.Context, t wal.Timeline, told map[string]st
 
 // archiveFork has the archive get the first segment of the new timeline soon. An old primary that was cut off may archive its own
 // segment of that place, and a restore follows that one past the fork while there is no other, see pg.ClusterLog.
-func (l *leftLog) archiveFork(ctx context.Context, h wal.History) {
+func (l *archiveBackfill) archiveFork(ctx context.Context, h wal.History) {
 	if len(h.Ancestors) == 0 {
 		return
 	}
@@ -325,7 +325,7 @@ func (l *leftLog) archiveFork(ctx context.Context, h wal.History) {
 }
 
 // doubt takes the marks from complete files after the last one that is known to be in the archive.
-func (l *leftLog) doubt(h wal.History, last string) error {
+func (l *archiveBackfill) doubt(h wal.History, last string) error {
 	files, err := l.ar.db.LogFiles(h)
 	if err != nil {
 		return err
@@ -342,7 +342,7 @@ func (l *leftLog) doubt(h wal.History, last string) error {
 }
 
 // settle has the archiver take what the archive lacks.
-func (l *leftLog) settle(ctx context.Context, t wal.Timeline) error {
+func (l *archiveBackfill) settle(ctx context.Context, t wal.Timeline) error {
 	h, err := l.ar.server.history(t)
 	if err != nil {
 		return err
@@ -384,12 +384,12 @@ func filesText(names []string) string {
 }
 
 var (
-	errArchiveFails = errors.New("the archive takes nothing")
-	errArchiveMoody = errors.New("the archive took a file that it had refused")
+	errArchiveFails        = errors.New("the archive takes nothing")
+	errArchiveInconsistent = errors.New("the archive took a file that it had refused")
 )
 
 // refused are the files that the archive refuses because it has them. With an error, they are those found until then.
-func (l *leftLog) refused(ctx context.Context, h wal.History, names []string) ([]string, error) {
+func (l *archiveBackfill) refused(ctx context.Context, h wal.History, names []string) ([]string, error) {
 	if err := l.ar.db.MarkLogFiles(names, pg.Unmarked); err != nil {
 		return nil, err
 	}
@@ -411,7 +411,7 @@ func (l *leftLog) refused(ctx context.Context, h wal.History, names []string) ([
 
 // refusedHistories offers each by itself: PostgreSQL archives a history before any segment that waits, so its place among the
 // names says nothing. It does so twice, because the archive may have been away the first time.
-func (l *leftLog) refusedHistories(ctx context.Context, h wal.History, names []string) ([]string, error) {
+func (l *archiveBackfill) refusedHistories(ctx context.Context, h wal.History, names []string) ([]string, error) {
 	for range 2 {
 		var refused []string
 		for _, name := range names {
@@ -436,7 +436,7 @@ func (l *leftLog) refusedHistories(ctx context.Context, h wal.History, names []s
 // refusedFirst is how many of the segments the archive has. The old primary archived one after the other: so the archive has
 // all before a certain one, and nothing from there on. An archive that has refused nothing so far, and takes the first, takes
 // all and gets them in their order.
-func (l *leftLog) refusedFirst(ctx context.Context, h wal.History, names []string, refuses bool) (has int, err error) {
+func (l *archiveBackfill) refusedFirst(ctx context.Context, h wal.History, names []string, refuses bool) (has int, err error) {
 	taken := false
 	if !refuses {
 		if taken, err = l.offer(ctx, names[0]); taken || err != nil {
@@ -458,7 +458,7 @@ func (l *leftLog) refusedFirst(ctx context.Context, h wal.History, names []strin
 		return 0, err
 	}
 	if taken, err = l.offer(ctx, names[has-1]); taken { // it failed for another reason before
-		return 0, errArchiveMoody
+		return 0, errArchiveInconsistent
 	}
 	if err == nil {
 		err = l.offerEach(ctx, h, names[:has])
@@ -471,7 +471,7 @@ func (l *leftLog) refusedFirst(ctx context.Context, h wal.History, names []strin
 
 // offerEach is for files that the archive seems to have. The search has tried some of them only, and one that a lost node had
 // begun leaves gaps. An archive that has gone away meanwhile refuses them, too: that is an error.
-func (l *leftLog) offerEach(ctx context.Context, h wal.History, names []string) error {
+func (l *archiveBackfill) offerEach(ctx context.Context, h wal.History, names []string) error {
 	if _, err := l.ar.db.Archive(ctx, names); err != nil && !errors.Is(err, pg.ErrNoArchiveCommand) {
 		return err
 	}
@@ -479,7 +479,7 @@ func (l *leftLog) offerEach(ctx context.Context, h wal.History, names []string) 
 }
 
 // offer has the archiver try a file, and takes it back when the archive has refused it.
-func (l *leftLog) offer(ctx context.Context, name string) (taken bool, err error) {
+func (l *archiveBackfill) offer(ctx context.Context, name string) (taken bool, err error) {
 	before, err := l.conn.Archived(ctx)
 	if err == nil {
 		err = l.ar.db.MarkLogFile(name, pg.ArchiveReady)
@@ -502,7 +502,7 @@ func (l *leftLog) offer(ctx context.Context, name string) (taken bool, err error
 
 // takesOthers says with an error that the archive takes no file at all, also none that it cannot have: one of this primary's
 // own. If none waits, the segment is ended that it writes.
-func (l *leftLog) takesOthers(ctx context.Context, h wal.History) error {
+func (l *archiveBackfill) takesOthers(ctx context.Context, h wal.History) error {
 	isOwn := func(f pg.LogFile) bool { return f.Timeline() == h.Timeline }
 	before, err := l.conn.Archived(ctx)
 	if err != nil {
@@ -541,7 +541,7 @@ func (f *failures) enough(now pg.Archived) bool {
 }
 
 // await looks at the archiver until it is done with what it was given.
-func (l *leftLog) await(ctx context.Context, done func(pg.Archived) (bool, error)) error {
+func (l *archiveBackfill) await(ctx context.Context, done func(pg.Archived) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, archiveAnswer)
 	defer cancel()
 	woken := time.Time{}
@@ -560,7 +560,7 @@ func (l *leftLog) await(ctx context.Context, done func(pg.Archived) (bool, error
 	})
 }
 
-// archiveState is what is remembered of the archive, see followArchive.
+// archiveState is what is remembered of the archive, see monitor.
 type archiveState struct {
 	ArchiveSeen   time.Time    `json:"archiveSeen,omitzero"` // by a primary's monitor
 	ArchiveTold   string       `json:"archiveTold,omitempty"`

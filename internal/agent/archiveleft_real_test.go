@@ -59,7 +59,7 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			for range 3 {
 				all = append(all, write(a))
 			}
-			require.Eventually(t, func() bool { return slices.Contains(files(), all[2]) }, time.Minute, pollEvery)
+			require.Eventually(t, func() bool { return slices.Contains(files(), all[2]) }, time.Minute, pollInterval)
 			if c.known {
 				b.crm.(*fakeCluster).private["b archived-pgsqld"] = all[2]
 			} else { // a gap, as a node leaves it that is lost while it completes the archive
@@ -70,13 +70,13 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 				all = append(all, write(a))
 			}
 			end := a.sql(t, "SELECT pg_current_wal_flush_lsn()")
-			require.Eventually(t, func() bool { return b.sql(t, "SELECT pg_last_wal_replay_lsn() >= '"+end+"'") == "t" }, time.Minute, pollEvery)
+			require.Eventually(t, func() bool { return b.sql(t, "SELECT pg_last_wal_replay_lsn() >= '"+end+"'") == "t" }, time.Minute, pollInterval)
 			a.down(t, pg.Immediate)
 
 			b.req.Request = recurringMonitor()
 			over := make(chan ocf.ExitCode, 1)
 			go func() {
-				code, _ := b.archive.archiveLeft(t.Context())
+				code, _ := b.archive.backfill(t.Context())
 				over <- code
 			}()
 			require.NoError(t, os.Remove(filepath.Join(archive, "hold")))
@@ -85,7 +85,7 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			own := write(b)
 			require.Eventually(t, func() bool {
 				return b.sql(t, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") == "0"
-			}, 2*time.Minute, pollEvery, "nothing holds up the archiver")
+			}, 2*time.Minute, pollInterval, "nothing holds up the archiver")
 			require.Subset(t, files(), append(all, own))
 		})
 	}
@@ -111,7 +111,7 @@ func (a realInstance) archivesAll(t *testing.T) {
 	t.Helper()
 	require.Eventually(t, func() bool {
 		return a.db.WakeArchiver() == nil && a.sql(t, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") == "0"
-	}, 2*time.Minute, pollEvery, "nothing holds up the archiver")
+	}, 2*time.Minute, pollInterval, "nothing holds up the archiver")
 }
 
 func (a realInstance) promotedAgain(t *testing.T) {
@@ -141,9 +141,9 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 		require.NoError(t, os.Remove(filepath.Join(archive, name)))
 	}
 	require.NoError(t, a.db.MarkLogFiles(append([]string{has}, lacks...), pg.Unmarked))
-	a.remember(func(m *memory) { m.ArchiveOf = 5 })
+	a.remember(func(m *actionState) { m.ArchiveOf = 5 })
 
-	_, err := a.archive.archiveLeft(t.Context())
+	_, err := a.archive.backfill(t.Context())
 	require.NoError(t, err)
 	done, err := a.db.IsArchived(has)
 	require.NoError(t, err)
@@ -160,13 +160,13 @@ func TestRealBackupClosesAGapOfAnotherPrimary(t *testing.T) {
 	cluster := a.crm.(*fakeCluster)
 	cluster.private["a archive-gap-pgsqld"] = "000000010000000000000001 000000010000000000000002"
 	cluster.private["b archived-pgsqld"] = "00000002.history"
-	_, err := a.archive.archiveLeft(t.Context())
+	_, err := a.archive.backfill(t.Context())
 	require.NoError(t, err)
 	a.forget()
 	monitor := func() {
 		a.req.Request = recurringMonitor()
-		a.remember(func(m *memory) { m.ArchiveSeen = time.Time{} })
-		a.archive.followArchive(t.Context(), 2)
+		a.remember(func(m *actionState) { m.ArchiveSeen = time.Time{} })
+		a.archive.monitor(t.Context(), 2)
 	}
 	monitor()
 	require.Contains(t, cluster.private, "a archive-gap-pgsqld")
@@ -203,5 +203,5 @@ func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
 	require.Eventually(t, func() bool {
 		b.sql(t, "CHECKPOINT")
 		return lacks()
-	}, 2*time.Minute, pollEvery)
+	}, 2*time.Minute, pollInterval)
 }

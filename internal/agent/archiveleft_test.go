@@ -57,18 +57,18 @@ func TestHowFarTheArchiveReaches(t *testing.T) {
 func TestHowFarTheArchiveReachesIsTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := newTestAgent(map[string]string{})
-		a.remember(func(m *memory) { m.Nodes = []string{"a", "b"} })
+		a.remember(func(m *actionState) { m.Nodes = []string{"a", "b"} })
 		told := func(last string) bool {
 			clear(cluster.private)
-			a.archive.tellReach(t.Context(), last)
+			a.archive.publishArchived(t.Context(), last)
 			return cluster.private["a archived-pgsqld"] == last && cluster.private["b archived-pgsqld"] == last
 		}
 		assert.True(t, told(walFile3))
 		assert.False(t, told(walFile3))
 		assert.True(t, told(walFile4))
-		a.remember(func(m *memory) { m.Ready = []string{"a"} })
+		a.remember(func(m *actionState) { m.Ready = []string{"a"} })
 		assert.True(t, told(walFile4))
-		time.Sleep(toldAgainAfter)
+		time.Sleep(republishInterval)
 		assert.True(t, told(walFile4))
 	})
 }
@@ -77,7 +77,7 @@ func TestHowFarTheArchiveReachesIsTold(t *testing.T) {
 func TestAnArchiveThatTakesNothingIsNotAskedEveryMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		left := []string{walFile3}
-		m := memory{archiveState: archiveState{ArchiveOf: 2}}
+		m := actionState{archiveState: archiveState{ArchiveOf: 2}}
 		assert.True(t, m.mayMissInArchive(localHost, m.Promoted, 2, left))
 		assert.False(t, m.mayMissInArchive(localHost, m.Promoted, 2, nil))
 		m.ArchiveFailed = time.Now()

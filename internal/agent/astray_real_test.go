@@ -34,7 +34,7 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	require.NoError(t, os.Chown(file, int(astray.conf.user.UID), int(astray.conf.user.GID)))
 	astray.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
 	require.NoError(t, astray.server.startStandby(t.Context()))
-	require.Eventually(t, func() bool { _, err := astray.db.History(3); return err == nil }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { _, err := astray.db.History(3); return err == nil }, time.Minute, pollInterval)
 
 	astray.req.Request = recurringMonitor()
 	astray.crm.(*fakeCluster).scores["c"] = 1001
@@ -52,12 +52,12 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 		require.NoError(t, monitor(held))
 	}
 	astray.crm.(*fakeCluster).property = "serial=2 timeline=7 node=c from=1@0/1000 sync=c:0"
-	astray.remember(func(m *memory) { m.Restarted = 0 })
+	astray.remember(func(m *actionState) { m.Restarted = 0 })
 	require.NoError(t, monitor(held))
 
 	astray.down(t, pg.Fast)
 	require.NoError(t, astray.server.startStandby(t.Context()))
 	require.Eventually(t, func() bool {
 		return astray.sql(t, "SELECT received_tli FROM pg_stat_wal_receiver WHERE status = 'streaming'") == "3"
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 }

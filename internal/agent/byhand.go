@@ -12,9 +12,9 @@ import (
 // restart. Without it, a monitor that comes into that moment has Pacemaker stop and start it once more.
 const returnWait = 3 * time.Second
 
-// unheard is for an instance that could not be asked. found is findServer's. One that somebody restarts at this moment is asked once
+// monitorNoAnswer is for an instance that could not be asked. found is findProcesses's. One that somebody restarts at this moment is asked once
 // more.
-func (a *agent) unheard(ctx context.Context, asked error, found pg.Processes) (ocf.ExitCode, error) {
+func (a *agent) monitorNoAnswer(ctx context.Context, asked error, found pg.Processes) (ocf.ExitCode, error) {
 	s := a.judge.examine(asked, found)
 	if !a.judge.isBeingRestarted(s) {
 		return a.unanswered(ctx, s)
@@ -25,9 +25,9 @@ func (a *agent) unheard(ctx context.Context, asked error, found pg.Processes) (o
 		return refuse(reasonAsk.Because(err, a.conf.DataDir))
 	}
 	if found.Postmaster != 0 {
-		status, err := a.server.look(ctx)
+		status, err := a.server.awaitStatus(ctx)
 		if err == nil {
-			return a.heard(ctx, status)
+			return a.monitorUp(ctx, status)
 		}
 		asked = err
 	}
@@ -53,7 +53,7 @@ func (jd *monitorJudge) isBeingRestarted(s observation) bool {
 func (jd *monitorJudge) awaitReturn(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, returnWait)
 	defer cancel()
-	_ = poll(ctx, pollEvery, func() (bool, error) {
+	_ = poll(ctx, pollInterval, func() (bool, error) {
 		status := jd.db.PostmasterStatus()
 		return status == pg.StatusReady || status == pg.StatusStandby, nil
 	})

@@ -6,11 +6,11 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// candidateUnasked is the status of a candidate that did not answer by SQL, as far as its files
+// statusFromFiles is the status of a candidate that did not answer by SQL, as far as its files
 // tell. A socket that was removed, a pg_hba.conf that keeps the agent out or a role that is
 // missing keep nobody from writing, once it is promoted. One that hangs, or still starts, is no
 // candidate.
-func (pr *promotionDriver) candidateUnasked(ctx context.Context, asked error) (s pg.Status, err error) {
+func (pr *promotionDriver) statusFromFiles(ctx context.Context, asked error) (s pg.Status, err error) {
 	processes, err := pr.db.Processes()
 	switch {
 	case err == nil && processes.Postmaster == 0:

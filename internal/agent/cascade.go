@@ -39,7 +39,7 @@ func (sb *standbyMonitor) cutCascade(ctx context.Context, status pg.Status) {
 	if len(status.Standbys) > 0 {
 		sb.endSendersTo(ctx, m.Peers)
 	}
-	if _, halted := sb.receiver.promised(); halted || !status.Streams() { // a vote's promise holds the receiver where it is
+	if _, halted := sb.receiver.current(); halted || !status.Streams() { // a vote's promise holds the receiver where it is
 		return
 	}
 	wait, cancel := context.WithTimeout(ctx, sb.askWait())
@@ -56,7 +56,7 @@ func (sb *standbyMonitor) cutCascade(ctx context.Context, status pg.Status) {
 
 // endSendersTo leaves all others alone: a backup or a replica outside the cluster may stream from a standby.
 func (sb *standbyMonitor) endSendersTo(ctx context.Context, nodes []string) {
-	for pid, listener := range sb.server.audience(ctx) {
+	for pid, listener := range sb.server.walSenders(ctx) {
 		if !slices.Contains(nodes, listener.Name) {
 			continue
 		}

@@ -32,7 +32,7 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	sender := func(of realInstance, name string) string {
 		return of.sql(t, "SELECT pid FROM pg_stat_replication WHERE state = 'streaming' AND application_name = '"+name+"'")
 	}
-	await := func(what string, is func() bool) { require.Eventually(t, is, time.Minute, connectEvery, what) }
+	await := func(what string, is func() bool) { require.Eventually(t, is, time.Minute, connectInterval, what) }
 	stays := func(why, pid string) {
 		for began := time.Now(); time.Since(began) < 500*time.Millisecond; {
 			require.Equal(t, pid, sender(primary, "c"), why)
@@ -45,9 +45,9 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 			require.NoError(t, i.standby.afterPromote(t.Context()))
 			i.next()
 		}
-		status, err := i.server.ask(t.Context())
+		status, err := i.server.status(t.Context())
 		require.NoError(t, err)
-		_, err = i.standby.standbyResult(t.Context(), status)
+		_, err = i.standby.monitor(t.Context(), status)
 		require.NoError(t, err)
 	}
 	await("both stream from the old primary", func() bool { return sender(old, "c") != "" && sender(old, "barman") != "" })
@@ -58,19 +58,19 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	await("the walsender is ended, and the standby comes again", func() bool { now := sender(old, "c"); return now != "" && now != toStandby })
 	require.Equal(t, toOutsider, sender(old, "barman"))
 
-	await("it streams", func() bool { s, err := standby.server.ask(t.Context()); return err == nil && s.Streams() })
+	await("it streams", func() bool { s, err := standby.server.status(t.Context()); return err == nil && s.Streams() })
 	require.NoError(t, os.Symlink(primary.conf.Host, address+".new"))
 	require.NoError(t, os.Rename(address+".new", address))
-	require.NoError(t, standby.receiver.note(promise{Given: time.Now()}))
+	require.NoError(t, standby.receiver.note(haltedReceiver{Given: time.Now()}))
 	monitor(standby, true)
 	stays("it has voted since", "")
-	standby.receiver.promises().remove()
+	standby.receiver.file().remove()
 	monitor(standby, true)
 	await("it streams from the new primary", func() bool { return sender(primary, "c") != "" })
 	require.Zero(t, standby.remembered().Switched, "the primary is asked once")
 
 	await("on its timeline", func() bool {
-		s, err := standby.server.ask(t.Context())
+		s, err := standby.server.status(t.Context())
 		return err == nil && s.Streams() && s.Receiver.Timeline == 2
 	})
 	toStandby = sender(primary, "c")

@@ -34,8 +34,8 @@ type roleCause struct {
 	Subject string         `json:"subject,omitempty"`
 }
 
-// findCauseLater starts the process, with the first notification of a transition that changes the role.
-func (ca *causeFinder) findCauseLater(ctx context.Context) {
+// findLater starts the process, with the first notification of a transition that changes the role.
+func (ca *causeFinder) findLater(ctx context.Context) {
 	if ca.req.Notify.Phase() == prePromote && len(ca.req.Notify.Demote) > 0 {
 		return
 	}
@@ -62,8 +62,8 @@ func (ca *causeFinder) foundCause() roleCause {
 	return found
 }
 
-// findCause is what the process does that findCauseLater starts.
-func (ca *causeFinder) findCause(ctx context.Context) (ocf.ExitCode, error) {
+// find is what the process does that findLater starts.
+func (ca *causeFinder) find(ctx context.Context) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithTimeout(ctx, causeWait)
 	defer cancel()
 	n := ca.req.Notify
@@ -75,9 +75,9 @@ func (ca *causeFinder) findCause(ctx context.Context) (ocf.ExitCode, error) {
 			}
 		},
 		func() error {
-			soon, cancel := context.WithTimeout(ctx, attributeWait) // later they are those after the promotion
+			soon, cancel := context.WithTimeout(ctx, attrdTimeout) // later they are those after the promotion
 			defer cancel()
-			scores, err := ca.scores.readScores(soon, slices.Concat(n.Available, n.Active, n.Promoted, n.Unpromoted, n.Start))
+			scores, err := ca.scores.read(soon, slices.Concat(n.Available, n.Active, n.Promoted, n.Unpromoted, n.Start))
 			if err == nil {
 				ca.journal.scores(scores)
 			}
@@ -136,8 +136,8 @@ func (ca *causeFinder) oldPrimary(t election.Transition, record *election.Record
 	return t.OldPrimary
 }
 
-// tellCause adds to a new primary's record what is known of its promotion.
-func (ca *causeFinder) tellCause(r *election.Record, promoted time.Time) {
+// addTo adds to a new primary's record what is known of its promotion.
+func (ca *causeFinder) addTo(r *election.Record, promoted time.Time) {
 	if promoted.IsZero() || len(r.Past) == 0 || r.Past[0].Cause != "" {
 		return
 	}

@@ -45,7 +45,7 @@ func TestRealDataGivenToAnotherUser(t *testing.T) {
 			require.NoError(t, err)
 			require.NotZero(t, processes.Postmaster)
 			require.True(t, processes.SharedMemory || what != "all of it", "postmaster.pid is read as the owner")
-			_, err = a.server.ask(t.Context())
+			_, err = a.server.status(t.Context())
 			require.ErrorContains(t, err, "SQLSTATE 42501")
 			a.req.Request = recurringMonitor()
 			code, err := a.monitor(t.Context())

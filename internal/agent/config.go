@@ -45,8 +45,8 @@ func readConfig(ctx context.Context, sys system.System, r ocf.Request, logs stri
 		logPath:    filepath.Join(cmp.Or(logs, logDir), past.FileName(r.Instance)+".log"),
 	}
 	for _, w := range c.Wrong {
-		if reason, ok := wrongParameters[w.Name]; ok {
-			c.ignored = append(c.ignored, reason.With(w.Value))
+		if refusal, ok := wrongParameters[w.Name]; ok {
+			c.ignored = append(c.ignored, refusal.With(w.Value))
 		} else {
 			c.problem(reasonPath.With(w.Name, w.Value))
 		}
@@ -134,7 +134,7 @@ func (c *config) readUser(ctx context.Context, sys system.System) {
 }
 
 // noUser tells a user that there is not from one that could not be looked up, which bans
-// no node. That the time was over is orLate's to say.
+// no node. That the time was over is softenIfLate's to say.
 func noUser(err error, name string) *ocf.Error {
 	if errors.Is(err, command.ErrUnknownUser) || pg.IsTimeout(err) {
 		return reasonUser.Because(err, name)

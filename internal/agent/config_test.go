@@ -47,7 +47,7 @@ func TestDemotionWithoutTheSystemUser(t *testing.T) {
 		a.conf = readConfig(ctx, withNameService(c.answer), req, "")
 		cancel()
 		assert.Equal(t, c.want, ocf.CodeOf(a.server.startStandby(t.Context())))
-		assert.Equal(t, c.want, ocf.CodeOf(a.validator.validateAll(t.Context())), "nor does a start")
+		assert.Equal(t, c.want, ocf.CodeOf(a.validator.checkAll(t.Context())), "nor does a start")
 	}
 }
 

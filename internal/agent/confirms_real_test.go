@@ -65,7 +65,7 @@ func (a realInstance) hangingCommit(t *testing.T) (ended <-chan struct{}) {
 	require.NoError(t, a.db.Reload(t.Context()))
 	require.Eventually(t, func() bool {
 		return a.sql(t, "SHOW synchronous_standby_names") != "" && a.commitsWait(t)
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 	client, err := command.Start(t.Context(), command.Cmd{
 		Path: filepath.Join(a.conf.BinDir, "psql"), Args: []string{"-h", a.conf.Host, "-Xc", "CREATE TABLE acknowledged ()", "postgres"}, User: &a.conf.user,
 	})
@@ -73,7 +73,7 @@ func (a realInstance) hangingCommit(t *testing.T) (ended <-chan struct{}) {
 	t.Cleanup(func() { _ = syscall.Kill(client.Pid, syscall.SIGKILL); <-client.Done() })
 	require.Eventually(t, func() bool {
 		return a.sql(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1"
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 	return client.Done()
 }
 
@@ -90,7 +90,7 @@ func (a realInstance) startAfterLook(t *testing.T) error {
 func (a realInstance) knowsOnly(record string) {
 	a.crm.(*fakeCluster).property, a.disk = record, &fakeDisk{}
 	a.wire()
-	a.remember(func(m *memory) { m.Record = "" })
+	a.remember(func(m *actionState) { m.Record = "" })
 }
 
 func stillHangs(t *testing.T, ended <-chan struct{}) {
@@ -154,31 +154,31 @@ func TestRealDivergedAtThePromotion(t *testing.T) {
 	require.NoError(t, old.server.startStandby(t.Context()))
 	old.req.Notify.Promote = []string{"c"}
 	old.crm.(*fakeCluster).property = begunRecord(t, primary, "c")
-	require.NoError(t, old.receiver.note(promise{Given: time.Now()}))
-	require.Eventually(t, func() bool { halted, err := old.db.HaltReceiver(t.Context()); return err == nil && halted }, time.Minute, pollEvery)
+	require.NoError(t, old.receiver.note(haltedReceiver{Given: time.Now()}))
+	require.Eventually(t, func() bool { halted, err := old.db.HaltReceiver(t.Context()); return err == nil && halted }, time.Minute, pollInterval)
 	old.configure(t, "primary_conninfo = 'host="+address+" port=5432 user=postgres application_name=b'\n")
 	require.NoError(t, old.db.Reload(context.Background()))
 	stillHangs(t, ended)
-	require.Eventually(t, func() bool { return old.sql(t, "SHOW primary_conninfo") != "host=/nowhere" }, time.Minute, pollEvery)
-	require.NoError(t, old.receiver.note(promise{Given: time.Now()}))
+	require.Eventually(t, func() bool { return old.sql(t, "SHOW primary_conninfo") != "host=/nowhere" }, time.Minute, pollInterval)
+	require.NoError(t, old.receiver.note(haltedReceiver{Given: time.Now()}))
 	_, err := old.receiver.follow(t.Context())
 	require.NoError(t, err)
 	stillHangs(t, ended)
-	p, bound := old.receiver.promised()
+	p, bound := old.receiver.current()
 	require.True(t, bound && p.Diverged)
 	require.NoError(t, old.receiver.refuseHalted(t.Context()), "the new primary has no record yet")
 	stillHangs(t, ended)
 	old.crm.(*fakeCluster).property = finalRecord(t, primary, "c")
 	require.ErrorContains(t, old.receiver.refuseHalted(t.Context()), "diverged: left timeline ")
 
-	require.NoError(t, old.receiver.note(promise{}))
-	old.receiver.endForgotten(t.Context())
+	require.NoError(t, old.receiver.note(haltedReceiver{}))
+	old.receiver.releaseForgotten(t.Context())
 	require.True(t, old.receiver.staysHalted() && old.halted(t), "the vote has run out, and the record tells")
 
 	require.NoError(t, os.WriteFile(filepath.Join(old.conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
 	require.NoError(t, old.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err = old.server.ask(t.Context()); return pg.IsAuth(err) }, time.Minute, pollEvery)
-	_, err = old.unasked(t.Context(), observation{asked: err}, ocf.Success)
+	require.Eventually(t, func() bool { _, err = old.server.status(t.Context()); return pg.IsAuth(err) }, time.Minute, pollInterval)
+	_, err = old.monitorRefused(t.Context(), observation{asked: err}, ocf.Success)
 	require.ErrorContains(t, err, "diverged: left timeline ")
 
 	primary.sql(t, "SET synchronous_commit = local; ALTER ROLE postgres NOLOGIN")
@@ -192,13 +192,13 @@ func TestRealNothingStaysHaltedWithoutAPromise(t *testing.T) {
 	a.down(t, pg.Fast)
 	a.configure(t, "primary_conninfo = 'host=/nowhere'\n")
 	require.NoError(t, a.server.startStandby(t.Context()))
-	require.NoError(t, a.receiver.note(promise{Given: time.Now()}))
+	require.NoError(t, a.receiver.note(haltedReceiver{Given: time.Now()}))
 	done := make(chan error, 1)
 	go func() { _, err := a.receiver.follow(t.Context()); done <- err }()
-	require.Eventually(t, func() bool { return a.halted(t) }, time.Minute, pollEvery)
-	a.receiver.promises().remove()
+	require.Eventually(t, func() bool { return a.halted(t) }, time.Minute, pollInterval)
+	a.receiver.file().remove()
 	require.NoError(t, <-done)
-	require.Eventually(t, func() bool { return !a.halted(t) }, 10*time.Second, pollEvery)
+	require.Eventually(t, func() bool { return !a.halted(t) }, 10*time.Second, pollInterval)
 }
 
 // halted says whether a process of the server is stopped.
@@ -214,10 +214,10 @@ func TestRealReceiverStaysHaltedInDoubt(t *testing.T) {
 	a.conf.SyncGuard = true
 	for record, d := range map[string]pg.Divergence{"": {Pending: true}, "garbage": {}} {
 		a.crm.(*fakeCluster).property = record
-		given := promise{Given: time.Now()}
+		given := haltedReceiver{Given: time.Now()}
 		require.NoError(t, a.receiver.note(given))
-		require.Eventually(t, func() bool { _, err := a.db.HaltReceiver(t.Context()); return err == nil && a.halted(t) }, time.Minute, pollEvery)
-		a.receiver.meet(t.Context(), given, pg.Upstream{Divergence: &d})
+		require.Eventually(t, func() bool { _, err := a.db.HaltReceiver(t.Context()); return err == nil && a.halted(t) }, time.Minute, pollInterval)
+		a.receiver.resumeOnNewPrimary(t.Context(), given, pg.Upstream{Divergence: &d})
 		assert.True(t, a.receiver.staysHalted() && a.halted(t), "record %q", record)
 	}
 	a.req.Request = recurringMonitor()
@@ -227,20 +227,20 @@ func TestRealReceiverStaysHaltedInDoubt(t *testing.T) {
 
 func TestRealAVoteHaltsTheReceiver(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
-	require.Eventually(t, func() bool { return a.receiver.haltReceiverForVote(t.Context()) == nil && a.halted(t) }, 30*time.Second, pollEvery)
-	a.receiver.endPromise()
+	require.Eventually(t, func() bool { return a.receiver.haltForVote(t.Context()) == nil && a.halted(t) }, 30*time.Second, pollInterval)
+	a.receiver.release()
 }
 
 func TestRealWALAfterTheVoteRefusesThePromotion(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.req.Request = recurringMonitor()
-	holds, err := a.server.standing(t.Context())
+	holds, err := a.server.walPosition(t.Context())
 	require.NoError(t, err)
 	vote := election.Vote{Node: "b", Position: holds.End}
-	require.NoError(t, a.voter.lookAgain(t.Context(), vote, nil, nil))
+	require.NoError(t, a.voter.checkNoNewWAL(t.Context(), vote, nil, nil))
 	vote.Position.LSN--
 	var refusal *ocf.Error
-	require.ErrorAs(t, a.voter.lookAgain(t.Context(), vote, nil, nil), &refusal)
+	require.ErrorAs(t, a.voter.checkNoNewWAL(t.Context(), vote, nil, nil), &refusal)
 	require.Equal(t, reasonMoved.Name, refusal.Name)
 }
 
@@ -249,7 +249,7 @@ func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
 	old, primary := divergedPair(t)
 	old.configure(t, "primary_conninfo = 'host=/nowhere'\n")
 	require.NoError(t, old.server.startStandby(t.Context()))
-	require.Eventually(t, func() bool { s, err := old.server.standing(t.Context()); return err == nil && s.Whole() }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { s, err := old.server.walPosition(t.Context()); return err == nil && s.Whole() }, time.Minute, pollInterval)
 	old.req.Request = recurringMonitor()
 	old.req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}
 	h, err := old.server.history(2)
@@ -263,16 +263,16 @@ func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
 		"another was promoted since": {of("c"), of("a"), true},
 		"it has left that log":       {finalRecord(t, primary, "c"), finalRecord(t, primary, "c"), true},
 	} {
-		old.receiver.endPromise()
+		old.receiver.release()
 		old.knowsOnly(c.record)
-		old.remember(func(m *memory) { m.Record, m.Voted = c.remembered, true })
+		old.remember(func(m *actionState) { m.Record, m.Voted = c.remembered, true })
 		require.NoError(t, old.voter.beforePromote(t.Context()), name)
-		_, bound := old.receiver.promised()
+		_, bound := old.receiver.current()
 		assert.Equal(t, c.halts, bound, name)
 		old.standby.clearTrouble(t.Context())
 		assert.NotEmpty(t, old.crm.(*fakeCluster).private["b ballot-pgsqld"], "%s: a monitor that finds it streaming leaves this vote", name)
 	}
-	old.receiver.endPromise()
+	old.receiver.release()
 }
 
 // Nobody votes in a switchover, so nothing else would keep it from the new primary.
@@ -292,7 +292,7 @@ func TestRealALongLogIsReadAtTheFork(t *testing.T) {
 	old, primary := divergedPair(t)
 	record, err := election.ParseRecord(finalRecord(t, primary, "c"))
 	require.NoError(t, err)
-	held, h, err := old.server.onDisk(t.Context())
+	held, h, err := old.server.walPositionOnDisk(t.Context())
 	require.NoError(t, err)
 	left := leftAt(&record, h, held.End)
 	require.NotNil(t, left)

@@ -21,7 +21,7 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 		return refuse(reasonAsk.Because(err, a.conf.DataDir))
 	}
 	a.forget()
-	if a.storage.storageHung() {
+	if a.storage.hasHung() {
 		return a.demoteHung(ctx)
 	}
 	defer a.background.Wait()
@@ -40,15 +40,15 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	var standby bool
 	var who map[int]pg.Listener
 	_ = sideBySide(
-		func() { who = a.server.audience(ctx) },
+		func() { who = a.server.walSenders(ctx) },
 		func() error { standby = a.server.isStandby(ctx); return nil })
 	if standby {
 		return ocf.Success, nil
 	}
 	err = sideBySide(
-		func() { a.ballots.forgetEnd(ctx) },
+		func() { a.ballots.clearShutdownLSN(ctx) },
 		func() error {
-			return a.server.shutDown(ctx, demoteSteps, a.server.newFarewell(ctx, who, !a.req.stoppedNext()))
+			return a.server.shutDown(ctx, demoteSteps, a.server.newShutdownWait(ctx, who, !a.req.stoppedNext()))
 		})
 	if err != nil {
 		return refuse(err)
@@ -69,7 +69,7 @@ func (srv *serverControl) isStandby(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, roleWait)
 	defer cancel()
 	if srv.req.stoppedNext() {
-		if _, err := srv.ask(ctx); pg.IsStartingUp(err) {
+		if _, err := srv.status(ctx); pg.IsStartingUp(err) {
 			return false // it recovers from a crash, and need not come to the end of that
 		}
 	}
@@ -89,7 +89,7 @@ func (srv *serverControl) isStandby(ctx context.Context) bool {
 }
 
 func (srv *serverControl) inRecovery(ctx context.Context) bool {
-	status, err := srv.look(ctx)
+	status, err := srv.awaitStatus(ctx)
 	return err == nil && status.InRecovery
 }
 
@@ -102,7 +102,7 @@ func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 		return ocf.Success, nil
 	}
 	if err != nil {
-		return refuse(a.req.orLate(reasonControl.Because(err, a.conf.DataDir)))
+		return refuse(a.req.softenIfLate(reasonControl.Because(err, a.conf.DataDir)))
 	}
 	if clean := control.State == pg.StateShutDown || control.State == pg.StateShutDownRecovery; !clean {
 		unclean := reasonDemoteState.With(control.State, pg.StateShutDown)
@@ -114,7 +114,7 @@ func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	if a.req.stoppedNext() {
 		if control.State == pg.StateShutDown { // else the last checkpoint is not the end of its WAL
-			a.ballots.publishEnd(ctx, behindCheckpoint(control))
+			a.ballots.publishShutdownLSN(ctx, behindCheckpoint(control))
 		}
 		return ocf.Success, nil
 	}
@@ -124,7 +124,7 @@ func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	err = sideBySide(
 		func() {
-			a.ballots.publishEnd(ctx, end)
+			a.ballots.publishShutdownLSN(ctx, end)
 			failpoint.Hit("demote-published")
 		},
 		func() error { return a.server.startStandby(ctx) })
@@ -145,7 +145,7 @@ func (a *agent) demoteStopped(ctx context.Context) (ocf.ExitCode, error) {
 		a.ballots.publishStopped(ctx)
 		return ocf.Success, nil
 	}
-	a.ballots.forgetEnd(ctx)
+	a.ballots.clearShutdownLSN(ctx)
 	return a.followUp(ctx)
 }
 
@@ -155,10 +155,10 @@ func (a *agent) demoteStopped(ctx context.Context) (ocf.ExitCode, error) {
 func (bl *ballotBox) publishStopped(ctx context.Context) {
 	var control pg.ControlData
 	err := sideBySide(
-		func() { bl.forgetEnd(ctx) },
+		func() { bl.clearShutdownLSN(ctx) },
 		func() (err error) { control, err = bl.db.Control(ctx); return err })
 	if err == nil && control.State == pg.StateShutDown && !bl.server.mayBeBackup() {
-		bl.publishEnd(ctx, behindCheckpoint(control))
+		bl.publishShutdownLSN(ctx, behindCheckpoint(control))
 	}
 }
 
@@ -184,19 +184,19 @@ func (a *agent) followUp(ctx context.Context) (ocf.ExitCode, error) {
 	case err != nil:
 		a.log.Warnf("the standby is up, and cannot tell the other nodes where the WAL ended: %v", err)
 	case !s.Whole(): // less than what there is would have a candidate take itself for complete
-		a.log.Warnf("the standby is up, and still replays what it had, %s by now: the other nodes are not told where the WAL ended", shown(s.End))
+		a.log.Warnf("the standby is up, and still replays what it had, %s by now: the other nodes are not told where the WAL ended", formatPosition(s.End))
 	default:
-		a.ballots.publishEnd(ctx, s.End)
+		a.ballots.publishShutdownLSN(ctx, s.End)
 		failpoint.Hit("demote-published")
 	}
 	return ocf.Success, nil
 }
 
-// forgetEnd takes back where this node's WAL ended in an earlier demotion, which the monitors
+// clearShutdownLSN takes back where this node's WAL ended in an earlier demotion, which the monitors
 // of a primary do after a while: a candidate that stands there would believe to hold all
 // that was written in the reign which ends now.
-func (bl *ballotBox) forgetEnd(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+func (bl *ballotBox) clearShutdownLSN(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	self, err := bl.req.nodeName(ctx)
 	if err == nil {
@@ -207,17 +207,17 @@ func (bl *ballotBox) forgetEnd(ctx context.Context) {
 	}
 }
 
-// publishEnd must not fail the demotion: a candidate that hears nothing cancels.
-func (bl *ballotBox) publishEnd(ctx context.Context, end wal.Position) {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+// publishShutdownLSN must not fail the demotion: a candidate that hears nothing cancels.
+func (bl *ballotBox) publishShutdownLSN(ctx context.Context, end wal.Position) {
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	self, err := bl.req.nodeName(ctx)
 	if err == nil {
 		err = sideBySide(
-			func() { bl.archive.tellLastReach(ctx, self, end.Timeline) },
+			func() { bl.archive.publishAtShutdown(ctx, self, end.Timeline) },
 			func() error { return bl.crm.SetPrivate(ctx, self, bl.req.attribute(attrShutdown), end.String()) })
 	}
 	if err != nil {
-		bl.log.Warnf("cannot tell the other nodes where the WAL ended (%s): %v", shown(end), err)
+		bl.log.Warnf("cannot tell the other nodes where the WAL ended (%s): %v", formatPosition(end), err)
 	}
 }

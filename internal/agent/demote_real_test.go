@@ -23,7 +23,7 @@ func TestRealDemotionOfAHalfPromoted(t *testing.T) {
 	require.Eventually(t, func() bool {
 		there, err := a.db.StandbySignal()
 		return err == nil && !there
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 	_, err := a.startRunning(t.Context())
 	require.ErrorContains(t, err, "is being promoted")
 
@@ -38,7 +38,7 @@ func TestRealDemotionOfAHalfPromoted(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, promoting)
 	require.Never(t, func() bool {
-		status, err := a.server.look(t.Context())
+		status, err := a.server.awaitStatus(t.Context())
 		return err == nil && !status.InRecovery
 	}, time.Second, 100*time.Millisecond)
 }

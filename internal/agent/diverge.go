@@ -18,13 +18,13 @@ func (dv *divergenceJudge) hasDiverged(ctx context.Context, up pg.Upstream, prom
 	if up.Divergence == nil || up.Divergence.Pending {
 		return false
 	}
-	believed, _ := dv.believes(ctx, up, promoted)
+	believed, _ := dv.isClustersHistory(ctx, up, promoted)
 	return believed
 }
 
-// believes says whether a server's history is the cluster's, if that is known.
-func (dv *divergenceJudge) believes(ctx context.Context, up pg.Upstream, promoted []string) (believed, known bool) {
-	record, err := dv.records.recordSoon(ctx)
+// isClustersHistory says whether a server's history is the cluster's, if that is known.
+func (dv *divergenceJudge) isClustersHistory(ctx context.Context, up pg.Upstream, promoted []string) (believed, known bool) {
+	record, err := dv.records.readBriefly(ctx)
 	if err != nil {
 		dv.log.Warnf("this standby seems to have diverged, but the cluster's record cannot be read to confirm it: %v", err)
 		return false, false
@@ -36,27 +36,27 @@ func (dv *divergenceJudge) believes(ctx context.Context, up pg.Upstream, promote
 		slices.ContainsFunc(promoted, func(node string) bool { return record.Claims(node, up.History) }), true
 }
 
-// diverged shows what is the matter, and is the reason to stop the instance. It cannot
+// report shows what is the matter, and is the reason to stop the instance. It cannot
 // be promoted either: in an election it has left the lineage, and a score that a new
 // primary still leaves to it, for having voted, is taken away before.
-func (dv *divergenceJudge) diverged(ctx context.Context, d pg.Divergence) error {
-	dv.scores.disqualify(ctx)
+func (dv *divergenceJudge) report(ctx context.Context, d pg.Divergence) error {
+	dv.scores.withdrawOwn(ctx)
 	e := reasonDiverged.With(d.Left.Timeline, d.Left.LSN, d.Bytes, dv.conf.DataDir)
-	dv.status.trouble(ctx, e.Text)
-	dv.tellDiverged(ctx, d)
+	dv.status.showText(ctx, e.Text)
+	dv.publish(ctx, d)
 	dv.repairLater(ctx)
 	return e
 }
 
-// disqualify gives this node the score of one that is not connected, if it has one with
+// withdrawOwn gives this node the score of one that is not connected, if it has one with
 // which it could be promoted.
-func (sc *scoreKeeper) disqualify(ctx context.Context) {
-	ctx, cancel := sc.req.lastWord(ctx)
+func (sc *scoreKeeper) withdrawOwn(ctx context.Context) {
+	ctx, cancel := sc.req.finalContext(ctx)
 	defer cancel()
 	self, err := sc.req.nodeName(ctx)
 	var scores map[string]int
 	if err == nil {
-		scores, err = sc.readScores(ctx, []string{self})
+		scores, err = sc.read(ctx, []string{self})
 	}
 	if err == nil && anyPositive(scores) {
 		err = sc.crm.SetScore(ctx, self, sc.req.Instance, election.ScoreNotConnected)
@@ -71,9 +71,9 @@ func (sc *scoreKeeper) disqualify(ctx context.Context) {
 // be asked: the record has the places at which the primary's timelines begin, and who
 // has replayed past one of them can follow no more, whoever answers.
 func (dv *divergenceJudge) leftRecord(ctx context.Context) *pg.Divergence {
-	ctx, cancel := context.WithTimeout(ctx, watchWait)
+	ctx, cancel := context.WithTimeout(ctx, standbyQueryTimeout)
 	defer cancel()
-	record, err := dv.records.record(ctx)
+	record, err := dv.records.read(ctx)
 	if err != nil || record == nil {
 		return nil
 	}
@@ -92,13 +92,13 @@ func (dv *divergenceJudge) leftRecord(ctx context.Context) *pg.Divergence {
 
 // diskLeftRecord says the same of all WAL that is here, replayed or not. It needs no SQL.
 func (dv *divergenceJudge) diskLeftRecord(ctx context.Context) bool {
-	record, err := dv.records.recordSoon(ctx)
+	record, err := dv.records.readBriefly(ctx)
 	if err != nil || record == nil {
 		return false
 	}
-	wait, cancel := context.WithTimeout(ctx, watchWait)
+	wait, cancel := context.WithTimeout(ctx, standbyQueryTimeout)
 	defer cancel()
-	held, h, err := dv.server.onDisk(wait)
+	held, h, err := dv.server.walPositionOnDisk(wait)
 	return err == nil && leftAt(record, h, dv.endPastFork(ctx, record, h, held)) != nil
 }
 
@@ -112,7 +112,7 @@ func (dv *divergenceJudge) endPastFork(ctx context.Context, record *election.Rec
 	if !found || fork.Timeline == record.History.Timeline || fork.LSN < held.End.LSN {
 		return held.End
 	}
-	ctx, cancel := context.WithTimeout(ctx, watchWait/2)
+	ctx, cancel := context.WithTimeout(ctx, standbyQueryTimeout/2)
 	defer cancel()
 	if end := dv.db.EndAfter(ctx, fork, record.History); end != fork {
 		return end
@@ -138,13 +138,13 @@ func (dv *divergenceJudge) refuseLeft(ctx context.Context) error {
 	if len(promoted) == 0 {
 		return nil
 	}
-	held, h, err := dv.server.onDisk(ctx)
+	held, h, err := dv.server.walPositionOnDisk(ctx)
 	if err != nil {
 		return nil //nolint:nilerr // PostgreSQL says better what is the matter with its files
 	}
-	wait, cancel := context.WithTimeout(ctx, 3*watchWait) // a node that has just booted is busy
+	wait, cancel := context.WithTimeout(ctx, 3*standbyQueryTimeout) // a node that has just booted is busy
 	defer cancel()
-	record, err := dv.records.record(wait)
+	record, err := dv.records.read(wait)
 	if err != nil {
 		dv.log.Warnf("the primary is asked whether this node can follow it, as the cluster's record cannot be read: %v", err)
 	}
@@ -168,19 +168,19 @@ func divergence(at wal.Position, left bool, p wal.Position) *pg.Divergence {
 // refuseUnlessFollows asks the primary, whose word is worth more than the record's: that may be
 // of a life of the cluster before a restore.
 func (dv *divergenceJudge) refuseUnlessFollows(ctx context.Context, held pg.Standing, promoted []string, left *pg.Divergence) error {
-	wait, cancel := context.WithTimeout(ctx, watchWait)
+	wait, cancel := context.WithTimeout(ctx, standbyQueryTimeout)
 	defer cancel()
 	up, err := dv.db.AskPrimaryFirst(wait, held)
 	if d := up.Divergence; d != nil && !d.Pending {
-		if believed, known := dv.believes(ctx, up, promoted); believed || !known && !up.Behind {
-			return dv.diverged(ctx, *d)
+		if believed, known := dv.isClustersHistory(ctx, up, promoted); believed || !known && !up.Behind {
+			return dv.report(ctx, *d)
 		}
 	}
 	switch {
 	case compared(up, err) && up.Compared && up.Divergence == nil:
 		return nil
 	case left != nil:
-		return dv.diverged(ctx, *left)
+		return dv.report(ctx, *left)
 	case err != nil:
 		dv.log.Warnf("it is not known before the start whether this node can follow the primary: %v", err)
 	}
@@ -196,12 +196,12 @@ func (pv *peerView) primariesNow(ctx context.Context) []string {
 		}
 		return pv.req.Notify.Promoted
 	}
-	promoted, _ := pv.promoted(ctx, watchWait)
+	promoted, _ := pv.promoted(ctx, standbyQueryTimeout)
 	return without(promoted, pv.req.Node())
 }
 
-// onDisk is what this node's files hold of the log, and the history of its timeline.
-func (srv *serverControl) onDisk(ctx context.Context) (pg.Standing, wal.History, error) {
+// walPositionOnDisk is what this node's files hold of the log, and the history of its timeline.
+func (srv *serverControl) walPositionOnDisk(ctx context.Context) (pg.Standing, wal.History, error) {
 	s, err := srv.db.StandingOnDisk(ctx)
 	if err != nil {
 		srv.log.Infof("what this node holds cannot be read from its files: %v", err)
@@ -218,7 +218,7 @@ func (dv *divergenceJudge) refuseDiverged(ctx context.Context) error {
 		return nil
 	}
 	dv.awaitOwnWAL(ctx)
-	wait, cancel := context.WithTimeout(ctx, watchWait)
+	wait, cancel := context.WithTimeout(ctx, standbyQueryTimeout)
 	defer cancel()
 	up, err := dv.db.AskPrimary(wait)
 	if err != nil {
@@ -226,24 +226,24 @@ func (dv *divergenceJudge) refuseDiverged(ctx context.Context) error {
 	}
 	if !compared(up, err) {
 		if d := dv.leftRecord(ctx); d != nil {
-			return dv.diverged(ctx, *d)
+			return dv.report(ctx, *d)
 		}
 	}
 	if dv.hasDiverged(wait, up, dv.req.Notify.Promoted...) {
-		return dv.diverged(ctx, *up.Divergence)
+		return dv.report(ctx, *up.Divergence)
 	}
 	return nil
 }
 
-// awaitOwnWAL waits, for watchWait at most, until the instance has come to the end of the
+// awaitOwnWAL waits, for standbyQueryTimeout at most, until the instance has come to the end of the
 // WAL that it was started with. Whether it left the primary's history cannot be told
 // before; and an instance that died before the first checkpoint after its promotion lets
 // clients in long before, as it takes itself for the standby that it was. Unseen here, its
 // divergence costs one more start, which PostgreSQL then refuses.
 func (dv *divergenceJudge) awaitOwnWAL(ctx context.Context) {
-	wait, cancel := context.WithTimeout(ctx, watchWait)
+	wait, cancel := context.WithTimeout(ctx, standbyQueryTimeout)
 	defer cancel()
-	err := poll(wait, connectEvery, func() (bool, error) { return dv.db.ReplayedOwn(wait) })
+	err := poll(wait, connectInterval, func() (bool, error) { return dv.db.ReplayedOwn(wait) })
 	if err != nil {
 		dv.log.Infof("the primary is asked before this instance has replayed the WAL it was started with: %v", err)
 	}

@@ -63,7 +63,7 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	up, err := old.db.AskPrimary(t.Context())
 	require.NoError(t, err)
 	require.True(t, up.Replaying)
-	time.AfterFunc(watchWait/5, func() {
+	time.AfterFunc(standbyQueryTimeout/5, func() {
 		old.configure(t, "recovery_min_apply_delay = 0\n")
 		assert.NoError(t, old.db.Reload(context.Background()))
 	})

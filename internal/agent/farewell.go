@@ -33,8 +33,8 @@ const (
 	audiencePart = 0.05
 )
 
-// farewell is what is known of the processes and programs that a shutdown waits for.
-type farewell struct {
+// shutdownWait is what is known of the processes and programs that a shutdown waits for.
+type shutdownWait struct {
 	began       time.Time
 	receivers   map[int]pg.Listener // by the process that sends
 	nodes       []string            // of the cluster
@@ -50,8 +50,8 @@ type activity struct {
 	since time.Time
 }
 
-// audience asks who receives WAL, as long as there is somebody to ask.
-func (srv *serverControl) audience(ctx context.Context) map[int]pg.Listener {
+// walSenders asks who receives WAL, as long as there is somebody to ask.
+func (srv *serverControl) walSenders(ctx context.Context) map[int]pg.Listener {
 	ctx, cancel := part(ctx, audiencePart)
 	defer cancel()
 	ctx, cancelWait := context.WithTimeout(ctx, audienceWait)
@@ -68,21 +68,21 @@ func (srv *serverControl) audience(ctx context.Context) map[int]pg.Listener {
 	return who
 }
 
-// newFarewell is for a shutdown that begins now. startsAgain says that the same action starts the
+// newShutdownWait is for a shutdown that begins now. startsAgain says that the same action starts the
 // instance again on this node.
-func (srv *serverControl) newFarewell(ctx context.Context, who map[int]pg.Listener, startsAgain bool) *farewell {
-	f := &farewell{
+func (srv *serverControl) newShutdownWait(ctx context.Context, who map[int]pg.Listener, startsAgain bool) *shutdownWait {
+	f := &shutdownWait{
 		began: time.Now(), receivers: who, startsAgain: startsAgain, nodes: srv.req.Notify.Available,
 		activities: map[int]activity{}, attempts: map[int]int{},
 	}
-	if deadline, ok := ctx.Deadline(); ok && !srv.req.succeeded() {
+	if deadline, ok := ctx.Deadline(); ok && !srv.req.hasSuccessor() {
 		f.leastWait = time.Until(deadline) / 2
 	}
 	return f
 }
 
-// hasten ends the processes that have held up the shutdown for long enough.
-func (srv *serverControl) hasten(f *farewell) {
+// terminateBlockers ends the processes that have held up the shutdown for long enough.
+func (srv *serverControl) terminateBlockers(f *shutdownWait) {
 	workers, err := srv.db.Workers()
 	if err != nil {
 		return // the shutdown goes on as it does without this
@@ -107,7 +107,7 @@ func (srv *serverControl) hasten(f *farewell) {
 }
 
 // overstays says whether a shutdown has waited long enough for a worker.
-func (f *farewell) overstays(w pg.Worker, now time.Time) bool {
+func (f *shutdownWait) overstays(w pg.Worker, now time.Time) bool {
 	last, known := f.activities[w.PID]
 	if !known || last.title != w.Doing {
 		last = activity{title: w.Doing, since: now}
@@ -133,13 +133,13 @@ func (f *farewell) overstays(w pg.Worker, now time.Time) bool {
 
 // isStranger says whether a walsender is known to serve somebody who is no standby of the
 // cluster. Who is not known may be one.
-func (f *farewell) isStranger(w pg.Worker) bool {
+func (f *shutdownWait) isStranger(w pg.Worker) bool {
 	l, known := f.receivers[w.PID]
 	return known && len(f.nodes) > 0 && (l.Logical || !slices.Contains(f.nodes, l.Name))
 }
 
 // described names a worker, and says what it means that the shutdown waits for it no longer.
-func (f *farewell) described(w pg.Worker) string {
+func (f *shutdownWait) described(w pg.Worker) string {
 	switch l, known := f.receivers[w.PID]; {
 	case w.Kind == pg.Archiver:
 		return fmt.Sprintf("archive_command (%s, archiver %d %s), which is ended: the next primary archives what is left", w.Names(), w.PID, w.Doing)

@@ -20,8 +20,8 @@ func (d *runFiles) path(ending string) string {
 	return filepath.Join(d.runDir, "pgsqlms-"+past.FileName(d.req.Instance)+ending)
 }
 
-// dirName returns the directory of these files.
-func (d *runFiles) dirName() string { return d.runDir }
+// name returns the directory of these files.
+func (d *runFiles) name() string { return d.runDir }
 
 // file returns the resource's file with this ending.
 func (d *runFiles) file(ending string) file { return file{d.host, d.path(ending)} }

@@ -34,14 +34,14 @@ func (hd *receiverHold) followLater(ctx context.Context) {
 
 // follow waits for what ends this node's promise.
 func (hd *receiverHold) follow(ctx context.Context) (ocf.ExitCode, error) {
-	given, bound := hd.promised()
+	given, bound := hd.current()
 	if !bound {
 		return ocf.Success, nil
 	}
-	if !hd.server.replaysYet() {
+	if !hd.server.stillReplays() {
 		time.Sleep(followPause)
 	}
-	ctx, cancel := context.WithDeadline(ctx, given.Given.Add(promiseWait))
+	ctx, cancel := context.WithDeadline(ctx, given.Given.Add(holdTimeout))
 	defer cancel()
 	appeared := hd.newPrimary(ctx)
 	var halted time.Time
@@ -50,16 +50,16 @@ func (hd *receiverHold) follow(ctx context.Context) (ocf.ExitCode, error) {
 			hd.wakeReleased()
 			return ocf.Success, nil
 		}
-		p, _ := hd.promised()
+		p, _ := hd.current()
 		select {
 		case up := <-appeared:
-			hd.meet(ctx, p, up)
+			hd.resumeOnNewPrimary(ctx, p, up)
 			return ocf.Success, nil
 		case <-time.After(followEvery):
 		}
 		if p.Ordered {
 			if heard, err := hd.db.PromotionHeard(); err == nil && heard {
-				hd.endPromise()
+				hd.release()
 				return ocf.Success, nil
 			}
 		} else if time.Since(halted) > haltedFor {
@@ -70,14 +70,14 @@ func (hd *receiverHold) follow(ctx context.Context) (ocf.ExitCode, error) {
 			}
 		}
 	}
-	hd.endInVain(given)
+	hd.expire(given)
 	return ocf.Success, nil
 }
 
 // wakeReleased is for a promise that another process has ended while this one halted the receiver.
 func (hd *receiverHold) wakeReleased() {
-	if _, bound := hd.promised(); !bound {
-		hd.endPromise()
+	if _, bound := hd.current(); !bound {
+		hd.release()
 	}
 }
 
@@ -94,16 +94,16 @@ func (hd *receiverHold) newPrimary(ctx context.Context) <-chan pg.Upstream {
 	return appeared
 }
 
-// meet lets the WAL receiver connect to a new primary, unless this node's log has diverged from that one's: then the
+// resumeOnNewPrimary lets the WAL receiver connect to a new primary, unless this node's log has diverged from that one's: then the
 // receiver would confirm commits that this node does not hold, and the monitor stops the instance.
 // In doubt it stays halted, too, until a monitor knows better.
-func (hd *receiverHold) meet(ctx context.Context, p promise, up pg.Upstream) {
+func (hd *receiverHold) resumeOnNewPrimary(ctx context.Context, p haltedReceiver, up pg.Upstream) {
 	diverged, known := false, true
 	if up.Divergence != nil {
-		diverged, known = hd.divergence.believes(ctx, up, hd.req.Notify.Promote)
+		diverged, known = hd.divergence.isClustersHistory(ctx, up, hd.req.Notify.Promote)
 	}
 	if known && !diverged {
-		hd.endPromise() // first: clients wait for it, and the log starts a program
+		hd.release() // first: clients wait for it, and the log starts a program
 		hd.log.Infof("there is a new primary: the WAL receiver goes on")
 		return
 	}
@@ -111,17 +111,17 @@ func (hd *receiverHold) meet(ctx context.Context, p promise, up pg.Upstream) {
 	p.Diverged = true
 	_ = hd.note(p)
 	if hd.endReplay(ctx) && diverged && !up.Divergence.Pending {
-		_ = hd.divergence.diverged(ctx, *up.Divergence)
+		_ = hd.divergence.report(ctx, *up.Divergence)
 	}
 }
 
 // endReplay ends a server that still replays a log which may not be the new primary's, and says whether there was one. At the
 // end of the replay its WAL receiver would connect, and confirm what it does not hold. The next start judges the instance.
 func (hd *receiverHold) endReplay(ctx context.Context) bool {
-	if !hd.server.replaysYet() {
+	if !hd.server.stillReplays() {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, promiseWait)
+	ctx, cancel := context.WithTimeout(ctx, holdTimeout)
 	defer cancel()
 	if err := hd.db.Shutdown(ctx, pg.Immediate); err != nil {
 		hd.log.Warnf("the server that replays a diverged log cannot be ended: %v", err)
@@ -129,9 +129,9 @@ func (hd *receiverHold) endReplay(ctx context.Context) bool {
 	return true
 }
 
-// endInVain is for a vote after which no new primary has appeared: it takes back the vote, and then ends its promise. A
+// expire is for a vote after which no new primary has appeared: it takes back the vote, and then ends its promise. A
 // later vote has a promise of its own, which is not touched.
-func (hd *receiverHold) endInVain(given promise) {
+func (hd *receiverHold) expire(given haltedReceiver) {
 	ctx := context.Background() // the time of the wait is over, and withdraw has its own
 	if !hd.stands(given) {
 		return
@@ -143,10 +143,10 @@ func (hd *receiverHold) endInVain(given promise) {
 			return
 		}
 	}
-	hd.log.Infof("there is no new primary within %s of this node's vote: the vote is taken back", promiseWait)
+	hd.log.Infof("there is no new primary within %s of this node's vote: the vote is taken back", holdTimeout)
 	hd.ballots.withdraw(ctx)
 	time.Sleep(takenBackWait)
-	if p, _ := hd.promised(); hd.stands(given) {
+	if p, _ := hd.current(); hd.stands(given) {
 		hd.endUnlessLeft(ctx, p)
 	}
 }
@@ -155,7 +155,7 @@ func (hd *receiverHold) endInVain(given promise) {
 // new primary may have much to replay. For a minute it is enough that it was begun since this node voted. After that, and
 // without a vote, Pacemaker has to hold that node for promoted.
 func (hd *receiverHold) promotionGoesOn(ctx context.Context, renewed int) bool {
-	record, err := hd.records.recordSoon(ctx)
+	record, err := hd.records.readBriefly(ctx)
 	if err != nil || record == nil || len(record.Next) == 0 || renewed >= renewalsWhilePromoted {
 		return false
 	}
@@ -168,7 +168,7 @@ func (hd *receiverHold) promotionGoesOn(ctx context.Context, renewed int) bool {
 			return true
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	state, _ := hd.crm.State(ctx)
 	i, found := state.On(hd.req.Instance, node)

@@ -16,9 +16,9 @@ import (
 // forkWait bounds that: PostgreSQL writes the rest of one segment. It goes on with it when nobody waits any more.
 const forkWait = time.Second
 
-// leaveFork has a new primary begin the next segment. With AtHalf, the other standbys ask for that one before they stream at all,
+// switchSegment has a new primary begin the next segment. With AtHalf, the other standbys ask for that one before they stream at all,
 // see pg.Status.HasHalfSegment. Without a connection, or after a failure, a monitor does it.
-func (pr *promotionDriver) leaveFork(ctx context.Context, conn system.Conn) {
+func (pr *promotionDriver) switchSegment(ctx context.Context, conn system.Conn) {
 	if conn == nil || !pr.state.get().AtFork {
 		return
 	}
@@ -35,8 +35,8 @@ func (pr *promotionDriver) leaveFork(ctx context.Context, conn system.Conn) {
 	pr.state.update(func(m *promotionState) { m.AtFork = false })
 }
 
-// leaveForkLate is for a primary's monitor. It tries once: on a slow disk each attempt would cost another segment.
-func (pr *promotionDriver) leaveForkLate(ctx context.Context) {
+// switchSegmentLate is for a primary's monitor. It tries once: on a slow disk each attempt would cost another segment.
+func (pr *promotionDriver) switchSegmentLate(ctx context.Context) {
 	if !pr.state.get().AtFork {
 		return
 	}
@@ -47,7 +47,7 @@ func (pr *promotionDriver) leaveForkLate(ctx context.Context) {
 		return
 	}
 	defer conn.Close()
-	pr.leaveFork(ctx, conn)
+	pr.switchSegment(ctx, conn)
 	pr.state.update(func(m *promotionState) { m.AtFork = false })
 }
 

@@ -26,7 +26,7 @@ func TestRealDivergedStartByHandConfirmsNothing(t *testing.T) {
 	old, primary := divergedPair(t)
 	primary.configure(t, anyOfTwo+"wal_keep_size = '1GB'\n")
 	require.NoError(t, primary.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { return primary.sql(t, "SHOW synchronous_standby_names") != "" }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { return primary.sql(t, "SHOW synchronous_standby_names") != "" }, time.Minute, pollInterval)
 	primary.req.Notify = ocf.ParseRequest([]string{"promote"}, []string{
 		"OCF_RESKEY_CRM_meta_notify_promote_uname=b", "OCF_RESKEY_CRM_meta_notify_promote_resource=pgsqld:0",
 	}, time.Now()).Notify
@@ -38,13 +38,13 @@ func TestRealDivergedStartByHandConfirmsNothing(t *testing.T) {
 	require.Eventually(t, func() bool {
 		log, _ := os.ReadFile(old.conf.logPath)
 		return strings.Contains(string(log), "End of WAL reached on timeline")
-	}, time.Minute, pollEvery, "it has been served")
+	}, time.Minute, pollInterval, "it has been served")
 	stillHangs(t, ended)
 }
 
 // leftFork plays monitors until one has got a connection in its time.
 func (a realInstance) leftFork(t *testing.T) {
-	require.Eventually(t, func() bool { a.promoter.leaveForkLate(t.Context()); return !a.remembered().AtFork }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { a.promoter.switchSegmentLate(t.Context()); return !a.remembered().AtFork }, time.Minute, pollInterval)
 }
 
 func TestRealForkIsLeftOnlyWhereItHelpsAndDoesNoHarm(t *testing.T) {
@@ -62,7 +62,7 @@ func TestRealForkIsLeftOnlyWhereItHelpsAndDoesNoHarm(t *testing.T) {
 			a.promoted(t)
 			a.sql(t, c.sql+";")
 			before := a.segmentNow(t)
-			a.remember(func(m *memory) { m.AtFork, m.AtHalf = true, c.half })
+			a.remember(func(m *actionState) { m.AtFork, m.AtHalf = true, c.half })
 			a.leftFork(t)
 			assert.Equal(t, c.left, a.segmentNow(t) != before)
 		})

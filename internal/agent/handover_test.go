@@ -17,8 +17,8 @@ import (
 )
 
 // followedByTwo is what the monitors of b remember while its commits wait for a or c.
-func followedByTwo() memory {
-	return memory{
+func followedByTwo() actionState {
+	return actionState{
 		recordState: recordState{Record: "serial=2 timeline=2 node=b from=1@0/1000 sync=b:1:a,c"},
 		scoreState:  scoreState{Scores: map[string]int{"a": election.ScoreBest, "b": election.ScorePrimary, "c": election.ScoreBest}},
 	}
@@ -68,32 +68,32 @@ func (c *takingOver) State(context.Context) (crm.State, error) {
 }
 
 func TestACrashedPrimaryIsKeptDownOnlyWhereTheStandbysSuffice(t *testing.T) {
-	banned := func(nodes ...string) func(*memory, *crm.State) {
-		return func(_ *memory, s *crm.State) {
+	banned := func(nodes ...string) func(*actionState, *crm.State) {
+		return func(_ *actionState, s *crm.State) {
 			for _, node := range nodes {
 				s.Bans = append(s.Bans, crm.Ban{Resource: "pgsqld-clone", Node: node, Score: -crm.Infinity, Promoted: true})
 			}
 		}
 	}
-	record := func(text string) func(*memory, *crm.State) {
-		return func(m *memory, _ *crm.State) { m.Record = "serial=2 timeline=2 " + text }
+	record := func(text string) func(*actionState, *crm.State) {
+		return func(m *actionState, _ *crm.State) { m.Record = "serial=2 timeline=2 " + text }
 	}
 	for name, c := range map[string]struct {
-		change  func(*memory, *crm.State)
+		change  func(*actionState, *crm.State)
 		suffice bool
 	}{
-		"both stream":              {func(*memory, *crm.State) {}, true},
+		"both stream":              {func(*actionState, *crm.State) {}, true},
 		"one may not be promoted":  {banned("a"), true},
 		"none may be promoted":     {banned("a", "c"), false},
-		"one does not stream":      {func(m *memory, _ *crm.State) { m.Scores["a"] = election.ScoreNotConnected }, false},
-		"one has failed":           {func(_ *memory, s *crm.State) { s.Instances[0].Failed = true }, false},
-		"one is being stopped":     {func(_ *memory, s *crm.State) { s.Instances[0].Pending = crm.Stopping }, false},
-		"one is gone":              {func(_ *memory, s *crm.State) { s.Instances = s.Instances[1:] }, false},
+		"one does not stream":      {func(m *actionState, _ *crm.State) { m.Scores["a"] = election.ScoreNotConnected }, false},
+		"one has failed":           {func(_ *actionState, s *crm.State) { s.Instances[0].Failed = true }, false},
+		"one is being stopped":     {func(_ *actionState, s *crm.State) { s.Instances[0].Pending = crm.Stopping }, false},
+		"one is gone":              {func(_ *actionState, s *crm.State) { s.Instances = s.Instances[1:] }, false},
 		"asynchronous":             {record("node=b from=1@0/1000 sync=b:0"), false},
 		"commits need both":        {record("node=b from=1@0/1000 sync=b:2:a,c"), false},
 		"alone":                    {record("node=b from=1@0/1000 sync=b:1:b"), false},
 		"another primary's record": {record("node=a from=1@0/1000 sync=a:1:c"), false},
-		"no record":                {func(m *memory, _ *crm.State) { m.Record = "" }, false},
+		"no record":                {func(m *actionState, _ *crm.State) { m.Record = "" }, false},
 	} {
 		a, cluster := newTestAgent(withoutPAF())
 		m, s := followedByTwo(), promotedOn("b")

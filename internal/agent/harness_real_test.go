@@ -127,7 +127,7 @@ func (a realInstance) needsReload(t *testing.T) {
 func (a realInstance) promoted(t *testing.T) {
 	t.Helper()
 	require.NoError(t, a.db.Promote(t.Context()))
-	require.Eventually(t, func() bool { return !a.server.inRecovery(t.Context()) }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { return !a.server.inRecovery(t.Context()) }, time.Minute, pollInterval)
 }
 
 // down waits until nothing of it runs.
@@ -137,7 +137,7 @@ func (a realInstance) down(t *testing.T, how pg.ShutdownMode) {
 	require.Eventually(t, func() bool {
 		p, err := a.db.Processes()
 		return err == nil && p.Postmaster == 0 && len(p.Orphans) == 0
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 }
 
 // copied is another instance with the data of this one, which is down.

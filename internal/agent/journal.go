@@ -161,11 +161,11 @@ func (vt *electionVoter) tellOutcome(o election.Outcome) {
 	vt.lost = election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
 }
 
-// tellDiverged has the other nodes know how much this one holds that nobody else has, and whether it ran without a standby.
-func (dv *divergenceJudge) tellDiverged(ctx context.Context, found pg.Divergence) {
+// publish has the other nodes know how much this one holds that nobody else has, and whether it ran without a standby.
+func (dv *divergenceJudge) publish(ctx context.Context, found pg.Divergence) {
 	d := past.Divergence{Left: found.Left, Bytes: found.Bytes, Alone: dv.ranAlone(ctx)}
 	dv.journal.diverged(d)
-	ctx, cancel := dv.req.lastWord(ctx)
+	ctx, cancel := dv.req.finalContext(ctx)
 	defer cancel()
 	self, err := dv.req.nodeName(ctx)
 	if err == nil && dv.records.keepsList() { // first: without it the divergence passes for a harmless one
@@ -184,7 +184,7 @@ func (dv *divergenceJudge) ranAlone(ctx context.Context) past.Alone {
 	if !dv.records.keepsList() {
 		return past.NotAlone
 	}
-	ctx, cancel := dv.req.lastWord(ctx)
+	ctx, cancel := dv.req.finalContext(ctx)
 	defer cancel()
 	settings, err := dv.db.Settings(ctx, listSetting)
 	return past.AloneBy(settings[listSetting], err)
@@ -206,7 +206,7 @@ func recentJournal(environ []string, req ocf.Request) string {
 
 // storeJournalLater is for a monitor, after a role change.
 func (a *agent) storeJournalLater(ctx context.Context) {
-	if !a.host.ToStore(past.RecentPath(a.dir.dirName(), a.req.Instance)) {
+	if !a.host.ToStore(past.RecentPath(a.dir.name(), a.req.Instance)) {
 		return
 	}
 	if err := a.launcher.start(ctx, journalAction); err != nil {

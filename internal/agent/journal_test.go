@@ -131,7 +131,7 @@ func TestCauseOfAPromotion(t *testing.T) {
 		told := func(from string, at time.Time) election.Promotion {
 			h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 9}}}
 			r := (&election.Record{Node: from}).Promoted("b", h, election.Rule{})
-			a.cause.tellCause(&r, at)
+			a.cause.addTo(&r, at)
 			return r.Past[0]
 		}
 		assert.Equal(t, election.Promotion{Timeline: 2, Time: promoted.Unix(), From: "a", To: "b", Cause: c.cause, Subject: c.subject}, told("a", promoted), name)
@@ -176,7 +176,7 @@ func TestCauseIsOfThisReign(t *testing.T) {
 	require.NoError(t, err)
 	assert.Empty(t, a.cause.oldPrimary(election.Transition{}, &before), "it was found out about the reign before")
 	r := before.Promoted("b", before.History.After(4, 0x30), election.Rule{})
-	a.cause.tellCause(&r, time.Now())
+	a.cause.addTo(&r, time.Now())
 	assert.Empty(t, r.Past[0].Cause, "it was found out about the reign before")
 }
 
@@ -197,7 +197,7 @@ func TestScoresAreJournaled(t *testing.T) {
 		a := testAgentOn(t, &fakeCluster{scores: scores}, req)
 		a.journal = newJournal(req, func(e past.Entry) { written = append(written, e) })
 		a.wire()
-		a.journal.end(a.cause.findCause(t.Context()))
+		a.journal.end(a.cause.find(t.Context()))
 		require.Len(t, written, 1, c)
 		assert.Equal(t, scores, written[0].Scores, c)
 		assert.Equal(t, c.demote != "", written[0].Planned, c)
@@ -222,14 +222,14 @@ func TestOldPrimaryOfALateFencing(t *testing.T) {
 
 // A primary whose demotion failed is in no list either of the transition that completes the switchover.
 func TestOldPrimaryOfAFailedDemotion(t *testing.T) {
-	for _, cause := range []election.Cause{election.CauseMoved, election.CauseSwitched} {
+	for _, why := range []election.Cause{election.CauseMoved, election.CauseSwitched} {
 		a, _ := newTestAgent(nil)
 		a.useRunDir(t.TempDir())
-		require.NoError(t, a.cause.causes().replace(roleCause{From: "a", Asked: time.Now(), Cause: cause}))
+		require.NoError(t, a.cause.causes().replace(roleCause{From: "a", Asked: time.Now(), Cause: why}))
 		r := election.Record{Past: []election.Promotion{{From: a.cause.oldPrimary(election.Transition{}, &election.Record{Node: "a"}), To: "b"}}}
-		a.cause.tellCause(&r, time.Now())
+		a.cause.addTo(&r, time.Now())
 		assert.Equal(t, "a", r.Past[0].From)
-		assert.Equal(t, cause, r.Past[0].Cause)
+		assert.Equal(t, why, r.Past[0].Cause)
 		assert.Empty(t, a.cause.oldPrimary(election.Transition{}, &election.Record{Node: "c"}), "there was another primary since")
 	}
 }

@@ -135,9 +135,9 @@ func (s observation) silence(source string) string {
 
 func judgeOrphans(s observation) verdict {
 	if s.controlErr == nil && s.control.State == pg.StateInProduction {
-		return refusal(reasonOrphansPromoted.With(s.dataDir, left(s.processes)))
+		return refusal(reasonOrphansPromoted.With(s.dataDir, describeProcesses(s.processes)))
 	}
-	return refusal(reasonOrphans.With(s.dataDir, left(s.processes)))
+	return refusal(reasonOrphans.With(s.dataDir, describeProcesses(s.processes)))
 }
 
 // judgeUnreadable is for an instance that does not run and whose pg_control cannot be

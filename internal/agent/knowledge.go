@@ -37,7 +37,7 @@ func (rec *recordKeeper) published(ctx context.Context) (map[string]election.Kno
 
 // publishedOrReplaced also names the nodes on which another agent has taken the place of the one that told.
 func (rec *recordKeeper) publishedOrReplaced(ctx context.Context) (known map[string]election.Knowledge, replaced []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	var texts, versions map[string]string
 	var unasked error
@@ -106,7 +106,7 @@ func (rec *recordKeeper) storeVote(ctx context.Context, record *election.Record,
 	told := known[rec.req.Node()]
 	k := s.Knowledge(told.Unbroken)
 	if err == nil && k.String() != told.String() {
-		ctx, cancel := context.WithTimeout(ctx, attributeWait)
+		ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 		defer cancel()
 		err = rec.publish(ctx, k)
 	}
@@ -131,7 +131,7 @@ func (rec *recordKeeper) consentToMove(ctx context.Context) error {
 	if len(s.Voting(nil, candidates...).VotedFor) == len(s.VotedFor) || !s.Record.Synchronous() {
 		return nil
 	}
-	record, err := rec.recordSoon(ctx)
+	record, err := rec.readBriefly(ctx)
 	if err == nil {
 		_, err = rec.storeVote(ctx, record, candidates...)
 	}
@@ -143,7 +143,7 @@ func (rec *recordKeeper) markBroken(ctx context.Context) {
 	if rec.req.Node() == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, withdrawWait)
+	ctx, cancel := context.WithTimeout(ctx, withdrawTimeout)
 	defer cancel()
 	k, err := rec.ownKnowledge(ctx)
 	if k.Unbroken {
@@ -155,15 +155,15 @@ func (rec *recordKeeper) markBroken(ctx context.Context) {
 	}
 }
 
-// vouch is for the primary, when the record is up to date: it tells which one that is.
-func (rec *recordKeeper) vouch(ctx context.Context, record election.Record) error {
+// publishAsPrimary is for the primary, when the record is up to date: it tells which one that is.
+func (rec *recordKeeper) publishAsPrimary(ctx context.Context, record election.Record) error {
 	if !record.Synchronous() {
 		return nil
 	}
 	s, err := rec.storeOrWarn(ctx, election.Stored.Confirmed)
 	k, m := s.Knowledge(true), rec.state.get()
 	k.Version = record.Version()
-	if err != nil || m.Told == rec.knowledgeText(k) && system.Within(rec.host, m.ToldAt, verifyEvery) {
+	if err != nil || m.Told == rec.knowledgeText(k) && system.Within(rec.host, m.ToldAt, verifyInterval) {
 		return err
 	}
 	if err := rec.publishAndWait(ctx, k); err != nil {
@@ -178,22 +178,22 @@ func (sb *standbyMonitor) followRecord(ctx context.Context, status pg.Status) {
 	if !sb.req.Recurring() {
 		return
 	}
-	_, halted := sb.receiver.promised()
+	_, halted := sb.receiver.current()
 	streams, changed := status.Streams() && !halted, sb.records.cibChanged() || status.Streams() && sb.records.lastSeen().Recorded.IsZero()
-	if !changed && (!streams || sb.records.isInformed(status.Receiver.Timeline)) {
+	if !changed && (!streams || sb.records.isConfirmed(status.Receiver.Timeline)) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, watchWait)
+	ctx, cancel := context.WithTimeout(ctx, standbyQueryTimeout)
 	defer cancel()
-	record, err := sb.records.record(ctx)
+	record, err := sb.records.read(ctx)
 	switch {
 	case err != nil:
 	case !streams: // the primary waits for its confirmation all the same
 		if record.Synchronous() {
-			_, err = sb.records.tellStored(ctx)
+			_, err = sb.records.publishStored(ctx)
 		}
-	case !sb.receiver.haltOnLeftTimeline(ctx, record, status) && !sb.records.isInformed(status.Receiver.Timeline):
-		err = sb.records.becomeInformed(ctx, record, status.Receiver.Timeline)
+	case !sb.receiver.haltOnLeftTimeline(ctx, record, status) && !sb.records.isConfirmed(status.Receiver.Timeline):
+		err = sb.records.confirmWithPrimary(ctx, record, status.Receiver.Timeline)
 	}
 	if err != nil {
 		sb.records.expireCIB()
@@ -201,17 +201,17 @@ func (sb *standbyMonitor) followRecord(ctx context.Context, status pg.Status) {
 	}
 }
 
-// isInformed says that becomeInformed has nothing to do.
-func (rec *recordKeeper) isInformed(t wal.Timeline) bool {
+// isConfirmed says that confirmWithPrimary has nothing to do.
+func (rec *recordKeeper) isConfirmed(t wal.Timeline) bool {
 	m, s := rec.state.get(), rec.stored()
-	return m.Told == rec.knowledgeText(s.Knowledge(true)) && m.ToldOn == t && (system.Within(rec.host, m.ToldAt, verifyEvery) || !s.Record.Synchronous() && !s.FollowsOutside)
+	return m.Told == rec.knowledgeText(s.Knowledge(true)) && m.ToldOn == t && (system.Within(rec.host, m.ToldAt, verifyInterval) || !s.Record.Synchronous() && !s.FollowsOutside)
 }
 
-// becomeInformed makes a standby unbroken that receives a timeline from the record's primary, if that one has no later record.
-func (rec *recordKeeper) becomeInformed(ctx context.Context, record *election.Record, t wal.Timeline) error {
+// confirmWithPrimary makes a standby unbroken that receives a timeline from the record's primary, if that one has no later record.
+func (rec *recordKeeper) confirmWithPrimary(ctx context.Context, record *election.Record, t wal.Timeline) error {
 	done, err := record == nil, error(nil)
 	if record != nil {
-		done, err = rec.askForWord(ctx, record, t)
+		done, err = rec.compareWithPrimary(ctx, record, t)
 	}
 	if done {
 		rec.state.update(func(m *recordState) {
@@ -221,8 +221,8 @@ func (rec *recordKeeper) becomeInformed(ctx context.Context, record *election.Re
 	return err
 }
 
-// tellStored brings the attribute up to date with the disk, and returns what it says then. It makes no node unbroken.
-func (rec *recordKeeper) tellStored(ctx context.Context) (election.Knowledge, error) {
+// publishStored brings the attribute up to date with the disk, and returns what it says then. It makes no node unbroken.
+func (rec *recordKeeper) publishStored(ctx context.Context) (election.Knowledge, error) {
 	told, err := rec.ownKnowledge(ctx)
 	k := rec.stored().Knowledge(told.Unbroken)
 	if err == nil && k.String() != told.String() {
@@ -231,14 +231,14 @@ func (rec *recordKeeper) tellStored(ctx context.Context) (election.Knowledge, er
 	return k, err
 }
 
-// askForWord tells what this node has stored before it reads what the primary has: one of the two then sees the other's latest.
+// compareWithPrimary tells what this node has stored before it reads what the primary has: one of the two then sees the other's latest.
 // done is false where the next monitor is to ask again.
-func (rec *recordKeeper) askForWord(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
+func (rec *recordKeeper) compareWithPrimary(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
 	s := rec.stored()
 	if !record.Synchronous() || s.Record.Version() != record.Version() {
 		return rec.lookForOutsider(ctx, record, t)
 	}
-	told, err := rec.tellStored(ctx)
+	told, err := rec.publishStored(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -340,7 +340,7 @@ func (vt *electionVoter) setup(ctx context.Context, record *election.Record, vot
 	if s.Keeping == election.Fixed || !vt.conf.SyncGuard || !record.NeedsNodes(votes) {
 		return s, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	cib, err := vt.crm.CIB(ctx)
 	if err != nil {

@@ -22,7 +22,7 @@ func monitoredWith(t *testing.T, node, record string, private map[string]string)
 	r, err := election.ParseRecord(record)
 	require.NoError(t, err)
 	a, c := newTestAgent(private)
-	a.req.node, a.conf.Sync = node, metadata.SyncPrefer
+	a.req.knownNode, a.conf.Sync = node, metadata.SyncPrefer
 	a.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=2000",
 	}, time.Now())
@@ -49,7 +49,7 @@ func TestAStoppedStandbyThatIsUnbrokenIsProbed(t *testing.T) {
 		require.NoError(t, err)
 		assert.False(t, confirmed)
 		assert.Equal(t, probed, c.probed)
-		a.remember(func(m *memory) { m.ListAwaited = m.ListAwaited.Add(-untoldWait) })
+		a.remember(func(m *actionState) { m.ListAwaited = m.ListAwaited.Add(-untoldWait) })
 	}
 }
 
@@ -97,7 +97,7 @@ func TestAnElectionThatWaitsOutranksTheCIBOfALostPrimary(t *testing.T) {
 func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
 	for told, want := range map[string]wal.LSN{"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100} {
 		a, _, r := monitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": told})
-		a.remember(func(m *memory) { m.RuleHeldAt = 0x100 })
+		a.remember(func(m *actionState) { m.RuleHeldAt = 0x100 })
 		assert.Equal(t, want, a.list.heldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), told)
 	}
 }

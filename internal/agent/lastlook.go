@@ -8,19 +8,19 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// lookAgain is the winner's last look before it is promoted: whether anybody has sent WAL since the
+// checkNoNewWAL is the winner's last look before it is promoted: whether anybody has sent WAL since the
 // vote. Fencing was reported by then, so who sends it says that
 // this was not true; and two primaries are worse than none.
-func (vt *electionVoter) lookAgain(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
+func (vt *electionVoter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
 	if vt.req.transition().Kind == election.Switchover {
 		return nil
 	}
-	s, err := vt.server.standing(ctx)
+	s, err := vt.server.walPosition(ctx)
 	if err != nil {
 		return reasonOwnVote.Because(err)
 	}
 	if s.End.Compare(me.Position) > 0 {
-		return vt.giveUp(ctx, reasonMoved.With(shown(me.Position), shown(s.End)))
+		return vt.giveUp(ctx, reasonMoved.With(formatPosition(me.Position), formatPosition(s.End)))
 	}
 	if isBack(record, me, votes) {
 		return nil // what waits to be read is its server's refusal, or this node's own word by way of the virtual IP
@@ -43,18 +43,18 @@ func isBack(record *election.Record, me election.Vote, votes []election.Vote) bo
 // giveUp leaves everything to the old primary, which lives: this node's WAL receiver goes on,
 // and nobody is promoted before the standbys find that there is no primary.
 func (vt *electionVoter) giveUp(ctx context.Context, why error) error {
-	vt.status.trouble(ctx, why.Error())
-	if err := vt.scores.hold(ctx, vt.req.knownName()); err != nil {
+	vt.status.showText(ctx, why.Error())
+	if err := vt.scores.suspend(ctx, vt.req.knownName()); err != nil {
 		vt.log.Warnf("Pacemaker may try the same promotion again: %v", err)
 	}
-	vt.receiver.endPromise()
+	vt.receiver.release()
 	return why
 }
 
 // sentByStandby says whether the server at an address, to which this standby is connected, is one
 // itself: it passes on what it had received.
 func (vt *electionVoter) sentByStandby(ctx context.Context, address string) bool {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	standby, err := vt.db.SenderIsStandby(ctx, address)
 	if err != nil {

@@ -11,12 +11,12 @@ import (
 // A primary that is recovered where it was may receive from itself, while the virtual IP is still there.
 func TestLastPrimaryThatIsBack(t *testing.T) {
 	record := &election.Record{Serial: 7, Node: "a"}
-	vote := func(node string, serial uint64) election.Vote { return election.Vote{Node: node, Serial: serial} }
-	require.True(t, isBack(record, vote("a", 7), []election.Vote{vote("b", 7)}), "this node")
-	require.True(t, isBack(record, vote("b", 7), []election.Vote{vote("a", 7)}), "another one")
-	require.False(t, isBack(record, vote("b", 7), []election.Vote{vote("c", 7)}))
-	require.False(t, isBack(record, vote("b", 7), []election.Vote{vote("a", 5)}), "a vote from before it was promoted")
-	require.False(t, isBack(nil, vote("a", 7), nil))
+	voteOf := func(node string, serial uint64) election.Vote { return election.Vote{Node: node, Serial: serial} }
+	require.True(t, isBack(record, voteOf("a", 7), []election.Vote{voteOf("b", 7)}), "this node")
+	require.True(t, isBack(record, voteOf("b", 7), []election.Vote{voteOf("a", 7)}), "another one")
+	require.False(t, isBack(record, voteOf("b", 7), []election.Vote{voteOf("c", 7)}))
+	require.False(t, isBack(record, voteOf("b", 7), []election.Vote{voteOf("a", 5)}), "a vote from before it was promoted")
+	require.False(t, isBack(nil, voteOf("a", 7), nil))
 }
 
 // A node that has taken back its vote may have confirmed more since, however fresh this node's own vote is.

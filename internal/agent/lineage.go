@@ -24,9 +24,9 @@ import (
 // is noted in it before it begins, and the monitor of the primary that Pacemaker has promoted keeps
 // it up to date.
 
-// record reads it; nil when there is none. One that cannot be read is an error while the
+// read reads it; nil when there is none. One that cannot be read is an error while the
 // guard is on, since it may be all that speaks against a promotion.
-func (rec *recordKeeper) record(ctx context.Context) (*election.Record, error) {
+func (rec *recordKeeper) read(ctx context.Context) (*election.Record, error) {
 	text, _, err := rec.crm.Property(ctx, rec.req.Instance)
 	if err != nil {
 		return nil, err
@@ -60,7 +60,7 @@ func (rec *recordKeeper) inForce(ctx context.Context, text string) (*election.Re
 		r, outdated = *own, true
 	}
 	if outdated {
-		rec.putBack(ctx, present, r)
+		rec.restore(ctx, present, r)
 	} else if before := rec.state.get().Record; before != text {
 		rec.journal.record(before, text)
 		rec.state.update(func(m *recordState) { m.Record, m.Recorded = text, rec.host.Now() })
@@ -78,14 +78,14 @@ func (rec *recordKeeper) storeSeen(ctx context.Context, change func(election.Sto
 	}
 }
 
-// putBack replaces an older record in the CIB. A node that was cut off changes its CIB when it
+// restore replaces an older record in the CIB. A node that was cut off changes its CIB when it
 // elects itself coordinator, perhaps more often than those do that go on without it; when it
 // joins them again the CIB that was changed more often becomes everybody's (seen on Pacemaker
 // 2.1.5; the version is admin_epoch.epoch.num_updates).
 //
 // A standby that streams leaves rules without a revision alone: they may be the latest ones of
 // a primary with an older agent.
-func (rec *recordKeeper) putBack(ctx context.Context, present, r election.Record) {
+func (rec *recordKeeper) restore(ctx context.Context, present, r election.Record) {
 	if present.Serial == r.Serial && present.Revision == 0 && rec.req.Recurring() && !rec.req.RolePromoted() && !rec.notStreaming() {
 		return
 	}
@@ -125,14 +125,14 @@ func (rec *recordKeeper) beforeStart(ctx context.Context) error {
 	if len(n.Promoted) > 0 && !slices.Contains(n.Promoted, rec.req.Node()) {
 		return nil
 	}
-	return rec.lookAtRecord(ctx)
+	return rec.refresh(ctx)
 }
 
-// lookAtRecord has this node know the record as it is, to notice an older one later.
-func (rec *recordKeeper) lookAtRecord(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+// refresh has this node know the record as it is, to notice an older one later.
+func (rec *recordKeeper) refresh(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
-	_, err := rec.record(ctx)
+	_, err := rec.read(ctx)
 	return err
 }
 
@@ -141,7 +141,7 @@ func (sy *listKeeper) keepRecord(ctx context.Context, self string, status pg.Sta
 	if !sy.req.RolePromoted() {
 		return nil
 	}
-	present, err := sy.records.recordNow(ctx)
+	present, err := sy.records.readIfChanged(ctx)
 	if err != nil {
 		return err
 	}
@@ -151,7 +151,7 @@ func (sy *listKeeper) keepRecord(ctx context.Context, self string, status pg.Sta
 	if sy.records.keepsList() && !sy.staysAsynchronous(ctx, status, present) {
 		return sy.keepList(ctx, self, status, h, present, nil)
 	}
-	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, sy.scores.lastScores().Nodes, synchronous(status.Standbys))
+	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, sy.scores.last().Nodes, synchronous(status.Standbys))
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
@@ -164,15 +164,15 @@ func (sy *listKeeper) keepRecord(ctx context.Context, self string, status pg.Sta
 		if m.RuleHeldAt == 0 {
 			sy.records.setRuleHeldAt(status.Current.LSN)
 		}
-	} else if err := sy.records.writeRecord(ctx, present, &wanted, false); err != nil {
+	} else if err := sy.records.write(ctx, present, &wanted, false); err != nil {
 		return err
 	}
-	return sy.records.vouch(ctx, wanted)
+	return sy.records.publishAsPrimary(ctx, wanted)
 }
 
-// writeRecord makes wanted the cluster's, in the place of present, and gives it its version. This node has it on its disk first,
+// write makes wanted the cluster's, in the place of present, and gives it its version. This node has it on its disk first,
 // unless it only proposes a looser rule: one that never comes into force is not to outlast the node.
-func (rec *recordKeeper) writeRecord(ctx context.Context, present, wanted *election.Record, proposes bool) error {
+func (rec *recordKeeper) write(ctx context.Context, present, wanted *election.Record, proposes bool) error {
 	failpoint.Hit("monitor-record")
 	m := rec.state.get()
 	if present == nil {
@@ -183,7 +183,7 @@ func (rec *recordKeeper) writeRecord(ctx context.Context, present, wanted *elect
 	if present.Version().Serial == wanted.Serial || rec.keepsList() {
 		wanted.Revision++
 	}
-	rec.cause.tellCause(wanted, rec.server.promotedAt())
+	rec.cause.addTo(wanted, rec.server.promotedAt())
 	if !proposes || !rec.stored().Record.SameReign(wanted) {
 		if _, err := rec.storeOrWarn(ctx, seeing(*wanted)); err != nil {
 			return err
@@ -192,7 +192,7 @@ func (rec *recordKeeper) writeRecord(ctx context.Context, present, wanted *elect
 	rec.journal.record(m.Record, wanted.String())
 	rec.log.Infof("the cluster's record of its timelines is now: %s", wanted)
 	// Remembered first: of a write that was given up nobody knows whether it was done, and
-	// what is remembered is what putBack takes for the later one.
+	// what is remembered is what restore takes for the later one.
 	rec.state.save(func(m *recordState) { m.Record, m.Recorded, m.RuleHeldAt = wanted.String(), time.Time{}, 0 })
 	if err := rec.crm.SetProperty(ctx, rec.req.Instance, wanted.String()); err != nil {
 		return err
@@ -211,13 +211,13 @@ func (rec *recordKeeper) lastSerial(ctx context.Context) uint64 {
 	return last
 }
 
-// recordNow is the record as it stands, or as it stood when it was last looked at and the CIB has not changed since. What
+// readIfChanged is the record as it stands, or as it stood when it was last looked at and the CIB has not changed since. What
 // cannot be read is replaced: this primary is the one to say what is so.
-func (rec *recordKeeper) recordNow(ctx context.Context) (*election.Record, error) {
+func (rec *recordKeeper) readIfChanged(ctx context.Context) (*election.Record, error) {
 	if rec.cibChanged() {
 		rec.state.update(func(m *recordState) { m.Recorded = time.Time{} })
 	}
-	if system.Within(rec.host, rec.state.get().Recorded, verifyEvery) {
+	if system.Within(rec.host, rec.state.get().Recorded, verifyInterval) {
 		if r, err := election.ParseRecord(rec.state.get().Record); err == nil {
 			return &r, nil
 		}
@@ -259,17 +259,17 @@ func flushed(standbys []pg.Standby, begin wal.LSN) map[string]wal.LSN {
 	return at
 }
 
-// rightful says whether a primary that a monitor has found may be taken for the
+// isRecordedPrimary says whether a primary that a monitor has found may be taken for the
 // cluster's. The recurring monitor of a promoted instance has Pacemaker's word. Others
 // find a primary after Pacemaker was restarted beside it, but also one that somebody
 // started or promoted: there the record tells, or that nobody else has a claim, by a score
 // or as the record's own node, which may be the primary still and be asked next. What
 // cannot be told counts against it, since its scores would demote the true one.
-func (pm *primaryMonitor) rightful(ctx context.Context, self string, h wal.History) bool {
+func (pm *primaryMonitor) isRecordedPrimary(ctx context.Context, self string, h wal.History) bool {
 	if pm.req.RolePromoted() {
 		return true
 	}
-	record, unread := pm.records.record(ctx)
+	record, unread := pm.records.read(ctx)
 	if unread == nil && (record == nil || record.Reigns(self, h)) {
 		return true
 	}
@@ -277,7 +277,7 @@ func (pm *primaryMonitor) rightful(ctx context.Context, self string, h wal.Histo
 	others := without(members, self)
 	var scores map[string]int
 	if err == nil {
-		scores, err = pm.scores.readScores(ctx, others)
+		scores, err = pm.scores.read(ctx, others)
 	}
 	if err == nil && !anyPositive(scores) && (record == nil || len(record.Next) == 0 && !record.Replaces(self, h) && !slices.Contains(others, record.Node)) {
 		return true
@@ -312,7 +312,7 @@ func (srv *serverControl) history(t wal.Timeline) (wal.History, error) {
 // empty setting is always understood, so this never stands in the way of asynchronous
 // replication.
 func (vt *electionVoter) begin(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, known map[string]election.Knowledge, status pg.Status) error {
-	if err := vt.lookAgain(ctx, me, votes, record); err != nil { // before anything is written down
+	if err := vt.checkNoNewWAL(ctx, me, votes, record); err != nil { // before anything is written down
 		return err
 	}
 	if err := vt.refuseLivePrimary(ctx, me, votes, record, status); err != nil {
@@ -320,7 +320,7 @@ func (vt *electionVoter) begin(ctx context.Context, me election.Vote, votes []el
 	}
 	rule, err := vt.list.ruleOf(status.SynchronousStandbyNames, me.Node, vt.req.Notify.Available, nil)
 	if err != nil && vt.conf.SyncGuard {
-		return vt.scores.cancel(ctx, me, reasonSyncNames.Because(err, me.Node))
+		return vt.scores.banSelf(ctx, me, reasonSyncNames.Because(err, me.Node))
 	}
 	if err := vt.awaitConsent(ctx, record, me.Node, votes, known); err != nil {
 		return err
@@ -340,13 +340,13 @@ func (vt *electionVoter) begin(ctx context.Context, me election.Vote, votes []el
 			return reasonRecord.Because(err)
 		}
 	}
-	if err := vt.list.listForPromotion(ctx, rule, record); err != nil {
+	if err := vt.list.prepareForPromotion(ctx, rule, record); err != nil {
 		return reasonRecord.Because(err)
 	}
 	if err := vt.votesStand(ctx, votes); err != nil {
 		return err
 	}
-	return vt.lookAgain(ctx, me, votes, record)
+	return vt.checkNoNewWAL(ctx, me, votes, record)
 }
 
 // awaitConsent refuses a promotion while nodes that have not heard of it could hold another election. known is what the nodes had
@@ -364,7 +364,7 @@ func (vt *electionVoter) awaitConsent(ctx context.Context, record *election.Reco
 		}
 	}
 	if nodes := record.Uninformed(self, known); len(nodes) > 0 {
-		return reasonUninformed.Because(vt.scores.hold(ctx, self), strings.Join(nodes, ", "))
+		return reasonUninformed.Because(vt.scores.suspend(ctx, self), strings.Join(nodes, ", "))
 	}
 	return nil
 }
@@ -397,7 +397,7 @@ func (rec *recordKeeper) writeBegun(ctx context.Context, next election.Record) e
 // move keeps it from that, and somebody may take that back meanwhile. So the promotion does not
 // end before the scores stand in the CIB.
 func (sc *scoreKeeper) preferSelf(ctx context.Context, self string, record *election.Record) {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	var asked error
 	err := sideBySide(
@@ -406,7 +406,7 @@ func (sc *scoreKeeper) preferSelf(ctx context.Context, self string, record *elec
 			if err := sc.crm.SetScore(ctx, self, sc.req.Instance, election.ScorePrimary); err != nil {
 				return err
 			}
-			return sc.awaitScore(ctx, self, election.ScorePrimary)
+			return sc.await(ctx, self, election.ScorePrimary)
 		})
 	failpoint.Hit("promote-preferred")
 	if err = errors.Join(err, asked); err != nil {
@@ -426,7 +426,7 @@ func (sc *scoreKeeper) lowerOldPrimary(ctx context.Context, self string, record 
 	if old == "" || old == self {
 		return nil
 	}
-	scores, err := sc.readScores(ctx, []string{old})
+	scores, err := sc.read(ctx, []string{old})
 	if score, ok := scores[old]; err != nil || !ok || score < election.ScorePrimary {
 		return err
 	}
@@ -438,7 +438,7 @@ func (sc *scoreKeeper) lowerOldPrimary(ctx context.Context, self string, record 
 	if err := sc.crm.SetScore(ctx, old, sc.req.Instance, election.ScoreBest); err != nil {
 		return err
 	}
-	return sc.awaitScore(ctx, old, election.ScoreBest)
+	return sc.await(ctx, old, election.ScoreBest)
 }
 
 // recordState is what monitors remember of the record, so that they need not ask each time.
@@ -483,8 +483,8 @@ func (rec *recordKeeper) setRuleHeldAt(at wal.LSN) {
 	rec.state.update(func(m *recordState) { m.RuleHeldAt = at })
 }
 
-// expireRecord makes the primary's next monitor read the record from the CIB.
-func (rec *recordKeeper) expireRecord() {
+// expire makes the primary's next monitor read the record from the CIB.
+func (rec *recordKeeper) expire() {
 	rec.state.update(func(m *recordState) { m.Recorded = time.Time{} })
 }
 

@@ -62,7 +62,7 @@ func TestAnOlderRuleIsNotDroppedForAnotherLog(t *testing.T) {
 		a, cluster := newTestAgent(nil)
 		a.req.Request = promotedMonitor()
 		cluster.property = older
-		a.remember(func(m *memory) {
+		a.remember(func(m *actionState) {
 			m.Record, m.Recorded, m.RuleHeldAt, m.Nodes = older, time.Now(), 600, []string{"a", "b", "c"}
 		})
 		far := wal.LSN(900)
@@ -81,7 +81,7 @@ func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
 	a, cluster := newTestAgent(nil)
 	a.req.Request = promotedMonitor()
 	a.useRunDir(t.TempDir())
-	a.remember(func(m *memory) {
+	a.remember(func(m *actionState) {
 		m.Record, m.Recorded, m.Nodes = present, time.Now(), []string{"a", "b", "c"}
 	})
 	cluster.failing = context.DeadlineExceeded

@@ -11,8 +11,8 @@ import (
 // back among them (seen on Pacemaker 2.1.5). The attribute managers still have the scores, and take them for written. Pacemaker
 // then demotes the primary, and promotes nobody.
 
-// storeLost looks whether the scores stand in the CIB, by which Pacemaker chooses.
-func (sc *scoreKeeper) storeLost(ctx context.Context, scores map[string]int) {
+// rewriteLost looks whether the scores stand in the CIB, by which Pacemaker chooses.
+func (sc *scoreKeeper) rewriteLost(ctx context.Context, scores map[string]int) {
 	cib, err := sc.crm.CIB(ctx)
 	if err != nil {
 		sc.log.Infof("it is not known whether the promotion scores stand in the CIB: %v", err)
@@ -37,17 +37,17 @@ func (sc *scoreKeeper) keepRole(ctx context.Context) error {
 	if len(n.Promote) > 0 || !slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
 		return nil
 	}
-	wait, cancel := context.WithTimeout(ctx, probeWait)
+	wait, cancel := context.WithTimeout(ctx, probeQueryTimeout)
 	defer cancel()
 	if _, stored, err := sc.crm.StoredScore(wait, self, sc.req.Instance); stored || err != nil {
 		return err
 	}
-	if scores, err := sc.readScores(wait, []string{self}); scores[self] != election.ScorePrimary {
+	if scores, err := sc.read(wait, []string{self}); scores[self] != election.ScorePrimary {
 		return err
 	}
 	sc.log.Infof("the promotion score of this primary is not in the CIB: the attribute manager is told to write it again")
 	if err := sc.crm.StoreAgain(wait); err != nil {
 		return err
 	}
-	return sc.awaitScore(wait, self, election.ScorePrimary)
+	return sc.await(wait, self, election.ScorePrimary)
 }

@@ -15,20 +15,20 @@ import (
 // at each monitor.
 
 // missWait bounds what that asks of the cluster, two processes that take milliseconds.
-// Of the recommended 10 s, PostgreSQL has had 7.2 by then (lookPart of Deadline's 9), and
+// Of the recommended 10 s, PostgreSQL has had 7.2 by then (answerShare of Deadline's 9), and
 // pg_controldata 0.8 at most.
 const missWait = 500 * time.Millisecond
 
-// answered forgets the monitors that had no answer. A count in an attribute ends by itself, see countedBefore.
-func (jd *monitorJudge) answered() {
+// noteAnswer forgets the monitors that had no answer. A count in an attribute ends by itself, see countedBefore.
+func (jd *monitorJudge) noteAnswer() {
 	jd.state.update(func(m *judgeState) { m.Misses, m.Refused = 0, 0 })
 	jd.server.forgetReplay()
 }
 
-// missed counts one more monitor without an answer, and returns how many there were in
+// countMiss counts one more monitor without an answer, and returns how many there were in
 // a row. If the memory cannot be written, its count is not used: it may be from before an answer that could not
 // be noted either.
-func (jd *monitorJudge) missed() int {
+func (jd *monitorJudge) countMiss() int {
 	jd.state.update(func(m *judgeState) { m.Misses++ })
 	unwritten := jd.state.flush()
 	if unwritten == nil {
@@ -69,7 +69,7 @@ func (jd *monitorJudge) countedBefore(text string) int {
 	}
 	limit := jd.req.Interval * 3 / 2
 	if limit <= 0 {
-		limit = jd.req.lookTime()
+		limit = jd.req.answerTimeout()
 	}
 	if age := jd.req.Started.Sub(time.UnixMilli(at)); age > limit || age < -jd.req.Timeout {
 		return 0

@@ -14,70 +14,70 @@ import (
 // one connection and no other process, unless a promotion score has changed.
 func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	if !a.req.Recurring() {
-		a.tellAgain()
+		a.resetPublished()
 		a.divergence.resumeRepair(ctx)
-		a.status.degradeAgain()
+		a.status.resetDegraded()
 	}
 	warnOf(a.log, a.conf.ignored, a.conf.problems)
 	if _, remain := a.storage.killedRemain(); remain {
 		return ocf.NotRunning, nil
 	}
-	a.receiver.endForgotten(ctx)
-	status, err := a.server.look(ctx)
+	a.receiver.releaseForgotten(ctx)
+	status, err := a.server.awaitStatus(ctx)
 	if err != nil {
-		found, back, unknown := a.server.findServer(ctx)
+		found, back, unknown := a.server.findProcesses(ctx)
 		if unknown != nil {
 			return refuse(reasonAsk.Because(unknown, a.conf.DataDir))
 		}
 		if back {
-			status, err = a.server.look(ctx)
+			status, err = a.server.awaitStatus(ctx)
 		}
 		if err != nil {
-			if hung := a.storage.storageUnheard(ctx, err, found); hung != nil {
+			if hung := a.storage.judgeByProcesses(ctx, err, found); hung != nil {
 				return refuse(hung)
 			}
-			code, err := a.unheard(ctx, err, found)
+			code, err := a.monitorNoAnswer(ctx, err, found)
 			if code == ocf.NotRunning && a.req.Probe() {
-				a.ballots.testify(ctx)
+				a.ballots.publishOfflineLSN(ctx)
 			}
 			return code, err
 		}
 	}
-	return a.heard(ctx, status)
+	return a.monitorUp(ctx, status)
 }
 
-// heard is for an instance that has answered.
-func (a *agent) heard(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
-	a.judge.answered()
-	if err := a.storage.storageHeard(ctx, status); err != nil {
+// monitorUp is for an instance that has answered.
+func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
+	a.judge.noteAnswer()
+	if err := a.storage.judgeByStatus(ctx, status); err != nil {
 		return refuse(err)
 	}
 	if a.req.Recurring() {
-		a.claim.watchPostmaster(ctx)
+		a.claim.ensureWatcher(ctx)
 		a.storeJournalLater(ctx)
 		a.crashes.countOnce(ctx)
-		a.list.watchList(status)
+		a.list.checkOverwritten(status)
 	}
 	if status.Detour != nil {
-		return a.byDetour(ctx, status)
+		return a.monitorAtActualAddress(ctx, status)
 	}
-	a.status.degradeAgain()
-	a.status.setWayIn(a.records.storeTrouble())
+	a.status.resetDegraded()
+	a.status.setWarning(a.records.storeWarning())
 	return a.report(ctx, status)
 }
 
 // report is a monitor's result for an instance that has answered.
 func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	if status.InRecovery {
-		if going, err := a.promoter.promotes(ctx); going || err != nil {
-			return a.promoter.promotingResult(err)
+		if going, err := a.promoter.stillPromoting(ctx); going || err != nil {
+			return a.promoter.monitorResult(err)
 		}
-		return a.standby.standbyResult(ctx, status)
+		return a.standby.monitor(ctx, status)
 	}
 	if err := a.primary.refuseSuperseded(ctx, status); err != nil {
 		return refuse(err)
 	}
-	a.promoter.leaveForkLate(ctx)
+	a.promoter.switchSegmentLate(ctx)
 	if a.primary.leavesToNext() {
 		return ocf.RunningPromoted, nil
 	}
@@ -86,14 +86,14 @@ func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, err
 	if !a.req.RolePromoted() {
 		return ocf.RunningPromoted, nil
 	}
-	a.list.noteTouch()
+	a.list.noteContact()
 	a.crashes.noteParameters()
-	if time.Since(began) < scoreWait && !a.storage.isStalled() { // otherwise the cluster or the storage does not answer
-		a.status.trouble(ctx, "")
-		a.status.tellVersion(ctx)
-		a.restarts.tellNextStart(ctx)
-		a.archive.followArchive(ctx, status.Current.Timeline)
-		a.slots.followSlots(ctx, a.slots.slotsOfPrimary(status))
+	if time.Since(began) < monitorQueryTimeout && !a.storage.isStalled() { // otherwise the cluster or the storage does not answer
+		a.status.showText(ctx, "")
+		a.status.publishVersion(ctx)
+		a.restarts.monitor(ctx)
+		a.archive.monitor(ctx, status.Current.Timeline)
+		a.slots.monitor(ctx, a.slots.ofPrimary(status))
 	}
 	return ocf.RunningPromoted, nil
 }
@@ -109,36 +109,36 @@ const (
 // agent keeps cannot wait: clients may wait for a standby in it that is gone.
 func (pm *primaryMonitor) leavesToNext() bool {
 	return pm.req.RolePromoted() && pm.req.Interval <= soon && !pm.records.keepsList() &&
-		system.Within(pm.host, pm.server.promotedAt(), beginning)
+		system.Within(pm.host, pm.server.promotedAt(), newPrimaryRush)
 }
 
 // listenWait is what a postmaster that runs gets to listen, before it writes its status into
 // postmaster.pid. A monitor may come into that moment when somebody restarts it.
 const listenWait = 2 * time.Second
 
-// look asks PostgreSQL for its state, and asks again while it starts up or shuts
+// awaitStatus asks PostgreSQL for its state, and asks again while it starts up or shuts
 // down, as long as the action has time, or does not listen yet.
-func (srv *serverControl) look(ctx context.Context) (status pg.Status, err error) {
-	ctx, cancel := part(ctx, lookPart)
+func (srv *serverControl) awaitStatus(ctx context.Context) (status pg.Status, err error) {
+	ctx, cancel := part(ctx, answerShare)
 	defer cancel()
-	err = srv.patiently(ctx, func() error {
-		status, err = srv.ask(ctx)
+	err = srv.retryWhileStarting(ctx, func() error {
+		status, err = srv.status(ctx)
 		return err
 	})
 	return status, err
 }
 
-// patiently asks again while PostgreSQL starts up or shuts down, until ctx ends, or does
+// retryWhileStarting asks again while PostgreSQL starts up or shuts down, until ctx ends, or does
 // not listen yet. At the end it says what it was waiting for.
-func (srv *serverControl) patiently(ctx context.Context, ask func() error) error {
+func (srv *serverControl) retryWhileStarting(ctx context.Context, ask func() error) error {
 	return askWhile(ctx, srv.startsUp(), ask)
 }
 
-// insistently is patiently for who needs an answer: it asks again as well while every
+// retryWhileFull is patiently for who needs an answer: it asks again as well while every
 // connection slot is taken. Clients that connect as a superuser take those that are reserved
 // for administration, too; in a moment one of them may have come to its end. A monitor does
 // not: it has pg_control, and little time.
-func (srv *serverControl) insistently(ctx context.Context, ask func() error) error {
+func (srv *serverControl) retryWhileFull(ctx context.Context, ask func() error) error {
 	starts := srv.startsUp()
 	return askWhile(ctx, func(err error) bool { return starts(err) || pg.IsTooManyConnections(err) }, ask)
 }
@@ -153,7 +153,7 @@ func (srv *serverControl) startsUp() (passes func(error) bool) {
 // askWhile asks again while what became of it passes by itself.
 func askWhile(ctx context.Context, passes func(error) bool, ask func() error) error {
 	var waiting error // said before the time was up
-	err := poll(ctx, connectEvery, func() (bool, error) {
+	err := poll(ctx, connectInterval, func() (bool, error) {
 		err := ask()
 		if err == nil || !passes(err) {
 			return true, err
@@ -174,7 +174,7 @@ func (srv *serverControl) postmasterRuns() bool {
 	return err == nil && processes.Postmaster != 0 && !processes.Stopped
 }
 
-func (srv *serverControl) ask(ctx context.Context) (pg.Status, error) {
+func (srv *serverControl) status(ctx context.Context) (pg.Status, error) {
 	conn, err := srv.db.Connect(ctx)
 	if err != nil {
 		return pg.Status{}, err
@@ -183,28 +183,28 @@ func (srv *serverControl) ask(ctx context.Context) (pg.Status, error) {
 	return conn.Status(ctx)
 }
 
-// missEvery is how long after one monitor that PostgreSQL does not answer the next one has
+// missInterval is how long after one monitor that PostgreSQL does not answer the next one has
 // waited for it: Pacemaker begins an interval when the monitor before has ended.
-func (rq *request) missEvery() time.Duration {
+func (rq *request) missInterval() time.Duration {
 	if rq.Interval <= 0 {
 		return 0
 	}
-	return rq.Interval + rq.lookTime()
+	return rq.Interval + rq.answerTimeout()
 }
 
-// lookTime is how long a monitor waits for PostgreSQL.
-func (rq *request) lookTime() time.Duration {
-	return time.Duration(lookPart * (1 - ocf.Margin) * float64(rq.Timeout))
+// answerTimeout is how long a monitor waits for PostgreSQL.
+func (rq *request) answerTimeout() time.Duration {
+	return time.Duration(answerShare * (1 - ocf.Margin) * float64(rq.Timeout))
 }
 
 // unanswered judges an instance that could not be asked, by its processes and its
-// pg_control. found is findServer's: who looks anew and finds no server has not claimed its death.
+// pg_control. found is findProcesses's: who looks anew and finds no server has not claimed its death.
 func (a *agent) unanswered(ctx context.Context, s observation) (ocf.ExitCode, error) {
-	if pg.IsStartingUp(s.asked) && s.runs() && a.server.replayGoesOn(ctx, s.control.Segment) {
-		return a.replaying(ctx, s)
+	if pg.IsStartingUp(s.asked) && s.runs() && a.server.replayAdvances(ctx, s.control.Segment) {
+		return a.monitorReplaying(ctx, s)
 	}
 	if s.missed() {
-		s.misses, s.enough = a.judge.missed(), hangs.in(a.req.missEvery())
+		s.misses, s.enough = a.judge.countMiss(), hangs.in(a.req.missInterval())
 	}
 	v := judge(s)
 	if v.err != nil && a.req.Recurring() && s.processes.Postmaster == 0 && a.claim.isReported() {
@@ -217,12 +217,12 @@ func (a *agent) unanswered(ctx context.Context, s observation) (ocf.ExitCode, er
 // judged is a monitor's result for a verdict that needed no answer from PostgreSQL.
 func (a *agent) judged(ctx context.Context, s observation, v verdict) (ocf.ExitCode, error) {
 	if v.err == nil && v.code == ocf.Success {
-		if going, err := a.promoter.promotes(ctx); going || err != nil {
-			return a.promoter.promotingResult(err)
+		if going, err := a.promoter.stillPromoting(ctx); going || err != nil {
+			return a.promoter.monitorResult(err)
 		}
 	}
-	if v.err == nil && a.req.Recurring() && s.processes.Postmaster != 0 && a.judge.keptOut(s.asked) {
-		return a.unasked(ctx, s, v.code)
+	if v.err == nil && a.req.Recurring() && s.processes.Postmaster != 0 && a.judge.isRefusedForGood(s.asked) {
+		return a.monitorRefused(ctx, s, v.code)
 	}
 	if v.warning != "" {
 		a.log.Warnf("%s", v.warning)
@@ -284,6 +284,6 @@ func (jd *monitorJudge) control(up bool) (pg.ControlData, error) {
 // is below the tenth of the recommended 10 s that Deadline leaves.
 const examineWait = 800 * time.Millisecond
 
-// beginning is the time in which the virtual IP of a new primary is started, and standbys connect to it. Clients wait
+// newPrimaryRush is the time in which the virtual IP of a new primary is started, and standbys connect to it. Clients wait
 // for both.
-const beginning = time.Second
+const newPrimaryRush = time.Second

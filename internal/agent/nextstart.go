@@ -12,15 +12,15 @@ import (
 // nextStartEvery is how often a monitor looks what the next start of PostgreSQL brings. It costs a connection.
 const nextStartEvery = 10 * time.Second
 
-// tellNextStart tells the other nodes what a restart of the instance would change, for `pgsqlms restart` there. Where it
+// monitor tells the other nodes what a restart of the instance would change, for `pgsqlms restart` there. Where it
 // would change nothing, as after every start, no program is run.
-func (rs *plannedRestart) tellNextStart(ctx context.Context) {
+func (rs *plannedRestart) monitor(ctx context.Context) {
 	m := rs.state.get()
 	if !rs.req.Recurring() || system.Within(rs.host, m.NextStartLooked, nextStartEvery) {
 		return
 	}
 	rs.state.update(func(m *restartState) { m.NextStartLooked = rs.host.Now() })
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	next, err := rs.nextStart(ctx)
 	if err == nil && next.String() != m.NextStart {
@@ -70,7 +70,7 @@ func (rs *plannedRestart) publishNextStart(ctx context.Context, text string) err
 	return err
 }
 
-// restartState is what the other nodes were told of the next start, and when it was last looked for, see tellNextStart.
+// restartState is what the other nodes were told of the next start, and when it was last looked for, see monitor.
 type restartState struct {
 	NextStart       string    `json:"nextStart,omitempty"`
 	NextStartLooked time.Time `json:"nextStartLooked,omitzero"`
@@ -79,7 +79,7 @@ type restartState struct {
 
 func (s restartState) keptByStart() restartState { return restartState{NextStart: s.NextStart} }
 
-// republishNextStart makes the next monitor publish it again.
-func (rs *plannedRestart) republishNextStart() {
+// republish makes the next monitor publish it again.
+func (rs *plannedRestart) republish() {
 	rs.state.update(func(m *restartState) { m.NextStart = "" })
 }

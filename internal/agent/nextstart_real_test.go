@@ -48,7 +48,7 @@ func TestRealEachSizeIsToldBeforeItsRestart(t *testing.T) {
 			n, err := a.restarts.nextStart(t.Context())
 			found = n.Sizes
 			return err == nil && len(found) == 5
-		}, time.Minute, pollEvery)
+		}, time.Minute, pollInterval)
 		return found
 	}
 	a.configure(t, "max_connections = 50\nmax_worker_processes = 4\nmax_wal_senders = 5\nmax_prepared_transactions = 2\nmax_locks_per_transaction = 32\n")

@@ -20,11 +20,11 @@ import (
 // patience is how long the monitors of a standby without a primary still wait for the node
 // of the last promotion and for the votes of all nodes that are up. After that the election
 // is between those that have voted.
-var patience = persistence{looks: 3, span: 30 * time.Second}
+var patience = debounce{looks: 3, span: 30 * time.Second}
 
 // isPatient says whether this monitor still waits as patience has it.
 func (sb *standbyMonitor) isPatient() bool {
-	return sb.state.get().NoPrimaryCount+1 < sb.req.looksFor(patience)
+	return sb.state.get().NoPrimaryCount+1 < sb.req.monitorsFor(patience)
 }
 
 // nominate gives somebody a first score if nobody has any, or anyway. waiting says what
@@ -38,13 +38,13 @@ func (vt *electionVoter) nominate(ctx context.Context, o occasion) (result nomin
 	if err != nil {
 		return result, err
 	}
-	scores, err := vt.scores.readScores(ctx, members)
+	scores, err := vt.scores.read(ctx, members)
 	if err != nil {
 		return result, err
 	}
 	if anyPositive(scores) && (o.abandoned == nil || !o.abandoned()) {
 		if o.verifyScores {
-			vt.scores.storeLost(ctx, scores)
+			vt.scores.rewriteLost(ctx, scores)
 		}
 		return result, nil
 	}
@@ -61,7 +61,7 @@ func (vt *electionVoter) nominate(ctx context.Context, o occasion) (result nomin
 	if err := vt.ballots.voteOnce(ctx, me); err != nil {
 		return result, err
 	}
-	v := election.Vacancy{Members: members, Votes: []election.Vote{me}, Record: vt.list.doubted(ctx, self, record), Guard: vt.conf.SyncGuard, Patient: o.patient, Waiting: vt.conf.waiting()}
+	v := election.Vacancy{Members: members, Votes: []election.Vote{me}, Record: vt.list.recordForElection(ctx, self, record), Guard: vt.conf.SyncGuard, Patient: o.patient, Waiting: vt.conf.waiting()}
 	if vt.state.get().WasPrimary {
 		v.WerePrimary = []string{me.Node}
 	}
@@ -86,7 +86,7 @@ func (bl *ballotBox) voteOnce(ctx context.Context, me election.Vote) error {
 // Where Pacemaker does not say, in the part of a monitor's question that it may take, the
 // scores alone tell.
 func (pv *peerView) someonePromoted(ctx context.Context, self string) bool {
-	promoted, told := pv.promoted(ctx, watchWait/3)
+	promoted, told := pv.promoted(ctx, standbyQueryTimeout/3)
 	return told && len(without(promoted, self)) > 0
 }
 
@@ -128,7 +128,7 @@ func (vt *electionVoter) nominateAmong(ctx context.Context, v election.Vacancy, 
 		err = errors.Join(err, vt.list.outrankLostPrimary(ctx, v))
 		return nominated{waiting: whyWaiting(ctx, vt.crm, v, n)}, err
 	}
-	if score, scored := scores[n.Node]; scored && vt.lagged(score) && !n.Outcome.Settled && !vt.ballots.reachesEnd(ctx, v, n.Node) {
+	if score, scored := scores[n.Node]; scored && vt.lagged(score) && !n.Outcome.Settled && !vt.ballots.reachesShutdownLSN(ctx, v, n.Node) {
 		return nominated{waiting: notice{text: election.StatusNoneWithinLimit.Text(fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary", n.Node, score))}}, nil
 	}
 	vt.log.Infof("no node has a promotion score, that of %s is now %d: %s", n.Node, election.ScoreFirstStart, n.Reason)
@@ -136,7 +136,7 @@ func (vt *electionVoter) nominateAmong(ctx context.Context, v election.Vacancy, 
 	failpoint.Hit("start-nominate")
 	if n.Node == v.Votes[0].Node && scores[n.Node] == election.ScoreFirstStart {
 		result.renewed = true
-		if err := vt.scores.drawAttention(ctx, n.Node); err != nil {
+		if err := vt.scores.triggerTransition(ctx, n.Node); err != nil {
 			return result, err
 		}
 	}
@@ -172,7 +172,7 @@ func (vt *electionVoter) withStoppedPrimary(ctx context.Context, v election.Vaca
 	told := evidence{votes: v.Votes}
 	_ = sideBySide( // without an answer the election goes on waiting
 		func() { told.known, _ = vt.records.published(ctx) },
-		func() (err error) { told.ends, err = vt.ballots.ends(ctx); return err })
+		func() (err error) { told.ends, err = vt.ballots.shutdownLSNs(ctx); return err })
 	if vote, found := told.stoppedPrimary(v.Votes[0], v.Record, voters); found {
 		return append(v.Votes, vote)
 	}
@@ -187,13 +187,13 @@ func (vt *electionVoter) lagged(score int) bool {
 	return vt.conf.MaxLag > 0 && slices.Contains([]int{election.ScoreNotReady, election.ScoreNotConnected, election.ScoreBanned}, score)
 }
 
-// reachesEnd says whether a node holds all that the primary of the record wrote before it
+// reachesShutdownLSN says whether a node holds all that the primary of the record wrote before it
 // was shut down, as that one has told: PostgreSQL sends it all to who is connected then.
-func (bl *ballotBox) reachesEnd(ctx context.Context, v election.Vacancy, node string) bool {
+func (bl *ballotBox) reachesShutdownLSN(ctx context.Context, v election.Vacancy, node string) bool {
 	if v.Record == nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	end, told, err := bl.position(ctx, v.Record.Node, attrShutdown)
 	if err != nil || !told {
@@ -203,17 +203,17 @@ func (bl *ballotBox) reachesEnd(ctx context.Context, v election.Vacancy, node st
 	return i >= 0 && election.Compare(v.Votes[i].Position, end) == election.Complete
 }
 
-// hold takes the scores away, so that Pacemaker does not ask for a promotion again that
+// suspend takes the scores away, so that Pacemaker does not ask for a promotion again that
 // can only be refused again, until a start or a monitor finds the votes that are awaited.
 // A node whose instance is stopped has a score too, and would pass for a candidate.
 // This node is banned until it streams or is nominated: a location rule for it would
 // make up for any other score.
-func (sc *scoreKeeper) hold(ctx context.Context, self string) error {
+func (sc *scoreKeeper) suspend(ctx context.Context, self string) error {
 	members, err := sc.crm.Members(ctx)
 	if err != nil {
 		return err
 	}
-	scores, err := sc.readScores(ctx, members)
+	scores, err := sc.read(ctx, members)
 	wanted := map[string]int{}
 	for node, score := range scores {
 		if score >= 0 {
@@ -222,7 +222,7 @@ func (sc *scoreKeeper) hold(ctx context.Context, self string) error {
 	}
 	wanted[self] = election.ScoreBannedHeld
 	failpoint.Hit("promote-hold")
-	return errors.Join(err, sc.writeScores(ctx, scores, wanted))
+	return errors.Join(err, sc.write(ctx, scores, wanted))
 }
 
 // voteState is what is remembered for this node's elections.
@@ -230,7 +230,7 @@ type voteState struct {
 	WasPrimary bool      `json:"wasPrimary,omitempty"` // before it was started
 	Yielded    time.Time `json:"yielded,omitzero"`     // when this node gave its role away after a crash
 
-	// The clone whose promoted role a constraint keeps from this node, see stepBack.
+	// The clone whose promoted role a constraint keeps from this node, see banPromotion.
 	SteppedBack string `json:"steppedBack,omitempty"`
 }
 
@@ -265,9 +265,9 @@ type nominated struct {
 	renewed bool   // this node has given itself its score again, to make Pacemaker compute a transition
 }
 
-// drawAttention takes back this node's score, which is given again next. After a failed promotion Pacemaker starts the
+// triggerTransition takes back this node's score, which is given again next. After a failed promotion Pacemaker starts the
 // instance again and promotes nobody, and it looks anew only when something changes. Only the node itself does so, which
 // is not monitored while it is promoted, and not with every monitor: each change breaks off what Pacemaker is at.
-func (sc *scoreKeeper) drawAttention(ctx context.Context, self string) error {
+func (sc *scoreKeeper) triggerTransition(ctx context.Context, self string) error {
 	return sc.crm.SetScore(ctx, self, sc.req.Instance, election.ScoreHeld)
 }

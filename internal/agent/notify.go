@@ -67,7 +67,7 @@ func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 // clients can still write.
 func (a *agent) beforeDemote(ctx context.Context) error {
 	noted := a.voter.noteStops(a.req.Notify.Demote)
-	a.cause.findCauseLater(ctx)
+	a.cause.findLater(ctx)
 	role := errors.Join(a.primary.settleTwoPrimaries(ctx), a.scores.keepRole(ctx))
 	var vote error
 	checkpoint := sideBySide(
@@ -90,7 +90,7 @@ const (
 // shutdown has little left to write. One that took long is followed by another one, as long
 // as half of the action's time is left and another node waits for the role.
 func (a *agent) checkpoint(ctx context.Context) error {
-	if !slices.Contains(a.req.Notify.Demote, a.req.Node()) || a.storage.storageHung() {
+	if !slices.Contains(a.req.Notify.Demote, a.req.Node()) || a.storage.hasHung() {
 		return nil
 	}
 	conn, err := a.server.connectToPrimary(ctx)
@@ -100,7 +100,7 @@ func (a *agent) checkpoint(ctx context.Context) error {
 	}
 	defer conn.Close()
 	failpoint.Hit("notify-checkpoint")
-	return checkpointOften(ctx, conn, func() bool { return time.Until(a.req.Deadline) >= a.req.Timeout/2 && a.req.succeeded() })
+	return checkpointOften(ctx, conn, func() bool { return time.Until(a.req.Deadline) >= a.req.Timeout/2 && a.req.hasSuccessor() })
 }
 
 // checkpointOften leaves a shutdown little to write. another says whether there is time for one more.
@@ -117,9 +117,9 @@ func checkpointOften(ctx context.Context, conn system.Conn, another func() bool)
 	return nil
 }
 
-// succeeded says whether another node is promoted next. Where nobody is, what is written
+// hasSuccessor says whether another node is promoted next. Where nobody is, what is written
 // until the demotion is lost to most, and that should not be put off.
-func (rq *request) succeeded() bool {
+func (rq *request) hasSuccessor() bool {
 	return len(without(rq.Notify.Promote, rq.Node())) > 0
 }
 
@@ -151,7 +151,7 @@ func (vt *electionVoter) beforePromote(ctx context.Context) error {
 	if vt.req.transition().Kind == election.Switchover {
 		return noted
 	}
-	return errors.Join(noted, sideBySide(func() { vt.cause.findCauseLater(ctx) }, func() error { return vt.castVote(ctx) }))
+	return errors.Join(noted, sideBySide(func() { vt.cause.findLater(ctx) }, func() error { return vt.castVote(ctx) }))
 }
 
 // castVote tells where this node's WAL ends. The candidate looks whether it should be one.
@@ -161,12 +161,12 @@ func (vt *electionVoter) castVote(ctx context.Context) error {
 		return nil
 	}
 	failpoint.Hit("notify-vote")
-	release := vt.receiver.endPromise
+	release := vt.receiver.release
 	if vt.receiver.staysHalted() { // from an earlier vote, until its log has been compared
 		release = func() {}
 	}
 	halt := func() error {
-		err := vt.receiver.haltReceiverForVote(ctx)
+		err := vt.receiver.haltForVote(ctx)
 		if err != nil {
 			release()
 			vt.ballots.withdraw(ctx)
@@ -181,7 +181,7 @@ func (vt *electionVoter) castVote(ctx context.Context) error {
 		}
 	}
 	if self == t.Candidate {
-		return vt.stepAside(ctx, self, t)
+		return vt.yieldToBetterCandidate(ctx, self, t)
 	}
 	vote, free, err := vt.voteFor(ctx, t.Candidate)
 	if spared && !free {
@@ -244,9 +244,9 @@ func (bl *ballotBox) voteForPAF(ctx context.Context, self string) error {
 // awaitAttribute waits until a value can be read back: attrd answers an update before
 // it is applied, and until then a vote from an earlier transition stands there.
 func (pv *peerView) awaitAttribute(ctx context.Context, node, name, want string) error {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
-	return poll(ctx, attributeEvery, func() (bool, error) {
+	return poll(ctx, attrdPollInterval, func() (bool, error) {
 		value, ok, err := pv.crm.Private(ctx, node, name)
 		return ok && value == want, err
 	})

@@ -30,7 +30,7 @@ func TestRealOrphansMayEndByThemselves(t *testing.T) {
 			Path: filepath.Join(a.conf.BinDir, "psql"), Args: []string{"-XAtqc", statement, "postgres"}, Env: []string{"PGHOST=" + a.conf.Host}, User: &a.conf.user,
 		})
 	}()
-	require.Eventually(t, func() bool { _, err := os.Stat(begun); return err == nil }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { _, err := os.Stat(begun); return err == nil }, time.Minute, pollInterval)
 	processes, err := a.db.Processes()
 	require.NoError(t, err)
 	require.NoError(t, syscall.Kill(processes.Postmaster, syscall.SIGKILL))

@@ -27,9 +27,9 @@ func isUnrecorded(record *election.Record, t wal.Timeline) bool {
 	return record != nil && len(record.Next) == 0 && t > record.History.Timeline
 }
 
-// outsider asks where primary_conninfo leads, while the cluster has no primary. A primary there is outside the cluster. Where this
+// outsideServer asks where primary_conninfo leads, while the cluster has no primary. A primary there is outside the cluster. Where this
 // node is on a timeline that the record lacks, so is any server that answers and is no node: another site's standby, for instance.
-func (rec *recordKeeper) outsider(ctx context.Context, unrecorded bool) (s pg.Server, outside bool) {
+func (rec *recordKeeper) outsideServer(ctx context.Context, unrecorded bool) (s pg.Server, outside bool) {
 	s, _ = rec.db.FirstServer(ctx)
 	if s.Primary || !unrecorded || s.Address == "" {
 		return s, s.Primary
@@ -55,7 +55,7 @@ func (rec *recordKeeper) lookForOutsider(ctx context.Context, record *election.R
 	if ours || len(s.UnderWay(rec.req.Instance)) > 0 || rec.stored().FollowsOutside {
 		return rec.stored().FollowsOutside, nil
 	}
-	server, outside := rec.outsider(ctx, isUnrecorded(record, t))
+	server, outside := rec.outsideServer(ctx, isUnrecorded(record, t))
 	rec.state.update(func(m *recordState) {
 		if m.OutsideSeen++; !outside {
 			m.OutsideSeen = 0
@@ -71,23 +71,23 @@ func (rec *recordKeeper) lookForOutsider(ctx context.Context, record *election.R
 
 // refuseLivePrimary is for the winner of an election that cannot tell by its halted WAL receiver alone whether a primary sends to
 // it: the last one is a standby again, or there is no record, or the record lacks the winner's timeline.
-func (vt *electionVoter) refuseLivePrimary(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, status pg.Status) error {
-	t, back := vt.req.transition(), isBack(record, me, votes)
-	unrecorded := isUnrecorded(record, me.Position.Timeline)
-	wait := silentWait // as a rule nothing is there, and clients wait
+func (vt *electionVoter) refuseLivePrimary(ctx context.Context, me election.Vote, votes []election.Vote, last *election.Record, status pg.Status) error {
+	t, back := vt.req.transition(), isBack(last, me, votes)
+	unrecorded := isUnrecorded(last, me.Position.Timeline)
+	wait := silentPrimaryTimeout // as a rule nothing is there, and clients wait
 	switch {
 	case t.Kind == election.Switchover:
 		return nil
 	case unrecorded && t.OldPrimary == "": // the way to another site may be long
-		wait = 2 * attributeWait
+		wait = 2 * attrdTimeout
 	case unrecorded, back && status.Streams():
-		wait = watchWait
-	case t.OldPrimary != "" || !back && record != nil:
+		wait = standbyQueryTimeout
+	case t.OldPrimary != "" || !back && last != nil:
 		return nil
 	}
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	server, outside := vt.records.outsider(asking, unrecorded && t.OldPrimary == "")
+	server, outside := vt.records.outsideServer(asking, unrecorded && t.OldPrimary == "")
 	if !outside {
 		return nil
 	}

@@ -30,7 +30,7 @@ func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
 	require.Eventually(t, func() bool {
 		workers, err := a.db.Workers()
 		return err == nil && len(workers) > 0 && len(workers[0].Programs) > 0
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 	demoted(a)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second) // half of what the command takes
 	defer cancel()
@@ -48,7 +48,7 @@ func TestRealPromotionDoesNotWaitForTheArchive(t *testing.T) {
 		w, err := pg.New(a.conf.instance()).Waits(t.Context())
 		return err == nil && w.SlowRestore == probe.Answered(true)
 	}
-	require.Eventually(t, func() bool { return !foreseen() }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { return !foreseen() }, time.Minute, pollInterval)
 	require.NoError(t, os.WriteFile(filepath.Join(a.conf.DataDir, "hold"), nil, 0o644))
 	require.True(t, foreseen())
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second)
@@ -74,15 +74,15 @@ func TestRealPromotionWithoutSQL(t *testing.T) {
 	require.NoError(t, a.db.Reload(t.Context()))
 	var asked error
 	require.Eventually(t, func() bool {
-		_, asked = a.server.ask(t.Context())
+		_, asked = a.server.status(t.Context())
 		return pg.IsAuth(asked)
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 
 	a.req.Request = recurringMonitor() // for a node's name
-	read, err := a.server.standing(t.Context())
+	read, err := a.server.walPosition(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, told.End, read.End)
-	status, err := a.promoter.candidateUnasked(t.Context(), asked)
+	status, err := a.promoter.statusFromFiles(t.Context(), asked)
 	require.NoError(t, err)
 	require.True(t, status.InRecovery)
 	done, err := a.db.PromotedUnasked(t.Context(), 1)
@@ -92,9 +92,9 @@ func TestRealPromotionWithoutSQL(t *testing.T) {
 
 	require.NoError(t, os.WriteFile(hba, open, 0o600))
 	require.NoError(t, a.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err := a.server.ask(t.Context()); return err == nil }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { _, err := a.server.status(t.Context()); return err == nil }, time.Minute, pollInterval)
 	a.sql(t, "create table t()")
-	status, err = a.promoter.candidateUnasked(t.Context(), asked)
+	status, err = a.promoter.statusFromFiles(t.Context(), asked)
 	require.NoError(t, err)
 	require.False(t, status.InRecovery)
 }
@@ -134,10 +134,10 @@ func TestRealPromotionGoesOnWithoutSQL(t *testing.T) {
 	defer os.Remove(hold)
 	require.NoError(t, os.WriteFile(filepath.Join(a.conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
 	require.NoError(t, a.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err := a.server.ask(t.Context()); return pg.IsAuth(err) }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { _, err := a.server.status(t.Context()); return pg.IsAuth(err) }, time.Minute, pollInterval)
 	require.NoError(t, a.db.Promote(t.Context()))
 	a.req.Request = promotedMonitor()
-	a.remember(func(m *memory) { m.PromotingSince, m.PromotingFrom = time.Now(), 1 })
+	a.remember(func(m *actionState) { m.PromotingSince, m.PromotingFrom = time.Now(), 1 })
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	code, err := a.monitor(ctx)

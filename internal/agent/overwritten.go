@@ -33,8 +33,8 @@ func (s managedSetting) change(ctx context.Context, conn system.Conn, value stri
 	return nil
 }
 
-// overwritten says whether somebody else has changed the setting, and warns of each such change once.
-func (s managedSetting) overwritten(found string) bool {
+// checkOverwritten says whether somebody else has changed the setting, and warns of each such change once.
+func (s managedSetting) checkOverwritten(found string) bool {
 	var before managedValue
 	s.last.update(func(v *managedValue) { before, *v = *v, managedValue{found, true} })
 	if !before.Known || before.Value == found {

@@ -26,10 +26,10 @@ func TestRealOverwrittenListIsWarnedOf(t *testing.T) {
 	setting := func() string { return a.sql(t, "SHOW synchronous_standby_names") }
 	monitors := func() {
 		for range 3 {
-			status, err := a.server.ask(t.Context())
+			status, err := a.server.status(t.Context())
 			require.NoError(t, err)
-			a.list.watchList(status)
-			a.list.prepareList(t.Context(), status)
+			a.list.checkOverwritten(status)
+			a.list.prepareStandby(t.Context(), status)
 		}
 	}
 	monitors()
@@ -38,7 +38,7 @@ func TestRealOverwrittenListIsWarnedOf(t *testing.T) {
 
 	a.sql(t, "ALTER SYSTEM SET synchronous_standby_names = ''")
 	a.sql(t, "SELECT pg_reload_conf()")
-	require.Eventually(t, func() bool { return setting() == "" }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { return setting() == "" }, time.Minute, pollInterval)
 	monitors()
 	assert.Equal(t, 1, strings.Count(log.String(), "WARNING: somebody else has changed synchronous_standby_names"), log.String())
 	assert.Equal(t, `ANY 1 ("a", "c")`, setting())

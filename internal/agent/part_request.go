@@ -9,8 +9,8 @@ import (
 // request is Pacemaker's request for one action, with what follows from it.
 type request struct {
 	ocf.Request
-	names nodeNamer
-	node  string // cached by nodeName
+	names     nodeNamer
+	knownNode string // cached by nodeName
 }
 
 // nodeNamer asks the cluster for the local node's name.
@@ -19,5 +19,5 @@ type nodeNamer interface {
 }
 
 func newRequest(r ocf.Request, names nodeNamer) *request {
-	return &request{Request: r, names: names, node: r.Node()}
+	return &request{Request: r, names: names, knownNode: r.Node()}
 }

@@ -13,8 +13,8 @@ type statusReporter struct {
 	program string
 	state   section[nodestatusState]
 
-	stalled string // what is wrong with the primary's storage; empty for nothing
-	wayIn   string // what is wrong with the way on which the instance is asked; empty for nothing
+	storageWarning string // what is wrong with the primary's storage; empty for nothing
+	warning        string // what is wrong with the way on which the instance is asked; empty for nothing
 }
 
 func newStatusReporter(

@@ -15,7 +15,7 @@ import (
 // What took so many monitors at the intervals of PAF takes as long where they come every second.
 func TestHowManyMonitorsALengthOfTimeTakes(t *testing.T) {
 	for _, c := range []struct {
-		what            persistence
+		what            debounce
 		every           time.Duration
 		monitors        int
 		fewest, longest time.Duration
@@ -49,10 +49,10 @@ func everySecond(timeout string) *agent {
 
 // Each monitor that has no answer waits for it, so that fewer of them make as long a time.
 func TestMonitorsThatWaitForAnAnswer(t *testing.T) {
-	assert.Equal(t, 5, hangs.in(everySecond("10000").req.missEvery()))
-	assert.Equal(t, 3, hangs.in(everySecond("60000").req.missEvery()))
+	assert.Equal(t, 5, hangs.in(everySecond("10000").req.missInterval()))
+	assert.Equal(t, 3, hangs.in(everySecond("60000").req.missInterval()))
 	a, _ := newTestAgent(nil)
-	assert.Equal(t, 3, hangs.in(a.req.missEvery()), "by hand")
+	assert.Equal(t, 3, hangs.in(a.req.missInterval()), "by hand")
 }
 
 // A count is of one monitor after the other: an answer in between comes a second later.
@@ -85,7 +85,7 @@ func TestHowOftenAReceiverIsEnded(t *testing.T) {
 }
 
 func TestReplayThatStands(t *testing.T) {
-	var m memory
+	var m actionState
 	at := func(l wal.LSN) int { m.countSameReplay(&l); return m.SameReplayCount }
 	assert.Equal(t, []int{1, 2, 1, 1, 2, 3}, []int{at(7), at(7), at(8), at(9), at(9), at(9)})
 	m.countSameReplay(nil)

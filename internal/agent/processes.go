@@ -25,11 +25,11 @@ type process struct {
 func processes() []process {
 	return []process{
 		{name: watchAction, unbounded: watchPostmaster}, // its lock is part of the claim to a dead postmaster, and taken there
-		{name: followAction, timeout: 2 * promiseWait, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.receiver.follow(ctx) }},
+		{name: followAction, timeout: 2 * holdTimeout, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.receiver.follow(ctx) }},
 		{name: replayedAction, timeout: 2 * replayWatched, run: (*agent).awaitReplay},
 		{name: restartAction, timeout: 2 * time.Minute, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.restarts.restartPrimary(ctx) }},
-		{name: archiveAction, timeout: leftFor, lock: func(a *agent) string { return a.dir.path(archiveLock) }, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.archive.archiveLeft(ctx) }},
-		{name: causeAction, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.cause.findCause(ctx) }},
+		{name: archiveAction, timeout: leftFor, lock: func(a *agent) string { return a.dir.path(archiveLock) }, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.archive.backfill(ctx) }},
+		{name: causeAction, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.cause.find(ctx) }},
 		{name: journalAction, unbounded: storeJournal},
 		{name: repairAction, lock: func(a *agent) string { return past.RepairLock(a.runDir, a.req.Instance) }}, // run by package operator
 	}
@@ -56,5 +56,5 @@ func (a *agent) limitsOf(name processName) limits {
 }
 
 func watchPostmaster(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger) ocf.ExitCode {
-	return newAgent(ctx, sys, p, req, log, nil).crashes.watchTillEnd(ctx)
+	return newAgent(ctx, sys, p, req, log, nil).crashes.watch(ctx)
 }

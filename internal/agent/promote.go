@@ -22,10 +22,10 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("promote-begin")
 	defer a.background.Wait()
 	a.voter.completeStops()
-	conn, status, err := a.promoter.candidate(ctx)
+	conn, status, err := a.promoter.connect(ctx)
 	if err != nil {
 		conn = nil
-		status, err = a.promoter.candidateUnasked(ctx, err)
+		status, err = a.promoter.statusFromFiles(ctx, err)
 	}
 	if err != nil {
 		return refuse(err)
@@ -51,8 +51,8 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	failpoint.Hit("promote-writes")
 	a.rememberPromotion()
-	a.promoter.leaveFork(ctx, p.conn)
-	a.claim.watchPostmaster(ctx)
+	a.promoter.switchSegment(ctx, p.conn)
+	a.claim.ensureWatcher(ctx)
 	return ocf.Success, nil
 }
 
@@ -64,23 +64,23 @@ func (a *agent) carryOut(ctx context.Context, p *promotion) (err error) {
 	if err := a.promoter.order(ctx, p); err != nil {
 		return err
 	}
-	a.background.Go(func() { a.receiver.ordered(ctx) })
-	a.background.Go(func() { a.archive.archiveLater(ctx) })
+	a.background.Go(func() { a.receiver.releaseOnPromotion(ctx) })
+	a.background.Go(func() { a.archive.backfillLater(ctx) })
 	failpoint.Hit("promote-told")
-	return a.promoter.seeThrough(ctx, p)
+	return a.promoter.awaitWrites(ctx, p)
 }
 
 // answerPart is the part of a promotion's time in which a candidate must answer: with the
 // suggested timeout, as long as a monitor. Nobody else is promoted before it has failed.
 const answerPart = 0.2
 
-// candidate connects to the instance that is to be promoted. One that starts up has until
+// connect connects to the instance that is to be promoted. One that starts up has until
 // the end of answerPart: when one of its backends dies, PostgreSQL ends all sessions and
 // recovers by itself, and a promotion that comes by then would fail for no reason.
-func (pr *promotionDriver) candidate(ctx context.Context) (conn system.Conn, status pg.Status, err error) {
+func (pr *promotionDriver) connect(ctx context.Context) (conn system.Conn, status pg.Status, err error) {
 	ctx, cancel := part(ctx, answerPart)
 	defer cancel()
-	err = pr.server.insistently(ctx, func() error {
+	err = pr.server.retryWhileFull(ctx, func() error {
 		conn, err = pr.db.Connect(ctx)
 		if err != nil {
 			return err
@@ -108,7 +108,7 @@ func (a *agent) promoteAgain(ctx context.Context, status pg.Status) (ocf.ExitCod
 	if err != nil {
 		return refuse(reasonAsk.Because(err, a.conf.DataDir))
 	}
-	record, err := a.records.record(ctx)
+	record, err := a.records.read(ctx)
 	if err != nil {
 		return refuse(reasonOwnVote.Because(err))
 	}
@@ -125,7 +125,7 @@ func (vt *electionVoter) prepare(ctx context.Context, status pg.Status) error {
 	if !vt.req.Notify.Present() {
 		if vt.req.Node() != "" { // the cluster asks, and says nothing: notify is off
 			v, _ := vt.req.Meta("notify")
-			return reasonUntold.Because(vt.scores.hold(ctx, vt.req.Node()), v)
+			return reasonUntold.Because(vt.scores.suspend(ctx, vt.req.Node()), v)
 		}
 		return vt.mayPromoteByHand(status)
 	}
@@ -144,7 +144,7 @@ func (vt *electionVoter) prepare(ctx context.Context, status pg.Status) error {
 		func() { told = vt.gather(ctx, self, t) },
 		func() (err error) { me, record, err = vt.awaitOwnVote(ctx, self); return err })
 	if err != nil {
-		return reasonOwnVote.Because(errors.Join(err, vt.scores.hold(ctx, self)))
+		return reasonOwnVote.Because(errors.Join(err, vt.scores.suspend(ctx, self)))
 	}
 	votes, err := vt.decide(ctx, me, record, t, told)
 	if err != nil {
@@ -188,7 +188,7 @@ func (vt *electionVoter) gather(ctx context.Context, self string, t election.Tra
 
 func (vt *electionVoter) gatherWith(ctx context.Context, self string, t election.Transition, votes func(context.Context, []string) ([]election.Vote, error)) (e evidence) {
 	var running sync.WaitGroup
-	running.Go(func() { e.ends, e.endAsked = vt.ballots.ends(ctx) })
+	running.Go(func() { e.ends, e.endAsked = vt.ballots.shutdownLSNs(ctx) })
 	running.Go(func() {
 		if known, err := vt.records.published(ctx); err == nil {
 			e.known = known
@@ -204,18 +204,18 @@ func (vt *electionVoter) gatherWith(ctx context.Context, self string, t election
 
 // decide says whether this kind of promotion is safe. It returns the votes it was told of.
 func (vt *electionVoter) decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) ([]election.Vote, error) {
-	vt.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, shown(me.Position))
+	vt.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, formatPosition(me.Position))
 	vt.journal.candidate(t, me.Position, told.votes)
 	if told.hangs() || told.asked != nil && t.Kind != election.Switchover { // a switchover asks once only
-		vt.stepBack(ctx)
+		vt.banPromotion(ctx)
 	}
 	if t.Kind == election.Switchover {
 		if !record.Follows(me) {
-			return nil, vt.scores.cancel(ctx, me, reasonNoLineage.With("this node has left the cluster's timelines, it is at "+shown(me.Position)))
+			return nil, vt.scores.banSelf(ctx, me, reasonNoLineage.With("this node has left the cluster's timelines, it is at "+formatPosition(me.Position)))
 		}
 		if began := record.Began(t.OldPrimary); me.Position.Timeline < began {
-			return nil, vt.scores.cancel(ctx, me, reasonNoLineage.With(fmt.Sprintf(
-				"this node has nothing of what %s wrote on timeline %d, it is at %s", t.OldPrimary, began, shown(me.Position))))
+			return nil, vt.scores.banSelf(ctx, me, reasonNoLineage.With(fmt.Sprintf(
+				"this node has nothing of what %s wrote on timeline %d, it is at %s", t.OldPrimary, began, formatPosition(me.Position))))
 		}
 		return told.votes, cmp.Or(vt.maySwitchOver(ctx, me, t.OldPrimary, told), told.asked)
 	}
@@ -243,13 +243,13 @@ func (vt *electionVoter) maySwitchOver(ctx context.Context, me election.Vote, ol
 	case election.Complete:
 		return nil
 	case election.Incomplete:
-		return vt.scores.cancel(ctx, me, reasonSwitchover.With(shown(me.Position), old, shown(end)))
+		return vt.scores.banSelf(ctx, me, reasonSwitchover.With(formatPosition(me.Position), old, formatPosition(end)))
 	}
 	return vt.mayFollowSilent(ctx, me, old, err)
 }
 
-// cancel keeps Pacemaker from trying the same again at once.
-func (sc *scoreKeeper) cancel(ctx context.Context, me election.Vote, reason *ocf.Error) error {
+// banSelf keeps Pacemaker from trying the same again at once.
+func (sc *scoreKeeper) banSelf(ctx context.Context, me election.Vote, reason *ocf.Error) error {
 	if err := sc.crm.SetScore(ctx, me.Node, sc.req.Instance, election.ScoreBanned); err != nil {
 		sc.log.Warnf("Pacemaker may try this switchover again: %v", err)
 	}
@@ -260,19 +260,19 @@ func (sc *scoreKeeper) cancel(ctx context.Context, me election.Vote, reason *ocf
 // last record was the checkpoint of its shutdown, so the candidate's must be one.
 func (vt *electionVoter) mayFollowSilent(ctx context.Context, me election.Vote, old string, silence error) error {
 	if vt.stopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
-		return vt.scores.cancel(ctx, me, reasonMaybeFenced.Because(silence, old, vt.dir.dirName()))
+		return vt.scores.banSelf(ctx, me, reasonMaybeFenced.Because(silence, old, vt.dir.name()))
 	}
 	complete, err := vt.db.EndsWithShutdown(ctx, me.Position)
-	wait, cancel := context.WithTimeout(ctx, attributeWait)
+	wait, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	if vote, ok, _ := vt.ballots.position(wait, old, attrVote); ok && election.Compare(me.Position, vote) == election.Incomplete {
-		return vt.scores.cancel(ctx, me, reasonSwitchover.With(shown(me.Position), old, shown(vote)))
+		return vt.scores.banSelf(ctx, me, reasonSwitchover.With(formatPosition(me.Position), old, formatPosition(vote)))
 	}
 	if err != nil || !complete {
-		return vt.scores.cancel(ctx, me, reasonNoEvidence.Because(errors.Join(silence, err), old, attributeWait, shown(me.Position)))
+		return vt.scores.banSelf(ctx, me, reasonNoEvidence.Because(errors.Join(silence, err), old, attrdTimeout, formatPosition(me.Position)))
 	}
 	vt.log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); the last record here, before %s, is a shutdown checkpoint",
-		old, shown(me.Position))
+		old, formatPosition(me.Position))
 	return nil
 }
 
@@ -282,10 +282,10 @@ func (vt *electionVoter) awaitEnd(ctx context.Context, me election.Vote, old str
 	if v = election.Compare(me.Position, told.ends[old]); v != election.Unknown {
 		return told.ends[old], v, nil
 	}
-	wait, cancel := context.WithTimeout(ctx, attributeWait)
+	wait, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	var last error
-	err = poll(wait, attributeEvery, func() (bool, error) {
+	err = poll(wait, attrdPollInterval, func() (bool, error) {
 		var ok bool
 		if end, ok, last = vt.ballots.position(wait, old, attrShutdown); last != nil || !ok {
 			return false, nil
@@ -321,11 +321,11 @@ func (vt *electionVoter) elect(ctx context.Context, me election.Vote, record *el
 		vt.term = o.Term
 		return q.Others, nil
 	case o.Winner != "":
-		err := vt.scores.writeBoth(ctx, o.Winner, me.Node, vt.scores.losersScore(ctx, o.Winner, me.Node))
+		err := vt.scores.preferWinner(ctx, o.Winner, me.Node, vt.scores.losersScore(ctx, o.Winner, me.Node))
 		if o.Reigns {
 			return nil, reasonReigns.Because(err, o.Winner)
 		}
-		return nil, reasonBetter.Because(err, o.Winner, shown(o.Position), shown(me.Position))
+		return nil, reasonBetter.Because(err, o.Winner, formatPosition(o.Position), formatPosition(me.Position))
 	}
 	return nil, vt.await(ctx, o)
 }
@@ -354,7 +354,7 @@ func (vt *electionVoter) question(ctx context.Context, me election.Vote, record 
 		vt.log.Infof("the end of the WAL of the old primary is not known: %v", told.endAsked)
 	}
 	q = election.Question{
-		Candidate: me, Others: slices.Concat(told.votes, told.witnesses), Record: vt.list.doubted(ctx, me.Node, record),
+		Candidate: me, Others: slices.Concat(told.votes, told.witnesses), Record: vt.list.recordForElection(ctx, me.Node, record),
 		OldPrimary: t.OldPrimary, End: told.ends[t.OldPrimary], Guard: vt.conf.SyncGuard, Waiting: vt.conf.waiting(),
 	}
 	if t.Kind == election.Handover && q.End.Timeline == me.Position.Timeline {
@@ -393,9 +393,9 @@ func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, runn
 	return e.voteByEnd(record.Node, me), valid
 }
 
-// ends are the places where the WAL of old primaries ended that were stopped cleanly. One that died has said nothing.
-func (bl *ballotBox) ends(ctx context.Context) (map[string]wal.Position, error) {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+// shutdownLSNs are the places where the WAL of old primaries ended that were stopped cleanly. One that died has said nothing.
+func (bl *ballotBox) shutdownLSNs(ctx context.Context) (map[string]wal.Position, error) {
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	texts, err := bl.crm.PrivateOfAll(ctx, bl.req.attribute(attrShutdown))
 	ends := map[string]wal.Position{}
@@ -409,8 +409,8 @@ func (bl *ballotBox) ends(ctx context.Context) (map[string]wal.Position, error) 
 
 // await takes the promotion off Pacemaker's list until somebody comes back.
 func (vt *electionVoter) await(ctx context.Context, o election.Outcome) error {
-	vt.status.trouble(ctx, o.String())
-	err := vt.scores.hold(ctx, vt.req.knownName())
+	vt.status.showText(ctx, o.String())
+	err := vt.scores.suspend(ctx, vt.req.knownName())
 	if len(o.Outside) > 0 {
 		return reasonFollowsOutside.Because(err, o)
 	}
@@ -427,19 +427,21 @@ func (vt *electionVoter) await(ctx context.Context, o election.Outcome) error {
 // before, and was chosen all the same, a location rule, of a move perhaps, is stronger than
 // any score but Pacemaker's -INFINITY.
 func (sc *scoreKeeper) losersScore(ctx context.Context, winner, loser string) int {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
-	scores, err := sc.readScores(ctx, []string{winner, loser})
+	scores, err := sc.read(ctx, []string{winner, loser})
 	if err == nil && scores[winner] == election.ScoreBest && scores[loser] == election.ScoreFirstStart {
 		return election.ScoreBanned
 	}
 	return election.ScoreFirstStart
 }
 
-// writeBoth makes Pacemaker prefer the winner over this node.
-func (sc *scoreKeeper) writeBoth(ctx context.Context, winner, loser string, score int) error {
-	return sc.writeScores(ctx, nil, map[string]int{winner: election.ScoreBest, loser: score})
+// preferWinner makes Pacemaker prefer the winner over this node.
+func (sc *scoreKeeper) preferWinner(ctx context.Context, winner, loser string, score int) error {
+	return sc.write(ctx, nil, map[string]int{winner: election.ScoreBest, loser: score})
 }
 
-// shown is a position as PostgreSQL's own messages have it.
-func shown(p wal.Position) string { return fmt.Sprintf("%s on timeline %d", p.LSN, p.Timeline) }
+// formatPosition is a position as PostgreSQL's own messages have it.
+func formatPosition(p wal.Position) string {
+	return fmt.Sprintf("%s on timeline %d", p.LSN, p.Timeline)
+}

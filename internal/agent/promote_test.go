@@ -298,7 +298,7 @@ func TestVoterThatSaysNothingIsAbsent(t *testing.T) {
 			a, _ := newTestAgent(private)
 			began := time.Now()
 			require.NoError(t, decide(a, failover))
-			assert.Less(t, time.Since(began), attributeWait+time.Second)
+			assert.Less(t, time.Since(began), attrdTimeout+time.Second)
 		}))
 	}
 }
@@ -307,7 +307,7 @@ func TestVoterThatSaysNothingIsAbsent(t *testing.T) {
 func TestVoteThatComesLateCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := newTestAgent(map[string]string{})
-		time.AfterFunc(5*attributeEvery, func() {
+		time.AfterFunc(5*attrdPollInterval, func() {
 			_ = cluster.SetPrivate(context.Background(), "c", "lsn_location-pgsqld", "3#1")
 		})
 		assert.ErrorContains(t, decide(a, failover), "c holds more WAL")
@@ -418,7 +418,7 @@ func TestGarbageAfterAFailureIsNoExcuse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := newTestAgent(map[string]string{})
 		cluster.failing = errors.New("busy")
-		time.AfterFunc(5*attributeEvery, func() {
+		time.AfterFunc(5*attrdPollInterval, func() {
 			cluster.mu.Lock()
 			defer cluster.mu.Unlock()
 			cluster.failing = nil
@@ -454,9 +454,11 @@ func (a *agent) useRunDir(dir string) {
 	a.killed()
 }
 
-func readMemory(f file) memory { return openState[memory](f, nil, nil).onDisk() }
+func readMemory(f file) actionState { return openState[actionState](f, nil, nil).onDisk() }
 
-func (m memory) forWatcher() lastMonitor { return lastMonitor{m.crashState, m.scoreState, m.Record} }
+func (m actionState) forWatcher() lastMonitor {
+	return lastMonitor{m.crashState, m.scoreState, m.Record}
+}
 
 // useInstance gives the agent the real instance that its configuration describes.
 func (a *agent) useInstance() {
@@ -467,7 +469,7 @@ func (a *agent) useInstance() {
 // testAgentOn is a test agent with this cluster and request.
 func testAgentOn(t *testing.T, cluster system.Cluster, req ocf.Request) *agent {
 	a, _ := newTestAgent(nil)
-	a.crm, a.req.Request, a.req.node = cluster, req, req.Node()
+	a.crm, a.req.Request, a.req.knownNode = cluster, req, req.Node()
 	a.useRunDir(t.TempDir())
 	return a
 }

@@ -54,11 +54,11 @@ func (pr *promotionDriver) order(ctx context.Context, p *promotion) error {
 	return err
 }
 
-// seeThrough waits until the instance accepts writes, and clears away what holds it up.
-func (pr *promotionDriver) seeThrough(ctx context.Context, p *promotion) error {
+// awaitWrites waits until the instance accepts writes, and clears away what holds it up.
+func (pr *promotionDriver) awaitWrites(ctx context.Context, p *promotion) error {
 	p.looked = time.Now()
 	p.doing.since = p.looked
-	return poll(ctx, pollEvery, func() (bool, error) {
+	return poll(ctx, pollInterval, func() (bool, error) {
 		if done, err := pr.acceptsWrites(ctx, p); done || err != nil {
 			return done, err
 		}
@@ -66,7 +66,7 @@ func (pr *promotionDriver) seeThrough(ctx context.Context, p *promotion) error {
 			return false, nil
 		}
 		p.looked = time.Now()
-		return false, pr.clearWay(ctx, p)
+		return false, pr.endObstacles(ctx, p)
 	})
 }
 
@@ -80,8 +80,8 @@ func (pr *promotionDriver) acceptsWrites(ctx context.Context, p *promotion) (boo
 	return err == nil && !inRecovery, err
 }
 
-// clearWay looks whom the startup process waits for, and ends the wait.
-func (pr *promotionDriver) clearWay(ctx context.Context, p *promotion) error {
+// endObstacles looks whom the startup process waits for, and ends the wait.
+func (pr *promotionDriver) endObstacles(ctx context.Context, p *promotion) error {
 	pr.endSlotSync(ctx, p)
 	w, found := pr.server.startupProcess()
 	if !found {
@@ -166,7 +166,7 @@ func (pr *promotionDriver) leaveArchive(ctx context.Context, p *promotion, w pg.
 	asked := p.conn != nil
 	p.close()
 	p.ordered = false
-	if err := pr.server.startAgain(ctx, pr.db.WithSetting(restoreCommand, "")); err != nil {
+	if err := pr.server.restartStandby(ctx, pr.db.WithSetting(restoreCommand, "")); err != nil {
 		return err
 	}
 	if err := pr.order(ctx, p); err != nil {

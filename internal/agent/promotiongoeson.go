@@ -19,19 +19,19 @@ import (
 // stuckPromotion is how long it may then do nothing more. After that another node is tried.
 const stuckPromotion = 2 * time.Minute
 
-// promotes is a monitor's look at a standby that Pacemaker has promoted. While its promotion goes
+// stillPromoting is a monitor's look at a standby that Pacemaker has promoted. While its promotion goes
 // on, it is what it should be.
-func (pr *promotionDriver) promotes(ctx context.Context) (bool, error) {
+func (pr *promotionDriver) stillPromoting(ctx context.Context) (bool, error) {
 	m := pr.state.get()
 	if !pr.req.RolePromoted() || m.PromotingSince.IsZero() {
 		return false, nil
 	}
-	wait, cancel := part(ctx, lookPart)
+	wait, cancel := part(ctx, answerShare)
 	defer cancel()
 	p := &promotion{before: m.PromotingFrom}
 	p.conn, _ = pr.db.Connect(wait) // else the files tell
 	defer p.close()
-	if err := pr.seeThrough(wait, p); err == nil || !pg.IsTimeout(err) {
+	if err := pr.awaitWrites(wait, p); err == nil || !pg.IsTimeout(err) {
 		return err == nil, nil
 	}
 	if p.doing.title != m.Promoting {
@@ -44,8 +44,8 @@ func (pr *promotionDriver) promotes(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// promotingResult is a monitor's result while a promotion goes on.
-func (pr *promotionDriver) promotingResult(err error) (ocf.ExitCode, error) {
+// monitorResult is a monitor's result while a promotion goes on.
+func (pr *promotionDriver) monitorResult(err error) (ocf.ExitCode, error) {
 	if err != nil {
 		return refuse(err)
 	}
@@ -54,12 +54,12 @@ func (pr *promotionDriver) promotingResult(err error) (ocf.ExitCode, error) {
 
 // promotionState is what is remembered of a promotion that still needs attention.
 type promotionState struct {
-	// This primary may still write to the WAL segment in which it has left another node's WAL; see leaveFork.
+	// This primary may still write to the WAL segment in which it has left another node's WAL; see switchSegment.
 	AtFork bool `json:"atFork,omitempty"`
 	AtHalf bool `json:"atHalf,omitempty"` // and the other standbys may wait for the next one
 
 	// What PostgreSQL was doing for a promotion that goes on after its action, and since when;
-	// see promotes.
+	// see stillPromoting.
 	Promoting      string       `json:"promoting,omitempty"`
 	PromotingSince time.Time    `json:"progressed,omitzero"`
 	PromotingFrom  wal.Timeline `json:"promotingFrom,omitempty"`

@@ -37,7 +37,7 @@ func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 	waits := func() bool {
 		return standby.sql(t, "SELECT wait_event ILIKE 'LibPQWalReceiverConnect' FROM pg_stat_activity WHERE backend_type = 'walreceiver'") == "t"
 	}
-	require.Eventually(t, waits, time.Minute, pollEvery)
+	require.Eventually(t, waits, time.Minute, pollInterval)
 	require.NoError(t, os.Symlink(filepath.Join(primary.conf.Host, ".s.PGSQL.5432"), socket+".new"))
 	require.NoError(t, os.Rename(socket+".new", socket))
 
@@ -48,5 +48,5 @@ func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 	require.NoError(t, standby.standby.watch(t.Context(), pg.Status{InRecovery: true}))
 	require.Eventually(t, func() bool {
 		return standby.sql(t, "SELECT status FROM pg_stat_wal_receiver") == "streaming"
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 }

@@ -28,7 +28,7 @@ func openState[T any](f file, log *ocf.Logger, reconcile func(merged *T, onDisk,
 	return &stateFile[T]{file: f, log: log, reconcile: reconcile}
 }
 
-// onDisk reads the file anew. It returns an empty state when there is none, or none that can be read.
+// walPositionOnDisk reads the file anew. It returns an empty state when there is none, or none that can be read.
 func (s *stateFile[T]) onDisk() T {
 	var found, empty T
 	if s.file.read(&found) != nil {

@@ -83,56 +83,56 @@ func (a *agent) leaveReplaying(ctx context.Context, wasPrimary bool) {
 	a.voter.noteWasPrimary(wasPrimary)
 	a.standby.noteNotStreaming() // the first monitor after the replay looks for a primary
 	a.watchReplay(ctx)
-	scores, err := a.scores.readScores(ctx, []string{a.req.Node()})
+	scores, err := a.scores.read(ctx, []string{a.req.Node()})
 	switch {
 	case err != nil, anyPositive(scores), slices.Contains(a.req.Notify.Promote, a.req.Node()):
-		a.voter.stepDown(ctx)
+		a.voter.withdrawCandidacy(ctx)
 	case len(a.req.Notify.Promote) == 0:
-		a.voter.firstScore(ctx, wasPrimary)
+		a.voter.nominateAfterStart(ctx, wasPrimary)
 	}
 }
 
-// stepDown is for a crashed primary that Pacemaker is about to promote again. Its vote is given first: with asynchronous
+// withdrawCandidacy is for a crashed primary that Pacemaker is about to promote again. Its vote is given first: with asynchronous
 // replication it alone may hold the last commits. Then Pacemaker promotes the best standby, whose election decides
 // whether that needs to wait for this node.
-func (vt *electionVoter) stepDown(ctx context.Context) {
+func (vt *electionVoter) withdrawCandidacy(ctx context.Context) {
 	vote, _, err := vt.ballots.ownVote(ctx, vt.req.Node())
 	if err == nil {
 		vote.Replays = true // also where the replay has just ended: the role is on its way
 		err = vt.ballots.voteOnce(ctx, vote)
 	}
 	vt.ballots.noteOwnAccord()
-	ctx, cancel := context.WithTimeout(ctx, 3*attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, 3*attrdTimeout)
 	defer cancel()
-	record, unread := vt.records.record(ctx)
+	record, unread := vt.records.read(ctx)
 	if err != nil && unread == nil && vt.conf.SyncGuard && record.Synchronous() {
 		vt.log.Warnf("this node has not voted, and counts as absent in the election: %v", err)
 		err = nil
 	}
 	if err != nil || vt.conf.AfterCrash == metadata.AfterCrashRecover {
-		err = errors.Join(err, vt.scores.hold(ctx, vt.req.Node()))
+		err = errors.Join(err, vt.scores.suspend(ctx, vt.req.Node()))
 	} else {
 		err = vt.crm.SetScore(ctx, vt.req.Node(), vt.req.Instance, election.ScoreBannedHeld)
 	}
 	// Without the score in place Pacemaker would go on to promote this node.
-	if err = errors.Join(err, vt.scores.awaitScore(ctx, vt.req.Node(), election.ScoreBannedHeld)); err != nil {
+	if err = errors.Join(err, vt.scores.await(ctx, vt.req.Node(), election.ScoreBannedHeld)); err != nil {
 		vt.log.Warnf("Pacemaker may promote this node before it has replayed its WAL: %v", err)
 	}
 }
 
-// yield is for a crashed primary that is up again, where the parameter after_crash wants another node promoted. In that
+// yieldAfterCrash is for a crashed primary that is up again, where the parameter after_crash wants another node promoted. In that
 // election it votes as a node does that cannot be promoted yet; in any later one it is a candidate as the others are.
-func (vt *electionVoter) yield(ctx context.Context) {
+func (vt *electionVoter) yieldAfterCrash(ctx context.Context) {
 	vt.state.update(func(m *voteState) { m.WasPrimary, m.Yielded = true, vt.host.Now() })
 	vt.log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)", vt.conf.AfterCrash)
-	vt.stepDown(ctx)
+	vt.withdrawCandidacy(ctx)
 }
 
 // replayingVote is the vote of a node whose server accepts no connections yet. Its files tell what it holds. If there is
 // more than can be read in time, or nobody needs to know, the vote names the end of the last file: this node then counts
 // as one that may hold more than the others, and never wins by it.
 func (bl *ballotBox) replayingVote(ctx context.Context, self string, record *election.Record) (election.Vote, error) {
-	end, err := bl.server.logEnd(ctx, bl.conf.SyncGuard && record.SettledBy(without(bl.req.transition().Voters, self)))
+	end, err := bl.server.walEnd(ctx, bl.conf.SyncGuard && record.SettledBy(without(bl.req.transition().Voters, self)))
 	if err != nil {
 		return election.Vote{}, err
 	}
@@ -140,8 +140,8 @@ func (bl *ballotBox) replayingVote(ctx context.Context, self string, record *ele
 	return election.Vote{Node: self, Position: end, History: history, Replays: true}, err
 }
 
-// logEnd is where the log ends in pg_wal, or roughly the end of its last file. No more comes while a server replays.
-func (srv *serverControl) logEnd(ctx context.Context, roughly bool) (wal.Position, error) {
+// walEnd is where the log ends in pg_wal, or roughly the end of its last file. No more comes while a server replays.
+func (srv *serverControl) walEnd(ctx context.Context, roughly bool) (wal.Position, error) {
 	startup, _ := srv.startupProcess()
 	if m := srv.state.get(); m.LogEnd != "" && m.LogEndOf == startup.PID && startup.PID != 0 {
 		return wal.ParsePosition(m.LogEnd)
@@ -162,8 +162,8 @@ func (srv *serverControl) logEnd(ctx context.Context, roughly bool) (wal.Positio
 	return end, err
 }
 
-// replaysYet says whether the instance was left replaying, and accepts no connections yet.
-func (srv *serverControl) replaysYet() bool {
+// stillReplays says whether the instance was left replaying, and accepts no connections yet.
+func (srv *serverControl) stillReplays() bool {
 	return srv.state.get().Replays != "" && srv.db.PostmasterStatus() == pg.StatusStarting
 }
 
@@ -180,7 +180,7 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithTimeout(ctx, replayWatched)
 	defer cancel()
 	err := poll(ctx, connectSoon, func() (bool, error) {
-		_, err := a.server.ask(ctx)
+		_, err := a.server.status(ctx)
 		if err != nil && !a.server.postmasterRuns() {
 			return false, err
 		}
@@ -189,7 +189,7 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	if err != nil {
 		return ocf.Success, nil //nolint:nilerr // the monitors tell what is the matter
 	}
-	ctx, cancelLast := context.WithTimeout(ctx, 3*attributeWait)
+	ctx, cancelLast := context.WithTimeout(ctx, 3*attrdTimeout)
 	defer cancelLast()
 	result, err := a.voter.nominate(ctx, occasion{patient: true})
 	if err != nil {
@@ -201,9 +201,9 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, nil
 }
 
-// replayGoesOn says whether a server that starts up has gone on since it was last looked at, or has
+// replayAdvances says whether a server that starts up has gone on since it was last looked at, or has
 // not stood for long.
-func (srv *serverControl) replayGoesOn(ctx context.Context, segment uint64) bool {
+func (srv *serverControl) replayAdvances(ctx context.Context, segment uint64) bool {
 	file, err := srv.db.Replaying()
 	if err != nil {
 		return false
@@ -226,8 +226,8 @@ func (srv *serverControl) replayGoesOn(ctx context.Context, segment uint64) bool
 	return true
 }
 
-// replaying is a monitor's result for an instance that replays and lets nobody in yet.
-func (a *agent) replaying(ctx context.Context, s observation) (ocf.ExitCode, error) {
+// monitorReplaying is a monitor's result for an instance that replays and lets nobody in yet.
+func (a *agent) monitorReplaying(ctx context.Context, s observation) (ocf.ExitCode, error) {
 	if !a.req.Recurring() {
 		standby, err := a.db.StandbySignal()
 		if err == nil && !standby {
@@ -236,7 +236,7 @@ func (a *agent) replaying(ctx context.Context, s observation) (ocf.ExitCode, err
 		return ocf.Success, nil
 	}
 	a.status.show(ctx, notice{"replay", a.server.replayText(ctx, s.control.Segment)})
-	wait, cancel := context.WithTimeout(ctx, watchWait)
+	wait, cancel := context.WithTimeout(ctx, standbyQueryTimeout)
 	defer cancel()
 	if code := s.roleBefore(); code != ocf.Success {
 		if left, long := a.crashes.longReplay(wait, s.control.Segment); long {
@@ -258,7 +258,7 @@ func (cr *crashHandler) longReplay(ctx context.Context, segment uint64) (left ui
 	if err != nil || cr.conf.AfterCrash == metadata.AfterCrashRecover || !cr.conf.SyncGuard || left <= worthAFailover {
 		return left, false
 	}
-	record, err := cr.records.record(ctx)
+	record, err := cr.records.read(ctx)
 	if err != nil || !record.Synchronous() {
 		return left, false
 	}
@@ -266,7 +266,7 @@ func (cr *crashHandler) longReplay(ctx context.Context, segment uint64) (left ui
 	if err != nil {
 		return left, false
 	}
-	scores, err := cr.scores.readScores(ctx, without(members, cr.req.Node()))
+	scores, err := cr.scores.read(ctx, without(members, cr.req.Node()))
 	var ready []string
 	for node, score := range scores {
 		if score >= 0 {

@@ -33,13 +33,13 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	a.promoted(t)
 	a.sql(t, "CHECKPOINT; CREATE TABLE t(i int)")
 	a.req.Notify = recoveryOfB()
-	crash := func(files int) pg.ControlData {
+	kill := func(files int) pg.ControlData {
 		a.sql(t, strings.Repeat("SELECT pg_logical_emit_message(false, 'filler', repeat('x', 1 << 20)) FROM generate_series(1, 16);", files))
 		end := a.sql(t, "INSERT INTO t VALUES (1); SELECT pg_current_wal_flush_lsn()")
 		a.down(t, pg.Immediate)
 		control, err := a.db.Control(t.Context())
 		require.NoError(t, err)
-		exact, err := a.server.logEnd(t.Context(), false)
+		exact, err := a.server.walEnd(t.Context(), false)
 		require.NoError(t, err)
 		flushed, err := wal.ParseLSN(end)
 		require.NoError(t, err)
@@ -58,7 +58,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		}
 		return found
 	}
-	ways := func(m memory) (found []way) {
+	ways := func(m actionState) (found []way) {
 		control, crashed := a.crashes.crashedPrimary(t.Context())
 		require.True(t, crashed)
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
@@ -70,25 +70,25 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	again := func() {
 		_, err := a.db.Launch(t.Context())
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { _, err := a.server.ask(t.Context()); return err == nil }, time.Minute, pollEvery)
+		require.Eventually(t, func() bool { _, err := a.server.status(t.Context()); return err == nil }, time.Minute, pollInterval)
 	}
 	a.crm.(*fakeCluster).private = withoutPAF()
-	unproved := memory{scoreState: followedByTwo().scoreState}
+	unproved := actionState{scoreState: followedByTwo().scoreState}
 	a.sql(t, strings.Repeat("INSERT INTO t VALUES (1); SELECT pg_switch_wal();", 6)) // as archive_timeout leaves them
-	control := crash(worthAHandover>>24 - 3)
+	control := kill(worthAHandover>>24 - 3)
 	_, left, err := a.db.Backlog(t.Context(), control)
 	require.NoError(t, err)
 	require.InDelta(t, (worthAHandover>>24-3)<<24, left, 1<<20, "files that are all but empty count for next to nothing")
 	require.Equal(t, []way{inPlace, inPlace, byStandby}, ways(followedByTwo()))
 	again()
-	require.Equal(t, []bool{false, false, true}, decisions(crash(worthAFailover>>24-3)))
+	require.Equal(t, []bool{false, false, true}, decisions(kill(worthAFailover>>24-3)))
 	require.Equal(t, []way{byStandby, inPlace, byStandby}, ways(followedByTwo()))
 	require.Equal(t, []way{inPlace, inPlace, byPacemaker}, ways(unproved), "Pacemaker would only start it again")
 	again()
-	control = crash(worthAFailover>>24 + 3)
+	control = kill(worthAFailover>>24 + 3)
 	require.Equal(t, []bool{true, false, true}, decisions(control))
 	require.Equal(t, []way{byPacemaker, inPlace, byPacemaker}, ways(unproved))
-	alone := memory{scoreState: scoreState{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}}}
+	alone := actionState{scoreState: scoreState{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}}}
 	require.Equal(t, []way{inPlace, inPlace, byPacemaker}, ways(alone), "no standby could take over")
 
 	// The same log, replayed by a primary that PostgreSQL itself has started again.
@@ -105,7 +105,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		"unproved":     {"b:1:a,c", metadata.AfterCrashAuto, election.ScoreBest, false},
 		"asynchronous": {"b:0", metadata.AfterCrashAuto, election.ScoreBest, false},
 	} {
-		a.remember(func(m *memory) { *m = memory{serverState: serverState{Replays: first}} })
+		a.remember(func(m *actionState) { *m = actionState{serverState: serverState{Replays: first}} })
 		a.disk = &fakeDisk{}
 		a.wire()
 		a.conf.AfterCrash, a.conf.SyncGuard = c.afterCrash, true
@@ -137,18 +137,18 @@ func statusAfterDivergedReplay(t *testing.T, record string) string {
 		w, found := a.server.startupProcess()
 		return found && syscall.Kill(w.PID, syscall.SIGSTOP) == nil
 	}, time.Minute, time.Millisecond)
-	a.remember(func(m *memory) { m.Replays = "000000020000000000000001" })
-	require.True(t, a.server.replaysYet(), "the replay was over before it was stopped")
+	a.remember(func(m *actionState) { m.Replays = "000000020000000000000001" })
+	require.True(t, a.server.stillReplays(), "the replay was over before it was stopped")
 
 	follows := pg.Upstream{Timeline: 3, Compared: true}
-	require.NoError(t, a.receiver.note(promise{}))
-	a.receiver.meet(t.Context(), promise{}, follows)
+	require.NoError(t, a.receiver.note(haltedReceiver{}))
+	a.receiver.resumeOnNewPrimary(t.Context(), haltedReceiver{}, follows)
 	require.True(t, a.server.postmasterRuns())
 
 	diverged := pg.Upstream{Timeline: 3, Compared: true, Divergence: &pg.Divergence{Left: wal.Position{Timeline: 2, LSN: 1}, Bytes: 1}}
 	a.conf.SyncGuard, a.crm.(*fakeCluster).property = true, record
-	a.receiver.meet(t.Context(), promise{}, diverged)
-	require.Eventually(t, func() bool { return !a.server.postmasterRuns() }, time.Minute, pollEvery)
+	a.receiver.resumeOnNewPrimary(t.Context(), haltedReceiver{}, diverged)
+	require.Eventually(t, func() bool { return !a.server.postmasterRuns() }, time.Minute, pollInterval)
 	return a.crm.(*fakeCluster).status["b"]
 }
 
@@ -176,15 +176,15 @@ func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
 func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.down(t, pg.Fast) // no process has a file of the log open
-	require.False(t, a.server.replayGoesOn(t.Context(), 16<<20), "no replay was seen")
-	a.remember(func(m *memory) {
+	require.False(t, a.server.replayAdvances(t.Context(), 16<<20), "no replay was seen")
+	a.remember(func(m *actionState) {
 		m.Replays, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-replayStands/2)
 	})
-	require.True(t, a.server.replayGoesOn(t.Context(), 16<<20))
-	a.remember(func(m *memory) { m.ReplayFileSince = time.Now().Add(-replayStands) })
-	require.False(t, a.server.replayGoesOn(t.Context(), 16<<20))
+	require.True(t, a.server.replayAdvances(t.Context(), 16<<20))
+	a.remember(func(m *actionState) { m.ReplayFileSince = time.Now().Add(-replayStands) })
+	require.False(t, a.server.replayAdvances(t.Context(), 16<<20))
 	require.NoError(t, a.server.noteRestart())
-	require.True(t, a.server.replayGoesOn(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")
+	require.True(t, a.server.replayAdvances(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")
 }
 
 // Before it replays anything, a crashed server has each file written to the disk: minutes, where there are very many.
@@ -203,11 +203,11 @@ func TestRealWritingAllFilesIsProgress(t *testing.T) {
 		server, err := a.db.Launch(t.Context())
 		require.NoError(t, err)
 		for ended := false; !ended && a.db.PostmasterStatus() != pg.StatusReady; ended, _ = server.Exited() {
-			if a.server.replayGoesOn(t.Context(), 16<<20) && strings.HasPrefix(a.remembered().Replays, many) {
+			if a.server.replayAdvances(t.Context(), 16<<20) && strings.HasPrefix(a.remembered().Replays, many) {
 				return true
 			}
 		}
 		return false
-	}, 2*time.Minute, pollEvery)
+	}, 2*time.Minute, pollInterval)
 	require.Contains(t, a.server.replayText(t.Context(), 16<<20), "when all files are written to the disk")
 }

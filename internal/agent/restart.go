@@ -37,12 +37,12 @@ var errRestarting = errors.New("the crashed PostgreSQL is being started again, a
 
 // recoverInPlace starts a crashed primary again, and says whether it accepts connections.
 func (cr *crashHandler) recoverInPlace(ctx context.Context) bool {
-	server, err := cr.server.launchInPlace(ctx)
+	launched, err := cr.server.launchInPlace(ctx)
 	if err == nil {
 		// No action waits for the replay, so it may outlast the watcher's time. The monitors see whether it makes progress.
 		replay, cancel := context.WithTimeout(context.WithoutCancel(ctx), replayWatched)
 		defer cancel()
-		err = cr.server.awaitInPlace(replay, server)
+		err = cr.server.awaitInPlace(replay, launched)
 	}
 	if err != nil {
 		cr.log.Warnf("the crashed primary could not be started in place: %v", err)
@@ -73,7 +73,7 @@ func (srv *serverControl) launchInPlace(ctx context.Context) (system.Launched, e
 	server, err := srv.db.Launch(ctx)
 	if err == nil {
 		// A server in its first moments may not be found by its working directory, and a stop would end without it.
-		err = poll(ctx, pollEvery, func() (bool, error) {
+		err = poll(ctx, pollInterval, func() (bool, error) {
 			ended, _ := server.Exited()
 			return ended || srv.db.PostmasterStatus() != pg.StatusNone, nil
 		})
@@ -82,7 +82,7 @@ func (srv *serverControl) launchInPlace(ctx context.Context) (system.Launched, e
 }
 
 func (srv *serverControl) awaitInPlace(ctx context.Context, server system.Launched) error {
-	err := poll(ctx, pollEvery, func() (bool, error) {
+	err := poll(ctx, pollInterval, func() (bool, error) {
 		if ended, how := server.Exited(); ended {
 			return false, srv.ended(how)
 		}
@@ -138,7 +138,7 @@ func (cl *deathClaim) claimOrAwait(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, restartWait)
 	defer cancel()
-	err = poll(ctx, pollEvery, func() (bool, error) {
+	err = poll(ctx, pollInterval, func() (bool, error) {
 		if info, err := cl.host.Stat(cl.deathFile()); err != nil || !info.Own {
 			return true, nil //nolint:nilerr // the watcher has made none
 		}
@@ -172,9 +172,9 @@ func (cl *deathClaim) isTakenOver() bool {
 	return err == nil && !slices.Contains([]string{"", restartClaim, byWatcher}, string(by))
 }
 
-// findServer looks for the server's processes, for a monitor that has no answer and for a start. After it has found no
+// findProcesses looks for the server's processes, for a monitor that has no answer and for a start. After it has found no
 // postmaster, the watcher starts none. back says that the watcher had just started one.
-func (srv *serverControl) findServer(ctx context.Context) (found pg.Processes, back bool, err error) {
+func (srv *serverControl) findProcesses(ctx context.Context) (found pg.Processes, back bool, err error) {
 	found, err = srv.db.Processes()
 	if err != nil || found.Postmaster != 0 {
 		return found, false, err
@@ -197,7 +197,7 @@ func (cl *deathClaim) letWatcherClaim(ctx context.Context) {
 	defer cancelPart()
 	ctx, cancel := context.WithTimeout(ctx, claimWait)
 	defer cancel()
-	_ = poll(ctx, pollEvery, func() (bool, error) {
+	_ = poll(ctx, pollInterval, func() (bool, error) {
 		if _, err := cl.host.Stat(cl.deathFile()); err == nil {
 			return true, nil
 		}

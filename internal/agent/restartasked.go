@@ -76,8 +76,8 @@ func (rs *plannedRestart) restartPrimary(ctx context.Context) (ocf.ExitCode, err
 		return refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
 	defer rs.host.Remove(rs.claim.deathFile())
-	rs.status.noteWayOut(ctx, wayOut)
-	f := rs.server.newFarewell(ctx, rs.server.audience(ctx), true)
+	rs.status.showAtOnce(ctx, wayOut)
+	f := rs.server.newShutdownWait(ctx, rs.server.walSenders(ctx), true)
 	f.leastWait = 0 // no client can write meanwhile, and the same server goes on with whoever is not waited for
 	if err := rs.server.shutDown(ctx, demoteSteps, f); err != nil {
 		return refuse(err)
@@ -85,7 +85,7 @@ func (rs *plannedRestart) restartPrimary(ctx context.Context) (ocf.ExitCode, err
 	if err := rs.server.restartInPlace(ctx); err != nil {
 		return refuse(err)
 	}
-	rs.status.trouble(ctx, "")
+	rs.status.showText(ctx, "")
 	rs.log.Infof("the primary was restarted in place")
 	return ocf.Success, nil
 }
@@ -114,13 +114,13 @@ func (rs *plannedRestart) wayOutOfRestart(ctx context.Context) string {
 		"if it stays down, set " + strings.Join(earlier, ", ") + " there, then crm_resource --cleanup -r " + shell.Word(rs.req.Instance)
 }
 
-// noteWayOut shows that in the node's status before the server is down: this process may be killed. The next monitor of a
+// showAtOnce shows that in the node's status before the server is down: this process may be killed. The next monitor of a
 // healthy instance takes it away.
-func (ns *statusReporter) noteWayOut(ctx context.Context, text string) {
+func (ns *statusReporter) showAtOnce(ctx context.Context, text string) {
 	if text == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	if err := ns.crm.SetStatus(ctx, ns.req.Node(), ns.req.Instance, text); err != nil {
 		ns.log.Infof("the node's status cannot be shown (%s): %v", text, err)
@@ -131,7 +131,7 @@ func (ns *statusReporter) noteWayOut(ctx context.Context, text string) {
 
 // takeWatch takes the watcher's lock, and ends the watcher for that. A monitor may start another one in between.
 func (cl *deathClaim) takeWatch(ctx context.Context) (lock system.Lock, err error) {
-	err = poll(ctx, pollEvery, func() (bool, error) {
+	err = poll(ctx, pollInterval, func() (bool, error) {
 		if lock, err = cl.lockWatch(); err == nil {
 			return true, nil
 		}

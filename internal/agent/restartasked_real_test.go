@@ -67,7 +67,7 @@ func TestRealARestartThatEndsHalfwayTellsTheWayOut(t *testing.T) {
 		require.Eventually(t, func() bool {
 			next, err := a.db.NextSizes(t.Context())
 			return err == nil && len(next) > 0
-		}, time.Minute, pollEvery)
+		}, time.Minute, pollInterval)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		_, err := a.restarts.restartPrimary(ctx)

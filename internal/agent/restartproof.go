@@ -70,7 +70,7 @@ func proveRestart(ctx context.Context, db system.Postgres, control pg.ControlDat
 	var asked sync.WaitGroup
 	for n, node := range standbys {
 		asked.Go(func() {
-			s, err := command.Within(ctx, pollEvery, func() (standbyEnd, error) { return ask(node) }) // a password file may hang
+			s, err := command.Within(ctx, pollInterval, func() (standbyEnd, error) { return ask(node) }) // a password file may hang
 			s.node, s.err = node, err
 			p.standbys[n] = s
 		})

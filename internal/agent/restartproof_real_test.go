@@ -41,7 +41,7 @@ func (a realInstance) awaitFlushed(t *testing.T) {
 	t.Helper()
 	require.Eventually(t, func() bool {
 		return a.sql(t, "select flush_lsn = pg_current_wal_flush_lsn() from pg_stat_replication") == "t"
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 }
 
 // writeRows commits some pages of WAL, and gives a function that damages the first of them.
@@ -107,13 +107,13 @@ func TestRealDamageBeforeTheCheckpointRecord(t *testing.T) {
 	require.Eventually(t, func() bool {
 		primary.sql(t, "insert into t values (1); select pg_switch_wal()")
 		return checkpoints() > before
-	}, time.Minute, connectEvery)
+	}, time.Minute, connectInterval)
 	damage := primary.writeRows(t)
 	primary.configure(t, "checkpoint_completion_target = 0.0001\n")
 	require.NoError(t, primary.db.Reload(t.Context()))
 	require.Eventually(t, func() bool {
 		return primary.sql(t, "select checkpoint_lsn - redo_lsn > 50000 from pg_control_checkpoint()") == "t"
-	}, time.Minute, connectEvery)
+	}, time.Minute, connectInterval)
 	primary.down(t, pg.Kill)
 	require.NoError(t, primary.proof(t, standby))
 	damage()
@@ -174,7 +174,7 @@ func TestRealAStandbyMustKnowWhatItHasFlushed(t *testing.T) {
 	standby.down(t, pg.Fast)
 	require.ErrorContains(t, primary.proof(t, standby), "it is not known how far")
 	require.NoError(t, standby.server.startStandby(t.Context()))
-	require.Eventually(t, func() bool { return standby.sql(t, "select pg_last_wal_receive_lsn()") != "" }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { return standby.sql(t, "select pg_last_wal_receive_lsn()") != "" }, time.Minute, pollInterval)
 	require.ErrorIs(t, primary.proof(t, standby), errWALShort, "it names the beginning of the segment as received")
 	standby.promoted(t)
 	require.ErrorContains(t, primary.proof(t, standby), "found a primary")

@@ -18,11 +18,11 @@ import (
 // refreshScores gives every node the promotion score it should have. Whatever goes
 // wrong with it is a warning: the primary is healthy all the same.
 func (pm *primaryMonitor) refreshScores(ctx context.Context, status pg.Status) {
-	wait := scoreWait
+	wait := monitorQueryTimeout
 	// After a probe no monitor comes as long as maintenance mode lasts. A change of the list takes seven programs in a row, and
 	// commits wait for it.
 	if pm.req.Probe() || pm.records.keepsList() {
-		wait = max(scoreWait, min(probeWait, time.Until(pm.req.Deadline)/2))
+		wait = max(monitorQueryTimeout, min(probeQueryTimeout, time.Until(pm.req.Deadline)/2))
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
@@ -40,10 +40,10 @@ func (pm *primaryMonitor) updateScores(ctx context.Context, status pg.Status) er
 	if err != nil {
 		return fmt.Errorf("the history of timeline %d: %w", status.Current.Timeline, err)
 	}
-	if !pm.rightful(ctx, self, history) {
+	if !pm.isRecordedPrimary(ctx, self, history) {
 		return nil
 	}
-	before := pm.scores.lastScores()
+	before := pm.scores.last()
 	var unkept error
 	keep := func() { unkept = pm.list.keepRecord(ctx, self, status, history) }
 	err = sideBySide(
@@ -53,7 +53,7 @@ func (pm *primaryMonitor) updateScores(ctx context.Context, status pg.Status) er
 			}
 		},
 		func() error {
-			leftovers, err := pm.scores.giveScores(ctx, self, status, history)
+			leftovers, err := pm.scores.update(ctx, self, status, history)
 			if leftovers {
 				pm.ballots.scheduleCleanup()
 			}
@@ -63,20 +63,20 @@ func (pm *primaryMonitor) updateScores(ctx context.Context, status pg.Status) er
 		keep()
 	}
 	if err == nil && unkept == nil && !before.Verified.IsZero() { // the first monitor after a promotion runs beside the start of what depends on it
-		pm.ballots.takeBack(ctx)
+		pm.ballots.cleanUp(ctx)
 	}
 	return errors.Join(err, unkept)
 }
 
-// giveScores writes the scores that are not as they should be. leftovers reports that an earlier agent may have left attributes.
-func (sc *scoreKeeper) giveScores(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
-	m := sc.lastScores()
+// update writes the scores that are not as they should be. leftovers reports that an earlier agent may have left attributes.
+func (sc *scoreKeeper) update(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
+	m := sc.last()
 	if leftovers, err = sc.learn(ctx, &m, status); err != nil {
 		return false, err // and nothing of it is remembered: it may be half of what there is
 	}
 	failpoint.Hit("monitor-scores")
 	wanted := sc.keepOrder(&m, election.Scores(sc.situation(self, status, m, h)))
-	err = sc.writeScores(ctx, m.Scores, wanted)
+	err = sc.write(ctx, m.Scores, wanted)
 	m.Scores = wanted
 	if err != nil {
 		m.Verified = time.Time{}
@@ -113,14 +113,14 @@ func onlyOrder(have, want map[string]int) bool {
 	return true
 }
 
-// takeBack deletes what was published for the last promotion, and scores that PAF left
+// cleanUp deletes what was published for the last promotion, and scores that PAF left
 // for ever. What could not be deleted is tried again by a later monitor, of the nodes
 // that are there then. A value that stays meanwhile is harmless: the next promotion is on
 // a higher timeline. A node that was off meanwhile has its score of PAF's when it joins,
 // perhaps the primary's: so all of it is done again where learn sees a node appear.
-func (bl *ballotBox) takeBack(ctx context.Context) {
+func (bl *ballotBox) cleanUp(ctx context.Context) {
 	m := bl.state.get()
-	if !m.Published || system.Within(bl.host, m.CutShort, verifyEvery) {
+	if !m.Published || system.Within(bl.host, m.CutShort, verifyInterval) {
 		return
 	}
 	private := forEach([][]string{{attrVote, attrBallot}, {attrShutdown}}, func(names []string) (err error) {
@@ -133,7 +133,7 @@ func (bl *ballotBox) takeBack(ctx context.Context) {
 		}
 		return err
 	})
-	ofPAF := bl.scores.deleteLastingScores(ctx)
+	ofPAF := bl.scores.deletePermanent(ctx)
 	if err := errors.Join(private, ofPAF); err != nil {
 		bl.log.Infof("the votes of the last promotion could not be taken back: %v", err)
 		if ctx.Err() != nil { // so many programs with each monitor would keep a busy machine busy
@@ -159,7 +159,7 @@ func readyNames(status pg.Status) []string {
 // may no longer be so.
 func (sc *scoreKeeper) learn(ctx context.Context, m *scoreState, status pg.Status) (leftovers bool, err error) {
 	ready := readyNames(status)
-	same := slices.Equal(ready, m.Ready) || sc.server.restartedWithin(beginning) // they are about to connect again
+	same := slices.Equal(ready, m.Ready) || sc.server.restartedWithin(newPrimaryRush) // they are about to connect again
 	m.Ready = ready
 	due := sc.verifyDue(m.Verified)
 	if !sc.req.Probe() && !due && same {
@@ -169,11 +169,11 @@ func (sc *scoreKeeper) learn(ctx context.Context, m *scoreState, status pg.Statu
 	if m.Nodes, err = sc.crm.Members(ctx); err != nil {
 		return false, err
 	}
-	if m.Scores, err = sc.readScores(ctx, m.Nodes); err != nil {
+	if m.Scores, err = sc.read(ctx, m.Nodes); err != nil {
 		return false, err
 	}
 	if !m.Verified.IsZero() && due {
-		sc.storeLost(ctx, m.Scores)
+		sc.rewriteLost(ctx, m.Scores)
 	}
 	m.Verified = sc.host.Now()
 	// What an agent before this one has left is for the next monitor; what it has left on a
@@ -185,21 +185,21 @@ func (sc *scoreKeeper) learn(ctx context.Context, m *scoreState, status pg.Statu
 // have lost the score of a node that was fenced before it.
 func (sc *scoreKeeper) verifyDue(verified time.Time) bool {
 	calm := sc.server.promotedAt().Add(2 * connectGrace)
-	return !system.Within(sc.host, verified, verifyEvery) || verified.Before(calm) && sc.host.Now().After(calm)
+	return !system.Within(sc.host, verified, verifyInterval) || verified.Before(calm) && sc.host.Now().After(calm)
 }
 
 func joined(before, now []string) bool {
 	return slices.ContainsFunc(now, func(n string) bool { return !slices.Contains(before, n) })
 }
 
-// readScores are the scores of those nodes that have one.
-func (sc *scoreKeeper) readScores(ctx context.Context, nodes []string) (map[string]int, error) {
+// read are the scores of those nodes that have one.
+func (sc *scoreKeeper) read(ctx context.Context, nodes []string) (map[string]int, error) {
 	return sc.crm.Scores(ctx, sc.req.Instance, nodes)
 }
 
-// writeScores writes those that differ, side by side: Pacemaker then sees them as few
+// write writes those that differ, side by side: Pacemaker then sees them as few
 // changes.
-func (sc *scoreKeeper) writeScores(ctx context.Context, have, want map[string]int) error {
+func (sc *scoreKeeper) write(ctx context.Context, have, want map[string]int) error {
 	var differ []string
 	for node, score := range want {
 		if old, ok := have[node]; !ok || old != score {
@@ -277,11 +277,11 @@ type scoreState struct {
 	Ready []string `json:"ready,omitempty"`
 }
 
-// lastScores returns the nodes and scores that the primary's last monitor has seen.
-func (sc *scoreKeeper) lastScores() scoreState { return sc.state.get() }
+// last returns the nodes and scores that the primary's last monitor has seen.
+func (sc *scoreKeeper) last() scoreState { return sc.state.get() }
 
-// deleteLastingScores deletes the scores that PAF has left as permanent attributes.
-func (sc *scoreKeeper) deleteLastingScores(ctx context.Context) error {
+// deletePermanent deletes the scores that PAF has left as permanent attributes.
+func (sc *scoreKeeper) deletePermanent(ctx context.Context) error {
 	if !sc.crm.MayHaveLastingScores(ctx, sc.req.Instance) {
 		return nil
 	}

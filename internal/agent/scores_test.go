@@ -39,9 +39,9 @@ func TestStandbyThatDivergedIsNotReady(t *testing.T) {
 func TestHalfOfWhatIsLearnedIsForgotten(t *testing.T) {
 	a, cluster := newTestAgent(map[string]string{})
 	cluster.failing = errors.New("could not connect to the cluster")
-	before := memory{scoreState: scoreState{Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"}}}
-	a.remember(func(m *memory) { *m = before })
-	_, err := a.scores.giveScores(t.Context(), "b", pg.Status{}, wal.History{Timeline: 2})
+	before := actionState{scoreState: scoreState{Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"}}}
+	a.remember(func(m *actionState) { *m = before })
+	_, err := a.scores.update(t.Context(), "b", pg.Status{}, wal.History{Timeline: 2})
 	assert.ErrorContains(t, err, "could not connect")
 	assert.Equal(t, before, a.remembered())
 }
@@ -56,11 +56,11 @@ func TestAScoreThatTheCIBHasLostIsWrittenAgain(t *testing.T) {
 		<node_state id="2" uname="c"/></status></cib>`)
 	assert.NoError(t, err)
 	var m scoreState
-	m.Nodes, m.Verified = []string{"b", "c"}, time.Now().Add(-verifyEvery/2)
+	m.Nodes, m.Verified = []string{"b", "c"}, time.Now().Add(-verifyInterval/2)
 	_, err = a.scores.learn(t.Context(), &m, pg.Status{})
 	assert.NoError(t, err)
 	assert.Equal(t, "c", cluster.unstored, "it was looked at a moment ago")
-	m.Verified = time.Now().Add(-2 * verifyEvery)
+	m.Verified = time.Now().Add(-2 * verifyInterval)
 	_, err = a.scores.learn(t.Context(), &m, pg.Status{})
 	assert.NoError(t, err)
 	assert.Empty(t, cluster.unstored)
@@ -73,8 +73,8 @@ func TestAStandbyWithoutAPrimaryHasLostScoresWrittenAgain(t *testing.T) {
 	for _, c := range []struct {
 		looks    int
 		unstored string
-	}{{0, "b"}, {a.req.perSettled(), ""}} {
-		a.remember(func(m *memory) { m.NotStreamingCount = c.looks })
+	}{{0, "b"}, {a.req.monitorsPerSettled(), ""}} {
+		a.remember(func(m *actionState) { m.NotStreamingCount = c.looks })
 		_, err := a.voter.nominate(t.Context(), occasion{patient: true, verifyScores: a.standby.scoresDue()})
 		assert.NoError(t, err)
 		assert.Equal(t, c.unstored, cluster.unstored, "after %d monitors", c.looks)
@@ -84,16 +84,16 @@ func TestAStandbyWithoutAPrimaryHasLostScoresWrittenAgain(t *testing.T) {
 func TestVotesAreNotTakenBackByEachMonitorOfABusyMachine(t *testing.T) {
 	inBubble(func(t *testing.T) {
 		a, cluster := newTestAgent(map[string]string{})
-		a.remember(func(m *memory) { m.Published = true })
+		a.remember(func(m *actionState) { m.Published = true })
 		over, cancel := context.WithCancel(t.Context())
 		cancel()
 		cluster.failing = over.Err()
-		a.ballots.takeBack(over)
+		a.ballots.cleanUp(over)
 		cluster.failing = nil
-		a.ballots.takeBack(t.Context())
+		a.ballots.cleanUp(t.Context())
 		assert.True(t, a.remembered().Published)
-		time.Sleep(verifyEvery + time.Second)
-		a.ballots.takeBack(t.Context())
+		time.Sleep(verifyInterval + time.Second)
+		a.ballots.cleanUp(t.Context())
 		assert.False(t, a.remembered().Published)
 	})(t)
 }
@@ -102,12 +102,12 @@ func TestVotesAreNotTakenBackByEachMonitorOfABusyMachine(t *testing.T) {
 func TestVotesAreTakenBackUntilTheyAreGone(t *testing.T) {
 	a, cluster := newTestAgent(map[string]string{})
 	cluster.failing = errors.New("could not connect to attrd")
-	a.remember(func(m *memory) { m.Published, m.Nodes = true, []string{"b", "c"} })
-	a.ballots.takeBack(t.Context())
+	a.remember(func(m *actionState) { m.Published, m.Nodes = true, []string{"b", "c"} })
+	a.ballots.cleanUp(t.Context())
 	assert.True(t, a.remembered().Published, "still to be taken back")
 	cluster.failing = nil
 	cluster.private["c lsn_location-pgsqld"] = "2#500"
-	a.ballots.takeBack(t.Context())
+	a.ballots.cleanUp(t.Context())
 	assert.False(t, a.remembered().Published)
 	assert.Empty(t, cluster.private)
 }
@@ -145,7 +145,7 @@ func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 		leaves     bool
 	}{
 		"just promoted":            {"Promoted", "", 1000, 100 * time.Millisecond, true},
-		"promoted a while ago":     {"Promoted", "", 1000, beginning, false},
+		"promoted a while ago":     {"Promoted", "", 1000, newPrimaryRush, false},
 		"the next one comes late":  {"Promoted", "", 10_000, 100 * time.Millisecond, false},
 		"its list may have to go":  {"Promoted", "prefer", 1000, 100 * time.Millisecond, false},
 		"Pacemaker does not agree": {"Unpromoted", "", 1000, 100 * time.Millisecond, false},
@@ -155,7 +155,7 @@ func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 			a.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b",
 				"OCF_RESKEY_CRM_meta_role=" + c.role, fmt.Sprintf("OCF_RESKEY_CRM_meta_interval=%d", c.interval)}, time.Now())
 			a.conf.Sync = c.sync
-			a.remember(func(m *memory) { m.Promoted = time.Now().Add(-c.promoted) })
+			a.remember(func(m *actionState) { m.Promoted = time.Now().Add(-c.promoted) })
 			assert.Equal(t, c.leaves, a.primary.leavesToNext())
 		})
 	}
@@ -165,7 +165,7 @@ func TestScoresAreVerifiedOnceSoonAfterAPromotion(t *testing.T) {
 	a, _ := agentWithoutServer(t)
 	ago := func(seconds time.Duration) time.Time { return time.Now().Add(-seconds * time.Second) }
 	assert.False(t, a.scores.verifyDue(ago(25)))
-	a.remember(func(m *memory) { m.Promoted = ago(30) })
+	a.remember(func(m *actionState) { m.Promoted = ago(30) })
 	assert.True(t, a.scores.verifyDue(ago(25)))
 	assert.False(t, a.scores.verifyDue(ago(5)))
 }

@@ -87,17 +87,17 @@ func (sl *slotManager) slotsDue() bool {
 	if m.SlotsAwaited {
 		pause = slotsSoon
 	}
-	return !system.Within(sl.host, m.SlotsSeen, pause) || m.SlotsSeen.Before(sl.server.promotedAt()) || !slices.Equal(m.SlotsReady, sl.scores.lastScores().Ready)
+	return !system.Within(sl.host, m.SlotsSeen, pause) || m.SlotsSeen.Before(sl.server.promotedAt()) || !slices.Equal(m.SlotsReady, sl.scores.last().Ready)
 }
 
-// followSlots is for a monitor: whatever goes wrong with the slots is a warning.
-func (sl *slotManager) followSlots(ctx context.Context, look slotsLook) {
+// monitor is for a monitor: whatever goes wrong with the slots is a warning.
+func (sl *slotManager) monitor(ctx context.Context, look slotsLook) {
 	if !sl.slotsDue() {
 		return
 	}
-	ready := sl.scores.lastScores().Ready
+	ready := sl.scores.last().Ready
 	sl.state.update(func(m *slotsState) { m.SlotsSeen, m.SlotsReady = sl.host.Now(), ready })
-	ctx, cancel := context.WithTimeout(ctx, scoreWait)
+	ctx, cancel := context.WithTimeout(ctx, monitorQueryTimeout)
 	defer cancel()
 	if err := sl.withSlots(ctx, look); err != nil {
 		sl.state.update(func(m *slotsState) { m.SlotsAwaited = true })
@@ -149,14 +149,14 @@ func (k *slotKeeper) noteLimit() {
 	}
 }
 
-// slotsOfPrimary keeps slots for all that stream, and tells the standbys from where each member needs WAL.
-func (sl *slotManager) slotsOfPrimary(status pg.Status) slotsLook {
+// ofPrimary keeps slots for all that stream, and tells the standbys from where each member needs WAL.
+func (sl *slotManager) ofPrimary(status pg.Status) slotsLook {
 	return func(ctx context.Context, k *slotKeeper) error {
 		h, err := sl.server.history(status.Current.Timeline)
 		if err != nil {
 			return err
 		}
-		streaming := neededFrom(status.Standbys, sl.scores.lastScores().Nodes, h.Parent().End)
+		streaming := neededFrom(status.Standbys, sl.scores.last().Nodes, h.Parent().End)
 		k.releaseRows(ctx, func(name string) bool { _, streams := streaming[name]; return !streams })
 		if err := k.keep(ctx, streaming); err != nil {
 			return err
@@ -171,7 +171,7 @@ func (sl *slotManager) slotsOfPrimary(status pg.Status) slotsLook {
 			}
 		}
 		k.noteInvalidated()
-		return sl.tellSlots(ctx, k.self, told)
+		return sl.publish(ctx, k.self, told)
 	}
 }
 
@@ -207,10 +207,10 @@ func neededFrom(standbys []pg.Standby, nodes []string, begin wal.LSN) map[string
 	return places
 }
 
-// tellSlots writes this node's private attribute, if there is something new.
-func (sl *slotManager) tellSlots(ctx context.Context, self string, places slotPlaces) error {
+// publish writes this node's private attribute, if there is something new.
+func (sl *slotManager) publish(ctx context.Context, self string, places slotPlaces) error {
 	text, m := places.String(), sl.state.get()
-	if m.SlotsTold == text && system.Within(sl.host, m.SlotsToldAt, toldAgainAfter) {
+	if m.SlotsTold == text && system.Within(sl.host, m.SlotsToldAt, republishInterval) {
 		return nil
 	}
 	if err := sl.crm.SetPrivate(ctx, self, sl.req.attribute(attrSlots), text); err != nil {
@@ -220,9 +220,9 @@ func (sl *slotManager) tellSlots(ctx context.Context, self string, places slotPl
 	return nil
 }
 
-// slotsOfStandby keeps the slots that the primary has, no further than it has told, and has this standby stream by its own.
-func (sl *slotManager) slotsOfStandby(ctx context.Context, k *slotKeeper) error {
-	told, err := sl.toldSlots(ctx)
+// ofStandby keeps the slots that the primary has, no further than it has told, and has this standby stream by its own.
+func (sl *slotManager) ofStandby(ctx context.Context, k *slotKeeper) error {
+	told, err := sl.published(ctx)
 	if err != nil {
 		return err
 	}
@@ -240,8 +240,8 @@ func (sl *slotManager) slotsOfStandby(ctx context.Context, k *slotKeeper) error 
 	return k.streamBy(ctx, own, there)
 }
 
-// toldSlots are the latest primary's.
-func (sl *slotManager) toldSlots(ctx context.Context) (last slotPlaces, err error) {
+// published are the latest primary's.
+func (sl *slotManager) published(ctx context.Context) (last slotPlaces, err error) {
 	values, err := sl.crm.PrivateOfAll(ctx, sl.req.attribute(attrSlots))
 	for node, text := range values {
 		told, err := parseSlotPlaces(text)
@@ -350,7 +350,7 @@ func (k *slotKeeper) streamBy(ctx context.Context, own string, there bool) error
 	if !there {
 		own = ""
 	}
-	k.sl.managedSlot().overwritten(k.has.Used)
+	k.sl.managedSlot().checkOverwritten(k.has.Used)
 	if k.has.Used == own || k.has.Used != "" && !pg.IsMemberSlot(k.has.Used) {
 		return nil
 	}
@@ -364,7 +364,7 @@ func (sl *slotManager) leaveSlot(ctx context.Context, why pg.Cause) (left bool) 
 	if !sl.conf.Slots || !why.OfSlot() {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, scoreWait)
+	ctx, cancel := context.WithTimeout(ctx, monitorQueryTimeout)
 	defer cancel()
 	err := sl.withSlots(ctx, func(ctx context.Context, k *slotKeeper) error {
 		left = pg.IsMemberSlot(k.has.Used)

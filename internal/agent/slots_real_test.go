@@ -31,12 +31,12 @@ func newSlotted(t *testing.T, settings string) *slotted {
 	s := &slotted{t: t, cluster: a.crm.(*fakeCluster), a: a, b: a.copied(t), c: a.copied(t)}
 	s.cluster.cib.NodeNames = []string{"a", "b", "c"}
 	for node, i := range map[string]realInstance{"a": s.a, "b": s.b, "c": s.c} {
-		i.crm, i.conf.Slots, i.req.node = s.cluster, true, node
+		i.crm, i.conf.Slots, i.req.knownNode = s.cluster, true, node
 		i.wire()
 		i.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=1000", "OCF_RESKEY_CRM_meta_timeout=60000",
 		}, time.Now())
-		i.remember(func(m *memory) { m.Nodes = s.cluster.cib.NodeNames })
+		i.remember(func(m *actionState) { m.Nodes = s.cluster.cib.NodeNames })
 		i.configure(t, "primary_conninfo = 'host="+a.conf.Host+" port=5432 user=postgres application_name="+node+"'\nwal_retrieve_retry_interval = '100ms'\n")
 		require.NoError(t, i.server.startStandby(t.Context()))
 		if node == "a" {
@@ -51,11 +51,11 @@ func newSlotted(t *testing.T, settings string) *slotted {
 func (s *slotted) look(all ...realInstance) {
 	s.t.Helper()
 	for _, i := range all {
-		status, err := i.server.ask(s.t.Context())
+		status, err := i.server.status(s.t.Context())
 		require.NoError(s.t, err)
-		look := i.slots.slotsOfStandby
+		look := i.slots.ofStandby
 		if !status.InRecovery {
-			look = i.slots.slotsOfPrimary(status)
+			look = i.slots.ofPrimary(status)
 		}
 		require.NoError(s.t, i.slots.withSlots(s.t.Context(), look))
 	}
@@ -66,8 +66,8 @@ func (s *slotted) stream(all ...realInstance) {
 	s.t.Helper()
 	for _, i := range all {
 		require.Eventually(s.t, func() bool {
-			return s.a.sql(s.t, "SELECT count(*) FROM pg_stat_replication WHERE application_name = '"+i.req.node+"' AND state = 'streaming' AND replay_lsn = pg_current_wal_lsn()") == "1"
-		}, time.Minute, pollEvery, "%s streams", i.req.node)
+			return s.a.sql(s.t, "SELECT count(*) FROM pg_stat_replication WHERE application_name = '"+i.req.knownNode+"' AND state = 'streaming' AND replay_lsn = pg_current_wal_lsn()") == "1"
+		}, time.Minute, pollInterval, "%s streams", i.req.knownNode)
 	}
 }
 
@@ -105,7 +105,7 @@ func TestRealSlotsFollowTheMembers(t *testing.T) {
 	require.Equal(t, "pgsqlms_a pgsqlms_b", s.slots(s.c))
 	require.Eventually(t, func() bool {
 		return s.a.sql(t, "SELECT count(*) FROM pg_replication_slots WHERE active") == "2"
-	}, time.Minute, pollEvery, "both stream by their slots")
+	}, time.Minute, pollInterval, "both stream by their slots")
 
 	s.write()
 	s.stream(s.b, s.c)
@@ -155,10 +155,10 @@ func TestRealNoSlotsWithoutALimit(t *testing.T) {
 
 	require.Eventually(t, func() bool {
 		return s.a.sql(t, "SELECT active FROM pg_replication_slots WHERE slot_name = 'pgsqlms_b'") == "t"
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 	s.a.configure(t, "max_slot_wal_keep_size = -1\n")
 	s.a.sql(t, "SELECT pg_reload_conf()")
-	require.Eventually(t, func() bool { return s.a.sql(t, "SHOW max_slot_wal_keep_size") == "-1" }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { return s.a.sql(t, "SHOW max_slot_wal_keep_size") == "-1" }, time.Minute, pollInterval)
 	s.look(s.a)
 	require.Equal(t, "pgsqlms_b", s.slots(s.a), "a slot that is in use keeps little")
 }
@@ -174,7 +174,7 @@ func TestRealStandbyLeavesASlotThatKeepsItFromStreaming(t *testing.T) {
 	require.NoError(t, s.b.server.startStandby(t.Context()))
 	require.Eventually(t, func() bool { // each look has a second only
 		return s.b.standby.diagnoseStandby(t.Context()) == nil && s.b.sql(t, "SHOW primary_slot_name") == ""
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 	s.stream(s.b)
 	s.look(s.a, s.b)
 	require.Equal(t, "pgsqlms_b", s.b.sql(t, "SHOW primary_slot_name"))
@@ -184,7 +184,7 @@ func TestRealStandbyLeavesASlotThatKeepsItFromStreaming(t *testing.T) {
 	s.c.sql(t, "SELECT pg_reload_conf()")
 	require.Eventually(t, func() bool {
 		return s.a.sql(t, "SELECT active FROM pg_replication_slots WHERE slot_name = 'mine'") == "t"
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 	before := s.place(s.a, "c")
 	s.write()
 	s.stream(s.c)
@@ -199,9 +199,9 @@ func TestRealUnusedSlotsKeepNoRows(t *testing.T) {
 	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\nhot_standby_feedback = on\nwal_receiver_status_interval = 1\n")
 	s.look(s.a, s.b, s.c)
 	keepRows := func() string { return s.a.sql(t, "SELECT count(xmin) FROM pg_replication_slots") }
-	require.Eventually(t, func() bool { return keepRows() == "2" }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { return keepRows() == "2" }, time.Minute, pollInterval)
 	s.c.down(t, pg.Fast)
-	require.Eventually(t, func() bool { return s.a.sql(t, "SELECT count(*) FROM pg_replication_slots WHERE active") == "1" }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { return s.a.sql(t, "SELECT count(*) FROM pg_replication_slots WHERE active") == "1" }, time.Minute, pollInterval)
 	before := s.place(s.a, "c")
 	s.look(s.a)
 	require.Equal(t, "1", keepRows())
@@ -218,7 +218,7 @@ func TestRealUnusedSlotsKeepNoRows(t *testing.T) {
 
 func (s *slotted) await(i realInstance, query, want string) {
 	s.t.Helper()
-	require.Eventually(s.t, func() bool { return i.sql(s.t, query) == want }, time.Minute, pollEvery, "%s is %s", query, want)
+	require.Eventually(s.t, func() bool { return i.sql(s.t, query) == want }, time.Minute, pollInterval, "%s is %s", query, want)
 }
 
 // since skips a test of what PostgreSQL does from this version on.
@@ -267,7 +267,7 @@ func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
 	}()
 	require.Eventually(t, func() bool {
 		return s.a.sql(t, "SELECT pg_log_standby_snapshot()") != "" && s.c.sql(t, "SELECT count(confirmed_flush_lsn) FROM pg_replication_slots") == "1"
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 	<-made
 	s.await(s.a, "SELECT xmin IS NOT NULL AND catalog_xmin IS NOT NULL"+ofC, "t")
 
@@ -316,7 +316,7 @@ func TestRealInvalidatedSlotIsMadeAnew(t *testing.T) {
 		s.a.sql(t, "CREATE TABLE written (); DROP TABLE written")
 		s.look(s.a, s.c)
 		return s.a.sql(t, "SELECT active AND wal_status = 'reserved'"+ofC) == "t"
-	}, 30*time.Second, pollEvery)
+	}, 30*time.Second, pollInterval)
 	s.c.down(t, pg.Fast)
 	s.await(s.a, "SELECT active"+ofC, "f")
 	require.Equal(t, "reserved", s.a.sql(t, "SELECT wal_status"+ofC))

@@ -28,7 +28,7 @@ func TestRealPromotionDoesNotWaitForSlotSync(t *testing.T) {
 			start(a, t)
 			require.Eventually(t, func() bool {
 				return a.sql(t, "SELECT count(*) FROM pg_stat_activity WHERE backend_type = '"+waiter+"' AND wait_event LIKE 'Libpqwalreceiver%'") == "1"
-			}, time.Minute, pollEvery)
+			}, time.Minute, pollInterval)
 
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
@@ -37,7 +37,7 @@ func TestRealPromotionDoesNotWaitForSlotSync(t *testing.T) {
 			p := &promotion{conn: conn}
 			defer p.close()
 			require.NoError(t, a.promoter.order(ctx, p))
-			require.NoError(t, a.promoter.seeThrough(ctx, p))
+			require.NoError(t, a.promoter.awaitWrites(ctx, p))
 		})
 	}
 }
@@ -68,11 +68,11 @@ func (a realInstance) syncsByHand(t *testing.T) {
 	inBackground(primary, "SET allow_system_table_mods = on; ALTER VIEW pg_replication_slots SET (security_barrier); SELECT pg_sleep(100)")
 	require.Eventually(t, func() bool {
 		return primary.sql(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1"
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 	a.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 dbname=postgres'\n")
 	require.NoError(t, a.server.startStandby(t.Context()))
 	inBackground(a, "SELECT pg_sync_replication_slots()")
 	require.Eventually(t, func() bool {
 		return primary.sql(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'") == "1"
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 }

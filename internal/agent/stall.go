@@ -13,7 +13,7 @@ import (
 // for a standby by two things together: its WAL does not grow, and one and the same process stays in one wait for storage.
 
 // stallShown is how long that takes to be shown. A primary has failed after hangs, which outlasts the freeze of a snapshot.
-var stallShown = persistence{looks: 2, span: 8 * time.Second}
+var stallShown = debounce{looks: 2, span: 8 * time.Second}
 
 // storageLook is what one monitor sees. What it does not know is zero.
 type storageLook struct {
@@ -55,7 +55,7 @@ func stillWaits(before, now pg.Waiter) bool {
 // differ says that two values are known, and not the same.
 func differ[T ~uint64](a, b T) bool { return a != 0 && b != 0 && a != b }
 
-func (s stall) lasts(p persistence) bool { return s.Looks >= p.looks && s.For >= p.span }
+func (s stall) lasts(p debounce) bool { return s.Looks >= p.looks && s.For >= p.span }
 
 // stallVerdict is what a monitor does about a stall.
 type stallVerdict int

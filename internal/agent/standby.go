@@ -29,11 +29,11 @@ func (sb *standbyMonitor) watch(ctx context.Context, status pg.Status) error {
 	}
 	if status.Streams() && !sb.receiver.staysHalted() {
 		sb.clearTrouble(ctx)
-		sb.status.tellVersion(ctx)
-		sb.list.prepareList(ctx, status)
-		sb.list.noteTouch()
-		sb.restarts.tellNextStart(ctx)
-		sb.slots.followSlots(ctx, sb.slots.slotsOfStandby)
+		sb.status.publishVersion(ctx)
+		sb.list.prepareStandby(ctx, status)
+		sb.list.noteContact()
+		sb.restarts.monitor(ctx)
+		sb.slots.monitor(ctx, sb.slots.ofStandby)
 		return nil
 	}
 	if !sb.req.Recurring() {
@@ -69,17 +69,17 @@ func (sb *standbyMonitor) watch(ctx context.Context, status pg.Status) error {
 		m.NoPrimaryCount, m.NotStreamingCount = m.NoPrimaryCount+1, 0
 		m.countSameReplay(nil)
 	})
-	if sb.state.get().NoPrimaryCount >= sb.req.looksFor(settled) {
+	if sb.state.get().NoPrimaryCount >= sb.req.monitorsFor(settled) {
 		sb.status.show(ctx, waiting)
 	}
 	return nil
 }
 
-// electionWait is watchWait, and twice as long after each monitor for which that was too short: on a starved machine nobody
+// electionWait is standbyQueryTimeout, and twice as long after each monitor for which that was too short: on a starved machine nobody
 // would be promoted for as long as it is starved.
 func (sb *standbyMonitor) electionWait(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancelPart := part(ctx, electionPart)
-	ctx, cancel := context.WithTimeout(ctx, watchWait<<min(sb.state.get().Undecided, 4))
+	ctx, cancel := context.WithTimeout(ctx, standbyQueryTimeout<<min(sb.state.get().Undecided, 4))
 	return ctx, func() { cancel(); cancelPart() }
 }
 
@@ -110,10 +110,10 @@ func (m *standbyState) countSameReplay(replay *wal.LSN) {
 // goes on acknowledging, and a vote that is given meanwhile says less and less of what
 // this node holds. Where Pacemaker does not say, there is one.
 func (sb *standbyMonitor) abandoned(ctx context.Context) bool {
-	if sb.state.get().PrimaryUnreachableCount < sb.req.looksFor(unreachable) {
+	if sb.state.get().PrimaryUnreachableCount < sb.req.monitorsFor(unreachable) {
 		return false
 	}
-	promoted, told := sb.peers.promoted(ctx, watchWait)
+	promoted, told := sb.peers.promoted(ctx, standbyQueryTimeout)
 	return told && len(promoted) == 0
 }
 
@@ -131,11 +131,11 @@ func (pv *peerView) promoted(ctx context.Context, wait time.Duration) (nodes []s
 // clearTrouble is for a standby that streams again: it forgets what was the matter, and takes back the
 // vote given while there was no primary, since from now on the standby receives more than that vote says.
 func (sb *standbyMonitor) clearTrouble(ctx context.Context) {
-	if !sb.state.get().NotStreaming && !sb.voter.isSeeking() && !sb.status.showsTrouble() {
+	if !sb.state.get().NotStreaming && !sb.voter.isSeeking() && !sb.status.showsMoreThanWarning() {
 		return
 	}
-	if sb.status.showsTrouble() {
-		sb.status.trouble(ctx, "")
+	if sb.status.showsMoreThanWarning() {
+		sb.status.showText(ctx, "")
 	}
 	sb.voter.stopSeeking(ctx)
 	sb.state.update(func(m *standbyState) {
@@ -149,8 +149,10 @@ func (sb *standbyMonitor) clearTrouble(ctx context.Context) {
 // Without one, the text itself is the subject.
 type notice struct{ subject, text string }
 
-// trouble shows a text as it is.
-func (ns *statusReporter) trouble(ctx context.Context, text string) { ns.show(ctx, notice{text: text}) }
+// showText shows a text as it is.
+func (ns *statusReporter) showText(ctx context.Context, text string) {
+	ns.show(ctx, notice{text: text})
+}
 
 // show shows in crm_mon -A what is the matter with this node's instance; nothing
 // when the text is empty. A change of its numbers alone is not written often: Pacemaker
@@ -158,7 +160,7 @@ func (ns *statusReporter) trouble(ctx context.Context, text string) { ns.show(ct
 // costs none: the attribute ends with Pacemaker, and what is remembered of it does not.
 func (ns *statusReporter) show(ctx context.Context, n notice) {
 	if n.text == "" {
-		n = notice{text: cmp.Or(ns.stalled, ns.wayIn)}
+		n = notice{text: cmp.Or(ns.storageWarning, ns.warning)}
 	}
 	n.subject = cmp.Or(n.subject, n.text)
 	text, m := n.text, ns.state.get()
@@ -166,7 +168,7 @@ func (ns *statusReporter) show(ctx context.Context, n notice) {
 	if same && text == "" || text != "" && m.Subject == n.subject && system.Within(ns.host, m.Shown, shownFor) {
 		return
 	}
-	ctx, cancel := ns.req.lastWord(ctx)
+	ctx, cancel := ns.req.finalContext(ctx)
 	defer cancel()
 	self, err := ns.req.nodeName(ctx)
 	if err == nil {
@@ -182,10 +184,10 @@ func (ns *statusReporter) show(ctx context.Context, n notice) {
 	ns.state.update(func(m *nodestatusState) { m.Trouble, m.Subject, m.Shown = text, n.subject, ns.host.Now() })
 }
 
-// lastWord is a context for writing to the cluster's attributes at the end of an action, when the
+// finalContext is a context for writing to the cluster's attributes at the end of an action, when the
 // action's own context may have ended.
-func (rq *request) lastWord(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), min(scoreWait, time.Until(rq.Deadline)))
+func (rq *request) finalContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), min(monitorQueryTimeout, time.Until(rq.Deadline)))
 }
 
 // diagnoseStandby finds out why a standby does not stream, by asking the primary what PostgreSQL's
@@ -198,11 +200,11 @@ func (sb *standbyMonitor) diagnoseStandby(ctx context.Context) error {
 	sb.countAnswers(err == nil, willing)
 	m := sb.state.get()
 	if sb.divergence.hasDiverged(ctx, up) {
-		return sb.divergence.diverged(ctx, *up.Divergence)
+		return sb.divergence.report(ctx, *up.Divergence)
 	}
 	if record := sb.records.stored().Record; up.Timeline != 0 && record.HasLeft(up.Timeline) {
 		if _, reason := sb.divergence.oldPrimaryAnswers(ctx, record); reason != nil {
-			sb.status.trouble(ctx, ocf.Explain(reason))
+			sb.status.showText(ctx, ocf.Explain(reason))
 			return nil
 		}
 	}
@@ -213,7 +215,7 @@ func (sb *standbyMonitor) diagnoseStandby(ctx context.Context) error {
 		if err := sb.useArchive(ctx); err != nil {
 			return err
 		}
-		if m.NotStreamingCount >= sb.req.looksFor(settled) {
+		if m.NotStreamingCount >= sb.req.monitorsFor(settled) {
 			sb.divergence.repairLost(ctx)
 		}
 	}
@@ -222,9 +224,9 @@ func (sb *standbyMonitor) diagnoseStandby(ctx context.Context) error {
 			return err
 		}
 	}
-	if m.NotStreamingCount >= sb.req.looksFor(settled) && !compared(up, err) {
+	if m.NotStreamingCount >= sb.req.monitorsFor(settled) && !compared(up, err) {
 		if d := sb.divergence.leftRecord(ctx); d != nil {
-			return sb.divergence.diverged(ctx, *d)
+			return sb.divergence.report(ctx, *d)
 		}
 	}
 	if why := sb.whyNotStreaming(up, err, m.NotStreamingCount); why.text != "" {
@@ -238,7 +240,7 @@ func (sb *standbyMonitor) helpToStream(ctx context.Context, up pg.Upstream, m st
 	if err := sb.passArchive(ctx); err != nil {
 		return err
 	}
-	if m.SameReplayCount >= sb.req.looksFor(settled) && sb.restartHelps(ctx, up) {
+	if m.SameReplayCount >= sb.req.monitorsFor(settled) && sb.restartHelps(ctx, up) {
 		if up.AtHalf {
 			return reasonHalfSegment.With(up.Timeline, sb.conf.DataDir)
 		}
@@ -253,9 +255,9 @@ func (sb *standbyMonitor) helpToStream(ctx context.Context, up pg.Upstream, m st
 // whyNotStreaming is why a standby does not stream, once that has lasted for so many monitors.
 func (sb *standbyMonitor) whyNotStreaming(up pg.Upstream, asked error, times int) (why notice) {
 	switch {
-	case asked != nil && times >= sb.req.looksFor(unreachable), pg.IsConninfoRefused(asked): // which does not pass by itself
+	case asked != nil && times >= sb.req.monitorsFor(unreachable), pg.IsConninfoRefused(asked): // which does not pass by itself
 		why.text = "does not stream: " + asked.Error()
-	case asked != nil || times < sb.req.looksFor(settled):
+	case asked != nil || times < sb.req.monitorsFor(settled):
 	case up.Refusal != "":
 		why = notice{string(up.Cause), "does not stream: " + up.Refusal}
 	case up.Divergence != nil && up.Divergence.Unread:
@@ -281,7 +283,7 @@ func (sb *standbyMonitor) restartHelps(ctx context.Context, up pg.Upstream) bool
 	if up.Astray == 0 && !up.AtHalf || sb.state.get().Restarted == up.Timeline {
 		return false
 	}
-	record, err := sb.records.recordSoon(ctx)
+	record, err := sb.records.readBriefly(ctx)
 	if err != nil || record != nil && !record.IsOf(up.History) {
 		return false // it may be somebody's who was promoted by hand
 	}
@@ -289,13 +291,13 @@ func (sb *standbyMonitor) restartHelps(ctx context.Context, up pg.Upstream) bool
 	return true
 }
 
-// askWait is watchWait for the first monitor that asks and once in settled's time, as there
-// are networks on which an answer takes longer than silentWait.
+// askWait is standbyQueryTimeout for the first monitor that asks and once in settled's time, as there
+// are networks on which an answer takes longer than silentPrimaryTimeout.
 func (sb *standbyMonitor) askWait() time.Duration {
-	if m := sb.state.get(); m.PrimaryUnreachableCount == 0 || (m.NotStreamingCount-1)%sb.req.perSettled() == 0 {
-		return watchWait
+	if m := sb.state.get(); m.PrimaryUnreachableCount == 0 || (m.NotStreamingCount-1)%sb.req.monitorsPerSettled() == 0 {
+		return standbyQueryTimeout
 	}
-	return silentWait
+	return silentPrimaryTimeout
 }
 
 // countAnswers counts the monitors in a row in which nobody answered where the primary should
@@ -314,14 +316,14 @@ func (sb *standbyMonitor) countAnswers(answered, willing bool) {
 	})
 }
 
-// perSettled is how many monitors there are in settled's time.
-func (rq *request) perSettled() int { return rq.looksFor(settled) - 1 }
+// monitorsPerSettled is how many monitors there are in settled's time.
+func (rq *request) monitorsPerSettled() int { return rq.monitorsFor(settled) - 1 }
 
-// recordSoon reads the cluster's record within what a monitor asks of the cluster.
-func (rec *recordKeeper) recordSoon(ctx context.Context) (*election.Record, error) {
-	ctx, cancel := context.WithTimeout(ctx, watchWait)
+// readBriefly reads the cluster's record within what a monitor asks of the cluster.
+func (rec *recordKeeper) readBriefly(ctx context.Context) (*election.Record, error) {
+	ctx, cancel := context.WithTimeout(ctx, standbyQueryTimeout)
 	defer cancel()
-	return rec.record(ctx)
+	return rec.read(ctx)
 }
 
 // mayReconnect says whether the WAL receiver is to be ended that found nobody so far, given
@@ -329,7 +331,7 @@ func (rec *recordKeeper) recordSoon(ctx context.Context) (*election.Record, erro
 // often it is the second, as the first may have come while the connection was being made,
 // and then one in settled's time: one that takes long would never come about.
 func (sb *standbyMonitor) mayReconnect(willing int) bool {
-	every := sb.req.perSettled()
+	every := sb.req.monitorsPerSettled()
 	return every == 1 || willing >= 2 && (willing-2)%every == 0
 }
 
@@ -352,9 +354,9 @@ func (rq *request) primaryStays() bool {
 	return len(n.Promoted) > 0 && len(n.Promote) == 0 && len(n.Demote) == 0
 }
 
-// standbyResult is a monitor's result for an instance in recovery.
-func (sb *standbyMonitor) standbyResult(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
-	sb.voter.stepForward(ctx)
+// monitor is a monitor's result for an instance in recovery.
+func (sb *standbyMonitor) monitor(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
+	sb.voter.allowPromotion(ctx)
 	sb.cutCascade(ctx, status)
 	if err := sb.watch(ctx, status); err != nil {
 		return refuse(err)
@@ -394,7 +396,7 @@ func (sb *standbyMonitor) noteNotStreaming() {
 // while does so now and then: no primary may be left to look after them.
 func (sb *standbyMonitor) scoresDue() bool {
 	looks := sb.state.get().NotStreamingCount
-	return sb.req.Recurring() && looks > 0 && looks%sb.req.perSettled() == 0
+	return sb.req.Recurring() && looks > 0 && looks%sb.req.monitorsPerSettled() == 0
 }
 
 // nodestatusState is what this node shows to the cluster.
@@ -416,14 +418,14 @@ func (s nodestatusState) keptByStart() nodestatusState {
 	return s
 }
 
-// setWayIn sets what is shown when nothing worse is: what is wrong with the agent's connection, or with its disk.
-func (ns *statusReporter) setWayIn(text string) { ns.wayIn = text }
+// setWarning sets what is shown when nothing worse is: what is wrong with the agent's connection, or with its disk.
+func (ns *statusReporter) setWarning(text string) { ns.warning = text }
 
-// setStalled sets what is shown of a primary's storage that hangs. It outranks setWayIn.
-func (ns *statusReporter) setStalled(text string) { ns.stalled = text }
+// setStorageWarning sets what is shown of a primary's storage that hangs. It outranks setWarning.
+func (ns *statusReporter) setStorageWarning(text string) { ns.storageWarning = text }
 
-// showsTrouble reports whether the node's status says anything but what setWayIn has set.
-func (ns *statusReporter) showsTrouble() bool { return ns.state.get().Trouble != ns.wayIn }
+// showsMoreThanWarning reports whether the node's status says anything but what setWarning has set.
+func (ns *statusReporter) showsMoreThanWarning() bool { return ns.state.get().Trouble != ns.warning }
 
 // shownFor is how long a node's status stays while nothing but its numbers changes:
 // positions and counts of bytes move between any two monitors.

@@ -56,10 +56,10 @@ func TestAnElectionIsNotGivenUpForASlowCluster(t *testing.T) {
 		end, _ := ctx.Deadline()
 		return time.Until(end).Round(time.Second / 2)
 	}
-	for _, want := range []time.Duration{watchWait, 2 * watchWait, 4 * watchWait, 8 * watchWait, 14 * time.Second, 14 * time.Second} {
+	for _, want := range []time.Duration{standbyQueryTimeout, 2 * standbyQueryTimeout, 4 * standbyQueryTimeout, 8 * standbyQueryTimeout, 14 * time.Second, 14 * time.Second} {
 		assert.Equal(t, want, asks())
 		a.standby.countUndecided(context.DeadlineExceeded)
 	}
 	a.standby.countUndecided(nil)
-	assert.Equal(t, watchWait, asks())
+	assert.Equal(t, standbyQueryTimeout, asks())
 }

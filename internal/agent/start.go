@@ -28,10 +28,10 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 		return refuse(err)
 	}
 	warnOf(a.log, a.conf.ignored)
-	if err := a.validator.validateAll(ctx); err != nil {
+	if err := a.validator.checkAll(ctx); err != nil {
 		return refuse(err)
 	}
-	processes, _, err := a.server.findServer(ctx)
+	processes, _, err := a.server.findProcesses(ctx)
 	if err != nil {
 		return refuse(reasonAsk.Because(err, a.conf.DataDir))
 	}
@@ -43,18 +43,18 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	control, err := a.db.Control(ctx)
 	if err != nil {
-		return refuse(a.req.orLate(reasonControl.Because(err, a.conf.DataDir)))
+		return refuse(a.req.softenIfLate(reasonControl.Because(err, a.conf.DataDir)))
 	}
 	wasPrimary := a.server.wasPrimary(control.State)
 	a.records.storeSeen(ctx, func(s election.Stored) election.Stored { return s.Of(control.SystemIdentifier) })
-	a.receiver.dropPromise()
+	a.receiver.drop()
 	if err := a.divergence.refuseLeft(ctx); err != nil {
 		return refuse(err)
 	}
 	if err := a.divergence.refuseOldPrimary(ctx, control); err != nil {
 		return refuse(err)
 	}
-	a.ballots.recant(ctx)
+	a.ballots.clearOfflineLSN(ctx)
 	handover := a.crashes.handsOver(ctx, control)
 	replaying, err := a.server.startAfterCrash(ctx, handover)
 	if err != nil {
@@ -71,24 +71,24 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	if handover && a.conf.AfterCrash == metadata.AfterCrashFailover {
 		a.standby.noteNotStreaming()
-		a.voter.yield(ctx)
+		a.voter.yieldAfterCrash(ctx)
 		return ocf.Success, nil
 	}
-	a.scores.askAgain(ctx)
-	a.voter.firstScore(ctx, wasPrimary)
+	a.scores.retryPromotion(ctx)
+	a.voter.nominateAfterStart(ctx, wasPrimary)
 	return ocf.Success, nil
 }
 
-// askAgain is for an instance whose promotion has failed when no other node had a score. Pacemaker starts it again without
+// retryPromotion is for an instance whose promotion has failed when no other node had a score. Pacemaker starts it again without
 // promoting it, and looks anew only when something changes. So its score does.
-func (sc *scoreKeeper) askAgain(ctx context.Context) {
+func (sc *scoreKeeper) retryPromotion(ctx context.Context) {
 	n, self := sc.req.Notify, sc.req.Node()
 	if !slices.Contains(n.Promoted, self) || len(n.Promote) > 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
-	scores, err := sc.readScores(ctx, n.Active)
+	scores, err := sc.read(ctx, n.Active)
 	if err == nil && scores[self] == election.ScorePrimary && !anyPositiveBeside(scores, self) {
 		err = sc.crm.SetScore(ctx, self, sc.req.Instance, election.ScoreFirstStart)
 	}
@@ -100,21 +100,21 @@ func (sc *scoreKeeper) askAgain(ctx context.Context) {
 // startRunning is start on an instance that is up: success when it is a standby, and is
 // to stay one.
 func (a *agent) startRunning(ctx context.Context) (ocf.ExitCode, error) {
-	status, err := a.server.lookAnyway(ctx)
+	status, err := a.server.statusOrRole(ctx)
 	switch {
 	case err != nil:
 		return refuse(reasonAsk.Because(err, a.conf.DataDir))
 	case !status.InRecovery:
 		return refuse(reasonStartPrimary.With(a.conf.DataDir))
 	}
-	promoting, err := a.server.promotingAnyway(ctx)
+	promoting, err := a.server.isPromoting(ctx)
 	switch {
 	case err != nil:
 		return refuse(reasonAsk.Because(err, a.conf.DataDir))
 	case promoting:
 		return refuse(reasonStartPromoting.With(a.conf.DataDir))
 	}
-	status, err = a.server.lookAnyway(ctx)
+	status, err = a.server.statusOrRole(ctx)
 	if err != nil || !status.InRecovery { // the order has been carried out meanwhile
 		return refuse(reasonStartPrimary.With(a.conf.DataDir))
 	}
@@ -134,7 +134,7 @@ func (a *agent) startRunning(ctx context.Context) (ocf.ExitCode, error) {
 // bans no node here either, where a demotion comes by.
 func (srv *serverControl) startStandby(ctx context.Context) error {
 	if srv.conf.noStart != nil {
-		return srv.req.orLate(srv.conf.noStart)
+		return srv.req.softenIfLate(srv.conf.noStart)
 	}
 	if err := srv.db.SetStandby(ctx); err != nil {
 		if errors.Is(err, pg.ErrNotRegular) {
@@ -161,7 +161,7 @@ func (srv *serverControl) startStandby(ctx context.Context) error {
 	if err != nil {
 		return reasonStart.Because(err, srv.conf.DataDir)
 	}
-	srv.claim.watchPostmaster(ctx)
+	srv.claim.ensureWatcher(ctx)
 	return nil
 }
 
@@ -197,7 +197,7 @@ func (srv *serverControl) clearStaleLock() {
 // postmaster writes into postmaster.pid, and asks it for its role.
 func (srv *serverControl) awaitStandby(ctx context.Context, server system.Launched) error {
 	moves, hangs := srv.replayMoves(), srv.archiveHangs()
-	err := poll(ctx, pollEvery, func() (bool, error) {
+	err := poll(ctx, pollInterval, func() (bool, error) {
 		if ended, how := server.Exited(); ended {
 			return false, srv.ended(how)
 		}
@@ -218,7 +218,7 @@ func (srv *serverControl) awaitStandby(ctx context.Context, server system.Launch
 	if err != nil {
 		return fmt.Errorf("%w (postmaster %d)", err, server.Pid())
 	}
-	status, err := srv.lookAnyway(ctx)
+	status, err := srv.statusOrRole(ctx)
 	if err == nil && !status.InRecovery {
 		err = fmt.Errorf("the server came up as a primary, in spite of standby.signal")
 	}
@@ -250,11 +250,11 @@ func (srv *serverControl) mayBeBackup() bool {
 	return err != nil || backup
 }
 
-// firstScore finds out who is to be promoted, when nobody has a promotion score: at the
+// nominateAfterStart finds out who is to be promoted, when nobody has a promotion score: at the
 // first start of a cluster, after all of it was down, and when an election waited for
 // this node. An instance is up here and so is consistent: PostgreSQL takes no connection
 // before.
-func (vt *electionVoter) firstScore(ctx context.Context, wasPrimary bool) {
+func (vt *electionVoter) nominateAfterStart(ctx context.Context, wasPrimary bool) {
 	n := vt.req.Notify
 	if len(without(n.Promoted, vt.req.Node())) > 0 && len(n.Demote) == 0 {
 		return // there is a primary, and it stays one
@@ -262,7 +262,7 @@ func (vt *electionVoter) firstScore(ctx context.Context, wasPrimary bool) {
 	if !wasPrimary && (!n.Present() || len(n.Promoted) > 0) {
 		return // there is a primary
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, 3*attrdTimeout)
 	defer cancel()
 	if wasPrimary { // the monitors ask again, should this fail
 		vt.state.update(func(m *voteState) { m.WasPrimary = true })

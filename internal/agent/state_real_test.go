@@ -20,12 +20,12 @@ func TestRealMemoryThatIsReadOnly(t *testing.T) {
 	a.useRunDir(dir)
 	missed := func() int {
 		a.next()
-		return a.judge.missed()
+		return a.judge.countMiss()
 	}
 	require.Equal(t, 1, missed())
 	require.Equal(t, 2, missed())
 	require.NoError(t, syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
-	a.judge.answered()
+	a.judge.noteAnswer()
 	a.next()
 	require.Equal(t, 2, a.remembered().Misses, "it could not be noted")
 	require.Equal(t, 1, missed())
@@ -43,6 +43,6 @@ func TestRealMemoryThatIsFull(t *testing.T) {
 	a.useRunDir(dir)
 	for n := range hangs.looks {
 		a.next()
-		require.Equal(t, n+1, a.judge.missed())
+		require.Equal(t, n+1, a.judge.countMiss())
 	}
 }

@@ -18,14 +18,14 @@ import (
 func TestMemorySurvives(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	assert.Equal(t, memory{}, a.remembered(), "none yet")
-	m := memory{scoreState: scoreState{Scores: map[string]int{"n1": 1001}, Verified: time.Now().UTC().Round(0)}, judgeState: judgeState{Misses: 2}, standbyState: standbyState{Restarted: 7}}
-	a.remember(func(now *memory) { *now = m })
+	assert.Equal(t, actionState{}, a.remembered(), "none yet")
+	m := actionState{scoreState: scoreState{Scores: map[string]int{"n1": 1001}, Verified: time.Now().UTC().Round(0)}, judgeState: judgeState{Misses: 2}, standbyState: standbyState{Restarted: 7}}
+	a.remember(func(now *actionState) { *now = m })
 	a.next()
 	assert.Equal(t, m, a.remembered())
 	a.forget()
 	a.killed()
-	assert.Equal(t, memory{standbyState: standbyState{Restarted: 7}}, a.remembered())
+	assert.Equal(t, actionState{standbyState: standbyState{Restarted: 7}}, a.remembered())
 }
 
 // During an upgrade agents of two versions take turns on a node.
@@ -34,7 +34,7 @@ func TestMemoryOfAnotherVersion(t *testing.T) {
 		"since":7,"promoting":"recovering","progressed":"2026-11-21T14:04:37Z","replays":"000000020000000000000001","moved":"2026-11-21T14:04:38Z",
 		"began":"2026-11-21T14:04:39Z","leftOnce":8}`
 	at := time.Date(2026, 11, 21, 14, 4, 37, 0, time.UTC)
-	m := memory{
+	m := actionState{
 		standbyState: standbyState{
 			NotStreaming: true, NoPrimaryCount: 1, NotStreamingCount: 2, LastReplayLSN: 3, SameReplayCount: 4,
 			PrimaryUnreachableCount: 5, PrimaryAcceptsCount: 6,
@@ -60,12 +60,12 @@ func TestMemoryThatCannotBeRead(t *testing.T) {
 	a.useRunDir(t.TempDir())
 	assert.Equal(t, a.runDir, filepath.Dir(a.memoryFile().path), "a resource's name is one part of the path")
 	require.NoError(t, os.WriteFile(a.memoryFile().path, []byte("{"), 0o600))
-	assert.Equal(t, memory{}, a.remembered())
+	assert.Equal(t, actionState{}, a.remembered())
 }
 
 func TestMemoryThatCannotBeWritten(t *testing.T) {
 	a, _ := newTestAgent(nil)
-	a.remember(func(m *memory) { m.Misses = 1 })
+	a.remember(func(m *actionState) { m.Misses = 1 })
 	assert.Error(t, a.writeMemory())
 }
 
@@ -76,13 +76,13 @@ func TestMemoryWithoutRoomForAnother(t *testing.T) {
 	a.req.Instance = strings.Repeat("r", 238)
 	a.useRunDir(t.TempDir())
 	for _, misses := range []int{1, 12345, 3} {
-		a.remember(func(m *memory) { m.Misses = misses })
+		a.remember(func(m *actionState) { m.Misses = misses })
 		if misses == 1 {
 			require.Error(t, a.writeMemory(), "no file yet, and no room for one")
 			require.NoError(t, os.WriteFile(a.memoryFile().path, []byte(strings.Repeat(" ", 500)), 0o600))
 		}
 		require.NoError(t, a.writeMemory())
-		assert.Equal(t, memory{judgeState: judgeState{Misses: misses}}, readMemory(a.memoryFile()))
+		assert.Equal(t, actionState{judgeState: judgeState{Misses: misses}}, readMemory(a.memoryFile()))
 	}
 }
 
@@ -107,8 +107,8 @@ func TestMemoryPlantedByOthers(t *testing.T) {
 	for name, plant := range plant {
 		t.Run(name, func(t *testing.T) {
 			require.NoError(t, plant())
-			assert.Equal(t, memory{}, readMemory(f))
-			assert.Error(t, f.overwrite(memory{}))
+			assert.Equal(t, actionState{}, readMemory(f))
+			assert.Error(t, f.overwrite(actionState{}))
 			found, err := os.ReadFile(theirs)
 			require.NoError(t, err)
 			assert.Equal(t, text, found)
@@ -130,15 +130,15 @@ func TestMemoryOfTwoAtATime(t *testing.T) {
 	one.useRunDir(t.TempDir())
 	other, _ := newTestAgent(nil)
 	other.useRunDir(one.runDir)
-	one.remember(func(m *memory) { m.Misses, m.Promoting = 1, "recovering" })
+	one.remember(func(m *actionState) { m.Misses, m.Promoting = 1, "recovering" })
 	one.keepMemory()
 
 	const older, newer = "serial=1 timeline=2 node=a from=1@0/1742110 sync=a:0", "serial=2 timeline=3 node=b from=2@0/2742110 sync=b:0"
-	other.remember(func(m *memory) { m.Voted, m.Record = true, newer })
-	one.remember(func(m *memory) { m.Misses, m.Record = 2, older })
+	other.remember(func(m *actionState) { m.Voted, m.Record = true, newer })
+	one.remember(func(m *actionState) { m.Misses, m.Record = 2, older })
 	other.keepMemory()
 	one.keepMemory()
-	assert.Equal(t, memory{
+	assert.Equal(t, actionState{
 		judgeState: judgeState{Misses: 2}, promotionState: promotionState{Promoting: "recovering"},
 		ballotState: ballotState{Voted: true}, recordState: recordState{Record: newer},
 	}, readMemory(one.memoryFile()))

@@ -17,13 +17,13 @@ import (
 // (load-threshold), and then the others' may come after this one.
 const earlyWait = 400 * time.Millisecond
 
-// stepAside hands the promotion over to a node that holds more, before it begins. A
+// yieldToBetterCandidate hands the promotion over to a node that holds more, before it begins. A
 // promotion that is refused has failed: Pacemaker stops and starts the instance, and
 // only then promotes the other one. When a score changes while notifications are under
 // way it breaks the transition off and computes another (Transient attribute change),
 // and nothing has failed. A vote may still be one from before this transition, or be
 // missing: then the promotion begins, and has the last word.
-func (vt *electionVoter) stepAside(ctx context.Context, self string, t election.Transition) error {
+func (vt *electionVoter) yieldToBetterCandidate(ctx context.Context, self string, t election.Transition) error {
 	voters := without(t.Voters, self)
 	if len(voters) == 0 {
 		return nil
@@ -38,7 +38,7 @@ func (vt *electionVoter) stepAside(ctx context.Context, self string, t election.
 		told.votes, told.asked = vt.ballots.earlyVotes(ctx, voters)
 	}
 	if told.hangs() {
-		vt.stepBack(ctx)
+		vt.banPromotion(ctx)
 	}
 	if err = cmp.Or(err, told.asked); err != nil || len(told.votes) < len(voters) {
 		return err
@@ -49,8 +49,8 @@ func (vt *electionVoter) stepAside(ctx context.Context, self string, t election.
 	}
 	o := election.Decide(q)
 	if len(o.Replaying) > 0 && !slices.Contains(o.Replaying, self) {
-		vt.status.trouble(ctx, o.String())
-		return errors.Join(vt.scores.hold(ctx, self), vt.scores.awaitScore(ctx, self, election.ScoreBannedHeld))
+		vt.status.showText(ctx, o.String())
+		return errors.Join(vt.scores.suspend(ctx, self), vt.scores.await(ctx, self, election.ScoreBannedHeld))
 	}
 	if o.Winner == "" || o.Winner == self {
 		return nil
@@ -59,21 +59,21 @@ func (vt *electionVoter) stepAside(ctx context.Context, self string, t election.
 		vt.log.Infof("%s: stepping aside before the promotion begins", o)
 	} else {
 		vt.log.Infof("%s holds more WAL (%s) than this node (%s): stepping aside before the promotion begins",
-			o.Winner, shown(o.Position), shown(me.Position))
+			o.Winner, formatPosition(o.Position), formatPosition(me.Position))
 	}
 	failpoint.Hit("notify-aside")
-	if err := vt.scores.writeBoth(ctx, o.Winner, self, election.ScoreFirstStart); err != nil {
+	if err := vt.scores.preferWinner(ctx, o.Winner, self, election.ScoreFirstStart); err != nil {
 		return err
 	}
-	return errors.Join(vt.scores.awaitScore(ctx, o.Winner, election.ScoreBest), vt.scores.awaitScore(ctx, self, election.ScoreFirstStart))
+	return errors.Join(vt.scores.await(ctx, o.Winner, election.ScoreBest), vt.scores.await(ctx, self, election.ScoreFirstStart))
 }
 
 // earlyVotes waits for the votes of all nodes. If one is still missing when the time is over, it returns none.
 func (bl *ballotBox) earlyVotes(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
 	began := time.Now()
-	wait, cancel := context.WithTimeout(ctx, attributeWait)
+	wait, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
-	err = poll(wait, attributeEvery, func() (bool, error) {
+	err = poll(wait, attrdPollInterval, func() (bool, error) {
 		found, missing, err := bl.votesOf(wait, nodes, true)
 		if votes = inOrder(nodes, found); len(missing) > 0 {
 			votes = nil
@@ -83,12 +83,12 @@ func (bl *ballotBox) earlyVotes(ctx context.Context, nodes []string) (votes []el
 	return votes, err
 }
 
-// awaitScore waits until a score stands in the CIB: by then Pacemaker's coordinator has
+// await waits until a score stands in the CIB: by then Pacemaker's coordinator has
 // heard of it, or is about to. Should it fire the promotion all the same, that is refused.
-func (sc *scoreKeeper) awaitScore(ctx context.Context, node string, score int) error {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+func (sc *scoreKeeper) await(ctx context.Context, node string, score int) error {
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
-	return poll(ctx, attributeEvery, func() (bool, error) {
+	return poll(ctx, attrdPollInterval, func() (bool, error) {
 		stored, ok, err := sc.crm.StoredScore(ctx, node, sc.req.Instance)
 		return ok && stored == score, err
 	})

@@ -20,9 +20,9 @@ const (
 	answersWait = 300 * time.Millisecond
 )
 
-// stepBack keeps the promoted role from this node.
-func (vt *electionVoter) stepBack(ctx context.Context) {
-	ctx, cancel := vt.req.lastWord(ctx)
+// banPromotion keeps the promoted role from this node.
+func (vt *electionVoter) banPromotion(ctx context.Context) {
+	ctx, cancel := vt.req.finalContext(ctx)
 	defer cancel()
 	cib, err := vt.crm.CIB(ctx)
 	if err != nil {
@@ -41,8 +41,8 @@ func (vt *electionVoter) stepBack(ctx context.Context) {
 	vt.log.Warnf("the attribute manager of this node does not answer: a constraint keeps the promoted role from the node until it does")
 }
 
-// stepForward removes the constraint once the attribute manager answers. Every monitor of a standby calls it.
-func (vt *electionVoter) stepForward(ctx context.Context) {
+// allowPromotion removes the constraint once the attribute manager answers. Every monitor of a standby calls it.
+func (vt *electionVoter) allowPromotion(ctx context.Context) {
 	clone := vt.state.get().SteppedBack
 	if clone == "" {
 		return
@@ -52,7 +52,7 @@ func (vt *electionVoter) stepForward(ctx context.Context) {
 	if !vt.ballots.attrdAnswers(wait) {
 		return
 	}
-	ctx, cancelLast := vt.req.lastWord(ctx)
+	ctx, cancelLast := vt.req.finalContext(ctx)
 	defer cancelLast()
 	if err := vt.crm.StepForward(ctx, clone, vt.req.Node()); err != nil {
 		vt.log.Warnf("a constraint still keeps the promoted role from this node: %v", err)
@@ -67,7 +67,7 @@ func (a *agent) recallConstraints(ctx context.Context) {
 	if !a.memory.isNew() || a.req.Node() == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	cib, err := a.crm.CIB(ctx)
 	if err != nil {
@@ -77,7 +77,7 @@ func (a *agent) recallConstraints(ctx context.Context) {
 	for _, l := range cib.Locations {
 		switch l.ID {
 		case crm.StepBackID(resource.Clone, a.req.Node()):
-			a.voter.recallStepBack(resource.Clone)
+			a.voter.recallBan(resource.Clone)
 		case crm.CrashedID(resource.Clone, a.req.Node()):
 			a.crashes.recallKeptDown(resource.Clone)
 		}
@@ -88,7 +88,7 @@ func (a *agent) recallConstraints(ctx context.Context) {
 // only being started again.
 func (e evidence) hangs() bool { return pg.IsTimeout(e.asked) }
 
-// recallStepBack records a constraint of stepBack that was found in the CIB.
-func (vt *electionVoter) recallStepBack(clone string) {
+// recallBan records a constraint of banPromotion that was found in the CIB.
+func (vt *electionVoter) recallBan(clone string) {
 	vt.state.update(func(m *voteState) { m.SteppedBack = clone })
 }

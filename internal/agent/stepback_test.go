@@ -29,23 +29,23 @@ func stepsBackAndForth(t *testing.T, transition election.Transition) {
 	assert.Error(t, decide(a, transition))
 	assert.Equal(t, "pgsqld-clone b", cluster.steppedBack)
 
-	a.voter.stepForward(t.Context())
+	a.voter.allowPromotion(t.Context())
 	assert.Equal(t, "pgsqld-clone b", cluster.steppedBack, "it still hangs")
 	cluster.hanging = false
-	a.voter.stepForward(t.Context())
+	a.voter.allowPromotion(t.Context())
 	assert.Empty(t, cluster.steppedBack)
 	cluster.steppedBack = "somebody else's"
-	a.voter.stepForward(t.Context())
+	a.voter.allowPromotion(t.Context())
 	assert.Equal(t, "somebody else's", cluster.steppedBack, "it is taken away once")
 
 	a.useRunDir(t.TempDir())
-	a.rememberNow(func(m *memory) { m.Trouble = "something" })
+	a.rememberNow(func(m *actionState) { m.Trouble = "something" })
 	a.recallConstraints(t.Context())
-	a.voter.stepForward(t.Context())
+	a.voter.allowPromotion(t.Context())
 	assert.Equal(t, "somebody else's", cluster.steppedBack, "there was no boot")
 	cluster.steppedBack = "pgsqld-clone b"
 	a.memoryFile().remove()
 	a.recallConstraints(t.Context())
-	a.voter.stepForward(t.Context())
+	a.voter.allowPromotion(t.Context())
 	assert.Empty(t, cluster.steppedBack)
 }

@@ -20,18 +20,18 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.claim.takeOver(ctx); err != nil {
 		return refuse(reasonStop.Because(err, a.conf.DataDir, "a server that is being started"))
 	}
-	a.ballots.recant(ctx) // the next start would not know of it any more
+	a.ballots.clearOfflineLSN(ctx) // the next start would not know of it any more
 	a.forget()
-	if a.storage.storageHung() {
+	if a.storage.hasHung() {
 		return a.stopHung(ctx)
 	}
-	if err := a.server.shutDown(ctx, stopSteps, a.server.newFarewell(ctx, a.server.audience(ctx), false)); err != nil {
+	if err := a.server.shutDown(ctx, stopSteps, a.server.newShutdownWait(ctx, a.server.walSenders(ctx), false)); err != nil {
 		return refuse(err)
 	}
-	if err := a.server.ownersDown(ctx); err != nil {
+	if err := a.server.stopOwnersServer(ctx); err != nil {
 		return refuse(err)
 	}
-	if err := a.server.othersDown(); err != nil {
+	if err := a.server.checkOthersDown(); err != nil {
 		return refuse(err)
 	}
 	failpoint.Hit("stop-down")
@@ -58,7 +58,7 @@ func (bl *ballotBox) withdraw(ctx context.Context) bool {
 	if self == "" {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, withdrawWait)
+	ctx, cancel := context.WithTimeout(ctx, withdrawTimeout)
 	defer cancel()
 	err := forEach([]string{attrVote, attrBallot, attrMisses}, func(name string) error {
 		return bl.crm.DeletePrivate(ctx, self, bl.req.attribute(name))
@@ -84,7 +84,7 @@ var stopSteps = []step{{pg.Fast, 0.7}, {pg.Immediate, 0.5}, {pg.Kill, 1}}
 var demoteSteps = []step{{pg.Fast, 1}}
 
 // shutDown takes the steps in turn until nothing of the instance is left.
-func (srv *serverControl) shutDown(ctx context.Context, steps []step, f *farewell) error {
+func (srv *serverControl) shutDown(ctx context.Context, steps []step, f *shutdownWait) error {
 	for _, s := range steps {
 		down, err := srv.shutDownOnce(ctx, s, f)
 		if err != nil || down {
@@ -92,10 +92,10 @@ func (srv *serverControl) shutDown(ctx context.Context, steps []step, f *farewel
 		}
 		srv.log.Warnf("the instance in %s is not down after a shutdown of mode %s", srv.conf.DataDir, s.mode)
 	}
-	return srv.notDown()
+	return srv.checkDown()
 }
 
-func (srv *serverControl) shutDownOnce(ctx context.Context, s step, f *farewell) (bool, error) {
+func (srv *serverControl) shutDownOnce(ctx context.Context, s step, f *shutdownWait) (bool, error) {
 	ctx, cancel := part(ctx, s.part)
 	defer cancel()
 	processes, err := srv.db.Processes()
@@ -106,7 +106,7 @@ func (srv *serverControl) shutDownOnce(ctx context.Context, s step, f *farewell)
 		return true, srv.endOrphans(ctx)
 	}
 	if err := srv.db.Shutdown(ctx, s.mode); err != nil {
-		return false, reasonStop.Because(err, srv.conf.DataDir, left(processes))
+		return false, reasonStop.Because(err, srv.conf.DataDir, describeProcesses(processes))
 	}
 	return srv.awaitDown(ctx, s.mode, f), nil
 }
@@ -117,12 +117,12 @@ func (srv *serverControl) shutDownOnce(ctx context.Context, s step, f *farewell)
 // until 15), and each costs a look at /proc.
 const resendEvery = time.Second
 
-// awaitDown waits as awaitNothing does, and tells PostgreSQL again meanwhile. What
+// awaitDown waits as awaitNoProcesses does, and tells PostgreSQL again meanwhile. What
 // cannot be told once more is told a second later: the first time, it could. A fast
 // shutdown waits for others, and not for ever.
-func (srv *serverControl) awaitDown(ctx context.Context, mode pg.ShutdownMode, f *farewell) bool {
+func (srv *serverControl) awaitDown(ctx context.Context, mode pg.ShutdownMode, f *shutdownWait) bool {
 	for {
-		down := srv.awaitNothingFor(ctx, resendEvery)
+		down := srv.awaitNoProcessesFor(ctx, resendEvery)
 		if down || ctx.Err() != nil {
 			return down
 		}
@@ -134,15 +134,15 @@ func (srv *serverControl) awaitDown(ctx context.Context, mode pg.ShutdownMode, f
 			srv.log.Debugf("the shutdown could not be asked for again: %v", err)
 		}
 		if mode == pg.Fast {
-			srv.hasten(f)
+			srv.terminateBlockers(f)
 		}
 	}
 }
 
-// awaitNothing waits until nothing of the instance runs, and says whether that came.
-func (srv *serverControl) awaitNothing(ctx context.Context) bool {
+// awaitNoProcesses waits until nothing of the instance runs, and says whether that came.
+func (srv *serverControl) awaitNoProcesses(ctx context.Context) bool {
 	nothing := false
-	_ = poll(ctx, pollEvery, func() (bool, error) {
+	_ = poll(ctx, pollInterval, func() (bool, error) {
 		processes, err := srv.db.Processes()
 		nothing = err == nil && !processes.Running()
 		return nothing, nil
@@ -150,7 +150,7 @@ func (srv *serverControl) awaitNothing(ctx context.Context) bool {
 	return nothing
 }
 
-func (srv *serverControl) notDown() error {
+func (srv *serverControl) checkDown() error {
 	processes, err := srv.db.Processes()
 	switch {
 	case err != nil:
@@ -158,25 +158,25 @@ func (srv *serverControl) notDown() error {
 	case !processes.Running():
 		return nil
 	}
-	return reasonStop.With(srv.conf.DataDir, left(processes))
+	return reasonStop.With(srv.conf.DataDir, describeProcesses(processes))
 }
 
-// ownersDown is for data that were given to another user under a server. That is down;
+// stopOwnersServer is for data that were given to another user under a server. That is down;
 // beside it the new owner may have started one of its own, as PostgreSQL takes no notice
 // of another user's (CreateLockFile in miscinit.c).
-func (srv *serverControl) ownersDown(ctx context.Context) error {
+func (srv *serverControl) stopOwnersServer(ctx context.Context) error {
 	if srv.conf.runsAs == nil {
 		return nil
 	}
 	srv.conf.runsAs = nil
 	srv.openInstance()
-	return srv.shutDown(ctx, stopSteps, srv.newFarewell(ctx, srv.audience(ctx), false))
+	return srv.shutDown(ctx, stopSteps, srv.newShutdownWait(ctx, srv.walSenders(ctx), false))
 }
 
-// othersDown is for a data directory to which somebody else may have led us. What runs
+// checkOthersDown is for a data directory to which somebody else may have led us. What runs
 // there is its owner's, and is not signalled. Nor is it said to be down: it may be ours,
 // with a system_user that is wrong, and who can lead us there can hide ours elsewhere.
-func (srv *serverControl) othersDown() error {
+func (srv *serverControl) checkOthersDown() error {
 	d := srv.conf.data
 	if d.Planted == "" {
 		return nil
@@ -214,27 +214,27 @@ func (srv *serverControl) endOrphans(ctx context.Context) error {
 	if !processes.Running() {
 		return nil
 	}
-	srv.log.Warnf("the postmaster of %s is gone, waiting for %s", srv.conf.DataDir, left(processes))
-	if srv.awaitNothingFor(ctx, orphanPatience) {
+	srv.log.Warnf("the postmaster of %s is gone, waiting for %s", srv.conf.DataDir, describeProcesses(processes))
+	if srv.awaitNoProcessesFor(ctx, orphanPatience) {
 		return nil
 	}
 	if err := srv.db.KillOrphans(ctx); err != nil {
-		return reasonStop.Because(err, srv.conf.DataDir, left(processes))
+		return reasonStop.Because(err, srv.conf.DataDir, describeProcesses(processes))
 	}
-	if srv.awaitNothingFor(ctx, orphanPatience) {
+	if srv.awaitNoProcessesFor(ctx, orphanPatience) {
 		return nil
 	}
-	return srv.notDown()
+	return srv.checkDown()
 }
 
-func (srv *serverControl) awaitNothingFor(ctx context.Context, d time.Duration) bool {
+func (srv *serverControl) awaitNoProcessesFor(ctx context.Context, d time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
-	return srv.awaitNothing(ctx)
+	return srv.awaitNoProcesses(ctx)
 }
 
-// left names what is there of an instance, for a message.
-func left(p pg.Processes) string {
+// describeProcesses names what is there of an instance, for a message.
+func describeProcesses(p pg.Processes) string {
 	var parts []string
 	if p.Postmaster != 0 {
 		parts = append(parts, fmt.Sprintf("postmaster %d", p.Postmaster))

@@ -20,20 +20,20 @@ const killWait = 10 * time.Second
 
 func (sto *storageWatch) hungFile() file { return sto.dir.file(".hung") }
 
-// storageHung says that a monitor has failed for the storage, and that no server has run well here since.
-func (sto *storageWatch) storageHung() bool {
+// hasHung says that a monitor has failed for the storage, and that no server has run well here since.
+func (sto *storageWatch) hasHung() bool {
 	_, err := sto.host.Stat(sto.hungFile().path)
 	return err == nil
 }
 
-// storageHeard judges the storage of an instance that has answered. Only a primary has waiters.
-func (sto *storageWatch) storageHeard(ctx context.Context, status pg.Status) error {
+// judgeByStatus judges the storage of an instance that has answered. Only a primary has waiters.
+func (sto *storageWatch) judgeByStatus(ctx context.Context, status pg.Status) error {
 	return sto.judgeStorage(ctx, storageLook{Written: status.Current.LSN, Waiters: sto.db.WithSwitches(status.Waiters)})
 }
 
-// storageUnheard judges it by the processes alone: clients that hang soon take all connections. A server that merely refuses the
+// judgeByProcesses judges it by the processes alone: clients that hang soon take all connections. A server that merely refuses the
 // agent may be healthy beside one process that hangs, so there the WAL writer has to stand still, too.
-func (sto *storageWatch) storageUnheard(ctx context.Context, asked error, found pg.Processes) error {
+func (sto *storageWatch) judgeByProcesses(ctx context.Context, asked error, found pg.Processes) error {
 	if !sto.req.RolePromoted() || found.Postmaster == 0 {
 		return nil
 	}
@@ -56,7 +56,7 @@ func (sto *storageWatch) judgeStorage(ctx context.Context, look storageLook) err
 		_ = sto.hungFile().replace(s) // without it the shutdown takes its timeouts, and the node is fenced
 		why := reasonStorage.With(hangs.span, s.Waiters[0].PID)
 		why.Help = fmt.Sprintf("%s; then crm_resource --cleanup -r %s --node %s", repairStorage, shell.Word(sto.req.Instance), shell.Word(sto.req.Node()))
-		sto.status.trouble(ctx, ocf.Explain(why))
+		sto.status.showText(ctx, ocf.Explain(why))
 		return why
 	}
 	sto.hungFile().remove()
@@ -67,8 +67,8 @@ func (sto *storageWatch) judgeStorage(ctx context.Context, look storageLook) err
 	if v == stallEndured {
 		next = "no standby can take over"
 	}
-	sto.status.setStalled(election.StatusStorageHangs.Text(": the primary waits for its disk and writes no WAL; "+next) + ocf.HelpMark + repairStorage)
-	sto.status.trouble(ctx, "")
+	sto.status.setStorageWarning(election.StatusStorageHangs.Text(": the primary waits for its disk and writes no WAL; "+next) + ocf.HelpMark + repairStorage)
+	sto.status.showText(ctx, "")
 	return nil
 }
 
@@ -76,7 +76,7 @@ const repairStorage = "repair the storage (dmesg, multipath -ll), or thaw it (fs
 
 // isReplaceable says that the last monitors found a standby to promote, and that its election would need no vote of this node.
 func (sto *storageWatch) isReplaceable() bool {
-	m := sto.scores.lastScores()
+	m := sto.scores.last()
 	if m.nobodyFollowed(sto.req.Node()) {
 		return false
 	}
@@ -86,7 +86,7 @@ func (sto *storageWatch) isReplaceable() bool {
 
 // killedRemain returns what is left of a killed server while its storage still hangs. It does not run, and keeps another from starting.
 func (sto *storageWatch) killedRemain() (pg.Processes, bool) {
-	if !sto.storageHung() {
+	if !sto.hasHung() {
 		return pg.Processes{}, false
 	}
 	found, err := sto.db.Processes()
@@ -96,17 +96,17 @@ func (sto *storageWatch) killedRemain() (pg.Processes, bool) {
 // refuseHung is for a start.
 func (sto *storageWatch) refuseHung() error {
 	if found, remain := sto.killedRemain(); remain {
-		return reasonStorageStill.With(left(found))
+		return reasonStorageStill.With(describeProcesses(found))
 	}
 	sto.hungFile().remove()
 	return nil
 }
 
-// killHung ends the server as a crash would. Any shutdown would wait for the storage.
-func (sto *storageWatch) killHung(ctx context.Context) error {
+// kill ends the server as a crash would. Any shutdown would wait for the storage.
+func (sto *storageWatch) kill(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, killWait)
 	defer cancel()
-	err := poll(ctx, pollEvery, func() (bool, error) {
+	err := poll(ctx, pollInterval, func() (bool, error) {
 		found, err := sto.db.Processes()
 		switch {
 		case err != nil:
@@ -114,20 +114,20 @@ func (sto *storageWatch) killHung(ctx context.Context) error {
 		case !found.Running():
 			return true, nil
 		case sto.db.OnlyKilled(found):
-			sto.log.Warnf("PostgreSQL is killed, and these end only when its storage answers: %s", left(found))
+			sto.log.Warnf("PostgreSQL is killed, and these end only when its storage answers: %s", describeProcesses(found))
 			return true, nil
 		}
 		return false, sto.db.KillAll(found)
 	})
 	if err != nil {
-		return sto.server.notDown()
+		return sto.server.checkDown()
 	}
 	return nil
 }
 
 // demoteHung leaves no standby. If no stop follows, it fails, so that one does.
 func (a *agent) demoteHung(ctx context.Context) (ocf.ExitCode, error) {
-	err := sideBySide(func() { a.ballots.forgetEnd(ctx) }, func() error { return a.storage.killHung(ctx) })
+	err := sideBySide(func() { a.ballots.clearShutdownLSN(ctx) }, func() error { return a.storage.kill(ctx) })
 	switch {
 	case err != nil:
 		return refuse(err)
@@ -138,7 +138,7 @@ func (a *agent) demoteHung(ctx context.Context) (ocf.ExitCode, error) {
 }
 
 func (a *agent) stopHung(ctx context.Context) (ocf.ExitCode, error) {
-	if err := a.storage.killHung(ctx); err != nil {
+	if err := a.storage.kill(ctx); err != nil {
 		return refuse(err)
 	}
 	a.retire(ctx)

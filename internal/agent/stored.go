@@ -31,7 +31,7 @@ func (rec *recordKeeper) store(ctx context.Context, change func(election.Stored)
 	ctx, cancel := context.WithTimeout(ctx, storeWait)
 	defer cancel()
 	var last error
-	err = poll(ctx, pollEvery, func() (bool, error) {
+	err = poll(ctx, pollInterval, func() (bool, error) {
 		before := rec.stored()
 		after, last = change(before), nil
 		if from, to := recordfile.Encode(before), recordfile.Encode(after); (from != to || !rec.disk.IsCopied() && rec.req.Action == metadata.Start) && rec.req.Node() != "" { // a person's call changes nothing
@@ -60,8 +60,8 @@ func (rec *recordKeeper) storeOrWarn(ctx context.Context, change func(election.S
 	return s, err
 }
 
-// storeTrouble is the node's status while it cannot store the record, and gives no vote for that reason; otherwise it is empty.
-func (rec *recordKeeper) storeTrouble() string {
+// storeWarning is the node's status while it cannot store the record, and gives no vote for that reason; otherwise it is empty.
+func (rec *recordKeeper) storeWarning() string {
 	if why := rec.state.get().Unstored; why != "" && rec.keepsList() {
 		return "gives no vote" + ocf.HelpMark + "repair this: " + why
 	}

@@ -16,7 +16,7 @@ func whyWaiting(ctx context.Context, cluster system.Cluster, v election.Vacancy,
 	if len(n.Outcome.Awaits) == 0 || len(v.Record.Strangers(v.Members)) == 0 {
 		return usual
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	cib, err := cluster.CIB(ctx)
 	if err != nil {

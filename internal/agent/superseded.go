@@ -23,7 +23,7 @@ func (pm *primaryMonitor) refuseSuperseded(ctx context.Context, status pg.Status
 	}
 	wait, cancel := context.WithTimeout(ctx, supersededWait)
 	defer cancel()
-	record, err := pm.records.recordNow(wait)
+	record, err := pm.records.readIfChanged(wait)
 	if err != nil {
 		return nil //nolint:nilerr // the record is not written either without being read
 	}
@@ -34,12 +34,12 @@ func (pm *primaryMonitor) refuseSuperseded(ctx context.Context, status pg.Status
 	if !record.Replaces(self, h) {
 		return nil
 	}
-	err = sideBySide(func() { pm.scores.disqualify(ctx) }, func() error { return pm.db.Shutdown(ctx, pg.Immediate) })
+	err = sideBySide(func() { pm.scores.withdrawOwn(ctx) }, func() error { return pm.db.Shutdown(ctx, pg.Immediate) })
 	return reasonSuperseded.Because(err, record.Successor(), h.Timeline)
 }
 
-// supersededWait is a part of scoreWait: a monitor stays quick where the CIB does not answer.
-const supersededWait = scoreWait / 3
+// supersededWait is a part of monitorQueryTimeout: a monitor stays quick where the CIB does not answer.
+const supersededWait = monitorQueryTimeout / 3
 
 // errSuperseded keeps a replaced primary from writing the record.
 var errSuperseded = errors.New("the cluster's record names a later primary")
@@ -50,13 +50,13 @@ func (pm *primaryMonitor) settleTwoPrimaries(ctx context.Context) error {
 	if n := pm.req.Notify; len(n.Promoted) < 2 || !slices.Contains(n.Promoted, pm.req.Node()) {
 		return nil
 	}
-	defer pm.records.expireRecord() // the next monitor looks again
-	if err := pm.records.lookAtRecord(ctx); err != nil {
+	defer pm.records.expire() // the next monitor looks again
+	if err := pm.records.refresh(ctx); err != nil {
 		return err
 	}
 	wait, cancel := context.WithTimeout(ctx, roleWait)
 	defer cancel()
-	status, err := pm.server.ask(wait)
+	status, err := pm.server.status(wait)
 	if err != nil || status.InRecovery {
 		return nil //nolint:nilerr // its monitor tells
 	}
@@ -65,8 +65,8 @@ func (pm *primaryMonitor) settleTwoPrimaries(ctx context.Context) error {
 
 // oldPrimaryAnswers is the reason for which a standby may not connect: primary_conninfo leads to a primary on a timeline that the
 // cluster has left. silent says that no server was reached, so that this may be so a moment later.
-func (dv *divergenceJudge) oldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) (silent bool, reason error) {
-	ctx, cancel := context.WithTimeout(ctx, watchWait)
+func (dv *divergenceJudge) oldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) (silent bool, refusal error) {
+	ctx, cancel := context.WithTimeout(ctx, standbyQueryTimeout)
 	defer cancel()
 	s, err := dv.db.FirstServer(ctx)
 	if err == nil && s.Primary && record.HasLeft(s.Timeline, promoted...) {
@@ -81,7 +81,7 @@ func (dv *divergenceJudge) refuseOldPrimary(ctx context.Context, control pg.Cont
 	if dv.req.Node() == "" {
 		return nil
 	}
-	record, err := dv.records.recordSoon(ctx)
+	record, err := dv.records.readBriefly(ctx)
 	if err != nil {
 		record = dv.records.stored().Record
 	}
@@ -91,14 +91,14 @@ func (dv *divergenceJudge) refuseOldPrimary(ctx context.Context, control pg.Cont
 	}
 	_, reason := dv.oldPrimaryAnswers(ctx, record, promoted...)
 	if reason != nil {
-		dv.status.trouble(ctx, ocf.Explain(reason))
+		dv.status.showText(ctx, ocf.Explain(reason))
 	}
 	return reason
 }
 
 // mayMeetOldPrimary is for a halted WAL receiver: the cluster has left its timeline, and the old primary answers, or may.
 func (dv *divergenceJudge) mayMeetOldPrimary(ctx context.Context) (answers, may bool) {
-	record, err := dv.records.recordSoon(ctx)
+	record, err := dv.records.readBriefly(ctx)
 	if err != nil || record == nil {
 		return false, false
 	}
@@ -117,13 +117,13 @@ func (hd *receiverHold) haltOnLeftTimeline(ctx context.Context, record *election
 		return false
 	}
 	left, found := record.History.SwitchPoint(status.Receiver.Timeline)
-	if !found || *status.Receiver.End <= left || hd.note(promise{Given: hd.host.Now(), Diverged: true}) != nil {
+	if !found || *status.Receiver.End <= left || hd.note(haltedReceiver{Given: hd.host.Now(), Diverged: true}) != nil {
 		return false
 	}
 	_, err := hd.db.HaltReceiver(ctx)
 	hd.log.Warnf("this standby is sent WAL of timeline %d beyond %s, where the cluster has left it: its WAL receiver is halted", status.Receiver.Timeline, left)
 	if err != nil {
-		hd.promises().remove() // the next monitor tries again
+		hd.file().remove() // the next monitor tries again
 		hd.log.Infof("the WAL receiver goes on: %v", err)
 	}
 	return true

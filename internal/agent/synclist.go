@@ -67,7 +67,7 @@ type syncrepState struct {
 
 	Outranked bool `json:"outranked,omitempty"` // see outrankLostPrimary
 
-	// InTouch says that no other node can have been promoted that this one does not know of; see doubted.
+	// InTouch says that no other node can have been promoted that this one does not know of; see recordForElection.
 	InTouch bool `json:"inTouch,omitempty"`
 }
 
@@ -103,7 +103,7 @@ func (sy *listKeeper) nextRule(ctx context.Context, self string, status pg.Statu
 	if len(stopped) == 0 && m.ListSeen == seen && system.Within(sy.host, m.ListLooked, pause) {
 		return have, nil
 	}
-	c, err := sy.company(ctx, self, ready, have, stopped)
+	c, err := sy.standbySet(ctx, self, ready, have, stopped)
 	if err != nil {
 		return have, err
 	}
@@ -130,8 +130,8 @@ func nearlyThere(status pg.Status) (names []string) {
 	return names
 }
 
-// company asks Pacemaker who is there.
-func (sy *listKeeper) company(ctx context.Context, self string, ready []string, have election.Rule, stopped []string) (c election.Company, err error) {
+// standbySet asks Pacemaker who is there.
+func (sy *listKeeper) standbySet(ctx context.Context, self string, ready []string, have election.Rule, stopped []string) (c election.Company, err error) {
 	s, err := sy.crm.State(ctx)
 	if err != nil {
 		return c, err
@@ -231,7 +231,7 @@ func (sy *listKeeper) staysAsynchronous(ctx context.Context, status pg.Status, r
 
 // keepList brings the record and the setting up to date, in the order that loses nothing.
 func (sy *listKeeper) keepList(ctx context.Context, self string, status pg.Status, h wal.History, present *election.Record, stopped []string) error {
-	nodes := sy.scores.lastScores().Nodes
+	nodes := sy.scores.last().Nodes
 	have, err := sy.ruleOf(status.SynchronousStandbyNames, self, nodes, synchronous(status.Standbys))
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
@@ -250,11 +250,11 @@ func (sy *listKeeper) keepList(ctx context.Context, self string, status pg.Statu
 	record, changed := record.Keep(have, want, sy.heldSince(ctx, record, have), at)
 	if changed = changed || begins || record.Revision == 0; changed {
 		record.AloneSince = aloneSince(record, sy.host.Now())
-		if err := sy.records.writeRecord(ctx, present, &record, have.Loosens(want)); err != nil {
+		if err := sy.records.write(ctx, present, &record, have.Loosens(want)); err != nil {
 			return err
 		}
 	}
-	if err := sy.records.vouch(ctx, record); err != nil {
+	if err := sy.records.publishAsPrimary(ctx, record); err != nil {
 		return err
 	}
 	if have.Same(want) {
@@ -325,7 +325,7 @@ func (sy *listKeeper) makeLasting(ctx context.Context, proposed election.Record)
 		return err
 	}
 	again := proposed
-	return sy.records.writeRecord(ctx, &proposed, &again, false)
+	return sy.records.write(ctx, &proposed, &again, false)
 }
 
 // reignOf is the record of this primary's timeline, and whether it is a new one.
@@ -378,12 +378,12 @@ func (sy *listKeeper) managedList() managedSetting {
 	return managedSetting{name: listSetting, parameter: metadata.Sync, log: sy.log, last: field(sy.state, func(s *syncrepState) *managedValue { return &s.ListManaged })}
 }
 
-// watchList notices a list that somebody else has changed. A standby then sets its own again, as a primary does anyway.
-func (sy *listKeeper) watchList(status pg.Status) {
+// checkOverwritten notices a list that somebody else has changed. A standby then sets its own again, as a primary does anyway.
+func (sy *listKeeper) checkOverwritten(status pg.Status) {
 	switch {
 	case !sy.records.keepsList():
 		sy.state.update(func(m *syncrepState) { m.ListManaged = managedValue{} })
-	case sy.managedList().overwritten(status.SynchronousStandbyNames):
+	case sy.managedList().checkOverwritten(status.SynchronousStandbyNames):
 		sy.state.update(func(m *syncrepState) { m.ListReady = false })
 	}
 }
@@ -455,9 +455,9 @@ func (sy *listKeeper) afterStop(ctx context.Context) error {
 	if len(stopped) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, probeWait)
+	ctx, cancel := context.WithTimeout(ctx, probeQueryTimeout)
 	defer cancel()
-	status, err := sy.server.ask(ctx)
+	status, err := sy.server.status(ctx)
 	if err != nil || status.InRecovery {
 		return err
 	}
@@ -465,7 +465,7 @@ func (sy *listKeeper) afterStop(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	present, err := sy.records.recordNow(ctx)
+	present, err := sy.records.readIfChanged(ctx)
 	if err != nil {
 		return err
 	}
@@ -475,14 +475,14 @@ func (sy *listKeeper) afterStop(ctx context.Context) error {
 	return sy.keepList(ctx, self, status, history, present, stopped)
 }
 
-// prepareList is for a standby that streams: the setting that it would have as a primary waits for the others, and may be narrowed
+// prepareStandby is for a standby that streams: the setting that it would have as a primary waits for the others, and may be narrowed
 // then. It costs nothing after the first monitor.
-func (sy *listKeeper) prepareList(ctx context.Context, status pg.Status) {
+func (sy *listKeeper) prepareStandby(ctx context.Context, status pg.Status) {
 	m := sy.state.get()
 	if !sy.records.keepsList() || !sy.req.Recurring() || m.ListReady && m.ListWish == sy.conf.listWanted() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	if err := sy.makeListReady(ctx, status); err != nil {
 		sy.log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
@@ -514,9 +514,9 @@ func (sy *listKeeper) makeListReady(ctx context.Context, status pg.Status) error
 	return sy.crm.SetPrivate(ctx, self, sy.req.attribute(attrKeepsList), "yes")
 }
 
-// listForPromotion sees to it that a new primary does not begin alone: its first monitor finds out whether it may.
+// prepareForPromotion sees to it that a new primary does not begin alone: its first monitor finds out whether it may.
 // Only one that was alone before may stay so if its setting cannot be changed.
-func (sy *listKeeper) listForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
+func (sy *listKeeper) prepareForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
 	others := without(sy.req.Notify.Available, rule.Primary)
 	if !sy.records.keepsList() || !rule.IsAlone() || len(others) == 0 {
 		return nil
@@ -532,8 +532,8 @@ func (sy *listKeeper) listForPromotion(ctx context.Context, rule election.Rule, 
 	return nil
 }
 
-// noteTouch is for every monitor that finds a primary, or a standby that streams.
-func (sy *listKeeper) noteTouch() {
+// noteContact is for every monitor that finds a primary, or a standby that streams.
+func (sy *listKeeper) noteContact() {
 	if m := sy.state.get(); sy.records.keepsList() && sy.req.Recurring() && (!m.InTouch || m.Outranked) {
 		sy.state.update(func(m *syncrepState) { m.InTouch, m.Outranked = true, false })
 	}
@@ -546,14 +546,14 @@ func (rq *request) staysInTouch() bool {
 	return len(without(n.Promoted, self)) == 0 && len(without(n.Promote, self)) == 0
 }
 
-// doubted is the record for an election. Of two nodes, one that was stopped, or whose Pacemaker was, may have missed that the other one
+// recordForElection is the record for an election. Of two nodes, one that was stopped, or whose Pacemaker was, may have missed that the other one
 // was promoted, or went on alone, and is lost by now; with Pacemaker stopped and Corosync not, it has a quorum all the same. Where there
 // are more nodes, a majority of them has the record.
-func (sy *listKeeper) doubted(ctx context.Context, self string, record *election.Record) *election.Record {
+func (sy *listKeeper) recordForElection(ctx context.Context, self string, record *election.Record) *election.Record {
 	if !sy.conf.mayPrefer() || sy.state.get().InTouch || !record.Synchronous() {
 		return record
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	cib, err := sy.crm.CIB(ctx)
 	if err == nil && len(cib.NodeNames) > 2 {
@@ -575,8 +575,8 @@ func (s syncrepState) keptByStop(inTouch bool) syncrepState {
 	return syncrepState{InTouch: s.InTouch && inTouch}
 }
 
-// republishList makes the next monitor prepare the list again, after Pacemaker has been down on this node.
-func (sy *listKeeper) republishList() {
+// republish makes the next monitor prepare the list again, after Pacemaker has been down on this node.
+func (sy *listKeeper) republish() {
 	sy.state.update(func(m *syncrepState) { m.ListReady, m.InTouch = false, false })
 }
 

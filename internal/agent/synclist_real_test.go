@@ -30,10 +30,10 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	cluster.state = threeNodes(func(s *crm.State) { off(s, false, "c") })
 	monitor := func(streams ...string) error {
 		t.Helper()
-		status, err := a.server.ask(t.Context())
+		status, err := a.server.status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, streams...)
-		a.remember(func(m *memory) { m.ListLooked = time.Time{} })
+		a.remember(func(m *actionState) { m.ListLooked = time.Time{} })
 		return a.list.keepRecord(t.Context(), "b", status, history)
 	}
 	rules := func() []election.Rule {
@@ -48,7 +48,7 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	require.NoError(t, monitor())
 	assert.Equal(t, `ANY 1 (a, b)`, setting(), "a is not fenced yet")
 	cluster.state = threeNodes(func(s *crm.State) { off(s, false, "a"); stoppedOn(s, "c") })
-	a.remember(func(m *memory) { m.ListStopped = map[string]time.Time{"c": time.Now().Add(-time.Minute)} })
+	a.remember(func(m *actionState) { m.ListStopped = map[string]time.Time{"c": time.Now().Add(-time.Minute)} })
 	cluster.behind = "c"
 	require.NoError(t, monitor())
 	assert.NotEmpty(t, setting(), "c has an older agent, which goes by its CIB")
@@ -72,7 +72,7 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	assert.True(t, rules()[0].IsAlone(), "it is not known yet that a has what was acknowledged alone")
 	require.NoError(t, monitor("a"))
 	assert.True(t, rules()[0].IsAlone())
-	require.Eventually(t, func() bool { return monitor("a") == nil && !rules()[0].IsAlone() }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { return monitor("a") == nil && !rules()[0].IsAlone() }, time.Minute, pollInterval)
 	assert.Equal(t, []election.Rule{{Primary: "b", Need: 1, Of: []string{"a"}}}, rules())
 	assert.NotContains(t, cluster.property, "alone=")
 }
@@ -90,10 +90,10 @@ func alonePrimary(t *testing.T, settings string) (a realInstance, monitor func()
 	require.NoError(t, err)
 	monitorOf := func(streams ...string) {
 		t.Helper()
-		status, err := a.server.ask(t.Context())
+		status, err := a.server.status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, streams...)
-		a.remember(func(m *memory) { m.ListLooked = time.Time{} })
+		a.remember(func(m *actionState) { m.ListLooked = time.Time{} })
 		require.NoError(t, a.list.keepRecord(t.Context(), "b", status, history))
 	}
 	alone = func() bool {
@@ -103,7 +103,7 @@ func alonePrimary(t *testing.T, settings string) (a realInstance, monitor func()
 	}
 	cluster.state = threeNodes(func(s *crm.State) { off(s, false, "a"); off(s, false, "c") })
 	cluster.quorum.Flags = []string{crm.FlagWaitForAll}
-	require.Eventually(t, func() bool { monitorOf(); return a.remembered().RuleHeldAt != 0 }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { monitorOf(); return a.remembered().RuleHeldAt != 0 }, time.Minute, pollInterval)
 	require.True(t, alone())
 	cluster.state = threeNodes(func(s *crm.State) { off(s, false, "c") })
 	a.keepMemory()
@@ -118,9 +118,9 @@ func TestRealListWasChangedByAMonitorThatWasKilled(t *testing.T) {
 	a.killed() // it was killed
 	monitor()
 	assert.True(t, alone(), "what was acknowledged since the last monitor may be here only")
-	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollInterval)
 
-	a.rememberNow(func(m *memory) { m.ListChanging = true }) // killed when the file was written, and before the reload
+	a.rememberNow(func(m *actionState) { m.ListChanging = true }) // killed when the file was written, and before the reload
 	a.sql(t, "ALTER SYSTEM SET synchronous_standby_names = ''")
 	monitor()
 	a.sql(t, "SELECT pg_reload_conf()")
@@ -143,7 +143,7 @@ func (a realInstance) checkpointerWaitsFor(t *testing.T) string {
 // So they do as long as it gets no processor.
 func TestRealCommitsPassUntilTheCheckpointerRuns(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "")
-	require.Eventually(t, func() bool { return a.checkpointerWaitsFor(t) == "CheckpointerMain" }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { return a.checkpointerWaitsFor(t) == "CheckpointerMain" }, time.Minute, pollInterval)
 	pid := a.checkpointer(t)
 	require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
 	goOn := func() { _ = syscall.Kill(pid, syscall.SIGCONT) }
@@ -156,7 +156,7 @@ func TestRealCommitsPassUntilTheCheckpointerRuns(t *testing.T) {
 	monitor()
 	assert.True(t, alone())
 	goOn()
-	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollInterval)
 }
 
 // As long as the checkpointer is busy, commits pass by the older setting.
@@ -191,7 +191,7 @@ func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
 				return waitsForDisk()
 			}
 		}
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 
 	monitor()
 	require.Equal(t, `ANY 1 ("a")`, a.sql(t, "SHOW synchronous_standby_names"))
@@ -200,7 +200,7 @@ func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
 	monitor()
 	assert.True(t, alone())
 	goOn()
-	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollInterval)
 }
 
 // start_opts outweighs what the agent changes: it finds that out once, and leaves the setting and the record as they are.
@@ -214,9 +214,9 @@ func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
 	cluster := a.crm.(*fakeCluster)
 	cluster.state = threeNodes(func(*crm.State) {})
 	a.req.Request, a.conf.Sync = recurringMonitor(), metadata.SyncStrict
-	status, err := a.server.ask(t.Context())
+	status, err := a.server.status(t.Context())
 	require.NoError(t, err)
-	a.list.prepareList(t.Context(), status)
+	a.list.prepareStandby(t.Context(), status)
 	assert.True(t, a.remembered().ListReady, "a standby does not try again")
 	assert.Equal(t, "yes", cluster.private["b keeps-list-pgsqld"])
 
@@ -228,10 +228,10 @@ func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
 	require.NoError(t, err)
 	tries := 0
 	for range 4 {
-		status, err := a.server.ask(t.Context())
+		status, err := a.server.status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, "a", "c")
-		a.remember(func(m *memory) { m.ListLooked = time.Time{} })
+		a.remember(func(m *actionState) { m.ListLooked = time.Time{} })
 		if a.list.keepRecord(t.Context(), "b", status, history) != nil {
 			tries++
 		}
@@ -273,7 +273,7 @@ func TestRealMistypedWishKeepsNoPrimaryAlone(t *testing.T) {
 // it enough that it was cut off, or is being restarted.
 func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "")
-	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollInterval)
 	cluster := a.crm.(*fakeCluster)
 	before := a.records.stored().Record.Version()
 	history, err := a.server.history(2)
@@ -281,10 +281,10 @@ func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 	setting := func(told string, change func(*crm.State)) string {
 		t.Helper()
 		cluster.state, cluster.private["a stored-pgsqld"], cluster.private["c keeps-list-pgsqld"] = threeNodes(change), told, "yes"
-		status, err := a.server.ask(t.Context())
+		status, err := a.server.status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, "a", "c")
-		a.remember(func(m *memory) { m.ListLooked = time.Time{} })
+		a.remember(func(m *actionState) { m.ListLooked = time.Time{} })
 		require.NoError(t, a.list.keepRecord(t.Context(), "b", status, history))
 		return a.sql(t, "SHOW synchronous_standby_names")
 	}

@@ -151,7 +151,7 @@ func TestReplicationStaysAsynchronousUntilAllAgentsKnowTheParameter(t *testing.T
 	cluster.state = threeNodes(func(*crm.State) {})
 	a.req.Request, a.conf.Sync, a.conf.Host = promotedMonitor(), metadata.SyncStrict, t.TempDir()
 	a.useInstance()
-	a.remember(func(m *memory) { m.Nodes = []string{"a", "b", "c"} })
+	a.remember(func(m *actionState) { m.Nodes = []string{"a", "b", "c"} })
 	status := pg.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c")}
 	record := func() *election.Record {
 		_ = a.list.keepRecord(t.Context(), "b", status, wal.History{Timeline: 1}) // there is no server whose list could be changed
@@ -171,7 +171,7 @@ func TestAWrongValueOfSyncChangesNothing(t *testing.T) {
 		cluster.state = threeNodes(func(*crm.State) {})
 		a.req.Request, a.conf.Host = promotedMonitor(), t.TempDir()
 		a.useInstance()
-		a.remember(func(m *memory) { m.Nodes = []string{"a", "b", "c"} })
+		a.remember(func(m *actionState) { m.Nodes = []string{"a", "b", "c"} })
 		status := pg.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c"), SynchronousStandbyNames: setting}
 		require.NoError(t, a.list.keepRecord(t.Context(), "b", status, wal.History{Timeline: 1}))
 		before := a.records.stored().Record.Sync
@@ -189,14 +189,16 @@ func TestAWrongValueOfSyncChangesNothing(t *testing.T) {
 // Of two nodes, one that was stopped and has heard of no primary since asks for the other's vote.
 func TestWhoMayHaveMissedAPrimaryDoubtsTheRecord(t *testing.T) {
 	record := (*election.Record)(nil).Promoted("a", wal.History{Timeline: 1}, election.Rule{Need: 1, Of: []string{"b"}})
-	settled := func(a *agent) bool { return a.list.doubted(t.Context(), "b", &record).SettledBy([]string{"b"}) }
+	settled := func(a *agent) bool {
+		return a.list.recordForElection(t.Context(), "b", &record).SettledBy([]string{"b"})
+	}
 	a, cluster := newTestAgent(nil)
 	cluster.cib.NodeNames = []string{"a", "b"}
 	assert.True(t, settled(a), "without the parameter")
 	a.conf.Sync = metadata.SyncPrefer
 	assert.False(t, settled(a))
 	a.req.Request = promotedMonitor()
-	a.list.noteTouch()
+	a.list.noteContact()
 	assert.True(t, settled(a))
 
 	a.req.Notify.Promoted = []string{"b"}

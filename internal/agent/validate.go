@@ -20,9 +20,9 @@ func (a *agent) validate(ctx context.Context) (ocf.ExitCode, error) {
 	if len(a.conf.ignored) > 0 && len(a.conf.problems) == 0 {
 		return refuse(a.conf.ignored[0])
 	}
-	err := a.validator.validateAll(ctx)
+	err := a.validator.checkAll(ctx)
 	if err == nil {
-		err = a.req.orLate(a.validator.checkControl(ctx))
+		err = a.req.softenIfLate(a.validator.checkControl(ctx))
 	}
 	if err != nil {
 		return refuse(err)
@@ -30,26 +30,26 @@ func (a *agent) validate(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, nil
 }
 
-// validateAll is what start checks as well.
-func (va *configValidator) validateAll(ctx context.Context) error {
+// checkAll is what start checks as well.
+func (va *configValidator) checkAll(ctx context.Context) error {
 	for _, problem := range va.conf.problems {
-		return va.req.orLate(problem)
+		return va.req.softenIfLate(problem)
 	}
 	for _, check := range []func(context.Context) error{
 		va.checkMeta, va.checkFeatureSet, va.checkTools, va.checkRejoin, va.checkData, va.checkInstalled, va.checkTemplate,
 		va.checkPidFile, va.checkStandby, va.checkSettings,
 	} {
 		if err := check(ctx); err != nil {
-			return va.req.orLate(err)
+			return va.req.softenIfLate(err)
 		}
 	}
 	return nil
 }
 
-// orLate takes a refusal back that comes from the end of the action's time, or from a
+// softenIfLate takes a refusal back that comes from the end of the action's time, or from a
 // program that did not come to its end for another reason: what could not be found out is
 // no reason to ban the node.
-func (rq *request) orLate(err error) error {
+func (rq *request) softenIfLate(err error) error {
 	var refused *ocf.Error
 	switch {
 	case !errors.As(err, &refused):

@@ -6,15 +6,15 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// tellVersion tells the other nodes which version of this program runs here, once after
+// publishVersion tells the other nodes which version of this program runs here, once after
 // Pacemaker's start and after an upgrade: `pgsqlms check` on any of them compares. The attribute is
 // private, so that no transition comes of it. It is the monitors' business, as nothing waits
 // for those, and they remember what was told.
-func (ns *statusReporter) tellVersion(ctx context.Context) {
+func (ns *statusReporter) publishVersion(ctx context.Context) {
 	if !ns.req.Recurring() || ns.state.get().Version == ns.program {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	self, err := ns.req.nodeName(ctx)
 	if err == nil {
@@ -27,14 +27,14 @@ func (ns *statusReporter) tellVersion(ctx context.Context) {
 	ns.state.update(func(m *nodestatusState) { m.Version = ns.program })
 }
 
-// tellAgain has the next monitor tell the version, and the next start: the attributes go with the node's
+// resetPublished has the next monitor tell the version, and the next start: the attributes go with the node's
 // Pacemaker, and a probe follows each start of that, also while PostgreSQL runs on under
 // maintenance mode.
-func (a *agent) tellAgain() {
+func (a *agent) resetPublished() {
 	a.status.republishVersion()
-	a.restarts.republishNextStart()
+	a.restarts.republish()
 	a.records.republishStored()
-	a.list.republishList()
+	a.list.republish()
 }
 
 // republishVersion makes the next monitor publish the version again.

@@ -20,9 +20,9 @@ func TestTheVersionIsTold(t *testing.T) {
 		a.program = version
 		a.wire()
 		if !a.req.Recurring() {
-			a.tellAgain()
+			a.resetPublished()
 		}
-		a.status.tellVersion(t.Context())
+		a.status.publishVersion(t.Context())
 	}
 	by := func(interval string) {
 		a.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{

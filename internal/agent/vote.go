@@ -22,13 +22,13 @@ func (bl *ballotBox) ownVote(ctx context.Context, self string) (election.Vote, *
 	var s pg.Standing
 	err := sideBySide(
 		func() {
-			wait, cancel := context.WithTimeout(ctx, attributeWait)
+			wait, cancel := context.WithTimeout(ctx, attrdTimeout)
 			defer cancel()
-			if record, recordErr = bl.records.record(wait); recordErr == nil {
+			if record, recordErr = bl.records.read(wait); recordErr == nil {
 				knowledge, recordErr = bl.records.storeVote(ctx, record, bl.votesFor()...)
 			}
 		},
-		func() (err error) { s, err = bl.server.standing(ctx); return err })
+		func() (err error) { s, err = bl.server.walPosition(ctx); return err })
 	var v election.Vote
 	switch {
 	case recordErr != nil:
@@ -38,7 +38,7 @@ func (bl *ballotBox) ownVote(ctx context.Context, self string) (election.Vote, *
 	case err != nil:
 		return election.Vote{}, nil, fmt.Errorf("the instance in %s: %w", bl.conf.DataDir, err)
 	case !s.Whole():
-		return election.Vote{}, nil, fmt.Errorf("%w: it has replayed it up to %s", errReplaying, shown(s.Replayed))
+		return election.Vote{}, nil, fmt.Errorf("%w: it has replayed it up to %s", errReplaying, formatPosition(s.Replayed))
 	default:
 		v, err = bl.voteOf(self, s)
 	}
@@ -54,10 +54,10 @@ func (bl *ballotBox) votesFor() []string {
 	return nil
 }
 
-// standing is what the instance says that it holds, or what its files say where it gives no
+// walPosition is what the instance says that it holds, or what its files say where it gives no
 // answer: its socket may be gone, its role, or the way in that pg_hba.conf left. Nothing is
 // received meanwhile, for the WAL receiver is halted.
-func (srv *serverControl) standing(ctx context.Context) (pg.Standing, error) {
+func (srv *serverControl) walPosition(ctx context.Context) (pg.Standing, error) {
 	s, err := srv.db.Standing(ctx)
 	if err == nil || pg.IsStartingUp(err) {
 		return s, err
@@ -81,8 +81,8 @@ const ownVotePart = 0.5
 // five times what one question to the cluster may take. ownVoteEvery is the pause between
 // two attempts.
 const (
-	ownVotePatience = 5 * attributeWait
-	ownVoteEvery    = connectEvery
+	ownVotePatience = 5 * attrdTimeout
+	ownVoteEvery    = connectInterval
 )
 
 // awaitOwnVote waits for an instance that still replays what it found at its start, and
@@ -90,7 +90,7 @@ const (
 // all nodes away, which one slow process is no reason for. A record that is not to be
 // understood does not pass.
 func (vt *electionVoter) awaitOwnVote(ctx context.Context, self string) (v election.Vote, r *election.Record, err error) {
-	if err := vt.receiver.keepReceiverHalted(ctx); err != nil {
+	if err := vt.receiver.renew(ctx); err != nil {
 		return v, r, err
 	}
 	wait, cancel := part(ctx, ownVotePart)
@@ -138,12 +138,12 @@ func (bl *ballotBox) voteOf(self string, s pg.Standing) (election.Vote, error) {
 // publishVote writes what PAF has no room for first: who sees the vote can then see
 // the ballot too.
 func (bl *ballotBox) publishVote(ctx context.Context, v election.Vote) error {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	if v.Replays {
-		bl.log.Infof("this node still replays its WAL, which ends before %s, and cannot be promoted yet", shown(v.Position))
+		bl.log.Infof("this node still replays its WAL, which ends before %s, and cannot be promoted yet", formatPosition(v.Position))
 	} else {
-		bl.log.Infof("this node votes: WAL up to %s", shown(v.Position))
+		bl.log.Infof("this node votes: WAL up to %s", formatPosition(v.Position))
 	}
 	bl.journal.holds(v.Position)
 	if err := bl.crm.SetPrivate(ctx, v.Node, bl.req.attribute(attrBallot), v.Ballot()); err != nil {
@@ -156,13 +156,13 @@ func (bl *ballotBox) publishVote(ctx context.Context, v election.Vote) error {
 // votes waits for the votes of others. A node that has given none counts as absent; an
 // attribute manager that cannot be asked is an error.
 func (bl *ballotBox) votes(ctx context.Context, others []string) ([]election.Vote, error) {
-	wait, cancel := context.WithTimeout(ctx, attributeWait)
+	wait, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	var found map[string]election.Vote
 	var missing map[string]error
 	asked := errNoAnswer
-	last := time.Now().Add(attributeWait * 3 / 4) // by when the votes that there are have to do
-	_ = poll(wait, attributeEvery, func() (bool, error) {
+	last := time.Now().Add(attrdTimeout * 3 / 4) // by when the votes that there are have to do
+	_ = poll(wait, attrdPollInterval, func() (bool, error) {
 		f, m, err := bl.votesOf(wait, others, time.Now().Before(last))
 		if err == nil {
 			found, missing, asked = f, m, nil
@@ -172,24 +172,24 @@ func (bl *ballotBox) votes(ctx context.Context, others []string) ([]election.Vot
 		return asked == nil && len(missing) == 0, nil
 	})
 	if errors.Is(asked, errNoAnswer) {
-		asked = fmt.Errorf("%w within %s", asked, attributeWait)
+		asked = fmt.Errorf("%w within %s", asked, attrdTimeout)
 	}
 	if asked != nil {
 		return nil, asked
 	}
 	for _, node := range others {
 		if why, ok := missing[node]; ok {
-			bl.log.Warnf("%s counts as absent: %v within %s", node, why, attributeWait)
+			bl.log.Warnf("%s counts as absent: %v within %s", node, why, attrdTimeout)
 			continue
 		}
-		bl.log.Infof("vote of %s: WAL up to %s", node, shown(found[node].Position))
+		bl.log.Infof("vote of %s: WAL up to %s", node, formatPosition(found[node].Position))
 	}
 	return inOrder(others, found), nil
 }
 
 // presentVotes are the votes that stand at this moment.
 func (bl *ballotBox) presentVotes(ctx context.Context, nodes []string) ([]election.Vote, error) {
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	found, _, err := bl.votesOf(ctx, nodes, false)
 	return inOrder(nodes, found), err
@@ -201,7 +201,7 @@ func (bl *ballotBox) presentTimelines(ctx context.Context, nodes []string) (vote
 	if len(nodes) == 0 {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	positions, err := bl.crm.PrivateOfAll(ctx, bl.req.attribute(attrVote))
 	for _, node := range nodes {

@@ -26,7 +26,7 @@ func TestBallotOfAnotherVoteDoesNotCount(t *testing.T) {
 		a, cluster := newTestAgent(map[string]string{
 			"c ballot-pgsqld": "serial=0 timeline=2 lsn=0/100", "c lsn_location-pgsqld": "2#501",
 		})
-		time.AfterFunc(5*attributeEvery, func() {
+		time.AfterFunc(5*attrdPollInterval, func() {
 			_ = cluster.SetPrivate(context.Background(), "c", "ballot-pgsqld", "serial=0 timeline=2 lsn=0/1F5")
 		})
 		assert.ErrorContains(t, decide(a, failover), "c holds more WAL")
@@ -55,14 +55,14 @@ func TestSwitchoverFromPAFThatHoldsMore(t *testing.T) {
 func TestPromiseOfALaterVote(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	require.NoError(t, a.receiver.note(promise{Given: time.Now()}))
-	first, bound := a.receiver.promised()
+	require.NoError(t, a.receiver.note(haltedReceiver{Given: time.Now()}))
+	first, bound := a.receiver.current()
 	require.True(t, bound)
 	require.True(t, a.receiver.stands(first))
-	require.NoError(t, a.receiver.note(promise{Given: time.Now().Add(time.Second)}))
+	require.NoError(t, a.receiver.note(haltedReceiver{Given: time.Now().Add(time.Second)}))
 	require.False(t, a.receiver.stands(first))
-	a.receiver.endInVain(first)
-	_, bound = a.receiver.promised()
+	a.receiver.expire(first)
+	_, bound = a.receiver.current()
 	require.True(t, bound)
 }
 
@@ -72,7 +72,7 @@ func TestNothingIsHaltedWithoutAPromise(t *testing.T) {
 	blocked := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(blocked, nil, 0o600))
 	a.useRunDir(blocked)
-	require.NoError(t, a.receiver.haltReceiverForVote(t.Context())) // without an instance to look for a receiver in
+	require.NoError(t, a.receiver.haltForVote(t.Context())) // without an instance to look for a receiver in
 }
 
 // A monitor wakes what was halted for a vote and forgotten, also where the instance gives no answer.
@@ -80,9 +80,9 @@ func TestAMonitorEndsAForgottenPromise(t *testing.T) {
 	a, _ := agentWithoutServer(t)
 	a.req.Request = monitorOf("Unpromoted", "3.16.1")
 	for age, bound := range map[time.Duration]bool{0: true, time.Minute: false} {
-		require.NoError(t, a.receiver.note(promise{Given: time.Now().Add(-age)}))
+		require.NoError(t, a.receiver.note(haltedReceiver{Given: time.Now().Add(-age)}))
 		_, _ = a.monitor(t.Context())
-		_, still := a.receiver.promised()
+		_, still := a.receiver.current()
 		require.Equal(t, bound, still, age)
 	}
 }
@@ -102,7 +102,7 @@ func TestWhoCannotVoteStaysHalted(t *testing.T) {
 	a.req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}
 	cluster.failing = errors.New("busy")
 	require.ErrorContains(t, a.voter.beforePromote(t.Context()), "this node cannot vote")
-	_, bound := a.receiver.promised()
+	_, bound := a.receiver.current()
 	require.True(t, bound)
 }
 
@@ -130,10 +130,10 @@ func TestAPromiseLastsAsLongAsThePromotion(t *testing.T) {
 			cluster.property = "serial=4 timeline=2 node=a sync=a:0" + c.next
 			c.is.Resource, c.is.Node = "pgsqld", "c"
 			cluster.state.Instances = []crm.Instance{c.is}
-			require.NoError(t, a.receiver.note(promise{Given: time.Now().Add(-promiseWait), Renewed: c.renewed}))
-			given, _ := a.receiver.promised()
-			a.receiver.endInVain(given)
-			now, bound := a.receiver.promised()
+			require.NoError(t, a.receiver.note(haltedReceiver{Given: time.Now().Add(-holdTimeout), Renewed: c.renewed}))
+			given, _ := a.receiver.current()
+			a.receiver.expire(given)
+			now, bound := a.receiver.current()
 			require.Equal(t, c.lasts, bound)
 			require.Equal(t, c.lasts, now.Given.After(given.Given))
 			require.Equal(t, c.lasts, len(cluster.private) > 0, "the vote")
@@ -160,7 +160,7 @@ func TestVoteForTheLastPrimaryHaltsNothing(t *testing.T) {
 			"OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_notify_type=pre", "OCF_RESKEY_CRM_meta_notify_operation=promote",
 			"OCF_RESKEY_CRM_meta_notify_active_uname=b c", "OCF_RESKEY_CRM_meta_notify_promote_uname=c",
 		}, time.Now())
-		a.remember(func(m *memory) {
+		a.remember(func(m *actionState) {
 			m.Record = "serial=1 timeline=2 from=1@0/1742110 sync=c:0 node=" + last
 		})
 		require.Equal(t, !halts, a.receiver.candidateWasLast(), last)
@@ -181,11 +181,11 @@ func TestSwitchoverAsksForTimelinesOnly(t *testing.T) {
 // Two partitions have met again, each with a primary and a record of its own.
 func TestThePrimaryThatStaysLooksAtTheRecord(t *testing.T) {
 	a, cluster := agentWithoutServer(t)
-	a.remember(func(m *memory) { m.Record, m.Recorded = "serial=7 timeline=1 node=b", time.Now() })
+	a.remember(func(m *actionState) { m.Record, m.Recorded = "serial=7 timeline=1 node=b", time.Now() })
 	cluster.property = "serial=7 timeline=1 node=c"
 	a.req.Notify = ocf.Notification{Active: []string{"b", "c"}, Promoted: []string{"b", "c"}, Demote: []string{"c"}}
 	require.NoError(t, a.primary.settleTwoPrimaries(t.Context()))
-	record, err := a.records.recordNow(t.Context())
+	record, err := a.records.readIfChanged(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, "c", record.Node)
 }
@@ -193,20 +193,20 @@ func TestThePrimaryThatStaysLooksAtTheRecord(t *testing.T) {
 // Until the virtual IP is there the question would be waited out, and Pacemaker starts the address after this monitor only.
 func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
 	for name, c := range map[string]struct {
-		promise promise
+		promise haltedReceiver
 		asks    bool
 	}{
-		"just voted":            {promise{Given: time.Now()}, false},
-		"no primary has come":   {promise{Given: time.Now().Add(-promiseFresh)}, true},
-		"a long promotion":      {promise{Given: time.Now(), Renewed: 1}, true},
-		"it cannot be followed": {promise{Given: time.Now(), Diverged: true}, true},
+		"just voted":            {haltedReceiver{Given: time.Now()}, false},
+		"no primary has come":   {haltedReceiver{Given: time.Now().Add(-promiseFresh)}, true},
+		"a long promotion":      {haltedReceiver{Given: time.Now(), Renewed: 1}, true},
+		"it cannot be followed": {haltedReceiver{Given: time.Now(), Diverged: true}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, cluster := agentWithoutServer(t)
 			a.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
 				"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=2000"}, time.Now())
 			cluster.scores["c"] = election.ScoreBest
-			a.remember(func(m *memory) { m.NotStreaming = true })
+			a.remember(func(m *actionState) { m.NotStreaming = true })
 			require.NoError(t, a.receiver.note(c.promise))
 			require.NoError(t, a.standby.watch(t.Context(), pg.Status{InRecovery: true}))
 			assert.Equal(t, c.asks, a.remembered().PrimaryUnreachableCount > 0)

@@ -5,9 +5,9 @@ import (
 	"time"
 )
 
-// pollEvery is how long the agent sleeps between two looks at something that costs
+// pollInterval is how long the agent sleeps between two looks at something that costs
 // no process and no connection to look at.
-const pollEvery = 10 * time.Millisecond
+const pollInterval = 10 * time.Millisecond
 
 // poll calls done until it says true or fails, or ctx ends; it then returns ctx's
 // error. It looks once more after the end, so that a slow last look still counts.

@@ -24,8 +24,8 @@ const (
 	recoveredAfter = 15 * time.Second
 )
 
-// watchPostmaster sees to it that one process watches the postmaster.
-func (cl *deathClaim) watchPostmaster(ctx context.Context) {
+// ensureWatcher sees to it that one process watches the postmaster.
+func (cl *deathClaim) ensureWatcher(ctx context.Context) {
 	if cl.req.Node() == "" { // a person runs the action, and Pacemaker may know nothing of the instance
 		return
 	}
@@ -69,8 +69,8 @@ func (cl *deathClaim) isReported() bool {
 	return err == nil && missing == nil && string(by) == byWatcher && system.Within(cl.host, info.Modified, reportedFor)
 }
 
-// watchTillEnd is the watcher. Nothing bounds its wait but the postmaster's life.
-func (cr *crashHandler) watchTillEnd(ctx context.Context) ocf.ExitCode {
+// watch is the watcher. Nothing bounds its wait but the postmaster's life.
+func (cr *crashHandler) watch(ctx context.Context) ocf.ExitCode {
 	lock, err := cr.claim.lockWatch()
 	if err != nil {
 		return ocf.Success // another one came first
@@ -216,7 +216,7 @@ func (cr *crashHandler) countRestart(crash past.Crash) {
 	defer cr.log.Rest() // the watcher may wait for months
 	time.Sleep(countPause)
 	cr.countCrash(context.Background())
-	err := cr.host.Note(past.RecentPath(cr.dir.dirName(), cr.req.Instance), crash.Entry())
+	err := cr.host.Note(past.RecentPath(cr.dir.name(), cr.req.Instance), crash.Entry())
 	if err = errors.Join(err, noteCrash(cr.crm, cr.req.Instance, crash)); err != nil {
 		cr.log.Infof("history and explain may not know on every node that the postmaster was killed: %v", err)
 	}

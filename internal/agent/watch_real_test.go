@@ -176,12 +176,12 @@ func TestRealAMonitorLeavesADeathToTheWatcher(t *testing.T) {
 	defer watcher.Close()
 	claimed := make(chan error, 1)
 	time.AfterFunc(claimWait/10, func() { claimed <- errors.Join(a.claim.claimRestart(), os.Truncate(a.claim.deathFile(), 0)) })
-	_, _, err = a.server.findServer(t.Context())
+	_, _, err = a.server.findProcesses(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, <-claimed)
 
 	require.NoError(t, os.Remove(a.claim.deathFile()))
-	_, _, err = a.server.findServer(t.Context())
+	_, _, err = a.server.findProcesses(t.Context())
 	require.NoError(t, err)
 	require.ErrorIs(t, a.claim.claimRestart(), fs.ErrExist, "a watcher that hangs has lost its turn")
 }
@@ -252,7 +252,7 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		}
 		_, err = a.db.Launch(t.Context())
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { return a.db.PostmasterStatus() == pg.StatusReady }, time.Minute, pollEvery)
+		require.Eventually(t, func() bool { return a.db.PostmasterStatus() == pg.StatusReady }, time.Minute, pollInterval)
 	}
 }
 
@@ -261,7 +261,7 @@ func TestRealNoRestartWithOldParameters(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.promoted(t)
 	a.down(t, pg.Kill)
-	a.rememberNow(func(m *memory) { m.StartsWith = a.crashes.startsWith() })
+	a.rememberNow(func(m *actionState) { m.StartsWith = a.crashes.startsWith() })
 	require.Equal(t, inPlace, a.crashes.quickestWay(t.Context(), crm.State{}))
 	a.conf.StartOpts = "-c work_mem=8MB"
 	require.Equal(t, byPacemaker, a.crashes.quickestWay(t.Context(), crm.State{}))
@@ -303,7 +303,7 @@ func TestRealDeathWithoutRoomForAClaim(t *testing.T) {
 	}
 	require.ErrorIs(t, a.claim.claimRestart(), errForbidden)
 	require.NoError(t, lock.Close())
-	a.claim.watchPostmaster(t.Context())
+	a.claim.ensureWatcher(t.Context())
 	require.NoError(t, a.claim.claimRestart(), "the next watcher may")
 	require.ErrorIs(t, a.claim.claimRestart(), fs.ErrExist)
 }
@@ -326,7 +326,7 @@ func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.promoted(t)
 	a.conf.SyncGuard, a.conf.AfterCrash = true, metadata.AfterCrashFailover
-	a.rememberNow(func(m *memory) { *m = followedByTwo() })
+	a.rememberNow(func(m *actionState) { *m = followedByTwo() })
 	cluster := &takingOver{fakeCluster: a.crm.(*fakeCluster), then: promotedOn("a")}
 	a.crm, cluster.private = cluster, withoutPAF()
 	a.wire()
@@ -361,7 +361,7 @@ func TestRealAPromotionSeesToAWatcher(t *testing.T) {
 	code, err := a.promote(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ocf.Success, code)
-	require.Eventually(t, func() bool { _, err := os.Stat(program + "." + string(watchAction)); return err == nil }, time.Minute, pollEvery)
+	require.Eventually(t, func() bool { _, err := os.Stat(program + "." + string(watchAction)); return err == nil }, time.Minute, pollInterval)
 }
 
 func TestRealARefusedPromotionPutsTheCountRight(t *testing.T) {

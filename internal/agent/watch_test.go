@@ -88,5 +88,5 @@ func TestAWatcherOfAnotherProgramIsToldByItsAge(t *testing.T) {
 	require.False(t, a.host.InstalledSince(a.claim.watchLock()))
 	require.Eventually(t, func() bool { // times of files go in steps
 		return os.Chmod(program, 0o700) == nil && a.host.InstalledSince(a.claim.watchLock())
-	}, time.Minute, pollEvery)
+	}, time.Minute, pollInterval)
 }

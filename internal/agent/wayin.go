@@ -47,27 +47,27 @@ func (ns *statusReporter) degrade(code ocf.ExitCode, why *ocf.Error) (ocf.ExitCo
 	return refuse(why)
 }
 
-// degradeAgain lets the next trouble be shown by a monitor's result, also if it is the same as the last one.
-func (ns *statusReporter) degradeAgain() {
+// resetDegraded lets the next trouble be shown by a monitor's result, also if it is the same as the last one.
+func (ns *statusReporter) resetDegraded() {
 	ns.state.update(func(m *nodestatusState) { m.Degraded = "" })
 }
 
-// byDetour is a monitor's result for an instance that does not listen where pghost and pgport say,
+// monitorAtActualAddress is a monitor's result for an instance that does not listen where pghost and pgport say,
 // and was asked where it does.
-func (a *agent) byDetour(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
+func (a *agent) monitorAtActualAddress(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	why := reasonElsewhere.With(where(status.Detour.Host, status.Detour.Port), a.conf.where())
-	why.Help = a.judge.rightAddress(*status.Detour)
-	a.status.setWayIn(ocf.Explain(why))
+	why.Help = a.judge.addressAdvice(*status.Detour)
+	a.status.setWarning(ocf.Explain(why))
 	code, err := a.report(ctx, status)
 	if err != nil {
 		return code, err
 	}
-	a.status.trouble(ctx, "")
+	a.status.showText(ctx, "")
 	return a.status.degrade(code, why)
 }
 
-// rightAddress are the commands that set the parameters to where PostgreSQL listens.
-func (jd *monitorJudge) rightAddress(d pg.Detour) string {
+// addressAdvice are the commands that set the parameters to where PostgreSQL listens.
+func (jd *monitorJudge) addressAdvice(d pg.Detour) string {
 	set := func(name string, value any) string {
 		return fmt.Sprintf("crm_resource -r %s -p %s -v %v", shell.Word(jd.req.Instance), shell.Word(name), shell.Word(fmt.Sprint(value)))
 	}
@@ -84,9 +84,9 @@ func (jd *monitorJudge) rightAddress(d pg.Detour) string {
 // before that is shown.
 var refusedFor = settled
 
-// keptOut says whether the agent is kept out for good, as far as it can tell. What passes by itself has to
+// isRefusedForGood says whether the agent is kept out for good, as far as it can tell. What passes by itself has to
 // last; of a server that does not answer in time, misses.go and judge.go are to say what becomes.
-func (jd *monitorJudge) keptOut(asked error) bool {
+func (jd *monitorJudge) isRefusedForGood(asked error) bool {
 	switch {
 	case pg.IsTimeout(asked), pg.IsStartingUp(asked):
 		return false
@@ -94,32 +94,32 @@ func (jd *monitorJudge) keptOut(asked error) bool {
 		return true
 	}
 	jd.state.update(func(m *judgeState) { m.Refused++ })
-	return jd.state.get().Refused >= jd.req.looksFor(refusedFor)
+	return jd.state.get().Refused >= jd.req.monitorsFor(refusedFor)
 }
 
-// unasked is a recurring monitor's result for an instance that keeps the agent out, and whose role is known
+// monitorRefused is a recurring monitor's result for an instance that keeps the agent out, and whose role is known
 // from elsewhere. It goes on to be one that others can succeed, and that can succeed others.
-func (a *agent) unasked(ctx context.Context, s observation, code ocf.ExitCode) (ocf.ExitCode, error) {
+func (a *agent) monitorRefused(ctx context.Context, s observation, code ocf.ExitCode) (ocf.ExitCode, error) {
 	if code == ocf.Success {
 		if err := a.receiver.refuseHalted(ctx); err != nil {
 			return refuse(err)
 		}
 	}
-	why := a.judge.whyKeptOut(s)
-	a.status.setWayIn(ocf.Explain(why))
-	wait, cancel := context.WithTimeout(ctx, watchWait)
+	why := a.judge.refusalReason(s)
+	a.status.setWarning(ocf.Explain(why))
+	wait, cancel := context.WithTimeout(ctx, standbyQueryTimeout)
 	defer cancel()
 	if code == ocf.RunningPromoted {
-		a.scores.keepScore(wait)
+		a.scores.keepOwn(wait)
 	} else {
-		a.standby.standUnasked(wait)
+		a.standby.monitorRefused(wait)
 	}
-	a.status.trouble(ctx, "")
+	a.status.showText(ctx, "")
 	return a.status.degrade(code, why)
 }
 
-// whyKeptOut is what was found, and what mends it.
-func (jd *monitorJudge) whyKeptOut(s observation) *ocf.Error {
+// refusalReason is what was found, and what mends it.
+func (jd *monitorJudge) refusalReason(s observation) *ocf.Error {
 	if pg.IsRefused(s.asked) || pg.IsOtherInstance(s.asked) {
 		return reasonUnreachable.With(s.processes.Postmaster, jd.conf.where())
 	}
@@ -134,12 +134,12 @@ func (jd *monitorJudge) whyKeptOut(s observation) *ocf.Error {
 	return why
 }
 
-// keepScore leaves the promotion scores as they are, of which the instance cannot say whether they
+// keepOwn leaves the promotion scores as they are, of which the instance cannot say whether they
 // still hold: whoever is promoted next has to win an election. A primary without a
 // score of its own would be demoted.
-func (sc *scoreKeeper) keepScore(ctx context.Context) {
-	m := sc.lastScores()
-	if !sc.req.RolePromoted() || system.Within(sc.host, m.Verified, verifyEvery) {
+func (sc *scoreKeeper) keepOwn(ctx context.Context) {
+	m := sc.last()
+	if !sc.req.RolePromoted() || system.Within(sc.host, m.Verified, verifyInterval) {
 		return
 	}
 	self, err := sc.req.nodeName(ctx)
@@ -147,10 +147,10 @@ func (sc *scoreKeeper) keepScore(ctx context.Context) {
 		m.Nodes, err = sc.crm.Members(ctx)
 	}
 	if err == nil {
-		m.Scores, err = sc.readScores(ctx, m.Nodes)
+		m.Scores, err = sc.read(ctx, m.Nodes)
 	}
 	if err == nil {
-		err = sc.writeScores(ctx, m.Scores, map[string]int{self: election.ScorePrimary})
+		err = sc.write(ctx, m.Scores, map[string]int{self: election.ScorePrimary})
 	}
 	if err != nil {
 		sc.log.Warnf("the promotion scores could not be brought up to date: %v", err)
@@ -160,9 +160,9 @@ func (sc *scoreKeeper) keepScore(ctx context.Context) {
 	sc.state.update(func(r *scoreState) { *r = m })
 }
 
-// standUnasked is watch for a standby that cannot say whether it streams: where no node has a
+// monitorRefused is watch for a standby that cannot say whether it streams: where no node has a
 // promotion score, it votes.
-func (sb *standbyMonitor) standUnasked(ctx context.Context) {
+func (sb *standbyMonitor) monitorRefused(ctx context.Context) {
 	result, err := sb.voter.nominate(ctx, occasion{patient: sb.isPatient(), verifyScores: sb.scoresDue()})
 	waiting := result.waiting
 	if err != nil {
@@ -174,7 +174,7 @@ func (sb *standbyMonitor) standUnasked(ctx context.Context) {
 			m.NoPrimaryCount = 0
 		}
 	})
-	if sb.state.get().NoPrimaryCount >= sb.req.looksFor(settled) {
+	if sb.state.get().NoPrimaryCount >= sb.req.monitorsFor(settled) {
 		sb.status.show(ctx, waiting)
 	}
 }
@@ -182,11 +182,11 @@ func (sb *standbyMonitor) standUnasked(ctx context.Context) {
 // entryWait is how long a start insists on an answer by SQL, where every connection is taken.
 const entryWait = roleWait
 
-// lookAnyway asks the instance that runs for its state, and where it lets nobody in, pg_control for
+// statusOrRole asks the instance that runs for its state, and where it lets nobody in, pg_control for
 // its role: a start is not refused for that.
-func (srv *serverControl) lookAnyway(ctx context.Context) (pg.Status, error) {
+func (srv *serverControl) statusOrRole(ctx context.Context) (pg.Status, error) {
 	var status pg.Status
-	err := srv.enter(ctx, func(ctx context.Context) (err error) { status, err = srv.ask(ctx); return err })
+	err := srv.retryBriefly(ctx, func(ctx context.Context) (err error) { status, err = srv.status(ctx); return err })
 	if err == nil || pg.IsTimeout(err) || pg.IsStartingUp(err) {
 		return status, err
 	}
@@ -198,18 +198,18 @@ func (srv *serverControl) lookAnyway(ctx context.Context) (pg.Status, error) {
 	return pg.Status{InRecovery: standby}, nil
 }
 
-// promotingAnyway asks the instance whether it has been told to promote, and finds that out without SQL where it lets nobody in.
-func (srv *serverControl) promotingAnyway(ctx context.Context) (promoting bool, err error) {
-	err = srv.enter(ctx, func(ctx context.Context) (err error) { promoting, err = srv.db.Promoting(ctx); return err })
+// isPromoting asks the instance whether it has been told to promote, and finds that out without SQL where it lets nobody in.
+func (srv *serverControl) isPromoting(ctx context.Context) (promoting bool, err error) {
+	err = srv.retryBriefly(ctx, func(ctx context.Context) (err error) { promoting, err = srv.db.Promoting(ctx); return err })
 	if err == nil || pg.IsTimeout(err) || pg.IsStartingUp(err) {
 		return promoting, err
 	}
 	return srv.db.PromotingUnasked()
 }
 
-// enter asks again while PostgreSQL starts up, and for entryWait while it has no connection to spare.
-func (srv *serverControl) enter(ctx context.Context, ask func(context.Context) error) error {
-	ctx, cancel := part(ctx, lookPart)
+// retryBriefly asks again while PostgreSQL starts up, and for entryWait while it has no connection to spare.
+func (srv *serverControl) retryBriefly(ctx context.Context, ask func(context.Context) error) error {
+	ctx, cancel := part(ctx, answerShare)
 	defer cancel()
 	began, starts := time.Now(), srv.startsUp()
 	return askWhile(ctx, func(err error) bool {

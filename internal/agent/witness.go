@@ -28,8 +28,8 @@ const probeAskedWait = 4 * time.Second
 // answerTo stands in an answer between the ballot and the summons.
 const answerTo = " summons="
 
-// summons is what the answers have to name, or empty if this node has summoned nobody since it lost its primary.
-func (bl *ballotBox) summons(self string) string {
+// lsnRequest is what the answers have to name, or empty if this node has summoned nobody since it lost its primary.
+func (bl *ballotBox) lsnRequest(self string) string {
 	m := bl.state.get()
 	if !system.Within(bl.host, m.Summoned, m.SummonedFor) {
 		return ""
@@ -50,8 +50,8 @@ func (bl *ballotBox) withWitnesses(ctx context.Context, v election.Vacancy, n el
 	if n.Outcome.Leader != me.Node || another || len(awaited) == 0 {
 		return n, nil
 	}
-	if bl.summons(me.Node) == "" {
-		return n, bl.summon(ctx, me.Node, awaited)
+	if bl.lsnRequest(me.Node) == "" {
+		return n, bl.requestLSNs(ctx, me.Node, awaited)
 	}
 	witnesses, err := bl.witnesses(ctx, me.Node, election.NodesOf(v.Votes))
 	v.Votes = slices.Concat(v.Votes, witnesses)
@@ -61,8 +61,8 @@ func (bl *ballotBox) withWitnesses(ctx context.Context, v election.Vacancy, n el
 	return n, err
 }
 
-// summon asks those of the nodes that are stopped on purpose. Nobody is asked as long as a primary may run.
-func (bl *ballotBox) summon(ctx context.Context, self string, nodes []string) error {
+// requestLSNs asks those of the nodes that are stopped on purpose. Nobody is asked as long as a primary may run.
+func (bl *ballotBox) requestLSNs(ctx context.Context, self string, nodes []string) error {
 	s, err := bl.crm.State(ctx)
 	if err != nil || !s.Settled() || len(s.Promoted(bl.req.Instance)) > 0 {
 		return err
@@ -77,7 +77,7 @@ func (bl *ballotBox) summon(ctx context.Context, self string, nodes []string) er
 		bl.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", n.Name)
 		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(probeAskedWait, time.Until(bl.req.Deadline)/2))
 		defer cancel()
-		if err := bl.crm.SetPrivate(wait, n.Name, bl.req.attribute(attrSummons), bl.summons(self)); err != nil {
+		if err := bl.crm.SetPrivate(wait, n.Name, bl.req.attribute(attrSummons), bl.lsnRequest(self)); err != nil {
 			return err
 		}
 		return bl.crm.Probe(wait, bl.req.Instance, n.Name)
@@ -101,11 +101,11 @@ func (pv *peerView) isBanned(s crm.State, node string) bool {
 
 // witnesses are the answers to this node's summons, but for those of nodes that run an instance by now.
 func (bl *ballotBox) witnesses(ctx context.Context, self string, running []string) (votes []election.Vote, err error) {
-	summons := bl.summons(self)
+	summons := bl.lsnRequest(self)
 	if summons == "" {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	answers, err := bl.crm.PrivateOfAll(ctx, bl.req.attribute(attrWitness))
 	for node, answer := range answers {
@@ -118,8 +118,8 @@ func (bl *ballotBox) witnesses(ctx context.Context, self string, running []strin
 	return votes, err
 }
 
-// testify is for a probe that has found the instance stopped. Whatever goes wrong, the election goes on waiting.
-func (bl *ballotBox) testify(ctx context.Context) {
+// publishOfflineLSN is for a probe that has found the instance stopped. Whatever goes wrong, the election goes on waiting.
+func (bl *ballotBox) publishOfflineLSN(ctx context.Context) {
 	self := bl.req.Node()
 	if bl.records.stored().Record.Synchronous() {
 		bl.records.markBroken(ctx)
@@ -127,18 +127,18 @@ func (bl *ballotBox) testify(ctx context.Context) {
 	if standby, err := bl.db.StandbySignal(); self == "" || err != nil || !standby {
 		return
 	}
-	ctx, cancel := part(ctx, lookPart)
+	ctx, cancel := part(ctx, answerShare)
 	defer cancel()
-	wait, cancelWait := context.WithTimeout(ctx, attributeWait)
+	wait, cancelWait := context.WithTimeout(ctx, attrdTimeout)
 	defer cancelWait()
 	summons, summoned, err := bl.crm.Private(wait, self, bl.req.attribute(attrSummons))
 	if err != nil || !summoned {
 		return
 	}
 	_ = bl.crm.DeletePrivate(wait, self, bl.req.attribute(attrSummons)) // else the next probe answers once more
-	v, err := bl.testimony(ctx, self, summons[:max(0, strings.LastIndexByte(summons, '@'))])
+	v, err := bl.offlineVote(ctx, self, summons[:max(0, strings.LastIndexByte(summons, '@'))])
 	if err == nil {
-		bl.log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s", shown(v.Position))
+		bl.log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s", formatPosition(v.Position))
 		bl.state.save(func(m *ballotState) { m.Testified = true })
 		err = bl.crm.SetPrivate(ctx, self, bl.req.attribute(attrWitness), v.Ballot()+answerTo+summons)
 	}
@@ -147,21 +147,21 @@ func (bl *ballotBox) testify(ctx context.Context) {
 	}
 }
 
-// recant comes before PostgreSQL runs again: from then on it may confirm more than the answer says.
-func (bl *ballotBox) recant(ctx context.Context) {
+// clearOfflineLSN comes before PostgreSQL runs again: from then on it may confirm more than the answer says.
+func (bl *ballotBox) clearOfflineLSN(ctx context.Context) {
 	if !bl.state.get().Testified {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, attributeWait)
+	ctx, cancel := context.WithTimeout(ctx, attrdTimeout)
 	defer cancel()
 	if err := bl.crm.DeletePrivate(ctx, bl.req.Node(), bl.req.attribute(attrWitness)); err != nil {
 		bl.log.Infof("what this node said of its WAL could not be taken back: %v", err)
 	}
 }
 
-// testimony is what the files hold. Those that are being replaced may say less than the node has confirmed.
-func (bl *ballotBox) testimony(ctx context.Context, self, candidate string) (v election.Vote, err error) {
-	record, err := bl.records.record(ctx)
+// offlineVote is what the files hold. Those that are being replaced may say less than the node has confirmed.
+func (bl *ballotBox) offlineVote(ctx context.Context, self, candidate string) (v election.Vote, err error) {
+	record, err := bl.records.read(ctx)
 	if err != nil {
 		return v, err
 	}

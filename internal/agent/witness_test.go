@@ -16,7 +16,7 @@ import (
 func waitsForC(t *testing.T) (cluster *fakeCluster, a *agent, nominee func(others ...string) string) {
 	t.Helper()
 	a, cluster = newTestAgent(map[string]string{})
-	a.remember(func(m *memory) { m.NotStreaming = true })
+	a.remember(func(m *actionState) { m.NotStreaming = true })
 	cluster.state = crm.State{
 		Quorum:    true,
 		Nodes:     []crm.Node{{Name: "a"}, {Name: "b", Online: true}, {Name: "c", Online: true, Standby: true}},
@@ -87,8 +87,8 @@ func TestOnlyAnAnswerToThePresentSummonsCounts(t *testing.T) {
 	require.Empty(t, running, "it runs by now")
 
 	a.standby.clearTrouble(t.Context()) // b streams again
-	require.Empty(t, a.ballots.summons("b"))
-	a.remember(func(m *memory) { m.Summoned = time.Now().Add(-summonsStands) })
+	require.Empty(t, a.ballots.lsnRequest("b"))
+	a.remember(func(m *actionState) { m.Summoned = time.Now().Add(-summonsStands) })
 	require.Empty(t, nominee())
 	require.Len(t, cluster.probed, 2)
 }
