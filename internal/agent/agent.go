@@ -11,9 +11,36 @@ import (
 	"sync"
 	"time"
 
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/archive"
+	"pgsqlms/internal/agent/background"
+	"pgsqlms/internal/agent/cause"
+	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/crash/claim"
+	"pgsqlms/internal/agent/diverge"
+	"pgsqlms/internal/agent/journal"
+	"pgsqlms/internal/agent/judge"
+	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/peers"
+	"pgsqlms/internal/agent/primary"
+	"pgsqlms/internal/agent/promotion"
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/restart"
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/slots"
+	"pgsqlms/internal/agent/standby"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/storage"
+	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/validate"
+	"pgsqlms/internal/agent/vote"
+	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/command"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
@@ -34,8 +61,8 @@ type Process struct {
 
 // agent is one action under way.
 type agent struct {
-	req  *request
-	conf config
+	req  *action.Request
+	conf config.Config
 	log  *ocf.Logger
 
 	crm  system.Cluster
@@ -48,43 +75,43 @@ type agent struct {
 	environ []string // of the action
 	program string   // the version of this one
 
-	memory   *stateFile[actionState]
-	journal  *journal
-	launcher *launcher
+	memory   *state.Store[actionState]
+	journal  *journal.Journal
+	launcher *background.Launcher
 
 	// background is what a promotion does in the cluster while PostgreSQL is promoted. The action
 	// waits for it before it ends.
 	background sync.WaitGroup
 
-	dir        *runFiles
-	peers      *peerView
-	status     *statusReporter
-	claim      *deathClaim
-	server     *serverControl
-	validator  *configValidator
-	scores     *scoreKeeper
-	cause      *causeFinder
-	records    *recordKeeper
-	storage    *storageWatch
-	judge      *monitorJudge
-	promoter   *promotionDriver
-	archive    *archiveKeeper
-	slots      *slotManager
-	list       *listKeeper
-	divergence *divergenceJudge
-	ballots    *ballotBox
-	receiver   *receiverHold
-	voter      *electionVoter
-	crashes    *crashHandler
-	restarts   *plannedRestart
-	standby    *standbyMonitor
-	primary    *primaryMonitor
+	dir        *state.Dir
+	peers      *peers.View
+	status     *nodestatus.Reporter
+	claim      *claim.Claim
+	server     *server.Server
+	validator  *validate.Validator
+	scores     *score.Keeper
+	cause      *cause.Finder
+	records    *record.Keeper
+	storage    *storage.Watch
+	judge      *judge.Judge
+	promoter   *promotion.Promoter
+	archive    *archive.Keeper
+	slots      *slots.Manager
+	list       *syncrep.Keeper
+	divergence *diverge.Judge
+	ballots    *ballot.Box
+	receiver   *hold.Holder
+	voter      *vote.Voter
+	crashes    *crash.Handler
+	restarts   *restart.Planner
+	standby    *standby.Monitor
+	primary    *primary.Monitor
 }
 
-type action func(*agent, context.Context) (ocf.ExitCode, error)
+type actionFunc func(*agent, context.Context) (ocf.ExitCode, error)
 
 // The actions that need a configuration, by the names Pacemaker gives them.
-var actions = map[string]action{
+var actions = map[string]actionFunc{
 	metadata.Start:       (*agent).start,
 	metadata.Stop:        (*agent).stop,
 	metadata.Monitor:     (*agent).monitor,
@@ -128,13 +155,13 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 		}
 	}
 	do, known := actions[req.Action]
-	if b, found := backgroundProcess(processName(req.Action)); found && b.unbounded != nil {
+	if b, found := backgroundProcess(background.Name(req.Action)); found && b.unbounded != nil {
 		return b.unbounded(ctx, sys, p, req, log)
 	} else if found && b.run != nil {
 		do, known = b.run, true
 	}
 	if !known {
-		err := reasonNoAction.With(req.Action, strings.Join(metadata.MethodNames(), ", "))
+		err := reason.NoAction.With(req.Action, strings.Join(metadata.MethodNames(), ", "))
 		log.ExitReason(ocf.Explain(err))
 		return err.Code
 	}
@@ -143,7 +170,7 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	}
 	ctx, cancel := context.WithDeadline(ctx, req.Deadline)
 	defer cancel()
-	journal := newJournal(req, noteDown(sys.Host, p, req, log))
+	journal := journal.New(req, noteDown(sys.Host, p, req, log))
 	code, err := inTime(req, func() (ocf.ExitCode, error) {
 		return contained(log, func() (ocf.ExitCode, error) {
 			a := newAgent(ctx, sys, p, req, log, journal)
@@ -151,7 +178,7 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 			return do(a, ctx)
 		})
 	})
-	defer journal.end(code, err)
+	defer journal.End(code, err)
 	return conclude(req, log, code, err)
 }
 
@@ -163,7 +190,7 @@ func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) oc
 	}
 	switch {
 	case err == nil:
-	case isDegraded(code):
+	case nodestatus.IsDegraded(code):
 		log.Degraded(ocf.Explain(err))
 	default:
 		log.ExitReason(ocf.Explain(err))
@@ -179,134 +206,102 @@ func inTime(req ocf.Request, do func() (ocf.ExitCode, error)) (ocf.ExitCode, err
 	defer cancel()
 	code, err := command.Within(ctx, 0, do)
 	if errors.Is(err, command.ErrGivenUp) {
-		return refuse(reasonOverdue.With(req.Action, req.Timeout))
+		return reason.Refuse(reason.Overdue.With(req.Action, req.Timeout))
 	}
 	return code, err
 }
 
-func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *journal) *agent {
+func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *journal.Journal) *agent {
 	env := func(name string) string { return command.Variable(p.Environ, name) }
 	a := &agent{
-		req: newRequest(req, sys.Cluster), conf: readConfig(ctx, sys, req, env("PGSQLMS_LOG_DIR")), log: log, journal: journal,
+		req: action.New(req, sys.Cluster), conf: config.Read(ctx, sys, req, env("PGSQLMS_LOG_DIR")), log: log, journal: journal,
 		crm: sys.Cluster, host: sys.Host, open: sys.Open, disk: sys.Host.RecordFile(req.Instance),
 		runDir:  cmp.Or(env("HA_RSCTMP"), past.DefaultRecentDir),
 		environ: p.Environ, program: p.Version,
 	}
-	a.db = sys.Open(a.conf.instance())
-	a.dir = newRunFiles(a.req, a.host, a.runDir)
-	a.memory = openState(a.memoryFile(), log, reconcile)
+	a.db = sys.Open(a.conf.Instance())
+	a.dir = state.New(a.req, a.host, a.runDir)
+	a.memory = state.Open(a.memoryFile(), log, reconcile)
 	a.wire()
 	return a
 }
 
 // wire builds the parts of the agent, each from those below it.
 func (a *agent) wire() {
-	a.launcher = newLauncher(a.host, a.environ, a.limitsOf, a.keepMemory)
-	all := a.memory.all()
-	a.peers = newPeerView(a.req, a.log, a.crm)
-	a.status = newStatusReporter(
-		a.req, a.log, a.crm, a.host, a.program, field(all, func(m *actionState) *nodestatusState { return &m.nodestatusState }),
+	a.launcher = background.New(a.host, a.environ, a.limitsOf, a.keepMemory)
+	all := a.memory.All()
+	a.peers = peers.New(a.req, a.log, a.crm)
+	a.status = nodestatus.New(
+		a.req, a.log, a.crm, a.host, a.program, state.Field(all, func(m *actionState) *nodestatus.State { return &m.nodestatusState }),
 	)
-	a.claim = newDeathClaim(a.req, a.log, a.db, a.host, a.launcher, a.dir)
-	a.server = newServerControl(
-		a.req, &a.conf, a.log, a.db, a.open, a.host, field(all, func(m *actionState) *serverState { return &m.serverState }),
+	a.claim = claim.New(a.req, a.log, a.db, a.host, a.launcher, a.dir)
+	a.server = server.New(
+		a.req, &a.conf, a.log, a.db, a.open, a.host, state.Field(all, func(m *actionState) *server.State { return &m.serverState }),
 		a.dir, a.claim,
 	)
-	a.validator = newConfigValidator(a.req, &a.conf, a.crm, a.db)
-	a.scores = newScoreKeeper(
-		a.req, &a.conf, a.log, a.crm, a.host, field(all, func(m *actionState) *scoreState { return &m.scoreState }), a.server,
+	a.validator = validate.New(a.req, &a.conf, a.crm, a.db)
+	a.scores = score.New(
+		a.req, &a.conf, a.log, a.crm, a.host, state.Field(all, func(m *actionState) *score.State { return &m.scoreState }), a.server,
 	)
-	a.cause = newCauseFinder(a.req, a.log, a.crm, a.host, a.journal, a.launcher, a.dir, a.scores)
-	a.records = newRecordKeeper(
+	a.cause = cause.New(a.req, a.log, a.crm, a.host, a.journal, a.launcher, a.dir, a.scores)
+	a.records = record.New(
 		a.req, &a.conf, a.log, a.crm, a.db, a.host, a.disk, a.program,
-		field(all, func(m *actionState) *recordState { return &m.recordState }), a.journal, a.peers, a.server, a.cause,
+		state.Field(all, func(m *actionState) *record.State { return &m.recordState }), a.journal, a.peers, a.server, a.cause,
 		a.notStreaming,
 	)
-	a.storage = newStorageWatch(
-		a.req, &a.conf, a.log, a.db, a.host, field(all, func(m *actionState) *storageState { return &m.storageState }), a.dir,
+	a.storage = storage.New(
+		a.req, &a.conf, a.log, a.db, a.host, state.Field(all, func(m *actionState) *storage.State { return &m.storageState }), a.dir,
 		a.status, a.server, a.scores, a.records,
 	)
-	a.judge = newMonitorJudge(
-		a.req, &a.conf, a.log, a.crm, a.db, field(all, func(m *actionState) *judgeState { return &m.judgeState }), a.server,
+	a.judge = judge.New(
+		a.req, &a.conf, a.log, a.crm, a.db, state.Field(all, func(m *actionState) *judge.State { return &m.judgeState }), a.server,
 		a.validator,
 	)
-	a.promoter = newPromotionDriver(
-		a.req, &a.conf, a.log, a.db, a.host, field(all, func(m *actionState) *promotionState { return &m.promotionState }),
+	a.promoter = promotion.New(
+		a.req, &a.conf, a.log, a.db, a.host, state.Field(all, func(m *actionState) *promotion.State { return &m.promotionState }),
 		a.server,
 	)
-	a.archive = newArchiveKeeper(
-		a.req, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *archiveState { return &m.archiveState }), a.launcher,
+	a.archive = archive.New(
+		a.req, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *archive.State { return &m.archiveState }), a.launcher,
 		a.dir, a.server, a.scores,
 	)
-	a.slots = newSlotManager(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *slotsState { return &m.slotsState }),
+	a.slots = slots.New(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *slots.State { return &m.slotsState }),
 		a.server, a.scores,
 	)
-	a.list = newListKeeper(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *syncrepState { return &m.syncrepState }),
+	a.list = syncrep.New(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *syncrep.State { return &m.syncrepState }),
 		a.peers, a.server, a.scores, a.records,
 	)
-	a.divergence = newDivergenceJudge(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *divergeState { return &m.divergeState }),
+	a.divergence = diverge.New(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *diverge.State { return &m.divergeState }),
 		a.journal, a.launcher, a.peers, a.status, a.server, a.scores, a.records,
 	)
-	a.ballots = newBallotBox(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *ballotState { return &m.ballotState }),
+	a.ballots = ballot.New(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *ballot.State { return &m.ballotState }),
 		a.journal, a.peers, a.server, a.scores, a.records, a.archive,
 	)
-	a.receiver = newReceiverHold(
+	a.receiver = hold.New(
 		a.req, a.log, a.crm, a.db, a.host, a.launcher, a.dir, a.server, a.records, a.divergence, a.ballots,
 	)
-	a.voter = newElectionVoter(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *voteState { return &m.voteState }),
+	a.voter = vote.New(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *vote.State { return &m.voteState }),
 		a.journal, &a.background, a.dir, a.peers, a.status, a.server, a.scores, a.cause, a.records, a.list, a.ballots,
 		a.receiver,
 	)
-	a.crashes = newCrashHandler(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *crashState { return &m.crashState }), a.dir,
+	a.crashes = crash.New(
+		a.req, &a.conf, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *crash.State { return &m.crashState }), a.dir,
 		a.claim, a.server, a.scores, a.records, a.readLastMonitor,
 	)
-	a.restarts = newPlannedRestart(
-		a.req, a.log, a.crm, a.db, a.host, field(all, func(m *actionState) *restartState { return &m.restartState }), a.launcher,
+	a.restarts = restart.New(
+		a.req, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *restart.State { return &m.restartState }), a.launcher,
 		a.status, a.claim, a.server,
 	)
-	a.standby = newStandbyMonitor(
-		a.req, &a.conf, a.log, a.db, a.host, field(all, func(m *actionState) *standbyState { return &m.standbyState }), a.peers,
+	a.standby = standby.New(
+		a.req, &a.conf, a.log, a.db, a.host, state.Field(all, func(m *actionState) *standby.State { return &m.standbyState }), a.peers,
 		a.status, a.server, a.scores, a.records, a.slots, a.list, a.divergence, a.receiver, a.voter, a.restarts,
 	)
-	a.primary = newPrimaryMonitor(
+	a.primary = primary.New(
 		a.req, &a.conf, a.log, a.crm, a.db, a.host, a.server, a.scores, a.records, a.list, a.ballots,
 	)
 }
-
-func (srv *serverControl) openInstance() { srv.db = srv.open(srv.conf.instance()) }
-
-// refuse is how an action ends with an error that carries its exit code.
-func refuse(err error) (ocf.ExitCode, error) { return ocf.CodeOf(err), err }
-
-// nodeName is this node's name in the cluster: from Pacemaker, or asked for where a
-// person runs the action.
-func (rq *request) nodeName(ctx context.Context) (string, error) {
-	if rq.knownNode != "" {
-		return rq.knownNode, nil
-	}
-	name, err := rq.names.NodeName(ctx)
-	if err != nil {
-		return "", reasonTools.Because(err)
-	}
-	rq.knownNode = name
-	return name, nil
-}
-
-// transition is the promotion under way as Pacemaker's lists describe it.
-func (rq *request) transition() election.Transition { return election.Classify(lists(rq.Notify)) }
-
-func lists(n ocf.Notification) election.Lists {
-	return election.Lists{
-		Active: n.Active, Promoted: n.Promoted, Unpromoted: n.Unpromoted,
-		Start: n.Start, Stop: n.Stop, Promote: n.Promote, Demote: n.Demote,
-	}
-}
-
-// knownName returns what nodeName has found before.
-func (rq *request) knownName() string { return rq.knownNode }

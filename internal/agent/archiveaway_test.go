@@ -27,11 +27,11 @@ func TestForWhomWritesWait(t *testing.T) {
 		a, cluster := newTestAgent(nil)
 		cluster.scores = c.scores
 		cluster.property = (*election.Record)(nil).Promoted("a", wal.History{Timeline: 1}, c.rule).String()
-		assert.Equal(t, c.want, a.standby.writesWaitForThisNode(t.Context()), name)
+		assert.Equal(t, c.want, a.standby.WritesWaitForThisNode(t.Context()), name)
 	}
 
 	a, cluster := newTestAgent(nil)
 	cluster.scores = map[string]int{"c": 1001}
 	cluster.property = "serial=8 timeline=1 node=a sync=a:1:b,c next=c:1:a,b:1@0/500"
-	assert.True(t, a.standby.writesWaitForThisNode(t.Context()), "c has just been promoted")
+	assert.True(t, a.standby.WritesWaitForThisNode(t.Context()), "c has just been promoted")
 }

@@ -27,7 +27,7 @@ func TestRealNewPrimaryArchivesItsFirstSegment(t *testing.T) {
 			a.req.Request = recurringMonitor()
 			a.sql(t, c.sql+";")
 			before := a.segmentNow(t)
-			_, err := a.archive.backfill(t.Context())
+			_, err := a.archive.Backfill(t.Context())
 			require.NoError(t, err)
 			assert.Equal(t, c.ends, a.segmentNow(t) != before)
 		})

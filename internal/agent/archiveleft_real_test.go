@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )
@@ -39,9 +40,9 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			b := a.copied(t)
 			a.configure(t, command)
 			b.configure(t, command+"primary_conninfo = 'host="+a.conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
-			require.NoError(t, a.server.startStandby(t.Context()))
+			require.NoError(t, a.server.StartStandby(t.Context()))
 			a.promoted(t)
-			require.NoError(t, b.server.startStandby(t.Context()))
+			require.NoError(t, b.server.StartStandby(t.Context()))
 
 			files := func() (names []string) {
 				entries, err := os.ReadDir(archive)
@@ -59,7 +60,7 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			for range 3 {
 				all = append(all, write(a))
 			}
-			require.Eventually(t, func() bool { return slices.Contains(files(), all[2]) }, time.Minute, pollInterval)
+			require.Eventually(t, func() bool { return slices.Contains(files(), all[2]) }, time.Minute, timing.PollInterval)
 			if c.known {
 				b.crm.(*fakeCluster).private["b archived-pgsqld"] = all[2]
 			} else { // a gap, as a node leaves it that is lost while it completes the archive
@@ -70,13 +71,13 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 				all = append(all, write(a))
 			}
 			end := a.sql(t, "SELECT pg_current_wal_flush_lsn()")
-			require.Eventually(t, func() bool { return b.sql(t, "SELECT pg_last_wal_replay_lsn() >= '"+end+"'") == "t" }, time.Minute, pollInterval)
+			require.Eventually(t, func() bool { return b.sql(t, "SELECT pg_last_wal_replay_lsn() >= '"+end+"'") == "t" }, time.Minute, timing.PollInterval)
 			a.down(t, pg.Immediate)
 
 			b.req.Request = recurringMonitor()
 			over := make(chan ocf.ExitCode, 1)
 			go func() {
-				code, _ := b.archive.backfill(t.Context())
+				code, _ := b.archive.Backfill(t.Context())
 				over <- code
 			}()
 			require.NoError(t, os.Remove(filepath.Join(archive, "hold")))
@@ -85,7 +86,7 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			own := write(b)
 			require.Eventually(t, func() bool {
 				return b.sql(t, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") == "0"
-			}, 2*time.Minute, pollInterval, "nothing holds up the archiver")
+			}, 2*time.Minute, timing.PollInterval, "nothing holds up the archiver")
 			require.Subset(t, files(), append(all, own))
 		})
 	}
@@ -101,7 +102,7 @@ func archiving(t *testing.T) (a realInstance, archive string) {
 	a.run(t, "initdb", "-D", a.conf.DataDir, "-A", "peer", "--no-sync", "--no-locale", "--wal-segsize=1")
 	a.configure(t, "listen_addresses = ''\nshared_buffers = 4MB\narchive_mode = on\nwal_keep_size = '1GB'\n"+
 		"archive_command = 'test ! -f "+archive+"/%f && cp %p "+archive+"/%f'\n")
-	require.NoError(t, a.server.startStandby(t.Context()))
+	require.NoError(t, a.server.StartStandby(t.Context()))
 	a.promoted(t)
 	a.req.Request = recurringMonitor()
 	return a, archive
@@ -111,14 +112,14 @@ func (a realInstance) archivesAll(t *testing.T) {
 	t.Helper()
 	require.Eventually(t, func() bool {
 		return a.db.WakeArchiver() == nil && a.sql(t, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") == "0"
-	}, 2*time.Minute, pollInterval, "nothing holds up the archiver")
+	}, 2*time.Minute, timing.PollInterval, "nothing holds up the archiver")
 }
 
 func (a realInstance) promotedAgain(t *testing.T) {
 	t.Helper()
 	a.down(t, pg.Fast)
 	a.req.Request = recurringMonitor()
-	require.NoError(t, a.server.startStandby(t.Context()))
+	require.NoError(t, a.server.StartStandby(t.Context()))
 	a.promoted(t)
 }
 
@@ -143,7 +144,7 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 	require.NoError(t, a.db.MarkLogFiles(append([]string{has}, lacks...), pg.Unmarked))
 	a.remember(func(m *actionState) { m.ArchiveOf = 5 })
 
-	_, err := a.archive.backfill(t.Context())
+	_, err := a.archive.Backfill(t.Context())
 	require.NoError(t, err)
 	done, err := a.db.IsArchived(has)
 	require.NoError(t, err)
@@ -160,13 +161,13 @@ func TestRealBackupClosesAGapOfAnotherPrimary(t *testing.T) {
 	cluster := a.crm.(*fakeCluster)
 	cluster.private["a archive-gap-pgsqld"] = "000000010000000000000001 000000010000000000000002"
 	cluster.private["b archived-pgsqld"] = "00000002.history"
-	_, err := a.archive.backfill(t.Context())
+	_, err := a.archive.Backfill(t.Context())
 	require.NoError(t, err)
 	a.forget()
 	monitor := func() {
 		a.req.Request = recurringMonitor()
 		a.remember(func(m *actionState) { m.ArchiveSeen = time.Time{} })
-		a.archive.monitor(t.Context(), 2)
+		a.archive.Monitor(t.Context(), 2)
 	}
 	monitor()
 	require.Contains(t, cluster.private, "a archive-gap-pgsqld")
@@ -185,12 +186,12 @@ func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
 	a.configure(t, "archive_command = 'false'\n")
 	b.configure(t, "primary_conninfo = 'host="+a.conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
 		map[bool]string{true: "wal_keep_segments", false: "wal_keep_size"}[b.before13(t)]+" = 0\n")
-	require.NoError(t, a.server.startStandby(t.Context()))
+	require.NoError(t, a.server.StartStandby(t.Context()))
 	a.promoted(t)
-	require.NoError(t, b.server.startStandby(t.Context()))
+	require.NoError(t, b.server.StartStandby(t.Context()))
 	lacks := func() bool {
 		r, err := a.db.Report(t.Context())
-		w, _ := pg.New(b.conf.instance()).Waits(t.Context())
+		w, _ := pg.New(b.conf.Instance()).Waits(t.Context())
 		backlog, _ := r.Backlog.Get()
 		from, _ := w.KeepsFrom.Get()
 		return err == nil && pg.Lacks(from, backlog.Oldest)
@@ -203,5 +204,5 @@ func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
 	require.Eventually(t, func() bool {
 		b.sql(t, "CHECKPOINT")
 		return lacks()
-	}, 2*time.Minute, pollInterval)
+	}, 2*time.Minute, timing.PollInterval)
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/agent/archive"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -43,14 +45,14 @@ func TestHowFarTheArchiveReaches(t *testing.T) {
 		"a partial one":           {join(done(walFile3), lacks(walFile4+".partial", pg.ArchiveReady), done(walHistory, walFileOwn)), walFile3, []string{walFile4 + ".partial"}},
 		"a partial one that went": {done(walFile3, walFile4+".partial"), walFile3, nil},
 	} {
-		last, left := reach(c.files, 2)
+		last, left := archive.Reach(c.files, 2)
 		assert.Equal(t, c.last, last, name)
 		assert.Equal(t, c.left, left, name)
 	}
 	told := map[string]string{"a": walFile3, "b": walFile4, "c": "000000030000000000000009"}
-	assert.Equal(t, walFile4, furthest(told, wal.History{Timeline: 4, Ancestors: []wal.Ancestor{{Timeline: 1, End: 1}}}), "c was on another history")
-	assert.True(t, archives(done(walFile3, walHistory), 2))
-	assert.False(t, archives(done(walFile3), 2), "a standby has marked it")
+	assert.Equal(t, walFile4, archive.Furthest(told, wal.History{Timeline: 4, Ancestors: []wal.Ancestor{{Timeline: 1, End: 1}}}), "c was on another history")
+	assert.True(t, archive.Archives(done(walFile3, walHistory), 2))
+	assert.False(t, archive.Archives(done(walFile3), 2), "a standby has marked it")
 }
 
 // The nodes are told when there is something new, and when one of them has come back.
@@ -60,7 +62,7 @@ func TestHowFarTheArchiveReachesIsTold(t *testing.T) {
 		a.remember(func(m *actionState) { m.Nodes = []string{"a", "b"} })
 		told := func(last string) bool {
 			clear(cluster.private)
-			a.archive.publishArchived(t.Context(), last)
+			a.archive.PublishArchived(t.Context(), last)
 			return cluster.private["a archived-pgsqld"] == last && cluster.private["b archived-pgsqld"] == last
 		}
 		assert.True(t, told(walFile3))
@@ -68,7 +70,7 @@ func TestHowFarTheArchiveReachesIsTold(t *testing.T) {
 		assert.True(t, told(walFile4))
 		a.remember(func(m *actionState) { m.Ready = []string{"a"} })
 		assert.True(t, told(walFile4))
-		time.Sleep(republishInterval)
+		time.Sleep(timing.RepublishInterval)
 		assert.True(t, told(walFile4))
 	})
 }
@@ -77,16 +79,16 @@ func TestHowFarTheArchiveReachesIsTold(t *testing.T) {
 func TestAnArchiveThatTakesNothingIsNotAskedEveryMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		left := []string{walFile3}
-		m := actionState{archiveState: archiveState{ArchiveOf: 2}}
-		assert.True(t, m.mayMissInArchive(localHost, m.Promoted, 2, left))
-		assert.False(t, m.mayMissInArchive(localHost, m.Promoted, 2, nil))
+		m := actionState{archiveState: archive.State{ArchiveOf: 2}}
+		assert.True(t, m.MayMissInArchive(localHost, m.Promoted, 2, left))
+		assert.False(t, m.MayMissInArchive(localHost, m.Promoted, 2, nil))
 		m.ArchiveFailed = time.Now()
-		time.Sleep(archiveEvery)
-		assert.False(t, m.mayMissInArchive(localHost, m.Promoted, 2, left))
+		time.Sleep(archive.ArchiveEvery)
+		assert.False(t, m.MayMissInArchive(localHost, m.Promoted, 2, left))
 		m.Promoted = time.Now()
-		assert.True(t, m.mayMissInArchive(localHost, m.Promoted, 3, nil), "a new timeline has begun")
-		time.Sleep(archivePause)
-		assert.True(t, m.mayMissInArchive(localHost, m.Promoted, 2, left))
+		assert.True(t, m.MayMissInArchive(localHost, m.Promoted, 3, nil), "a new timeline has begun")
+		time.Sleep(archive.ArchivePause)
+		assert.True(t, m.MayMissInArchive(localHost, m.Promoted, 2, left))
 	})
 }
 
@@ -110,7 +112,7 @@ func TestWhatTheArchiveLacks(t *testing.T) {
 		"only older ones are":        {walFile5, files(walFile3), "", ""},
 		"at the end of a log's part": {"0000000100000000000000FF", files("000000020000000100000001"), "000000010000000100000000", "000000020000000100000001"},
 	} {
-		from, to := gap(c.last, c.here, 16<<20)
+		from, to := archive.Gap(c.last, c.here, 16<<20)
 		assert.Equal(t, c.from, from, name)
 		assert.Equal(t, c.to, to, name)
 	}

@@ -24,7 +24,7 @@ func TestAStartAfterAFailedPromotionHasPacemakerLookAgain(t *testing.T) {
 			a, cluster := newTestAgent(map[string]string{})
 			nextAction(a, "start", c.lists...)
 			cluster.scores = map[string]int{"b": c.own, "c": c.other}
-			a.scores.retryPromotion(t.Context())
+			a.scores.RetryPromotion(t.Context())
 			assert.Equal(t, map[string]int{"b": c.want, "c": c.other}, cluster.scores)
 		})
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -25,21 +26,21 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	astray.down(t, pg.Fast)
 	primary := astray.copied(t)
 	require.NoError(t, primary.db.SkipTimeline(t.Context(), 2))
-	require.NoError(t, primary.server.startStandby(t.Context()))
+	require.NoError(t, primary.server.StartStandby(t.Context()))
 	require.NoError(t, primary.db.SkipTimeline(t.Context(), 2))
 	primary.promoted(t)
 
 	file := filepath.Join(astray.conf.DataDir, "pg_wal", "00000002.history")
 	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, "1\t%s\tno recovery target specified\n", held), 0o600))
-	require.NoError(t, os.Chown(file, int(astray.conf.user.UID), int(astray.conf.user.GID)))
+	require.NoError(t, os.Chown(file, int(astray.conf.User.UID), int(astray.conf.User.GID)))
 	astray.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
-	require.NoError(t, astray.server.startStandby(t.Context()))
-	require.Eventually(t, func() bool { _, err := astray.db.History(3); return err == nil }, time.Minute, pollInterval)
+	require.NoError(t, astray.server.StartStandby(t.Context()))
+	require.Eventually(t, func() bool { _, err := astray.db.History(3); return err == nil }, time.Minute, timing.PollInterval)
 
 	astray.req.Request = recurringMonitor()
 	astray.crm.(*fakeCluster).scores["c"] = 1001
 	monitor := func(replayed wal.LSN) error {
-		return astray.standby.watch(t.Context(), pg.Status{InRecovery: true, Replay: &replayed})
+		return astray.standby.Watch(t.Context(), pg.Status{InRecovery: true, Replay: &replayed})
 	}
 	for n, replayed := range []wal.LSN{held - 2, held - 1, held} {
 		require.NoError(t, monitor(replayed), "monitor %d: it replays", n)
@@ -48,7 +49,7 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 
 	// Once is enough; and not for a primary that the record does not know.
 	astray.forget()
-	for range settled.looks + 2 {
+	for range timing.Settled.Looks + 2 {
 		require.NoError(t, monitor(held))
 	}
 	astray.crm.(*fakeCluster).property = "serial=2 timeline=7 node=c from=1@0/1000 sync=c:0"
@@ -56,8 +57,8 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	require.NoError(t, monitor(held))
 
 	astray.down(t, pg.Fast)
-	require.NoError(t, astray.server.startStandby(t.Context()))
+	require.NoError(t, astray.server.StartStandby(t.Context()))
 	require.Eventually(t, func() bool {
 		return astray.sql(t, "SELECT received_tli FROM pg_stat_wal_receiver WHERE status = 'streaming'") == "3"
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 }

@@ -25,10 +25,10 @@ func TestRealMonitorDuringARestartByHand(t *testing.T) {
 		monitored <- code
 	}()
 	require.Eventually(t, func() bool {
-		_, err := os.Lstat(a.claim.deathFile())
+		_, err := os.Lstat(a.claim.DeathFile())
 		return err == nil
 	}, time.Minute, time.Millisecond, "the monitor has found no server")
-	a.run(t, "pg_ctl", "start", "-w", "-D", a.conf.DataDir, "-l", a.conf.logPath)
+	a.run(t, "pg_ctl", "start", "-w", "-D", a.conf.DataDir, "-l", a.conf.LogPath)
 	require.Equal(t, ocf.Success, <-monitored)
 
 	a.down(t, pg.Fast)
@@ -45,6 +45,6 @@ func TestRealMonitorWaitsForNoDeadServer(t *testing.T) {
 		a.down(t, how)
 		found, err := a.db.Processes()
 		require.NoError(t, err)
-		require.Equal(t, waits, a.judge.isBeingRestarted(a.judge.examine(nil, found)), "%s", how)
+		require.Equal(t, waits, a.judge.IsBeingRestarted(a.judge.Examine(nil, found)), "%s", how)
 	}
 }

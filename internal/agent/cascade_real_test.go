@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )
@@ -19,20 +21,22 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	old := realInstance{realAgent(t, "")}
 	old.down(t, pg.Fast)
 	primary, standby, outsider := old.copied(t), old.copied(t), old.copied(t)
-	require.NoError(t, old.server.startStandby(t.Context()))
-	require.NoError(t, primary.server.startStandby(t.Context()))
+	require.NoError(t, old.server.StartStandby(t.Context()))
+	require.NoError(t, primary.server.StartStandby(t.Context()))
 	primary.promoted(t)
 
 	address := filepath.Join(old.conf.Host, "address")
 	require.NoError(t, os.Symlink(old.conf.Host, address))
 	for name, i := range map[string]realInstance{"c": standby, "barman": outsider} {
 		i.configure(t, "primary_conninfo = 'host="+address+" port=5432 user=postgres application_name="+name+"'\nwal_retrieve_retry_interval = '100ms'\n")
-		require.NoError(t, i.server.startStandby(t.Context()))
+		require.NoError(t, i.server.StartStandby(t.Context()))
 	}
 	sender := func(of realInstance, name string) string {
 		return of.sql(t, "SELECT pid FROM pg_stat_replication WHERE state = 'streaming' AND application_name = '"+name+"'")
 	}
-	await := func(what string, is func() bool) { require.Eventually(t, is, time.Minute, connectInterval, what) }
+	await := func(what string, is func() bool) {
+		require.Eventually(t, is, time.Minute, timing.ConnectInterval, what)
+	}
 	stays := func(why, pid string) {
 		for began := time.Now(); time.Since(began) < 500*time.Millisecond; {
 			require.Equal(t, pid, sender(primary, "c"), why)
@@ -42,12 +46,12 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 		i.req.Request = recurringMonitor()
 		if afterSwitchover {
 			i.req.Notify = ocf.Notification{Active: []string{"a", "b", "c"}, Promoted: []string{"b"}, Demote: []string{"b"}, Promote: []string{"a"}}
-			require.NoError(t, i.standby.afterPromote(t.Context()))
+			require.NoError(t, i.standby.AfterPromote(t.Context()))
 			i.next()
 		}
-		status, err := i.server.status(t.Context())
+		status, err := i.server.Status(t.Context())
 		require.NoError(t, err)
-		_, err = i.standby.monitor(t.Context(), status)
+		_, err = i.standby.Monitor(t.Context(), status)
 		require.NoError(t, err)
 	}
 	await("both stream from the old primary", func() bool { return sender(old, "c") != "" && sender(old, "barman") != "" })
@@ -58,19 +62,19 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	await("the walsender is ended, and the standby comes again", func() bool { now := sender(old, "c"); return now != "" && now != toStandby })
 	require.Equal(t, toOutsider, sender(old, "barman"))
 
-	await("it streams", func() bool { s, err := standby.server.status(t.Context()); return err == nil && s.Streams() })
+	await("it streams", func() bool { s, err := standby.server.Status(t.Context()); return err == nil && s.Streams() })
 	require.NoError(t, os.Symlink(primary.conf.Host, address+".new"))
 	require.NoError(t, os.Rename(address+".new", address))
-	require.NoError(t, standby.receiver.note(haltedReceiver{Given: time.Now()}))
+	require.NoError(t, standby.receiver.Note(hold.HaltedReceiver{Given: time.Now()}))
 	monitor(standby, true)
 	stays("it has voted since", "")
-	standby.receiver.file().remove()
+	standby.receiver.File().Remove()
 	monitor(standby, true)
 	await("it streams from the new primary", func() bool { return sender(primary, "c") != "" })
 	require.Zero(t, standby.remembered().Switched, "the primary is asked once")
 
 	await("on its timeline", func() bool {
-		s, err := standby.server.status(t.Context())
+		s, err := standby.server.Status(t.Context())
 		return err == nil && s.Streams() && s.Receiver.Timeline == 2
 	})
 	toStandby = sender(primary, "c")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
@@ -27,7 +28,7 @@ func TestRealDataGivenToAnotherUser(t *testing.T) {
 			a := realInstance{realAgent(t, "")}
 			a.promoted(t)
 			a.sql(t, "CHECKPOINT") // that of the promotion would be under way, and its failure a crash
-			user := a.conf.user.UID
+			user := a.conf.User.UID
 			session, err := a.db.Connect(t.Context())
 			require.NoError(t, err)
 			defer session.Close()
@@ -39,13 +40,13 @@ func TestRealDataGivenToAnotherUser(t *testing.T) {
 			require.False(t, standby)
 
 			a.reconfigure(t)
-			require.NotNil(t, a.conf.noStart)
-			require.Equal(t, uint32(4711), a.conf.user.UID)
+			require.NotNil(t, a.conf.NoStart)
+			require.Equal(t, uint32(4711), a.conf.User.UID)
 			processes, err := a.db.Processes()
 			require.NoError(t, err)
 			require.NotZero(t, processes.Postmaster)
 			require.True(t, processes.SharedMemory || what != "all of it", "postmaster.pid is read as the owner")
-			_, err = a.server.status(t.Context())
+			_, err = a.server.Status(t.Context())
 			require.ErrorContains(t, err, "SQLSTATE 42501")
 			a.req.Request = recurringMonitor()
 			code, err := a.monitor(t.Context())
@@ -58,7 +59,7 @@ func TestRealDataGivenToAnotherUser(t *testing.T) {
 			_, err = session.InRecovery(t.Context())
 			require.Error(t, err)
 			a.reconfigure(t)
-			require.Nil(t, a.conf.runsAs)
+			require.Nil(t, a.conf.RunsAs)
 			left, err := a.db.RunningAs(user)
 			require.NoError(t, err)
 			require.Empty(t, left)
@@ -72,6 +73,6 @@ func (a realInstance) reconfigure(t *testing.T) {
 	req := ocf.ParseRequest([]string{"monitor"}, []string{
 		"OCF_RESKEY_pgdata=" + a.conf.DataDir, "OCF_RESKEY_bindir=" + a.conf.BinDir, "OCF_RESKEY_pghost=" + a.conf.Host,
 	}, time.Now())
-	a.conf = readConfig(t.Context(), system.Local(nil), req, filepath.Dir(a.conf.logPath))
+	a.conf = config.Read(t.Context(), system.Local(nil), req, filepath.Dir(a.conf.LogPath))
 	a.useInstance()
 }

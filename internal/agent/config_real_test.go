@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 )
@@ -27,16 +28,16 @@ func TestRealOwnerInTheUsersPlace(t *testing.T) {
 	sys := withNameService(func(context.Context) error { return command.ErrUnknownUser })
 	actor := func() uint32 {
 		req := ocf.ParseRequest([]string{"stop"}, []string{"OCF_RESKEY_pgdata=" + link}, time.Now())
-		c := readConfig(t.Context(), sys, req, "")
-		require.NotNil(t, c.noStart)
-		return c.user.UID
+		c := config.Read(t.Context(), sys, req, "")
+		require.NotNil(t, c.NoStart)
+		return c.User.UID
 	}
 	require.Equal(t, uint32(victim), actor(), "root's own link")
 	require.NoError(t, os.Lchown(link, victim, victim))
 	require.Equal(t, uint32(victim), actor(), "the owner's own")
 	require.NoError(t, os.Lchown(link, other, other))
-	require.Equal(t, uint32(nobody), actor(), "somebody else's")
+	require.Equal(t, uint32(config.Nobody), actor(), "somebody else's")
 	require.NoError(t, os.Lchown(link, 0, 0))
 	require.NoError(t, os.Chown(top, other, other))
-	require.Equal(t, uint32(nobody), actor(), "somebody else's directory")
+	require.Equal(t, uint32(config.Nobody), actor(), "somebody else's directory")
 }

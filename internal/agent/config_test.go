@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
@@ -25,10 +26,10 @@ func TestNameServiceThatHangs(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
 	defer cancel()
 	req := ocf.ParseRequest([]string{"stop"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"}, time.Now())
-	c := readConfig(ctx, withNameService(hang), req, "")
+	c := config.Read(ctx, withNameService(hang), req, "")
 	assert.NoError(t, ctx.Err(), "nothing is left of the action's time")
-	require.Len(t, c.problems, 1)
-	assert.ErrorContains(t, c.problems[0], `no user "far"`)
+	require.Len(t, c.Problems, 1)
+	assert.ErrorContains(t, c.Problems[0], `no user "far"`)
 }
 
 // A demotion, which validates nothing, starts the instance in no other's place. It keeps the
@@ -44,10 +45,10 @@ func TestDemotionWithoutTheSystemUser(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 		req := ocf.ParseRequest([]string{"demote"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"}, time.Now())
 		a := testAgentOn(t, &fakeCluster{}, req)
-		a.conf = readConfig(ctx, withNameService(c.answer), req, "")
+		a.conf = config.Read(ctx, withNameService(c.answer), req, "")
 		cancel()
-		assert.Equal(t, c.want, ocf.CodeOf(a.server.startStandby(t.Context())))
-		assert.Equal(t, c.want, ocf.CodeOf(a.validator.checkAll(t.Context())), "nor does a start")
+		assert.Equal(t, c.want, ocf.CodeOf(a.server.StartStandby(t.Context())))
+		assert.Equal(t, c.want, ocf.CodeOf(a.validator.CheckAll(t.Context())), "nor does a start")
 	}
 }
 

@@ -13,6 +13,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/diverge"
+	"pgsqlms/internal/agent/judge"
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -24,16 +29,16 @@ func divergedPair(t *testing.T) (old, primary realInstance) {
 	old = realInstance{realAgent(t, "")}
 	old.down(t, pg.Fast)
 	primary = old.copied(t)
-	require.NoError(t, old.server.startStandby(t.Context()))
+	require.NoError(t, old.server.StartStandby(t.Context()))
 	old.promoted(t)
 	old.sql(t, "CREATE TABLE alone AS SELECT generate_series(1, 100000)")
 	old.down(t, pg.Kill)
 
-	require.NoError(t, primary.server.startStandby(t.Context()))
+	require.NoError(t, primary.server.StartStandby(t.Context()))
 	primary.promoted(t)
 	primary.sql(t, "CREATE TABLE pad AS SELECT generate_series(1, 3000)")
 	primary.down(t, pg.Fast)
-	require.NoError(t, primary.server.startStandby(t.Context()))
+	require.NoError(t, primary.server.StartStandby(t.Context()))
 	primary.promoted(t)
 	old.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres application_name=b'\n")
 	old.crm.(*fakeCluster).promoted = []string{"c"}
@@ -65,25 +70,25 @@ func (a realInstance) hangingCommit(t *testing.T) (ended <-chan struct{}) {
 	require.NoError(t, a.db.Reload(t.Context()))
 	require.Eventually(t, func() bool {
 		return a.sql(t, "SHOW synchronous_standby_names") != "" && a.commitsWait(t)
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 	client, err := command.Start(t.Context(), command.Cmd{
-		Path: filepath.Join(a.conf.BinDir, "psql"), Args: []string{"-h", a.conf.Host, "-Xc", "CREATE TABLE acknowledged ()", "postgres"}, User: &a.conf.user,
+		Path: filepath.Join(a.conf.BinDir, "psql"), Args: []string{"-h", a.conf.Host, "-Xc", "CREATE TABLE acknowledged ()", "postgres"}, User: &a.conf.User,
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = syscall.Kill(client.Pid, syscall.SIGKILL); <-client.Done() })
 	require.Eventually(t, func() bool {
 		return a.sql(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1"
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 	return client.Done()
 }
 
 // startAfterLook is what a start does with a configuration that is right.
 func (a realInstance) startAfterLook(t *testing.T) error {
 	t.Helper()
-	if err := a.divergence.refuseLeft(t.Context()); err != nil {
+	if err := a.divergence.RefuseLeft(t.Context()); err != nil {
 		return err
 	}
-	return a.server.startStandby(t.Context())
+	return a.server.StartStandby(t.Context())
 }
 
 // knowsOnly puts a record into the CIB, and has the node forget those that it has seen.
@@ -136,7 +141,7 @@ func TestRealDivergedStartConfirmsNothing(t *testing.T) {
 
 	// The trap: PostgreSQL itself would have it acknowledged.
 	old.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres application_name=b'\n")
-	require.NoError(t, old.server.startStandby(t.Context()))
+	require.NoError(t, old.server.StartStandby(t.Context()))
 	select {
 	case <-ended:
 	case <-time.After(time.Minute):
@@ -151,38 +156,38 @@ func TestRealDivergedAtThePromotion(t *testing.T) {
 	ended := primary.hangingCommit(t)
 	address := primary.conf.Host
 	old.configure(t, "primary_conninfo = 'host=/nowhere'\n")
-	require.NoError(t, old.server.startStandby(t.Context()))
+	require.NoError(t, old.server.StartStandby(t.Context()))
 	old.req.Notify.Promote = []string{"c"}
 	old.crm.(*fakeCluster).property = begunRecord(t, primary, "c")
-	require.NoError(t, old.receiver.note(haltedReceiver{Given: time.Now()}))
-	require.Eventually(t, func() bool { halted, err := old.db.HaltReceiver(t.Context()); return err == nil && halted }, time.Minute, pollInterval)
+	require.NoError(t, old.receiver.Note(hold.HaltedReceiver{Given: time.Now()}))
+	require.Eventually(t, func() bool { halted, err := old.db.HaltReceiver(t.Context()); return err == nil && halted }, time.Minute, timing.PollInterval)
 	old.configure(t, "primary_conninfo = 'host="+address+" port=5432 user=postgres application_name=b'\n")
 	require.NoError(t, old.db.Reload(context.Background()))
 	stillHangs(t, ended)
-	require.Eventually(t, func() bool { return old.sql(t, "SHOW primary_conninfo") != "host=/nowhere" }, time.Minute, pollInterval)
-	require.NoError(t, old.receiver.note(haltedReceiver{Given: time.Now()}))
-	_, err := old.receiver.follow(t.Context())
+	require.Eventually(t, func() bool { return old.sql(t, "SHOW primary_conninfo") != "host=/nowhere" }, time.Minute, timing.PollInterval)
+	require.NoError(t, old.receiver.Note(hold.HaltedReceiver{Given: time.Now()}))
+	_, err := old.receiver.Follow(t.Context())
 	require.NoError(t, err)
 	stillHangs(t, ended)
-	p, bound := old.receiver.current()
+	p, bound := old.receiver.Current()
 	require.True(t, bound && p.Diverged)
-	require.NoError(t, old.receiver.refuseHalted(t.Context()), "the new primary has no record yet")
+	require.NoError(t, old.receiver.RefuseHalted(t.Context()), "the new primary has no record yet")
 	stillHangs(t, ended)
 	old.crm.(*fakeCluster).property = finalRecord(t, primary, "c")
-	require.ErrorContains(t, old.receiver.refuseHalted(t.Context()), "diverged: left timeline ")
+	require.ErrorContains(t, old.receiver.RefuseHalted(t.Context()), "diverged: left timeline ")
 
-	require.NoError(t, old.receiver.note(haltedReceiver{}))
-	old.receiver.releaseForgotten(t.Context())
-	require.True(t, old.receiver.staysHalted() && old.halted(t), "the vote has run out, and the record tells")
+	require.NoError(t, old.receiver.Note(hold.HaltedReceiver{}))
+	old.receiver.ReleaseForgotten(t.Context())
+	require.True(t, old.receiver.StaysHalted() && old.halted(t), "the vote has run out, and the record tells")
 
 	require.NoError(t, os.WriteFile(filepath.Join(old.conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
 	require.NoError(t, old.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err = old.server.status(t.Context()); return pg.IsAuth(err) }, time.Minute, pollInterval)
-	_, err = old.monitorRefused(t.Context(), observation{asked: err}, ocf.Success)
+	require.Eventually(t, func() bool { _, err = old.server.Status(t.Context()); return pg.IsAuth(err) }, time.Minute, timing.PollInterval)
+	_, err = old.monitorRefused(t.Context(), judge.Observation{Asked: err}, ocf.Success)
 	require.ErrorContains(t, err, "diverged: left timeline ")
 
 	primary.sql(t, "SET synchronous_commit = local; ALTER ROLE postgres NOLOGIN")
-	require.NoError(t, old.receiver.refuseHalted(t.Context()))
+	require.NoError(t, old.receiver.RefuseHalted(t.Context()))
 	assert.True(t, old.halted(t), "a primary that refuses the connection has said nothing of its log")
 }
 
@@ -191,14 +196,14 @@ func TestRealNothingStaysHaltedWithoutAPromise(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.down(t, pg.Fast)
 	a.configure(t, "primary_conninfo = 'host=/nowhere'\n")
-	require.NoError(t, a.server.startStandby(t.Context()))
-	require.NoError(t, a.receiver.note(haltedReceiver{Given: time.Now()}))
+	require.NoError(t, a.server.StartStandby(t.Context()))
+	require.NoError(t, a.receiver.Note(hold.HaltedReceiver{Given: time.Now()}))
 	done := make(chan error, 1)
-	go func() { _, err := a.receiver.follow(t.Context()); done <- err }()
-	require.Eventually(t, func() bool { return a.halted(t) }, time.Minute, pollInterval)
-	a.receiver.file().remove()
+	go func() { _, err := a.receiver.Follow(t.Context()); done <- err }()
+	require.Eventually(t, func() bool { return a.halted(t) }, time.Minute, timing.PollInterval)
+	a.receiver.File().Remove()
 	require.NoError(t, <-done)
-	require.Eventually(t, func() bool { return !a.halted(t) }, 10*time.Second, pollInterval)
+	require.Eventually(t, func() bool { return !a.halted(t) }, 10*time.Second, timing.PollInterval)
 }
 
 // halted says whether a process of the server is stopped.
@@ -214,45 +219,45 @@ func TestRealReceiverStaysHaltedInDoubt(t *testing.T) {
 	a.conf.SyncGuard = true
 	for record, d := range map[string]pg.Divergence{"": {Pending: true}, "garbage": {}} {
 		a.crm.(*fakeCluster).property = record
-		given := haltedReceiver{Given: time.Now()}
-		require.NoError(t, a.receiver.note(given))
-		require.Eventually(t, func() bool { _, err := a.db.HaltReceiver(t.Context()); return err == nil && a.halted(t) }, time.Minute, pollInterval)
-		a.receiver.resumeOnNewPrimary(t.Context(), given, pg.Upstream{Divergence: &d})
-		assert.True(t, a.receiver.staysHalted() && a.halted(t), "record %q", record)
+		given := hold.HaltedReceiver{Given: time.Now()}
+		require.NoError(t, a.receiver.Note(given))
+		require.Eventually(t, func() bool { _, err := a.db.HaltReceiver(t.Context()); return err == nil && a.halted(t) }, time.Minute, timing.PollInterval)
+		a.receiver.ResumeOnNewPrimary(t.Context(), given, pg.Upstream{Divergence: &d})
+		assert.True(t, a.receiver.StaysHalted() && a.halted(t), "record %q", record)
 	}
 	a.req.Request = recurringMonitor()
-	require.NoError(t, a.standby.watch(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming"}}))
+	require.NoError(t, a.standby.Watch(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming"}}))
 	assert.True(t, a.remembered().NotStreaming, "whatever the halted receiver has last said of itself")
 }
 
 func TestRealAVoteHaltsTheReceiver(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
-	require.Eventually(t, func() bool { return a.receiver.haltForVote(t.Context()) == nil && a.halted(t) }, 30*time.Second, pollInterval)
-	a.receiver.release()
+	require.Eventually(t, func() bool { return a.receiver.HaltForVote(t.Context()) == nil && a.halted(t) }, 30*time.Second, timing.PollInterval)
+	a.receiver.Release()
 }
 
 func TestRealWALAfterTheVoteRefusesThePromotion(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.req.Request = recurringMonitor()
-	holds, err := a.server.walPosition(t.Context())
+	holds, err := a.server.WalPosition(t.Context())
 	require.NoError(t, err)
 	vote := election.Vote{Node: "b", Position: holds.End}
-	require.NoError(t, a.voter.checkNoNewWAL(t.Context(), vote, nil, nil))
+	require.NoError(t, a.voter.CheckNoNewWAL(t.Context(), vote, nil, nil))
 	vote.Position.LSN--
 	var refusal *ocf.Error
-	require.ErrorAs(t, a.voter.checkNoNewWAL(t.Context(), vote, nil, nil), &refusal)
-	require.Equal(t, reasonMoved.Name, refusal.Name)
+	require.ErrorAs(t, a.voter.CheckNoNewWAL(t.Context(), vote, nil, nil), &refusal)
+	require.Equal(t, reason.Moved.Name, refusal.Name)
 }
 
 // The last primary is promoted again, by what this node remembers. It goes on streaming only if that is so, and it can follow.
 func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
 	old, primary := divergedPair(t)
 	old.configure(t, "primary_conninfo = 'host=/nowhere'\n")
-	require.NoError(t, old.server.startStandby(t.Context()))
-	require.Eventually(t, func() bool { s, err := old.server.walPosition(t.Context()); return err == nil && s.Whole() }, time.Minute, pollInterval)
+	require.NoError(t, old.server.StartStandby(t.Context()))
+	require.Eventually(t, func() bool { s, err := old.server.WalPosition(t.Context()); return err == nil && s.Whole() }, time.Minute, timing.PollInterval)
 	old.req.Request = recurringMonitor()
 	old.req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}
-	h, err := old.server.history(2)
+	h, err := old.server.History(2)
 	require.NoError(t, err)
 	of := func(node string) string { return (*election.Record)(nil).Promoted(node, h, election.Rule{}).String() }
 	for name, c := range map[string]struct {
@@ -263,16 +268,16 @@ func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
 		"another was promoted since": {of("c"), of("a"), true},
 		"it has left that log":       {finalRecord(t, primary, "c"), finalRecord(t, primary, "c"), true},
 	} {
-		old.receiver.release()
+		old.receiver.Release()
 		old.knowsOnly(c.record)
 		old.remember(func(m *actionState) { m.Record, m.Voted = c.remembered, true })
-		require.NoError(t, old.voter.beforePromote(t.Context()), name)
-		_, bound := old.receiver.current()
+		require.NoError(t, old.voter.BeforePromote(t.Context()), name)
+		_, bound := old.receiver.Current()
 		assert.Equal(t, c.halts, bound, name)
-		old.standby.clearTrouble(t.Context())
+		old.standby.ClearTrouble(t.Context())
 		assert.NotEmpty(t, old.crm.(*fakeCluster).private["b ballot-pgsqld"], "%s: a monitor that finds it streaming leaves this vote", name)
 	}
-	old.receiver.release()
+	old.receiver.Release()
 }
 
 // Nobody votes in a switchover, so nothing else would keep it from the new primary.
@@ -283,8 +288,8 @@ func TestRealDivergedStartInASwitchover(t *testing.T) {
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_notify_start_uname=b",
 		"OCF_RESKEY_CRM_meta_notify_master_uname=c", "OCF_RESKEY_CRM_meta_notify_demote_uname=c", "OCF_RESKEY_CRM_meta_notify_promote_uname=a",
 	}, time.Now())
-	require.Equal(t, election.Switchover, old.req.transition().Kind)
-	require.ErrorContains(t, old.divergence.refuseLeft(t.Context()), "diverged: left timeline ")
+	require.Equal(t, election.Switchover, old.req.Transition().Kind)
+	require.ErrorContains(t, old.divergence.RefuseLeft(t.Context()), "diverged: left timeline ")
 }
 
 // Of gigabytes only the beginning is read in time.
@@ -292,12 +297,12 @@ func TestRealALongLogIsReadAtTheFork(t *testing.T) {
 	old, primary := divergedPair(t)
 	record, err := election.ParseRecord(finalRecord(t, primary, "c"))
 	require.NoError(t, err)
-	held, h, err := old.server.walPositionOnDisk(t.Context())
+	held, h, err := old.server.WalPositionOnDisk(t.Context())
 	require.NoError(t, err)
-	left := leftAt(&record, h, held.End)
+	left := diverge.LeftAt(&record, h, held.End)
 	require.NotNil(t, left)
 	held.End, held.Read = left.Left, false
 	held.End.LSN -= 8
-	require.Nil(t, leftAt(&record, h, held.End))
-	require.NotNil(t, leftAt(&record, h, old.divergence.endPastFork(t.Context(), &record, h, held)))
+	require.Nil(t, diverge.LeftAt(&record, h, held.End))
+	require.NotNil(t, diverge.LeftAt(&record, h, old.divergence.EndPastFork(t.Context(), &record, h, held)))
 }

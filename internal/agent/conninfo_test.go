@@ -13,6 +13,6 @@ import (
 // During a failover no primary can be reached for a while. A mistake in primary_conninfo stays.
 func TestAStandbyTellsAtOnceWhatLibpqRefuses(t *testing.T) {
 	a, _ := newTestAgent(nil)
-	require.Empty(t, a.standby.whyNotStreaming(pg.Upstream{}, syscall.ECONNREFUSED, 1).text)
-	require.Equal(t, "does not stream: "+libpq.ErrRefused.Error(), a.standby.whyNotStreaming(pg.Upstream{}, libpq.ErrRefused, 1).text)
+	require.Empty(t, a.standby.WhyNotStreaming(pg.Upstream{}, syscall.ECONNREFUSED, 1).Text)
+	require.Equal(t, "does not stream: "+libpq.ErrRefused.Error(), a.standby.WhyNotStreaming(pg.Upstream{}, libpq.ErrRefused, 1).Text)
 }

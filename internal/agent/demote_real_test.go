@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 )
 
@@ -23,7 +24,7 @@ func TestRealDemotionOfAHalfPromoted(t *testing.T) {
 	require.Eventually(t, func() bool {
 		there, err := a.db.StandbySignal()
 		return err == nil && !there
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 	_, err := a.startRunning(t.Context())
 	require.ErrorContains(t, err, "is being promoted")
 
@@ -38,7 +39,7 @@ func TestRealDemotionOfAHalfPromoted(t *testing.T) {
 	require.NoError(t, err)
 	require.False(t, promoting)
 	require.Never(t, func() bool {
-		status, err := a.server.awaitStatus(t.Context())
+		status, err := a.server.AwaitStatus(t.Context())
 		return err == nil && !status.InRecovery
 	}, time.Second, 100*time.Millisecond)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
@@ -37,7 +38,7 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	old.down(t, pg.Fast)
 	primary := old.copied(t)
 
-	require.NoError(t, old.server.startStandby(t.Context()))
+	require.NoError(t, old.server.StartStandby(t.Context()))
 	checkpointer, err := strconv.Atoi(old.sql(t, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))
 	require.NoError(t, err)
 	require.NoError(t, syscall.Kill(checkpointer, syscall.SIGSTOP))
@@ -48,28 +49,28 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	old.sql(t, "CREATE TABLE junk AS SELECT generate_series(1, 100000)")
 	old.down(t, pg.Kill)
 
-	require.NoError(t, primary.server.startStandby(t.Context()))
+	require.NoError(t, primary.server.StartStandby(t.Context()))
 	primary.promoted(t)
 	primary.sql(t, "CREATE TABLE pad AS SELECT generate_series(1, 3000)")
 	primary.down(t, pg.Fast)
-	require.NoError(t, primary.server.startStandby(t.Context()))
+	require.NoError(t, primary.server.StartStandby(t.Context()))
 	primary.promoted(t)
 
 	old.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres'\nrecovery_min_apply_delay = '1h'\n")
-	require.NoError(t, old.server.startStandby(t.Context()))
+	require.NoError(t, old.server.StartStandby(t.Context()))
 	replayed, err := old.db.ReplayedOwn(t.Context())
 	require.NoError(t, err)
 	require.False(t, replayed)
 	up, err := old.db.AskPrimary(t.Context())
 	require.NoError(t, err)
 	require.True(t, up.Replaying)
-	time.AfterFunc(standbyQueryTimeout/5, func() {
+	time.AfterFunc(timing.StandbyQueryTimeout/5, func() {
 		old.configure(t, "recovery_min_apply_delay = 0\n")
 		assert.NoError(t, old.db.Reload(context.Background()))
 	})
 	old.req.Notify.Promoted = []string{"c"}
 	old.crm.(*fakeCluster).property = begunRecord(t, primary, "c")
-	require.ErrorContains(t, old.divergence.refuseDiverged(t.Context()), "diverged: left timeline 2 at ")
+	require.ErrorContains(t, old.divergence.RefuseDiverged(t.Context()), "diverged: left timeline 2 at ")
 
 	// One that runs nevertheless is told by its monitor, which asks the primary too, once that one has its record.
 	old.crm.(*fakeCluster).scores["c"] = 1001
@@ -79,6 +80,6 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	require.NoError(t, err)
 	old.crm.(*fakeCluster).property = begun.Promoted("c", h, election.Rule{}).String()
 	old.req.Request = recurringMonitor()
-	require.NoError(t, old.standby.watch(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
-	require.ErrorContains(t, old.standby.watch(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 2 at ")
+	require.NoError(t, old.standby.Watch(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
+	require.ErrorContains(t, old.standby.Watch(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 2 at ")
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -13,10 +14,10 @@ import (
 // Where the primary is one of other data the record, which knows numbers and places only, is not asked: this standby has
 // not left a history that it never had.
 func TestAServerOfOtherDataIsNoPrimaryToCompareWith(t *testing.T) {
-	assert.True(t, compared(pg.Upstream{Refusal: "database system identifier differs", Foreign: true}, nil))
-	assert.False(t, compared(pg.Upstream{Refusal: "no pg_hba.conf entry"}, nil))
-	assert.False(t, compared(pg.Upstream{History: wal.History{Timeline: 1}}, errors.New("no answer in time")))
-	assert.True(t, compared(pg.Upstream{History: wal.History{Timeline: 1}}, nil))
+	assert.True(t, diverge.Compared(pg.Upstream{Refusal: "database system identifier differs", Foreign: true}, nil))
+	assert.False(t, diverge.Compared(pg.Upstream{Refusal: "no pg_hba.conf entry"}, nil))
+	assert.False(t, diverge.Compared(pg.Upstream{History: wal.History{Timeline: 1}}, errors.New("no answer in time")))
+	assert.True(t, diverge.Compared(pg.Upstream{History: wal.History{Timeline: 1}}, nil))
 }
 
 // A standby that is told of a divergence is stopped, and is cloned anew. An old primary that nobody has stopped yet, and
@@ -64,7 +65,7 @@ func TestWhoIsBelievedThatAStandbyHasDiverged(t *testing.T) {
 			a, cluster := newTestAgent(nil)
 			a.useRunDir(t.TempDir())
 			cluster.property = c.record
-			assert.Equal(t, c.believed, a.divergence.hasDiverged(t.Context(), c.up, c.promoted...))
+			assert.Equal(t, c.believed, a.divergence.HasDiverged(t.Context(), c.up, c.promoted...))
 		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/pg"
 )
 
@@ -35,10 +36,10 @@ func TestHowLongAShutdownWaits(t *testing.T) {
 		{"the startup process", pg.Worker{PID: 6, Kind: pg.Startup}, true, 0, []string{"a", "b"}, -1},
 	} {
 		began := time.Now()
-		f := &shutdownWait{began: began, receivers: who, nodes: c.nodes, startsAgain: c.stays, leastWait: c.leisure, activities: map[int]activity{}, attempts: map[int]int{}}
+		f := &server.ShutdownWait{Began: began, Receivers: who, Nodes: c.nodes, StartsAgain: c.stays, LeastWait: c.leisure, Activities: map[int]server.Activity{}, Attempts: map[int]int{}}
 		got := -1
 		for s := 0; s <= 60 && got < 0; s++ {
-			if f.overstays(c.worker, began.Add(time.Duration(s)*time.Second)) {
+			if f.Overstays(c.worker, began.Add(time.Duration(s)*time.Second)) {
 				got = s
 			}
 		}
@@ -48,11 +49,11 @@ func TestHowLongAShutdownWaits(t *testing.T) {
 
 func TestAnArchiverThatGoesOnGetsMoreTime(t *testing.T) {
 	began := time.Now()
-	f := &shutdownWait{began: began, activities: map[int]activity{}, attempts: map[int]int{}}
+	f := &server.ShutdownWait{Began: began, Activities: map[int]server.Activity{}, Attempts: map[int]int{}}
 	w := pg.Worker{PID: 1, Kind: pg.Archiver, Programs: []pg.Program{{PID: 9, Name: "cp"}}}
 	for s := range 8 {
 		w.Doing = string(rune('a' + s)) // another file each second
-		assert.False(t, f.overstays(w, began.Add(time.Duration(s)*time.Second)), s)
+		assert.False(t, f.Overstays(w, began.Add(time.Duration(s)*time.Second)), s)
 	}
-	assert.True(t, f.overstays(w, began.Add(mostPatience)))
+	assert.True(t, f.Overstays(w, began.Add(server.MostPatience)))
 }

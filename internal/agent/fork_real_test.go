@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 )
 
@@ -26,7 +27,7 @@ func TestRealDivergedStartByHandConfirmsNothing(t *testing.T) {
 	old, primary := divergedPair(t)
 	primary.configure(t, anyOfTwo+"wal_keep_size = '1GB'\n")
 	require.NoError(t, primary.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { return primary.sql(t, "SHOW synchronous_standby_names") != "" }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { return primary.sql(t, "SHOW synchronous_standby_names") != "" }, time.Minute, timing.PollInterval)
 	primary.req.Notify = ocf.ParseRequest([]string{"promote"}, []string{
 		"OCF_RESKEY_CRM_meta_notify_promote_uname=b", "OCF_RESKEY_CRM_meta_notify_promote_resource=pgsqld:0",
 	}, time.Now()).Notify
@@ -34,17 +35,17 @@ func TestRealDivergedStartByHandConfirmsNothing(t *testing.T) {
 	primary.leftFork(t)
 	ended := primary.hangingCommit(t)
 
-	require.NoError(t, old.server.startStandby(t.Context()))
+	require.NoError(t, old.server.StartStandby(t.Context()))
 	require.Eventually(t, func() bool {
-		log, _ := os.ReadFile(old.conf.logPath)
+		log, _ := os.ReadFile(old.conf.LogPath)
 		return strings.Contains(string(log), "End of WAL reached on timeline")
-	}, time.Minute, pollInterval, "it has been served")
+	}, time.Minute, timing.PollInterval, "it has been served")
 	stillHangs(t, ended)
 }
 
 // leftFork plays monitors until one has got a connection in its time.
 func (a realInstance) leftFork(t *testing.T) {
-	require.Eventually(t, func() bool { a.promoter.switchSegmentLate(t.Context()); return !a.remembered().AtFork }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { a.promoter.SwitchSegmentLate(t.Context()); return !a.remembered().AtFork }, time.Minute, timing.PollInterval)
 }
 
 func TestRealForkIsLeftOnlyWhereItHelpsAndDoesNoHarm(t *testing.T) {

@@ -12,6 +12,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/crash/claim"
+	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 )
@@ -19,8 +23,8 @@ import (
 // followedByTwo is what the monitors of b remember while its commits wait for a or c.
 func followedByTwo() actionState {
 	return actionState{
-		recordState: recordState{Record: "serial=2 timeline=2 node=b from=1@0/1000 sync=b:1:a,c"},
-		scoreState:  scoreState{Scores: map[string]int{"a": election.ScoreBest, "b": election.ScorePrimary, "c": election.ScoreBest}},
+		recordState: record.State{Record: "serial=2 timeline=2 node=b from=1@0/1000 sync=b:1:a,c"},
+		scoreState:  score.State{Scores: map[string]int{"a": election.ScoreBest, "b": election.ScorePrimary, "c": election.ScoreBest}},
 	}
 }
 
@@ -98,12 +102,12 @@ func TestACrashedPrimaryIsKeptDownOnlyWhereTheStandbysSuffice(t *testing.T) {
 		a, cluster := newTestAgent(withoutPAF())
 		m, s := followedByTwo(), promotedOn("b")
 		c.change(&m, &s)
-		assert.Equal(t, c.suffice, a.crashes.standbysSuffice(t.Context(), m.forWatcher(), s), name)
+		assert.Equal(t, c.suffice, a.crashes.StandbysSuffice(t.Context(), m.forWatcher(), s), name)
 		a.conf.SyncGuard = false
-		assert.False(t, a.crashes.standbysSuffice(t.Context(), m.forWatcher(), s), "%s, without the guard", name)
+		assert.False(t, a.crashes.StandbysSuffice(t.Context(), m.forWatcher(), s), "%s, without the guard", name)
 		a.conf.SyncGuard = true
 		delete(cluster.private, "c version-pgsqld")
-		assert.False(t, a.crashes.standbysSuffice(t.Context(), m.forWatcher(), s), "%s, with PAF", name)
+		assert.False(t, a.crashes.StandbysSuffice(t.Context(), m.forWatcher(), s), "%s, with PAF", name)
 	}
 }
 
@@ -114,14 +118,14 @@ func TestACrashedPrimaryIsLetStart(t *testing.T) {
 		age, after              time.Duration // of the failure, of the constraint
 		counted                 int
 	}{
-		"a standby serves":          {primary: "a", after: handoverLook, counted: 1},
-		"its promotion is refused":  {failedOn: "a", after: handoverLook, counted: 1},
-		"nobody is promoted":        {after: handoverWait, counted: 1},
-		"an old failure of another": {failedOn: "a", age: time.Hour, after: handoverWait, counted: 1},
-		"a standby's monitor fails": {failedOn: "c", task: "monitor", after: handoverWait, counted: 1},
-		"Pacemaker does nothing":    {primary: "b", after: handoverWait, counted: 1},
-		"a monitor has reported it": {primary: "a", failedOn: "b", after: handoverLook},
-		"an old failure of its own": {primary: "a", failedOn: "b", age: time.Hour, after: handoverLook, counted: 1},
+		"a standby serves":          {primary: "a", after: crash.HandoverLook, counted: 1},
+		"its promotion is refused":  {failedOn: "a", after: crash.HandoverLook, counted: 1},
+		"nobody is promoted":        {after: crash.HandoverWait, counted: 1},
+		"an old failure of another": {failedOn: "a", age: time.Hour, after: crash.HandoverWait, counted: 1},
+		"a standby's monitor fails": {failedOn: "c", task: "monitor", after: crash.HandoverWait, counted: 1},
+		"Pacemaker does nothing":    {primary: "b", after: crash.HandoverWait, counted: 1},
+		"a monitor has reported it": {primary: "a", failedOn: "b", after: crash.HandoverLook},
+		"an old failure of its own": {primary: "a", failedOn: "b", age: time.Hour, after: crash.HandoverLook, counted: 1},
 	} {
 		t.Run(name, inBubble(func(t *testing.T) {
 			a, fake := newTestAgent(nil)
@@ -134,15 +138,15 @@ func TestACrashedPrimaryIsLetStart(t *testing.T) {
 			a.wire()
 			a.useRunDir(t.TempDir())
 			began := time.Now()
-			require.NoError(t, a.crashes.handOver(t.Context(), "pgsqld-clone"))
+			require.NoError(t, a.crashes.HandOver(t.Context(), "pgsqld-clone"))
 			assert.Equal(t, c.after, time.Since(began))
 			assert.Equal(t, "pgsqld-clone b", cluster.was)
 			assert.Empty(t, cluster.keptDown)
 			assert.Len(t, cluster.counted, c.counted)
 			assert.Empty(t, cluster.failed)
-			by, err := os.ReadFile(a.claim.deathFile())
+			by, err := os.ReadFile(a.claim.DeathFile())
 			require.NoError(t, err)
-			assert.Equal(t, byWatcher, string(by), "no action waits for a restart, and no monitor reports it at once")
+			assert.Equal(t, claim.ByWatcher, string(by), "no action waits for a restart, and no monitor reports it at once")
 		}))
 	}
 }
@@ -154,14 +158,14 @@ func TestWithoutTheConstraintTheDeathIsReported(t *testing.T) {
 		a.crm = &takingOver{fakeCluster: fake, then: promotedOn("b"), hangs: true}
 		a.wire()
 		a.useRunDir(t.TempDir())
-		require.NoError(t, a.claim.claimDeath(restartClaim))
-		time.AfterFunc(judgeWait/2, func() {
-			by, _ := os.ReadFile(a.claim.deathFile())
-			assert.Equal(t, restartClaim, string(by), "actions wait as long as the constraint may still come")
+		require.NoError(t, a.claim.ClaimDeath(claim.RestartClaim))
+		time.AfterFunc(claim.JudgeWait/2, func() {
+			by, _ := os.ReadFile(a.claim.DeathFile())
+			assert.Equal(t, claim.RestartClaim, string(by), "actions wait as long as the constraint may still come")
 		})
-		ctx, cancel := context.WithTimeout(t.Context(), judgeWait)
+		ctx, cancel := context.WithTimeout(t.Context(), claim.JudgeWait)
 		defer cancel()
-		require.NoError(t, a.crashes.handOver(ctx, "pgsqld-clone"))
+		require.NoError(t, a.crashes.HandOver(ctx, "pgsqld-clone"))
 		assert.Equal(t, []string{"b pgsqld"}, fake.failed)
 		assert.Empty(t, fake.keptDown)
 	})
@@ -171,12 +175,12 @@ func TestTheWatcherTriesAgainToRemoveItsConstraint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := newTestAgent(nil)
 		cluster.keptDown, cluster.failing = "pgsqld-clone b", errors.New("no answer")
-		time.AfterFunc(keptDownFor, func() {
+		time.AfterFunc(crash.KeptDownFor, func() {
 			cluster.mu.Lock()
 			defer cluster.mu.Unlock()
 			cluster.failing = nil
 		})
-		a.crashes.insistOnStart(t.Context(), "pgsqld-clone")
+		a.crashes.InsistOnStart(t.Context(), "pgsqld-clone")
 		assert.Empty(t, cluster.keptDown)
 	})
 }
@@ -190,7 +194,7 @@ func TestAStartRemovesTheConstraintThatAWatcherHasLeft(t *testing.T) {
 		}
 		a.useInstance()
 		a.useRunDir(t.TempDir())
-		require.NoError(t, a.crashes.keepDown(t.Context(), "pgsqld-clone"))
+		require.NoError(t, a.crashes.KeepDown(t.Context(), "pgsqld-clone"))
 		cluster.failing = errors.New("no answer")
 		start()
 		require.NotEmpty(t, cluster.keptDown)
@@ -198,7 +202,7 @@ func TestAStartRemovesTheConstraintThatAWatcherHasLeft(t *testing.T) {
 		start()
 		assert.Empty(t, cluster.keptDown, "the next one tries again")
 
-		require.NoError(t, a.crashes.keepDown(t.Context(), "pgsqld-clone"))
+		require.NoError(t, a.crashes.KeepDown(t.Context(), "pgsqld-clone"))
 		a.useRunDir(t.TempDir())
 		var err error
 		cluster.cib, err = crm.ParseCIB(`<cib><configuration><resources><clone id="pgsqld-clone"><primitive id="pgsqld" type="pgsqlms"/></clone></resources>

@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/parameters"
@@ -25,7 +27,7 @@ func realAgent(t *testing.T, settings string) *agent {
 	a := newRealAgent(t)
 	a.run(t, "initdb", "-D", a.conf.DataDir, "-A", "peer", "--no-sync", "--no-locale")
 	a.configure(t, "listen_addresses = ''\nshared_buffers = 4MB\n"+settings)
-	require.NoError(t, a.server.startStandby(t.Context()))
+	require.NoError(t, a.server.StartStandby(t.Context()))
 	return a.agent
 }
 
@@ -61,18 +63,18 @@ func newRealAgent(t *testing.T) realInstance {
 
 	data := filepath.Join(dir, "data")
 	a, _ := newTestAgent(map[string]string{})
-	a.conf = config{
+	a.conf = config.Config{
 		Parameters: parameters.Parameters{BinDir: bin, PGData: data, DataDir: data, Host: dir, Port: 5432},
-		user:       user, logPath: filepath.Join(dir, "log"),
+		User:       user, LogPath: filepath.Join(dir, "log"),
 	}
 	a.useRunDir(t.TempDir())
 	a.req.Deadline = time.Now().Add(time.Minute)
 	a.useInstance()
 	t.Cleanup(func() {
 		_ = a.db.Shutdown(context.Background(), pg.Kill)
-		require.NoError(t, a.server.endOrphans(context.Background()))
+		require.NoError(t, a.server.EndOrphans(context.Background()))
 		if t.Failed() {
-			log, _ := os.ReadFile(a.conf.logPath)
+			log, _ := os.ReadFile(a.conf.LogPath)
 			t.Logf("%s", log)
 		}
 	})
@@ -83,7 +85,7 @@ func newRealAgent(t *testing.T) realInstance {
 func (a realInstance) run(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	out, err := command.Run(t.Context(), command.Cmd{
-		Path: filepath.Join(a.conf.BinDir, name), Args: args, Env: []string{"PGHOST=" + a.conf.Host}, User: &a.conf.user,
+		Path: filepath.Join(a.conf.BinDir, name), Args: args, Env: []string{"PGHOST=" + a.conf.Host}, User: &a.conf.User,
 	})
 	require.NoError(t, err)
 	require.Zero(t, out.Code, "%s %s", out.Stdout, out.Stderr)
@@ -127,7 +129,7 @@ func (a realInstance) needsReload(t *testing.T) {
 func (a realInstance) promoted(t *testing.T) {
 	t.Helper()
 	require.NoError(t, a.db.Promote(t.Context()))
-	require.Eventually(t, func() bool { return !a.server.inRecovery(t.Context()) }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { return !a.server.InRecovery(t.Context()) }, time.Minute, timing.PollInterval)
 }
 
 // down waits until nothing of it runs.
@@ -137,7 +139,7 @@ func (a realInstance) down(t *testing.T, how pg.ShutdownMode) {
 	require.Eventually(t, func() bool {
 		p, err := a.db.Processes()
 		return err == nil && p.Postmaster == 0 && len(p.Orphans) == 0
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 }
 
 // copied is another instance with the data of this one, which is down.

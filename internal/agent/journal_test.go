@@ -9,6 +9,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/background"
+	"pgsqlms/internal/agent/cause"
+	"pgsqlms/internal/agent/journal"
+	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -17,7 +21,9 @@ import (
 )
 
 func (f *fakeCluster) State(context.Context) (crm.State, error) { return f.state, f.failing }
-func (f *fakeCluster) CIB(context.Context) (crm.CIB, error)     { return f.cib, f.failing }
+
+func (f *fakeCluster) CIB(context.Context) (crm.CIB, error) { return f.cib, f.failing }
+
 func (f *fakeCluster) CountFailure(_ context.Context, node, resource string) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -40,10 +46,10 @@ func (f *fakeCluster) CountOnce(_ context.Context, _, _ string, before int) erro
 }
 
 // journalOf is the journal of an action, and what it writes.
-func journalOf(action string, env ...string) (*journal, *[]past.Entry) {
+func journalOf(action string, env ...string) (*journal.Journal, *[]past.Entry) {
 	written := &[]past.Entry{}
 	req := ocf.ParseRequest([]string{action}, append(env, "OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=n1"), time.Now())
-	return newJournal(req, func(e past.Entry) { *written = append(*written, e) }), written
+	return journal.New(req, func(e past.Entry) { *written = append(*written, e) }), written
 }
 
 // A monitor that has nothing to tell writes nothing.
@@ -51,19 +57,19 @@ func TestJournalOfMonitors(t *testing.T) {
 	for name, c := range map[string]struct {
 		code    ocf.ExitCode
 		err     error
-		told    func(*journal)
+		told    func(*journal.Journal)
 		written int
 	}{
 		"healthy":         {code: ocf.RunningPromoted},
-		"nothing is here": {code: ocf.NotRunning, err: reasonNotRunning.With("/d", "x")},
-		"fails":           {code: ocf.ErrGeneric, err: reasonHung.With(1, "x"), written: 1},
-		"nominates":       {told: func(j *journal) { j.nominated("n2") }, written: 1},
+		"nothing is here": {code: ocf.NotRunning, err: reason.NotRunning.With("/d", "x")},
+		"fails":           {code: ocf.ErrGeneric, err: reason.Hung.With(1, "x"), written: 1},
+		"nominates":       {told: func(j *journal.Journal) { j.Nominated("n2") }, written: 1},
 	} {
 		j, written := journalOf("monitor", "OCF_RESKEY_CRM_meta_interval=1000")
 		if c.told != nil {
 			c.told(j)
 		}
-		j.end(c.code, c.err)
+		j.End(c.code, c.err)
 		assert.Len(t, *written, c.written, name)
 		if c.err != nil && c.written > 0 {
 			assert.Equal(t, "hung", (*written)[0].Reason)
@@ -71,7 +77,7 @@ func TestJournalOfMonitors(t *testing.T) {
 	}
 	for _, action := range []string{"start", "stop", "promote", "demote"} {
 		j, written := journalOf(action)
-		j.end(ocf.Success, nil)
+		j.End(ocf.Success, nil)
 		require.Len(t, *written, 2, action)
 		assert.True(t, (*written)[0].Begun, "so that an action that is killed is known")
 		assert.False(t, (*written)[1].Begun)
@@ -95,8 +101,8 @@ func TestJournalKeepsRecords(t *testing.T) {
 		"more is told of one": {first, first + " past=2:5:%:n1:noprimary:%:?-", true},
 	} {
 		j, written := journalOf("monitor")
-		j.record(c.before, c.now)
-		j.end(ocf.RunningPromoted, nil)
+		j.Record(c.before, c.now)
+		j.End(ocf.RunningPromoted, nil)
 		assert.Equal(t, c.kept, len(*written) == 1, name)
 	}
 }
@@ -123,15 +129,15 @@ func TestCauseOfAPromotion(t *testing.T) {
 			crm.CIB{}, election.CauseFailed, "monitor"},
 	} {
 		a := testAgentOn(t, &fakeCluster{state: c.state, cib: c.cib}, ocf.Request{Instance: "pgsqld"})
-		found := a.cause.causeOf(t.Context(), election.Transition{Kind: c.kind, OldPrimary: "a", Candidate: "b"})
+		found := a.cause.CauseOf(t.Context(), election.Transition{Kind: c.kind, OldPrimary: "a", Candidate: "b"})
 		assert.Equal(t, [2]string{string(c.cause), c.subject}, [2]string{string(found.Cause), found.Subject}, name)
 
-		require.NoError(t, a.cause.causes().replace(found))
+		require.NoError(t, a.cause.Causes().Replace(found))
 		promoted := time.Now().Add(time.Second)
 		told := func(from string, at time.Time) election.Promotion {
 			h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 9}}}
 			r := (&election.Record{Node: from}).Promoted("b", h, election.Rule{})
-			a.cause.addTo(&r, at)
+			a.cause.AddTo(&r, at)
 			return r.Past[0]
 		}
 		assert.Equal(t, election.Promotion{Timeline: 2, Time: promoted.Unix(), From: "a", To: "b", Cause: c.cause, Subject: c.subject}, told("a", promoted), name)
@@ -166,17 +172,17 @@ func TestCauseIsOfThisReign(t *testing.T) {
 		"degraded":                            {record, crm.State{Nodes: leaving, Failures: failed(time.Second, ocf.DegradedPromoted)}, election.CauseShutdown},
 	} {
 		a := testAgentOn(t, &fakeCluster{state: c.state, property: c.record}, ocf.Request{Instance: "pgsqld"})
-		assert.Equal(t, c.want, a.cause.causeOf(t.Context(), election.Transition{Kind: election.Handover, OldPrimary: "a", Candidate: "b"}).Cause, name)
+		assert.Equal(t, c.want, a.cause.CauseOf(t.Context(), election.Transition{Kind: election.Handover, OldPrimary: "a", Candidate: "b"}).Cause, name)
 	}
 
 	a, _ := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	require.NoError(t, a.cause.causes().replace(roleCause{From: "a", Asked: ago(10 * time.Minute), Cause: election.CauseFenced}))
+	require.NoError(t, a.cause.Causes().Replace(cause.RoleCause{From: "a", Asked: ago(10 * time.Minute), Cause: election.CauseFenced}))
 	before, err := election.ParseRecord(record)
 	require.NoError(t, err)
-	assert.Empty(t, a.cause.oldPrimary(election.Transition{}, &before), "it was found out about the reign before")
+	assert.Empty(t, a.cause.OldPrimary(election.Transition{}, &before), "it was found out about the reign before")
 	r := before.Promoted("b", before.History.After(4, 0x30), election.Rule{})
-	a.cause.addTo(&r, time.Now())
+	a.cause.AddTo(&r, time.Now())
 	assert.Empty(t, r.Past[0].Cause, "it was found out about the reign before")
 }
 
@@ -187,7 +193,7 @@ func TestScoresAreJournaled(t *testing.T) {
 		node, demote string
 		cause        bool
 	}{{"a", "a", false}, {"b", "a", true}, {"c", "a", false}, {"b", "", false}} {
-		req := ocf.ParseRequest([]string{string(causeAction)}, []string{
+		req := ocf.ParseRequest([]string{string(background.FindCause)}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + c.node, "OCF_RESKEY_CRM_meta_notify_type=pre",
 			"OCF_RESKEY_CRM_meta_notify_operation=demote", "OCF_RESKEY_CRM_meta_notify_promoted_uname=a",
 			"OCF_RESKEY_CRM_meta_notify_unpromoted_uname=b c", "OCF_RESKEY_CRM_meta_notify_promote_uname=b",
@@ -195,13 +201,13 @@ func TestScoresAreJournaled(t *testing.T) {
 		}, time.Now())
 		var written []past.Entry
 		a := testAgentOn(t, &fakeCluster{scores: scores}, req)
-		a.journal = newJournal(req, func(e past.Entry) { written = append(written, e) })
+		a.journal = journal.New(req, func(e past.Entry) { written = append(written, e) })
 		a.wire()
-		a.journal.end(a.cause.find(t.Context()))
+		a.journal.End(a.cause.Find(t.Context()))
 		require.Len(t, written, 1, c)
 		assert.Equal(t, scores, written[0].Scores, c)
 		assert.Equal(t, c.demote != "", written[0].Planned, c)
-		assert.Equal(t, c.cause, a.cause.foundCause().From == "a", c)
+		assert.Equal(t, c.cause, a.cause.FoundCause().From == "a", c)
 	}
 }
 
@@ -209,15 +215,15 @@ func TestScoresAreJournaled(t *testing.T) {
 func TestOldPrimaryOfALateFencing(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	lost := roleCause{From: "a", Asked: time.Now(), Cause: election.CauseFenced}
-	require.NoError(t, a.cause.causes().replace(lost))
-	assert.Equal(t, "a", a.cause.oldPrimary(election.Transition{}, &election.Record{Node: "a"}))
-	assert.Equal(t, "c", a.cause.oldPrimary(election.Transition{OldPrimary: "c"}, &election.Record{Node: "a"}))
-	assert.Empty(t, a.cause.oldPrimary(election.Transition{}, &election.Record{Node: "b"}), "there was another primary since")
-	assert.Empty(t, a.cause.oldPrimary(election.Transition{}, nil))
+	lost := cause.RoleCause{From: "a", Asked: time.Now(), Cause: election.CauseFenced}
+	require.NoError(t, a.cause.Causes().Replace(lost))
+	assert.Equal(t, "a", a.cause.OldPrimary(election.Transition{}, &election.Record{Node: "a"}))
+	assert.Equal(t, "c", a.cause.OldPrimary(election.Transition{OldPrimary: "c"}, &election.Record{Node: "a"}))
+	assert.Empty(t, a.cause.OldPrimary(election.Transition{}, &election.Record{Node: "b"}), "there was another primary since")
+	assert.Empty(t, a.cause.OldPrimary(election.Transition{}, nil))
 	lost.Cause = election.CauseShutdown
-	require.NoError(t, a.cause.causes().replace(lost))
-	assert.Empty(t, a.cause.oldPrimary(election.Transition{}, &election.Record{Node: "a"}), "the cluster was down")
+	require.NoError(t, a.cause.Causes().Replace(lost))
+	assert.Empty(t, a.cause.OldPrimary(election.Transition{}, &election.Record{Node: "a"}), "the cluster was down")
 }
 
 // A primary whose demotion failed is in no list either of the transition that completes the switchover.
@@ -225,11 +231,11 @@ func TestOldPrimaryOfAFailedDemotion(t *testing.T) {
 	for _, why := range []election.Cause{election.CauseMoved, election.CauseSwitched} {
 		a, _ := newTestAgent(nil)
 		a.useRunDir(t.TempDir())
-		require.NoError(t, a.cause.causes().replace(roleCause{From: "a", Asked: time.Now(), Cause: why}))
-		r := election.Record{Past: []election.Promotion{{From: a.cause.oldPrimary(election.Transition{}, &election.Record{Node: "a"}), To: "b"}}}
-		a.cause.addTo(&r, time.Now())
+		require.NoError(t, a.cause.Causes().Replace(cause.RoleCause{From: "a", Asked: time.Now(), Cause: why}))
+		r := election.Record{Past: []election.Promotion{{From: a.cause.OldPrimary(election.Transition{}, &election.Record{Node: "a"}), To: "b"}}}
+		a.cause.AddTo(&r, time.Now())
 		assert.Equal(t, "a", r.Past[0].From)
 		assert.Equal(t, why, r.Past[0].Cause)
-		assert.Empty(t, a.cause.oldPrimary(election.Transition{}, &election.Record{Node: "c"}), "there was another primary since")
+		assert.Empty(t, a.cause.OldPrimary(election.Transition{}, &election.Record{Node: "c"}), "there was another primary since")
 	}
 }

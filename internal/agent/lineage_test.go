@@ -33,7 +33,7 @@ func TestSwitchoverToWhoLeftTheTimelines(t *testing.T) {
 			a.db.(*fakeInstance).endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
 			me, err := election.ParseBallot("b", c.ballot)
 			require.NoError(t, err)
-			_, err = a.voter.decide(t.Context(), me, &record, switchover, a.voter.gather(t.Context(), "b", switchover))
+			_, err = a.voter.Decide(t.Context(), me, &record, switchover, a.voter.Gather(t.Context(), "b", switchover))
 			if !c.left {
 				require.NoError(t, err)
 				assert.Empty(t, cluster.scores)
@@ -70,7 +70,7 @@ func TestAnOlderRuleIsNotDroppedForAnotherLog(t *testing.T) {
 			{ApplicationName: "c", State: "streaming", SyncState: "sync", Sent: &sent, Write: &far, Flush: &far},
 		}}
 		h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 500}}}
-		require.NoError(t, a.list.keepRecord(t.Context(), "b", status, h))
+		require.NoError(t, a.list.KeepRecord(t.Context(), "b", status, h))
 		assert.Equal(t, want, cluster.property, "sent up to %s", sent)
 	}
 }
@@ -87,7 +87,7 @@ func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
 	cluster.failing = context.DeadlineExceeded
 	status := pg.Status{SynchronousStandbyNames: "c"}
 	h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 500}}}
-	require.ErrorIs(t, a.list.keepRecord(t.Context(), "b", status, h), context.DeadlineExceeded)
+	require.ErrorIs(t, a.list.KeepRecord(t.Context(), "b", status, h), context.DeadlineExceeded)
 	wanted := cluster.property // the fake has it written, and says that it failed
 	require.Contains(t, wanted, "sync=b:1:c")
 	a.killed() // killed
@@ -95,6 +95,6 @@ func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
 	assert.Zero(t, a.remembered().Recorded)
 
 	cluster.failing, cluster.property = nil, present
-	require.NoError(t, a.list.keepRecord(t.Context(), "b", status, h))
+	require.NoError(t, a.list.KeepRecord(t.Context(), "b", status, h))
 	assert.Equal(t, wanted, cluster.property)
 }

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/timing"
 )
 
 // An upgrade that waits for a restart costs the monitors one run of the new program, and the next upgrade one more.
@@ -26,10 +28,10 @@ func TestRealAnUpgradeIsAskedOnceForItsVersion(t *testing.T) {
 		require.NoError(t, os.WriteFile(upgraded, []byte("#!/bin/sh\necho run >>"+dir+"/runs\necho 'postgres (PostgreSQL) "+version+"'\n"), 0o755))
 		require.NoError(t, os.Rename(upgraded, filepath.Join(dir, "postgres")))
 		for range 3 {
-			next, err := a.restarts.nextStart(t.Context())
+			next, err := a.restarts.NextStart(t.Context())
 			require.NoError(t, err)
 			require.Equal(t, version, next.Version)
-			require.NoError(t, a.restarts.publishNextStart(t.Context(), next.String()))
+			require.NoError(t, a.restarts.PublishNextStart(t.Context(), next.String()))
 		}
 		runs, err := os.ReadFile(filepath.Join(dir, "runs"))
 		require.NoError(t, err)
@@ -45,10 +47,10 @@ func TestRealEachSizeIsToldBeforeItsRestart(t *testing.T) {
 		a.sql(t, "SELECT pg_reload_conf()")
 		var found map[string]int
 		require.Eventually(t, func() bool {
-			n, err := a.restarts.nextStart(t.Context())
+			n, err := a.restarts.NextStart(t.Context())
 			found = n.Sizes
 			return err == nil && len(found) == 5
-		}, time.Minute, pollInterval)
+		}, time.Minute, timing.PollInterval)
 		return found
 	}
 	a.configure(t, "max_connections = 50\nmax_worker_processes = 4\nmax_wal_senders = 5\nmax_prepared_transactions = 2\nmax_locks_per_transaction = 32\n")

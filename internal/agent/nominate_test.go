@@ -42,14 +42,14 @@ func TestMaxLagOutlivesThePrimary(t *testing.T) {
 		record, err := election.ParseRecord(c.record)
 		require.NoError(t, err)
 		v := election.Vacancy{Members: []string{"b", "c"}, Votes: []election.Vote{own}, Record: &record, Guard: true}
-		result, err := a.voter.nominateAmong(t.Context(), v, map[string]int{"b": c.score})
+		result, err := a.voter.NominateAmong(t.Context(), v, map[string]int{"b": c.score})
 		require.NoError(t, err)
 		if c.waits {
-			assert.Contains(t, result.waiting.text, "no standby is within maxlag: b could be promoted", c.name)
+			assert.Contains(t, result.Waiting.Text, "no standby is within maxlag: b could be promoted", c.name)
 			assert.Empty(t, cluster.scores, c.name)
 			continue
 		}
-		assert.Empty(t, result.waiting.text, c.name)
+		assert.Empty(t, result.Waiting.Text, c.name)
 		assert.Equal(t, map[string]int{"b": election.ScoreFirstStart}, cluster.scores, c.name)
 	}
 }
@@ -72,7 +72,7 @@ func TestAfterAFailedPromotionPacemakerLooksAgain(t *testing.T) {
 		a, cluster := newTestAgent(nil)
 		scores := map[string]int{"b": election.ScoreFirstStart}
 		cluster.scores = maps.Clone(scores)
-		_, err := a.voter.nominateAmong(t.Context(), election.Vacancy{Votes: c.votes, Record: &record}, scores)
+		_, err := a.voter.NominateAmong(t.Context(), election.Vacancy{Votes: c.votes, Record: &record}, scores)
 		require.NoError(t, err)
 		assert.Equal(t, c.changes, cluster.changes, "by %s", c.votes[0].Node)
 		assert.Equal(t, scores, cluster.scores)

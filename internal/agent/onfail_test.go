@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/crm"
 )
 
@@ -32,6 +33,6 @@ func TestTheOnFailOfTheRolesMonitorCounts(t *testing.T) {
 	} {
 		r, found := cibWith(t, `<op id="o" `+op+`/>`).Resource("pgsqld")
 		require.True(t, found)
-		assert.Equal(t, want, [2]string{unusualOnFail(r.Ops, crm.RolePromoted), unusualOnFail(r.Ops, crm.RoleUnpromoted)}, op)
+		assert.Equal(t, want, [2]string{crash.UnusualOnFail(r.Ops, crm.RolePromoted), crash.UnusualOnFail(r.Ops, crm.RoleUnpromoted)}, op)
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/promotion"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/probe"
@@ -30,7 +32,7 @@ func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
 	require.Eventually(t, func() bool {
 		workers, err := a.db.Workers()
 		return err == nil && len(workers) > 0 && len(workers[0].Programs) > 0
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 	demoted(a)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second) // half of what the command takes
 	defer cancel()
@@ -45,18 +47,18 @@ func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
 func TestRealPromotionDoesNotWaitForTheArchive(t *testing.T) {
 	a := realInstance{realAgent(t, "restore_command = 'test -e hold && sleep 100; exit 1'\n")}
 	foreseen := func() bool {
-		w, err := pg.New(a.conf.instance()).Waits(t.Context())
+		w, err := pg.New(a.conf.Instance()).Waits(t.Context())
 		return err == nil && w.SlowRestore == probe.Answered(true)
 	}
-	require.Eventually(t, func() bool { return !foreseen() }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { return !foreseen() }, time.Minute, timing.PollInterval)
 	require.NoError(t, os.WriteFile(filepath.Join(a.conf.DataDir, "hold"), nil, 0o644))
 	require.True(t, foreseen())
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second)
 	defer cancel()
 	conn, err := a.db.Connect(ctx)
 	require.NoError(t, err)
-	p := &promotion{conn: conn, mayRestart: true}
-	defer p.close()
+	p := &promotion.Attempt{Conn: conn, MayRestart: true}
+	defer p.Close()
 	require.NoError(t, a.carryOut(ctx, p))
 	a.sql(t, "create table t()")
 	require.Empty(t, a.sql(t, "show restore_command"))
@@ -74,27 +76,27 @@ func TestRealPromotionWithoutSQL(t *testing.T) {
 	require.NoError(t, a.db.Reload(t.Context()))
 	var asked error
 	require.Eventually(t, func() bool {
-		_, asked = a.server.status(t.Context())
+		_, asked = a.server.Status(t.Context())
 		return pg.IsAuth(asked)
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 
 	a.req.Request = recurringMonitor() // for a node's name
-	read, err := a.server.walPosition(t.Context())
+	read, err := a.server.WalPosition(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, told.End, read.End)
-	status, err := a.promoter.statusFromFiles(t.Context(), asked)
+	status, err := a.promoter.StatusFromFiles(t.Context(), asked)
 	require.NoError(t, err)
 	require.True(t, status.InRecovery)
 	done, err := a.db.PromotedUnasked(t.Context(), 1)
 	require.NoError(t, err)
 	require.False(t, done)
-	require.NoError(t, a.carryOut(t.Context(), &promotion{}))
+	require.NoError(t, a.carryOut(t.Context(), &promotion.Attempt{}))
 
 	require.NoError(t, os.WriteFile(hba, open, 0o600))
 	require.NoError(t, a.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err := a.server.status(t.Context()); return err == nil }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { _, err := a.server.Status(t.Context()); return err == nil }, time.Minute, timing.PollInterval)
 	a.sql(t, "create table t()")
-	status, err = a.promoter.statusFromFiles(t.Context(), asked)
+	status, err = a.promoter.StatusFromFiles(t.Context(), asked)
 	require.NoError(t, err)
 	require.False(t, status.InRecovery)
 }
@@ -107,7 +109,7 @@ func TestRealPromotionWithoutItsPromise(t *testing.T) {
 	require.True(t, halted)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	require.NoError(t, a.carryOut(ctx, &promotion{}))
+	require.NoError(t, a.carryOut(ctx, &promotion.Attempt{}))
 	a.background.Wait()
 	a.sql(t, "create table t()")
 }
@@ -121,7 +123,7 @@ func TestRealConflictsAreFound(t *testing.T) {
 	found, err := conn.Conflicts(t.Context(), 0)
 	require.NoError(t, err)
 	require.Empty(t, found)
-	w, err := pg.New(a.conf.instance()).Waits(t.Context())
+	w, err := pg.New(a.conf.Instance()).Waits(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, pg.Waits{KeepsFrom: probe.Answered("")}, w)
 }
@@ -134,7 +136,7 @@ func TestRealPromotionGoesOnWithoutSQL(t *testing.T) {
 	defer os.Remove(hold)
 	require.NoError(t, os.WriteFile(filepath.Join(a.conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
 	require.NoError(t, a.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err := a.server.status(t.Context()); return pg.IsAuth(err) }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { _, err := a.server.Status(t.Context()); return pg.IsAuth(err) }, time.Minute, timing.PollInterval)
 	require.NoError(t, a.db.Promote(t.Context()))
 	a.req.Request = promotedMonitor()
 	a.remember(func(m *actionState) { m.PromotingSince, m.PromotingFrom = time.Now(), 1 })

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/metadata"
@@ -26,10 +27,10 @@ func TestRealOverwrittenListIsWarnedOf(t *testing.T) {
 	setting := func() string { return a.sql(t, "SHOW synchronous_standby_names") }
 	monitors := func() {
 		for range 3 {
-			status, err := a.server.status(t.Context())
+			status, err := a.server.Status(t.Context())
 			require.NoError(t, err)
-			a.list.checkOverwritten(status)
-			a.list.prepareStandby(t.Context(), status)
+			a.list.CheckOverwritten(status)
+			a.list.PrepareStandby(t.Context(), status)
 		}
 	}
 	monitors()
@@ -38,7 +39,7 @@ func TestRealOverwrittenListIsWarnedOf(t *testing.T) {
 
 	a.sql(t, "ALTER SYSTEM SET synchronous_standby_names = ''")
 	a.sql(t, "SELECT pg_reload_conf()")
-	require.Eventually(t, func() bool { return setting() == "" }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { return setting() == "" }, time.Minute, timing.PollInterval)
 	monitors()
 	assert.Equal(t, 1, strings.Count(log.String(), "WARNING: somebody else has changed synchronous_standby_names"), log.String())
 	assert.Equal(t, `ANY 1 ("a", "c")`, setting())

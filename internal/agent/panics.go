@@ -4,6 +4,7 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/ocf"
 )
 
@@ -18,7 +19,7 @@ func contained(log *ocf.Logger, do func() (ocf.ExitCode, error)) (code ocf.ExitC
 	defer func() {
 		if p := recover(); p != nil {
 			log.Errorf("%v: %s", p, strings.ReplaceAll(string(debug.Stack()), "\n\t", " "))
-			code, err = refuse(reasonInternal.With(p))
+			code, err = reason.Refuse(reason.Internal.With(p))
 		}
 	}()
 	return do()

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/metadata"
 )
@@ -57,7 +58,7 @@ func TestPanicBesideAnAction(t *testing.T) {
 	if os.Getenv(lost) != "" {
 		require.NoError(t, syscall.Setrlimit(syscall.RLIMIT_CORE, &syscall.Rlimit{}))
 		instead(t, metadata.Monitor, func(*agent, context.Context) (ocf.ExitCode, error) {
-			return ocf.Success, forEach([]string{"n1"}, func(string) error { panic("beside") })
+			return ocf.Success, parallel.Each([]string{"n1"}, func(string) error { panic("beside") })
 		})
 		Run(t.Context(), Process{Args: []string{metadata.Monitor}, Stderr: os.Stderr, Started: time.Now(), Environ: []string{"OCF_RESKEY_pgdata=" + t.TempDir()}})
 		return

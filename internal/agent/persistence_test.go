@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/agent/standby"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
@@ -15,22 +17,22 @@ import (
 // What took so many monitors at the intervals of PAF takes as long where they come every second.
 func TestHowManyMonitorsALengthOfTimeTakes(t *testing.T) {
 	for _, c := range []struct {
-		what            debounce
+		what            timing.Debounce
 		every           time.Duration
 		monitors        int
 		fewest, longest time.Duration
 	}{
-		{settled, 15 * time.Second, 2, 15 * time.Second, 15 * time.Second},
-		{settled, 16 * time.Second, 2, 15 * time.Second, 16 * time.Second},
-		{settled, 2 * time.Second, 9, 15 * time.Second, 17 * time.Second},
-		{unreachable, 16 * time.Second, 5, time.Minute, 64 * time.Second},
-		{unreachable, 2 * time.Second, 31, time.Minute, time.Minute},
-		{patience, 16 * time.Second, 3, 30 * time.Second, 32 * time.Second},
-		{patience, 2 * time.Second, 16, 30 * time.Second, 30 * time.Second},
-		{patience, time.Hour, 3, time.Hour, 2 * time.Hour},
-		{patience, 0, 3, 0, 0},
+		{timing.Settled, 15 * time.Second, 2, 15 * time.Second, 15 * time.Second},
+		{timing.Settled, 16 * time.Second, 2, 15 * time.Second, 16 * time.Second},
+		{timing.Settled, 2 * time.Second, 9, 15 * time.Second, 17 * time.Second},
+		{timing.Unreachable, 16 * time.Second, 5, time.Minute, 64 * time.Second},
+		{timing.Unreachable, 2 * time.Second, 31, time.Minute, time.Minute},
+		{standby.Patience, 16 * time.Second, 3, 30 * time.Second, 32 * time.Second},
+		{standby.Patience, 2 * time.Second, 16, 30 * time.Second, 30 * time.Second},
+		{standby.Patience, time.Hour, 3, time.Hour, 2 * time.Hour},
+		{standby.Patience, 0, 3, 0, 0},
 	} {
-		n := c.what.in(c.every)
+		n := c.what.In(c.every)
 		assert.Equal(t, c.monitors, n, "%v every %s", c.what, c.every)
 		span := time.Duration(n-1) * c.every
 		assert.GreaterOrEqual(t, span, c.fewest)
@@ -49,10 +51,10 @@ func everySecond(timeout string) *agent {
 
 // Each monitor that has no answer waits for it, so that fewer of them make as long a time.
 func TestMonitorsThatWaitForAnAnswer(t *testing.T) {
-	assert.Equal(t, 5, hangs.in(everySecond("10000").req.missInterval()))
-	assert.Equal(t, 3, hangs.in(everySecond("60000").req.missInterval()))
+	assert.Equal(t, 5, timing.Hangs.In(everySecond("10000").req.MissInterval()))
+	assert.Equal(t, 3, timing.Hangs.In(everySecond("60000").req.MissInterval()))
 	a, _ := newTestAgent(nil)
-	assert.Equal(t, 3, hangs.in(a.req.missInterval()), "by hand")
+	assert.Equal(t, 3, timing.Hangs.In(a.req.MissInterval()), "by hand")
 }
 
 // A count is of one monitor after the other: an answer in between comes a second later.
@@ -64,8 +66,8 @@ func TestACountOfEverySecond(t *testing.T) {
 		}
 		next, afterAnAnswer := text(time.Second), text(2*time.Second)
 		time.Sleep(8 * time.Second) // PostgreSQL is asked, and storage is slow
-		assert.Equal(t, 2, a.judge.countedBefore(next))
-		assert.Zero(t, a.judge.countedBefore(afterAnAnswer))
+		assert.Equal(t, 2, a.judge.CountedBefore(next))
+		assert.Zero(t, a.judge.CountedBefore(afterAnAnswer))
 	})(t)
 }
 
@@ -73,7 +75,7 @@ func TestACountOfEverySecond(t *testing.T) {
 func TestHowOftenAReceiverIsEnded(t *testing.T) {
 	ended := func(a *agent) (at []int) {
 		for n := 1; n <= 40; n++ {
-			if a.standby.mayReconnect(n) {
+			if a.standby.MayReconnect(n) {
 				at = append(at, n)
 			}
 		}
@@ -86,9 +88,9 @@ func TestHowOftenAReceiverIsEnded(t *testing.T) {
 
 func TestReplayThatStands(t *testing.T) {
 	var m actionState
-	at := func(l wal.LSN) int { m.countSameReplay(&l); return m.SameReplayCount }
+	at := func(l wal.LSN) int { m.CountSameReplay(&l); return m.SameReplayCount }
 	assert.Equal(t, []int{1, 2, 1, 1, 2, 3}, []int{at(7), at(7), at(8), at(9), at(9), at(9)})
-	m.countSameReplay(nil)
+	m.CountSameReplay(nil)
 	assert.Zero(t, m.SameReplayCount)
 	assert.Equal(t, 1, at(0))
 }
@@ -97,6 +99,6 @@ func TestReplayThatStands(t *testing.T) {
 func TestWhyItDoesNotStreamIsShownAfterAWhile(t *testing.T) {
 	up := pg.Upstream{Refusal: "no entry"}
 	for n, shown := range map[int]bool{1: false, 2: false, 15: false, 16: true} {
-		assert.Equal(t, shown, everySecond("10000").standby.whyNotStreaming(up, nil, n).text != "", n)
+		assert.Equal(t, shown, everySecond("10000").standby.WhyNotStreaming(up, nil, n).Text != "", n)
 	}
 }

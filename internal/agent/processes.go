@@ -4,7 +4,11 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/archive"
+	"pgsqlms/internal/agent/background"
+	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
 )
@@ -12,31 +16,31 @@ import (
 // process is a background process: this program, started anew for work that outlives an action. Each may be killed or absent at
 // any time, so the monitors do its work, too, only later.
 type process struct {
-	name    processName
+	name    background.Name
 	lock    func(*agent) string // the file that it holds, so that the launcher starts no second one
 	timeout time.Duration       // zero for that of the action that starts it
 
 	// A process has run, which is run like an action, or unbounded, which has no deadline and no journal entry.
-	run       action
+	run       actionFunc
 	unbounded func(context.Context, system.System, Process, ocf.Request, *ocf.Logger) ocf.ExitCode
 }
 
 // processes returns all background processes.
 func processes() []process {
 	return []process{
-		{name: watchAction, unbounded: watchPostmaster}, // its lock is part of the claim to a dead postmaster, and taken there
-		{name: followAction, timeout: 2 * holdTimeout, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.receiver.follow(ctx) }},
-		{name: replayedAction, timeout: 2 * replayWatched, run: (*agent).awaitReplay},
-		{name: restartAction, timeout: 2 * time.Minute, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.restarts.restartPrimary(ctx) }},
-		{name: archiveAction, timeout: leftFor, lock: func(a *agent) string { return a.dir.path(archiveLock) }, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.archive.backfill(ctx) }},
-		{name: causeAction, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.cause.find(ctx) }},
-		{name: journalAction, unbounded: storeJournal},
-		{name: repairAction, lock: func(a *agent) string { return past.RepairLock(a.runDir, a.req.Instance) }}, // run by package operator
+		{name: background.WatchPostmaster, unbounded: watchPostmaster}, // its lock is part of the claim to a dead postmaster, and taken there
+		{name: background.FollowNewPrimary, timeout: 2 * hold.Timeout, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.receiver.Follow(ctx) }},
+		{name: background.AwaitReplay, timeout: 2 * server.ReplayWatched, run: (*agent).awaitReplay},
+		{name: background.RestartPrimary, timeout: 2 * time.Minute, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.restarts.RestartPrimary(ctx) }},
+		{name: background.BackfillArchive, timeout: archive.LeftFor, lock: func(a *agent) string { return a.dir.Path(archive.Lock) }, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.archive.Backfill(ctx) }},
+		{name: background.FindCause, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.cause.Find(ctx) }},
+		{name: background.StoreJournal, unbounded: storeJournal},
+		{name: background.RepairStandby, lock: func(a *agent) string { return past.RepairLock(a.runDir, a.req.Instance) }}, // run by package operator
 	}
 }
 
 // backgroundProcess finds a process by its name.
-func backgroundProcess(name processName) (process, bool) {
+func backgroundProcess(name background.Name) (process, bool) {
 	for _, p := range processes() {
 		if p.name == name {
 			return p, true
@@ -46,15 +50,15 @@ func backgroundProcess(name processName) (process, bool) {
 }
 
 // limitsOf returns how the launcher is to start a process.
-func (a *agent) limitsOf(name processName) limits {
+func (a *agent) limitsOf(name background.Name) background.Limits {
 	p, _ := backgroundProcess(name)
-	l := limits{timeout: p.timeout}
+	l := background.Limits{Timeout: p.timeout}
 	if p.lock != nil {
-		l.lock = p.lock(a)
+		l.Lock = p.lock(a)
 	}
 	return l
 }
 
 func watchPostmaster(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger) ocf.ExitCode {
-	return newAgent(ctx, sys, p, req, log, nil).crashes.watch(ctx)
+	return newAgent(ctx, sys, p, req, log, nil).crashes.Watch(ctx)
 }

@@ -14,7 +14,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -56,7 +61,8 @@ type fakeCluster struct {
 }
 
 func (f *fakeCluster) NodeName(context.Context) (string, error) { return "b", f.failing }
-func (f *fakeCluster) Check() error                             { return f.failing }
+
+func (f *fakeCluster) Check() error { return f.failing }
 
 func (f *fakeCluster) Members(context.Context) ([]string, error) {
 	return []string{"a", "b", "c"}, f.failing
@@ -234,7 +240,7 @@ func newTestAgent(private map[string]string) (*agent, *fakeCluster) {
 	log := ocf.NewLogger("pgsqlms", "pgsqld", nil, &bytes.Buffer{}, true)
 	req := ocf.ParseRequest([]string{"promote"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now())
-	a := &agent{req: newRequest(req, cluster), log: log, crm: cluster, conf: config{Parameters: parameters.Parameters{SyncGuard: true}}}
+	a := &agent{req: action.New(req, cluster), log: log, crm: cluster, conf: config.Config{Parameters: parameters.Parameters{SyncGuard: true}}}
 	a.disk = &fakeDisk{}
 	a.host, a.open = localHost, system.OpenLocal
 	a.db = &fakeInstance{endsWithShutdown: func(context.Context, wal.Position) (bool, error) { return false, nil }}
@@ -250,7 +256,7 @@ func (a *agent) next() {
 
 // decide is without a record, as before the first promotion by this agent.
 func decide(a *agent, t election.Transition) error {
-	_, err := a.voter.decide(context.Background(), candidate, nil, t, a.voter.gather(context.Background(), "b", t))
+	_, err := a.voter.Decide(context.Background(), candidate, nil, t, a.voter.Gather(context.Background(), "b", t))
 	return err
 }
 
@@ -298,7 +304,7 @@ func TestVoterThatSaysNothingIsAbsent(t *testing.T) {
 			a, _ := newTestAgent(private)
 			began := time.Now()
 			require.NoError(t, decide(a, failover))
-			assert.Less(t, time.Since(began), attrdTimeout+time.Second)
+			assert.Less(t, time.Since(began), timing.AttrdTimeout+time.Second)
 		}))
 	}
 }
@@ -307,7 +313,7 @@ func TestVoterThatSaysNothingIsAbsent(t *testing.T) {
 func TestVoteThatComesLateCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := newTestAgent(map[string]string{})
-		time.AfterFunc(5*attrdPollInterval, func() {
+		time.AfterFunc(5*timing.AttrdPollInterval, func() {
 			_ = cluster.SetPrivate(context.Background(), "c", "lsn_location-pgsqld", "3#1")
 		})
 		assert.ErrorContains(t, decide(a, failover), "c holds more WAL")
@@ -361,7 +367,7 @@ func TestSwitchoverNeedsTheOldPrimarysTimeline(t *testing.T) {
 				require.NoError(t, err)
 				me := candidate
 				me.History = wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x100}}}
-				_, err = a.voter.decide(t.Context(), me, &record, switchover, a.voter.gather(t.Context(), "b", switchover))
+				_, err = a.voter.Decide(t.Context(), me, &record, switchover, a.voter.Gather(t.Context(), "b", switchover))
 				if !refused {
 					require.NoError(t, err)
 					return
@@ -418,7 +424,7 @@ func TestGarbageAfterAFailureIsNoExcuse(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := newTestAgent(map[string]string{})
 		cluster.failing = errors.New("busy")
-		time.AfterFunc(5*attrdPollInterval, func() {
+		time.AfterFunc(5*timing.AttrdPollInterval, func() {
 			cluster.mu.Lock()
 			defer cluster.mu.Unlock()
 			cluster.failing = nil
@@ -443,33 +449,33 @@ func (f *fakeInstance) EndsWithShutdown(ctx context.Context, end wal.Position) (
 
 // killed is the agent of the next action, when this one was killed before it wrote the state file.
 func (a *agent) killed() {
-	a.memory = openState(a.memoryFile(), a.log, reconcile)
+	a.memory = state.Open(a.memoryFile(), a.log, reconcile)
 	a.wire()
 }
 
 // useRunDir gives the agent a directory for its files.
 func (a *agent) useRunDir(dir string) {
 	a.runDir = dir
-	a.dir = newRunFiles(a.req, a.host, a.runDir)
+	a.dir = state.New(a.req, a.host, a.runDir)
 	a.killed()
 }
 
-func readMemory(f file) actionState { return openState[actionState](f, nil, nil).onDisk() }
+func readMemory(f state.File) actionState { return state.Open[actionState](f, nil, nil).OnDisk() }
 
-func (m actionState) forWatcher() lastMonitor {
-	return lastMonitor{m.crashState, m.scoreState, m.Record}
+func (m actionState) forWatcher() crash.LastMonitor {
+	return crash.LastMonitor{m.crashState, m.scoreState, m.Record}
 }
 
 // useInstance gives the agent the real instance that its configuration describes.
 func (a *agent) useInstance() {
-	a.db = a.open(a.conf.instance())
+	a.db = a.open(a.conf.Instance())
 	a.wire()
 }
 
 // testAgentOn is a test agent with this cluster and request.
 func testAgentOn(t *testing.T, cluster system.Cluster, req ocf.Request) *agent {
 	a, _ := newTestAgent(nil)
-	a.crm, a.req.Request, a.req.knownNode = cluster, req, req.Node()
+	a.crm, a.req.Request, a.req.KnownNode = cluster, req, req.Node()
 	a.useRunDir(t.TempDir())
 	return a
 }

@@ -5,12 +5,14 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/reason"
 )
 
 func TestEveryReasonHasANameAndHelp(t *testing.T) {
-	require.NotEmpty(t, Reasons())
+	require.NotEmpty(t, reason.All())
 	names := map[string]bool{}
-	for _, r := range Reasons() {
+	for _, r := range reason.All() {
 		assert.False(t, names[r.Name], "%s is there twice", r.Name)
 		names[r.Name] = true
 		assert.NotEmpty(t, r.Help, r.Name)

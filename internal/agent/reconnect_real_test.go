@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 )
 
@@ -20,7 +21,7 @@ func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 	standby := realInstance{realAgent(t, "")}
 	standby.down(t, pg.Fast)
 	primary := standby.copied(t)
-	require.NoError(t, primary.server.startStandby(t.Context()))
+	require.NoError(t, primary.server.StartStandby(t.Context()))
 	primary.promoted(t)
 
 	address := filepath.Join(standby.conf.Host, "address")
@@ -33,20 +34,20 @@ func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 	require.NoError(t, os.Chmod(socket, 0o777))
 
 	standby.configure(t, "primary_conninfo = 'host="+address+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
-	require.NoError(t, standby.server.startStandby(t.Context()))
+	require.NoError(t, standby.server.StartStandby(t.Context()))
 	waits := func() bool {
 		return standby.sql(t, "SELECT wait_event ILIKE 'LibPQWalReceiverConnect' FROM pg_stat_activity WHERE backend_type = 'walreceiver'") == "t"
 	}
-	require.Eventually(t, waits, time.Minute, pollInterval)
+	require.Eventually(t, waits, time.Minute, timing.PollInterval)
 	require.NoError(t, os.Symlink(filepath.Join(primary.conf.Host, ".s.PGSQL.5432"), socket+".new"))
 	require.NoError(t, os.Rename(socket+".new", socket))
 
 	standby.req.Request = recurringMonitor()
 	standby.crm.(*fakeCluster).scores["c"] = 1001
-	require.NoError(t, standby.standby.watch(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
+	require.NoError(t, standby.standby.Watch(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
 	require.True(t, waits(), "the trap is not there, this test proves nothing")
-	require.NoError(t, standby.standby.watch(t.Context(), pg.Status{InRecovery: true}))
+	require.NoError(t, standby.standby.Watch(t.Context(), pg.Status{InRecovery: true}))
 	require.Eventually(t, func() bool {
 		return standby.sql(t, "SELECT status FROM pg_stat_wal_receiver") == "streaming"
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 }

@@ -3,6 +3,7 @@ package agent
 import (
 	"context"
 
+	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/ocf"
 )
 
@@ -10,13 +11,13 @@ import (
 func (a *agent) reload(ctx context.Context) (ocf.ExitCode, error) {
 	processes, err := a.db.Processes()
 	if err != nil {
-		return refuse(reasonAsk.Because(err, a.conf.DataDir))
+		return reason.Refuse(reason.Ask.Because(err, a.conf.DataDir))
 	}
 	if processes.Postmaster == 0 {
-		return refuse(reasonNotRunning.With(a.conf.DataDir, "reload"))
+		return reason.Refuse(reason.NotRunning.With(a.conf.DataDir, "reload"))
 	}
 	if err := a.db.Reload(ctx); err != nil {
-		return refuse(reasonReload.Because(err, a.conf.DataDir))
+		return reason.Refuse(reason.Reload.Because(err, a.conf.DataDir))
 	}
 	return ocf.Success, nil
 }

@@ -14,6 +14,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -39,7 +44,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		a.down(t, pg.Immediate)
 		control, err := a.db.Control(t.Context())
 		require.NoError(t, err)
-		exact, err := a.server.walEnd(t.Context(), false)
+		exact, err := a.server.WalEnd(t.Context(), false)
 		require.NoError(t, err)
 		flushed, err := wal.ParseLSN(end)
 		require.NoError(t, err)
@@ -54,42 +59,42 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	decisions := func(control pg.ControlData) (found []bool) {
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
 			a.conf.AfterCrash = value
-			found = append(found, a.crashes.handsOver(t.Context(), control))
+			found = append(found, a.crashes.HandsOver(t.Context(), control))
 		}
 		return found
 	}
-	ways := func(m actionState) (found []way) {
-		control, crashed := a.crashes.crashedPrimary(t.Context())
+	ways := func(m actionState) (found []crash.Way) {
+		control, crashed := a.crashes.CrashedPrimary(t.Context())
 		require.True(t, crashed)
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
 			a.conf.AfterCrash, a.conf.SyncGuard = value, true
-			found = append(found, a.crashes.wayByReplay(t.Context(), control, m.forWatcher(), promotedOn("b")))
+			found = append(found, a.crashes.WayByReplay(t.Context(), control, m.forWatcher(), promotedOn("b")))
 		}
 		return found
 	}
 	again := func() {
 		_, err := a.db.Launch(t.Context())
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { _, err := a.server.status(t.Context()); return err == nil }, time.Minute, pollInterval)
+		require.Eventually(t, func() bool { _, err := a.server.Status(t.Context()); return err == nil }, time.Minute, timing.PollInterval)
 	}
 	a.crm.(*fakeCluster).private = withoutPAF()
 	unproved := actionState{scoreState: followedByTwo().scoreState}
 	a.sql(t, strings.Repeat("INSERT INTO t VALUES (1); SELECT pg_switch_wal();", 6)) // as archive_timeout leaves them
-	control := kill(worthAHandover>>24 - 3)
+	control := kill(crash.WorthAHandover>>24 - 3)
 	_, left, err := a.db.Backlog(t.Context(), control)
 	require.NoError(t, err)
-	require.InDelta(t, (worthAHandover>>24-3)<<24, left, 1<<20, "files that are all but empty count for next to nothing")
-	require.Equal(t, []way{inPlace, inPlace, byStandby}, ways(followedByTwo()))
+	require.InDelta(t, (crash.WorthAHandover>>24-3)<<24, left, 1<<20, "files that are all but empty count for next to nothing")
+	require.Equal(t, []crash.Way{crash.InPlace, crash.InPlace, crash.ByStandby}, ways(followedByTwo()))
 	again()
-	require.Equal(t, []bool{false, false, true}, decisions(kill(worthAFailover>>24-3)))
-	require.Equal(t, []way{byStandby, inPlace, byStandby}, ways(followedByTwo()))
-	require.Equal(t, []way{inPlace, inPlace, byPacemaker}, ways(unproved), "Pacemaker would only start it again")
+	require.Equal(t, []bool{false, false, true}, decisions(kill(crash.WorthAFailover>>24-3)))
+	require.Equal(t, []crash.Way{crash.ByStandby, crash.InPlace, crash.ByStandby}, ways(followedByTwo()))
+	require.Equal(t, []crash.Way{crash.InPlace, crash.InPlace, crash.ByPacemaker}, ways(unproved), "Pacemaker would only start it again")
 	again()
-	control = kill(worthAFailover>>24 + 3)
+	control = kill(crash.WorthAFailover>>24 + 3)
 	require.Equal(t, []bool{true, false, true}, decisions(control))
-	require.Equal(t, []way{byPacemaker, inPlace, byPacemaker}, ways(unproved))
-	alone := actionState{scoreState: scoreState{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}}}
-	require.Equal(t, []way{inPlace, inPlace, byPacemaker}, ways(alone), "no standby could take over")
+	require.Equal(t, []crash.Way{crash.ByPacemaker, crash.InPlace, crash.ByPacemaker}, ways(unproved))
+	alone := actionState{scoreState: score.State{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}}}
+	require.Equal(t, []crash.Way{crash.InPlace, crash.InPlace, crash.ByPacemaker}, ways(alone), "no standby could take over")
 
 	// The same log, replayed by a primary that PostgreSQL itself has started again.
 	first := fmt.Sprintf("%08X%s", uint32(control.Timeline), wal.SegmentSuffix(control.Redo, control.Segment))
@@ -105,13 +110,13 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		"unproved":     {"b:1:a,c", metadata.AfterCrashAuto, election.ScoreBest, false},
 		"asynchronous": {"b:0", metadata.AfterCrashAuto, election.ScoreBest, false},
 	} {
-		a.remember(func(m *actionState) { *m = actionState{serverState: serverState{Replays: first}} })
+		a.remember(func(m *actionState) { *m = actionState{serverState: server.State{Replays: first}} })
 		a.disk = &fakeDisk{}
 		a.wire()
 		a.conf.AfterCrash, a.conf.SyncGuard = c.afterCrash, true
 		cluster.property = "serial=2 timeline=2 node=b from=1@0/1000 sync=" + c.sync
 		cluster.scores = map[string]int{"b": election.ScorePrimary, "c": c.ready}
-		_, long := a.crashes.longReplay(t.Context(), control.Segment)
+		_, long := a.crashes.LongReplay(t.Context(), control.Segment)
 		require.Equal(t, c.long, long, name)
 	}
 
@@ -134,21 +139,21 @@ func statusAfterDivergedReplay(t *testing.T, record string) string {
 	_, err := a.db.Launch(t.Context())
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
-		w, found := a.server.startupProcess()
+		w, found := a.server.StartupProcess()
 		return found && syscall.Kill(w.PID, syscall.SIGSTOP) == nil
 	}, time.Minute, time.Millisecond)
 	a.remember(func(m *actionState) { m.Replays = "000000020000000000000001" })
-	require.True(t, a.server.stillReplays(), "the replay was over before it was stopped")
+	require.True(t, a.server.StillReplays(), "the replay was over before it was stopped")
 
 	follows := pg.Upstream{Timeline: 3, Compared: true}
-	require.NoError(t, a.receiver.note(haltedReceiver{}))
-	a.receiver.resumeOnNewPrimary(t.Context(), haltedReceiver{}, follows)
-	require.True(t, a.server.postmasterRuns())
+	require.NoError(t, a.receiver.Note(hold.HaltedReceiver{}))
+	a.receiver.ResumeOnNewPrimary(t.Context(), hold.HaltedReceiver{}, follows)
+	require.True(t, a.server.PostmasterRuns())
 
 	diverged := pg.Upstream{Timeline: 3, Compared: true, Divergence: &pg.Divergence{Left: wal.Position{Timeline: 2, LSN: 1}, Bytes: 1}}
 	a.conf.SyncGuard, a.crm.(*fakeCluster).property = true, record
-	a.receiver.resumeOnNewPrimary(t.Context(), haltedReceiver{}, diverged)
-	require.Eventually(t, func() bool { return !a.server.postmasterRuns() }, time.Minute, pollInterval)
+	a.receiver.ResumeOnNewPrimary(t.Context(), hold.HaltedReceiver{}, diverged)
+	require.Eventually(t, func() bool { return !a.server.PostmasterRuns() }, time.Minute, timing.PollInterval)
 	return a.crm.(*fakeCluster).status["b"]
 }
 
@@ -157,41 +162,41 @@ func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
 	primary := realInstance{realAgent(t, "wal_keep_size = '1GB'\n")}
 	primary.down(t, pg.Fast)
 	a := primary.copied(t)
-	require.NoError(t, primary.server.startStandby(t.Context()))
+	require.NoError(t, primary.server.StartStandby(t.Context()))
 	primary.promoted(t)
 	a.configure(t, "hot_standby = off\nprimary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres'\n")
 	a.req.Request = recurringMonitor()
 	a.req.Action = metadata.Start
 	started := make(chan error, 1)
-	go func() { started <- a.server.startStandby(t.Context()) }()
+	go func() { started <- a.server.StartStandby(t.Context()) }()
 	require.Eventually(t, func() bool {
 		primary.sql(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
 		return len(started) > 0
 	}, time.Minute, 3*time.Second)
 	require.NoError(t, <-started)
-	require.True(t, a.server.replays)
+	require.True(t, a.server.Replays)
 }
 
 // The checkpoint at the end of a replay has as long as one file of the log.
 func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.down(t, pg.Fast) // no process has a file of the log open
-	require.False(t, a.server.replayAdvances(t.Context(), 16<<20), "no replay was seen")
+	require.False(t, a.server.ReplayAdvances(t.Context(), 16<<20), "no replay was seen")
 	a.remember(func(m *actionState) {
-		m.Replays, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-replayStands/2)
+		m.Replays, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-server.ReplayStands/2)
 	})
-	require.True(t, a.server.replayAdvances(t.Context(), 16<<20))
-	a.remember(func(m *actionState) { m.ReplayFileSince = time.Now().Add(-replayStands) })
-	require.False(t, a.server.replayAdvances(t.Context(), 16<<20))
-	require.NoError(t, a.server.noteRestart())
-	require.True(t, a.server.replayAdvances(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")
+	require.True(t, a.server.ReplayAdvances(t.Context(), 16<<20))
+	a.remember(func(m *actionState) { m.ReplayFileSince = time.Now().Add(-server.ReplayStands) })
+	require.False(t, a.server.ReplayAdvances(t.Context(), 16<<20))
+	require.NoError(t, a.server.NoteRestart())
+	require.True(t, a.server.ReplayAdvances(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")
 }
 
 // Before it replays anything, a crashed server has each file written to the disk: minutes, where there are very many.
 func TestRealWritingAllFilesIsProgress(t *testing.T) {
 	a := realInstance{realAgent(t, "fsync = on\n")}
 	many := filepath.Join(a.conf.DataDir, "many")
-	require.NoError(t, command.AsUser(a.conf.user, func() error {
+	require.NoError(t, command.AsUser(a.conf.User, func() error {
 		err := os.Mkdir(many, 0o700)
 		for n := 0; n < 5000 && err == nil; n++ {
 			err = os.WriteFile(filepath.Join(many, strconv.Itoa(n)), nil, 0o600)
@@ -203,11 +208,11 @@ func TestRealWritingAllFilesIsProgress(t *testing.T) {
 		server, err := a.db.Launch(t.Context())
 		require.NoError(t, err)
 		for ended := false; !ended && a.db.PostmasterStatus() != pg.StatusReady; ended, _ = server.Exited() {
-			if a.server.replayAdvances(t.Context(), 16<<20) && strings.HasPrefix(a.remembered().Replays, many) {
+			if a.server.ReplayAdvances(t.Context(), 16<<20) && strings.HasPrefix(a.remembered().Replays, many) {
 				return true
 			}
 		}
 		return false
-	}, 2*time.Minute, pollInterval)
-	require.Contains(t, a.server.replayText(t.Context(), 16<<20), "when all files are written to the disk")
+	}, 2*time.Minute, timing.PollInterval)
+	require.Contains(t, a.server.ReplayText(t.Context(), 16<<20), "when all files are written to the disk")
 }

@@ -58,7 +58,7 @@ func TestPromotionWaitsForTheReplayOfWhoHoldsMore(t *testing.T) {
 			require.NoError(t, err)
 			me := candidate
 			me.Serial, me.History = 2, record.History
-			_, err = a.voter.decide(t.Context(), me, &record, failover, a.voter.gather(t.Context(), "b", failover))
+			_, err = a.voter.Decide(t.Context(), me, &record, failover, a.voter.Gather(t.Context(), "b", failover))
 			if c.refusal == "" {
 				require.NoError(t, err)
 				return

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 )
@@ -20,23 +21,23 @@ import (
 func TestADeathBelongsToOneProcess(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	require.NoError(t, a.claim.claimOrAwait(t.Context()))
-	require.ErrorIs(t, a.claim.claimRestart(), fs.ErrExist, "the watcher comes too late")
-	require.NoError(t, a.claim.claimOrAwait(t.Context()), "another action does not wait for the first one")
+	require.NoError(t, a.claim.ClaimOrAwait(t.Context()))
+	require.ErrorIs(t, a.claim.ClaimRestart(), fs.ErrExist, "the watcher comes too late")
+	require.NoError(t, a.claim.ClaimOrAwait(t.Context()), "another action does not wait for the first one")
 
 	for how, over := range map[string]func(watcher system.Lock) error{
 		"the watcher has ended":       system.Lock.Close,
-		"the server has been started": func(system.Lock) error { return os.Truncate(a.claim.deathFile(), 0) },
+		"the server has been started": func(system.Lock) error { return os.Truncate(a.claim.DeathFile(), 0) },
 	} {
 		t.Run(how, func(t *testing.T) {
 			a.useRunDir(t.TempDir())
-			watcher, err := a.claim.lockWatch()
+			watcher, err := a.claim.LockWatch()
 			require.NoError(t, err)
 			defer watcher.Close()
-			require.NoError(t, a.claim.claimRestart())
+			require.NoError(t, a.claim.ClaimRestart())
 			began := time.Now()
 			time.AfterFunc(100*time.Millisecond, func() { _ = over(watcher) })
-			require.NoError(t, a.claim.claimOrAwait(t.Context()))
+			require.NoError(t, a.claim.ClaimOrAwait(t.Context()))
 			require.GreaterOrEqual(t, time.Since(began), 100*time.Millisecond)
 		})
 	}
@@ -46,8 +47,8 @@ func TestADeathBelongsToOneProcess(t *testing.T) {
 func TestAStopEndsARestartThatWasAskedFor(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	require.NoError(t, os.WriteFile(a.claim.watchLock(), nil, 0o600))
-	restart := exec.Command("flock", "--no-fork", a.claim.watchLock(), "cat", "-", string(restartAction)) // one process, which holds the lock
+	require.NoError(t, os.WriteFile(a.claim.WatchLock(), nil, 0o600))
+	restart := exec.Command("flock", "--no-fork", a.claim.WatchLock(), "cat", "-", string(background.RestartPrimary)) // one process, which holds the lock
 	stdin, err := restart.StdinPipe()
 	require.NoError(t, err)
 	defer stdin.Close()
@@ -55,14 +56,14 @@ func TestAStopEndsARestartThatWasAskedFor(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- restart.Wait() }()
 	require.Eventually(t, func() bool {
-		holder, err := command.LockHolder(a.claim.watchLock())
+		holder, err := command.LockHolder(a.claim.WatchLock())
 		line, _ := os.ReadFile("/proc/" + strconv.Itoa(holder) + "/cmdline")
 		return err == nil && strings.HasPrefix(string(line), "cat")
 	}, time.Minute, time.Millisecond)
-	require.NoError(t, a.claim.claimRestart())
+	require.NoError(t, a.claim.ClaimRestart())
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 	defer cancel()
-	require.NoError(t, a.claim.takeOver(ctx))
-	require.True(t, a.claim.isTakenOver())
+	require.NoError(t, a.claim.TakeOver(ctx))
+	require.True(t, a.claim.IsTakenOver())
 	require.ErrorContains(t, <-ended, "terminated")
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 )
 
@@ -37,22 +38,22 @@ func TestRealPrimaryIsRestartedWhereItIsAskedFor(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 
-	a.crm = actingCluster{cluster, func() { require.NoError(t, a.claim.claimDeath("stop")) }}
+	a.crm = actingCluster{cluster, func() { require.NoError(t, a.claim.ClaimDeath("stop")) }}
 	a.wire()
-	_, err := a.restarts.restartPrimary(ctx)
+	_, err := a.restarts.RestartPrimary(ctx)
 	require.ErrorIs(t, err, fs.ErrExist)
 	require.Equal(t, before, started())
-	require.True(t, a.claim.isTakenOver(), "the claim of the stop")
+	require.True(t, a.claim.IsTakenOver(), "the claim of the stop")
 
 	a.crm = cluster
 	a.wire()
 	began := time.Now()
-	_, err = a.restarts.restartPrimary(ctx)
+	_, err = a.restarts.RestartPrimary(ctx)
 	require.NoError(t, err)
 	require.Less(t, time.Since(began), 2*time.Minute)
 	require.NotEqual(t, before, started())
 	require.Equal(t, "f", a.sql(t, "select pg_is_in_recovery()"))
-	require.NoFileExists(t, a.claim.deathFile())
+	require.NoFileExists(t, a.claim.DeathFile())
 }
 
 // A primary that does not come back with smaller settings does not start as a standby either. Its node's status says what it needs.
@@ -67,10 +68,10 @@ func TestRealARestartThatEndsHalfwayTellsTheWayOut(t *testing.T) {
 		require.Eventually(t, func() bool {
 			next, err := a.db.NextSizes(t.Context())
 			return err == nil && len(next) > 0
-		}, time.Minute, pollInterval)
+		}, time.Minute, timing.PollInterval)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		_, err := a.restarts.restartPrimary(ctx)
+		_, err := a.restarts.RestartPrimary(ctx)
 		return err
 	}
 	require.NoError(t, restart("50"))
@@ -81,7 +82,7 @@ func TestRealARestartThatEndsHalfwayTellsTheWayOut(t *testing.T) {
 	require.Contains(t, cluster.status["b"], "; to do: if it stays down, set max_connections=50 there, then crm_resource --cleanup -r pgsqld")
 	require.Equal(t, cluster.status["b"], readMemory(a.memoryFile()).Trouble, "a later monitor takes it away")
 	a.configure(t, "max_connections = 40\n")
-	require.Error(t, a.server.startStandby(t.Context()))
+	require.Error(t, a.server.StartStandby(t.Context()))
 	a.configure(t, "max_connections = 50\n")
-	require.NoError(t, a.server.startStandby(t.Context()))
+	require.NoError(t, a.server.StartStandby(t.Context()))
 }

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/restart"
 )
 
 // A request is for one run of the server, and for some minutes.
@@ -18,6 +20,6 @@ func TestARestartIsAskedForOnce(t *testing.T) {
 		"1795269808250001":            false,
 		"":                            false,
 	} {
-		require.Equal(t, want, isAskedFor(asked, started, now), "%q", asked)
+		require.Equal(t, want, restart.IsAskedFor(asked, started, now), "%q", asked)
 	}
 }

@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
@@ -24,10 +26,10 @@ func followedPrimary(t *testing.T, settings string) (primary, standby realInstan
 	primary = realInstance{realAgent(t, "primary_conninfo = 'host=/nowhere port=5432 user=postgres'\n"+settings)}
 	primary.down(t, pg.Fast)
 	standby = primary.copied(t)
-	require.NoError(t, primary.server.startStandby(t.Context()))
+	require.NoError(t, primary.server.StartStandby(t.Context()))
 	primary.promoted(t)
 	standby.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 user=postgres'\n")
-	require.NoError(t, standby.server.startStandby(t.Context()))
+	require.NoError(t, standby.server.StartStandby(t.Context()))
 	primary.crm.(*fakeCluster).state = crm.State{Quorum: true, Instances: []crm.Instance{
 		{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true},
 		{Resource: "pgsqld", Node: standby.conf.Host, Role: crm.RoleUnpromoted, Managed: true},
@@ -41,7 +43,7 @@ func (a realInstance) awaitFlushed(t *testing.T) {
 	t.Helper()
 	require.Eventually(t, func() bool {
 		return a.sql(t, "select flush_lsn = pg_current_wal_flush_lsn() from pg_stat_replication") == "t"
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 }
 
 // writeRows commits some pages of WAL, and gives a function that damages the first of them.
@@ -66,7 +68,7 @@ func (a realInstance) proof(t *testing.T, standby realInstance) error {
 	t.Helper()
 	control, err := a.db.Control(t.Context())
 	require.NoError(t, err)
-	return proveRestart(t.Context(), a.db, control, restartProof{self: "b"}, []string{standby.conf.Host})
+	return crash.ProveRestart(t.Context(), a.db, control, crash.RestartProof{Self: "b"}, []string{standby.conf.Host})
 }
 
 // killedAndWatched says whether the watcher has started it again.
@@ -76,9 +78,9 @@ func (a realInstance) killedAndWatched(t *testing.T) bool {
 	require.NoError(t, err)
 	defer postmaster.Close()
 	a.down(t, pg.Kill)
-	restarted, err := a.crashes.dealWithDeath(t.Context(), postmaster)
+	restarted, err := a.crashes.DealWithDeath(t.Context(), postmaster)
 	require.NoError(t, err)
-	require.Equal(t, restarted, a.server.postmasterRuns())
+	require.Equal(t, restarted, a.server.PostmasterRuns())
 	return restarted
 }
 
@@ -86,7 +88,7 @@ func TestRealNoRestartInPlaceOnDamagedWAL(t *testing.T) {
 	primary, _ := followedPrimary(t, "")
 	primary.writeRows(t)
 	require.True(t, primary.killedAndWatched(t), "its WAL is whole")
-	require.NoError(t, os.Remove(primary.server.restartedFile()))
+	require.NoError(t, os.Remove(primary.server.RestartedFile()))
 	primary.writeRows(t)()
 	require.False(t, primary.killedAndWatched(t))
 	require.Equal(t, []string{"b pgsqld"}, primary.crm.(*fakeCluster).failed)
@@ -98,7 +100,7 @@ func TestRealDamageBeforeTheCheckpointRecord(t *testing.T) {
 	primary.sql(t, "checkpoint")
 	primary.sql(t, "insert into t select generate_series(1, 30000)")
 	checkpoints := func() int {
-		log, _ := os.ReadFile(primary.conf.logPath)
+		log, _ := os.ReadFile(primary.conf.LogPath)
 		return strings.Count(string(log), "checkpoint starting")
 	}
 	before := checkpoints()
@@ -107,17 +109,17 @@ func TestRealDamageBeforeTheCheckpointRecord(t *testing.T) {
 	require.Eventually(t, func() bool {
 		primary.sql(t, "insert into t values (1); select pg_switch_wal()")
 		return checkpoints() > before
-	}, time.Minute, connectInterval)
+	}, time.Minute, timing.ConnectInterval)
 	damage := primary.writeRows(t)
 	primary.configure(t, "checkpoint_completion_target = 0.0001\n")
 	require.NoError(t, primary.db.Reload(t.Context()))
 	require.Eventually(t, func() bool {
 		return primary.sql(t, "select checkpoint_lsn - redo_lsn > 50000 from pg_control_checkpoint()") == "t"
-	}, time.Minute, connectInterval)
+	}, time.Minute, timing.ConnectInterval)
 	primary.down(t, pg.Kill)
 	require.NoError(t, primary.proof(t, standby))
 	damage()
-	require.ErrorIs(t, primary.proof(t, standby), errWALShort)
+	require.ErrorIs(t, primary.proof(t, standby), crash.ErrWALShort)
 }
 
 // The last checkpoint is still one of the timeline before.
@@ -173,9 +175,9 @@ func TestRealAStandbyMustKnowWhatItHasFlushed(t *testing.T) {
 	damage()
 	standby.down(t, pg.Fast)
 	require.ErrorContains(t, primary.proof(t, standby), "it is not known how far")
-	require.NoError(t, standby.server.startStandby(t.Context()))
-	require.Eventually(t, func() bool { return standby.sql(t, "select pg_last_wal_receive_lsn()") != "" }, time.Minute, pollInterval)
-	require.ErrorIs(t, primary.proof(t, standby), errWALShort, "it names the beginning of the segment as received")
+	require.NoError(t, standby.server.StartStandby(t.Context()))
+	require.Eventually(t, func() bool { return standby.sql(t, "select pg_last_wal_receive_lsn()") != "" }, time.Minute, timing.PollInterval)
+	require.ErrorIs(t, primary.proof(t, standby), crash.ErrWALShort, "it names the beginning of the segment as received")
 	standby.promoted(t)
 	require.ErrorContains(t, primary.proof(t, standby), "found a primary")
 }
@@ -184,12 +186,12 @@ func TestRealARestartedStandbyThatStillReplaysProvesNothing(t *testing.T) {
 	primary, standby := followedPrimary(t, "")
 	standby.down(t, pg.Fast)
 	standby.configure(t, "recovery_min_apply_delay = '1h'\n")
-	require.NoError(t, standby.server.startStandby(t.Context()))
+	require.NoError(t, standby.server.StartStandby(t.Context()))
 	primary.writeRows(t)
 	primary.writeRows(t)()
 	primary.down(t, pg.Kill)
 	standby.down(t, pg.Fast)
-	require.NoError(t, standby.server.startStandby(t.Context()))
+	require.NoError(t, standby.server.StartStandby(t.Context()))
 	require.ErrorContains(t, primary.proof(t, standby), "it has not yet replayed")
 }
 
@@ -201,8 +203,8 @@ func TestRealTheWatcherHeedsOnFail(t *testing.T) {
 	for _, onFail := range []string{"restart", "fence"} {
 		cluster.cib = cibWith(t, `<op id="o" name="monitor" interval="1s" role="Promoted" on-fail="`+onFail+`"/>`)
 		require.Equal(t, onFail == "restart", a.killedAndWatched(t), onFail)
-		_ = os.Remove(a.server.restartedFile())
+		_ = os.Remove(a.server.RestartedFile())
 	}
 	require.Empty(t, cluster.failed)
-	require.NoFileExists(t, a.claim.deathFile(), "the monitor waits for nobody")
+	require.NoFileExists(t, a.claim.DeathFile(), "the monitor waits for nobody")
 }

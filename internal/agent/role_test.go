@@ -27,7 +27,7 @@ func TestScoresStandBeforeAPromotionEnds(t *testing.T) {
 				cluster.scores = map[string]int{"a": election.ScorePrimary, "b": election.ScoreBest}
 				cluster.toCIB = 700 * time.Millisecond
 				began := time.Now()
-				a.scores.preferSelf(t.Context(), "b", &election.Record{Node: "a"})
+				a.scores.PreferSelf(t.Context(), "b", &election.Record{Node: "a"})
 				assert.Equal(t, election.ScorePrimary, cluster.scores["b"])
 				if name == "stopped" {
 					assert.Equal(t, election.ScoreNotConnected, cluster.scores["a"])

@@ -9,6 +9,9 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -31,7 +34,7 @@ func TestStandbyThatDivergedIsNotReady(t *testing.T) {
 		"a base backup":                  {pg.Standby{State: "backup"}, false},
 	}
 	for name, c := range cases {
-		assert.Equal(t, c.ready, standby(c.row, 500).Ready, name)
+		assert.Equal(t, c.ready, score.Standby(c.row, 500).Ready, name)
 	}
 }
 
@@ -39,9 +42,9 @@ func TestStandbyThatDivergedIsNotReady(t *testing.T) {
 func TestHalfOfWhatIsLearnedIsForgotten(t *testing.T) {
 	a, cluster := newTestAgent(map[string]string{})
 	cluster.failing = errors.New("could not connect to the cluster")
-	before := actionState{scoreState: scoreState{Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"}}}
+	before := actionState{scoreState: score.State{Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"}}}
 	a.remember(func(m *actionState) { *m = before })
-	_, err := a.scores.update(t.Context(), "b", pg.Status{}, wal.History{Timeline: 2})
+	_, err := a.scores.Update(t.Context(), "b", pg.Status{}, wal.History{Timeline: 2})
 	assert.ErrorContains(t, err, "could not connect")
 	assert.Equal(t, before, a.remembered())
 }
@@ -55,13 +58,13 @@ func TestAScoreThatTheCIBHasLostIsWrittenAgain(t *testing.T) {
 		<node_state id="1" uname="b"><transient_attributes id="1"><instance_attributes id="s1"><nvpair id="a" name="master-pgsqld" value="1001"/></instance_attributes></transient_attributes></node_state>
 		<node_state id="2" uname="c"/></status></cib>`)
 	assert.NoError(t, err)
-	var m scoreState
-	m.Nodes, m.Verified = []string{"b", "c"}, time.Now().Add(-verifyInterval/2)
-	_, err = a.scores.learn(t.Context(), &m, pg.Status{})
+	var m score.State
+	m.Nodes, m.Verified = []string{"b", "c"}, time.Now().Add(-timing.VerifyInterval/2)
+	_, err = a.scores.Learn(t.Context(), &m, pg.Status{})
 	assert.NoError(t, err)
 	assert.Equal(t, "c", cluster.unstored, "it was looked at a moment ago")
-	m.Verified = time.Now().Add(-2 * verifyInterval)
-	_, err = a.scores.learn(t.Context(), &m, pg.Status{})
+	m.Verified = time.Now().Add(-2 * timing.VerifyInterval)
+	_, err = a.scores.Learn(t.Context(), &m, pg.Status{})
 	assert.NoError(t, err)
 	assert.Empty(t, cluster.unstored)
 }
@@ -73,9 +76,9 @@ func TestAStandbyWithoutAPrimaryHasLostScoresWrittenAgain(t *testing.T) {
 	for _, c := range []struct {
 		looks    int
 		unstored string
-	}{{0, "b"}, {a.req.monitorsPerSettled(), ""}} {
+	}{{0, "b"}, {a.req.MonitorsPerSettled(), ""}} {
 		a.remember(func(m *actionState) { m.NotStreamingCount = c.looks })
-		_, err := a.voter.nominate(t.Context(), occasion{patient: true, verifyScores: a.standby.scoresDue()})
+		_, err := a.voter.Nominate(t.Context(), vote.Occasion{Patient: true, VerifyScores: a.standby.ScoresDue()})
 		assert.NoError(t, err)
 		assert.Equal(t, c.unstored, cluster.unstored, "after %d monitors", c.looks)
 	}
@@ -88,12 +91,12 @@ func TestVotesAreNotTakenBackByEachMonitorOfABusyMachine(t *testing.T) {
 		over, cancel := context.WithCancel(t.Context())
 		cancel()
 		cluster.failing = over.Err()
-		a.ballots.cleanUp(over)
+		a.ballots.CleanUp(over)
 		cluster.failing = nil
-		a.ballots.cleanUp(t.Context())
+		a.ballots.CleanUp(t.Context())
 		assert.True(t, a.remembered().Published)
-		time.Sleep(verifyInterval + time.Second)
-		a.ballots.cleanUp(t.Context())
+		time.Sleep(timing.VerifyInterval + time.Second)
+		a.ballots.CleanUp(t.Context())
 		assert.False(t, a.remembered().Published)
 	})(t)
 }
@@ -103,11 +106,11 @@ func TestVotesAreTakenBackUntilTheyAreGone(t *testing.T) {
 	a, cluster := newTestAgent(map[string]string{})
 	cluster.failing = errors.New("could not connect to attrd")
 	a.remember(func(m *actionState) { m.Published, m.Nodes = true, []string{"b", "c"} })
-	a.ballots.cleanUp(t.Context())
+	a.ballots.CleanUp(t.Context())
 	assert.True(t, a.remembered().Published, "still to be taken back")
 	cluster.failing = nil
 	cluster.private["c lsn_location-pgsqld"] = "2#500"
-	a.ballots.cleanUp(t.Context())
+	a.ballots.CleanUp(t.Context())
 	assert.False(t, a.remembered().Published)
 	assert.Empty(t, cluster.private)
 }
@@ -117,10 +120,10 @@ func TestVotesAreTakenBackUntilTheyAreGone(t *testing.T) {
 func TestTheOrderOfTheStandbysIsKeptForAWhile(t *testing.T) {
 	inBubble(func(t *testing.T) {
 		a, _ := newTestAgent(nil)
-		m := scoreState{Scores: map[string]int{"a": 1001, "b": 1000, "c": 990}}
+		m := score.State{Scores: map[string]int{"a": 1001, "b": 1000, "c": 990}}
 		swapped := map[string]int{"a": 1001, "b": 990, "c": 1000}
 		give := func(wanted map[string]int) map[string]int {
-			m.Scores = a.scores.keepOrder(&m, wanted)
+			m.Scores = a.scores.KeepOrder(&m, wanted)
 			return m.Scores
 		}
 		first := map[string]int{"a": 1001, "b": 1000, "c": 990}
@@ -129,7 +132,7 @@ func TestTheOrderOfTheStandbysIsKeptForAWhile(t *testing.T) {
 		lost := map[string]int{"a": 1001, "b": 1000, "c": -1000}
 		assert.Equal(t, lost, give(lost))
 		assert.Equal(t, first, give(first))
-		time.Sleep(settled.span)
+		time.Sleep(timing.Settled.Span)
 		assert.Equal(t, swapped, give(swapped))
 		assert.Equal(t, map[string]int{"a": 1001}, give(map[string]int{"a": 1001}))
 	})(t)
@@ -145,7 +148,7 @@ func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 		leaves     bool
 	}{
 		"just promoted":            {"Promoted", "", 1000, 100 * time.Millisecond, true},
-		"promoted a while ago":     {"Promoted", "", 1000, newPrimaryRush, false},
+		"promoted a while ago":     {"Promoted", "", 1000, timing.NewPrimaryRush, false},
 		"the next one comes late":  {"Promoted", "", 10_000, 100 * time.Millisecond, false},
 		"its list may have to go":  {"Promoted", "prefer", 1000, 100 * time.Millisecond, false},
 		"Pacemaker does not agree": {"Unpromoted", "", 1000, 100 * time.Millisecond, false},
@@ -156,7 +159,7 @@ func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 				"OCF_RESKEY_CRM_meta_role=" + c.role, fmt.Sprintf("OCF_RESKEY_CRM_meta_interval=%d", c.interval)}, time.Now())
 			a.conf.Sync = c.sync
 			a.remember(func(m *actionState) { m.Promoted = time.Now().Add(-c.promoted) })
-			assert.Equal(t, c.leaves, a.primary.leavesToNext())
+			assert.Equal(t, c.leaves, a.primary.LeavesToNext())
 		})
 	}
 }
@@ -164,8 +167,8 @@ func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 func TestScoresAreVerifiedOnceSoonAfterAPromotion(t *testing.T) {
 	a, _ := agentWithoutServer(t)
 	ago := func(seconds time.Duration) time.Time { return time.Now().Add(-seconds * time.Second) }
-	assert.False(t, a.scores.verifyDue(ago(25)))
+	assert.False(t, a.scores.VerifyDue(ago(25)))
 	a.remember(func(m *actionState) { m.Promoted = ago(30) })
-	assert.True(t, a.scores.verifyDue(ago(25)))
-	assert.False(t, a.scores.verifyDue(ago(5)))
+	assert.True(t, a.scores.VerifyDue(ago(25)))
+	assert.False(t, a.scores.VerifyDue(ago(5)))
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )
@@ -31,14 +32,14 @@ func newSlotted(t *testing.T, settings string) *slotted {
 	s := &slotted{t: t, cluster: a.crm.(*fakeCluster), a: a, b: a.copied(t), c: a.copied(t)}
 	s.cluster.cib.NodeNames = []string{"a", "b", "c"}
 	for node, i := range map[string]realInstance{"a": s.a, "b": s.b, "c": s.c} {
-		i.crm, i.conf.Slots, i.req.knownNode = s.cluster, true, node
+		i.crm, i.conf.Slots, i.req.KnownNode = s.cluster, true, node
 		i.wire()
 		i.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=1000", "OCF_RESKEY_CRM_meta_timeout=60000",
 		}, time.Now())
 		i.remember(func(m *actionState) { m.Nodes = s.cluster.cib.NodeNames })
 		i.configure(t, "primary_conninfo = 'host="+a.conf.Host+" port=5432 user=postgres application_name="+node+"'\nwal_retrieve_retry_interval = '100ms'\n")
-		require.NoError(t, i.server.startStandby(t.Context()))
+		require.NoError(t, i.server.StartStandby(t.Context()))
 		if node == "a" {
 			i.promoted(t)
 		}
@@ -51,13 +52,13 @@ func newSlotted(t *testing.T, settings string) *slotted {
 func (s *slotted) look(all ...realInstance) {
 	s.t.Helper()
 	for _, i := range all {
-		status, err := i.server.status(s.t.Context())
+		status, err := i.server.Status(s.t.Context())
 		require.NoError(s.t, err)
-		look := i.slots.ofStandby
+		look := i.slots.OfStandby
 		if !status.InRecovery {
-			look = i.slots.ofPrimary(status)
+			look = i.slots.OfPrimary(status)
 		}
-		require.NoError(s.t, i.slots.withSlots(s.t.Context(), look))
+		require.NoError(s.t, i.slots.WithSlots(s.t.Context(), look))
 	}
 }
 
@@ -66,8 +67,8 @@ func (s *slotted) stream(all ...realInstance) {
 	s.t.Helper()
 	for _, i := range all {
 		require.Eventually(s.t, func() bool {
-			return s.a.sql(s.t, "SELECT count(*) FROM pg_stat_replication WHERE application_name = '"+i.req.knownNode+"' AND state = 'streaming' AND replay_lsn = pg_current_wal_lsn()") == "1"
-		}, time.Minute, pollInterval, "%s streams", i.req.knownNode)
+			return s.a.sql(s.t, "SELECT count(*) FROM pg_stat_replication WHERE application_name = '"+i.req.KnownNode+"' AND state = 'streaming' AND replay_lsn = pg_current_wal_lsn()") == "1"
+		}, time.Minute, timing.PollInterval, "%s streams", i.req.KnownNode)
 	}
 }
 
@@ -105,7 +106,7 @@ func TestRealSlotsFollowTheMembers(t *testing.T) {
 	require.Equal(t, "pgsqlms_a pgsqlms_b", s.slots(s.c))
 	require.Eventually(t, func() bool {
 		return s.a.sql(t, "SELECT count(*) FROM pg_replication_slots WHERE active") == "2"
-	}, time.Minute, pollInterval, "both stream by their slots")
+	}, time.Minute, timing.PollInterval, "both stream by their slots")
 
 	s.write()
 	s.stream(s.b, s.c)
@@ -126,7 +127,7 @@ func TestRealSlotsFollowTheMembers(t *testing.T) {
 	s.a.down(t, pg.Fast)
 	s.b.promoted(t)
 	s.c.configure(t, "primary_conninfo = 'host="+s.b.conf.Host+" port=5432 user=postgres application_name=c'\n")
-	require.NoError(t, s.c.server.startStandby(t.Context()))
+	require.NoError(t, s.c.server.StartStandby(t.Context()))
 	s.a = s.b
 	s.write()
 	s.stream(s.c)
@@ -155,10 +156,10 @@ func TestRealNoSlotsWithoutALimit(t *testing.T) {
 
 	require.Eventually(t, func() bool {
 		return s.a.sql(t, "SELECT active FROM pg_replication_slots WHERE slot_name = 'pgsqlms_b'") == "t"
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 	s.a.configure(t, "max_slot_wal_keep_size = -1\n")
 	s.a.sql(t, "SELECT pg_reload_conf()")
-	require.Eventually(t, func() bool { return s.a.sql(t, "SHOW max_slot_wal_keep_size") == "-1" }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { return s.a.sql(t, "SHOW max_slot_wal_keep_size") == "-1" }, time.Minute, timing.PollInterval)
 	s.look(s.a)
 	require.Equal(t, "pgsqlms_b", s.slots(s.a), "a slot that is in use keeps little")
 }
@@ -171,10 +172,10 @@ func TestRealStandbyLeavesASlotThatKeepsItFromStreaming(t *testing.T) {
 	require.Equal(t, "pgsqlms_b", s.b.sql(t, "SHOW primary_slot_name"))
 	s.b.down(t, pg.Fast)
 	s.a.sql(t, "SELECT pg_drop_replication_slot('pgsqlms_b')")
-	require.NoError(t, s.b.server.startStandby(t.Context()))
+	require.NoError(t, s.b.server.StartStandby(t.Context()))
 	require.Eventually(t, func() bool { // each look has a second only
-		return s.b.standby.diagnoseStandby(t.Context()) == nil && s.b.sql(t, "SHOW primary_slot_name") == ""
-	}, time.Minute, pollInterval)
+		return s.b.standby.DiagnoseStandby(t.Context()) == nil && s.b.sql(t, "SHOW primary_slot_name") == ""
+	}, time.Minute, timing.PollInterval)
 	s.stream(s.b)
 	s.look(s.a, s.b)
 	require.Equal(t, "pgsqlms_b", s.b.sql(t, "SHOW primary_slot_name"))
@@ -184,7 +185,7 @@ func TestRealStandbyLeavesASlotThatKeepsItFromStreaming(t *testing.T) {
 	s.c.sql(t, "SELECT pg_reload_conf()")
 	require.Eventually(t, func() bool {
 		return s.a.sql(t, "SELECT active FROM pg_replication_slots WHERE slot_name = 'mine'") == "t"
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 	before := s.place(s.a, "c")
 	s.write()
 	s.stream(s.c)
@@ -199,9 +200,9 @@ func TestRealUnusedSlotsKeepNoRows(t *testing.T) {
 	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\nhot_standby_feedback = on\nwal_receiver_status_interval = 1\n")
 	s.look(s.a, s.b, s.c)
 	keepRows := func() string { return s.a.sql(t, "SELECT count(xmin) FROM pg_replication_slots") }
-	require.Eventually(t, func() bool { return keepRows() == "2" }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { return keepRows() == "2" }, time.Minute, timing.PollInterval)
 	s.c.down(t, pg.Fast)
-	require.Eventually(t, func() bool { return s.a.sql(t, "SELECT count(*) FROM pg_replication_slots WHERE active") == "1" }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { return s.a.sql(t, "SELECT count(*) FROM pg_replication_slots WHERE active") == "1" }, time.Minute, timing.PollInterval)
 	before := s.place(s.a, "c")
 	s.look(s.a)
 	require.Equal(t, "1", keepRows())
@@ -209,7 +210,7 @@ func TestRealUnusedSlotsKeepNoRows(t *testing.T) {
 
 	s.a.down(t, pg.Fast)
 	s.b.promoted(t)
-	require.NoError(t, s.a.server.startStandby(t.Context()))
+	require.NoError(t, s.a.server.StartStandby(t.Context()))
 	require.Equal(t, "1", keepRows())
 	s.look(s.a)
 	require.Equal(t, "0", keepRows())
@@ -218,7 +219,7 @@ func TestRealUnusedSlotsKeepNoRows(t *testing.T) {
 
 func (s *slotted) await(i realInstance, query, want string) {
 	s.t.Helper()
-	require.Eventually(s.t, func() bool { return i.sql(s.t, query) == want }, time.Minute, pollInterval, "%s is %s", query, want)
+	require.Eventually(s.t, func() bool { return i.sql(s.t, query) == want }, time.Minute, timing.PollInterval, "%s is %s", query, want)
 }
 
 // since skips a test of what PostgreSQL does from this version on.
@@ -267,7 +268,7 @@ func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
 	}()
 	require.Eventually(t, func() bool {
 		return s.a.sql(t, "SELECT pg_log_standby_snapshot()") != "" && s.c.sql(t, "SELECT count(confirmed_flush_lsn) FROM pg_replication_slots") == "1"
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 	<-made
 	s.await(s.a, "SELECT xmin IS NOT NULL AND catalog_xmin IS NOT NULL"+ofC, "t")
 
@@ -279,7 +280,7 @@ func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
 	s.a.sql(t, "DROP TABLE dropped")                                                          // a row that dies in its own transaction conflicts with nothing
 	s.await(s.a, "SELECT count(*) FROM pg_stat_replication WHERE age(backend_xmin) > 0", "0") // b holds nothing back
 	s.a.sql(t, "VACUUM pg_class")
-	require.NoError(t, s.c.server.startStandby(t.Context()))
+	require.NoError(t, s.c.server.StartStandby(t.Context()))
 	s.write()
 	s.stream(s.c)
 	require.Equal(t, "f", s.c.sql(t, "SELECT conflicting FROM pg_replication_slots WHERE slot_name = 'cdc'"))
@@ -301,7 +302,7 @@ func TestRealInvalidatedSlotIsMadeAnew(t *testing.T) {
 	s.await(s.a, "SELECT wal_status"+ofC, "lost")
 	s.stream(s.b)
 	s.c.configure(t, "restore_command = 'cp "+s.b.conf.DataDir+"/pg_wal/%f %p'\n")
-	require.NoError(t, s.c.server.startStandby(t.Context()))
+	require.NoError(t, s.c.server.StartStandby(t.Context()))
 	if major, _ := s.a.db.Version(); major >= pg.SlotRefusedMajor {
 		s.look(s.a, s.c)
 	}
@@ -316,7 +317,7 @@ func TestRealInvalidatedSlotIsMadeAnew(t *testing.T) {
 		s.a.sql(t, "CREATE TABLE written (); DROP TABLE written")
 		s.look(s.a, s.c)
 		return s.a.sql(t, "SELECT active AND wal_status = 'reserved'"+ofC) == "t"
-	}, 30*time.Second, pollInterval)
+	}, 30*time.Second, timing.PollInterval)
 	s.c.down(t, pg.Fast)
 	s.await(s.a, "SELECT active"+ofC, "f")
 	require.Equal(t, "reserved", s.a.sql(t, "SELECT wal_status"+ofC))

@@ -12,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/promotion"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 )
@@ -28,16 +30,16 @@ func TestRealPromotionDoesNotWaitForSlotSync(t *testing.T) {
 			start(a, t)
 			require.Eventually(t, func() bool {
 				return a.sql(t, "SELECT count(*) FROM pg_stat_activity WHERE backend_type = '"+waiter+"' AND wait_event LIKE 'Libpqwalreceiver%'") == "1"
-			}, time.Minute, pollInterval)
+			}, time.Minute, timing.PollInterval)
 
 			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 			defer cancel()
 			conn, err := a.db.Connect(ctx)
 			require.NoError(t, err)
-			p := &promotion{conn: conn}
-			defer p.close()
-			require.NoError(t, a.promoter.order(ctx, p))
-			require.NoError(t, a.promoter.awaitWrites(ctx, p))
+			p := &promotion.Attempt{Conn: conn}
+			defer p.Close()
+			require.NoError(t, a.promoter.Order(ctx, p))
+			require.NoError(t, a.promoter.AwaitWrites(ctx, p))
 		})
 	}
 }
@@ -51,28 +53,28 @@ func (a realInstance) syncsByWorker(t *testing.T) {
 	t.Cleanup(func() { silent.Close() })
 	require.NoError(t, os.Chmod(socket, 0o777))
 	a.configure(t, "primary_conninfo = 'host="+a.conf.Host+" port=5433 dbname=postgres'\nsync_replication_slots = on\n")
-	require.NoError(t, a.server.startStandby(t.Context()))
+	require.NoError(t, a.server.StartStandby(t.Context()))
 }
 
 // syncsByHand leaves a session in pg_sync_replication_slots(). It is connected to a primary, whose answer waits for a lock.
 func (a realInstance) syncsByHand(t *testing.T) {
 	t.Helper()
 	primary := a.copied(t)
-	require.NoError(t, primary.server.startStandby(t.Context()))
+	require.NoError(t, primary.server.StartStandby(t.Context()))
 	primary.promoted(t)
 	inBackground := func(i realInstance, text string) {
 		go command.Run(t.Context(), command.Cmd{
-			Path: filepath.Join(i.conf.BinDir, "psql"), Args: []string{"-XAtqc", text, "postgres"}, Env: []string{"PGHOST=" + i.conf.Host}, User: &i.conf.user,
+			Path: filepath.Join(i.conf.BinDir, "psql"), Args: []string{"-XAtqc", text, "postgres"}, Env: []string{"PGHOST=" + i.conf.Host}, User: &i.conf.User,
 		})
 	}
 	inBackground(primary, "SET allow_system_table_mods = on; ALTER VIEW pg_replication_slots SET (security_barrier); SELECT pg_sleep(100)")
 	require.Eventually(t, func() bool {
 		return primary.sql(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1"
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 	a.configure(t, "primary_conninfo = 'host="+primary.conf.Host+" port=5432 dbname=postgres'\n")
-	require.NoError(t, a.server.startStandby(t.Context()))
+	require.NoError(t, a.server.StartStandby(t.Context()))
 	inBackground(a, "SELECT pg_sync_replication_slots()")
 	require.Eventually(t, func() bool {
 		return primary.sql(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'") == "1"
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 }

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/timing"
 )
 
 // Each change of a node's status makes Pacemaker compute a transition: numbers alone are
@@ -17,14 +20,14 @@ func TestStatusIsNotRewrittenForItsNumbers(t *testing.T) {
 		show := func(text, want string) {
 			t.Helper()
 			subject, _, _ := strings.Cut(text, ":")
-			a.status.show(t.Context(), notice{subject, text})
+			a.status.Show(t.Context(), nodestatus.Notice{subject, text})
 			assert.Equal(t, want, cluster.status["b"])
 		}
 		const first = "waits for n2: n3 leads with 0/5000060, 120 bytes behind"
 		const second = "waits for n2: n3 leads with 0/50000F8, 80 bytes behind"
 		show(first, first)
 		show(second, first)
-		time.Sleep(shownFor - time.Second)
+		time.Sleep(nodestatus.ShownFor - time.Second)
 		show(second, first)
 		a.forget()
 		show(second, first)
@@ -40,7 +43,7 @@ func TestStatusIsNotRewrittenForItsNumbers(t *testing.T) {
 		// Pacemaker was restarted on this node.
 		delete(cluster.status, "b")
 		show(other, "")
-		time.Sleep(shownFor)
+		time.Sleep(nodestatus.ShownFor)
 		show(other, other)
 	})(t)
 }
@@ -51,15 +54,15 @@ func TestAnElectionIsNotGivenUpForASlowCluster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
 	asks := func() time.Duration {
-		ctx, cancel := a.standby.electionWait(ctx)
+		ctx, cancel := a.standby.ElectionWait(ctx)
 		defer cancel()
 		end, _ := ctx.Deadline()
 		return time.Until(end).Round(time.Second / 2)
 	}
-	for _, want := range []time.Duration{standbyQueryTimeout, 2 * standbyQueryTimeout, 4 * standbyQueryTimeout, 8 * standbyQueryTimeout, 14 * time.Second, 14 * time.Second} {
+	for _, want := range []time.Duration{timing.StandbyQueryTimeout, 2 * timing.StandbyQueryTimeout, 4 * timing.StandbyQueryTimeout, 8 * timing.StandbyQueryTimeout, 14 * time.Second, 14 * time.Second} {
 		assert.Equal(t, want, asks())
-		a.standby.countUndecided(context.DeadlineExceeded)
+		a.standby.CountUndecided(context.DeadlineExceeded)
 	}
-	a.standby.countUndecided(nil)
-	assert.Equal(t, standbyQueryTimeout, asks())
+	a.standby.CountUndecided(nil)
+	assert.Equal(t, timing.StandbyQueryTimeout, asks())
 }

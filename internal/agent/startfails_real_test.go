@@ -24,10 +24,10 @@ func TestRealFailedStartNamesTheCauseFirst(t *testing.T) {
 		{"hba_file = '/dev/null'", "", `configuration file "/dev/null" contains no entries`},
 	} {
 		a.configure(t, c.setting+"\n")
-		err := a.server.startStandby(t.Context())
+		err := a.server.StartStandby(t.Context())
 		require.Error(t, err, c.setting)
 		assert.Contains(t, ocf.Explain(err)[:kept], c.cause)
-		require.NoError(t, a.server.endOrphans(t.Context()))
+		require.NoError(t, a.server.EndOrphans(t.Context()))
 		a.configure(t, c.mend+"\n")
 	}
 }

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/timing"
 )
 
 // The memory's file system is read-only since two monitors had no answer. What they have
@@ -20,12 +22,12 @@ func TestRealMemoryThatIsReadOnly(t *testing.T) {
 	a.useRunDir(dir)
 	missed := func() int {
 		a.next()
-		return a.judge.countMiss()
+		return a.judge.CountMiss()
 	}
 	require.Equal(t, 1, missed())
 	require.Equal(t, 2, missed())
 	require.NoError(t, syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
-	a.judge.noteAnswer()
+	a.judge.NoteAnswer()
 	a.next()
 	require.Equal(t, 2, a.remembered().Misses, "it could not be noted")
 	require.Equal(t, 1, missed())
@@ -41,8 +43,8 @@ func TestRealMemoryThatIsFull(t *testing.T) {
 	t.Cleanup(func() { require.NoError(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
 	require.ErrorIs(t, os.WriteFile(dir+"/junk", make([]byte, 1<<20), 0o600), syscall.ENOSPC)
 	a.useRunDir(dir)
-	for n := range hangs.looks {
+	for n := range timing.Hangs.Looks {
 		a.next()
-		require.Equal(t, n+1, a.judge.countMiss())
+		require.Equal(t, n+1, a.judge.CountMiss())
 	}
 }

@@ -29,23 +29,23 @@ func stepsBackAndForth(t *testing.T, transition election.Transition) {
 	assert.Error(t, decide(a, transition))
 	assert.Equal(t, "pgsqld-clone b", cluster.steppedBack)
 
-	a.voter.allowPromotion(t.Context())
+	a.voter.AllowPromotion(t.Context())
 	assert.Equal(t, "pgsqld-clone b", cluster.steppedBack, "it still hangs")
 	cluster.hanging = false
-	a.voter.allowPromotion(t.Context())
+	a.voter.AllowPromotion(t.Context())
 	assert.Empty(t, cluster.steppedBack)
 	cluster.steppedBack = "somebody else's"
-	a.voter.allowPromotion(t.Context())
+	a.voter.AllowPromotion(t.Context())
 	assert.Equal(t, "somebody else's", cluster.steppedBack, "it is taken away once")
 
 	a.useRunDir(t.TempDir())
 	a.rememberNow(func(m *actionState) { m.Trouble = "something" })
 	a.recallConstraints(t.Context())
-	a.voter.allowPromotion(t.Context())
+	a.voter.AllowPromotion(t.Context())
 	assert.Equal(t, "somebody else's", cluster.steppedBack, "there was no boot")
 	cluster.steppedBack = "pgsqld-clone b"
-	a.memoryFile().remove()
+	a.memoryFile().Remove()
 	a.recallConstraints(t.Context())
-	a.voter.allowPromotion(t.Context())
+	a.voter.AllowPromotion(t.Context())
 	assert.Empty(t, cluster.steppedBack)
 }

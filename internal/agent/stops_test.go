@@ -51,9 +51,9 @@ func TestAPromotionLearnsOfStopsFromItsNotification(t *testing.T) {
 			nextAction(a, "promote", append(roles, "stop_uname=c")...)
 			_, err := a.promote(t.Context())
 			require.Error(t, err, "there is no PostgreSQL")
-			assert.Equal(t, c.want, a.req.transition())
-			assert.Equal(t, c.doubt, a.voter.stopsInDoubt)
-			assert.NoFileExists(t, a.voter.stopsFile().path)
+			assert.Equal(t, c.want, a.req.Transition())
+			assert.Equal(t, c.doubt, a.voter.StopsInDoubt)
+			assert.NoFileExists(t, a.voter.StopsFile().Path)
 		})
 	}
 }
@@ -74,7 +74,7 @@ func TestAShutdownCheckpointIsNoProofIfThePrimaryMayBeFenced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := newTestAgent(map[string]string{})
 		a.db.(*fakeInstance).endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
-		a.voter.stopsInDoubt = true
+		a.voter.StopsInDoubt = true
 		require.ErrorContains(t, decide(a, switchover), "may have been fenced")
 		cluster.private["a shutdown_lsn-pgsqld"] = "2#500"
 		assert.NoError(t, decide(a, switchover), "its own word is one")

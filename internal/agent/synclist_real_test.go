@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/metadata"
@@ -25,16 +26,16 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	cluster.private["a keeps-list-pgsqld"] = "yes"
 	a.req.Request = promotedMonitor()
 	a.conf.Sync = metadata.SyncPrefer
-	history, err := a.server.history(2)
+	history, err := a.server.History(2)
 	require.NoError(t, err)
 	cluster.state = threeNodes(func(s *crm.State) { off(s, false, "c") })
 	monitor := func(streams ...string) error {
 		t.Helper()
-		status, err := a.server.status(t.Context())
+		status, err := a.server.Status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, streams...)
 		a.remember(func(m *actionState) { m.ListLooked = time.Time{} })
-		return a.list.keepRecord(t.Context(), "b", status, history)
+		return a.list.KeepRecord(t.Context(), "b", status, history)
 	}
 	rules := func() []election.Rule {
 		r, err := election.ParseRecord(cluster.property)
@@ -72,7 +73,7 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	assert.True(t, rules()[0].IsAlone(), "it is not known yet that a has what was acknowledged alone")
 	require.NoError(t, monitor("a"))
 	assert.True(t, rules()[0].IsAlone())
-	require.Eventually(t, func() bool { return monitor("a") == nil && !rules()[0].IsAlone() }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { return monitor("a") == nil && !rules()[0].IsAlone() }, time.Minute, timing.PollInterval)
 	assert.Equal(t, []election.Rule{{Primary: "b", Need: 1, Of: []string{"a"}}}, rules())
 	assert.NotContains(t, cluster.property, "alone=")
 }
@@ -86,15 +87,15 @@ func alonePrimary(t *testing.T, settings string) (a realInstance, monitor func()
 	cluster.state = threeNodes(func(s *crm.State) { stoppedOn(s, "c") })
 	a.req.Request = promotedMonitor()
 	a.conf.Sync = metadata.SyncPrefer
-	history, err := a.server.history(2)
+	history, err := a.server.History(2)
 	require.NoError(t, err)
 	monitorOf := func(streams ...string) {
 		t.Helper()
-		status, err := a.server.status(t.Context())
+		status, err := a.server.Status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, streams...)
 		a.remember(func(m *actionState) { m.ListLooked = time.Time{} })
-		require.NoError(t, a.list.keepRecord(t.Context(), "b", status, history))
+		require.NoError(t, a.list.KeepRecord(t.Context(), "b", status, history))
 	}
 	alone = func() bool {
 		r, err := election.ParseRecord(cluster.property)
@@ -103,7 +104,7 @@ func alonePrimary(t *testing.T, settings string) (a realInstance, monitor func()
 	}
 	cluster.state = threeNodes(func(s *crm.State) { off(s, false, "a"); off(s, false, "c") })
 	cluster.quorum.Flags = []string{crm.FlagWaitForAll}
-	require.Eventually(t, func() bool { monitorOf(); return a.remembered().RuleHeldAt != 0 }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { monitorOf(); return a.remembered().RuleHeldAt != 0 }, time.Minute, timing.PollInterval)
 	require.True(t, alone())
 	cluster.state = threeNodes(func(s *crm.State) { off(s, false, "c") })
 	a.keepMemory()
@@ -118,7 +119,7 @@ func TestRealListWasChangedByAMonitorThatWasKilled(t *testing.T) {
 	a.killed() // it was killed
 	monitor()
 	assert.True(t, alone(), "what was acknowledged since the last monitor may be here only")
-	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
 
 	a.rememberNow(func(m *actionState) { m.ListChanging = true }) // killed when the file was written, and before the reload
 	a.sql(t, "ALTER SYSTEM SET synchronous_standby_names = ''")
@@ -143,7 +144,7 @@ func (a realInstance) checkpointerWaitsFor(t *testing.T) string {
 // So they do as long as it gets no processor.
 func TestRealCommitsPassUntilTheCheckpointerRuns(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "")
-	require.Eventually(t, func() bool { return a.checkpointerWaitsFor(t) == "CheckpointerMain" }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { return a.checkpointerWaitsFor(t) == "CheckpointerMain" }, time.Minute, timing.PollInterval)
 	pid := a.checkpointer(t)
 	require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
 	goOn := func() { _ = syscall.Kill(pid, syscall.SIGCONT) }
@@ -156,7 +157,7 @@ func TestRealCommitsPassUntilTheCheckpointerRuns(t *testing.T) {
 	monitor()
 	assert.True(t, alone())
 	goOn()
-	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
 }
 
 // As long as the checkpointer is busy, commits pass by the older setting.
@@ -191,7 +192,7 @@ func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
 				return waitsForDisk()
 			}
 		}
-	}, time.Minute, pollInterval)
+	}, time.Minute, timing.PollInterval)
 
 	monitor()
 	require.Equal(t, `ANY 1 ("a")`, a.sql(t, "SHOW synchronous_standby_names"))
@@ -200,7 +201,7 @@ func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
 	monitor()
 	assert.True(t, alone())
 	goOn()
-	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
 }
 
 // start_opts outweighs what the agent changes: it finds that out once, and leaves the setting and the record as they are.
@@ -210,13 +211,13 @@ func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
 	a.configure(t, "listen_addresses = ''\nshared_buffers = 4MB\n")
 	a.conf.StartOpts = "-c 'synchronous_standby_names=ANY 1 (a)'"
 	a.useInstance()
-	require.NoError(t, a.server.startStandby(t.Context()))
+	require.NoError(t, a.server.StartStandby(t.Context()))
 	cluster := a.crm.(*fakeCluster)
 	cluster.state = threeNodes(func(*crm.State) {})
 	a.req.Request, a.conf.Sync = recurringMonitor(), metadata.SyncStrict
-	status, err := a.server.status(t.Context())
+	status, err := a.server.Status(t.Context())
 	require.NoError(t, err)
-	a.list.prepareStandby(t.Context(), status)
+	a.list.PrepareStandby(t.Context(), status)
 	assert.True(t, a.remembered().ListReady, "a standby does not try again")
 	assert.Equal(t, "yes", cluster.private["b keeps-list-pgsqld"])
 
@@ -224,15 +225,15 @@ func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
 	a.forget()
 	a.req.Request = promotedMonitor()
 	cluster.private["a keeps-list-pgsqld"], cluster.private["c keeps-list-pgsqld"] = "yes", "yes"
-	history, err := a.server.history(2)
+	history, err := a.server.History(2)
 	require.NoError(t, err)
 	tries := 0
 	for range 4 {
-		status, err := a.server.status(t.Context())
+		status, err := a.server.Status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, "a", "c")
 		a.remember(func(m *actionState) { m.ListLooked = time.Time{} })
-		if a.list.keepRecord(t.Context(), "b", status, history) != nil {
+		if a.list.KeepRecord(t.Context(), "b", status, history) != nil {
 			tries++
 		}
 	}
@@ -248,57 +249,57 @@ func TestRealListAsItIsWishedFor(t *testing.T) {
 	a, monitor, _ := alonePrimary(t, "")
 	monitor()
 	var err error
-	a.conf.wish, err = election.ParseWish("FIRST 2 (c, *)")
+	a.conf.Wish, err = election.ParseWish("FIRST 2 (c, *)")
 	require.NoError(t, err)
 	monitor()
 	assert.Equal(t, `FIRST 1 ("a")`, a.sql(t, "SHOW synchronous_standby_names"), "c is away")
 	a.conf.Sync = metadata.SyncStrict
 	monitor()
 	assert.Equal(t, `FIRST 2 ("c", "a")`, a.sql(t, "SHOW synchronous_standby_names"))
-	a.conf.wish, a.conf.wrongWish = election.Wish{}, true
+	a.conf.Wish, a.conf.WrongWish = election.Wish{}, true
 	monitor()
 	assert.Equal(t, `FIRST 2 ("c", "a")`, a.sql(t, "SHOW synchronous_standby_names"))
-	assert.True(t, a.list.otherOrder(`FIRST 1 ("c", "a")`, election.Rule{Need: 1, Of: []string{"a", "c"}}), "the method goes with the wish")
+	assert.True(t, a.list.OtherOrder(`FIRST 1 ("c", "a")`, election.Rule{Need: 1, Of: []string{"a", "c"}}), "the method goes with the wish")
 }
 
 func TestRealMistypedWishKeepsNoPrimaryAlone(t *testing.T) {
 	a, monitor, _ := alonePrimary(t, "")
-	a.conf.wrongWish = true
+	a.conf.WrongWish = true
 	monitor()
 	assert.Equal(t, `ANY 1 ("a")`, a.sql(t, "SHOW synchronous_standby_names"))
-	assert.True(t, a.list.mayChangeList(t.Context(), election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), "a may be lost next")
+	assert.True(t, a.list.MayChangeList(t.Context(), election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), "a may be lost next")
 }
 
 // A standby joins the list only when the listed one has stored the record that says so. Its copy of the CIB is not enough, nor is
 // it enough that it was cut off, or is being restarted.
 func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "")
-	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
 	cluster := a.crm.(*fakeCluster)
-	before := a.records.stored().Record.Version()
-	history, err := a.server.history(2)
+	before := a.records.Stored().Record.Version()
+	history, err := a.server.History(2)
 	require.NoError(t, err)
 	setting := func(told string, change func(*crm.State)) string {
 		t.Helper()
 		cluster.state, cluster.private["a stored-pgsqld"], cluster.private["c keeps-list-pgsqld"] = threeNodes(change), told, "yes"
-		status, err := a.server.status(t.Context())
+		status, err := a.server.Status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, "a", "c")
 		a.remember(func(m *actionState) { m.ListLooked = time.Time{} })
-		require.NoError(t, a.list.keepRecord(t.Context(), "b", status, history))
+		require.NoError(t, a.list.KeepRecord(t.Context(), "b", status, history))
 		return a.sql(t, "SHOW synchronous_standby_names")
 	}
 	old := election.Knowledge{Version: before, Unbroken: true}.String()
 	assert.Equal(t, `ANY 1 ("a")`, setting(old, func(*crm.State) {}))
 	assert.Contains(t, cluster.property, "sync=b:1:a,c")
 	assert.Zero(t, cluster.preferred, "this primary may be cut off")
-	assert.Equal(t, before, a.records.stored().Record.Version(), "what is only proposed is not stored")
+	assert.Equal(t, before, a.records.Stored().Record.Version(), "what is only proposed is not stored")
 	assert.Equal(t, `ANY 1 ("a")`, setting(old, func(s *crm.State) { stoppedOn(s, "a") }))
 	assert.Equal(t, `ANY 1 ("a")`, setting("", func(s *crm.State) { off(s, true, "a") }))
 
 	record, err := election.ParseRecord(cluster.property)
 	require.NoError(t, err)
 	assert.Equal(t, `ANY 1 ("a", "c")`, setting(election.Knowledge{Version: record.Version()}.String(), func(*crm.State) {}))
-	assert.Equal(t, cluster.property, a.records.stored().Record.String())
+	assert.Equal(t, cluster.property, a.records.Stored().Record.String())
 	assert.Equal(t, 1, cluster.preferred, "no node with an older agent brings the record of before back")
 }

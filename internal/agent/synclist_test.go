@@ -118,7 +118,7 @@ func TestWhomCommitsWaitFor(t *testing.T) {
 				record := (*election.Record)(nil).Promoted("b", wal.History{Timeline: 1}, c.have)
 				status := pg.Status{Standbys: standbys(1000, c.streams...)}
 				status.Current.LSN = 1000
-				got, err := a.list.nextRule(t.Context(), "b", status, &record, c.have, c.stopped)
+				got, err := a.list.NextRule(t.Context(), "b", status, &record, c.have, c.stopped)
 				require.NoError(t, err)
 				assert.True(t, got.Same(want), "%s: %v, expected %v", mode, got, want)
 			}
@@ -136,7 +136,7 @@ func TestAStoppedStandbyLeavesTheList(t *testing.T) {
 		looks := 0
 		for ; have.WaitsFor("c"); looks++ {
 			var err error
-			have, err = a.list.nextRule(t.Context(), "b", pg.Status{Standbys: standbys(1, "a")}, nil, have, nil)
+			have, err = a.list.NextRule(t.Context(), "b", pg.Status{Standbys: standbys(1, "a")}, nil, have, nil)
 			require.NoError(t, err)
 			require.Less(t, looks, 10)
 			time.Sleep(time.Second)
@@ -154,7 +154,7 @@ func TestReplicationStaysAsynchronousUntilAllAgentsKnowTheParameter(t *testing.T
 	a.remember(func(m *actionState) { m.Nodes = []string{"a", "b", "c"} })
 	status := pg.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c")}
 	record := func() *election.Record {
-		_ = a.list.keepRecord(t.Context(), "b", status, wal.History{Timeline: 1}) // there is no server whose list could be changed
+		_ = a.list.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1}) // there is no server whose list could be changed
 		r, err := election.ParseRecord(cluster.property)
 		require.NoError(t, err)
 		return &r
@@ -173,14 +173,14 @@ func TestAWrongValueOfSyncChangesNothing(t *testing.T) {
 		a.useInstance()
 		a.remember(func(m *actionState) { m.Nodes = []string{"a", "b", "c"} })
 		status := pg.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c"), SynchronousStandbyNames: setting}
-		require.NoError(t, a.list.keepRecord(t.Context(), "b", status, wal.History{Timeline: 1}))
-		before := a.records.stored().Record.Sync
+		require.NoError(t, a.list.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1}))
+		before := a.records.Stored().Record.Sync
 
 		a.conf.Sync = parameters.SyncUnknown
-		_ = a.list.keepRecord(t.Context(), "b", status, wal.History{Timeline: 1}) // there is no server to ask
-		assert.Equal(t, before, a.records.stored().Record.Sync, "a change of the list begins in the record")
-		assert.Equal(t, setting != "", a.records.keepsList())
-		setup, err := a.voter.setup(t.Context(), nil, nil)
+		_ = a.list.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1}) // there is no server to ask
+		assert.Equal(t, before, a.records.Stored().Record.Sync, "a change of the list begins in the record")
+		assert.Equal(t, setting != "", a.records.KeepsList())
+		setup, err := a.voter.Setup(t.Context(), nil, nil)
 		require.NoError(t, err)
 		assert.Equal(t, election.Prefer, setup.Keeping)
 	}
@@ -190,7 +190,7 @@ func TestAWrongValueOfSyncChangesNothing(t *testing.T) {
 func TestWhoMayHaveMissedAPrimaryDoubtsTheRecord(t *testing.T) {
 	record := (*election.Record)(nil).Promoted("a", wal.History{Timeline: 1}, election.Rule{Need: 1, Of: []string{"b"}})
 	settled := func(a *agent) bool {
-		return a.list.recordForElection(t.Context(), "b", &record).SettledBy([]string{"b"})
+		return a.list.RecordForElection(t.Context(), "b", &record).SettledBy([]string{"b"})
 	}
 	a, cluster := newTestAgent(nil)
 	cluster.cib.NodeNames = []string{"a", "b"}
@@ -198,7 +198,7 @@ func TestWhoMayHaveMissedAPrimaryDoubtsTheRecord(t *testing.T) {
 	a.conf.Sync = metadata.SyncPrefer
 	assert.False(t, settled(a))
 	a.req.Request = promotedMonitor()
-	a.list.noteContact()
+	a.list.NoteContact()
 	assert.True(t, settled(a))
 
 	a.req.Notify.Promoted = []string{"b"}
@@ -215,7 +215,7 @@ func TestAPromotionOutranksAReturningCIBWhereTheListIsKept(t *testing.T) {
 	for mode, raised := range map[string]int{"": 0, metadata.SyncStrict: 1} {
 		a, cluster := newTestAgent(nil)
 		a.conf.Sync = mode
-		require.NoError(t, a.records.writeBegun(t.Context(), election.Record{Node: "b", History: wal.History{Timeline: 1}}))
+		require.NoError(t, a.records.WriteBegun(t.Context(), election.Record{Node: "b", History: wal.History{Timeline: 1}}))
 		assert.Equal(t, raised, cluster.preferred, "sync=%s", mode)
 	}
 }

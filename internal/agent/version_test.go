@@ -22,7 +22,7 @@ func TestTheVersionIsTold(t *testing.T) {
 		if !a.req.Recurring() {
 			a.resetPublished()
 		}
-		a.status.publishVersion(t.Context())
+		a.status.PublishVersion(t.Context())
 	}
 	by := func(interval string) {
 		a.req.Request = ocf.ParseRequest([]string{"monitor"}, []string{

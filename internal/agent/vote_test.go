@@ -12,6 +12,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/promotion"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -26,7 +29,7 @@ func TestBallotOfAnotherVoteDoesNotCount(t *testing.T) {
 		a, cluster := newTestAgent(map[string]string{
 			"c ballot-pgsqld": "serial=0 timeline=2 lsn=0/100", "c lsn_location-pgsqld": "2#501",
 		})
-		time.AfterFunc(5*attrdPollInterval, func() {
+		time.AfterFunc(5*timing.AttrdPollInterval, func() {
 			_ = cluster.SetPrivate(context.Background(), "c", "ballot-pgsqld", "serial=0 timeline=2 lsn=0/1F5")
 		})
 		assert.ErrorContains(t, decide(a, failover), "c holds more WAL")
@@ -55,14 +58,14 @@ func TestSwitchoverFromPAFThatHoldsMore(t *testing.T) {
 func TestPromiseOfALaterVote(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	require.NoError(t, a.receiver.note(haltedReceiver{Given: time.Now()}))
-	first, bound := a.receiver.current()
+	require.NoError(t, a.receiver.Note(hold.HaltedReceiver{Given: time.Now()}))
+	first, bound := a.receiver.Current()
 	require.True(t, bound)
-	require.True(t, a.receiver.stands(first))
-	require.NoError(t, a.receiver.note(haltedReceiver{Given: time.Now().Add(time.Second)}))
-	require.False(t, a.receiver.stands(first))
-	a.receiver.expire(first)
-	_, bound = a.receiver.current()
+	require.True(t, a.receiver.Stands(first))
+	require.NoError(t, a.receiver.Note(hold.HaltedReceiver{Given: time.Now().Add(time.Second)}))
+	require.False(t, a.receiver.Stands(first))
+	a.receiver.Expire(first)
+	_, bound = a.receiver.Current()
 	require.True(t, bound)
 }
 
@@ -72,7 +75,7 @@ func TestNothingIsHaltedWithoutAPromise(t *testing.T) {
 	blocked := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(blocked, nil, 0o600))
 	a.useRunDir(blocked)
-	require.NoError(t, a.receiver.haltForVote(t.Context())) // without an instance to look for a receiver in
+	require.NoError(t, a.receiver.HaltForVote(t.Context())) // without an instance to look for a receiver in
 }
 
 // A monitor wakes what was halted for a vote and forgotten, also where the instance gives no answer.
@@ -80,9 +83,9 @@ func TestAMonitorEndsAForgottenPromise(t *testing.T) {
 	a, _ := agentWithoutServer(t)
 	a.req.Request = monitorOf("Unpromoted", "3.16.1")
 	for age, bound := range map[time.Duration]bool{0: true, time.Minute: false} {
-		require.NoError(t, a.receiver.note(haltedReceiver{Given: time.Now().Add(-age)}))
+		require.NoError(t, a.receiver.Note(hold.HaltedReceiver{Given: time.Now().Add(-age)}))
 		_, _ = a.monitor(t.Context())
-		_, still := a.receiver.current()
+		_, still := a.receiver.Current()
 		require.Equal(t, bound, still, age)
 	}
 }
@@ -101,8 +104,8 @@ func TestWhoCannotVoteStaysHalted(t *testing.T) {
 	a, cluster := agentWithoutServer(t)
 	a.req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}
 	cluster.failing = errors.New("busy")
-	require.ErrorContains(t, a.voter.beforePromote(t.Context()), "this node cannot vote")
-	_, bound := a.receiver.current()
+	require.ErrorContains(t, a.voter.BeforePromote(t.Context()), "this node cannot vote")
+	_, bound := a.receiver.Current()
 	require.True(t, bound)
 }
 
@@ -115,11 +118,11 @@ func TestAPromiseLastsAsLongAsThePromotion(t *testing.T) {
 		lasts   bool
 	}{
 		"begun":              {" next=c:0:2@0/1F4", 0, crm.Instance{}, true},
-		"for long":           {" next=c:0:2@0/1F4", mostRenewals, crm.Instance{}, false},
-		"a long action":      {" next=c:0:2@0/1F4", mostRenewals, crm.Instance{Pending: crm.Promoting}, true},
-		"a long replay":      {" next=c:0:2@0/1F4", mostRenewals, crm.Instance{Role: crm.RolePromoted}, true},
-		"one that failed":    {" next=c:0:2@0/1F4", mostRenewals, crm.Instance{Role: crm.RolePromoted, Failed: true}, false},
-		"one without an end": {" next=c:0:2@0/1F4", renewalsWhilePromoted, crm.Instance{Role: crm.RolePromoted}, false},
+		"for long":           {" next=c:0:2@0/1F4", hold.MostRenewals, crm.Instance{}, false},
+		"a long action":      {" next=c:0:2@0/1F4", hold.MostRenewals, crm.Instance{Pending: crm.Promoting}, true},
+		"a long replay":      {" next=c:0:2@0/1F4", hold.MostRenewals, crm.Instance{Role: crm.RolePromoted}, true},
+		"one that failed":    {" next=c:0:2@0/1F4", hold.MostRenewals, crm.Instance{Role: crm.RolePromoted, Failed: true}, false},
+		"one without an end": {" next=c:0:2@0/1F4", hold.RenewalsWhilePromoted, crm.Instance{Role: crm.RolePromoted}, false},
 		"its own":            {" next=b:0:2@0/1F4", 0, crm.Instance{}, false},
 		"none begun":         {"", 0, crm.Instance{}, false},
 	} {
@@ -130,10 +133,10 @@ func TestAPromiseLastsAsLongAsThePromotion(t *testing.T) {
 			cluster.property = "serial=4 timeline=2 node=a sync=a:0" + c.next
 			c.is.Resource, c.is.Node = "pgsqld", "c"
 			cluster.state.Instances = []crm.Instance{c.is}
-			require.NoError(t, a.receiver.note(haltedReceiver{Given: time.Now().Add(-holdTimeout), Renewed: c.renewed}))
-			given, _ := a.receiver.current()
-			a.receiver.expire(given)
-			now, bound := a.receiver.current()
+			require.NoError(t, a.receiver.Note(hold.HaltedReceiver{Given: time.Now().Add(-hold.Timeout), Renewed: c.renewed}))
+			given, _ := a.receiver.Current()
+			a.receiver.Expire(given)
+			now, bound := a.receiver.Current()
 			require.Equal(t, c.lasts, bound)
 			require.Equal(t, c.lasts, now.Given.After(given.Given))
 			require.Equal(t, c.lasts, len(cluster.private) > 0, "the vote")
@@ -146,7 +149,7 @@ func TestAPromotionWithoutAnOrderDoesNotGoOn(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.req.Request = ocf.ParseRequest([]string{"promote"}, []string{"OCF_RESKEY_CRM_meta_notify_promote_uname=b"}, time.Now())
 	require.True(t, a.req.Notify.Present())
-	_, goesOn := a.promoter.goesOn(&promotion{}, context.DeadlineExceeded)
+	_, goesOn := a.promoter.GoesOn(&promotion.Attempt{}, context.DeadlineExceeded)
 	require.False(t, goesOn)
 }
 
@@ -163,7 +166,7 @@ func TestVoteForTheLastPrimaryHaltsNothing(t *testing.T) {
 		a.remember(func(m *actionState) {
 			m.Record = "serial=1 timeline=2 from=1@0/1742110 sync=c:0 node=" + last
 		})
-		require.Equal(t, !halts, a.receiver.candidateWasLast(), last)
+		require.Equal(t, !halts, a.receiver.CandidateWasLast(), last)
 	}
 }
 
@@ -171,7 +174,7 @@ func TestVoteForTheLastPrimaryHaltsNothing(t *testing.T) {
 // does not tell how a promotion has ended that was begun before.
 func TestSwitchoverAsksForTimelinesOnly(t *testing.T) {
 	a, _ := newTestAgent(map[string]string{"a lsn_location-pgsqld": "2#400", "c lsn_location-pgsqld": "7#500", "c ballot-pgsqld": "unread"})
-	votes, err := a.ballots.presentTimelines(t.Context(), []string{"a", "c"})
+	votes, err := a.ballots.PresentTimelines(t.Context(), []string{"a", "c"})
 	require.NoError(t, err)
 	require.Equal(t, wal.Timeline(7), election.Taken(candidate, votes, nil))
 	begun := &election.Record{Serial: 1, History: wal.History{Timeline: 7}, Next: []election.Attempt{{Rule: election.Rule{Primary: "c"}}}}
@@ -184,8 +187,8 @@ func TestThePrimaryThatStaysLooksAtTheRecord(t *testing.T) {
 	a.remember(func(m *actionState) { m.Record, m.Recorded = "serial=7 timeline=1 node=b", time.Now() })
 	cluster.property = "serial=7 timeline=1 node=c"
 	a.req.Notify = ocf.Notification{Active: []string{"b", "c"}, Promoted: []string{"b", "c"}, Demote: []string{"c"}}
-	require.NoError(t, a.primary.settleTwoPrimaries(t.Context()))
-	record, err := a.records.readIfChanged(t.Context())
+	require.NoError(t, a.primary.SettleTwoPrimaries(t.Context()))
+	record, err := a.records.ReadIfChanged(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, "c", record.Node)
 }
@@ -193,13 +196,13 @@ func TestThePrimaryThatStaysLooksAtTheRecord(t *testing.T) {
 // Until the virtual IP is there the question would be waited out, and Pacemaker starts the address after this monitor only.
 func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
 	for name, c := range map[string]struct {
-		promise haltedReceiver
+		promise hold.HaltedReceiver
 		asks    bool
 	}{
-		"just voted":            {haltedReceiver{Given: time.Now()}, false},
-		"no primary has come":   {haltedReceiver{Given: time.Now().Add(-promiseFresh)}, true},
-		"a long promotion":      {haltedReceiver{Given: time.Now(), Renewed: 1}, true},
-		"it cannot be followed": {haltedReceiver{Given: time.Now(), Diverged: true}, true},
+		"just voted":            {hold.HaltedReceiver{Given: time.Now()}, false},
+		"no primary has come":   {hold.HaltedReceiver{Given: time.Now().Add(-hold.PromiseFresh)}, true},
+		"a long promotion":      {hold.HaltedReceiver{Given: time.Now(), Renewed: 1}, true},
+		"it cannot be followed": {hold.HaltedReceiver{Given: time.Now(), Diverged: true}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, cluster := agentWithoutServer(t)
@@ -207,8 +210,8 @@ func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
 				"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=2000"}, time.Now())
 			cluster.scores["c"] = election.ScoreBest
 			a.remember(func(m *actionState) { m.NotStreaming = true })
-			require.NoError(t, a.receiver.note(c.promise))
-			require.NoError(t, a.standby.watch(t.Context(), pg.Status{InRecovery: true}))
+			require.NoError(t, a.receiver.Note(c.promise))
+			require.NoError(t, a.standby.Watch(t.Context(), pg.Status{InRecovery: true}))
 			assert.Equal(t, c.asks, a.remembered().PrimaryUnreachableCount > 0)
 		})
 	}

@@ -14,7 +14,11 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/background"
+	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
@@ -50,15 +54,15 @@ func TestRealDeathOfPostmaster(t *testing.T) {
 			require.NoError(t, err)
 			defer postmaster.Close()
 			if c.claimed {
-				require.NoError(t, a.claim.claimDeath("stop"))
+				require.NoError(t, a.claim.ClaimDeath("stop"))
 			}
 			realInstance{a}.down(t, c.how)
 			require.NoError(t, postmaster.Ended(t.Context()))
-			restarted, err := a.crashes.dealWithDeath(t.Context(), postmaster)
+			restarted, err := a.crashes.DealWithDeath(t.Context(), postmaster)
 			require.NoError(t, err)
 			require.False(t, restarted, "it is a standby")
 			require.Equal(t, c.want, cluster.failed)
-			require.Equal(t, c.want == nil && !c.claimed, a.claim.claimDeath("monitor") == nil, "whoever comes later leaves it")
+			require.Equal(t, c.want == nil && !c.claimed, a.claim.ClaimDeath("monitor") == nil, "whoever comes later leaves it")
 		})
 	}
 }
@@ -76,14 +80,14 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 		defer postmaster.Close()
 		require.NoError(t, syscall.Kill(postmaster.Pid(), syscall.SIGKILL))
 		require.NoError(t, postmaster.Ended(t.Context()))
-		restarted, err := a.crashes.dealWithDeath(t.Context(), postmaster)
+		restarted, err := a.crashes.DealWithDeath(t.Context(), postmaster)
 		require.NoError(t, err)
 		return restarted
 	}
 	require.True(t, kill())
 	require.Equal(t, "f", a.sql(t, "select pg_is_in_recovery() from (select count(*) from t) t"))
 	crash := past.Crash{Node: "b", Time: time.Unix(1_800_000_000, 0).UTC(), Took: time.Second}
-	a.crashes.countRestart(crash)
+	a.crashes.CountRestart(crash)
 	journal, err := past.Read(past.Path(t.TempDir(), "pgsqld"), past.RecentPath(a.runDir, "pgsqld"))
 	require.NoError(t, err)
 	require.Equal(t, []past.Crash{crash}, past.KnownCrashes(nil, journal))
@@ -100,8 +104,8 @@ func TestRealReplayInPlaceOutlastsTheWatchersTime(t *testing.T) {
 	a.promoted(t)
 	a.sql(t, "create table t as select generate_series(1, 300000)")
 	a.down(t, pg.Kill)
-	require.NoError(t, a.claim.claimRestart())
-	require.True(t, a.crashes.recoverInPlace(overOnceLaunched{t.Context(), a.claim.deathFile()}))
+	require.NoError(t, a.claim.ClaimRestart())
+	require.True(t, a.crashes.RecoverInPlace(overOnceLaunched{t.Context(), a.claim.DeathFile()}))
 	require.Equal(t, "300000", a.sql(t, "select count(*) from t"))
 }
 
@@ -132,7 +136,7 @@ func TestRealFailedRestartIsJudgedAnew(t *testing.T) {
 			require.NoError(t, err)
 			defer postmaster.Close()
 			a.down(t, pg.Kill)
-			restarted, err := a.crashes.dealWithDeath(t.Context(), postmaster)
+			restarted, err := a.crashes.DealWithDeath(t.Context(), postmaster)
 			require.NoError(t, err)
 			require.False(t, restarted)
 			require.Equal(t, managed, len(cluster.failed) == 1)
@@ -156,14 +160,14 @@ func (c *changingCluster) State(context.Context) (crm.State, error) {
 // moment, or in its last, looks like a postmaster.
 func TestRealActionsWaitForTheServerItself(t *testing.T) {
 	a := realAgent(t, "")
-	watcher, err := a.claim.lockWatch()
+	watcher, err := a.claim.LockWatch()
 	require.NoError(t, err)
 	defer watcher.Close()
-	require.NoError(t, a.claim.claimRestart())
-	require.True(t, a.server.postmasterRuns())
+	require.NoError(t, a.claim.ClaimRestart())
+	require.True(t, a.server.PostmasterRuns())
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
-	require.ErrorIs(t, a.claim.claimOrAwait(ctx), errRestarting)
+	require.ErrorIs(t, a.claim.ClaimOrAwait(ctx), claim.ErrRestarting)
 }
 
 // A monitor may see a death before the watcher is woken. It leaves it to one that lives, but not for ever.
@@ -171,19 +175,19 @@ func TestRealAMonitorLeavesADeathToTheWatcher(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.down(t, pg.Kill)
 	a.req.Request = recurringMonitor()
-	watcher, err := a.claim.lockWatch()
+	watcher, err := a.claim.LockWatch()
 	require.NoError(t, err)
 	defer watcher.Close()
 	claimed := make(chan error, 1)
-	time.AfterFunc(claimWait/10, func() { claimed <- errors.Join(a.claim.claimRestart(), os.Truncate(a.claim.deathFile(), 0)) })
-	_, _, err = a.server.findProcesses(t.Context())
+	time.AfterFunc(claim.ClaimWait/10, func() { claimed <- errors.Join(a.claim.ClaimRestart(), os.Truncate(a.claim.DeathFile(), 0)) })
+	_, _, err = a.server.FindProcesses(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, <-claimed)
 
-	require.NoError(t, os.Remove(a.claim.deathFile()))
-	_, _, err = a.server.findProcesses(t.Context())
+	require.NoError(t, os.Remove(a.claim.DeathFile()))
+	_, _, err = a.server.FindProcesses(t.Context())
 	require.NoError(t, err)
-	require.ErrorIs(t, a.claim.claimRestart(), fs.ErrExist, "a watcher that hangs has lost its turn")
+	require.ErrorIs(t, a.claim.ClaimRestart(), fs.ErrExist, "a watcher that hangs has lost its turn")
 }
 
 // No action says that a killed server is down as long as the watcher may start it.
@@ -191,10 +195,10 @@ func TestRealNoActionFindsTheServerDownTooEarly(t *testing.T) {
 	a := realInstance{realAgent(t, "primary_conninfo = 'application_name=b'\n")}
 	a.promoted(t)
 	a.down(t, pg.Kill)
-	watcher, err := a.claim.lockWatch()
+	watcher, err := a.claim.LockWatch()
 	require.NoError(t, err)
 	defer watcher.Close()
-	require.NoError(t, a.claim.claimRestart())
+	require.NoError(t, a.claim.ClaimRestart())
 	a.req.Request = ocf.ParseRequest([]string{"start"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000", "OCF_RESKEY_crm_feature_set=3.16.2",
 		"OCF_RESKEY_CRM_meta_clone=0", "OCF_RESKEY_CRM_meta_promoted_max=1", "OCF_RESKEY_CRM_meta_notify=true",
@@ -203,7 +207,7 @@ func TestRealNoActionFindsTheServerDownTooEarly(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		_, err := actions[name](a.agent, ctx)
 		cancel()
-		require.ErrorContains(t, err, errRestarting.Error(), name)
+		require.ErrorContains(t, err, claim.ErrRestarting.Error(), name)
 	}
 }
 
@@ -218,12 +222,12 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, syscall.Kill(postmaster.Pid(), syscall.SIGKILL))
 		require.NoError(t, postmaster.Ended(t.Context()))
-		watcher, err := a.claim.lockWatch()
+		watcher, err := a.claim.LockWatch()
 		require.NoError(t, err)
 		ended := make(chan error)
 		go func() {
 			defer watcher.Close()
-			_, err := a.crashes.dealWithDeath(t.Context(), postmaster)
+			_, err := a.crashes.DealWithDeath(t.Context(), postmaster)
 			ended <- err
 		}()
 
@@ -247,12 +251,12 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		}
 		require.Empty(t, cluster.failed, "a stop after %s", delay)
 		postmaster.Close()
-		for _, name := range []string{a.claim.deathFile(), a.server.restartedFile()} {
+		for _, name := range []string{a.claim.DeathFile(), a.server.RestartedFile()} {
 			_ = os.Remove(name)
 		}
 		_, err = a.db.Launch(t.Context())
 		require.NoError(t, err)
-		require.Eventually(t, func() bool { return a.db.PostmasterStatus() == pg.StatusReady }, time.Minute, pollInterval)
+		require.Eventually(t, func() bool { return a.db.PostmasterStatus() == pg.StatusReady }, time.Minute, timing.PollInterval)
 	}
 }
 
@@ -261,10 +265,10 @@ func TestRealNoRestartWithOldParameters(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.promoted(t)
 	a.down(t, pg.Kill)
-	a.rememberNow(func(m *actionState) { m.StartsWith = a.crashes.startsWith() })
-	require.Equal(t, inPlace, a.crashes.quickestWay(t.Context(), crm.State{}))
+	a.rememberNow(func(m *actionState) { m.StartsWith = a.crashes.StartsWith() })
+	require.Equal(t, crash.InPlace, a.crashes.QuickestWay(t.Context(), crm.State{}))
 	a.conf.StartOpts = "-c work_mem=8MB"
-	require.Equal(t, byPacemaker, a.crashes.quickestWay(t.Context(), crm.State{}))
+	require.Equal(t, crash.ByPacemaker, a.crashes.QuickestWay(t.Context(), crm.State{}))
 }
 
 // A restart that cannot be noted would be followed by another one at each crash.
@@ -272,11 +276,11 @@ func TestRealNoRestartWithoutItsNote(t *testing.T) {
 	a := realInstance{realAgent(t, "")}
 	a.promoted(t)
 	a.down(t, pg.Kill)
-	require.NoError(t, os.Mkdir(a.server.restartedFile(), 0o700))
+	require.NoError(t, os.Mkdir(a.server.RestartedFile(), 0o700))
 	long := time.Now().Add(-time.Hour)
-	require.NoError(t, os.Chtimes(a.server.restartedFile(), long, long))
-	require.Error(t, a.server.restartInPlace(t.Context()))
-	require.False(t, a.server.postmasterRuns())
+	require.NoError(t, os.Chtimes(a.server.RestartedFile(), long, long))
+	require.Error(t, a.server.RestartInPlace(t.Context()))
+	require.False(t, a.server.PostmasterRuns())
 }
 
 // An action that has no room for its claim forbids the watcher to start anything nevertheless.
@@ -285,7 +289,7 @@ func TestRealDeathWithoutRoomForAClaim(t *testing.T) {
 	a.useRunDir(t.TempDir())
 	require.NoError(t, syscall.Mount("tmpfs", a.runDir, "tmpfs", 0, "nr_inodes=8"))
 	defer func() { require.NoError(t, syscall.Unmount(a.runDir, syscall.MNT_DETACH)) }()
-	lock, err := a.claim.lockWatch()
+	lock, err := a.claim.LockWatch()
 	require.NoError(t, err)
 	defer lock.Close()
 	var filled []string
@@ -296,16 +300,16 @@ func TestRealDeathWithoutRoomForAClaim(t *testing.T) {
 		}
 	}
 	require.ErrorIs(t, err, syscall.ENOSPC)
-	require.NoError(t, a.claim.claimOrAwait(t.Context()))
-	require.NoFileExists(t, a.claim.deathFile())
+	require.NoError(t, a.claim.ClaimOrAwait(t.Context()))
+	require.NoFileExists(t, a.claim.DeathFile())
 	for _, name := range filled {
 		require.NoError(t, os.Remove(name))
 	}
-	require.ErrorIs(t, a.claim.claimRestart(), errForbidden)
+	require.ErrorIs(t, a.claim.ClaimRestart(), claim.ErrForbidden)
 	require.NoError(t, lock.Close())
-	a.claim.ensureWatcher(t.Context())
-	require.NoError(t, a.claim.claimRestart(), "the next watcher may")
-	require.ErrorIs(t, a.claim.claimRestart(), fs.ErrExist)
+	a.claim.EnsureWatcher(t.Context())
+	require.NoError(t, a.claim.ClaimRestart(), "the next watcher may")
+	require.ErrorIs(t, a.claim.ClaimRestart(), fs.ErrExist)
 }
 
 // Its successor may be PAF, whose stop would not wait for the server that is being started.
@@ -315,10 +319,10 @@ func TestRealNoRestartByAProgramThatWasReplaced(t *testing.T) {
 	a.down(t, pg.Kill)
 	a.host = system.LocalHost("/proc/self/exe", nil)
 	a.wire()
-	require.Equal(t, inPlace, a.crashes.quickestWay(t.Context(), crm.State{}))
+	require.Equal(t, crash.InPlace, a.crashes.QuickestWay(t.Context(), crm.State{}))
 	a.host = system.LocalHost("/bin/sh", nil)
 	a.wire()
-	require.Equal(t, byPacemaker, a.crashes.quickestWay(t.Context(), crm.State{}))
+	require.Equal(t, crash.ByPacemaker, a.crashes.QuickestWay(t.Context(), crm.State{}))
 }
 
 // The watcher itself takes the way by a standby: Pacemaker hears of no failure, and the server stays down.
@@ -334,17 +338,17 @@ func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
 	require.NoError(t, err)
 	defer postmaster.Close()
 	a.down(t, pg.Kill)
-	restarted, err := a.crashes.dealWithDeath(t.Context(), postmaster)
+	restarted, err := a.crashes.DealWithDeath(t.Context(), postmaster)
 	require.NoError(t, err)
-	require.False(t, restarted || a.server.postmasterRuns())
+	require.False(t, restarted || a.server.PostmasterRuns())
 	require.Equal(t, "pgsqld-clone b", cluster.was)
 	require.Empty(t, cluster.failed)
 	require.Empty(t, cluster.keptDown)
 
-	require.NoError(t, a.crashes.keepDown(t.Context(), "pgsqld-clone"))
+	require.NoError(t, a.crashes.KeepDown(t.Context(), "pgsqld-clone"))
 	_, err = a.demote(t.Context())
 	require.NoError(t, err)
-	require.False(t, a.server.postmasterRuns(), "the demotion of a switchover that was under way leaves it down")
+	require.False(t, a.server.PostmasterRuns(), "the demotion of a switchover that was under way leaves it down")
 }
 
 // The first monitor of the new role may be far away.
@@ -361,12 +365,12 @@ func TestRealAPromotionSeesToAWatcher(t *testing.T) {
 	code, err := a.promote(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ocf.Success, code)
-	require.Eventually(t, func() bool { _, err := os.Stat(program + "." + string(watchAction)); return err == nil }, time.Minute, pollInterval)
+	require.Eventually(t, func() bool { _, err := os.Stat(program + "." + string(background.WatchPostmaster)); return err == nil }, time.Minute, timing.PollInterval)
 }
 
 func TestRealARefusedPromotionPutsTheCountRight(t *testing.T) {
 	a := realAgent(t, "")
-	require.NoError(t, os.WriteFile(a.crashes.reportedFile(), []byte("2"), 0o600))
+	require.NoError(t, os.WriteFile(a.crashes.ReportedFile(), []byte("2"), 0o600))
 	_, err := a.promote(t.Context())
 	require.Error(t, err, "Pacemaker has named no voters")
 	require.Equal(t, []int{2}, a.crm.(*fakeCluster).countedOnce)

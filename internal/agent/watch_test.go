@@ -8,7 +8,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 )
 
@@ -16,14 +18,14 @@ import (
 func TestFailCountOfAReportedDeath(t *testing.T) {
 	a, cluster := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	require.NoError(t, os.WriteFile(a.crashes.reportedFile(), []byte("3"), 0o600))
-	a.crashes.countOnce(t.Context())
+	require.NoError(t, os.WriteFile(a.crashes.ReportedFile(), []byte("3"), 0o600))
+	a.crashes.CountOnce(t.Context())
 	require.Empty(t, cluster.countedOnce, "the recovery goes on")
 
 	long := time.Now().Add(-time.Minute)
-	require.NoError(t, os.Chtimes(a.crashes.reportedFile(), long, long))
-	a.crashes.countOnce(t.Context())
-	a.crashes.countOnce(t.Context())
+	require.NoError(t, os.Chtimes(a.crashes.ReportedFile(), long, long))
+	a.crashes.CountOnce(t.Context())
+	a.crashes.CountOnce(t.Context())
 	require.Equal(t, []int{3}, cluster.countedOnce)
 }
 
@@ -33,28 +35,28 @@ func TestNoReportIsClaimedTooLate(t *testing.T) {
 	a.useRunDir(t.TempDir())
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	require.Error(t, a.crashes.reportDeath(ctx))
-	require.False(t, a.claim.isReported())
+	require.Error(t, a.crashes.ReportDeath(ctx))
+	require.False(t, a.claim.IsReported())
 	require.Empty(t, cluster.failed)
-	require.NoError(t, a.crashes.reportDeath(t.Context()))
-	require.True(t, a.claim.isReported())
+	require.NoError(t, a.crashes.ReportDeath(t.Context()))
+	require.True(t, a.claim.IsReported())
 }
 
 // Two deaths and a refused promotion must not reach a migration-threshold of five.
 func TestASecondDeathPutsTheFirstOnesCountRight(t *testing.T) {
 	a, cluster := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	require.NoError(t, a.crashes.reportDeath(t.Context()))
+	require.NoError(t, a.crashes.ReportDeath(t.Context()))
 	require.Empty(t, cluster.countedOnce)
-	require.NoError(t, a.crashes.reportDeath(t.Context()))
+	require.NoError(t, a.crashes.ReportDeath(t.Context()))
 	require.Len(t, cluster.countedOnce, 1)
 }
 
 func TestACrashThatIsOnlyCountedPutsTheCountRightFirst(t *testing.T) {
 	a, cluster := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	require.NoError(t, a.crashes.reportDeath(t.Context()))
-	a.crashes.countCrash(t.Context())
+	require.NoError(t, a.crashes.ReportDeath(t.Context()))
+	a.crashes.CountCrash(t.Context())
 	require.Len(t, cluster.countedOnce, 1)
 }
 
@@ -65,14 +67,14 @@ func TestNoReportThatWouldReachTheThresholdTooSoon(t *testing.T) {
 	}{{3, false, true}, {3, true, true}, {2, false, false}, {2, true, false}, {1, false, true}, {1, true, false}} {
 		a, cluster := newTestAgent(nil)
 		a.useRunDir(t.TempDir())
-		require.NoError(t, os.WriteFile(a.claim.deathFile(), []byte(restartClaim), 0o600))
+		require.NoError(t, os.WriteFile(a.claim.DeathFile(), []byte(claim.RestartClaim), 0o600))
 		if c.uncorrected {
-			require.NoError(t, os.WriteFile(a.crashes.reportedFile(), []byte("1"), 0o600))
+			require.NoError(t, os.WriteFile(a.crashes.ReportedFile(), []byte("1"), 0o600))
 		}
 		state := crm.State{Counts: []crm.Count{{Resource: a.req.Instance, Node: a.req.Node(), Left: c.left}}}
-		require.NoError(t, a.crashes.reportOrLeave(t.Context(), state))
+		require.NoError(t, a.crashes.ReportOrLeave(t.Context(), state))
 		require.Equal(t, c.reported, len(cluster.failed) == 1, "%+v", c)
-		require.Equal(t, c.reported, a.claim.isReported(), "%+v", c)
+		require.Equal(t, c.reported, a.claim.IsReported(), "%+v", c)
 		require.Equal(t, c.uncorrected, len(cluster.countedOnce) == 1, "%+v", c)
 	}
 }
@@ -80,13 +82,13 @@ func TestNoReportThatWouldReachTheThresholdTooSoon(t *testing.T) {
 func TestAWatcherOfAnotherProgramIsToldByItsAge(t *testing.T) {
 	a, _ := newTestAgent(nil)
 	a.useRunDir(t.TempDir())
-	program := a.dir.path(".program")
+	program := a.dir.Path(".program")
 	a.host = system.LocalHost(program, nil)
 	a.wire()
 	require.NoError(t, os.WriteFile(program, nil, 0o600))
-	require.NoError(t, os.WriteFile(a.claim.watchLock(), nil, 0o600))
-	require.False(t, a.host.InstalledSince(a.claim.watchLock()))
+	require.NoError(t, os.WriteFile(a.claim.WatchLock(), nil, 0o600))
+	require.False(t, a.host.InstalledSince(a.claim.WatchLock()))
 	require.Eventually(t, func() bool { // times of files go in steps
-		return os.Chmod(program, 0o700) == nil && a.host.InstalledSince(a.claim.watchLock())
-	}, time.Minute, pollInterval)
+		return os.Chmod(program, 0o700) == nil && a.host.InstalledSince(a.claim.WatchLock())
+	}, time.Minute, timing.PollInterval)
 }

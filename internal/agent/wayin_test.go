@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -28,7 +29,7 @@ func TestAPrimaryThatKeepsTheAgentOut(t *testing.T) {
 		a.req.Request = monitorOf("Promoted", featureSet)
 		cluster := a.crm.(*fakeCluster)
 		cluster.scores = map[string]int{"c": 1000}
-		code, _ := a.monitorRefused(t.Context(), observation{asked: serverError("28P01", "no password"), processes: pg.Processes{Postmaster: 42}}, ocf.RunningPromoted)
+		code, _ := a.monitorRefused(t.Context(), judge.Observation{Asked: serverError("28P01", "no password"), Processes: pg.Processes{Postmaster: 42}}, ocf.RunningPromoted)
 		require.Equal(t, want, code, featureSet)
 		require.Equal(t, map[string]int{"b": election.ScorePrimary, "c": 1000}, cluster.scores)
 		require.Contains(t, cluster.status["b"], "PostgreSQL refuses the agent's connection: no password (SQLSTATE 28P01); to do: put ")
@@ -40,15 +41,15 @@ func TestAPrimaryThatKeepsTheAgentOut(t *testing.T) {
 func TestWhoIsKeptOut(t *testing.T) {
 	a, _ := newTestAgent(map[string]string{})
 	a.req.Request = monitorOf("Promoted", "3.16.1")
-	require.True(t, a.judge.isRefusedForGood(serverError("28000", "no entry")))
-	require.True(t, a.judge.isRefusedForGood(syscall.ENOENT))
-	require.True(t, a.judge.isRefusedForGood(errors.New("garbage")))
-	require.False(t, a.judge.isRefusedForGood(serverError("57P03", "the database system is starting up")))
+	require.True(t, a.judge.IsRefusedForGood(serverError("28000", "no entry")))
+	require.True(t, a.judge.IsRefusedForGood(syscall.ENOENT))
+	require.True(t, a.judge.IsRefusedForGood(errors.New("garbage")))
+	require.False(t, a.judge.IsRefusedForGood(serverError("57P03", "the database system is starting up")))
 	full := serverError("53300", "sorry, too many clients already")
-	for range a.req.monitorsFor(refusedFor) - 1 {
-		require.False(t, a.judge.isRefusedForGood(full))
+	for range a.req.MonitorsFor(judge.RefusedFor) - 1 {
+		require.False(t, a.judge.IsRefusedForGood(full))
 	}
-	require.True(t, a.judge.isRefusedForGood(full))
-	a.judge.noteAnswer()
-	require.False(t, a.judge.isRefusedForGood(full))
+	require.True(t, a.judge.IsRefusedForGood(full))
+	a.judge.NoteAnswer()
+	require.False(t, a.judge.IsRefusedForGood(full))
 }

@@ -27,13 +27,13 @@ func TestRealAStoppedStandbyTestifies(t *testing.T) {
 		if summoned {
 			cluster.private["b summons-pgsqld"] = "c@1"
 		}
-		a.ballots.publishOfflineLSN(t.Context())
+		a.ballots.PublishOfflineLSN(t.Context())
 		return cluster.private["b witness-pgsqld"]
 	}
 	want := election.Vote{Position: held.End, Serial: 7, Witness: true}
 	want.Knowledge = &election.Knowledge{Version: election.Version{Serial: 7}, VotedFor: election.Backed{"c": 1}}
 	require.Equal(t, want.Ballot()+" summons=c@1", answer(true))
-	a.ballots.clearOfflineLSN(t.Context())
+	a.ballots.ClearOfflineLSN(t.Context())
 	require.Empty(t, cluster.private["b witness-pgsqld"], "before a start")
 	require.Empty(t, answer(false))
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/wal"
@@ -33,7 +34,7 @@ func waitsForC(t *testing.T) (cluster *fakeCluster, a *agent, nominee func(other
 			other.Node = node
 			v.Votes = append(slices.Clone(v.Votes), other)
 		}
-		n, err := a.ballots.withWitnesses(t.Context(), v, election.Nominate(v))
+		n, err := a.ballots.WithWitnesses(t.Context(), v, election.Nominate(v))
 		require.NoError(t, err)
 		return n.Node
 	}
@@ -82,13 +83,13 @@ func TestOnlyAnAnswerToThePresentSummonsCounts(t *testing.T) {
 	require.Empty(t, answer("serial=7 timeline=1 lsn=0/3000", summons), "it alone may hold commits")
 	require.Equal(t, "b", answer(less, summons))
 	require.Len(t, cluster.probed, 1)
-	running, err := a.ballots.witnesses(t.Context(), "b", []string{"c"})
+	running, err := a.ballots.Witnesses(t.Context(), "b", []string{"c"})
 	require.NoError(t, err)
 	require.Empty(t, running, "it runs by now")
 
-	a.standby.clearTrouble(t.Context()) // b streams again
-	require.Empty(t, a.ballots.lsnRequest("b"))
-	a.remember(func(m *actionState) { m.Summoned = time.Now().Add(-summonsStands) })
+	a.standby.ClearTrouble(t.Context()) // b streams again
+	require.Empty(t, a.ballots.LsnRequest("b"))
+	a.remember(func(m *actionState) { m.Summoned = time.Now().Add(-ballot.SummonsStands) })
 	require.Empty(t, nominee())
 	require.Len(t, cluster.probed, 2)
 }

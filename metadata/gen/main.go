@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"pgsqlms/internal/agent"
+	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/operator"
 	"pgsqlms/metadata"
@@ -54,7 +54,7 @@ func pages(root string) (map[string]string, error) {
 
 func reasons() []metadata.Reason {
 	var rows []metadata.Reason
-	for _, r := range agent.Reasons() {
+	for _, r := range reason.All() {
 		rows = append(rows, metadata.Reason{Name: r.Name, Code: int(r.Code), Text: r.Text, Help: r.Help})
 	}
 	return rows

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/agent"
+	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/ocf"
 )
 
@@ -68,7 +68,7 @@ func TestBadInputIsShown(t *testing.T) {
 }
 
 func reasonCode(name string) int {
-	for _, r := range agent.Reasons() {
+	for _, r := range reason.All() {
 		if r.Name == name {
 			return int(r.Code)
 		}
@@ -95,7 +95,7 @@ func TestBadInputHasEveryRefusal(t *testing.T) {
 	for _, row := range readRefusals(t) {
 		shown[row.reason] = true
 	}
-	for _, r := range agent.Reasons() {
+	for _, r := range reason.All() {
 		switch r.Code {
 		case ocf.ErrArgs, ocf.ErrPerm, ocf.ErrInstalled, ocf.ErrConfigured:
 			assert.True(t, shown[r.Name], "reason %s", r.Name)

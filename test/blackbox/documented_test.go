@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"pgsqlms/internal/agent"
+	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/metadata"
 )
@@ -47,7 +47,7 @@ var verb = regexp.MustCompile(`%[a-z]`)
 
 // isReason looks for the reason in the table. The cause stands before or behind the table's words.
 func isReason(text string, code ocf.ExitCode) bool {
-	for _, reason := range agent.Reasons() {
+	for _, reason := range reason.All() {
 		if (reason.Code == code || reason.Code == ocf.Degraded && code == ocf.DegradedPromoted) && isReasonOf(reason.Name, text) {
 			return true
 		}
@@ -56,7 +56,7 @@ func isReason(text string, code ocf.ExitCode) bool {
 }
 
 func isReasonOf(name, text string) bool {
-	for _, reason := range agent.Reasons() {
+	for _, reason := range reason.All() {
 		if reason.Name != name {
 			continue
 		}

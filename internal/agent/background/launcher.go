@@ -1,0 +1,70 @@
+package background
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/past"
+	"pgsqlms/metadata"
+)
+
+// Name is the argument with which this program is started for work that outlives an action. None is an action of
+// Pacemaker's. The names stay, because agents of two releases may meet on one node.
+type Name string
+
+// The background processes.
+const (
+	WatchPostmaster  Name = "watch-postmaster"
+	FollowNewPrimary Name = "follow-new-primary"
+	AwaitReplay      Name = "await-replay"
+	BackfillArchive  Name = "archive-left-wal"
+	RestartPrimary   Name = "restart-primary"
+	FindCause        Name = past.CauseAction
+	StoreJournal     Name = past.StoreAction
+	RepairStandby    Name = metadata.RepairProcess
+)
+
+// Limits says how a background process is started.
+type Limits struct {
+	Lock    string        // the path of a file that one such process holds; empty if there may be several
+	Timeout time.Duration // zero for that of the action that starts it
+}
+
+// launcherHost is what the launcher needs of the host.
+type launcherHost interface {
+	Start(ctx context.Context, argument string, environ []string) error
+	TryLock(path string) (system.Lock, error)
+}
+
+// Launcher starts the background processes.
+type Launcher struct {
+	host      launcherHost
+	environ   []string
+	limitsOf  func(Name) Limits
+	saveState func()
+}
+
+// New returns the launcher of an action with this environment. saveState writes the state file, which the new process reads.
+func New(host launcherHost, environ []string, limitsOf func(Name) Limits, saveState func()) *Launcher {
+	return &Launcher{host: host, environ: environ, limitsOf: limitsOf, saveState: saveState}
+}
+
+// Start starts a process. It does nothing, without an error, if the process's lock cannot be taken.
+func (l *Launcher) Start(ctx context.Context, name Name) error {
+	limits, environ := l.limitsOf(name), slices.Clone(l.environ)
+	if limits.Lock != "" {
+		lock, err := l.host.TryLock(limits.Lock)
+		if err != nil {
+			return nil //nolint:nilerr // one runs
+		}
+		lock.Close()
+	}
+	if limits.Timeout != 0 {
+		environ = append(environ, fmt.Sprintf("OCF_RESKEY_CRM_meta_timeout=%d", limits.Timeout.Milliseconds()))
+	}
+	l.saveState()
+	return l.host.Start(ctx, string(name), environ)
+}

@@ -1,0 +1,42 @@
+package crash
+
+import (
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/crash/claim"
+	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/ocf"
+)
+
+// Handler watches the postmaster, and chooses and carries out the recovery.
+type Handler struct {
+	req             *action.Request
+	conf            *config.Config
+	log             *ocf.Logger
+	crm             system.Cluster
+	db              system.Postgres
+	host            system.Host
+	state           state.Section[State]
+	dir             *state.Dir
+	claim           *claim.Claim
+	server          *server.Server
+	scores          *score.Keeper
+	records         *record.Keeper
+	readLastMonitor func() LastMonitor
+}
+
+// New returns the Handler of one action.
+func New(
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	state state.Section[State], dir *state.Dir, claim *claim.Claim, server *server.Server, scores *score.Keeper,
+	records *record.Keeper, readLastMonitor func() LastMonitor,
+) *Handler {
+	return &Handler{
+		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, dir: dir, claim: claim, server: server,
+		scores: scores, records: records, readLastMonitor: readLastMonitor,
+	}
+}

@@ -1,0 +1,46 @@
+package diverge
+
+import (
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/background"
+	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/journal"
+	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/peers"
+	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/ocf"
+)
+
+// Judge compares this node's WAL with the primary's and with the record.
+type Judge struct {
+	req      *action.Request
+	conf     *config.Config
+	log      *ocf.Logger
+	crm      system.Cluster
+	db       system.Postgres
+	host     system.Host
+	state    state.Section[State]
+	journal  *journal.Journal
+	launcher *background.Launcher
+	peers    *peers.View
+	status   *nodestatus.Reporter
+	server   *server.Server
+	scores   *score.Keeper
+	records  *record.Keeper
+}
+
+// New returns the Judge of one action.
+func New(
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	state state.Section[State], journal *journal.Journal, launcher *background.Launcher, peers *peers.View, status *nodestatus.Reporter,
+	server *server.Server, scores *score.Keeper, records *record.Keeper,
+) *Judge {
+	return &Judge{
+		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, journal: journal, launcher: launcher,
+		peers: peers, status: status, server: server, scores: scores, records: records,
+	}
+}

@@ -1,0 +1,41 @@
+package judge
+
+import (
+	"context"
+	"time"
+
+	"pgsqlms/internal/agent/validate"
+	"pgsqlms/internal/pg"
+)
+
+// Examine looks at everything that needs no answer from PostgreSQL.
+func (jd *Judge) Examine(asked error, found pg.Processes) Observation {
+	s := Observation{
+		Asked: asked, Probe: jd.req.Probe() && jd.req.Node() != "",
+		Recurring: jd.req.Recurring(), Promoted: jd.req.RolePromoted(),
+		DataDir: jd.conf.DataDir, waited: jd.req.Timeout, Processes: found,
+	}
+	s.Obstacle = jd.validator.Obstacle()
+	if !validate.NothingHere(s.Obstacle) {
+		s.Control, s.ControlErr = jd.control(s.Processes.Postmaster != 0)
+	}
+	s.Standby, s.StandbyErr = jd.validator.StandbySignal()
+	s.BackupLabel, _ = jd.db.BackupLabel() // without one, pg_control speaks
+	return s
+}
+
+// control reads pg_control. While PostgreSQL is up there is another way to learn its
+// role; otherwise it gets what is left of the action's time.
+func (jd *Judge) control(up bool) (pg.ControlData, error) {
+	wait := examineWait
+	if !up {
+		wait = max(wait, time.Until(jd.req.Deadline))
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), wait)
+	defer cancel()
+	return jd.db.Control(ctx)
+}
+
+// examineWait is what pg_controldata, which reads one file of 8 kB, gets at least. It
+// is below the tenth of the recommended 10 s that Deadline leaves.
+const examineWait = 800 * time.Millisecond

@@ -1,0 +1,177 @@
+package judge
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/validate"
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+)
+
+// Observation is what can be seen of an instance that did not answer by SQL.
+type Observation struct {
+	Asked       error // what became of the connection or the query
+	Probe       bool  // the cluster asks whether anything runs here at all
+	Recurring   bool  // what runs here has been found up before
+	Promoted    bool  // and has been promoted
+	Processes   pg.Processes
+	Control     pg.ControlData
+	ControlErr  error
+	Obstacle    error // a refusal: what is wrong with the data directory or the programs
+	BackupLabel bool
+	Standby     bool // standby.signal is there, as in a standby and in nothing else
+	StandbyErr  error
+	Misses      int // monitors in a row without an answer, this one included
+	Enough      int // of them, for one that has failed
+
+	DataDir string
+	waited  time.Duration
+}
+
+// Missed says whether PostgreSQL is up and let the question run into its bound, or
+// refuses it although it was up before: it recovers by itself from the crash of one of its processes
+// (restart_after_crash). Ended and started by Pacemaker, it would begin with that anew.
+func (s Observation) Missed() bool {
+	return s.Runs() && (pg.IsTimeout(s.Asked) || s.Recurring && pg.IsStartingUp(s.Asked))
+}
+
+// Runs says whether there is a postmaster that is not stopped by a signal.
+func (s Observation) Runs() bool { return s.Processes.Postmaster != 0 && !s.Processes.Stopped }
+
+// Verdict is a monitor's result.
+type Verdict struct {
+	Code    ocf.ExitCode
+	Warning string
+	Err     error
+}
+
+func refusal(e *ocf.Error) Verdict { return Verdict{Code: e.Code, Err: e} }
+
+// Decide is the decision table for an instance that cannot be asked.
+func Decide(s Observation) Verdict {
+	switch {
+	case s.Processes.Postmaster != 0:
+		return judgeAlive(s)
+	case s.Processes.Running():
+		return judgeOrphans(s)
+	default:
+		return judgeGone(s)
+	}
+}
+
+func judgeAlive(s Observation) Verdict {
+	pid := s.Processes.Postmaster
+	switch {
+	case s.Processes.Stopped:
+		return refusal(reason.Hung.With(pid, "it is stopped by a signal"))
+	case pg.IsStartingUp(s.Asked) && s.Missed() && s.Misses < s.Enough:
+		return s.recovers()
+	case pg.IsStartingUp(s.Asked):
+		return refusal(reason.Starting.Because(s.Asked, pid, s.waited))
+	case s.Missed() && s.Misses >= s.Enough:
+		return refusal(reason.Hung.With(pid, fmt.Sprintf("%d monitors in a row had no answer", s.Misses)))
+	default:
+		return roleByControl(s)
+	}
+}
+
+// recovers leaves an instance the role it had, as long as it may recover by itself.
+func (s Observation) recovers() Verdict {
+	return Verdict{Code: s.RoleBefore(), Warning: fmt.Sprintf(
+		"PostgreSQL (postmaster %d) refuses connections, %d of %d monitors in a row before it counts as failed: %v",
+		s.Processes.Postmaster, s.Misses, s.Enough, s.Asked)}
+}
+
+// RoleBefore is what a recurring monitor has found, as Pacemaker repeats it.
+func (s Observation) RoleBefore() ocf.ExitCode {
+	if s.Promoted {
+		return ocf.RunningPromoted
+	}
+	return ocf.Success
+}
+
+// roleByControl takes the role from pg_control, while PostgreSQL is up and has its
+// reasons not to answer the monitor: no free connection, a load it cannot cope with, a
+// pg_hba.conf that keeps the agent out, a socket that is gone. None of them is mended by a
+// restart but the last, and for that no client is to be cut off.
+func roleByControl(s Observation) Verdict {
+	switch {
+	case errors.Is(s.Obstacle, pg.ErrDataDirMissing):
+		return refusal(reason.State.Because(s.Asked, s.Processes.Postmaster, "nothing that can be read"))
+	case s.ControlErr != nil, validate.NothingHere(s.Obstacle):
+		return roleBySignal(s)
+	case s.Control.State == pg.StateInProduction:
+		return Verdict{Code: ocf.RunningPromoted, Warning: s.silence("pg_control")}
+	case s.Control.State == pg.StateArchiveRecovery:
+		return Verdict{Code: ocf.Success, Warning: s.silence("pg_control")}
+	default:
+		return refusal(reason.State.Because(s.Asked, s.Processes.Postmaster, s.Control.State))
+	}
+}
+
+// roleBySignal is for where pg_control cannot be read: pg_controldata is not there, or
+// does not end in time, or the file is damaged. What runs needs none of that, and would
+// not come back from a restart without. Nor would one whose data were given to another
+// user: what is there cannot be read any more, and the server goes on with what it has open.
+func roleBySignal(s Observation) Verdict {
+	switch {
+	case s.StandbyErr != nil && s.Recurring: // nothing at all can be known, and it runs
+		return Verdict{Code: s.RoleBefore(), Warning: s.silence("Pacemaker")}
+	case s.StandbyErr != nil:
+		return refusal(reason.State.Because(s.StandbyErr, s.Processes.Postmaster, "nothing that can be read"))
+	case s.Standby:
+		return Verdict{Code: ocf.Success, Warning: s.silence("standby.signal")}
+	}
+	return Verdict{Code: ocf.RunningPromoted, Warning: s.silence("standby.signal")}
+}
+
+// silence is the warning that goes with a role which PostgreSQL did not tell itself.
+func (s Observation) silence(source string) string {
+	return fmt.Sprintf("PostgreSQL (postmaster %d) runs but did not answer the monitor, its role is taken from %s: %v",
+		s.Processes.Postmaster, source, s.Asked)
+}
+
+func judgeOrphans(s Observation) Verdict {
+	if s.ControlErr == nil && s.Control.State == pg.StateInProduction {
+		return refusal(reason.OrphansPromoted.With(s.DataDir, server.DescribeProcesses(s.Processes)))
+	}
+	return refusal(reason.Orphans.With(s.DataDir, server.DescribeProcesses(s.Processes)))
+}
+
+// judgeUnreadable is for an instance that does not run and whose pg_control cannot be
+// read. Without a data directory, nothing can run. A probe asks on every node, also
+// where PostgreSQL or its data were never installed.
+func judgeUnreadable(s Observation) Verdict {
+	switch {
+	case errors.Is(s.Obstacle, pg.ErrDataDirMissing), s.Probe && validate.NothingHere(s.Obstacle):
+		return Verdict{Code: ocf.NotRunning}
+	case pg.IsTimeout(s.ControlErr), errors.Is(s.ControlErr, command.ErrNotRun):
+		return refusal(reason.Ask.Because(s.ControlErr, s.DataDir))
+	case s.Obstacle != nil:
+		return Verdict{Code: ocf.CodeOf(s.Obstacle), Err: s.Obstacle}
+	}
+	return refusal(reason.Control.Because(s.ControlErr, s.DataDir))
+}
+
+func judgeGone(s Observation) Verdict {
+	if s.ControlErr != nil || validate.NothingHere(s.Obstacle) {
+		return judgeUnreadable(s)
+	}
+	state := s.Control.State
+	switch {
+	case s.BackupLabel, state == pg.StateShutDown, state == pg.StateShutDownRecovery:
+		return Verdict{Code: ocf.NotRunning}
+	case s.Probe:
+		return Verdict{Code: ocf.NotRunning, Warning: fmt.Sprintf(
+			"nothing runs on %s, which was not shut down (pg_control says %q): a start will replay its WAL as a standby", s.DataDir, state)}
+	case state == pg.StateArchiveRecovery, s.Recurring && !s.Promoted:
+		return refusal(reason.CrashedStandby.With(s.DataDir, state))
+	default:
+		return refusal(reason.CrashedPrimary.With(s.DataDir, state))
+	}
+}

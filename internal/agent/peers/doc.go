@@ -1,0 +1,2 @@
+// Package peers answers what Pacemaker knows of the other nodes.
+package peers

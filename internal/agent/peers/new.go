@@ -1,0 +1,19 @@
+package peers
+
+import (
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/ocf"
+)
+
+// View asks Pacemaker about the resource's instances.
+type View struct {
+	req *action.Request
+	log *ocf.Logger
+	crm system.Cluster
+}
+
+// New returns the View of one action.
+func New(req *action.Request, log *ocf.Logger, crm system.Cluster) *View {
+	return &View{req: req, log: log, crm: crm}
+}

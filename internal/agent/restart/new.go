@@ -1,0 +1,37 @@
+package restart
+
+import (
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/background"
+	"pgsqlms/internal/agent/crash/claim"
+	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/ocf"
+)
+
+// Planner publishes what a restart would change, and restarts a primary in place on request.
+type Planner struct {
+	req      *action.Request
+	log      *ocf.Logger
+	crm      system.Cluster
+	db       system.Postgres
+	host     system.Host
+	state    state.Section[State]
+	launcher *background.Launcher
+	status   *nodestatus.Reporter
+	claim    *claim.Claim
+	server   *server.Server
+}
+
+// New returns the Planner of one action.
+func New(
+	req *action.Request, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	state state.Section[State], launcher *background.Launcher, status *nodestatus.Reporter, claim *claim.Claim, server *server.Server,
+) *Planner {
+	return &Planner{
+		req: req, log: log, crm: crm, db: db, host: host, state: state, launcher: launcher, status: status, claim: claim,
+		server: server,
+	}
+}

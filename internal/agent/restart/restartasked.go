@@ -1,0 +1,117 @@
+package restart
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/agent/background"
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/shell"
+)
+
+// A setting such as max_connections can get smaller only by a start of the primary as a primary: a standby does not start with
+// less than its primary had. Pacemaker starts standbys alone. So `pgsqlms restart` asks the agent by a private attribute, and a
+// process that a monitor leaves shuts the primary down and starts it again where it is.
+
+const (
+	// askedFor is how long the request holds, by two nodes' clocks.
+	askedFor = 5 * time.Minute
+)
+
+// restartIfAsked is for a primary's monitor.
+func (rs *Planner) restartIfAsked(ctx context.Context) error {
+	name := crm.RestartAttribute(rs.req.Instance)
+	asked, found, err := rs.crm.Private(ctx, rs.req.Node(), name)
+	if err != nil || !found || asked == "" {
+		return err
+	}
+	if err := rs.crm.DeletePrivate(ctx, rs.req.Node(), name); err != nil {
+		return err
+	}
+	report, err := rs.db.Report(ctx)
+	if err != nil {
+		return err
+	}
+	if !IsAskedFor(asked, report.Started, rs.host.Now()) {
+		return fmt.Errorf("a restart was asked for with %q, and not of this server, which has run since %d", asked, report.Started.UnixMicro())
+	}
+	rs.log.Infof("pgsqlms restart asks for a restart of the primary in place")
+	return rs.launcher.Start(ctx, background.RestartPrimary)
+}
+
+// IsAskedFor says whether a request is for the server that was started at a time, and no older than askedFor.
+func IsAskedFor(asked string, started, now time.Time) bool {
+	run, at, _ := strings.Cut(asked, "@")
+	seconds, err := strconv.ParseInt(at, 10, 64)
+	return err == nil && run == strconv.FormatInt(started.UnixMicro(), 10) && now.Sub(time.Unix(seconds, 0)).Abs() < askedFor
+}
+
+// RestartPrimary is that process. It takes the watcher's place, so that every action waits until the server is back. An action
+// that ends the server ends this process before, see takeOver.
+func (rs *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
+	lock, err := rs.claim.TakeWatch(ctx)
+	if err != nil {
+		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
+	}
+	defer lock.Close()
+	// Under the lock it is no watcher's claim. It goes before Pacemaker is asked: an action that begins later makes its own,
+	// which stays.
+	_ = rs.host.Remove(rs.claim.DeathFile())
+	state, err := rs.crm.State(ctx)
+	i, found := state.On(rs.req.Instance, rs.req.Node())
+	if err != nil || !found || !state.Quorum || !i.Managed || i.UnderWay() || i.Role != crm.RolePromoted {
+		return reason.Refuse(errors.Join(errors.New("the primary is not restarted: Pacemaker does not hold it for a primary in a quorate cluster with nothing under way"), err))
+	}
+	if err := rs.server.CheckpointBeforeRestart(ctx); err != nil {
+		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
+	}
+	wayOut := rs.wayOutOfRestart(ctx)
+	if err := rs.claim.ClaimRestart(); err != nil {
+		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
+	}
+	defer rs.host.Remove(rs.claim.DeathFile())
+	rs.status.ShowAtOnce(ctx, wayOut)
+	f := rs.server.NewShutdownWait(ctx, rs.server.WalSenders(ctx), true)
+	f.LeastWait = 0 // no client can write meanwhile, and the same server goes on with whoever is not waited for
+	if err := rs.server.ShutDown(ctx, server.DemoteSteps, f); err != nil {
+		return reason.Refuse(err)
+	}
+	if err := rs.server.RestartInPlace(ctx); err != nil {
+		return reason.Refuse(err)
+	}
+	rs.status.ShowText(ctx, "")
+	rs.log.Infof("the primary was restarted in place")
+	return ocf.Success, nil
+}
+
+// wayOutOfRestart says how the instance starts as a standby, should it not come back as the primary: Pacemaker tries that, and
+// PostgreSQL refuses it with less than the primary had. It is empty where nothing gets smaller.
+func (rs *Planner) wayOutOfRestart(ctx context.Context) string {
+	next, err := rs.db.NextSizes(ctx)
+	if err != nil {
+		rs.log.Infof("it is not known which settings get smaller: %v", err)
+		return ""
+	}
+	report, err := rs.db.Report(ctx)
+	if err != nil {
+		rs.log.Infof("it is not known which settings get smaller: %v", err)
+		return ""
+	}
+	var earlier []string
+	for _, name := range pg.Smaller(next, report.Sizes) {
+		earlier = append(earlier, fmt.Sprintf("%s=%d", name, report.Sizes[name]))
+	}
+	if len(earlier) == 0 {
+		return ""
+	}
+	return "is restarted as the primary; as a standby it needs the earlier settings" + ocf.HelpMark +
+		"if it stays down, set " + strings.Join(earlier, ", ") + " there, then crm_resource --cleanup -r " + shell.Word(rs.req.Instance)
+}

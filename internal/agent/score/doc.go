@@ -1,0 +1,2 @@
+// Package score is the only writer of promotion scores.
+package score

@@ -1,0 +1,162 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+)
+
+// A fast shutdown ends the sessions at once and then waits, without a bound of its own, for the
+// archiver to archive what is left and for everybody who receives WAL to have all of it. Of the
+// standbys of the cluster that is what a switchover lives on. Anybody else gets his time, and
+// then the shutdown goes on without him: a pg_receivewal, a backup server and a subscription
+// connect again, and what is not archived is archived once the command works again.
+
+const (
+	// strangerPatience is what a receiver of WAL that is no standby of the cluster gets to take
+	// the rest. One that reads has it in a moment.
+	strangerPatience = 3 * time.Second
+
+	// archivePatience is what archive_command gets for one file, and mostPatience what it gets
+	// for all that are left, and a standby that takes nothing more.
+	archivePatience = 5 * time.Second
+	MostPatience    = 8 * time.Second
+
+	// audienceWait bounds the question who receives WAL, with audiencePart of the action's time. A
+	// server that hangs gives no answer.
+	audienceWait = 500 * time.Millisecond
+	audiencePart = 0.05
+)
+
+// ShutdownWait is what is known of the processes and programs that a shutdown waits for.
+type ShutdownWait struct {
+	Began       time.Time
+	Receivers   map[int]pg.Listener // by the process that sends
+	Nodes       []string            // of the cluster
+	StartsAgain bool                // the instance is started again here, with all that it has
+	LeastWait   time.Duration       // what everybody gets if no other node waits for the role
+	Activities  map[int]Activity
+	Attempts    map[int]int // to end a process
+}
+
+// Activity is what a process was doing when it was last looked at, and since when.
+type Activity struct {
+	Title string
+	Since time.Time
+}
+
+// WalSenders asks who receives WAL, as long as there is somebody to ask.
+func (srv *Server) WalSenders(ctx context.Context) map[int]pg.Listener {
+	ctx, cancel := timing.Part(ctx, audiencePart)
+	defer cancel()
+	ctx, cancelWait := context.WithTimeout(ctx, audienceWait)
+	defer cancelWait()
+	db := srv.db
+	found, err := command.Within(ctx, 0, func() ([]pg.Listener, error) { return db.Audience(ctx) })
+	if err != nil {
+		srv.log.Debugf("it is not known who receives WAL: %v", err)
+	}
+	who := map[int]pg.Listener{}
+	for _, l := range found {
+		who[l.PID] = l
+	}
+	return who
+}
+
+// NewShutdownWait is for a shutdown that begins now. startsAgain says that the same action starts the
+// instance again on this node.
+func (srv *Server) NewShutdownWait(ctx context.Context, who map[int]pg.Listener, startsAgain bool) *ShutdownWait {
+	f := &ShutdownWait{
+		Began: time.Now(), Receivers: who, StartsAgain: startsAgain, Nodes: srv.req.Notify.Available,
+		Activities: map[int]Activity{}, Attempts: map[int]int{},
+	}
+	if deadline, ok := ctx.Deadline(); ok && !srv.req.HasSuccessor() {
+		f.LeastWait = time.Until(deadline) / 2
+	}
+	return f
+}
+
+// terminateBlockers ends the processes that have held up the shutdown for long enough.
+func (srv *Server) terminateBlockers(f *ShutdownWait) {
+	workers, err := srv.db.Workers()
+	if err != nil {
+		return // the shutdown goes on as it does without this
+	}
+	for _, w := range workers {
+		if !f.Overstays(w, time.Now()) {
+			continue
+		}
+		f.Attempts[w.PID]++
+		if f.Attempts[w.PID] == 1 {
+			srv.log.Warnf("the shutdown of %s is held up by %s", srv.conf.DataDir, f.described(w))
+		}
+		if w.Kind == pg.Archiver {
+			err = srv.db.EndPrograms(w, f.Attempts[w.PID] > 1)
+		} else {
+			err = srv.db.EndSender(w)
+		}
+		if err != nil {
+			srv.log.Warnf("%v", err)
+		}
+	}
+}
+
+// Overstays says whether a shutdown has waited long enough for a worker.
+func (f *ShutdownWait) Overstays(w pg.Worker, now time.Time) bool {
+	last, known := f.Activities[w.PID]
+	if !known || last.Title != w.Doing {
+		last = Activity{Title: w.Doing, Since: now}
+		if !known {
+			last.Since = f.Began
+		}
+		f.Activities[w.PID] = last
+	}
+	waited, idle := now.Sub(f.Began), now.Sub(last.Since)
+	if waited < f.LeastWait {
+		return false
+	}
+	switch {
+	case w.Kind == pg.Archiver:
+		return len(w.Programs) > 0 && (idle >= archivePatience || waited >= MostPatience)
+	case w.Kind != pg.Walsender:
+		return false
+	case f.isStranger(w):
+		return waited >= strangerPatience
+	}
+	return f.StartsAgain && idle >= MostPatience
+}
+
+// isStranger says whether a walsender is known to serve somebody who is no standby of the
+// cluster. Who is not known may be one.
+func (f *ShutdownWait) isStranger(w pg.Worker) bool {
+	l, known := f.Receivers[w.PID]
+	return known && len(f.Nodes) > 0 && (l.Logical || !slices.Contains(f.Nodes, l.Name))
+}
+
+// described names a worker, and says what it means that the shutdown waits for it no longer.
+func (f *ShutdownWait) described(w pg.Worker) string {
+	switch l, known := f.Receivers[w.PID]; {
+	case w.Kind == pg.Archiver:
+		return fmt.Sprintf("archive_command (%s, archiver %d %s), which is ended: the next primary archives what is left", w.Names(), w.PID, w.Doing)
+	case !known:
+		return fmt.Sprintf("a receiver of WAL that no longer reads (walsender %d %s): its connection is ended", w.PID, w.Doing)
+	case f.isStranger(w):
+		return fmt.Sprintf("%s, no standby of the cluster, which has not taken the last WAL (walsender %d): its connection is ended", listenerText(l), w.PID)
+	default:
+		return fmt.Sprintf("the standby %s, which no longer reads (walsender %d): its connection is ended", listenerText(l), w.PID)
+	}
+}
+
+func listenerText(l pg.Listener) string {
+	text := fmt.Sprintf("%q (user %s, from %s", l.Name, l.User, cmp.Or(l.Address, "this node"))
+	if l.Slot != "" {
+		text += ", slot " + l.Slot
+	}
+	return text + ")"
+}

@@ -1,0 +1,192 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/pg"
+)
+
+// step is one way to end PostgreSQL, and the part of the remaining time it is given.
+type step struct {
+	mode pg.ShutdownMode
+	part float64
+}
+
+// A stop that fails gets the node's power switched off, which is an immediate
+// shutdown of everything on it. So an immediate shutdown of PostgreSQL alone comes
+// before that, after a fast one had most of the time, and SIGKILL at the very end.
+var StopSteps = []step{{pg.Fast, 0.7}, {pg.Immediate, 0.5}, {pg.Kill, 1}}
+
+// A demotion that is not clean is none: the old primary could not come back.
+var DemoteSteps = []step{{pg.Fast, 1}}
+
+// ShutDown takes the steps in turn until nothing of the instance is left.
+func (srv *Server) ShutDown(ctx context.Context, steps []step, f *ShutdownWait) error {
+	for _, s := range steps {
+		down, err := srv.shutDownOnce(ctx, s, f)
+		if err != nil || down {
+			return err
+		}
+		srv.log.Warnf("the instance in %s is not down after a shutdown of mode %s", srv.conf.DataDir, s.mode)
+	}
+	return srv.CheckDown()
+}
+
+func (srv *Server) shutDownOnce(ctx context.Context, s step, f *ShutdownWait) (bool, error) {
+	ctx, cancel := timing.Part(ctx, s.part)
+	defer cancel()
+	processes, err := srv.db.Processes()
+	if err != nil {
+		return false, srv.unlisted(err)
+	}
+	if processes.Postmaster == 0 {
+		return true, srv.EndOrphans(ctx)
+	}
+	if err := srv.db.Shutdown(ctx, s.mode); err != nil {
+		return false, reason.Stop.Because(err, srv.conf.DataDir, DescribeProcesses(processes))
+	}
+	return srv.awaitDown(ctx, s.mode, f), nil
+}
+
+// resendEvery is how often PostgreSQL is told again to shut down: a postmaster in its
+// first moments may not heed the signal yet. One that is shutting down takes no notice
+// of a second that asks for no more (process_pm_shutdown_request in postmaster.c, pmdie
+// until 15), and each costs a look at /proc.
+const resendEvery = time.Second
+
+// awaitDown waits as awaitNoProcesses does, and tells PostgreSQL again meanwhile. What
+// cannot be told once more is told a second later: the first time, it could. A fast
+// shutdown waits for others, and not for ever.
+func (srv *Server) awaitDown(ctx context.Context, mode pg.ShutdownMode, f *ShutdownWait) bool {
+	for {
+		down := srv.awaitNoProcessesFor(ctx, resendEvery)
+		if down || ctx.Err() != nil {
+			return down
+		}
+		if processes, err := srv.db.Processes(); err == nil && processes.Postmaster == 0 {
+			// PostgreSQL's logger lives as long as any program that the server has started.
+			return srv.EndOrphans(ctx) == nil
+		}
+		if err := srv.db.Shutdown(ctx, mode); err != nil {
+			srv.log.Debugf("the shutdown could not be asked for again: %v", err)
+		}
+		if mode == pg.Fast {
+			srv.terminateBlockers(f)
+		}
+	}
+}
+
+// awaitNoProcesses waits until nothing of the instance runs, and says whether that came.
+func (srv *Server) awaitNoProcesses(ctx context.Context) bool {
+	nothing := false
+	_ = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
+		processes, err := srv.db.Processes()
+		nothing = err == nil && !processes.Running()
+		return nothing, nil
+	})
+	return nothing
+}
+
+func (srv *Server) CheckDown() error {
+	processes, err := srv.db.Processes()
+	switch {
+	case err != nil:
+		return srv.unlisted(err)
+	case !processes.Running():
+		return nil
+	}
+	return reason.Stop.With(srv.conf.DataDir, DescribeProcesses(processes))
+}
+
+// StopOwnersServer is for data that were given to another user under a server. That is down;
+// beside it the new owner may have started one of its own, as PostgreSQL takes no notice
+// of another user's (CreateLockFile in miscinit.c).
+func (srv *Server) StopOwnersServer(ctx context.Context) error {
+	if srv.conf.RunsAs == nil {
+		return nil
+	}
+	srv.conf.RunsAs = nil
+	srv.openInstance()
+	return srv.ShutDown(ctx, StopSteps, srv.NewShutdownWait(ctx, srv.WalSenders(ctx), false))
+}
+
+// CheckOthersDown is for a data directory to which somebody else may have led us. What runs
+// there is its owner's, and is not signalled. Nor is it said to be down: it may be ours,
+// with a system_user that is wrong, and who can lead us there can hide ours elsewhere.
+func (srv *Server) CheckOthersDown() error {
+	d := srv.conf.Data
+	if d.Planted == "" {
+		return nil
+	}
+	pids, err := srv.db.RunningAs(d.Owner.UID)
+	switch {
+	case err != nil:
+		return srv.unlisted(err)
+	case len(pids) == 0:
+		return nil
+	}
+	return reason.Stop.With(srv.conf.DataDir, fmt.Sprintf("processes %s of uid %d, which system_user is not, and on the way there %s",
+		strings.Trim(fmt.Sprint(pids), "[]"), d.Owner.UID, d.Planted))
+}
+
+func (srv *Server) unlisted(err error) error {
+	var moved *pg.MovedAwayError
+	if errors.As(err, &moved) {
+		return reason.Stop.With(srv.conf.DataDir, moved)
+	}
+	return reason.Stop.Because(err, srv.conf.DataDir, "its processes cannot be listed")
+}
+
+// OrphanPatience is what backends get to notice that their postmaster is gone: they
+// do at their next wait, which for one that computes may be long.
+const OrphanPatience = 2 * time.Second
+
+// EndOrphans makes sure that no backend and no shared memory of a postmaster that is
+// gone is left. Only processes of this data directory are ever signalled.
+func (srv *Server) EndOrphans(ctx context.Context) error {
+	processes, err := srv.db.Processes()
+	if err != nil {
+		return srv.unlisted(err)
+	}
+	if !processes.Running() {
+		return nil
+	}
+	srv.log.Warnf("the postmaster of %s is gone, waiting for %s", srv.conf.DataDir, DescribeProcesses(processes))
+	if srv.awaitNoProcessesFor(ctx, OrphanPatience) {
+		return nil
+	}
+	if err := srv.db.KillOrphans(ctx); err != nil {
+		return reason.Stop.Because(err, srv.conf.DataDir, DescribeProcesses(processes))
+	}
+	if srv.awaitNoProcessesFor(ctx, OrphanPatience) {
+		return nil
+	}
+	return srv.CheckDown()
+}
+
+func (srv *Server) awaitNoProcessesFor(ctx context.Context, d time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+	return srv.awaitNoProcesses(ctx)
+}
+
+// DescribeProcesses names what is there of an instance, for a message.
+func DescribeProcesses(p pg.Processes) string {
+	var parts []string
+	if p.Postmaster != 0 {
+		parts = append(parts, fmt.Sprintf("postmaster %d", p.Postmaster))
+	}
+	if len(p.Orphans) > 0 {
+		parts = append(parts, "backends "+strings.Trim(fmt.Sprint(p.Orphans), "[]"))
+	}
+	if p.SharedMemory {
+		parts = append(parts, "its shared memory")
+	}
+	return strings.Join(parts, ", ")
+}

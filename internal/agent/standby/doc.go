@@ -1,0 +1,2 @@
+// Package standby is the monitor's work on a standby that answers.
+package standby

@@ -1,0 +1,55 @@
+package standby
+
+import (
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/diverge"
+	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/peers"
+	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/restart"
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/slots"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/syncrep"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/vote"
+	"pgsqlms/internal/agent/vote/hold"
+	"pgsqlms/internal/ocf"
+)
+
+// Monitor finds out why a standby does not stream, and helps it or has a primary elected.
+type Monitor struct {
+	req        *action.Request
+	conf       *config.Config
+	log        *ocf.Logger
+	db         system.Postgres
+	host       system.Host
+	state      state.Section[State]
+	peers      *peers.View
+	status     *nodestatus.Reporter
+	server     *server.Server
+	scores     *score.Keeper
+	records    *record.Keeper
+	slots      *slots.Manager
+	list       *syncrep.Keeper
+	divergence *diverge.Judge
+	receiver   *hold.Holder
+	voter      *vote.Voter
+	restarts   *restart.Planner
+}
+
+// New returns the Monitor of one action.
+func New(
+	req *action.Request, conf *config.Config, log *ocf.Logger, db system.Postgres, host system.Host, state state.Section[State],
+	peers *peers.View, status *nodestatus.Reporter, server *server.Server, scores *score.Keeper, records *record.Keeper,
+	slots *slots.Manager, list *syncrep.Keeper, divergence *diverge.Judge, receiver *hold.Holder, voter *vote.Voter,
+	restarts *restart.Planner,
+) *Monitor {
+	return &Monitor{
+		req: req, conf: conf, log: log, db: db, host: host, state: state, peers: peers, status: status, server: server,
+		scores: scores, records: records, slots: slots, list: list, divergence: divergence, receiver: receiver,
+		voter: voter, restarts: restarts,
+	}
+}

@@ -1,0 +1,18 @@
+package state
+
+import (
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/system"
+)
+
+// Dir is the run-time directory, for one resource.
+type Dir struct {
+	req    *action.Request
+	host   system.Host
+	runDir string
+}
+
+// New returns the Dir of one action.
+func New(req *action.Request, host system.Host, runDir string) *Dir {
+	return &Dir{req: req, host: host, runDir: runDir}
+}

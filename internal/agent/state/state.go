@@ -1,0 +1,132 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"reflect"
+	"sync"
+
+	"pgsqlms/internal/ocf"
+)
+
+// Store is the state of one process. It is read from its file when it is first asked for, and written when the action ends,
+// if anything has changed. What another process needs, or what must not be lost with an action that is killed, is saved at once.
+type Store[T any] struct {
+	file      File
+	log       *ocf.Logger
+	reconcile func(merged *T, onDisk, own T) // corrects a merge; may be nil
+
+	mu     sync.Mutex
+	loaded bool
+	before T // what stands in the file, as far as this process knows
+	now    T
+}
+
+// Open describes a state file. It reads nothing yet. T is a struct that package json can encode.
+func Open[T any](f File, log *ocf.Logger, reconcile func(merged *T, onDisk, own T)) *Store[T] {
+	return &Store[T]{file: f, log: log, reconcile: reconcile}
+}
+
+// walPositionOnDisk reads the file anew. It returns an empty state when there is none, or none that can be read.
+func (s *Store[T]) OnDisk() T {
+	var found, empty T
+	if s.file.Read(&found) != nil {
+		return empty
+	}
+	return found
+}
+
+// IsNew reports whether no action has left a state since the node was booted.
+func (s *Store[T]) IsNew() bool {
+	_, err := s.file.files.Stat(s.file.Path)
+	return errors.Is(err, fs.ErrNotExist)
+}
+
+// All returns the whole state as a section.
+func (s *Store[T]) All() Section[T] {
+	return Section[T]{Update: s.Update, Flush: s.Flush, log: s.log}
+}
+
+func (s *Store[T]) Update(change func(*T)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.loaded {
+		s.before = s.OnDisk()
+		s.now, s.loaded = s.before, true
+	}
+	change(&s.now)
+}
+
+// Flush writes what has changed, and leaves what another process of the agent has written meanwhile.
+func (s *Store[T]) Flush() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if reflect.DeepEqual(s.now, s.before) {
+		return nil
+	}
+	latest := s.OnDisk()
+	merged := latest
+	copyChanged(reflect.ValueOf(&merged).Elem(), reflect.ValueOf(&s.before).Elem(), reflect.ValueOf(&s.now).Elem())
+	if s.reconcile != nil {
+		s.reconcile(&merged, latest, s.now)
+	}
+	if err := s.file.Replace(merged); err != nil && s.file.Overwrite(merged) != nil {
+		return fmt.Errorf("cannot write %s: %w", s.file.Path, err)
+	}
+	s.before, s.now = merged, merged
+	return nil
+}
+
+// copyChanged sets each field of a struct that differs between two others. It descends into embedded structs.
+func copyChanged(into, before, now reflect.Value) {
+	for n := range now.NumField() {
+		switch field := now.Field(n); {
+		case now.Type().Field(n).Anonymous:
+			copyChanged(into.Field(n), before.Field(n), field)
+		case !reflect.DeepEqual(field.Addr().Interface(), before.Field(n).Addr().Interface()):
+			into.Field(n).Set(field)
+		}
+	}
+}
+
+// Reset replaces the state, also what other processes have written.
+func (s *Store[T]) Reset(kept T) {
+	var empty T
+	s.file.Remove()
+	s.mu.Lock()
+	s.before, s.now, s.loaded = empty, kept, true
+	s.mu.Unlock()
+	s.All().Keep()
+}
+
+// Section is the part of a state file that one package owns.
+type Section[T any] struct {
+	Update func(change func(*T)) // changes it; the next action has the change when this one has ended
+	Flush  func() error          // writes the whole file now
+	log    *ocf.Logger
+}
+
+// Field returns a part of a section.
+func Field[T, F any](s Section[T], of func(*T) *F) Section[F] {
+	return Section[F]{Update: func(change func(*F)) { s.Update(func(t *T) { change(of(t)) }) }, Flush: s.Flush, log: s.log}
+}
+
+// Get returns what this process knows from the actions before it, and what it has learned itself.
+func (s Section[T]) Get() (value T) {
+	s.Update(func(now *T) { value = *now })
+	return value
+}
+
+// Save changes the section and writes the file, for what must be known even if this process is killed.
+func (s Section[T]) Save(change func(*T)) {
+	s.Update(change)
+	s.Keep()
+}
+
+// Keep writes the file. A failure costs questions to the cluster at the next monitors, and nothing else.
+func (s Section[T]) Keep() {
+	if err := s.Flush(); err != nil {
+		s.log.Debugf("%v", err)
+	}
+}

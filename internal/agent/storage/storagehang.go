@@ -1,0 +1,136 @@
+package storage
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/shell"
+)
+
+// A primary whose storage hangs (stall.go) cannot be shut down, nor started again. So its monitor fails with a hard error, for which
+// Pacemaker promotes another node, and leaves a file. With that file, the actions that follow kill PostgreSQL and write nothing
+// to its storage.
+
+// killWait is what killed processes get to end, or to be found in state D.
+const killWait = 10 * time.Second
+
+func (sto *Watch) hungFile() state.File { return sto.dir.File(".hung") }
+
+// HasHung says that a monitor has failed for the storage, and that no server has run well here since.
+func (sto *Watch) HasHung() bool {
+	_, err := sto.host.Stat(sto.hungFile().Path)
+	return err == nil
+}
+
+// JudgeByStatus judges the storage of an instance that has answered. Only a primary has waiters.
+func (sto *Watch) JudgeByStatus(ctx context.Context, status pg.Status) error {
+	return sto.judgeStorage(ctx, StorageLook{Written: status.Current.LSN, Waiters: sto.db.WithSwitches(status.Waiters)})
+}
+
+// JudgeByProcesses judges it by the processes alone: clients that hang soon take all connections. A server that merely refuses the
+// agent may be healthy beside one process that hangs, so there the WAL writer has to stand still, too.
+func (sto *Watch) JudgeByProcesses(ctx context.Context, asked error, found pg.Processes) error {
+	if !sto.req.RolePromoted() || found.Postmaster == 0 {
+		return nil
+	}
+	var look StorageLook
+	switch waiters, walWriter := sto.db.Blocked(found); {
+	case pg.IsTimeout(asked):
+		look.Waiters = waiters
+	case walWriter != 0:
+		look = StorageLook{Waiters: waiters, WALWriter: walWriter}
+	}
+	return sto.judgeStorage(ctx, look)
+}
+
+// judgeStorage counts a look, shows a stall in the node's status, and returns the monitor's failure.
+func (sto *Watch) judgeStorage(ctx context.Context, look StorageLook) error {
+	s := sto.state.Get().Stall.After(look, sto.req.Interval+time.Since(sto.req.Started))
+	sto.state.Update(func(m *State) { m.Stall = s })
+	v := JudgeStall(s, sto.req.Recurring() && s.lasts(timing.Hangs) && sto.isReplaceable())
+	if v == StallFail {
+		_ = sto.hungFile().Replace(s) // without it the shutdown takes its timeouts, and the node is fenced
+		why := reason.Storage.With(timing.Hangs.Span, s.Waiters[0].PID)
+		why.Help = fmt.Sprintf("%s; then crm_resource --cleanup -r %s --node %s", reason.RepairStorage, shell.Word(sto.req.Instance), shell.Word(sto.req.Node()))
+		sto.status.ShowText(ctx, ocf.Explain(why))
+		return why
+	}
+	sto.hungFile().Remove()
+	if v == stallNone {
+		return nil
+	}
+	next := fmt.Sprintf("after %s of this a standby takes over", timing.Hangs.Span)
+	if v == stallEndured {
+		next = "no standby can take over"
+	}
+	sto.status.SetStorageWarning(election.StatusStorageHangs.Text(": the primary waits for its disk and writes no WAL; "+next) + ocf.HelpMark + reason.RepairStorage)
+	sto.status.ShowText(ctx, "")
+	return nil
+}
+
+// isReplaceable says that the last monitors found a standby to promote, and that its election would need no vote of this node.
+func (sto *Watch) isReplaceable() bool {
+	m := sto.scores.Last()
+	if m.NobodyFollowed(sto.req.Node()) {
+		return false
+	}
+	record, err := election.ParseRecord(sto.records.LastSeen().Record)
+	return err != nil || !sto.conf.SyncGuard || !record.Synchronous() || record.SettledBy(m.Ready)
+}
+
+// KilledRemain returns what is left of a killed server while its storage still hangs. It does not run, and keeps another from starting.
+func (sto *Watch) KilledRemain() (pg.Processes, bool) {
+	if !sto.HasHung() {
+		return pg.Processes{}, false
+	}
+	found, err := sto.db.Processes()
+	return found, err == nil && sto.db.OnlyKilled(found)
+}
+
+// RefuseHung is for a start.
+func (sto *Watch) RefuseHung() error {
+	if found, remain := sto.KilledRemain(); remain {
+		return reason.StorageStill.With(server.DescribeProcesses(found))
+	}
+	sto.hungFile().Remove()
+	return nil
+}
+
+// Kill ends the server as a crash would. Any shutdown would wait for the storage.
+func (sto *Watch) Kill(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, killWait)
+	defer cancel()
+	err := timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
+		found, err := sto.db.Processes()
+		switch {
+		case err != nil:
+			return false, err
+		case !found.Running():
+			return true, nil
+		case sto.db.OnlyKilled(found):
+			sto.log.Warnf("PostgreSQL is killed, and these end only when its storage answers: %s", server.DescribeProcesses(found))
+			return true, nil
+		}
+		return false, sto.db.KillAll(found)
+	})
+	if err != nil {
+		return sto.server.CheckDown()
+	}
+	return nil
+}
+
+// State is what the monitors have seen of a primary's storage.
+type State struct {
+	Stall Stall `json:"stall,omitzero"`
+}
+
+// IsStalled reports whether more than one monitor in a row has found the storage standing still.
+func (sto *Watch) IsStalled() bool { return sto.state.Get().Stall.Looks >= 2 }

@@ -1,0 +1,2 @@
+// Package timing has the timeouts that several packages share, and waits within them.
+package timing

@@ -1,0 +1,2 @@
+// Package validate checks the configuration of the resource and of PostgreSQL.
+package validate

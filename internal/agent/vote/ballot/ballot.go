@@ -1,0 +1,405 @@
+package ballot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/judge"
+	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
+)
+
+// OwnVote is what this node holds, and the record that it was held against.
+func (bl *Box) OwnVote(ctx context.Context, self string) (election.Vote, *election.Record, error) {
+	var record *election.Record
+	var knowledge *election.Knowledge
+	var recordErr error
+	var s pg.Standing
+	err := parallel.Beside(
+		func() {
+			wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+			defer cancel()
+			if record, recordErr = bl.records.Read(wait); recordErr == nil {
+				knowledge, recordErr = bl.records.StoreVote(ctx, record, bl.votesFor()...)
+			}
+		},
+		func() (err error) { s, err = bl.server.WalPosition(ctx); return err })
+	var v election.Vote
+	switch {
+	case recordErr != nil:
+		return election.Vote{}, nil, recordErr
+	case pg.IsStartingUp(err):
+		v, err = bl.replayingVote(ctx, self, record)
+	case err != nil:
+		return election.Vote{}, nil, fmt.Errorf("the instance in %s: %w", bl.conf.DataDir, err)
+	case !s.Whole():
+		return election.Vote{}, nil, fmt.Errorf("%w: it has replayed it up to %s", ErrReplaying, action.FormatPosition(s.Replayed))
+	default:
+		v, err = bl.voteOf(self, s)
+	}
+	v.Serial, v.Knowledge = record.Version().Serial, knowledge
+	return v, record, err
+}
+
+// votesFor is the candidate of the promotion that this action prepares or carries out. A vote of a node's own accord is for none.
+func (bl *Box) votesFor() []string {
+	if bl.req.Action == metadata.Promote || bl.req.Action == metadata.Notify {
+		return bl.req.Notify.Promote
+	}
+	return nil
+}
+
+// errReplaying: the instance has not yet come to the end of the WAL it had when it was
+// started, so it cannot tell how much it holds.
+var ErrReplaying = errors.New("PostgreSQL still replays the WAL it found at its start")
+
+func (bl *Box) voteOf(self string, s pg.Standing) (election.Vote, error) {
+	history, err := bl.server.History(s.End.Timeline)
+	if err != nil {
+		return election.Vote{}, err
+	}
+	return election.Vote{Node: self, Position: s.End, History: history, Known: s.Known, Reigns: s.Primary}, nil
+}
+
+// PublishVote writes what PAF has no room for first: who sees the vote can then see
+// the ballot too.
+func (bl *Box) PublishVote(ctx context.Context, v election.Vote) error {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	if v.Replays {
+		bl.log.Infof("this node still replays its WAL, which ends before %s, and cannot be promoted yet", action.FormatPosition(v.Position))
+	} else {
+		bl.log.Infof("this node votes: WAL up to %s", action.FormatPosition(v.Position))
+	}
+	bl.journal.Holds(v.Position)
+	if err := bl.crm.SetPrivate(ctx, v.Node, bl.req.Attribute(AttrBallot), v.Ballot()); err != nil {
+		return err
+	}
+	failpoint.Hit("notify-ballot")
+	return bl.crm.SetPrivate(ctx, v.Node, bl.req.Attribute(AttrVote), v.Position.String())
+}
+
+// Votes waits for the votes of others. A node that has given none counts as absent; an
+// attribute manager that cannot be asked is an error.
+func (bl *Box) Votes(ctx context.Context, others []string) ([]election.Vote, error) {
+	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	var found map[string]election.Vote
+	var missing map[string]error
+	asked := ErrNoAnswer
+	last := time.Now().Add(timing.AttrdTimeout * 3 / 4) // by when the votes that there are have to do
+	_ = timing.Poll(wait, timing.AttrdPollInterval, func() (bool, error) {
+		f, m, err := bl.votesOf(wait, others, time.Now().Before(last))
+		if err == nil {
+			found, missing, asked = f, m, nil
+		} else if wait.Err() == nil {
+			asked = err
+		}
+		return asked == nil && len(missing) == 0, nil
+	})
+	if errors.Is(asked, ErrNoAnswer) {
+		asked = fmt.Errorf("%w within %s", asked, timing.AttrdTimeout)
+	}
+	if asked != nil {
+		return nil, asked
+	}
+	for _, node := range others {
+		if why, ok := missing[node]; ok {
+			bl.log.Warnf("%s counts as absent: %v within %s", node, why, timing.AttrdTimeout)
+			continue
+		}
+		bl.log.Infof("vote of %s: WAL up to %s", node, action.FormatPosition(found[node].Position))
+	}
+	return inOrder(others, found), nil
+}
+
+// PresentVotes are the votes that stand at this moment.
+func (bl *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote, error) {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	found, _, err := bl.votesOf(ctx, nodes, false)
+	return inOrder(nodes, found), err
+}
+
+// PresentTimelines are the votes that stand, for a switchover: it wants to know the numbers of timelines that others may have
+// begun, and no ballot tells more of them.
+func (bl *Box) PresentTimelines(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
+	if len(nodes) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	positions, err := bl.crm.PrivateOfAll(ctx, bl.req.Attribute(AttrVote))
+	for _, node := range nodes {
+		if p, unread := wal.ParsePosition(positions[node]); unread == nil {
+			votes = append(votes, election.Vote{Node: node, Position: p, History: wal.History{Timeline: p.Timeline}})
+		}
+	}
+	return votes, err
+}
+
+func inOrder(nodes []string, found map[string]election.Vote) []election.Vote {
+	var votes []election.Vote
+	for _, node := range nodes {
+		if v, ok := found[node]; ok {
+			votes = append(votes, v)
+		}
+	}
+	return votes
+}
+
+// errNoVote says that the node has published no vote, or none that can be read;
+// errNoAnswer, that nobody could tell.
+var (
+	errNoVote   = errors.New("no vote")
+	ErrNoAnswer = errors.New("the attribute manager does not answer")
+)
+
+// votesOf are the votes that nodes have published, and why there is none of the others; of
+// all of them together, as long as one is missing, there is none. Who voted had a ballot
+// before, so the votes are asked for first.
+func (bl *Box) votesOf(ctx context.Context, nodes []string, together bool) (found map[string]election.Vote, missing map[string]error, err error) {
+	found, missing = map[string]election.Vote{}, map[string]error{}
+	if len(nodes) == 0 {
+		return found, missing, nil
+	}
+	positions, err := bl.crm.PrivateOfAll(ctx, bl.req.Attribute(AttrVote))
+	if err != nil {
+		return nil, nil, err
+	}
+	voted := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return positions[n] == "" })
+	if together && len(voted) < len(nodes) {
+		voted, positions = nil, nil
+	}
+	var ballots map[string]string
+	if len(voted) > 0 {
+		if ballots, err = bl.crm.PrivateOfAll(ctx, bl.req.Attribute(AttrBallot)); err != nil {
+			return nil, nil, err
+		}
+	}
+	for _, node := range nodes {
+		if v, why := bl.voteIn(node, positions[node], ballots[node]); why != nil {
+			missing[node] = why
+		} else {
+			found[node] = v
+		}
+	}
+	return found, missing, nil
+}
+
+// voteIn is what a node has published. Without a ballot it is a vote of PAF's agent; with
+// one that belongs to another vote, it is on its way.
+func (bl *Box) voteIn(node, position, ballot string) (election.Vote, error) {
+	if position == "" {
+		return election.Vote{}, errNoVote
+	}
+	p, err := wal.ParsePosition(position)
+	if err != nil {
+		return election.Vote{}, fmt.Errorf("%w: attribute %s of %s: %w", errNoVote, bl.req.Attribute(AttrVote), node, err)
+	}
+	if ballot == "" {
+		return election.Vote{Node: node, Position: p}, nil
+	}
+	v, err := election.ParseBallot(node, ballot)
+	if err != nil {
+		return election.Vote{}, fmt.Errorf("%w: %w", errNoVote, err)
+	}
+	if v.Position != p {
+		return election.Vote{}, errNoVote
+	}
+	return v, nil
+}
+
+// Position is a private attribute that holds a position.
+func (bl *Box) Position(ctx context.Context, node, name string) (wal.Position, bool, error) {
+	value, ok, err := bl.crm.Private(ctx, node, bl.req.Attribute(name))
+	if err != nil || !ok {
+		return wal.Position{}, false, err
+	}
+	p, err := wal.ParsePosition(value)
+	if err != nil {
+		return wal.Position{}, false, fmt.Errorf("attribute %s of %s: %w", bl.req.Attribute(name), node, err)
+	}
+	return p, true, nil
+}
+
+// State is what is remembered of the votes that this node has published or asked for.
+type State struct {
+	Voted bool `json:"voted,omitempty"` // this node's vote of its own accord may still be published
+
+	Summoned    time.Time     `json:"summoned,omitzero"`      // when it asked stopped standbys where their WAL ends
+	SummonedFor time.Duration `json:"summoned_for,omitempty"` // how long their answers count
+	Testified   bool          `json:"testified,omitempty"`    // it is such a standby, and has answered
+
+	// The votes of the last promotion are still to be taken back.
+	Published bool      `json:"published,omitempty"`
+	CutShort  time.Time `json:"cutShort,omitzero"` // when a monitor had too little time for that
+}
+
+// NoteOwnAccord records that this node is about to vote without being asked. It takes that vote back when it streams again.
+func (bl *Box) NoteOwnAccord() { bl.state.Save(func(m *State) { m.Voted = true }) }
+
+// NoteOnRequest records that this node's vote was given for a promotion, and stays while the node streams.
+func (bl *Box) NoteOnRequest() { bl.state.Update(func(m *State) { m.Voted = false }) }
+
+// VotedOfOwnAccord reports whether such a vote may still be published.
+func (bl *Box) VotedOfOwnAccord() bool { return bl.state.Get().Voted }
+
+// EndCandidacy takes back a vote of this node's own accord, and ends its request to stopped standbys.
+func (bl *Box) EndCandidacy(ctx context.Context) {
+	voted := bl.state.Get().Voted && !bl.Withdraw(ctx)
+	bl.state.Update(func(m *State) { m.Voted, m.Summoned = voted, time.Time{} })
+}
+
+// ScheduleCleanup has one of the primary's next monitors delete the published votes.
+func (bl *Box) ScheduleCleanup() { bl.state.Update(func(m *State) { m.Published = true }) }
+
+// AttrdAnswers reports whether this node's vote can be read.
+func (bl *Box) AttrdAnswers(ctx context.Context) bool {
+	_, _, err := bl.crm.Private(ctx, bl.req.Node(), bl.req.Attribute(AttrVote))
+	return err == nil
+}
+
+// The private node attributes of an election. Those that PAF has too keep its name and form, as both agents run in one cluster
+// during a migration.
+const (
+	AttrVote     = "lsn_location" // PAF's: <timeline>#<lsn in decimal>
+	AttrBallot   = "ballot"       // what a vote says of its node's timelines; election.Vote's Ballot
+	AttrShutdown = "shutdown_lsn" // where the WAL of a demoted primary ended, same form
+	attrSummons  = "summons"      // an election wants to know where the WAL of this stopped instance ends; see witness.go
+	attrWitness  = "witness"      // the answer
+)
+
+// VoteOnce publishes a vote, unless it stands already: an election that waits for somebody is
+// looked at by each monitor.
+func (bl *Box) VoteOnce(ctx context.Context, me election.Vote) error {
+	stands, _, err := bl.votesOf(ctx, []string{me.Node}, false)
+	if v, given := stands[me.Node]; err == nil && given && v.Ballot() == me.Ballot() {
+		return nil
+	}
+	if err := bl.PublishVote(ctx, me); err != nil {
+		return err
+	}
+	return bl.AwaitVoteShown(ctx, me)
+}
+
+// AwaitVoteShown waits until both parts of a vote can be read back.
+func (bl *Box) AwaitVoteShown(ctx context.Context, v election.Vote) error {
+	return parallel.Each([][2]string{{AttrBallot, v.Ballot()}, {AttrVote, v.Position.String()}}, func(part [2]string) error {
+		return bl.peers.AwaitAttribute(ctx, v.Node, bl.req.Attribute(part[0]), part[1])
+	})
+}
+
+// VoteForPAF is for a switchover's candidate that runs PAF: it wants a vote from every node,
+// none of which holds more than it does after the old primary's clean shutdown. Given before
+// that, with the WAL there is by then, it costs the clients no time. The ballot, of no record,
+// keeps it from being counted in a later election.
+func (bl *Box) VoteForPAF(ctx context.Context, self string) error {
+	t := bl.req.Transition()
+	if bl.req.Notify.Problem() != nil || t.Kind != election.Switchover || self == t.Candidate || !slices.Contains(t.Voters, self) {
+		return nil
+	}
+	failpoint.Hit("notify-vote")
+	s, err := bl.db.Standing(ctx)
+	if err != nil {
+		return fmt.Errorf("this node cannot vote: %w", err)
+	}
+	v, err := bl.voteOf(self, s)
+	if err != nil {
+		return fmt.Errorf("this node cannot vote: %w", err)
+	}
+	return bl.PublishVote(ctx, v)
+}
+
+// replayingVote is the vote of a node whose server accepts no connections yet. Its files tell what it holds. If there is
+// more than can be read in time, or nobody needs to know, the vote names the end of the last file: this node then counts
+// as one that may hold more than the others, and never wins by it.
+func (bl *Box) replayingVote(ctx context.Context, self string, record *election.Record) (election.Vote, error) {
+	end, err := bl.server.WalEnd(ctx, bl.conf.SyncGuard && record.SettledBy(action.Without(bl.req.Transition().Voters, self)))
+	if err != nil {
+		return election.Vote{}, err
+	}
+	history, err := bl.server.History(end.Timeline)
+	return election.Vote{Node: self, Position: end, History: history, Replays: true}, err
+}
+
+// CleanUp deletes what was published for the last promotion, and scores that PAF left
+// for ever. What could not be deleted is tried again by a later monitor, of the nodes
+// that are there then. A value that stays meanwhile is harmless: the next promotion is on
+// a higher timeline. A node that was off meanwhile has its score of PAF's when it joins,
+// perhaps the primary's: so all of it is done again where learn sees a node appear.
+func (bl *Box) CleanUp(ctx context.Context) {
+	m := bl.state.Get()
+	if !m.Published || system.Within(bl.host, m.CutShort, timing.VerifyInterval) {
+		return
+	}
+	private := parallel.Each([][]string{{AttrVote, AttrBallot}, {AttrShutdown}}, func(names []string) (err error) {
+		for _, name := range names { // a vote without its ballot would pass for PAF's
+			values, asked := bl.crm.PrivateOfAll(ctx, bl.req.Attribute(name))
+			err = errors.Join(err, asked)
+			for node := range values {
+				err = errors.Join(err, bl.crm.DeletePrivate(ctx, node, bl.req.Attribute(name)))
+			}
+		}
+		return err
+	})
+	ofPAF := bl.scores.DeletePermanent(ctx)
+	if err := errors.Join(private, ofPAF); err != nil {
+		bl.log.Infof("the votes of the last promotion could not be taken back: %v", err)
+		if ctx.Err() != nil { // so many programs with each monitor would keep a busy machine busy
+			bl.state.Update(func(m *State) { m.CutShort = bl.host.Now() })
+		}
+		return
+	}
+	bl.state.Update(func(m *State) { m.Published = false })
+}
+
+// earlyWait is how long votes are waited for before a promotion begins. They are given
+// at the same time, by notifications that Pacemaker waits for anyway, in some tens of
+// milliseconds; but a cluster under load runs one notification after the other
+// (load-threshold), and then the others' may come after this one.
+const earlyWait = 400 * time.Millisecond
+
+// EarlyVotes waits for the votes of all nodes. If one is still missing when the time is over, it returns none.
+func (bl *Box) EarlyVotes(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
+	began := time.Now()
+	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	err = timing.Poll(wait, timing.AttrdPollInterval, func() (bool, error) {
+		found, missing, err := bl.votesOf(wait, nodes, true)
+		if votes = inOrder(nodes, found); len(missing) > 0 {
+			votes = nil
+		}
+		return len(missing) == 0 || time.Since(began) > earlyWait, err
+	})
+	return votes, err
+}
+
+// Withdraw takes this node's vote back, and says whether it could: an instance that is
+// down cannot be promoted, and must not be nominated. Nor are its monitors' misses those
+// of the next. A failure is no reason to fail a stop.
+func (bl *Box) Withdraw(ctx context.Context) bool {
+	self := bl.req.Node()
+	if self == "" {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.WithdrawTimeout)
+	defer cancel()
+	err := parallel.Each([]string{AttrVote, AttrBallot, judge.AttrMisses}, func(name string) error {
+		return bl.crm.DeletePrivate(ctx, self, bl.req.Attribute(name))
+	})
+	if err != nil {
+		bl.log.Infof("the vote of this node could not be taken back: %v", err)
+	}
+	return err == nil
+}

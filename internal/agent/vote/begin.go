@@ -1,0 +1,92 @@
+package vote
+
+import (
+	"context"
+	"strings"
+
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/pg"
+)
+
+// promotion is what the cluster's record is to tell of the one that begins now.
+func (vt *Voter) promotion(to string, before *election.Record) election.Promotion {
+	t := vt.req.Transition()
+	p := election.Promotion{Time: vt.host.Now().Unix(), From: vt.cause.OldPrimary(t, before), To: to, Lost: vt.lost}
+	switch {
+	case t.Kind == election.Switchover: // it has proved to hold everything
+		p.Lost = election.Loss{Known: true, Settled: true}
+	case t.Kind == election.Recovery && (p.Lost.Settled || !before.Synchronous()): // it has replayed its own, and no voter holds more
+		p.Lost.Known, p.Lost.Settled = true, p.Lost.Settled || p.Lost.Bytes == 0
+	}
+	return p
+}
+
+// begin makes known that this node is about to begin a timeline, and skips the numbers
+// that others have begun, as far as anybody knows. PostgreSQL tells timelines by their
+// numbers and by where they fork, and could follow the wrong one of two.
+//
+// A setting of synchronous_standby_names that cannot be understood is no promotion's, as
+// long as the guard is on: noted as one that waits for nobody, it would let a later
+// election lose what was acknowledged, and a rule of before may be another setting's. An
+// empty setting is always understood, so this never stands in the way of asynchronous
+// replication.
+func (vt *Voter) begin(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, known map[string]election.Knowledge, status pg.Status) error {
+	if err := vt.CheckNoNewWAL(ctx, me, votes, record); err != nil { // before anything is written down
+		return err
+	}
+	if err := vt.refuseLivePrimary(ctx, me, votes, record, status); err != nil {
+		return err
+	}
+	rule, err := vt.list.RuleOf(status.SynchronousStandbyNames, me.Node, vt.req.Notify.Available, nil)
+	if err != nil && vt.conf.SyncGuard {
+		return vt.scores.BanSelf(ctx, me, reason.SyncNames.Because(err, me.Node))
+	}
+	if err := vt.awaitConsent(ctx, record, me.Node, votes, known); err != nil {
+		return err
+	}
+	for t := me.Position.Timeline + 1; t <= max(election.Taken(me, votes, record), election.TakenBefore(vt.term, record)); t++ {
+		if err := vt.db.SkipTimeline(ctx, t); err != nil {
+			return reason.Promote.Because(err, vt.conf.DataDir)
+		}
+		failpoint.Hit("promote-skipped")
+	}
+	vt.background.Go(func() { vt.scores.PreferSelf(ctx, me.Node, record) })
+	next, recorded := record.Promoting(me, rule)
+	next = next.InTerm(max(vt.term, vt.termUnguarded(me, votes, record))).Telling(vt.promotion(me.Node, record))
+	if recorded {
+		failpoint.Hit("promote-record")
+		if err := vt.records.WriteBegun(ctx, next); err != nil {
+			return reason.Record.Because(err)
+		}
+	}
+	if err := vt.list.PrepareForPromotion(ctx, rule, record); err != nil {
+		return reason.Record.Because(err)
+	}
+	if err := vt.VotesStand(ctx, votes); err != nil {
+		return err
+	}
+	return vt.CheckNoNewWAL(ctx, me, votes, record)
+}
+
+// awaitConsent refuses a promotion while nodes that have not heard of it could hold another election. known is what the nodes had
+// published when the promotion began; a vote tells the same, and may be later.
+func (vt *Voter) awaitConsent(ctx context.Context, record *election.Record, self string, votes []election.Vote, known map[string]election.Knowledge) error {
+	if !vt.conf.SyncGuard || !record.Synchronous() {
+		return nil
+	}
+	if known == nil {
+		return reason.Votes.Because(ballot.ErrNoAnswer)
+	}
+	for _, v := range votes {
+		if v.Knowledge != nil {
+			known[v.Node] = *v.Knowledge
+		}
+	}
+	if nodes := record.Uninformed(self, known); len(nodes) > 0 {
+		return reason.Uninformed.Because(vt.scores.Suspend(ctx, self), strings.Join(nodes, ", "))
+	}
+	return nil
+}

@@ -1,0 +1,238 @@
+package hold
+
+import (
+	"context"
+	"time"
+
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/pg"
+)
+
+// A vote is a promise: a standby that has said where its WAL ends confirms no more of it to
+// the primary of before. Otherwise that one, if it lives on because its fencing lied, could go
+// on acknowledging commits that nobody counted. The WAL receiver is halted before the vote
+// is given, and goes on when there is a new primary, or when the promotion has come to
+// nothing. The process that waits for either is started first, so that it is there when the
+// agent is killed; should that one be killed, too, the next monitor does it.
+
+// HaltedReceiver is kept in a file of its own, next to the state file, as long as the WAL receiver is halted.
+// If the file is lost, clients wait longer for the new primary, and no commit is lost.
+type HaltedReceiver struct {
+	Given    time.Time `json:"given"`
+	Ordered  bool      `json:"ordered,omitempty"`  // this node was told to promote
+	Diverged bool      `json:"diverged,omitempty"` // there is a new primary, which this node cannot follow
+	Renewed  int       `json:"renewed,omitempty"`  // how often, for a promotion that takes long
+}
+
+const (
+	// Timeout is how long a vote stands without a new primary. A promotion decides within
+	// a second or two of the votes, mostly.
+	Timeout = timing.ConnectGrace
+
+	// PromiseFresh is how old a vote may be for a promotion that asks no more whether it stands.
+	PromiseFresh = Timeout / 2
+
+	// takenBackWait is how long the promise outlasts its vote. A promotion that read the vote just before
+	// its end has begun by then.
+	takenBackWait = Timeout / 5
+
+	// MostRenewals bounds the wait for a promotion that has begun, and renewalsWhilePromoted that for one which Pacemaker
+	// has not given up: it goes on as long as its replay makes progress.
+	MostRenewals          = 5
+	RenewalsWhilePromoted = int(24 * time.Hour / Timeout)
+)
+
+// forgotten tells whether the promise is older than any may become: the process that should have ended it has not done so.
+func (p HaltedReceiver) forgotten(clock system.Clock) bool {
+	return !system.Within(clock, p.Given, Timeout+2*takenBackWait)
+}
+
+func (hd *Holder) File() state.File { return hd.dir.File(".promise") }
+
+// Current is the promise that this node is bound by, if it is.
+func (hd *Holder) Current() (p HaltedReceiver, bound bool) {
+	err := hd.File().Read(&p)
+	return p, err == nil
+}
+
+// HasJustVoted says that the process of a vote waits for the new primary, and will compare the logs. A monitor that asked, too,
+// would wait for the virtual IP, whose start waits for a notification, which waits for that monitor.
+func (hd *Holder) HasJustVoted() bool {
+	p, bound := hd.Current()
+	return bound && !p.Diverged && p.Renewed == 0 && system.Within(hd.host, p.Given, PromiseFresh)
+}
+
+// Stands says whether this node is still bound by the given promise, and not by a later one.
+func (hd *Holder) Stands(given HaltedReceiver) bool {
+	p, bound := hd.Current()
+	return bound && p.Given.Equal(given.Given)
+}
+
+func (hd *Holder) Note(p HaltedReceiver) error {
+	err := hd.File().Replace(p)
+	if err != nil {
+		hd.log.Warnf("it cannot be noted for how long the WAL receiver is halted: %v", err)
+	}
+	return err
+}
+
+// HaltForVote makes this standby confirm no more WAL, and returns an error if it cannot. A primary has
+// nothing to halt, nor has a standby that still replays what it found at its start. If the promise cannot be written
+// down, nothing is halted, because no process would end that. Then a commit can be lost only if fencing has lied.
+func (hd *Holder) HaltForVote(ctx context.Context) error {
+	given := HaltedReceiver{Given: hd.host.Now()}
+	if hd.Note(given) != nil {
+		return nil
+	}
+	hd.followLater(ctx)
+	failpoint.Hit("vote-promised")
+	if hd.server.StillReplays() {
+		return nil // the process that was started halts the receiver as soon as there is one
+	}
+	_, err := hd.db.HaltReceiver(ctx)
+	if !hd.Stands(given) { // the process of an earlier vote has ended both at once
+		_ = hd.Note(given)
+		hd.followLater(ctx)
+	}
+	failpoint.Hit("vote-halted")
+	return err
+}
+
+// CandidateWasLast says that the last primary is to be promoted again: no other one is left to confirm WAL to.
+// It may even run as the primary, because after a reload Pacemaker takes a primary for a standby and promotes it
+// again. Its commits would hang while the standbys' receivers are halted.
+func (hd *Holder) CandidateWasLast() bool {
+	record, err := election.ParseRecord(hd.records.LastSeen().Record)
+	return err == nil && record.PromotedLast(hd.req.Transition().Candidate)
+}
+
+// MayStreamOn says that a voter need not be halted: the candidate was the primary last, and the voter has not left its log.
+func MayStreamOn(record *election.Record, candidate string, v election.Vote) bool {
+	_, left, _ := record.LeftFor([]string{candidate}, v.History, v.Position)
+	return record.PromotedLast(candidate) && !left
+}
+
+// Renew gives the promise again if it has ended or was never given: the promotion of a
+// candidate may come long after its notification.
+func (hd *Holder) Renew(ctx context.Context) error {
+	if hd.req.Transition().Kind == election.Switchover {
+		return nil // the old primary has told where its WAL ends
+	}
+	if p, bound := hd.Current(); bound && system.Within(hd.host, p.Given, PromiseFresh) || hd.CandidateWasLast() {
+		return nil
+	}
+	return hd.HaltForVote(ctx)
+}
+
+// Release lets the WAL receiver go on, and forgets the promise.
+func (hd *Holder) Release() {
+	if err := hd.db.ResumeReceiver(); err != nil {
+		hd.log.Warnf("the WAL receiver cannot be woken: %v", err)
+		return
+	}
+	hd.File().Remove()
+}
+
+// ReleaseOnPromotion is for an instance that was just told to promote. PostgreSQL ends its WAL receiver first, which a halted one
+// would never do. So it is woken as soon as PostgreSQL has heard of the order: no other receiver is started after that.
+func (hd *Holder) ReleaseOnPromotion(ctx context.Context) {
+	p, bound := hd.Current()
+	if !bound && hd.req.Transition().Kind == election.Switchover {
+		return
+	}
+	if bound {
+		p.Ordered = true
+		_ = hd.Note(p)
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	if err := timing.Poll(ctx, time.Millisecond, hd.db.PromotionHeard); err == nil {
+		hd.Release()
+	} // else the process that waits beside it does it
+}
+
+// ReleaseForgotten is for every monitor, also of an instance that does not answer: it ends a promise
+// that nobody has ended.
+func (hd *Holder) ReleaseForgotten(ctx context.Context) {
+	if p, bound := hd.Current(); bound && !p.Diverged && p.forgotten(hd.host) {
+		if hd.endUnlessLeft(ctx, p) {
+			hd.log.Warnf("the WAL receiver was halted for a vote, and no process has woken it: it goes on")
+		}
+	}
+}
+
+// endUnlessLeft ends a promise after which no primary was met, and says whether it has. There may be one all the same, out of
+// reach so far: if the record says that this node has left its log, the receiver stays halted. So it does
+// as long as it could meet the primary of before.
+func (hd *Holder) endUnlessLeft(ctx context.Context, p HaltedReceiver) bool {
+	left := !p.Ordered && hd.divergence.DiskLeftRecord(ctx)
+	var oldAnswers, oldMay bool
+	if !p.Ordered && !left {
+		oldAnswers, oldMay = hd.divergence.MayMeetOldPrimary(ctx)
+	}
+	switch {
+	case !hd.Stands(p):
+	case left, oldAnswers, oldMay && !hd.server.StillReplays():
+		p.Diverged = true
+		_ = hd.Note(p)
+		hd.endReplay(ctx)
+	default:
+		hd.Release()
+		return true
+	}
+	return false
+}
+
+// StaysHalted says that the WAL receiver waits for a comparison with the primary's log. To PostgreSQL it may stream all the while.
+func (hd *Holder) StaysHalted() bool {
+	p, bound := hd.Current()
+	return bound && p.Diverged
+}
+
+// RefuseHalted is for the monitor of a standby whose WAL receiver is halted because it cannot
+// follow the new primary.
+func (hd *Holder) RefuseHalted(ctx context.Context) error {
+	p, bound := hd.Current()
+	if !bound || !p.Diverged {
+		return nil
+	}
+	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	up, err := hd.db.AskPrimaryAnyway(wait)
+	if d := up.Divergence; d != nil && !d.Unread { // also one that is pending: a halted replay would never come to it
+		if believed, _ := hd.divergence.IsClustersHistory(wait, up, nil); believed {
+			return hd.divergence.Report(ctx, *d)
+		}
+	}
+	follows := err == nil && up.Compared && up.Divergence == nil && !hd.records.Stored().Record.HasLeft(up.Timeline)
+	if follows && p.forgotten(hd.host) { // until then there is nobody whom it could follow
+		hd.Release()
+	}
+	return nil
+}
+
+// Drop forgets the promise of a WAL receiver that does not run any more.
+func (hd *Holder) Drop() { hd.File().Remove() }
+
+// HaltOnLeftTimeline halts a WAL receiver that is sent WAL from beyond the place at which the cluster has left its timeline, and
+// says whether it was so. It has met the old primary after all: the monitors compare it with the new one.
+func (hd *Holder) HaltOnLeftTimeline(ctx context.Context, record *election.Record, status pg.Status) bool {
+	if record == nil || status.Receiver.End == nil {
+		return false
+	}
+	left, found := record.History.SwitchPoint(status.Receiver.Timeline)
+	if !found || *status.Receiver.End <= left || hd.Note(HaltedReceiver{Given: hd.host.Now(), Diverged: true}) != nil {
+		return false
+	}
+	_, err := hd.db.HaltReceiver(ctx)
+	hd.log.Warnf("this standby is sent WAL of timeline %d beyond %s, where the cluster has left it: its WAL receiver is halted", status.Receiver.Timeline, left)
+	if err != nil {
+		hd.File().Remove() // the next monitor tries again
+		hd.log.Infof("the WAL receiver goes on: %v", err)
+	}
+	return true
+}

@@ -1,0 +1,124 @@
+package vote
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+)
+
+// CheckNoNewWAL is the winner's last look before it is promoted: whether anybody has sent WAL since the
+// vote. Fencing was reported by then, so who sends it says that
+// this was not true; and two primaries are worse than none.
+func (vt *Voter) CheckNoNewWAL(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
+	if vt.req.Transition().Kind == election.Switchover {
+		return nil
+	}
+	s, err := vt.server.WalPosition(ctx)
+	if err != nil {
+		return reason.OwnVote.Because(err)
+	}
+	if s.End.Compare(me.Position) > 0 {
+		return vt.giveUp(ctx, reason.Moved.With(action.FormatPosition(me.Position), action.FormatPosition(s.End)))
+	}
+	if IsBack(record, me, votes) {
+		return nil // what waits to be read is its server's refusal, or this node's own word by way of the virtual IP
+	}
+	from, err := vt.db.StillSent()
+	if err != nil {
+		vt.log.Infof("it cannot be told whether the old primary still sends WAL: %v", err)
+	}
+	if from != "" && !vt.sentByStandby(ctx, from) {
+		return vt.giveUp(ctx, reason.StillSends.With(from))
+	}
+	return nil
+}
+
+// IsBack says that the last primary is a standby again: another one, or this node itself.
+func IsBack(record *election.Record, me election.Vote, votes []election.Vote) bool {
+	return record.HasVoted(append(slices.Clone(votes), me))
+}
+
+// giveUp leaves everything to the old primary, which lives: this node's WAL receiver goes on,
+// and nobody is promoted before the standbys find that there is no primary.
+func (vt *Voter) giveUp(ctx context.Context, why error) error {
+	vt.status.ShowText(ctx, why.Error())
+	if err := vt.scores.Suspend(ctx, vt.req.KnownName()); err != nil {
+		vt.log.Warnf("Pacemaker may try the same promotion again: %v", err)
+	}
+	vt.receiver.Release()
+	return why
+}
+
+// sentByStandby says whether the server at an address, to which this standby is connected, is one
+// itself: it passes on what it had received.
+func (vt *Voter) sentByStandby(ctx context.Context, address string) bool {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	standby, err := vt.db.SenderIsStandby(ctx, address)
+	if err != nil {
+		vt.log.Infof("the server at %s does not say whether it is a standby: %v", address, err)
+	}
+	return err == nil && standby
+}
+
+var ErrVotesGone = errors.New("another node has taken back the vote that it gave, or has given another one")
+
+// VotesStand asks for the votes once more, when the record says that this promotion has begun. Who has
+// taken back its vote before that may have confirmed more to the old primary; who looks at the record
+// later goes on with its promise.
+func (vt *Voter) VotesStand(ctx context.Context, votes []election.Vote) error {
+	votes = slices.DeleteFunc(slices.Clone(votes), func(v election.Vote) bool { return v.Replays || v.Witness }) // it receives nothing
+	if vt.req.Transition().Kind == election.Switchover || len(votes) == 0 {
+		return nil
+	}
+	var nodes []string
+	for _, v := range votes {
+		nodes = append(nodes, v.Node)
+	}
+	present, err := vt.ballots.PresentVotes(ctx, nodes)
+	if err != nil {
+		return reason.Votes.Because(err)
+	}
+	same := func(a, b election.Vote) bool { return a.Node == b.Node && a.Ballot() == b.Ballot() }
+	if !slices.EqualFunc(votes, present, same) {
+		return reason.Votes.Because(ErrVotesGone)
+	}
+	return nil
+}
+
+// refuseLivePrimary is for the winner of an election that cannot tell by its halted WAL receiver alone whether a primary sends to
+// it: the last one is a standby again, or there is no record, or the record lacks the winner's timeline.
+func (vt *Voter) refuseLivePrimary(ctx context.Context, me election.Vote, votes []election.Vote, last *election.Record, status pg.Status) error {
+	t, back := vt.req.Transition(), IsBack(last, me, votes)
+	unrecorded := record.IsUnrecorded(last, me.Position.Timeline)
+	wait := timing.SilentPrimaryTimeout // as a rule nothing is there, and clients wait
+	switch {
+	case t.Kind == election.Switchover:
+		return nil
+	case unrecorded && t.OldPrimary == "": // the way to another site may be long
+		wait = 2 * timing.AttrdTimeout
+	case unrecorded, back && status.Streams():
+		wait = timing.StandbyQueryTimeout
+	case t.OldPrimary != "" || !back && last != nil:
+		return nil
+	}
+	asking, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	server, outside := vt.records.OutsideServer(asking, unrecorded && t.OldPrimary == "")
+	if !outside {
+		return nil
+	}
+	if !slices.ContainsFunc(votes, func(v election.Vote) bool { return v.Reigns }) { // no node of the cluster says that it is this one
+		if _, err := vt.records.Store(ctx, record.FollowingOutside); err != nil {
+			vt.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
+		}
+	}
+	return vt.giveUp(ctx, reason.LivePrimary.With(server.Address))
+}

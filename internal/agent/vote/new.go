@@ -1,0 +1,63 @@
+package vote
+
+import (
+	"sync"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/cause"
+	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/journal"
+	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/peers"
+	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/syncrep"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/agent/vote/hold"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+)
+
+// Voter takes part in elections for this node.
+type Voter struct {
+	req        *action.Request
+	conf       *config.Config
+	log        *ocf.Logger
+	crm        system.Cluster
+	db         system.Postgres
+	host       system.Host
+	state      state.Section[State]
+	journal    *journal.Journal
+	background *sync.WaitGroup
+	dir        *state.Dir
+	peers      *peers.View
+	status     *nodestatus.Reporter
+	server     *server.Server
+	scores     *score.Keeper
+	cause      *cause.Finder
+	records    *record.Keeper
+	list       *syncrep.Keeper
+	ballots    *ballot.Box
+	receiver   *hold.Holder
+
+	lost         election.Loss // what the election says that this node lacks
+	StopsInDoubt bool          // more nodes may be stopped than the lists say, see completeStops
+	term         election.Term // that the election has the promotion begin
+}
+
+// New returns the Voter of one action.
+func New(
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	state state.Section[State], journal *journal.Journal, background *sync.WaitGroup, dir *state.Dir, peers *peers.View,
+	status *nodestatus.Reporter, server *server.Server, scores *score.Keeper, cause *cause.Finder, records *record.Keeper,
+	list *syncrep.Keeper, ballots *ballot.Box, receiver *hold.Holder,
+) *Voter {
+	return &Voter{
+		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, journal: journal,
+		background: background, dir: dir, peers: peers, status: status, server: server, scores: scores, cause: cause,
+		records: records, list: list, ballots: ballots, receiver: receiver,
+	}
+}

@@ -1,0 +1,45 @@
+package vote
+
+import (
+	"slices"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+)
+
+// In a transition with a fencing, Pacemaker 2.1.5 names one fenced node to demote and promote as the only one that is
+// stopped. Its notifications have them all. If the old primary is left out, its loss looks like a switchover, in which no
+// votes are counted. So the notification before such an action leaves its lists to the node that acts.
+
+func (vt *Voter) StopsFile() state.File { return vt.dir.File(".stops") }
+
+// HasStopsToNote says whether a notification has any for this node. acting are the nodes on which the action runs.
+func HasStopsToNote(r ocf.Request, acting []string) bool {
+	return len(r.Notify.Stop) > 0 && slices.Contains(acting, r.Node())
+}
+
+// NoteStops is for that notification.
+func (vt *Voter) NoteStops(acting []string) error {
+	if !HasStopsToNote(vt.req.Request, acting) {
+		return nil
+	}
+	vt.StopsFile().Remove() // of a transition that was broken off, should there be no room for this one's
+	return vt.StopsFile().Replace(action.Lists(vt.req.Notify))
+}
+
+// CompleteStops gives an action the list of stops that its notification had.
+func (vt *Voter) CompleteStops() {
+	told := action.Lists(vt.req.Notify)
+	var noted election.Lists
+	err := vt.StopsFile().Read(&noted)
+	vt.StopsFile().Remove()
+	switch {
+	case len(told.Stop) != 1:
+	case err == nil && noted.Completes(told):
+		vt.req.Notify.Stop = noted.Stop
+	default:
+		vt.StopsInDoubt = true
+	}
+}

@@ -1,0 +1,32 @@
+package vote
+
+import (
+	"context"
+
+	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/metadata"
+)
+
+// whyWaiting is what is shown of an election without a winner. It names the nodes that the record has and the cluster has not,
+// where no vote can make up for them. Pacemaker is asked only if the nodes that are up could not settle it.
+func whyWaiting(ctx context.Context, cluster system.Cluster, v election.Vacancy, n election.Nomination) nodestatus.Notice {
+	usual := nodestatus.Notice{n.Subject(), n.Reason}
+	if len(n.Outcome.Awaits) == 0 || len(v.Record.Strangers(v.Members)) == 0 {
+		return usual
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	cib, err := cluster.CIB(ctx)
+	if err != nil {
+		return usual
+	}
+	names := v.Record.Strangers(cib.NodeNames)
+	if len(names) == 0 {
+		return usual
+	}
+	return nodestatus.Notice{Text: election.AwaitsStrangers(names) + ocf.HelpMark + "start PostgreSQL on all nodes, then set " + metadata.SyncGuard + "=false until one is promoted: pgsqlms explain"}
+}
