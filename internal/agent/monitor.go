@@ -144,7 +144,7 @@ func (a *agent) monitorReplaying(ctx context.Context, s judge.Observation) (ocf.
 		}
 		return ocf.Success, nil
 	}
-	a.status.Show(ctx, nodestatus.Notice{"replay", a.server.ReplayText(ctx, s.Control.Segment)})
+	a.status.Show(ctx, nodestatus.Notice{Subject: "replay", Text: a.server.ReplayText(ctx, s.Control.Segment)})
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	if code := s.RoleBefore(); code != ocf.Success {

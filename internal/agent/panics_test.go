@@ -19,7 +19,7 @@ import (
 )
 
 // instead puts something in the place of an action.
-func instead(t *testing.T, name string, do action) {
+func instead(t *testing.T, name string, do actionFunc) {
 	t.Helper()
 	was := actions[name]
 	actions[name] = do

@@ -6,6 +6,7 @@ package arch
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -19,13 +20,6 @@ var mayImport = map[string][]string{
 		"internal/election", "internal/wal", "internal/command", "metadata",
 	},
 
-	"internal/agent": {
-		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
-		"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/agent/system",
-	},
-	"internal/agent/system": {
-		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "internal/past", "internal/recordfile",
-	},
 	"internal/operator": {
 		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 		"internal/past", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
@@ -85,7 +79,7 @@ var mayImport = map[string][]string{
 	"metadata":           nil,
 
 	// Writes the reference page, for which it collects the tables of other packages. It is no part of the agent.
-	"metadata/gen": {"metadata", "internal/ocf", "internal/agent", "internal/operator", "internal/election"},
+	"metadata/gen": {"metadata", "internal/ocf", "internal/agent/reason", "internal/operator", "internal/election"},
 }
 
 // forAll names the packages that every other may import. They work on text alone.
@@ -127,7 +121,7 @@ func violation(i imported) string {
 			return fmt.Sprintf("%s: %s may not import %s, expected only in %s", i.file, i.from, i.path, orTests(homes))
 		}
 	}
-	for _, path := range never[i.from] {
+	for _, path := range slices.Concat(never[i.from], neverInAgent(i.from)) {
 		if within(i.path, path) {
 			return fmt.Sprintf("%s: %s may not import %s, nor anything below %s", i.file, i.from, i.path, path)
 		}
@@ -137,6 +131,9 @@ func violation(i imported) string {
 
 func violationOfFloors(i imported, ours string) string {
 	allowed, known := mayImport[i.from]
+	if within(i.from, agentRoot) {
+		allowed, known = mayImportInAgent(i.from)
+	}
 	switch {
 	case !known:
 		return fmt.Sprintf("%s: package %s has no place in the table mayImport", i.file, i.from)

@@ -35,7 +35,7 @@ func quoted(t *testing.T, glob, pattern string) []string {
 
 // A failpoint of the agent that is not in its list is never played, and one in the list that nobody hits is never come by.
 func TestFailpointsAreListed(t *testing.T) {
-	hit := quoted(t, "../../internal/agent/*.go", `failpoint\.Hit\("([^"]*)"\)`)
+	hit := quotedInAgent(t, `failpoint\.Hit\("([^"]*)"\)`)
 	assert.Equal(t, hit, quoted(t, "../../internal/failpoint/on.go", `"([a-z]+-[a-z]+)"`))
 	for _, name := range []string{pointNominate, pointAside, pointBoth, pointHold, pointSkipped, pointUnarchived} {
 		assert.Contains(t, hit, name)
@@ -74,9 +74,9 @@ func TestStepsOfAMode(t *testing.T) {
 
 // The steps of a start that a demotion comes by are those of starting the server as a standby, which both do.
 func TestStepsOfADemotionsStart(t *testing.T) {
-	assert.Contains(t, body(t, "demote.go", "followUp"), "a.startStandby(ctx)")
-	assert.Contains(t, body(t, "start.go", "startStandby"), "a.launchStandby(ctx)")
-	passed := body(t, "start.go", "startStandby") + body(t, "start.go", "launchStandby")
+	assert.Contains(t, body(t, "demote.go", "followUp"), ".StartStandby(ctx)")
+	assert.Contains(t, body(t, "server/start.go", "StartStandby"), ".launchStandby(ctx)")
+	passed := body(t, "server/start.go", "StartStandby") + body(t, "server/start.go", "launchStandby")
 	var points []string
 	for _, m := range regexp.MustCompile(`failpoint\.Hit\("([^"]*)"\)`).FindAllStringSubmatch(passed, -1) {
 		points = append(points, m[1])
@@ -89,7 +89,7 @@ func body(t *testing.T, file, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("../../internal/agent", file))
 	require.NoError(t, err)
-	found := regexp.MustCompile(`(?ms)^func \(a \*agent\) ` + name + `\(.*?^}$`).Find(text)
+	found := regexp.MustCompile(`(?ms)^func \(\w+ \*\w+\) ` + name + `\(.*?^}$`).Find(text)
 	require.NotEmpty(t, found, name)
 	return string(found)
 }
@@ -129,4 +129,14 @@ func TestTriggersOfAFailpoint(t *testing.T) {
 	assert.Equal(t, names(pointAside), names(pointBoth))
 	assert.Equal(t, []string{"power loss of the primary, a standby out of service"}, names(pointHold))
 	assert.Equal(t, []string{"power loss of the primary, and of the next one, which nobody can follow"}, names(pointSkipped))
+}
+
+// quotedInAgent is quoted for all packages of the agent.
+func quotedInAgent(t *testing.T, pattern string) []string {
+	var found []string
+	for _, files := range []string{"*.go", "*/*.go", "*/*/*.go"} {
+		found = append(found, quoted(t, "../../internal/agent/"+files, pattern)...)
+	}
+	slices.Sort(found)
+	return slices.Compact(found)
 }

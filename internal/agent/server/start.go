@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"time"
 
 	"pgsqlms/internal/agent/reason"
@@ -123,7 +122,7 @@ func (srv *Server) ended(how error) error {
 	if how == nil {
 		how = errors.New("exited with code 0")
 	}
-	return fmt.Errorf("PostgreSQL %w, its messages are in %s", how, cmp.Or(srv.conf.LogPath, os.DevNull))
+	return fmt.Errorf("PostgreSQL %w, its messages are in %s", how, cmp.Or(srv.conf.LogPath, "/dev/null"))
 }
 
 // WasPrimary says whether the instance, which is down, was a primary when it last ran. A

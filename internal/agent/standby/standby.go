@@ -205,7 +205,7 @@ func (sb *Monitor) WhyNotStreaming(up pg.Upstream, asked error, times int) (why 
 		why.Text = "does not stream: " + asked.Error()
 	case asked != nil || times < sb.req.MonitorsFor(timing.Settled):
 	case up.Refusal != "":
-		why = nodestatus.Notice{string(up.Cause), "does not stream: " + up.Refusal}
+		why = nodestatus.Notice{Subject: string(up.Cause), Text: "does not stream: " + up.Refusal}
 	case up.Divergence != nil && up.Divergence.Unread:
 		why.Text = "does not stream: its last WAL was not read in time, and may not be the primary's; run pgsqlms rejoin here"
 	case up.Replaying:

@@ -1,0 +1,55 @@
+package arch
+
+import (
+	"path"
+	"slices"
+)
+
+const agentRoot = "internal/agent"
+
+// agentFloors are the packages of the agent, from the bottom up. Each imports only from the floors below its own.
+var agentFloors = [][]string{
+	{"system", "reason", "timing", "parallel", "journal"},
+	{"action", "config", "background"},
+	{"state", "peers", "validate"},
+	{"nodestatus", "managed", "crash/claim"},
+	{"server"},
+	{"score", "judge", "promotion", "restart"},
+	{"cause", "archive", "slots"},
+	{"record"},
+	{"storage", "syncrep", "diverge", "crash"},
+	{"vote/ballot"},
+	{"vote/hold", "primary"},
+	{"vote"},
+	{"standby"},
+	{"."},
+}
+
+// belowAgent are the other packages of ours that the agent's may import.
+var belowAgent = []string{
+	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
+	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile",
+}
+
+// mayImportInAgent returns what a package of the agent may import, and whether it has a floor.
+func mayImportInAgent(from string) (allowed []string, known bool) {
+	allowed = slices.Clone(belowAgent)
+	for _, floor := range agentFloors {
+		if slices.ContainsFunc(floor, func(name string) bool { return path.Join(agentRoot, name) == from }) {
+			return allowed, true
+		}
+		for _, name := range floor {
+			allowed = append(allowed, path.Join(agentRoot, name))
+		}
+	}
+	return nil, false
+}
+
+// neverInAgent returns what a package must do without, so that it reaches the machine through package system alone. The
+// simulator would not see anything else.
+func neverInAgent(from string) []string {
+	if !within(from, agentRoot) || from == agentRoot+"/system" {
+		return nil
+	}
+	return []string{"os", "net", "syscall", "golang.org/x/sys"}
+}
