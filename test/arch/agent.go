@@ -9,16 +9,16 @@ const agentRoot = "internal/agent"
 
 // agentFloors are the packages of the agent, from the bottom up. Each imports only from the floors below its own.
 var agentFloors = [][]string{
-	{"system", "reason", "timing", "parallel", "journal"},
+	{"system", "reason", "timing", "parallel"},
 	{"action", "config", "background"},
-	{"state", "peers", "validate"},
+	{"state", "journal", "peers", "validate"},
 	{"nodestatus", "managed", "crash/claim"},
 	{"server"},
 	{"score", "judge", "promotion", "restart"},
 	{"cause", "archive", "slots"},
 	{"record"},
-	{"storage", "syncrep", "diverge", "crash"},
-	{"vote/ballot"},
+	{"storage", "syncrep", "crash"},
+	{"diverge", "vote/ballot"},
 	{"vote/hold", "primary"},
 	{"vote"},
 	{"standby"},

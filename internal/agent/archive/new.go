@@ -6,7 +6,6 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -14,9 +13,9 @@ import (
 type Keeper struct {
 	req      *action.Request
 	log      *ocf.Logger
-	crm      system.Cluster
-	db       system.Postgres
-	host     system.Host
+	crm      Cluster
+	db       Postgres
+	host     Host
 	state    state.Section[State]
 	launcher *background.Launcher
 	dir      *state.Dir
@@ -26,7 +25,7 @@ type Keeper struct {
 
 // New returns the Keeper of one action.
 func New(
-	req *action.Request, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], launcher *background.Launcher, dir *state.Dir, server *server.Server, scores *score.Keeper,
 ) *Keeper {
 	return &Keeper{

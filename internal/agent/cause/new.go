@@ -6,7 +6,6 @@ import (
 	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -14,8 +13,8 @@ import (
 type Finder struct {
 	req      *action.Request
 	log      *ocf.Logger
-	crm      system.Cluster
-	host     system.Host
+	crm      Cluster
+	host     Host
 	journal  *journal.Journal
 	launcher *background.Launcher
 	dir      *state.Dir
@@ -24,7 +23,7 @@ type Finder struct {
 
 // New returns the Finder of one action.
 func New(
-	req *action.Request, log *ocf.Logger, crm system.Cluster, host system.Host, journal *journal.Journal, launcher *background.Launcher,
+	req *action.Request, log *ocf.Logger, crm Cluster, host Host, journal *journal.Journal, launcher *background.Launcher,
 	dir *state.Dir, scores *score.Keeper,
 ) *Finder {
 	return &Finder{

@@ -8,7 +8,6 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -17,9 +16,9 @@ type Handler struct {
 	req             *action.Request
 	conf            *config.Config
 	log             *ocf.Logger
-	crm             system.Cluster
-	db              system.Postgres
-	host            system.Host
+	crm             Cluster
+	db              Postgres
+	host            Host
 	state           state.Section[State]
 	dir             *state.Dir
 	claim           *claim.Claim
@@ -31,7 +30,7 @@ type Handler struct {
 
 // New returns the Handler of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], dir *state.Dir, claim *claim.Claim, server *server.Server, scores *score.Keeper,
 	records *record.Keeper, readLastMonitor func() LastMonitor,
 ) *Handler {

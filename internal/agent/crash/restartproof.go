@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
@@ -45,7 +44,7 @@ type StandbyEnd struct {
 }
 
 // ProveRestart says why the crashed primary must not be started in place; nil if it may. No process of the server may run.
-func ProveRestart(ctx context.Context, db system.Postgres, control pg.ControlData, p RestartProof, standbys []string) error {
+func ProveRestart(ctx context.Context, db Postgres, control pg.ControlData, p RestartProof, standbys []string) error {
 	ctx, cancel := context.WithTimeout(ctx, proofWait)
 	defer cancel()
 	local := sync.OnceValues(func() (pg.CrashEnd, error) {

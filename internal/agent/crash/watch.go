@@ -181,7 +181,7 @@ func (cr *Handler) CountRestart(crash past.Crash) {
 }
 
 // noteCrash adds a crash to the attributes of all nodes, so that it is still known when its own node is gone.
-func noteCrash(cluster system.Cluster, resource string, crash past.Crash) error {
+func noteCrash(cluster Cluster, resource string, crash past.Crash) error {
 	ctx, cancel := context.WithTimeout(context.Background(), claim.JudgeWait)
 	defer cancel()
 	name := crm.CrashesAttribute(resource)

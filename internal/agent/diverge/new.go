@@ -11,7 +11,6 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -20,9 +19,9 @@ type Judge struct {
 	req      *action.Request
 	conf     *config.Config
 	log      *ocf.Logger
-	crm      system.Cluster
-	db       system.Postgres
-	host     system.Host
+	crm      Cluster
+	db       Postgres
+	host     Host
 	state    state.Section[State]
 	journal  *journal.Journal
 	launcher *background.Launcher
@@ -35,7 +34,7 @@ type Judge struct {
 
 // New returns the Judge of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], journal *journal.Journal, launcher *background.Launcher, peers *peers.View, status *nodestatus.Reporter,
 	server *server.Server, scores *score.Keeper, records *record.Keeper,
 ) *Judge {

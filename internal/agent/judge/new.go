@@ -5,7 +5,6 @@ import (
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/validate"
 	"pgsqlms/internal/ocf"
 )
@@ -15,8 +14,8 @@ type Judge struct {
 	req       *action.Request
 	conf      *config.Config
 	log       *ocf.Logger
-	crm       system.Cluster
-	db        system.Postgres
+	crm       Cluster
+	db        Postgres
 	state     state.Section[State]
 	server    *server.Server
 	validator *validate.Validator
@@ -24,7 +23,7 @@ type Judge struct {
 
 // New returns the Judge of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, db system.Postgres, state state.Section[State],
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, state state.Section[State],
 	server *server.Server, validator *validate.Validator,
 ) *Judge {
 	return &Judge{

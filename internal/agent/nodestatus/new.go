@@ -3,7 +3,6 @@ package nodestatus
 import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -11,8 +10,8 @@ import (
 type Reporter struct {
 	req     *action.Request
 	log     *ocf.Logger
-	crm     system.Cluster
-	host    system.Host
+	crm     Cluster
+	host    Host
 	program string
 	state   state.Section[State]
 
@@ -22,7 +21,7 @@ type Reporter struct {
 
 // New returns the Reporter of one action.
 func New(
-	req *action.Request, log *ocf.Logger, crm system.Cluster, host system.Host, program string, state state.Section[State],
+	req *action.Request, log *ocf.Logger, crm Cluster, host Host, program string, state state.Section[State],
 ) *Reporter {
 	return &Reporter{req: req, log: log, crm: crm, host: host, program: program, state: state}
 }

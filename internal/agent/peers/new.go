@@ -2,7 +2,6 @@ package peers
 
 import (
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -10,10 +9,10 @@ import (
 type View struct {
 	req *action.Request
 	log *ocf.Logger
-	crm system.Cluster
+	crm Cluster
 }
 
 // New returns the View of one action.
-func New(req *action.Request, log *ocf.Logger, crm system.Cluster) *View {
+func New(req *action.Request, log *ocf.Logger, crm Cluster) *View {
 	return &View{req: req, log: log, crm: crm}
 }

@@ -7,7 +7,6 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/syncrep"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/ocf"
 )
@@ -17,9 +16,9 @@ type Monitor struct {
 	req     *action.Request
 	conf    *config.Config
 	log     *ocf.Logger
-	crm     system.Cluster
-	db      system.Postgres
-	host    system.Host
+	crm     Cluster
+	db      Postgres
+	host    Host
 	server  *server.Server
 	scores  *score.Keeper
 	records *record.Keeper
@@ -29,7 +28,7 @@ type Monitor struct {
 
 // New returns the Monitor of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	server *server.Server, scores *score.Keeper, records *record.Keeper, list *syncrep.Keeper, ballots *ballot.Box,
 ) *Monitor {
 	return &Monitor{

@@ -5,7 +5,6 @@ import (
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -14,15 +13,15 @@ type Promoter struct {
 	req    *action.Request
 	conf   *config.Config
 	log    *ocf.Logger
-	db     system.Postgres
-	host   system.Host
+	db     Postgres
+	host   Host
 	state  state.Section[State]
 	server *server.Server
 }
 
 // New returns the Promoter of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, db system.Postgres, host system.Host, state state.Section[State],
+	req *action.Request, conf *config.Config, log *ocf.Logger, db Postgres, host Host, state state.Section[State],
 	server *server.Server,
 ) *Promoter {
 	return &Promoter{req: req, conf: conf, log: log, db: db, host: host, state: state, server: server}

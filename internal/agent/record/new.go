@@ -17,9 +17,9 @@ type Keeper struct {
 	req          *action.Request
 	conf         *config.Config
 	log          *ocf.Logger
-	crm          system.Cluster
-	db           system.Postgres
-	host         system.Host
+	crm          Cluster
+	db           Postgres
+	host         Host
 	disk         system.RecordFile
 	program      string
 	state        state.Section[State]
@@ -32,7 +32,7 @@ type Keeper struct {
 
 // New returns the Keeper of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	disk system.RecordFile, program string, state state.Section[State], journal *journal.Journal, peers *peers.View,
 	server *server.Server, cause *cause.Finder, notStreaming func() bool,
 ) *Keeper {

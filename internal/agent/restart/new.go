@@ -7,7 +7,6 @@ import (
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -15,9 +14,9 @@ import (
 type Planner struct {
 	req      *action.Request
 	log      *ocf.Logger
-	crm      system.Cluster
-	db       system.Postgres
-	host     system.Host
+	crm      Cluster
+	db       Postgres
+	host     Host
 	state    state.Section[State]
 	launcher *background.Launcher
 	status   *nodestatus.Reporter
@@ -27,7 +26,7 @@ type Planner struct {
 
 // New returns the Planner of one action.
 func New(
-	req *action.Request, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], launcher *background.Launcher, status *nodestatus.Reporter, claim *claim.Claim, server *server.Server,
 ) *Planner {
 	return &Planner{

@@ -5,7 +5,6 @@ import (
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -14,15 +13,15 @@ type Keeper struct {
 	req    *action.Request
 	conf   *config.Config
 	log    *ocf.Logger
-	crm    system.Cluster
-	host   system.Host
+	crm    Cluster
+	host   Host
 	state  state.Section[State]
 	server *server.Server
 }
 
 // New returns the Keeper of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, host system.Host, state state.Section[State],
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, host Host, state state.Section[State],
 	server *server.Server,
 ) *Keeper {
 	return &Keeper{req: req, conf: conf, log: log, crm: crm, host: host, state: state, server: server}

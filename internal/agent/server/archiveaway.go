@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg"
 )
@@ -39,7 +38,7 @@ func (srv *Server) startWithoutArchive(ctx context.Context) error {
 }
 
 // RestartStandby restarts a standby within an action.
-func (srv *Server) RestartStandby(ctx context.Context, as system.Postgres) error {
+func (srv *Server) RestartStandby(ctx context.Context, as Postgres) error {
 	f := srv.NewShutdownWait(ctx, nil, true)
 	f.LeastWait = 0
 	if err := srv.ShutDown(ctx, restartSteps, f); err != nil {

@@ -15,9 +15,9 @@ type Server struct {
 	req   *action.Request
 	conf  *config.Config
 	log   *ocf.Logger
-	db    system.Postgres
+	db    Postgres
 	open  func(pg.Config) system.Postgres
-	host  system.Host
+	host  Host
 	state state.Section[State]
 	dir   *state.Dir
 	claim *claim.Claim
@@ -28,8 +28,8 @@ type Server struct {
 
 // New returns the Server of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, db system.Postgres, open func(pg.Config) system.Postgres,
-	host system.Host, state state.Section[State], dir *state.Dir, claim *claim.Claim,
+	req *action.Request, conf *config.Config, log *ocf.Logger, db Postgres, open func(pg.Config) system.Postgres,
+	host Host, state state.Section[State], dir *state.Dir, claim *claim.Claim,
 ) *Server {
 	return &Server{
 		req: req, conf: conf, log: log, db: db, open: open, host: host, state: state, dir: dir, claim: claim,

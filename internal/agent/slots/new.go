@@ -6,7 +6,6 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -15,9 +14,9 @@ type Manager struct {
 	req    *action.Request
 	conf   *config.Config
 	log    *ocf.Logger
-	crm    system.Cluster
-	db     system.Postgres
-	host   system.Host
+	crm    Cluster
+	db     Postgres
+	host   Host
 	state  state.Section[State]
 	server *server.Server
 	scores *score.Keeper
@@ -25,7 +24,7 @@ type Manager struct {
 
 // New returns the Manager of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], server *server.Server, scores *score.Keeper,
 ) *Manager {
 	return &Manager{

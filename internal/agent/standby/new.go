@@ -13,7 +13,6 @@ import (
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/syncrep"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/ocf"
@@ -24,8 +23,8 @@ type Monitor struct {
 	req        *action.Request
 	conf       *config.Config
 	log        *ocf.Logger
-	db         system.Postgres
-	host       system.Host
+	db         Postgres
+	host       Host
 	state      state.Section[State]
 	peers      *peers.View
 	status     *nodestatus.Reporter
@@ -42,7 +41,7 @@ type Monitor struct {
 
 // New returns the Monitor of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, db system.Postgres, host system.Host, state state.Section[State],
+	req *action.Request, conf *config.Config, log *ocf.Logger, db Postgres, host Host, state state.Section[State],
 	peers *peers.View, status *nodestatus.Reporter, server *server.Server, scores *score.Keeper, records *record.Keeper,
 	slots *slots.Manager, list *syncrep.Keeper, divergence *diverge.Judge, receiver *hold.Holder, voter *vote.Voter,
 	restarts *restart.Planner,

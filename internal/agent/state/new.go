@@ -8,11 +8,11 @@ import (
 // Dir is the run-time directory, for one resource.
 type Dir struct {
 	req    *action.Request
-	host   system.Host
+	host   system.Files
 	runDir string
 }
 
 // New returns the Dir of one action.
-func New(req *action.Request, host system.Host, runDir string) *Dir {
+func New(req *action.Request, host system.Files, runDir string) *Dir {
 	return &Dir{req: req, host: host, runDir: runDir}
 }

@@ -8,7 +8,6 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -17,8 +16,8 @@ type Watch struct {
 	req     *action.Request
 	conf    *config.Config
 	log     *ocf.Logger
-	db      system.Postgres
-	host    system.Host
+	db      Postgres
+	host    Host
 	state   state.Section[State]
 	dir     *state.Dir
 	status  *nodestatus.Reporter
@@ -29,7 +28,7 @@ type Watch struct {
 
 // New returns the Watch of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, db system.Postgres, host system.Host, state state.Section[State],
+	req *action.Request, conf *config.Config, log *ocf.Logger, db Postgres, host Host, state state.Section[State],
 	dir *state.Dir, status *nodestatus.Reporter, server *server.Server, scores *score.Keeper, records *record.Keeper,
 ) *Watch {
 	return &Watch{

@@ -8,7 +8,6 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -17,9 +16,9 @@ type Keeper struct {
 	req     *action.Request
 	conf    *config.Config
 	log     *ocf.Logger
-	crm     system.Cluster
-	db      system.Postgres
-	host    system.Host
+	crm     Cluster
+	db      Postgres
+	host    Host
 	state   state.Section[State]
 	peers   *peers.View
 	server  *server.Server
@@ -29,7 +28,7 @@ type Keeper struct {
 
 // New returns the Keeper of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], peers *peers.View, server *server.Server, scores *score.Keeper, records *record.Keeper,
 ) *Keeper {
 	return &Keeper{

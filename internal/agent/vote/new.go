@@ -14,7 +14,6 @@ import (
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/syncrep"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
@@ -26,9 +25,9 @@ type Voter struct {
 	req        *action.Request
 	conf       *config.Config
 	log        *ocf.Logger
-	crm        system.Cluster
-	db         system.Postgres
-	host       system.Host
+	crm        Cluster
+	db         Postgres
+	host       Host
 	state      state.Section[State]
 	journal    *journal.Journal
 	background *sync.WaitGroup
@@ -50,7 +49,7 @@ type Voter struct {
 
 // New returns the Voter of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], journal *journal.Journal, background *sync.WaitGroup, dir *state.Dir, peers *peers.View,
 	status *nodestatus.Reporter, server *server.Server, scores *score.Keeper, cause *cause.Finder, records *record.Keeper,
 	list *syncrep.Keeper, ballots *ballot.Box, receiver *hold.Holder,

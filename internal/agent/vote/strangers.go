@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"pgsqlms/internal/agent/nodestatus"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -13,7 +12,7 @@ import (
 
 // whyWaiting is what is shown of an election without a winner. It names the nodes that the record has and the cluster has not,
 // where no vote can make up for them. Pacemaker is asked only if the nodes that are up could not settle it.
-func whyWaiting(ctx context.Context, cluster system.Cluster, v election.Vacancy, n election.Nomination) nodestatus.Notice {
+func whyWaiting(ctx context.Context, cluster Cluster, v election.Vacancy, n election.Nomination) nodestatus.Notice {
 	usual := nodestatus.Notice{Subject: n.Subject(), Text: n.Reason}
 	if len(n.Outcome.Awaits) == 0 || len(v.Record.Strangers(v.Members)) == 0 {
 		return usual

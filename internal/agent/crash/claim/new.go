@@ -4,7 +4,6 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -12,15 +11,15 @@ import (
 type Claim struct {
 	req      *action.Request
 	log      *ocf.Logger
-	db       system.Postgres
-	host     system.Host
+	db       Postgres
+	host     Host
 	launcher *background.Launcher
 	dir      *state.Dir
 }
 
 // New returns the Claim of one action.
 func New(
-	req *action.Request, log *ocf.Logger, db system.Postgres, host system.Host, launcher *background.Launcher, dir *state.Dir,
+	req *action.Request, log *ocf.Logger, db Postgres, host Host, launcher *background.Launcher, dir *state.Dir,
 ) *Claim {
 	return &Claim{req: req, log: log, db: db, host: host, launcher: launcher, dir: dir}
 }

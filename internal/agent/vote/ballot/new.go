@@ -10,7 +10,6 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -19,9 +18,9 @@ type Box struct {
 	req     *action.Request
 	conf    *config.Config
 	log     *ocf.Logger
-	crm     system.Cluster
-	db      system.Postgres
-	host    system.Host
+	crm     Cluster
+	db      Postgres
+	host    Host
 	state   state.Section[State]
 	journal *journal.Journal
 	peers   *peers.View
@@ -33,7 +32,7 @@ type Box struct {
 
 // New returns the Box of one action.
 func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host,
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], journal *journal.Journal, peers *peers.View, server *server.Server, scores *score.Keeper,
 	records *record.Keeper, archive *archive.Keeper,
 ) *Box {

@@ -7,7 +7,6 @@ import (
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/ocf"
 )
@@ -16,9 +15,9 @@ import (
 type Holder struct {
 	req        *action.Request
 	log        *ocf.Logger
-	crm        system.Cluster
-	db         system.Postgres
-	host       system.Host
+	crm        Cluster
+	db         Postgres
+	host       Host
 	launcher   *background.Launcher
 	dir        *state.Dir
 	server     *server.Server
@@ -29,7 +28,7 @@ type Holder struct {
 
 // New returns the Holder of one action.
 func New(
-	req *action.Request, log *ocf.Logger, crm system.Cluster, db system.Postgres, host system.Host, launcher *background.Launcher,
+	req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, host Host, launcher *background.Launcher,
 	dir *state.Dir, server *server.Server, records *record.Keeper, divergence *diverge.Judge, ballots *ballot.Box,
 ) *Holder {
 	return &Holder{

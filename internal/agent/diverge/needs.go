@@ -1,0 +1,34 @@
+package diverge
+
+import (
+	"context"
+	"time"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// Cluster is what this package needs of Pacemaker, out of system.Cluster.
+type Cluster interface {
+	CIB(ctx context.Context) (crm.CIB, error)
+	SetPrivate(ctx context.Context, node, name, value string) error
+}
+
+// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
+type Postgres interface {
+	AskPrimary(ctx context.Context) (pg.Upstream, error)
+	AskPrimaryFirst(ctx context.Context, held pg.Standing) (pg.Upstream, error)
+	Control(ctx context.Context) (pg.ControlData, error)
+	EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position
+	FirstServer(ctx context.Context) (pg.Server, error)
+	ReplayedOwn(ctx context.Context) (bool, error)
+	Settings(ctx context.Context, names ...string) (map[string]string, error)
+	Standing(ctx context.Context) (pg.Standing, error)
+	UnfinishedRejoin() (found string, err error)
+}
+
+// Host is what this package needs of the host, out of system.Host.
+type Host interface {
+	Now() time.Time
+}

@@ -1,0 +1,17 @@
+package nodestatus
+
+import (
+	"context"
+	"time"
+)
+
+// Cluster is what this package needs of Pacemaker, out of system.Cluster.
+type Cluster interface {
+	SetPrivate(ctx context.Context, node, name, value string) error
+	SetStatus(ctx context.Context, node, resource, text string) error
+}
+
+// Host is what this package needs of the host, out of system.Host.
+type Host interface {
+	Now() time.Time
+}

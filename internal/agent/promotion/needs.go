@@ -1,0 +1,32 @@
+package promotion
+
+import (
+	"context"
+	"time"
+
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
+type Postgres interface {
+	Connect(ctx context.Context) (system.Conn, error)
+	Control(ctx context.Context) (pg.ControlData, error)
+	EndSlotSync(w pg.Worker) error
+	NewestTimeline() (newest wal.Timeline, err error)
+	PostmasterStatus() pg.PostmasterStatus
+	Processes() (pg.Processes, error)
+	Promote(ctx context.Context) error
+	PromotedUnasked(ctx context.Context, before wal.Timeline) (bool, error)
+	Restoring(lately time.Duration) (yes bool)
+	Settings(ctx context.Context, names ...string) (map[string]string, error)
+	StandbySignal() (bool, error)
+	WithSetting(name, value string) system.Postgres
+	Workers() ([]pg.Worker, error)
+}
+
+// Host is what this package needs of the host, out of system.Host.
+type Host interface {
+	Now() time.Time
+}

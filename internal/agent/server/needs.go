@@ -1,0 +1,51 @@
+package server
+
+import (
+	"context"
+	"time"
+
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
+type Postgres interface {
+	Audience(ctx context.Context) ([]pg.Listener, error)
+	Backlog(ctx context.Context, c pg.ControlData) (end wal.Position, bytes uint64, err error)
+	BackupLabel() (bool, error)
+	ClearStaleLock() (bool, error)
+	Connect(ctx context.Context) (system.Conn, error)
+	Control(ctx context.Context) (pg.ControlData, error)
+	EndPrograms(w pg.Worker, atOnce bool) error
+	EndSender(w pg.Worker) error
+	History(t wal.Timeline) (wal.History, error)
+	KillOrphans(ctx context.Context) error
+	Launch(ctx context.Context) (system.Launched, error)
+	PostmasterStatus() pg.PostmasterStatus
+	Processes() (pg.Processes, error)
+	Promoting(ctx context.Context) (bool, error)
+	PromotingUnasked() (bool, error)
+	Recovers() (bool, error)
+	Replaying() (file string, err error)
+	RestoreHangs(patience time.Duration) string
+	RunningAs(uid uint32) ([]int, error)
+	SetStandby(ctx context.Context) error
+	Shutdown(ctx context.Context, mode pg.ShutdownMode) error
+	StandbyUnasked(ctx context.Context) (bool, error)
+	Standing(ctx context.Context) (pg.Standing, error)
+	StandingOnDisk(ctx context.Context) (pg.Standing, error)
+	ToReplay(ctx context.Context, file string, segment uint64) (bytes uint64, err error)
+	WithSetting(name, value string) system.Postgres
+	Workers() ([]pg.Worker, error)
+}
+
+// Host is what this package needs of the host, out of system.Host.
+type Host interface {
+	Now() time.Time
+	OverwriteFile(path string, content []byte) error
+	PrepareLog(path string, user command.User) error
+	Stat(path string) (system.FileInfo, error)
+	WriteFile(path string, content []byte) error
+}

@@ -1,0 +1,34 @@
+package ballot
+
+import (
+	"context"
+	"time"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
+)
+
+// Cluster is what this package needs of Pacemaker, out of system.Cluster.
+type Cluster interface {
+	DeletePrivate(ctx context.Context, node, name string) error
+	Private(ctx context.Context, node, name string) (value string, ok bool, err error)
+	PrivateOfAll(ctx context.Context, name string) (values map[string]string, err error)
+	Probe(ctx context.Context, resource, node string) error
+	SetPrivate(ctx context.Context, node, name, value string) error
+	State(ctx context.Context) (crm.State, error)
+}
+
+// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
+type Postgres interface {
+	BackupLabel() (bool, error)
+	Control(ctx context.Context) (pg.ControlData, error)
+	StandbySignal() (bool, error)
+	Standing(ctx context.Context) (pg.Standing, error)
+	StandingOnDisk(ctx context.Context) (pg.Standing, error)
+	UnfinishedRejoin() (found string, err error)
+}
+
+// Host is what this package needs of the host, out of system.Host.
+type Host interface {
+	Now() time.Time
+}
