@@ -8,43 +8,21 @@ import (
 	"io"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
+	"pgsqlms/internal/agent/assembly"
+
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/background"
-	"pgsqlms/internal/agent/cause"
 	"pgsqlms/internal/agent/config"
-	"pgsqlms/internal/agent/crash"
-	"pgsqlms/internal/agent/crash/claim"
-	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/journal"
-	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/nodestatus"
-	"pgsqlms/internal/agent/peers"
-	"pgsqlms/internal/agent/primary"
-	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/record"
-	"pgsqlms/internal/agent/restart"
-	"pgsqlms/internal/agent/score"
-	"pgsqlms/internal/agent/server"
-	"pgsqlms/internal/agent/slots"
-	"pgsqlms/internal/agent/standby"
-	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/storage"
-	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/agent/validate"
-	"pgsqlms/internal/agent/vote"
-	"pgsqlms/internal/agent/vote/ballot"
-	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
 	"pgsqlms/metadata"
 )
 
@@ -60,53 +38,7 @@ type Process struct {
 }
 
 // agent is one action under way.
-type agent struct {
-	req  *action.Request
-	conf config.Config
-	log  *ocf.Logger
-
-	crm  system.Cluster
-	db   system.Postgres
-	open func(pg.Config) system.Postgres
-	host system.Host
-	disk system.RecordFile
-
-	runDir  string   // where what later actions need to know is left
-	environ []string // of the action
-	program string   // the version of this one
-
-	memory   *state.Store[actionState]
-	journal  *journal.Journal
-	launcher *background.Launcher
-
-	// background is what a promotion does in the cluster while PostgreSQL is promoted. The action
-	// waits for it before it ends.
-	background sync.WaitGroup
-
-	dir        *state.Dir
-	peers      *peers.View
-	status     *nodestatus.Reporter
-	claim      *claim.Claim
-	server     *server.Server
-	validator  *validate.Validator
-	scores     *score.Keeper
-	cause      *cause.Finder
-	records    *record.Keeper
-	storage    *storage.Watch
-	judge      *judge.Judge
-	promoter   *promotion.Promoter
-	archive    *archive.Keeper
-	slots      *slots.Manager
-	list       *syncrep.Keeper
-	divergence *diverge.Judge
-	ballots    *ballot.Box
-	receiver   *hold.Holder
-	voter      *vote.Voter
-	crashes    *crash.Handler
-	restarts   *restart.Planner
-	standby    *standby.Monitor
-	primary    *primary.Monitor
-}
+type agent struct{ *assembly.Parts }
 
 type actionFunc func(*agent, context.Context) (ocf.ExitCode, error)
 
@@ -174,7 +106,7 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	code, err := inTime(req, func() (ocf.ExitCode, error) {
 		return contained(log, func() (ocf.ExitCode, error) {
 			a := newAgent(ctx, sys, p, req, log, journal)
-			defer a.keepMemory()
+			defer a.KeepMemory()
 			return do(a, ctx)
 		})
 	})
@@ -213,95 +145,13 @@ func inTime(req ocf.Request, do func() (ocf.ExitCode, error)) (ocf.ExitCode, err
 
 func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *journal.Journal) *agent {
 	env := func(name string) string { return command.Variable(p.Environ, name) }
-	a := &agent{
-		req: action.New(req, sys.Cluster), conf: config.Read(ctx, sys, req, env("PGSQLMS_LOG_DIR")), log: log, journal: journal,
-		crm: sys.Cluster, host: sys.Host, open: sys.Open, disk: sys.Host.RecordFile(req.Instance),
-		runDir:  cmp.Or(env("HA_RSCTMP"), past.DefaultRecentDir),
-		environ: p.Environ, program: p.Version,
+	a := &assembly.Parts{
+		Req: action.New(req, sys.Cluster), Conf: config.Read(ctx, sys, req, env("PGSQLMS_LOG_DIR")), Log: log, Journal: journal,
+		CRM: sys.Cluster, Host: sys.Host, Open: sys.Open, Disk: sys.Host.RecordFile(req.Instance),
+		RunDir:  cmp.Or(env("HA_RSCTMP"), past.DefaultRecentDir),
+		Environ: p.Environ, Program: p.Version, LimitsOf: limitsOf,
 	}
-	a.db = sys.Open(a.conf.Instance())
-	a.dir = state.New(a.req, a.host, a.runDir)
-	a.memory = state.Open(a.memoryFile(), log, reconcile)
-	a.wire()
-	return a
-}
-
-// wire builds the parts of the agent, each from those below it.
-func (a *agent) wire() {
-	a.launcher = background.New(a.host, a.environ, a.limitsOf, a.keepMemory)
-	all := a.memory.All()
-	a.peers = peers.New(a.req, a.log, a.crm)
-	a.status = nodestatus.New(
-		a.req, a.log, a.crm, a.host, a.program, state.Field(all, func(m *actionState) *nodestatus.State { return &m.nodestatusState }),
-	)
-	a.claim = claim.New(a.req, a.log, a.db, a.host, a.launcher, a.dir)
-	a.server = server.New(
-		a.req, &a.conf, a.log, a.db, a.open, a.host, state.Field(all, func(m *actionState) *server.State { return &m.serverState }),
-		a.dir, a.claim,
-	)
-	a.validator = validate.New(a.req, &a.conf, a.crm, a.db)
-	a.scores = score.New(
-		a.req, &a.conf, a.log, a.crm, a.host, state.Field(all, func(m *actionState) *score.State { return &m.scoreState }), a.server,
-	)
-	a.cause = cause.New(a.req, a.log, a.crm, a.host, a.journal, a.launcher, a.dir, a.scores)
-	a.records = record.New(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, a.disk, a.program,
-		state.Field(all, func(m *actionState) *record.State { return &m.recordState }), a.journal, a.peers, a.server, a.cause,
-		a.notStreaming,
-	)
-	a.storage = storage.New(
-		a.req, &a.conf, a.log, a.db, a.host, state.Field(all, func(m *actionState) *storage.State { return &m.storageState }), a.dir,
-		a.status, a.server, a.scores, a.records,
-	)
-	a.judge = judge.New(
-		a.req, &a.conf, a.log, a.crm, a.db, state.Field(all, func(m *actionState) *judge.State { return &m.judgeState }), a.server,
-		a.validator,
-	)
-	a.promoter = promotion.New(
-		a.req, &a.conf, a.log, a.db, a.host, state.Field(all, func(m *actionState) *promotion.State { return &m.promotionState }),
-		a.server,
-	)
-	a.archive = archive.New(
-		a.req, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *archive.State { return &m.archiveState }), a.launcher,
-		a.dir, a.server, a.scores,
-	)
-	a.slots = slots.New(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *slots.State { return &m.slotsState }),
-		a.server, a.scores,
-	)
-	a.list = syncrep.New(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *syncrep.State { return &m.syncrepState }),
-		a.peers, a.server, a.scores, a.records,
-	)
-	a.divergence = diverge.New(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *diverge.State { return &m.divergeState }),
-		a.journal, a.launcher, a.peers, a.status, a.server, a.scores, a.records,
-	)
-	a.ballots = ballot.New(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *ballot.State { return &m.ballotState }),
-		a.journal, a.peers, a.server, a.scores, a.records, a.archive,
-	)
-	a.receiver = hold.New(
-		a.req, a.log, a.crm, a.db, a.host, a.launcher, a.dir, a.server, a.records, a.divergence, a.ballots,
-	)
-	a.voter = vote.New(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *vote.State { return &m.voteState }),
-		a.journal, &a.background, a.dir, a.peers, a.status, a.server, a.scores, a.cause, a.records, a.list, a.ballots,
-		a.receiver,
-	)
-	a.crashes = crash.New(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *crash.State { return &m.crashState }), a.dir,
-		a.claim, a.server, a.scores, a.records, a.readLastMonitor,
-	)
-	a.restarts = restart.New(
-		a.req, a.log, a.crm, a.db, a.host, state.Field(all, func(m *actionState) *restart.State { return &m.restartState }), a.launcher,
-		a.status, a.claim, a.server,
-	)
-	a.standby = standby.New(
-		a.req, &a.conf, a.log, a.db, a.host, state.Field(all, func(m *actionState) *standby.State { return &m.standbyState }), a.peers,
-		a.status, a.server, a.scores, a.records, a.slots, a.list, a.divergence, a.receiver, a.voter, a.restarts,
-	)
-	a.primary = primary.New(
-		a.req, &a.conf, a.log, a.crm, a.db, a.host, a.server, a.scores, a.records, a.list, a.ballots,
-	)
+	a.DB = sys.Open(a.Conf.Instance())
+	a.Assemble()
+	return &agent{a}
 }

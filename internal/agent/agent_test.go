@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/metadata"
 )
@@ -37,4 +38,10 @@ func TestActionThatDoesNotComeBack(t *testing.T) {
 			assert.Less(t, time.Since(began), 10*time.Second)
 		})
 	}
+}
+
+// actionsOn returns the actions for the parts of a test's agent.
+func actionsOn(parts *assembly.Parts) *agent {
+	parts.LimitsOf = limitsOf
+	return &agent{parts}
 }

@@ -11,21 +11,21 @@ import (
 // monitorNoAnswer is for an instance that could not be asked. found is findProcesses's. One that somebody restarts at this moment is asked once
 // more.
 func (a *agent) monitorNoAnswer(ctx context.Context, asked error, found pg.Processes) (ocf.ExitCode, error) {
-	s := a.judge.Examine(asked, found)
-	if !a.judge.IsBeingRestarted(s) {
+	s := a.Judge.Examine(asked, found)
+	if !a.Judge.IsBeingRestarted(s) {
 		return a.unanswered(ctx, s)
 	}
-	a.judge.AwaitReturn(ctx)
-	found, err := a.db.Processes()
+	a.Judge.AwaitReturn(ctx)
+	found, err := a.DB.Processes()
 	if err != nil {
-		return reason.Refuse(reason.Ask.Because(err, a.conf.DataDir))
+		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
 	}
 	if found.Postmaster != 0 {
-		status, err := a.server.AwaitStatus(ctx)
+		status, err := a.Server.AwaitStatus(ctx)
 		if err == nil {
 			return a.monitorUp(ctx, status)
 		}
 		asked = err
 	}
-	return a.unanswered(ctx, a.judge.Examine(asked, found))
+	return a.unanswered(ctx, a.Judge.Examine(asked, found))
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
@@ -25,42 +26,42 @@ func TestRealDataGivenToAnotherUser(t *testing.T) {
 		"the directory": {other},
 	} {
 		t.Run(what, func(t *testing.T) {
-			a := realInstance{realAgent(t, "")}
-			a.promoted(t)
-			a.sql(t, "CHECKPOINT") // that of the promotion would be under way, and its failure a crash
-			user := a.conf.User.UID
-			session, err := a.db.Connect(t.Context())
+			a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+			a.Promoted(t)
+			a.SQL(t, "CHECKPOINT") // that of the promotion would be under way, and its failure a crash
+			user := a.Conf.User.UID
+			session, err := a.DB.Connect(t.Context())
 			require.NoError(t, err)
 			defer session.Close()
-			require.NoError(t, os.Chown(filepath.Dir(a.conf.DataDir), 0, 0)) // else it would not be acted as the new owner
-			out, err := exec.CommandContext(t.Context(), "chown", append(given, a.conf.DataDir)...).CombinedOutput()
+			require.NoError(t, os.Chown(filepath.Dir(a.Conf.DataDir), 0, 0)) // else it would not be acted as the new owner
+			out, err := exec.CommandContext(t.Context(), "chown", append(given, a.Conf.DataDir)...).CombinedOutput()
 			require.NoError(t, err, "%s", out)
 			standby, err := session.InRecovery(t.Context())
 			require.NoError(t, err)
 			require.False(t, standby)
 
-			a.reconfigure(t)
-			require.NotNil(t, a.conf.NoStart)
-			require.Equal(t, uint32(4711), a.conf.User.UID)
-			processes, err := a.db.Processes()
+			reconfigure(a, t)
+			require.NotNil(t, a.Conf.NoStart)
+			require.Equal(t, uint32(4711), a.Conf.User.UID)
+			processes, err := a.DB.Processes()
 			require.NoError(t, err)
 			require.NotZero(t, processes.Postmaster)
 			require.True(t, processes.SharedMemory || what != "all of it", "postmaster.pid is read as the owner")
-			_, err = a.server.Status(t.Context())
+			_, err = a.Server.Status(t.Context())
 			require.ErrorContains(t, err, "SQLSTATE 42501")
-			a.req.Request = recurringMonitor()
-			code, err := a.monitor(t.Context())
+			a.Req.Request = agenttest.RecurringMonitor()
+			code, err := actionsOn(a.Parts).monitor(t.Context())
 			require.NoError(t, err)
 			require.Equal(t, ocf.RunningPromoted, code)
 
-			code, err = a.stop(t.Context())
+			code, err = actionsOn(a.Parts).stop(t.Context())
 			require.NoError(t, err)
 			require.Equal(t, ocf.Success, code)
 			_, err = session.InRecovery(t.Context())
 			require.Error(t, err)
-			a.reconfigure(t)
-			require.Nil(t, a.conf.RunsAs)
-			left, err := a.db.RunningAs(user)
+			reconfigure(a, t)
+			require.Nil(t, a.Conf.RunsAs)
+			left, err := a.DB.RunningAs(user)
 			require.NoError(t, err)
 			require.Empty(t, left)
 		})
@@ -68,11 +69,11 @@ func TestRealDataGivenToAnotherUser(t *testing.T) {
 }
 
 // reconfigure reads the parameters anew, as the next action does.
-func (a realInstance) reconfigure(t *testing.T) {
+func reconfigure(a agenttest.RealInstance, t *testing.T) {
 	t.Helper()
 	req := ocf.ParseRequest([]string{"monitor"}, []string{
-		"OCF_RESKEY_pgdata=" + a.conf.DataDir, "OCF_RESKEY_bindir=" + a.conf.BinDir, "OCF_RESKEY_pghost=" + a.conf.Host,
+		"OCF_RESKEY_pgdata=" + a.Conf.DataDir, "OCF_RESKEY_bindir=" + a.Conf.BinDir, "OCF_RESKEY_pghost=" + a.Conf.Host,
 	}, time.Now())
-	a.conf = config.Read(t.Context(), system.Local(nil), req, filepath.Dir(a.conf.LogPath))
-	a.useInstance()
+	a.Conf = config.Read(t.Context(), system.Local(nil), req, filepath.Dir(a.Conf.LogPath))
+	a.UseInstance()
 }

@@ -18,23 +18,23 @@ import (
 // cluster a second shutdown, and a crashed one a second crash recovery.
 func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("demote-begin")
-	a.voter.CompleteStops()
-	if err := a.claim.TakeOver(ctx); err != nil {
-		return reason.Refuse(reason.Ask.Because(err, a.conf.DataDir))
+	a.Voter.CompleteStops()
+	if err := a.Claim.TakeOver(ctx); err != nil {
+		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
 	}
-	a.forget()
-	if a.storage.HasHung() {
+	a.Forget()
+	if a.Storage.HasHung() {
 		return a.demoteHung(ctx)
 	}
-	defer a.background.Wait()
-	a.background.Go(func() { // the notification has done so, as a rule
-		if err := a.records.ConsentToMove(ctx); err != nil {
-			a.log.Infof("the promotion of another node may wait for this one's vote: %v", err)
+	defer a.Background.Wait()
+	a.Background.Go(func() { // the notification has done so, as a rule
+		if err := a.Records.ConsentToMove(ctx); err != nil {
+			a.Log.Infof("the promotion of another node may wait for this one's vote: %v", err)
 		}
 	})
-	processes, err := a.db.Processes()
+	processes, err := a.DB.Processes()
 	if err != nil {
-		return reason.Refuse(reason.Ask.Because(err, a.conf.DataDir))
+		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
 	}
 	if processes.Postmaster == 0 {
 		return a.demoteStopped(ctx)
@@ -42,15 +42,15 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	var standby bool
 	var who map[int]pg.Listener
 	_ = parallel.Beside(
-		func() { who = a.server.WalSenders(ctx) },
-		func() error { standby = a.server.IsStandby(ctx); return nil })
+		func() { who = a.Server.WalSenders(ctx) },
+		func() error { standby = a.Server.IsStandby(ctx); return nil })
 	if standby {
 		return ocf.Success, nil
 	}
 	err = parallel.Beside(
-		func() { a.ballots.ClearShutdownLSN(ctx) },
+		func() { a.Ballots.ClearShutdownLSN(ctx) },
 		func() error {
-			return a.server.ShutDown(ctx, server.DemoteSteps, a.server.NewShutdownWait(ctx, who, !a.req.StoppedNext()))
+			return a.Server.ShutDown(ctx, server.DemoteSteps, a.Server.NewShutdownWait(ctx, who, !a.Req.StoppedNext()))
 		})
 	if err != nil {
 		return reason.Refuse(err)
@@ -62,38 +62,38 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 // demoteDown goes on once the instance is down: the shutdown must have been clean, of
 // a primary or of a standby that could not be asked.
 func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
-	control, err := a.db.Control(ctx)
-	if err != nil && a.req.StoppedNext() {
-		a.log.Warnf("it cannot be proved that the shutdown was clean, so PostgreSQL is not started again: %v", err)
+	control, err := a.DB.Control(ctx)
+	if err != nil && a.Req.StoppedNext() {
+		a.Log.Warnf("it cannot be proved that the shutdown was clean, so PostgreSQL is not started again: %v", err)
 		return ocf.Success, nil
 	}
 	if err != nil {
-		return reason.Refuse(a.req.SoftenIfLate(reason.Control.Because(err, a.conf.DataDir)))
+		return reason.Refuse(a.Req.SoftenIfLate(reason.Control.Because(err, a.Conf.DataDir)))
 	}
 	if clean := control.State == pg.StateShutDown || control.State == pg.StateShutDownRecovery; !clean {
 		unclean := reason.DemoteState.With(control.State, pg.StateShutDown)
-		if a.req.StoppedNext() {
-			a.log.Warnf("%v; the stop that follows goes on from there", unclean)
+		if a.Req.StoppedNext() {
+			a.Log.Warnf("%v; the stop that follows goes on from there", unclean)
 			return ocf.Success, nil
 		}
 		return reason.Refuse(unclean)
 	}
-	if a.req.StoppedNext() {
+	if a.Req.StoppedNext() {
 		if control.State == pg.StateShutDown { // else the last checkpoint is not the end of its WAL
-			a.ballots.PublishShutdownLSN(ctx, ballot.BehindCheckpoint(control))
+			a.Ballots.PublishShutdownLSN(ctx, ballot.BehindCheckpoint(control))
 		}
 		return ocf.Success, nil
 	}
-	end, known := a.db.ShutdownEnd(ctx, control)
+	end, known := a.DB.ShutdownEnd(ctx, control)
 	if !known {
 		return a.followUp(ctx)
 	}
 	err = parallel.Beside(
 		func() {
-			a.ballots.PublishShutdownLSN(ctx, end)
+			a.Ballots.PublishShutdownLSN(ctx, end)
 			failpoint.Hit("demote-published")
 		},
-		func() error { return a.server.StartStandby(ctx) })
+		func() error { return a.Server.StartStandby(ctx) })
 	if err != nil {
 		return reason.Refuse(err)
 	}
@@ -104,31 +104,31 @@ func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 // demoteStopped is demote on an instance that does not run, because it crashed or was
 // stopped by hand.
 func (a *agent) demoteStopped(ctx context.Context) (ocf.ExitCode, error) {
-	if err := a.server.EndOrphans(ctx); err != nil {
+	if err := a.Server.EndOrphans(ctx); err != nil {
 		return reason.Refuse(err)
 	}
-	if a.req.StoppedNext() || a.crashes.IsKeptDown() { // a transition may be older than the constraint
-		a.ballots.PublishStopped(ctx)
+	if a.Req.StoppedNext() || a.Crashes.IsKeptDown() { // a transition may be older than the constraint
+		a.Ballots.PublishStopped(ctx)
 		return ocf.Success, nil
 	}
-	a.ballots.ClearShutdownLSN(ctx)
+	a.Ballots.ClearShutdownLSN(ctx)
 	return a.followUp(ctx)
 }
 
 // followUp starts an old primary as a standby whose WAL does not tell where it ends, and
 // tells the candidate that when it has replayed all it had.
 func (a *agent) followUp(ctx context.Context) (ocf.ExitCode, error) {
-	if err := a.server.StartStandby(ctx); err != nil {
+	if err := a.Server.StartStandby(ctx); err != nil {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("demote-started")
-	switch s, err := a.db.Standing(ctx); {
+	switch s, err := a.DB.Standing(ctx); {
 	case err != nil:
-		a.log.Warnf("the standby is up, and cannot tell the other nodes where the WAL ended: %v", err)
+		a.Log.Warnf("the standby is up, and cannot tell the other nodes where the WAL ended: %v", err)
 	case !s.Whole(): // less than what there is would have a candidate take itself for complete
-		a.log.Warnf("the standby is up, and still replays what it had, %s by now: the other nodes are not told where the WAL ended", action.FormatPosition(s.End))
+		a.Log.Warnf("the standby is up, and still replays what it had, %s by now: the other nodes are not told where the WAL ended", action.FormatPosition(s.End))
 	default:
-		a.ballots.PublishShutdownLSN(ctx, s.End)
+		a.Ballots.PublishShutdownLSN(ctx, s.End)
 		failpoint.Hit("demote-published")
 	}
 	return ocf.Success, nil
@@ -136,11 +136,11 @@ func (a *agent) followUp(ctx context.Context) (ocf.ExitCode, error) {
 
 // demoteHung leaves no standby. If no stop follows, it fails, so that one does.
 func (a *agent) demoteHung(ctx context.Context) (ocf.ExitCode, error) {
-	err := parallel.Beside(func() { a.ballots.ClearShutdownLSN(ctx) }, func() error { return a.storage.Kill(ctx) })
+	err := parallel.Beside(func() { a.Ballots.ClearShutdownLSN(ctx) }, func() error { return a.Storage.Kill(ctx) })
 	switch {
 	case err != nil:
 		return reason.Refuse(err)
-	case !a.req.StoppedNext():
+	case !a.Req.StoppedNext():
 		return reason.Refuse(reason.StorageStill.With("it was killed"))
 	}
 	return ocf.Success, nil

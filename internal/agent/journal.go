@@ -27,11 +27,11 @@ func recentJournal(environ []string, req ocf.Request) string {
 
 // storeJournalLater is for a monitor, after a role change.
 func (a *agent) storeJournalLater(ctx context.Context) {
-	if !a.host.ToStore(past.RecentPath(a.dir.Name(), a.req.Instance)) {
+	if !a.Host.ToStore(past.RecentPath(a.Dir.Name(), a.Req.Instance)) {
 		return
 	}
-	if err := a.launcher.Start(ctx, background.StoreJournal); err != nil {
-		a.log.Debugf("the journal is not stored: %v", err)
+	if err := a.Launcher.Start(ctx, background.StoreJournal); err != nil {
+		a.Log.Debugf("the journal is not stored: %v", err)
 	}
 }
 

@@ -19,11 +19,11 @@ import (
 
 // phases has what to do in a notification, by its phase. In the others there is nothing to do.
 var phases = map[string]func(*agent, context.Context) error{
-	"pre-start":        func(a *agent, ctx context.Context) error { return a.records.BeforeStart(ctx) },
+	"pre-start":        func(a *agent, ctx context.Context) error { return a.Records.BeforeStart(ctx) },
 	"pre-demote":       (*agent).beforeDemote,
-	action.PrePromote:  func(a *agent, ctx context.Context) error { return a.voter.BeforePromote(ctx) },
-	action.PostPromote: func(a *agent, ctx context.Context) error { return a.standby.AfterPromote(ctx) },
-	action.PostStop:    func(a *agent, ctx context.Context) error { return a.list.AfterStop(ctx) },
+	action.PrePromote:  func(a *agent, ctx context.Context) error { return a.Voter.BeforePromote(ctx) },
+	action.PostPromote: func(a *agent, ctx context.Context) error { return a.Standby.AfterPromote(ctx) },
+	action.PostStop:    func(a *agent, ctx context.Context) error { return a.List.AfterStop(ctx) },
 }
 
 // idle says whether a request is a notification that asks for nothing. Most do, Pacemaker waits
@@ -50,9 +50,9 @@ func idle(r ocf.Request) bool {
 // actions of a transition wait for it, so it does nothing that can wait: the clean-up
 // after a promotion is left to the new primary's monitors.
 func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
-	if err := phases[a.req.Notify.Phase()](a, ctx); err != nil { // the others are idle
-		a.log.Warnf("notification %s: %v", a.req.Notify.Phase(), err)
-		a.journal.Troubled(err)
+	if err := phases[a.Req.Notify.Phase()](a, ctx); err != nil { // the others are idle
+		a.Log.Warnf("notification %s: %v", a.Req.Notify.Phase(), err)
+		a.Journal.Troubled(err)
 	}
 	return ocf.Success, nil
 }
@@ -60,12 +60,12 @@ func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 // beforeDemote is for what a demotion and a promotion would have to wait for, as long as
 // clients can still write.
 func (a *agent) beforeDemote(ctx context.Context) error {
-	noted := a.voter.NoteStops(a.req.Notify.Demote)
-	a.cause.FindLater(ctx)
-	role := errors.Join(a.primary.SettleTwoPrimaries(ctx), a.scores.KeepRole(ctx))
+	noted := a.Voter.NoteStops(a.Req.Notify.Demote)
+	a.Cause.FindLater(ctx)
+	role := errors.Join(a.Primary.SettleTwoPrimaries(ctx), a.Scores.KeepRole(ctx))
 	var vote error
 	checkpoint := parallel.Beside(
-		func() { vote = errors.Join(a.records.ConsentToMove(ctx), a.ballots.VoteForPAF(ctx, a.req.Node())) },
+		func() { vote = errors.Join(a.Records.ConsentToMove(ctx), a.Ballots.VoteForPAF(ctx, a.Req.Node())) },
 		func() error { return a.checkpoint(ctx) })
 	return errors.Join(noted, role, vote, checkpoint)
 }
@@ -74,15 +74,15 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 // shutdown has little left to write. One that took long is followed by another one, as long
 // as half of the action's time is left and another node waits for the role.
 func (a *agent) checkpoint(ctx context.Context) error {
-	if !slices.Contains(a.req.Notify.Demote, a.req.Node()) || a.storage.HasHung() {
+	if !slices.Contains(a.Req.Notify.Demote, a.Req.Node()) || a.Storage.HasHung() {
 		return nil
 	}
-	conn, err := a.server.ConnectToPrimary(ctx)
+	conn, err := a.Server.ConnectToPrimary(ctx)
 	if err != nil {
-		a.log.Infof("no checkpoint before the demotion: %v", err)
+		a.Log.Infof("no checkpoint before the demotion: %v", err)
 		return nil
 	}
 	defer conn.Close()
 	failpoint.Hit("notify-checkpoint")
-	return server.CheckpointOften(ctx, conn, func() bool { return time.Until(a.req.Deadline) >= a.req.Timeout/2 && a.req.HasSuccessor() })
+	return server.CheckpointOften(ctx, conn, func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() })
 }

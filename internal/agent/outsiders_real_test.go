@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
@@ -19,130 +21,130 @@ import (
 )
 
 // demoted is the request for a demotion after which another node is promoted.
-func demoted(a realInstance) {
-	a.req.Notify.Available, a.req.Notify.Promote = []string{"a", "b"}, []string{"a"}
+func demoted(a agenttest.RealInstance) {
+	a.Req.Notify.Available, a.Req.Notify.Promote = []string{"a", "b"}, []string{"a"}
 }
 
 // A program that archive_command leaves behind keeps PostgreSQL's logger from ending.
 func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
-	a := realInstance{realAgent(t, "logging_collector = on\narchive_mode = on\narchive_command = 'setsid sleep 100 & sleep 100'\n")}
-	a.promoted(t)
-	a.sql(t, "create table t()")
-	a.sql(t, "select pg_switch_wal()")
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "logging_collector = on\narchive_mode = on\narchive_command = 'setsid sleep 100 & sleep 100'\n")}
+	a.Promoted(t)
+	a.SQL(t, "create table t()")
+	a.SQL(t, "select pg_switch_wal()")
 	require.Eventually(t, func() bool {
-		workers, err := a.db.Workers()
+		workers, err := a.DB.Workers()
 		return err == nil && len(workers) > 0 && len(workers[0].Programs) > 0
 	}, time.Minute, timing.PollInterval)
 	demoted(a)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second) // half of what the command takes
 	defer cancel()
-	code, err := a.demote(ctx) // which proves that the shutdown was clean
+	code, err := actionsOn(a.Parts).demote(ctx) // which proves that the shutdown was clean
 	require.NoError(t, err)
 	require.Equal(t, ocf.Success, code)
-	left, err := filepath.Glob(filepath.Join(a.conf.DataDir, "pg_wal/archive_status/*.ready"))
+	left, err := filepath.Glob(filepath.Join(a.Conf.DataDir, "pg_wal/archive_status/*.ready"))
 	require.NoError(t, err)
 	require.NotEmpty(t, left, "to be archived later")
 }
 
 func TestRealPromotionDoesNotWaitForTheArchive(t *testing.T) {
-	a := realInstance{realAgent(t, "restore_command = 'test -e hold && sleep 100; exit 1'\n")}
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "restore_command = 'test -e hold && sleep 100; exit 1'\n")}
 	foreseen := func() bool {
-		w, err := pg.New(a.conf.Instance()).Waits(t.Context())
+		w, err := pg.New(a.Conf.Instance()).Waits(t.Context())
 		return err == nil && w.SlowRestore == probe.Answered(true)
 	}
 	require.Eventually(t, func() bool { return !foreseen() }, time.Minute, timing.PollInterval)
-	require.NoError(t, os.WriteFile(filepath.Join(a.conf.DataDir, "hold"), nil, 0o644))
+	require.NoError(t, os.WriteFile(filepath.Join(a.Conf.DataDir, "hold"), nil, 0o644))
 	require.True(t, foreseen())
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second)
 	defer cancel()
-	conn, err := a.db.Connect(ctx)
+	conn, err := a.DB.Connect(ctx)
 	require.NoError(t, err)
 	p := &promotion.Attempt{Conn: conn, MayRestart: true}
 	defer p.Close()
-	require.NoError(t, a.carryOut(ctx, p))
-	a.sql(t, "create table t()")
-	require.Empty(t, a.sql(t, "show restore_command"))
+	require.NoError(t, actionsOn(a.Parts).carryOut(ctx, p))
+	a.SQL(t, "create table t()")
+	require.Empty(t, a.SQL(t, "show restore_command"))
 }
 
 // With pg_hba.conf closed nobody can ask; how much WAL there is, and that writes are accepted, is seen in the files.
 func TestRealPromotionWithoutSQL(t *testing.T) {
-	a := realInstance{realAgent(t, "")}
-	told, err := a.db.Standing(t.Context())
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	told, err := a.DB.Standing(t.Context())
 	require.NoError(t, err)
-	hba := filepath.Join(a.conf.DataDir, "pg_hba.conf")
+	hba := filepath.Join(a.Conf.DataDir, "pg_hba.conf")
 	open, err := os.ReadFile(hba)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(hba, []byte("local all all reject\n"), 0o600))
-	require.NoError(t, a.db.Reload(t.Context()))
+	require.NoError(t, a.DB.Reload(t.Context()))
 	var asked error
 	require.Eventually(t, func() bool {
-		_, asked = a.server.Status(t.Context())
+		_, asked = a.Server.Status(t.Context())
 		return pg.IsAuth(asked)
 	}, time.Minute, timing.PollInterval)
 
-	a.req.Request = recurringMonitor() // for a node's name
-	read, err := a.server.WalPosition(t.Context())
+	a.Req.Request = agenttest.RecurringMonitor() // for a node's name
+	read, err := a.Server.WalPosition(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, told.End, read.End)
-	status, err := a.promoter.StatusFromFiles(t.Context(), asked)
+	status, err := a.Promoter.StatusFromFiles(t.Context(), asked)
 	require.NoError(t, err)
 	require.True(t, status.InRecovery)
-	done, err := a.db.PromotedUnasked(t.Context(), 1)
+	done, err := a.DB.PromotedUnasked(t.Context(), 1)
 	require.NoError(t, err)
 	require.False(t, done)
-	require.NoError(t, a.carryOut(t.Context(), &promotion.Attempt{}))
+	require.NoError(t, actionsOn(a.Parts).carryOut(t.Context(), &promotion.Attempt{}))
 
 	require.NoError(t, os.WriteFile(hba, open, 0o600))
-	require.NoError(t, a.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err := a.server.Status(t.Context()); return err == nil }, time.Minute, timing.PollInterval)
-	a.sql(t, "create table t()")
-	status, err = a.promoter.StatusFromFiles(t.Context(), asked)
+	require.NoError(t, a.DB.Reload(t.Context()))
+	require.Eventually(t, func() bool { _, err := a.Server.Status(t.Context()); return err == nil }, time.Minute, timing.PollInterval)
+	a.SQL(t, "create table t()")
+	status, err = a.Promoter.StatusFromFiles(t.Context(), asked)
 	require.NoError(t, err)
 	require.False(t, status.InRecovery)
 }
 
 // A vote has stopped the startup process, which promotes, and nobody remembers it.
 func TestRealPromotionWithoutItsPromise(t *testing.T) {
-	a := realInstance{realAgent(t, "")}
-	halted, err := a.db.HaltReceiver(t.Context())
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	halted, err := a.DB.HaltReceiver(t.Context())
 	require.NoError(t, err)
 	require.True(t, halted)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	require.NoError(t, a.carryOut(ctx, &promotion.Attempt{}))
-	a.background.Wait()
-	a.sql(t, "create table t()")
+	require.NoError(t, actionsOn(a.Parts).carryOut(ctx, &promotion.Attempt{}))
+	a.Background.Wait()
+	a.SQL(t, "create table t()")
 }
 
 // A query that sees what replay is to remove is ended for a promotion: here one with an open transaction that holds a lock.
 func TestRealConflictsAreFound(t *testing.T) {
-	a := realInstance{realAgent(t, "")}
-	conn, err := a.db.Connect(t.Context())
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	conn, err := a.DB.Connect(t.Context())
 	require.NoError(t, err)
 	defer conn.Close()
 	found, err := conn.Conflicts(t.Context(), 0)
 	require.NoError(t, err)
 	require.Empty(t, found)
-	w, err := pg.New(a.conf.Instance()).Waits(t.Context())
+	w, err := pg.New(a.Conf.Instance()).Waits(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, pg.Waits{KeepsFrom: probe.Answered("")}, w)
 }
 
 // A promotion that has outlasted its action is not taken for a standby by a monitor that is kept out.
 func TestRealPromotionGoesOnWithoutSQL(t *testing.T) {
-	a := realInstance{realAgent(t, "restore_command = 'while test -e hold; do sleep 0.1; done; exit 1'\n")}
-	hold := filepath.Join(a.conf.DataDir, "hold")
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "restore_command = 'while test -e hold; do sleep 0.1; done; exit 1'\n")}
+	hold := filepath.Join(a.Conf.DataDir, "hold")
 	require.NoError(t, os.WriteFile(hold, nil, 0o644))
 	defer os.Remove(hold)
-	require.NoError(t, os.WriteFile(filepath.Join(a.conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
-	require.NoError(t, a.db.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err := a.server.Status(t.Context()); return pg.IsAuth(err) }, time.Minute, timing.PollInterval)
-	require.NoError(t, a.db.Promote(t.Context()))
-	a.req.Request = promotedMonitor()
-	a.remember(func(m *actionState) { m.PromotingSince, m.PromotingFrom = time.Now(), 1 })
+	require.NoError(t, os.WriteFile(filepath.Join(a.Conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
+	require.NoError(t, a.DB.Reload(t.Context()))
+	require.Eventually(t, func() bool { _, err := a.Server.Status(t.Context()); return pg.IsAuth(err) }, time.Minute, timing.PollInterval)
+	require.NoError(t, a.DB.Promote(t.Context()))
+	a.Req.Request = agenttest.PromotedMonitor()
+	a.Remember(func(m *assembly.ActionState) { m.PromotingSince, m.PromotingFrom = time.Now(), 1 })
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
-	code, err := a.monitor(ctx)
+	code, err := actionsOn(a.Parts).monitor(ctx)
 	require.NoError(t, err)
 	require.Equal(t, ocf.RunningPromoted, code)
 }

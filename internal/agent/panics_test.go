@@ -28,7 +28,7 @@ func instead(t *testing.T, name string, do actionFunc) {
 
 // outOfRange is an error in the agent itself.
 func (a *agent) outOfRange(context.Context) (ocf.ExitCode, error) {
-	return ocf.ExitCode(a.req.Action[len(a.req.Action)]), nil
+	return ocf.ExitCode(a.Req.Action[len(a.Req.Action)]), nil
 }
 
 // A panic is a failure (1), and not the runtime's 2, which bans the node.

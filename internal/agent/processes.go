@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/assembly"
+
 	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/server"
@@ -17,8 +19,8 @@ import (
 // any time, so the monitors do its work, too, only later.
 type process struct {
 	name    background.Name
-	lock    func(*agent) string // the file that it holds, so that the launcher starts no second one
-	timeout time.Duration       // zero for that of the action that starts it
+	lock    func(*assembly.Parts) string // the file that it holds, so that the launcher starts no second one
+	timeout time.Duration                // zero for that of the action that starts it
 
 	// A process has run, which is run like an action, or unbounded, which has no deadline and no journal entry.
 	run       actionFunc
@@ -29,13 +31,13 @@ type process struct {
 func processes() []process {
 	return []process{
 		{name: background.WatchPostmaster, unbounded: watchPostmaster}, // its lock is part of the claim to a dead postmaster, and taken there
-		{name: background.FollowNewPrimary, timeout: 2 * hold.Timeout, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.receiver.Follow(ctx) }},
+		{name: background.FollowNewPrimary, timeout: 2 * hold.Timeout, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Receiver.Follow(ctx) }},
 		{name: background.AwaitReplay, timeout: 2 * server.ReplayWatched, run: (*agent).awaitReplay},
-		{name: background.RestartPrimary, timeout: 2 * time.Minute, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.restarts.RestartPrimary(ctx) }},
-		{name: background.BackfillArchive, timeout: archive.LeftFor, lock: func(a *agent) string { return a.dir.Path(archive.Lock) }, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.archive.Backfill(ctx) }},
-		{name: background.FindCause, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.cause.Find(ctx) }},
+		{name: background.RestartPrimary, timeout: 2 * time.Minute, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Restarts.RestartPrimary(ctx) }},
+		{name: background.BackfillArchive, timeout: archive.LeftFor, lock: func(a *assembly.Parts) string { return a.Dir.Path(archive.Lock) }, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Archive.Backfill(ctx) }},
+		{name: background.FindCause, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Cause.Find(ctx) }},
 		{name: background.StoreJournal, unbounded: storeJournal},
-		{name: background.RepairStandby, lock: func(a *agent) string { return past.RepairLock(a.runDir, a.req.Instance) }}, // run by package operator
+		{name: background.RepairStandby, lock: func(a *assembly.Parts) string { return past.RepairLock(a.RunDir, a.Req.Instance) }}, // run by package operator
 	}
 }
 
@@ -50,7 +52,7 @@ func backgroundProcess(name background.Name) (process, bool) {
 }
 
 // limitsOf returns how the launcher is to start a process.
-func (a *agent) limitsOf(name background.Name) background.Limits {
+func limitsOf(a *assembly.Parts, name background.Name) background.Limits {
 	p, _ := backgroundProcess(name)
 	l := background.Limits{Timeout: p.timeout}
 	if p.lock != nil {
@@ -60,5 +62,5 @@ func (a *agent) limitsOf(name background.Name) background.Limits {
 }
 
 func watchPostmaster(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger) ocf.ExitCode {
-	return newAgent(ctx, sys, p, req, log, nil).crashes.Watch(ctx)
+	return newAgent(ctx, sys, p, req, log, nil).Crashes.Watch(ctx)
 }

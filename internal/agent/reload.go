@@ -9,15 +9,15 @@ import (
 
 // reload makes PostgreSQL read its configuration files again.
 func (a *agent) reload(ctx context.Context) (ocf.ExitCode, error) {
-	processes, err := a.db.Processes()
+	processes, err := a.DB.Processes()
 	if err != nil {
-		return reason.Refuse(reason.Ask.Because(err, a.conf.DataDir))
+		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
 	}
 	if processes.Postmaster == 0 {
-		return reason.Refuse(reason.NotRunning.With(a.conf.DataDir, "reload"))
+		return reason.Refuse(reason.NotRunning.With(a.Conf.DataDir, "reload"))
 	}
-	if err := a.db.Reload(ctx); err != nil {
-		return reason.Refuse(reason.Reload.Because(err, a.conf.DataDir))
+	if err := a.DB.Reload(ctx); err != nil {
+		return reason.Refuse(reason.Reload.Because(err, a.Conf.DataDir))
 	}
 	return ocf.Success, nil
 }

@@ -24,85 +24,85 @@ import (
 func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("start-begin")
 	a.recallConstraints(ctx)
-	a.crashes.LetStart(ctx)
-	if err := a.storage.RefuseHung(); err != nil {
+	a.Crashes.LetStart(ctx)
+	if err := a.Storage.RefuseHung(); err != nil {
 		return reason.Refuse(err)
 	}
-	config.WarnOf(a.log, a.conf.Ignored)
-	if err := a.validator.CheckAll(ctx); err != nil {
+	config.WarnOf(a.Log, a.Conf.Ignored)
+	if err := a.Validator.CheckAll(ctx); err != nil {
 		return reason.Refuse(err)
 	}
-	processes, _, err := a.server.FindProcesses(ctx)
+	processes, _, err := a.Server.FindProcesses(ctx)
 	if err != nil {
-		return reason.Refuse(reason.Ask.Because(err, a.conf.DataDir))
+		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
 	}
 	if processes.Postmaster != 0 {
 		return a.startRunning(ctx)
 	}
-	if err := a.server.EndOrphans(ctx); err != nil {
+	if err := a.Server.EndOrphans(ctx); err != nil {
 		return reason.Refuse(err)
 	}
-	control, err := a.db.Control(ctx)
+	control, err := a.DB.Control(ctx)
 	if err != nil {
-		return reason.Refuse(a.req.SoftenIfLate(reason.Control.Because(err, a.conf.DataDir)))
+		return reason.Refuse(a.Req.SoftenIfLate(reason.Control.Because(err, a.Conf.DataDir)))
 	}
-	wasPrimary := a.server.WasPrimary(control.State)
-	a.records.StoreSeen(ctx, func(s election.Stored) election.Stored { return s.Of(control.SystemIdentifier) })
-	a.receiver.Drop()
-	if err := a.divergence.RefuseLeft(ctx); err != nil {
+	wasPrimary := a.Server.WasPrimary(control.State)
+	a.Records.StoreSeen(ctx, func(s election.Stored) election.Stored { return s.Of(control.SystemIdentifier) })
+	a.Receiver.Drop()
+	if err := a.Divergence.RefuseLeft(ctx); err != nil {
 		return reason.Refuse(err)
 	}
-	if err := a.divergence.RefuseOldPrimary(ctx, control); err != nil {
+	if err := a.Divergence.RefuseOldPrimary(ctx, control); err != nil {
 		return reason.Refuse(err)
 	}
-	a.ballots.ClearOfflineLSN(ctx)
-	handover := a.crashes.HandsOver(ctx, control)
-	replaying, err := a.server.StartAfterCrash(ctx, handover)
+	a.Ballots.ClearOfflineLSN(ctx)
+	handover := a.Crashes.HandsOver(ctx, control)
+	replaying, err := a.Server.StartAfterCrash(ctx, handover)
 	if err != nil {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("start-up")
-	a.forget()
+	a.Forget()
 	if replaying {
 		a.leaveReplaying(ctx, wasPrimary)
 		return ocf.Success, nil
 	}
-	if err := a.divergence.RefuseDiverged(ctx); err != nil {
+	if err := a.Divergence.RefuseDiverged(ctx); err != nil {
 		return reason.Refuse(err)
 	}
-	if handover && a.conf.AfterCrash == metadata.AfterCrashFailover {
-		a.standby.NoteNotStreaming()
-		a.voter.YieldAfterCrash(ctx)
+	if handover && a.Conf.AfterCrash == metadata.AfterCrashFailover {
+		a.Standby.NoteNotStreaming()
+		a.Voter.YieldAfterCrash(ctx)
 		return ocf.Success, nil
 	}
-	a.scores.RetryPromotion(ctx)
-	a.voter.NominateAfterStart(ctx, wasPrimary)
+	a.Scores.RetryPromotion(ctx)
+	a.Voter.NominateAfterStart(ctx, wasPrimary)
 	return ocf.Success, nil
 }
 
 // startRunning is start on an instance that is up: success when it is a standby, and is
 // to stay one.
 func (a *agent) startRunning(ctx context.Context) (ocf.ExitCode, error) {
-	status, err := a.server.StatusOrRole(ctx)
+	status, err := a.Server.StatusOrRole(ctx)
 	switch {
 	case err != nil:
-		return reason.Refuse(reason.Ask.Because(err, a.conf.DataDir))
+		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
 	case !status.InRecovery:
-		return reason.Refuse(reason.StartPrimary.With(a.conf.DataDir))
+		return reason.Refuse(reason.StartPrimary.With(a.Conf.DataDir))
 	}
-	promoting, err := a.server.IsPromoting(ctx)
+	promoting, err := a.Server.IsPromoting(ctx)
 	switch {
 	case err != nil:
-		return reason.Refuse(reason.Ask.Because(err, a.conf.DataDir))
+		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
 	case promoting:
-		return reason.Refuse(reason.StartPromoting.With(a.conf.DataDir))
+		return reason.Refuse(reason.StartPromoting.With(a.Conf.DataDir))
 	}
-	status, err = a.server.StatusOrRole(ctx)
+	status, err = a.Server.StatusOrRole(ctx)
 	if err != nil || !status.InRecovery { // the order has been carried out meanwhile
-		return reason.Refuse(reason.StartPrimary.With(a.conf.DataDir))
+		return reason.Refuse(reason.StartPrimary.With(a.Conf.DataDir))
 	}
 	if !status.Streams() {
-		if err := a.divergence.RefuseDiverged(ctx); err != nil {
+		if err := a.Divergence.RefuseDiverged(ctx); err != nil {
 			return reason.Refuse(err)
 		}
 	}
@@ -111,24 +111,24 @@ func (a *agent) startRunning(ctx context.Context) (ocf.ExitCode, error) {
 
 // leaveReplaying ends a start whose server goes on replaying. What it was before is remembered for the monitors.
 func (a *agent) leaveReplaying(ctx context.Context, wasPrimary bool) {
-	a.server.NoteReplaying()
-	a.voter.NoteWasPrimary(wasPrimary)
-	a.standby.NoteNotStreaming() // the first monitor after the replay looks for a primary
+	a.Server.NoteReplaying()
+	a.Voter.NoteWasPrimary(wasPrimary)
+	a.Standby.NoteNotStreaming() // the first monitor after the replay looks for a primary
 	a.watchReplay(ctx)
-	scores, err := a.scores.Read(ctx, []string{a.req.Node()})
+	scores, err := a.Scores.Read(ctx, []string{a.Req.Node()})
 	switch {
-	case err != nil, score.AnyPositive(scores), slices.Contains(a.req.Notify.Promote, a.req.Node()):
-		a.voter.WithdrawCandidacy(ctx)
-	case len(a.req.Notify.Promote) == 0:
-		a.voter.NominateAfterStart(ctx, wasPrimary)
+	case err != nil, score.AnyPositive(scores), slices.Contains(a.Req.Notify.Promote, a.Req.Node()):
+		a.Voter.WithdrawCandidacy(ctx)
+	case len(a.Req.Notify.Promote) == 0:
+		a.Voter.NominateAfterStart(ctx, wasPrimary)
 	}
 }
 
 // watchReplay leaves a process that waits for the end of the replay. A monitor may come much later, and
 // the cluster may have no primary until this node can be promoted.
 func (a *agent) watchReplay(ctx context.Context) {
-	if err := a.launcher.Start(ctx, background.AwaitReplay); err != nil {
-		a.log.Infof("the end of the replay is seen by the next monitor only: %v", err)
+	if err := a.Launcher.Start(ctx, background.AwaitReplay); err != nil {
+		a.Log.Infof("the end of the replay is seen by the next monitor only: %v", err)
 	}
 }
 
@@ -137,8 +137,8 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithTimeout(ctx, server.ReplayWatched)
 	defer cancel()
 	err := timing.Poll(ctx, server.ConnectSoon, func() (bool, error) {
-		_, err := a.server.Status(ctx)
-		if err != nil && !a.server.PostmasterRuns() {
+		_, err := a.Server.Status(ctx)
+		if err != nil && !a.Server.PostmasterRuns() {
 			return false, err
 		}
 		return !pg.IsStartingUp(err), nil
@@ -148,12 +148,12 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	ctx, cancelLast := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
 	defer cancelLast()
-	result, err := a.voter.Nominate(ctx, vote.Occasion{Patient: true})
+	result, err := a.Voter.Nominate(ctx, vote.Occasion{Patient: true})
 	if err != nil {
-		a.log.Infof("the replay has ended, and a monitor finds out who is to be promoted: %v", err)
+		a.Log.Infof("the replay has ended, and a monitor finds out who is to be promoted: %v", err)
 	}
 	if result.Waiting.Text != "" {
-		a.log.Infof("the replay has ended; %s", result.Waiting.Text)
+		a.Log.Infof("the replay has ended; %s", result.Waiting.Text)
 	}
 	return ocf.Success, nil
 }
@@ -161,22 +161,22 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 // recallConstraints is for the first start after a boot. The node has then forgotten that it stepped back or was kept down, and
 // would leave the constraint in place.
 func (a *agent) recallConstraints(ctx context.Context) {
-	if !a.memory.IsNew() || a.req.Node() == "" {
+	if !a.Memory.IsNew() || a.Req.Node() == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	cib, err := a.crm.CIB(ctx)
+	cib, err := a.CRM.CIB(ctx)
 	if err != nil {
 		return // the constraint ends by itself
 	}
-	resource, _ := cib.Resource(a.req.Instance)
+	resource, _ := cib.Resource(a.Req.Instance)
 	for _, l := range cib.Locations {
 		switch l.ID {
-		case crm.StepBackID(resource.Clone, a.req.Node()):
-			a.voter.RecallBan(resource.Clone)
-		case crm.CrashedID(resource.Clone, a.req.Node()):
-			a.crashes.RecallKeptDown(resource.Clone)
+		case crm.StepBackID(resource.Clone, a.Req.Node()):
+			a.Voter.RecallBan(resource.Clone)
+		case crm.CrashedID(resource.Clone, a.Req.Node()):
+			a.Crashes.RecallKeptDown(resource.Clone)
 		}
 	}
 }

@@ -1,27 +1,14 @@
 package agent
 
 import (
-	"context"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/wal"
 )
-
-// nextAction gives the agent on b its next action, with lists of Pacemaker's.
-func nextAction(a *agent, action string, lists ...string) {
-	env := []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}
-	for _, list := range append(lists, "active_uname=c a b") {
-		env = append(env, "OCF_RESKEY_CRM_meta_notify_"+list)
-	}
-	a.req.Request = ocf.ParseRequest([]string{action}, env, time.Now())
-}
 
 // The lists are those of Pacemaker 2.1.5 when it fences the primary a and the standby c, and promotes b.
 func TestAPromotionLearnsOfStopsFromItsNotification(t *testing.T) {
@@ -41,19 +28,19 @@ func TestAPromotionLearnsOfStopsFromItsNotification(t *testing.T) {
 		"no note":                       {nil, moved, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a, _ := agentWithoutServer(t)
+			a, _ := agenttest.WithoutServer(t)
 			for _, more := range c.notified {
-				nextAction(a, "notify", append(append(more, roles...), "type=pre", "operation=promote")...)
-				require.False(t, idle(a.req.Request))
-				_, err := a.notify(t.Context())
+				agenttest.NextAction(a, "notify", append(append(more, roles...), "type=pre", "operation=promote")...)
+				require.False(t, idle(a.Req.Request))
+				_, err := actionsOn(a.Parts).notify(t.Context())
 				require.NoError(t, err)
 			}
-			nextAction(a, "promote", append(roles, "stop_uname=c")...)
-			_, err := a.promote(t.Context())
+			agenttest.NextAction(a, "promote", append(roles, "stop_uname=c")...)
+			_, err := actionsOn(a.Parts).promote(t.Context())
 			require.Error(t, err, "there is no PostgreSQL")
-			assert.Equal(t, c.want, a.req.Transition())
-			assert.Equal(t, c.doubt, a.voter.StopsInDoubt)
-			assert.NoFileExists(t, a.voter.StopsFile().Path)
+			assert.Equal(t, c.want, a.Req.Transition())
+			assert.Equal(t, c.doubt, a.Voter.StopsInDoubt)
+			assert.NoFileExists(t, a.Voter.StopsFile().Path)
 		})
 	}
 }
@@ -61,22 +48,11 @@ func TestAPromotionLearnsOfStopsFromItsNotification(t *testing.T) {
 // The primary b has crashed while c is fenced. A start would have the clients wait for its replay.
 func TestADemotionLearnsOfItsOwnStopFromItsNotification(t *testing.T) {
 	roles := []string{"promoted_uname=b", "unpromoted_uname=c a", "demote_uname=b", "promote_uname=a"}
-	a, _ := agentWithoutServer(t)
-	nextAction(a, "notify", append(roles, "stop_uname=c b", "type=pre", "operation=demote")...)
-	_, err := a.notify(t.Context())
+	a, _ := agenttest.WithoutServer(t)
+	agenttest.NextAction(a, "notify", append(roles, "stop_uname=c b", "type=pre", "operation=demote")...)
+	_, err := actionsOn(a.Parts).notify(t.Context())
 	require.NoError(t, err)
-	nextAction(a, "demote", append(roles, "stop_uname=c")...)
-	_, err = a.demote(t.Context())
+	agenttest.NextAction(a, "demote", append(roles, "stop_uname=c")...)
+	_, err = actionsOn(a.Parts).demote(t.Context())
 	assert.NoError(t, err, "a start would fail: there are no data")
-}
-
-func TestAShutdownCheckpointIsNoProofIfThePrimaryMayBeFenced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		a, cluster := newTestAgent(map[string]string{})
-		a.db.(*fakeInstance).endsWithShutdown = func(context.Context, wal.Position) (bool, error) { return true, nil }
-		a.voter.StopsInDoubt = true
-		require.ErrorContains(t, decide(a, switchover), "may have been fenced")
-		cluster.private["a shutdown_lsn-pgsqld"] = "2#500"
-		assert.NoError(t, decide(a, switchover), "its own word is one")
-	})
 }

@@ -10,12 +10,12 @@ import (
 // validate checks the configuration, for validate-all. It runs in the way of no other
 // action but start.
 func (a *agent) validate(ctx context.Context) (ocf.ExitCode, error) {
-	if len(a.conf.Ignored) > 0 && len(a.conf.Problems) == 0 {
-		return reason.Refuse(a.conf.Ignored[0])
+	if len(a.Conf.Ignored) > 0 && len(a.Conf.Problems) == 0 {
+		return reason.Refuse(a.Conf.Ignored[0])
 	}
-	err := a.validator.CheckAll(ctx)
+	err := a.Validator.CheckAll(ctx)
 	if err == nil {
-		err = a.req.SoftenIfLate(a.validator.CheckControl(ctx))
+		err = a.Req.SoftenIfLate(a.Validator.CheckControl(ctx))
 	}
 	if err != nil {
 		return reason.Refuse(err)

@@ -14,34 +14,34 @@ import (
 // monitorAtActualAddress is a monitor's result for an instance that does not listen where pghost and pgport say,
 // and was asked where it does.
 func (a *agent) monitorAtActualAddress(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
-	why := reason.Elsewhere.With(config.Where(status.Detour.Host, status.Detour.Port), a.conf.Where())
-	why.Help = a.judge.AddressAdvice(*status.Detour)
-	a.status.SetWarning(ocf.Explain(why))
+	why := reason.Elsewhere.With(config.Where(status.Detour.Host, status.Detour.Port), a.Conf.Where())
+	why.Help = a.Judge.AddressAdvice(*status.Detour)
+	a.Status.SetWarning(ocf.Explain(why))
 	code, err := a.report(ctx, status)
 	if err != nil {
 		return code, err
 	}
-	a.status.ShowText(ctx, "")
-	return a.status.Degrade(code, why)
+	a.Status.ShowText(ctx, "")
+	return a.Status.Degrade(code, why)
 }
 
 // monitorRefused is a recurring monitor's result for an instance that keeps the agent out, and whose role is known
 // from elsewhere. It goes on to be one that others can succeed, and that can succeed others.
 func (a *agent) monitorRefused(ctx context.Context, s judge.Observation, code ocf.ExitCode) (ocf.ExitCode, error) {
 	if code == ocf.Success {
-		if err := a.receiver.RefuseHalted(ctx); err != nil {
+		if err := a.Receiver.RefuseHalted(ctx); err != nil {
 			return reason.Refuse(err)
 		}
 	}
-	why := a.judge.RefusalReason(s)
-	a.status.SetWarning(ocf.Explain(why))
+	why := a.Judge.RefusalReason(s)
+	a.Status.SetWarning(ocf.Explain(why))
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	if code == ocf.RunningPromoted {
-		a.scores.KeepOwn(wait)
+		a.Scores.KeepOwn(wait)
 	} else {
-		a.standby.MonitorRefused(wait)
+		a.Standby.MonitorRefused(wait)
 	}
-	a.status.ShowText(ctx, "")
-	return a.status.Degrade(code, why)
+	a.Status.ShowText(ctx, "")
+	return a.Status.Degrade(code, why)
 }

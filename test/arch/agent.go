@@ -5,7 +5,10 @@ import (
 	"slices"
 )
 
-const agentRoot = "internal/agent"
+const (
+	agentRoot = "internal/agent"
+	agentTest = agentRoot + "/agenttest"
+)
 
 // agentFloors are the packages of the agent, from the bottom up. Each imports only from the floors below its own.
 var agentFloors = [][]string{
@@ -22,7 +25,8 @@ var agentFloors = [][]string{
 	{"vote/hold", "primary"},
 	{"vote"},
 	{"standby"},
-	{"."},
+	{"assembly"},
+	{".", "agenttest"}, // agenttest is for tests only: no package stands above it
 }
 
 // belowAgent are the other packages of ours that the agent's may import.
@@ -48,7 +52,7 @@ func mayImportInAgent(from string) (allowed []string, known bool) {
 // neverInAgent returns what a package must do without, so that it reaches the machine through package system alone. The
 // simulator would not see anything else.
 func neverInAgent(from string) []string {
-	if !within(from, agentRoot) || from == agentRoot+"/system" {
+	if !within(from, agentRoot) || from == agentRoot+"/system" || from == agentTest {
 		return nil
 	}
 	return []string{"os", "net", "syscall", "golang.org/x/sys"}

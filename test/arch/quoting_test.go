@@ -15,9 +15,13 @@ import (
 )
 
 func TestPrintedCommandsQuoteTheirValues(t *testing.T) {
-	names, err := filepath.Glob("../../internal/*/*.go")
-	require.NoError(t, err)
-	require.NotEmpty(t, names)
+	var names []string
+	for _, files := range []string{"*/*.go", "*/*/*.go", "*/*/*/*.go"} {
+		found, err := filepath.Glob("../../internal/" + files)
+		require.NoError(t, err)
+		require.NotEmpty(t, found)
+		names = append(names, found...)
+	}
 	names = append(names, "../../metadata/parameters.go", "../../metadata/actions.go")
 	places, all, own := token.NewFileSet(), map[string]bool{}, map[string]map[string]bool{}
 	var files []*ast.File

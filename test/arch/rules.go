@@ -88,11 +88,11 @@ var forAll = []string{"internal/probe", "internal/secret", "internal/shell"}
 // onlyIn names the imports that have one home among the packages of the agent, or none (their home is the tests).
 // An import is meant with everything below it.
 var onlyIn = map[string][]string{
-	"os/exec":                         {"internal/command"},
+	"os/exec":                         {"internal/command", agentTest},
 	"regexp":                          {"internal/pattern", "internal/crm", "metadata"}, // read the output of programs, never our own words
 	"github.com/jackc/pgx":            {"internal/pg", "internal/pg/conninfo", "internal/pool", "internal/libpq"},
 	"github.com/beevik/etree":         {"internal/crm"},
-	"github.com/stretchr/testify":     nil,
+	"github.com/stretchr/testify":     {agentTest},
 	"github.com/rogpeppe/go-internal": nil,
 	"pgregory.net/rapid":              nil,
 }

@@ -10,7 +10,7 @@ import (
 type Request struct {
 	ocf.Request
 	names     nodeNamer
-	KnownNode string // cached by nodeName
+	knownNode string // cached by nodeName
 }
 
 // nodeNamer asks the cluster for the local node's name.
@@ -19,5 +19,5 @@ type nodeNamer interface {
 }
 
 func New(r ocf.Request, names nodeNamer) *Request {
-	return &Request{Request: r, names: names, KnownNode: r.Node()}
+	return &Request{Request: r, names: names, knownNode: r.Node()}
 }

@@ -22,19 +22,19 @@ func (rq *Request) Attribute(name string) string { return name + "-" + rq.Instan
 // NodeName is this node's name in the cluster: from Pacemaker, or asked for where a
 // person runs the action.
 func (rq *Request) NodeName(ctx context.Context) (string, error) {
-	if rq.KnownNode != "" {
-		return rq.KnownNode, nil
+	if rq.knownNode != "" {
+		return rq.knownNode, nil
 	}
 	name, err := rq.names.NodeName(ctx)
 	if err != nil {
 		return "", reason.Tools.Because(err)
 	}
-	rq.KnownNode = name
+	rq.knownNode = name
 	return name, nil
 }
 
 // KnownName returns what nodeName has found before.
-func (rq *Request) KnownName() string { return rq.KnownNode }
+func (rq *Request) KnownName() string { return rq.knownNode }
 
 // MissInterval is how long after one monitor that PostgreSQL does not answer the next one has
 // waited for it: Pacemaker begins an interval when the monitor before has ended.

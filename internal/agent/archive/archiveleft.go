@@ -28,11 +28,11 @@ import (
 // files are found, and taken for archived.
 
 const (
-	// ArchiveEvery is the pause between two looks of the primary's monitors at the archive.
-	ArchiveEvery = time.Minute
+	// archiveEvery is the pause between two looks of the primary's monitors at the archive.
+	archiveEvery = time.Minute
 
-	// ArchivePause is how long an archive that takes nothing is left to PostgreSQL alone, before it is tried with other files.
-	ArchivePause = 10 * time.Minute
+	// archivePause is how long an archive that takes nothing is left to PostgreSQL alone, before it is tried with other files.
+	archivePause = 10 * time.Minute
 
 	// promotionWatched is how long the process waits for the end of the promotion. After that the monitors start another.
 	promotionWatched = 5 * time.Minute
@@ -58,7 +58,7 @@ func (ar *Keeper) BackfillLater(ctx context.Context) {
 // Monitor is for a primary's monitors. They tell how far the archive reaches, or see to it that it gets there.
 func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
 	m := ar.state.Get()
-	if !ar.req.Recurring() || system.Within(ar.host, m.ArchiveSeen, ArchiveEvery) {
+	if !ar.req.Recurring() || system.Within(ar.host, m.ArchiveSeen, archiveEvery) {
 		return
 	}
 	ar.state.Update(func(m *State) { m.ArchiveSeen = ar.host.Now() })
@@ -72,23 +72,23 @@ func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
 		return
 	}
 	ar.closeGap(ctx, files)
-	last, left := Reach(files, t)
+	last, left := reach(files, t)
 	switch {
-	case !Archives(files, t):
-	case m.MayMissInArchive(ar.host, ar.server.PromotedAt(), t, left):
+	case !archives(files, t):
+	case m.mayMissInArchive(ar.host, ar.server.PromotedAt(), t, left):
 		ar.BackfillLater(ctx)
 	case len(left) == 0 && last != "":
-		ar.PublishArchived(ctx, last)
+		ar.publishArchived(ctx, last)
 	}
 }
 
-// MayMissInArchive says whether a primary on timeline t has to look after what was written before it.
-func (s State) MayMissInArchive(clock system.Clock, promoted time.Time, t wal.Timeline, left []string) bool {
-	return system.Within(clock, promoted, LeftFor) && s.ArchiveOf != t || len(left) > 0 && !system.Within(clock, s.ArchiveFailed, ArchivePause)
+// mayMissInArchive says whether a primary on timeline t has to look after what was written before it.
+func (s State) mayMissInArchive(clock system.Clock, promoted time.Time, t wal.Timeline, left []string) bool {
+	return system.Within(clock, promoted, LeftFor) && s.ArchiveOf != t || len(left) > 0 && !system.Within(clock, s.ArchiveFailed, archivePause)
 }
 
-// Gap says what lies between the last file that the archive has and the first later one that is here.
-func Gap(last string, files []pg.LogFile, segmentBytes uint64) (from, to string) {
+// gap says what lies between the last file that the archive has and the first later one that is here.
+func gap(last string, files []pg.LogFile, segmentBytes uint64) (from, to string) {
 	from = wal.NextSegment(last, segmentBytes)
 	for _, f := range files {
 		if _, err := wal.TimelineOfSegment(f.Name); err == nil && from != "" && f.Name[8:] >= last[8:] {
@@ -148,8 +148,8 @@ func (ar *Keeper) closeGap(ctx context.Context, files []pg.LogFile) {
 	}
 }
 
-// PublishArchived lets every node know the last file up to which the archive has all.
-func (ar *Keeper) PublishArchived(ctx context.Context, last string) {
+// publishArchived lets every node know the last file up to which the archive has all.
+func (ar *Keeper) publishArchived(ctx context.Context, last string) {
 	m, scores := ar.state.Get(), ar.scores.Last()
 	told := strings.Join(slices.Concat([]string{last}, scores.Nodes, scores.Ready), " ") // who was away has forgotten it
 	if m.ArchiveTold == told && system.Within(ar.host, m.ArchiveToldAt, timing.RepublishInterval) {
@@ -165,8 +165,8 @@ func (ar *Keeper) PublishArchived(ctx context.Context, last string) {
 	ar.state.Update(func(m *State) { m.ArchiveTold, m.ArchiveToldAt = told, ar.host.Now() })
 }
 
-// Archives says whether a primary on timeline t archives: then its own files have marks.
-func Archives(files []pg.LogFile, t wal.Timeline) bool {
+// archives says whether a primary on timeline t archives: then its own files have marks.
+func archives(files []pg.LogFile, t wal.Timeline) bool {
 	return slices.ContainsFunc(files, func(f pg.LogFile) bool { return f.Timeline() == t })
 }
 
@@ -177,7 +177,7 @@ func (ar *Keeper) PublishAtShutdown(ctx context.Context, self string, t wal.Time
 		return
 	}
 	files, err := ar.db.LogFiles(h)
-	if last, _ := Reach(files, t); err == nil && last != "" && Archives(files, t) {
+	if last, _ := reach(files, t); err == nil && last != "" && archives(files, t) {
 		err = ar.crm.SetPrivate(ctx, self, ar.req.Attribute(attrArchived), last)
 	}
 	if err != nil {
@@ -185,8 +185,8 @@ func (ar *Keeper) PublishAtShutdown(ctx context.Context, self string, t wal.Time
 	}
 }
 
-// Furthest is the last of what was told that is on a history.
-func Furthest(told map[string]string, h wal.History) (last string) {
+// furthest is the last of what was told that is on a history.
+func furthest(told map[string]string, h wal.History) (last string) {
 	for _, name := range told {
 		if h.IsAncestor(pg.LogFile{Name: name}.Timeline()) {
 			last = max(last, name)
@@ -195,9 +195,9 @@ func Furthest(told map[string]string, h wal.History) (last string) {
 	return last
 }
 
-// Reach is the last file up to which the archive has all that a primary on timeline t has, empty if it is not known, and what
+// reach is the last file up to which the archive has all that a primary on timeline t has, empty if it is not known, and what
 // it may lack of the timelines before.
-func Reach(files []pg.LogFile, t wal.Timeline) (last string, left []string) {
+func reach(files []pg.LogFile, t wal.Timeline) (last string, left []string) {
 	complete := true
 	for _, f := range files {
 		complete = complete && f.Mark == pg.ArchiveDone
@@ -283,7 +283,7 @@ func (l *archiveBackfill) awaitPromotion(ctx context.Context, told map[string]st
 	}
 	h.Ancestors = append(slices.Clone(h.Ancestors), wal.Ancestor{Timeline: t, End: math.MaxUint64})
 	h.Timeline = t + 1
-	if err := l.doubt(h, Furthest(told, h)); err != nil {
+	if err := l.doubt(h, furthest(told, h)); err != nil {
 		return status, err
 	}
 	err = timing.Poll(ctx, archiveLook, func() (bool, error) {
@@ -299,7 +299,7 @@ func (l *archiveBackfill) review(ctx context.Context, t wal.Timeline, told map[s
 	if err != nil {
 		return err
 	}
-	last := Furthest(told, h)
+	last := furthest(told, h)
 	if err := l.doubt(h, last); err != nil {
 		return err
 	}
@@ -308,7 +308,7 @@ func (l *archiveBackfill) review(ctx context.Context, t wal.Timeline, told map[s
 		l.ar.log.Infof("it is not known what the last primary had archived: all WAL of its timeline that is here is archived again")
 	} else if files, err := l.ar.db.LogFiles(h); err == nil {
 		control, _ := l.ar.db.Control(ctx) // without it there is none to be seen
-		if from, to := Gap(last, files, control.Segment); from != "" {
+		if from, to := gap(last, files, control.Segment); from != "" {
 			l.ar.publishGap(ctx, from, to)
 		}
 	}
@@ -355,7 +355,7 @@ func (l *archiveBackfill) settle(ctx context.Context, t wal.Timeline) error {
 	if err != nil {
 		return err
 	}
-	_, names := Reach(files, t)
+	_, names := reach(files, t)
 	if len(names) == 0 {
 		return nil
 	}

@@ -31,8 +31,8 @@ const (
 	causeFor = 15 * time.Minute
 )
 
-// RoleCause is why a node's role was taken away.
-type RoleCause struct {
+// roleCause is why a node's role was taken away.
+type roleCause struct {
 	From    string         `json:"from,omitempty"` // the node
 	Asked   time.Time      `json:"asked,omitzero"`
 	Cause   election.Cause `json:"cause,omitempty"`
@@ -55,14 +55,14 @@ func needsCause(n ocf.Notification, self string) bool {
 	return len(n.Demote) > 0 && (slices.Contains(n.Promote, self) || len(n.Promote) == 0 && !slices.Contains(n.Demote, self))
 }
 
-// Causes is the file with the cause.
-func (ca *Finder) Causes() state.File { return ca.dir.File("-cause.json") }
+// causes is the file with the cause.
+func (ca *Finder) causes() state.File { return ca.dir.File("-cause.json") }
 
-// FoundCause is what that process has left, empty if it has found nothing.
-func (ca *Finder) FoundCause() RoleCause {
-	var found RoleCause
-	if ca.Causes().Read(&found) != nil {
-		return RoleCause{}
+// foundCause is what that process has left, empty if it has found nothing.
+func (ca *Finder) foundCause() roleCause {
+	var found roleCause
+	if ca.causes().Read(&found) != nil {
+		return roleCause{}
 	}
 	return found
 }
@@ -76,7 +76,7 @@ func (ca *Finder) Find(ctx context.Context) (ocf.ExitCode, error) {
 	_ = parallel.Beside(
 		func() {
 			if needsCause(n, ca.req.Node()) {
-				unwritten = ca.Causes().Replace(ca.CauseOf(ctx, ca.req.Transition()))
+				unwritten = ca.causes().Replace(ca.causeOf(ctx, ca.req.Transition()))
 			}
 		},
 		func() error {
@@ -91,9 +91,9 @@ func (ca *Finder) Find(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, unwritten
 }
 
-func (ca *Finder) CauseOf(ctx context.Context, t election.Transition) RoleCause {
+func (ca *Finder) causeOf(ctx context.Context, t election.Transition) roleCause {
 	reign := past.Reign{From: t.OldPrimary, To: t.Candidate}
-	found := RoleCause{From: t.OldPrimary, Asked: ca.host.Now()}
+	found := roleCause{From: t.OldPrimary, Asked: ca.host.Now()}
 	if t.Kind == election.Switchover {
 		if cib, err := ca.crm.CIB(ctx); err == nil {
 			found.Cause, found.Subject = reign.Moved(cib, ca.req.Instance)
@@ -132,7 +132,7 @@ func (ca *Finder) reignBegan(ctx context.Context) time.Time {
 // OldPrimary is whom a promotion follows. Where fencing failed at first, Pacemaker begins anew once it
 // has succeeded, and knows of no old primary any more. So it does after a switchover's demotion has failed.
 func (ca *Finder) OldPrimary(t election.Transition, record *election.Record) string {
-	found := ca.FoundCause()
+	found := ca.foundCause()
 	recent := system.Within(ca.host, found.Asked, causeFor) && found.Asked.After(past.ReignBegan(record))
 	resumed := slices.Contains([]election.Cause{election.CauseFenced, election.CauseMoved, election.CauseSwitched}, found.Cause)
 	if t.OldPrimary == "" && record != nil && found.From == record.Node && resumed && recent {
@@ -147,13 +147,13 @@ func (ca *Finder) AddTo(r *election.Record, promoted time.Time) {
 		return
 	}
 	from := r.Past[0].From
-	found := ca.FoundCause()
+	found := ca.foundCause()
 	before := past.ReignBegan(&election.Record{Past: r.Past[1:]})
 	switch age := promoted.Sub(found.Asked); {
 	case from == "":
-		found = RoleCause{Cause: election.CauseNoPrimary}
+		found = roleCause{Cause: election.CauseNoPrimary}
 	case found.From != from || age < 0 || age > causeFor || found.Asked.Before(before): // it was another promotion's
-		found = RoleCause{}
+		found = roleCause{}
 	}
 	r.Explain(found.Cause, found.Subject, promoted.Unix())
 }

@@ -185,7 +185,7 @@ func (c *Config) trusted(data system.DataOwner) command.User {
 // up as a standby in another's place: a wrong parameter stops an instance at most.
 func (c *Config) actAs(ctx context.Context, users system.Users, owner command.User) command.User {
 	if owner.UID == 0 && users.IsRoot() {
-		owner.UID, owner.GID = Nobody, Nobody
+		owner.UID, owner.GID = nobody, nobody
 	}
 	if known, found := users.LookupUID(ctx, owner.UID); found {
 		return known
@@ -194,8 +194,8 @@ func (c *Config) actAs(ctx context.Context, users system.Users, owner command.Us
 	return owner
 }
 
-// Nobody is the kernel's number for a user without any rights (overflowuid).
-const Nobody = 65534
+// nobody is the kernel's number for a user without any rights (overflowuid).
+const nobody = 65534
 
 func (c *Config) Instance() pg.Config {
 	return pg.Config{

@@ -16,37 +16,37 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Way is how clients get a primary again after its postmaster was killed.
-type Way string
+// way is how clients get a primary again after its postmaster was killed.
+type way string
 
 const (
-	InPlace     Way = "in place"     // the watcher starts it again, see recoverInPlace
-	ByStandby   Way = "by a standby" // it stays down until another node is promoted, see handOver
-	ByPacemaker Way = "by Pacemaker" // it is demoted, stopped and started, and votes in the election
+	inPlace     way = "in place"     // the watcher starts it again, see recoverInPlace
+	byStandby   way = "by a standby" // it stays down until another node is promoted, see handOver
+	byPacemaker way = "by Pacemaker" // it is demoted, stopped and started, and votes in the election
 )
 
 // How many bytes of WAL there have to be to replay for another node to be the quicker way (docs/performance.md).
 const (
-	WorthAHandover = 200 << 20 // where the standbys' votes are enough
-	WorthAFailover = 500 << 20 // where Pacemaker starts the crashed instance first
+	worthAHandover = 200 << 20 // where the standbys' votes are enough
+	worthAFailover = 500 << 20 // where Pacemaker starts the crashed instance first
 )
 
-// QuickestWay is the watcher's choice. The last monitor has left most of what it needs. A wrong choice
+// quickestWay is the watcher's choice. The last monitor has left most of what it needs. A wrong choice
 // costs time and no commit: a restart in place has its proof, and on the other ways the election has the last word.
-func (cr *Handler) QuickestWay(ctx context.Context, s crm.State) Way {
-	control, crashed := cr.CrashedPrimary(ctx)
+func (cr *Handler) quickestWay(ctx context.Context, s crm.State) way {
+	control, crashed := cr.crashedPrimary(ctx)
 	if !crashed || cr.host.IsReplaced() {
-		return ByPacemaker
+		return byPacemaker
 	}
 	m := cr.readLastMonitor()
-	if quickest := cr.WayByReplay(ctx, control, m, s); quickest != InPlace {
+	if quickest := cr.wayByReplay(ctx, control, m, s); quickest != inPlace {
 		return quickest
 	}
 	return cr.provedWay(ctx, control, m, s)
 }
 
-// WayByReplay chooses by how much there is to replay, and by the parameter after_crash.
-func (cr *Handler) WayByReplay(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) Way {
+// wayByReplay chooses by how much there is to replay, and by the parameter after_crash.
+func (cr *Handler) wayByReplay(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) way {
 	_, left, err := cr.db.Backlog(ctx, control)
 	var handover, restart bool
 	switch cmp.Or(m.Parameters.AfterCrash, cr.conf.AfterCrash) {
@@ -55,37 +55,37 @@ func (cr *Handler) WayByReplay(ctx context.Context, control pg.ControlData, m La
 	case metadata.AfterCrashRecover:
 		restart = true
 	default:
-		handover = err == nil && left > WorthAHandover
-		restart = err == nil && left <= WorthAFailover || m.Scores.NobodyFollowed(cr.req.Node())
+		handover = err == nil && left > worthAHandover
+		restart = err == nil && left <= worthAFailover || m.Scores.NobodyFollowed(cr.req.Node())
 	}
-	if handover && cr.StandbysSuffice(ctx, m, s) {
-		return ByStandby
+	if handover && cr.standbysSuffice(ctx, m, s) {
+		return byStandby
 	}
 	if restart && cr.mayRestart(m) {
-		return InPlace
+		return inPlace
 	}
-	return ByPacemaker
+	return byPacemaker
 }
 
 // provedWay is the restart in place if that loses nothing.
-func (cr *Handler) provedWay(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) Way {
+func (cr *Handler) provedWay(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) way {
 	err := cr.server.EndOrphans(ctx) // they may still write WAL, and send it
 	if err == nil {
-		proof := RestartProof{Self: cr.req.Node(), Guard: cr.conf.SyncGuard, Record: m.Record}
-		err = ProveRestart(ctx, cr.db, control, proof, RunningStandbys(s, cr.req.Instance, cr.req.Node()))
+		proof := restartProof{self: cr.req.Node(), guard: cr.conf.SyncGuard, record: m.Record}
+		err = proveRestart(ctx, cr.db, control, proof, runningStandbys(s, cr.req.Instance, cr.req.Node()))
 	}
 	if err == nil {
-		return InPlace
+		return inPlace
 	}
 	cr.log.Warnf("the crashed primary is not started in place: %v", err)
-	if errors.Is(err, ErrWALShort) && cr.StandbysSuffice(ctx, m, s) { // it would lose the election, whatever after_crash says
-		return ByStandby
+	if errors.Is(err, errWALShort) && cr.standbysSuffice(ctx, m, s) { // it would lose the election, whatever after_crash says
+		return byStandby
 	}
-	return ByPacemaker
+	return byPacemaker
 }
 
-// CrashedPrimary says whether a start of these files would be a primary's crash recovery.
-func (cr *Handler) CrashedPrimary(ctx context.Context) (pg.ControlData, bool) {
+// crashedPrimary says whether a start of these files would be a primary's crash recovery.
+func (cr *Handler) crashedPrimary(ctx context.Context) (pg.ControlData, bool) {
 	if standby, err := cr.db.StandbySignal(); err != nil || standby {
 		return pg.ControlData{}, false
 	}
@@ -95,15 +95,15 @@ func (cr *Handler) CrashedPrimary(ctx context.Context) (pg.ControlData, bool) {
 
 // mayRestart leaves a second crash to Pacemaker, and a start with parameters that the watcher does not have.
 func (cr *Handler) mayRestart(m LastMonitor) bool {
-	return !cr.server.RestartedWithin(restartInterval) && cmp.Or(m.Parameters.StartsWith, cr.StartsWith()) == cr.StartsWith()
+	return !cr.server.RestartedWithin(restartInterval) && cmp.Or(m.Parameters.StartsWith, cr.startsWith()) == cr.startsWith()
 }
 
-// StartsWith are the parameters that a server is started with, of those that can be changed while it runs.
-func (cr *Handler) StartsWith() string { return cr.conf.BinDir + " " + cr.conf.StartOpts }
+// startsWith are the parameters that a server is started with, of those that can be changed while it runs.
+func (cr *Handler) startsWith() string { return cr.conf.BinDir + " " + cr.conf.StartOpts }
 
-// StandbysSuffice says that the cluster can do without this node, which may come back diverged: the election needs no vote of
+// standbysSuffice says that the cluster can do without this node, which may come back diverged: the election needs no vote of
 // its, Pacemaker has a candidate, and enough standbys are left to confirm that one's commits.
-func (cr *Handler) StandbysSuffice(ctx context.Context, m LastMonitor, s crm.State) bool {
+func (cr *Handler) standbysSuffice(ctx context.Context, m LastMonitor, s crm.State) bool {
 	record, err := election.ParseRecord(m.Record)
 	if err != nil || !cr.conf.SyncGuard || !record.PromotedLast(cr.req.Node()) {
 		return false
@@ -142,7 +142,7 @@ type State struct {
 
 // NoteParameters leaves their present values for the watcher.
 func (cr *Handler) NoteParameters() {
-	cr.state.Update(func(m *State) { m.AfterCrash, m.StartsWith = cr.conf.AfterCrash, cr.StartsWith() })
+	cr.state.Update(func(m *State) { m.AfterCrash, m.StartsWith = cr.conf.AfterCrash, cr.startsWith() })
 }
 
 // LastMonitor is what the primary's last monitor has left in the state file. The watcher outlives many, and reads it anew.
@@ -171,8 +171,8 @@ func (cr *Handler) HandsOver(ctx context.Context, control pg.ControlData) bool {
 		cr.log.Infof("it is not known how much WAL there is to replay: %v", err)
 		return false
 	}
-	cr.log.Infof("the last primary has crashed and has %d MB of WAL to replay: with more than %d MB another node takes over", left>>20, WorthAFailover>>20)
-	return left > WorthAFailover
+	cr.log.Infof("the last primary has crashed and has %d MB of WAL to replay: with more than %d MB another node takes over", left>>20, worthAFailover>>20)
+	return left > worthAFailover
 }
 
 // LongReplay is for a primary that PostgreSQL itself has started again after one of its processes crashed. It says whether
@@ -180,7 +180,7 @@ func (cr *Handler) HandsOver(ctx context.Context, control pg.ControlData) bool {
 // here that one may: otherwise the replay would be begun again for nothing.
 func (cr *Handler) LongReplay(ctx context.Context, segment uint64) (left uint64, long bool) {
 	left, err := cr.server.LeftToReplay(ctx, segment)
-	if err != nil || cr.conf.AfterCrash == metadata.AfterCrashRecover || !cr.conf.SyncGuard || left <= WorthAFailover {
+	if err != nil || cr.conf.AfterCrash == metadata.AfterCrashRecover || !cr.conf.SyncGuard || left <= worthAFailover {
 		return left, false
 	}
 	record, err := cr.records.Read(ctx)

@@ -18,14 +18,14 @@ import (
 // Pacemaker then promotes a standby in one transition. Taking the constraint away is always safe, it only lets the instance start.
 
 const (
-	// HandoverWait is how long the instance is kept down if no standby is promoted. The election may need its vote after all.
-	HandoverWait = 15 * time.Second
+	// handoverWait is how long the instance is kept down if no standby is promoted. The election may need its vote after all.
+	handoverWait = 15 * time.Second
 
-	// KeptDownFor is when the constraint ends by itself, should the watcher be killed.
-	KeptDownFor = 2 * HandoverWait
+	// keptDownFor is when the constraint ends by itself, should the watcher be killed.
+	keptDownFor = 2 * handoverWait
 
-	// HandoverLook is the pause before each question to Pacemaker. The election needs the processor.
-	HandoverLook = 2 * time.Second
+	// handoverLook is the pause before each question to Pacemaker. The election needs the processor.
+	handoverLook = 2 * time.Second
 )
 
 // keptDownFile has the clone's name as long as there may be such a constraint.
@@ -36,19 +36,19 @@ func (cr *Handler) IsKeptDown() bool {
 	return err == nil
 }
 
-// HandOver has a standby promoted, and then lets the crashed instance start.
-func (cr *Handler) HandOver(ctx context.Context, clone string) error {
+// handOver has a standby promoted, and then lets the crashed instance start.
+func (cr *Handler) handOver(ctx context.Context, clone string) error {
 	began := cr.host.Now()
 	err := cr.KeepDown(ctx, clone)
 	ctx = context.WithoutCancel(ctx)
-	defer cr.InsistOnStart(ctx, clone) // also after an error: the constraint may have been made
+	defer cr.insistOnStart(ctx, clone) // also after an error: the constraint may have been made
 	if err != nil {
 		cr.log.Infof("the crashed PostgreSQL cannot be kept down while a standby takes over: %v", err)
 		return cr.reportIfUnmeant(ctx)
 	}
 	cr.log.Warnf("the postmaster of %s was killed: a standby takes over, and PostgreSQL is started here after that", cr.conf.DataDir)
 	if s := cr.awaitSuccessor(ctx, began); !cr.failedSince(s, began, func(f crm.Failure) bool { return f.Node == cr.req.Node() }) {
-		cr.CountCrash(ctx) // else a monitor has had it counted
+		cr.countCrash(ctx) // else a monitor has had it counted
 	}
 	return nil
 }
@@ -57,7 +57,7 @@ func (cr *Handler) HandOver(ctx context.Context, clone string) error {
 func (cr *Handler) KeepDown(ctx context.Context, clone string) error {
 	err := cr.host.WriteFile(cr.keptDownFile(), []byte(clone))
 	if err == nil {
-		err = cr.crm.KeepCrashedDown(ctx, clone, cr.req.Node(), cr.host.Now().Add(KeptDownFor))
+		err = cr.crm.KeepCrashedDown(ctx, clone, cr.req.Node(), cr.host.Now().Add(keptDownFor))
 	}
 	if err != nil {
 		return errors.Join(err, cr.host.OverwriteFile(cr.claim.DeathFile(), nil))
@@ -67,10 +67,10 @@ func (cr *Handler) KeepDown(ctx context.Context, clone string) error {
 
 // awaitSuccessor waits until another node serves or a promotion has come to nothing, and gives Pacemaker's last answer.
 func (cr *Handler) awaitSuccessor(ctx context.Context, began time.Time) (last crm.State) {
-	ctx, cancel := context.WithTimeout(ctx, HandoverWait)
+	ctx, cancel := context.WithTimeout(ctx, handoverWait)
 	defer cancel()
-	time.Sleep(HandoverLook)
-	_ = timing.Poll(ctx, HandoverLook, func() (bool, error) {
+	time.Sleep(handoverLook)
+	_ = timing.Poll(ctx, handoverLook, func() (bool, error) {
 		s, err := cr.crm.State(ctx)
 		if err != nil {
 			return false, nil //nolint:nilerr // it is asked again
@@ -90,12 +90,12 @@ func (cr *Handler) failedSince(s crm.State, since time.Time, such func(crm.Failu
 	})
 }
 
-// InsistOnStart tries again and again to take the constraint away: the coordinator's clock may be behind, by which it ends.
-func (cr *Handler) InsistOnStart(ctx context.Context, clone string) {
-	ctx, cancel := context.WithTimeout(ctx, 2*KeptDownFor)
+// insistOnStart tries again and again to take the constraint away: the coordinator's clock may be behind, by which it ends.
+func (cr *Handler) insistOnStart(ctx context.Context, clone string) {
+	ctx, cancel := context.WithTimeout(ctx, 2*keptDownFor)
 	defer cancel()
 	var last error
-	_ = timing.Poll(ctx, HandoverLook, func() (bool, error) {
+	_ = timing.Poll(ctx, handoverLook, func() (bool, error) {
 		last = cr.removeKeptDown(ctx, clone)
 		return last == nil, nil
 	})

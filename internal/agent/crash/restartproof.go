@@ -22,29 +22,29 @@ import (
 // proofWait bounds reading the WAL and asking the standbys. The rest of judgeWait is for the way that is taken then.
 const proofWait = 3 * time.Second
 
-// ErrWALShort says that a crash recovery would end before WAL that is known to have been flushed.
-var ErrWALShort = errors.New("its WAL is damaged or cut short")
+// errWALShort says that a crash recovery would end before WAL that is known to have been flushed.
+var errWALShort = errors.New("its WAL is damaged or cut short")
 
-// RestartProof is what a restart in place is decided by.
-type RestartProof struct {
-	Self       string
-	Guard      bool    // the parameter sync_guard
-	Record     string  // the cluster's, as the last monitor has seen it
-	Checkpoint wal.LSN // the last one's own record
-	Local      pg.CrashEnd
-	Standbys   []StandbyEnd // all that Pacemaker runs
+// restartProof is what a restart in place is decided by.
+type restartProof struct {
+	self       string
+	guard      bool    // the parameter sync_guard
+	record     string  // the cluster's, as the last monitor has seen it
+	checkpoint wal.LSN // the last one's own record
+	local      pg.CrashEnd
+	standbys   []standbyEnd // all that Pacemaker runs
 }
 
-// StandbyEnd is a standby's answer.
-type StandbyEnd struct {
-	Node       string
-	Flushed    wal.Position
-	TornLength uint32 // of the record that is torn here, in its WAL; asked only if it has flushed into that
-	Err        error
+// standbyEnd is a standby's answer.
+type standbyEnd struct {
+	node       string
+	flushed    wal.Position
+	tornLength uint32 // of the record that is torn here, in its WAL; asked only if it has flushed into that
+	err        error
 }
 
-// ProveRestart says why the crashed primary must not be started in place; nil if it may. No process of the server may run.
-func ProveRestart(ctx context.Context, db Postgres, control pg.ControlData, p RestartProof, standbys []string) error {
+// proveRestart says why the crashed primary must not be started in place; nil if it may. No process of the server may run.
+func proveRestart(ctx context.Context, db Postgres, control pg.ControlData, p restartProof, standbys []string) error {
 	ctx, cancel := context.WithTimeout(ctx, proofWait)
 	defer cancel()
 	local := sync.OnceValues(func() (pg.CrashEnd, error) {
@@ -53,61 +53,61 @@ func ProveRestart(ctx context.Context, db Postgres, control pg.ControlData, p Re
 	conninfo := sync.OnceValues(func() (pg.Conninfo, error) {
 		return command.Within(ctx, 0, func() (pg.Conninfo, error) { return db.ConfiguredConninfo(ctx) })
 	})
-	ask := func(node string) (s StandbyEnd, err error) {
+	ask := func(node string) (s standbyEnd, err error) {
 		c, err := conninfo()
 		if err != nil {
 			return s, err
 		}
-		if s.Flushed, err = db.FlushedAt(ctx, c.At(node), control.SystemIdentifier); err != nil {
+		if s.flushed, err = db.FlushedAt(ctx, c.At(node), control.SystemIdentifier); err != nil {
 			return s, err
 		}
-		if here, _ := local(); endsInTorn(s.Flushed.LSN, here) {
-			s.TornLength, err = db.RecordLengthAt(ctx, c.At(node), wal.Position{Timeline: here.End.Timeline, LSN: here.Torn.Begin})
+		if here, _ := local(); endsInTorn(s.flushed.LSN, here) {
+			s.tornLength, err = db.RecordLengthAt(ctx, c.At(node), wal.Position{Timeline: here.End.Timeline, LSN: here.Torn.Begin})
 		}
 		return s, err
 	}
-	p.Checkpoint, p.Standbys = control.Checkpoint, make([]StandbyEnd, len(standbys))
+	p.checkpoint, p.standbys = control.Checkpoint, make([]standbyEnd, len(standbys))
 	var asked sync.WaitGroup
 	for n, node := range standbys {
 		asked.Go(func() {
-			s, err := command.Within(ctx, timing.PollInterval, func() (StandbyEnd, error) { return ask(node) }) // a password file may hang
-			s.Node, s.Err = node, err
-			p.Standbys[n] = s
+			s, err := command.Within(ctx, timing.PollInterval, func() (standbyEnd, error) { return ask(node) }) // a password file may hang
+			s.node, s.err = node, err
+			p.standbys[n] = s
 		})
 	}
 	var err error
-	p.Local, err = local()
+	p.local, err = local()
 	asked.Wait()
 	if err != nil {
 		return fmt.Errorf("its WAL was not read to the end: %w", err)
 	}
-	return p.Objection()
+	return p.objection()
 }
 
-// Objection is nil if a crash recovery keeps every acknowledged commit, and every whole record that a standby has.
-func (p RestartProof) Objection() error {
-	end := p.Local.End
-	if end.LSN <= p.Checkpoint {
-		return fmt.Errorf("%w: found its end at %s, expected it after the last checkpoint at %s", ErrWALShort, end.LSN, p.Checkpoint)
+// objection is nil if a crash recovery keeps every acknowledged commit, and every whole record that a standby has.
+func (p restartProof) objection() error {
+	end := p.local.End
+	if end.LSN <= p.checkpoint {
+		return fmt.Errorf("%w: found its end at %s, expected it after the last checkpoint at %s", errWALShort, end.LSN, p.checkpoint)
 	}
 	var voters []string
-	for _, s := range p.Standbys {
+	for _, s := range p.standbys {
 		// Nobody was told of a commit in a record that is not whole. The length here may be damaged, so the standby's has to agree.
-		torn := endsInTorn(s.Flushed.LSN, p.Local) && s.TornLength == p.Local.Torn.Length
+		torn := endsInTorn(s.flushed.LSN, p.local) && s.tornLength == p.local.Torn.Length
 		switch {
-		case s.Err != nil:
-			return fmt.Errorf("it is not known how far %s has flushed: %w", s.Node, s.Err)
-		case s.Flushed.Timeline > end.Timeline:
-			return fmt.Errorf("found %s on timeline %d, expected %d at most", s.Node, s.Flushed.Timeline, end.Timeline)
-		case s.Flushed.LSN > end.LSN && !torn:
-			return fmt.Errorf("%w: found its end at %s, expected %s, which %s has flushed", ErrWALShort, end.LSN, s.Flushed.LSN, s.Node)
+		case s.err != nil:
+			return fmt.Errorf("it is not known how far %s has flushed: %w", s.node, s.err)
+		case s.flushed.Timeline > end.Timeline:
+			return fmt.Errorf("found %s on timeline %d, expected %d at most", s.node, s.flushed.Timeline, end.Timeline)
+		case s.flushed.LSN > end.LSN && !torn:
+			return fmt.Errorf("%w: found its end at %s, expected %s, which %s has flushed", errWALShort, end.LSN, s.flushed.LSN, s.node)
 		}
-		voters = append(voters, s.Node)
+		voters = append(voters, s.node)
 	}
-	if !p.Guard {
+	if !p.guard {
 		return nil
 	}
-	return unsettled(p.Record, p.Self, voters)
+	return unsettled(p.record, p.self, voters)
 }
 
 // endsInTorn says that a standby has flushed beyond the last whole record here, and no further than what is here of the next one.
@@ -135,8 +135,8 @@ func unsettled(text, self string, voters []string) error {
 	return nil
 }
 
-// RunningStandbys are the other nodes on which Pacemaker has an instance, or starts one.
-func RunningStandbys(s crm.State, resource, self string) (nodes []string) {
+// runningStandbys are the other nodes on which Pacemaker has an instance, or starts one.
+func runningStandbys(s crm.State, resource, self string) (nodes []string) {
 	for _, i := range s.Instances {
 		if i.Resource == resource && i.Node != "" && i.Node != self && (i.Role != crm.RoleStopped || i.UnderWay()) {
 			nodes = append(nodes, i.Node)

@@ -65,7 +65,7 @@ func (cr *Handler) watchOne(ctx context.Context, counting *sync.WaitGroup) (rest
 	restarted, err = cr.DealWithDeath(ctx, postmaster)
 	if restarted {
 		crash := past.Crash{Node: cr.req.Node(), Time: died, Took: cr.host.Now().Sub(died)}
-		counting.Go(func() { cr.CountRestart(crash) })
+		counting.Go(func() { cr.countRestart(crash) })
 	}
 	return restarted, err
 }
@@ -89,19 +89,19 @@ func (cr *Handler) DealWithDeath(ctx context.Context, postmaster system.Watched)
 		cr.log.Infof("the crashed PostgreSQL is left to Pacemaker: %v", claimErr)
 	}
 	instance, _ := state.On(cr.req.Instance, cr.req.Node())
-	way := ByPacemaker
+	way := byPacemaker
 	if claimErr == nil && state.Quorum && instance.Role == crm.RolePromoted {
-		way = cr.QuickestWay(ctx, state)
+		way = cr.quickestWay(ctx, state)
 	}
 	switch {
-	case way == InPlace:
+	case way == inPlace:
 		return cr.restartOrReport(ctx)
 	case cr.claim.IsTakenOver():
 		return false, nil
-	case way == ByStandby:
-		return false, cr.HandOver(ctx, instance.Clone)
+	case way == byStandby:
+		return false, cr.handOver(ctx, instance.Clone)
 	}
-	return false, cr.ReportOrLeave(ctx, state)
+	return false, cr.reportOrLeave(ctx, state)
 }
 
 // judgeDeath says whether Pacemaker takes the instance for running and is to act on it by a restart.
@@ -117,7 +117,7 @@ func (cr *Handler) judgeDeath(ctx context.Context) (state crm.State, unmeant boo
 		return state, false, err
 	}
 	resource, _ := cib.Resource(cr.req.Instance)
-	onFail := UnusualOnFail(resource.Ops, i.Role)
+	onFail := unusualOnFail(resource.Ops, i.Role)
 	if onFail != "" {
 		cr.log.Warnf("the postmaster of %s was killed: the next monitor reports it, since that has on-fail=%s", cr.conf.DataDir, onFail)
 	}
@@ -126,7 +126,7 @@ func (cr *Handler) judgeDeath(ctx context.Context) (state crm.State, unmeant boo
 
 // restartOrReport tells Pacemaker only of a server that has not come back.
 func (cr *Handler) restartOrReport(ctx context.Context) (restarted bool, err error) {
-	restarted = cr.RecoverInPlace(ctx)
+	restarted = cr.recoverInPlace(ctx)
 	if cr.claim.IsTakenOver() {
 		return false, nil
 	}
@@ -148,17 +148,17 @@ func (cr *Handler) reportIfUnmeant(ctx context.Context) error {
 	if !unmeant || cr.claim.IsTakenOver() {
 		return err
 	}
-	return cr.ReportOrLeave(ctx, state)
+	return cr.reportOrLeave(ctx, state)
 }
 
-// ReportOrLeave leaves a death to the next monitor if a report, counted twice, would reach migration-threshold one failure
+// reportOrLeave leaves a death to the next monitor if a report, counted twice, would reach migration-threshold one failure
 // too soon. The instance would stay down, and no monitor would run to put the count right.
-func (cr *Handler) ReportOrLeave(ctx context.Context, s crm.State) error {
+func (cr *Handler) reportOrLeave(ctx context.Context, s crm.State) error {
 	left := s.FailuresLeft(cr.req.Instance, cr.req.Node())
 	_, err := cr.host.Stat(cr.ReportedFile())
 	uncorrected := err == nil // one of the failures counted may be none
 	if left != 2 && (left != 1 || !uncorrected) {
-		return cr.ReportDeath(ctx)
+		return cr.reportDeath(ctx)
 	}
 	cr.log.Warnf("the postmaster of %s was killed: the next monitor reports it, since migration-threshold is near", cr.conf.DataDir)
 	cr.CorrectCount(ctx)
@@ -169,11 +169,11 @@ func (cr *Handler) ReportOrLeave(ctx context.Context, s crm.State) error {
 // change of the CIB has all nodes at work.
 const countPause = time.Second
 
-// CountRestart has Pacemaker count a crash on which it need not act, and keeps it for history and explain.
-func (cr *Handler) CountRestart(crash past.Crash) {
+// countRestart has Pacemaker count a crash on which it need not act, and keeps it for history and explain.
+func (cr *Handler) countRestart(crash past.Crash) {
 	defer cr.log.Rest() // the watcher may wait for months
 	time.Sleep(countPause)
-	cr.CountCrash(context.Background())
+	cr.countCrash(context.Background())
 	err := cr.host.Note(past.RecentPath(cr.dir.Name(), cr.req.Instance), crash.Entry())
 	if err = errors.Join(err, noteCrash(cr.crm, cr.req.Instance, crash)); err != nil {
 		cr.log.Infof("history and explain may not know on every node that the postmaster was killed: %v", err)
@@ -197,7 +197,7 @@ func noteCrash(cluster Cluster, resource string, crash past.Crash) error {
 	return parallel.Each(members, func(node string) error { return cluster.SetPrivate(ctx, node, name, notes) })
 }
 
-func (cr *Handler) CountCrash(ctx context.Context) {
+func (cr *Handler) countCrash(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, claim.JudgeWait)
 	defer cancel()
 	cr.CorrectCount(ctx) // of a death just before, which could not be told from this one afterwards
@@ -206,8 +206,8 @@ func (cr *Handler) CountCrash(ctx context.Context) {
 	}
 }
 
-// ReportDeath tells Pacemaker.
-func (cr *Handler) ReportDeath(ctx context.Context) error {
+// reportDeath tells Pacemaker.
+func (cr *Handler) reportDeath(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err // a monitor would believe that Pacemaker has been told
 	}
@@ -252,8 +252,8 @@ func (cr *Handler) CorrectCount(ctx context.Context) {
 	}
 }
 
-// RecoverInPlace starts a crashed primary again, and says whether it accepts connections.
-func (cr *Handler) RecoverInPlace(ctx context.Context) bool {
+// recoverInPlace starts a crashed primary again, and says whether it accepts connections.
+func (cr *Handler) recoverInPlace(ctx context.Context) bool {
 	launched, err := cr.server.LaunchInPlace(ctx)
 	if err == nil {
 		// No action waits for the replay, so it may outlast the watcher's time. The monitors see whether it makes progress.

@@ -74,7 +74,7 @@ func (dv *Judge) LeftRecord(ctx context.Context) *pg.Divergence {
 		dv.log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
 		return nil
 	}
-	return LeftAt(record, h, s.Replayed)
+	return leftAt(record, h, s.Replayed)
 }
 
 // DiskLeftRecord says the same of all WAL that is here, replayed or not. It needs no SQL.
@@ -86,12 +86,12 @@ func (dv *Judge) DiskLeftRecord(ctx context.Context) bool {
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	held, h, err := dv.server.WalPositionOnDisk(wait)
-	return err == nil && LeftAt(record, h, dv.EndPastFork(ctx, record, h, held)) != nil
+	return err == nil && leftAt(record, h, dv.endPastFork(ctx, record, h, held)) != nil
 }
 
-// EndPastFork is the end of a log, as far as it matters. One that is too long to be read in time is read at the place where the
+// endPastFork is the end of a log, as far as it matters. One that is too long to be read in time is read at the place where the
 // record's lineage leaves its timeline.
-func (dv *Judge) EndPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.Standing) wal.Position {
+func (dv *Judge) endPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.Standing) wal.Position {
 	if held.Read || record == nil {
 		return held.End
 	}
@@ -107,9 +107,9 @@ func (dv *Judge) EndPastFork(ctx context.Context, record *election.Record, h wal
 	return held.End
 }
 
-// LeftAt is where a log that follows h and is at p left the record's lineage, nil where it
+// leftAt is where a log that follows h and is at p left the record's lineage, nil where it
 // did not.
-func LeftAt(record *election.Record, h wal.History, p wal.Position) *pg.Divergence {
+func leftAt(record *election.Record, h wal.History, p wal.Position) *pg.Divergence {
 	at, left := record.Left(h, p)
 	return divergence(at, left, p)
 }
@@ -135,7 +135,7 @@ func (dv *Judge) RefuseLeft(ctx context.Context) error {
 	if err != nil {
 		dv.log.Warnf("the primary is asked whether this node can follow it, as the cluster's record cannot be read: %v", err)
 	}
-	end := dv.EndPastFork(ctx, record, h, held)
+	end := dv.endPastFork(ctx, record, h, held)
 	at, left, known := record.LeftFor(promoted, h, end)
 	if known && !left && held.Read {
 		return nil

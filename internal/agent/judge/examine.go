@@ -11,16 +11,16 @@ import (
 // Examine looks at everything that needs no answer from PostgreSQL.
 func (jd *Judge) Examine(asked error, found pg.Processes) Observation {
 	s := Observation{
-		Asked: asked, Probe: jd.req.Probe() && jd.req.Node() != "",
-		Recurring: jd.req.Recurring(), Promoted: jd.req.RolePromoted(),
-		DataDir: jd.conf.DataDir, waited: jd.req.Timeout, Processes: found,
+		Asked: asked, probe: jd.req.Probe() && jd.req.Node() != "",
+		recurring: jd.req.Recurring(), promoted: jd.req.RolePromoted(),
+		dataDir: jd.conf.DataDir, waited: jd.req.Timeout, Processes: found,
 	}
-	s.Obstacle = jd.validator.Obstacle()
-	if !validate.NothingHere(s.Obstacle) {
-		s.Control, s.ControlErr = jd.control(s.Processes.Postmaster != 0)
+	s.obstacle = jd.validator.Obstacle()
+	if !validate.NothingHere(s.obstacle) {
+		s.Control, s.controlErr = jd.control(s.Processes.Postmaster != 0)
 	}
-	s.Standby, s.StandbyErr = jd.validator.StandbySignal()
-	s.BackupLabel, _ = jd.db.BackupLabel() // without one, pg_control speaks
+	s.standby, s.standbyErr = jd.validator.StandbySignal()
+	s.backupLabel, _ = jd.db.BackupLabel() // without one, pg_control speaks
 	return s
 }
 

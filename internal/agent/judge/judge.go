@@ -16,20 +16,20 @@ import (
 // Observation is what can be seen of an instance that did not answer by SQL.
 type Observation struct {
 	Asked       error // what became of the connection or the query
-	Probe       bool  // the cluster asks whether anything runs here at all
-	Recurring   bool  // what runs here has been found up before
-	Promoted    bool  // and has been promoted
+	probe       bool  // the cluster asks whether anything runs here at all
+	recurring   bool  // what runs here has been found up before
+	promoted    bool  // and has been promoted
 	Processes   pg.Processes
 	Control     pg.ControlData
-	ControlErr  error
-	Obstacle    error // a refusal: what is wrong with the data directory or the programs
-	BackupLabel bool
-	Standby     bool // standby.signal is there, as in a standby and in nothing else
-	StandbyErr  error
+	controlErr  error
+	obstacle    error // a refusal: what is wrong with the data directory or the programs
+	backupLabel bool
+	standby     bool // standby.signal is there, as in a standby and in nothing else
+	standbyErr  error
 	Misses      int // monitors in a row without an answer, this one included
 	Enough      int // of them, for one that has failed
 
-	DataDir string
+	dataDir string
 	waited  time.Duration
 }
 
@@ -37,7 +37,7 @@ type Observation struct {
 // refuses it although it was up before: it recovers by itself from the crash of one of its processes
 // (restart_after_crash). Ended and started by Pacemaker, it would begin with that anew.
 func (s Observation) Missed() bool {
-	return s.Runs() && (pg.IsTimeout(s.Asked) || s.Recurring && pg.IsStartingUp(s.Asked))
+	return s.Runs() && (pg.IsTimeout(s.Asked) || s.recurring && pg.IsStartingUp(s.Asked))
 }
 
 // Runs says whether there is a postmaster that is not stopped by a signal.
@@ -89,7 +89,7 @@ func (s Observation) recovers() Verdict {
 
 // RoleBefore is what a recurring monitor has found, as Pacemaker repeats it.
 func (s Observation) RoleBefore() ocf.ExitCode {
-	if s.Promoted {
+	if s.promoted {
 		return ocf.RunningPromoted
 	}
 	return ocf.Success
@@ -101,9 +101,9 @@ func (s Observation) RoleBefore() ocf.ExitCode {
 // restart but the last, and for that no client is to be cut off.
 func roleByControl(s Observation) Verdict {
 	switch {
-	case errors.Is(s.Obstacle, pg.ErrDataDirMissing):
+	case errors.Is(s.obstacle, pg.ErrDataDirMissing):
 		return refusal(reason.State.Because(s.Asked, s.Processes.Postmaster, "nothing that can be read"))
-	case s.ControlErr != nil, validate.NothingHere(s.Obstacle):
+	case s.controlErr != nil, validate.NothingHere(s.obstacle):
 		return roleBySignal(s)
 	case s.Control.State == pg.StateInProduction:
 		return Verdict{Code: ocf.RunningPromoted, Warning: s.silence("pg_control")}
@@ -120,11 +120,11 @@ func roleByControl(s Observation) Verdict {
 // user: what is there cannot be read any more, and the server goes on with what it has open.
 func roleBySignal(s Observation) Verdict {
 	switch {
-	case s.StandbyErr != nil && s.Recurring: // nothing at all can be known, and it runs
+	case s.standbyErr != nil && s.recurring: // nothing at all can be known, and it runs
 		return Verdict{Code: s.RoleBefore(), Warning: s.silence("Pacemaker")}
-	case s.StandbyErr != nil:
-		return refusal(reason.State.Because(s.StandbyErr, s.Processes.Postmaster, "nothing that can be read"))
-	case s.Standby:
+	case s.standbyErr != nil:
+		return refusal(reason.State.Because(s.standbyErr, s.Processes.Postmaster, "nothing that can be read"))
+	case s.standby:
 		return Verdict{Code: ocf.Success, Warning: s.silence("standby.signal")}
 	}
 	return Verdict{Code: ocf.RunningPromoted, Warning: s.silence("standby.signal")}
@@ -137,10 +137,10 @@ func (s Observation) silence(source string) string {
 }
 
 func judgeOrphans(s Observation) Verdict {
-	if s.ControlErr == nil && s.Control.State == pg.StateInProduction {
-		return refusal(reason.OrphansPromoted.With(s.DataDir, server.DescribeProcesses(s.Processes)))
+	if s.controlErr == nil && s.Control.State == pg.StateInProduction {
+		return refusal(reason.OrphansPromoted.With(s.dataDir, server.DescribeProcesses(s.Processes)))
 	}
-	return refusal(reason.Orphans.With(s.DataDir, server.DescribeProcesses(s.Processes)))
+	return refusal(reason.Orphans.With(s.dataDir, server.DescribeProcesses(s.Processes)))
 }
 
 // judgeUnreadable is for an instance that does not run and whose pg_control cannot be
@@ -148,30 +148,30 @@ func judgeOrphans(s Observation) Verdict {
 // where PostgreSQL or its data were never installed.
 func judgeUnreadable(s Observation) Verdict {
 	switch {
-	case errors.Is(s.Obstacle, pg.ErrDataDirMissing), s.Probe && validate.NothingHere(s.Obstacle):
+	case errors.Is(s.obstacle, pg.ErrDataDirMissing), s.probe && validate.NothingHere(s.obstacle):
 		return Verdict{Code: ocf.NotRunning}
-	case pg.IsTimeout(s.ControlErr), errors.Is(s.ControlErr, command.ErrNotRun):
-		return refusal(reason.Ask.Because(s.ControlErr, s.DataDir))
-	case s.Obstacle != nil:
-		return Verdict{Code: ocf.CodeOf(s.Obstacle), Err: s.Obstacle}
+	case pg.IsTimeout(s.controlErr), errors.Is(s.controlErr, command.ErrNotRun):
+		return refusal(reason.Ask.Because(s.controlErr, s.dataDir))
+	case s.obstacle != nil:
+		return Verdict{Code: ocf.CodeOf(s.obstacle), Err: s.obstacle}
 	}
-	return refusal(reason.Control.Because(s.ControlErr, s.DataDir))
+	return refusal(reason.Control.Because(s.controlErr, s.dataDir))
 }
 
 func judgeGone(s Observation) Verdict {
-	if s.ControlErr != nil || validate.NothingHere(s.Obstacle) {
+	if s.controlErr != nil || validate.NothingHere(s.obstacle) {
 		return judgeUnreadable(s)
 	}
 	state := s.Control.State
 	switch {
-	case s.BackupLabel, state == pg.StateShutDown, state == pg.StateShutDownRecovery:
+	case s.backupLabel, state == pg.StateShutDown, state == pg.StateShutDownRecovery:
 		return Verdict{Code: ocf.NotRunning}
-	case s.Probe:
+	case s.probe:
 		return Verdict{Code: ocf.NotRunning, Warning: fmt.Sprintf(
-			"nothing runs on %s, which was not shut down (pg_control says %q): a start will replay its WAL as a standby", s.DataDir, state)}
-	case state == pg.StateArchiveRecovery, s.Recurring && !s.Promoted:
-		return refusal(reason.CrashedStandby.With(s.DataDir, state))
+			"nothing runs on %s, which was not shut down (pg_control says %q): a start will replay its WAL as a standby", s.dataDir, state)}
+	case state == pg.StateArchiveRecovery, s.recurring && !s.promoted:
+		return refusal(reason.CrashedStandby.With(s.dataDir, state))
 	default:
-		return refusal(reason.CrashedPrimary.With(s.DataDir, state))
+		return refusal(reason.CrashedPrimary.With(s.dataDir, state))
 	}
 }

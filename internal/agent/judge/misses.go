@@ -53,15 +53,15 @@ func (jd *Judge) missedByAttribute(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	misses := jd.CountedBefore(text) + 1
+	misses := jd.countedBefore(text) + 1
 	return misses, jd.crm.SetPrivate(ctx, self, jd.req.Attribute(AttrMisses), fmt.Sprintf("%d@%d", misses, time.Now().UnixMilli()))
 }
 
-// CountedBefore reads a count and its time, in milliseconds of Unix. Each is made at the end
+// countedBefore reads a count and its time, in milliseconds of Unix. Each is made at the end
 // of a monitor, and the next one begins an interval later; with an answer in between, it
 // is two. A count is believed for one and a half, and no monitor that has an answer needs
 // to delete it. By hand there is no interval, and it is the time that one monitor waits.
-func (jd *Judge) CountedBefore(text string) int {
+func (jd *Judge) countedBefore(text string) int {
 	var misses int
 	var at int64
 	if _, err := fmt.Sscanf(text, "%d@%d", &misses, &at); err != nil {

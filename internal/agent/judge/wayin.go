@@ -24,9 +24,9 @@ func (jd *Judge) AddressAdvice(d pg.Detour) string {
 	return set("pghost", d.Host) + "; " + set("pgport", d.Port)
 }
 
-// RefusedFor is how long an instance may have no connection to spare, or another reason that passes,
+// refusedFor is how long an instance may have no connection to spare, or another reason that passes,
 // before that is shown.
-var RefusedFor = timing.Settled
+var refusedFor = timing.Settled
 
 // IsRefusedForGood says whether the agent is kept out for good, as far as it can tell. What passes by itself has to
 // last; of a server that does not answer in time, misses.go and judge.go are to say what becomes.
@@ -38,7 +38,7 @@ func (jd *Judge) IsRefusedForGood(asked error) bool {
 		return true
 	}
 	jd.state.Update(func(m *State) { m.Refused++ })
-	return jd.state.Get().Refused >= jd.req.MonitorsFor(RefusedFor)
+	return jd.state.Get().Refused >= jd.req.MonitorsFor(refusedFor)
 }
 
 // RefusalReason is what was found, and what mends it.

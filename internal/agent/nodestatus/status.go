@@ -44,7 +44,7 @@ func (ns *Reporter) Show(ctx context.Context, n Notice) {
 	n.Subject = cmp.Or(n.Subject, n.Text)
 	text, m := n.Text, ns.state.Get()
 	same := m.Trouble == text
-	if same && text == "" || text != "" && m.Subject == n.Subject && system.Within(ns.host, m.Shown, ShownFor) {
+	if same && text == "" || text != "" && m.Subject == n.Subject && system.Within(ns.host, m.Shown, shownFor) {
 		return
 	}
 	ctx, cancel := ns.req.FinalContext(ctx)
@@ -91,6 +91,6 @@ func (ns *Reporter) SetStorageWarning(text string) { ns.storageWarning = text }
 // ShowsMoreThanWarning reports whether the node's status says anything but what setWarning has set.
 func (ns *Reporter) ShowsMoreThanWarning() bool { return ns.state.Get().Trouble != ns.warning }
 
-// ShownFor is how long a node's status stays while nothing but its numbers changes:
+// shownFor is how long a node's status stays while nothing but its numbers changes:
 // positions and counts of bytes move between any two monitors.
-const ShownFor = time.Minute
+const shownFor = time.Minute

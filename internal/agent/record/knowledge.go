@@ -215,7 +215,7 @@ func (rec *Keeper) compareWithPrimary(ctx context.Context, record *election.Reco
 	if err != nil {
 		return false, err
 	}
-	vouched, err := rec.PrimaryVouches(ctx, record, t)
+	vouched, err := rec.primaryVouches(ctx, record, t)
 	if err != nil {
 		return false, err
 	}
@@ -229,9 +229,9 @@ func (rec *Keeper) compareWithPrimary(ctx context.Context, record *election.Reco
 	return err == nil, err
 }
 
-// PrimaryVouches says that the record's primary has no later record, and has made way for no other node. One with an older agent
+// primaryVouches says that the record's primary has no later record, and has made way for no other node. One with an older agent
 // publishes nothing, and writes no revision: Pacemaker's word has to do.
-func (rec *Keeper) PrimaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
+func (rec *Keeper) primaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
 	if len(record.Next) > 0 || record.History.Timeline != t {
 		return false, nil
 	}

@@ -23,9 +23,9 @@ func (rs *Planner) Monitor(ctx context.Context) {
 	rs.state.Update(func(m *State) { m.NextStartLooked = rs.host.Now() })
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	next, err := rs.NextStart(ctx)
+	next, err := rs.nextStart(ctx)
 	if err == nil && next.String() != m.NextStart {
-		err = rs.PublishNextStart(ctx, next.String())
+		err = rs.publishNextStart(ctx, next.String())
 	}
 	if err == nil && len(next.Sizes) > 0 && rs.req.RolePromoted() {
 		err = rs.restartIfAsked(ctx)
@@ -35,7 +35,7 @@ func (rs *Planner) Monitor(ctx context.Context) {
 	}
 }
 
-func (rs *Planner) NextStart(ctx context.Context) (next pg.NextStart, err error) {
+func (rs *Planner) nextStart(ctx context.Context) (next pg.NextStart, err error) {
 	if next.Sizes, err = rs.db.NextSizes(ctx); err != nil {
 		return next, err
 	}
@@ -54,7 +54,7 @@ func (rs *Planner) NextStart(ctx context.Context) (next pg.NextStart, err error)
 	return next, err
 }
 
-func (rs *Planner) PublishNextStart(ctx context.Context, text string) error {
+func (rs *Planner) publishNextStart(ctx context.Context, text string) error {
 	self, err := rs.req.NodeName(ctx)
 	if err != nil {
 		return err

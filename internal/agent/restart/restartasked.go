@@ -40,15 +40,15 @@ func (rs *Planner) restartIfAsked(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if !IsAskedFor(asked, report.Started, rs.host.Now()) {
+	if !isAskedFor(asked, report.Started, rs.host.Now()) {
 		return fmt.Errorf("a restart was asked for with %q, and not of this server, which has run since %d", asked, report.Started.UnixMicro())
 	}
 	rs.log.Infof("pgsqlms restart asks for a restart of the primary in place")
 	return rs.launcher.Start(ctx, background.RestartPrimary)
 }
 
-// IsAskedFor says whether a request is for the server that was started at a time, and no older than askedFor.
-func IsAskedFor(asked string, started, now time.Time) bool {
+// isAskedFor says whether a request is for the server that was started at a time, and no older than askedFor.
+func isAskedFor(asked string, started, now time.Time) bool {
 	run, at, _ := strings.Cut(asked, "@")
 	seconds, err := strconv.ParseInt(at, 10, 64)
 	return err == nil && run == strconv.FormatInt(started.UnixMicro(), 10) && now.Sub(time.Unix(seconds, 0)).Abs() < askedFor

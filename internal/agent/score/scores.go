@@ -18,11 +18,11 @@ import (
 // Update writes the scores that are not as they should be. leftovers reports that an earlier agent may have left attributes.
 func (sc *Keeper) Update(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
 	m := sc.Last()
-	if leftovers, err = sc.Learn(ctx, &m, status); err != nil {
+	if leftovers, err = sc.learn(ctx, &m, status); err != nil {
 		return false, err // and nothing of it is remembered: it may be half of what there is
 	}
 	failpoint.Hit("monitor-scores")
-	wanted := sc.KeepOrder(&m, election.Scores(sc.situation(self, status, m, h)))
+	wanted := sc.keepOrder(&m, election.Scores(sc.situation(self, status, m, h)))
 	err = sc.write(ctx, m.Scores, wanted)
 	m.Scores = wanted
 	if err != nil {
@@ -32,10 +32,10 @@ func (sc *Keeper) Update(ctx context.Context, self string, status pg.Status, h w
 	return leftovers, err
 }
 
-// KeepOrder keeps the standbys in the order that they have for settled's time: under load they
+// keepOrder keeps the standbys in the order that they have for settled's time: under load they
 // pass each other again and again, and each change of a score makes Pacemaker compute a
 // transition. Who can be promoted and who cannot is not put off.
-func (sc *Keeper) KeepOrder(m *State, wanted map[string]int) map[string]int {
+func (sc *Keeper) keepOrder(m *State, wanted map[string]int) map[string]int {
 	if !onlyOrder(m.Scores, wanted) {
 		return wanted
 	}
@@ -71,13 +71,13 @@ func readyNames(status pg.Status) []string {
 	return names
 }
 
-// Learn reads the cluster's nodes and their scores, when what is remembered of them
+// learn reads the cluster's nodes and their scores, when what is remembered of them
 // may no longer be so.
-func (sc *Keeper) Learn(ctx context.Context, m *State, status pg.Status) (leftovers bool, err error) {
+func (sc *Keeper) learn(ctx context.Context, m *State, status pg.Status) (leftovers bool, err error) {
 	ready := readyNames(status)
 	same := slices.Equal(ready, m.Ready) || sc.server.RestartedWithin(timing.NewPrimaryRush) // they are about to connect again
 	m.Ready = ready
-	due := sc.VerifyDue(m.Verified)
+	due := sc.verifyDue(m.Verified)
 	if !sc.req.Probe() && !due && same {
 		return false, nil
 	}
@@ -97,9 +97,9 @@ func (sc *Keeper) Learn(ctx context.Context, m *State, status pg.Status) (leftov
 	return sc.req.Probe() || known != nil && joined(known, m.Nodes), nil
 }
 
-// VerifyDue says whether scores that were read then are to be read again. That is once sooner after a promotion: the CIB may
+// verifyDue says whether scores that were read then are to be read again. That is once sooner after a promotion: the CIB may
 // have lost the score of a node that was fenced before it.
-func (sc *Keeper) VerifyDue(verified time.Time) bool {
+func (sc *Keeper) verifyDue(verified time.Time) bool {
 	calm := sc.server.PromotedAt().Add(2 * timing.ConnectGrace)
 	return !system.Within(sc.host, verified, timing.VerifyInterval) || verified.Before(calm) && sc.host.Now().After(calm)
 }

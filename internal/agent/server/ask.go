@@ -28,7 +28,7 @@ func (srv *Server) IsStandby(ctx context.Context) bool {
 			return false // it recovers from a crash, and need not come to the end of that
 		}
 	}
-	if !srv.InRecovery(ctx) {
+	if !srv.inRecovery(ctx) {
 		return false
 	}
 	promoting, err := srv.db.Promoting(ctx)
@@ -40,10 +40,10 @@ func (srv *Server) IsStandby(ctx context.Context) bool {
 		srv.log.Warnf("the instance in %s is being promoted, it is shut down before it is a primary", srv.conf.DataDir)
 		return false
 	}
-	return srv.InRecovery(ctx) // no order: there was none, or it has been carried out meanwhile
+	return srv.inRecovery(ctx) // no order: there was none, or it has been carried out meanwhile
 }
 
-func (srv *Server) InRecovery(ctx context.Context) bool {
+func (srv *Server) inRecovery(ctx context.Context) bool {
 	status, err := srv.AwaitStatus(ctx)
 	return err == nil && status.InRecovery
 }

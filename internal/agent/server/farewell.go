@@ -26,7 +26,7 @@ const (
 	// archivePatience is what archive_command gets for one file, and mostPatience what it gets
 	// for all that are left, and a standby that takes nothing more.
 	archivePatience = 5 * time.Second
-	MostPatience    = 8 * time.Second
+	mostPatience    = 8 * time.Second
 
 	// audienceWait bounds the question who receives WAL, with audiencePart of the action's time. A
 	// server that hangs gives no answer.
@@ -34,15 +34,15 @@ const (
 	audiencePart = 0.05
 )
 
-// ShutdownWait is what is known of the processes and programs that a shutdown waits for.
-type ShutdownWait struct {
-	Began       time.Time
-	Receivers   map[int]pg.Listener // by the process that sends
-	Nodes       []string            // of the cluster
-	StartsAgain bool                // the instance is started again here, with all that it has
+// shutdownWait is what is known of the processes and programs that a shutdown waits for.
+type shutdownWait struct {
+	began       time.Time
+	receivers   map[int]pg.Listener // by the process that sends
+	nodes       []string            // of the cluster
+	startsAgain bool                // the instance is started again here, with all that it has
 	LeastWait   time.Duration       // what everybody gets if no other node waits for the role
-	Activities  map[int]Activity
-	Attempts    map[int]int // to end a process
+	activities  map[int]Activity
+	attempts    map[int]int // to end a process
 }
 
 // Activity is what a process was doing when it was last looked at, and since when.
@@ -71,10 +71,10 @@ func (srv *Server) WalSenders(ctx context.Context) map[int]pg.Listener {
 
 // NewShutdownWait is for a shutdown that begins now. startsAgain says that the same action starts the
 // instance again on this node.
-func (srv *Server) NewShutdownWait(ctx context.Context, who map[int]pg.Listener, startsAgain bool) *ShutdownWait {
-	f := &ShutdownWait{
-		Began: time.Now(), Receivers: who, StartsAgain: startsAgain, Nodes: srv.req.Notify.Available,
-		Activities: map[int]Activity{}, Attempts: map[int]int{},
+func (srv *Server) NewShutdownWait(ctx context.Context, who map[int]pg.Listener, startsAgain bool) *shutdownWait {
+	f := &shutdownWait{
+		began: time.Now(), receivers: who, startsAgain: startsAgain, nodes: srv.req.Notify.Available,
+		activities: map[int]Activity{}, attempts: map[int]int{},
 	}
 	if deadline, ok := ctx.Deadline(); ok && !srv.req.HasSuccessor() {
 		f.LeastWait = time.Until(deadline) / 2
@@ -83,21 +83,21 @@ func (srv *Server) NewShutdownWait(ctx context.Context, who map[int]pg.Listener,
 }
 
 // terminateBlockers ends the processes that have held up the shutdown for long enough.
-func (srv *Server) terminateBlockers(f *ShutdownWait) {
+func (srv *Server) terminateBlockers(f *shutdownWait) {
 	workers, err := srv.db.Workers()
 	if err != nil {
 		return // the shutdown goes on as it does without this
 	}
 	for _, w := range workers {
-		if !f.Overstays(w, time.Now()) {
+		if !f.overstays(w, time.Now()) {
 			continue
 		}
-		f.Attempts[w.PID]++
-		if f.Attempts[w.PID] == 1 {
+		f.attempts[w.PID]++
+		if f.attempts[w.PID] == 1 {
 			srv.log.Warnf("the shutdown of %s is held up by %s", srv.conf.DataDir, f.described(w))
 		}
 		if w.Kind == pg.Archiver {
-			err = srv.db.EndPrograms(w, f.Attempts[w.PID] > 1)
+			err = srv.db.EndPrograms(w, f.attempts[w.PID] > 1)
 		} else {
 			err = srv.db.EndSender(w)
 		}
@@ -107,41 +107,41 @@ func (srv *Server) terminateBlockers(f *ShutdownWait) {
 	}
 }
 
-// Overstays says whether a shutdown has waited long enough for a worker.
-func (f *ShutdownWait) Overstays(w pg.Worker, now time.Time) bool {
-	last, known := f.Activities[w.PID]
+// overstays says whether a shutdown has waited long enough for a worker.
+func (f *shutdownWait) overstays(w pg.Worker, now time.Time) bool {
+	last, known := f.activities[w.PID]
 	if !known || last.Title != w.Doing {
 		last = Activity{Title: w.Doing, Since: now}
 		if !known {
-			last.Since = f.Began
+			last.Since = f.began
 		}
-		f.Activities[w.PID] = last
+		f.activities[w.PID] = last
 	}
-	waited, idle := now.Sub(f.Began), now.Sub(last.Since)
+	waited, idle := now.Sub(f.began), now.Sub(last.Since)
 	if waited < f.LeastWait {
 		return false
 	}
 	switch {
 	case w.Kind == pg.Archiver:
-		return len(w.Programs) > 0 && (idle >= archivePatience || waited >= MostPatience)
+		return len(w.Programs) > 0 && (idle >= archivePatience || waited >= mostPatience)
 	case w.Kind != pg.Walsender:
 		return false
 	case f.isStranger(w):
 		return waited >= strangerPatience
 	}
-	return f.StartsAgain && idle >= MostPatience
+	return f.startsAgain && idle >= mostPatience
 }
 
 // isStranger says whether a walsender is known to serve somebody who is no standby of the
 // cluster. Who is not known may be one.
-func (f *ShutdownWait) isStranger(w pg.Worker) bool {
-	l, known := f.Receivers[w.PID]
-	return known && len(f.Nodes) > 0 && (l.Logical || !slices.Contains(f.Nodes, l.Name))
+func (f *shutdownWait) isStranger(w pg.Worker) bool {
+	l, known := f.receivers[w.PID]
+	return known && len(f.nodes) > 0 && (l.Logical || !slices.Contains(f.nodes, l.Name))
 }
 
 // described names a worker, and says what it means that the shutdown waits for it no longer.
-func (f *ShutdownWait) described(w pg.Worker) string {
-	switch l, known := f.Receivers[w.PID]; {
+func (f *shutdownWait) described(w pg.Worker) string {
+	switch l, known := f.receivers[w.PID]; {
 	case w.Kind == pg.Archiver:
 		return fmt.Sprintf("archive_command (%s, archiver %d %s), which is ended: the next primary archives what is left", w.Names(), w.PID, w.Doing)
 	case !known:

@@ -21,7 +21,7 @@ func (srv *Server) RestartInPlace(ctx context.Context) error {
 // LaunchInPlace returns when the actions can find the server. claimRestart has succeeded before.
 func (srv *Server) LaunchInPlace(ctx context.Context) (system.Launched, error) {
 	defer func() { _ = srv.host.OverwriteFile(srv.claim.DeathFile(), nil) }() // the actions find the server then, or none is coming
-	if err := srv.NoteRestart(); err != nil {                                 // without the note it would start the server again and again
+	if err := srv.noteRestart(); err != nil {                                 // without the note it would start the server again and again
 		return nil, err
 	}
 	if err := srv.EndOrphans(ctx); err != nil {
@@ -48,7 +48,7 @@ func (srv *Server) AwaitInPlace(ctx context.Context, server system.Launched) err
 		return srv.db.PostmasterStatus() == pg.StatusReady, nil
 	})
 	if err == nil {
-		_ = srv.NoteRestart() // the standbys have connectGrace from now on
+		_ = srv.noteRestart() // the standbys have connectGrace from now on
 	}
 	return err
 }
@@ -56,7 +56,7 @@ func (srv *Server) AwaitInPlace(ctx context.Context, server system.Launched) err
 // RestartedFile is the path of an empty file whose time is that of the last restart in place.
 func (srv *Server) RestartedFile() string { return srv.dir.Path(".restarted") }
 
-func (srv *Server) NoteRestart() error { return srv.host.WriteFile(srv.RestartedFile(), nil) }
+func (srv *Server) noteRestart() error { return srv.host.WriteFile(srv.RestartedFile(), nil) }
 
 func (srv *Server) RestartedWithin(d time.Duration) bool {
 	info, err := srv.host.Stat(srv.RestartedFile())

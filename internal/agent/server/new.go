@@ -23,7 +23,7 @@ type Server struct {
 	claim *claim.Claim
 
 	handover bool // the start need not wait for the end of the replay
-	Replays  bool // the instance that was started accepts no connections yet, and makes progress
+	replays  bool // the instance that was started accepts no connections yet, and makes progress
 }
 
 // New returns the Server of one action.

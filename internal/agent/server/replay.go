@@ -24,8 +24,8 @@ const (
 	// replayLook is the pause between two looks at what is replayed.
 	replayLook = 200 * time.Millisecond
 
-	// ReplayStands is how long the replay may stay at one file of the log. A file has 16 MB as a rule.
-	ReplayStands = 2 * time.Minute
+	// replayStands is how long the replay may stay at one file of the log. A file has 16 MB as a rule.
+	replayStands = 2 * time.Minute
 
 	// ReplayWatched is how long a process of its own waits for the end of a replay, and connectSoon the pause
 	// between its attempts to connect. The monitors go on after that.
@@ -87,10 +87,10 @@ func (srv *Server) ReplayAdvances(ctx context.Context, segment uint64) bool {
 	}
 	m := srv.state.Get()
 	if file == "" { // no file of the log is open during the checkpoint that ends a replay
-		return system.Within(srv.host, m.ReplayFileSince, ReplayStands) || srv.RestartedWithin(ReplayStands)
+		return system.Within(srv.host, m.ReplayFileSince, replayStands) || srv.RestartedWithin(replayStands)
 	}
 	if file == m.Replays && !m.ReplayFileSince.IsZero() {
-		return system.Within(srv.host, m.ReplayFileSince, ReplayStands)
+		return system.Within(srv.host, m.ReplayFileSince, replayStands)
 	}
 	now := srv.host.Now()
 	if m.ReplayFirstSeen.IsZero() && !filepath.IsAbs(file) {

@@ -94,10 +94,10 @@ func (srv *Server) awaitStandby(ctx context.Context, server system.Launched) err
 			return false, errArchiveHangs
 		}
 		ready := srv.db.PostmasterStatus() == pg.StatusReady
-		srv.Replays = !ready && moves()
-		return ready || srv.Replays, nil
+		srv.replays = !ready && moves()
+		return ready || srv.replays, nil
 	})
-	if srv.Replays || errors.Is(err, errArchiveHangs) {
+	if srv.replays || errors.Is(err, errArchiveHangs) {
 		return err
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -173,7 +173,7 @@ func (srv *Server) PromotedBy() []string { return srv.state.Get().Voters }
 func (srv *Server) StartAfterCrash(ctx context.Context, handover bool) (replaying bool, err error) {
 	srv.handover = handover
 	err = srv.StartStandby(ctx)
-	return srv.Replays, err
+	return srv.replays, err
 }
 
 func (srv *Server) openInstance() { srv.db = srv.open(srv.conf.Instance()) }

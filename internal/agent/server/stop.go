@@ -27,7 +27,7 @@ var StopSteps = []step{{pg.Fast, 0.7}, {pg.Immediate, 0.5}, {pg.Kill, 1}}
 var DemoteSteps = []step{{pg.Fast, 1}}
 
 // ShutDown takes the steps in turn until nothing of the instance is left.
-func (srv *Server) ShutDown(ctx context.Context, steps []step, f *ShutdownWait) error {
+func (srv *Server) ShutDown(ctx context.Context, steps []step, f *shutdownWait) error {
 	for _, s := range steps {
 		down, err := srv.shutDownOnce(ctx, s, f)
 		if err != nil || down {
@@ -38,7 +38,7 @@ func (srv *Server) ShutDown(ctx context.Context, steps []step, f *ShutdownWait) 
 	return srv.CheckDown()
 }
 
-func (srv *Server) shutDownOnce(ctx context.Context, s step, f *ShutdownWait) (bool, error) {
+func (srv *Server) shutDownOnce(ctx context.Context, s step, f *shutdownWait) (bool, error) {
 	ctx, cancel := timing.Part(ctx, s.part)
 	defer cancel()
 	processes, err := srv.db.Processes()
@@ -63,7 +63,7 @@ const resendEvery = time.Second
 // awaitDown waits as awaitNoProcesses does, and tells PostgreSQL again meanwhile. What
 // cannot be told once more is told a second later: the first time, it could. A fast
 // shutdown waits for others, and not for ever.
-func (srv *Server) awaitDown(ctx context.Context, mode pg.ShutdownMode, f *ShutdownWait) bool {
+func (srv *Server) awaitDown(ctx context.Context, mode pg.ShutdownMode, f *shutdownWait) bool {
 	for {
 		down := srv.awaitNoProcessesFor(ctx, resendEvery)
 		if down || ctx.Err() != nil {
@@ -143,9 +143,9 @@ func (srv *Server) unlisted(err error) error {
 	return reason.Stop.Because(err, srv.conf.DataDir, "its processes cannot be listed")
 }
 
-// OrphanPatience is what backends get to notice that their postmaster is gone: they
+// orphanPatience is what backends get to notice that their postmaster is gone: they
 // do at their next wait, which for one that computes may be long.
-const OrphanPatience = 2 * time.Second
+const orphanPatience = 2 * time.Second
 
 // EndOrphans makes sure that no backend and no shared memory of a postmaster that is
 // gone is left. Only processes of this data directory are ever signalled.
@@ -158,13 +158,13 @@ func (srv *Server) EndOrphans(ctx context.Context) error {
 		return nil
 	}
 	srv.log.Warnf("the postmaster of %s is gone, waiting for %s", srv.conf.DataDir, DescribeProcesses(processes))
-	if srv.awaitNoProcessesFor(ctx, OrphanPatience) {
+	if srv.awaitNoProcessesFor(ctx, orphanPatience) {
 		return nil
 	}
 	if err := srv.db.KillOrphans(ctx); err != nil {
 		return reason.Stop.Because(err, srv.conf.DataDir, DescribeProcesses(processes))
 	}
-	if srv.awaitNoProcessesFor(ctx, OrphanPatience) {
+	if srv.awaitNoProcessesFor(ctx, orphanPatience) {
 		return nil
 	}
 	return srv.CheckDown()

@@ -49,33 +49,33 @@ func (sl *Manager) managedSlot() managed.Setting {
 	return managed.Setting{Name: "primary_slot_name", Parameter: metadata.Slots, Log: sl.log, Last: state.Field(sl.state, func(s *State) *managed.Value { return &s.SlotManaged })}
 }
 
-// SlotPlaces are from where a primary keeps WAL for each member, by the names of the slots. Its own place is there, too.
-type SlotPlaces struct {
-	Timeline wal.Timeline
-	From     map[string]wal.LSN
+// slotPlaces are from where a primary keeps WAL for each member, by the names of the slots. Its own place is there, too.
+type slotPlaces struct {
+	timeline wal.Timeline
+	from     map[string]wal.LSN
 }
 
 // String is how the primary's node attribute has it: "3 pgsqlms_n1=0/5000028 pgsqlms_n2=0/5000060".
-func (p SlotPlaces) String() string {
-	words := []string{p.Timeline.String()}
-	for _, name := range slices.Sorted(maps.Keys(p.From)) {
-		words = append(words, name+"="+p.From[name].String())
+func (p slotPlaces) String() string {
+	words := []string{p.timeline.String()}
+	for _, name := range slices.Sorted(maps.Keys(p.from)) {
+		words = append(words, name+"="+p.from[name].String())
 	}
 	return strings.Join(words, " ")
 }
 
-func ParseSlotPlaces(text string) (p SlotPlaces, err error) {
+func parseSlotPlaces(text string) (p slotPlaces, err error) {
 	first, rest, _ := strings.Cut(text, " ")
-	if p.Timeline, err = wal.ParseTimeline(first); err != nil {
+	if p.timeline, err = wal.ParseTimeline(first); err != nil {
 		return p, err
 	}
-	p.From = map[string]wal.LSN{}
+	p.from = map[string]wal.LSN{}
 	for _, word := range strings.Fields(rest) {
 		name, at, _ := strings.Cut(word, "=")
 		if !pg.IsMemberSlot(name) {
 			return p, fmt.Errorf("%q is no slot of a member", name)
 		}
-		if p.From[name], err = wal.ParseLSN(at); err != nil {
+		if p.from[name], err = wal.ParseLSN(at); err != nil {
 			return p, err
 		}
 	}
@@ -104,7 +104,7 @@ func (sl *Manager) Monitor(ctx context.Context, look slotsLook) {
 	sl.state.Update(func(m *State) { m.SlotsSeen, m.SlotsReady = sl.host.Now(), ready })
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	if err := sl.WithSlots(ctx, look); err != nil {
+	if err := sl.withSlots(ctx, look); err != nil {
 		sl.state.Update(func(m *State) { m.SlotsAwaited = true })
 		sl.log.Warnf("the replication slots of the cluster's nodes could not be brought up to date: %v", err)
 	}
@@ -113,7 +113,7 @@ func (sl *Manager) Monitor(ctx context.Context, look slotsLook) {
 // slotsLook is what is done with the slots of this node's instance.
 type slotsLook = func(context.Context, *slotKeeper) error
 
-func (sl *Manager) WithSlots(ctx context.Context, look slotsLook) error {
+func (sl *Manager) withSlots(ctx context.Context, look slotsLook) error {
 	self, err := sl.req.NodeName(ctx)
 	if err != nil {
 		return err
@@ -161,7 +161,7 @@ func (sl *Manager) OfPrimary(status pg.Status) slotsLook {
 		if err != nil {
 			return err
 		}
-		streaming := NeededFrom(status.Standbys, sl.scores.Last().Nodes, h.Parent().End)
+		streaming := neededFrom(status.Standbys, sl.scores.Last().Nodes, h.Parent().End)
 		k.releaseRows(ctx, func(name string) bool { _, streams := streaming[name]; return !streams })
 		if err := k.keep(ctx, streaming); err != nil {
 			return err
@@ -169,10 +169,10 @@ func (sl *Manager) OfPrimary(status pg.Status) slotsLook {
 		if k.has, err = k.conn.MemberSlots(ctx); err != nil {
 			return err
 		}
-		told := SlotPlaces{Timeline: status.Current.Timeline, From: map[string]wal.LSN{pg.MemberSlot(k.self): k.has.Redo}}
+		told := slotPlaces{timeline: status.Current.Timeline, from: map[string]wal.LSN{pg.MemberSlot(k.self): k.has.Redo}}
 		for name, slot := range k.has.ByName {
 			if !slot.Lost && slot.Restart != 0 {
-				told.From[name] = slot.Restart
+				told.from[name] = slot.Restart
 			}
 		}
 		k.noteInvalidated()
@@ -196,9 +196,9 @@ func (k *slotKeeper) noteInvalidated() {
 	k.sl.state.Update(func(m *State) { m.SlotsAwaited = len(names) > 0 })
 }
 
-// NeededFrom is how far the members are that stream, by the names of their slots. A standby that has left the timeline which began
+// neededFrom is how far the members are that stream, by the names of their slots. A standby that has left the timeline which began
 // at that place tells of its own WAL.
-func NeededFrom(standbys []pg.Standby, nodes []string, begin wal.LSN) map[string]wal.LSN {
+func neededFrom(standbys []pg.Standby, nodes []string, begin wal.LSN) map[string]wal.LSN {
 	places := map[string]wal.LSN{}
 	for _, s := range standbys {
 		if !slices.Contains(nodes, s.ApplicationName) || s.Flush == nil || !score.Standby(s, begin).Ready {
@@ -213,7 +213,7 @@ func NeededFrom(standbys []pg.Standby, nodes []string, begin wal.LSN) map[string
 }
 
 // publish writes this node's private attribute, if there is something new.
-func (sl *Manager) publish(ctx context.Context, self string, places SlotPlaces) error {
+func (sl *Manager) publish(ctx context.Context, self string, places slotPlaces) error {
 	text, m := places.String(), sl.state.Get()
 	if m.SlotsTold == text && system.Within(sl.host, m.SlotsToldAt, timing.RepublishInterval) {
 		return nil
@@ -232,28 +232,28 @@ func (sl *Manager) OfStandby(ctx context.Context, k *slotKeeper) error {
 		return err
 	}
 	own := pg.MemberSlot(k.self)
-	_, there := told.From[own]
+	_, there := told.from[own]
 	sl.state.Update(func(m *State) { m.SlotsAwaited = !there && k.has.Bounded() })
-	if told.Timeline == 0 {
+	if told.timeline == 0 {
 		return nil
 	}
-	delete(told.From, own)
+	delete(told.from, own)
 	k.releaseRows(ctx, func(string) bool { return false }) // or this standby would have the primary keep them
-	if err := k.keep(ctx, told.From); err != nil {
+	if err := k.keep(ctx, told.from); err != nil {
 		return err
 	}
 	return k.streamBy(ctx, own, there)
 }
 
 // published are the latest primary's.
-func (sl *Manager) published(ctx context.Context) (last SlotPlaces, err error) {
+func (sl *Manager) published(ctx context.Context) (last slotPlaces, err error) {
 	values, err := sl.crm.PrivateOfAll(ctx, sl.req.Attribute(attrSlots))
 	for node, text := range values {
-		told, err := ParseSlotPlaces(text)
+		told, err := parseSlotPlaces(text)
 		if err != nil {
 			return last, fmt.Errorf("the slots of %s: %w", node, err)
 		}
-		if told.Timeline > last.Timeline {
+		if told.timeline > last.timeline {
 			last = told
 		}
 	}
@@ -371,7 +371,7 @@ func (sl *Manager) LeaveSlot(ctx context.Context, why pg.Cause) (left bool) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	err := sl.WithSlots(ctx, func(ctx context.Context, k *slotKeeper) error {
+	err := sl.withSlots(ctx, func(ctx context.Context, k *slotKeeper) error {
 		left = pg.IsMemberSlot(k.has.Used)
 		return k.streamBy(ctx, "", false)
 	})

@@ -11,7 +11,7 @@ import (
 // passArchive is for the monitor of a standby that the new primary would let stream.
 func (sb *Monitor) passArchive(ctx context.Context) error {
 	programs := sb.db.RestoreHangs(server.RestorePatience)
-	if programs == "" || !sb.WritesWaitForThisNode(ctx) {
+	if programs == "" || !sb.writesWaitForThisNode(ctx) {
 		return nil
 	}
 	sb.log.Warnf("writes wait for this standby, and it waits for restore_command (%s), which has brought nothing for %s: "+
@@ -22,8 +22,8 @@ func (sb *Monitor) passArchive(ctx context.Context) error {
 // archiveAgain is how long a standby does without its archive before that is tried once more.
 const archiveAgain = 10 * time.Minute
 
-// UseArchive is for the monitor of a standby whose next WAL the primary has not kept. It may be in the archive.
-func (sb *Monitor) UseArchive(ctx context.Context) error {
+// useArchive is for the monitor of a standby whose next WAL the primary has not kept. It may be in the archive.
+func (sb *Monitor) useArchive(ctx context.Context) error {
 	if sb.db.RunsWithout(server.RestoreCommand) < archiveAgain {
 		return nil
 	}
@@ -31,9 +31,9 @@ func (sb *Monitor) UseArchive(ctx context.Context) error {
 	return sb.server.RestartStandby(ctx, sb.db)
 }
 
-// WritesWaitForThisNode says whether the new primary needs more standbys for a commit than there are
+// writesWaitForThisNode says whether the new primary needs more standbys for a commit than there are
 // beside this one.
-func (sb *Monitor) WritesWaitForThisNode(ctx context.Context) bool {
+func (sb *Monitor) writesWaitForThisNode(ctx context.Context) bool {
 	self, err := sb.req.NodeName(ctx)
 	if err != nil {
 		return false

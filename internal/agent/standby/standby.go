@@ -20,12 +20,12 @@ const (
 	electionPart = 0.7
 )
 
-// Watch looks after a standby that is up. One that streams costs nothing. One that does
+// watch looks after a standby that is up. One that streams costs nothing. One that does
 // not is asked why: there may be no primary, or it cannot follow the one there is. A
 // diverged one is an error: it serves what never was in the cluster's database, and
 // will not get better by waiting.
-func (sb *Monitor) Watch(ctx context.Context, status pg.Status) error {
-	sb.FollowRecord(ctx, status)
+func (sb *Monitor) watch(ctx context.Context, status pg.Status) error {
+	sb.followRecord(ctx, status)
 	if err := sb.receiver.RefuseHalted(ctx); err != nil {
 		return err
 	}
@@ -45,14 +45,14 @@ func (sb *Monitor) Watch(ctx context.Context, status pg.Status) error {
 		sb.state.Update(func(m *State) { m.NotStreaming = true })
 		return nil
 	}
-	wait, cancel := sb.ElectionWait(ctx)
+	wait, cancel := sb.electionWait(ctx)
 	defer cancel()
 	result, err := sb.voter.Nominate(wait, vote.Occasion{Patient: sb.isPatient(), VerifyScores: sb.ScoresDue(), Abandoned: func() bool { return sb.abandoned(ctx) }})
 	waiting := result.Waiting
 	if result.Renewed {
 		sb.state.Update(func(m *State) { m.PrimaryUnreachableCount = 0 })
 	}
-	sb.CountUndecided(err)
+	sb.countUndecided(err)
 	if err != nil {
 		sb.log.Warnf("it is not known whether a node should be promoted: %v", err)
 		return nil
@@ -63,13 +63,13 @@ func (sb *Monitor) Watch(ctx context.Context, status pg.Status) error {
 		}
 		sb.state.Update(func(m *State) {
 			m.NoPrimaryCount, m.NotStreamingCount = 0, m.NotStreamingCount+1
-			m.CountSameReplay(status.Replay)
+			m.countSameReplay(status.Replay)
 		})
 		return sb.DiagnoseStandby(ctx)
 	}
 	sb.state.Update(func(m *State) {
 		m.NoPrimaryCount, m.NotStreamingCount = m.NoPrimaryCount+1, 0
-		m.CountSameReplay(nil)
+		m.countSameReplay(nil)
 	})
 	if sb.state.Get().NoPrimaryCount >= sb.req.MonitorsFor(timing.Settled) {
 		sb.status.Show(ctx, waiting)
@@ -77,16 +77,16 @@ func (sb *Monitor) Watch(ctx context.Context, status pg.Status) error {
 	return nil
 }
 
-// ElectionWait is standbyQueryTimeout, and twice as long after each monitor for which that was too short: on a starved machine nobody
+// electionWait is standbyQueryTimeout, and twice as long after each monitor for which that was too short: on a starved machine nobody
 // would be promoted for as long as it is starved.
-func (sb *Monitor) ElectionWait(ctx context.Context) (context.Context, context.CancelFunc) {
+func (sb *Monitor) electionWait(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancelPart := timing.Part(ctx, electionPart)
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout<<min(sb.state.Get().Undecided, 4))
 	return ctx, func() { cancel(); cancelPart() }
 }
 
-// CountUndecided counts the monitors in a row that could not find out whom to promote.
-func (sb *Monitor) CountUndecided(err error) {
+// countUndecided counts the monitors in a row that could not find out whom to promote.
+func (sb *Monitor) countUndecided(err error) {
 	sb.state.Update(func(m *State) {
 		if m.Undecided++; err == nil {
 			m.Undecided = 0
@@ -94,8 +94,8 @@ func (sb *Monitor) CountUndecided(err error) {
 	})
 }
 
-// CountSameReplay counts the monitors in a row that found the replay at the same place.
-func (m *State) CountSameReplay(replay *wal.LSN) {
+// countSameReplay counts the monitors in a row that found the replay at the same place.
+func (m *State) countSameReplay(replay *wal.LSN) {
 	switch {
 	case replay == nil:
 		m.LastReplayLSN, m.SameReplayCount = 0, 0
@@ -132,7 +132,7 @@ func (sb *Monitor) ClearTrouble(ctx context.Context) {
 	sb.state.Update(func(m *State) {
 		m.NotStreaming = false
 		m.NoPrimaryCount, m.NotStreamingCount, m.PrimaryUnreachableCount, m.PrimaryAcceptsCount = 0, 0, 0, 0
-		m.CountSameReplay(nil)
+		m.countSameReplay(nil)
 	})
 }
 
@@ -158,7 +158,7 @@ func (sb *Monitor) DiagnoseStandby(ctx context.Context) error {
 		return nil
 	}
 	if up.Cause.Removed() {
-		if err := sb.UseArchive(ctx); err != nil {
+		if err := sb.useArchive(ctx); err != nil {
 			return err
 		}
 		if m.NotStreamingCount >= sb.req.MonitorsFor(timing.Settled) {
@@ -175,7 +175,7 @@ func (sb *Monitor) DiagnoseStandby(ctx context.Context) error {
 			return sb.divergence.Report(ctx, *d)
 		}
 	}
-	if why := sb.WhyNotStreaming(up, err, m.NotStreamingCount); why.Text != "" {
+	if why := sb.whyNotStreaming(up, err, m.NotStreamingCount); why.Text != "" {
 		sb.status.Show(ctx, why)
 	}
 	return nil
@@ -192,14 +192,14 @@ func (sb *Monitor) helpToStream(ctx context.Context, up pg.Upstream, m State) er
 		}
 		return reason.Astray.With(up.Astray, up.Timeline, sb.conf.DataDir)
 	}
-	if sb.MayReconnect(m.PrimaryAcceptsCount) && sb.db.RestoreHangs(0) == "" { // its end would have the archive asked from the beginning
+	if sb.mayReconnect(m.PrimaryAcceptsCount) && sb.db.RestoreHangs(0) == "" { // its end would have the archive asked from the beginning
 		sb.reconnect(ctx, up.Address)
 	}
 	return nil
 }
 
-// WhyNotStreaming is why a standby does not stream, once that has lasted for so many monitors.
-func (sb *Monitor) WhyNotStreaming(up pg.Upstream, asked error, times int) (why nodestatus.Notice) {
+// whyNotStreaming is why a standby does not stream, once that has lasted for so many monitors.
+func (sb *Monitor) whyNotStreaming(up pg.Upstream, asked error, times int) (why nodestatus.Notice) {
 	switch {
 	case asked != nil && times >= sb.req.MonitorsFor(timing.Unreachable), pg.IsConninfoRefused(asked): // which does not pass by itself
 		why.Text = "does not stream: " + asked.Error()
@@ -256,11 +256,11 @@ func (sb *Monitor) countAnswers(answered, willing bool) {
 	})
 }
 
-// MayReconnect says whether the WAL receiver is to be ended that found nobody so far, given
+// mayReconnect says whether the WAL receiver is to be ended that found nobody so far, given
 // the monitors in a row that found a primary which would have this standby. Where they come
 // often it is the second, as the first may have come while the connection was being made,
 // and then one in settled's time: one that takes long would never come about.
-func (sb *Monitor) MayReconnect(willing int) bool {
+func (sb *Monitor) mayReconnect(willing int) bool {
 	every := sb.req.MonitorsPerSettled()
 	return every == 1 || willing >= 2 && (willing-2)%every == 0
 }
@@ -281,7 +281,7 @@ func (sb *Monitor) reconnect(ctx context.Context, address string) {
 func (sb *Monitor) Monitor(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	sb.voter.AllowPromotion(ctx)
 	sb.cutCascade(ctx, status)
-	if err := sb.Watch(ctx, status); err != nil {
+	if err := sb.watch(ctx, status); err != nil {
 		return reason.Refuse(err)
 	}
 	return ocf.Success, nil
@@ -322,8 +322,8 @@ func (sb *Monitor) ScoresDue() bool {
 	return sb.req.Recurring() && looks > 0 && looks%sb.req.MonitorsPerSettled() == 0
 }
 
-// FollowRecord is for a standby's monitor. It stores the record when that may have changed, and has the primary vouch for it.
-func (sb *Monitor) FollowRecord(ctx context.Context, status pg.Status) {
+// followRecord is for a standby's monitor. It stores the record when that may have changed, and has the primary vouch for it.
+func (sb *Monitor) followRecord(ctx context.Context, status pg.Status) {
 	if !sb.req.Recurring() {
 		return
 	}
@@ -355,14 +355,14 @@ func (sb *Monitor) FollowRecord(ctx context.Context, status pg.Status) {
 // because an election awaits somebody's vote, the standbys find out by themselves who
 // is to be promoted: whoever is started, and every standby's monitor.
 
-// Patience is how long the monitors of a standby without a primary still wait for the node
+// patience is how long the monitors of a standby without a primary still wait for the node
 // of the last promotion and for the votes of all nodes that are up. After that the election
 // is between those that have voted.
-var Patience = timing.Debounce{Looks: 3, Span: 30 * time.Second}
+var patience = timing.Debounce{Looks: 3, Span: 30 * time.Second}
 
 // isPatient says whether this monitor still waits as patience has it.
 func (sb *Monitor) isPatient() bool {
-	return sb.state.Get().NoPrimaryCount+1 < sb.req.MonitorsFor(Patience)
+	return sb.state.Get().NoPrimaryCount+1 < sb.req.MonitorsFor(patience)
 }
 
 // MonitorRefused is watch for a standby that cannot say whether it streams: where no node has a

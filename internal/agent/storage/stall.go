@@ -23,25 +23,25 @@ type StorageLook struct {
 	Waiters   []pg.Waiter `json:"waiters,omitempty"`
 }
 
-// Stall is what the monitors have seen since the last progress. Its Waiters have waited all that time.
-type Stall struct {
+// stall is what the monitors have seen since the last progress. Its Waiters have waited all that time.
+type stall struct {
 	StorageLook
 	Looks int           `json:"looks,omitempty"`
 	For   time.Duration `json:"for,omitempty"` // a sum of intervals, so that setting the clock changes nothing
 }
 
-// After is the stall with one more look, which comes so long after the last one.
-func (s Stall) After(now StorageLook, passed time.Duration) Stall {
+// after is the stall with one more look, which comes so long after the last one.
+func (s stall) after(now StorageLook, passed time.Duration) stall {
 	if len(now.Waiters) == 0 {
-		return Stall{}
+		return stall{}
 	}
 	still := slices.DeleteFunc(slices.Clone(now.Waiters), func(w pg.Waiter) bool {
 		return !slices.ContainsFunc(s.Waiters, func(before pg.Waiter) bool { return stillWaits(before, w) })
 	})
 	if len(still) == 0 || differ(s.Written, now.Written) || differ(s.WALWriter, now.WALWriter) {
-		return Stall{StorageLook: now, Looks: 1}
+		return stall{StorageLook: now, Looks: 1}
 	}
-	return Stall{
+	return stall{
 		StorageLook: StorageLook{Written: cmp.Or(now.Written, s.Written), WALWriter: now.WALWriter, Waiters: still},
 		Looks:       s.Looks + 1, For: s.For + passed,
 	}
@@ -56,26 +56,26 @@ func stillWaits(before, now pg.Waiter) bool {
 // differ says that two values are known, and not the same.
 func differ[T ~uint64](a, b T) bool { return a != 0 && b != 0 && a != b }
 
-func (s Stall) lasts(p timing.Debounce) bool { return s.Looks >= p.Looks && s.For >= p.Span }
+func (s stall) lasts(p timing.Debounce) bool { return s.Looks >= p.Looks && s.For >= p.Span }
 
-// StallVerdict is what a monitor does about a stall.
-type StallVerdict int
+// stallVerdict is what a monitor does about a stall.
+type stallVerdict int
 
 const (
-	stallNone    StallVerdict = iota
-	StallShow                 // it may pass
+	stallNone    stallVerdict = iota
+	stallShow                 // it may pass
 	stallEndured              // a failure would leave no primary even when the storage is back
-	StallFail
+	stallFail
 )
 
-func JudgeStall(s Stall, replaceable bool) StallVerdict {
+func judgeStall(s stall, replaceable bool) stallVerdict {
 	switch {
 	case !s.lasts(stallShown):
 		return stallNone
 	case !s.lasts(timing.Hangs):
-		return StallShow
+		return stallShow
 	case !replaceable:
 		return stallEndured
 	}
-	return StallFail
+	return stallFail
 }

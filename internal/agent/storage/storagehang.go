@@ -53,10 +53,10 @@ func (sto *Watch) JudgeByProcesses(ctx context.Context, asked error, found pg.Pr
 
 // judgeStorage counts a look, shows a stall in the node's status, and returns the monitor's failure.
 func (sto *Watch) judgeStorage(ctx context.Context, look StorageLook) error {
-	s := sto.state.Get().Stall.After(look, sto.req.Interval+time.Since(sto.req.Started))
+	s := sto.state.Get().Stall.after(look, sto.req.Interval+time.Since(sto.req.Started))
 	sto.state.Update(func(m *State) { m.Stall = s })
-	v := JudgeStall(s, sto.req.Recurring() && s.lasts(timing.Hangs) && sto.isReplaceable())
-	if v == StallFail {
+	v := judgeStall(s, sto.req.Recurring() && s.lasts(timing.Hangs) && sto.isReplaceable())
+	if v == stallFail {
 		_ = sto.hungFile().Replace(s) // without it the shutdown takes its timeouts, and the node is fenced
 		why := reason.Storage.With(timing.Hangs.Span, s.Waiters[0].PID)
 		why.Help = fmt.Sprintf("%s; then crm_resource --cleanup -r %s --node %s", reason.RepairStorage, shell.Word(sto.req.Instance), shell.Word(sto.req.Node()))
@@ -129,7 +129,7 @@ func (sto *Watch) Kill(ctx context.Context) error {
 
 // State is what the monitors have seen of a primary's storage.
 type State struct {
-	Stall Stall `json:"stall,omitzero"`
+	Stall stall `json:"stall,omitzero"`
 }
 
 // IsStalled reports whether more than one monitor in a row has found the storage standing still.

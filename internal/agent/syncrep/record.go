@@ -15,9 +15,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Confirmed says whether the setting may change from have to want. Where that takes longer than some monitors it warns, now and
+// confirmed says whether the setting may change from have to want. Where that takes longer than some monitors it warns, now and
 // then, and has stopped instances probed: their stop may not have got as far as markBroken.
-func (sy *Keeper) Confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
+func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
 	missing, stopped, err := sy.unconfirmed(ctx, record, have, want)
 	since := sy.state.Get().ListAwaited
 	if err != nil || len(missing) == 0 || system.Within(sy.host, since, timing.UntoldWait) {

@@ -84,9 +84,9 @@ func (sy *Keeper) RuleOf(setting, primary string, nodes, connected []string) (el
 	return election.RuleFor(setting, primary, nodes, connected)
 }
 
-// NextRule is whom commits are to wait for, given the rule in force. stopped are nodes whose standby has just been
+// nextRule is whom commits are to wait for, given the rule in force. stopped are nodes whose standby has just been
 // stopped, and is not started again.
-func (sy *Keeper) NextRule(ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string) (election.Rule, error) {
+func (sy *Keeper) nextRule(ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string) (election.Rule, error) {
 	m := sy.state.Get()
 	ready := nearlyThere(status)
 	seen := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") + sy.conf.SyncStandbys
@@ -195,7 +195,7 @@ func (sy *Keeper) noneComesBackUnknowing(ctx context.Context, s crm.State) bool 
 // allKnowList says whether the agents of these nodes know the parameter. The list is left as it is until they do: an
 // older one that is promoted would leave the setting to the administrator.
 func (sy *Keeper) allKnowList(ctx context.Context, nodes []string) (bool, error) {
-	told, err := sy.crm.PrivateOfAll(ctx, sy.req.Attribute(AttrKeepsList))
+	told, err := sy.crm.PrivateOfAll(ctx, sy.req.Attribute(attrKeepsList))
 	if err != nil {
 		return false, err
 	}
@@ -231,9 +231,9 @@ func (sy *Keeper) keepList(ctx context.Context, self string, status pg.Status, h
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	want, asked, free := have, error(nil), sy.MayChangeList(ctx, have)
+	want, asked, free := have, error(nil), sy.mayChangeList(ctx, have)
 	if free {
-		want, asked = sy.NextRule(ctx, self, status, present, have, stopped)
+		want, asked = sy.nextRule(ctx, self, status, present, have, stopped)
 	}
 	if asked != nil { // the record is kept all the same
 		asked = fmt.Errorf("it is not known which standbys there are: %w", asked)
@@ -242,7 +242,7 @@ func (sy *Keeper) keepList(ctx context.Context, self string, status pg.Status, h
 	record, begins := reignOf(present, self, h, have)
 	at := flushed(status.Standbys, h.Parent().End)
 	at[self] = status.Current.LSN
-	record, changed := record.Keep(have, want, sy.HeldSince(ctx, record, have), at)
+	record, changed := record.Keep(have, want, sy.heldSince(ctx, record, have), at)
 	if changed = changed || begins || record.Revision == 0; changed {
 		record.AloneSince = aloneSince(record, sy.host.Now())
 		if err := sy.records.Write(ctx, present, &record, have.Loosens(want)); err != nil {
@@ -255,19 +255,19 @@ func (sy *Keeper) keepList(ctx context.Context, self string, status pg.Status, h
 	if have.Same(want) {
 		switch {
 		case m.ListChanging, // what was written then would come into force with any reload
-			free && sy.OtherOrder(status.SynchronousStandbyNames, want):
+			free && sy.otherOrder(status.SynchronousStandbyNames, want):
 			asked = errors.Join(asked, sy.changeList(ctx, want))
 		case !changed && heldAt == 0:
 			asked = errors.Join(asked, sy.noteListHeld(ctx))
 		}
 		return asked
 	}
-	return sy.MoveList(ctx, record, have, want)
+	return sy.moveList(ctx, record, have, want)
 }
 
-// HeldSince is the place in the WAL from which on commits have gone by the list; zero keeps the earlier rules in the record. That
+// heldSince is the place in the WAL from which on commits have gone by the list; zero keeps the earlier rules in the record. That
 // the primary was alone stays there until a standby is unbroken: no election would do without the primary before.
-func (sy *Keeper) HeldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
+func (sy *Keeper) heldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
 	at := sy.records.LastSeen().RuleHeldAt
 	if at == 0 || !record.Alone() || have.IsAlone() {
 		return at
@@ -279,32 +279,32 @@ func (sy *Keeper) HeldSince(ctx context.Context, record election.Record, have el
 	return at
 }
 
-// MayChangeList says no to parameters that cannot be read, unless the primary is alone. Any standby is better than none, so the
+// mayChangeList says no to parameters that cannot be read, unless the primary is alone. Any standby is better than none, so the
 // list is kept as by default from then on.
-func (sy *Keeper) MayChangeList(ctx context.Context, have election.Rule) bool {
+func (sy *Keeper) mayChangeList(ctx context.Context, have election.Rule) bool {
 	sy.state.Update(func(m *State) { m.ListByDefault = sy.conf.ListUnknown() && (m.ListByDefault || have.IsAlone()) })
 	return (!sy.conf.ListUnknown() || sy.state.Get().ListByDefault) && !sy.stillFixed(ctx)
 }
 
-// OtherOrder says that a setting has the right standbys, and not the method or the order that is wished for.
-func (sy *Keeper) OtherOrder(setting string, want election.Rule) bool {
+// otherOrder says that a setting has the right standbys, and not the method or the order that is wished for.
+func (sy *Keeper) otherOrder(setting string, want election.Rule) bool {
 	found, _ := election.ParseWish(setting) // the caller has read it
 	matters := sy.conf.Wish.IsSet() || found.Priority && len(want.Of) > 1
 	return matters && sy.state.Get().ListUntold.IsZero() && len(want.Of) > 0 && setting != sy.conf.Wish.Setting(want)
 }
 
-// MoveList changes a primary's setting when the record knows both rules. A looser one waits until no election can go by the older
+// moveList changes a primary's setting when the record knows both rules. A looser one waits until no election can go by the older
 // rule alone: the standbys confirm with their next monitor, and a later monitor here comes back to it.
-func (sy *Keeper) MoveList(ctx context.Context, record election.Record, have, want election.Rule) error {
+func (sy *Keeper) moveList(ctx context.Context, record election.Record, have, want election.Rule) error {
 	failpoint.Hit("monitor-list")
 	if have.Loosens(want) {
-		if confirmed, err := sy.Confirmed(ctx, record, have, want); !confirmed {
+		if confirmed, err := sy.confirmed(ctx, record, have, want); !confirmed {
 			return err
 		}
 		if err := sy.records.KnownEverywhere(ctx, record.String()); err != nil {
 			return err
 		}
-		if err := sy.MakeLasting(ctx, record); err != nil {
+		if err := sy.makeLasting(ctx, record); err != nil {
 			return err
 		}
 	}
@@ -312,10 +312,10 @@ func (sy *Keeper) MoveList(ctx context.Context, record election.Record, have, wa
 	return sy.changeList(ctx, want)
 }
 
-// MakeLasting stores a proposed record, and has the CIB outrank any that a node may bring back, for the sake of older agents,
+// makeLasting stores a proposed record, and has the CIB outrank any that a node may bring back, for the sake of older agents,
 // which store nothing. Pacemaker saves that with the next change only, so the record is written once more. It must not come
 // earlier: the CIB of a primary that is cut off would replace what the administrator has changed since.
-func (sy *Keeper) MakeLasting(ctx context.Context, proposed election.Record) error {
+func (sy *Keeper) makeLasting(ctx context.Context, proposed election.Record) error {
 	if err := sy.crm.PreferThisCIB(ctx); err != nil {
 		return err
 	}
@@ -496,7 +496,7 @@ func (sy *Keeper) makeListReady(ctx context.Context, status pg.Status) error {
 			return err
 		}
 	}
-	return sy.crm.SetPrivate(ctx, self, sy.req.Attribute(AttrKeepsList), "yes")
+	return sy.crm.SetPrivate(ctx, self, sy.req.Attribute(attrKeepsList), "yes")
 }
 
 // PrepareForPromotion sees to it that a new primary does not begin alone: its first monitor finds out whether it may.
@@ -558,8 +558,8 @@ func (sy *Keeper) Republish() {
 	sy.state.Update(func(m *State) { m.ListReady, m.InTouch = false, false })
 }
 
-// AttrKeepsList is a private node attribute: the node's agent knows the parameter sync, and has prepared its setting.
-const AttrKeepsList = "keeps-list"
+// attrKeepsList is a private node attribute: the node's agent knows the parameter sync, and has prepared its setting.
+const attrKeepsList = "keeps-list"
 
 // OutrankLostPrimary does for an election that waits what a promotion does: the CIB of a primary that was cut off is not to replace
 // this one, and what the administrator changes meanwhile. Only a node that has streamed since it joined the cluster knows that its
@@ -568,7 +568,7 @@ func (sy *Keeper) OutrankLostPrimary(ctx context.Context, v election.Vacancy) er
 	if !sy.records.KeepsList() || v.Record == nil || slices.Contains(v.Members, v.Record.Node) || sy.state.Get().Outranked {
 		return nil
 	}
-	_, streamed, err := sy.crm.Private(ctx, v.Votes[0].Node, sy.req.Attribute(AttrKeepsList))
+	_, streamed, err := sy.crm.Private(ctx, v.Votes[0].Node, sy.req.Attribute(attrKeepsList))
 	if err != nil || !streamed {
 		return err
 	}

@@ -34,7 +34,7 @@ func (vt *Voter) promotion(to string, before *election.Record) election.Promotio
 // empty setting is always understood, so this never stands in the way of asynchronous
 // replication.
 func (vt *Voter) begin(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, known map[string]election.Knowledge, status pg.Status) error {
-	if err := vt.CheckNoNewWAL(ctx, me, votes, record); err != nil { // before anything is written down
+	if err := vt.checkNoNewWAL(ctx, me, votes, record); err != nil { // before anything is written down
 		return err
 	}
 	if err := vt.refuseLivePrimary(ctx, me, votes, record, status); err != nil {
@@ -65,10 +65,10 @@ func (vt *Voter) begin(ctx context.Context, me election.Vote, votes []election.V
 	if err := vt.list.PrepareForPromotion(ctx, rule, record); err != nil {
 		return reason.Record.Because(err)
 	}
-	if err := vt.VotesStand(ctx, votes); err != nil {
+	if err := vt.votesStand(ctx, votes); err != nil {
 		return err
 	}
-	return vt.CheckNoNewWAL(ctx, me, votes, record)
+	return vt.checkNoNewWAL(ctx, me, votes, record)
 }
 
 // awaitConsent refuses a promotion while nodes that have not heard of it could hold another election. known is what the nodes had

@@ -41,12 +41,12 @@ func (vt *Voter) Prepare(ctx context.Context, status pg.Status) error {
 	var record *election.Record
 	var told evidence
 	err = parallel.Beside(
-		func() { told = vt.Gather(ctx, self, t) },
+		func() { told = vt.gather(ctx, self, t) },
 		func() (err error) { me, record, err = vt.awaitOwnVote(ctx, self); return err })
 	if err != nil {
 		return reason.OwnVote.Because(errors.Join(err, vt.scores.Suspend(ctx, self)))
 	}
-	votes, err := vt.Decide(ctx, me, record, t, told)
+	votes, err := vt.decide(ctx, me, record, t, told)
 	if err != nil {
 		return err
 	}
@@ -77,8 +77,8 @@ type evidence struct {
 	endAsked error
 }
 
-// Gather asks for what does not hang on what this node holds.
-func (vt *Voter) Gather(ctx context.Context, self string, t election.Transition) (e evidence) {
+// gather asks for what does not hang on what this node holds.
+func (vt *Voter) gather(ctx context.Context, self string, t election.Transition) (e evidence) {
 	votes := vt.ballots.Votes
 	if t.Kind == election.Switchover { // where nobody has to vote
 		votes = vt.ballots.PresentTimelines
@@ -102,8 +102,8 @@ func (vt *Voter) gatherWith(ctx context.Context, self string, t election.Transit
 	return e
 }
 
-// Decide says whether this kind of promotion is safe. It returns the votes it was told of.
-func (vt *Voter) Decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) ([]election.Vote, error) {
+// decide says whether this kind of promotion is safe. It returns the votes it was told of.
+func (vt *Voter) decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) ([]election.Vote, error) {
 	vt.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, action.FormatPosition(me.Position))
 	vt.journal.Candidate(t, me.Position, told.votes)
 	if told.hangs() || told.asked != nil && t.Kind != election.Switchover { // a switchover asks once only

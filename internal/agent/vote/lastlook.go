@@ -13,10 +13,10 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// CheckNoNewWAL is the winner's last look before it is promoted: whether anybody has sent WAL since the
+// checkNoNewWAL is the winner's last look before it is promoted: whether anybody has sent WAL since the
 // vote. Fencing was reported by then, so who sends it says that
 // this was not true; and two primaries are worse than none.
-func (vt *Voter) CheckNoNewWAL(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
+func (vt *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
 	if vt.req.Transition().Kind == election.Switchover {
 		return nil
 	}
@@ -27,7 +27,7 @@ func (vt *Voter) CheckNoNewWAL(ctx context.Context, me election.Vote, votes []el
 	if s.End.Compare(me.Position) > 0 {
 		return vt.giveUp(ctx, reason.Moved.With(action.FormatPosition(me.Position), action.FormatPosition(s.End)))
 	}
-	if IsBack(record, me, votes) {
+	if isBack(record, me, votes) {
 		return nil // what waits to be read is its server's refusal, or this node's own word by way of the virtual IP
 	}
 	from, err := vt.db.StillSent()
@@ -40,8 +40,8 @@ func (vt *Voter) CheckNoNewWAL(ctx context.Context, me election.Vote, votes []el
 	return nil
 }
 
-// IsBack says that the last primary is a standby again: another one, or this node itself.
-func IsBack(record *election.Record, me election.Vote, votes []election.Vote) bool {
+// isBack says that the last primary is a standby again: another one, or this node itself.
+func isBack(record *election.Record, me election.Vote, votes []election.Vote) bool {
 	return record.HasVoted(append(slices.Clone(votes), me))
 }
 
@@ -68,12 +68,12 @@ func (vt *Voter) sentByStandby(ctx context.Context, address string) bool {
 	return err == nil && standby
 }
 
-var ErrVotesGone = errors.New("another node has taken back the vote that it gave, or has given another one")
+var errVotesGone = errors.New("another node has taken back the vote that it gave, or has given another one")
 
-// VotesStand asks for the votes once more, when the record says that this promotion has begun. Who has
+// votesStand asks for the votes once more, when the record says that this promotion has begun. Who has
 // taken back its vote before that may have confirmed more to the old primary; who looks at the record
 // later goes on with its promise.
-func (vt *Voter) VotesStand(ctx context.Context, votes []election.Vote) error {
+func (vt *Voter) votesStand(ctx context.Context, votes []election.Vote) error {
 	votes = slices.DeleteFunc(slices.Clone(votes), func(v election.Vote) bool { return v.Replays || v.Witness }) // it receives nothing
 	if vt.req.Transition().Kind == election.Switchover || len(votes) == 0 {
 		return nil
@@ -88,7 +88,7 @@ func (vt *Voter) VotesStand(ctx context.Context, votes []election.Vote) error {
 	}
 	same := func(a, b election.Vote) bool { return a.Node == b.Node && a.Ballot() == b.Ballot() }
 	if !slices.EqualFunc(votes, present, same) {
-		return reason.Votes.Because(ErrVotesGone)
+		return reason.Votes.Because(errVotesGone)
 	}
 	return nil
 }
@@ -96,7 +96,7 @@ func (vt *Voter) VotesStand(ctx context.Context, votes []election.Vote) error {
 // refuseLivePrimary is for the winner of an election that cannot tell by its halted WAL receiver alone whether a primary sends to
 // it: the last one is a standby again, or there is no record, or the record lacks the winner's timeline.
 func (vt *Voter) refuseLivePrimary(ctx context.Context, me election.Vote, votes []election.Vote, last *election.Record, status pg.Status) error {
-	t, back := vt.req.Transition(), IsBack(last, me, votes)
+	t, back := vt.req.Transition(), isBack(last, me, votes)
 	unrecorded := record.IsUnrecorded(last, me.Position.Timeline)
 	wait := timing.SilentPrimaryTimeout // as a rule nothing is there, and clients wait
 	switch {

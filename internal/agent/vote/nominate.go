@@ -54,11 +54,11 @@ func (vt *Voter) Nominate(ctx context.Context, o Occasion) (result nominated, er
 	if vt.state.Get().WasPrimary {
 		v.WerePrimary = []string{me.Node}
 	}
-	return vt.NominateAmong(ctx, v, scores)
+	return vt.nominateAmong(ctx, v, scores)
 }
 
-// NominateAmong counts the votes that stand with this node's own, the only one in v.
-func (vt *Voter) NominateAmong(ctx context.Context, v election.Vacancy, scores map[string]int) (result nominated, err error) {
+// nominateAmong counts the votes that stand with this node's own, the only one in v.
+func (vt *Voter) nominateAmong(ctx context.Context, v election.Vacancy, scores map[string]int) (result nominated, err error) {
 	votes, err := vt.ballots.PresentVotes(ctx, action.Without(v.Members, v.Votes[0].Node))
 	if err != nil {
 		return result, err

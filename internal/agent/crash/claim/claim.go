@@ -28,8 +28,8 @@ const (
 	// has the node fenced.
 	restartWait = JudgeWait + 5*time.Second
 
-	// ClaimWait is how long a monitor leaves a death for the watcher to find, and claimPart how much of its time at most.
-	ClaimWait = 2 * time.Second
+	// claimWait is how long a monitor leaves a death for the watcher to find, and claimPart how much of its time at most.
+	claimWait = 2 * time.Second
 	claimPart = 0.25
 )
 
@@ -48,15 +48,15 @@ func (cl *Claim) ClaimRestart() error {
 	if err != nil {
 		return errors.Join(err, cl.ClaimDeath(ByWatcher))
 	}
-	lock, err := cl.host.Stat(cl.WatchLock())
+	lock, err := cl.host.Stat(cl.watchLock())
 	if err == nil && lock.Perm == 0 {
-		err = ErrForbidden
+		err = errForbidden
 	}
 	return err
 }
 
-// ErrForbidden says that an action could not create the death file, and has told the watcher by the mode of its lock.
-var ErrForbidden = errors.New("an action has forbidden the watcher to start PostgreSQL")
+// errForbidden says that an action could not create the death file, and has told the watcher by the mode of its lock.
+var errForbidden = errors.New("an action has forbidden the watcher to start PostgreSQL")
 
 // ClaimOrAwait is for an action that finds the server dead, or is to end it. After it the watcher starts nothing
 // any more. What it has started runs, or has failed.
@@ -66,7 +66,7 @@ func (cl *Claim) ClaimOrAwait(ctx context.Context) error {
 		return nil
 	}
 	if !errors.Is(err, fs.ErrExist) {
-		_ = cl.host.Chmod(cl.WatchLock(), 0) // a full file system has room for that; on a read-only one the watcher claims nothing
+		_ = cl.host.Chmod(cl.watchLock(), 0) // a full file system has room for that; on a read-only one the watcher claims nothing
 	}
 	ctx, cancel := context.WithTimeout(ctx, restartWait)
 	defer cancel()
@@ -90,7 +90,7 @@ func (cl *Claim) ClaimOrAwait(ctx context.Context) error {
 // TakeOver is claimOrAwait for an action that ends the server, also one that the watcher has just started. It does not wait for
 // the shutdown of restartPrimary, which may take longer than restartWait: a stop that fails has the node fenced.
 func (cl *Claim) TakeOver(ctx context.Context) error {
-	_ = cl.host.EndLockHolder(cl.WatchLock(), string(background.RestartPrimary)) // claimOrAwait finds out whether that holds it still
+	_ = cl.host.EndLockHolder(cl.watchLock(), string(background.RestartPrimary)) // claimOrAwait finds out whether that holds it still
 	err := cl.ClaimOrAwait(ctx)
 	if err == nil {
 		_ = cl.host.WriteFile(cl.DeathFile(), []byte(cl.req.Action))
@@ -112,7 +112,7 @@ func (cl *Claim) LetWatcherClaim(ctx context.Context) {
 	}
 	ctx, cancelPart := timing.Part(ctx, claimPart)
 	defer cancelPart()
-	ctx, cancel := context.WithTimeout(ctx, ClaimWait)
+	ctx, cancel := context.WithTimeout(ctx, claimWait)
 	defer cancel()
 	_ = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
 		if _, err := cl.host.Stat(cl.DeathFile()); err == nil {

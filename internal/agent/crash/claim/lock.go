@@ -14,7 +14,7 @@ func (cl *Claim) TakeWatch(ctx context.Context) (lock system.Lock, err error) {
 		if lock, err = cl.LockWatch(); err == nil {
 			return true, nil
 		}
-		return false, cl.host.EndLockHolder(cl.WatchLock(), string(background.WatchPostmaster))
+		return false, cl.host.EndLockHolder(cl.watchLock(), string(background.WatchPostmaster))
 	})
 	return lock, err
 }
@@ -26,8 +26,8 @@ func (cl *Claim) EnsureWatcher(ctx context.Context) {
 	}
 	lock, err := cl.LockWatch()
 	if err != nil { // there is one
-		if cl.host.InstalledSince(cl.WatchLock()) {
-			_ = cl.host.EndLockHolder(cl.WatchLock(), string(background.WatchPostmaster)) // the next monitor starts one of this program
+		if cl.host.InstalledSince(cl.watchLock()) {
+			_ = cl.host.EndLockHolder(cl.watchLock(), string(background.WatchPostmaster)) // the next monitor starts one of this program
 		}
 		return
 	}
@@ -40,7 +40,7 @@ func (cl *Claim) EnsureWatcher(ctx context.Context) {
 }
 
 // LockWatch takes the lock that a watcher holds as long as it lives.
-func (cl *Claim) LockWatch() (system.Lock, error) { return cl.host.TryLock(cl.WatchLock()) }
+func (cl *Claim) LockWatch() (system.Lock, error) { return cl.host.TryLock(cl.watchLock()) }
 
 // watchLockIsFree says that no watcher lives.
 func (cl *Claim) watchLockIsFree() bool {
@@ -51,4 +51,4 @@ func (cl *Claim) watchLockIsFree() bool {
 	return err == nil
 }
 
-func (cl *Claim) WatchLock() string { return cl.dir.Path(".watch") }
+func (cl *Claim) watchLock() string { return cl.dir.Path(".watch") }

@@ -82,7 +82,7 @@ func (bl *Box) PublishVote(ctx context.Context, v election.Vote) error {
 		bl.log.Infof("this node votes: WAL up to %s", action.FormatPosition(v.Position))
 	}
 	bl.journal.Holds(v.Position)
-	if err := bl.crm.SetPrivate(ctx, v.Node, bl.req.Attribute(AttrBallot), v.Ballot()); err != nil {
+	if err := bl.crm.SetPrivate(ctx, v.Node, bl.req.Attribute(attrBallot), v.Ballot()); err != nil {
 		return err
 	}
 	failpoint.Hit("notify-ballot")
@@ -183,7 +183,7 @@ func (bl *Box) votesOf(ctx context.Context, nodes []string, together bool) (foun
 	}
 	var ballots map[string]string
 	if len(voted) > 0 {
-		if ballots, err = bl.crm.PrivateOfAll(ctx, bl.req.Attribute(AttrBallot)); err != nil {
+		if ballots, err = bl.crm.PrivateOfAll(ctx, bl.req.Attribute(attrBallot)); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -274,7 +274,7 @@ func (bl *Box) AttrdAnswers(ctx context.Context) bool {
 // during a migration.
 const (
 	AttrVote     = "lsn_location" // PAF's: <timeline>#<lsn in decimal>
-	AttrBallot   = "ballot"       // what a vote says of its node's timelines; election.Vote's Ballot
+	attrBallot   = "ballot"       // what a vote says of its node's timelines; election.Vote's Ballot
 	AttrShutdown = "shutdown_lsn" // where the WAL of a demoted primary ended, same form
 	attrSummons  = "summons"      // an election wants to know where the WAL of this stopped instance ends; see witness.go
 	attrWitness  = "witness"      // the answer
@@ -295,7 +295,7 @@ func (bl *Box) VoteOnce(ctx context.Context, me election.Vote) error {
 
 // AwaitVoteShown waits until both parts of a vote can be read back.
 func (bl *Box) AwaitVoteShown(ctx context.Context, v election.Vote) error {
-	return parallel.Each([][2]string{{AttrBallot, v.Ballot()}, {AttrVote, v.Position.String()}}, func(part [2]string) error {
+	return parallel.Each([][2]string{{attrBallot, v.Ballot()}, {AttrVote, v.Position.String()}}, func(part [2]string) error {
 		return bl.peers.AwaitAttribute(ctx, v.Node, bl.req.Attribute(part[0]), part[1])
 	})
 }
@@ -343,7 +343,7 @@ func (bl *Box) CleanUp(ctx context.Context) {
 	if !m.Published || system.Within(bl.host, m.CutShort, timing.VerifyInterval) {
 		return
 	}
-	private := parallel.Each([][]string{{AttrVote, AttrBallot}, {AttrShutdown}}, func(names []string) (err error) {
+	private := parallel.Each([][]string{{AttrVote, attrBallot}, {AttrShutdown}}, func(names []string) (err error) {
 		for _, name := range names { // a vote without its ballot would pass for PAF's
 			values, asked := bl.crm.PrivateOfAll(ctx, bl.req.Attribute(name))
 			err = errors.Join(err, asked)
@@ -395,7 +395,7 @@ func (bl *Box) Withdraw(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
-	err := parallel.Each([]string{AttrVote, AttrBallot, judge.AttrMisses}, func(name string) error {
+	err := parallel.Each([]string{AttrVote, attrBallot, judge.AttrMisses}, func(name string) error {
 		return bl.crm.DeletePrivate(ctx, self, bl.req.Attribute(name))
 	})
 	if err != nil {

@@ -21,8 +21,8 @@ import (
 // primary is gone. Pacemaker runs no action on a stopped instance but a probe. The node that leads an election which waits
 // leaves a summons for that node and asks for a probe, which answers.
 
-// SummonsStands is how long the answers to a summons count, or three monitors long. An election that still waits then summons again.
-const SummonsStands = time.Minute
+// summonsStands is how long the answers to a summons count, or three monitors long. An election that still waits then summons again.
+const summonsStands = time.Minute
 
 // probeAskedWait is what asking for a probe may take, which is more than a nomination has: if it is broken off, the election
 // waits until the summons has ended.
@@ -31,8 +31,8 @@ const probeAskedWait = 4 * time.Second
 // answerTo stands in an answer between the ballot and the summons.
 const answerTo = " summons="
 
-// LsnRequest is what the answers have to name, or empty if this node has summoned nobody since it lost its primary.
-func (bl *Box) LsnRequest(self string) string {
+// lsnRequest is what the answers have to name, or empty if this node has summoned nobody since it lost its primary.
+func (bl *Box) lsnRequest(self string) string {
 	m := bl.state.Get()
 	if !system.Within(bl.host, m.Summoned, m.SummonedFor) {
 		return ""
@@ -53,7 +53,7 @@ func (bl *Box) WithWitnesses(ctx context.Context, v election.Vacancy, n election
 	if n.Outcome.Leader != me.Node || another || len(awaited) == 0 {
 		return n, nil
 	}
-	if bl.LsnRequest(me.Node) == "" {
+	if bl.lsnRequest(me.Node) == "" {
 		return n, bl.requestLSNs(ctx, me.Node, awaited)
 	}
 	witnesses, err := bl.Witnesses(ctx, me.Node, election.NodesOf(v.Votes))
@@ -75,12 +75,12 @@ func (bl *Box) requestLSNs(ctx context.Context, self string, nodes []string) err
 		return nil
 	}
 	// Also after an error the summons stands: the request may have gone out.
-	bl.state.Save(func(m *State) { m.Summoned, m.SummonedFor = bl.host.Now(), max(SummonsStands, 3*bl.req.Interval) })
+	bl.state.Save(func(m *State) { m.Summoned, m.SummonedFor = bl.host.Now(), max(summonsStands, 3*bl.req.Interval) })
 	return parallel.Each(away, func(n crm.Node) error {
 		bl.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", n.Name)
 		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(probeAskedWait, time.Until(bl.req.Deadline)/2))
 		defer cancel()
-		if err := bl.crm.SetPrivate(wait, n.Name, bl.req.Attribute(attrSummons), bl.LsnRequest(self)); err != nil {
+		if err := bl.crm.SetPrivate(wait, n.Name, bl.req.Attribute(attrSummons), bl.lsnRequest(self)); err != nil {
 			return err
 		}
 		return bl.crm.Probe(wait, bl.req.Instance, n.Name)
@@ -89,7 +89,7 @@ func (bl *Box) requestLSNs(ctx context.Context, self string, nodes []string) err
 
 // Witnesses are the answers to this node's summons, but for those of nodes that run an instance by now.
 func (bl *Box) Witnesses(ctx context.Context, self string, running []string) (votes []election.Vote, err error) {
-	summons := bl.LsnRequest(self)
+	summons := bl.lsnRequest(self)
 	if summons == "" {
 		return nil, nil
 	}

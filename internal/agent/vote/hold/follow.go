@@ -48,7 +48,7 @@ func (hd *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 	appeared := hd.newPrimary(ctx)
 	var halted time.Time
 	for ctx.Err() == nil {
-		if !hd.Stands(given) { // it was ended, or a later vote has a process of its own
+		if !hd.stands(given) { // it was ended, or a later vote has a process of its own
 			hd.wakeReleased()
 			return ocf.Success, nil
 		}
@@ -72,7 +72,7 @@ func (hd *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 			}
 		}
 	}
-	hd.Expire(given)
+	hd.expire(given)
 	return ocf.Success, nil
 }
 
@@ -131,11 +131,11 @@ func (hd *Holder) endReplay(ctx context.Context) bool {
 	return true
 }
 
-// Expire is for a vote after which no new primary has appeared: it takes back the vote, and then ends its promise. A
+// expire is for a vote after which no new primary has appeared: it takes back the vote, and then ends its promise. A
 // later vote has a promise of its own, which is not touched.
-func (hd *Holder) Expire(given HaltedReceiver) {
+func (hd *Holder) expire(given HaltedReceiver) {
 	ctx := context.Background() // the time of the wait is over, and withdraw has its own
-	if !hd.Stands(given) {
+	if !hd.stands(given) {
 		return
 	}
 	if hd.promotionGoesOn(ctx, given.Renewed) {
@@ -148,7 +148,7 @@ func (hd *Holder) Expire(given HaltedReceiver) {
 	hd.log.Infof("there is no new primary within %s of this node's vote: the vote is taken back", Timeout)
 	hd.ballots.Withdraw(ctx)
 	time.Sleep(takenBackWait)
-	if p, _ := hd.Current(); hd.Stands(given) {
+	if p, _ := hd.Current(); hd.stands(given) {
 		hd.endUnlessLeft(ctx, p)
 	}
 }
@@ -158,14 +158,14 @@ func (hd *Holder) Expire(given HaltedReceiver) {
 // without a vote, Pacemaker has to hold that node for promoted.
 func (hd *Holder) promotionGoesOn(ctx context.Context, renewed int) bool {
 	record, err := hd.records.ReadBriefly(ctx)
-	if err != nil || record == nil || len(record.Next) == 0 || renewed >= RenewalsWhilePromoted {
+	if err != nil || record == nil || len(record.Next) == 0 || renewed >= renewalsWhilePromoted {
 		return false
 	}
 	node := record.Next[len(record.Next)-1].Rule.Primary
 	if node == hd.req.Node() {
 		return false
 	}
-	if renewed < MostRenewals {
+	if renewed < mostRenewals {
 		if votes, _ := hd.ballots.PresentVotes(ctx, []string{hd.req.Node()}); len(votes) > 0 && record.Serial > votes[0].Serial {
 			return true
 		}

@@ -40,10 +40,10 @@ const (
 	// its end has begun by then.
 	takenBackWait = Timeout / 5
 
-	// MostRenewals bounds the wait for a promotion that has begun, and renewalsWhilePromoted that for one which Pacemaker
+	// mostRenewals bounds the wait for a promotion that has begun, and renewalsWhilePromoted that for one which Pacemaker
 	// has not given up: it goes on as long as its replay makes progress.
-	MostRenewals          = 5
-	RenewalsWhilePromoted = int(24 * time.Hour / Timeout)
+	mostRenewals          = 5
+	renewalsWhilePromoted = int(24 * time.Hour / Timeout)
 )
 
 // forgotten tells whether the promise is older than any may become: the process that should have ended it has not done so.
@@ -66,8 +66,8 @@ func (hd *Holder) HasJustVoted() bool {
 	return bound && !p.Diverged && p.Renewed == 0 && system.Within(hd.host, p.Given, PromiseFresh)
 }
 
-// Stands says whether this node is still bound by the given promise, and not by a later one.
-func (hd *Holder) Stands(given HaltedReceiver) bool {
+// stands says whether this node is still bound by the given promise, and not by a later one.
+func (hd *Holder) stands(given HaltedReceiver) bool {
 	p, bound := hd.Current()
 	return bound && p.Given.Equal(given.Given)
 }
@@ -94,7 +94,7 @@ func (hd *Holder) HaltForVote(ctx context.Context) error {
 		return nil // the process that was started halts the receiver as soon as there is one
 	}
 	_, err := hd.db.HaltReceiver(ctx)
-	if !hd.Stands(given) { // the process of an earlier vote has ended both at once
+	if !hd.stands(given) { // the process of an earlier vote has ended both at once
 		_ = hd.Note(given)
 		hd.followLater(ctx)
 	}
@@ -175,7 +175,7 @@ func (hd *Holder) endUnlessLeft(ctx context.Context, p HaltedReceiver) bool {
 		oldAnswers, oldMay = hd.divergence.MayMeetOldPrimary(ctx)
 	}
 	switch {
-	case !hd.Stands(p):
+	case !hd.stands(p):
 	case left, oldAnswers, oldMay && !hd.server.StillReplays():
 		p.Diverged = true
 		_ = hd.Note(p)

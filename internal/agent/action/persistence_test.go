@@ -1,0 +1,18 @@
+package action_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/timing"
+)
+
+// Each monitor that has no answer waits for it, so that fewer of them make as long a time.
+func TestMonitorsThatWaitForAnAnswer(t *testing.T) {
+	assert.Equal(t, 5, timing.Hangs.In(agenttest.EverySecond("10000").Req.MissInterval()))
+	assert.Equal(t, 3, timing.Hangs.In(agenttest.EverySecond("60000").Req.MissInterval()))
+	a, _ := agenttest.New(nil)
+	assert.Equal(t, 3, timing.Hangs.In(a.Req.MissInterval()), "by hand")
+}

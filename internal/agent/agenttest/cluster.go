@@ -1,0 +1,261 @@
+package agenttest
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"pgsqlms/internal/crm"
+)
+
+// TakingOver is a cluster whose primary is b until that is kept down.
+type TakingOver struct {
+	*FakeCluster
+	Then  crm.State
+	Was   string // what was kept down
+	Hangs bool
+}
+
+func (c *TakingOver) KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error {
+	c.Was = clone + " " + node
+	err := c.FakeCluster.KeepCrashedDown(ctx, clone, node, until)
+	if c.Hangs {
+		<-ctx.Done()
+		return ctx.Err()
+	}
+	return err
+}
+
+func (c *TakingOver) State(context.Context) (crm.State, error) {
+	if c.Was == "" {
+		return PromotedOn("b"), nil
+	}
+	return c.Then, nil
+}
+
+func (f *FakeCluster) State(context.Context) (crm.State, error) { return f.ClusterState, f.Failing }
+
+func (f *FakeCluster) CIB(context.Context) (crm.CIB, error) { return f.Configuration, f.Failing }
+
+func (f *FakeCluster) CountFailure(_ context.Context, node, resource string) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	f.Counted = append(f.Counted, node+" "+resource)
+	return nil
+}
+
+func (f *FakeCluster) ReportFailure(_ context.Context, node, resource string) error {
+	f.Failed = append(f.Failed, node+" "+resource)
+	return f.Failing
+}
+
+func (f *FakeCluster) ReportedFailures(context.Context, string, string) (int, error) {
+	return len(f.Failed), f.Failing
+}
+
+func (f *FakeCluster) CountOnce(_ context.Context, _, _ string, before int) error {
+	f.CountedOnce = append(f.CountedOnce, before)
+	return f.Failing
+}
+
+// FakeCluster holds attributes as attrd does. What is under test is what the agent
+// makes of them, and of their absence.
+type FakeCluster struct {
+	Preferred int // how often PreferThisCIB was called
+	Probed    []string
+
+	Mu            sync.Mutex
+	Attributes    map[string]string // "node name"
+	ScoreOf       map[string]int
+	lasting       map[string]bool
+	Record        string
+	Status        map[string]string
+	PromotedNodes []string
+	Failing       error
+	Hanging       bool
+	ClusterState  crm.State
+	Configuration crm.CIB
+
+	QuorumState crm.Quorum
+	Behind      string // the node whose own CIB lacks the record
+
+	SteppedBack string // clone and node
+	KeptDown    string // the same
+
+	ToCIB       time.Duration // what the attribute manager needs to write a score there
+	written     time.Time     // the last one
+	Changes     int           // of scores: one that is written as it was is none, and Pacemaker takes no notice
+	Unstored    string        // the node whose score the CIB lacks
+	Failed      []string
+	Counted     []string // reported failures, as "node resource"
+	CountedOnce []int    // the fail counts before
+}
+
+func (f *FakeCluster) NodeName(context.Context) (string, error) { return "b", f.Failing }
+
+func (f *FakeCluster) Check() error { return f.Failing }
+
+func (f *FakeCluster) Members(context.Context) ([]string, error) {
+	return []string{"a", "b", "c"}, f.Failing
+}
+
+func (f *FakeCluster) Private(ctx context.Context, node, name string) (string, bool, error) {
+	if f.Hanging {
+		<-ctx.Done()
+		return "", false, ctx.Err()
+	}
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	v, ok := f.Attributes[node+" "+name]
+	return v, ok, f.Failing
+}
+
+func (f *FakeCluster) SetPrivate(_ context.Context, node, name, value string) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	f.Attributes[node+" "+name] = value
+	return f.Failing
+}
+
+func (f *FakeCluster) DeletePrivate(_ context.Context, node, name string) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	delete(f.Attributes, node+" "+name)
+	return f.Failing
+}
+
+func (f *FakeCluster) PrivateOfAll(ctx context.Context, name string) (map[string]string, error) {
+	values := map[string]string{}
+	members, _ := f.Members(ctx)
+	for _, node := range members {
+		v, ok, err := f.Private(ctx, node, name)
+		if err != nil {
+			return nil, err
+		}
+		if ok {
+			values[node] = v
+		}
+	}
+	return values, nil
+}
+
+func (f *FakeCluster) Scores(_ context.Context, _ string, nodes []string) (map[string]int, error) {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	scores := maps.Clone(f.ScoreOf)
+	maps.DeleteFunc(scores, func(node string, _ int) bool { return !slices.Contains(nodes, node) })
+	return scores, f.Failing
+}
+
+func (f *FakeCluster) StoredScore(_ context.Context, node, _ string) (int, bool, error) {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	if time.Since(f.written) < f.ToCIB {
+		return 0, false, f.Failing
+	}
+	v, ok := f.ScoreOf[node]
+	return v, ok, f.Failing
+}
+
+func (f *FakeCluster) StoreAgain(context.Context) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	f.Unstored = ""
+	return f.Failing
+}
+
+func (f *FakeCluster) SetScore(_ context.Context, node, _ string, score int) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	if old, scored := f.ScoreOf[node]; !scored || old != score {
+		f.Changes++
+	}
+	f.ScoreOf[node], f.written = score, time.Now()
+	return f.Failing
+}
+
+func (f *FakeCluster) StepBack(_ context.Context, clone, node string, _ time.Time) error {
+	f.SteppedBack = clone + " " + node
+	return nil
+}
+
+func (f *FakeCluster) StepForward(context.Context, string, string) error {
+	f.SteppedBack = ""
+	return nil
+}
+
+func (f *FakeCluster) KeepCrashedDown(_ context.Context, clone, node string, _ time.Time) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	f.KeptDown = clone + " " + node
+	return f.Failing
+}
+
+func (f *FakeCluster) LetCrashedStart(context.Context, string, string) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	if f.Failing == nil {
+		f.KeptDown = ""
+	}
+	return f.Failing
+}
+
+func (f *FakeCluster) MayHaveLastingScores(context.Context, string) bool {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	return len(f.lasting) > 0 || f.Failing != nil
+}
+
+func (f *FakeCluster) DeleteLastingScore(_ context.Context, node, _ string) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	delete(f.lasting, node)
+	return f.Failing
+}
+
+func (f *FakeCluster) Property(context.Context, string) (string, bool, error) {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	return f.Record, f.Record != "", f.Failing
+}
+
+func (f *FakeCluster) PropertyAt(_ context.Context, node, _ string) (string, error) {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	if node == f.Behind {
+		return "", f.Failing
+	}
+	return f.Record, f.Failing
+}
+
+func (f *FakeCluster) Probe(_ context.Context, _, node string) error {
+	f.Probed = append(f.Probed, node)
+	return f.Failing
+}
+
+func (f *FakeCluster) PreferThisCIB(context.Context) error {
+	f.Preferred++
+	return f.Failing
+}
+
+func (f *FakeCluster) Quorum(context.Context) (crm.Quorum, error) { return f.QuorumState, f.Failing }
+
+func (f *FakeCluster) SetProperty(_ context.Context, _, value string) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	f.Record = value
+	return f.Failing
+}
+
+func (f *FakeCluster) SetStatus(_ context.Context, node, _, text string) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	f.Status[node] = text
+	return f.Failing
+}
+
+func (f *FakeCluster) Promoted(context.Context, string) ([]string, error) {
+	return f.PromotedNodes, f.Failing
+}

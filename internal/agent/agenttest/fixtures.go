@@ -1,0 +1,69 @@
+package agenttest
+
+import (
+	"time"
+
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+)
+
+// FollowedByTwo is what the monitors of b remember while its commits wait for a or c.
+func FollowedByTwo() assembly.ActionState {
+	return assembly.ActionState{
+		RecordState: record.State{Record: "serial=2 timeline=2 node=b from=1@0/1000 sync=b:1:a,c"},
+		ScoreState:  score.State{Scores: map[string]int{"a": election.ScoreBest, "b": election.ScorePrimary, "c": election.ScoreBest}},
+	}
+}
+
+// WithoutPAF are the attributes of standbys that run this agent.
+func WithoutPAF() map[string]string {
+	return map[string]string{"a version-pgsqld": "1", "c version-pgsqld": "1"}
+}
+
+// PromotedOn is Pacemaker's word of a healthy cluster of a, b and c.
+func PromotedOn(primary string) crm.State {
+	s := crm.State{Quorum: true}
+	for _, node := range []string{"a", "b", "c"} {
+		i := crm.Instance{Resource: "pgsqld", Clone: "pgsqld-clone", Node: node, Role: crm.RoleUnpromoted, Managed: true}
+		if node == primary {
+			i.Role = crm.RolePromoted
+		}
+		s.Instances = append(s.Instances, i)
+	}
+	return s
+}
+
+// PromotedMonitor is the recurring monitor of the instance that Pacemaker has promoted.
+func PromotedMonitor() ocf.Request {
+	return ocf.ParseRequest([]string{"monitor"}, []string{
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b",
+		"OCF_RESKEY_CRM_meta_interval=15000", "OCF_RESKEY_CRM_meta_role=Promoted",
+	}, time.Now())
+}
+
+// ThreeNodes is Pacemaker's view of them, b being the primary, with what the given change makes of it.
+func ThreeNodes(change func(*crm.State)) crm.State {
+	s := crm.State{Quorum: true, Fencing: true}
+	for _, node := range []string{"a", "b", "c"} {
+		role := crm.RoleUnpromoted
+		if node == "b" {
+			role = crm.RolePromoted
+		}
+		s.Nodes = append(s.Nodes, crm.Node{Name: node, Online: true})
+		s.Instances = append(s.Instances, crm.Instance{Resource: "pgsqld", Clone: "pgsqld-clone", Node: node, Role: role, Managed: true})
+	}
+	change(&s)
+	return s
+}
+
+// MonitorOf is a request for a recurring monitor of an instance in that role.
+func MonitorOf(role, featureSet string) ocf.Request {
+	return ocf.ParseRequest([]string{"monitor"}, []string{
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=1000", "OCF_RESKEY_CRM_meta_timeout=10000",
+		"OCF_RESKEY_CRM_meta_role=" + role, "OCF_RESKEY_crm_feature_set=" + featureSet,
+	}, time.Now())
+}

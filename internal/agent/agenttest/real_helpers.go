@@ -1,0 +1,127 @@
+//go:build realpg
+
+package agenttest
+
+import (
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// DivergedPair is a primary c, and the one of before, b, which crashed with WAL that nobody else has.
+func DivergedPair(t *testing.T) (old, primary RealInstance) {
+	old = RealInstance{RealAgent(t, "")}
+	old.Down(t, pg.Fast)
+	primary = old.Copied(t)
+	require.NoError(t, old.Server.StartStandby(t.Context()))
+	old.Promoted(t)
+	old.SQL(t, "CREATE TABLE alone AS SELECT generate_series(1, 100000)")
+	old.Down(t, pg.Kill)
+
+	require.NoError(t, primary.Server.StartStandby(t.Context()))
+	primary.Promoted(t)
+	primary.SQL(t, "CREATE TABLE pad AS SELECT generate_series(1, 3000)")
+	primary.Down(t, pg.Fast)
+	require.NoError(t, primary.Server.StartStandby(t.Context()))
+	primary.Promoted(t)
+	old.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres application_name=b'\n")
+	old.CRM.(*FakeCluster).PromotedNodes = []string{"c"}
+	return old, primary
+}
+
+// FinalRecord is what the new primary's first monitor writes.
+func FinalRecord(t *testing.T, primary RealInstance, node string) string {
+	h, err := primary.DB.History(3)
+	require.NoError(t, err)
+	begun, err := election.ParseRecord(BegunRecord(t, primary, node))
+	require.NoError(t, err)
+	return begun.Promoted(node, h, election.Rule{}).String()
+}
+
+// commitsWait says whether they go by synchronous_standby_names as it is now.
+func (a RealInstance) commitsWait(t *testing.T) bool {
+	conn, err := a.DB.Connect(t.Context())
+	require.NoError(t, err)
+	defer conn.Close()
+	at, err := conn.CommitsWaitFrom(t.Context())
+	require.NoError(t, err)
+	return at != 0
+}
+
+// HangingCommit begins one that waits for a standby, and says how it ended.
+func (a RealInstance) HangingCommit(t *testing.T) (ended <-chan struct{}) {
+	a.Configure(t, "synchronous_standby_names = 'ANY 1 (a, b)'\n")
+	require.NoError(t, a.DB.Reload(t.Context()))
+	require.Eventually(t, func() bool {
+		return a.SQL(t, "SHOW synchronous_standby_names") != "" && a.commitsWait(t)
+	}, time.Minute, timing.PollInterval)
+	client, err := command.Start(t.Context(), command.Cmd{
+		Path: filepath.Join(a.Conf.BinDir, "psql"), Args: []string{"-h", a.Conf.Host, "-Xc", "CREATE TABLE acknowledged ()", "postgres"}, User: &a.Conf.User,
+	})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = syscall.Kill(client.Pid, syscall.SIGKILL); <-client.Done() })
+	require.Eventually(t, func() bool {
+		return a.SQL(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1"
+	}, time.Minute, timing.PollInterval)
+	return client.Done()
+}
+
+// KnowsOnly puts a record into the CIB, and has the node forget those that it has seen.
+func (a RealInstance) KnowsOnly(record string) {
+	a.CRM.(*FakeCluster).Record, a.Disk = record, &FakeDisk{}
+	a.Wire()
+	a.Remember(func(m *assembly.ActionState) { m.Record = "" })
+}
+
+func StillHangs(t *testing.T, ended <-chan struct{}) {
+	t.Helper()
+	select {
+	case <-ended:
+		t.Fatal("the commit was acknowledged")
+	case <-time.After(time.Second):
+	}
+}
+
+// Halted says whether a process of the server is stopped.
+func (a RealInstance) Halted(t *testing.T) bool {
+	p, err := a.DB.Processes()
+	require.NoError(t, err)
+	return len(p.Frozen) > 0
+}
+
+// BegunRecord is the cluster's record between a promotion to this instance's timeline and the new primary's first monitor.
+func BegunRecord(t *testing.T, primary RealInstance, node string) string {
+	h, err := primary.DB.History(3)
+	require.NoError(t, err)
+	before, found := h.Until(2)
+	require.True(t, found)
+	at := wal.Position{Timeline: h.Parent().Timeline, LSN: h.Parent().End}
+	record, changed := (&election.Record{Serial: 1, Node: "b", History: before}).Promoting(election.Vote{Node: node, Position: at, History: before}, election.Rule{})
+	require.True(t, changed)
+	return record.String()
+}
+
+// SegmentNow names the file to which a primary writes.
+func (a RealInstance) SegmentNow(t *testing.T) string {
+	return a.SQL(t, "SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
+}
+
+// Since skips a test of what PostgreSQL does from this version on.
+func (a RealInstance) Since(t *testing.T, major int, what string) {
+	t.Helper()
+	version, err := a.DB.Version()
+	require.NoError(t, err)
+	if version < major {
+		t.Skipf("PostgreSQL %d: %s from %d on", version, what, major)
+	}
+}

@@ -1,0 +1,37 @@
+//go:build realpg
+
+package archive_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+)
+
+// A new primary does not wait for writes to fill its first segment, unless a standby could not get that one afterwards.
+func TestRealNewPrimaryArchivesItsFirstSegment(t *testing.T) {
+	const archives = "archive_mode = on\narchive_command = 'true'\n"
+	for name, c := range map[string]struct {
+		settings, sql string
+		ends          bool
+	}{
+		"WAL is kept":         {settings: archives + "wal_keep_size = '1GB'\n", ends: true},
+		"the archive is read": {settings: archives + "restore_command = 'false'\n", ends: true},
+		"neither":             {settings: archives},
+		"it has ended":        {settings: archives + "wal_keep_size = '1GB'\n", sql: "SELECT pg_switch_wal(); CREATE TABLE written ()"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := agenttest.RealInstance{agenttest.RealAgent(t, c.settings)}
+			a.Promoted(t)
+			a.Req.Request = agenttest.RecurringMonitor()
+			a.SQL(t, c.sql+";")
+			before := a.SegmentNow(t)
+			_, err := a.Archive.Backfill(t.Context())
+			require.NoError(t, err)
+			assert.Equal(t, c.ends, a.SegmentNow(t) != before)
+		})
+	}
+}

@@ -1,0 +1,210 @@
+//go:build realpg
+
+package archive_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+)
+
+// A primary is lost while its archiver is held up. The new one has the archive get what it lacks, also where it does not know what
+// that is and the archive refuses what it has. A file that the archive cannot take is not given up.
+func TestRealArchiveOfALostPrimary(t *testing.T) {
+	const refuses, overwrites = "test ! -f $archive/%f && cp %p $archive/%f", "cp %p $archive/%f"
+	for name, c := range map[string]struct {
+		command string
+		known   bool // how far the archive reaches
+	}{
+		"known":                 {refuses, true},
+		"unknown":               {overwrites, false},
+		"unknown, and refuses":  {refuses, false},
+		"known, and overwrites": {overwrites, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := agenttest.RealInstance{agenttest.RealAgent(t, "archive_mode = on\nwal_keep_size = '1GB'\n")}
+			archive := filepath.Join(a.Conf.Host, "archive")
+			require.NoError(t, os.Mkdir(archive, 0o777))
+			require.NoError(t, os.Chmod(archive, 0o777))
+			command := "archive_command = 'test ! -e " + archive + "/hold && " + strings.ReplaceAll(c.command, "$archive", archive) + "'\n"
+			a.Down(t, pg.Fast)
+			b := a.Copied(t)
+			a.Configure(t, command)
+			b.Configure(t, command+"primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n")
+			require.NoError(t, a.Server.StartStandby(t.Context()))
+			a.Promoted(t)
+			require.NoError(t, b.Server.StartStandby(t.Context()))
+
+			files := func() (names []string) {
+				entries, err := os.ReadDir(archive)
+				require.NoError(t, err)
+				for _, e := range entries {
+					names = append(names, e.Name())
+				}
+				return names
+			}
+			write := func(i agenttest.RealInstance) (segment string) {
+				i.SQL(t, "CREATE TABLE IF NOT EXISTS written (); DROP TABLE written")
+				return i.SQL(t, "SELECT pg_walfile_name(pg_switch_wal())")
+			}
+			var all []string
+			for range 3 {
+				all = append(all, write(a))
+			}
+			require.Eventually(t, func() bool { return slices.Contains(files(), all[2]) }, time.Minute, timing.PollInterval)
+			if c.known {
+				b.CRM.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = all[2]
+			} else { // a gap, as a node leaves it that is lost while it completes the archive
+				require.NoError(t, os.Remove(filepath.Join(archive, all[0])))
+			}
+			require.NoError(t, os.WriteFile(filepath.Join(archive, "hold"), nil, 0o644))
+			for range 5 {
+				all = append(all, write(a))
+			}
+			end := a.SQL(t, "SELECT pg_current_wal_flush_lsn()")
+			require.Eventually(t, func() bool { return b.SQL(t, "SELECT pg_last_wal_replay_lsn() >= '"+end+"'") == "t" }, time.Minute, timing.PollInterval)
+			a.Down(t, pg.Immediate)
+
+			b.Req.Request = agenttest.RecurringMonitor()
+			over := make(chan ocf.ExitCode, 1)
+			go func() {
+				code, _ := b.Archive.Backfill(t.Context())
+				over <- code
+			}()
+			require.NoError(t, os.Remove(filepath.Join(archive, "hold")))
+			b.Promoted(t)
+			require.Equal(t, ocf.Success, <-over)
+			own := write(b)
+			require.Eventually(t, func() bool {
+				return b.SQL(t, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") == "0"
+			}, 2*time.Minute, timing.PollInterval, "nothing holds up the archiver")
+			require.Subset(t, files(), append(all, own))
+		})
+	}
+}
+
+// archiving is a primary on timeline 2 whose archive refuses what it has, and has all that was written.
+func archiving(t *testing.T) (a agenttest.RealInstance, archive string) {
+	t.Helper()
+	a = agenttest.NewRealAgent(t)
+	archive = filepath.Join(a.Conf.Host, "archive")
+	require.NoError(t, os.Mkdir(archive, 0o777))
+	require.NoError(t, os.Chmod(archive, 0o777))
+	a.Run(t, "initdb", "-D", a.Conf.DataDir, "-A", "peer", "--no-sync", "--no-locale", "--wal-segsize=1")
+	a.Configure(t, "listen_addresses = ''\nshared_buffers = 4MB\narchive_mode = on\nwal_keep_size = '1GB'\n"+
+		"archive_command = 'test ! -f "+archive+"/%f && cp %p "+archive+"/%f'\n")
+	require.NoError(t, a.Server.StartStandby(t.Context()))
+	a.Promoted(t)
+	a.Req.Request = agenttest.RecurringMonitor()
+	return a, archive
+}
+
+func archivesAll(a agenttest.RealInstance, t *testing.T) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		return a.DB.WakeArchiver() == nil && a.SQL(t, "SELECT count(*) FROM pg_ls_archive_statusdir() WHERE name LIKE '%.ready'") == "0"
+	}, 2*time.Minute, timing.PollInterval, "nothing holds up the archiver")
+}
+
+func promotedAgain(a agenttest.RealInstance, t *testing.T) {
+	t.Helper()
+	a.Down(t, pg.Fast)
+	a.Req.Request = agenttest.RecurringMonitor()
+	require.NoError(t, a.Server.StartStandby(t.Context()))
+	a.Promoted(t)
+}
+
+// PostgreSQL archives a history before older segments. So after two promotions the archive may have it, and lack those.
+func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
+	a, archive := archiving(t)
+	var lacks []string
+	for range 2 {
+		for range 2 {
+			a.SQL(t, "CREATE TABLE written (); DROP TABLE written")
+			lacks = append(lacks, a.SQL(t, "SELECT pg_walfile_name(pg_switch_wal())"))
+		}
+		promotedAgain(a, t)
+	}
+	promotedAgain(a, t)
+	archivesAll(a, t)
+	const has = "00000003.history"
+	lacks = append(lacks, "00000004.history")
+	for _, name := range lacks {
+		require.NoError(t, os.Remove(filepath.Join(archive, name)))
+	}
+	require.NoError(t, a.DB.MarkLogFiles(append([]string{has}, lacks...), pg.Unmarked))
+	a.Remember(func(m *assembly.ActionState) { m.ArchiveOf = 5 })
+
+	_, err := a.Archive.Backfill(t.Context())
+	require.NoError(t, err)
+	done, err := a.DB.IsArchived(has)
+	require.NoError(t, err)
+	require.True(t, done, "the archiver would try it before any other file, and for ever")
+	archivesAll(a, t)
+	for _, name := range lacks {
+		require.FileExists(t, filepath.Join(archive, name))
+	}
+}
+
+// The warning of a gap ends with a backup, also from another node than the one that has told it, and after a restart.
+func TestRealBackupClosesAGapOfAnotherPrimary(t *testing.T) {
+	a, _ := archiving(t)
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.Attributes["a archive-gap-pgsqld"] = "000000010000000000000001 000000010000000000000002"
+	cluster.Attributes["b archived-pgsqld"] = "00000002.history"
+	_, err := a.Archive.Backfill(t.Context())
+	require.NoError(t, err)
+	a.Forget()
+	monitor := func() {
+		a.Req.Request = agenttest.RecurringMonitor()
+		a.Remember(func(m *assembly.ActionState) { m.ArchiveSeen = time.Time{} })
+		a.Archive.Monitor(t.Context(), 2)
+	}
+	monitor()
+	require.Contains(t, cluster.Attributes, "a archive-gap-pgsqld")
+
+	a.Run(t, "pg_basebackup", "-D", filepath.Join(a.Conf.Host, "backup"), "-c", "fast", "--no-sync")
+	monitor()
+	require.NotContains(t, cluster.Attributes, "a archive-gap-pgsqld")
+	require.Empty(t, a.Remembered().ArchiveGap, "so later monitors ask nothing")
+}
+
+// While the archive fails, the primary keeps what waits for it, and a standby does not. The commands can see that.
+func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
+	a, _ := archiving(t)
+	a.Down(t, pg.Fast)
+	b := a.Copied(t)
+	a.Configure(t, "archive_command = 'false'\n")
+	b.Configure(t, "primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=postgres'\nwal_retrieve_retry_interval = '100ms'\n"+
+		map[bool]string{true: "wal_keep_segments", false: "wal_keep_size"}[b.Before13(t)]+" = 0\n")
+	require.NoError(t, a.Server.StartStandby(t.Context()))
+	a.Promoted(t)
+	require.NoError(t, b.Server.StartStandby(t.Context()))
+	lacks := func() bool {
+		r, err := a.DB.Report(t.Context())
+		w, _ := pg.New(b.Conf.Instance()).Waits(t.Context())
+		backlog, _ := r.Backlog.Get()
+		from, _ := w.KeepsFrom.Get()
+		return err == nil && pg.Lacks(from, backlog.Oldest)
+	}
+	require.False(t, lacks())
+	for range 3 {
+		a.SQL(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
+	}
+	a.SQL(t, "CHECKPOINT")
+	require.Eventually(t, func() bool {
+		b.SQL(t, "CHECKPOINT")
+		return lacks()
+	}, 2*time.Minute, timing.PollInterval)
+}

@@ -1,0 +1,176 @@
+package assembly
+
+import (
+	"sync"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/archive"
+	"pgsqlms/internal/agent/background"
+	"pgsqlms/internal/agent/cause"
+	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/crash/claim"
+	"pgsqlms/internal/agent/diverge"
+	"pgsqlms/internal/agent/journal"
+	"pgsqlms/internal/agent/judge"
+	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/peers"
+	"pgsqlms/internal/agent/primary"
+	"pgsqlms/internal/agent/promotion"
+	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/restart"
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/slots"
+	"pgsqlms/internal/agent/standby"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/storage"
+	"pgsqlms/internal/agent/syncrep"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/validate"
+	"pgsqlms/internal/agent/vote"
+	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/agent/vote/hold"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+)
+
+// Parts are all parts of the agent, for one action.
+type Parts struct {
+	Req  *action.Request
+	Conf config.Config
+	Log  *ocf.Logger
+
+	CRM  system.Cluster
+	DB   system.Postgres
+	Open func(pg.Config) system.Postgres
+	Host system.Host
+	Disk system.RecordFile
+
+	RunDir  string   // where what later actions need to know is left
+	Environ []string // of the action
+	Program string   // the version of this one
+
+	// LimitsOf returns how the launcher is to start a background process.
+	LimitsOf func(*Parts, background.Name) background.Limits
+
+	Memory   *state.Store[ActionState]
+	Journal  *journal.Journal
+	Launcher *background.Launcher
+
+	// Background is what a promotion does in the cluster while PostgreSQL is promoted. The action
+	// waits for it before it ends.
+	Background sync.WaitGroup
+
+	Dir        *state.Dir
+	Peers      *peers.View
+	Status     *nodestatus.Reporter
+	Claim      *claim.Claim
+	Server     *server.Server
+	Validator  *validate.Validator
+	Scores     *score.Keeper
+	Cause      *cause.Finder
+	Records    *record.Keeper
+	Storage    *storage.Watch
+	Judge      *judge.Judge
+	Promoter   *promotion.Promoter
+	Archive    *archive.Keeper
+	Slots      *slots.Manager
+	List       *syncrep.Keeper
+	Divergence *diverge.Judge
+	Ballots    *ballot.Box
+	Receiver   *hold.Holder
+	Voter      *vote.Voter
+	Crashes    *crash.Handler
+	Restarts   *restart.Planner
+	Standby    *standby.Monitor
+	Primary    *primary.Monitor
+}
+
+// Assemble opens the state file in RunDir, and builds the parts. The fields above Memory must be set.
+func (a *Parts) Assemble() {
+	a.Dir = state.New(a.Req, a.Host, a.RunDir)
+	a.Memory = state.Open(a.MemoryFile(), a.Log, reconcile)
+	a.Wire()
+}
+
+// Wire builds the parts of the agent, each from those below it.
+func (a *Parts) Wire() {
+	limitsOf := func(name background.Name) background.Limits { return a.LimitsOf(a, name) }
+	a.Launcher = background.New(a.Host, a.Environ, limitsOf, a.KeepMemory)
+	all := a.Memory.All()
+	a.Peers = peers.New(a.Req, a.Log, a.CRM)
+	a.Status = nodestatus.New(
+		a.Req, a.Log, a.CRM, a.Host, a.Program, state.Field(all, func(m *ActionState) *nodestatus.State { return &m.NodestatusState }),
+	)
+	a.Claim = claim.New(a.Req, a.Log, a.DB, a.Host, a.Launcher, a.Dir)
+	a.Server = server.New(
+		a.Req, &a.Conf, a.Log, a.DB, a.Open, a.Host, state.Field(all, func(m *ActionState) *server.State { return &m.ServerState }),
+		a.Dir, a.Claim,
+	)
+	a.Validator = validate.New(a.Req, &a.Conf, a.CRM, a.DB)
+	a.Scores = score.New(
+		a.Req, &a.Conf, a.Log, a.CRM, a.Host, state.Field(all, func(m *ActionState) *score.State { return &m.ScoreState }), a.Server,
+	)
+	a.Cause = cause.New(a.Req, a.Log, a.CRM, a.Host, a.Journal, a.Launcher, a.Dir, a.Scores)
+	a.Records = record.New(
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, a.Disk, a.Program,
+		state.Field(all, func(m *ActionState) *record.State { return &m.RecordState }), a.Journal, a.Peers, a.Server, a.Cause,
+		a.notStreaming,
+	)
+	a.Storage = storage.New(
+		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, func(m *ActionState) *storage.State { return &m.StorageState }), a.Dir,
+		a.Status, a.Server, a.Scores, a.Records,
+	)
+	a.Judge = judge.New(
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, state.Field(all, func(m *ActionState) *judge.State { return &m.JudgeState }), a.Server,
+		a.Validator,
+	)
+	a.Promoter = promotion.New(
+		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, func(m *ActionState) *promotion.State { return &m.PromotionState }),
+		a.Server,
+	)
+	a.Archive = archive.New(
+		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *archive.State { return &m.ArchiveState }), a.Launcher,
+		a.Dir, a.Server, a.Scores,
+	)
+	a.Slots = slots.New(
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *slots.State { return &m.SlotsState }),
+		a.Server, a.Scores,
+	)
+	a.List = syncrep.New(
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *syncrep.State { return &m.SyncrepState }),
+		a.Peers, a.Server, a.Scores, a.Records,
+	)
+	a.Divergence = diverge.New(
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *diverge.State { return &m.DivergeState }),
+		a.Journal, a.Launcher, a.Peers, a.Status, a.Server, a.Scores, a.Records,
+	)
+	a.Ballots = ballot.New(
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *ballot.State { return &m.BallotState }),
+		a.Journal, a.Peers, a.Server, a.Scores, a.Records, a.Archive,
+	)
+	a.Receiver = hold.New(
+		a.Req, a.Log, a.CRM, a.DB, a.Host, a.Launcher, a.Dir, a.Server, a.Records, a.Divergence, a.Ballots,
+	)
+	a.Voter = vote.New(
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *vote.State { return &m.VoteState }),
+		a.Journal, &a.Background, a.Dir, a.Peers, a.Status, a.Server, a.Scores, a.Cause, a.Records, a.List, a.Ballots,
+		a.Receiver,
+	)
+	a.Crashes = crash.New(
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *crash.State { return &m.CrashState }), a.Dir,
+		a.Claim, a.Server, a.Scores, a.Records, a.readLastMonitor,
+	)
+	a.Restarts = restart.New(
+		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *restart.State { return &m.RestartState }), a.Launcher,
+		a.Status, a.Claim, a.Server,
+	)
+	a.Standby = standby.New(
+		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, func(m *ActionState) *standby.State { return &m.StandbyState }), a.Peers,
+		a.Status, a.Server, a.Scores, a.Records, a.Slots, a.List, a.Divergence, a.Receiver, a.Voter, a.Restarts,
+	)
+	a.Primary = primary.New(
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, a.Server, a.Scores, a.Records, a.List, a.Ballots,
+	)
+}

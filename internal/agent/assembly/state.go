@@ -1,0 +1,112 @@
+package assembly
+
+import (
+	"pgsqlms/internal/agent/archive"
+	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/diverge"
+	"pgsqlms/internal/agent/judge"
+	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/promotion"
+	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/restart"
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/slots"
+	"pgsqlms/internal/agent/standby"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/storage"
+	"pgsqlms/internal/agent/syncrep"
+	"pgsqlms/internal/agent/vote"
+	"pgsqlms/internal/agent/vote/ballot"
+)
+
+// ActionState is the state file: what one action leaves for the next one on this node. Each package owns one part. All of it can be
+// lost at any time: it saves questions to the cluster, and decides nothing that could cost data. What must not be lost is in the
+// record file. The JSON names are flat and stay, because an older agent on this node reads them.
+type ActionState struct {
+	ScoreState
+	ServerState
+	PromotionState
+	RecordState
+	JudgeState
+	StorageState
+	StandbyState
+	BallotState
+	VoteState
+	NodestatusState
+	DivergeState
+	CrashState
+	RestartState
+	ArchiveState
+	SyncrepState
+	SlotsState
+}
+
+// keptByStart returns what still holds when the instance has been stopped, started or promoted.
+func (m ActionState) keptByStart() ActionState {
+	return ActionState{
+		NodestatusState: m.NodestatusState.KeptByStart(), StandbyState: m.StandbyState.KeptByStart(), VoteState: m.VoteState.KeptByStart(),
+		RestartState: m.RestartState.KeptByStart(), ArchiveState: m.ArchiveState.KeptByStart(), SyncrepState: m.SyncrepState.KeptByStart(),
+	}
+}
+
+// reconcile keeps the later record of the cluster, whichever of two processes has seen it.
+func reconcile(merged *ActionState, onDisk, own ActionState) {
+	merged.RecordState = merged.RecordState.WithLaterRecord(onDisk.RecordState, own.RecordState)
+}
+
+// Forget resets the state file after a start, a stop or a demotion.
+func (a *Parts) Forget() {
+	kept := a.remembered().keptByStart()
+	kept.SyncrepState = kept.SyncrepState.KeptByStop(a.Req.StaysInTouch())
+	a.Memory.Reset(kept)
+}
+
+// RememberPromotion resets the state file after a promotion, and notes that promotion for the monitors.
+func (a *Parts) RememberPromotion() {
+	a.remember(func(m *ActionState) {
+		kept := m.keptByStart()
+		kept.RecordState, kept.PromotionState = m.RecordState.KeptByPromotion(), m.PromotionState.KeptByPromotion()
+		*m = kept
+	})
+	a.Server.NotePromotion()
+	a.Promoter.NoteFork()
+	a.Ballots.ScheduleCleanup()
+}
+
+// MemoryFile returns the state file.
+func (a *Parts) MemoryFile() state.File { return a.Dir.File(".json") }
+
+func (a *Parts) remembered() ActionState { return a.Memory.All().Get() }
+
+func (a *Parts) remember(change func(*ActionState)) { a.Memory.Update(change) }
+
+// KeepMemory writes the state file, if anything has changed.
+func (a *Parts) KeepMemory() { a.Memory.All().Keep() }
+
+func (a *Parts) notStreaming() bool { return a.remembered().NotStreaming }
+
+func (a *Parts) readLastMonitor() crash.LastMonitor {
+	m := a.Memory.OnDisk()
+	return crash.LastMonitor{m.CrashState, m.ScoreState, m.Record}
+}
+
+// The parts of the state file. The aliases give the embedded fields their names.
+type (
+	ScoreState      = score.State
+	ServerState     = server.State
+	PromotionState  = promotion.State
+	RecordState     = record.State
+	JudgeState      = judge.State
+	StorageState    = storage.State
+	StandbyState    = standby.State
+	BallotState     = ballot.State
+	VoteState       = vote.State
+	NodestatusState = nodestatus.State
+	DivergeState    = diverge.State
+	CrashState      = crash.State
+	RestartState    = restart.State
+	ArchiveState    = archive.State
+	SyncrepState    = syncrep.State
+	SlotsState      = slots.State
+)

@@ -1,0 +1,162 @@
+package assembly_test
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/judge"
+	"pgsqlms/internal/agent/promotion"
+	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/standby"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/vote"
+	"pgsqlms/internal/agent/vote/ballot"
+)
+
+func TestMemorySurvives(t *testing.T) {
+	a, _ := agenttest.New(nil)
+	a.UseRunDir(t.TempDir())
+	assert.Equal(t, assembly.ActionState{}, a.Remembered(), "none yet")
+	m := assembly.ActionState{ScoreState: score.State{Scores: map[string]int{"n1": 1001}, Verified: time.Now().UTC().Round(0)}, JudgeState: judge.State{Misses: 2}, StandbyState: standby.State{Restarted: 7}}
+	a.Remember(func(now *assembly.ActionState) { *now = m })
+	a.Next()
+	assert.Equal(t, m, a.Remembered())
+	a.Forget()
+	a.Killed()
+	assert.Equal(t, assembly.ActionState{StandbyState: standby.State{Restarted: 7}}, a.Remembered())
+}
+
+// During an upgrade agents of two versions take turns on a node.
+func TestMemoryOfAnotherVersion(t *testing.T) {
+	text := `{"lonely":true,"alone":1,"mute":2,"stood":3,"stands":4,"silent":5,"willing":6,"wasPrimary":true,"voted":true,
+		"since":7,"promoting":"recovering","progressed":"2026-11-21T14:04:37Z","replays":"000000020000000000000001","moved":"2026-11-21T14:04:38Z",
+		"began":"2026-11-21T14:04:39Z","leftOnce":8}`
+	at := time.Date(2026, 11, 21, 14, 4, 37, 0, time.UTC)
+	m := assembly.ActionState{
+		StandbyState: standby.State{
+			NotStreaming: true, NoPrimaryCount: 1, NotStreamingCount: 2, LastReplayLSN: 3, SameReplayCount: 4,
+			PrimaryUnreachableCount: 5, PrimaryAcceptsCount: 6,
+		},
+		VoteState: vote.State{WasPrimary: true}, BallotState: ballot.State{Voted: true}, RecordState: record.State{RuleHeldAt: 7},
+		PromotionState: promotion.State{Promoting: "recovering", PromotingSince: at},
+		ServerState: server.State{
+			Replays: "000000020000000000000001", ReplayFileSince: at.Add(time.Second), ReplayFirstSeen: at.Add(2 * time.Second), ReplayLeftFirst: 8,
+		},
+	}
+	f := stateFileIn(t.TempDir())
+	require.NoError(t, os.WriteFile(f.Path, []byte(text), 0o600))
+	assert.Equal(t, m, agenttest.ReadMemory(f))
+	require.NoError(t, f.Replace(m))
+	written, err := os.ReadFile(f.Path)
+	require.NoError(t, err)
+	assert.JSONEq(t, text, string(written))
+}
+
+func TestMemoryThatCannotBeRead(t *testing.T) {
+	a, _ := agenttest.New(nil)
+	a.Req.Instance = "a/b"
+	a.UseRunDir(t.TempDir())
+	assert.Equal(t, a.RunDir, filepath.Dir(a.MemoryFile().Path), "a resource's name is one part of the path")
+	require.NoError(t, os.WriteFile(a.MemoryFile().Path, []byte("{"), 0o600))
+	assert.Equal(t, assembly.ActionState{}, a.Remembered())
+}
+
+func TestMemoryThatCannotBeWritten(t *testing.T) {
+	a, _ := agenttest.New(nil)
+	a.Remember(func(m *assembly.ActionState) { m.Misses = 1 })
+	assert.Error(t, a.WriteMemory())
+}
+
+// On a file system that is full no second file can be made; the name that is too long
+// for one stands in for that. Monitors without an answer must still be counted.
+func TestMemoryWithoutRoomForAnother(t *testing.T) {
+	a, _ := agenttest.New(nil)
+	a.Req.Instance = strings.Repeat("r", 238)
+	a.UseRunDir(t.TempDir())
+	for _, misses := range []int{1, 12345, 3} {
+		a.Remember(func(m *assembly.ActionState) { m.Misses = misses })
+		if misses == 1 {
+			require.Error(t, a.WriteMemory(), "no file yet, and no room for one")
+			require.NoError(t, os.WriteFile(a.MemoryFile().Path, []byte(strings.Repeat(" ", 500)), 0o600))
+		}
+		require.NoError(t, a.WriteMemory())
+		assert.Equal(t, assembly.ActionState{JudgeState: judge.State{Misses: misses}}, agenttest.ReadMemory(a.MemoryFile()))
+	}
+}
+
+// Where others can write, nothing but a file of our own counts.
+func TestMemoryPlantedByOthers(t *testing.T) {
+	dir := t.TempDir()
+	f := stateFileIn(dir)
+	theirs := filepath.Join(dir, "theirs")
+	text := []byte(`{"misses":7}`)
+	require.NoError(t, os.WriteFile(theirs, text, 0o600))
+	plant := map[string]func() error{
+		"link":      func() error { return os.Symlink(theirs, f.Path) },
+		"hard link": func() error { return os.Link(theirs, f.Path) },
+		"pipe":      func() error { return syscall.Mkfifo(f.Path, 0o600) },
+		"directory": func() error { return os.Mkdir(f.Path, 0o700) },
+	}
+	if os.Geteuid() == 0 { // who else could make a file of another's
+		plant["another user's"] = func() error {
+			return errors.Join(os.WriteFile(f.Path, text, 0o644), os.Chown(f.Path, 4711, 4711))
+		}
+	}
+	for name, plant := range plant {
+		t.Run(name, func(t *testing.T) {
+			require.NoError(t, plant())
+			assert.Equal(t, assembly.ActionState{}, agenttest.ReadMemory(f))
+			assert.Error(t, f.Overwrite(assembly.ActionState{}))
+			found, err := os.ReadFile(theirs)
+			require.NoError(t, err)
+			assert.Equal(t, text, found)
+			require.NoError(t, os.Remove(f.Path))
+		})
+	}
+}
+
+func TestWithinIgnoresTheFuture(t *testing.T) {
+	assert.True(t, system.Within(agenttest.LocalHost, time.Now().Add(-time.Second), time.Minute))
+	assert.False(t, system.Within(agenttest.LocalHost, time.Now().Add(-time.Hour), time.Minute))
+	assert.False(t, system.Within(agenttest.LocalHost, time.Now().Add(time.Hour), time.Minute), "the clock was set back")
+	assert.False(t, system.Within(agenttest.LocalHost, time.Time{}, time.Minute))
+}
+
+// The processes that an action leaves behind remember things beside the monitors.
+func TestMemoryOfTwoAtATime(t *testing.T) {
+	one, _ := agenttest.New(nil)
+	one.UseRunDir(t.TempDir())
+	other, _ := agenttest.New(nil)
+	other.UseRunDir(one.RunDir)
+	one.Remember(func(m *assembly.ActionState) { m.Misses, m.Promoting = 1, "recovering" })
+	one.KeepMemory()
+
+	const older, newer = "serial=1 timeline=2 node=a from=1@0/1742110 sync=a:0", "serial=2 timeline=3 node=b from=2@0/2742110 sync=b:0"
+	other.Remember(func(m *assembly.ActionState) { m.Voted, m.Record = true, newer })
+	one.Remember(func(m *assembly.ActionState) { m.Misses, m.Record = 2, older })
+	other.KeepMemory()
+	one.KeepMemory()
+	assert.Equal(t, assembly.ActionState{
+		JudgeState: judge.State{Misses: 2}, PromotionState: promotion.State{Promoting: "recovering"},
+		BallotState: ballot.State{Voted: true}, RecordState: record.State{Record: newer},
+	}, agenttest.ReadMemory(one.MemoryFile()))
+}
+
+func stateFileIn(dir string) state.File {
+	a, _ := agenttest.New(nil)
+	a.UseRunDir(dir)
+	return a.MemoryFile()
+}

@@ -1,0 +1,68 @@
+package config_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/ocf"
+)
+
+func hang(ctx context.Context) error {
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// A name service that hangs leaves most of an action's time: stop must be able to end
+// what runs.
+func TestNameServiceThatHangs(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
+	defer cancel()
+	req := ocf.ParseRequest([]string{"stop"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"}, time.Now())
+	c := config.Read(ctx, withNameService(hang), req, "")
+	assert.NoError(t, ctx.Err(), "nothing is left of the action's time")
+	require.Len(t, c.Problems, 1)
+	assert.ErrorContains(t, c.Problems[0], `no user "far"`)
+}
+
+// A demotion, which validates nothing, starts the instance in no other's place. It keeps the
+// instance away from the node for a user that there is not, and not for one that could not
+// be looked up.
+func TestDemotionWithoutTheSystemUser(t *testing.T) {
+	unknown := func(context.Context) error { return command.ErrUnknownUser }
+	broken := func(context.Context) error { return errors.New("/usr/bin/getent exited with 1: ") }
+	for _, c := range []struct {
+		answer func(context.Context) error
+		want   ocf.ExitCode
+	}{{hang, ocf.ErrGeneric}, {broken, ocf.ErrGeneric}, {unknown, ocf.ErrInstalled}} {
+		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+		req := ocf.ParseRequest([]string{"demote"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"}, time.Now())
+		a := agenttest.On(t, &agenttest.FakeCluster{}, req)
+		a.Conf = config.Read(ctx, withNameService(c.answer), req, "")
+		cancel()
+		assert.Equal(t, c.want, ocf.CodeOf(a.Server.StartStandby(t.Context())))
+		assert.Equal(t, c.want, ocf.CodeOf(a.Validator.CheckAll(t.Context())), "nor does a start")
+	}
+}
+
+// nameService answers in the place of the machine's users.
+type nameService struct {
+	system.Host
+	answer func(context.Context) error
+}
+
+func (n nameService) LookupUser(ctx context.Context, _ string) (command.User, error) {
+	return command.User{}, n.answer(ctx)
+}
+
+func withNameService(answer func(context.Context) error) system.System {
+	return system.System{Host: nameService{agenttest.LocalHost, answer}, Open: system.OpenLocal}
+}

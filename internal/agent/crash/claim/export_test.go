@@ -1,0 +1,7 @@
+package claim
+
+const ClaimWait = claimWait
+
+var ErrForbidden = errForbidden
+
+func (cl *Claim) WatchLock() string { return cl.watchLock() }

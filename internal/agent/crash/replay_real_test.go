@@ -1,0 +1,121 @@
+//go:build realpg
+
+package crash_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
+)
+
+// recoveryOfB is what Pacemaker tells a start in a recovery of the primary b in place.
+func recoveryOfB() ocf.Notification {
+	b := []string{"b"}
+	return ocf.Notification{Active: []string{"b", "c"}, Promoted: b, Unpromoted: []string{"c"}, Demote: b, Stop: b, Start: b, Promote: b}
+}
+
+func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "max_wal_size = '16GB'\ncheckpoint_timeout = '1h'\nwal_keep_size = '1GB'\n")}
+	a.Promoted(t)
+	a.SQL(t, "CHECKPOINT; CREATE TABLE t(i int)")
+	a.Req.Notify = recoveryOfB()
+	kill := func(files int) pg.ControlData {
+		a.SQL(t, strings.Repeat("SELECT pg_logical_emit_message(false, 'filler', repeat('x', 1 << 20)) FROM generate_series(1, 16);", files))
+		end := a.SQL(t, "INSERT INTO t VALUES (1); SELECT pg_current_wal_flush_lsn()")
+		a.Down(t, pg.Immediate)
+		control, err := a.DB.Control(t.Context())
+		require.NoError(t, err)
+		exact, err := a.Server.WalEnd(t.Context(), false)
+		require.NoError(t, err)
+		flushed, err := wal.ParseLSN(end)
+		require.NoError(t, err)
+		require.GreaterOrEqual(t, exact.LSN, flushed)
+		roughly, _, err := a.DB.Backlog(t.Context(), control)
+		require.NoError(t, err)
+		require.Equal(t, exact.Timeline, roughly.Timeline)
+		require.Greater(t, roughly.LSN, exact.LSN)
+		require.Less(t, uint64(roughly.LSN-exact.LSN), control.Segment)
+		return control
+	}
+	decisions := func(control pg.ControlData) (found []bool) {
+		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
+			a.Conf.AfterCrash = value
+			found = append(found, a.Crashes.HandsOver(t.Context(), control))
+		}
+		return found
+	}
+	ways := func(m assembly.ActionState) (found []crash.Way) {
+		control, crashed := a.Crashes.CrashedPrimary(t.Context())
+		require.True(t, crashed)
+		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
+			a.Conf.AfterCrash, a.Conf.SyncGuard = value, true
+			found = append(found, a.Crashes.WayByReplay(t.Context(), control, forWatcher(m), agenttest.PromotedOn("b")))
+		}
+		return found
+	}
+	again := func() {
+		_, err := a.DB.Launch(t.Context())
+		require.NoError(t, err)
+		require.Eventually(t, func() bool { _, err := a.Server.Status(t.Context()); return err == nil }, time.Minute, timing.PollInterval)
+	}
+	a.CRM.(*agenttest.FakeCluster).Attributes = agenttest.WithoutPAF()
+	unproved := assembly.ActionState{ScoreState: agenttest.FollowedByTwo().ScoreState}
+	a.SQL(t, strings.Repeat("INSERT INTO t VALUES (1); SELECT pg_switch_wal();", 6)) // as archive_timeout leaves them
+	control := kill(crash.WorthAHandover>>24 - 3)
+	_, left, err := a.DB.Backlog(t.Context(), control)
+	require.NoError(t, err)
+	require.InDelta(t, (crash.WorthAHandover>>24-3)<<24, left, 1<<20, "files that are all but empty count for next to nothing")
+	require.Equal(t, []crash.Way{crash.InPlace, crash.InPlace, crash.ByStandby}, ways(agenttest.FollowedByTwo()))
+	again()
+	require.Equal(t, []bool{false, false, true}, decisions(kill(crash.WorthAFailover>>24-3)))
+	require.Equal(t, []crash.Way{crash.ByStandby, crash.InPlace, crash.ByStandby}, ways(agenttest.FollowedByTwo()))
+	require.Equal(t, []crash.Way{crash.InPlace, crash.InPlace, crash.ByPacemaker}, ways(unproved), "Pacemaker would only start it again")
+	again()
+	control = kill(crash.WorthAFailover>>24 + 3)
+	require.Equal(t, []bool{true, false, true}, decisions(control))
+	require.Equal(t, []crash.Way{crash.ByPacemaker, crash.InPlace, crash.ByPacemaker}, ways(unproved))
+	alone := assembly.ActionState{ScoreState: score.State{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}}}
+	require.Equal(t, []crash.Way{crash.InPlace, crash.InPlace, crash.ByPacemaker}, ways(alone), "no standby could take over")
+
+	// The same log, replayed by a primary that PostgreSQL itself has started again.
+	first := fmt.Sprintf("%08X%s", uint32(control.Timeline), wal.SegmentSuffix(control.Redo, control.Segment))
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	for name, c := range map[string]struct {
+		sync, afterCrash string
+		ready            int
+		long             bool
+	}{
+		"proved":       {"b:1:c", metadata.AfterCrashAuto, election.ScoreBest, true},
+		"in place":     {"b:1:c", metadata.AfterCrashRecover, election.ScoreBest, false},
+		"nobody ready": {"b:1:c", metadata.AfterCrashAuto, election.ScoreNotReady, false},
+		"unproved":     {"b:1:a,c", metadata.AfterCrashAuto, election.ScoreBest, false},
+		"asynchronous": {"b:0", metadata.AfterCrashAuto, election.ScoreBest, false},
+	} {
+		a.Remember(func(m *assembly.ActionState) { *m = assembly.ActionState{ServerState: server.State{Replays: first}} })
+		a.Disk = &agenttest.FakeDisk{}
+		a.Wire()
+		a.Conf.AfterCrash, a.Conf.SyncGuard = c.afterCrash, true
+		cluster.Record = "serial=2 timeline=2 node=b from=1@0/1000 sync=" + c.sync
+		cluster.ScoreOf = map[string]int{"b": election.ScorePrimary, "c": c.ready}
+		_, long := a.Crashes.LongReplay(t.Context(), control.Segment)
+		require.Equal(t, c.long, long, name)
+	}
+
+	a.Req.Notify.Unpromoted, a.Req.Notify.Active = nil, []string{"b"}
+	require.Equal(t, []bool{false, false, false}, decisions(control), "nobody else runs")
+}

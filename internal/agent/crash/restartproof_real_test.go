@@ -1,0 +1,211 @@
+//go:build realpg
+
+package crash_test
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// followedPrimary is b and a standby that streams from it. The name of that one's node is the directory of its socket.
+func followedPrimary(t *testing.T, settings string) (primary, standby agenttest.RealInstance) {
+	settings += "autovacuum = off\nwal_retrieve_retry_interval = '100ms'\n"
+	primary = agenttest.RealInstance{agenttest.RealAgent(t, "primary_conninfo = 'host=/nowhere port=5432 user=postgres'\n"+settings)}
+	primary.Down(t, pg.Fast)
+	standby = primary.Copied(t)
+	require.NoError(t, primary.Server.StartStandby(t.Context()))
+	primary.Promoted(t)
+	standby.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres'\n")
+	require.NoError(t, standby.Server.StartStandby(t.Context()))
+	primary.CRM.(*agenttest.FakeCluster).ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{
+		{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true},
+		{Resource: "pgsqld", Node: standby.Conf.Host, Role: crm.RoleUnpromoted, Managed: true},
+	}}
+	primary.SQL(t, "create table t(n int)")
+	awaitFlushed(primary, t)
+	return primary, standby
+}
+
+func awaitFlushed(a agenttest.RealInstance, t *testing.T) {
+	t.Helper()
+	require.Eventually(t, func() bool {
+		return a.SQL(t, "select flush_lsn = pg_current_wal_flush_lsn() from pg_stat_replication") == "t"
+	}, time.Minute, timing.PollInterval)
+}
+
+// writeRows commits some pages of WAL, and gives a function that damages the first of them.
+func writeRows(a agenttest.RealInstance, t *testing.T) (damage func()) {
+	t.Helper()
+	name, offset, _ := strings.Cut(a.SQL(t, "select * from pg_walfile_name_offset(pg_current_wal_insert_lsn())"), "|")
+	at, err := strconv.ParseInt(offset, 10, 64)
+	require.NoError(t, err)
+	a.SQL(t, "insert into t select generate_series(1, 1000)")
+	awaitFlushed(a, t)
+	return func() {
+		f, err := os.OpenFile(filepath.Join(a.Conf.DataDir, "pg_wal", name), os.O_WRONLY, 0)
+		require.NoError(t, err)
+		defer f.Close()
+		_, err = f.WriteAt([]byte("not what was written"), at+100)
+		require.NoError(t, err)
+	}
+}
+
+// proof is the watcher's, for a primary that is down.
+func proof(a agenttest.RealInstance, t *testing.T, standby agenttest.RealInstance) error {
+	t.Helper()
+	control, err := a.DB.Control(t.Context())
+	require.NoError(t, err)
+	return crash.ProveRestart(t.Context(), a.DB, control, crash.RestartProofOf("b"), []string{standby.Conf.Host})
+}
+
+// killedAndWatched says whether the watcher has started it again.
+func killedAndWatched(a agenttest.RealInstance, t *testing.T) bool {
+	t.Helper()
+	postmaster, err := a.DB.Watch()
+	require.NoError(t, err)
+	defer postmaster.Close()
+	a.Down(t, pg.Kill)
+	restarted, err := a.Crashes.DealWithDeath(t.Context(), postmaster)
+	require.NoError(t, err)
+	require.Equal(t, restarted, a.Server.PostmasterRuns())
+	return restarted
+}
+
+func TestRealNoRestartInPlaceOnDamagedWAL(t *testing.T) {
+	primary, _ := followedPrimary(t, "")
+	writeRows(primary, t)
+	require.True(t, killedAndWatched(primary, t), "its WAL is whole")
+	require.NoError(t, os.Remove(primary.Server.RestartedFile()))
+	writeRows(primary, t)()
+	require.False(t, killedAndWatched(primary, t))
+	require.Equal(t, []string{"b pgsqld"}, primary.CRM.(*agenttest.FakeCluster).Failed)
+}
+
+// A crash recovery begins before the checkpoint's own record.
+func TestRealDamageBeforeTheCheckpointRecord(t *testing.T) {
+	primary, standby := followedPrimary(t, "log_checkpoints = on\n")
+	primary.SQL(t, "checkpoint")
+	primary.SQL(t, "insert into t select generate_series(1, 30000)")
+	checkpoints := func() int {
+		log, _ := os.ReadFile(primary.Conf.LogPath)
+		return strings.Count(string(log), "checkpoint starting")
+	}
+	before := checkpoints()
+	primary.Configure(t, "max_wal_size = 32MB\nmin_wal_size = 32MB\n") // a spread checkpoint begins with the next segment
+	require.NoError(t, primary.DB.Reload(t.Context()))
+	require.Eventually(t, func() bool {
+		primary.SQL(t, "insert into t values (1); select pg_switch_wal()")
+		return checkpoints() > before
+	}, time.Minute, timing.ConnectInterval)
+	damage := writeRows(primary, t)
+	primary.Configure(t, "checkpoint_completion_target = 0.0001\n")
+	require.NoError(t, primary.DB.Reload(t.Context()))
+	require.Eventually(t, func() bool {
+		return primary.SQL(t, "select checkpoint_lsn - redo_lsn > 50000 from pg_control_checkpoint()") == "t"
+	}, time.Minute, timing.ConnectInterval)
+	primary.Down(t, pg.Kill)
+	require.NoError(t, proof(primary, t, standby))
+	damage()
+	require.ErrorIs(t, proof(primary, t, standby), crash.ErrWALShort)
+}
+
+// The last checkpoint is still one of the timeline before.
+func TestRealWALIsReadAcrossAPromotion(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	checkpointer, err := strconv.Atoi(a.SQL(t, "select pid from pg_stat_activity where backend_type = 'checkpointer'"))
+	require.NoError(t, err)
+	require.NoError(t, syscall.Kill(checkpointer, syscall.SIGSTOP))
+	a.Promoted(t)
+	flushed, err := wal.ParseLSN(a.SQL(t, "select pg_current_wal_flush_lsn()"))
+	require.NoError(t, err)
+	a.Down(t, pg.Kill)
+	control, err := a.DB.Control(t.Context())
+	require.NoError(t, err)
+	require.EqualValues(t, 1, control.Timeline)
+	here, err := a.DB.CrashEnd(t.Context(), control)
+	require.NoError(t, err)
+	require.EqualValues(t, 2, here.End.Timeline)
+	require.GreaterOrEqual(t, here.End.LSN, flushed)
+}
+
+// The end of a segment is flushed and sent, in the middle of a record.
+func TestRealATornRecordIsNoDamage(t *testing.T) {
+	primary, standby := followedPrimary(t, "")
+	primary.SQL(t, "checkpoint")
+	writer, err := strconv.Atoi(primary.SQL(t, "select pid from pg_stat_activity where backend_type = 'walwriter'"))
+	require.NoError(t, err)
+	require.NoError(t, syscall.Kill(writer, syscall.SIGSTOP))
+	primary.SQL(t, "select pg_logical_emit_message(false, 'filler', repeat('x', 17 << 20))")
+	require.NoError(t, primary.DB.Reload(t.Context())) // wakes the walsender
+	awaitFlushed(primary, t)
+	primary.Down(t, pg.Kill)
+	control, err := primary.DB.Control(t.Context())
+	require.NoError(t, err)
+	here, err := primary.DB.CrashEnd(t.Context(), control)
+	require.NoError(t, err)
+	require.Equal(t, "t", standby.SQL(t, "select pg_last_wal_receive_lsn() > '"+here.End.LSN.String()+"'"))
+	require.NoError(t, proof(primary, t, standby))
+}
+
+func TestRealAStandbyMustKnowWhatItHasFlushed(t *testing.T) {
+	primary, standby := followedPrimary(t, "")
+	damage := writeRows(primary, t)
+	receiver, err := strconv.Atoi(standby.SQL(t, "select pid from pg_stat_wal_receiver"))
+	require.NoError(t, err)
+	require.NoError(t, syscall.Kill(receiver, syscall.SIGSTOP))
+	primary.Down(t, pg.Kill)
+	require.ErrorContains(t, proof(primary, t, standby), "its WAL receiver is still connected")
+	require.NoError(t, syscall.Kill(receiver, syscall.SIGCONT))
+	require.NoError(t, proof(primary, t, standby))
+	require.ErrorContains(t, proof(primary, t, agenttest.RealInstance{agenttest.RealAgent(t, "")}), "found the system identifier")
+
+	damage()
+	standby.Down(t, pg.Fast)
+	require.ErrorContains(t, proof(primary, t, standby), "it is not known how far")
+	require.NoError(t, standby.Server.StartStandby(t.Context()))
+	require.Eventually(t, func() bool { return standby.SQL(t, "select pg_last_wal_receive_lsn()") != "" }, time.Minute, timing.PollInterval)
+	require.ErrorIs(t, proof(primary, t, standby), crash.ErrWALShort, "it names the beginning of the segment as received")
+	standby.Promoted(t)
+	require.ErrorContains(t, proof(primary, t, standby), "found a primary")
+}
+
+func TestRealARestartedStandbyThatStillReplaysProvesNothing(t *testing.T) {
+	primary, standby := followedPrimary(t, "")
+	standby.Down(t, pg.Fast)
+	standby.Configure(t, "recovery_min_apply_delay = '1h'\n")
+	require.NoError(t, standby.Server.StartStandby(t.Context()))
+	writeRows(primary, t)
+	writeRows(primary, t)()
+	primary.Down(t, pg.Kill)
+	standby.Down(t, pg.Fast)
+	require.NoError(t, standby.Server.StartStandby(t.Context()))
+	require.ErrorContains(t, proof(primary, t, standby), "it has not yet replayed")
+}
+
+func TestRealTheWatcherHeedsOnFail(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a.Promoted(t)
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
+	for _, onFail := range []string{"restart", "fence"} {
+		cluster.Configuration = cibWith(t, `<op id="o" name="monitor" interval="1s" role="Promoted" on-fail="`+onFail+`"/>`)
+		require.Equal(t, onFail == "restart", killedAndWatched(a, t), onFail)
+		_ = os.Remove(a.Server.RestartedFile())
+	}
+	require.Empty(t, cluster.Failed)
+	require.NoFileExists(t, a.Claim.DeathFile(), "the monitor waits for nobody")
+}

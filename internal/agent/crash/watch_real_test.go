@@ -1,0 +1,175 @@
+//go:build realpg
+
+package crash_test
+
+import (
+	"context"
+	"os"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/past"
+	"pgsqlms/internal/pg"
+)
+
+// A killed postmaster is reported once, and only where Pacemaker is to act on it.
+func TestRealDeathOfPostmaster(t *testing.T) {
+	managed := crm.Instance{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}
+	for name, c := range map[string]struct {
+		how      pg.ShutdownMode
+		instance func(*crm.Instance)
+		claimed  bool
+		want     []string
+	}{
+		"killed":                       {how: pg.Kill, want: []string{"b pgsqld"}},
+		"killed by the agent's stop":   {how: pg.Kill, claimed: true},
+		"killed in maintenance mode":   {how: pg.Kill, instance: func(i *crm.Instance) { i.Managed = false }},
+		"killed while it is demoted":   {how: pg.Kill, instance: func(i *crm.Instance) { i.Pending = crm.Demoting }},
+		"shut down by a person":        {how: pg.Fast},
+		"shut down at once, by nobody": {how: pg.Immediate},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := agenttest.RealAgent(t, "")
+			instance := managed
+			if c.instance != nil {
+				c.instance(&instance)
+			}
+			cluster := a.CRM.(*agenttest.FakeCluster)
+			cluster.ClusterState = crm.State{Instances: []crm.Instance{instance}}
+			postmaster, err := a.DB.Watch()
+			require.NoError(t, err)
+			defer postmaster.Close()
+			if c.claimed {
+				require.NoError(t, a.Claim.ClaimDeath("stop"))
+			}
+			agenttest.RealInstance{a}.Down(t, c.how)
+			require.NoError(t, postmaster.Ended(t.Context()))
+			restarted, err := a.Crashes.DealWithDeath(t.Context(), postmaster)
+			require.NoError(t, err)
+			require.False(t, restarted, "it is a standby")
+			require.Equal(t, c.want, cluster.Failed)
+			require.Equal(t, c.want == nil && !c.claimed, a.Claim.ClaimDeath("monitor") == nil, "whoever comes later leaves it")
+		})
+	}
+}
+
+// A killed primary is back at once, and the second time Pacemaker may find a better node.
+func TestRealPrimaryIsStartedInPlace(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a.Promoted(t)
+	a.SQL(t, "create table t()")
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
+	kill := func() bool {
+		postmaster, err := a.DB.Watch()
+		require.NoError(t, err)
+		defer postmaster.Close()
+		require.NoError(t, syscall.Kill(postmaster.Pid(), syscall.SIGKILL))
+		require.NoError(t, postmaster.Ended(t.Context()))
+		restarted, err := a.Crashes.DealWithDeath(t.Context(), postmaster)
+		require.NoError(t, err)
+		return restarted
+	}
+	require.True(t, kill())
+	require.Equal(t, "f", a.SQL(t, "select pg_is_in_recovery() from (select count(*) from t) t"))
+	crash := past.Crash{Node: "b", Time: time.Unix(1_800_000_000, 0).UTC(), Took: time.Second}
+	a.Crashes.CountRestart(crash)
+	journal, err := past.Read(past.Path(t.TempDir(), "pgsqld"), past.RecentPath(a.RunDir, "pgsqld"))
+	require.NoError(t, err)
+	require.Equal(t, []past.Crash{crash}, past.KnownCrashes(nil, journal))
+	require.Equal(t, []past.Crash{crash}, past.KnownCrashes(map[string]string{"c": cluster.Attributes["c crashes-pgsqld"]}, nil), "for the other nodes")
+	require.Equal(t, []string{"b pgsqld"}, cluster.Counted)
+	require.Empty(t, cluster.Failed)
+	require.False(t, kill())
+	require.Equal(t, []string{"b pgsqld"}, cluster.Failed)
+}
+
+// A replay may take longer than the watcher has for its decision.
+func TestRealReplayInPlaceOutlastsTheWatchersTime(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a.Promoted(t)
+	a.SQL(t, "create table t as select generate_series(1, 300000)")
+	a.Down(t, pg.Kill)
+	require.NoError(t, a.Claim.ClaimRestart())
+	require.True(t, a.Crashes.RecoverInPlace(overOnceLaunched{t.Context(), a.Claim.DeathFile()}))
+	require.Equal(t, "300000", a.SQL(t, "select count(*) from t"))
+}
+
+// overOnceLaunched is a time that ends when the watcher gives up its claim.
+type overOnceLaunched struct {
+	context.Context //nolint:containedctx // it is one
+	deathFile       string
+}
+
+func (o overOnceLaunched) Err() error {
+	if claim, _ := os.ReadFile(o.deathFile); len(claim) == 0 {
+		return context.DeadlineExceeded
+	}
+	return o.Context.Err()
+}
+
+// After a restart in place that has failed, Pacemaker is asked anew: somebody may have taken the instance out of its hands.
+func TestRealFailedRestartIsJudgedAnew(t *testing.T) {
+	for name, managed := range map[string]bool{"managed": true, "in maintenance mode by then": false} {
+		t.Run(name, func(t *testing.T) {
+			a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+			a.Promoted(t)
+			a.Configure(t, "shared_buffers = 'much'\n")
+			cluster := a.CRM.(*agenttest.FakeCluster)
+			a.CRM = &changingCluster{FakeCluster: cluster, managed: []bool{true, managed}}
+			a.Wire()
+			postmaster, err := a.DB.Watch()
+			require.NoError(t, err)
+			defer postmaster.Close()
+			a.Down(t, pg.Kill)
+			restarted, err := a.Crashes.DealWithDeath(t.Context(), postmaster)
+			require.NoError(t, err)
+			require.False(t, restarted)
+			require.Equal(t, managed, len(cluster.Failed) == 1)
+		})
+	}
+}
+
+// changingCluster has a primary on b, and says for each question whether that is managed.
+type changingCluster struct {
+	*agenttest.FakeCluster
+	managed []bool
+}
+
+func (c *changingCluster) State(context.Context) (crm.State, error) {
+	i := crm.Instance{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: c.managed[0]}
+	c.managed = c.managed[1:]
+	return crm.State{Quorum: true, Instances: []crm.Instance{i}}, nil
+}
+
+// The watcher has the parameters of the time when it was started.
+func TestRealNoRestartWithOldParameters(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a.Promoted(t)
+	a.Down(t, pg.Kill)
+	a.RememberNow(func(m *assembly.ActionState) { m.StartsWith = a.Crashes.StartsWith() })
+	require.Equal(t, crash.InPlace, a.Crashes.QuickestWay(t.Context(), crm.State{}))
+	a.Conf.StartOpts = "-c work_mem=8MB"
+	require.Equal(t, crash.ByPacemaker, a.Crashes.QuickestWay(t.Context(), crm.State{}))
+}
+
+// Its successor may be PAF, whose stop would not wait for the server that is being started.
+func TestRealNoRestartByAProgramThatWasReplaced(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a.Promoted(t)
+	a.Down(t, pg.Kill)
+	a.Host = system.LocalHost("/proc/self/exe", nil)
+	a.Wire()
+	require.Equal(t, crash.InPlace, a.Crashes.QuickestWay(t.Context(), crm.State{}))
+	a.Host = system.LocalHost("/bin/sh", nil)
+	a.Wire()
+	require.Equal(t, crash.ByPacemaker, a.Crashes.QuickestWay(t.Context(), crm.State{}))
+}

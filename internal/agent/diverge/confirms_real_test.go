@@ -1,0 +1,94 @@
+//go:build realpg
+
+package diverge_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/diverge"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+)
+
+// startAfterLook is what a start does with a configuration that is right.
+func startAfterLook(a agenttest.RealInstance, t *testing.T) error {
+	t.Helper()
+	if err := a.Divergence.RefuseLeft(t.Context()); err != nil {
+		return err
+	}
+	return a.Server.StartStandby(t.Context())
+}
+
+// The record says where the old timeline was left, and the log on the disk goes on from there: the instance is not started.
+func TestRealDivergedStartConfirmsNothing(t *testing.T) {
+	old, primary := agenttest.DivergedPair(t)
+	ended := primary.HangingCommit(t)
+	cluster := old.CRM.(*agenttest.FakeCluster)
+	for what, record := range map[string]string{
+		"the record tells":                     agenttest.FinalRecord(t, primary, "c"),
+		"the promotion is not written down":    agenttest.BegunRecord(t, primary, "c"),
+		"there is no record":                   "",
+		"the record is of a primary of before": agenttest.FinalRecord(t, primary, "z"),
+	} {
+		t.Run(what, func(t *testing.T) {
+			old.KnowsOnly(record)
+			err := startAfterLook(old, t)
+			require.ErrorContains(t, err, "diverged: left timeline ")
+			p, err := old.DB.Processes()
+			require.NoError(t, err)
+			assert.Zero(t, p.Postmaster, "nothing was started")
+			agenttest.StillHangs(t, ended)
+		})
+	}
+
+	// The record cannot be read, and the primary tells.
+	old.Conf.SyncGuard, cluster.Record = true, "serial=x"
+	require.ErrorContains(t, startAfterLook(old, t), "diverged: left timeline ")
+
+	// The primary cannot be asked, and the record tells.
+	old.KnowsOnly(agenttest.FinalRecord(t, primary, "c"))
+	old.Configure(t, "primary_conninfo = 'host=/nowhere'\n")
+	err := startAfterLook(old, t)
+	require.ErrorContains(t, err, "diverged: left timeline ")
+
+	// The trap: PostgreSQL itself would have it acknowledged.
+	old.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres application_name=b'\n")
+	require.NoError(t, old.Server.StartStandby(t.Context()))
+	select {
+	case <-ended:
+	case <-time.After(time.Minute):
+		t.Error("PostgreSQL does not confirm it by itself, this test proves nothing")
+	}
+}
+
+// Nobody votes in a switchover, so nothing else would keep it from the new primary.
+func TestRealDivergedStartInASwitchover(t *testing.T) {
+	old, primary := agenttest.DivergedPair(t)
+	old.CRM.(*agenttest.FakeCluster).Record = agenttest.FinalRecord(t, primary, "c")
+	old.Req.Request = ocf.ParseRequest([]string{"start"}, []string{
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_notify_start_uname=b",
+		"OCF_RESKEY_CRM_meta_notify_master_uname=c", "OCF_RESKEY_CRM_meta_notify_demote_uname=c", "OCF_RESKEY_CRM_meta_notify_promote_uname=a",
+	}, time.Now())
+	require.Equal(t, election.Switchover, old.Req.Transition().Kind)
+	require.ErrorContains(t, old.Divergence.RefuseLeft(t.Context()), "diverged: left timeline ")
+}
+
+// Of gigabytes only the beginning is read in time.
+func TestRealALongLogIsReadAtTheFork(t *testing.T) {
+	old, primary := agenttest.DivergedPair(t)
+	record, err := election.ParseRecord(agenttest.FinalRecord(t, primary, "c"))
+	require.NoError(t, err)
+	held, h, err := old.Server.WalPositionOnDisk(t.Context())
+	require.NoError(t, err)
+	left := diverge.LeftAt(&record, h, held.End)
+	require.NotNil(t, left)
+	held.End, held.Read = left.Left, false
+	held.End.LSN -= 8
+	require.Nil(t, diverge.LeftAt(&record, h, held.End))
+	require.NotNil(t, diverge.LeftAt(&record, h, old.Divergence.EndPastFork(t.Context(), &record, h, held)))
+}

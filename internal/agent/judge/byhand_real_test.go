@@ -1,0 +1,24 @@
+//go:build realpg
+
+package judge_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/pg"
+)
+
+// A server that has died is not waited for, also if it had the time to remove its file.
+func TestRealMonitorWaitsForNoDeadServer(t *testing.T) {
+	for how, waits := range map[pg.ShutdownMode]bool{pg.Fast: true, pg.Immediate: false, pg.Kill: false} {
+		a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+		a.Req.Request = agenttest.RecurringMonitor()
+		a.Down(t, how)
+		found, err := a.DB.Processes()
+		require.NoError(t, err)
+		require.Equal(t, waits, a.Judge.IsBeingRestarted(a.Judge.Examine(nil, found)), "%s", how)
+	}
+}

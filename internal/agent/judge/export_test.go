@@ -1,0 +1,5 @@
+package judge
+
+var RefusedFor = refusedFor
+
+func (jd *Judge) CountedBefore(text string) int { return jd.countedBefore(text) }

@@ -1,0 +1,3 @@
+package nodestatus
+
+const ShownFor = shownFor

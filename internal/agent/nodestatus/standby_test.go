@@ -1,0 +1,48 @@
+package nodestatus_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/nodestatus"
+)
+
+// Each change of a node's status makes Pacemaker compute a transition: numbers alone are
+// no reason for one at every monitor.
+func TestStatusIsNotRewrittenForItsNumbers(t *testing.T) {
+	agenttest.InBubble(func(t *testing.T) {
+		a, cluster := agenttest.New(nil)
+		show := func(text, want string) {
+			t.Helper()
+			subject, _, _ := strings.Cut(text, ":")
+			a.Status.Show(t.Context(), nodestatus.Notice{subject, text})
+			assert.Equal(t, want, cluster.Status["b"])
+		}
+		const first = "waits for n2: n3 leads with 0/5000060, 120 bytes behind"
+		const second = "waits for n2: n3 leads with 0/50000F8, 80 bytes behind"
+		show(first, first)
+		show(second, first)
+		time.Sleep(nodestatus.ShownFor - time.Second)
+		show(second, first)
+		a.Forget()
+		show(second, first)
+		time.Sleep(time.Second)
+		show(second, second)
+
+		const other = "waits for n4: n3 leads with 0/50000F8, 80 bytes behind"
+		show(other, other)
+		show("does not stream: no such host", "does not stream: no such host")
+		show("", "")
+		show(other, other)
+
+		// Pacemaker was restarted on this node.
+		delete(cluster.Status, "b")
+		show(other, "")
+		time.Sleep(nodestatus.ShownFor)
+		show(other, other)
+	})(t)
+}

@@ -1,0 +1,68 @@
+//go:build realpg
+
+package promotion_test
+
+import (
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/ocf"
+)
+
+const anyOfTwo = "synchronous_standby_names = 'ANY 1 (a, b)'\n"
+
+// Nobody looks at the instance before it connects. TestRealDivergedStartConfirmsNothing shows what PostgreSQL alone does then.
+func TestRealDivergedStartByHandConfirmsNothing(t *testing.T) {
+	old, primary := agenttest.DivergedPair(t)
+	primary.Configure(t, anyOfTwo+"wal_keep_size = '1GB'\n")
+	require.NoError(t, primary.DB.Reload(t.Context()))
+	require.Eventually(t, func() bool { return primary.SQL(t, "SHOW synchronous_standby_names") != "" }, time.Minute, timing.PollInterval)
+	primary.Req.Notify = ocf.ParseRequest([]string{"promote"}, []string{
+		"OCF_RESKEY_CRM_meta_notify_promote_uname=b", "OCF_RESKEY_CRM_meta_notify_promote_resource=pgsqld:0",
+	}, time.Now()).Notify
+	primary.RememberPromotion()
+	leftFork(primary, t)
+	ended := primary.HangingCommit(t)
+
+	require.NoError(t, old.Server.StartStandby(t.Context()))
+	require.Eventually(t, func() bool {
+		log, _ := os.ReadFile(old.Conf.LogPath)
+		return strings.Contains(string(log), "End of WAL reached on timeline")
+	}, time.Minute, timing.PollInterval, "it has been served")
+	agenttest.StillHangs(t, ended)
+}
+
+// leftFork plays monitors until one has got a connection in its time.
+func leftFork(a agenttest.RealInstance, t *testing.T) {
+	require.Eventually(t, func() bool { a.Promoter.SwitchSegmentLate(t.Context()); return !a.Remembered().AtFork }, time.Minute, timing.PollInterval)
+}
+
+func TestRealForkIsLeftOnlyWhereItHelpsAndDoesNoHarm(t *testing.T) {
+	for name, c := range map[string]struct {
+		settings, sql string
+		half, left    bool
+	}{
+		"asynchronous":     {settings: "wal_keep_size = '1GB'\n"},
+		"half a record":    {half: true, left: true},
+		"no WAL is kept":   {settings: anyOfTwo},
+		"a slot keeps WAL": {settings: anyOfTwo, sql: "SELECT pg_create_physical_replication_slot('a', true)", left: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a := agenttest.RealInstance{agenttest.RealAgent(t, c.settings)}
+			a.Promoted(t)
+			a.SQL(t, c.sql+";")
+			before := a.SegmentNow(t)
+			a.Remember(func(m *assembly.ActionState) { m.AtFork, m.AtHalf = true, c.half })
+			leftFork(a, t)
+			assert.Equal(t, c.left, a.SegmentNow(t) != before)
+		})
+	}
+}

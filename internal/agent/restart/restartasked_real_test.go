@@ -1,0 +1,89 @@
+//go:build realpg
+
+package restart_test
+
+import (
+	"context"
+	"io/fs"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+)
+
+// actingCluster begins something as soon as it has said that nothing is under way.
+type actingCluster struct {
+	*agenttest.FakeCluster
+	begin func()
+}
+
+func (c actingCluster) State(ctx context.Context) (crm.State, error) {
+	defer c.begin()
+	return c.FakeCluster.State(ctx)
+}
+
+// The primary is restarted as one, and an archive_command that hangs holds that up for some seconds only. Where Pacemaker
+// begins to stop or demote it, it is not restarted.
+func TestRealPrimaryIsRestartedWhereItIsAskedFor(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "archive_mode = on\narchive_command = 'sleep 1000'\n")}
+	a.Promoted(t)
+	a.SQL(t, "select pg_switch_wal()")
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
+	started := func() string { return a.SQL(t, "select pg_postmaster_start_time()") }
+	before := started()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+	defer cancel()
+
+	a.CRM = actingCluster{cluster, func() { require.NoError(t, a.Claim.ClaimDeath("stop")) }}
+	a.Wire()
+	_, err := a.Restarts.RestartPrimary(ctx)
+	require.ErrorIs(t, err, fs.ErrExist)
+	require.Equal(t, before, started())
+	require.True(t, a.Claim.IsTakenOver(), "the claim of the stop")
+
+	a.CRM = cluster
+	a.Wire()
+	began := time.Now()
+	_, err = a.Restarts.RestartPrimary(ctx)
+	require.NoError(t, err)
+	require.Less(t, time.Since(began), 2*time.Minute)
+	require.NotEqual(t, before, started())
+	require.Equal(t, "f", a.SQL(t, "select pg_is_in_recovery()"))
+	require.NoFileExists(t, a.Claim.DeathFile())
+}
+
+// A primary that does not come back with smaller settings does not start as a standby either. Its node's status says what it needs.
+func TestRealARestartThatEndsHalfwayTellsTheWayOut(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "max_connections = 110\n")}
+	a.Promoted(t)
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
+	restart := func(connections string) error {
+		a.Configure(t, "max_connections = "+connections+"\n")
+		a.SQL(t, "SELECT pg_reload_conf()")
+		require.Eventually(t, func() bool {
+			next, err := a.DB.NextSizes(t.Context())
+			return err == nil && len(next) > 0
+		}, time.Minute, timing.PollInterval)
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		_, err := a.Restarts.RestartPrimary(ctx)
+		return err
+	}
+	require.NoError(t, restart("50"))
+	require.Equal(t, "50", a.SQL(t, "SHOW max_connections"))
+	require.Empty(t, cluster.Status["b"])
+
+	require.Error(t, restart("2"), "fewer than are reserved for superusers")
+	require.Contains(t, cluster.Status["b"], "; to do: if it stays down, set max_connections=50 there, then crm_resource --cleanup -r pgsqld")
+	require.Equal(t, cluster.Status["b"], agenttest.ReadMemory(a.MemoryFile()).Trouble, "a later monitor takes it away")
+	a.Configure(t, "max_connections = 40\n")
+	require.Error(t, a.Server.StartStandby(t.Context()))
+	a.Configure(t, "max_connections = 50\n")
+	require.NoError(t, a.Server.StartStandby(t.Context()))
+}

@@ -1,0 +1,32 @@
+package score_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/election"
+)
+
+func TestAStartAfterAFailedPromotionHasPacemakerLookAgain(t *testing.T) {
+	const primary, held = election.ScorePrimary, election.ScoreHeld
+	for name, c := range map[string]struct {
+		lists            []string
+		own, other, want int
+	}{
+		"nobody else has a score":  {[]string{"promoted_uname=b"}, primary, held, election.ScoreFirstStart},
+		"another node has one":     {[]string{"promoted_uname=b"}, primary, election.ScoreBest, primary},
+		"it is promoted again":     {[]string{"promoted_uname=b", "promote_uname=b"}, primary, held, primary},
+		"it was not promoted":      {nil, primary, held, primary},
+		"the election has to wait": {[]string{"promoted_uname=b"}, held, held, held},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, cluster := agenttest.New(map[string]string{})
+			agenttest.NextAction(a, "start", c.lists...)
+			cluster.ScoreOf = map[string]int{"b": c.own, "c": c.other}
+			a.Scores.RetryPromotion(t.Context())
+			assert.Equal(t, map[string]int{"b": c.want, "c": c.other}, cluster.ScoreOf)
+		})
+	}
+}

@@ -1,0 +1,42 @@
+package score_test
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+)
+
+// A move is taken back while the new primary is being promoted. Pacemaker computes its next transition as soon as the
+// promotion is over, and by the scores that stand in the CIB then: they have to be the new primary's. After a transition that
+// was broken off behind the demotion, only the record tells who was the primary.
+func TestScoresStandBeforeAPromotionEnds(t *testing.T) {
+	for name, n := range map[string]ocf.Notification{
+		"switchover": {Active: []string{"a", "b"}, Promoted: []string{"a"}, Unpromoted: []string{"b"}, Demote: []string{"a"}, Promote: []string{"b"}},
+		"stopped":    {Active: []string{"b"}, Unpromoted: []string{"b"}, Promote: []string{"b"}},
+		"begun anew": {Active: []string{"a", "b"}, Unpromoted: []string{"a", "b"}, Promote: []string{"b"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				a, cluster := agenttest.New(map[string]string{})
+				a.Req.Notify = n
+				cluster.ScoreOf = map[string]int{"a": election.ScorePrimary, "b": election.ScoreBest}
+				cluster.ToCIB = 700 * time.Millisecond
+				began := time.Now()
+				a.Scores.PreferSelf(t.Context(), "b", &election.Record{Node: "a"})
+				assert.Equal(t, election.ScorePrimary, cluster.ScoreOf["b"])
+				if name == "stopped" {
+					assert.Equal(t, election.ScoreNotConnected, cluster.ScoreOf["a"])
+				} else {
+					assert.Equal(t, election.ScoreBest, cluster.ScoreOf["a"])
+				}
+				assert.GreaterOrEqual(t, time.Since(began), cluster.ToCIB)
+			})
+		})
+	}
+}

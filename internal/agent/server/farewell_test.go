@@ -1,0 +1,58 @@
+package server
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/pg"
+)
+
+// What a shutdown waits for, and how long: the seconds after which a worker that does nothing new has overstayed, -1 for never
+// within a minute.
+func TestHowLongAShutdownWaits(t *testing.T) {
+	archiver := pg.Worker{PID: 1, Kind: pg.Archiver, Programs: []pg.Program{{PID: 9, Name: "cp"}}}
+	sender := func(pid int) pg.Worker { return pg.Worker{PID: pid, Kind: pg.Walsender} }
+	who := map[int]pg.Listener{2: {Name: "b"}, 3: {Name: "pg_receivewal"}, 4: {Name: "b", Logical: true}}
+	for _, c := range []struct {
+		name    string
+		worker  pg.Worker
+		stays   bool
+		leisure time.Duration
+		nodes   []string
+		want    int
+	}{
+		{"archive_command", archiver, true, 0, []string{"a", "b"}, 5},
+		{"archive_command, nobody waits for the role", archiver, true, 20 * time.Second, []string{"a", "b"}, 20},
+		{"an archiver without a command ends by itself", pg.Worker{PID: 1, Kind: pg.Archiver}, true, 0, nil, -1},
+		{"a standby, demoted", sender(2), true, 0, []string{"a", "b"}, 8},
+		{"a standby, stopped: its WAL is here only", sender(2), false, 0, []string{"a", "b"}, -1},
+		{"pg_receivewal", sender(3), false, 0, []string{"a", "b"}, 3},
+		{"a subscription with a node's name", sender(4), false, 0, []string{"a", "b"}, 3},
+		{"nobody knows who, stopped", sender(5), false, 0, []string{"a", "b"}, -1},
+		{"the nodes are not known, stopped", sender(3), false, 0, nil, -1},
+		{"the startup process", pg.Worker{PID: 6, Kind: pg.Startup}, true, 0, []string{"a", "b"}, -1},
+	} {
+		began := time.Now()
+		f := &shutdownWait{began: began, receivers: who, nodes: c.nodes, startsAgain: c.stays, LeastWait: c.leisure, activities: map[int]Activity{}, attempts: map[int]int{}}
+		got := -1
+		for s := 0; s <= 60 && got < 0; s++ {
+			if f.overstays(c.worker, began.Add(time.Duration(s)*time.Second)) {
+				got = s
+			}
+		}
+		assert.Equal(t, c.want, got, c.name)
+	}
+}
+
+func TestAnArchiverThatGoesOnGetsMoreTime(t *testing.T) {
+	began := time.Now()
+	f := &shutdownWait{began: began, activities: map[int]Activity{}, attempts: map[int]int{}}
+	w := pg.Worker{PID: 1, Kind: pg.Archiver, Programs: []pg.Program{{PID: 9, Name: "cp"}}}
+	for s := range 8 {
+		w.Doing = string(rune('a' + s)) // another file each second
+		assert.False(t, f.overstays(w, began.Add(time.Duration(s)*time.Second)), s)
+	}
+	assert.True(t, f.overstays(w, began.Add(mostPatience)))
+}

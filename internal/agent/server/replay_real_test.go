@@ -1,0 +1,82 @@
+//go:build realpg
+
+package server_test
+
+import (
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+	"pgsqlms/metadata"
+)
+
+// A server without hot_standby stands for one whose replay is longer than any start: it never lets anybody in.
+func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
+	primary := agenttest.RealInstance{agenttest.RealAgent(t, "wal_keep_size = '1GB'\n")}
+	primary.Down(t, pg.Fast)
+	a := primary.Copied(t)
+	require.NoError(t, primary.Server.StartStandby(t.Context()))
+	primary.Promoted(t)
+	a.Configure(t, "hot_standby = off\nprimary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres'\n")
+	a.Req.Request = agenttest.RecurringMonitor()
+	a.Req.Action = metadata.Start
+	started := make(chan error, 1)
+	go func() { started <- a.Server.StartStandby(t.Context()) }()
+	require.Eventually(t, func() bool {
+		primary.SQL(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
+		return len(started) > 0
+	}, time.Minute, 3*time.Second)
+	require.NoError(t, <-started)
+	require.True(t, a.Server.Replays())
+}
+
+// The checkpoint at the end of a replay has as long as one file of the log.
+func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a.Down(t, pg.Fast) // no process has a file of the log open
+	require.False(t, a.Server.ReplayAdvances(t.Context(), 16<<20), "no replay was seen")
+	a.Remember(func(m *assembly.ActionState) {
+		m.Replays, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-server.ReplayStands/2)
+	})
+	require.True(t, a.Server.ReplayAdvances(t.Context(), 16<<20))
+	a.Remember(func(m *assembly.ActionState) { m.ReplayFileSince = time.Now().Add(-server.ReplayStands) })
+	require.False(t, a.Server.ReplayAdvances(t.Context(), 16<<20))
+	require.NoError(t, a.Server.NoteRestart())
+	require.True(t, a.Server.ReplayAdvances(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")
+}
+
+// Before it replays anything, a crashed server has each file written to the disk: minutes, where there are very many.
+func TestRealWritingAllFilesIsProgress(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "fsync = on\n")}
+	many := filepath.Join(a.Conf.DataDir, "many")
+	require.NoError(t, command.AsUser(a.Conf.User, func() error {
+		err := os.Mkdir(many, 0o700)
+		for n := 0; n < 5000 && err == nil; n++ {
+			err = os.WriteFile(filepath.Join(many, strconv.Itoa(n)), nil, 0o600)
+		}
+		return err
+	}))
+	require.Eventually(t, func() bool { // on a busy machine one start may be over unseen
+		a.Down(t, pg.Immediate)
+		server, err := a.DB.Launch(t.Context())
+		require.NoError(t, err)
+		for ended := false; !ended && a.DB.PostmasterStatus() != pg.StatusReady; ended, _ = server.Exited() {
+			if a.Server.ReplayAdvances(t.Context(), 16<<20) && strings.HasPrefix(a.Remembered().Replays, many) {
+				return true
+			}
+		}
+		return false
+	}, 2*time.Minute, timing.PollInterval)
+	require.Contains(t, a.Server.ReplayText(t.Context(), 16<<20), "when all files are written to the disk")
+}

@@ -1,0 +1,316 @@
+//go:build realpg
+
+package slots_test
+
+import (
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+)
+
+// slotted are three instances of one cluster with slots=true: a is the primary, b and c stream from it.
+type slotted struct {
+	t       *testing.T
+	cluster *agenttest.FakeCluster
+	a, b, c agenttest.RealInstance
+}
+
+func newSlotted(t *testing.T, settings string) *slotted {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "max_replication_slots = 5\n")}
+	if settings != "" && a.Before13(t) {
+		t.Skip("PostgreSQL 12 has no max_slot_wal_keep_size")
+	}
+	a.Down(t, pg.Fast)
+	a.Configure(t, settings)
+	s := &slotted{t: t, cluster: a.CRM.(*agenttest.FakeCluster), a: a, b: a.Copied(t), c: a.Copied(t)}
+	s.cluster.Configuration.NodeNames = []string{"a", "b", "c"}
+	for node, i := range map[string]agenttest.RealInstance{"a": s.a, "b": s.b, "c": s.c} {
+		i.CRM, i.Conf.Slots = s.cluster, true
+		i.Wire()
+		i.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{
+			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=1000", "OCF_RESKEY_CRM_meta_timeout=60000",
+		}, time.Now()))
+		i.Remember(func(m *assembly.ActionState) { m.Nodes = s.cluster.Configuration.NodeNames })
+		i.Configure(t, "primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=postgres application_name="+node+"'\nwal_retrieve_retry_interval = '100ms'\n")
+		require.NoError(t, i.Server.StartStandby(t.Context()))
+		if node == "a" {
+			i.Promoted(t)
+		}
+	}
+	s.stream(s.b, s.c)
+	return s
+}
+
+// look is what the next monitor does that looks at the slots.
+func (s *slotted) look(all ...agenttest.RealInstance) {
+	s.t.Helper()
+	for _, i := range all {
+		status, err := i.Server.Status(s.t.Context())
+		require.NoError(s.t, err)
+		look := i.Slots.OfStandby
+		if !status.InRecovery {
+			look = i.Slots.OfPrimary(status)
+		}
+		require.NoError(s.t, i.Slots.WithSlots(s.t.Context(), look))
+	}
+}
+
+// stream waits until the primary knows that the standbys have all.
+func (s *slotted) stream(all ...agenttest.RealInstance) {
+	s.t.Helper()
+	for _, i := range all {
+		require.Eventually(s.t, func() bool {
+			return s.a.SQL(s.t, "SELECT count(*) FROM pg_stat_replication WHERE application_name = '"+i.Req.Node()+"' AND state = 'streaming' AND replay_lsn = pg_current_wal_lsn()") == "1"
+		}, time.Minute, timing.PollInterval, "%s streams", i.Req.Node())
+	}
+}
+
+// write fills some files of the log, and has the instances remove what they need not keep.
+func (s *slotted) write() {
+	s.t.Helper()
+	for range 3 {
+		s.a.SQL(s.t, "CREATE TABLE IF NOT EXISTS written (); DROP TABLE written; SELECT pg_switch_wal()")
+	}
+	s.a.SQL(s.t, "CHECKPOINT")
+}
+
+func (s *slotted) slots(i agenttest.RealInstance) string {
+	return strings.ReplaceAll(i.SQL(s.t, "SELECT slot_name FROM pg_replication_slots ORDER BY 1"), "\n", " ")
+}
+
+// place is from where an instance keeps WAL for a node.
+func (s *slotted) place(i agenttest.RealInstance, node string) string {
+	return i.SQL(s.t, "SELECT restart_lsn FROM pg_replication_slots WHERE slot_name = '"+pg.MemberSlot(node)+"'")
+}
+
+func (s *slotted) before(one, other string) bool {
+	return s.a.SQL(s.t, "SELECT '"+one+"'::pg_lsn < '"+other+"'::pg_lsn") == "t"
+}
+
+// Every node keeps for each other one what that one has not received yet, also while it is away. A standby that was away streams
+// from the next primary. What the agent has not made it does not drop.
+func TestRealSlotsFollowTheMembers(t *testing.T) {
+	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\n")
+	s.a.SQL(t, "SELECT pg_create_physical_replication_slot('by_hand')")
+	s.b.SQL(t, "SELECT pg_create_physical_replication_slot('by_hand')")
+	s.look(s.a, s.b, s.c)
+	require.Equal(t, "by_hand pgsqlms_b pgsqlms_c", s.slots(s.a))
+	require.Equal(t, "by_hand pgsqlms_a pgsqlms_c", s.slots(s.b))
+	require.Equal(t, "pgsqlms_a pgsqlms_b", s.slots(s.c))
+	require.Eventually(t, func() bool {
+		return s.a.SQL(t, "SELECT count(*) FROM pg_replication_slots WHERE active") == "2"
+	}, time.Minute, timing.PollInterval, "both stream by their slots")
+
+	s.write()
+	s.stream(s.b, s.c)
+	before := s.place(s.b, "c")
+	s.look(s.a, s.b)
+	reached := s.place(s.b, "c")
+	require.True(t, s.before(before, reached), "%s has moved to %s", before, reached)
+
+	s.c.Down(t, pg.Fast)
+	end := s.place(s.a, "c")
+	s.write()
+	s.stream(s.b)
+	s.look(s.a, s.b)
+	s.b.SQL(t, "CHECKPOINT")
+	require.False(t, s.before(end, s.place(s.b, "c")), "b keeps what c has not received, from %s", end)
+	require.True(t, s.before(end, s.place(s.b, "a")), "and of a only what that needs")
+
+	s.a.Down(t, pg.Fast)
+	s.b.Promoted(t)
+	s.c.Configure(t, "primary_conninfo = 'host="+s.b.Conf.Host+" port=5432 user=postgres application_name=c'\n")
+	require.NoError(t, s.c.Server.StartStandby(t.Context()))
+	s.a = s.b
+	s.write()
+	s.stream(s.c)
+	require.Contains(t, s.slots(s.b), "pgsqlms_a", "a is merely down")
+
+	s.c.Down(t, pg.Fast)
+	s.cluster.Configuration.NodeNames = []string{"a", "b"}
+	s.look(s.b)
+	require.Equal(t, "by_hand pgsqlms_a", s.slots(s.b))
+}
+
+// Without a limit PostgreSQL would keep WAL until the disk is full.
+func TestRealNoSlotsWithoutALimit(t *testing.T) {
+	s := newSlotted(t, "")
+	s.look(s.a, s.b)
+	require.Empty(t, s.slots(s.a)+s.slots(s.b))
+	require.Empty(t, s.b.SQL(t, "SHOW primary_slot_name"))
+	if s.a.Before13(t) {
+		return // there is no limit to set
+	}
+	s.a.Configure(t, "max_slot_wal_keep_size = '1GB'\n")
+	s.a.SQL(t, "SELECT pg_reload_conf()")
+	s.look(s.a, s.b)
+	require.Equal(t, "pgsqlms_b pgsqlms_c", s.slots(s.a))
+	require.Empty(t, s.slots(s.b))
+
+	require.Eventually(t, func() bool {
+		return s.a.SQL(t, "SELECT active FROM pg_replication_slots WHERE slot_name = 'pgsqlms_b'") == "t"
+	}, time.Minute, timing.PollInterval)
+	s.a.Configure(t, "max_slot_wal_keep_size = -1\n")
+	s.a.SQL(t, "SELECT pg_reload_conf()")
+	require.Eventually(t, func() bool { return s.a.SQL(t, "SHOW max_slot_wal_keep_size") == "-1" }, time.Minute, timing.PollInterval)
+	s.look(s.a)
+	require.Equal(t, "pgsqlms_b", s.slots(s.a), "a slot that is in use keeps little")
+}
+
+// A standby that the new primary has no slot for, or another one's, streams all the same. A slot's name that somebody has set is
+// left alone, and the node's own slot advances by what it receives.
+func TestRealStandbyLeavesASlotThatKeepsItFromStreaming(t *testing.T) {
+	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\n")
+	s.look(s.a, s.b)
+	require.Equal(t, "pgsqlms_b", s.b.SQL(t, "SHOW primary_slot_name"))
+	s.b.Down(t, pg.Fast)
+	s.a.SQL(t, "SELECT pg_drop_replication_slot('pgsqlms_b')")
+	require.NoError(t, s.b.Server.StartStandby(t.Context()))
+	require.Eventually(t, func() bool { // each look has a second only
+		return s.b.Standby.DiagnoseStandby(t.Context()) == nil && s.b.SQL(t, "SHOW primary_slot_name") == ""
+	}, time.Minute, timing.PollInterval)
+	s.stream(s.b)
+	s.look(s.a, s.b)
+	require.Equal(t, "pgsqlms_b", s.b.SQL(t, "SHOW primary_slot_name"))
+
+	s.a.SQL(t, "SELECT pg_create_physical_replication_slot('mine')")
+	s.c.SQL(t, "ALTER SYSTEM SET primary_slot_name = 'mine'")
+	s.c.SQL(t, "SELECT pg_reload_conf()")
+	require.Eventually(t, func() bool {
+		return s.a.SQL(t, "SELECT active FROM pg_replication_slots WHERE slot_name = 'mine'") == "t"
+	}, time.Minute, timing.PollInterval)
+	before := s.place(s.a, "c")
+	s.write()
+	s.stream(s.c)
+	s.look(s.a, s.c)
+	require.Equal(t, "mine", s.c.SQL(t, "SHOW primary_slot_name"))
+	require.True(t, s.before(before, s.place(s.a, "c")))
+}
+
+// With hot_standby_feedback a slot keeps dead rows for its standby. Nobody needs them while that is away, and none are kept on a
+// standby, which would have its primary keep them.
+func TestRealUnusedSlotsKeepNoRows(t *testing.T) {
+	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\nhot_standby_feedback = on\nwal_receiver_status_interval = 1\n")
+	s.look(s.a, s.b, s.c)
+	keepRows := func() string { return s.a.SQL(t, "SELECT count(xmin) FROM pg_replication_slots") }
+	require.Eventually(t, func() bool { return keepRows() == "2" }, time.Minute, timing.PollInterval)
+	s.c.Down(t, pg.Fast)
+	require.Eventually(t, func() bool { return s.a.SQL(t, "SELECT count(*) FROM pg_replication_slots WHERE active") == "1" }, time.Minute, timing.PollInterval)
+	before := s.place(s.a, "c")
+	s.look(s.a)
+	require.Equal(t, "1", keepRows())
+	require.Equal(t, before, s.place(s.a, "c"))
+
+	s.a.Down(t, pg.Fast)
+	s.b.Promoted(t)
+	require.NoError(t, s.a.Server.StartStandby(t.Context()))
+	require.Equal(t, "1", keepRows())
+	s.look(s.a)
+	require.Equal(t, "0", keepRows())
+	require.Contains(t, s.slots(s.a), "pgsqlms_b pgsqlms_c")
+}
+
+func (s *slotted) await(i agenttest.RealInstance, query, want string) {
+	s.t.Helper()
+	require.Eventually(s.t, func() bool { return i.SQL(s.t, query) == want }, time.Minute, timing.PollInterval, "%s is %s", query, want)
+}
+
+const ofC = " FROM pg_replication_slots WHERE slot_name = 'pgsqlms_c'"
+
+// The primary keeps the rows of the catalogs for a standby that is away. Nobody else does: that would never end.
+func TestRealCatalogRowsAreKeptForAStandbyThatIsAway(t *testing.T) {
+	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\n")
+	s.look(s.a, s.b)
+	xid, err := strconv.ParseUint(s.a.SQL(t, "SELECT txid_current()"), 10, 64)
+	require.NoError(t, err)
+	s.write()
+	s.stream(s.b, s.c)
+	keeps := func(i agenttest.RealInstance) bool {
+		require.NoError(t, i.DB.ReleaseRows(t.Context(), "pgsqlms_c", xid)) // as a standby with a logical slot says
+		require.NotEmpty(t, i.SQL(t, "SELECT catalog_xmin"+ofC))
+		s.look(i)
+		return i.SQL(t, "SELECT catalog_xmin"+ofC) != ""
+	}
+	require.False(t, keeps(s.b), "a standby")
+	require.False(t, keeps(s.a), "c streams, and not by its slot")
+	s.c.Down(t, pg.Fast)
+	s.await(s.a, "SELECT count(*) FROM pg_stat_replication", "1")
+	require.True(t, keeps(s.a))
+}
+
+// A VACUUM of the catalogs on the primary would invalidate it.
+func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
+	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\nwal_level = logical\nhot_standby_feedback = on\nwal_receiver_status_interval = 1\n")
+	s.a.Since(t, 16, "a standby has logical slots")
+	s.look(s.a, s.c)
+	s.await(s.a, "SELECT active"+ofC, "t")
+	made := make(chan struct{})
+	go func() {
+		defer close(made)
+		s.c.SQL(t, "SELECT pg_create_logical_replication_slot('cdc', 'pgoutput')")
+	}()
+	require.Eventually(t, func() bool {
+		return s.a.SQL(t, "SELECT pg_log_standby_snapshot()") != "" && s.c.SQL(t, "SELECT count(confirmed_flush_lsn) FROM pg_replication_slots") == "1"
+	}, time.Minute, timing.PollInterval)
+	<-made
+	s.await(s.a, "SELECT xmin IS NOT NULL AND catalog_xmin IS NOT NULL"+ofC, "t")
+
+	s.c.Down(t, pg.Fast)
+	s.await(s.a, "SELECT active"+ofC, "f")
+	s.look(s.a)
+	require.Empty(t, s.a.SQL(t, "SELECT xmin"+ofC))
+	s.a.SQL(t, "CREATE TABLE dropped ()")
+	s.a.SQL(t, "DROP TABLE dropped")                                                          // a row that dies in its own transaction conflicts with nothing
+	s.await(s.a, "SELECT count(*) FROM pg_stat_replication WHERE age(backend_xmin) > 0", "0") // b holds nothing back
+	s.a.SQL(t, "VACUUM pg_class")
+	require.NoError(t, s.c.Server.StartStandby(t.Context()))
+	s.write()
+	s.stream(s.c)
+	require.Equal(t, "f", s.c.SQL(t, "SELECT conflicting FROM pg_replication_slots WHERE slot_name = 'cdc'"))
+}
+
+// A standby was away beyond the limit, and got its WAL elsewhere. PostgreSQL 16 and 17 let it stream by its slot, which keeps nothing.
+func TestRealInvalidatedSlotIsMadeAnew(t *testing.T) {
+	s := newSlotted(t, "max_slot_wal_keep_size = '32MB'\nmax_wal_size = '32MB'\nmin_wal_size = '32MB'\n")
+	s.look(s.a, s.c)
+	s.await(s.a, "SELECT active"+ofC, "t")
+	s.b.Configure(t, "wal_keep_size = '1GB'\n")
+	s.b.SQL(t, "SELECT pg_reload_conf()")
+	s.c.Down(t, pg.Fast)
+	for range 6 { // b stays within the limit
+		s.a.SQL(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
+		s.stream(s.b)
+	}
+	s.a.SQL(t, "CHECKPOINT")
+	s.await(s.a, "SELECT wal_status"+ofC, "lost")
+	s.stream(s.b)
+	s.c.Configure(t, "restore_command = 'cp "+s.b.Conf.DataDir+"/pg_wal/%f %p'\n")
+	require.NoError(t, s.c.Server.StartStandby(t.Context()))
+	if major, _ := s.a.DB.Version(); major >= pg.SlotRefusedMajor {
+		s.look(s.a, s.c)
+	}
+	s.stream(s.c)
+	if s.a.SQL(t, "SELECT active AND wal_status = 'unreserved'"+ofC) == "t" {
+		checkup, err := s.a.DB.Checkup(t.Context())
+		require.NoError(t, err)
+		require.True(t, checkup.Slots[1].Lost(), "pgsqlms check sees it: %+v", checkup.Slots)
+	}
+
+	require.Eventually(t, func() bool {
+		s.a.SQL(t, "CREATE TABLE written (); DROP TABLE written")
+		s.look(s.a, s.c)
+		return s.a.SQL(t, "SELECT active AND wal_status = 'reserved'"+ofC) == "t"
+	}, 30*time.Second, timing.PollInterval)
+	s.c.Down(t, pg.Fast)
+	s.await(s.a, "SELECT active"+ofC, "f")
+	require.Equal(t, "reserved", s.a.SQL(t, "SELECT wal_status"+ofC))
+}

@@ -1,0 +1,71 @@
+//go:build realpg
+
+package standby_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+)
+
+// A primary that this node alone cannot reach goes on acknowledging, and no vote is given beside it. Where Pacemaker has
+// promoted nobody, a score that is left over proves nothing. The vote is taken back when there is a primary again.
+func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
+	a := agenttest.RealAgent(t, "primary_conninfo = 'host=/nowhere'\n")
+	a.Req.Request = agenttest.RecurringMonitor()
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.ScoreOf["c"], cluster.PromotedNodes = 1001, []string{"c"}
+	vote := "b " + a.Req.Attribute(ballot.AttrVote)
+	for range 2 * timing.Unreachable.Looks {
+		require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}))
+		require.NotContains(t, cluster.Attributes, vote)
+	}
+	require.Contains(t, cluster.Status["b"], "does not stream: /nowhere")
+
+	cluster.PromotedNodes = nil
+	require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}))
+	require.Contains(t, cluster.Attributes, vote)
+
+	require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming", Timeline: 1}}))
+	require.NotContains(t, cluster.Attributes, vote)
+	require.NotContains(t, cluster.Attributes, "b ballot-pgsqld")
+}
+
+// Who is refused learns nothing of the primary's history. The record has enough of it.
+func TestRealDivergenceBehindARefusal(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "wal_retrieve_retry_interval = '1min'\n")}
+	a.NeedsReload(t)
+	a.Configure(t, "primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=stranger'\n")
+	require.NoError(t, a.DB.Reload(t.Context()))
+	require.Eventually(t, func() bool {
+		up, err := a.DB.AskPrimary(t.Context())
+		return err == nil && strings.HasPrefix(up.Refusal, "Peer authentication failed")
+	}, time.Minute, timing.PollInterval)
+	standing, err := a.DB.Standing(t.Context())
+	require.NoError(t, err)
+	held := standing.End.LSN
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.ScoreOf["c"] = 1001
+	a.Req.Request = agenttest.RecurringMonitor()
+	for range timing.Settled.Looks + 1 {
+		require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}))
+	}
+	require.Contains(t, cluster.Status["b"], "does not stream: Peer authentication failed", "it has not diverged yet")
+
+	cluster.Record = fmt.Sprintf("serial=2 timeline=2 node=c from=1@%s sync=c:0", held-96)
+	cluster.ScoreOf["b"] = 1000 // it has voted, and is given time to connect
+	a.Req.Notify.Promoted = []string{"c"}
+	require.ErrorContains(t, a.Divergence.RefuseDiverged(t.Context()), "diverged: left timeline 1 at ")
+	require.Equal(t, election.ScoreNotConnected, cluster.ScoreOf["b"])
+
+	require.ErrorContains(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 1 at ")
+}

@@ -1,0 +1,38 @@
+package standby_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
+)
+
+// A standby is restarted for its archive's sake only where a commit has nobody else to wait for.
+func TestForWhomWritesWait(t *testing.T) {
+	for name, c := range map[string]struct {
+		rule   election.Rule
+		scores map[string]int
+		want   bool
+	}{
+		"the only one left":             {election.Rule{Primary: "a", Need: 1, Of: []string{"b", "c"}}, nil, true},
+		"another one streams":           {election.Rule{Primary: "a", Need: 1, Of: []string{"b", "c"}}, map[string]int{"c": 1000}, false},
+		"another one cannot follow":     {election.Rule{Primary: "a", Need: 1, Of: []string{"b", "c"}}, map[string]int{"c": -1}, true},
+		"two are needed":                {election.Rule{Primary: "a", Need: 2, Of: []string{"b", "c"}}, map[string]int{"c": 1000}, true},
+		"the primary's score is no one": {election.Rule{Primary: "a", Need: 1, Of: []string{"a", "b", "c"}}, map[string]int{"a": 1001}, true},
+		"this one is not asked":         {election.Rule{Primary: "a", Need: 1, Of: []string{"c"}}, nil, false},
+		"asynchronous":                  {election.Rule{Primary: "a"}, nil, false},
+	} {
+		a, cluster := agenttest.New(nil)
+		cluster.ScoreOf = c.scores
+		cluster.Record = (*election.Record)(nil).Promoted("a", wal.History{Timeline: 1}, c.rule).String()
+		assert.Equal(t, c.want, a.Standby.WritesWaitForThisNode(t.Context()), name)
+	}
+
+	a, cluster := agenttest.New(nil)
+	cluster.ScoreOf = map[string]int{"c": 1001}
+	cluster.Record = "serial=8 timeline=1 node=a sync=a:1:b,c next=c:1:a,b:1@0/500"
+	assert.True(t, a.Standby.WritesWaitForThisNode(t.Context()), "c has just been promoted")
+}

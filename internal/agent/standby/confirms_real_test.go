@@ -1,0 +1,67 @@
+//go:build realpg
+
+package standby_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/hold"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+)
+
+// WAL that is not the new primary's and was not replayed yet, and a record that cannot be read, do not let a receiver connect.
+func TestRealReceiverStaysHaltedInDoubt(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a.Conf.SyncGuard = true
+	for record, d := range map[string]pg.Divergence{"": {Pending: true}, "garbage": {}} {
+		a.CRM.(*agenttest.FakeCluster).Record = record
+		given := hold.HaltedReceiver{Given: time.Now()}
+		require.NoError(t, a.Receiver.Note(given))
+		require.Eventually(t, func() bool { _, err := a.DB.HaltReceiver(t.Context()); return err == nil && a.Halted(t) }, time.Minute, timing.PollInterval)
+		a.Receiver.ResumeOnNewPrimary(t.Context(), given, pg.Upstream{Divergence: &d})
+		assert.True(t, a.Receiver.StaysHalted() && a.Halted(t), "record %q", record)
+	}
+	a.Req.Request = agenttest.RecurringMonitor()
+	require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming"}}))
+	assert.True(t, a.Remembered().NotStreaming, "whatever the halted receiver has last said of itself")
+}
+
+// The last primary is promoted again, by what this node remembers. It goes on streaming only if that is so, and it can follow.
+func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
+	old, primary := agenttest.DivergedPair(t)
+	old.Configure(t, "primary_conninfo = 'host=/nowhere'\n")
+	require.NoError(t, old.Server.StartStandby(t.Context()))
+	require.Eventually(t, func() bool { s, err := old.Server.WalPosition(t.Context()); return err == nil && s.Whole() }, time.Minute, timing.PollInterval)
+	old.Req.Request = agenttest.RecurringMonitor()
+	old.Req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}
+	h, err := old.Server.History(2)
+	require.NoError(t, err)
+	of := func(node string) string { return (*election.Record)(nil).Promoted(node, h, election.Rule{}).String() }
+	for name, c := range map[string]struct {
+		remembered, record string
+		halts              bool
+	}{
+		"it is so":                   {of("c"), of("c"), false},
+		"another was promoted since": {of("c"), of("a"), true},
+		"it has left that log":       {agenttest.FinalRecord(t, primary, "c"), agenttest.FinalRecord(t, primary, "c"), true},
+	} {
+		old.Receiver.Release()
+		old.KnowsOnly(c.record)
+		old.Remember(func(m *assembly.ActionState) { m.Record, m.Voted = c.remembered, true })
+		require.NoError(t, old.Voter.BeforePromote(t.Context()), name)
+		_, bound := old.Receiver.Current()
+		assert.Equal(t, c.halts, bound, name)
+		old.Standby.ClearTrouble(t.Context())
+		assert.NotEmpty(t, old.CRM.(*agenttest.FakeCluster).Attributes["b ballot-pgsqld"], "%s: a monitor that finds it streaming leaves this vote", name)
+	}
+	old.Receiver.Release()
+}

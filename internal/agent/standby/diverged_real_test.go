@@ -1,0 +1,73 @@
+//go:build realpg
+
+package standby_test
+
+import (
+	"context"
+	"strconv"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+)
+
+// A primary that died before the first checkpoint after its promotion comes up as the standby that it was, and lets
+// clients in long before it has replayed its own commits. Its start waits for these before the primary is asked.
+func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
+	old := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	old.NeedsReload(t)
+	old.Down(t, pg.Fast)
+	primary := old.Copied(t)
+
+	require.NoError(t, old.Server.StartStandby(t.Context()))
+	checkpointer, err := strconv.Atoi(old.SQL(t, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))
+	require.NoError(t, err)
+	require.NoError(t, syscall.Kill(checkpointer, syscall.SIGSTOP))
+	old.Promoted(t)
+
+	// Its first commit is before the place at which the primary leaves their timeline, and held back in the replay.
+	old.SQL(t, "CREATE TABLE late ()")
+	old.SQL(t, "CREATE TABLE junk AS SELECT generate_series(1, 100000)")
+	old.Down(t, pg.Kill)
+
+	require.NoError(t, primary.Server.StartStandby(t.Context()))
+	primary.Promoted(t)
+	primary.SQL(t, "CREATE TABLE pad AS SELECT generate_series(1, 3000)")
+	primary.Down(t, pg.Fast)
+	require.NoError(t, primary.Server.StartStandby(t.Context()))
+	primary.Promoted(t)
+
+	old.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres'\nrecovery_min_apply_delay = '1h'\n")
+	require.NoError(t, old.Server.StartStandby(t.Context()))
+	replayed, err := old.DB.ReplayedOwn(t.Context())
+	require.NoError(t, err)
+	require.False(t, replayed)
+	up, err := old.DB.AskPrimary(t.Context())
+	require.NoError(t, err)
+	require.True(t, up.Replaying)
+	time.AfterFunc(timing.StandbyQueryTimeout/5, func() {
+		old.Configure(t, "recovery_min_apply_delay = 0\n")
+		assert.NoError(t, old.DB.Reload(context.Background()))
+	})
+	old.Req.Notify.Promoted = []string{"c"}
+	old.CRM.(*agenttest.FakeCluster).Record = agenttest.BegunRecord(t, primary, "c")
+	require.ErrorContains(t, old.Divergence.RefuseDiverged(t.Context()), "diverged: left timeline 2 at ")
+
+	// One that runs nevertheless is told by its monitor, which asks the primary too, once that one has its record.
+	old.CRM.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
+	begun, err := election.ParseRecord(old.CRM.(*agenttest.FakeCluster).Record)
+	require.NoError(t, err)
+	h, err := primary.DB.History(3)
+	require.NoError(t, err)
+	old.CRM.(*agenttest.FakeCluster).Record = begun.Promoted("c", h, election.Rule{}).String()
+	old.Req.Request = agenttest.RecurringMonitor()
+	require.NoError(t, old.Standby.Watch(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
+	require.ErrorContains(t, old.Standby.Watch(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 2 at ")
+}

@@ -1,0 +1,36 @@
+package standby
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/agent/timing"
+)
+
+// What took so many monitors at the intervals of PAF takes as long where they come every second.
+func TestHowManyMonitorsALengthOfTimeTakes(t *testing.T) {
+	for _, c := range []struct {
+		what            timing.Debounce
+		every           time.Duration
+		monitors        int
+		fewest, longest time.Duration
+	}{
+		{timing.Settled, 15 * time.Second, 2, 15 * time.Second, 15 * time.Second},
+		{timing.Settled, 16 * time.Second, 2, 15 * time.Second, 16 * time.Second},
+		{timing.Settled, 2 * time.Second, 9, 15 * time.Second, 17 * time.Second},
+		{timing.Unreachable, 16 * time.Second, 5, time.Minute, 64 * time.Second},
+		{timing.Unreachable, 2 * time.Second, 31, time.Minute, time.Minute},
+		{patience, 16 * time.Second, 3, 30 * time.Second, 32 * time.Second},
+		{patience, 2 * time.Second, 16, 30 * time.Second, 30 * time.Second},
+		{patience, time.Hour, 3, time.Hour, 2 * time.Hour},
+		{patience, 0, 3, 0, 0},
+	} {
+		n := c.what.In(c.every)
+		assert.Equal(t, c.monitors, n, "%v every %s", c.what, c.every)
+		span := time.Duration(n-1) * c.every
+		assert.GreaterOrEqual(t, span, c.fewest)
+		assert.LessOrEqual(t, span, c.longest)
+	}
+}

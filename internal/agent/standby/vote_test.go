@@ -1,0 +1,40 @@
+package standby_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/vote/hold"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+)
+
+// Until the virtual IP is there the question would be waited out, and Pacemaker starts the address after this monitor only.
+func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
+	for name, c := range map[string]struct {
+		promise hold.HaltedReceiver
+		asks    bool
+	}{
+		"just voted":            {hold.HaltedReceiver{Given: time.Now()}, false},
+		"no primary has come":   {hold.HaltedReceiver{Given: time.Now().Add(-hold.PromiseFresh)}, true},
+		"a long promotion":      {hold.HaltedReceiver{Given: time.Now(), Renewed: 1}, true},
+		"it cannot be followed": {hold.HaltedReceiver{Given: time.Now(), Diverged: true}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, cluster := agenttest.WithoutServer(t)
+			a.Req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
+				"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=2000"}, time.Now())
+			cluster.ScoreOf["c"] = election.ScoreBest
+			a.Remember(func(m *assembly.ActionState) { m.NotStreaming = true })
+			require.NoError(t, a.Receiver.Note(c.promise))
+			require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}))
+			assert.Equal(t, c.asks, a.Remembered().PrimaryUnreachableCount > 0)
+		})
+	}
+}

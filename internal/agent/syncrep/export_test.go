@@ -1,0 +1,39 @@
+package syncrep
+
+import (
+	"context"
+
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+const AttrKeepsList = attrKeepsList
+
+func (sy *Keeper) Confirmed(ctx context.Context, record election.Record, have election.Rule, want election.Rule) (bool, error) {
+	return sy.confirmed(ctx, record, have, want)
+}
+
+func (sy *Keeper) HeldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
+	return sy.heldSince(ctx, record, have)
+}
+
+func (sy *Keeper) MakeLasting(ctx context.Context, proposed election.Record) error {
+	return sy.makeLasting(ctx, proposed)
+}
+
+func (sy *Keeper) MayChangeList(ctx context.Context, have election.Rule) bool {
+	return sy.mayChangeList(ctx, have)
+}
+
+func (sy *Keeper) MoveList(ctx context.Context, record election.Record, have election.Rule, want election.Rule) error {
+	return sy.moveList(ctx, record, have, want)
+}
+
+func (sy *Keeper) NextRule(ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string) (election.Rule, error) {
+	return sy.nextRule(ctx, self, status, record, have, stopped)
+}
+
+func (sy *Keeper) OtherOrder(setting string, want election.Rule) bool {
+	return sy.otherOrder(setting, want)
+}

@@ -1,0 +1,66 @@
+package syncrep_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/syncrep"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
+)
+
+func TestAStoppedStandbyThatIsUnbrokenIsProbed(t *testing.T) {
+	a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
+	c.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "a", "c"); s.Nodes[0].Standby = true })
+	for _, probed := range [][]string{nil, {"a"}} {
+		confirmed, err := a.List.Confirmed(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
+		require.NoError(t, err)
+		assert.False(t, confirmed)
+		assert.Equal(t, probed, c.Probed)
+		a.Remember(func(m *assembly.ActionState) { m.ListAwaited = m.ListAwaited.Add(-timing.UntoldWait) })
+	}
+}
+
+func TestTheCIBIsPreferredOnlyWhenALooserListIsConfirmed(t *testing.T) {
+	a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
+	require.NoError(t, a.List.MoveList(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0]))
+	assert.Zero(t, c.Preferred)
+
+	require.NoError(t, a.List.MakeLasting(t.Context(), r))
+	assert.Equal(t, 1, c.Preferred)
+	assert.Contains(t, c.Record, "revision=4", "Pacemaker saves the CIB when it changes")
+}
+
+func TestAnElectionThatWaitsOutranksTheCIBOfALostPrimary(t *testing.T) {
+	streamed := map[string]string{"a " + syncrep.AttrKeepsList + "-pgsqld": "yes"}
+	for name, c := range map[string]struct {
+		private map[string]string
+		state   func(*crm.State)
+		raised  int
+	}{
+		"it is fenced":         {streamed, func(s *crm.State) { off(s, false, "b") }, 1},
+		"it is not fenced yet": {streamed, func(s *crm.State) { off(s, true, "b") }, 0},
+		"after a cold start":   {nil, func(s *crm.State) { off(s, false, "b") }, 0},
+	} {
+		a, cluster, r := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=2 sync=b:1:a", c.private)
+		cluster.ClusterState = agenttest.ThreeNodes(c.state)
+		for range 2 {
+			require.NoError(t, a.List.OutrankLostPrimary(t.Context(), election.Vacancy{Members: []string{"a", "c"}, Votes: []election.Vote{{Node: "a"}}, Record: &r}))
+		}
+		assert.Equal(t, c.raised, cluster.Preferred, name)
+	}
+}
+
+func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
+	for told, want := range map[string]wal.LSN{"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100} {
+		a, _, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": told})
+		a.Remember(func(m *assembly.ActionState) { m.RuleHeldAt = 0x100 })
+		assert.Equal(t, want, a.List.HeldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), told)
+	}
+}

@@ -1,0 +1,61 @@
+package syncrep_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// The older rule asks for a. It is dropped once c holds all that was acknowledged by it. Before anything of the primary's
+// timeline was sent to c, which begins at 500, c may have flushed a log of its own up to any place.
+func TestAnOlderRuleIsNotDroppedForAnotherLog(t *testing.T) {
+	const present = "serial=1 timeline=2 node=b from=1@0/1F4 sync=b:1:c"
+	const older = present + " sync=b:1:a"
+	for sent, want := range map[wal.LSN]string{500: older, 700: "serial=1 timeline=2 node=b from=1@0/1F4 revision=1 sync=b:1:c"} {
+		a, cluster := agenttest.New(nil)
+		a.Req.Request = agenttest.PromotedMonitor()
+		cluster.Record = older
+		a.Remember(func(m *assembly.ActionState) {
+			m.Record, m.Recorded, m.RuleHeldAt, m.Nodes = older, time.Now(), 600, []string{"a", "b", "c"}
+		})
+		far := wal.LSN(900)
+		status := pg.Status{SynchronousStandbyNames: "c", Standbys: []pg.Standby{
+			{ApplicationName: "c", State: "streaming", SyncState: "sync", Sent: &sent, Write: &far, Flush: &far},
+		}}
+		h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 500}}}
+		require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, h))
+		assert.Equal(t, want, cluster.Record, "sent up to %s", sent)
+	}
+}
+
+// Of a write that was given up nobody knows whether it was done. The next monitor looks, and the later record stays.
+func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
+	const present = "serial=1 timeline=2 node=b from=1@0/1F4 sync=b:0"
+	a, cluster := agenttest.New(nil)
+	a.Req.Request = agenttest.PromotedMonitor()
+	a.UseRunDir(t.TempDir())
+	a.Remember(func(m *assembly.ActionState) {
+		m.Record, m.Recorded, m.Nodes = present, time.Now(), []string{"a", "b", "c"}
+	})
+	cluster.Failing = context.DeadlineExceeded
+	status := pg.Status{SynchronousStandbyNames: "c"}
+	h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 500}}}
+	require.ErrorIs(t, a.List.KeepRecord(t.Context(), "b", status, h), context.DeadlineExceeded)
+	wanted := cluster.Record // the fake has it written, and says that it failed
+	require.Contains(t, wanted, "sync=b:1:c")
+	a.Killed() // killed
+	assert.Equal(t, wanted, a.Remembered().Record)
+	assert.Zero(t, a.Remembered().Recorded)
+
+	cluster.Failing, cluster.Record = nil, present
+	require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, h))
+	assert.Equal(t, wanted, cluster.Record)
+}

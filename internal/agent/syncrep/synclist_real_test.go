@@ -1,0 +1,307 @@
+//go:build realpg
+
+package syncrep_test
+
+import (
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/metadata"
+)
+
+// The last standby is fenced: the primary goes on alone, once every node has the record that says so, and back when a standby has caught up.
+func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a.Promoted(t)
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.Attributes["a keeps-list-pgsqld"] = "yes"
+	a.Req.Request = agenttest.PromotedMonitor()
+	a.Conf.Sync = metadata.SyncPrefer
+	history, err := a.Server.History(2)
+	require.NoError(t, err)
+	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { off(s, false, "c") })
+	monitor := func(streams ...string) error {
+		t.Helper()
+		status, err := a.Server.Status(t.Context())
+		require.NoError(t, err)
+		status.Standbys = standbys(status.Current.LSN, streams...)
+		a.Remember(func(m *assembly.ActionState) { m.ListLooked = time.Time{} })
+		return a.List.KeepRecord(t.Context(), "b", status, history)
+	}
+	rules := func() []election.Rule {
+		r, err := election.ParseRecord(cluster.Record)
+		require.NoError(t, err)
+		return r.Sync
+	}
+	setting := func() string { return a.SQL(t, "SHOW synchronous_standby_names") }
+	commit := a.HangingCommit(t) // waits for a or b
+
+	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { off(s, true, "a"); off(s, false, "c") })
+	require.NoError(t, monitor())
+	assert.Equal(t, `ANY 1 (a, b)`, setting(), "a is not fenced yet")
+	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { off(s, false, "a"); stoppedOn(s, "c") })
+	a.Remember(func(m *assembly.ActionState) { m.ListStopped = map[string]time.Time{"c": time.Now().Add(-time.Minute)} })
+	cluster.Behind = "c"
+	require.NoError(t, monitor())
+	assert.NotEmpty(t, setting(), "c has an older agent, which goes by its CIB")
+	cluster.Attributes["c stored-pgsqld"] = election.Knowledge{}.String()
+	require.ErrorContains(t, monitor(), "commits go on waiting until c has the cluster's record")
+	assert.Equal(t, []election.Rule{election.AloneRule("b")}, rules(), "the record comes first")
+	assert.NotEmpty(t, setting())
+	agenttest.StillHangs(t, commit)
+	cluster.Behind = ""
+	require.NoError(t, monitor())
+	assert.Empty(t, setting())
+	select {
+	case <-commit:
+	case <-time.After(time.Minute):
+		t.Fatal("the commit still waits")
+	}
+
+	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "c") })
+	require.NoError(t, monitor("a"))
+	assert.Equal(t, `ANY 1 ("a")`, setting())
+	assert.True(t, rules()[0].IsAlone(), "it is not known yet that a has what was acknowledged alone")
+	require.NoError(t, monitor("a"))
+	assert.True(t, rules()[0].IsAlone())
+	require.Eventually(t, func() bool { return monitor("a") == nil && !rules()[0].IsAlone() }, time.Minute, timing.PollInterval)
+	assert.Equal(t, []election.Rule{{Primary: "b", Need: 1, Of: []string{"a"}}}, rules())
+	assert.NotContains(t, cluster.Record, "alone=")
+}
+
+// alonePrimary has acknowledged commits alone, and standby a streams again. monitor is the next one, with all that a has flushed.
+func alonePrimary(t *testing.T, settings string) (a agenttest.RealInstance, monitor func(), alone func() bool) {
+	a = agenttest.RealInstance{agenttest.RealAgent(t, settings)}
+	a.Promoted(t)
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.Attributes["a keeps-list-pgsqld"] = "yes"
+	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "c") })
+	a.Req.Request = agenttest.PromotedMonitor()
+	a.Conf.Sync = metadata.SyncPrefer
+	history, err := a.Server.History(2)
+	require.NoError(t, err)
+	monitorOf := func(streams ...string) {
+		t.Helper()
+		status, err := a.Server.Status(t.Context())
+		require.NoError(t, err)
+		status.Standbys = standbys(status.Current.LSN, streams...)
+		a.Remember(func(m *assembly.ActionState) { m.ListLooked = time.Time{} })
+		require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, history))
+	}
+	alone = func() bool {
+		r, err := election.ParseRecord(cluster.Record)
+		require.NoError(t, err)
+		return r.Alone()
+	}
+	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { off(s, false, "a"); off(s, false, "c") })
+	cluster.QuorumState.Flags = []string{crm.FlagWaitForAll}
+	require.Eventually(t, func() bool { monitorOf(); return a.Remembered().RuleHeldAt != 0 }, time.Minute, timing.PollInterval)
+	require.True(t, alone())
+	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { off(s, false, "c") })
+	a.KeepMemory()
+	return a, func() { t.Helper(); monitorOf("a") }, alone
+}
+
+// A monitor that is killed when it has changed the list leaves no place of before the change for one that the standbys must have.
+func TestRealListWasChangedByAMonitorThatWasKilled(t *testing.T) {
+	a, monitor, alone := alonePrimary(t, "")
+	monitor()
+	require.Equal(t, `ANY 1 ("a")`, a.SQL(t, "SHOW synchronous_standby_names"))
+	a.Killed() // it was killed
+	monitor()
+	assert.True(t, alone(), "what was acknowledged since the last monitor may be here only")
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
+
+	a.RememberNow(func(m *assembly.ActionState) { m.ListChanging = true }) // killed when the file was written, and before the reload
+	a.SQL(t, "ALTER SYSTEM SET synchronous_standby_names = ''")
+	monitor()
+	a.SQL(t, "SELECT pg_reload_conf()")
+	assert.Equal(t, `ANY 1 ("a")`, a.SQL(t, "SELECT setting FROM pg_file_settings WHERE name = 'synchronous_standby_names' AND applied"))
+}
+
+func checkpointer(a agenttest.RealInstance, t *testing.T) int {
+	t.Helper()
+	pid, err := strconv.Atoi(a.SQL(t, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))
+	require.NoError(t, err)
+	return pid
+}
+
+// checkpointerWaitsFor is CheckpointerMain between two checkpoints, also when it has been woken.
+func checkpointerWaitsFor(a agenttest.RealInstance, t *testing.T) string {
+	t.Helper()
+	return a.SQL(t, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
+}
+
+// So they do as long as it gets no processor.
+func TestRealCommitsPassUntilTheCheckpointerRuns(t *testing.T) {
+	a, monitor, alone := alonePrimary(t, "")
+	require.Eventually(t, func() bool { return checkpointerWaitsFor(a, t) == "CheckpointerMain" }, time.Minute, timing.PollInterval)
+	pid := checkpointer(a, t)
+	require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
+	goOn := func() { _ = syscall.Kill(pid, syscall.SIGCONT) }
+	t.Cleanup(goOn)
+	monitor()
+	require.Equal(t, `ANY 1 ("a")`, a.SQL(t, "SHOW synchronous_standby_names"))
+	require.Equal(t, "CheckpointerMain", checkpointerWaitsFor(a, t))
+	a.SQL(t, "CREATE TABLE passed ()") // no standby has confirmed it
+	monitor()
+	monitor()
+	assert.True(t, alone())
+	goOn()
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
+}
+
+// As long as the checkpointer is busy, commits pass by the older setting.
+func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
+	a, monitor, alone := alonePrimary(t, "shared_buffers = 128MB\nmax_wal_size = 4GB\ncheckpoint_timeout = 1h\n")
+	pid := checkpointer(a, t)
+	goOn := func() { _ = syscall.Kill(pid, syscall.SIGCONT) }
+	t.Cleanup(goOn)
+	a.SQL(t, "CREATE TABLE dirty (n int, filler text)")
+	// It is stopped in the middle of a checkpoint, while the disk works for it: it holds no spinlock then, for which the whole
+	// server would wait.
+	waitsForDisk := func() bool { return strings.HasPrefix(checkpointerWaitsFor(a, t), "DataFile") }
+	require.Eventually(t, func() bool {
+		goOn()
+		a.SQL(t, "TRUNCATE dirty; INSERT INTO dirty SELECT n, repeat('x', 1000) FROM generate_series(1, 60000) n")
+		done := make(chan struct{})
+		go func() {
+			defer close(done)
+			if c, err := a.DB.Connect(t.Context()); err == nil {
+				defer c.Close()
+				_ = c.Checkpoint(t.Context())
+			}
+		}()
+		for {
+			select {
+			case <-done:
+				return false
+			default:
+			}
+			if waitsForDisk() {
+				require.NoError(t, syscall.Kill(pid, syscall.SIGSTOP))
+				return waitsForDisk()
+			}
+		}
+	}, time.Minute, timing.PollInterval)
+
+	monitor()
+	require.Equal(t, `ANY 1 ("a")`, a.SQL(t, "SHOW synchronous_standby_names"))
+	a.SQL(t, "CREATE TABLE passed ()") // no standby has confirmed it
+	monitor()
+	monitor()
+	assert.True(t, alone())
+	goOn()
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
+}
+
+// start_opts outweighs what the agent changes: it finds that out once, and leaves the setting and the record as they are.
+func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
+	a := agenttest.NewRealAgent(t)
+	a.Run(t, "initdb", "-D", a.Conf.DataDir, "-A", "peer", "--no-sync", "--no-locale")
+	a.Configure(t, "listen_addresses = ''\nshared_buffers = 4MB\n")
+	a.Conf.StartOpts = "-c 'synchronous_standby_names=ANY 1 (a)'"
+	a.UseInstance()
+	require.NoError(t, a.Server.StartStandby(t.Context()))
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.ClusterState = agenttest.ThreeNodes(func(*crm.State) {})
+	a.Req.Request, a.Conf.Sync = agenttest.RecurringMonitor(), metadata.SyncStrict
+	status, err := a.Server.Status(t.Context())
+	require.NoError(t, err)
+	a.List.PrepareStandby(t.Context(), status)
+	assert.True(t, a.Remembered().ListReady, "a standby does not try again")
+	assert.Equal(t, "yes", cluster.Attributes["b keeps-list-pgsqld"])
+
+	a.Promoted(t)
+	a.Forget()
+	a.Req.Request = agenttest.PromotedMonitor()
+	cluster.Attributes["a keeps-list-pgsqld"], cluster.Attributes["c keeps-list-pgsqld"] = "yes", "yes"
+	history, err := a.Server.History(2)
+	require.NoError(t, err)
+	tries := 0
+	for range 4 {
+		status, err := a.Server.Status(t.Context())
+		require.NoError(t, err)
+		status.Standbys = standbys(status.Current.LSN, "a", "c")
+		a.Remember(func(m *assembly.ActionState) { m.ListLooked = time.Time{} })
+		if a.List.KeepRecord(t.Context(), "b", status, history) != nil {
+			tries++
+		}
+	}
+	assert.Equal(t, 1, tries)
+	assert.Equal(t, "ANY 1 (a)", a.SQL(t, "SELECT setting FROM pg_file_settings WHERE name = 'synchronous_standby_names'"), "what was tried in vain is gone")
+	record, err := election.ParseRecord(cluster.Record)
+	require.NoError(t, err)
+	assert.Equal(t, []election.Rule{{Primary: "b", Need: 1, Of: []string{"a"}}}, record.Sync)
+}
+
+// The method and the order are the administrator's, and a wish that cannot be read changes nothing.
+func TestRealListAsItIsWishedFor(t *testing.T) {
+	a, monitor, _ := alonePrimary(t, "")
+	monitor()
+	var err error
+	a.Conf.Wish, err = election.ParseWish("FIRST 2 (c, *)")
+	require.NoError(t, err)
+	monitor()
+	assert.Equal(t, `FIRST 1 ("a")`, a.SQL(t, "SHOW synchronous_standby_names"), "c is away")
+	a.Conf.Sync = metadata.SyncStrict
+	monitor()
+	assert.Equal(t, `FIRST 2 ("c", "a")`, a.SQL(t, "SHOW synchronous_standby_names"))
+	a.Conf.Wish, a.Conf.WrongWish = election.Wish{}, true
+	monitor()
+	assert.Equal(t, `FIRST 2 ("c", "a")`, a.SQL(t, "SHOW synchronous_standby_names"))
+	assert.True(t, a.List.OtherOrder(`FIRST 1 ("c", "a")`, election.Rule{Need: 1, Of: []string{"a", "c"}}), "the method goes with the wish")
+}
+
+func TestRealMistypedWishKeepsNoPrimaryAlone(t *testing.T) {
+	a, monitor, _ := alonePrimary(t, "")
+	a.Conf.WrongWish = true
+	monitor()
+	assert.Equal(t, `ANY 1 ("a")`, a.SQL(t, "SHOW synchronous_standby_names"))
+	assert.True(t, a.List.MayChangeList(t.Context(), election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), "a may be lost next")
+}
+
+// A standby joins the list only when the listed one has stored the record that says so. Its copy of the CIB is not enough, nor is
+// it enough that it was cut off, or is being restarted.
+func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
+	a, monitor, alone := alonePrimary(t, "")
+	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	before := a.Records.Stored().Record.Version()
+	history, err := a.Server.History(2)
+	require.NoError(t, err)
+	setting := func(told string, change func(*crm.State)) string {
+		t.Helper()
+		cluster.ClusterState, cluster.Attributes["a stored-pgsqld"], cluster.Attributes["c keeps-list-pgsqld"] = agenttest.ThreeNodes(change), told, "yes"
+		status, err := a.Server.Status(t.Context())
+		require.NoError(t, err)
+		status.Standbys = standbys(status.Current.LSN, "a", "c")
+		a.Remember(func(m *assembly.ActionState) { m.ListLooked = time.Time{} })
+		require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, history))
+		return a.SQL(t, "SHOW synchronous_standby_names")
+	}
+	old := election.Knowledge{Version: before, Unbroken: true}.String()
+	assert.Equal(t, `ANY 1 ("a")`, setting(old, func(*crm.State) {}))
+	assert.Contains(t, cluster.Record, "sync=b:1:a,c")
+	assert.Zero(t, cluster.Preferred, "this primary may be cut off")
+	assert.Equal(t, before, a.Records.Stored().Record.Version(), "what is only proposed is not stored")
+	assert.Equal(t, `ANY 1 ("a")`, setting(old, func(s *crm.State) { stoppedOn(s, "a") }))
+	assert.Equal(t, `ANY 1 ("a")`, setting("", func(s *crm.State) { off(s, true, "a") }))
+
+	record, err := election.ParseRecord(cluster.Record)
+	require.NoError(t, err)
+	assert.Equal(t, `ANY 1 ("a", "c")`, setting(election.Knowledge{Version: record.Version()}.String(), func(*crm.State) {}))
+	assert.Equal(t, cluster.Record, a.Records.Stored().Record.String())
+	assert.Equal(t, 1, cluster.Preferred, "no node with an older agent brings the record of before back")
+}

@@ -1,0 +1,45 @@
+package ballot_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/timing"
+)
+
+func TestVotesAreNotTakenBackByEachMonitorOfABusyMachine(t *testing.T) {
+	agenttest.InBubble(func(t *testing.T) {
+		a, cluster := agenttest.New(map[string]string{})
+		a.Remember(func(m *assembly.ActionState) { m.Published = true })
+		over, cancel := context.WithCancel(t.Context())
+		cancel()
+		cluster.Failing = over.Err()
+		a.Ballots.CleanUp(over)
+		cluster.Failing = nil
+		a.Ballots.CleanUp(t.Context())
+		assert.True(t, a.Remembered().Published)
+		time.Sleep(timing.VerifyInterval + time.Second)
+		a.Ballots.CleanUp(t.Context())
+		assert.False(t, a.Remembered().Published)
+	})(t)
+}
+
+// What an attribute manager that does not answer keeps is taken back by a later monitor.
+func TestVotesAreTakenBackUntilTheyAreGone(t *testing.T) {
+	a, cluster := agenttest.New(map[string]string{})
+	cluster.Failing = errors.New("could not connect to attrd")
+	a.Remember(func(m *assembly.ActionState) { m.Published, m.Nodes = true, []string{"b", "c"} })
+	a.Ballots.CleanUp(t.Context())
+	assert.True(t, a.Remembered().Published, "still to be taken back")
+	cluster.Failing = nil
+	cluster.Attributes["c lsn_location-pgsqld"] = "2#500"
+	a.Ballots.CleanUp(t.Context())
+	assert.False(t, a.Remembered().Published)
+	assert.Empty(t, cluster.Attributes)
+}

@@ -1,0 +1,46 @@
+//go:build realpg
+
+package ballot_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+)
+
+// A probe answers a summons once, with the end of the WAL that the instance had when it ran last.
+func TestRealAStoppedStandbyTestifies(t *testing.T) {
+	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	held, err := a.DB.Standing(t.Context())
+	require.NoError(t, err)
+	a.Down(t, pg.Fast)
+	a.Req.Request = agenttest.RecurringMonitor()
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.Record = "serial=7 timeline=1 node=a sync=a:1:b,c"
+	answer := func(summoned bool) string {
+		delete(cluster.Attributes, "b witness-pgsqld")
+		if summoned {
+			cluster.Attributes["b summons-pgsqld"] = "c@1"
+		}
+		a.Ballots.PublishOfflineLSN(t.Context())
+		return cluster.Attributes["b witness-pgsqld"]
+	}
+	want := election.Vote{Position: held.End, Serial: 7, Witness: true}
+	want.Knowledge = &election.Knowledge{Version: election.Version{Serial: 7}, VotedFor: election.Backed{"c": 1}}
+	require.Equal(t, want.Ballot()+" summons=c@1", answer(true))
+	a.Ballots.ClearOfflineLSN(t.Context())
+	require.Empty(t, cluster.Attributes["b witness-pgsqld"], "before a start")
+	require.Empty(t, answer(false))
+
+	for _, sign := range []string{filepath.Join(a.Conf.DataDir, "backup_label"), a.Conf.DataDir + ".pgsqlms-rejoin"} {
+		require.NoError(t, os.WriteFile(sign, nil, 0o644))
+		require.Empty(t, answer(true), "with %s", sign)
+		require.NoError(t, os.Remove(sign))
+	}
+}

@@ -1,0 +1,105 @@
+package ballot_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
+)
+
+// waitsForC is b, whose election waits for c. That is in standby mode, and a, the primary, is lost.
+func waitsForC(t *testing.T) (cluster *agenttest.FakeCluster, a *agenttest.Agent, nominee func(others ...string) string) {
+	t.Helper()
+	a, cluster = agenttest.New(map[string]string{})
+	a.Remember(func(m *assembly.ActionState) { m.NotStreaming = true })
+	cluster.ClusterState = crm.State{
+		Quorum:    true,
+		Nodes:     []crm.Node{{Name: "a"}, {Name: "b", Online: true}, {Name: "c", Online: true, Standby: true}},
+		Instances: []crm.Instance{{Resource: "pgsqld", Clone: "pgsqld-clone", Node: "b", Role: crm.RoleUnpromoted}},
+	}
+	record, err := election.ParseRecord("serial=7 timeline=1 node=a sync=a:1:b,c")
+	require.NoError(t, err)
+	me := election.Vote{Node: "b", Position: wal.Position{Timeline: 1, LSN: 0x2000}, History: record.History, Serial: 7}
+	v := election.Vacancy{Members: []string{"b", "c"}, Votes: []election.Vote{me}, Record: &record, Guard: true, Patient: true}
+	return cluster, a, func(others ...string) string {
+		v := v
+		for _, node := range others { // that hold the same
+			other := me
+			other.Node = node
+			v.Votes = append(slices.Clone(v.Votes), other)
+		}
+		n, err := a.Ballots.WithWitnesses(t.Context(), v, election.Nominate(v))
+		require.NoError(t, err)
+		return n.Node
+	}
+}
+
+func TestOnlyWhoIsStoppedOnPurposeIsSummoned(t *testing.T) {
+	for name, c := range map[string]struct {
+		change   func(*crm.State)
+		summoned bool
+	}{
+		"standby mode": {func(*crm.State) {}, true},
+		"a ban": {func(s *crm.State) {
+			s.Nodes[2].Standby, s.Bans = false, []crm.Ban{{Node: "c", Resource: "pgsqld-clone", Score: -crm.Infinity}}
+		}, true},
+		"kept down after a crash": {func(s *crm.State) {
+			s.Nodes[2].Standby, s.Bans = false, []crm.Ban{{ID: crm.CrashedID("pgsqld-clone", "c"), Node: "c", Resource: "pgsqld-clone", Score: -crm.Infinity}}
+		}, false},
+		"about to start": {func(s *crm.State) { s.Nodes[2].Standby = false }, false},
+		"left alone":     {func(s *crm.State) { s.Nodes[2].Maintenance = true }, false},
+		"failed": {func(s *crm.State) {
+			s.Failures = []crm.Failure{{Operation: "pgsqld_start_0", Task: "start", Node: "c"}}
+		}, false},
+		"not stopped yet":           {func(s *crm.State) { s.Instances[0].Node = "c" }, false},
+		"the primary is not fenced": {func(s *crm.State) { s.Nodes[0].Unclean = true }, false},
+		"there is a primary":        {func(s *crm.State) { s.Instances[0].Role = crm.RolePromoted }, false},
+		"no quorum":                 {func(s *crm.State) { s.Quorum = false }, false},
+	} {
+		cluster, _, nominee := waitsForC(t)
+		c.change(&cluster.ClusterState)
+		require.Empty(t, nominee(), name)
+		require.Equal(t, c.summoned, len(cluster.Probed) == 1, name)
+	}
+}
+
+func TestOnlyAnAnswerToThePresentSummonsCounts(t *testing.T) {
+	cluster, a, nominee := waitsForC(t)
+	require.Empty(t, nominee())
+	summons := cluster.Attributes["c summons-pgsqld"]
+	answer := func(ballot, to string) string {
+		cluster.Attributes["c witness-pgsqld"] = ballot + " witness=yes summons=" + to
+		return nominee()
+	}
+	const less = "serial=7 timeline=1 lsn=0/1000"
+	require.Empty(t, answer(less, "b@1"), "it may have run since")
+	require.Empty(t, answer("serial=6 timeline=1 lsn=0/1000", summons), "there was a primary since")
+	require.Empty(t, answer("serial=7 timeline=1 lsn=0/3000", summons), "it alone may hold commits")
+	require.Equal(t, "b", answer(less, summons))
+	require.Len(t, cluster.Probed, 1)
+	running, err := a.Ballots.Witnesses(t.Context(), "b", []string{"c"})
+	require.NoError(t, err)
+	require.Empty(t, running, "it runs by now")
+
+	a.Standby.ClearTrouble(t.Context()) // b streams again
+	require.Empty(t, a.Ballots.LsnRequest("b"))
+	a.Remember(func(m *assembly.ActionState) { m.Summoned = time.Now().Add(-ballot.SummonsStands) })
+	require.Empty(t, nominee())
+	require.Len(t, cluster.Probed, 2)
+}
+
+func TestOfTwoThatHoldTheSameOneSummons(t *testing.T) {
+	cluster, _, nominee := waitsForC(t)
+	require.Empty(t, nominee("aa"))
+	require.Empty(t, cluster.Probed)
+	require.Empty(t, nominee("d"))
+	require.Len(t, cluster.Probed, 1)
+}

@@ -1,0 +1,92 @@
+package hold_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/vote/hold"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/ocf"
+)
+
+// The process of a vote that came to nothing leaves the promise of the next one alone.
+func TestPromiseOfALaterVote(t *testing.T) {
+	a, _ := agenttest.New(nil)
+	a.UseRunDir(t.TempDir())
+	require.NoError(t, a.Receiver.Note(hold.HaltedReceiver{Given: time.Now()}))
+	first, bound := a.Receiver.Current()
+	require.True(t, bound)
+	require.True(t, a.Receiver.Stands(first))
+	require.NoError(t, a.Receiver.Note(hold.HaltedReceiver{Given: time.Now().Add(time.Second)}))
+	require.False(t, a.Receiver.Stands(first))
+	a.Receiver.Expire(first)
+	_, bound = a.Receiver.Current()
+	require.True(t, bound)
+}
+
+// Where no promise can be written down nobody would wake the WAL receiver, so it is not halted.
+func TestNothingIsHaltedWithoutAPromise(t *testing.T) {
+	a, _ := agenttest.New(nil)
+	blocked := filepath.Join(t.TempDir(), "file")
+	require.NoError(t, os.WriteFile(blocked, nil, 0o600))
+	a.UseRunDir(blocked)
+	require.NoError(t, a.Receiver.HaltForVote(t.Context())) // without an instance to look for a receiver in
+}
+
+// A promotion that has begun may take longer than a promise: who voted for it does not go back to the old primary meanwhile.
+func TestAPromiseLastsAsLongAsThePromotion(t *testing.T) {
+	for name, c := range map[string]struct {
+		next    string
+		renewed int
+		is      crm.Instance // c, to Pacemaker
+		lasts   bool
+	}{
+		"begun":              {" next=c:0:2@0/1F4", 0, crm.Instance{}, true},
+		"for long":           {" next=c:0:2@0/1F4", hold.MostRenewals, crm.Instance{}, false},
+		"a long action":      {" next=c:0:2@0/1F4", hold.MostRenewals, crm.Instance{Pending: crm.Promoting}, true},
+		"a long replay":      {" next=c:0:2@0/1F4", hold.MostRenewals, crm.Instance{Role: crm.RolePromoted}, true},
+		"one that failed":    {" next=c:0:2@0/1F4", hold.MostRenewals, crm.Instance{Role: crm.RolePromoted, Failed: true}, false},
+		"one without an end": {" next=c:0:2@0/1F4", hold.RenewalsWhilePromoted, crm.Instance{Role: crm.RolePromoted}, false},
+		"its own":            {" next=b:0:2@0/1F4", 0, crm.Instance{}, false},
+		"none begun":         {"", 0, crm.Instance{}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, cluster := agenttest.WithoutServer(t)
+			cluster.Attributes = map[string]string{"b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4", "b lsn_location-pgsqld": "2#500"}
+			cluster.Record = "serial=4 timeline=2 node=a sync=a:0" + c.next
+			c.is.Resource, c.is.Node = "pgsqld", "c"
+			cluster.ClusterState.Instances = []crm.Instance{c.is}
+			require.NoError(t, a.Receiver.Note(hold.HaltedReceiver{Given: time.Now().Add(-hold.Timeout), Renewed: c.renewed}))
+			given, _ := a.Receiver.Current()
+			a.Receiver.Expire(given)
+			now, bound := a.Receiver.Current()
+			require.Equal(t, c.lasts, bound)
+			require.Equal(t, c.lasts, now.Given.After(given.Given))
+			require.Equal(t, c.lasts, len(cluster.Attributes) > 0, "the vote")
+		})
+	}
+}
+
+// After a reload Pacemaker promotes the primary again: its standbys go on confirming. So do they for a primary that was
+// recovered, as nobody ruled between. Where another promotion was begun, somebody may have.
+func TestVoteForTheLastPrimaryHaltsNothing(t *testing.T) {
+	for last, halts := range map[string]bool{"c": false, "a": true, "c next=c:0:2@0/1F4": false, "c next=a:0:2@0/1F4": true} {
+		a, _ := agenttest.New(nil)
+		a.UseRunDir(t.TempDir())
+		a.Req.Request = ocf.ParseRequest([]string{"notify"}, []string{
+			"OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_notify_type=pre", "OCF_RESKEY_CRM_meta_notify_operation=promote",
+			"OCF_RESKEY_CRM_meta_notify_active_uname=b c", "OCF_RESKEY_CRM_meta_notify_promote_uname=c",
+		}, time.Now())
+		a.Remember(func(m *assembly.ActionState) {
+			m.Record = "serial=1 timeline=2 from=1@0/1742110 sync=c:0 node=" + last
+		})
+		require.Equal(t, !halts, a.Receiver.CandidateWasLast(), last)
+	}
+}

@@ -1,0 +1,26 @@
+package vote_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/vote"
+)
+
+// A node that has taken back its vote may have confirmed more since, however fresh this node's own vote is.
+func TestVotesStandUntilTheRecordIsWritten(t *testing.T) {
+	a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": "2#501", "a lsn_location-pgsqld": "2#400"})
+	votes, err := a.Ballots.PresentVotes(t.Context(), []string{"a", "c"})
+	require.NoError(t, err)
+	require.Len(t, votes, 2)
+	require.NoError(t, a.Voter.VotesStand(t.Context(), votes))
+
+	cluster.Attributes["c lsn_location-pgsqld"] = "2#502"
+	require.ErrorIs(t, a.Voter.VotesStand(t.Context(), votes), vote.ErrVotesGone, "another one")
+	delete(cluster.Attributes, "c lsn_location-pgsqld")
+	require.ErrorIs(t, a.Voter.VotesStand(t.Context(), votes), vote.ErrVotesGone, "taken back")
+	votes[1].Replays = true
+	require.NoError(t, a.Voter.VotesStand(t.Context(), votes), "who replays receives nothing")
+}

@@ -1,0 +1,81 @@
+package vote_test
+
+import (
+	"maps"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
+)
+
+// The primary is lost, and its last word was that no standby is within maxlag. The votes promote one of them only where
+// they prove that it lacks nothing that was acknowledged, or there is no limit.
+func TestMaxLagOutlivesThePrimary(t *testing.T) {
+	own := election.Vote{Node: "b", Position: wal.Position{Timeline: 1, LSN: 500}, History: wal.History{Timeline: 1}, Serial: 1}
+	for _, c := range []struct {
+		name   string
+		maxLag uint64
+		score  int
+		record string
+		end    string // of the primary's WAL, as it told at its demotion
+		waits  bool
+	}{
+		{"beyond the limit", 100, election.ScoreNotReady, "serial=1 timeline=1 node=a sync=a:0", "", true},
+		{"was not connected", 100, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "", true},
+		{"was refused", 100, election.ScoreBanned, "serial=1 timeline=1 node=a sync=a:0", "", true},
+		{"holds all, was not connected", 100, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "1#500", false},
+		{"lacks some", 100, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "1#501", true},
+		{"no limit", 0, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:0", "", false},
+		{"waited for a vote", 100, election.ScoreHeld, "serial=1 timeline=1 node=a sync=a:0", "", false},
+		{"waited for a vote, and was asked", 100, election.ScoreBannedHeld, "serial=1 timeline=1 node=a sync=a:0", "", false},
+		{"nothing is missing", 100, election.ScoreNotConnected, "serial=1 timeline=1 node=a sync=a:1:b", "", false},
+	} {
+		private := map[string]string{}
+		if c.end != "" {
+			private["a shutdown_lsn-pgsqld"] = c.end
+		}
+		a, cluster := agenttest.New(private)
+		a.Conf.MaxLag = c.maxLag
+		record, err := election.ParseRecord(c.record)
+		require.NoError(t, err)
+		v := election.Vacancy{Members: []string{"b", "c"}, Votes: []election.Vote{own}, Record: &record, Guard: true}
+		result, err := a.Voter.NominateAmong(t.Context(), v, map[string]int{"b": c.score})
+		require.NoError(t, err)
+		if c.waits {
+			assert.Contains(t, result.Waiting.Text, "no standby is within maxlag: b could be promoted", c.name)
+			assert.Empty(t, cluster.ScoreOf, c.name)
+			continue
+		}
+		assert.Empty(t, result.Waiting.Text, c.name)
+		assert.Equal(t, map[string]int{"b": election.ScoreFirstStart}, cluster.ScoreOf, c.name)
+	}
+}
+
+// After a failed promotion of the only node that has a score, Pacemaker promotes nobody until something changes. The node
+// changes its own score, and that of no other, whose promotion it might break off.
+func TestAfterAFailedPromotionPacemakerLooksAgain(t *testing.T) {
+	vote := func(node string) election.Vote {
+		return election.Vote{Node: node, Position: wal.Position{Timeline: 1, LSN: 500}, History: wal.History{Timeline: 1}, Serial: 1}
+	}
+	record, err := election.ParseRecord("serial=1 timeline=1 node=b sync=b:0")
+	require.NoError(t, err)
+	for _, c := range []struct {
+		votes   []election.Vote // the first is that of the node itself
+		changes int
+	}{
+		{[]election.Vote{vote("b")}, 2},
+		{[]election.Vote{vote("c"), vote("b")}, 0},
+	} {
+		a, cluster := agenttest.New(nil)
+		scores := map[string]int{"b": election.ScoreFirstStart}
+		cluster.ScoreOf = maps.Clone(scores)
+		_, err := a.Voter.NominateAmong(t.Context(), election.Vacancy{Votes: c.votes, Record: &record}, scores)
+		require.NoError(t, err)
+		assert.Equal(t, c.changes, cluster.Changes, "by %s", c.votes[0].Node)
+		assert.Equal(t, scores, cluster.ScoreOf)
+	}
+}

@@ -1,0 +1,41 @@
+package vote_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+)
+
+// A node that cannot ask for votes would be chosen again and again: its score cannot be changed either.
+func TestCandidateStepsBackWhenItsAttributeManagerHangs(t *testing.T) {
+	for _, transition := range []election.Transition{failover, switchover} {
+		t.Run(transition.Kind.String(), agenttest.InBubble(func(t *testing.T) { stepsBackAndForth(t, transition) }))
+	}
+}
+
+func stepsBackAndForth(t *testing.T, transition election.Transition) {
+	a, cluster := agenttest.New(nil)
+	a.Req.Deadline = time.Now().Add(time.Minute)
+	var err error
+	cluster.Configuration, err = crm.ParseCIB(`<cib><configuration><resources><clone id="pgsqld-clone"><primitive id="pgsqld" type="pgsqlms"/></clone></resources>
+		<constraints><rsc_location id="pgsqlms-unheard-pgsqld-clone-on-b" rsc="pgsqld-clone"/></constraints></configuration></cib>`)
+	require.NoError(t, err)
+	cluster.Hanging = true
+	assert.Error(t, decide(a, transition))
+	assert.Equal(t, "pgsqld-clone b", cluster.SteppedBack)
+
+	a.Voter.AllowPromotion(t.Context())
+	assert.Equal(t, "pgsqld-clone b", cluster.SteppedBack, "it still hangs")
+	cluster.Hanging = false
+	a.Voter.AllowPromotion(t.Context())
+	assert.Empty(t, cluster.SteppedBack)
+	cluster.SteppedBack = "somebody else's"
+	a.Voter.AllowPromotion(t.Context())
+	assert.Equal(t, "somebody else's", cluster.SteppedBack, "it is taken away once")
+}
