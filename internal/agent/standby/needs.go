@@ -4,12 +4,15 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/server"
+
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
 )
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
+	server.Postgres // for RestartStandby
 	AskPrimary(ctx context.Context) (pg.Upstream, error)
 	EndSender(w pg.Worker) error
 	RestartReceiver(ctx context.Context) (bool, error)
