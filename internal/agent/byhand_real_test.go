@@ -16,7 +16,7 @@ import (
 
 // A monitor may come into the moment in which somebody restarts PostgreSQL.
 func TestRealMonitorDuringARestartByHand(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Req.Request = agenttest.RecurringMonitor()
 	a.Req.Deadline = time.Now().Add(time.Minute)
 	a.Down(t, pg.Fast)

@@ -26,7 +26,7 @@ func TestRealDataGivenToAnotherUser(t *testing.T) {
 		"the directory": {other},
 	} {
 		t.Run(what, func(t *testing.T) {
-			a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+			a := agenttest.RealAgent(t, "")
 			a.Promoted(t)
 			a.SQL(t, "CHECKPOINT") // that of the promotion would be under way, and its failure a crash
 			user := a.Conf.User.UID

@@ -27,7 +27,7 @@ func demoted(a agenttest.RealInstance) {
 
 // A program that archive_command leaves behind keeps PostgreSQL's logger from ending.
 func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "logging_collector = on\narchive_mode = on\narchive_command = 'setsid sleep 100 & sleep 100'\n")}
+	a := agenttest.RealAgent(t, "logging_collector = on\narchive_mode = on\narchive_command = 'setsid sleep 100 & sleep 100'\n")
 	a.Promoted(t)
 	a.SQL(t, "create table t()")
 	a.SQL(t, "select pg_switch_wal()")
@@ -47,7 +47,7 @@ func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
 }
 
 func TestRealPromotionDoesNotWaitForTheArchive(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "restore_command = 'test -e hold && sleep 100; exit 1'\n")}
+	a := agenttest.RealAgent(t, "restore_command = 'test -e hold && sleep 100; exit 1'\n")
 	foreseen := func() bool {
 		w, err := pg.New(a.Conf.Instance()).Waits(t.Context())
 		return err == nil && w.SlowRestore == probe.Answered(true)
@@ -68,7 +68,7 @@ func TestRealPromotionDoesNotWaitForTheArchive(t *testing.T) {
 
 // With pg_hba.conf closed nobody can ask; how much WAL there is, and that writes are accepted, is seen in the files.
 func TestRealPromotionWithoutSQL(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	told, err := a.DB.Standing(t.Context())
 	require.NoError(t, err)
 	hba := filepath.Join(a.Conf.DataDir, "pg_hba.conf")
@@ -105,7 +105,7 @@ func TestRealPromotionWithoutSQL(t *testing.T) {
 
 // A vote has stopped the startup process, which promotes, and nobody remembers it.
 func TestRealPromotionWithoutItsPromise(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	halted, err := a.DB.HaltReceiver(t.Context())
 	require.NoError(t, err)
 	require.True(t, halted)
@@ -118,7 +118,7 @@ func TestRealPromotionWithoutItsPromise(t *testing.T) {
 
 // A query that sees what replay is to remove is ended for a promotion: here one with an open transaction that holds a lock.
 func TestRealConflictsAreFound(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	conn, err := a.DB.Connect(t.Context())
 	require.NoError(t, err)
 	defer conn.Close()
@@ -132,7 +132,7 @@ func TestRealConflictsAreFound(t *testing.T) {
 
 // A promotion that has outlasted its action is not taken for a standby by a monitor that is kept out.
 func TestRealPromotionGoesOnWithoutSQL(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "restore_command = 'while test -e hold; do sleep 0.1; done; exit 1'\n")}
+	a := agenttest.RealAgent(t, "restore_command = 'while test -e hold; do sleep 0.1; done; exit 1'\n")
 	hold := filepath.Join(a.Conf.DataDir, "hold")
 	require.NoError(t, os.WriteFile(hold, nil, 0o644))
 	defer os.Remove(hold)

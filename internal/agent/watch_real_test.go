@@ -26,7 +26,7 @@ import (
 
 // No action says that a killed server is down as long as the watcher may start it.
 func TestRealNoActionFindsTheServerDownTooEarly(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "primary_conninfo = 'application_name=b'\n")}
+	a := agenttest.RealAgent(t, "primary_conninfo = 'application_name=b'\n")
 	a.Promoted(t)
 	a.Down(t, pg.Kill)
 	watcher, err := a.Claim.LockWatch()
@@ -47,7 +47,7 @@ func TestRealNoActionFindsTheServerDownTooEarly(t *testing.T) {
 
 // Whenever a stop begins, nothing runs after it, and Pacemaker hears of no failure of what it has stopped.
 func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
@@ -96,7 +96,7 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 
 // The watcher itself takes the way by a standby: Pacemaker hears of no failure, and the server stays down.
 func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	a.Conf.SyncGuard, a.Conf.AfterCrash = true, metadata.AfterCrashFailover
 	a.RememberNow(func(m *assembly.ActionState) { *m = agenttest.FollowedByTwo() })

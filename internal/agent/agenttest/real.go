@@ -23,12 +23,12 @@ import (
 
 // RealAgent acts on a PostgreSQL of its own, fresh from initdb, with these settings and standby.signal. Root runs it; what
 // it asks of the cluster, a fake answers.
-func RealAgent(t *testing.T, settings string) *Agent {
+func RealAgent(t *testing.T, settings string) RealInstance {
 	a := NewRealAgent(t)
 	a.Run(t, "initdb", "-D", a.Conf.DataDir, "-A", "peer", "--no-sync", "--no-locale")
 	a.Configure(t, "listen_addresses = ''\nshared_buffers = 4MB\n"+settings)
 	require.NoError(t, a.Server.StartStandby(t.Context()))
-	return a.Agent
+	return a
 }
 
 // RealInstance is an agent with what only a test does to its instance.

@@ -20,7 +20,7 @@ import (
 
 // DivergedPair is a primary c, and the one of before, b, which crashed with WAL that nobody else has.
 func DivergedPair(t *testing.T) (old, primary RealInstance) {
-	old = RealInstance{RealAgent(t, "")}
+	old = RealAgent(t, "")
 	old.Down(t, pg.Fast)
 	primary = old.Copied(t)
 	require.NoError(t, old.Server.StartStandby(t.Context()))

@@ -24,7 +24,7 @@ func TestRealNewPrimaryArchivesItsFirstSegment(t *testing.T) {
 		"it has ended":        {settings: archives + "wal_keep_size = '1GB'\n", sql: "SELECT pg_switch_wal(); CREATE TABLE written ()"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := agenttest.RealInstance{agenttest.RealAgent(t, c.settings)}
+			a := agenttest.RealAgent(t, c.settings)
 			a.Promoted(t)
 			a.Req.Request = agenttest.RecurringMonitor()
 			a.SQL(t, c.sql+";")

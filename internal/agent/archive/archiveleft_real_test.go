@@ -33,7 +33,7 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 		"known, and overwrites": {overwrites, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := agenttest.RealInstance{agenttest.RealAgent(t, "archive_mode = on\nwal_keep_size = '1GB'\n")}
+			a := agenttest.RealAgent(t, "archive_mode = on\nwal_keep_size = '1GB'\n")
 			archive := filepath.Join(a.Conf.Host, "archive")
 			require.NoError(t, os.Mkdir(archive, 0o777))
 			require.NoError(t, os.Chmod(archive, 0o777))

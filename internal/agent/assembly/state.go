@@ -88,7 +88,7 @@ func (a *Parts) notStreaming() bool { return a.remembered().NotStreaming }
 
 func (a *Parts) readLastMonitor() crash.LastMonitor {
 	m := a.Memory.OnDisk()
-	return crash.LastMonitor{m.CrashState, m.ScoreState, m.Record}
+	return crash.LastMonitor{Parameters: m.CrashState, Scores: m.ScoreState, Record: m.Record}
 }
 
 // The parts of the state file. The aliases give the embedded fields their names.

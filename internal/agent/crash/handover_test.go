@@ -135,5 +135,5 @@ func TestTheWatcherTriesAgainToRemoveItsConstraint(t *testing.T) {
 }
 
 func forWatcher(m assembly.ActionState) crash.LastMonitor {
-	return crash.LastMonitor{m.CrashState, m.ScoreState, m.Record}
+	return crash.LastMonitor{Parameters: m.CrashState, Scores: m.ScoreState, Record: m.Record}
 }

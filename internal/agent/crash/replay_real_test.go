@@ -30,7 +30,7 @@ func recoveryOfB() ocf.Notification {
 }
 
 func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "max_wal_size = '16GB'\ncheckpoint_timeout = '1h'\nwal_keep_size = '1GB'\n")}
+	a := agenttest.RealAgent(t, "max_wal_size = '16GB'\ncheckpoint_timeout = '1h'\nwal_keep_size = '1GB'\n")
 	a.Promoted(t)
 	a.SQL(t, "CHECKPOINT; CREATE TABLE t(i int)")
 	a.Req.Notify = recoveryOfB()

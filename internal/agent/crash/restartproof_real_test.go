@@ -24,7 +24,7 @@ import (
 // followedPrimary is b and a standby that streams from it. The name of that one's node is the directory of its socket.
 func followedPrimary(t *testing.T, settings string) (primary, standby agenttest.RealInstance) {
 	settings += "autovacuum = off\nwal_retrieve_retry_interval = '100ms'\n"
-	primary = agenttest.RealInstance{agenttest.RealAgent(t, "primary_conninfo = 'host=/nowhere port=5432 user=postgres'\n"+settings)}
+	primary = agenttest.RealAgent(t, "primary_conninfo = 'host=/nowhere port=5432 user=postgres'\n"+settings)
 	primary.Down(t, pg.Fast)
 	standby = primary.Copied(t)
 	require.NoError(t, primary.Server.StartStandby(t.Context()))
@@ -125,7 +125,7 @@ func TestRealDamageBeforeTheCheckpointRecord(t *testing.T) {
 
 // The last checkpoint is still one of the timeline before.
 func TestRealWALIsReadAcrossAPromotion(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	checkpointer, err := strconv.Atoi(a.SQL(t, "select pid from pg_stat_activity where backend_type = 'checkpointer'"))
 	require.NoError(t, err)
 	require.NoError(t, syscall.Kill(checkpointer, syscall.SIGSTOP))
@@ -171,7 +171,7 @@ func TestRealAStandbyMustKnowWhatItHasFlushed(t *testing.T) {
 	require.ErrorContains(t, proof(primary, t, standby), "its WAL receiver is still connected")
 	require.NoError(t, syscall.Kill(receiver, syscall.SIGCONT))
 	require.NoError(t, proof(primary, t, standby))
-	require.ErrorContains(t, proof(primary, t, agenttest.RealInstance{agenttest.RealAgent(t, "")}), "found the system identifier")
+	require.ErrorContains(t, proof(primary, t, agenttest.RealAgent(t, "")), "found the system identifier")
 
 	damage()
 	standby.Down(t, pg.Fast)
@@ -197,7 +197,7 @@ func TestRealARestartedStandbyThatStillReplaysProvesNothing(t *testing.T) {
 }
 
 func TestRealTheWatcherHeedsOnFail(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}

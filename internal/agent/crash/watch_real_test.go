@@ -50,7 +50,7 @@ func TestRealDeathOfPostmaster(t *testing.T) {
 			if c.claimed {
 				require.NoError(t, a.Claim.ClaimDeath("stop"))
 			}
-			agenttest.RealInstance{a}.Down(t, c.how)
+			a.Down(t, c.how)
 			require.NoError(t, postmaster.Ended(t.Context()))
 			restarted, err := a.Crashes.DealWithDeath(t.Context(), postmaster)
 			require.NoError(t, err)
@@ -63,7 +63,7 @@ func TestRealDeathOfPostmaster(t *testing.T) {
 
 // A killed primary is back at once, and the second time Pacemaker may find a better node.
 func TestRealPrimaryIsStartedInPlace(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	a.SQL(t, "create table t()")
 	cluster := a.CRM.(*agenttest.FakeCluster)
@@ -94,7 +94,7 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 
 // A replay may take longer than the watcher has for its decision.
 func TestRealReplayInPlaceOutlastsTheWatchersTime(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	a.SQL(t, "create table t as select generate_series(1, 300000)")
 	a.Down(t, pg.Kill)
@@ -120,7 +120,7 @@ func (o overOnceLaunched) Err() error {
 func TestRealFailedRestartIsJudgedAnew(t *testing.T) {
 	for name, managed := range map[string]bool{"managed": true, "in maintenance mode by then": false} {
 		t.Run(name, func(t *testing.T) {
-			a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+			a := agenttest.RealAgent(t, "")
 			a.Promoted(t)
 			a.Configure(t, "shared_buffers = 'much'\n")
 			cluster := a.CRM.(*agenttest.FakeCluster)
@@ -152,7 +152,7 @@ func (c *changingCluster) State(context.Context) (crm.State, error) {
 
 // The watcher has the parameters of the time when it was started.
 func TestRealNoRestartWithOldParameters(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	a.Down(t, pg.Kill)
 	a.RememberNow(func(m *assembly.ActionState) { m.StartsWith = a.Crashes.StartsWith() })
@@ -163,7 +163,7 @@ func TestRealNoRestartWithOldParameters(t *testing.T) {
 
 // Its successor may be PAF, whose stop would not wait for the server that is being started.
 func TestRealNoRestartByAProgramThatWasReplaced(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	a.Down(t, pg.Kill)
 	a.Host = system.LocalHost("/proc/self/exe", nil)

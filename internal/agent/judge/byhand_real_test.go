@@ -14,7 +14,7 @@ import (
 // A server that has died is not waited for, also if it had the time to remove its file.
 func TestRealMonitorWaitsForNoDeadServer(t *testing.T) {
 	for how, waits := range map[pg.ShutdownMode]bool{pg.Fast: true, pg.Immediate: false, pg.Kill: false} {
-		a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+		a := agenttest.RealAgent(t, "")
 		a.Req.Request = agenttest.RecurringMonitor()
 		a.Down(t, how)
 		found, err := a.DB.Processes()

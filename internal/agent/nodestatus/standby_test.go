@@ -19,7 +19,7 @@ func TestStatusIsNotRewrittenForItsNumbers(t *testing.T) {
 		show := func(text, want string) {
 			t.Helper()
 			subject, _, _ := strings.Cut(text, ":")
-			a.Status.Show(t.Context(), nodestatus.Notice{subject, text})
+			a.Status.Show(t.Context(), nodestatus.Notice{Subject: subject, Text: text})
 			assert.Equal(t, want, cluster.Status["b"])
 		}
 		const first = "waits for n2: n3 leads with 0/5000060, 120 bytes behind"

@@ -56,7 +56,7 @@ func TestRealForkIsLeftOnlyWhereItHelpsAndDoesNoHarm(t *testing.T) {
 		"a slot keeps WAL": {settings: anyOfTwo, sql: "SELECT pg_create_physical_replication_slot('a', true)", left: true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := agenttest.RealInstance{agenttest.RealAgent(t, c.settings)}
+			a := agenttest.RealAgent(t, c.settings)
 			a.Promoted(t)
 			a.SQL(t, c.sql+";")
 			before := a.SegmentNow(t)

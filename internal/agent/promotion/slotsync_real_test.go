@@ -25,7 +25,7 @@ func TestRealPromotionDoesNotWaitForSlotSync(t *testing.T) {
 		"slotsync worker": syncsByWorker, "client backend": syncsByHand,
 	} {
 		t.Run(waiter, func(t *testing.T) {
-			a := agenttest.RealInstance{agenttest.RealAgent(t, "wal_level = logical\nhot_standby_feedback = on\nprimary_slot_name = 'b'\n")}
+			a := agenttest.RealAgent(t, "wal_level = logical\nhot_standby_feedback = on\nprimary_slot_name = 'b'\n")
 			a.Since(t, pg.SlotSyncMajor, "logical slots are copied")
 			a.Down(t, pg.Fast)
 			start(a, t)

@@ -17,7 +17,7 @@ import (
 
 // An upgrade that waits for a restart costs the monitors one run of the new program, and the next upgrade one more.
 func TestRealAnUpgradeIsAskedOnceForItsVersion(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	dir, err := os.MkdirTemp("", "bin-")
 	require.NoError(t, err)
 	defer os.RemoveAll(dir)
@@ -42,7 +42,7 @@ func TestRealAnUpgradeIsAskedOnceForItsVersion(t *testing.T) {
 
 // What the next start brings of the five settings of which a standby needs as much as its primary, wherever the new value is from.
 func TestRealEachSizeIsToldBeforeItsRestart(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "max_connections = 110\nmax_worker_processes = 9\nmax_wal_senders = 11\nmax_prepared_transactions = 5\nmax_locks_per_transaction = 70\n")}
+	a := agenttest.RealAgent(t, "max_connections = 110\nmax_worker_processes = 9\nmax_wal_senders = 11\nmax_prepared_transactions = 5\nmax_locks_per_transaction = 70\n")
 	next := func() map[string]int {
 		t.Helper()
 		a.SQL(t, "SELECT pg_reload_conf()")

@@ -29,7 +29,7 @@ func (c actingCluster) State(ctx context.Context) (crm.State, error) {
 // The primary is restarted as one, and an archive_command that hangs holds that up for some seconds only. Where Pacemaker
 // begins to stop or demote it, it is not restarted.
 func TestRealPrimaryIsRestartedWhereItIsAskedFor(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "archive_mode = on\narchive_command = 'sleep 1000'\n")}
+	a := agenttest.RealAgent(t, "archive_mode = on\narchive_command = 'sleep 1000'\n")
 	a.Promoted(t)
 	a.SQL(t, "select pg_switch_wal()")
 	cluster := a.CRM.(*agenttest.FakeCluster)
@@ -59,7 +59,7 @@ func TestRealPrimaryIsRestartedWhereItIsAskedFor(t *testing.T) {
 
 // A primary that does not come back with smaller settings does not start as a standby either. Its node's status says what it needs.
 func TestRealARestartThatEndsHalfwayTellsTheWayOut(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "max_connections = 110\n")}
+	a := agenttest.RealAgent(t, "max_connections = 110\n")
 	a.Promoted(t)
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}

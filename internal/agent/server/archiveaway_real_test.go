@@ -17,7 +17,7 @@ import (
 
 // PostgreSQL asks restore_command for newer timelines before anything else.
 func TestRealStartDoesNotWaitForTheArchive(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "restore_command = 'test -e hold && sleep 100; exit 1'\n")}
+	a := agenttest.RealAgent(t, "restore_command = 'test -e hold && sleep 100; exit 1'\n")
 	a.Down(t, pg.Fast)
 	hold := filepath.Join(a.Conf.DataDir, "hold")
 	require.NoError(t, os.WriteFile(hold, nil, 0o644))

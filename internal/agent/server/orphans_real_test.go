@@ -21,7 +21,7 @@ import (
 
 // A backend that computes does not notice that its postmaster is gone. It is let come to its end.
 func TestRealOrphansMayEndByThemselves(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	begun, ended := filepath.Join(a.Conf.Host, "begun"), filepath.Join(a.Conf.Host, "ended")
 	statement := fmt.Sprintf(`DO $$ DECLARE until timestamptz := clock_timestamp() + '%d ms';
 		BEGIN COPY (SELECT 1) TO '%s'; WHILE clock_timestamp() < until LOOP END LOOP; COPY (SELECT 1) TO '%s'; END $$`,

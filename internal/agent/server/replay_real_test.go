@@ -23,7 +23,7 @@ import (
 
 // A server without hot_standby stands for one whose replay is longer than any start: it never lets anybody in.
 func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
-	primary := agenttest.RealInstance{agenttest.RealAgent(t, "wal_keep_size = '1GB'\n")}
+	primary := agenttest.RealAgent(t, "wal_keep_size = '1GB'\n")
 	primary.Down(t, pg.Fast)
 	a := primary.Copied(t)
 	require.NoError(t, primary.Server.StartStandby(t.Context()))
@@ -43,7 +43,7 @@ func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
 
 // The checkpoint at the end of a replay has as long as one file of the log.
 func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Down(t, pg.Fast) // no process has a file of the log open
 	require.False(t, a.Server.ReplayAdvances(t.Context(), 16<<20), "no replay was seen")
 	a.Remember(func(m *assembly.ActionState) {
@@ -58,7 +58,7 @@ func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
 
 // Before it replays anything, a crashed server has each file written to the disk: minutes, where there are very many.
 func TestRealWritingAllFilesIsProgress(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "fsync = on\n")}
+	a := agenttest.RealAgent(t, "fsync = on\n")
 	many := filepath.Join(a.Conf.DataDir, "many")
 	require.NoError(t, command.AsUser(a.Conf.User, func() error {
 		err := os.Mkdir(many, 0o700)

@@ -16,7 +16,7 @@ import (
 // What Pacemaker keeps of the exit reason has PostgreSQL's own error, that of this start and of no earlier one.
 func TestRealFailedStartNamesTheCauseFirst(t *testing.T) {
 	const kept = 128
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Down(t, pg.Fast)
 	for _, c := range []struct{ setting, mend, cause string }{
 		{"shared_preload_libraries = 'no_such_library'", "shared_preload_libraries = ''", `could not access file "no_such_library"`},

@@ -15,7 +15,7 @@ import (
 
 // A restart that cannot be noted would be followed by another one at each crash.
 func TestRealNoRestartWithoutItsNote(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	a.Down(t, pg.Kill)
 	require.NoError(t, os.Mkdir(a.Server.RestartedFile(), 0o700))

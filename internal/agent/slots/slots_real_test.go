@@ -25,7 +25,7 @@ type slotted struct {
 }
 
 func newSlotted(t *testing.T, settings string) *slotted {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "max_replication_slots = 5\n")}
+	a := agenttest.RealAgent(t, "max_replication_slots = 5\n")
 	if settings != "" && a.Before13(t) {
 		t.Skip("PostgreSQL 12 has no max_slot_wal_keep_size")
 	}

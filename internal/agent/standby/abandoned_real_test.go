@@ -42,7 +42,7 @@ func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
 
 // Who is refused learns nothing of the primary's history. The record has enough of it.
 func TestRealDivergenceBehindARefusal(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "wal_retrieve_retry_interval = '1min'\n")}
+	a := agenttest.RealAgent(t, "wal_retrieve_retry_interval = '1min'\n")
 	a.NeedsReload(t)
 	a.Configure(t, "primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=stranger'\n")
 	require.NoError(t, a.DB.Reload(t.Context()))

@@ -18,7 +18,7 @@ import (
 
 // The archive hangs in the moment in which a standby has lost its WAL receiver, and writes wait for that standby.
 func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
-	b := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	b := agenttest.RealAgent(t, "")
 	b.Down(t, pg.Fast)
 	primary := b.Copied(t)
 	require.NoError(t, primary.Server.StartStandby(t.Context()))

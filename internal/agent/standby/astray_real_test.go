@@ -21,7 +21,7 @@ import (
 // A standby that waits for a timeline that never began, while another node is the primary of a later one, is started
 // again, once it has stood still for as long as any other trouble has to last.
 func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
-	astray := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	astray := agenttest.RealAgent(t, "")
 	standing, err := astray.DB.Standing(t.Context())
 	require.NoError(t, err)
 	held := standing.End.LSN

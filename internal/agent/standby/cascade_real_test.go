@@ -19,7 +19,7 @@ import (
 
 // A standby and a replica outside the cluster have connected to the old primary before the address left it.
 func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
-	old := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	old := agenttest.RealAgent(t, "")
 	old.Down(t, pg.Fast)
 	primary, standby, outsider := old.Copied(t), old.Copied(t), old.Copied(t)
 	require.NoError(t, old.Server.StartStandby(t.Context()))

@@ -20,7 +20,7 @@ import (
 
 // WAL that is not the new primary's and was not replayed yet, and a record that cannot be read, do not let a receiver connect.
 func TestRealReceiverStaysHaltedInDoubt(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Conf.SyncGuard = true
 	for record, d := range map[string]pg.Divergence{"": {Pending: true}, "garbage": {}} {
 		a.CRM.(*agenttest.FakeCluster).Record = record

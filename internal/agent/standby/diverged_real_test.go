@@ -21,7 +21,7 @@ import (
 // A primary that died before the first checkpoint after its promotion comes up as the standby that it was, and lets
 // clients in long before it has replayed its own commits. Its start waits for these before the primary is asked.
 func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
-	old := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	old := agenttest.RealAgent(t, "")
 	old.NeedsReload(t)
 	old.Down(t, pg.Fast)
 	primary := old.Copied(t)

@@ -19,7 +19,7 @@ import (
 // A WAL receiver has connected to somebody who never answers, as while the address of the primary moves, and waits there for
 // ever. The primary is behind that address by now, and would let it stream.
 func TestRealReceiverThatWaitsForNobody(t *testing.T) {
-	standby := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	standby := agenttest.RealAgent(t, "")
 	standby.Down(t, pg.Fast)
 	primary := standby.Copied(t)
 	require.NoError(t, primary.Server.StartStandby(t.Context()))

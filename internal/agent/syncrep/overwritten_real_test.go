@@ -20,7 +20,7 @@ import (
 
 // The agent's own changes give no warning. Another's gives one, and a standby's list is put back.
 func TestRealOverwrittenListIsWarnedOf(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	var log bytes.Buffer
 	a.Log, a.Req.Request, a.Conf.Sync = ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true), agenttest.RecurringMonitor(), metadata.SyncStrict
 	a.Wire()

@@ -22,7 +22,7 @@ import (
 
 // The last standby is fenced: the primary goes on alone, once every node has the record that says so, and back when a standby has caught up.
 func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.Attributes["a keeps-list-pgsqld"] = "yes"
@@ -82,7 +82,7 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 
 // alonePrimary has acknowledged commits alone, and standby a streams again. monitor is the next one, with all that a has flushed.
 func alonePrimary(t *testing.T, settings string) (a agenttest.RealInstance, monitor func(), alone func() bool) {
-	a = agenttest.RealInstance{agenttest.RealAgent(t, settings)}
+	a = agenttest.RealAgent(t, settings)
 	a.Promoted(t)
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.Attributes["a keeps-list-pgsqld"] = "yes"

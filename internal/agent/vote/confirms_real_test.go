@@ -14,7 +14,7 @@ import (
 )
 
 func TestRealWALAfterTheVoteRefusesThePromotion(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Req.Request = agenttest.RecurringMonitor()
 	holds, err := a.Server.WalPosition(t.Context())
 	require.NoError(t, err)

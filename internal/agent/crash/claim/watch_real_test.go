@@ -35,7 +35,7 @@ func TestRealActionsWaitForTheServerItself(t *testing.T) {
 
 // A monitor may see a death before the watcher is woken. It leaves it to one that lives, but not for ever.
 func TestRealAMonitorLeavesADeathToTheWatcher(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Down(t, pg.Kill)
 	a.Req.Request = agenttest.RecurringMonitor()
 	watcher, err := a.Claim.LockWatch()

@@ -16,7 +16,7 @@ import (
 
 // A probe answers a summons once, with the end of the WAL that the instance had when it ran last.
 func TestRealAStoppedStandbyTestifies(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	held, err := a.DB.Standing(t.Context())
 	require.NoError(t, err)
 	a.Down(t, pg.Fast)

@@ -16,7 +16,7 @@ import (
 
 // The promise may be ended while the process that it has left is halting the receiver again. Nobody else would wake it.
 func TestRealNothingStaysHaltedWithoutAPromise(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	a.Down(t, pg.Fast)
 	a.Configure(t, "primary_conninfo = 'host=/nowhere'\n")
 	require.NoError(t, a.Server.StartStandby(t.Context()))
@@ -30,7 +30,7 @@ func TestRealNothingStaysHaltedWithoutAPromise(t *testing.T) {
 }
 
 func TestRealAVoteHaltsTheReceiver(t *testing.T) {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "")}
+	a := agenttest.RealAgent(t, "")
 	require.Eventually(t, func() bool { return a.Receiver.HaltForVote(t.Context()) == nil && a.Halted(t) }, 30*time.Second, timing.PollInterval)
 	a.Receiver.Release()
 }

@@ -25,7 +25,7 @@ func TestRealReplayOfADivergedLogIsEnded(t *testing.T) {
 }
 
 func statusAfterDivergedReplay(t *testing.T, record string) string {
-	a := agenttest.RealInstance{agenttest.RealAgent(t, "max_wal_size = '16GB'\ncheckpoint_timeout = '1h'\n")}
+	a := agenttest.RealAgent(t, "max_wal_size = '16GB'\ncheckpoint_timeout = '1h'\n")
 	a.Promoted(t)
 	a.SQL(t, "CHECKPOINT; CREATE TABLE t AS SELECT generate_series(1, 300000) AS i")
 	a.Down(t, pg.Immediate)
