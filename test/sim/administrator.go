@@ -67,7 +67,7 @@ func (c *cluster) attend() {
 // needsRejoin reports whether pgsqlms status would advise that command.
 func (c *cluster) needsRejoin(n, primary *node) bool {
 	lost := c.postgres.Diverged(n.Node, primary.Node) || c.postgres.LacksWAL(n.Node, primary.Node)
-	return lost || n.rejoinBegun || c.hasConstraint(crm.RejoinID(c.clone, n.Name))
+	return lost || c.failsForDamage(n) || n.rejoinBegun || c.hasConstraint(crm.RejoinID(c.clone, n.Name))
 }
 
 func (c *cluster) hasConstraint(id string) bool {

@@ -74,10 +74,11 @@ func (c *cluster) excusedByLie(d commit) bool {
 		// "With two nodes, a fence device that reports success wrongly lets both go on alone."
 		return c.plan.Setup.Sync == metadata.SyncPrefer && len(c.nodes) == 2 && !d.Synchronous && c.others(old)[0].liedAt != never
 	}
-	return !d.Synchronous || slices.ContainsFunc(c.others(old), func(standby *node) bool {
+	return !d.Synchronous || slices.ContainsFunc(d.ConfirmedBy, func(by *machine.Node) bool {
+		standby := c.of(by)
 		startedOutOfReach := standby.startBegan > old.liedAt && old.reachableSince[standby.Index] > standby.startBegan
 		unwritable := standby.host.RunFull || standby.runWasFull > old.liedAt
-		return standby.server.holds(d.Commit) && (standby.liedAt != never || unwritable || startedOutOfReach)
+		return standby.liedAt != never || unwritable || startedOutOfReach
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 )
 
@@ -88,11 +89,25 @@ const noticedWithin = 5 * time.Second
 
 // awaitsAbsentNode reports whether a status says that the election waits, and names a node that indeed cannot vote.
 func (c *cluster) awaitsAbsentNode() bool {
+	return c.awaits(func(n *node) bool { return !n.server.answers() })
+}
+
+// awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting. Only sync_guard=false
+// ends that, which gives up the guarantee.
+func (c *cluster) awaitsDamagedNode() bool {
+	return c.primary() == nil && c.awaits(c.failsForDamage)
+}
+
+func (c *cluster) failsForDamage(n *node) bool {
+	return n.damagedAt != never && !n.server.running() && c.pacemaker.FailCount(c.console(), n.Node) >= crm.Infinity
+}
+
+func (c *cluster) awaits(such func(*node) bool) bool {
 	dc := c.pacemaker.DC()
 	return dc != nil && slices.ContainsFunc(c.nodes, func(shows *node) bool {
 		status := c.pacemaker.Status(dc, shows.Node)
 		return election.StatusCodeOf(status) == election.StatusWaits && slices.ContainsFunc(c.nodes, func(n *node) bool {
-			return strings.Contains(status, n.Name) && !n.server.answers()
+			return strings.Contains(status, n.Name) && such(n)
 		})
 	})
 }
@@ -119,7 +134,7 @@ func (c *cluster) nothingCanRun() bool {
 func (c *cluster) expectRecovery() {
 	c.endFaults(func(Fault) bool { return true })
 	c.lastFault = c.world.Elapsed()
-	if c.attendUntil(recoveryWait, func() bool { return c.calm() && c.held() == "" }) {
+	if c.attendUntil(recoveryWait, func() bool { return c.calm() && c.held() == "" || c.awaitsDamagedNode() }) {
 		return
 	}
 	if held := c.held(); held != "" {

@@ -87,6 +87,11 @@ func (c *cluster) rejoinByHand(p *machine.Process) int {
 // rejoin follows operator's rejoiner.carryOut.
 func (r *repairer) rejoin(source *node) error {
 	n, id := r.node, crm.RejoinID(r.clone, r.node.Name)
+	lock, err := r.Host.TryLock("rejoin")
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
 	if err := r.await(0, func() bool { return r.primary() == source && r.pacemaker.Ban(n.Node, id, n.Node, time.Time{}) }); err != nil {
 		return err
 	}

@@ -33,6 +33,9 @@ func (r *repairer) survey() (survey.RejoinFacts, error) {
 		System: system, Major: version, End: wal.Position{Timeline: up.Timeline, LSN: up.End}, History: up.History,
 		Divergence: up.Divergence, Compared: up.Compared, Refusal: up.Refusal, Cause: up.Cause,
 	}
+	if f.Local.OK() {
+		f.Asked, f.AskedErr = up, err
+	}
 	f.UpstreamSQL = pg.RewindSource{Allowed: true, MayCheckpoint: true, FullPageWrites: true, Timeline: up.Timeline, Checkpoint: up.Timeline}
 	return f, r.process.Sleep(r.process.Context(), 0)
 }

@@ -15,7 +15,7 @@ type Setup struct {
 	// List is a fixed synchronous_standby_names. Without it and without Sync, replication is asynchronous.
 	List string
 	// The agent's parameters; empty for the default.
-	Sync, SyncStandbys, AfterCrash, Repair string
+	Sync, SyncStandbys, SyncGuard, AfterCrash, Repair string
 	// HostList says that primary_conninfo names all nodes instead of the virtual IP.
 	HostList bool
 	// Archive says that archive_mode is on.
@@ -74,7 +74,8 @@ func (s Setup) synchronous() bool { return s.List != "" || s.Sync != "" }
 // parameters returns the resource's parameters that differ from their defaults, as names and values.
 func (s Setup) parameters() (set [][2]string) {
 	for _, p := range [][2]string{
-		{metadata.Sync, s.Sync}, {metadata.SyncStandbys, s.SyncStandbys}, {metadata.AfterCrash, s.AfterCrash}, {metadata.Repair, s.Repair},
+		{metadata.Sync, s.Sync}, {metadata.SyncStandbys, s.SyncStandbys}, {metadata.SyncGuard, s.SyncGuard},
+		{metadata.AfterCrash, s.AfterCrash}, {metadata.Repair, s.Repair},
 	} {
 		if p[1] != "" {
 			set = append(set, p)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"math"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -29,7 +30,7 @@ func TestASeedReplaysExactly(t *testing.T) {
 	digests := map[uint64]bool{}
 	for seed := uint64(1); seed <= 3; seed++ {
 		first, second := Play(t, NewPlan(seed), Brief), Play(t, NewPlan(seed), Brief)
-		require.Equal(t, first.Timeline, second.Timeline, "seed %d", seed)
+		require.Equal(t, first.Report(math.MaxInt), second.Report(math.MaxInt), "seed %d", seed)
 		assert.Equal(t, first.Digest, second.Digest, "seed %d", seed)
 		assert.Equal(t, first.Digest, Play(t, NewPlan(seed), Actions).Digest, "seed %d, with the agent's log", seed)
 		digests[first.Digest] = true

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -151,12 +152,18 @@ func (p *Process) key(name, detail string) uint64 {
 	return hash(w.Seed^uint64(w.Elapsed())*0x9e3779b97f4a7c15, p.Node.Name, p.Name, name, detail) | 1<<63
 }
 
-// record adds a call to the digest, and returns its key.
+// record adds a call to the digest, and returns its key. The same call in the same instant counts once: a loop whose pause and
+// deadline end together looks once or twice, as Go's select has it.
 func (p *Process) record(name, detail string) uint64 {
 	w, key := p.Node.World, p.key(name, detail)
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.digest += key
+	if now := w.Elapsed(); now != w.recordedAt {
+		w.recordedAt, w.recorded = now, w.recorded[:0]
+	}
+	if !slices.Contains(w.recorded, key) {
+		w.digest, w.recorded = w.digest+key, append(w.recorded, key)
+	}
 	return key
 }
 

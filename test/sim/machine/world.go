@@ -34,7 +34,10 @@ type World struct {
 	ordinal uint64
 	alarm   *time.Timer   // wakes Run
 	alarmAt time.Duration // negative unless Run sleeps
-	digest  uint64
+
+	digest     uint64
+	recorded   []uint64 // the keys of the calls at recordedAt
+	recordedAt time.Duration
 }
 
 // New makes a world of nodes n1, n2 and so on, all without power. It must be called in a synctest bubble.

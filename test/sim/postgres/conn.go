@@ -110,10 +110,20 @@ func (i *instance) Report(ctx context.Context) (pg.Report, error) {
 		return pg.Report{}, err
 	}
 	p := s.postmaster
-	return pg.Report{
+	report := pg.Report{
 		System: systemIdentifier, Version: serverVersion, Started: p.started, InRecovery: s.inRecovery(), End: s.standing().End,
 		Sizes: sizes(p.settings), SynchronousStandbyNames: p.settings[standbyNames],
-	}, nil
+	}
+	if r := s.recovery; r != nil {
+		report.Receive, report.Replay = r.received.LSN, r.replayed.end
+		if r.isConnected() {
+			report.Receiver = &pg.ReceiverReport{Status: "streaming", Timeline: r.received.Timeline}
+		}
+	}
+	for _, row := range s.standbys() {
+		report.Standbys = append(report.Standbys, pg.StandbyReport{Standby: row})
+	}
+	return report, nil
 }
 
 // conn is a session. pg.Conn documents the methods.

@@ -1,0 +1,60 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/metadata"
+)
+
+// TestHowLongClientsCannotWrite holds the agent to the times of "If something fails" in docs/election.md.
+func TestHowLongClientsCannotWrite(t *testing.T) {
+	const (
+		detection   = 4 * time.Second        // Corosync's token and consensus timeouts, with three nodes
+		fencing     = 3 * time.Second        // at most, in the model
+		promotion   = 3 * time.Second        // from Pacemaker's decision until a standby confirms commits
+		clientPause = 110 * time.Millisecond // between two commits, at most
+		hangs       = 30 * time.Second
+		monitor     = 8200 * time.Millisecond // one that gets no answer, with its interval
+	)
+	for name, c := range map[string]struct {
+		fault       Fault
+		sync        string
+		nodes       int
+		least, most time.Duration
+		moves       bool // another node becomes the primary
+	}{
+		"lost standby": {fault: Fault{Kind: PowerLoss, Target: Standby, For: time.Minute}, most: clientPause},
+		"switchover":   {fault: Fault{Kind: Switchover}, most: promotion, moves: true},
+		"standby mode": {fault: Fault{Kind: StandbyMode, For: time.Minute}, most: promotion, moves: true},
+		"crash":        {fault: Fault{Kind: Crash}, least: clientPause, most: promotion},
+		"restart":      {fault: Fault{Kind: Restart}, least: clientPause, most: promotion},
+		"lost node":    {fault: Fault{Kind: PowerLoss, For: time.Minute}, least: time.Second, most: detection + fencing + promotion, moves: true},
+		"stopped postmaster, whose sessions go on": {fault: Fault{Kind: Hang, For: 2 * time.Minute}, least: clientPause, most: promotion},
+		"hanging storage": {
+			fault: Fault{Kind: DataDiskHang, For: 2 * time.Minute}, least: hangs - time.Second, most: hangs + monitor + promotion, moves: true,
+		},
+		"the only standby is stopped": {
+			fault: Fault{Kind: StandbyMode, Target: Standby, For: time.Minute}, nodes: 2, sync: metadata.SyncPrefer, most: 2 * time.Second,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			setup := DefaultSetup()
+			if c.sync != "" {
+				setup.Nodes, setup.List, setup.Sync = c.nodes, "", c.sync
+			}
+			for seed := range uint64(5) {
+				c.fault.When, c.fault.Choice = Trigger{Calm: true, Delay: 10 * time.Second}, seed
+				pause := Fault{When: Trigger{Delay: 40 * time.Second}, Kind: Reconfigure} // the run ends soon after its last fault
+				r := Play(t, Plan{Seed: seed, Setup: setup, Faults: []Fault{c.fault, pause}}, Brief)
+				require.Nil(t, r.Violation, r.Report(reportLines))
+				assert.True(t, c.least <= r.LongestGap && r.LongestGap <= c.most,
+					"%s, expected %s to %s\n%s", r.LongestGap, c.least, c.most, r.Report(reportLines))
+				assert.Equal(t, c.moves, r.Failovers+r.Switchovers > 0, r.Report(reportLines))
+			}
+		})
+	}
+}
