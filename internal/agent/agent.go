@@ -64,7 +64,7 @@ func Run(ctx context.Context, p Process) ocf.ExitCode {
 // RunOn is Run in other surroundings than this machine's.
 func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	req := ocf.ParseRequest(p.Args, p.Environ, p.Started)
-	req.Began(time.Now())
+	req.ExtendIfLate(time.Now())
 	log := ocf.NewLogger(metadata.Name, req.Instance, p.Environ, p.Stderr, p.Terminal)
 	defer log.Close()
 	switch req.Action {

@@ -40,7 +40,7 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 		return a.demoteStopped(ctx)
 	}
 	var standby bool
-	var who map[int]pg.Listener
+	var who map[int]pg.WALSender
 	_ = parallel.Beside(
 		func() { who = a.Server.WalSenders(ctx) },
 		func() error { standby = a.Server.IsStandby(ctx); return nil })
@@ -122,10 +122,10 @@ func (a *agent) followUp(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("demote-started")
-	switch s, err := a.DB.Standing(ctx); {
+	switch s, err := a.DB.WALPosition(ctx); {
 	case err != nil:
 		a.Log.Warnf("the standby is up, and cannot tell the other nodes where the WAL ended: %v", err)
-	case !s.Whole(): // less than what there is would have a candidate take itself for complete
+	case !s.EndKnown(): // less than what there is would have a candidate take itself for complete
 		a.Log.Warnf("the standby is up, and still replays what it had, %s by now: the other nodes are not told where the WAL ended", action.FormatPosition(s.End))
 	default:
 		a.Ballots.PublishShutdownLSN(ctx, s.End)

@@ -59,10 +59,10 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 	if a.Req.Recurring() {
 		a.Claim.EnsureWatcher(ctx)
 		a.storeJournalLater(ctx)
-		a.Crashes.CountOnce(ctx)
+		a.Crashes.CorrectDoubleCount(ctx)
 		a.List.CheckOverwritten(status)
 	}
-	if status.Detour != nil {
+	if status.ActualAddress != nil {
 		return a.monitorAtActualAddress(ctx, status)
 	}
 	a.Status.ResetDegraded()

@@ -69,7 +69,7 @@ func TestRealPromotionDoesNotWaitForTheArchive(t *testing.T) {
 // With pg_hba.conf closed nobody can ask; how much WAL there is, and that writes are accepted, is seen in the files.
 func TestRealPromotionWithoutSQL(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
-	told, err := a.DB.Standing(t.Context())
+	told, err := a.DB.WALPosition(t.Context())
 	require.NoError(t, err)
 	hba := filepath.Join(a.Conf.DataDir, "pg_hba.conf")
 	open, err := os.ReadFile(hba)
@@ -89,7 +89,7 @@ func TestRealPromotionWithoutSQL(t *testing.T) {
 	status, err := a.Promoter.StatusFromFiles(t.Context(), asked)
 	require.NoError(t, err)
 	require.True(t, status.InRecovery)
-	done, err := a.DB.PromotedUnasked(t.Context(), 1)
+	done, err := a.DB.PromotedByFiles(t.Context(), 1)
 	require.NoError(t, err)
 	require.False(t, done)
 	require.NoError(t, actionsOn(a.Parts).carryOut(t.Context(), &promotion.Attempt{}))

@@ -82,7 +82,7 @@ func (a *agent) promoteAgain(ctx context.Context, status pg.Status) (ocf.ExitCod
 	if err != nil {
 		return reason.Refuse(reason.OwnVote.Because(err))
 	}
-	if record != nil && !record.Reigns(self, h) {
+	if record != nil && !record.IsPrimary(self, h) {
 		return reason.Refuse(reason.Stranger.With(a.Conf.DataDir, h.Timeline, record.Node, record.History.Timeline))
 	}
 	a.RememberPromotion()

@@ -47,7 +47,7 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(a.Req.SoftenIfLate(reason.Control.Because(err, a.Conf.DataDir)))
 	}
 	wasPrimary := a.Server.WasPrimary(control.State)
-	a.Records.StoreSeen(ctx, func(s election.Stored) election.Stored { return s.Of(control.SystemIdentifier) })
+	a.Records.StoreSeen(ctx, func(s election.Stored) election.Stored { return s.ForSystem(control.SystemIdentifier) })
 	a.Receiver.Drop()
 	if err := a.Divergence.RefuseLeft(ctx); err != nil {
 		return reason.Refuse(err)
@@ -173,7 +173,7 @@ func (a *agent) recallConstraints(ctx context.Context) {
 	resource, _ := cib.Resource(a.Req.Instance)
 	for _, l := range cib.Locations {
 		switch l.ID {
-		case crm.StepBackID(resource.Clone, a.Req.Node()):
+		case crm.PromotionBanID(resource.Clone, a.Req.Node()):
 			a.Voter.RecallBan(resource.Clone)
 		case crm.CrashedID(resource.Clone, a.Req.Node()):
 			a.Crashes.RecallKeptDown(resource.Clone)

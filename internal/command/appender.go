@@ -119,8 +119,8 @@ func (a *Appender) Close() {
 	}
 }
 
-// Rest lets the helper exit, which closes the file. The next write starts a new one.
-func (a *Appender) Rest() {
+// Release lets the helper exit, which closes the file. The next write starts a new one.
+func (a *Appender) Release() {
 	if !a.take() {
 		return
 	}

@@ -32,7 +32,7 @@ func TestAppenderAtRestHoldsNoFile(t *testing.T) {
 	for _, line := range []string{"one\n", "two\n"} {
 		require.NoError(t, a.Write(line))
 		program := a.program
-		a.Rest()
+		a.Release()
 		select {
 		case <-program.Done():
 		case <-time.After(time.Minute):

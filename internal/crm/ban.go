@@ -93,35 +93,35 @@ func (c *Cluster) LetCrashedStart(ctx context.Context, clone, node string) error
 	return c.unban(ctx, crashedBan, clone, node)
 }
 
-// HaltID returns the id of the constraint that stops an instance for a restart. It is not one of crm_resource's ids, so
+// RestartBanID returns the id of the constraint that stops an instance for a restart. It is not one of crm_resource's ids, so
 // `crm_resource --clear` does not lift it halfway.
-func HaltID(clone, node string) string { return restartBan.id(clone, node) }
+func RestartBanID(clone, node string) string { return restartBan.id(clone, node) }
 
-// IsHalt reports whether id is a HaltID.
-func IsHalt(id string) bool { return restartBan.matches(id) }
+// IsRestartBan reports whether id is a RestartBanID.
+func IsRestartBan(id string) bool { return restartBan.matches(id) }
 
-// Halt makes Pacemaker stop a clone's instance on a node. The instance is started again when the ban is lifted, or when it
+// BanForRestart makes Pacemaker stop a clone's instance on a node. The instance is started again when the ban is lifted, or when it
 // expires at until, by the DC's clock.
-func (c *Cluster) Halt(ctx context.Context, clone, node string, until time.Time) error {
+func (c *Cluster) BanForRestart(ctx context.Context, clone, node string, until time.Time) error {
 	return c.banUntil(ctx, restartBan, clone, node, until)
 }
 
-// GoOn removes the constraint named by HaltID. A missing one is not an error.
-func (c *Cluster) GoOn(ctx context.Context, clone, node string) error {
+// UnbanAfterRestart removes the constraint named by RestartBanID. A missing one is not an error.
+func (c *Cluster) UnbanAfterRestart(ctx context.Context, clone, node string) error {
 	return c.unban(ctx, restartBan, clone, node)
 }
 
-// StepBackID returns the id of the constraint that keeps a clone's promoted role off a node whose attrd does not answer.
+// PromotionBanID returns the id of the constraint that keeps a clone's promoted role off a node whose attrd does not answer.
 // Promotion scores are useless then, because they go through attrd.
-func StepBackID(clone, node string) string { return promotionBan.id(clone, node) }
+func PromotionBanID(clone, node string) string { return promotionBan.id(clone, node) }
 
-// StepBack creates the constraint named by StepBackID, which expires at until. It returns once the CIB has the constraint.
-func (c *Cluster) StepBack(ctx context.Context, clone, node string, until time.Time) error {
+// BanPromotion creates the constraint named by PromotionBanID, which expires at until. It returns once the CIB has the constraint.
+func (c *Cluster) BanPromotion(ctx context.Context, clone, node string, until time.Time) error {
 	return c.banUntil(ctx, promotionBan, clone, node, until)
 }
 
-// StepForward removes the constraint named by StepBackID. A missing one is not an error.
-func (c *Cluster) StepForward(ctx context.Context, clone, node string) error {
+// AllowPromotion removes the constraint named by PromotionBanID. A missing one is not an error.
+func (c *Cluster) AllowPromotion(ctx context.Context, clone, node string) error {
 	return c.unban(ctx, promotionBan, clone, node)
 }
 
@@ -137,14 +137,14 @@ func (c CIB) HasRejoin(clone, node string) bool {
 	return slices.ContainsFunc(c.Locations, func(l Location) bool { return l.ID == RejoinID(clone, node) })
 }
 
-// Keep makes Pacemaker stop a clone on a node and keep it stopped there. It creates the constraint named by RejoinID,
+// BanForRejoin makes Pacemaker stop a clone on a node and keep it stopped there. It creates the constraint named by RejoinID,
 // which does not expire, and does not wait for the stop.
-func (c *Cluster) Keep(ctx context.Context, clone, node string) error {
+func (c *Cluster) BanForRejoin(ctx context.Context, clone, node string) error {
 	return c.ban(ctx, rejoinBan, clone, node)
 }
 
-// Release removes the constraint named by RejoinID. A missing one is not an error.
-func (c *Cluster) Release(ctx context.Context, clone, node string) error {
+// UnbanAfterRejoin removes the constraint named by RejoinID. A missing one is not an error.
+func (c *Cluster) UnbanAfterRejoin(ctx context.Context, clone, node string) error {
 	if err := checkXPathSafe(clone, node); err != nil { // so that the error quotes the name, not the id
 		return err
 	}

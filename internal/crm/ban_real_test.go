@@ -34,13 +34,13 @@ func TestRealRoleGoesElsewhereAfterAStepBack(t *testing.T) {
 		return found[1]
 	}
 	require.Equal(t, "n2", chosen())
-	require.NoError(t, c.StepBack(t.Context(), "pgsqld-clone", "n2", time.Now().Add(time.Minute)))
-	require.NoError(t, c.StepBack(t.Context(), "pgsqld-clone", "n2", time.Now().Add(time.Hour)), "a second time")
+	require.NoError(t, c.BanPromotion(t.Context(), "pgsqld-clone", "n2", time.Now().Add(time.Minute)))
+	require.NoError(t, c.BanPromotion(t.Context(), "pgsqld-clone", "n2", time.Now().Add(time.Hour)), "a second time")
 	require.Equal(t, "n1", chosen())
-	require.NoError(t, c.StepForward(t.Context(), "pgsqld-clone", "n2"))
-	require.NoError(t, c.StepForward(t.Context(), "pgsqld-clone", "n2"), "a second time")
+	require.NoError(t, c.AllowPromotion(t.Context(), "pgsqld-clone", "n2"))
+	require.NoError(t, c.AllowPromotion(t.Context(), "pgsqld-clone", "n2"), "a second time")
 	require.Equal(t, "n2", chosen())
-	require.NoError(t, c.StepBack(t.Context(), "pgsqld-clone", "n2", time.Now().Add(-time.Minute)))
+	require.NoError(t, c.BanPromotion(t.Context(), "pgsqld-clone", "n2", time.Now().Add(-time.Minute)))
 	require.Equal(t, "n2", chosen(), "its time is over")
 	left, err := os.ReadFile(file)
 	require.NoError(t, err)

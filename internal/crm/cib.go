@@ -331,9 +331,9 @@ func (c CIB) UnderWay(resource, node, task string) bool {
 	})
 }
 
-// Seen reports whether the operation history has any action of a resource on a node, including a probe. After a cleanup it
+// HasHistory reports whether the operation history has any action of a resource on a node, including a probe. After a cleanup it
 // has none until Pacemaker has probed again.
-func (c CIB) Seen(resource, node string) bool {
+func (c CIB) HasHistory(resource, node string) bool {
 	return slices.ContainsFunc(c.history, func(op Operation) bool { return op.Resource == resource && op.Node == node })
 }
 

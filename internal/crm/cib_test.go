@@ -125,7 +125,7 @@ func TestResourcesInOtherForms(t *testing.T) {
 	require.Equal(t, "c", b.Clone)
 	require.True(t, b.Promotable())
 	require.Equal(t, "true", b.Meta["notify"], "the clone's wins")
-	require.Equal(t, "crm_resource --resource c --meta --delete-parameter notify", b.Unset("notify"))
+	require.Equal(t, "crm_resource --resource c --meta --delete-parameter notify", b.UnsetCommand("notify"))
 	require.Equal(t, map[string]string{"bindir": "/t", "pgport": "1"}, b.Params)
 	require.Equal(t, []Location{{ID: "l", Resource: "m", Node: "n1", Score: -Infinity, Role: RolePromoted, Rule: true, While: "the node is n1"}}, c.LocationsOf(a))
 }
@@ -198,7 +198,7 @@ func TestUnsetOfAMetaAttribute(t *testing.T) {
 		<primitive id="alone" type="pgsqlms"><meta_attributes id="a"><nvpair id="u" name="target-role" value="Stopped"/></meta_attributes></primitive></resources></configuration></cib>`)
 	require.NoError(t, err)
 	of := func(name string) Resource { r, _ := c.Resource(name); return r }
-	require.Equal(t, "crm_resource --resource p --meta --delete-parameter target-role --force", of("p").Unset("target-role"))
-	require.Equal(t, "crm_resource --resource c --meta --delete-parameter notify", of("p").Unset("notify"))
-	require.Equal(t, "crm_resource --resource alone --meta --delete-parameter target-role", of("alone").Unset("target-role"))
+	require.Equal(t, "crm_resource --resource p --meta --delete-parameter target-role --force", of("p").UnsetCommand("target-role"))
+	require.Equal(t, "crm_resource --resource c --meta --delete-parameter notify", of("p").UnsetCommand("notify"))
+	require.Equal(t, "crm_resource --resource alone --meta --delete-parameter target-role", of("alone").UnsetCommand("target-role"))
 }

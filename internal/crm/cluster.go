@@ -212,9 +212,9 @@ func (c *Cluster) StoredScore(ctx context.Context, node, resource string) (score
 	return score, err == nil, err
 }
 
-// StoreAgain makes attrd write all its attributes to the CIB again. After a node was briefly unreachable, attrd may
+// RefreshAttributes makes attrd write all its attributes to the CIB again. After a node was briefly unreachable, attrd may
 // consider attributes of that node written although they were removed from the CIB (seen with 2.1.5).
-func (c *Cluster) StoreAgain(ctx context.Context) error {
+func (c *Cluster) RefreshAttributes(ctx context.Context) error {
 	_, err := c.run(ctx, "attrd_updater", "--refresh")
 	return err
 }

@@ -82,8 +82,8 @@ func orderKind(e *etree.Element) string {
 // replaced by its members.
 func (c CIB) Followers(r Resource) (names []string) { return c.followers(r, 1) }
 
-// Bound returns the Followers whose colocation has the score INFINITY, so that they run nowhere else.
-func (c CIB) Bound(r Resource) (names []string) { return c.followers(r, Infinity) }
+// MandatoryFollowers returns the Followers whose colocation has the score INFINITY, so that they run nowhere else.
+func (c CIB) MandatoryFollowers(r Resource) (names []string) { return c.followers(r, Infinity) }
 
 // WithPromoted returns the colocations with the promoted instance of r whose score is at least least.
 func (c CIB) WithPromoted(r Resource, least int) (found []Colocation) {

@@ -36,9 +36,9 @@ func TestFormsByRelease(t *testing.T) {
 		"by hand":                        {"", "", increase, "Master"},
 	} {
 		cluster, called := withCibadmin(t, c.set, c.lacks)
-		require.NoError(t, cluster.PreferThisCIB(t.Context()), name)
+		require.NoError(t, cluster.RaiseAdminEpoch(t.Context()), name)
 		require.Equal(t, c.increase+"\n", called(), name)
-		require.NoError(t, cluster.StepBack(t.Context(), "pgsqld-clone", "n1", time.Now()), name)
+		require.NoError(t, cluster.BanPromotion(t.Context(), "pgsqld-clone", "n1", time.Now()), name)
 		require.Contains(t, called(), `role="`+c.role+`"`, name)
 	}
 }

@@ -11,10 +11,10 @@ type Activity struct {
 	From, To time.Time
 }
 
-// Spend divides the time between from and to among categories. Each moment goes to the first category in precedence that
+// DivideTime divides the time between from and to among categories. Each moment goes to the first category in precedence that
 // was active then, or to the one that idle returns if none was. The parts add up to the whole. The result is empty unless
 // to is after from.
-func Spend(all []Activity, precedence []string, from, to time.Time, idle func(at time.Time) string) map[string]time.Duration {
+func DivideTime(all []Activity, precedence []string, from, to time.Time, idle func(at time.Time) string) map[string]time.Duration {
 	spent := map[string]time.Duration{}
 	if !to.After(from) {
 		return spent

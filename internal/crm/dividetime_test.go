@@ -33,7 +33,7 @@ func TestSpendAddsUp(t *testing.T) {
 		}
 		from, to := moment("begin"), moment("end")
 		sum := time.Duration(0)
-		for part, length := range Spend(all, []string{"a", "b"}, from, to, func(time.Time) string { return "idle" }) {
+		for part, length := range DivideTime(all, []string{"a", "b"}, from, to, func(time.Time) string { return "idle" }) {
 			require.Contains(t, []string{"a", "b", "idle"}, part)
 			require.Positive(t, length)
 			sum += length

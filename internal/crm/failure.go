@@ -9,8 +9,8 @@ import (
 	"github.com/beevik/etree"
 )
 
-// Count says how close a resource on a node is to its migration-threshold.
-type Count struct {
+// FailureMargin says how close a resource on a node is to its migration-threshold.
+type FailureMargin struct {
 	Resource string
 	Node     string
 	Left     int // after this many more failures Pacemaker moves it off the node
@@ -21,7 +21,7 @@ func (s *State) readCounts(root *etree.Element) {
 		if threshold, _ := parseScore(attr(e, "migration-threshold")); threshold > 0 {
 			failures, _ := parseScore(attr(e, "fail-count"))
 			resource, _, _ := strings.Cut(attr(e, "id"), ":")
-			s.Counts = append(s.Counts, Count{Resource: resource, Node: attr(e.Parent(), "name"), Left: threshold - failures})
+			s.Counts = append(s.Counts, FailureMargin{Resource: resource, Node: attr(e.Parent(), "name"), Left: threshold - failures})
 		}
 	}
 }
@@ -61,10 +61,10 @@ func (c *Cluster) ReportFailure(ctx context.Context, node, resource string) erro
 	return err
 }
 
-// CountOnce corrects the fail count after ReportFailure. Pacemaker counts a reported failure twice (2.1.5:
+// CorrectDoubleCount corrects the fail count after ReportFailure. Pacemaker counts a reported failure twice (2.1.5:
 // update_failcount runs for each of the two history entries that a report changes), so with migration-threshold the
 // resource would leave the node too soon. before is the count before the report.
-func (c *Cluster) CountOnce(ctx context.Context, node, resource string, before int) error {
+func (c *Cluster) CorrectDoubleCount(ctx context.Context, node, resource string, before int) error {
 	count, err := c.ReportedFailures(ctx, node, resource)
 	if err != nil || count != before+2 { // it was counted once, or has been cleared
 		return err

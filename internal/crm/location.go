@@ -120,8 +120,8 @@ func simpleEnd(rule *etree.Element) time.Time {
 // LocationsOf returns the location constraints of a resource, by its own name or its clone's.
 func (c CIB) LocationsOf(r Resource) (found []Location) {
 	for _, l := range c.Locations {
-		if l.Resource == "" && l.matches(r.Outer()) {
-			l.Resource, l.pattern = r.Outer(), ""
+		if l.Resource == "" && l.matches(r.TopLevelName()) {
+			l.Resource, l.pattern = r.TopLevelName(), ""
 		}
 		if l.Resource != "" && (l.Resource == r.Name || l.Resource == r.Clone) {
 			found = append(found, l)

@@ -183,7 +183,7 @@ func TestRealPreferredCIB(t *testing.T) {
 		<crm_config><cluster_property_set id="pgsqlms-lineage"><nvpair id="a" name="pgsqlms-p" value="serial=1"/></cluster_property_set></crm_config>
 		<nodes/><resources/><constraints/></configuration><status/></cib>`), 0o644))
 	c := New("", []string{"CIB_file=" + file})
-	require.NoError(t, c.PreferThisCIB(t.Context()))
+	require.NoError(t, c.RaiseAdminEpoch(t.Context()))
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.Contains(t, string(text), `admin_epoch="4"`)
@@ -198,11 +198,11 @@ func TestRealPreferredCIB(t *testing.T) {
 // A score that PAF has left for ever is found, and no other resource's.
 func TestRealLastingScores(t *testing.T) {
 	cluster, _ := cibFile(t, `<primitive id="p" class="ocf" provider="heartbeat" type="pgsqlms"/>`, "<constraints/>")
-	require.False(t, cluster.MayHaveLastingScores(t.Context(), "p"))
+	require.False(t, cluster.MayHavePermanentScores(t.Context(), "p"))
 	file := strings.TrimPrefix(cluster.env[0], "CIB_file=")
 	text, err := os.ReadFile(file)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(file, []byte(strings.Replace(string(text), `name="disk"`, `name="master-p"`, 1)), 0o644))
-	require.True(t, cluster.MayHaveLastingScores(t.Context(), "p"))
-	require.False(t, cluster.MayHaveLastingScores(t.Context(), "other"))
+	require.True(t, cluster.MayHavePermanentScores(t.Context(), "p"))
+	require.False(t, cluster.MayHavePermanentScores(t.Context(), "other"))
 }

@@ -36,16 +36,16 @@ func (c *Cluster) setClusterProperty(ctx context.Context, name, value string) er
 	return err
 }
 
-// MayHaveLastingScores returns false only if the CIB shows that no node has a permanent promotion score. That takes one
+// MayHavePermanentScores returns false only if the CIB shows that no node has a permanent promotion score. That takes one
 // process instead of one per node.
-func (c *Cluster) MayHaveLastingScores(ctx context.Context, resource string) bool {
+func (c *Cluster) MayHavePermanentScores(ctx context.Context, resource string) bool {
 	_, err := c.run(ctx, "cibadmin", "--query", "--xpath", "/cib/configuration/nodes//nvpair[@name='"+ScoreAttribute(resource)+"']")
 	return !isAbsent(err)
 }
 
-// DeleteLastingScore removes a node's permanent promotion score, as PAF leaves them behind. It would apply again whenever
+// DeletePermanentScore removes a node's permanent promotion score, as PAF leaves them behind. It would apply again whenever
 // the node has no transient one. A missing score is not an error.
-func (c *Cluster) DeleteLastingScore(ctx context.Context, node, resource string) error {
+func (c *Cluster) DeletePermanentScore(ctx context.Context, node, resource string) error {
 	_, err := c.run(ctx, "crm_attribute", "-t", "nodes", "-N", node, "-n", ScoreAttribute(resource), "-D")
 	if isAbsent(err) {
 		return nil

@@ -38,9 +38,9 @@ func (c *Cluster) PropertyAt(ctx context.Context, node, resource string) (string
 	return attr(root, "value"), nil
 }
 
-// PreferThisCIB raises admin_epoch, so that this configuration counts as newer than any that an absent node may bring
+// RaiseAdminEpoch raises admin_epoch, so that this configuration counts as newer than any that an absent node may bring
 // back, however often that one was changed (the method is from cibadmin(8)).
-func (c *Cluster) PreferThisCIB(ctx context.Context) error {
+func (c *Cluster) RaiseAdminEpoch(ctx context.Context) error {
 	increase := []string{"--modify", "--xml-text", `<cib admin_epoch="admin_epoch++"/>`}
 	if c.features.atLeast(scoreSince) { // without --score, "++" is deprecated
 		// During an upgrade this node may still be older: Pacemaker lets it join if the first two numbers are the same.

@@ -34,7 +34,7 @@ type Origin int
 const (
 	OfClone Origin = iota
 	OfPrimitive
-	OfAll // from rsc_defaults
+	OfDefaults // from rsc_defaults
 )
 
 // Op is one configured operation of a resource. Times are as the administrator wrote them, as in 15s. Timeout, OnFail and
@@ -51,25 +51,25 @@ type Op struct {
 	Own map[string]string
 }
 
-// Outer returns the name to use for moving the resource, or setting its role or meta attributes: the clone's, or its own
+// TopLevelName returns the name to use for moving the resource, or setting its role or meta attributes: the clone's, or its own
 // if it is not cloned.
-func (r Resource) Outer() string {
+func (r Resource) TopLevelName() string {
 	if r.Clone != "" {
 		return r.Clone
 	}
 	return r.Name
 }
 
-// Unset returns the command that deletes a meta attribute from where it is set. crm_resource acts on the clone, and only
+// UnsetCommand returns the command that deletes a meta attribute from where it is set. crm_resource acts on the clone, and only
 // with --force on the primitive inside it.
-func (r Resource) Unset(name string) string {
+func (r Resource) UnsetCommand(name string) string {
 	switch {
-	case r.Origin[name] == OfAll:
+	case r.Origin[name] == OfDefaults:
 		return "crm_attribute --type rsc_defaults --name " + shell.Word(name) + " --delete"
 	case r.Origin[name] == OfPrimitive && r.Clone != "":
 		return "crm_resource --resource " + shell.Word(r.Name) + " --meta --delete-parameter " + shell.Word(name) + " --force"
 	}
-	return "crm_resource --resource " + shell.Word(r.Outer()) + " --meta --delete-parameter " + shell.Word(name)
+	return "crm_resource --resource " + shell.Word(r.TopLevelName()) + " --meta --delete-parameter " + shell.Word(name)
 }
 
 // Stickiness returns the resource's resource-stickiness, or 0 if it is unset or not a score.
@@ -184,7 +184,7 @@ func (r reader) meta(found *Resource, levels [][]*etree.Element, clone int, e, t
 			take(of(level...), OfPrimitive, all)
 		}
 	}
-	take(of(r.root.FindElement("./configuration/rsc_defaults")), OfAll, all)
+	take(of(r.root.FindElement("./configuration/rsc_defaults")), OfDefaults, all)
 	if found.Clone != "" && levels[clone][0].Tag == "master" {
 		found.Meta["promotable"] = "true"
 	}

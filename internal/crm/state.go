@@ -25,7 +25,7 @@ type State struct {
 	Nodes       []Node
 	Instances   []Instance
 	Failures    []Failure
-	Counts      []Count
+	Counts      []FailureMargin
 	Fencings    []Fencing
 	Bans        []Ban // the location constraints with a negative score that are in effect
 }

@@ -6,9 +6,9 @@ import (
 	"strings"
 )
 
-// Told is like PrivateOfAll, but output that cannot be parsed is an error. It is for callers to whom a missing value means
+// PrivateOfAllStrict is like PrivateOfAll, but output that cannot be parsed is an error. It is for callers to whom a missing value means
 // that all is well.
-func (c *Cluster) Told(ctx context.Context, name string) (map[string]string, error) {
+func (c *Cluster) PrivateOfAllStrict(ctx context.Context, name string) (map[string]string, error) {
 	out, err := c.run(ctx, "attrd_updater", "-n", name, "-A", "-p", "-Q")
 	if isAbsent(err) {
 		return nil, nil

@@ -16,8 +16,8 @@ type Detection struct {
 	Consensus time.Duration
 }
 
-// Whole returns the time after which a lost node is out of the membership.
-func (d Detection) Whole() time.Duration { return d.Token + d.Consensus }
+// Total returns the time after which a lost node is out of the membership.
+func (d Detection) Total() time.Duration { return d.Token + d.Consensus }
 
 // Detection queries Corosync on this node for the timeouts in effect. They differ from the configured ones: Corosync
 // extends the token timeout for each node beyond two.

@@ -96,7 +96,7 @@ var clusterConditions = []Condition{
 	{Code: "fencing-trouble", Check: "fencing", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, f := range d.State.Fencings {
-				if f.Status != "success" && !d.Overcome(f) {
+				if f.Status != "success" && !d.FencingResolved(f) {
 					found = append(found, reportOn(f.Target, report(
 						fmt.Sprintf("its fencing (%s) is %s; until it succeeds, Pacemaker starts nothing elsewhere that ran there", f.Action, f.Status),
 						"no fencing that is under way or has failed", fencingToDo(f)))...)
@@ -107,7 +107,7 @@ var clusterConditions = []Condition{
 	{Code: "maintenance-mode", Check: "maintenance", Level: LevelWarning, Shown: InStatus | InCheck,
 		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
-			if !d.Maintained() {
+			if !d.InMaintenanceMode() {
 				return asExpected("maintenance mode off")
 			}
 			return report("maintenance mode is on: Pacemaker watches nothing and recovers nothing", "off", "crm_attribute -n maintenance-mode -v false")
@@ -182,7 +182,7 @@ var primaryConditions = []Condition{
 		Find: func(d *Diagnosis) []Case {
 			role := d.TargetRole()
 			return reportIf(d.unpromoted() && (role == crm.RoleStopped || role == crm.RoleUnpromoted),
-				"the resource may not be promoted: its target-role is "+d.Resource.Meta["target-role"], "", d.Resource.Unset("target-role"))
+				"the resource may not be promoted: its target-role is "+d.Resource.Meta["target-role"], "", d.Resource.UnsetCommand("target-role"))
 		}},
 	{Code: "all-stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
@@ -222,7 +222,7 @@ func (d *Diagnosis) whyNobodyWrites() string {
 func (d *Diagnosis) twoPrimariesToDo() string {
 	promoted := d.State.Promoted(d.Resource.Name)
 	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
-	if d.Maintained() || err != nil || len(promoted) != 1 || record.Node != promoted[0] || !slices.Contains(d.primaries, promoted[0]) {
+	if d.InMaintenanceMode() || err != nil || len(promoted) != 1 || record.Node != promoted[0] || !slices.Contains(d.primaries, promoted[0]) {
 		return "keep clients away; compare pgsqlms history on these nodes; stop none of them before you know which commits to keep"
 	}
 	others := strings.Join(slices.DeleteFunc(slices.Clone(d.primaries), func(name string) bool { return name == promoted[0] }), " and ")
@@ -231,7 +231,7 @@ func (d *Diagnosis) twoPrimariesToDo() string {
 
 // hangingCommits reports commits that wait for standbys which are not connected.
 func (d *Diagnosis) hangingCommits() []Case {
-	if d.upstream == nil || d.upstream.Blind != "" || d.Primary == "" {
+	if d.upstream == nil || d.upstream.UnprivilegedRole != "" || d.Primary == "" {
 		return nil
 	}
 	var connected, gone []string

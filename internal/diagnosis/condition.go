@@ -99,8 +99,8 @@ func (c Case) StopsRejoin(node string) bool {
 	return c.Blocks&BlocksRejoin != 0 && (c.About == "" || c.isAbout(node))
 }
 
-// TellsRejoin reports whether a rejoin shows the finding even if it does not prevent the rejoin.
-func (c Case) TellsRejoin() bool { return c.Blocks&shownBeforeRejoin != 0 }
+// ShownBeforeRejoin reports whether a rejoin shows the finding even if it does not prevent the rejoin.
+func (c Case) ShownBeforeRejoin() bool { return c.Blocks&shownBeforeRejoin != 0 }
 
 func (c Case) isAbout(node string) bool { return node != "" && c.About == node }
 
@@ -186,13 +186,13 @@ func (d *Diagnosis) Select(is func(Case) bool) (found []Case) {
 	return found
 }
 
-// Against returns the findings that keep a node from being promoted.
-func (d *Diagnosis) Against(node string) []Case {
+// PromotionBlockers returns the findings that keep a node from being promoted.
+func (d *Diagnosis) PromotionBlockers(node string) []Case {
 	return d.Select(func(one Case) bool { return one.Blocks&BlocksPromotion != 0 && one.About == node })
 }
 
-// AgainstAll returns the findings that keep all nodes from being promoted.
-func (d *Diagnosis) AgainstAll() []Case {
+// FailoverBlockers returns the findings that keep all nodes from being promoted.
+func (d *Diagnosis) FailoverBlockers() []Case {
 	return d.Select(func(one Case) bool { return one.Blocks&BlocksFailover != 0 })
 }
 

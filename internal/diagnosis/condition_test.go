@@ -226,7 +226,7 @@ var examples = map[Code]func(*cluster){
 		f.write(`<nvpair id="status-3-master-pgsqld"`, `<nvpair id="x" name="fail-count-pgsqld#start_0" value="INFINITY"/>`)
 	},
 	"not-asked":       func(f *cluster) { f.Others["n3"] = survey.Answer{Err: errSilent} },
-	"no-right-to-see": func(f *cluster) { f.report("n3", func(r *pg.Report) { r.Blind = "replicator" }) },
+	"no-right-to-see": func(f *cluster) { f.report("n3", func(r *pg.Report) { r.UnprivilegedRole = "replicator" }) },
 	"restart-pending": func(f *cluster) { f.report("n3", func(r *pg.Report) { r.PendingRestart = []string{"port"} }) },
 	"target-replays":  (*cluster).behind,
 	"replay-paused":   func(f *cluster) { f.report("n3", func(r *pg.Report) { r.ReplayPaused = true }) },
@@ -264,7 +264,7 @@ var examples = map[Code]func(*cluster){
 	"archive-gap": func(f *cluster) {
 		f.ArchiveGaps = probe.Answered(map[string]string{"n1": "000000020000000000000017 00000002000000000000001A"})
 	},
-	"receiver-silent":    func(f *cluster) { f.waits("n1", pg.Waits{Silent: []pg.Listener{{PID: 7}}}) },
+	"receiver-silent":    func(f *cluster) { f.waits("n1", pg.Waits{Silent: []pg.WALSender{{PID: 7}}}) },
 	"restore-slow":       func(f *cluster) { f.waits(f.Node, pg.Waits{SlowRestore: probe.Answered(true)}) },
 	"query-holds-replay": func(f *cluster) { f.waits("n3", pg.Waits{Queries: []pg.Session{{PID: 7}}}) },
 

@@ -46,7 +46,7 @@ var followerConditions = []Condition{
 	},
 	{Code: "follower-unmanaged", Level: LevelWarning, Shown: InStatus,
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
-			return reportIf(f.unmanaged && !d.Maintained(), f.Name+" is unmanaged: Pacemaker does not recover it", "", "crm_resource -r "+shell.Word(f.Name)+" --meta -d is-managed")
+			return reportIf(f.unmanaged && !d.InMaintenanceMode(), f.Name+" is unmanaged: Pacemaker does not recover it", "", "crm_resource -r "+shell.Word(f.Name)+" --meta -d is-managed")
 		}),
 	},
 }
@@ -76,7 +76,7 @@ func (d *Diagnosis) FollowersOfPrimary() []Follower {
 	if !d.Live() {
 		return all
 	}
-	bound := d.CIB.Bound(d.Resource)
+	bound := d.CIB.MandatoryFollowers(d.Resource)
 	for _, name := range d.CIB.Followers(d.Resource) {
 		f := Follower{Name: name, Nodes: []string{}, bound: slices.Contains(bound, name)}
 		for _, i := range d.State.Instances {

@@ -42,7 +42,7 @@ var instanceConditions = []Condition{
 		OfNode: func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusOther, "", "") }},
 	{Code: "stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			if !v.withoutStatus() || v.State != StateStopped || d.meantToStop(v) || d.Maintained() && d.lastFailure(v.Name) == "" {
+			if !v.withoutStatus() || v.State != StateStopped || d.meantToStop(v) || d.InMaintenanceMode() && d.lastFailure(v.Name) == "" {
 				return nil
 			}
 			reason, todo := d.lastFailure(v.Name), "crm_resource --why -r "+shell.Word(d.Resource.Name)+" --node "+shell.Word(v.Name)
@@ -56,7 +56,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "stopped-in-maintenance", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.withoutStatus() && v.State == StateStopped && !d.meantToStop(v) && d.Maintained() && d.lastFailure(v.Name) == "",
+			return reportIf(v.withoutStatus() && v.State == StateStopped && !d.meantToStop(v) && d.InMaintenanceMode() && d.lastFailure(v.Name) == "",
 				"PostgreSQL does not run there, and under maintenance mode Pacemaker does not start it", "", "")
 		}},
 	{Code: "not-started", Level: LevelWarning, Blocks: BlocksPromotion,
@@ -134,7 +134,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "not-known-yet", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.canBeCompared(v) && !v.runs && !d.CIB.Seen(d.Resource.Name, v.Name),
+			return reportIf(d.canBeCompared(v) && !v.runs && !d.CIB.HasHistory(d.Resource.Name, v.Name),
 				"Pacemaker looks at the instance anew, as after a cleanup or a refresh, and does not know it yet", "", "")
 		}},
 	{Code: "primary-by-hand", Level: LevelError, Shown: InStatus,
@@ -168,7 +168,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "unmanaged", Check: "managed", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.runs && !v.instance.Managed && !v.instance.Blocked && !v.member.Maintenance && !d.Maintained(),
+			return reportIf(v.present && v.runs && !v.instance.Managed && !v.instance.Blocked && !v.member.Maintenance && !d.InMaintenanceMode(),
 				"the instance is unmanaged: Pacemaker does not recover it", "an instance that Pacemaker manages", manageInstances(d.Resource))
 		}},
 	{Code: "managed", Check: "managed", Blocks: blocksUse,
@@ -206,10 +206,10 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "no-right-to-see", Level: LevelUnknown, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			if !v.hasAnswered() || v.report.Blind == "" {
+			if !v.hasAnswered() || v.report.UnprivilegedRole == "" {
 				return nil
 			}
-			return report("which standbys stream from it, and where it streams from: it was asked as "+v.report.Blind+", which is not in pg_monitor", "", grantMonitor(d.Resource, d.Primary, v.report.Blind))
+			return report("which standbys stream from it, and where it streams from: it was asked as "+v.report.UnprivilegedRole+", which is not in pg_monitor", "", grantMonitor(d.Resource, d.Primary, v.report.UnprivilegedRole))
 		}},
 	{Code: "restart-pending", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
@@ -306,7 +306,9 @@ func (d *Diagnosis) canBeCompared(v *Node) bool {
 }
 
 // wasProbed reports whether Pacemaker has probed the instance since the last cleanup.
-func (d *Diagnosis) wasProbed(v *Node) bool { return v.runs || d.CIB.Seen(d.Resource.Name, v.Name) }
+func (d *Diagnosis) wasProbed(v *Node) bool {
+	return v.runs || d.CIB.HasHistory(d.Resource.Name, v.Name)
+}
 
 // startTime is how long a standby that was just started or demoted may take to connect to the primary: twice the default
 // of wal_retrieve_retry_interval, after which it retries.
@@ -342,7 +344,7 @@ func (d *Diagnosis) recoveryToDo(v *Node) string {
 // ifMonitored returns comes, which says what Pacemaker will do, if Pacemaker monitors the instance. Otherwise it returns a
 // text saying that nothing will happen.
 func (d *Diagnosis) ifMonitored(v *Node, comes string) string {
-	if d.Live() && !d.Maintained() && !v.member.Maintenance && v.runs && v.instance.Managed && !v.instance.Blocked {
+	if d.Live() && !d.InMaintenanceMode() && !v.member.Maintenance && v.runs && v.instance.Managed && !v.instance.Blocked {
 		return comes
 	}
 	return "read PostgreSQL's log; nothing happens by itself, because Pacemaker does not watch this instance"
@@ -493,7 +495,7 @@ var targetConditions = []Condition{
 			if v.State == StateStreaming {
 				return asExpected(v.Name + " is streaming")
 			}
-			return report("state: "+string(v.State), string(StateStreaming), d.AskThere("pgsqlms status"))
+			return report("state: "+string(v.State), string(StateStreaming), d.RemedyOnPrimary("pgsqlms status"))
 		}},
 	{Code: "target-lags", Check: "lag", Level: LevelError, Blocks: BlocksMoveTo,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -506,7 +508,7 @@ var targetConditions = []Condition{
 			case v.State != StateStreaming: // target-not-streaming says more
 				return nil
 			}
-			return report("lag: "+lag, "at most "+console.Bytes(maxTargetLag), d.AskThere("wait, or write less, until it has caught up"))
+			return report("lag: "+lag, "at most "+console.Bytes(maxTargetLag), d.RemedyOnPrimary("wait, or write less, until it has caught up"))
 		}},
 	{Code: "target-without-score", Check: "score", Level: LevelError, Blocks: BlocksMoveTo,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
@@ -521,9 +523,9 @@ var targetConditions = []Condition{
 		}},
 }
 
-// AskThere returns todo, unless the primary refuses this node's SQL queries. In that case it advises running the command
+// RemedyOnPrimary returns todo, unless the primary refuses this node's SQL queries. In that case it advises running the command
 // on the primary's node, since only the primary has the facts.
-func (d *Diagnosis) AskThere(todo string) string {
+func (d *Diagnosis) RemedyOnPrimary(todo string) string {
 	from := d.PromotedNode()
 	if from == "" || from == d.Node || d.ReportOf(from) != nil || d.Unreachable(from) {
 		return todo
@@ -543,7 +545,7 @@ func (d *Diagnosis) pausedReplay(v *Node) (found, todo string) {
 		return found, "if max_connections and similar settings are at least the primary's (pgsqlms check, on " + v.Name + "): " + resume
 	}
 	var low, raise []string
-	for _, name := range pg.Smaller(standby.Sizes, primary.Sizes) {
+	for _, name := range pg.SmallerSettings(standby.Sizes, primary.Sizes) {
 		low = append(low, fmt.Sprintf("%s=%d is lower than the primary's %d", name, standby.Sizes[name], primary.Sizes[name]))
 		raise = append(raise, fmt.Sprintf("%s = %d", name, primary.Sizes[name]))
 	}

@@ -42,7 +42,7 @@ var machineConditions = []Condition{
 		}},
 	{Code: "node-in-maintenance", Check: "node", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.member.Maintenance && !d.Maintained(), "the node is in maintenance mode: Pacemaker watches and recovers nothing there",
+			return reportIf(v.present && v.member.Maintenance && !d.InMaintenanceMode(), "the node is in maintenance mode: Pacemaker watches and recovers nothing there",
 				"off", "crm_attribute -t nodes -N "+shell.Word(v.Name)+" -n maintenance -D")
 		}},
 	{Code: "node-leaving", Check: "node", Level: LevelWarning, Blocks: blocksUse,
@@ -51,7 +51,7 @@ var machineConditions = []Condition{
 		}},
 	{Code: "node-online", Check: "node", Blocks: blocksUse,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			if !d.Live() || !survey.Serves(v.member) {
+			if !d.Live() || !survey.RunsResources(v.member) {
 				return nil
 			}
 			return asExpected(v.Name + " is online")

@@ -67,7 +67,7 @@ var outsiderConditions = []Condition{
 				return nil
 			}
 			slow, err := waits.SlowRestore.Get()
-			return reportIf(err == nil && slow, "restore_command on "+d.Node+" has not answered within "+console.Duration(pg.RestoreAnswer),
+			return reportIf(err == nil && slow, "restore_command on "+d.Node+" has not answered within "+console.Duration(pg.RestoreTimeout),
 				"a quick answer: a promotion asks it several times, and does without it after some seconds",
 				"look whether the archive can be reached: run restore_command by hand there, as PostgreSQL's user")
 		}},
@@ -126,7 +126,7 @@ func (d *Diagnosis) unarchivedNotKept(v *Node) []Case {
 	if err != nil {
 		return report(found+"whether "+v.Name+" has that WAL cannot be told: "+console.FirstLine(err), expected, todo)
 	}
-	return reportIf(pg.Lacks(from, b.Oldest), found+v.Name+" has WAL only from "+from+" on", expected, todo)
+	return reportIf(pg.LacksSegment(from, b.Oldest), found+v.Name+" has WAL only from "+from+" on", expected, todo)
 }
 
 func (d *Diagnosis) keepsFrom(node string) (string, error) {

@@ -18,7 +18,7 @@ import (
 
 // OfRejoin diagnoses a survey for a rejoin of this node. It also finds what prevents the rejoin, and plans how the new
 // data would be made.
-func OfRejoin(f survey.RejoinFacts, w Wishes) (*Diagnosis, Rejoin) {
+func OfRejoin(f survey.RejoinFacts, w RejoinOptions) (*Diagnosis, Rejoin) {
 	d := &Diagnosis{CheckFacts: survey.CheckFacts{Survey: f.Survey}, rejoin: &rejoinChecker{RejoinFacts: &f, Rejoin: &Rejoin{options: w}}}
 	d.rejoin.streaming, d.rejoin.doubt = f.Streams()
 	d.look()
@@ -144,7 +144,7 @@ func (j *rejoinChecker) source() {
 	s := j.Upstream
 	if text := j.CIB.Record(j.Resource.Name); text != "" {
 		record, err := election.ParseRecord(text)
-		j.must("source-off-record", "record", err == nil && record.IsOf(s.History), fmt.Sprintf("%s writes timeline %d; the cluster's record is of timeline %d", j.Source, s.End.Timeline, record.History.Timeline),
+		j.must("source-off-record", "record", err == nil && record.HasHistory(s.History), fmt.Sprintf("%s writes timeline %d; the cluster's record is of timeline %d", j.Source, s.End.Timeline, record.History.Timeline),
 			"the primary that the cluster promoted: no data are discarded for one that was promoted by hand", "pgsqlms status; pgsqlms history")
 	}
 	j.must("version-differs", "version", j.ProgramsErr == nil && j.Programs == s.Major && (j.DataErr != nil || j.Data == s.Major), versionsText(j.RejoinFacts),
@@ -243,7 +243,7 @@ func (j *rejoinChecker) readable() {
 		j.fail("data-contested", "data", "", "whole data are in "+d.Contested+", where a rejoin that was killed has left them, and "+d.DataDir+" has none and is not empty", "the data in their place, or no such directory",
 			"move "+d.DataDir+" away, and run it again")
 		return
-	} else if d.Strange {
+	} else if d.Foreign {
 		j.fail("data-strange", "data", "", d.DataDir+" has neither PG_VERSION nor base and global, or has another data directory in it", "PostgreSQL's data directory, an empty one, or none: nothing else is moved or removed",
 			"correct pgdata and datadir of "+j.Resource.Name+", or move that directory away")
 		return

@@ -26,7 +26,7 @@ const (
 type Rejoin struct {
 	Nothing bool `json:"nothing_to_do"` // the standby streams
 
-	Ailment   string   `json:"found,omitempty"`                  // what is wrong with it
+	Problem   string   `json:"found,omitempty"`                  // what is wrong with it
 	Lost      string   `json:"would_be_lost,omitempty"`          // what only this node has
 	LostBytes *uint64  `json:"would_be_lost_bytes,omitempty"`    // bytes of WAL
 	LostSlots []string `json:"would_be_lost_slots,omitempty"`    // this node's own replication slots
@@ -42,7 +42,7 @@ type Rejoin struct {
 	Unseen []string  `json:"-"`                         // nodes that do not stream: if they have diverged too, most nodes have
 
 	FromBackup    rejoin.Backup `json:"-"` // the source that Backup restores from
-	Differs       bool          `json:"-"` // a delta restore: the old data become the new ones
+	DeltaRestore  bool          `json:"-"` // a delta restore: the old data become the new ones
 	NoRoom        bool          `json:"-"` // old and new data do not fit side by side
 	NoClone       string        `json:"-"` // why a failed rewind cannot fall back on a new copy; empty if it can
 	LostSlotsText []string      `json:"-"` // the messages about the lost slots
@@ -50,11 +50,11 @@ type Rejoin struct {
 	Proved        bool          `json:"-"` // the primary confirmed that the data have diverged, or lack WAL that it has removed
 	OnlyRelease   bool          `json:"-"` // only the constraint of a killed rejoin is in the way
 
-	options Wishes
+	options RejoinOptions
 }
 
-// Wishes are the options with which a rejoin was requested.
-type Wishes struct {
+// RejoinOptions are the options with which a rejoin was requested.
+type RejoinOptions struct {
 	Discard bool // do not keep the old data
 	Clone   bool // make a new copy even if pg_rewind would do
 	Backup  bool // take a new copy from a backup, not from the primary
@@ -80,27 +80,27 @@ func (j *rejoinChecker) findProblem() {
 	}
 	switch {
 	case j.Damaged():
-		j.Ailment = j.damage()
+		j.Problem = j.damage()
 		j.WhyClone = "there is nothing to rewind"
 		j.Lost = "what only this node had, if there is anything: its data cannot be compared with the primary's"
 	case j.diverged != nil:
 		d := j.diverged
-		j.Ailment = fmt.Sprintf("diverged: left timeline %d at %s; %s of WAL beyond it are not the primary's", d.Left.Timeline, d.Left.LSN, console.Bytes(d.Bytes))
+		j.Problem = fmt.Sprintf("diverged: left timeline %d at %s; %s of WAL beyond it are not the primary's", d.Left.Timeline, d.Left.LSN, console.Bytes(d.Bytes))
 		j.Lost = fmt.Sprintf("%s of WAL (%d bytes from %s on), and with it every commit in it", console.Bytes(d.Bytes), d.Bytes, d.Left.LSN)
 		j.LostBytes, j.Proved = &d.Bytes, true
 		j.WhyClone = j.notRewindable()
 	case removed && j.archiveMayHelp(refusal):
 		return
 	case removed:
-		j.Ailment = fmt.Sprintf("too far behind: the primary has removed the WAL that this standby needs next (%s)", refusal)
+		j.Problem = fmt.Sprintf("too far behind: the primary has removed the WAL that this standby needs next (%s)", refusal)
 		j.Lost, j.Proved = j.lost("nothing: the primary has all that is here"), true
 		j.WhyClone = "the data have not diverged, and pg_rewind would not bring the WAL that is missing"
 	case j.options.Clone && j.streaming:
-		j.Ailment, j.Lost = "nothing: "+cmp.Or(j.doubt, "it streams from "+j.Source), "nothing"
+		j.Problem, j.Lost = "nothing: "+cmp.Or(j.doubt, "it streams from "+j.Source), "nothing"
 	case j.options.Clone:
-		j.Ailment = "no reason for a new copy"
+		j.Problem = "no reason for a new copy"
 		if j.notCompared() != "" {
-			j.Ailment = "not known"
+			j.Problem = "not known"
 		}
 		j.Lost = j.lost("nothing: the primary has all that is here")
 	default:
@@ -186,11 +186,11 @@ func (j *rejoinChecker) leftBehind() bool {
 	case j.DataDirState.Unfinished && !j.Stopped():
 		return false
 	case j.DataDirState.Aside != "":
-		j.Ailment = "whole, but not in their place: a rejoin that was killed has left them in " + j.DataDirState.Aside
+		j.Problem = "whole, but not in their place: a rejoin that was killed has left them in " + j.DataDirState.Aside
 	case j.DataDirState.Unfinished:
-		j.Ailment = "whole, but not started: a rejoin that was killed has left a directory beside them"
+		j.Problem = "whole, but not started: a rejoin that was killed has left a directory beside them"
 	case j.Has(rejoinLeft):
-		j.Ailment = "whole, but not started: a rejoin that was killed has left its constraint"
+		j.Problem = "whole, but not started: a rejoin that was killed has left its constraint"
 		j.OnlyRelease = true
 	default:
 		return false
@@ -247,5 +247,5 @@ func (j *rejoinChecker) refuseIfUnanswered() {
 
 // mayAnswer reports whether the primary's failure to answer SQL may be temporary.
 func (j *rejoinChecker) mayAnswer() bool {
-	return pg.IsPassing(j.SQLErr) || errors.Is(j.SQLErr, survey.ErrHangs)
+	return pg.IsTransient(j.SQLErr) || errors.Is(j.SQLErr, survey.ErrHangs)
 }

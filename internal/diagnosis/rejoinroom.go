@@ -60,7 +60,7 @@ func (j *rejoinChecker) room() {
 	j.Keep = !j.options.Discard && d.Exists
 	j.InPlace = j.Way == ByRewind && j.options.Discard
 	j.NoClone = j.cloneObstacle()
-	j.Differs = j.Backup != "" && j.Way == ByClone && j.options.Discard && d.Exists && !d.Empty
+	j.DeltaRestore = j.Backup != "" && j.Way == ByClone && j.options.Discard && d.Exists && !d.Empty
 	switch {
 	case j.InPlace:
 		j.roomForFallback()
@@ -71,7 +71,7 @@ func (j *rejoinChecker) room() {
 		j.fail("data-elsewhere", check, "", j.dataOutside(), "all data in the data directory", "pgsqlms rejoin --discard-old: pg_rewind then works in place")
 	case j.Way == ByClone && j.NoClone != "":
 		j.fail("copy-impossible", check, "", j.NoClone, "all data in the data directory", "rejoin by hand (docs/cookbook.md)")
-	case !j.Differs:
+	case !j.DeltaRestore:
 		j.space()
 	}
 }

@@ -79,9 +79,9 @@ func (j *rejoinChecker) seenSlot(found pg.Slot) {
 	case found.Logical:
 		j.badSlot("slot-logical", here+" is a logical one", j.slotToStreamBy(), anotherSlot)
 	case lost && j.Upstream.Major < pg.SlotRefusedMajor:
-		j.warn("slot-lost", slotCheck, "", here+" is lost"+ReasonOfSlot(found)+": a standby can stream by it, but it keeps no WAL", "a slot that keeps the WAL that "+j.streamer()+" will need", MakeSlotAnew(j.Resource, j.Source, j.Slot, KeepFromNow))
+		j.warn("slot-lost", slotCheck, "", here+" is lost"+ReasonOfSlot(found)+": a standby can stream by it, but it keeps no WAL", "a slot that keeps the WAL that "+j.streamer()+" will need", RecreateSlot(j.Resource, j.Source, j.Slot, KeepFromNow))
 	case lost:
-		j.badSlot("slot-lost", here+" is lost"+ReasonOfSlot(found)+": no standby can stream by it", j.slotToStreamBy(), MakeSlotAnew(j.Resource, j.Source, j.Slot, KeepFromNow))
+		j.badSlot("slot-lost", here+" is lost"+ReasonOfSlot(found)+": no standby can stream by it", j.slotToStreamBy(), RecreateSlot(j.Resource, j.Source, j.Slot, KeepFromNow))
 	case found.Active && !j.streaming:
 		j.warn("slot-in-use", slotCheck, "", here+" is in use", "a slot that no other standby uses; perhaps the primary has not noticed yet that this node is gone", "pgsqlms status, on "+j.Source)
 	default:
@@ -104,7 +104,7 @@ func (j *rejoinChecker) unseenSlot(why error) {
 	case pg.CauseSlotMissing:
 		todo = create
 	case pg.CauseSlotInvalid, pg.CauseSlotRemoved:
-		todo = MakeSlotAnew(j.Resource, j.Source, j.Slot, KeepFromNow)
+		todo = RecreateSlot(j.Resource, j.Source, j.Slot, KeepFromNow)
 	case pg.CauseSlotLogical:
 		todo = anotherSlot
 	}

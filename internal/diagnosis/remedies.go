@@ -32,7 +32,7 @@ func Deletion(id string) string {
 }
 
 // manageInstances returns the command that makes Pacemaker manage the resource again, wherever is-managed was set.
-func manageInstances(r crm.Resource) string { return r.Unset("is-managed") }
+func manageInstances(r crm.Resource) string { return r.UnsetCommand("is-managed") }
 
 // psql returns the command with which a person runs sql on a node's instance.
 func psql(r crm.Resource, node, sql string) string {
@@ -52,8 +52,8 @@ func MakeSlot(r crm.Resource, node, slot, more string) string {
 	return psql(r, node, fmt.Sprintf("select pg_create_physical_replication_slot('%s'%s)", slot, more))
 }
 
-// MakeSlotAnew returns the command that drops and recreates a slot, to release its WAL or to replace one that has lost it.
-func MakeSlotAnew(r crm.Resource, node, slot, more string) string {
+// RecreateSlot returns the command that drops and recreates a slot, to release its WAL or to replace one that has lost it.
+func RecreateSlot(r crm.Resource, node, slot, more string) string {
 	return psql(r, node, fmt.Sprintf("select pg_drop_replication_slot('%s'); select pg_create_physical_replication_slot('%[1]s'%s)", slot, more))
 }
 
@@ -85,7 +85,7 @@ const QuickStart = "docs/quickstart-debian.md (/usr/share/doc/pgsqlms)"
 
 // keepOff returns the command that permanently keeps the resource, and its probes, off a node.
 func keepOff(r crm.Resource, node string) string {
-	of := r.Outer()
+	of := r.TopLevelName()
 	return "cibadmin --create --scope constraints --xml-text " +
 		shell.Word(fmt.Sprintf(`<rsc_location id="%s-not-on-%s" rsc="%[1]s" node="%[2]s" score="-INFINITY" resource-discovery="never"/>`, of, node))
 }
@@ -99,12 +99,12 @@ func dropSlot(r crm.Resource, node, slot string) string {
 func Removal(l crm.Location, r crm.Resource) string {
 	switch {
 	case crm.IsMove(l.ID) && l.Node != "":
-		return "crm_resource --clear -r " + shell.Word(r.Outer()) + " --node " + shell.Word(l.Node)
+		return "crm_resource --clear -r " + shell.Word(r.TopLevelName()) + " --node " + shell.Word(l.Node)
 	case crm.IsMove(l.ID):
-		return "crm_resource --clear -r " + shell.Word(r.Outer())
+		return "crm_resource --clear -r " + shell.Word(r.TopLevelName())
 	case crm.IsRejoin(l.ID):
 		return "wait for the pgsqlms rejoin there; if none is under way, run it again; if that refuses: cibadmin --delete --xml-text " + shell.Word(`<rsc_location id="`+l.ID+`"/>`)
-	case crm.IsHalt(l.ID):
+	case crm.IsRestartBan(l.ID):
 		return "leave it: it is of a pgsqlms restart, which removes it; if that was killed, it ends by itself within minutes"
 	case crm.IsCrashed(l.ID):
 		return "wait: PostgreSQL has crashed there, and is started when a standby has taken over; if it stays for a minute: " + Deletion(l.ID)

@@ -19,14 +19,14 @@ func (d *Diagnosis) unknownRecordNodes() []string {
 	if _, off := d.GuardOff(); err != nil || off || !d.unpromoted() {
 		return nil
 	}
-	return record.Strangers(d.CIB.NodeNames)
+	return record.UnknownNodes(d.CIB.NodeNames)
 }
 
 // recordOfOtherNodes reports such a record. It does not advise deleting it: without the guard, its timeline and the votes
 // still decide.
 func (d *Diagnosis) recordOfOtherNodes() []Case {
 	names := d.unknownRecordNodes()
-	return reportIf(len(names) > 0, "the election "+election.AwaitsStrangers(names), "",
+	return reportIf(len(names) > 0, "the election "+election.AwaitsUnknownNodes(names), "",
 		"start PostgreSQL on all nodes, because what only an absent one holds is lost; then "+setParameter(d.Resource, metadata.SyncGuard, "false")+
 			"; as soon as there is a primary: "+setParameter(d.Resource, metadata.SyncGuard, "true"))
 }

@@ -146,7 +146,7 @@ func (j *checker) detection() {
 		return
 	}
 	j.pass(check, "", fmt.Sprintf("noticed after %.1f s (Corosync's token %.1f s, consensus %.1f s), then fenced",
-		d.Whole().Seconds(), d.Token.Seconds(), d.Consensus.Seconds()))
+		d.Total().Seconds(), d.Token.Seconds(), d.Consensus.Seconds()))
 }
 
 // twoNodes checks what a cluster of only two nodes needs: quorum when one is lost and, since both then have it, a delay so
@@ -181,7 +181,7 @@ func (j *checker) twoNodes() {
 		found = idle + ", and no resource has a priority"
 	}
 	j.add("no-fencing-delay", "fencing delay", "", len(delays) > 0, LevelWarning, found, "a delay: without one, each node fences the other at the same moment when the network between them fails",
-		fmt.Sprintf("crm_resource --meta -r %s -p priority -v 1; crm_attribute -n priority-fencing-delay -v 15s", shell.Word(j.Resource.Outer()))+cookbook)
+		fmt.Sprintf("crm_resource --meta -r %s -p priority -v 1; crm_attribute -n priority-fencing-delay -v 15s", shell.Word(j.Resource.TopLevelName()))+cookbook)
 }
 
 // needsTwoNode reports whether the cluster has two nodes, and Corosync reports no setting that lets one continue without
@@ -196,7 +196,7 @@ func (j *checker) clone() {
 	r := j.Resource
 	j.add("clone-not-promotable", "promotable", "", r.Promotable(), LevelError, "promotable="+console.OrUnset(r.Meta["promotable"]), "a promotable clone", QuickStart)
 	meta := func(name string) string {
-		return fmt.Sprintf("crm_resource --meta -r %s -p %s -v ", shell.Word(r.Outer()), shell.Word(name))
+		return fmt.Sprintf("crm_resource --meta -r %s -p %s -v ", shell.Word(r.TopLevelName()), shell.Word(name))
 	}
 	notify := strings.ToLower(r.Meta["notify"])
 	j.add("notify-off", "notify", "", ocf.IsTrue(notify), LevelError, "notify="+console.OrUnset(notify),
@@ -236,7 +236,7 @@ func (j *checker) stickiness() {
 	}
 	todo := shell.Line("crm_resource", "--meta", "-r", r.Clone, "-p", name, "-v", enough)
 	if origin, set := r.Origin[name]; set && origin == crm.OfPrimitive {
-		todo = r.Unset(name) + "; " + todo
+		todo = r.UnsetCommand(name) + "; " + todo
 	}
 	j.add("low-stickiness", "stickiness", "", r.Stickiness() > election.ScorePrimary, LevelWarning, name+"="+console.OrUnset(r.Meta[name]),
 		"more than any promotion score, such as "+enough+": with less, Pacemaker 2 may restart a healthy standby when another node comes back", todo)
@@ -381,7 +381,7 @@ func (j *checker) colocations() {
 	for _, l := range j.CIB.Colocations {
 		ours := l.With == j.Resource.Clone || l.With == j.Resource.Name
 		mend := fmt.Sprintf("pcs constraint delete %s; pcs constraint colocation add %s with %[4]s %[3]s score=INFINITY, or crm configure delete %[1]s; crm configure colocation %[2]s-with-primary inf: %[2]s %[3]s:%[4]s",
-			shell.Word(l.ID), shell.Word(l.Resource), shell.Word(j.Resource.Outer()), shell.Word(role))
+			shell.Word(l.ID), shell.Word(l.Resource), shell.Word(j.Resource.TopLevelName()), shell.Word(role))
 		switch {
 		case !ours || l.Score <= 0:
 		case l.WithRole == "" || l.WithRole == crm.RoleStarted:
@@ -423,8 +423,8 @@ func (j *checker) ordersOf(follower string) {
 	for _, want := range []struct{ first, then string }{{"promote", "start"}, {"demote", "stop"}} {
 		check, expected := "order", fmt.Sprintf("%s, then %s of %s, mandatory, symmetrical=false", want.first, want.then, follower)
 		moved := j.CIB.GroupOf(follower)
-		pcs := fmt.Sprintf("pcs constraint order %s %s then %s %s symmetrical=false kind=Mandatory", shell.Word(want.first), shell.Word(j.Resource.Outer()), shell.Word(want.then), shell.Word(moved))
-		crmsh := fmt.Sprintf("crm configure order %s-then-%s-%s Mandatory: %s:%[1]s %[3]s:%[2]s symmetrical=false", shell.Word(want.first), shell.Word(want.then), shell.Word(moved), j.Resource.Outer())
+		pcs := fmt.Sprintf("pcs constraint order %s %s then %s %s symmetrical=false kind=Mandatory", shell.Word(want.first), shell.Word(j.Resource.TopLevelName()), shell.Word(want.then), shell.Word(moved))
+		crmsh := fmt.Sprintf("crm configure order %s-then-%s-%s Mandatory: %s:%[1]s %[3]s:%[2]s symmetrical=false", shell.Word(want.first), shell.Word(want.then), shell.Word(moved), j.Resource.TopLevelName())
 		o, found := j.orderOf(follower, want.first, want.then)
 		switch {
 		case !found && len(j.CIB.OrderSets) > 0:

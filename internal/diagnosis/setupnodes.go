@@ -200,7 +200,7 @@ func (j *checker) sameName() {
 		switch {
 		case len(from) > 1:
 			j.fail("name-shared", nodesCheck, node, strconv.Itoa(len(from))+" standbys stream under the same name, from "+strings.Join(from, " and "), expected, todo)
-		case len(from) == 1 && own != nil && own.Blind == "" && own.Receiver == nil:
+		case len(from) == 1 && own != nil && own.UnprivilegedRole == "" && own.Receiver == nil:
 			j.fail("name-taken", nodesCheck, node, "it receives nothing, and another server streams under its name, from "+from[0], expected, todo)
 		}
 	}

@@ -237,9 +237,9 @@ func (j *checker) archivingAndRights(check, node string, c survey.Checkup) {
 	if c.Archiving != "" && !j.Has(archivingFails) {
 		j.warn("archive-fails", check, node, "archive_command has failed with "+c.Archiving+", and has not worked since", "an archive that works: all WAL since then is kept, until the disk is full", "read PostgreSQL's log on "+node)
 	}
-	if r := j.ReportOf(node); r != nil && r.Blind != "" {
-		j.warn("role-blind", check, node, "the role "+r.Blind+" may not see which standbys stream", "a role in pg_monitor: then status and switchover see the whole cluster from every node",
-			grantMonitor(j.Resource, j.Primary, r.Blind))
+	if r := j.ReportOf(node); r != nil && r.UnprivilegedRole != "" {
+		j.warn("role-blind", check, node, "the role "+r.UnprivilegedRole+" may not see which standbys stream", "a role in pg_monitor: then status and switchover see the whole cluster from every node",
+			grantMonitor(j.Resource, j.Primary, r.UnprivilegedRole))
 	}
 }
 
@@ -509,10 +509,10 @@ func (j *checker) lostSlot(check, node string, slot pg.Slot) {
 		j.lostInUse(check, node, slot)
 	case !slot.LostWAL():
 		j.fail("slot-invalid", check, node, fmt.Sprintf("slot %s is invalid%s", slot.Name, ReasonOfSlot(slot)), "a slot that a standby can stream by",
-			MakeSlotAnew(j.Resource, node, slot.Name, "")+"; the standby then goes on by itself")
+			RecreateSlot(j.Resource, node, slot.Name, "")+"; the standby then goes on by itself")
 	default:
 		j.fail("slot-lost", check, node, fmt.Sprintf("slot %s has lost its WAL", slot.Name), "a slot that a standby can stream by",
-			MakeSlotAnew(j.Resource, node, slot.Name, "")+"; then pgsqlms rejoin, on the standby")
+			RecreateSlot(j.Resource, node, slot.Name, "")+"; then pgsqlms rejoin, on the standby")
 	}
 }
 
@@ -539,7 +539,7 @@ func (j *checker) unusedSlotAdvice(node string, slot pg.Slot) (expected, todo st
 		case node == j.Primary:
 			return other + " to stream by it", "look why " + other + " does not: pgsqlms status; only if it never comes back, " + drop
 		default: // it will be needed here after a failover
-			return "a slot on a standby that keeps nothing: it fills the disk", MakeSlotAnew(j.Resource, node, slot.Name, "")
+			return "a slot on a standby that keeps nothing: it fills the disk", RecreateSlot(j.Resource, node, slot.Name, "")
 		}
 	}
 	if len(unasked) > 0 {
@@ -640,7 +640,7 @@ func (j *checker) service() {
 	case err != nil:
 		j.unanswered("service-unasked", check, what, err, todo)
 	default:
-		enabled := survey.Starts(units)
+		enabled := survey.EnabledAtBoot(units)
 		for _, unit := range enabled {
 			j.fail("service-enabled", check, j.Node, unit+" is "+units[unit], "disabled: Pacemaker alone starts PostgreSQL", "systemctl disable "+shell.Word(unit))
 		}
@@ -701,7 +701,7 @@ func (j *checker) freeSpace() {
 // cannot. The cluster keeps running without that connection, but the next start or promotion has less information.
 func (j *checker) agentConnection() {
 	const check = "agent's connection"
-	switch d := j.Local.Report.Detour; {
+	switch d := j.Local.Report.ActualAddress; {
 	case j.Instance.Instance == nil:
 	case j.Local.OK() && d == nil:
 		j.pass(check, j.Node, "PostgreSQL accepts the agent's connection")

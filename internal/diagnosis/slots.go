@@ -40,7 +40,7 @@ func (d *Diagnosis) isManagedSlot(slot string) bool { return d.managesSlots() &&
 
 // lostInUse reports an invalidated slot from which a standby still streams, as PostgreSQL 16 and 17 allow.
 func (j *checker) lostInUse(check, node string, slot pg.Slot) {
-	todo := "on its standby, empty " + SlotSetting + " and reload; " + MakeSlotAnew(j.Resource, node, slot.Name, KeepFromNow) + "; then set " + SlotSetting + " again"
+	todo := "on its standby, empty " + SlotSetting + " and reload; " + RecreateSlot(j.Resource, node, slot.Name, KeepFromNow) + "; then set " + SlotSetting + " again"
 	if j.isManagedSlot(slot.Name) {
 		todo = "wait three minutes: the agent makes it anew"
 	}

@@ -64,20 +64,20 @@ func (d *Diagnosis) lookAt(name string) Node {
 // Live reports whether Pacemaker has answered.
 func (d *Diagnosis) Live() bool { return d.StateErr == nil }
 
-// Maintained reports whether the whole cluster is in maintenance mode.
-func (d *Diagnosis) Maintained() bool {
+// InMaintenanceMode reports whether the whole cluster is in maintenance mode.
+func (d *Diagnosis) InMaintenanceMode() bool {
 	return d.State.Maintenance || ocf.IsTrue(d.CIB.Properties["maintenance-mode"])
 }
 
 // followsAnother reports whether a standby streams from a server outside the cluster: neither the primary nor any standby
 // has a connection from it. It is false if one of them could not be queried, since that one may be the upstream.
 func (d *Diagnosis) followsAnother(v *Node) bool {
-	if d.upstream == nil || d.upstream.Blind != "" || d.Primary == "" || v.replication != nil || v.report.Receiver == nil || v.report.Receiver.Status != "streaming" || receiverHangs(v.report) {
+	if d.upstream == nil || d.upstream.UnprivilegedRole != "" || d.Primary == "" || v.replication != nil || v.report.Receiver == nil || v.report.Receiver.Status != "streaming" || receiverHangs(v.report) {
 		return false
 	}
 	for _, name := range d.NodeNames() {
 		placed, runs := d.State.On(d.Resource.Name, name)
-		if r := d.ReportOf(name); (r == nil || r.Blind != "") && (!d.Live() || runs && placed.Role != crm.RoleStopped) {
+		if r := d.ReportOf(name); (r == nil || r.UnprivilegedRole != "") && (!d.Live() || runs && placed.Role != crm.RoleStopped) {
 			return false
 		}
 	}
@@ -98,9 +98,9 @@ func receiverHangs(r *pg.Report) bool {
 // up.
 func streamingState(r *pg.Report, row *pg.StandbyReport) State {
 	switch {
-	case r.Blind != "" && row == nil:
+	case r.UnprivilegedRole != "" && row == nil:
 		return StateUnknown
-	case r.Blind == "" && (r.Receiver == nil || r.Receiver.Status != "streaming"), row == nil && receiverHangs(r):
+	case r.UnprivilegedRole == "" && (r.Receiver == nil || r.Receiver.Status != "streaming"), row == nil && receiverHangs(r):
 		return StateNotStreaming
 	case row != nil && row.State != "":
 		return connectionState(row.State)
@@ -266,7 +266,7 @@ func (d *Diagnosis) pacemakerState(v *Node) State {
 		return StateSilent
 	case v.instance.Role == crm.RolePromoted:
 		return StateRunning
-	case d.upstream != nil && d.upstream.Blind == "":
+	case d.upstream != nil && d.upstream.UnprivilegedRole == "":
 		return StateNotStreaming // the primary does not know it
 	}
 	return StateUnknown

@@ -33,7 +33,7 @@ func (d *Diagnosis) planMove(s *Switchover) {
 	if promoted := d.State.Promoted(d.Resource.Name); len(promoted) == 1 {
 		s.From = promoted[0]
 	}
-	for _, name := range d.CIB.Bound(d.Resource) { // one that is stopped, on purpose or because it cannot start, is not waited for
+	for _, name := range d.CIB.MandatoryFollowers(d.Resource) { // one that is stopped, on purpose or because it cannot start, is not waited for
 		if i, found := d.State.On(name, s.From); found && i.Role != crm.RoleStopped {
 			s.Along = append(s.Along, name)
 		}
@@ -74,7 +74,7 @@ var endpointConditions = []Condition{
 		})},
 	{Code: "no-target", Check: "target", Level: LevelError, Blocks: BlocksSwitchover,
 		Find: ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
-			return reportIf(s.Target == "", "no standby that streams and has a positive promotion score", "a standby that can be promoted", d.AskThere("pgsqlms status"))
+			return reportIf(s.Target == "", "no standby that streams and has a positive promotion score", "a standby that can be promoted", d.RemedyOnPrimary("pgsqlms status"))
 		})},
 	{Code: "unknown-target", Check: "target", Level: LevelError, Blocks: BlocksSwitchover,
 		Find: ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
@@ -126,7 +126,7 @@ func (d *Diagnosis) loweredSettings(s *Switchover) (found []Case) {
 		found = report(fmt.Sprintf("%s on %s changes with its next start, and the agent there has not told the new value", strings.Join(untold, ", "), s.From),
 			"the new value, within 15 s of the change: if it is smaller, PostgreSQL does not start there as a standby", "run the command again; if that does not help, upgrade the agent on "+s.From)
 	}
-	smaller := pg.Smaller(next, is.Sizes)
+	smaller := pg.SmallerSettings(next, is.Sizes)
 	for _, name := range smaller {
 		found = append(found, report(fmt.Sprintf("%s on %s is %d, and %d after its next start", name, s.From, is.Sizes[name], next[name]),
 			"no less than before: otherwise PostgreSQL does not start there as a standby", "pgsqlms restart --pending")...)
@@ -135,7 +135,7 @@ func (d *Diagnosis) loweredSettings(s *Switchover) (found []Case) {
 	if target == nil {
 		return found
 	}
-	for _, name := range pg.Smaller(next, target.Sizes) {
+	for _, name := range pg.SmallerSettings(next, target.Sizes) {
 		if !slices.Contains(smaller, name) && !slices.Contains(untold, name) {
 			found = append(found, report(fmt.Sprintf("%s on %s is %d, and %d on %s", name, s.From, next[name], target.Sizes[name], s.Target),
 				"no less than on the target: otherwise "+s.From+" cannot follow it", "set "+name+" to the same on all nodes, then pgsqlms restart --pending")...)
@@ -168,7 +168,7 @@ func (d *Diagnosis) staysBehind(s *Switchover) (found []crm.Location, stops bool
 		return bans
 	}
 	found, stops = from(s.Target), len(s.Along) > 0
-	for _, name := range d.CIB.Bound(d.Resource) {
+	for _, name := range d.CIB.MandatoryFollowers(d.Resource) {
 		its := func(l crm.Location) bool { return l.Resource == name || l.Resource == d.CIB.GroupOf(name) }
 		leads := slices.Contains(s.Along, name) || slices.ContainsFunc(from(s.From), its)
 		if leads && !slices.ContainsFunc(found, its) {

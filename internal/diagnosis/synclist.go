@@ -47,7 +47,7 @@ const badSyncStandbys Code = "sync-standbys"
 func (d *Diagnosis) syncStandbysProblem() []Case {
 	text, nodes := d.Resource.Params[metadata.SyncStandbys], d.NodeNames()
 	found, todo := metadata.SyncStandbys+"='"+text+"'", setParameter(d.Resource, metadata.SyncStandbys, "ANY 1 (*)")+", or your own list"
-	wish, err := election.ParseWish(text)
+	wish, err := election.ParseSyncSpec(text)
 	switch strangers := nonNodeNames(wish.Names, nodes); {
 	case text == "":
 		return nil

@@ -90,8 +90,8 @@ func (d *Diagnosis) backlogUnknown(v *Node) []Case {
 	}
 	err := v.report.Backlog.Failure()
 	todo := "read PostgreSQL's log on " + v.Name + ", and count the files *.ready in pg_wal/archive_status there"
-	if v.report.Blind != "" {
-		todo = "run the command on " + v.Name + "; or " + grantMonitor(d.Resource, d.Primary, v.report.Blind)
+	if v.report.UnprivilegedRole != "" {
+		todo = "run the command on " + v.Name + "; or " + grantMonitor(d.Resource, d.Primary, v.report.UnprivilegedRole)
 	}
 	found := unanswered("how much WAL is not archived", err, todo)
 	if errors.Is(err, pg.ErrArchiveFails) && pg.IsTimeout(err) {

@@ -29,9 +29,9 @@ type Vote struct {
 	// Witness marks a node whose instance is down, but whose end of WAL is known. Its vote counts; it cannot be promoted.
 	Witness bool
 
-	// Reigns marks a node whose instance runs as a primary. Pacemaker may not know this: after an interrupted reload it
+	// IsPrimary marks a node whose instance runs as a primary. Pacemaker may not know this: after an interrupted reload it
 	// takes a primary for a standby.
-	Reigns bool
+	IsPrimary bool
 
 	// Replays marks a node whose server is still replaying its WAL. It can be promoted once the replay has finished.
 	Replays bool
@@ -57,7 +57,7 @@ func (v Vote) Ballot() string {
 	if v.Replays {
 		b.WriteString(" replays=yes")
 	}
-	if v.Reigns {
+	if v.IsPrimary {
 		b.WriteString(" primary=yes")
 	}
 	if v.Knowledge != nil {
@@ -80,7 +80,7 @@ func ParseBallot(node, s string) (Vote, error) {
 		v.Replays, v.Witness = true, false
 	}
 	primary, _ := l.text("primary", false)
-	v.Reigns = primary == "yes"
+	v.IsPrimary = primary == "yes"
 	if _, found := l.text("stored", false); found {
 		k := l.knowledge()
 		v.Knowledge = &k

@@ -12,9 +12,9 @@ import (
 // another timeline, begun by hand, may also start before the position of the promotion.
 const maxDroppedAtPromotion = 16 << 20
 
-// Claims reports whether the record knows node as the primary on the timeline of h. Either the record names it, or it
+// KnowsAsPrimary reports whether the record knows node as the primary on the timeline of h. Either the record names it, or it
 // notes a promotion of it that leads to h, from the noted position or from slightly before (see timelineOfAttempt).
-func (r *Record) Claims(node string, h wal.History) bool {
+func (r *Record) KnowsAsPrimary(node string, h wal.History) bool {
 	if r == nil {
 		return false
 	}
@@ -33,14 +33,14 @@ func (r *Record) Claims(node string, h wal.History) bool {
 	return false
 }
 
-// Reigns reports whether node is the current primary according to the record: no other node has been told to promote
+// IsPrimary reports whether node is the current primary according to the record: no other node has been told to promote
 // since. Without that condition an old primary that is started by hand right after its fencing would take the role back
 // from the new one.
-func (r *Record) Reigns(node string, h wal.History) bool {
-	if r != nil && len(r.Next) > 0 && !sameName(r.Successor(), node) {
+func (r *Record) IsPrimary(node string, h wal.History) bool {
+	if r != nil && len(r.Next) > 0 && !sameName(r.LastToldToPromote(), node) {
 		return false
 	}
-	return r.Claims(node, h)
+	return r.KnowsAsPrimary(node, h)
 }
 
 // Replaces reports whether the record proves that node, which runs as a primary on the timeline of h, has been replaced:
@@ -50,13 +50,13 @@ func (r *Record) Replaces(node string, h wal.History) bool {
 	case r == nil:
 		return false
 	case len(r.Next) > 0:
-		return !sameName(r.Successor(), node)
+		return !sameName(r.LastToldToPromote(), node)
 	}
 	return !sameName(r.Node, node) && r.History.Timeline >= h.Timeline && !r.History.Same(h)
 }
 
-// Successor returns the node that was last told to promote.
-func (r *Record) Successor() string {
+// LastToldToPromote returns the node that was last told to promote.
+func (r *Record) LastToldToPromote() string {
 	if len(r.Next) > 0 {
 		return r.Next[len(r.Next)-1].Rule.Primary
 	}
@@ -71,8 +71,8 @@ func (r *Record) HasLeft(t wal.Timeline, promoted ...string) bool {
 	}))
 }
 
-// Began returns the timeline that node began and wrote to, if it is the record's primary, and zero otherwise.
-func (r *Record) Began(node string) wal.Timeline {
+// TimelineBegunBy returns the timeline that node began and wrote to, if it is the record's primary, and zero otherwise.
+func (r *Record) TimelineBegunBy(node string) wal.Timeline {
 	if r == nil || !sameName(r.Node, node) {
 		return 0
 	}
@@ -96,7 +96,7 @@ func (r *Record) Supersedes(other *Record) bool {
 	case r == nil || other == nil || r.Serial < other.Serial:
 		return false
 	case r.Serial == other.Serial: // two nodes were promoted independently: either will do, provided that all nodes choose the same
-		return r.Serial > 1 && r.Successor() > other.Successor()
+		return r.Serial > 1 && r.LastToldToPromote() > other.LastToldToPromote()
 	case other.Serial > 1:
 		return true
 	}
@@ -104,20 +104,20 @@ func (r *Record) Supersedes(other *Record) bool {
 	return found && before.Same(other.History) && (len(r.Next) > 0 || r.History.Timeline > other.History.Timeline)
 }
 
-// SameReign reports whether two records describe the same promotion. Their rules may differ.
-func (r *Record) SameReign(other *Record) bool {
+// SamePromotion reports whether two records describe the same promotion. Their rules may differ.
+func (r *Record) SamePromotion(other *Record) bool {
 	return r != nil && other != nil && r.Serial == other.Serial && r.Node == other.Node &&
 		r.History.Same(other.History) && len(r.Next) == len(other.Next)
 }
 
-// IsOf reports whether h is the history of the record's own timeline.
-func (r *Record) IsOf(h wal.History) bool { return r != nil && r.History.Same(h) }
+// HasHistory reports whether h is the history of the record's own timeline.
+func (r *Record) HasHistory(h wal.History) bool { return r != nil && r.History.Same(h) }
 
-// Left returns where WAL with history h that ends at p has diverged from the record's lineage, that is, runs past the
+// DivergedAt returns where WAL with history h that ends at p has diverged from the record's lineage, that is, runs past the
 // switch point at which the record moves to another timeline. Two cases do not count as diverged. A timeline that branches
 // off the record's own may come from a promotion that is not recorded yet. And while the end of a promotion is unknown,
 // the record does not define a lineage.
-func (r *Record) Left(h wal.History, p wal.Position) (at wal.Position, left bool) {
+func (r *Record) DivergedAt(h wal.History, p wal.Position) (at wal.Position, left bool) {
 	if r == nil || len(r.Next) > 0 {
 		return wal.Position{}, false
 	}
@@ -128,11 +128,11 @@ func (r *Record) Left(h wal.History, p wal.Position) (at wal.Position, left bool
 	return at, true
 }
 
-// LeftFor returns where WAL with history h that ends at p has diverged from the primary, which is one of the nodes in
+// DivergedFromPrimaryAt returns where WAL with history h that ends at p has diverged from the primary, which is one of the nodes in
 // promoted. This is known for the record's primary, and for a node whose promotion is recorded as begun: its timeline
 // starts where its WAL ended, or slightly before if that was in the middle of a WAL record. For any other primary, known
 // is false.
-func (r *Record) LeftFor(promoted []string, h wal.History, p wal.Position) (at wal.Position, left, known bool) {
+func (r *Record) DivergedFromPrimaryAt(promoted []string, h wal.History, p wal.Position) (at wal.Position, left, known bool) {
 	if r == nil {
 		return at, false, false
 	}

@@ -27,28 +27,28 @@ func from(timeline, parent wal.Timeline, end wal.LSN) wal.History {
 
 func TestThePrimaryThatTheRecordKnows(t *testing.T) {
 	r := claimed()
-	assert.True(t, r.Claims("n2", r.History))
-	assert.False(t, r.Claims("n1", r.History), "somebody else on its timeline")
-	assert.True(t, r.Claims("n3", from(6, 5, 500)), "its promotion was begun")
-	assert.False(t, r.Claims("n3", r.History), "and has not come so far")
-	assert.False(t, r.Claims("n1", from(6, 5, 500)), "promoted by hand")
+	assert.True(t, r.KnowsAsPrimary("n2", r.History))
+	assert.False(t, r.KnowsAsPrimary("n1", r.History), "somebody else on its timeline")
+	assert.True(t, r.KnowsAsPrimary("n3", from(6, 5, 500)), "its promotion was begun")
+	assert.False(t, r.KnowsAsPrimary("n3", r.History), "and has not come so far")
+	assert.False(t, r.KnowsAsPrimary("n1", from(6, 5, 500)), "promoted by hand")
 	r.Next[0].At.LSN += maxDroppedAtPromotion
-	assert.True(t, r.Claims("n3", from(6, 5, 500)), "the record at the end was not whole")
-	assert.False(t, r.Claims("n3", from(6, 5, 499)), "nothing that long is one record")
+	assert.True(t, r.KnowsAsPrimary("n3", from(6, 5, 500)), "the record at the end was not whole")
+	assert.False(t, r.KnowsAsPrimary("n3", from(6, 5, 499)), "nothing that long is one record")
 	r.Next[0].At.LSN -= maxDroppedAtPromotion
-	assert.True(t, r.Claims("n3", from(6, 5, 510)), "it had received more by then")
-	assert.False(t, r.Claims("n3", wal.History{Timeline: 6, Ancestors: []wal.Ancestor{{Timeline: 4, End: 390}}}), "left before the timeline from which it was told to promote")
-	assert.False(t, (*Record)(nil).Claims("n2", r.History))
+	assert.True(t, r.KnowsAsPrimary("n3", from(6, 5, 510)), "it had received more by then")
+	assert.False(t, r.KnowsAsPrimary("n3", wal.History{Timeline: 6, Ancestors: []wal.Ancestor{{Timeline: 4, End: 390}}}), "left before the timeline from which it was told to promote")
+	assert.False(t, (*Record)(nil).KnowsAsPrimary("n2", r.History))
 }
 
 // n2 was fenced, n3 is promoted, and somebody starts n2 by hand: the record does not say yet how the promotion ended.
 func TestTheOldPrimaryIsNoLongerThePrimary(t *testing.T) {
 	r := claimed()
-	assert.False(t, r.Reigns("n2", r.History), "another one has been told to promote")
-	assert.True(t, r.Reigns("n3", from(6, 5, 500)))
+	assert.False(t, r.IsPrimary("n2", r.History), "another one has been told to promote")
+	assert.True(t, r.IsPrimary("n3", from(6, 5, 500)))
 	r.Next = nil
-	assert.True(t, r.Reigns("n2", r.History))
-	assert.False(t, (*Record)(nil).Reigns("n2", r.History))
+	assert.True(t, r.IsPrimary("n2", r.History))
+	assert.False(t, (*Record)(nil).IsPrimary("n2", r.History))
 }
 
 func TestACandidateFollowsTheRecordOrNot(t *testing.T) {
@@ -98,9 +98,9 @@ func TestALaterStateOfTheRecord(t *testing.T) {
 
 func TestTheHistoryOfTheRecordsTimeline(t *testing.T) {
 	r := claimed()
-	assert.True(t, r.IsOf(r.History))
-	assert.False(t, r.IsOf(wal.History{Timeline: 5, Ancestors: []wal.Ancestor{{Timeline: 4, End: 401}}}), "the same number, begun elsewhere")
-	assert.False(t, r.IsOf(from(6, 5, 500)))
+	assert.True(t, r.HasHistory(r.History))
+	assert.False(t, r.HasHistory(wal.History{Timeline: 5, Ancestors: []wal.Ancestor{{Timeline: 4, End: 401}}}), "the same number, begun elsewhere")
+	assert.False(t, r.HasHistory(from(6, 5, 500)))
 }
 
 func TestWhatHasLeftTheRecord(t *testing.T) {
@@ -114,11 +114,11 @@ func TestWhatHasLeftTheRecord(t *testing.T) {
 		{5, 0x9000000, 0}, {4, 0x5000060, 0}, {4, 0x5000061, 0x5000060}, {2, 0x4000028, 0}, {2, 0x5000000, 0x4000028},
 		{3, 0x9000000, 0}, {6, 0x9000000, 0}, // not known
 	} {
-		at, left := r.Left(wal.History{Timeline: c.timeline}, wal.Position{Timeline: c.timeline, LSN: c.lsn})
+		at, left := r.DivergedAt(wal.History{Timeline: c.timeline}, wal.Position{Timeline: c.timeline, LSN: c.lsn})
 		assert.Equal(t, c.left != 0, left, "%v", c)
 		assert.Equal(t, c.left, at.LSN, "%v", c)
 	}
-	_, left := (*Record)(nil).Left(wal.History{Timeline: 1}, wal.Position{Timeline: 1, LSN: 1})
+	_, left := (*Record)(nil).DivergedAt(wal.History{Timeline: 1}, wal.Position{Timeline: 1, LSN: 1})
 	assert.False(t, left)
 }
 
@@ -141,14 +141,14 @@ func TestForkHasLeftTheRecord(t *testing.T) {
 	} {
 		h, err := wal.ParseHistory(c.of, c.history)
 		require.NoError(t, err)
-		at, left := r.Left(h, wal.Position{Timeline: c.of, LSN: c.lsn})
+		at, left := r.DivergedAt(h, wal.Position{Timeline: c.of, LSN: c.lsn})
 		if assert.Equal(t, c.left != "", left, "%v", c) && left {
 			assert.Equal(t, c.left, positionText(at))
 		}
 	}
 	r, err = ParseRecord("serial=5 timeline=5 node=n2 from=4@0/5000060,2@0/4000028 sync=n2:0 next=n3:0:5@0/7000000,4@0/5000060,2@0/4000028")
 	require.NoError(t, err)
-	_, left := r.Left(wal.History{Timeline: 4}, wal.Position{Timeline: 4, LSN: 0x6000000})
+	_, left := r.DivergedAt(wal.History{Timeline: 4}, wal.Position{Timeline: 4, LSN: 0x6000000})
 	assert.False(t, left, "a promotion is under way")
 }
 
@@ -170,7 +170,7 @@ func TestWhatHasLeftThePrimary(t *testing.T) {
 		{"n3", 4, 0x5000061, 0x5000060, true, true},
 		{"n4", 5, 0x9000000, 0, false, false},
 	} {
-		at, left, known := r.LeftFor([]string{c.primary}, wal.History{Timeline: c.timeline}, wal.Position{Timeline: c.timeline, LSN: c.lsn})
+		at, left, known := r.DivergedFromPrimaryAt([]string{c.primary}, wal.History{Timeline: c.timeline}, wal.Position{Timeline: c.timeline, LSN: c.lsn})
 		assert.Equal(t, c.known, known, "%v", c)
 		assert.Equal(t, c.gone, left, "%v", c)
 		assert.Equal(t, c.left, at.LSN, "%v", c)
@@ -181,8 +181,8 @@ func TestWhatHasLeftThePrimary(t *testing.T) {
 func TestLastPrimaryHasVoted(t *testing.T) {
 	r := &Record{Serial: 3, Node: "n1", History: history(2)}
 	for serial, voted := range map[uint64]bool{3: true, 2: false} {
-		assert.Equal(t, voted, r.HasVoted([]Vote{{Node: "n2", Serial: 3}, {Node: "N1", Serial: serial}}))
+		assert.Equal(t, voted, r.PrimaryHasVoted([]Vote{{Node: "n2", Serial: 3}, {Node: "N1", Serial: serial}}))
 	}
-	assert.False(t, r.HasVoted([]Vote{{Node: "n2", Serial: 3}}))
-	assert.False(t, (*Record)(nil).HasVoted([]Vote{{Node: "n1"}}))
+	assert.False(t, r.PrimaryHasVoted([]Vote{{Node: "n2", Serial: 3}}))
+	assert.False(t, (*Record)(nil).PrimaryHasVoted([]Vote{{Node: "n1"}}))
 }

@@ -40,10 +40,10 @@ func (r Rule) MayChange(want Rule, unaware []string) bool {
 	return !r.settledBy(unaware) || r.covers(want)
 }
 
-// Uninformed returns the nodes that block the promotion of candidate: nodes that have not stored a vote for it and could
+// BlockingNodes returns the nodes that block the promotion of candidate: nodes that have not stored a vote for it and could
 // hold another election by this record without it, or a node that has stored a later record. known is what the nodes
 // publish.
-func (r *Record) Uninformed(candidate string, known map[string]Knowledge) (nodes []string) {
+func (r *Record) BlockingNodes(candidate string, known map[string]Knowledge) (nodes []string) {
 	for _, node := range slices.Sorted(maps.Keys(known)) {
 		k := known[node]
 		if r.Version().Before(k.Version) {
@@ -64,7 +64,7 @@ func (r *Record) Uninformed(candidate string, known map[string]Knowledge) (nodes
 func Confirm(q Question) Outcome {
 	candidate := q.Candidate.Node
 	o := Decide(q)
-	if o.Winner != candidate || o.Reigns || !o.guarded {
+	if o.Winner != candidate || o.AlreadyPrimary || !o.guarded {
 		return o
 	}
 	q.Others = slices.DeleteFunc(slices.Clone(q.Others), func(v Vote) bool {

@@ -25,7 +25,7 @@ type Question struct {
 	Guard bool
 
 	// Waiting says when to wait for a node that still replays its WAL.
-	Waiting Waiting
+	Waiting ReplayWait
 
 	Setup Setup
 }
@@ -40,14 +40,14 @@ type Outcome struct {
 	Leader   string
 	Position wal.Position // the leader's end of WAL
 
-	Reigns   bool     // the winner already runs as the record's primary, and remains it
-	Settled  bool     // every acknowledged commit is on the winner: the guard's rules hold
-	Awaits   []Wait   // all must be met before there is a winner
-	Forked   []Fork   // nodes that have diverged from the lineage, and cannot win
-	Stale    []string // nodes whose vote predates the last promotion, and does not count
-	Doubted  []string // nodes whose vote does not count for the guard: see decide
-	Believed []string // nodes whose vote has no history: the timeline that it names is trusted
-	Ahead    []string // nodes with more WAL of the lineage than any promotable node
+	AlreadyPrimary bool     // the winner already runs as the record's primary, and remains it
+	Settled        bool     // every acknowledged commit is on the winner: the guard's rules hold
+	Awaits         []Wait   // all must be met before there is a winner
+	Forked         []Fork   // nodes that have diverged from the lineage, and cannot win
+	Stale          []string // nodes whose vote predates the last promotion, and does not count
+	Doubted        []string // nodes whose vote does not count for the guard: see decide
+	WithoutHistory []string // nodes whose vote has no history: the timeline that it names is trusted
+	Ahead          []string // nodes with more WAL of the lineage than any promotable node
 
 	Replaying []string // nodes whose replay is awaited
 	Outside   []string // nodes that follow a primary outside the cluster: nobody wins
@@ -58,9 +58,9 @@ type Outcome struct {
 	// MayBeLost is how many bytes are known to have been written on the leader's timeline beyond the leader's end of WAL.
 	MayBeLost uint64
 
-	// Unheard names the old primary if its end of WAL is unknown and nothing proves that the leader has every acknowledged
+	// EndUnknownOf names the old primary if its end of WAL is unknown and nothing proves that the leader has every acknowledged
 	// commit.
-	Unheard string
+	EndUnknownOf string
 
 	// Conflict is a remark for people: nothing showed which of several timelines is the cluster's, or how one of them
 	// began.
@@ -123,9 +123,9 @@ func decide(q Question) Outcome {
 		return o
 	}
 	o.Leader, o.Position, o.MayBeLost = leader.Node, leader.Position, c.lostBytes(leader)
-	o.Unheard = c.primaryWithUnknownEnd(leader)
+	o.EndUnknownOf = c.primaryWithUnknownEnd(leader)
 	if len(o.Awaits) == 0 && (!c.guarded || len(o.Ahead) == 0) {
-		o.Winner, o.Settled = leader.Node, c.guarded && len(o.Believed) == 0
+		o.Winner, o.Settled = leader.Node, c.guarded && len(o.WithoutHistory) == 0
 	}
 	return o
 }
@@ -134,8 +134,8 @@ func decide(q Question) Outcome {
 // commits that it acknowledges meanwhile are in no vote.
 func (q Question) runningPrimary() (Outcome, bool) {
 	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
-		if v.Reigns && q.Record != nil && v.Serial == q.Record.Serial && q.Record.Reigns(v.Node, v.History) {
-			return Outcome{Winner: v.Node, Leader: v.Node, Position: v.Position, Reigns: true, Settled: true, votes: []string{v.Node}}, true
+		if v.IsPrimary && q.Record != nil && v.Serial == q.Record.Serial && q.Record.IsPrimary(v.Node, v.History) {
+			return Outcome{Winner: v.Node, Leader: v.Node, Position: v.Position, AlreadyPrimary: true, Settled: true, votes: []string{v.Node}}, true
 		}
 	}
 	return Outcome{}, false
@@ -164,7 +164,7 @@ func (c *tally) classifyVoters(o *Outcome, leader *voter) {
 			o.Forked = append(o.Forked, Fork{Node: v.Node, Left: v.held, At: v.Position})
 		}
 		if v.History.Timeline == 0 {
-			o.Believed = append(o.Believed, v.Node)
+			o.WithoutHistory = append(o.WithoutHistory, v.Node)
 		}
 		if c.doubted(v) {
 			o.Doubted = append(o.Doubted, v.Node)

@@ -5,20 +5,20 @@ import "slices"
 // An election cannot assume that its record is the newest one. Unless the votes prove that, it assumes the worst of the
 // absent nodes: that they acknowledged commits under the loosest rule that a primary can have.
 
-// Keeping says how far a primary may change its list of synchronous standbys by itself (the parameter sync).
-type Keeping int
+// SyncMode says how far a primary may change its list of synchronous standbys by itself (the parameter sync).
+type SyncMode int
 
 const (
 	// Fixed means that the administrator sets the list. It is assumed to be the same on all nodes.
-	Fixed Keeping = iota
+	Fixed SyncMode = iota
 	// Strict allows any list of the cluster's nodes.
 	Strict
 	// Prefer allows any such list, or none at all.
 	Prefer
 )
 
-// KeepingOf parses the parameter sync. An unknown value counts as the loosest mode.
-func KeepingOf(sync string) Keeping {
+// SyncModeOf parses the parameter sync. An unknown value counts as the loosest mode.
+func SyncModeOf(sync string) SyncMode {
 	switch lower(sync) {
 	case "":
 		return Fixed
@@ -30,8 +30,8 @@ func KeepingOf(sync string) Keeping {
 
 // Setup is the cluster configuration that an election needs besides the record.
 type Setup struct {
-	Keeping Keeping
-	Nodes   []string // all configured nodes; needed only if NeedsNodes says so
+	SyncMode SyncMode
+	Nodes    []string // all configured nodes; needed only if NeedsNodes says so
 }
 
 // NeedsNodes reports whether an election with these votes may need Setup.Nodes to tell which nodes are absent.
@@ -41,7 +41,7 @@ func (r *Record) NeedsNodes(votes []Vote) bool {
 	}
 	votes = slices.DeleteFunc(slices.Clone(votes), func(v Vote) bool { return v.Serial != r.Serial })
 	replays := slices.ContainsFunc(votes, func(v Vote) bool { return v.Replays }) // the election may proceed without that node
-	elsewhere := slices.ContainsFunc(votes, func(v Vote) bool { return !r.IsOf(v.History) })
+	elsewhere := slices.ContainsFunc(votes, func(v Vote) bool { return !r.HasHistory(v.History) })
 	return replays || elsewhere || !r.SettledBy(unbroken(votes, false)) || len(absentCandidates(votes)) > 0
 }
 
@@ -59,7 +59,7 @@ func unbroken(votes []Vote, trusting bool) (nodes []string) {
 // doubt holds what an election needs to allow for a record that is out of date.
 type doubt struct {
 	record   *Record
-	syncMode Keeping
+	syncMode SyncMode
 	votes    []Vote   // those with the record's serial
 	nodes    []string // all that may be a primary, or confirm its commits
 	absent   []string // those of nodes that have not voted
@@ -67,7 +67,7 @@ type doubt struct {
 }
 
 func (c *tally) doubt(trusting bool) doubt {
-	d := doubt{record: c.q.Record, syncMode: c.q.Setup.Keeping}
+	d := doubt{record: c.q.Record, syncMode: c.q.Setup.SyncMode}
 	for _, v := range c.voters {
 		d.votes = append(d.votes, v.Vote)
 	}

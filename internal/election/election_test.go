@@ -83,8 +83,8 @@ func TestCompareWithTheOldPrimary(t *testing.T) {
 	assert.Equal(t, Incomplete, Compare(at(1, 900), at(2, 500)))
 }
 
-func situation(standbys ...Standby) Situation {
-	return Situation{Primary: "n1", Current: 100 << 20, Nodes: names("n1", "n2", "n3"), Standbys: standbys}
+func situation(standbys ...Standby) ScoreInput {
+	return ScoreInput{Primary: "n1", Current: 100 << 20, Nodes: names("n1", "n2", "n3"), Standbys: standbys}
 }
 
 func TestScoresFollowThePositions(t *testing.T) {
@@ -122,7 +122,7 @@ func TestScoresGoToNodesOnly(t *testing.T) {
 func TestScoresTakeTheBestOfTwoConnections(t *testing.T) {
 	old, now := Standby{Node: "n2", Ready: true, Written: 90 << 20}, Standby{Node: "n2", Ready: true, Written: 100 << 20}
 	other := Standby{Node: "n3", Ready: true, Written: 95 << 20}
-	for _, s := range []Situation{situation(old, now, other), situation(now, old, other)} {
+	for _, s := range []ScoreInput{situation(old, now, other), situation(now, old, other)} {
 		assert.Equal(t, map[string]int{"n1": 1001, "n2": 1000, "n3": 990}, Scores(s))
 	}
 }

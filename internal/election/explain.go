@@ -12,7 +12,7 @@ import (
 func (o Outcome) String() string {
 	var said []string
 	switch {
-	case o.Reigns:
+	case o.AlreadyPrimary:
 		return o.Winner + " runs as the primary already"
 	case len(o.Outside) > 0:
 		return "a primary outside the cluster has sent WAL to " + list(o.Outside) + ": only an administrator can have a node promoted"
@@ -52,10 +52,10 @@ func (o Outcome) loss() string {
 // unknownLoss states that the amount of lost WAL is unknown, if it is. With asynchronous replication that is the usual
 // case, and saying nothing would read as "nothing was lost".
 func (o Outcome) unknownLoss() string {
-	if o.Unheard == "" {
+	if o.EndUnknownOf == "" {
 		return ""
 	}
-	return fmt.Sprintf("how far %s had written is not known: what it had not sent yet is lost", nameText(o.Unheard))
+	return fmt.Sprintf("how far %s had written is not known: what it had not sent yet is lost", nameText(o.EndUnknownOf))
 }
 
 // whyNoWinner explains why nobody wins.
@@ -122,8 +122,8 @@ func (o Outcome) remarks() (said []string) {
 	if len(o.Doubted) > 0 {
 		said = append(said, fmt.Sprintf("the vote of %s names less WAL than that node had before, and does not count for commits", list(o.Doubted)))
 	}
-	if o.guarded && len(o.Believed) > 0 {
-		said = append(said, fmt.Sprintf("the vote of %s does not say which timelines it comes from, and counts all the same", list(o.Believed)))
+	if o.guarded && len(o.WithoutHistory) > 0 {
+		said = append(said, fmt.Sprintf("the vote of %s does not say which timelines it comes from, and counts all the same", list(o.WithoutHistory)))
 	}
 	return append(said, o.Conflict)
 }

@@ -64,9 +64,9 @@ func (r Record) Keep(have, want Rule, since wal.LSN, flushed map[string]wal.LSN)
 	return kept, true
 }
 
-// Doubting returns r with an AloneRule added for each of nodes. A node uses it when it cannot know whether r is the latest
+// AssumingAlone returns r with an AloneRule added for each of nodes. A node uses it when it cannot know whether r is the latest
 // record: any of those nodes may since have been a primary that continued alone.
-func (r Record) Doubting(nodes []string) Record {
+func (r Record) AssumingAlone(nodes []string) Record {
 	if !r.Synchronous() {
 		return r
 	}
@@ -81,25 +81,25 @@ func (r Record) Doubting(nodes []string) Record {
 // want.
 func (r Rule) Loosens(want Rule) bool { return !r.covers(want) }
 
-// Company is what a primary with a managed list of synchronous standbys knows about the other nodes.
-type Company struct {
+// StandbySet is what a primary with a managed list of synchronous standbys knows about the other nodes.
+type StandbySet struct {
 	Primary string
 	Others  []string // the nodes that may run a standby
 	Listed  []string // the standbys that commits wait for now; none while the primary is alone
 	Streams []string // nodes whose standby streams, and has flushed nearly everything
 	Away    []string // nodes whose standby does not run, according to Pacemaker
 
-	Wish    Wish
-	Prefer  bool // continue alone rather than wait for a standby
-	IsAlone bool // according to the record
-	Sure    bool // no node in Away can come back without knowing the record
+	Spec              SyncSpec
+	Prefer            bool // continue alone rather than wait for a standby
+	IsAlone           bool // according to the record
+	AwayNodesWillKnow bool // no node in Away can come back without knowing the record
 }
 
 // Rule returns the rule that commits should wait by. A standby joins the list when it streams, and leaves it when it is
 // away. If too few are left, the last list stays and commits wait, unless Prefer lets the primary continue with fewer or
 // alone.
-func (c Company) Rule() Rule {
-	all := c.Wish.Rule(c.Primary, c.Others)
+func (c StandbySet) Rule() Rule {
+	all := c.Spec.Rule(c.Primary, c.Others)
 	if c.Prefer && len(c.available(all.Of)) < all.Need { // a standby outside sync_standbys is better than none
 		all.Of = c.Others
 	}
@@ -117,18 +117,18 @@ func (c Company) Rule() Rule {
 }
 
 // listedOrStreaming returns those of nodes that are in the list, or stream and so may join it.
-func (c Company) listedOrStreaming(nodes []string) []string {
+func (c StandbySet) listedOrStreaming(nodes []string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !containsName(c.Streams, node) && !containsName(c.Listed, node) })
 }
 
 // available returns those of nodes that are listed or streaming, and not away.
-func (c Company) available(nodes []string) []string {
+func (c StandbySet) available(nodes []string) []string {
 	return slices.DeleteFunc(c.listedOrStreaming(nodes), func(node string) bool { return containsName(c.Away, node) })
 }
 
 // acceptsFewer reports whether commits should continue with fewer standbys than configured: either they are no fewer than now,
 // or all others are away.
-func (c Company) acceptsFewer(there, all []string) bool {
+func (c StandbySet) acceptsFewer(there, all []string) bool {
 	noFewer := c.IsAlone || len(c.Listed) > 0 && len(there) >= len(c.Listed)
-	return c.Prefer && (noFewer || c.Sure && subset(all, slices.Concat(there, c.Away)))
+	return c.Prefer && (noFewer || c.AwayNodesWillKnow && subset(all, slices.Concat(there, c.Away)))
 }

@@ -44,7 +44,7 @@ type host struct {
 type lossyWorld struct {
 	*world
 	rng     *rand.Rand
-	keeping Keeping
+	keeping SyncMode
 	lacks   []safeguard
 	hosts   map[*machine]*host
 
@@ -56,13 +56,13 @@ type lossyWorld struct {
 	story []string
 }
 
-func newLossyWorld(seed uint64, keeping Keeping, lacks ...safeguard) *lossyWorld {
+func newLossyWorld(seed uint64, keeping SyncMode, lacks ...safeguard) *lossyWorld {
 	rng := rand.New(rand.NewPCG(seed, uint64(keeping)))
 	w := &lossyWorld{
 		world: &world{acked: map[int]bool{}, nodes: names("n1", "n2", "n3", "n4", "n5")[:[]int{2, 3, 3, 4, 5, 5}[rng.IntN(6)]]},
 		rng:   rng, keeping: keeping, lacks: lacks, hosts: map[*machine]*host{},
 	}
-	wish := Wish(parsed([]string{"ANY 1 (*)", "ANY 1 (*)", "ANY 2 (*)"}[rng.IntN(3)]))
+	wish := SyncSpec(parsed([]string{"ANY 1 (*)", "ANY 1 (*)", "ANY 2 (*)"}[rng.IntN(3)]))
 	if keeping != Fixed {
 		w.kept = &keptList{prefer: keeping == Prefer, wish: wish}
 	}
@@ -114,8 +114,8 @@ func (w *lossyWorld) recordInUse(m *machine) Record {
 	if outdated && w.oneIn(2) {
 		*cib = r
 	}
-	if m != w.primary || !h.stored.Record.SameReign(&r) {
-		h.stored = h.stored.Seeing(r)
+	if m != w.primary || !h.stored.Record.SamePromotion(&r) {
+		h.stored = h.stored.AfterSeeing(r)
 	}
 	return r
 }
@@ -125,7 +125,7 @@ func (w *lossyWorld) writeRecord(m *machine, r Record, proposes bool) {
 	if h := w.hosts[m]; proposes {
 		h.proposed = &r
 	} else {
-		h.stored, h.proposed = h.stored.Seeing(r), nil
+		h.stored, h.proposed = h.stored.AfterSeeing(r), nil
 	}
 	w.written, w.record, w.since = append(w.written, r), &r, 0
 	if !w.oneIn(3) || !w.has(storesRecord) { // an agent that stores nothing does not go on after a write that it cannot read back
@@ -285,7 +285,7 @@ func (w *lossyWorld) monitorPrimary() {
 
 func (w *lossyWorld) keepItsList(p *machine, r Record, have Rule) {
 	flushed := map[string]wal.LSN{p.name: wal.LSN(len(p.disk))}
-	c := Company{Primary: p.name, Others: except(w.nodes, p.name), Listed: have.Listed(), Wish: w.kept.wish, Prefer: w.kept.prefer, Sure: true, IsAlone: have.IsAlone()}
+	c := StandbySet{Primary: p.name, Others: except(w.nodes, p.name), Listed: have.Listed(), Spec: w.kept.wish, Prefer: w.kept.prefer, AwayNodesWillKnow: true, IsAlone: have.IsAlone()}
 	var peers []Peer
 	for _, name := range c.Others {
 		m := w.node(name)
@@ -313,7 +313,7 @@ func (w *lossyWorld) keepItsList(p *machine, r Record, have Rule) {
 		}
 	case !w.has(confirmsLoosened) || have.MayChange(want, Unaware(r.Version(), peers)):
 		if have.Loosens(want) {
-			w.hosts[p].stored = w.hosts[p].stored.Seeing(r)
+			w.hosts[p].stored = w.hosts[p].stored.AfterSeeing(r)
 		}
 		p.setting, w.since = parsed(w.kept.wish.Setting(want)), 0
 		if want.IsAlone() {
@@ -399,7 +399,7 @@ func (w *lossyWorld) switchOver() {
 // begin runs the promotion, which may be interrupted before or after the record is written.
 func (w *lossyWorld) begin(m *machine, q Question, term Term) {
 	rule := w.rule(m)
-	if w.has(storesVotes) && len(q.Record.Uninformed(m.name, w.known())) > 0 || w.oneIn(10) {
+	if w.has(storesVotes) && len(q.Record.BlockingNodes(m.name, w.known())) > 0 || w.oneIn(10) {
 		return
 	}
 	for id := range w.acked {
@@ -418,7 +418,7 @@ func (w *lossyWorld) begin(m *machine, q Question, term Term) {
 	if w.keeping != Fixed {
 		m.setting = parsed(w.kept.wish.Setting(w.kept.wish.Rule(m.name, except(w.nodes, m.name))))
 	}
-	w.writes(m, int(max(Taken(q.Candidate, q.Others, q.Record), TakenBefore(term, q.Record)))+1)
+	w.writes(m, int(max(HighestTimeline(q.Candidate, q.Others, q.Record), HighestTimelineBefore(term, q.Record)))+1)
 	w.primary = m
 	w.promotions++
 }
@@ -430,7 +430,7 @@ func (w *lossyWorld) rebuildOne() {
 		return
 	}
 	m := w.any(func(m *machine, _ *host) bool { return m.up && !startsWith(p.disk, m.disk) })
-	if m == nil || !ptr(w.recordInUse(m)).Reigns(p.name, historyOnDisk(p.disk)) { // it follows only the record's primary
+	if m == nil || !ptr(w.recordInUse(m)).IsPrimary(p.name, historyOnDisk(p.disk)) { // it follows only the record's primary
 		return
 	}
 	m.disk, w.hosts[m].unbroken = slices.Clone(p.disk), false
@@ -480,7 +480,7 @@ func defaultWorlds() uint64 {
 const lossySteps = 150
 
 func TestNoCommitIsLostWhateverTheCIBLoses(t *testing.T) {
-	for name, keeping := range map[string]Keeping{"fixed": Fixed, "strict": Strict, "prefer": Prefer} {
+	for name, keeping := range map[string]SyncMode{"fixed": Fixed, "strict": Strict, "prefer": Prefer} {
 		t.Run(name, func(t *testing.T) {
 			var elections, promotions, alone int
 			for seed := range *lossyWorlds {
@@ -501,7 +501,7 @@ func TestNoCommitIsLostWhateverTheCIBLoses(t *testing.T) {
 }
 
 // firstLoss returns the first seed, starting at from, with which a commit is lost.
-func firstLoss(from uint64, keeping Keeping, lacks ...safeguard) (seed uint64, found bool) {
+func firstLoss(from uint64, keeping SyncMode, lacks ...safeguard) (seed uint64, found bool) {
 	for seed := from; seed < from+100_000; seed++ {
 		w := newLossyWorld(seed, keeping, lacks...)
 		if w.play(lossySteps); w.lost != "" {
@@ -513,7 +513,7 @@ func firstLoss(from uint64, keeping Keeping, lacks ...safeguard) (seed uint64, f
 
 // An agent that trusts the CIB has none of the safeguards.
 func TestCommitsAreLostWhereTheCIBIsTrusted(t *testing.T) {
-	for _, keeping := range []Keeping{Fixed, Strict, Prefer} {
+	for _, keeping := range []SyncMode{Fixed, Strict, Prefer} {
 		seed, found := firstLoss(0, keeping, safeguards...)
 		require.True(t, found, "keeping %d", keeping)
 		t.Logf("keeping %d: seed %d", keeping, seed)

@@ -16,7 +16,7 @@ import (
 // keptList is the additional state of such a world.
 type keptList struct {
 	prefer  bool
-	wish    Wish
+	wish    SyncSpec
 	records []*Record // all that there ever were
 	epochs  []int     // the admin_epoch of the CIB that had each
 	older   int       // how often a node has brought back an older one
@@ -33,7 +33,7 @@ type membership struct {
 func newKeptWorld(t *rapid.T, prefer bool) *world {
 	w := newWorld(t, false)
 	wishes := []string{"", "", "ANY 2 (*)", "FIRST 2 (n3, *)", "FIRST 1 (n2, n1)"}
-	w.kept = &keptList{prefer: prefer, wish: Wish(parsed(rapid.SampledFrom(wishes).Draw(t, "wish")))}
+	w.kept = &keptList{prefer: prefer, wish: SyncSpec(parsed(rapid.SampledFrom(wishes).Draw(t, "wish")))}
 	for _, m := range w.cluster() {
 		m.node = membership{alive: true, met: true}
 		others := w.kept.wish.Rule(m.name, without(w.nodes, m.name))
@@ -155,7 +155,7 @@ func (w *world) keepList(t *rapid.T) {
 		record, w.since = w.record.Promoted(p.name, path, have), 0
 	}
 	flushed := map[string]wal.LSN{p.name: wal.LSN(len(p.disk))}
-	c := Company{Primary: p.name, Others: without(w.nodes, p.name), Wish: w.kept.wish, Prefer: w.kept.prefer, Sure: true, IsAlone: have.IsAlone()}
+	c := StandbySet{Primary: p.name, Others: without(w.nodes, p.name), Spec: w.kept.wish, Prefer: w.kept.prefer, AwayNodesWillKnow: true, IsAlone: have.IsAlone()}
 	for _, m := range w.cluster() {
 		switch {
 		case m == p:

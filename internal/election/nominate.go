@@ -16,7 +16,7 @@ type Vacancy struct {
 	Patient bool
 
 	// Waiting says when to wait for a node that still replays its WAL.
-	Waiting Waiting
+	Waiting ReplayWait
 
 	Setup Setup
 

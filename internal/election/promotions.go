@@ -128,8 +128,8 @@ func readPromotion(s string) (Promotion, bool) {
 	}, ok && err == nil && err2 == nil
 }
 
-// Telling returns r with p added to Past. The promotion is about to begin, so its timeline is not known yet.
-func (r Record) Telling(p Promotion) Record {
+// WithPromotion returns r with p added to Past. The promotion is about to begin, so its timeline is not known yet.
+func (r Record) WithPromotion(p Promotion) Record {
 	p.Timeline = 0
 	r.Past = append([]Promotion{p}, r.Past...)
 	return r
@@ -189,9 +189,9 @@ func (r Record) WithoutPast() Record {
 	return r
 }
 
-// Explain adds the cause and the time to the last promotion, since they may be known only afterwards. Values that are
+// SetCause adds the cause and the time to the last promotion, since they may be known only afterwards. Values that are
 // already set are kept.
-func (r *Record) Explain(why Cause, subject string, at int64) {
+func (r *Record) SetCause(why Cause, subject string, at int64) {
 	if len(r.Past) == 0 {
 		return
 	}

@@ -15,12 +15,12 @@ import (
 func TestPromotionInTheRecord(t *testing.T) {
 	first := (*Record)(nil).Promoted("n1", history(2, wal.Ancestor{Timeline: 1, End: 0x1000000}), Rule{})
 	assert.Equal(t, []Promotion{{Timeline: 2, To: "n1"}}, first.Past)
-	first.Explain(CauseNoPrimary, "", 1700000000)
+	first.SetCause(CauseNoPrimary, "", 1700000000)
 
 	winner := Vote{Node: "n2", Position: wal.Position{Timeline: 2, LSN: 0x2000000}, History: first.History}
 	begun, known := first.Promoting(winner, Rule{})
 	require.True(t, known)
-	begun = begun.Telling(Promotion{Time: 1700000100, From: "n1", To: "n2", Lost: Loss{Bytes: 40, Known: true, Settled: true}})
+	begun = begun.WithPromotion(Promotion{Time: 1700000100, From: "n1", To: "n2", Lost: Loss{Bytes: 40, Known: true, Settled: true}})
 	const told = " past=0:1700000100:n1:n2:%:%:40+,2:1700000000:%:n1:noprimary:%:?-"
 	assert.Contains(t, begun.String(), told)
 	read, err := ParseRecord(begun.String())
@@ -29,10 +29,10 @@ func TestPromotionInTheRecord(t *testing.T) {
 
 	h := first.History.After(3, 0x2000000)
 	ended := read.Promoted("n2", h, Rule{})
-	ended.Explain(CauseFenced, "", 5)
+	ended.SetCause(CauseFenced, "", 5)
 	want := Promotion{Timeline: 3, Time: 1700000100, From: "n1", To: "n2", Cause: CauseFenced, Lost: Loss{Bytes: 40, Known: true, Settled: true}}
 	assert.Equal(t, []Promotion{want, first.Past[0]}, ended.Past)
-	ended.Explain(CauseMoved, "x", 5)
+	ended.SetCause(CauseMoved, "x", 5)
 	assert.Equal(t, want, ended.Past[0], "what is known stays")
 
 	same, changed := ended.Update(Rule{Need: 1, Of: names("n1")}, 0, nil)
@@ -46,7 +46,7 @@ func TestPromotionsBegunAndLost(t *testing.T) {
 	r := (*Record)(nil).Promoted("n1", h, Rule{})
 	for _, node := range names("n2", "n3") {
 		r, _ = r.Promoting(Vote{Node: node, Position: wal.Position{Timeline: 2, LSN: 0x2000000 + wal.LSN(len(r.Next))<<24}, History: h}, Rule{})
-		r = r.Telling(Promotion{Time: 7, From: "n1", To: node})
+		r = r.WithPromotion(Promotion{Time: 7, From: "n1", To: node})
 	}
 	ended := r.Promoted("n1", h.After(4, 0x3000000).After(5, 0x4000000), Rule{})
 	var shown []string
@@ -63,7 +63,7 @@ func TestPastIsBounded(t *testing.T) {
 	for range 40 {
 		h = h.After(h.Timeline+1, wal.LSN(h.Timeline)<<24)
 		r = r.Promoted("n1", h, Rule{})
-		r.Explain(CauseMoved, long, 1)
+		r.SetCause(CauseMoved, long, 1)
 	}
 	assert.Less(t, len(r.String()), 2500)
 	read, err := ParseRecord(r.String())

@@ -2,13 +2,13 @@ package election
 
 import "slices"
 
-// Waiting says when an election waits for a node whose server is still replaying its WAL. Such a node votes by what its files
+// ReplayWait says when an election waits for a node whose server is still replaying its WAL. Such a node votes by what its files
 // contain, but cannot be promoted yet.
-type Waiting int
+type ReplayWait int
 
 const (
 	// WaitIfNeeded waits for a replaying node only if it may have commits that no other voter has.
-	WaitIfNeeded Waiting = iota
+	WaitIfNeeded ReplayWait = iota
 	// WaitForPrimary also waits for the last primary, whatever the others hold.
 	WaitForPrimary
 	// WaitForNone elects among the nodes that are ready.

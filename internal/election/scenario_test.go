@@ -89,7 +89,7 @@ func (s *scenario) play(line string) {
 		"ahead":       func(v string) { assert.Equal(s.t, strings.Fields(v), s.outcome.Ahead, s.where) },
 		"stale":       func(v string) { assert.Equal(s.t, strings.Fields(v), s.outcome.Stale, s.where) },
 		"conflict":    func(v string) { assert.Equal(s.t, v == "yes", s.outcome.Conflict != "", s.where) },
-		"unheard":     func(v string) { assert.Equal(s.t, v, cmp.Or(s.outcome.Unheard, "nobody"), s.where) },
+		"unheard":     func(v string) { assert.Equal(s.t, v, cmp.Or(s.outcome.EndUnknownOf, "nobody"), s.where) },
 		"says":        func(v string) { assert.Contains(s.t, s.reason, v, s.where) },
 		"keeps":       func(v string) { assert.Equal(s.t, v, rulesText(s.record.Sync), s.where) },
 	}[head]
@@ -99,7 +99,7 @@ func (s *scenario) play(line string) {
 
 // waitingFor reads when a replaying node is waited for.
 func (s *scenario) waitingFor(v string) {
-	waiting, known := map[string]Waiting{"who is needed": WaitIfNeeded, "the primary": WaitForPrimary, "nobody": WaitForNone}[v]
+	waiting, known := map[string]ReplayWait{"who is needed": WaitIfNeeded, "the primary": WaitForPrimary, "nobody": WaitForNone}[v]
 	require.True(s.t, known, s.where)
 	s.vacancy.Waiting = waiting
 }
@@ -202,7 +202,7 @@ func (s *scenario) vote(node string, words []string) {
 		case "replays":
 			v.Replays = true
 		case "reigns":
-			v.Reigns = true
+			v.IsPrimary = true
 		case "from":
 			v.History = s.history([]string{words[0], "from", words[i+1]})
 			i++

@@ -36,8 +36,8 @@ type Standby struct {
 	Written wal.LSN // its write LSN
 }
 
-// Situation is the input of Scores: what the primary knows about its standbys.
-type Situation struct {
+// ScoreInput is the input of Scores: what the primary knows about its standbys.
+type ScoreInput struct {
 	Primary  string
 	Current  wal.LSN        // the primary's current LSN
 	MaxLag   uint64         // bytes a standby may lag before it may not be promoted, 0 for no limit
@@ -53,7 +53,7 @@ type Situation struct {
 const rankTolerance = 1 << 20
 
 // Scores returns the promotion score of every node.
-func Scores(s Situation) map[string]int {
+func Scores(s ScoreInput) map[string]int {
 	scores := map[string]int{s.Primary: ScorePrimary}
 	for _, node := range s.Nodes {
 		if node == s.Primary {
@@ -76,7 +76,7 @@ func Scores(s Situation) map[string]int {
 }
 
 // atMost returns score for a node that may not be promoted, unless the node is banned: a ban stays.
-func (s Situation) atMost(node string, score int) int {
+func (s ScoreInput) atMost(node string, score int) int {
 	if s.Previous[node] <= ScoreBanned {
 		return ScoreBanned
 	}
@@ -85,7 +85,7 @@ func (s Situation) atMost(node string, score int) int {
 
 // kept returns the nodes of Kept whose standbys are not ready yet, ordered by score. It leaves out those that could not be
 // promoted before either.
-func kept(s Situation) []string {
+func kept(s ScoreInput) []string {
 	var nodes []string
 	for _, node := range s.Kept {
 		ready := slices.ContainsFunc(s.Standbys, func(b Standby) bool { return b.Node == node && b.Ready })
@@ -99,7 +99,7 @@ func kept(s Situation) []string {
 
 // order returns the standbys, the furthest ahead first. Among those within the same rankTolerance bytes, synchronous ones
 // come first, and then the current scores decide.
-func order(s Situation) []Standby {
+func order(s ScoreInput) []Standby {
 	standbys := onePerNode(s)
 	head := wal.LSN(0)
 	for _, b := range standbys {
@@ -123,7 +123,7 @@ func order(s Situation) []Standby {
 
 // onePerNode returns each node's best connection. After a connection breaks, its row stays until wal_sender_timeout. A
 // standby whose name is no cluster node's, or is the primary's own, is left out.
-func onePerNode(s Situation) []Standby {
+func onePerNode(s ScoreInput) []Standby {
 	best := map[string]Standby{}
 	for _, b := range s.Standbys {
 		old, seen := best[b.Node]

@@ -40,7 +40,7 @@ type Stored struct {
 
 	// VotedFor are the candidates that the node has voted for, and whose promotion it has not seen in a record. Each may
 	// have been promoted. A record that names another node does not rule that out: it may come from an earlier election.
-	VotedFor Backed
+	VotedFor CandidateTerms
 
 	// FollowsOutside means that, under the record's serial, the node has received WAL from a primary that the cluster did
 	// not promote.
@@ -55,7 +55,7 @@ func (s Stored) InForce(cib Record) (r Record, outdated bool) {
 	switch {
 	case own.Supersedes(&cib):
 		return *own, true
-	case !own.SameReign(&cib) || own.Revision <= cib.Revision:
+	case !own.SamePromotion(&cib) || own.Revision <= cib.Revision:
 		return cib, false
 	}
 	r = own.clone()
@@ -67,13 +67,13 @@ func (s Stored) InForce(cib Record) (r Record, outdated bool) {
 	return r, true
 }
 
-// Seeing returns what the node stores after it has seen record r.
-func (s Stored) Seeing(r Record) Stored {
+// AfterSeeing returns what the node stores after it has seen record r.
+func (s Stored) AfterSeeing(r Record) Stored {
 	if _, outdated := s.InForce(r); outdated {
 		return s
 	}
 	if s.Record == nil || s.Record.Serial != r.Serial {
-		s.VotedFor, s.FollowsOutside = s.VotedFor.without(r.Successor()), false
+		s.VotedFor, s.FollowsOutside = s.VotedFor.without(r.LastToldToPromote()), false
 	}
 	s.Record, s.LastSerial = &r, max(s.LastSerial, r.Serial)
 	return s
@@ -82,9 +82,9 @@ func (s Stored) Seeing(r Record) Stored {
 // Deleted returns what the node stores after it has seen that the administrator deleted the record.
 func (s Stored) Deleted() Stored { return Stored{System: s.System, LastSerial: s.LastSerial} }
 
-// Of returns what the node stores for data with this system identifier. A record for other data is dropped: it belongs to
+// ForSystem returns what the node stores for data with this system identifier. A record for other data is dropped: it belongs to
 // another cluster, or predates a major upgrade.
-func (s Stored) Of(system string) Stored {
+func (s Stored) ForSystem(system string) Stored {
 	if s.System != "" && s.System != system {
 		s = s.Deleted()
 	}
@@ -101,7 +101,7 @@ func (s Stored) Voting(known map[string]Knowledge, candidates ...string) Stored 
 	}
 	term := others.without(candidates...).highest(s.Record.Version().Term()) + 1
 	for _, node := range candidates {
-		s.VotedFor = s.VotedFor.with(Backed{node: term})
+		s.VotedFor = s.VotedFor.with(CandidateTerms{node: term})
 	}
 	return s
 }
@@ -116,12 +116,12 @@ func (s Stored) Confirmed() Stored {
 // Knowledge is the summary of its stored state that a node publishes, in a node attribute and with its vote.
 type Knowledge struct {
 	Version        Version
-	VotedFor       Backed
+	VotedFor       CandidateTerms
 	FollowsOutside bool
 
 	// Unbroken means that Pacemaker has not left the node's instance stopped since the primary last confirmed that its
 	// record is current. Such a node cannot have missed a change, because no primary proceeds without its confirmation:
-	// see Rule.MayChange and Record.Uninformed.
+	// see Rule.MayChange and Record.BlockingNodes.
 	Unbroken bool
 }
 
@@ -186,7 +186,7 @@ func (l *labels) knowledge() (k Knowledge) {
 			if err != nil || term == 0 {
 				l.fail("for: %q: expected name:term", clip(vote))
 			}
-			k.VotedFor = k.VotedFor.with(Backed{l.name(name): Term(term)})
+			k.VotedFor = k.VotedFor.with(CandidateTerms{l.name(name): Term(term)})
 		}
 	}
 	unbroken, _ := l.text("unbroken", false)

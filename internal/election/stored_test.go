@@ -36,16 +36,16 @@ func TestTheRecordInForce(t *testing.T) {
 
 func TestAVoteIsKeptUntilItsCandidatesRecordIsSeen(t *testing.T) {
 	const before = "timeline=1 node=n1 sync=n1:1:n2,n3"
-	s := Stored{}.Seeing(*recordOf(t, "serial=3 "+before)).Voting(nil, "n2").Voting(nil, "n3")
-	assert.Equal(t, Backed{"n2": 1, "n3": 2}, s.VotedFor)
-	assert.Equal(t, Backed{"n2": 1, "n3": 5}, s.Voting(map[string]Knowledge{"n1": {VotedFor: Backed{"n1": 4}}}, "n3").VotedFor, "another node's vote counts, too")
-	s = s.Seeing(*recordOf(t, "serial=4 "+before+" next=n2:1:n1,n3:1@0/100"))
-	assert.Equal(t, Backed{"n3": 2}, s.VotedFor)
+	s := Stored{}.AfterSeeing(*recordOf(t, "serial=3 "+before)).Voting(nil, "n2").Voting(nil, "n3")
+	assert.Equal(t, CandidateTerms{"n2": 1, "n3": 2}, s.VotedFor)
+	assert.Equal(t, CandidateTerms{"n2": 1, "n3": 5}, s.Voting(map[string]Knowledge{"n1": {VotedFor: CandidateTerms{"n1": 4}}}, "n3").VotedFor, "another node's vote counts, too")
+	s = s.AfterSeeing(*recordOf(t, "serial=4 "+before+" next=n2:1:n1,n3:1@0/100"))
+	assert.Equal(t, CandidateTerms{"n3": 2}, s.VotedFor)
 	assert.Equal(t, Stored{LastSerial: 4}, s.Deleted())
 }
 
 func TestKnowledgeIsReadAsItWasWritten(t *testing.T) {
-	k := Knowledge{Version: Version{17, 3}, VotedFor: Backed{"n2": 1, "a b": 2}, Unbroken: true, FollowsOutside: true}
+	k := Knowledge{Version: Version{17, 3}, VotedFor: CandidateTerms{"n2": 1, "a b": 2}, Unbroken: true, FollowsOutside: true}
 	require.Equal(t, "stored=17.3 for=a%20b:2,n2:1 unbroken=yes outside=yes", k.String())
 	read, err := ParseKnowledge(k.String() + " later=label")
 	require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestKnowledgeIsReadAsItWasWritten(t *testing.T) {
 func TestAnElectionDoubtsItsRecord(t *testing.T) {
 	const unbroken, broken, older = " stored=5.1 for=n2:1 unbroken=yes", " stored=5.1 for=n2:1", ""
 	for name, c := range map[string]struct {
-		keeping Keeping
+		keeping SyncMode
 		votes   map[string]string
 		want    string
 		term    Term
@@ -104,11 +104,11 @@ func TestAnElectionDoubtsItsRecord(t *testing.T) {
 func TestWhoKeepsACandidateFromItsPromotion(t *testing.T) {
 	r := recordOf(t, "serial=5 timeline=1 node=n1 revision=1 sync=n1:2:n2,n3")
 	deaf := Knowledge{Version: r.Version(), Unbroken: true}
-	voted := Knowledge{Version: r.Version(), Unbroken: true, VotedFor: Backed{"n2": 1}}
-	assert.Empty(t, r.Uninformed("n2", map[string]Knowledge{"n2": deaf, "n3": voted}))
-	assert.Equal(t, names("n3"), r.Uninformed("n2", map[string]Knowledge{"n3": deaf}), "its vote alone settles the rule")
-	assert.Empty(t, r.Uninformed("n2", map[string]Knowledge{"n3": {Version: r.Version()}}), "but not after a stop")
-	assert.Equal(t, names("n1"), r.Uninformed("n2", map[string]Knowledge{"n1": {Version: Version{7, 0}}}), "the record is out of date")
+	voted := Knowledge{Version: r.Version(), Unbroken: true, VotedFor: CandidateTerms{"n2": 1}}
+	assert.Empty(t, r.BlockingNodes("n2", map[string]Knowledge{"n2": deaf, "n3": voted}))
+	assert.Equal(t, names("n3"), r.BlockingNodes("n2", map[string]Knowledge{"n3": deaf}), "its vote alone settles the rule")
+	assert.Empty(t, r.BlockingNodes("n2", map[string]Knowledge{"n3": {Version: r.Version()}}), "but not after a stop")
+	assert.Equal(t, names("n1"), r.BlockingNodes("n2", map[string]Knowledge{"n1": {Version: Version{7, 0}}}), "the record is out of date")
 }
 
 func TestAPrimaryThatTheRecordReplaces(t *testing.T) {

@@ -6,8 +6,8 @@ import "slices"
 // with the guard on has every acknowledged commit.
 func (r *Record) Synchronous() bool { return r != nil && r.synchronous() }
 
-// HasVoted reports whether votes contain one that the record's primary gave after its promotion.
-func (r *Record) HasVoted(votes []Vote) bool {
+// PrimaryHasVoted reports whether votes contain one that the record's primary gave after its promotion.
+func (r *Record) PrimaryHasVoted(votes []Vote) bool {
 	return r != nil && slices.ContainsFunc(votes, func(v Vote) bool { return sameName(v.Node, r.Node) && v.Serial == r.Serial })
 }
 

@@ -6,21 +6,21 @@ import (
 	"strings"
 )
 
-// Wish is the list of synchronous standbys that the administrator wants while all are available: the parameter
+// SyncSpec is the list of synchronous standbys that the administrator wants while all are available: the parameter
 // sync_standbys. The zero value is ANY 1 (*).
-type Wish StandbyNames
+type SyncSpec StandbyNames
 
-// ParseWish parses the parameter sync_standbys, which has the syntax of synchronous_standby_names.
-func ParseWish(text string) (Wish, error) {
+// ParseSyncSpec parses the parameter sync_standbys, which has the syntax of synchronous_standby_names.
+func ParseSyncSpec(text string) (SyncSpec, error) {
 	names, err := ParseSynchronousStandbyNames(text)
-	return Wish(names), err
+	return SyncSpec(names), err
 }
 
 // IsSet reports whether the list differs from the zero value.
-func (w Wish) IsSet() bool { return w.Need > 0 }
+func (w SyncSpec) IsSet() bool { return w.Need > 0 }
 
 // index returns the index at which the list matches node, by name or by *. A node that does not match comes last.
-func (w Wish) index(node string) int {
+func (w SyncSpec) index(node string) int {
 	if at := slices.IndexFunc(w.Names, func(name string) bool { return isWildcard(name) || sameName(name, node) }); at >= 0 {
 		return at
 	}
@@ -29,7 +29,7 @@ func (w Wish) index(node string) int {
 
 // Rule returns the rule for a primary whose standbys are all available. If the list names too few of them, for example
 // because it names the primary itself, all standbys count: that must not put a commit on fewer nodes.
-func (w Wish) Rule(primary string, others []string) Rule {
+func (w SyncSpec) Rule(primary string, others []string) Rule {
 	need := max(w.Need, 1)
 	named := slices.DeleteFunc(slices.Clone(others), func(node string) bool { return w.index(node) == len(w.Names) })
 	if len(named) < need {
@@ -39,7 +39,7 @@ func (w Wish) Rule(primary string, others []string) Rule {
 }
 
 // Setting returns the value of synchronous_standby_names from which KeptRule derives r, with this list's method and order.
-func (w Wish) Setting(r Rule) string {
+func (w SyncSpec) Setting(r Rule) string {
 	if r.IsAlone() || r.Need == 0 {
 		return ""
 	}

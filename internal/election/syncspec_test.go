@@ -28,15 +28,15 @@ func TestTheConfiguredSyncList(t *testing.T) {
 		{wish: "ANY 1 (p)", streams: "a b c", strict: "ANY 1 (a, b, c)"},
 		{wish: "ANY 5 (*)", streams: "a b c", strict: "ANY 3 (a, b, c)"},
 	} {
-		wish, err := ParseWish(c.wish)
+		wish, err := ParseSyncSpec(c.wish)
 		require.NoError(t, err)
 		for _, prefer := range []bool{false, true} {
 			want := c.strict
 			if prefer && c.prefer != "" {
 				want = c.prefer
 			}
-			rule := Company{
-				Primary: "p", Others: []string{"a", "b", "c"}, Wish: wish, Prefer: prefer, Sure: !c.unsure,
+			rule := StandbySet{
+				Primary: "p", Others: []string{"a", "b", "c"}, Spec: wish, Prefer: prefer, AwayNodesWillKnow: !c.unsure,
 				Listed: strings.Fields(c.listed), Streams: strings.Fields(c.streams), Away: strings.Fields(c.away),
 			}.Rule()
 			assert.Equal(t, want, strings.ReplaceAll(wish.Setting(rule), `"`, ""), "%+v, prefer %t", c, prefer)

@@ -19,15 +19,15 @@ type Term uint64
 // Term returns the term that this version belongs to.
 func (v Version) Term() Term { return Term(v.Serial / serialsPerTerm) }
 
-// Backed maps each candidate that was voted for to the highest term that the vote lets it begin.
-type Backed map[string]Term
+// CandidateTerms maps each candidate that was voted for to the highest term that the vote lets it begin.
+type CandidateTerms map[string]Term
 
 // Nodes returns the candidates, sorted by name.
-func (b Backed) Nodes() []string { return slices.Sorted(maps.Keys(b)) }
+func (b CandidateTerms) Nodes() []string { return slices.Sorted(maps.Keys(b)) }
 
 // with returns the union of b and others, with the higher term for each node.
-func (b Backed) with(others Backed) Backed {
-	all := Backed{}
+func (b CandidateTerms) with(others CandidateTerms) CandidateTerms {
+	all := CandidateTerms{}
 	maps.Copy(all, b)
 	for node, term := range others {
 		all[node] = max(all[node], term)
@@ -36,15 +36,15 @@ func (b Backed) with(others Backed) Backed {
 }
 
 // without returns b without the given nodes, or nil if none is left.
-func (b Backed) without(nodes ...string) (rest Backed) {
+func (b CandidateTerms) without(nodes ...string) (rest CandidateTerms) {
 	for _, node := range except(b.Nodes(), nodes...) {
-		rest = rest.with(Backed{node: b[node]})
+		rest = rest.with(CandidateTerms{node: b[node]})
 	}
 	return rest
 }
 
 // highest returns the highest term in b, but at least t.
-func (b Backed) highest(t Term) Term {
+func (b CandidateTerms) highest(t Term) Term {
 	for _, term := range b {
 		t = max(t, term)
 	}
@@ -52,7 +52,7 @@ func (b Backed) highest(t Term) Term {
 }
 
 // candidates returns the nodes that any of the voters has stored a vote for.
-func candidates(votes []Vote) (all Backed) {
+func candidates(votes []Vote) (all CandidateTerms) {
 	for _, v := range votes {
 		if v.Knowledge != nil {
 			all = all.with(v.Knowledge.VotedFor)
@@ -62,7 +62,9 @@ func candidates(votes []Vote) (all Backed) {
 }
 
 // absentCandidates returns the nodes that a voter has stored a vote for, and that do not vote now.
-func absentCandidates(votes []Vote) Backed { return candidates(votes).without(NodesOf(votes)...) }
+func absentCandidates(votes []Vote) CandidateTerms {
+	return candidates(votes).without(NodesOf(votes)...)
+}
 
 // NodesOf returns the nodes that gave these votes.
 func NodesOf(votes []Vote) (nodes []string) {

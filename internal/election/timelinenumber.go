@@ -2,10 +2,10 @@ package election
 
 import "pgsqlms/internal/wal"
 
-// Taken returns the highest timeline number that any node may have used; a promotion must begin a higher one. A node whose
+// HighestTimeline returns the highest timeline number that any node may have used; a promotion must begin a higher one. A node whose
 // promotion was begun, and that does not vote, may have reached the next number after skipping one for each earlier
 // attempt. An absent candidate that the record does not name counts as coming after all that it names.
-func Taken(me Vote, votes []Vote, r *Record) wal.Timeline {
+func HighestTimeline(me Vote, votes []Vote, r *Record) wal.Timeline {
 	taken := me.Position.Timeline
 	votes = append([]Vote{me}, votes...)
 	silent := wal.Timeline(0)
@@ -37,10 +37,10 @@ func (r *Record) hasVote(votes []Vote, node string) bool {
 	return false
 }
 
-// TakenBefore returns the highest timeline number that may be in use when a promotion begins term t: in each earlier term
+// HighestTimelineBefore returns the highest timeline number that may be in use when a promotion begins term t: in each earlier term
 // an absent node may have begun a timeline. The result is capped, because a term that was taken from the clock is far
 // ahead.
-func TakenBefore(t Term, r *Record) wal.Timeline {
+func HighestTimelineBefore(t Term, r *Record) wal.Timeline {
 	if r == nil || t <= r.Version().Term() {
 		return 0
 	}

@@ -17,14 +17,14 @@ func TestTakenAreAllTimelinesThatAnybodyMayHaveBegun(t *testing.T) {
 		return &Record{History: wal.History{Timeline: timeline}, Next: next}
 	}
 	me := on("n1", 4)
-	assert.EqualValues(t, 4, Taken(me, nil, nil))
-	assert.EqualValues(t, 4, Taken(me, nil, recorded(4)))
-	assert.EqualValues(t, 5, Taken(me, nil, recorded(5)), "the record's is later")
-	assert.EqualValues(t, 6, Taken(me, []Vote{on("n3", 6)}, recorded(4)), "somebody promoted by hand")
-	assert.EqualValues(t, 5, Taken(me, nil, recorded(4, attempt("n2"))), "n2 was told to promote, and nothing is heard of it")
-	assert.EqualValues(t, 4, Taken(me, []Vote{on("n2", 4)}, recorded(4, attempt("n2"))), "n2 did not come so far")
-	assert.EqualValues(t, 4, Taken(me, nil, recorded(4, attempt("n1"))), "nor did this node")
+	assert.EqualValues(t, 4, HighestTimeline(me, nil, nil))
+	assert.EqualValues(t, 4, HighestTimeline(me, nil, recorded(4)))
+	assert.EqualValues(t, 5, HighestTimeline(me, nil, recorded(5)), "the record's is later")
+	assert.EqualValues(t, 6, HighestTimeline(me, []Vote{on("n3", 6)}, recorded(4)), "somebody promoted by hand")
+	assert.EqualValues(t, 5, HighestTimeline(me, nil, recorded(4, attempt("n2"))), "n2 was told to promote, and nothing is heard of it")
+	assert.EqualValues(t, 4, HighestTimeline(me, []Vote{on("n2", 4)}, recorded(4, attempt("n2"))), "n2 did not come so far")
+	assert.EqualValues(t, 4, HighestTimeline(me, nil, recorded(4, attempt("n1"))), "nor did this node")
 	old, later := on("n2", 4), recorded(4, attempt("n2"))
 	later.Serial, me.Serial = 2, 2
-	assert.EqualValues(t, 5, Taken(me, []Vote{old}, later), "n2's vote was left over from before it was told to promote")
+	assert.EqualValues(t, 5, HighestTimeline(me, []Vote{old}, later), "n2's vote was left over from before it was told to promote")
 }

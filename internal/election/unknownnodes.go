@@ -2,9 +2,9 @@ package election
 
 import "slices"
 
-// Strangers returns the names in the record that are not cluster nodes, if the guard cannot be met without them. An
+// UnknownNodes returns the names in the record that are not cluster nodes, if the guard cannot be met without them. An
 // election would then wait even though all nodes vote. This happens after nodes were renamed or removed.
-func (r *Record) Strangers(nodes []string) (names []string) {
+func (r *Record) UnknownNodes(nodes []string) (names []string) {
 	for _, rule := range r.rules() {
 		if !rule.settledBy(nodes) {
 			names = append(names, except(append([]string{rule.Primary}, rule.Of...), nodes...)...)
@@ -14,7 +14,7 @@ func (r *Record) Strangers(nodes []string) (names []string) {
 	return slices.Compact(names)
 }
 
-// AwaitsStrangers returns the status of an election that waits for nodes which the cluster does not have.
-func AwaitsStrangers(names []string) string {
+// AwaitsUnknownNodes returns the status of an election that waits for nodes which the cluster does not have.
+func AwaitsUnknownNodes(names []string) string {
 	return StatusWaits.Text(join(names, " or ") + ", but the cluster has no such node: it was renamed or removed")
 }

@@ -22,8 +22,8 @@ func TestStrangersAreThoseWithoutWhomAnElectionWaits(t *testing.T) {
 	} {
 		r, err := ParseRecord("serial=1 timeline=1 node=n1 sync=" + c.sync)
 		require.NoError(t, err, name)
-		require.Equal(t, c.want, r.Strangers(c.nodes), name)
+		require.Equal(t, c.want, r.UnknownNodes(c.nodes), name)
 	}
-	require.Empty(t, (*Record)(nil).Strangers([]string{"n1"}))
-	require.Equal(t, StatusWaits, StatusCodeOf(AwaitsStrangers([]string{"n1"})))
+	require.Empty(t, (*Record)(nil).UnknownNodes([]string{"n1"}))
+	require.Equal(t, StatusWaits, StatusCodeOf(AwaitsUnknownNodes([]string{"n1"})))
 }

@@ -250,5 +250,5 @@ func isRecordedPrimary(ctx context.Context, i survey.Instance, c Cluster, t wal.
 	if err != nil {
 		h = wal.History{Timeline: t} // as the agent does without the file
 	}
-	return record.Reigns(c.Node, h)
+	return record.IsPrimary(c.Node, h)
 }

@@ -59,10 +59,10 @@ func (l *Logger) Close() {
 	}
 }
 
-// Rest releases the log file until the next line is written.
-func (l *Logger) Rest() {
+// ReleaseFile releases the log file until the next line is written.
+func (l *Logger) ReleaseFile() {
 	if l.file != nil {
-		l.file.Rest()
+		l.file.Release()
 	}
 }
 

@@ -43,7 +43,7 @@ func TestAnActionThatBeginsLate(t *testing.T) {
 	} {
 		r := ParseRequest([]string{"monitor"}, env, began)
 		now := began.Add(late)
-		r.Began(now)
+		r.ExtendIfLate(now)
 		assert.Equal(t, left, r.Deadline.Sub(now), "%s late", late)
 		assert.True(t, r.Overdue().After(r.Deadline), "%s late", late)
 	}

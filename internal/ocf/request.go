@@ -67,9 +67,9 @@ func (r Request) Overdue() time.Time {
 	return r.Deadline.Add(time.Duration(Margin * 3 / 4 * float64(r.Timeout)))
 }
 
-// Began extends the deadline of an action whose code started to run late, so that it has at least half of its time. What
+// ExtendIfLate extends the deadline of an action whose code started to run late, so that it has at least half of its time. What
 // is left until Pacemaker's kill may be too little to do anything in, and most actions need little.
-func (r *Request) Began(now time.Time) {
+func (r *Request) ExtendIfLate(now time.Time) {
 	half := time.Duration(float64(r.Timeout) * (1 - Margin) / 2)
 	if least := now.Add(half); r.Deadline.Before(least) {
 		r.Deadline = least

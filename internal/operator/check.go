@@ -93,7 +93,7 @@ func viewCheck(f survey.CheckFacts) checkView {
 	v.Findings = v.Findings.InOrder(checkOrder)
 	v.Errors, v.Warnings, v.Unknown = v.Findings.Count(diagnosis.LevelError), v.Findings.Count(diagnosis.LevelWarning), v.Findings.Count(diagnosis.LevelUnknown)
 	if detection, err := f.Detection.Get(); err == nil {
-		v.Noticed = detection.Whole().Seconds()
+		v.Noticed = detection.Total().Seconds()
 	}
 	return v
 }

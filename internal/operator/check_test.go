@@ -230,7 +230,7 @@ func TestCheckFindsEach(t *testing.T) {
 		}},
 		"blind": {"settings", diagnosis.LevelWarning, func(f *survey.CheckFacts) {
 			other := f.Others["n3"]
-			other.Report.Blind, other.Report.Receiver = "replicator", nil
+			other.Report.UnprivilegedRole, other.Report.Receiver = "replicator", nil
 			f.Others["n3"] = other
 		}},
 		"nobody fences one": {"fence devices", diagnosis.LevelError, func(f *survey.CheckFacts) { f.Fencers["n3"] = probe.Answered([]string{}) }},

@@ -225,13 +225,13 @@ func TestRemoteNodes(t *testing.T) {
 	f.CIB, err = crm.ParseCIB(strings.Replace(string(disk), "</nodes>", `<node id="far" uname="far" type="remote"/></nodes>`, 1))
 	require.NoError(t, err)
 	require.Len(t, assess(f).Nodes, 3)
-	require.Equal(t, []string{"n1", "n2"}, f.Askable())
+	require.Equal(t, []string{"n1", "n2"}, f.QueryableNodes())
 
 	guest := capturedWithJournal(t, "guard", "n3", "")
 	guest.CIB.NodeNames = append(slices.Clone(guest.CIB.NodeNames), "far")
 	guest.State.Nodes = append(slices.Clone(guest.State.Nodes), crm.Node{Name: "far", Online: true, Remote: true})
 	require.Len(t, explainAll(guest, "", 0).Nodes, 3)
-	require.NotContains(t, guest.Askable(), "far")
+	require.NotContains(t, guest.QueryableNodes(), "far")
 	require.True(t, slices.ContainsFunc(planSwitchover(guest.Survey, "far").Checks, func(one diagnosis.Finding) bool { return one.Expected == "one of n1, n2, n3" }))
 
 	guest.CIB.Properties = map[string]string{}

@@ -54,7 +54,7 @@ func (e *explainer) change(c past.Change) changeView {
 		one := promotionViewOf(*p)
 		v.From, v.Timeline, v.LSN, v.Reason = one.From, one.Timeline, one.LSN, one.Reason
 	}
-	if c.Apart {
+	if c.ResultOnly {
 		v.Ended = nil
 		where := c.To
 		if where == e.Node {
@@ -114,7 +114,7 @@ func (e *explainer) addUnknown(v *changeView, c past.Change) {
 	} else if has(func(s past.Step) bool { return s.Kind == past.KindFailed }) {
 		add("when PostgreSQL went down: the next monitor notices it; PostgreSQL's log on "+console.OrUnknown(v.From, false)+" has the time", "")
 	}
-	if has(func(s past.Step) bool { return s.Kind == past.KindFencing && s.Unbegun && !s.Open }) {
+	if has(func(s past.Step) bool { return s.Kind == past.KindFencing && s.StartUnknown && !s.Open }) {
 		v.AtLeast = true
 		add("when the fencing was requested: the agent did not run on this node then", "pgsqlms explain, on "+e.otherNode(v.From))
 	}
@@ -144,7 +144,7 @@ func (e *explainer) lost(node string, steps []past.Step) bool {
 // stepText describes a step.
 func (e *explainer) stepText(s past.Step, steps []past.Step) string {
 	switch s.Kind {
-	case past.KindCalled:
+	case past.KindPreDemote:
 		node := strings.Join(s.Entry.Demotes, ", ")
 		if e.lost(node, steps) {
 			return node + " is lost: Pacemaker begins to act"

@@ -13,7 +13,7 @@ func (e *explainer) operationText(s past.Step) string {
 		text += " of " + s.Resource
 	}
 	switch {
-	case s.Noted:
+	case s.FromRecord:
 		return text + ", by the cluster's record"
 	case s.Open:
 		return text + ", which has not ended yet"
@@ -37,14 +37,14 @@ func (e *explainer) stepViews(steps []past.Step) []stepView {
 		if isRedundant(steps[:n], s) {
 			continue
 		}
-		v := stepView{At: s.From, Node: s.Node, What: e.stepText(s, steps), coarse: s.Coarse || s.Unbegun}
-		if s.Kind == past.KindCalled && len(s.Entry.Demotes) == 1 {
+		v := stepView{At: s.From, Node: s.Node, What: e.stepText(s, steps), coarse: s.Coarse || s.StartUnknown}
+		if s.Kind == past.KindPreDemote && len(s.Entry.Demotes) == 1 {
 			v.Node = s.Entry.Demotes[0]
 		}
 		if s.Kind == past.KindFencing && s.Code != 0 && len(views) > 0 && views[len(views)-1].mergeRepeat(v, s) {
 			continue
 		}
-		if !s.Open && s.To.After(s.From) && s.Kind != past.KindCalled {
+		if !s.Open && s.To.After(s.From) && s.Kind != past.KindPreDemote {
 			seconds := s.To.Sub(s.From).Seconds()
 			v.Seconds = &seconds
 		}
@@ -57,9 +57,9 @@ func (e *explainer) stepViews(steps []past.Step) []stepView {
 // candidate does not vote before its promotion.
 func isRedundant(before []past.Step, s past.Step) bool {
 	same := func(b past.Step) bool {
-		return b.Kind == past.KindCalled && slices.Equal(b.Entry.Demotes, s.Entry.Demotes)
+		return b.Kind == past.KindPreDemote && slices.Equal(b.Entry.Demotes, s.Entry.Demotes)
 	}
-	return s.Kind == past.KindVoted && s.Entry.Held == nil && s.Text == "" || s.Kind == past.KindCalled && slices.ContainsFunc(before, same)
+	return s.Kind == past.KindVoted && s.Entry.Held == nil && s.Text == "" || s.Kind == past.KindPreDemote && slices.ContainsFunc(before, same)
 }
 
 // mergeRepeat merges the next step into v if it is the same failure, and reports whether it did. Fence devices are retried,

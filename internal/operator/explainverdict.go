@@ -105,9 +105,9 @@ func (e *explainer) lastPromotionOf(node string) *promotionView {
 // primaryProblems returns what is wrong with the primary, or may take the role away from it.
 func (e *explainer) primaryProblems(primary string) []remark {
 	if !e.Live() {
-		return remarks(e.AgainstAll())
+		return remarks(e.FailoverBlockers())
 	}
-	return append(remarks(e.Against(primary)), remarks(e.Select(func(one diagnosis.Case) bool {
+	return append(remarks(e.PromotionBlockers(primary)), remarks(e.Select(func(one diagnosis.Case) bool {
 		return one.Code == diagnosis.DrawsPrimary || one.Code == diagnosis.NodeLost && one.About != primary
 	}))...)
 }
@@ -115,7 +115,7 @@ func (e *explainer) primaryProblems(primary string) []remark {
 // causes returns why no node is promoted, the most important cause first. Pacemaker does not get to the later ones before
 // the earlier ones are fixed.
 func (e *explainer) causes() []remark {
-	found := e.AgainstAll()
+	found := e.FailoverBlockers()
 	causes := remarks(found)
 	has := func(c diagnosis.Code) bool {
 		return slices.ContainsFunc(found, func(one diagnosis.Case) bool { return one.Code == c })
@@ -135,7 +135,7 @@ func (e *explainer) causes() []remark {
 	switch {
 	case len(causes) > 0:
 		return causes
-	case slices.ContainsFunc(e.Nodes, func(n diagnosis.Node) bool { return len(e.Against(n.Name)) == 0 }):
+	case slices.ContainsFunc(e.Nodes, func(n diagnosis.Node) bool { return len(e.PromotionBlockers(n.Name)) == 0 }):
 		return []remark{{Text: "no reason is known; a transition may be about to begin", ToDo: "crm_resource --wait; then pgsqlms explain"}}
 	}
 	return []remark{{Text: "no node can be promoted: the reasons are below", ToDo: "repair the node with the right data: pgsqlms status"}}
@@ -231,7 +231,7 @@ func (e *explainer) verdict(n diagnosis.Node, all *explainView) nodeVerdict {
 
 // reasons returns what prevents a node's promotion.
 func (e *explainer) reasons(node string) []remark {
-	said := remarks(e.Against(node))
+	said := remarks(e.PromotionBlockers(node))
 	for n := range said {
 		said[n].Node = "" // the verdict names the node
 	}

@@ -13,7 +13,7 @@ import (
 // quorum, a standby can be promoted, a lost node can be fenced, and the standbys' votes alone locate every acknowledged
 // commit.
 func failoverReady(d *diagnosis.Diagnosis) bool {
-	if !d.Live() || d.Primary == "" || len(d.AgainstAll()) > 0 || d.Has(diagnosis.FencingOff) || d.Has(diagnosis.NoFenceDevice) || !quorumRemains(d) {
+	if !d.Live() || d.Primary == "" || len(d.FailoverBlockers()) > 0 || d.Has(diagnosis.FencingOff) || d.Has(diagnosis.NoFenceDevice) || !quorumRemains(d) {
 		return false
 	}
 	var voters []string
@@ -23,7 +23,7 @@ func failoverReady(d *diagnosis.Diagnosis) bool {
 			continue
 		}
 		voters = append(voters, n.Name)
-		able = able || len(d.Against(n.Name)) == 0
+		able = able || len(d.PromotionBlockers(n.Name)) == 0
 	}
 	return able && votesSuffice(d, voters)
 }
@@ -51,7 +51,7 @@ func writableIfKnown(d *diagnosis.Diagnosis) (writes, known bool) {
 		return false, d.Live() || d.Primary != ""
 	}
 	primary := d.ReportOf(d.Primary)
-	return true, primary != nil && (primary.Blind == "" || primary.SynchronousStandbyNames == "")
+	return true, primary != nil && (primary.UnprivilegedRole == "" || primary.SynchronousStandbyNames == "")
 }
 
 // quorumRemains reports whether Pacemaker would continue without the primary's node, which is assumed to have one vote.

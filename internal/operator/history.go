@@ -23,7 +23,7 @@ func historyCommand() subcommand {
 }
 
 func showHistory(ctx context.Context, c *call) (ExitCode, error) {
-	f, err := survey.LookBack(ctx, survey.NewSurveyor(c.Environ, c.resource), survey.SystemJournals(c.Environ), c.now())
+	f, err := survey.TakePast(ctx, survey.NewSurveyor(c.Environ, c.resource), survey.SystemJournals(c.Environ), c.now())
 	if ctx.Err() != nil {
 		return ExitUnknown, errInterrupted
 	}

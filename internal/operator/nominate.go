@@ -15,7 +15,7 @@ func nominate(s *survey.Survey) election.Nomination {
 		return election.Nomination{}
 	}
 	_, off := s.GuardOff()
-	v := election.Vacancy{Guard: !off, Setup: election.Setup{Keeping: election.KeepingOf(survey.Parameters(s.Resource).Sync), Nodes: s.CIB.DatabaseNodes(s.Resource.Name)}}
+	v := election.Vacancy{Guard: !off, Setup: election.Setup{SyncMode: election.SyncModeOf(survey.Parameters(s.Resource).Sync), Nodes: s.CIB.DatabaseNodes(s.Resource.Name)}}
 	for _, node := range s.State.Nodes {
 		if score, found := s.CIB.Score(node.Name, s.Resource.Name); found && score >= 0 {
 			return election.Nomination{}

@@ -193,7 +193,7 @@ func TestRestartOfAStandbyNeedsThePrimarysAnswer(t *testing.T) {
 	for name, change := range map[string]func(*survey.RestartFacts){
 		"refused": func(f *survey.RestartFacts) { f.Others["n1"] = noAnswer(errPgHba) },
 		"blind": func(f *survey.RestartFacts) {
-			changeReport(f, "n1", func(r *pg.Report) { r.Blind, r.Standbys = "replicator", nil })
+			changeReport(f, "n1", func(r *pg.Report) { r.UnprivilegedRole, r.Standbys = "replicator", nil })
 		},
 	} {
 		f := restartable(t)

@@ -357,7 +357,7 @@ func TestRejoinLooksAgainAfterTheQuestion(t *testing.T) {
 	}{
 		"streams":         {func(p *rejoinPlan) error { p.Nothing = true; return nil }, outcomeNothing, ExitWell, "n1 streams from n3: nothing to repair"},
 		"another primary": {func(p *rejoinPlan) error { p.Primary = "n1"; return nil }, outcomeRefused, ExitWrong, "by now the primary is n1, and it was n3"},
-		"another way": {func(p *rejoinPlan) error { p.Way, p.WhyClone, p.Ailment = diagnosis.BySweep, "", "whole"; return nil }, outcomeRefused, ExitWrong,
+		"another way": {func(p *rejoinPlan) error { p.Way, p.WhyClone, p.Problem = diagnosis.BySweep, "", "whole"; return nil }, outcomeRefused, ExitWrong,
 			"by now it would be a sweep (whole), and it was to be a clone (--clone asks for a new copy)"},
 		"no room": {func(p *rejoinPlan) error { p.DropFirst = true; return nil }, outcomeRefused, ExitWrong, "by now there is no room any more"},
 		"more slots lost": {func(p *rejoinPlan) error {

@@ -21,7 +21,7 @@ func unarchived(f survey.RejoinFacts) (shared, diverged []string) {
 	if !f.Archives {
 		return nil, nil
 	}
-	log := pg.ClusterLog{History: f.Upstream.History, Segment: cmp.Or(f.Disk.Segment, f.DataDirState.Segment)}
+	log := pg.ClusterWAL{History: f.Upstream.History, Segment: cmp.Or(f.Disk.Segment, f.DataDirState.Segment)}
 	if d := cmp.Or(f.Upstream.Divergence, f.Asked.Divergence); d != nil {
 		log.Left = d.Left
 	}

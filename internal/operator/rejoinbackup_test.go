@@ -90,7 +90,7 @@ func eachBackup(t *testing.T, test func(w *rejoinFixture, delta bool)) {
 				require.NoError(t, os.Remove(filepath.Join(w.data, "PG_VERSION")))
 			}
 			if c.noRoom {
-				w.r.v.Differs, w.r.v.NoRoom = false, true
+				w.r.v.DeltaRestore, w.r.v.NoRoom = false, true
 			}
 			test(w, c.delta)
 		})

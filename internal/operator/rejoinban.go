@@ -31,7 +31,7 @@ func (r *rejoiner) ban(ctx context.Context) error {
 	if slices.ContainsFunc(cib.Locations, r.isOurs) {
 		return nil
 	}
-	return r.crm.Keep(ctx, r.found.Resource.Clone, r.v.Node)
+	return r.crm.BanForRejoin(ctx, r.found.Resource.Clone, r.v.Node)
 }
 
 // unban removes the constraint.
@@ -43,7 +43,7 @@ func (r *rejoiner) unban(ctx context.Context) {
 }
 
 func (r *rejoiner) unbanOnce(ctx context.Context) error {
-	return removeOnce(ctx, r.crm, func(ctx context.Context) error { return r.crm.Release(ctx, r.found.Resource.Clone, r.v.Node) }, r.isOurs)
+	return removeOnce(ctx, r.crm, func(ctx context.Context) error { return r.crm.UnbanAfterRejoin(ctx, r.found.Resource.Clone, r.v.Node) }, r.isOurs)
 }
 
 func (r *rejoiner) isOurs(l crm.Location) bool { return l.ID == r.v.constraint() }

@@ -123,7 +123,7 @@ func (r *rejoiner) restore(ctx context.Context) error {
 // beforeRestore hands the old data to a delta restore, or removes them if there is no room for both.
 func (r *rejoiner) beforeRestore(ctx context.Context) error {
 	switch {
-	case r.v.Differs:
+	case r.v.DeltaRestore:
 		return r.work.Take()
 	case !r.v.NoRoom:
 		return nil

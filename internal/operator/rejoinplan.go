@@ -27,7 +27,7 @@ type rejoinPlan struct {
 
 // planRejoin makes the plan from the facts.
 func planRejoin(f survey.RejoinFacts, o rejoinOptions) rejoinPlan {
-	a := repair.Assess(f, diagnosis.Wishes{Discard: o.discard, Clone: o.clone, Backup: o.fromBackup})
+	a := repair.Assess(f, diagnosis.RejoinOptions{Discard: o.discard, Clone: o.clone, Backup: o.fromBackup})
 	if o.onlyRewind {
 		a.NoClone = cmp.Or(a.NoClone, metadata.Repair+"="+metadata.RepairRewind+" allows none")
 	}
@@ -97,7 +97,7 @@ func (p rejoinSteps) oldDataText() string {
 }
 
 func (p rejoinSteps) rewindSteps(add func(string, ...any)) {
-	if !p.UpstreamSQL.Settled() {
+	if !p.UpstreamSQL.CheckpointedOnTimeline() {
 		add("%s has not made its first checkpoint on timeline %d yet: the command waits for it", p.Source, p.UpstreamSQL.Timeline)
 	}
 	if p.InPlace {
@@ -119,7 +119,7 @@ func (p rejoinSteps) cloneSteps(add func(string, ...any)) {
 		add("the old data are removed, since there is no room for both")
 	}
 	switch {
-	case p.Differs:
+	case p.DeltaRestore:
 		add("%s makes the old data those of its last backup, and fetches only what differs, because %s", p.Backup, p.WhyClone)
 	case p.Backup != "":
 		add("%s restores its last backup%s, because %s; %s", p.Backup, p.sizeText(" (about %s)"), p.WhyClone, p.oldDataText())
@@ -155,7 +155,7 @@ func (p rejoinPlan) changedTo(now rejoinPlan) string {
 	case now.Primary != p.Primary:
 		return fmt.Sprintf("the primary is %s, and it was %s", now.Primary, p.Primary)
 	case now.Way != p.Way, now.InPlace != p.InPlace, now.OnlyRelease != p.OnlyRelease:
-		return fmt.Sprintf("it would be a %s (%s), and it was to be a %s (%s)", now.Way, cmp.Or(now.WhyClone, now.Ailment), p.Way, cmp.Or(p.WhyClone, p.Ailment))
+		return fmt.Sprintf("it would be a %s (%s), and it was to be a %s (%s)", now.Way, cmp.Or(now.WhyClone, now.Problem), p.Way, cmp.Or(p.WhyClone, p.Problem))
 	case (now.DropFirst || now.NoRoom) && !p.DropFirst && !p.NoRoom:
 		return "there is no room any more for old and new data side by side"
 	case now.LostBytes != nil && (p.LostBytes == nil || *now.LostBytes > *p.LostBytes):

@@ -116,7 +116,7 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 		f.DataDirStateErr = errors.Join(pgrejoin.ErrMountsUnknown, &os.PathError{Op: "open", Path: "/var/lib/postgresql/15/main/x", Err: os.ErrPermission})
 	})
 	diverged("strange", rejoinOptions{}, func(f *survey.RejoinFacts) {
-		f.DataDirState.Strange, f.DataErr, f.DiskErr = true, pg.ErrDamaged, pg.ErrDamaged
+		f.DataDirState.Foreign, f.DataErr, f.DiskErr = true, pg.ErrDamaged, pg.ErrDamaged
 	})
 	diverged("contested", rejoinOptions{}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Unfinished, f.DataDirState.Contested, f.DiskErr = true, f.DataDirState.Work+"/data", pg.ErrDamaged

@@ -60,7 +60,7 @@ func (r *rejoiner) awaitCheckpoint(ctx context.Context) error {
 			return err, r.checkSilentPrimary(ctx, err, r.c.now().Sub(answered))
 		case source.Timeline != r.found.Upstream.End.Timeline:
 			return nil, r.promotedAgain(source.Timeline)
-		case source.Settled():
+		case source.CheckpointedOnTimeline():
 			return nil, nil
 		case !announced:
 			announced = true

@@ -50,7 +50,7 @@ func (v rejoinView) planText(s console.Style) string {
 		return b.String()
 	}
 	lost := append([]string{"Would be lost", v.Lost}, v.LostSlotsText...)
-	for _, section := range [][]string{{"Found on " + v.Node, v.Ailment}, lost} {
+	for _, section := range [][]string{{"Found on " + v.Node, v.Problem}, lost} {
 		b.WriteString("\n" + console.Clean(section[0]) + "\n")
 		for _, text := range section[1:] {
 			for _, part := range console.Wrap(console.Clean(text), s.Columns-2) {

@@ -141,7 +141,7 @@ func (r *repairer) removeStaleBan(ctx context.Context, found repairSurvey) bool 
 	ctx, cancel := context.WithTimeout(ctx, constraintWait)
 	defer cancel()
 	id := crm.RejoinID(found.Resource.Clone, found.Node)
-	if err := r.s.Cluster.Release(ctx, found.Resource.Clone, found.Node); err != nil {
+	if err := r.s.Cluster.UnbanAfterRejoin(ctx, found.Resource.Clone, found.Node); err != nil {
 		r.log.Infof("repair: constraint %s of an interrupted repair cannot be removed: %v", id, err)
 		return false
 	}
@@ -255,7 +255,7 @@ func (r *repairer) showReason(ctx context.Context, found repairSurvey, why strin
 	if found.plan.Risk != "" {
 		todo = diagnosis.SaveFirst(found.Node)
 	}
-	r.setStatus(ctx, found, strings.TrimPrefix(cmp.Or(found.plan.Ailment, base)+why, "; ")+ocf.HelpMark+todo)
+	r.setStatus(ctx, found, strings.TrimPrefix(cmp.Or(found.plan.Problem, base)+why, "; ")+ocf.HelpMark+todo)
 }
 
 // setStatus sets the node's status, unless the text is unchanged.

@@ -101,7 +101,7 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (survey.RestartFacts, res
 		}
 		found.Waits = found.AskWaits(ctx)
 		f := r.s.ForRestart(ctx, found, r.c.Version)
-		if len(f.Untold()) > 0 && r.c.now().Sub(began) < newValuesWait && ctx.Err() == nil {
+		if len(f.NodesWithUnknownSizes()) > 0 && r.c.now().Sub(began) < newValuesWait && ctx.Err() == nil {
 			r.pause(ctx)
 			continue
 		}

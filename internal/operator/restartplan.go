@@ -163,9 +163,9 @@ func scoreOf(v diagnosis.Node) int {
 
 // isPending reports whether an instance needs a restart, and adds a finding if that is unknown.
 func (p *restartPlanner) isPending(v diagnosis.Node, i instanceRestart) bool {
-	switch tells, err := p.facts.Tells(v.Name); {
+	switch tells, err := p.facts.PublishesNextStart(v.Name); {
 	case !v.Asked:
-		p.addFinding("pending", diagnosis.LevelError, v.Name, "PostgreSQL has not answered, so it is not known whether it needs a restart", "an answer", p.AskThere("pgsqlms restart --pending"))
+		p.addFinding("pending", diagnosis.LevelError, v.Name, "PostgreSQL has not answered, so it is not known whether it needs a restart", "an answer", p.RemedyOnPrimary("pgsqlms restart --pending"))
 	case err != nil:
 		p.addFinding("pending", diagnosis.LevelError, v.Name, "it is not known whether a newer PostgreSQL is installed: "+console.FirstLine(err), "an answer", "run the command again")
 	case !tells:
@@ -184,9 +184,9 @@ func (p *restartPlanner) checkUnanswered() {
 		return
 	case primary == nil:
 		p.addFinding("primary", diagnosis.LevelError, p.plan.From, "PostgreSQL has not answered, so it is not known whether commits wait for a standby, and whether one starts again",
-			"an answer", p.AskThere("pgsqlms status"))
-	case primary.Blind != "" && primary.SynchronousStandbyNames != "":
-		p.addFinding("primary", diagnosis.LevelError, p.plan.From, "the role "+primary.Blind+" may not see whether commits wait for a standby", "a role in pg_monitor", "run the command on "+p.plan.From)
+			"an answer", p.RemedyOnPrimary("pgsqlms status"))
+	case primary.UnprivilegedRole != "" && primary.SynchronousStandbyNames != "":
+		p.addFinding("primary", diagnosis.LevelError, p.plan.From, "the role "+primary.UnprivilegedRole+" may not see whether commits wait for a standby", "a role in pg_monitor", "run the command on "+p.plan.From)
 	}
 	for _, i := range p.plan.Instances {
 		if !i.Primary && p.ReportOf(i.Node) == nil {

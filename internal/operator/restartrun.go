@@ -138,25 +138,25 @@ func (r *restarter) obstacle(found survey.Survey, i *instanceRestart) error {
 // halt creates the constraint that stops the instance, and removes it as soon as the stop has begun. So nothing keeps the
 // instance down if the command is killed later. If it is killed earlier, the constraint expires.
 func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) error {
-	clone := found.Resource.Outer()
+	clone := found.Resource.TopLevelName()
 	if err := r.stillStandby(ctx, found.Resource.Name, node); err != nil {
 		return err
 	}
-	r.c.constraint.Store(&activeConstraint{constraint: crm.HaltID(clone, node), byHand: diagnosis.Deletion(crm.HaltID(clone, node)), remove: func(ctx context.Context) error {
-		return removeOnce(ctx, r.s.Cluster, func(ctx context.Context) error { return r.s.Cluster.GoOn(ctx, clone, node) },
-			func(l crm.Location) bool { return l.ID == crm.HaltID(clone, node) })
+	r.c.constraint.Store(&activeConstraint{constraint: crm.RestartBanID(clone, node), byHand: diagnosis.Deletion(crm.RestartBanID(clone, node)), remove: func(ctx context.Context) error {
+		return removeOnce(ctx, r.s.Cluster, func(ctx context.Context) error { return r.s.Cluster.UnbanAfterRestart(ctx, clone, node) },
+			func(l crm.Location) bool { return l.ID == crm.RestartBanID(clone, node) })
 	}})
-	ahead := found.CoordinatorAhead(ctx)
+	ahead := found.DCClockAhead(ctx)
 	uninterrupted := context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(uninterrupted, constraintWait)
-	err := r.s.Cluster.Halt(bounded, clone, node, r.c.now().Add(haltWait+ahead))
+	err := r.s.Cluster.BanForRestart(bounded, clone, node, r.c.now().Add(haltWait+ahead))
 	cancel()
 	if err == nil {
 		err = r.awaitHalted(ctx, found.Resource.Name, node)
 	}
 	if trouble, gone := r.c.removeConstraint(uninterrupted); !gone {
-		r.v.ToDo = diagnosis.Deletion(crm.HaltID(clone, node))
-		return fmt.Errorf("the constraint %s could not be removed: %s", crm.HaltID(clone, node), trouble)
+		r.v.ToDo = diagnosis.Deletion(crm.RestartBanID(clone, node))
+		return fmt.Errorf("the constraint %s could not be removed: %s", crm.RestartBanID(clone, node), trouble)
 	}
 	return err
 }

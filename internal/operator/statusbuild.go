@@ -56,7 +56,7 @@ func remarkOf(one diagnosis.Case) remark {
 }
 
 func pacemakerOf(d *diagnosis.Diagnosis) pacemakerView {
-	fencing, maintenance := d.CIB.Fencing(), d.Maintained()
+	fencing, maintenance := d.CIB.Fencing(), d.InMaintenanceMode()
 	p := pacemakerView{Source: sourceLive, Fencing: &fencing, Maintenance: &maintenance, LastChange: timeOrNil(d.CIB.Written)}
 	if d.FromDisk {
 		p.Source = sourceDisk

@@ -30,7 +30,7 @@ func TestStatusWithoutPgMonitor(t *testing.T) {
 	f := situation(t, "healthy")
 	for _, node := range []string{"n1", "n3"} {
 		other := f.Others[node]
-		other.Report.Blind, other.Report.Receiver, other.Report.Standbys = "replicator", nil, nil
+		other.Report.UnprivilegedRole, other.Report.Receiver, other.Report.Standbys = "replicator", nil, nil
 		f.Others[node] = other
 	}
 	v := assess(f)

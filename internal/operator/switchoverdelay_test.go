@@ -25,7 +25,7 @@ func TestSwitchoverNamesWhoHoldsItUp(t *testing.T) {
 		"archive hangs":   {nil, pg.Backlog{Files: 3, Since: time.Minute}, "archiving", true},
 		"archive fails":   {nil, pg.Backlog{Files: 3, Since: time.Minute, Fails: true}, "archiving", false},
 		"fails for long":  {nil, pg.Backlog{Files: 3, Since: time.Hour, Fails: true}, "archiving", false},
-		"silent receiver": {map[string]pg.Waits{"n1": {Silent: []pg.Listener{{PID: 7, Name: "pg_receivewal"}}}}, pg.Backlog{}, "receivers", false},
+		"silent receiver": {map[string]pg.Waits{"n1": {Silent: []pg.WALSender{{PID: 7, Name: "pg_receivewal"}}}}, pg.Backlog{}, "receivers", false},
 		"query":           {map[string]pg.Waits{"n2": {Queries: []pg.Session{{PID: 7, Name: "report"}}}}, pg.Backlog{}, "queries", false},
 		"query elsewhere": {map[string]pg.Waits{"n3": {Queries: []pg.Session{{PID: 7, Name: "report"}}}}, pg.Backlog{}, "", false},
 	} {

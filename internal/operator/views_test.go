@@ -49,7 +49,7 @@ func TestCommandsAgree(t *testing.T) {
 				require.True(t, plan.Refused, "%s: %s is no target, as %v", name, target, in)
 			}
 			said := explainAll(survey.Past{Survey: f}, target, 0)
-			if against := d.Against(target); f.StateErr == nil && said.Primary != target {
+			if against := d.PromotionBlockers(target); f.StateErr == nil && said.Primary != target {
 				require.Equal(t, len(against) == 0 && said.Primary != "", said.Nodes[0].Could, "%s: %s: %v", name, target, against)
 				require.Equal(t, len(against) > 0, len(said.Nodes[0].Because) > 0, "%s: %s", name, target)
 			}

@@ -12,15 +12,15 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Reign is the period during which one node was the primary, up to the next promotion of another node or of itself.
-type Reign struct {
+// Tenure is the period during which one node was the primary, up to the next promotion of another node or of itself.
+type Tenure struct {
 	From, To     string    // From is empty if there was no primary
 	Since, Until time.Time // Since is zero if unknown
 }
 
-// ReignBegan returns the time of the last completed promotion in the record, or zero if there is none. Whatever happened
+// TenureBegan returns the time of the last completed promotion in the record, or zero if there is none. Whatever happened
 // to the primary's node before then did not cost it the role.
-func ReignBegan(r *election.Record) time.Time {
+func TenureBegan(r *election.Record) time.Time {
 	if r == nil {
 		return time.Time{}
 	}
@@ -34,7 +34,7 @@ func ReignBegan(r *election.Record) time.Time {
 // lookBack is how far before a promotion its cause is searched for, if the previous promotion is unknown.
 const lookBack = 15 * time.Minute
 
-func (g Reign) has(at time.Time) bool {
+func (g Tenure) has(at time.Time) bool {
 	since := g.Since
 	if earliest := g.Until.Add(-lookBack); since.Before(earliest) {
 		since = earliest
@@ -42,9 +42,9 @@ func (g Reign) has(at time.Time) bool {
 	return at.After(since) && !at.After(g.Until)
 }
 
-// Ended returns why the primary lost its role, from Pacemaker's current status. The most telling cause wins. It is empty
+// EndCause returns why the primary lost its role, from Pacemaker's current status. The most telling cause wins. It is empty
 // if nothing happened to the primary.
-func (g Reign) Ended(s crm.State, resource string) (cause election.Cause, subject string) {
+func (g Tenure) EndCause(s crm.State, resource string) (cause election.Cause, subject string) {
 	if g.From == "" {
 		return election.CauseNoPrimary, ""
 	}
@@ -68,7 +68,7 @@ func (g Reign) Ended(s crm.State, resource string) (cause election.Cause, subjec
 }
 
 // failed returns the last failed operation of the primary's instance.
-func (g Reign) failed(s crm.State, resource string) (task string) {
+func (g Tenure) failed(s crm.State, resource string) (task string) {
 	for _, f := range s.Failures {
 		if f.Node == g.From && f.Resource() == resource && g.has(f.At) && !isDegraded(f.Code) {
 			task = f.Task
@@ -79,22 +79,22 @@ func (g Reign) failed(s crm.State, resource string) (task string) {
 
 // keptDown reports whether the agent found the primary's postmaster killed, and lets a standby take over without a failed
 // action.
-func (g Reign) keptDown(s crm.State, resource string) bool {
+func (g Tenure) keptDown(s crm.State, resource string) bool {
 	return slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
 		ours := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == resource && i.Clone == b.Resource })
 		return ours && b.Node == g.From && crm.IsCrashed(b.ID)
 	})
 }
 
-func (g Reign) fenced(s crm.State) bool {
+func (g Tenure) fenced(s crm.State) bool {
 	return slices.ContainsFunc(s.Fencings, func(f crm.Fencing) bool {
 		return f.Target == g.From && f.Status == "success" && (f.Action == "reboot" || f.Action == "off") && g.has(f.Completed)
 	})
 }
 
-// Moved returns the constraint from crm_resource that asked for another primary, on the resource or on one colocated with
+// MoveCause returns the constraint from crm_resource that asked for another primary, on the resource or on one colocated with
 // its primary. It is empty if there is none.
-func (g Reign) Moved(c crm.CIB, resource string) (cause election.Cause, subject string) {
+func (g Tenure) MoveCause(c crm.CIB, resource string) (cause election.Cause, subject string) {
 	r, _ := c.Resource(resource)
 	names := append([]string{r.Name, r.Clone}, c.Followers(r)...)
 	for _, follower := range c.Followers(r) {

@@ -18,7 +18,7 @@ func TestAPrimaryThatIsKeptDownWasKilled(t *testing.T) {
 		{ID: "cli-ban-pgsqld-clone-on-n1", Resource: "pgsqld-clone", Node: "n1"}: "",
 	} {
 		s := crm.State{Instances: []crm.Instance{{Resource: "pgsqld", Clone: "pgsqld-clone", Node: "n1"}}, Bans: []crm.Ban{ban}}
-		cause, subject := Reign{From: "n1", To: "n2"}.Ended(s, "pgsqld")
+		cause, subject := Tenure{From: "n1", To: "n2"}.EndCause(s, "pgsqld")
 		assert.Equal(t, want, CauseText(cause, subject, "n1"), "%+v", ban)
 	}
 }

@@ -17,8 +17,8 @@ type Change struct {
 	Spent     []Spent
 	Scores    map[string]int // the promotion scores before the promotion, or the current ones if there is none yet; nil if unknown
 
-	// Apart means that this node knows only the result of the change.
-	Apart bool
+	// ResultOnly means that this node knows only the result of the change.
+	ResultOnly bool
 }
 
 // Spent is the time that one part of a role change took.
@@ -92,12 +92,12 @@ func (s Sources) Changes(promotions []Promotion, vacant bool) (changes []Change)
 // of the same node again, so that it had kept the role.
 func withoutAborted(steps []Step) (left []Step) {
 	for n, s := range steps {
-		if s.Kind == KindCalled && s.Entry.Planned {
+		if s.Kind == KindPreDemote && s.Entry.Planned {
 			rest := steps[n+1:]
 			next := slices.IndexFunc(rest, func(k Step) bool {
-				return k.Kind == KindCalled || k.Operation == "demote" || k.Operation == "promote"
+				return k.Kind == KindPreDemote || k.Operation == "demote" || k.Operation == "promote"
 			})
-			if next >= 0 && rest[next].Kind == KindCalled && slices.Equal(rest[next].Entry.Demotes, s.Entry.Demotes) {
+			if next >= 0 && rest[next].Kind == KindPreDemote && slices.Equal(rest[next].Entry.Demotes, s.Entry.Demotes) {
 				continue
 			}
 		}
@@ -144,7 +144,7 @@ func (c roleChangeLog) change(steps []Step, open bool) Change {
 	if !open {
 		change.End = end
 	}
-	change.Apart = len(steps) == 1 && steps[0].Noted
+	change.ResultOnly = len(steps) == 1 && steps[0].FromRecord
 	return change
 }
 
@@ -181,7 +181,7 @@ func (c roleChangeLog) unfinished(after time.Time, primary string) (Change, bool
 // if unknown. Trouble on another node begins no change.
 func (c roleChangeLog) triggers(s Step, from string) bool {
 	switch s.Kind {
-	case KindCalled:
+	case KindPreDemote:
 		return from == "" || s.announcesDemotionOf(from)
 	case KindFencing, KindFailed:
 		return from == "" || s.Node == from
@@ -235,7 +235,7 @@ func (c roleChangeLog) partOf(s Step) Part {
 	switch {
 	case s.Kind == KindFencing:
 		return PartFencing
-	case s.Kind == KindCalled, s.Kind == KindVoted:
+	case s.Kind == KindPreDemote, s.Kind == KindVoted:
 		return PartNotify
 	case s.Kind != KindOperation:
 		return ""
@@ -265,7 +265,7 @@ func (c roleChangeLog) spent(steps []Step, to time.Time) []Spent {
 			all = append(all, crm.Activity{Part: string(part), From: s.From, To: end})
 		}
 	}
-	times := crm.Spend(all, parts, steps[0].From, to, func(time.Time) string { return string(PartPacemaker) })
+	times := crm.DivideTime(all, parts, steps[0].From, to, func(time.Time) string { return string(PartPacemaker) })
 	var spent []Spent
 	for _, name := range append(slices.Clone(parts), string(PartPacemaker)) {
 		if took := times[name]; took > 0 {

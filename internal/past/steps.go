@@ -13,7 +13,7 @@ type Kind string
 // The kinds of steps.
 const (
 	KindOperation Kind = "operation" // a resource operation that Pacemaker ran
-	KindCalled    Kind = "called"    // the pre-demote notification
+	KindPreDemote Kind = "called"    // the pre-demote notification
 	KindVoted     Kind = "voted"     // this node was asked for its end of WAL
 	KindFencing   Kind = "fencing"
 	KindFailed    Kind = "failed"    // a monitor found the instance failed
@@ -22,19 +22,19 @@ const (
 
 // Step is one event of a role change, finished or in progress.
 type Step struct {
-	Kind      Kind
-	Node      string // the node on which it ran, or which it concerns
-	From, To  time.Time
-	Coarse    bool // From is known to the second only
-	Unbegun   bool // the start is unknown, so From is the end
-	Open      bool // it has not ended yet
-	Broken    bool // it timed out or could not be run, so Code is not the agent's
-	Resource  string
-	Operation string
-	Code      int
-	Text      string // why it failed
-	Entry     *Entry // the agent's journal entry; nil if only Pacemaker's history has the step
-	Noted     bool   // a promotion that is known only from the cluster's record
+	Kind         Kind
+	Node         string // the node on which it ran, or which it concerns
+	From, To     time.Time
+	Coarse       bool // From is known to the second only
+	StartUnknown bool // the start is unknown, so From is the end
+	Open         bool // it has not ended yet
+	Broken       bool // it timed out or could not be run, so Code is not the agent's
+	Resource     string
+	Operation    string
+	Code         int
+	Text         string // why it failed
+	Entry        *Entry // the agent's journal entry; nil if only Pacemaker's history has the step
+	FromRecord   bool   // a promotion that is known only from the cluster's record
 }
 
 func (s Step) operation(resource, name string) bool {
@@ -43,7 +43,7 @@ func (s Step) operation(resource, name string) bool {
 
 // announcesDemotionOf reports whether the step is the notification that node is about to be demoted.
 func (s Step) announcesDemotionOf(node string) bool {
-	return s.Kind == KindCalled && slices.Contains(s.Entry.Demotes, node)
+	return s.Kind == KindPreDemote && slices.Contains(s.Entry.Demotes, node)
 }
 
 // steps returns all known steps, in order.
@@ -69,7 +69,7 @@ func (s Sources) journaled() (steps []Step) {
 		}
 		switch {
 		case e.Action == "notify" && e.Phase == "pre-demote":
-			step.Kind = KindCalled
+			step.Kind = KindPreDemote
 		case e.Action == "notify":
 			step.Kind = KindVoted
 		case e.Nominated != "" && !slices.Contains(roleActions, e.Action):
@@ -149,12 +149,12 @@ func (s Sources) fencings(known []Step) (steps []Step) {
 		if slices.ContainsFunc(steps, same) { // requested by two nodes
 			continue
 		}
-		step := Step{Kind: KindFencing, Node: f.Target, From: end, To: end, Unbegun: true, Open: f.Status == "pending", Text: f.Reason}
+		step := Step{Kind: KindFencing, Node: f.Target, From: end, To: end, StartUnknown: true, Open: f.Status == "pending", Text: f.Reason}
 		if f.Status == "failed" {
 			step.Code = 1
 		}
 		if begun := s.fencingBegun(f.Target, end, append(slices.Clone(known), steps...)); !begun.IsZero() {
-			step.From, step.Unbegun = begun, false
+			step.From, step.StartUnknown = begun, false
 			if begun.After(end) { // in the same second
 				step.To = begun
 			}
@@ -192,7 +192,7 @@ func (s Sources) fencingBegun(node string, end time.Time, known []Step) (begun t
 
 // asksToFence reports whether the fencing of node may have been requested at this step, and when.
 func (s Step) asksToFence(node string) (at time.Time, may bool) {
-	if s.Kind == KindCalled {
+	if s.Kind == KindPreDemote {
 		return s.From, s.announcesDemotionOf(node) && !s.Entry.Planned
 	}
 	return s.To, s.Kind == KindFencing && s.Node == node && s.Code != 0
@@ -209,7 +209,7 @@ func (s Sources) recordedPromotions(known []Step, promotions []Promotion) (steps
 		}
 		if !slices.ContainsFunc(known, same) {
 			steps = append(steps, Step{
-				Kind: KindOperation, Node: p.To, From: p.Time, To: p.Time, Coarse: true, Resource: s.Resource.Name, Operation: "promote", Noted: true,
+				Kind: KindOperation, Node: p.To, From: p.Time, To: p.Time, Coarse: true, Resource: s.Resource.Name, Operation: "promote", FromRecord: true,
 			})
 		}
 	}
@@ -268,7 +268,7 @@ func (s Step) rank(resource string) int {
 	switch {
 	case s.Kind == KindFailed:
 		return 1
-	case s.Kind == KindCalled, s.Kind == KindFencing:
+	case s.Kind == KindPreDemote, s.Kind == KindFencing:
 		return 2
 	case s.operation(resource, "demote"):
 		return 3

@@ -15,14 +15,14 @@ import (
 	"pgsqlms/internal/pg/process"
 )
 
-// Detour is the address, from postmaster.pid, of an instance that does not listen at the configured Host and Port.
-type Detour struct {
+// ActualAddress is the address, from postmaster.pid, of an instance that does not listen at the configured Host and Port.
+type ActualAddress struct {
 	Host string // directory of the Unix socket, or a host for TCP
 	Port int
 }
 
 // String returns the path of the socket, or host and port.
-func (d Detour) String() string { return addressOf(d.Host, d.Port) }
+func (d ActualAddress) String() string { return addressOf(d.Host, d.Port) }
 
 // connectActualAddress tries the addresses in postmaster.pid after the configured one led to no server or to another one. If
 // none works it returns first, the original error, unless the server was reached and is only temporarily unavailable.
@@ -43,7 +43,7 @@ func (i *Instance) connectActualAddress(ctx context.Context, more map[string]str
 }
 
 // listenAddresses returns the running server's addresses other than the configured one, its socket first.
-func (i *Instance) listenAddresses() (ways []Detour) {
+func (i *Instance) listenAddresses() (ways []ActualAddress) {
 	file, err := i.ReadPidFile()
 	if err != nil || file.PID == 0 || file.Port == 0 {
 		return nil
@@ -53,7 +53,7 @@ func (i *Instance) listenAddresses() (ways []Detour) {
 	}
 	for _, host := range []string{i.socketDir(file), localHost(file.Listen)} {
 		if host != "" && (file.Port != i.cfg.Port || !sameHost(host, i.cfg.Host)) {
-			ways = append(ways, Detour{host, file.Port})
+			ways = append(ways, ActualAddress{host, file.Port})
 		}
 	}
 	return ways

@@ -31,14 +31,14 @@ const (
 
 const archiveStatus = "pg_wal/archive_status"
 
-// LogFile is a file in pg_wal that belongs in the archive.
-type LogFile struct {
+// WALFile is a file in pg_wal that belongs in the archive.
+type WALFile struct {
 	Name string
 	Mark ArchiveMark
 }
 
 // Timeline returns the file's timeline.
-func (f LogFile) Timeline() wal.Timeline { return timelineOfFile(f.Name) }
+func (f WALFile) Timeline() wal.Timeline { return timelineOfFile(f.Name) }
 
 // timelineOfFile parses the timeline with which all file names in pg_wal begin. It returns zero for any other name.
 func timelineOfFile(name string) wal.Timeline {
@@ -46,19 +46,19 @@ func timelineOfFile(name string) wal.Timeline {
 	return t
 }
 
-// IsLog reports whether the file is a complete segment or a history file, which standbys have too. Other files exist only on a
+// IsSegmentOrHistory reports whether the file is a complete segment or a history file, which standbys have too. Other files exist only on a
 // primary.
-func (f LogFile) IsLog() bool {
+func (f WALFile) IsSegmentOrHistory() bool {
 	_, err := wal.TimelineOfSegment(f.Name)
 	return err == nil || f.IsHistory()
 }
 
 // IsHistory reports whether the file is a timeline history file.
-func (f LogFile) IsHistory() bool { return strings.HasSuffix(f.Name, ".history") }
+func (f WALFile) IsHistory() bool { return strings.HasSuffix(f.Name, ".history") }
 
-// LogFiles returns the files in pg_wal that belong to history h, sorted by name: complete segments, history files, and any
+// WALFiles returns the files in pg_wal that belong to history h, sorted by name: complete segments, history files, and any
 // other file that has a mark.
-func (i *Instance) LogFiles(h wal.History) (files []LogFile, err error) {
+func (i *Instance) WALFiles(h wal.History) (files []WALFile, err error) {
 	err = i.asUser(func() error {
 		marks, err := safefile.ListNames(i.path(archiveStatus))
 		if err != nil {
@@ -78,12 +78,12 @@ func (i *Instance) LogFiles(h wal.History) (files []LogFile, err error) {
 		}
 		for _, name := range names {
 			if i.belongsInArchive(h, name, marked[name]) {
-				files = append(files, LogFile{name, marked[name]})
+				files = append(files, WALFile{name, marked[name]})
 			}
 		}
 		return nil
 	})
-	slices.SortFunc(files, func(a, b LogFile) int { return strings.Compare(a.Name, b.Name) })
+	slices.SortFunc(files, func(a, b WALFile) int { return strings.Compare(a.Name, b.Name) })
 	return files, err
 }
 
@@ -102,13 +102,13 @@ func (i *Instance) belongsInArchive(h wal.History, name string, mark ArchiveMark
 	return err == nil && info.Mode().IsRegular() && name[8:] < wal.SegmentSuffix(end, uint64(max(info.Size(), 0)))
 }
 
-// MarkLogFile sets a file's mark in archive_status, or removes it.
-func (i *Instance) MarkLogFile(name string, mark ArchiveMark) error {
-	return i.MarkLogFiles([]string{name}, mark)
+// MarkWALFile sets a file's mark in archive_status, or removes it.
+func (i *Instance) MarkWALFile(name string, mark ArchiveMark) error {
+	return i.MarkWALFiles([]string{name}, mark)
 }
 
-// MarkLogFiles sets or removes the marks of several files.
-func (i *Instance) MarkLogFiles(names []string, mark ArchiveMark) error {
+// MarkWALFiles sets or removes the marks of several files.
+func (i *Instance) MarkWALFiles(names []string, mark ArchiveMark) error {
 	return i.asUser(func() error {
 		for _, name := range names {
 			if err := markFile(i.path(filepath.Join(archiveStatus, name)), mark); err != nil {
@@ -119,8 +119,8 @@ func (i *Instance) MarkLogFiles(names []string, mark ArchiveMark) error {
 	})
 }
 
-// ArchiveRest marks as ready those of the files that are not marked as done.
-func (i *Instance) ArchiveRest(names []string) error {
+// MarkUnarchivedReady marks as ready those of the files that are not marked as done.
+func (i *Instance) MarkUnarchivedReady(names []string) error {
 	return i.asUser(func() error {
 		for _, name := range names {
 			path := i.path(filepath.Join(archiveStatus, name))

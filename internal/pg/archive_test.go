@@ -34,9 +34,9 @@ func TestLogFiles(t *testing.T) {
 	write("xlogtemp.77")
 
 	h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 5<<20 + 7}}}
-	files, err := i.LogFiles(h)
+	files, err := i.WALFiles(h)
 	require.NoError(t, err)
-	require.Equal(t, []LogFile{
+	require.Equal(t, []WALFile{
 		{segment("1", "3"), ArchiveDone}, {segment("1", "4"), Unmarked}, {segment("1", "5") + ".partial", ArchiveReady},
 		{"00000002.history", ArchiveDone}, {segment("2", "5"), ArchiveReady},
 	}, files)
@@ -44,8 +44,8 @@ func TestLogFiles(t *testing.T) {
 	require.Equal(t, []string{segment("1", "5") + ".partial", segment("2", "5")}, Unarchived(i.cfg.DataDir))
 
 	for _, mark := range []ArchiveMark{ArchiveReady, ArchiveDone, ArchiveDone, Unmarked} {
-		require.NoError(t, i.MarkLogFile(segment("1", "4"), mark))
-		files, err = i.LogFiles(h)
+		require.NoError(t, i.MarkWALFile(segment("1", "4"), mark))
+		files, err = i.WALFiles(h)
 		require.NoError(t, err)
 		require.Equal(t, mark, files[1].Mark)
 		archived, err := i.IsArchived(segment("1", "4"))

@@ -53,7 +53,7 @@ func (i *Instance) Archive(ctx context.Context, names []string) (refused []strin
 		}
 		if !taken {
 			refused = append(refused, name)
-		} else if err := i.MarkLogFile(name, ArchiveDone); err != nil {
+		} else if err := i.MarkWALFile(name, ArchiveDone); err != nil {
 			return append(refused, names[n+1:]...), err
 		}
 	}

@@ -144,9 +144,9 @@ func (i *Instance) Checkup(ctx context.Context) (Checkup, error) {
 	return c.Checkup(ctx)
 }
 
-// CheckupAt runs Conn.Checkup on another node's server; see Neighbour.
+// CheckupAt runs Conn.Checkup on another node's server; see ConnectRemote.
 func (i *Instance) CheckupAt(ctx context.Context, conninfo Conninfo) (Checkup, error) {
-	c, err := i.Neighbour(ctx, conninfo)
+	c, err := i.ConnectRemote(ctx, conninfo)
 	if err != nil {
 		return Checkup{}, err
 	}

@@ -24,7 +24,7 @@ const (
 // Conn is a connection to a server. Its methods return when their ctx ends; the connection is unusable after that.
 type Conn struct {
 	conn          *pgconn.PgConn
-	actualAddress *Detour // nil if it goes to the configured address
+	actualAddress *ActualAddress // nil if it goes to the configured address
 }
 
 // Connect opens a connection to database postgres as the system user, whose credentials the server's peer authentication sees.
@@ -33,7 +33,7 @@ type Conn struct {
 //
 // The process that answers on a Unix socket must belong to the system user and be the postmaster of this data directory, and
 // over TCP be one of its processes; see IsOtherInstance. If Host and Port lead elsewhere, Connect tries the addresses in
-// postmaster.pid; see Detour. Classify the error with IsStartingUp, IsTooManyConnections, IsRefused, IsTimeout, IsAuth.
+// postmaster.pid; see ActualAddress. Classify the error with IsStartingUp, IsTooManyConnections, IsRefused, IsTimeout, IsAuth.
 func (i *Instance) Connect(ctx context.Context) (*Conn, error) {
 	return i.connect(ctx, nil)
 }

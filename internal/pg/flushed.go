@@ -42,7 +42,7 @@ func (i *Instance) ConfiguredConninfo(ctx context.Context) (Conninfo, error) {
 // what it had received until it has replayed it; that is an error. Afterwards it reports a segment boundary as received, and
 // the replay position counts.
 func (i *Instance) FlushedAt(ctx context.Context, c Conninfo, system string) (wal.Position, error) {
-	conn, err := i.Neighbour(ctx, c)
+	conn, err := i.ConnectRemote(ctx, c)
 	if err != nil {
 		return wal.Position{}, err
 	}

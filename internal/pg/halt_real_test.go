@@ -53,10 +53,10 @@ func TestRealHaltedReceiverConfirmsNothing(t *testing.T) {
 	halted, err := standby.HaltReceiver(t.Context())
 	require.NoError(t, err)
 	require.True(t, halted)
-	before, err := standby.Standing(t.Context())
+	before, err := standby.WALPosition(t.Context())
 	require.NoError(t, err, "the instance answers all the same")
 	assert.False(t, primary.commits(300*time.Millisecond))
-	after, err := standby.Standing(t.Context())
+	after, err := standby.WALPosition(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, before.End, after.End)
 
@@ -66,7 +66,7 @@ func TestRealHaltedReceiverConfirmsNothing(t *testing.T) {
 	signal(t, startup, syscall.SIGSTOP)
 	signal(t, receiver, syscall.SIGCONT)
 	standby.wait("the receiver ends", func() bool { return standby.titled("walreceiver") == 0 })
-	after, err = standby.Standing(t.Context())
+	after, err = standby.WALPosition(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, before.End, after.End)
 
@@ -90,7 +90,7 @@ func TestRealHaltedWithoutAReceiver(t *testing.T) {
 	began := time.Now()
 	require.NoError(t, standby.Promote(t.Context()))
 	standby.wait("the order is there", func() bool {
-		ordered, err := standby.PromotionHeard()
+		ordered, err := standby.PromotionSignalled()
 		return err == nil && ordered
 	})
 	require.NoError(t, standby.ResumeReceiver())
@@ -120,10 +120,10 @@ func TestRealHaltUnderLoad(t *testing.T) {
 		t.Logf("halted after %s", time.Since(began))
 		require.NoError(t, err)
 		require.True(t, halted)
-		first, err := standby.Standing(t.Context())
+		first, err := standby.WALPosition(t.Context())
 		require.NoError(t, err)
 		time.Sleep(20 * time.Millisecond)
-		second, err := standby.Standing(t.Context())
+		second, err := standby.WALPosition(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, first.End, second.End)
 		require.NoError(t, standby.ResumeReceiver())

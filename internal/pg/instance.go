@@ -64,8 +64,8 @@ func (c Config) Program(name string) string {
 // Config returns the configuration that the instance was made with.
 func (i *Instance) Config() Config { return i.cfg }
 
-// Aside returns the same instance with its data in another directory, for data that a rejoin has moved.
-func (i *Instance) Aside(dir string) *Instance {
+// WithDataDir returns the same instance with its data in another directory, for data that a rejoin has moved.
+func (i *Instance) WithDataDir(dir string) *Instance {
 	c := i.cfg
 	if c.PGData == c.DataDir {
 		c.PGData = dir

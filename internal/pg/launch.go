@@ -19,20 +19,20 @@ type Launched struct {
 	offset   int64 // where its output starts in the log file
 }
 
-// GaveUpError is the exit of a server, with the reason from its log.
-type GaveUpError struct {
-	Said string
-	How  error
+// StartupError is the exit of a server, with the reason from its log.
+type StartupError struct {
+	Message string
+	Exit    error
 }
 
-func (e *GaveUpError) Error() string { return e.Said }
+func (e *StartupError) Error() string { return e.Message }
 
-func (e *GaveUpError) Unwrap() error { return e.How }
+func (e *StartupError) Unwrap() error { return e.Exit }
 
 // Pid returns the postmaster's process ID.
 func (l *Launched) Pid() int { return l.process.Pid }
 
-// Exited reports whether the server has exited, and how: nil for exit code 0, a GaveUpError if its log gives a reason. Until
+// Exited reports whether the server has exited, and how: nil for exit code 0, a StartupError if its log gives a reason. Until
 // then, PostmasterStatus and Connect show its progress.
 func (l *Launched) Exited() (bool, error) {
 	ended, how := l.process.Exited()
@@ -40,7 +40,7 @@ func (l *Launched) Exited() (bool, error) {
 		return ended, how
 	}
 	if said := l.instance.exitReasonSince(l.offset); said != "" {
-		return ended, &GaveUpError{said, how}
+		return ended, &StartupError{said, how}
 	}
 	return ended, how
 }

@@ -21,7 +21,7 @@ const shutdownEndWait = 500 * time.Millisecond
 // localEnd reads pg_wal record by record beyond the known position, along the newest timeline that continues from what was
 // replayed. It returns the end of the WAL and whether it got there. On a timeout it returns how far it got; if nothing can be
 // read, the known position.
-func (i *Instance) localEnd(ctx context.Context, known Standing, segmentBytes uint64) (end wal.Position, read bool) {
+func (i *Instance) localEnd(ctx context.Context, known WALPosition, segmentBytes uint64) (end wal.Position, read bool) {
 	ctx, cancel := context.WithTimeout(ctx, localEndWait)
 	defer cancel()
 	end = known.End

@@ -17,7 +17,7 @@ func TestRealDivergenceOfALogThatIsTooLongToRead(t *testing.T) {
 	b := newStandby(t, a, "b").start()
 	a.write()
 	a.waitStreaming("b")
-	early := must(a.Standing(t.Context())).End
+	early := must(a.WALPosition(t.Context())).End
 	a.write()
 	a.waitStreaming("b")
 	b.promote()
@@ -27,8 +27,8 @@ func TestRealDivergenceOfALogThatIsTooLongToRead(t *testing.T) {
 	a.stop(Immediate)
 	a.follow(b, "a")
 
-	unread := Standing{End: early, Replayed: early}
-	u, err := a.AskPrimaryFirst(t.Context(), unread)
+	unread := WALPosition{End: early, Replayed: early}
+	u, err := a.AskPrimaryOffline(t.Context(), unread)
 	require.NoError(t, err)
 	require.NotNil(t, u.Divergence)
 	require.Equal(t, wal.Position{Timeline: 1, LSN: left.End}, u.Divergence.Left)
@@ -36,10 +36,10 @@ func TestRealDivergenceOfALogThatIsTooLongToRead(t *testing.T) {
 	// One that has nothing more than the new primary can follow.
 	c := newStandby(t, b, "c").start()
 	b.waitStreaming("c")
-	early = must(c.Standing(t.Context())).End
+	early = must(c.WALPosition(t.Context())).End
 	b.write()
 	c.stop(Immediate)
-	u, err = c.AskPrimaryFirst(t.Context(), Standing{End: early, Replayed: early})
+	u, err = c.AskPrimaryOffline(t.Context(), WALPosition{End: early, Replayed: early})
 	require.NoError(t, err)
 	require.Nil(t, u.Divergence)
 }

@@ -36,7 +36,7 @@ func TestRealCatalogXminHasItsEpoch(t *testing.T) {
 	xid, err := strconv.ParseUint(s.sql("SELECT txid_current()"), 10, 64)
 	require.NoError(t, err)
 	for _, want := range []uint64{xid, 0} {
-		require.NoError(t, s.ReleaseRows(t.Context(), "pgsqlms_b", want))
+		require.NoError(t, s.ReleaseXmin(t.Context(), "pgsqlms_b", want))
 		slots, err := s.open().MemberSlots(t.Context())
 		require.NoError(t, err)
 		assert.Equal(t, want, slots.ByName["pgsqlms_b"].CatalogXmin)

@@ -8,30 +8,30 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// StandingOnDisk returns the WAL position of an instance that is down or cannot be queried, from pg_control and by reading
+// WALPositionOnDisk returns the WAL position of an instance that is down or cannot be queried, from pg_control and by reading
 // pg_wal to its end. WAL that a crashed server had not replayed counts. Replayed is what the data files are known to contain.
 // If the WAL cannot be read within localEndWait, Read is false and End is as far as it got.
 //
 // A running standby keeps receiving WAL unless its receiver was halted.
-func (i *Instance) StandingOnDisk(ctx context.Context) (Standing, error) {
+func (i *Instance) WALPositionOnDisk(ctx context.Context) (WALPosition, error) {
 	c, err := i.Control(ctx)
 	if err != nil {
-		return Standing{}, err
+		return WALPosition{}, err
 	}
 	return i.walPositionOf(ctx, c)
 }
 
 // walPositionOf reads pg_wal from the position in pg_control. A base backup has the pg_control of its source server, but its
 // WAL is read the same way.
-func (i *Instance) walPositionOf(ctx context.Context, c ControlData) (Standing, error) {
+func (i *Instance) walPositionOf(ctx context.Context, c ControlData) (WALPosition, error) {
 	if wal.SegmentSuffix(0, c.Segment) == "" {
-		return Standing{}, fmt.Errorf("%s does not say how large a WAL segment is", i.path("global/pg_control"))
+		return WALPosition{}, fmt.Errorf("%s does not say how large a WAL segment is", i.path("global/pg_control"))
 	}
 	from := wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint}
 	if c.MinRecovery.LSN > from.LSN {
 		from = c.MinRecovery
 	}
-	s := Standing{End: from, Replayed: from}
+	s := WALPosition{End: from, Replayed: from}
 	s.End, s.Read = i.localEnd(ctx, s, c.Segment)
 	if s.End.LSN == c.Checkpoint { // nothing could be read, but the checkpoint record itself exists
 		s.End.LSN++
@@ -53,16 +53,16 @@ func (i *Instance) EndAfter(ctx context.Context, from wal.Position, theirs wal.H
 // endAfter is EndAfter, and also reports whether it is certain if something follows. WAL that a standby has received on their
 // next timeline has the same LSNs and is no divergence.
 func (i *Instance) endAfter(ctx context.Context, fork wal.Position, theirs wal.History, segmentBytes uint64) (end wal.Position, known bool) {
-	end, read := i.localEnd(ctx, Standing{End: fork, Replayed: fork}, segmentBytes)
+	end, read := i.localEnd(ctx, WALPosition{End: fork, Replayed: fork}, segmentBytes)
 	if end.Timeline != fork.Timeline && theirs.Contains(end) {
 		return fork, true
 	}
 	return end, read || end != fork
 }
 
-// AskPrimaryFirst is AskPrimary for an instance that is down. It checks whether the WAL on disk is in the history of the
-// configured primary, before the instance connects on its own. held is the result of StandingOnDisk. It does not try to stream.
-func (i *Instance) AskPrimaryFirst(ctx context.Context, held Standing) (Upstream, error) {
+// AskPrimaryOffline is AskPrimary for an instance that is down. It checks whether the WAL on disk is in the history of the
+// configured primary, before the instance connects on its own. held is the result of WALPositionOnDisk. It does not try to stream.
+func (i *Instance) AskPrimaryOffline(ctx context.Context, held WALPosition) (Upstream, error) {
 	f, err := i.offlineStandbyState(ctx, held)
 	if err != nil {
 		return Upstream{}, err
@@ -70,7 +70,7 @@ func (i *Instance) AskPrimaryFirst(ctx context.Context, held Standing) (Upstream
 	return i.askAs(ctx, f)
 }
 
-func (i *Instance) offlineStandbyState(ctx context.Context, held Standing) (standbyState, error) {
+func (i *Instance) offlineStandbyState(ctx context.Context, held WALPosition) (standbyState, error) {
 	settings, err := i.Settings(ctx, "primary_conninfo")
 	if err != nil {
 		return standbyState{}, err

@@ -10,8 +10,8 @@ import "pgsqlms/internal/wal"
 // minSegmentSize is the smallest WAL segment size; every other is a multiple of it (IsValidWalSegSize in xlog_internal.h).
 const minSegmentSize = 1 << 20
 
-// HasHalfSegment reports whether a standby may have received a whole segment whose last record continues in the next one.
-func (s Status) HasHalfSegment() bool {
+// MayHavePartialRecord reports whether a standby may have received a whole segment whose last record continues in the next one.
+func (s Status) MayHavePartialRecord() bool {
 	return s.Receive != nil && s.Replay != nil && *s.Receive > *s.Replay && *s.Receive%minSegmentSize == 0
 }
 

@@ -24,7 +24,7 @@ func TestRealHalfSegment(t *testing.T) {
 	_, err := ask(t.Context(), p.open(), fmt.Sprintf("BEGIN; SELECT pg_logical_emit_message(false, 'pages', repeat('x', %d))", inNextPage))
 	require.NoError(t, err) // the last page waits for the end of the transaction
 	for _, standby := range s {
-		standby.wait("a segment has been received", func() bool { return standby.status().HasHalfSegment() })
+		standby.wait("a segment has been received", func() bool { return standby.status().MayHavePartialRecord() })
 	}
 	p.stop(Immediate)
 	a.promote()
@@ -32,7 +32,7 @@ func TestRealHalfSegment(t *testing.T) {
 	for name, standby := range others {
 		standby.redirect(a, name)
 		standby.waitLogged("is ahead of the ") // the primary refuses; the receiver of 18.6 waits for it
-		require.False(t, standby.askPrimary().AtHalf, "another start does not help yet")
+		require.False(t, standby.askPrimary().AtPartialRecord, "another start does not help yet")
 	}
 	// One of them had already received part of the new timeline's first segment.
 	first := must(os.ReadFile(c.data(fmt.Sprintf("pg_wal/00000001%016X", at/segment))))
@@ -42,11 +42,11 @@ func TestRealHalfSegment(t *testing.T) {
 	require.NoError(t, a.open().SwitchSegment(t.Context()))
 	a.write()
 	b.waitGone() // by a PANIC
-	c.wait("it is to be started again", func() bool { return c.askPrimary().AtHalf })
+	c.wait("it is to be started again", func() bool { return c.askPrimary().AtPartialRecord })
 	c.stop(Fast)
 	for name, standby := range others {
 		standby.start()
 		a.waitStreaming(name)
-		require.False(t, standby.askPrimary().AtHalf)
+		require.False(t, standby.askPrimary().AtPartialRecord)
 	}
 }

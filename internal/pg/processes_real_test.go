@@ -158,7 +158,7 @@ func TestRealReusedProcessID(t *testing.T) {
 func TestRealClearStaleLock(t *testing.T) {
 	other := newPrimary(t).start()
 	s := newPrimary(t).start()
-	cleared, err := s.ClearStaleLock()
+	cleared, err := s.ClearStalePidFile()
 	require.NoError(t, err)
 	require.False(t, cleared, "the server runs")
 	backend := int(s.open().conn.PID())
@@ -173,7 +173,7 @@ func TestRealClearStaleLock(t *testing.T) {
 	}
 	for what, text := range stale {
 		s.plant("postmaster.pid", text)
-		cleared, err = s.ClearStaleLock()
+		cleared, err = s.ClearStalePidFile()
 		require.NoError(t, err, what)
 		require.False(t, cleared, "a backend is left: "+what)
 	}
@@ -186,25 +186,25 @@ func TestRealClearStaleLock(t *testing.T) {
 		<-launched.Done()
 		_, how := launched.Exited()
 		require.ErrorContains(t, how, "postmaster.pid", "the server minds nothing of it, this test proves nothing")
-		cleared, err = s.ClearStaleLock()
+		cleared, err = s.ClearStalePidFile()
 		require.NoError(t, err, what)
 		require.True(t, cleared, what)
 		s.start()
 		s.stop(Kill)
 	}
-	cleared, err = s.ClearStaleLock()
+	cleared, err = s.ClearStalePidFile()
 	require.NoError(t, err)
 	require.True(t, cleared, "the next server may get the number of the one that is gone, and the file says ready")
 	require.NoFileExists(t, s.data("postmaster.pid"))
 	s.start()
 	s.stop(Fast)
-	cleared, err = s.ClearStaleLock()
+	cleared, err = s.ClearStalePidFile()
 	require.NoError(t, err)
 	require.False(t, cleared)
 	for what, plant := range plantings(t, s.data("postmaster.pid")) {
 		require.NoError(t, os.RemoveAll(s.data("postmaster.pid")))
 		plant()
-		_, err = s.ClearStaleLock()
+		_, err = s.ClearStalePidFile()
 		require.ErrorIs(t, err, safefile.ErrNotRegular, what)
 	}
 }

@@ -99,9 +99,9 @@ func (i *Instance) resumeReplay(ctx context.Context) {
 	_, _ = c.query(ctx, "SELECT pg_catalog.pg_wal_replay_resume()")
 }
 
-// PromotionHeard reports whether an instance that was told to promote will start no further WAL receiver: its startup process
+// PromotionSignalled reports whether an instance that was told to promote will start no further WAL receiver: its startup process
 // has consumed the request, or is stopped with the signal pending.
-func (i *Instance) PromotionHeard() (bool, error) {
+func (i *Instance) PromotionSignalled() (bool, error) {
 	if stopped, pending, err := i.PromoteSignal(); stopped || err != nil {
 		return pending, err
 	}

@@ -6,10 +6,10 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// PromotedUnasked reports, without a connection, whether a standby that was on timeline before has finished its promotion and
+// PromotedByFiles reports, without a connection, whether a standby that was on timeline before has finished its promotion and
 // accepts writes. PostgreSQL removes standby.signal, writes the new history file, and finally sets pg_control to "in
 // production" at the moment it allows writes (StartupXLOG in xlog.c).
-func (i *Instance) PromotedUnasked(ctx context.Context, before wal.Timeline) (bool, error) {
+func (i *Instance) PromotedByFiles(ctx context.Context, before wal.Timeline) (bool, error) {
 	standby, err := i.StandbySignal()
 	if err != nil || standby || i.PostmasterStatus() != StatusReady {
 		return false, err

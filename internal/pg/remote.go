@@ -44,10 +44,10 @@ func (i *Instance) conninfoInForce(ctx context.Context) (string, error) {
 	return r.text(0), err
 }
 
-// Neighbour opens an SQL connection to database postgres on another server, as the system user and with the settings of c. The
+// ConnectRemote opens an SQL connection to database postgres on another server, as the system user and with the settings of c. The
 // server's pg_hba.conf must allow that, separately from replication. Unsupported settings are an error; see
 // conninfo.Client.Configs.
-func (i *Instance) Neighbour(ctx context.Context, c Conninfo) (*Conn, error) {
+func (i *Instance) ConnectRemote(ctx context.Context, c Conninfo) (*Conn, error) {
 	configs, err := i.configs(ctx, c)
 	if err != nil {
 		return nil, err
@@ -68,7 +68,7 @@ func (i *Instance) Neighbour(ctx context.Context, c Conninfo) (*Conn, error) {
 
 // ReportAt returns the report of another server.
 func (i *Instance) ReportAt(ctx context.Context, c Conninfo) (Report, error) {
-	conn, err := i.Neighbour(ctx, c)
+	conn, err := i.ConnectRemote(ctx, c)
 	if err != nil {
 		return Report{}, err
 	}

@@ -15,10 +15,10 @@ import (
 // Report is a detailed status of an instance for administrators. It takes two round trips and costs more than Status; monitors
 // do not use it.
 type Report struct {
-	// Blind is the querying role if it lacks pg_read_all_stats, which pg_monitor and superusers have; otherwise empty.
+	// UnprivilegedRole is the querying role if it lacks pg_read_all_stats, which pg_monitor and superusers have; otherwise empty.
 	// PostgreSQL then hides states and positions in pg_stat_replication and pg_stat_wal_receiver, so Receiver and Standbys are
 	// unknown.
-	Blind string
+	UnprivilegedRole string
 
 	System     string // the system identifier, the same on all nodes of one cluster
 	Version    string // of the server, as in "15.6 (Debian 15.6-0+deb12u1)"
@@ -50,7 +50,7 @@ type Report struct {
 	Archived *time.Duration        // time since it last archived a WAL file; nil if it does not archive or has not yet
 	Backlog  probe.Result[Backlog] // of a primary's archiver
 
-	Detour *Detour // as in Status
+	ActualAddress *ActualAddress // as in Status
 }
 
 // ReceiverReport is a standby's WAL receiver.
@@ -156,7 +156,7 @@ func (i *Instance) Report(ctx context.Context) (Report, error) {
 	}
 	defer c.Close()
 	r, err := c.Report(ctx)
-	r.Detour = c.actualAddress
+	r.ActualAddress = c.actualAddress
 	return r, err
 }
 
@@ -171,7 +171,7 @@ func readReport(self, standbys []row) (Report, error) {
 		Sizes: sizes(r.text(23)), Archived: duration(r, 24), SlotLimit: r.text(25),
 	}
 	if !r.bool(19) {
-		p.Blind = r.text(20)
+		p.UnprivilegedRole = r.text(20)
 	}
 	if p.InRecovery {
 		err = p.readStandbySide(r)
@@ -181,7 +181,7 @@ func readReport(self, standbys []row) (Report, error) {
 	if err != nil {
 		return Report{}, fmt.Errorf("the server's report: %w", err)
 	}
-	if p.Blind != "" {
+	if p.UnprivilegedRole != "" {
 		return p, nil
 	}
 	for _, r := range standbys {
@@ -211,7 +211,7 @@ func (p *Report) readStandbySide(r row) error {
 	} else {
 		p.Behind = duration(r, 6)
 	}
-	if p.End.Timeline, err = r.timeline(7); err != nil || r.null(13) || p.Blind != "" {
+	if p.End.Timeline, err = r.timeline(7); err != nil || r.null(13) || p.UnprivilegedRole != "" {
 		return err
 	}
 	p.Receiver = &ReceiverReport{Status: r.text(14), Host: r.text(16), Port: r.text(17), Slot: r.text(18)}

@@ -186,20 +186,20 @@ func TestRealReportToARoleThatMayNotSee(t *testing.T) {
 	require.NoError(t, primary.Reload(t.Context()))
 	standby := newStandby(t, primary, "b").start()
 	primary.wait("streams", func() bool { return len(primary.report().Standbys) == 1 })
-	require.Empty(t, primary.report().Blind)
+	require.Empty(t, primary.report().UnprivilegedRole)
 
 	standby.asks("host=" + primary.file("socket") + " user=rep")
 	c, err := standby.Conninfo(t.Context())
 	require.NoError(t, err)
 	r, err := standby.ReportAt(t.Context(), c)
 	require.NoError(t, err)
-	require.Equal(t, "rep", r.Blind)
+	require.Equal(t, "rep", r.UnprivilegedRole)
 	require.Empty(t, r.Standbys)
 	require.False(t, r.InRecovery)
 	primary.sql("GRANT pg_monitor TO rep")
 	primary.wait("tells who streams", func() bool {
 		r, err = standby.ReportAt(t.Context(), c)
-		return err == nil && r.Blind == "" && len(r.Standbys) == 1
+		return err == nil && r.UnprivilegedRole == "" && len(r.Standbys) == 1
 	})
 }
 

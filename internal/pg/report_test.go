@@ -53,7 +53,7 @@ func TestReadReport(t *testing.T) {
 	p, err = readReport([]row{answer("t - - 0/5000000 0/4000000 f 1 2 7001 15.6 - - - 99 - - - - - f rep - - - - -")}, []row{answer("n1 - - - - - - - - - -")})
 	require.NoError(t, err)
 	require.Equal(t, Report{
-		Blind: "rep", System: "7001", Version: "15.6", InRecovery: true, End: wal.Position{Timeline: 2, LSN: 0x5000000}, Receive: 0x5000000, Replay: 0x4000000,
+		UnprivilegedRole: "rep", System: "7001", Version: "15.6", InRecovery: true, End: wal.Position{Timeline: 2, LSN: 0x5000000}, Receive: 0x5000000, Replay: 0x4000000,
 		Behind: &second,
 	}, p)
 }

@@ -5,10 +5,10 @@ import (
 	"fmt"
 )
 
-// StandbyUnasked reports, without a connection, whether the running instance is a standby. It goes by pg_control, which a
+// IsStandbyByFiles reports, without a connection, whether the running instance is a standby. It goes by pg_control, which a
 // promotion updates last, before writes are accepted. A crashed primary started as a standby first runs crash recovery;
 // standby.signal then shows what follows.
-func (i *Instance) StandbyUnasked(ctx context.Context) (bool, error) {
+func (i *Instance) IsStandbyByFiles(ctx context.Context) (bool, error) {
 	control, err := i.Control(ctx)
 	if err != nil {
 		return false, err
@@ -24,9 +24,9 @@ func (i *Instance) StandbyUnasked(ctx context.Context) (bool, error) {
 	return false, fmt.Errorf("pg_control says %q of the instance that runs", control.State)
 }
 
-// PromotingUnasked is Promoting without a connection: the promote file exists, or standby.signal is already gone. Between those
+// PromotingByFiles is Promoting without a connection: the promote file exists, or standby.signal is already gone. Between those
 // two stages it cannot detect the promotion.
-func (i *Instance) PromotingUnasked() (bool, error) {
+func (i *Instance) PromotingByFiles() (bool, error) {
 	ordered, err := i.fileExists(promoteFile)
 	if err != nil || ordered {
 		return ordered, err

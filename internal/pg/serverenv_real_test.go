@@ -59,7 +59,7 @@ func TestRealRefusalInAnotherLanguage(t *testing.T) {
 	primary.waitStreaming("b")
 	primary.sql("SELECT pg_create_physical_replication_slot('used'), pg_create_logical_replication_slot('cdc', 'pgoutput')")
 	from := standby.status()
-	end, err := standby.Standing(t.Context())
+	end, err := standby.WALPosition(t.Context())
 	require.NoError(t, err)
 	require.NotNil(t, from.Replay)
 

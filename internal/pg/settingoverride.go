@@ -8,10 +8,10 @@ import (
 
 const autoConf = "postgresql.auto.conf"
 
-// SetBesides returns where a setting is overridden in a place that administrators tend to miss: "start_opts", or the path of
+// SettingOverride returns where a setting is overridden in a place that administrators tend to miss: "start_opts", or the path of
 // postgresql.auto.conf, which ALTER SYSTEM and pg_basebackup -R write and a copy brings along. Both take precedence over
 // postgresql.conf. Otherwise it returns "". A running server knows better; see Checkup.
-func (i *Instance) SetBesides(name string) string {
+func (i *Instance) SettingOverride(name string) string {
 	options, err := SplitOptions(i.cfg.StartOpts)
 	if err == nil && inOptions(options, name) {
 		return "start_opts"

@@ -54,7 +54,7 @@ func (i *Instance) setting(ctx context.Context, name string) (string, error) {
 		return "", fmt.Errorf("cannot find out setting %s: %w", name, err)
 	}
 	if out.Code != 0 {
-		return "", &GaveUpError{Said: cmp.Or(serverlog.ExitReason(out.Stderr), fmt.Sprintf("postgres -C %s ended with exit code %d", name, out.Code))}
+		return "", &StartupError{Message: cmp.Or(serverlog.ExitReason(out.Stderr), fmt.Sprintf("postgres -C %s ended with exit code %d", name, out.Code))}
 	}
 	// A complete answer ends with a newline. On a very busy machine the output may be cut short after the program has exited.
 	value, whole := strings.CutSuffix(out.Stdout, "\n")

@@ -14,8 +14,8 @@ const SizesMajor = 14
 // sizeNames is the SQL list of the settings that must be at least as high on a standby as on its primary.
 const sizeNames = `'max_connections', 'max_worker_processes', 'max_wal_senders', 'max_prepared_transactions', 'max_locks_per_transaction'`
 
-// Smaller returns the sorted names of the Sizes that are lower on the standby than on the primary.
-func Smaller(standby, primary map[string]int) (names []string) {
+// SmallerSettings returns the sorted names of the Sizes that are lower on the standby than on the primary.
+func SmallerSettings(standby, primary map[string]int) (names []string) {
 	for _, name := range slices.Sorted(maps.Keys(primary)) {
 		if size, known := standby[name]; known && size < primary[name] {
 			names = append(names, name)

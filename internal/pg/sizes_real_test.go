@@ -21,12 +21,12 @@ func TestRealReplayPausedByASetting(t *testing.T) {
 	}
 	standby := newStandby(t, primary, "b").start()
 	primary.waitStreaming("b")
-	require.Empty(t, Smaller(standby.report().Sizes, primary.report().Sizes))
+	require.Empty(t, SmallerSettings(standby.report().Sizes, primary.report().Sizes))
 	primary.stop(Fast)
 	primary.configure("max_connections = 30", "max_worker_processes = 4")
 	primary.start()
 	standby.wait("replay is paused", func() bool { return standby.report().ReplayPaused })
-	require.Equal(t, []string{"max_connections"}, Smaller(standby.report().Sizes, primary.report().Sizes))
+	require.Equal(t, []string{"max_connections"}, SmallerSettings(standby.report().Sizes, primary.report().Sizes))
 
 	_, _ = ask(t.Context(), standby.open(), "SELECT pg_wal_replay_resume()") // it may be gone before it has answered
 	standby.waitGone()
@@ -59,12 +59,12 @@ func TestRealSetBesides(t *testing.T) {
 	values, err := s.Settings(t.Context(), "max_connections", "work_mem")
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{"max_connections": "30", "work_mem": "5120"}, values)
-	require.Equal(t, s.data("postgresql.auto.conf"), s.SetBesides("max_connections"))
-	require.Empty(t, s.SetBesides("work_mem"))
+	require.Equal(t, s.data("postgresql.auto.conf"), s.SettingOverride("max_connections"))
+	require.Empty(t, s.SettingOverride("work_mem"))
 	s.cfg.StartOpts = "-c max_connections=40 --work-mem=6MB"
 	values, err = s.Settings(t.Context(), "max_connections", "work_mem")
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{"max_connections": "40", "work_mem": "6144"}, values)
-	require.Equal(t, "start_opts", s.SetBesides("max_connections"))
-	require.Equal(t, "start_opts", s.SetBesides("work_mem"))
+	require.Equal(t, "start_opts", s.SettingOverride("max_connections"))
+	require.Equal(t, "start_opts", s.SettingOverride("work_mem"))
 }

@@ -137,9 +137,9 @@ type RewindSource struct {
 	SlotsErr       error // why Slots is unknown
 }
 
-// Settled reports whether the last checkpoint is on the server's current timeline. Until then, pg_rewind up to PostgreSQL 15
+// CheckpointedOnTimeline reports whether the last checkpoint is on the server's current timeline. Until then, pg_rewind up to PostgreSQL 15
 // sees the timeline from before the promotion and does nothing.
-func (s RewindSource) Settled() bool { return s.Timeline == s.Checkpoint }
+func (s RewindSource) CheckpointedOnTimeline() bool { return s.Timeline == s.Checkpoint }
 
 // rewindSourceSQL is the query for RewindSource. It checks the functions listed in the "Notes" on pg_rewind in PostgreSQL's
 // manual.
@@ -158,7 +158,7 @@ SELECT (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = current_user)
 
 // AskRewindSource queries a primary's RewindSource over SQL.
 func (i *Instance) AskRewindSource(ctx context.Context, c Conninfo) (s RewindSource, err error) {
-	conn, err := i.Neighbour(ctx, c)
+	conn, err := i.ConnectRemote(ctx, c)
 	if err != nil {
 		return s, err
 	}
@@ -197,7 +197,7 @@ SELECT sum(pg_catalog.pg_database_size(oid)) FROM pg_catalog.pg_database WHERE p
 // AskSize returns the total size in bytes of the databases that the role may connect to. The server stats each of their files
 // for that.
 func (i *Instance) AskSize(ctx context.Context, c Conninfo) (bytes uint64, err error) {
-	conn, err := i.Neighbour(ctx, c)
+	conn, err := i.ConnectRemote(ctx, c)
 	if err != nil {
 		return 0, err
 	}
@@ -253,7 +253,7 @@ func (c *Conn) terminate(ctx context.Context) error {
 
 // CheckpointAt runs CHECKPOINT on another server and waits for it.
 func (i *Instance) CheckpointAt(ctx context.Context, c Conninfo) error {
-	conn, err := i.Neighbour(ctx, c)
+	conn, err := i.ConnectRemote(ctx, c)
 	if err != nil {
 		return err
 	}

@@ -60,7 +60,7 @@ func TestRealRewindSourceWithoutSlots(t *testing.T) {
 	from := conninfo.New(map[string]string{"host": primary.file("socket"), "port": fmt.Sprint(serverPort), "user": "rep"})
 	source, err := primary.AskRewindSource(t.Context(), from)
 	require.NoError(t, err)
-	require.True(t, source.FullPageWrites && source.Settled())
+	require.True(t, source.FullPageWrites && source.CheckpointedOnTimeline())
 	require.True(t, IsNoPrivilege(source.SlotsErr), "%v", source.SlotsErr)
 	require.Empty(t, source.Slots)
 }

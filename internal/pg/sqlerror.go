@@ -71,8 +71,8 @@ func afterCertificate(err error) string {
 	return "; with TLS, " + oneLine(libpq.CertificateCause(err))
 }
 
-// Said returns the server's own message without the address, if err has one; otherwise err.
-func Said(err error) error {
+// ServerError returns the server's own message without the address, if err has one; otherwise err.
+func ServerError(err error) error {
 	var server *pgconn.PgError
 	if errors.As(err, &server) {
 		return fmt.Errorf("%s (SQLSTATE %s)", server.Message, server.Code)
@@ -127,9 +127,9 @@ var notReached = []error{
 	syscall.ECONNRESET, syscall.ECONNABORTED, syscall.EPIPE, syscall.EHOSTUNREACH, syscall.EHOSTDOWN, syscall.ENETUNREACH, syscall.ENETDOWN, syscall.ETIMEDOUT,
 }
 
-// IsPassing reports whether a retry may succeed: the server was unreachable, closed the connection, or refused it or the query
+// IsTransient reports whether a retry may succeed: the server was unreachable, closed the connection, or refused it or the query
 // temporarily. With several servers, one such error is enough.
-func IsPassing(err error) bool {
+func IsTransient(err error) bool {
 	var server *pgconn.PgError
 	var lookup *net.DNSError
 	switch {
@@ -142,7 +142,7 @@ func IsPassing(err error) bool {
 		return true
 	}
 	var several interface{ Unwrap() []error }
-	return errors.As(err, &several) && slices.ContainsFunc(several.Unwrap(), IsPassing)
+	return errors.As(err, &several) && slices.ContainsFunc(several.Unwrap(), IsTransient)
 }
 
 // IsOtherInstance reports whether what listens at the configured address is not this data directory's server, but another

@@ -78,7 +78,7 @@ func TestPassing(t *testing.T) {
 		{joined([]error{noDatabase, fmt.Errorf("y: %w", joined([]error{noDatabase, busy}))}), true},
 		{joined([]error{noDatabase, noDatabase}), false},
 	} {
-		require.Equal(t, c.want, IsPassing(c.err), "%v", c.err)
+		require.Equal(t, c.want, IsTransient(c.err), "%v", c.err)
 	}
 	require.EqualError(t, joined([]error{errors.New("one"), errors.New("two")}), "one; two")
 }

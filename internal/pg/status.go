@@ -25,8 +25,8 @@ type Status struct {
 	// The clients that stream from this instance, which may itself be a standby.
 	Standbys []Standby
 
-	// Detour is the address at which it was reached, if not the configured one.
-	Detour *Detour
+	// ActualAddress is the address at which it was reached, if not the configured one.
+	ActualAddress *ActualAddress
 }
 
 // Receiver is a standby's WAL receiver.
@@ -97,7 +97,7 @@ func (c *Conn) Status(ctx context.Context) (Status, error) {
 		return Status{}, fmt.Errorf("the server gave %d results to a status query, expected 2", len(tables))
 	}
 	s, err := readStatusTables(tables[0], tables[1])
-	s.Detour = c.actualAddress
+	s.ActualAddress = c.actualAddress
 	return s, err
 }
 

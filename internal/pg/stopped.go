@@ -116,7 +116,7 @@ func parseRejoinControl(basic ControlData, output string) (RejoinControl, error)
 // all of that WAL before anything else, so that counts as replayed.
 func (i *Instance) StoppedEnd(ctx context.Context, c RejoinControl) (replayed, end wal.Position) {
 	replayed = c.Replayed()
-	end, _ = i.localEnd(ctx, Standing{Replayed: replayed, End: replayed}, c.Segment)
+	end, _ = i.localEnd(ctx, WALPosition{Replayed: replayed, End: replayed}, c.Segment)
 	if !c.Clean() || c.State == StateShutDown {
 		replayed = end
 	}

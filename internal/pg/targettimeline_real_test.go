@@ -30,7 +30,7 @@ func TestRealAstray(t *testing.T) {
 	a.start()
 	a.waitLogged("new timeline 3 is not a child of database system timeline ")
 	want := b.sends()
-	want.Astray = 2
+	want.StaleTargetTimeline = 2
 	require.Equal(t, want, a.askPrimary())
 
 	// Started with both files it would follow the later one, and is not to be started again.

@@ -16,8 +16,8 @@ type StartTrial struct {
 // TryStart runs postgres -C, which reads the configuration as a start does.
 func (i *Instance) TryStart(ctx context.Context) (trial StartTrial, err error) {
 	text, err := i.setting(ctx, "primary_conninfo")
-	if refused := (*GaveUpError)(nil); errors.As(err, &refused) {
-		return StartTrial{Settings: refused.Said}, nil
+	if refused := (*StartupError)(nil); errors.As(err, &refused) {
+		return StartTrial{Settings: refused.Message}, nil
 	}
 	if err != nil {
 		return trial, err

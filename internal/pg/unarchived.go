@@ -13,8 +13,8 @@ import (
 // must not get WAL that the cluster does not have. Nothing is lost by that: the first segment of a new timeline starts with a
 // copy of the old one up to the fork.
 
-// ClusterLog describes the cluster's WAL, to compare a node's own WAL files with.
-type ClusterLog struct {
+// ClusterWAL describes the cluster's WAL, to compare a node's own WAL files with.
+type ClusterWAL struct {
 	History wal.History // the primary's
 	Segment uint64      // bytes; 0 if unknown
 
@@ -24,7 +24,7 @@ type ClusterLog struct {
 }
 
 // Split separates the files that may be archived from those that would lead a recovery away from the cluster's WAL.
-func (c ClusterLog) Split(names []string) (shared, diverged []string) {
+func (c ClusterWAL) Split(names []string) (shared, diverged []string) {
 	for _, name := range names {
 		if c.shares(name) {
 			shared = append(shared, name)
@@ -35,16 +35,16 @@ func (c ClusterLog) Split(names []string) (shared, diverged []string) {
 	return shared, diverged
 }
 
-func (c ClusterLog) shares(name string) bool {
+func (c ClusterWAL) shares(name string) bool {
 	t := timelineOfFile(name)
 	end, ends := c.History.SwitchPoint(t)
 	known := ends || t == c.History.Timeline
 	switch {
 	case !known: // recovery probes history files in sequence, so it needs those of IDs that the cluster skipped
-		return LogFile{Name: name}.IsHistory() && t < c.History.Timeline
+		return WALFile{Name: name}.IsHistory() && t < c.History.Timeline
 	case !c.Left.IsZero() && t > c.Left.Timeline:
 		return false
-	case LogFile{Name: name}.IsHistory(), strings.HasSuffix(name, ".backup"): // no WAL is in them
+	case WALFile{Name: name}.IsHistory(), strings.HasSuffix(name, ".backup"): // no WAL is in them
 		return true
 	case strings.HasSuffix(name, ".partial") && t < c.Left.Timeline: // the node has left that timeline where the cluster has
 		return true

@@ -37,7 +37,7 @@ func TestRealRestoreDoesNotFollowDivergedWAL(t *testing.T) {
 	control, source := old.compared()
 	names := Unarchived(old.data(""))
 	require.Equal(t, control.Segment, SegmentSize(old.data(""), names))
-	shared, _ := ClusterLog{History: source.History, Segment: control.Segment, Left: source.Divergence.Left}.Split(names)
+	shared, _ := ClusterWAL{History: source.History, Segment: control.Segment, Left: source.Divergence.Left}.Split(names)
 	refused, err := old.Archive(t.Context(), shared)
 	require.NoError(t, err)
 	require.Empty(t, refused)

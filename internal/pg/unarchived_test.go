@@ -44,7 +44,7 @@ func TestOnlyTheClustersWALIsForTheArchive(t *testing.T) {
 		"small segments": {wal.Position{Timeline: 1, LSN: 0x3000090}, 1 << 20, []string{t1 + "03", t1 + "2F"}, []string{t1 + "30"}},
 		"unknown size":   {wal.Position{}, 0, nil, []string{t1 + "02"}},
 	} {
-		shared, diverged := ClusterLog{History: history, Segment: c.segment, Left: c.left}.Split(append(c.shared, c.diverged...))
+		shared, diverged := ClusterWAL{History: history, Segment: c.segment, Left: c.left}.Split(append(c.shared, c.diverged...))
 		assert.Equal(t, c.shared, shared, name)
 		assert.Equal(t, c.diverged, diverged, name)
 	}

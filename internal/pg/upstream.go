@@ -48,12 +48,12 @@ type Upstream struct {
 	// streaming only after that.
 	Replaying bool
 
-	// Astray is a timeline that the standby waits for although it has no WAL of it and it is not in the primary's history; a
+	// StaleTargetTimeline is a timeline that the standby waits for although it has no WAL of it and it is not in the primary's history; a
 	// restart would fix that. 0 is none.
-	Astray wal.Timeline
+	StaleTargetTimeline wal.Timeline
 
-	// AtHalf is set if the standby is stuck before a partial record that the primary does not have; a restart would fix that.
-	AtHalf bool
+	// AtPartialRecord is set if the standby is stuck before a partial record that the primary does not have; a restart would fix that.
+	AtPartialRecord bool
 }
 
 // Divergence describes where a standby's WAL left its primary's, and by how much.
@@ -89,8 +89,8 @@ func (i *Instance) AskPrimary(ctx context.Context) (Upstream, error) {
 	return i.askAs(ctx, self)
 }
 
-// AskPrimaryAnyway is AskPrimary, but falls back to the files on disk if the standby accepts no connections.
-func (i *Instance) AskPrimaryAnyway(ctx context.Context) (Upstream, error) {
+// AskPrimaryOrUseFiles is AskPrimary, but falls back to the files on disk if the standby accepts no connections.
+func (i *Instance) AskPrimaryOrUseFiles(ctx context.Context) (Upstream, error) {
 	self, err := i.standbyStateOrOffline(ctx)
 	if err != nil {
 		return Upstream{}, err
@@ -102,7 +102,7 @@ func (i *Instance) standbyStateOrOffline(ctx context.Context) (standbyState, err
 	if self, err := i.queryStandbyState(ctx); err == nil {
 		return self, nil
 	}
-	held, err := i.StandingOnDisk(ctx)
+	held, err := i.WALPositionOnDisk(ctx)
 	if err != nil {
 		return standbyState{}, err
 	}
@@ -221,10 +221,10 @@ func (i *Instance) ask(ctx context.Context, c *Conn, f standbyState, u *Upstream
 		u.Behind = true
 		return nil
 	}
-	if u.Astray, err = i.staleTargetTimeline(f, u.History); err != nil {
+	if u.StaleTargetTimeline, err = i.staleTargetTimeline(f, u.History); err != nil {
 		return err
 	}
-	u.AtHalf = f.stuckAtPartialRecord(u.History, end.LSN)
+	u.AtPartialRecord = f.stuckAtPartialRecord(u.History, end.LSN)
 	return c.startReplication(ctx, f.slot, f.replayed, end)
 }
 

@@ -12,18 +12,18 @@ import (
 
 // Waits lists what a shutdown or promotion of an instance would wait for, as far as the querying role can see.
 type Waits struct {
-	Silent  []Listener // WAL senders whose client has WAL to confirm and has not replied for silentFor
-	Queries []Session  // sessions that block a standby's replay
+	Silent  []WALSender // WAL senders whose client has WAL to confirm and has not replied for silentFor
+	Queries []Session   // sessions that block a standby's replay
 
-	SlowRestore probe.Result[bool] // restore_command did not answer within RestoreAnswer; asked of the local instance only
+	SlowRestore probe.Result[bool] // restore_command did not answer within RestoreTimeout; asked of the local instance only
 
 	// KeepsFrom is the oldest segment of a standby that leaves archiving to the primary; empty for any other instance.
 	KeepsFrom probe.Result[string]
 }
 
-// Lacks reports whether segment is older than keepsFrom, so that the standby has removed it or never had it. PostgreSQL removes
+// LacksSegment reports whether segment is older than keepsFrom, so that the standby has removed it or never had it. PostgreSQL removes
 // segments by number, regardless of timeline.
-func Lacks(keepsFrom, segment string) bool {
+func LacksSegment(keepsFrom, segment string) bool {
 	return len(segment) > 8 && len(keepsFrom) > 8 && segment[8:] < keepsFrom[8:]
 }
 
@@ -69,8 +69,8 @@ func (i *Instance) Waits(ctx context.Context) (Waits, error) {
 	return w, err
 }
 
-// RestoreAnswer is how long restore_command may take to report a missing file.
-const RestoreAnswer = time.Second
+// RestoreTimeout is how long restore_command may take to report a missing file.
+const RestoreTimeout = time.Second
 
 // restoresSlowly reports whether restore_command times out on the request that a promotion makes: the history file of a
 // timeline that does not exist. A streaming standby never runs the command, so nothing else would show that it hangs.
@@ -79,10 +79,10 @@ func (i *Instance) restoresSlowly(ctx context.Context, c *Conn) (bool, error) {
 	if err != nil || r.text(0) == "" {
 		return false, err
 	}
-	if end, bounded := ctx.Deadline(); bounded && time.Until(end) < RestoreAnswer {
+	if end, bounded := ctx.Deadline(); bounded && time.Until(end) < RestoreTimeout {
 		return false, errors.New("no time was left to try restore_command")
 	}
-	ctx, cancel := context.WithTimeout(ctx, RestoreAnswer)
+	ctx, cancel := context.WithTimeout(ctx, RestoreTimeout)
 	defer cancel()
 	_, err = i.runWALCommand(ctx, r.text(0), "FFFFFFFF.history", os.DevNull)
 	if IsTimeout(err) {
@@ -91,9 +91,9 @@ func (i *Instance) restoresSlowly(ctx context.Context, c *Conn) (bool, error) {
 	return false, err
 }
 
-// WaitsAt queries the Waits of another node's server; see Neighbour.
+// WaitsAt queries the Waits of another node's server; see ConnectRemote.
 func (i *Instance) WaitsAt(ctx context.Context, conninfo Conninfo) (Waits, error) {
-	c, err := i.Neighbour(ctx, conninfo)
+	c, err := i.ConnectRemote(ctx, conninfo)
 	if err != nil {
 		return Waits{}, err
 	}

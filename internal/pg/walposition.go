@@ -7,8 +7,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Standing is how much WAL an instance holds, which it must report before a promotion.
-type Standing struct {
+// WALPosition is how much WAL an instance holds, which it must report before a promotion.
+type WALPosition struct {
 	// End is the end of the WAL on disk: a primary's flush position, or the larger of a standby's receive and replay positions.
 	// Unless Complete or Read is set it may be too low, but never too high.
 	End wal.Position
@@ -31,10 +31,10 @@ type Standing struct {
 	Known wal.LSN
 }
 
-// Whole reports whether End is the true end of the WAL, as far as this node can know. Otherwise there may be more.
-func (s Standing) Whole() bool { return s.Complete || s.Read }
+// EndKnown reports whether End is the true end of the WAL, as far as this node can know. Otherwise there may be more.
+func (s WALPosition) EndKnown() bool { return s.Complete || s.Read }
 
-// Standing returns how much WAL the running instance holds. It runs no checkpoint.
+// WALPosition returns how much WAL the running instance holds. It runs no checkpoint.
 //
 // SQL gives the LSNs, and IDENTIFY_SYSTEM the replay timeline, which pg_control may show late. Without a free WAL sender or the
 // replication privilege, the timeline comes from pg_control and the files in pg_wal.
@@ -43,24 +43,24 @@ func (s Standing) Whole() bool { return s.Complete || s.Read }
 // xlogrecovery.c, in xlog.c until 14), and pg_last_wal_receive_lsn() is NULL until then. Without primary_conninfo it never
 // does; the startup process's wait event then shows the same. Until that point the rest of the WAL is read from pg_wal, for at
 // most localEndWait.
-func (i *Instance) Standing(ctx context.Context) (Standing, error) {
+func (i *Instance) WALPosition(ctx context.Context) (WALPosition, error) {
 	w, replaying, err := i.walEnds(ctx)
 	if err != nil {
-		return Standing{}, err
+		return WALPosition{}, err
 	}
 	return i.walPosition(ctx, w, replaying)
 }
 
-func (i *Instance) walPosition(ctx context.Context, w walEnds, replaying wal.Position) (s Standing, err error) {
+func (i *Instance) walPosition(ctx context.Context, w walEnds, replaying wal.Position) (s WALPosition, err error) {
 	if !w.inRecovery {
-		return Standing{End: w.current, Replayed: w.current, Complete: true, Primary: true}, nil
+		return WALPosition{End: w.current, Replayed: w.current, Complete: true, Primary: true}, nil
 	}
-	s = Standing{Complete: w.complete, Known: w.known}
+	s = WALPosition{Complete: w.complete, Known: w.known}
 	if s.Replayed, err = i.replayedPosition(w, replaying); err != nil {
-		return Standing{}, err
+		return WALPosition{}, err
 	}
 	if s.End, err = i.endPosition(w, replaying, s.Replayed); err != nil {
-		return Standing{}, err
+		return WALPosition{}, err
 	}
 	if !s.Complete {
 		s.End, s.Read = i.localEnd(ctx, s, w.segmentBytes)
@@ -68,9 +68,9 @@ func (i *Instance) walPosition(ctx context.Context, w walEnds, replaying wal.Pos
 	return s, nil
 }
 
-// ReplayedOwn reports whether the running instance has replayed all WAL that it had at its start. It gives the Complete flag
+// ReplayedLocalWAL reports whether the running instance has replayed all WAL that it had at its start. It gives the Complete flag
 // without reading any WAL.
-func (i *Instance) ReplayedOwn(ctx context.Context) (bool, error) {
+func (i *Instance) ReplayedLocalWAL(ctx context.Context) (bool, error) {
 	w, _, err := i.walEnds(ctx)
 	return err == nil && (w.complete || !w.inRecovery), err
 }

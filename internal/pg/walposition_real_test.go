@@ -17,20 +17,20 @@ import (
 
 // Position returns the end of the instance's WAL.
 func (i *Instance) Position(ctx context.Context) (wal.Position, error) {
-	s, err := i.Standing(ctx)
+	s, err := i.WALPosition(ctx)
 	return s.End, err
 }
 
 // standing returns the WAL position, and fails the test on an error.
-func (s *server) standing() Standing {
+func (s *server) standing() WALPosition {
 	s.t.Helper()
-	standing, err := s.Standing(s.t.Context())
+	standing, err := s.WALPosition(s.t.Context())
 	require.NoError(s.t, err)
 	return standing
 }
 
 // standingBySQL returns the WAL position as found without IDENTIFY_SYSTEM.
-func (s *server) standingBySQL() Standing {
+func (s *server) standingBySQL() WALPosition {
 	s.t.Helper()
 	c := s.open()
 	defer c.Close()
@@ -226,7 +226,7 @@ func backlogged(t *testing.T) (standby *server, want wal.Position) {
 	require.True(t, standby.standing().Complete, "what it received since its start it knows")
 	require.Greater(t, want.LSN, standby.standing().Replayed.LSN)
 	require.Equal(t, want.LSN, standby.standing().Known)
-	require.Equal(t, Standing{End: want, Replayed: want, Complete: true, Primary: true}, primary.standing())
+	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true, Primary: true}, primary.standing())
 	primary.stop(Immediate)
 	return standby, want
 }
@@ -268,7 +268,7 @@ func TestRealStandingOfAnUnfinishedStandby(t *testing.T) {
 	// If the WAL cannot be read, that is said.
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	end, read := standby.localEnd(ctx, Standing{End: s.Replayed, Replayed: s.Replayed}, 16<<20)
+	end, read := standby.localEnd(ctx, WALPosition{End: s.Replayed, Replayed: s.Replayed}, 16<<20)
 	require.False(t, read)
 	require.Equal(t, s.Replayed, end)
 	suffix := wal.SegmentSuffix(s.Replayed.LSN-1, 16<<20)
@@ -280,7 +280,7 @@ func TestRealStandingOfAnUnfinishedStandby(t *testing.T) {
 
 	standby.sql("SELECT pg_wal_replay_resume()")
 	standby.wait("it has replayed all", func() bool { return standby.standing().Complete })
-	require.Equal(t, Standing{End: want, Replayed: want, Complete: true}, standby.standing())
+	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true}, standby.standing())
 }
 
 // pg_wal gives the exact end of a cleanly shut down primary's WAL, which its standbys must hold.
@@ -319,7 +319,7 @@ func TestRealStandingWhileReplaying(t *testing.T) {
 	want := standby.position()
 	primary.stop(Immediate)
 	standby.again()
-	understated, last := 0, Standing{}
+	understated, last := 0, WALPosition{}
 	standby.wait("it has replayed all", func() bool {
 		s := standby.standing()
 		require.Equal(t, want, s.End)
@@ -346,7 +346,7 @@ func TestRealStandingWithoutAPrimary(t *testing.T) {
 	standby.again("recovery_min_apply_delay = 0")
 	standby.wait("it has replayed all", func() bool { return standby.standing().Complete })
 	require.Nil(t, standby.status().Receive, "the trap is not there, this test proves nothing")
-	require.Equal(t, Standing{End: want, Replayed: want, Complete: true}, standby.standing())
+	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true}, standby.standing())
 }
 
 // A crashed primary that was started as a standby has replayed its own log.

@@ -5,8 +5,8 @@ import (
 	"strconv"
 )
 
-// Listener describes a WAL sender process of this instance and the client it serves.
-type Listener struct {
+// WALSender describes a WAL sender process of this instance and the client it serves.
+type WALSender struct {
 	PID     int
 	Name    string // application_name; a standby of the cluster uses its node's name
 	Address string // empty for a Unix socket
@@ -18,34 +18,34 @@ type Listener struct {
 const walSendersSQL = `SELECT r.pid, r.application_name, pg_catalog.host(r.client_addr), r.usename, s.slot_name, s.slot_type = 'logical'
 FROM pg_catalog.pg_stat_replication AS r LEFT JOIN pg_catalog.pg_replication_slots AS s ON s.active_pid = r.pid`
 
-// Audience returns the instance's WAL senders. A server that is shutting down waits for them but accepts no queries, so call
+// WALSenders returns the instance's WAL senders. A server that is shutting down waits for them but accepts no queries, so call
 // this before the shutdown.
-func (i *Instance) Audience(ctx context.Context) ([]Listener, error) {
+func (i *Instance) WALSenders(ctx context.Context) ([]WALSender, error) {
 	c, err := i.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer c.Close()
-	return c.Audience(ctx)
+	return c.WALSenders(ctx)
 }
 
-// Audience returns the server's WAL senders.
-func (c *Conn) Audience(ctx context.Context) ([]Listener, error) {
+// WALSenders returns the server's WAL senders.
+func (c *Conn) WALSenders(ctx context.Context) ([]WALSender, error) {
 	return c.queryWALSenders(ctx, walSendersSQL)
 }
 
-func (c *Conn) queryWALSenders(ctx context.Context, sql string) ([]Listener, error) {
+func (c *Conn) queryWALSenders(ctx context.Context, sql string) ([]WALSender, error) {
 	tables, err := c.query(ctx, sql)
 	if err != nil || len(tables) != 1 {
 		return nil, err
 	}
-	var all []Listener
+	var all []WALSender
 	for _, r := range tables[0] {
 		pid, err := strconv.Atoi(r.text(0))
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, Listener{PID: pid, Name: r.text(1), Address: r.text(2), User: r.text(3), Slot: r.text(4), Logical: r.bool(5)})
+		all = append(all, WALSender{PID: pid, Name: r.text(1), Address: r.text(2), User: r.text(3), Slot: r.text(4), Logical: r.bool(5)})
 	}
 	return all, nil
 }

@@ -31,7 +31,7 @@ func TestRealWatch(t *testing.T) {
 			case <-time.After(pgtest.Patience):
 				require.Fail(t, "the end of the postmaster was not noticed")
 			}
-			found, err := s.LeftLock(w.PID)
+			found, err := s.LeftPidFile(w.PID)
 			require.NoError(t, err)
 			require.Equal(t, left, found)
 			_, err = s.Watch()

@@ -69,7 +69,7 @@ func (p *Pool) Pause(ctx context.Context) error {
 	}
 	err = p.held.pause(ctx, p.command(pauseVerb))
 	if refusal(err) != nil {
-		return untouched{pg.Said(err)}
+		return untouched{pg.ServerError(err)}
 	}
 	return err
 }
@@ -144,7 +144,7 @@ func (p *Pool) resumeOn(ctx context.Context, s *session) error {
 	}
 	switch {
 	case paused && refused != nil:
-		return pg.Said(refused)
+		return pg.ServerError(refused)
 	case paused:
 		return errStillPaused
 	case refused == nil || s.paused:

@@ -35,11 +35,11 @@ type File struct {
 
 // content is the file's format.
 type content struct {
-	Record         string          `json:"record,omitempty"`
-	System         string          `json:"system,omitempty"`
-	LastSerial     uint64          `json:"last_serial,omitempty"`
-	VotedFor       election.Backed `json:"voted_for,omitempty"`
-	FollowsOutside bool            `json:"follows_outside,omitempty"`
+	Record         string                  `json:"record,omitempty"`
+	System         string                  `json:"system,omitempty"`
+	LastSerial     uint64                  `json:"last_serial,omitempty"`
+	VotedFor       election.CandidateTerms `json:"voted_for,omitempty"`
+	FollowsOutside bool                    `json:"follows_outside,omitempty"`
 }
 
 // Encode returns the text of the file, which is the same for the same content.

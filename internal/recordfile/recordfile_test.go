@@ -17,7 +17,7 @@ func newFile(t *testing.T) (f File, nothing, voted string) {
 	r, err := election.ParseRecord("serial=3 timeline=1 node=n1 revision=2 sync=n1:1:n2")
 	require.NoError(t, err)
 	return File{Path: filepath.Join(dir, "lib/pgsqlms/r"), Copy: filepath.Join(dir, "run/r")},
-		Encode(election.Stored{}), Encode(election.Stored{}.Seeing(r).Voting(nil, "n2"))
+		Encode(election.Stored{}), Encode(election.Stored{}.AfterSeeing(r).Voting(nil, "n2"))
 }
 
 func (f File) text(t *testing.T) string {

@@ -68,7 +68,7 @@ func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version strin
 	defer cancel()
 	var asked sync.WaitGroup
 	if s.StateErr == nil {
-		asked.Go(func() { f.Versions = probe.Of(cluster.Told(ctx, crm.VersionAttribute(s.Resource.Name))) })
+		asked.Go(func() { f.Versions = probe.Of(cluster.PrivateOfAllStrict(ctx, crm.VersionAttribute(s.Resource.Name))) })
 	}
 	asked.Go(func() { f.Detection = probe.Of(cluster.Detection(ctx)) })
 	asked.Go(func() {
@@ -93,7 +93,7 @@ func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version strin
 	var there, here []string
 	if f.ConninfoErr = err; err == nil {
 		f.AppName, f.Hosts, f.Sessions, f.Database = conninfo.ApplicationName(), conninfo.Host(), conninfo.TargetSessionAttrs(), conninfo.Database()
-		there = s.Askable()
+		there = s.QueryableNodes()
 		asked.Go(func() { f.Repair = s.askRepairNeeds(ctx, conninfo) })
 	}
 	if s.Local.OK() {
@@ -192,10 +192,10 @@ func unitsOf(major int, dataDir, startOpts string) []string {
 	return append(units, fmt.Sprintf("postgresql-%d.service", major), fmt.Sprintf("postgresql@%d-%s.service", major, name))
 }
 
-// Starts returns the units that systemd starts at boot. Debian's generator marks an instance with "auto" in its start.conf
+// EnabledAtBoot returns the units that systemd starts at boot. Debian's generator marks an instance with "auto" in its start.conf
 // as enabled-runtime, whatever is enabled or disabled. Only postgresql.service wants that unit, so it is left out, and
 // postgresql.service decides.
-func Starts(units map[string]string) (found []string) {
+func EnabledAtBoot(units map[string]string) (found []string) {
 	for _, unit := range slices.Sorted(maps.Keys(units)) {
 		generated := strings.HasPrefix(unit, "postgresql@") && units[unit] == "enabled-runtime"
 		if strings.HasPrefix(units[unit], "enabled") && !generated {

@@ -11,8 +11,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Overcome reports whether a failed fencing no longer matters: a later one succeeded, or the node is back in the cluster.
-func (s *Survey) Overcome(f crm.Fencing) bool {
+// FencingResolved reports whether a failed fencing no longer matters: a later one succeeded, or the node is back in the cluster.
+func (s *Survey) FencingResolved(f crm.Fencing) bool {
 	node, _ := s.State.Node(f.Target)
 	return f.Status == "failed" && !node.Unclean && (node.Online || slices.ContainsFunc(s.State.Fencings, func(later crm.Fencing) bool {
 		return later.Target == f.Target && later.Status == "success" && later.Completed.After(f.Completed)
@@ -111,8 +111,8 @@ func (s *Survey) NodeNames() (names []string) {
 	return names
 }
 
-// Askable returns the other nodes that are up, or whose state is unknown.
-func (s *Survey) Askable() (nodes []string) {
+// QueryableNodes returns the other nodes that are up, or whose state is unknown.
+func (s *Survey) QueryableNodes() (nodes []string) {
 	for _, name := range s.NodeNames() {
 		node, known := s.State.Node(name)
 		if name == s.Node || known && !node.Online && !node.Pending {

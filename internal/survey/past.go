@@ -70,8 +70,8 @@ func SystemJournals(environment []string) Journals {
 	return Journals{dir, recent}
 }
 
-// LookBack queries Pacemaker, and reads all that this node knows about the past.
-func LookBack(ctx context.Context, s Surveyor, j Journals, now time.Time) (Past, error) {
+// TakePast queries Pacemaker, and reads all that this node knows about the past.
+func TakePast(ctx context.Context, s Surveyor, j Journals, now time.Time) (Past, error) {
 	bounded, cancel := context.WithTimeout(ctx, s.surveyWait())
 	defer cancel()
 	found, err := s.Begin(bounded, now)
@@ -113,17 +113,17 @@ func (f *Past) ReadJournal(ctx context.Context, h *Hanging) {
 func (s Surveyor) askCrashes(ctx context.Context, resource string) (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
 	defer cancel()
-	return s.Cluster.Told(ctx, crm.CrashesAttribute(resource))
+	return s.Cluster.PrivateOfAllStrict(ctx, crm.CrashesAttribute(resource))
 }
 
 // askDiverged reads how much WAL each diverged node has, and whether it ran without a standby.
 func (s Surveyor) askDiverged(ctx context.Context, resource string) (map[string]past.Divergence, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
 	defer cancel()
-	values, err := s.Cluster.Told(ctx, crm.DivergedAttribute(resource))
+	values, err := s.Cluster.PrivateOfAllStrict(ctx, crm.DivergedAttribute(resource))
 	var alone map[string]string
 	if len(values) > 0 {
-		alone, err = s.Cluster.Told(ctx, crm.AloneAttribute(resource))
+		alone, err = s.Cluster.PrivateOfAllStrict(ctx, crm.AloneAttribute(resource))
 	}
 	found := map[string]past.Divergence{}
 	for node, text := range values {

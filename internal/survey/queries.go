@@ -48,7 +48,7 @@ func (s *Survey) AskWaits(ctx context.Context) map[string]probe.Result[pg.Waits]
 	if s.Instance.Instance == nil {
 		return nil
 	}
-	local, cancelLocal := context.WithTimeout(ctx, NeighbourWait+pg.RestoreAnswer)
+	local, cancelLocal := context.WithTimeout(ctx, NeighbourWait+pg.RestoreTimeout)
 	defer cancelLocal()
 	ctx, cancel := context.WithTimeout(ctx, NeighbourWait)
 	defer cancel()
@@ -82,9 +82,9 @@ func (s *Survey) conninfo(ctx context.Context) (pg.Conninfo, error) {
 	return c, err
 }
 
-// CoordinatorAhead returns how far the DC's clock is ahead of this node's. It returns 0 if this node is the DC, or
+// DCClockAhead returns how far the DC's clock is ahead of this node's. It returns 0 if this node is the DC, or
 // PostgreSQL on the DC cannot be queried.
-func (s *Survey) CoordinatorAhead(ctx context.Context) time.Duration {
+func (s *Survey) DCClockAhead(ctx context.Context) time.Duration {
 	if other, asked := s.Others[s.State.DC]; !asked || !other.OK() { // Others never contains this node
 		return 0
 	}

@@ -64,7 +64,7 @@ func ForRejoin(ctx context.Context, found Survey) RejoinFacts {
 	f.DataDirState, f.DataDirStateErr = Bounded(ctx, SizeWait, f.Instance.DataDirState)
 	i := f.Instance
 	if f.DataDirState.Aside != "" {
-		i.Instance = i.Instance.Aside(f.DataDirState.Aside)
+		i.Instance = i.Instance.WithDataDir(f.DataDirState.Aside)
 	}
 	f.lookAtData(ctx, i)
 	if f.Source == "" || f.Source == f.Node {
@@ -90,7 +90,7 @@ func (s *Survey) SourceNode() string {
 	if len(promoted) != 1 || s.PromotedNode() == "" {
 		return ""
 	}
-	if member, _ := s.State.Node(promoted[0]); !Serves(member) {
+	if member, _ := s.State.Node(promoted[0]); !RunsResources(member) {
 		return ""
 	}
 	return promoted[0]
@@ -206,8 +206,8 @@ func (f *RejoinFacts) sentTo(from string) (yes bool, doubt string) {
 	return true, ""
 }
 
-// Serves reports whether Pacemaker runs and manages instances on a node.
-func Serves(n crm.Node) bool {
+// RunsResources reports whether Pacemaker runs and manages instances on a node.
+func RunsResources(n crm.Node) bool {
 	return n.Online && !n.Standby && !n.Maintenance && !n.Unclean && !n.Shutdown
 }
 

@@ -27,9 +27,9 @@ func (s Surveyor) ForRestart(ctx context.Context, f Survey, version string) Rest
 	return r
 }
 
-// Tells reports whether a node's agent publishes what the next start changes. If it has published nothing, that is certain
+// PublishesNextStart reports whether a node's agent publishes what the next start changes. If it has published nothing, that is certain
 // only for an agent of this version.
-func (f RestartFacts) Tells(node string) (bool, error) {
+func (f RestartFacts) PublishesNextStart(node string) (bool, error) {
 	next, err := f.Next.Get()
 	if _, told := next[node]; told || err != nil {
 		return told, err
@@ -84,8 +84,8 @@ func (f *Survey) NextSizes(node string) (sizes map[string]int, untold []string) 
 	return sizes, untold
 }
 
-// Untold returns the nodes with an unknown new value of a setting that decides the order of restarts.
-func (f RestartFacts) Untold() (nodes []string) {
+// NodesWithUnknownSizes returns the nodes with an unknown new value of a setting that decides the order of restarts.
+func (f RestartFacts) NodesWithUnknownSizes() (nodes []string) {
 	for _, node := range f.NodeNames() {
 		if _, untold := f.NextSizes(node); len(untold) > 0 {
 			nodes = append(nodes, node)

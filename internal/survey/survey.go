@@ -193,7 +193,7 @@ func (s Surveyor) askPacemaker(ctx context.Context, f *Survey) {
 func (s Surveyor) privateAttribute(ctx context.Context, attribute string) (map[string]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
 	defer cancel()
-	return s.Cluster.Told(ctx, attribute)
+	return s.Cluster.PrivateOfAllStrict(ctx, attribute)
 }
 
 // AskCorosync adds Corosync's vote count to f; Pacemaker reports only whether there is quorum. Corosync refuses any user
@@ -278,7 +278,7 @@ func (s *Survey) askOtherNodes(ctx context.Context) {
 	if err == nil && (!s.Local.OK() || s.Local.Report.InRecovery) {
 		asked.Go(func() { s.ByAddress = s.Ask(ctx, conninfo) })
 	}
-	s.Others = ofEach(s.Askable(), func(node string) Answer {
+	s.Others = ofEach(s.QueryableNodes(), func(node string) Answer {
 		if err != nil {
 			return Answer{Err: err}
 		}

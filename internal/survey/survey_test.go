@@ -26,9 +26,9 @@ func TestServicesThatStart(t *testing.T) {
 		{"enabled-runtime", "disabled", []string{"postgresql.service"}},
 		{"disabled", "enabled", []string{"postgresql@15-main.service"}},
 	} {
-		require.Equal(t, c.want, Starts(map[string]string{"postgresql.service": c.all, "postgresql@15-main.service": c.one}), c)
+		require.Equal(t, c.want, EnabledAtBoot(map[string]string{"postgresql.service": c.all, "postgresql@15-main.service": c.one}), c)
 	}
-	require.Equal(t, []string{"postgresql-15.service"}, Starts(map[string]string{"postgresql-15.service": "enabled"}))
+	require.Equal(t, []string{"postgresql-15.service"}, EnabledAtBoot(map[string]string{"postgresql-15.service": "enabled"}))
 }
 
 func TestUnitsOfAnInstance(t *testing.T) {

@@ -111,7 +111,7 @@ func split(all []crm.Activity, from, to time.Time, last ending) Split {
 	if !moved && awaited {
 		end = connected
 	}
-	s := Split(crm.Spend(all, precedence, from, end, func(at time.Time) string {
+	s := Split(crm.DivideTime(all, precedence, from, end, func(at time.Time) string {
 		if at.Before(begun) {
 			return "detection"
 		}

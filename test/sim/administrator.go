@@ -101,7 +101,7 @@ func (c *cluster) restoreSetup() {
 		c.pacemaker.SetMaintenance(dc, false)
 	}
 	for _, l := range c.pacemaker.Constraints(dc) {
-		if (crm.IsHalt(l.ID) || strings.HasPrefix(l.ID, "cli-")) && c.commands == 0 {
+		if (crm.IsRestartBan(l.ID) || strings.HasPrefix(l.ID, "cli-")) && c.commands == 0 {
 			c.pacemaker.Unban(dc, l.ID)
 		}
 	}
@@ -180,7 +180,7 @@ func restart(i *injection) func() {
 		})
 		return nil
 	}
-	id := crm.HaltID(i.clone, n.Name)
+	id := crm.RestartBanID(i.clone, n.Name)
 	if i.pacemaker.Ban(at, id, n.Node, at.Now().Add(2*commandWait)) {
 		i.await(func() bool { return !n.server.running() && i.pacemaker.Idle() }, func() { i.pacemaker.Unban(i.console(), id) })
 	}

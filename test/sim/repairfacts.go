@@ -28,7 +28,7 @@ func (r *repairer) survey() (survey.RejoinFacts, error) {
 		return f, err
 	}
 	f.Source, f.Local.Report.System = f.SourceNode(), system
-	up, err := db.AskPrimaryAnyway(ctx)
+	up, err := db.AskPrimaryOrUseFiles(ctx)
 	f.FromErr, f.Upstream = err, pg.Source{
 		System: system, Major: version, End: wal.Position{Timeline: up.Timeline, LSN: up.End}, History: up.History,
 		Divergence: up.Divergence, Compared: up.Compared, Refusal: up.Refusal, Cause: up.Cause,

@@ -36,7 +36,7 @@ func MonitoredWith(t *testing.T, node, record string, private map[string]string)
 	a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=2000",
 	}, time.Now()))
-	a.Disk = &FakeDisk{stored: election.Stored{}.Seeing(r)}
+	a.Disk = &FakeDisk{stored: election.Stored{}.AfterSeeing(r)}
 	a.Wire()
 	c.ClusterState, c.Record = ThreeNodes(func(*crm.State) {}), record
 	return a, c, r

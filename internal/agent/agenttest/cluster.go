@@ -55,7 +55,7 @@ func (f *FakeCluster) ReportedFailures(context.Context, string, string) (int, er
 	return len(f.Failed), f.Failing
 }
 
-func (f *FakeCluster) CountOnce(_ context.Context, _, _ string, before int) error {
+func (f *FakeCluster) CorrectDoubleCount(_ context.Context, _, _ string, before int) error {
 	f.CountedOnce = append(f.CountedOnce, before)
 	return f.Failing
 }
@@ -63,7 +63,7 @@ func (f *FakeCluster) CountOnce(_ context.Context, _, _ string, before int) erro
 // FakeCluster holds attributes as attrd does. What is under test is what the agent
 // makes of them, and of their absence.
 type FakeCluster struct {
-	Preferred int // how often PreferThisCIB was called
+	Preferred int // how often RaiseAdminEpoch was called
 	Probed    []string
 
 	Mu            sync.Mutex
@@ -159,7 +159,7 @@ func (f *FakeCluster) StoredScore(_ context.Context, node, _ string) (int, bool,
 	return v, ok, f.Failing
 }
 
-func (f *FakeCluster) StoreAgain(context.Context) error {
+func (f *FakeCluster) RefreshAttributes(context.Context) error {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()
 	f.Unstored = ""
@@ -176,12 +176,12 @@ func (f *FakeCluster) SetScore(_ context.Context, node, _ string, score int) err
 	return f.Failing
 }
 
-func (f *FakeCluster) StepBack(_ context.Context, clone, node string, _ time.Time) error {
+func (f *FakeCluster) BanPromotion(_ context.Context, clone, node string, _ time.Time) error {
 	f.SteppedBack = clone + " " + node
 	return nil
 }
 
-func (f *FakeCluster) StepForward(context.Context, string, string) error {
+func (f *FakeCluster) AllowPromotion(context.Context, string, string) error {
 	f.SteppedBack = ""
 	return nil
 }
@@ -202,13 +202,13 @@ func (f *FakeCluster) LetCrashedStart(context.Context, string, string) error {
 	return f.Failing
 }
 
-func (f *FakeCluster) MayHaveLastingScores(context.Context, string) bool {
+func (f *FakeCluster) MayHavePermanentScores(context.Context, string) bool {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()
 	return len(f.lasting) > 0 || f.Failing != nil
 }
 
-func (f *FakeCluster) DeleteLastingScore(_ context.Context, node, _ string) error {
+func (f *FakeCluster) DeletePermanentScore(_ context.Context, node, _ string) error {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()
 	delete(f.lasting, node)
@@ -235,7 +235,7 @@ func (f *FakeCluster) Probe(_ context.Context, _, node string) error {
 	return f.Failing
 }
 
-func (f *FakeCluster) PreferThisCIB(context.Context) error {
+func (f *FakeCluster) RaiseAdminEpoch(context.Context) error {
 	f.Preferred++
 	return f.Failing
 }

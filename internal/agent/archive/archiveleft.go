@@ -66,7 +66,7 @@ func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
 	if err != nil {
 		return
 	}
-	files, err := ar.db.LogFiles(h)
+	files, err := ar.db.WALFiles(h)
 	if err != nil {
 		ar.log.Debugf("it is not known what the archive has: %v", err)
 		return
@@ -88,7 +88,7 @@ func (s State) mayMissInArchive(clock system.Clock, promoted time.Time, t wal.Ti
 }
 
 // gap says what lies between the last file that the archive has and the first later one that is here.
-func gap(last string, files []pg.LogFile, segmentBytes uint64) (from, to string) {
+func gap(last string, files []pg.WALFile, segmentBytes uint64) (from, to string) {
 	from = wal.NextSegment(last, segmentBytes)
 	for _, f := range files {
 		if _, err := wal.TimelineOfSegment(f.Name); err == nil && from != "" && f.Name[8:] >= last[8:] {
@@ -131,9 +131,9 @@ func (ar *Keeper) inheritGaps(ctx context.Context) {
 }
 
 // closeGap is for a monitor: after a backup that began later nobody needs what is missing. A backup from a primary leaves a file.
-func (ar *Keeper) closeGap(ctx context.Context, files []pg.LogFile) {
+func (ar *Keeper) closeGap(ctx context.Context, files []pg.WALFile) {
 	after := ar.state.Get().ArchiveGap
-	if after == "" || !slices.ContainsFunc(files, func(f pg.LogFile) bool { return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:] }) {
+	if after == "" || !slices.ContainsFunc(files, func(f pg.WALFile) bool { return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:] }) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
@@ -166,8 +166,8 @@ func (ar *Keeper) publishArchived(ctx context.Context, last string) {
 }
 
 // archives says whether a primary on timeline t archives: then its own files have marks.
-func archives(files []pg.LogFile, t wal.Timeline) bool {
-	return slices.ContainsFunc(files, func(f pg.LogFile) bool { return f.Timeline() == t })
+func archives(files []pg.WALFile, t wal.Timeline) bool {
+	return slices.ContainsFunc(files, func(f pg.WALFile) bool { return f.Timeline() == t })
 }
 
 // PublishAtShutdown is for a primary that was shut down: by then its archiver has come further than its monitors have told.
@@ -176,7 +176,7 @@ func (ar *Keeper) PublishAtShutdown(ctx context.Context, self string, t wal.Time
 	if err != nil {
 		return
 	}
-	files, err := ar.db.LogFiles(h)
+	files, err := ar.db.WALFiles(h)
 	if last, _ := reach(files, t); err == nil && last != "" && archives(files, t) {
 		err = ar.crm.SetPrivate(ctx, self, ar.req.Attribute(attrArchived), last)
 	}
@@ -188,7 +188,7 @@ func (ar *Keeper) PublishAtShutdown(ctx context.Context, self string, t wal.Time
 // furthest is the last of what was told that is on a history.
 func furthest(told map[string]string, h wal.History) (last string) {
 	for _, name := range told {
-		if h.IsAncestor(pg.LogFile{Name: name}.Timeline()) {
+		if h.IsAncestor(pg.WALFile{Name: name}.Timeline()) {
 			last = max(last, name)
 		}
 	}
@@ -197,12 +197,12 @@ func furthest(told map[string]string, h wal.History) (last string) {
 
 // reach is the last file up to which the archive has all that a primary on timeline t has, empty if it is not known, and what
 // it may lack of the timelines before.
-func reach(files []pg.LogFile, t wal.Timeline) (last string, left []string) {
+func reach(files []pg.WALFile, t wal.Timeline) (last string, left []string) {
 	complete := true
 	for _, f := range files {
 		complete = complete && f.Mark == pg.ArchiveDone
 		switch {
-		case complete && f.IsLog():
+		case complete && f.IsSegmentOrHistory():
 			last = f.Name
 		case f.Mark != pg.ArchiveDone && f.Timeline() < t:
 			left = append(left, f.Name)
@@ -306,7 +306,7 @@ func (l *archiveBackfill) review(ctx context.Context, t wal.Timeline, told map[s
 	l.ar.inheritGaps(ctx)
 	if last == "" {
 		l.ar.log.Infof("it is not known what the last primary had archived: all WAL of its timeline that is here is archived again")
-	} else if files, err := l.ar.db.LogFiles(h); err == nil {
+	} else if files, err := l.ar.db.WALFiles(h); err == nil {
 		control, _ := l.ar.db.Control(ctx) // without it there is none to be seen
 		if from, to := gap(last, files, control.Segment); from != "" {
 			l.ar.publishGap(ctx, from, to)
@@ -318,7 +318,7 @@ func (l *archiveBackfill) review(ctx context.Context, t wal.Timeline, told map[s
 }
 
 // archiveFork has the archive get the first segment of the new timeline soon. An old primary that was cut off may archive its own
-// segment of that place, and a restore follows that one past the fork while there is no other, see pg.ClusterLog.
+// segment of that place, and a restore follows that one past the fork while there is no other, see pg.ClusterWAL.
 func (l *archiveBackfill) archiveFork(ctx context.Context, h wal.History) {
 	if len(h.Ancestors) == 0 {
 		return
@@ -330,19 +330,19 @@ func (l *archiveBackfill) archiveFork(ctx context.Context, h wal.History) {
 
 // doubt takes the marks from complete files after the last one that is known to be in the archive.
 func (l *archiveBackfill) doubt(h wal.History, last string) error {
-	files, err := l.ar.db.LogFiles(h)
+	files, err := l.ar.db.WALFiles(h)
 	if err != nil {
 		return err
 	}
 	var doubtful []string
 	for _, f := range files {
-		if f.Mark != pg.ArchiveDone || f.Name <= last || f.Timeline() == h.Timeline || !f.IsLog() || slices.Contains(l.seen, f.Name) {
+		if f.Mark != pg.ArchiveDone || f.Name <= last || f.Timeline() == h.Timeline || !f.IsSegmentOrHistory() || slices.Contains(l.seen, f.Name) {
 			continue
 		}
 		doubtful = append(doubtful, f.Name)
 	}
 	l.seen = append(l.seen, doubtful...)
-	return l.ar.db.MarkLogFiles(doubtful, pg.Unmarked)
+	return l.ar.db.MarkWALFiles(doubtful, pg.Unmarked)
 }
 
 // settle has the archiver take what the archive lacks.
@@ -351,7 +351,7 @@ func (l *archiveBackfill) settle(ctx context.Context, t wal.Timeline) error {
 	if err != nil {
 		return err
 	}
-	files, err := l.ar.db.LogFiles(h)
+	files, err := l.ar.db.WALFiles(h)
 	if err != nil {
 		return err
 	}
@@ -371,10 +371,10 @@ func (l *archiveBackfill) settle(ctx context.Context, t wal.Timeline) error {
 	if len(rest) > 0 && err == nil {
 		l.ar.log.Infof("%s of the last timeline, which the last primary may not have archived, are archived here", filesText(rest))
 	}
-	if err := l.ar.db.MarkLogFiles(has, pg.ArchiveDone); err != nil {
+	if err := l.ar.db.MarkWALFiles(has, pg.ArchiveDone); err != nil {
 		return err
 	}
-	if err := l.ar.db.ArchiveRest(rest); err != nil {
+	if err := l.ar.db.MarkUnarchivedReady(rest); err != nil {
 		return err
 	}
 	return l.ar.db.WakeArchiver()
@@ -394,12 +394,12 @@ var (
 
 // refused are the files that the archive refuses because it has them. With an error, they are those found until then.
 func (l *archiveBackfill) refused(ctx context.Context, h wal.History, names []string) ([]string, error) {
-	if err := l.ar.db.MarkLogFiles(names, pg.Unmarked); err != nil {
+	if err := l.ar.db.MarkWALFiles(names, pg.Unmarked); err != nil {
 		return nil, err
 	}
 	var histories, others []string
 	for _, name := range names {
-		if (pg.LogFile{Name: name}).IsHistory() {
+		if (pg.WALFile{Name: name}).IsHistory() {
 			histories = append(histories, name)
 		} else {
 			others = append(others, name)
@@ -486,7 +486,7 @@ func (l *archiveBackfill) offerEach(ctx context.Context, h wal.History, names []
 func (l *archiveBackfill) offer(ctx context.Context, name string) (taken bool, err error) {
 	before, err := l.conn.Archived(ctx)
 	if err == nil {
-		err = l.ar.db.MarkLogFile(name, pg.ArchiveReady)
+		err = l.ar.db.MarkWALFile(name, pg.ArchiveReady)
 	}
 	if err != nil {
 		return false, err
@@ -499,7 +499,7 @@ func (l *archiveBackfill) offer(ctx context.Context, name string) (taken bool, e
 		if !tries.enough(now) {
 			return false, nil
 		}
-		return true, l.ar.db.MarkLogFile(name, pg.Unmarked)
+		return true, l.ar.db.MarkWALFile(name, pg.Unmarked)
 	})
 	return taken, err
 }
@@ -507,12 +507,12 @@ func (l *archiveBackfill) offer(ctx context.Context, name string) (taken bool, e
 // takesOthers says with an error that the archive takes no file at all, also none that it cannot have: one of this primary's
 // own. If none waits, the segment is ended that it writes.
 func (l *archiveBackfill) takesOthers(ctx context.Context, h wal.History) error {
-	isOwn := func(f pg.LogFile) bool { return f.Timeline() == h.Timeline }
+	isOwn := func(f pg.WALFile) bool { return f.Timeline() == h.Timeline }
 	before, err := l.conn.Archived(ctx)
 	if err != nil {
 		return err
 	}
-	tries := failures{of: func(failed string) bool { return isOwn(pg.LogFile{Name: failed}) }, last: before}
+	tries := failures{of: func(failed string) bool { return isOwn(pg.WALFile{Name: failed}) }, last: before}
 	return l.await(ctx, func(now pg.Archived) (bool, error) {
 		switch {
 		case now.Files > before.Files:
@@ -520,8 +520,8 @@ func (l *archiveBackfill) takesOthers(ctx context.Context, h wal.History) error 
 		case tries.enough(now):
 			return false, errArchiveFails
 		}
-		files, err := l.ar.db.LogFiles(h)
-		if err == nil && !slices.ContainsFunc(files, func(f pg.LogFile) bool { return isOwn(f) && f.Mark == pg.ArchiveReady }) {
+		files, err := l.ar.db.WALFiles(h)
+		if err == nil && !slices.ContainsFunc(files, func(f pg.WALFile) bool { return isOwn(f) && f.Mark == pg.ArchiveReady }) {
 			err = l.conn.SwitchSegment(ctx)
 		}
 		return false, err

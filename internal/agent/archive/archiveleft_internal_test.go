@@ -16,21 +16,21 @@ const (
 )
 
 func TestHowFarTheArchiveReaches(t *testing.T) {
-	done := func(names ...string) (files []pg.LogFile) {
+	done := func(names ...string) (files []pg.WALFile) {
 		for _, name := range names {
-			files = append(files, pg.LogFile{Name: name, Mark: pg.ArchiveDone})
+			files = append(files, pg.WALFile{Name: name, Mark: pg.ArchiveDone})
 		}
 		return files
 	}
-	lacks := func(name string, mark pg.ArchiveMark) []pg.LogFile { return []pg.LogFile{{Name: name, Mark: mark}} }
-	join := func(parts ...[]pg.LogFile) (files []pg.LogFile) {
+	lacks := func(name string, mark pg.ArchiveMark) []pg.WALFile { return []pg.WALFile{{Name: name, Mark: mark}} }
+	join := func(parts ...[]pg.WALFile) (files []pg.WALFile) {
 		for _, p := range parts {
 			files = append(files, p...)
 		}
 		return files
 	}
 	for name, c := range map[string]struct {
-		files []pg.LogFile
+		files []pg.WALFile
 		last  string
 		left  []string
 	}{
@@ -52,15 +52,15 @@ func TestHowFarTheArchiveReaches(t *testing.T) {
 }
 
 func TestWhatTheArchiveLacks(t *testing.T) {
-	files := func(names ...string) (files []pg.LogFile) {
+	files := func(names ...string) (files []pg.WALFile) {
 		for _, name := range names {
-			files = append(files, pg.LogFile{Name: name})
+			files = append(files, pg.WALFile{Name: name})
 		}
 		return files
 	}
 	for name, c := range map[string]struct {
 		last     string
-		here     []pg.LogFile
+		here     []pg.WALFile
 		from, to string
 	}{
 		"it is here":                 {walFile3, files(walFile3, walFile5), "", ""},

@@ -143,7 +143,7 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 	for _, name := range lacks {
 		require.NoError(t, os.Remove(filepath.Join(archive, name)))
 	}
-	require.NoError(t, a.DB.MarkLogFiles(append([]string{has}, lacks...), pg.Unmarked))
+	require.NoError(t, a.DB.MarkWALFiles(append([]string{has}, lacks...), pg.Unmarked))
 	a.Remember(func(m *assembly.ActionState) { m.ArchiveOf = 5 })
 
 	_, err := a.Archive.Backfill(t.Context())
@@ -196,7 +196,7 @@ func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
 		w, _ := pg.New(b.Conf.Instance()).Waits(t.Context())
 		backlog, _ := r.Backlog.Get()
 		from, _ := w.KeepsFrom.Get()
-		return err == nil && pg.Lacks(from, backlog.Oldest)
+		return err == nil && pg.LacksSegment(from, backlog.Oldest)
 	}
 	require.False(t, lacks())
 	for range 3 {

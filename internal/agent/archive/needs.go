@@ -19,13 +19,13 @@ type Cluster interface {
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
 	Archive(ctx context.Context, names []string) (refused []string, err error)
-	ArchiveRest(names []string) error
+	MarkUnarchivedReady(names []string) error
 	Connect(ctx context.Context) (system.Conn, error)
 	Control(ctx context.Context) (pg.ControlData, error)
 	IsArchived(name string) (bool, error)
-	LogFiles(h wal.History) (files []pg.LogFile, err error)
-	MarkLogFile(name string, mark pg.ArchiveMark) error
-	MarkLogFiles(names []string, mark pg.ArchiveMark) error
+	WALFiles(h wal.History) (files []pg.WALFile, err error)
+	MarkWALFile(name string, mark pg.ArchiveMark) error
+	MarkWALFiles(names []string, mark pg.ArchiveMark) error
 	NewestTimeline() (newest wal.Timeline, err error)
 	WakeArchiver() error
 }

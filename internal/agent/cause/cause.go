@@ -92,11 +92,11 @@ func (ca *Finder) Find(ctx context.Context) (ocf.ExitCode, error) {
 }
 
 func (ca *Finder) causeOf(ctx context.Context, t election.Transition) roleCause {
-	reign := past.Reign{From: t.OldPrimary, To: t.Candidate}
+	reign := past.Tenure{From: t.OldPrimary, To: t.Candidate}
 	found := roleCause{From: t.OldPrimary, Asked: ca.host.Now()}
 	if t.Kind == election.Switchover {
 		if cib, err := ca.crm.CIB(ctx); err == nil {
-			found.Cause, found.Subject = reign.Moved(cib, ca.req.Instance)
+			found.Cause, found.Subject = reign.MoveCause(cib, ca.req.Instance)
 		}
 	}
 	if found.Cause != "" {
@@ -110,7 +110,7 @@ func (ca *Finder) causeOf(ctx context.Context, t election.Transition) roleCause 
 		if len(state.Fencings)+len(state.Failures) > 0 {
 			reign.Since = ca.reignBegan(ctx)
 		}
-		found.Cause, found.Subject = reign.Ended(state, ca.req.Instance)
+		found.Cause, found.Subject = reign.EndCause(state, ca.req.Instance)
 	}
 	switch {
 	case found.Cause != "":
@@ -126,14 +126,14 @@ func (ca *Finder) causeOf(ctx context.Context, t election.Transition) roleCause 
 func (ca *Finder) reignBegan(ctx context.Context) time.Time {
 	text, _, _ := ca.crm.Property(ctx, ca.req.Instance)
 	record, _ := election.ParseRecord(text)
-	return past.ReignBegan(&record)
+	return past.TenureBegan(&record)
 }
 
 // OldPrimary is whom a promotion follows. Where fencing failed at first, Pacemaker begins anew once it
 // has succeeded, and knows of no old primary any more. So it does after a switchover's demotion has failed.
 func (ca *Finder) OldPrimary(t election.Transition, record *election.Record) string {
 	found := ca.foundCause()
-	recent := system.Within(ca.host, found.Asked, causeFor) && found.Asked.After(past.ReignBegan(record))
+	recent := system.Within(ca.host, found.Asked, causeFor) && found.Asked.After(past.TenureBegan(record))
 	resumed := slices.Contains([]election.Cause{election.CauseFenced, election.CauseMoved, election.CauseSwitched}, found.Cause)
 	if t.OldPrimary == "" && record != nil && found.From == record.Node && resumed && recent {
 		return found.From
@@ -148,12 +148,12 @@ func (ca *Finder) AddTo(r *election.Record, promoted time.Time) {
 	}
 	from := r.Past[0].From
 	found := ca.foundCause()
-	before := past.ReignBegan(&election.Record{Past: r.Past[1:]})
+	before := past.TenureBegan(&election.Record{Past: r.Past[1:]})
 	switch age := promoted.Sub(found.Asked); {
 	case from == "":
 		found = roleCause{Cause: election.CauseNoPrimary}
 	case found.From != from || age < 0 || age > causeFor || found.Asked.Before(before): // it was another promotion's
 		found = roleCause{}
 	}
-	r.Explain(found.Cause, found.Subject, promoted.Unix())
+	r.SetCause(found.Cause, found.Subject, promoted.Unix())
 }

@@ -30,7 +30,7 @@ type Config struct {
 	Ignored  []*ocf.Error // that do not
 
 	// The parameter sync_standbys, and whether it cannot be read. No start is refused for that: status tells.
-	Wish      election.Wish
+	Wish      election.SyncSpec
 	WrongWish bool
 
 	// Where user is not the parameter system_user: why, and whose data these are. runsAs is system_user
@@ -53,7 +53,7 @@ func Read(ctx context.Context, sys system.System, r ocf.Request, logs string) Co
 			c.problem(reason.Path.With(w.Name, w.Value))
 		}
 	}
-	wish, err := election.ParseWish(c.SyncStandbys)
+	wish, err := election.ParseSyncSpec(c.SyncStandbys)
 	c.Wish, c.WrongWish = wish, err != nil
 	c.readUser(ctx, sys)
 	return c
@@ -85,7 +85,7 @@ func WarnOf(log *ocf.Logger, problems ...[]*ocf.Error) {
 func (c *Config) SyncUnknown() bool { return c.Sync == parameters.SyncUnknown }
 
 // MayPrefer says that a primary may have gone on without standbys, by this value of sync or by the one before a wrong one.
-func (c *Config) MayPrefer() bool { return election.KeepingOf(c.Sync) == election.Prefer }
+func (c *Config) MayPrefer() bool { return election.SyncModeOf(c.Sync) == election.Prefer }
 
 // ListWanted changes whenever a standby's list has to be looked at again.
 func (c *Config) ListWanted() string {
@@ -99,7 +99,7 @@ func (c *Config) ListWanted() string {
 func (c *Config) ListUnknown() bool { return c.WrongWish || c.SyncUnknown() }
 
 // Waiting says when an election waits for a node whose server still replays.
-func (c *Config) Waiting() election.Waiting {
+func (c *Config) Waiting() election.ReplayWait {
 	switch c.AfterCrash {
 	case metadata.AfterCrashRecover:
 		return election.WaitForPrimary

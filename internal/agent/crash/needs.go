@@ -15,7 +15,7 @@ import (
 type Cluster interface {
 	CIB(ctx context.Context) (crm.CIB, error)
 	CountFailure(ctx context.Context, node, resource string) error
-	CountOnce(ctx context.Context, node, resource string, before int) error
+	CorrectDoubleCount(ctx context.Context, node, resource string, before int) error
 	KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error
 	LetCrashedStart(ctx context.Context, clone, node string) error
 	Members(ctx context.Context) ([]string, error)
@@ -33,7 +33,7 @@ type Postgres interface {
 	Control(ctx context.Context) (pg.ControlData, error)
 	CrashEnd(ctx context.Context, c pg.ControlData) (found pg.CrashEnd, err error)
 	FlushedAt(ctx context.Context, c pg.Conninfo, system string) (wal.Position, error)
-	LeftLock(pid int) (bool, error)
+	LeftPidFile(pid int) (bool, error)
 	RecordLengthAt(ctx context.Context, c pg.Conninfo, begin wal.Position) (uint32, error)
 	StandbySignal() (bool, error)
 	Watch() (system.Watched, error)

@@ -73,7 +73,7 @@ func (cr *Handler) watchOne(ctx context.Context, counting *sync.WaitGroup) (rest
 // DealWithDeath takes the quickest way for a primary whose postmaster was killed, or tells Pacemaker. One that was shut down, by
 // whomever, is left to the monitors: it may be back in a moment.
 func (cr *Handler) DealWithDeath(ctx context.Context, postmaster system.Watched) (restarted bool, err error) {
-	killed, err := cr.db.LeftLock(postmaster.Pid())
+	killed, err := cr.db.LeftPidFile(postmaster.Pid())
 	if err != nil || !killed {
 		return false, err
 	}
@@ -171,7 +171,7 @@ const countPause = time.Second
 
 // countRestart has Pacemaker count a crash on which it need not act, and keeps it for history and explain.
 func (cr *Handler) countRestart(crash past.Crash) {
-	defer cr.log.Rest() // the watcher may wait for months
+	defer cr.log.ReleaseFile() // the watcher may wait for months
 	time.Sleep(countPause)
 	cr.countCrash(context.Background())
 	err := cr.host.Note(past.RecentPath(cr.dir.Name(), cr.req.Instance), crash.Entry())
@@ -226,10 +226,10 @@ func (cr *Handler) reportDeath(ctx context.Context) error {
 // ReportedFile is the path of a file with the fail count of before a report.
 func (cr *Handler) ReportedFile() string { return cr.dir.Path(".reported") }
 
-// CountOnce is for a monitor: the fail count of a reported death is put right when the recovery is over.
+// CorrectDoubleCount is for a monitor: the fail count of a reported death is put right when the recovery is over.
 // The change of an attribute breaks a transition off, and Pacemaker may then stop a healthy standby to
 // give its place in the clone to another node.
-func (cr *Handler) CountOnce(ctx context.Context) {
+func (cr *Handler) CorrectDoubleCount(ctx context.Context) {
 	if info, err := cr.host.Stat(cr.ReportedFile()); err == nil && cr.host.Now().Sub(info.Modified) >= recoveredAfter {
 		cr.CorrectCount(ctx)
 	}
@@ -245,7 +245,7 @@ func (cr *Handler) CorrectCount(ctx context.Context) {
 	}
 	before, unread := strconv.Atoi(string(text))
 	if err == nil && unread == nil {
-		err = cr.crm.CountOnce(ctx, cr.req.Node(), cr.req.Instance, before)
+		err = cr.crm.CorrectDoubleCount(ctx, cr.req.Node(), cr.req.Instance, before)
 	}
 	if err != nil {
 		cr.log.Infof("the fail count of %s may be higher by one than the failures: %v", cr.req.Instance, err)

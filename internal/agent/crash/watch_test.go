@@ -18,13 +18,13 @@ func TestFailCountOfAReportedDeath(t *testing.T) {
 	a, cluster := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
 	require.NoError(t, os.WriteFile(a.Crashes.ReportedFile(), []byte("3"), 0o600))
-	a.Crashes.CountOnce(t.Context())
+	a.Crashes.CorrectDoubleCount(t.Context())
 	require.Empty(t, cluster.CountedOnce, "the recovery goes on")
 
 	long := time.Now().Add(-time.Minute)
 	require.NoError(t, os.Chtimes(a.Crashes.ReportedFile(), long, long))
-	a.Crashes.CountOnce(t.Context())
-	a.Crashes.CountOnce(t.Context())
+	a.Crashes.CorrectDoubleCount(t.Context())
+	a.Crashes.CorrectDoubleCount(t.Context())
 	require.Equal(t, []int{3}, cluster.CountedOnce)
 }
 
@@ -70,7 +70,7 @@ func TestNoReportThatWouldReachTheThresholdTooSoon(t *testing.T) {
 		if c.uncorrected {
 			require.NoError(t, os.WriteFile(a.Crashes.ReportedFile(), []byte("1"), 0o600))
 		}
-		state := crm.State{Counts: []crm.Count{{Resource: a.Req.Instance, Node: a.Req.Node(), Left: c.left}}}
+		state := crm.State{Counts: []crm.FailureMargin{{Resource: a.Req.Instance, Node: a.Req.Node(), Left: c.left}}}
 		require.NoError(t, a.Crashes.ReportOrLeave(t.Context(), state))
 		require.Equal(t, c.reported, len(cluster.Failed) == 1, "%+v", c)
 		require.Equal(t, c.reported, a.Claim.IsReported(), "%+v", c)

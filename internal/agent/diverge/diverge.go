@@ -37,8 +37,8 @@ func (dv *Judge) IsClustersHistory(ctx context.Context, up pg.Upstream, promoted
 	if record == nil {
 		return !up.Behind, true
 	}
-	return record.IsOf(up.History) ||
-		slices.ContainsFunc(promoted, func(node string) bool { return record.Claims(node, up.History) }), true
+	return record.HasHistory(up.History) ||
+		slices.ContainsFunc(promoted, func(node string) bool { return record.KnowsAsPrimary(node, up.History) }), true
 }
 
 // Report shows what is the matter, and is the reason to stop the instance. It cannot
@@ -64,7 +64,7 @@ func (dv *Judge) LeftRecord(ctx context.Context) *pg.Divergence {
 	if err != nil || record == nil {
 		return nil
 	}
-	s, err := dv.db.Standing(ctx)
+	s, err := dv.db.WALPosition(ctx)
 	if err != nil {
 		dv.log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
 		return nil
@@ -91,7 +91,7 @@ func (dv *Judge) DiskLeftRecord(ctx context.Context) bool {
 
 // endPastFork is the end of a log, as far as it matters. One that is too long to be read in time is read at the place where the
 // record's lineage leaves its timeline.
-func (dv *Judge) endPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.Standing) wal.Position {
+func (dv *Judge) endPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.WALPosition) wal.Position {
 	if held.Read || record == nil {
 		return held.End
 	}
@@ -110,7 +110,7 @@ func (dv *Judge) endPastFork(ctx context.Context, record *election.Record, h wal
 // leftAt is where a log that follows h and is at p left the record's lineage, nil where it
 // did not.
 func leftAt(record *election.Record, h wal.History, p wal.Position) *pg.Divergence {
-	at, left := record.Left(h, p)
+	at, left := record.DivergedAt(h, p)
 	return divergence(at, left, p)
 }
 
@@ -136,7 +136,7 @@ func (dv *Judge) RefuseLeft(ctx context.Context) error {
 		dv.log.Warnf("the primary is asked whether this node can follow it, as the cluster's record cannot be read: %v", err)
 	}
 	end := dv.endPastFork(ctx, record, h, held)
-	at, left, known := record.LeftFor(promoted, h, end)
+	at, left, known := record.DivergedFromPrimaryAt(promoted, h, end)
 	if known && !left && held.Read {
 		return nil
 	}
@@ -154,10 +154,10 @@ func divergence(at wal.Position, left bool, p wal.Position) *pg.Divergence {
 
 // refuseUnlessFollows asks the primary, whose word is worth more than the record's: that may be
 // of a life of the cluster before a restore.
-func (dv *Judge) refuseUnlessFollows(ctx context.Context, held pg.Standing, promoted []string, left *pg.Divergence) error {
+func (dv *Judge) refuseUnlessFollows(ctx context.Context, held pg.WALPosition, promoted []string, left *pg.Divergence) error {
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	up, err := dv.db.AskPrimaryFirst(wait, held)
+	up, err := dv.db.AskPrimaryOffline(wait, held)
 	if d := up.Divergence; d != nil && !d.Pending {
 		if believed, known := dv.IsClustersHistory(ctx, up, promoted); believed || !known && !up.Behind {
 			return dv.Report(ctx, *d)
@@ -206,7 +206,7 @@ func (dv *Judge) RefuseDiverged(ctx context.Context) error {
 func (dv *Judge) awaitOwnWAL(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	err := timing.Poll(wait, timing.ConnectInterval, func() (bool, error) { return dv.db.ReplayedOwn(wait) })
+	err := timing.Poll(wait, timing.ConnectInterval, func() (bool, error) { return dv.db.ReplayedLocalWAL(wait) })
 	if err != nil {
 		dv.log.Infof("the primary is asked before this instance has replayed the WAL it was started with: %v", err)
 	}

@@ -10,6 +10,6 @@ import (
 
 var LeftAt = leftAt
 
-func (dv *Judge) EndPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.Standing) wal.Position {
+func (dv *Judge) EndPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.WALPosition) wal.Position {
 	return dv.endPastFork(ctx, record, h, held)
 }

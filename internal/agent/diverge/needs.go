@@ -18,13 +18,13 @@ type Cluster interface {
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
 	AskPrimary(ctx context.Context) (pg.Upstream, error)
-	AskPrimaryFirst(ctx context.Context, held pg.Standing) (pg.Upstream, error)
+	AskPrimaryOffline(ctx context.Context, held pg.WALPosition) (pg.Upstream, error)
 	Control(ctx context.Context) (pg.ControlData, error)
 	EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position
 	FirstServer(ctx context.Context) (pg.Server, error)
-	ReplayedOwn(ctx context.Context) (bool, error)
+	ReplayedLocalWAL(ctx context.Context) (bool, error)
 	Settings(ctx context.Context, names ...string) (map[string]string, error)
-	Standing(ctx context.Context) (pg.Standing, error)
+	WALPosition(ctx context.Context) (pg.WALPosition, error)
 	UnfinishedRejoin() (found string, err error)
 }
 

@@ -21,7 +21,7 @@ func (dv *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record,
 	if err == nil && s.Primary && record.HasLeft(s.Timeline, promoted...) {
 		return false, reason.OldPrimaryAnswers.With(s.Address, s.Timeline)
 	}
-	return pg.IsPassing(err) && !errors.Is(err, pg.ErrConninfo), nil
+	return pg.IsTransient(err) && !errors.Is(err, pg.ErrConninfo), nil
 }
 
 // RefuseOldPrimary is for a start. A standby that has something of the cluster's timeline is safe: PostgreSQL does not stream

@@ -20,7 +20,7 @@ func (jd *Judge) IsBeingRestarted(s Observation) bool {
 		status := jd.db.PostmasterStatus()
 		return !s.Processes.Stopped && !pg.IsStartingUp(s.Asked) && !pg.IsTimeout(s.Asked) && status != pg.StatusReady && status != pg.StatusStandby
 	}
-	if locked, err := jd.db.HasLock(); !s.recurring || err != nil || locked || s.Processes.Running() {
+	if locked, err := jd.db.HasPidFile(); !s.recurring || err != nil || locked || s.Processes.Running() {
 		return false
 	}
 	return s.controlErr == nil && (s.Control.State == pg.StateShutDown || s.Control.State == pg.StateShutDownRecovery) ||

@@ -16,6 +16,6 @@ type Cluster interface {
 type Postgres interface {
 	BackupLabel() (bool, error)
 	Control(ctx context.Context) (pg.ControlData, error)
-	HasLock() (bool, error)
+	HasPidFile() (bool, error)
 	PostmasterStatus() pg.PostmasterStatus
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // AddressAdvice are the commands that set the parameters to where PostgreSQL listens.
-func (jd *Judge) AddressAdvice(d pg.Detour) string {
+func (jd *Judge) AddressAdvice(d pg.ActualAddress) string {
 	set := func(name string, value any) string {
 		return fmt.Sprintf("crm_resource -r %s -p %s -v %v", shell.Word(jd.req.Instance), shell.Word(name), shell.Word(fmt.Sprint(value)))
 	}
@@ -34,7 +34,7 @@ func (jd *Judge) IsRefusedForGood(asked error) bool {
 	switch {
 	case pg.IsTimeout(asked), pg.IsStartingUp(asked):
 		return false
-	case pg.IsRefused(asked), !pg.IsPassing(asked):
+	case pg.IsRefused(asked), !pg.IsTransient(asked):
 		return true
 	}
 	jd.state.Update(func(m *State) { m.Refused++ })
@@ -46,7 +46,7 @@ func (jd *Judge) RefusalReason(s Observation) *ocf.Error {
 	if pg.IsRefused(s.Asked) || pg.IsOtherInstance(s.Asked) {
 		return reason.Unreachable.With(s.Processes.Postmaster, jd.conf.Where())
 	}
-	why := reason.KeptOut.Because(pg.Said(s.Asked))
+	why := reason.KeptOut.Because(pg.ServerError(s.Asked))
 	switch {
 	case pg.IsTooManyConnections(s.Asked):
 		why.Help = fmt.Sprintf("end sessions that are not needed, or raise max_connections; a limit of the role alone: ALTER ROLE %s CONNECTION LIMIT -1", jd.conf.User.Name)

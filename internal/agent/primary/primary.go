@@ -28,7 +28,7 @@ func (pm *Monitor) isRecordedPrimary(ctx context.Context, self string, h wal.His
 		return true
 	}
 	record, unread := pm.records.Read(ctx)
-	if unread == nil && (record == nil || record.Reigns(self, h)) {
+	if unread == nil && (record == nil || record.IsPrimary(self, h)) {
 		return true
 	}
 	members, err := pm.crm.Members(ctx)

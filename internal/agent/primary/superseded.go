@@ -36,7 +36,7 @@ func (pm *Monitor) RefuseSuperseded(ctx context.Context, status pg.Status) error
 		return nil
 	}
 	err = parallel.Beside(func() { pm.scores.WithdrawOwn(ctx) }, func() error { return pm.db.Shutdown(ctx, pg.Immediate) })
-	return reason.Superseded.Because(err, record.Successor(), h.Timeline)
+	return reason.Superseded.Because(err, record.LastToldToPromote(), h.Timeline)
 }
 
 // supersededWait is a part of monitorQueryTimeout: a monitor stays quick where the CIB does not answer.

@@ -53,7 +53,7 @@ func (pr *Promoter) SwitchSegmentLate(ctx context.Context) {
 
 // NoteHalfSegment records, before a promotion, whether the standby has received only a part of its last segment.
 func (pr *Promoter) NoteHalfSegment(status pg.Status) {
-	pr.state.Update(func(m *State) { m.AtHalf = status.HasHalfSegment() })
+	pr.state.Update(func(m *State) { m.AtHalf = status.MayHavePartialRecord() })
 }
 
 // NoteFork records, after a promotion, whether the new primary has to begin the next segment.

@@ -18,7 +18,7 @@ type Postgres interface {
 	PostmasterStatus() pg.PostmasterStatus
 	Processes() (pg.Processes, error)
 	Promote(ctx context.Context) error
-	PromotedUnasked(ctx context.Context, before wal.Timeline) (bool, error)
+	PromotedByFiles(ctx context.Context, before wal.Timeline) (bool, error)
 	Restoring(lately time.Duration) (yes bool)
 	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	StandbySignal() (bool, error)

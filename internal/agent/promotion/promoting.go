@@ -76,7 +76,7 @@ func (pr *Promoter) AwaitWrites(ctx context.Context, p *Attempt) error {
 // it. Without one, the files tell.
 func (pr *Promoter) acceptsWrites(ctx context.Context, p *Attempt) (bool, error) {
 	if p.Conn == nil {
-		return pr.db.PromotedUnasked(ctx, p.Before)
+		return pr.db.PromotedByFiles(ctx, p.Before)
 	}
 	inRecovery, err := p.Conn.InRecovery(ctx)
 	return err == nil && !inRecovery, err

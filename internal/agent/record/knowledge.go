@@ -100,7 +100,7 @@ func (rec *Keeper) StoreVote(ctx context.Context, record *election.Record, candi
 		return nil, nil
 	}
 	known, err := rec.Published(ctx)
-	s, unstored := rec.storeOrWarn(ctx, func(s election.Stored) election.Stored { return s.Seeing(*record).Voting(known, candidates...) })
+	s, unstored := rec.storeOrWarn(ctx, func(s election.Stored) election.Stored { return s.AfterSeeing(*record).Voting(known, candidates...) })
 	if unstored != nil {
 		return nil, unstored
 	}

@@ -11,7 +11,7 @@ import (
 // Cluster is what this package needs of Pacemaker, out of system.Cluster.
 type Cluster interface {
 	Members(ctx context.Context) ([]string, error)
-	PreferThisCIB(ctx context.Context) error
+	RaiseAdminEpoch(ctx context.Context) error
 	Private(ctx context.Context, node, name string) (value string, ok bool, err error)
 	PrivateOfAll(ctx context.Context, name string) (values map[string]string, err error)
 	Promoted(ctx context.Context, resource string) (nodes []string, err error)

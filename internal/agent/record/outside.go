@@ -50,7 +50,7 @@ func (rec *Keeper) lookForOutsider(ctx context.Context, record *election.Record,
 		_, err := rec.Store(ctx, func(s election.Stored) election.Stored { s.FollowsOutside = false; return s })
 		return true, err
 	}
-	last, _ := s.On(rec.req.Instance, record.Successor())
+	last, _ := s.On(rec.req.Instance, record.LastToldToPromote())
 	ours := last.Role != crm.RoleUnpromoted && (t <= record.History.Timeline || len(record.Next) > 0) // it may have outlived its fencing
 	if ours || len(s.UnderWay(rec.req.Instance)) > 0 || rec.Stored().FollowsOutside {
 		return rec.Stored().FollowsOutside, nil

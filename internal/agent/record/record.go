@@ -63,7 +63,7 @@ func (rec *Keeper) inForce(ctx context.Context, text string) (*election.Record, 
 		rec.journal.Record(before, text)
 		rec.state.Update(func(m *State) { m.Record, m.Recorded = text, rec.host.Now() })
 	}
-	if r.Node != rec.req.Node() || !rec.Stored().Record.SameReign(&r) || r.Revision == 0 { // a primary stores its own revisions when it acts on them
+	if r.Node != rec.req.Node() || !rec.Stored().Record.SamePromotion(&r) || r.Revision == 0 { // a primary stores its own revisions when it acts on them
 		rec.StoreSeen(ctx, seeing(r))
 	}
 	return &r, nil
@@ -97,7 +97,7 @@ func (rec *Keeper) restore(ctx context.Context, present, r election.Record) {
 // wroteRules says whether the record in the CIB has other rules than this primary has written
 // in the reign that it names. Nobody else writes them, so they are of an older CIB.
 func (rec *Keeper) wroteRules(known, present *election.Record) bool {
-	return known.SameReign(present) && rec.req.IsPromoted() && known.Node == rec.req.Node() && present.Revision <= known.Revision &&
+	return known.SamePromotion(present) && rec.req.IsPromoted() && known.Node == rec.req.Node() && present.Revision <= known.Revision &&
 		known.WithoutPast().String() != present.WithoutPast().String()
 }
 
@@ -143,7 +143,7 @@ func (rec *Keeper) Write(ctx context.Context, present, wanted *election.Record, 
 		wanted.Revision++
 	}
 	rec.cause.AddTo(wanted, rec.server.PromotedAt())
-	if !proposes || !rec.Stored().Record.SameReign(wanted) {
+	if !proposes || !rec.Stored().Record.SamePromotion(wanted) {
 		if _, err := rec.storeOrWarn(ctx, seeing(*wanted)); err != nil {
 			return err
 		}
@@ -203,7 +203,7 @@ func (rec *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
 		func() { _, unstored = rec.storeOrWarn(ctx, seeing(next)) },
 		func() error {
 			if rec.KeepsList() {
-				if err := rec.crm.PreferThisCIB(ctx); err != nil {
+				if err := rec.crm.RaiseAdminEpoch(ctx); err != nil {
 					return err
 				}
 			}

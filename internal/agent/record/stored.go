@@ -70,7 +70,7 @@ func (rec *Keeper) StoreWarning() string {
 }
 
 func seeing(r election.Record) func(election.Stored) election.Stored {
-	return func(s election.Stored) election.Stored { return s.Seeing(r) }
+	return func(s election.Stored) election.Stored { return s.AfterSeeing(r) }
 }
 
 // KeepsList says whether the setting is the agent's. A wrong value of the parameter changes nothing: replication that the record

@@ -106,7 +106,7 @@ func (rs *Planner) wayOutOfRestart(ctx context.Context) string {
 		return ""
 	}
 	var earlier []string
-	for _, name := range pg.Smaller(next, report.Sizes) {
+	for _, name := range pg.SmallerSettings(next, report.Sizes) {
 		earlier = append(earlier, fmt.Sprintf("%s=%d", name, report.Sizes[name]))
 	}
 	if len(earlier) == 0 {

@@ -24,7 +24,7 @@ func (sc *Keeper) RewriteLost(ctx context.Context, scores map[string]int) {
 			continue
 		}
 		sc.log.Infof("the promotion score of %s is not in the CIB: the attribute manager is told to write it again", node)
-		if err := sc.crm.StoreAgain(ctx); err != nil {
+		if err := sc.crm.RefreshAttributes(ctx); err != nil {
 			sc.log.Infof("the attribute manager cannot be told: %v", err)
 		}
 		return
@@ -47,7 +47,7 @@ func (sc *Keeper) KeepRole(ctx context.Context) error {
 		return err
 	}
 	sc.log.Infof("the promotion score of this primary is not in the CIB: the attribute manager is told to write it again")
-	if err := sc.crm.StoreAgain(wait); err != nil {
+	if err := sc.crm.RefreshAttributes(wait); err != nil {
 		return err
 	}
 	return sc.Await(wait, self, election.ScorePrimary)

@@ -10,12 +10,12 @@ import (
 // Cluster is what this package needs of Pacemaker, out of system.Cluster.
 type Cluster interface {
 	CIB(ctx context.Context) (crm.CIB, error)
-	DeleteLastingScore(ctx context.Context, node, resource string) error
-	MayHaveLastingScores(ctx context.Context, resource string) bool
+	DeletePermanentScore(ctx context.Context, node, resource string) error
+	MayHavePermanentScores(ctx context.Context, resource string) bool
 	Members(ctx context.Context) ([]string, error)
 	Scores(ctx context.Context, resource string, nodes []string) (scores map[string]int, err error)
 	SetScore(ctx context.Context, node, resource string, score int) error
-	StoreAgain(ctx context.Context) error
+	RefreshAttributes(ctx context.Context) error
 	StoredScore(ctx context.Context, node, resource string) (score int, ok bool, err error)
 }
 

@@ -133,8 +133,8 @@ func (sc *Keeper) write(ctx context.Context, have, want map[string]int) error {
 	})
 }
 
-func (sc *Keeper) situation(self string, status pg.Status, m State, h wal.History) election.Situation {
-	s := election.Situation{
+func (sc *Keeper) situation(self string, status pg.Status, m State, h wal.History) election.ScoreInput {
+	s := election.ScoreInput{
 		Primary: self, Current: status.Current.LSN, MaxLag: sc.conf.MaxLag,
 		Nodes: m.Nodes, Previous: m.Scores,
 	}
@@ -183,10 +183,10 @@ func (sc *Keeper) Last() State { return sc.state.Get() }
 
 // DeletePermanent deletes the scores that PAF has left as permanent attributes.
 func (sc *Keeper) DeletePermanent(ctx context.Context) error {
-	if !sc.crm.MayHaveLastingScores(ctx, sc.req.Instance) {
+	if !sc.crm.MayHavePermanentScores(ctx, sc.req.Instance) {
 		return nil
 	}
-	return parallel.Each(sc.state.Get().Nodes, func(node string) error { return sc.crm.DeleteLastingScore(ctx, node, sc.req.Instance) })
+	return parallel.Each(sc.state.Get().Nodes, func(node string) error { return sc.crm.DeletePermanentScore(ctx, node, sc.req.Instance) })
 }
 
 // NobodyFollowed says that the primary's last monitor found no standby that could be promoted.

@@ -49,8 +49,8 @@ func (srv *Server) inRecovery(ctx context.Context) bool {
 }
 
 // WalPositionOnDisk is what this node's files hold of the log, and the history of its timeline.
-func (srv *Server) WalPositionOnDisk(ctx context.Context) (pg.Standing, wal.History, error) {
-	s, err := srv.db.StandingOnDisk(ctx)
+func (srv *Server) WalPositionOnDisk(ctx context.Context) (pg.WALPosition, wal.History, error) {
+	s, err := srv.db.WALPositionOnDisk(ctx)
 	if err != nil {
 		srv.log.Infof("what this node holds cannot be read from its files: %v", err)
 		return s, wal.History{}, err
@@ -187,15 +187,15 @@ func (srv *Server) FindProcesses(ctx context.Context) (found pg.Processes, back 
 // WalPosition is what the instance says that it holds, or what its files say where it gives no
 // answer: its socket may be gone, its role, or the way in that pg_hba.conf left. Nothing is
 // received meanwhile, for the WAL receiver is halted.
-func (srv *Server) WalPosition(ctx context.Context) (pg.Standing, error) {
-	s, err := srv.db.Standing(ctx)
+func (srv *Server) WalPosition(ctx context.Context) (pg.WALPosition, error) {
+	s, err := srv.db.WALPosition(ctx)
 	if err == nil || pg.IsStartingUp(err) {
 		return s, err
 	}
 	if inRecovery, lookErr := srv.db.Recovers(); lookErr != nil || !inRecovery {
 		return s, err
 	}
-	onDisk, diskErr := srv.db.StandingOnDisk(ctx)
+	onDisk, diskErr := srv.db.WALPositionOnDisk(ctx)
 	if diskErr != nil {
 		return s, errors.Join(err, diskErr)
 	}
@@ -214,7 +214,7 @@ func (srv *Server) StatusOrRole(ctx context.Context) (pg.Status, error) {
 	if err == nil || pg.IsTimeout(err) || pg.IsStartingUp(err) {
 		return status, err
 	}
-	standby, unseen := srv.db.StandbyUnasked(ctx)
+	standby, unseen := srv.db.IsStandbyByFiles(ctx)
 	if unseen != nil {
 		return pg.Status{}, errors.Join(err, unseen)
 	}
@@ -228,7 +228,7 @@ func (srv *Server) IsPromoting(ctx context.Context) (promoting bool, err error) 
 	if err == nil || pg.IsTimeout(err) || pg.IsStartingUp(err) {
 		return promoting, err
 	}
-	return srv.db.PromotingUnasked()
+	return srv.db.PromotingByFiles()
 }
 
 // retryBriefly asks again while PostgreSQL starts up, and for entryWait while it has no connection to spare.

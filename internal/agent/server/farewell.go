@@ -37,10 +37,10 @@ const (
 // shutdownWait is what is known of the processes and programs that a shutdown waits for.
 type shutdownWait struct {
 	began       time.Time
-	receivers   map[int]pg.Listener // by the process that sends
-	nodes       []string            // of the cluster
-	startsAgain bool                // the instance is started again here, with all that it has
-	LeastWait   time.Duration       // what everybody gets if no other node waits for the role
+	receivers   map[int]pg.WALSender // by the process that sends
+	nodes       []string             // of the cluster
+	startsAgain bool                 // the instance is started again here, with all that it has
+	LeastWait   time.Duration        // what everybody gets if no other node waits for the role
 	activities  map[int]Activity
 	attempts    map[int]int // to end a process
 }
@@ -52,17 +52,17 @@ type Activity struct {
 }
 
 // WalSenders asks who receives WAL, as long as there is somebody to ask.
-func (srv *Server) WalSenders(ctx context.Context) map[int]pg.Listener {
+func (srv *Server) WalSenders(ctx context.Context) map[int]pg.WALSender {
 	ctx, cancel := timing.Part(ctx, audiencePart)
 	defer cancel()
 	ctx, cancelWait := context.WithTimeout(ctx, audienceWait)
 	defer cancelWait()
 	db := srv.db
-	found, err := command.Within(ctx, 0, func() ([]pg.Listener, error) { return db.Audience(ctx) })
+	found, err := command.Within(ctx, 0, func() ([]pg.WALSender, error) { return db.WALSenders(ctx) })
 	if err != nil {
 		srv.log.Debugf("it is not known who receives WAL: %v", err)
 	}
-	who := map[int]pg.Listener{}
+	who := map[int]pg.WALSender{}
 	for _, l := range found {
 		who[l.PID] = l
 	}
@@ -71,7 +71,7 @@ func (srv *Server) WalSenders(ctx context.Context) map[int]pg.Listener {
 
 // NewShutdownWait is for a shutdown that begins now. startsAgain says that the same action starts the
 // instance again on this node.
-func (srv *Server) NewShutdownWait(ctx context.Context, who map[int]pg.Listener, startsAgain bool) *shutdownWait {
+func (srv *Server) NewShutdownWait(ctx context.Context, who map[int]pg.WALSender, startsAgain bool) *shutdownWait {
 	f := &shutdownWait{
 		began: time.Now(), receivers: who, startsAgain: startsAgain, nodes: srv.req.Notify.Available,
 		activities: map[int]Activity{}, attempts: map[int]int{},
@@ -153,7 +153,7 @@ func (f *shutdownWait) described(w pg.Worker) string {
 	}
 }
 
-func listenerText(l pg.Listener) string {
+func listenerText(l pg.WALSender) string {
 	text := fmt.Sprintf("%q (user %s, from %s", l.Name, l.User, cmp.Or(l.Address, "this node"))
 	if l.Slot != "" {
 		text += ", slot " + l.Slot

@@ -14,7 +14,7 @@ import (
 func TestHowLongAShutdownWaits(t *testing.T) {
 	archiver := pg.Worker{PID: 1, Kind: pg.Archiver, Programs: []pg.Program{{PID: 9, Name: "cp"}}}
 	sender := func(pid int) pg.Worker { return pg.Worker{PID: pid, Kind: pg.Walsender} }
-	who := map[int]pg.Listener{2: {Name: "b"}, 3: {Name: "pg_receivewal"}, 4: {Name: "b", Logical: true}}
+	who := map[int]pg.WALSender{2: {Name: "b"}, 3: {Name: "pg_receivewal"}, 4: {Name: "b", Logical: true}}
 	for _, c := range []struct {
 		name    string
 		worker  pg.Worker

@@ -12,10 +12,10 @@ import (
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
-	Audience(ctx context.Context) ([]pg.Listener, error)
+	WALSenders(ctx context.Context) ([]pg.WALSender, error)
 	Backlog(ctx context.Context, c pg.ControlData) (end wal.Position, bytes uint64, err error)
 	BackupLabel() (bool, error)
-	ClearStaleLock() (bool, error)
+	ClearStalePidFile() (bool, error)
 	Connect(ctx context.Context) (system.Conn, error)
 	Control(ctx context.Context) (pg.ControlData, error)
 	EndPrograms(w pg.Worker, atOnce bool) error
@@ -26,16 +26,16 @@ type Postgres interface {
 	PostmasterStatus() pg.PostmasterStatus
 	Processes() (pg.Processes, error)
 	Promoting(ctx context.Context) (bool, error)
-	PromotingUnasked() (bool, error)
+	PromotingByFiles() (bool, error)
 	Recovers() (bool, error)
 	Replaying() (file string, err error)
 	RestoreHangs(patience time.Duration) string
 	RunningAs(uid uint32) ([]int, error)
 	SetStandby(ctx context.Context) error
 	Shutdown(ctx context.Context, mode pg.ShutdownMode) error
-	StandbyUnasked(ctx context.Context) (bool, error)
-	Standing(ctx context.Context) (pg.Standing, error)
-	StandingOnDisk(ctx context.Context) (pg.Standing, error)
+	IsStandbyByFiles(ctx context.Context) (bool, error)
+	WALPosition(ctx context.Context) (pg.WALPosition, error)
+	WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error)
 	ToReplay(ctx context.Context, file string, segment uint64) (bytes uint64, err error)
 	WithSetting(name, value string) system.Postgres
 	Workers() ([]pg.Worker, error)

@@ -60,7 +60,7 @@ func (srv *Server) WalEnd(ctx context.Context, roughly bool) (wal.Position, erro
 	if !roughly {
 		wait, cancel := timing.Part(ctx, endPart)
 		defer cancel()
-		if s, err := srv.db.StandingOnDisk(wait); err == nil && s.Read {
+		if s, err := srv.db.WALPositionOnDisk(wait); err == nil && s.Read {
 			srv.state.Update(func(m *State) { m.LogEnd, m.LogEndOf = s.End.String(), startup.PID })
 			return s.End, nil
 		}

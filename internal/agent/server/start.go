@@ -73,7 +73,7 @@ func (srv *Server) launchStandby(ctx context.Context) (again bool, err error) {
 // clearStaleLock takes away a postmaster.pid that would keep PostgreSQL from starting:
 // after a reboot its process number may be that of another instance's process.
 func (srv *Server) clearStaleLock() {
-	cleared, err := srv.db.ClearStaleLock()
+	cleared, err := srv.db.ClearStalePidFile()
 	switch {
 	case err != nil:
 		srv.log.Warnf("postmaster.pid is left as it is: %v", err)
@@ -116,7 +116,7 @@ func (srv *Server) awaitStandby(ctx context.Context, server system.Launched) err
 
 // ended says why the postmaster gave up, and where to read more.
 func (srv *Server) ended(how error) error {
-	if said := (*pg.GaveUpError)(nil); errors.As(how, &said) {
+	if said := (*pg.StartupError)(nil); errors.As(how, &said) {
 		return fmt.Errorf("%w; PostgreSQL's messages are in %s", how, srv.conf.LogPath)
 	}
 	if how == nil {

@@ -18,7 +18,7 @@ type Cluster interface {
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
 	Connect(ctx context.Context) (system.Conn, error)
-	ReleaseRows(ctx context.Context, slot string, catalogXmin uint64) error
+	ReleaseXmin(ctx context.Context, slot string, catalogXmin uint64) error
 }
 
 // Host is what this package needs of the host, out of system.Host.

@@ -272,7 +272,7 @@ func (k *slotKeeper) releaseRows(ctx context.Context, away func(slot string) boo
 		if slot.Active || slot.Lost || !slot.Rows && slot.CatalogXmin == catalogXmin {
 			continue
 		}
-		if err := k.sl.db.ReleaseRows(ctx, name, catalogXmin); err != nil {
+		if err := k.sl.db.ReleaseXmin(ctx, name, catalogXmin); err != nil {
 			k.sl.log.Infof("replication slot %s keeps VACUUM from removing rows: %v", name, err)
 		}
 	}

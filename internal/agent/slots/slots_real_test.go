@@ -235,7 +235,7 @@ func TestRealCatalogRowsAreKeptForAStandbyThatIsAway(t *testing.T) {
 	s.write()
 	s.stream(s.b, s.c)
 	keeps := func(i agenttest.RealInstance) bool {
-		require.NoError(t, i.DB.ReleaseRows(t.Context(), "pgsqlms_c", xid)) // as a standby with a logical slot says
+		require.NoError(t, i.DB.ReleaseXmin(t.Context(), "pgsqlms_c", xid)) // as a standby with a logical slot says
 		require.NotEmpty(t, i.SQL(t, "SELECT catalog_xmin"+ofC))
 		s.look(i)
 		return i.SQL(t, "SELECT catalog_xmin"+ofC) != ""

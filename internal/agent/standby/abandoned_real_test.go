@@ -50,7 +50,7 @@ func TestRealDivergenceBehindARefusal(t *testing.T) {
 		up, err := a.DB.AskPrimary(t.Context())
 		return err == nil && strings.HasPrefix(up.Refusal, "Peer authentication failed")
 	}, time.Minute, timing.PollInterval)
-	standing, err := a.DB.Standing(t.Context())
+	standing, err := a.DB.WALPosition(t.Context())
 	require.NoError(t, err)
 	held := standing.End.LSN
 	cluster := a.CRM.(*agenttest.FakeCluster)

@@ -22,7 +22,7 @@ import (
 // again, once it has stood still for as long as any other trouble has to last.
 func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	astray := agenttest.RealAgent(t, "")
-	standing, err := astray.DB.Standing(t.Context())
+	standing, err := astray.DB.WALPosition(t.Context())
 	require.NoError(t, err)
 	held := standing.End.LSN
 	astray.Down(t, pg.Fast)

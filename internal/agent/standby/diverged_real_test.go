@@ -46,7 +46,7 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 
 	old.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres'\nrecovery_min_apply_delay = '1h'\n")
 	require.NoError(t, old.Server.StartStandby(t.Context()))
-	replayed, err := old.DB.ReplayedOwn(t.Context())
+	replayed, err := old.DB.ReplayedLocalWAL(t.Context())
 	require.NoError(t, err)
 	require.False(t, replayed)
 	up, err := old.DB.AskPrimary(t.Context())

@@ -187,10 +187,10 @@ func (sb *Monitor) helpToStream(ctx context.Context, up pg.Upstream, m State) er
 		return err
 	}
 	if m.SameReplayCount >= sb.req.MonitorsFor(timing.Settled) && sb.restartHelps(ctx, up) {
-		if up.AtHalf {
+		if up.AtPartialRecord {
 			return reason.HalfSegment.With(up.Timeline, sb.conf.DataDir)
 		}
-		return reason.Astray.With(up.Astray, up.Timeline, sb.conf.DataDir)
+		return reason.Astray.With(up.StaleTargetTimeline, up.Timeline, sb.conf.DataDir)
 	}
 	if sb.mayReconnect(m.PrimaryAcceptsCount) && sb.db.RestoreHangs(0) == "" { // its end would have the archive asked from the beginning
 		sb.reconnect(ctx, up.Address)
@@ -220,11 +220,11 @@ func (sb *Monitor) whyNotStreaming(up pg.Upstream, asked error, times int) (why 
 // It is asked for once for each timeline of the primary's: where an archive brings its
 // history file at every start, the file's age proves nothing.
 func (sb *Monitor) restartHelps(ctx context.Context, up pg.Upstream) bool {
-	if up.Astray == 0 && !up.AtHalf || sb.state.Get().Restarted == up.Timeline {
+	if up.StaleTargetTimeline == 0 && !up.AtPartialRecord || sb.state.Get().Restarted == up.Timeline {
 		return false
 	}
 	record, err := sb.records.ReadBriefly(ctx)
-	if err != nil || record != nil && !record.IsOf(up.History) {
+	if err != nil || record != nil && !record.HasHistory(up.History) {
 		return false // it may be somebody's who was promoted by hand
 	}
 	sb.state.Update(func(m *State) { m.Restarted = up.Timeline })

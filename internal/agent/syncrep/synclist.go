@@ -126,12 +126,12 @@ func nearlyThere(status pg.Status) (names []string) {
 }
 
 // standbySet asks Pacemaker who is there.
-func (sy *Keeper) standbySet(ctx context.Context, self string, ready []string, have election.Rule, stopped []string) (c election.Company, err error) {
+func (sy *Keeper) standbySet(ctx context.Context, self string, ready []string, have election.Rule, stopped []string) (c election.StandbySet, err error) {
 	s, err := sy.crm.State(ctx)
 	if err != nil {
 		return c, err
 	}
-	c = election.Company{Primary: self, Listed: have.Listed(), Wish: sy.conf.Wish, Prefer: sy.conf.MayPrefer()}
+	c = election.StandbySet{Primary: self, Listed: have.Listed(), Spec: sy.conf.Wish, Prefer: sy.conf.MayPrefer()}
 	before, since := sy.state.Get().ListStopped, map[string]time.Time{}
 	for _, node := range sy.standbyNodes(s, self, c.Listed...) {
 		c.Others = append(c.Others, node.Name)
@@ -155,7 +155,7 @@ func (sy *Keeper) standbySet(ctx context.Context, self string, ready []string, h
 		}
 	}
 	sy.state.Update(func(m *State) { m.ListStopped = since })
-	c.Sure = !sy.conf.SyncUnknown() && sy.noneComesBackUnknowing(ctx, s) // only a value that was understood lets commits wait for fewer
+	c.AwayNodesWillKnow = !sy.conf.SyncUnknown() && sy.noneComesBackUnknowing(ctx, s) // only a value that was understood lets commits wait for fewer
 	return c, nil
 }
 
@@ -288,7 +288,7 @@ func (sy *Keeper) mayChangeList(ctx context.Context, have election.Rule) bool {
 
 // otherOrder says that a setting has the right standbys, and not the method or the order that is wished for.
 func (sy *Keeper) otherOrder(setting string, want election.Rule) bool {
-	found, _ := election.ParseWish(setting) // the caller has read it
+	found, _ := election.ParseSyncSpec(setting) // the caller has read it
 	matters := sy.conf.Wish.IsSet() || found.Priority && len(want.Of) > 1
 	return matters && sy.state.Get().ListUntold.IsZero() && len(want.Of) > 0 && setting != sy.conf.Wish.Setting(want)
 }
@@ -316,7 +316,7 @@ func (sy *Keeper) moveList(ctx context.Context, record election.Record, have, wa
 // which store nothing. Pacemaker saves that with the next change only, so the record is written once more. It must not come
 // earlier: the CIB of a primary that is cut off would replace what the administrator has changed since.
 func (sy *Keeper) makeLasting(ctx context.Context, proposed election.Record) error {
-	if err := sy.crm.PreferThisCIB(ctx); err != nil {
+	if err := sy.crm.RaiseAdminEpoch(ctx); err != nil {
 		return err
 	}
 	again := proposed
@@ -542,7 +542,7 @@ func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *el
 		sy.log.Infof("it is not known how many nodes there are: %v", err)
 		others = []string{record.Node}
 	}
-	doubted := record.Doubting(others)
+	doubted := record.AssumingAlone(others)
 	return &doubted
 }
 
@@ -576,7 +576,7 @@ func (sy *Keeper) OutrankLostPrimary(ctx context.Context, v election.Vacancy) er
 	if err != nil || !s.Settled() {
 		return err
 	}
-	err = sy.crm.PreferThisCIB(ctx)
+	err = sy.crm.RaiseAdminEpoch(ctx)
 	sy.state.Update(func(m *State) { m.Outranked = err == nil })
 	return err
 }

@@ -251,14 +251,14 @@ func TestRealListAsItIsWishedFor(t *testing.T) {
 	a, monitor, _ := alonePrimary(t, "")
 	monitor()
 	var err error
-	a.Conf.Wish, err = election.ParseWish("FIRST 2 (c, *)")
+	a.Conf.Wish, err = election.ParseSyncSpec("FIRST 2 (c, *)")
 	require.NoError(t, err)
 	monitor()
 	assert.Equal(t, `FIRST 1 ("a")`, a.SQL(t, "SHOW synchronous_standby_names"), "c is away")
 	a.Conf.Sync = metadata.SyncStrict
 	monitor()
 	assert.Equal(t, `FIRST 2 ("c", "a")`, a.SQL(t, "SHOW synchronous_standby_names"))
-	a.Conf.Wish, a.Conf.WrongWish = election.Wish{}, true
+	a.Conf.Wish, a.Conf.WrongWish = election.SyncSpec{}, true
 	monitor()
 	assert.Equal(t, `FIRST 2 ("c", "a")`, a.SQL(t, "SHOW synchronous_standby_names"))
 	assert.True(t, a.List.OtherOrder(`FIRST 1 ("c", "a")`, election.Rule{Need: 1, Of: []string{"a", "c"}}), "the method goes with the wish")

@@ -169,7 +169,7 @@ func TestAWrongValueOfSyncChangesNothing(t *testing.T) {
 		assert.Equal(t, setting != "", a.Records.KeepsList())
 		setup, err := a.Voter.Setup(t.Context(), nil, nil)
 		require.NoError(t, err)
-		assert.Equal(t, election.Prefer, setup.Keeping)
+		assert.Equal(t, election.Prefer, setup.SyncMode)
 	}
 }
 

@@ -18,17 +18,17 @@ type Cluster interface {
 	PrivateOfAll(ctx context.Context, name string) (values map[string]string, err error)
 	Scores(ctx context.Context, resource string, nodes []string) (scores map[string]int, err error)
 	StoredScore(ctx context.Context, node, resource string) (score int, ok bool, err error)
-	StoreAgain(ctx context.Context) error
+	RefreshAttributes(ctx context.Context) error
 	SetScore(ctx context.Context, node, resource string, score int) error
-	StepBack(ctx context.Context, clone, node string, until time.Time) error
-	StepForward(ctx context.Context, clone, node string) error
+	BanPromotion(ctx context.Context, clone, node string, until time.Time) error
+	AllowPromotion(ctx context.Context, clone, node string) error
 	KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error
 	LetCrashedStart(ctx context.Context, clone, node string) error
-	MayHaveLastingScores(ctx context.Context, resource string) bool
-	DeleteLastingScore(ctx context.Context, node, resource string) error
+	MayHavePermanentScores(ctx context.Context, resource string) bool
+	DeletePermanentScore(ctx context.Context, node, resource string) error
 	Property(ctx context.Context, resource string) (value string, ok bool, err error)
 	PropertyAt(ctx context.Context, node, resource string) (value string, err error)
-	PreferThisCIB(ctx context.Context) error
+	RaiseAdminEpoch(ctx context.Context) error
 	Probe(ctx context.Context, resource, node string) error
 	Quorum(ctx context.Context) (crm.Quorum, error)
 	SetProperty(ctx context.Context, resource, value string) error
@@ -38,6 +38,6 @@ type Cluster interface {
 	ReportedFailures(ctx context.Context, node, resource string) (int, error)
 	ReportFailure(ctx context.Context, node, resource string) error
 	CountFailure(ctx context.Context, node, resource string) error
-	CountOnce(ctx context.Context, node, resource string, before int) error
+	CorrectDoubleCount(ctx context.Context, node, resource string, before int) error
 	CIB(ctx context.Context) (crm.CIB, error)
 }

@@ -20,10 +20,10 @@ type Postgres interface {
 
 	Connect(ctx context.Context) (Conn, error)
 	WithSetting(name, value string) Postgres
-	Audience(ctx context.Context) ([]pg.Listener, error)
+	WALSenders(ctx context.Context) ([]pg.WALSender, error)
 	Checkup(ctx context.Context) (pg.Checkup, error)
 	NextSizes(ctx context.Context) (map[string]int, error)
-	ReleaseRows(ctx context.Context, slot string, catalogXmin uint64) error
+	ReleaseXmin(ctx context.Context, slot string, catalogXmin uint64) error
 	Report(ctx context.Context) (pg.Report, error)
 }
 
@@ -35,7 +35,7 @@ type Installation interface {
 	InstalledVersion(ctx context.Context) (string, error)
 	ReadConninfo(ctx context.Context, text string) (pg.Conninfo, error)
 	Replaced() (file string, err error)
-	SetBesides(name string) string
+	SettingOverride(name string) string
 	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	Version() (int, error)
 }
@@ -55,7 +55,7 @@ type DataDirectory interface {
 	ShutdownEnd(ctx context.Context, c pg.ControlData) (end wal.Position, ok bool)
 	SkipTimeline(ctx context.Context, t wal.Timeline) error
 	StandbySignal() (bool, error)
-	StandingOnDisk(ctx context.Context) (pg.Standing, error)
+	WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error)
 	UnfinishedRejoin() (found string, err error)
 	CheckWritable() error
 	FileType(path string) (fs.FileMode, error)
@@ -67,14 +67,14 @@ type Postmaster interface {
 	Launch(ctx context.Context) (Launched, error)
 	Watch() (Watched, error)
 	Blocked(p pg.Processes) (waiters []pg.Waiter, walWriter uint64)
-	ClearStaleLock() (bool, error)
+	ClearStalePidFile() (bool, error)
 	EndPrograms(w pg.Worker, atOnce bool) error
 	EndSender(w pg.Worker) error
 	EndSlotSync(w pg.Worker) error
-	HasLock() (bool, error)
+	HasPidFile() (bool, error)
 	KillAll(p pg.Processes) error
 	KillOrphans(ctx context.Context) error
-	LeftLock(pid int) (bool, error)
+	LeftPidFile(pid int) (bool, error)
 	OnlyKilled(p pg.Processes) bool
 	PostmasterStatus() pg.PostmasterStatus
 	Processes() (pg.Processes, error)
@@ -90,28 +90,28 @@ type Postmaster interface {
 type Recovery interface {
 	HaltReceiver(ctx context.Context) (halted bool, err error)
 	Promote(ctx context.Context) error
-	PromotedUnasked(ctx context.Context, before wal.Timeline) (bool, error)
+	PromotedByFiles(ctx context.Context, before wal.Timeline) (bool, error)
 	Promoting(ctx context.Context) (bool, error)
-	PromotingUnasked() (bool, error)
-	PromotionHeard() (bool, error)
+	PromotingByFiles() (bool, error)
+	PromotionSignalled() (bool, error)
 	Recovers() (bool, error)
-	ReplayedOwn(ctx context.Context) (bool, error)
+	ReplayedLocalWAL(ctx context.Context) (bool, error)
 	Replaying() (file string, err error)
 	RestartReceiver(ctx context.Context) (bool, error)
 	RestoreHangs(patience time.Duration) string
 	Restoring(lately time.Duration) (yes bool)
 	ResumeReceiver() error
-	StandbyUnasked(ctx context.Context) (bool, error)
-	Standing(ctx context.Context) (pg.Standing, error)
-	StillSent() (from string, err error)
+	IsStandbyByFiles(ctx context.Context) (bool, error)
+	WALPosition(ctx context.Context) (pg.WALPosition, error)
+	UnreadSender() (from string, err error)
 	ToReplay(ctx context.Context, file string, segment uint64) (bytes uint64, err error)
 }
 
 // Upstream is what the instance can ask of other servers, by its primary_conninfo.
 type Upstream interface {
 	AskPrimary(ctx context.Context) (pg.Upstream, error)
-	AskPrimaryAnyway(ctx context.Context) (pg.Upstream, error)
-	AskPrimaryFirst(ctx context.Context, held pg.Standing) (pg.Upstream, error)
+	AskPrimaryOrUseFiles(ctx context.Context) (pg.Upstream, error)
+	AskPrimaryOffline(ctx context.Context, held pg.WALPosition) (pg.Upstream, error)
 	AwaitPrimary(ctx context.Context) (u pg.Upstream, found bool, err error)
 	FirstServer(ctx context.Context) (pg.Server, error)
 	FlushedAt(ctx context.Context, c pg.Conninfo, system string) (wal.Position, error)
@@ -122,11 +122,11 @@ type Upstream interface {
 // WALArchive is the archiver, and the marks of the WAL files.
 type WALArchive interface {
 	Archive(ctx context.Context, names []string) (refused []string, err error)
-	ArchiveRest(names []string) error
+	MarkUnarchivedReady(names []string) error
 	IsArchived(name string) (bool, error)
-	LogFiles(h wal.History) (files []pg.LogFile, err error)
-	MarkLogFile(name string, mark pg.ArchiveMark) error
-	MarkLogFiles(names []string, mark pg.ArchiveMark) error
+	WALFiles(h wal.History) (files []pg.WALFile, err error)
+	MarkWALFile(name string, mark pg.ArchiveMark) error
+	MarkWALFiles(names []string, mark pg.ArchiveMark) error
 	WakeArchiver() error
 }
 

@@ -23,7 +23,7 @@ type Postgres interface {
 	IsDataDir(path string) (bool, error)
 	Processes() (pg.Processes, error)
 	ReadConninfo(ctx context.Context, text string) (pg.Conninfo, error)
-	SetBesides(name string) string
+	SettingOverride(name string) string
 	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	StandbySignal() (bool, error)
 	UnfinishedRejoin() (found string, err error)

@@ -9,7 +9,7 @@ import (
 // setIn names the place of a wrong setting, where postgresql.conf is not it: there it may be
 // right, and count for nothing.
 func (va *Validator) setIn(name string, refused *ocf.Error) error {
-	place := va.db.SetBesides(name)
+	place := va.db.SettingOverride(name)
 	if place == "" {
 		return refused
 	}

@@ -47,7 +47,7 @@ func (vt *Voter) begin(ctx context.Context, me election.Vote, votes []election.V
 	if err := vt.awaitConsent(ctx, record, me.Node, votes, known); err != nil {
 		return err
 	}
-	for t := me.Position.Timeline + 1; t <= max(election.Taken(me, votes, record), election.TakenBefore(vt.term, record)); t++ {
+	for t := me.Position.Timeline + 1; t <= max(election.HighestTimeline(me, votes, record), election.HighestTimelineBefore(vt.term, record)); t++ {
 		if err := vt.db.SkipTimeline(ctx, t); err != nil {
 			return reason.Promote.Because(err, vt.conf.DataDir)
 		}
@@ -55,7 +55,7 @@ func (vt *Voter) begin(ctx context.Context, me election.Vote, votes []election.V
 	}
 	vt.background.Go(func() { vt.scores.PreferSelf(ctx, me.Node, record) })
 	next, recorded := record.Promoting(me, rule)
-	next = next.InTerm(max(vt.term, vt.termUnguarded(me, votes, record))).Telling(vt.promotion(me.Node, record))
+	next = next.InTerm(max(vt.term, vt.termUnguarded(me, votes, record))).WithPromotion(vt.promotion(me.Node, record))
 	if recorded {
 		failpoint.Hit("promote-record")
 		if err := vt.records.WriteBegun(ctx, next); err != nil {
@@ -85,7 +85,7 @@ func (vt *Voter) awaitConsent(ctx context.Context, record *election.Record, self
 			known[v.Node] = *v.Knowledge
 		}
 	}
-	if nodes := record.Uninformed(self, known); len(nodes) > 0 {
+	if nodes := record.BlockingNodes(self, known); len(nodes) > 0 {
 		return reason.Uninformed.Because(vt.scores.Suspend(ctx, self), strings.Join(nodes, ", "))
 	}
 	return nil

@@ -113,7 +113,7 @@ func (vt *Voter) decide(ctx context.Context, me election.Vote, record *election.
 		if !record.Follows(me) {
 			return nil, vt.scores.BanSelf(ctx, me, reason.NoLineage.With("this node has left the cluster's timelines, it is at "+action.FormatPosition(me.Position)))
 		}
-		if began := record.Began(t.OldPrimary); me.Position.Timeline < began {
+		if began := record.TimelineBegunBy(t.OldPrimary); me.Position.Timeline < began {
 			return nil, vt.scores.BanSelf(ctx, me, reason.NoLineage.With(fmt.Sprintf(
 				"this node has nothing of what %s wrote on timeline %d, it is at %s", t.OldPrimary, began, action.FormatPosition(me.Position))))
 		}
@@ -201,7 +201,7 @@ func (vt *Voter) elect(ctx context.Context, me election.Vote, record *election.R
 		return q.Others, nil
 	case o.Winner != "":
 		err := vt.scores.PreferWinner(ctx, o.Winner, me.Node, vt.scores.LosersScore(ctx, o.Winner, me.Node))
-		if o.Reigns {
+		if o.AlreadyPrimary {
 			return nil, reason.Reigns.Because(err, o.Winner)
 		}
 		return nil, reason.Better.Because(err, o.Winner, action.FormatPosition(o.Position), action.FormatPosition(me.Position))
@@ -215,7 +215,7 @@ func (vt *Voter) termUnguarded(me election.Vote, votes []election.Vote, r *elect
 	if r == nil || vt.conf.SyncGuard && r.Synchronous() || vt.req.Transition().OldPrimary != "" || vt.records.LastSeen().ToldOn == r.History.Timeline {
 		return 0
 	}
-	if me.Node == r.Successor() || slices.Contains(election.NodesOf(votes), r.Successor()) {
+	if me.Node == r.LastToldToPromote() || slices.Contains(election.NodesOf(votes), r.LastToldToPromote()) {
 		return 0
 	}
 	return vt.records.TermByClock()
@@ -291,8 +291,8 @@ func (vt *Voter) tellOutcome(o election.Outcome) {
 
 // Setup is what an election has to know of the cluster.
 func (vt *Voter) Setup(ctx context.Context, record *election.Record, votes []election.Vote) (election.Setup, error) {
-	s := election.Setup{Keeping: election.KeepingOf(vt.conf.Sync)}
-	if s.Keeping == election.Fixed || !vt.conf.SyncGuard || !record.NeedsNodes(votes) {
+	s := election.Setup{SyncMode: election.SyncModeOf(vt.conf.Sync)}
+	if s.SyncMode == election.Fixed || !vt.conf.SyncGuard || !record.NeedsNodes(votes) {
 		return s, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)

@@ -30,7 +30,7 @@ func (vt *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []el
 	if isBack(record, me, votes) {
 		return nil // what waits to be read is its server's refusal, or this node's own word by way of the virtual IP
 	}
-	from, err := vt.db.StillSent()
+	from, err := vt.db.UnreadSender()
 	if err != nil {
 		vt.log.Infof("it cannot be told whether the old primary still sends WAL: %v", err)
 	}
@@ -42,7 +42,7 @@ func (vt *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []el
 
 // isBack says that the last primary is a standby again: another one, or this node itself.
 func isBack(record *election.Record, me election.Vote, votes []election.Vote) bool {
-	return record.HasVoted(append(slices.Clone(votes), me))
+	return record.PrimaryHasVoted(append(slices.Clone(votes), me))
 }
 
 // giveUp leaves everything to the old primary, which lives: this node's WAL receiver goes on,
@@ -115,7 +115,7 @@ func (vt *Voter) refuseLivePrimary(ctx context.Context, me election.Vote, votes 
 	if !outside {
 		return nil
 	}
-	if !slices.ContainsFunc(votes, func(v election.Vote) bool { return v.Reigns }) { // no node of the cluster says that it is this one
+	if !slices.ContainsFunc(votes, func(v election.Vote) bool { return v.IsPrimary }) { // no node of the cluster says that it is this one
 		if _, err := vt.records.Store(ctx, record.FollowingOutside); err != nil {
 			vt.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
 		}

@@ -13,8 +13,8 @@ type Cluster interface {
 	CIB(ctx context.Context) (crm.CIB, error)
 	Members(ctx context.Context) ([]string, error)
 	SetScore(ctx context.Context, node, resource string, score int) error
-	StepBack(ctx context.Context, clone, node string, until time.Time) error
-	StepForward(ctx context.Context, clone, node string) error
+	BanPromotion(ctx context.Context, clone, node string, until time.Time) error
+	AllowPromotion(ctx context.Context, clone, node string) error
 }
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
@@ -22,7 +22,7 @@ type Postgres interface {
 	EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error)
 	SenderIsStandby(ctx context.Context, address string) (bool, error)
 	SkipTimeline(ctx context.Context, t wal.Timeline) error
-	StillSent() (from string, err error)
+	UnreadSender() (from string, err error)
 }
 
 // Host is what this package needs of the host, out of system.Host.

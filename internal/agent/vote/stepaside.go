@@ -50,7 +50,7 @@ func (vt *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elec
 	if o.Winner == "" || o.Winner == self {
 		return nil
 	}
-	if o.Reigns {
+	if o.AlreadyPrimary {
 		vt.log.Infof("%s: stepping aside before the promotion begins", o)
 	} else {
 		vt.log.Infof("%s holds more WAL (%s) than this node (%s): stepping aside before the promotion begins",

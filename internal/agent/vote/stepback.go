@@ -30,7 +30,7 @@ func (vt *Voter) banPromotion(ctx context.Context) {
 	}
 	resource, _ := cib.Resource(vt.req.Instance)
 	if resource.Clone != "" {
-		err = vt.crm.StepBack(ctx, resource.Clone, vt.req.Node(), vt.host.Now().Add(steppedBackFor))
+		err = vt.crm.BanPromotion(ctx, resource.Clone, vt.req.Node(), vt.host.Now().Add(steppedBackFor))
 	}
 	if err != nil || resource.Clone == "" {
 		vt.log.Warnf("Pacemaker may choose this node again, whose attribute manager does not answer: %v", err)
@@ -53,7 +53,7 @@ func (vt *Voter) AllowPromotion(ctx context.Context) {
 	}
 	ctx, cancelLast := vt.req.FinalContext(ctx)
 	defer cancelLast()
-	if err := vt.crm.StepForward(ctx, clone, vt.req.Node()); err != nil {
+	if err := vt.crm.AllowPromotion(ctx, clone, vt.req.Node()); err != nil {
 		vt.log.Warnf("a constraint still keeps the promoted role from this node: %v", err)
 		return
 	}

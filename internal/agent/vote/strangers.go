@@ -14,7 +14,7 @@ import (
 // where no vote can make up for them. Pacemaker is asked only if the nodes that are up could not settle it.
 func whyWaiting(ctx context.Context, cluster Cluster, v election.Vacancy, n election.Nomination) nodestatus.Notice {
 	usual := nodestatus.Notice{Subject: n.Subject(), Text: n.Reason}
-	if len(n.Outcome.Awaits) == 0 || len(v.Record.Strangers(v.Members)) == 0 {
+	if len(n.Outcome.Awaits) == 0 || len(v.Record.UnknownNodes(v.Members)) == 0 {
 		return usual
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
@@ -23,9 +23,9 @@ func whyWaiting(ctx context.Context, cluster Cluster, v election.Vacancy, n elec
 	if err != nil {
 		return usual
 	}
-	names := v.Record.Strangers(cib.NodeNames)
+	names := v.Record.UnknownNodes(cib.NodeNames)
 	if len(names) == 0 {
 		return usual
 	}
-	return nodestatus.Notice{Text: election.AwaitsStrangers(names) + ocf.HelpMark + "start PostgreSQL on all nodes, then set " + metadata.SyncGuard + "=false until one is promoted: pgsqlms explain"}
+	return nodestatus.Notice{Text: election.AwaitsUnknownNodes(names) + ocf.HelpMark + "start PostgreSQL on all nodes, then set " + metadata.SyncGuard + "=false until one is promoted: pgsqlms explain"}
 }

@@ -65,7 +65,7 @@ func TestSwitchoverAsksForTimelinesOnly(t *testing.T) {
 	a, _ := agenttest.New(map[string]string{"a lsn_location-pgsqld": "2#400", "c lsn_location-pgsqld": "7#500", "c ballot-pgsqld": "unread"})
 	votes, err := a.Ballots.PresentTimelines(t.Context(), []string{"a", "c"})
 	require.NoError(t, err)
-	require.Equal(t, wal.Timeline(7), election.Taken(candidate, votes, nil))
+	require.Equal(t, wal.Timeline(7), election.HighestTimeline(candidate, votes, nil))
 	begun := &election.Record{Serial: 1, History: wal.History{Timeline: 7}, Next: []election.Attempt{{Rule: election.Rule{Primary: "c"}}}}
-	require.Equal(t, wal.Timeline(8), election.Taken(candidate, votes, begun))
+	require.Equal(t, wal.Timeline(8), election.HighestTimeline(candidate, votes, begun))
 }

@@ -16,14 +16,14 @@ type Assessment struct {
 var firstChecks = []string{"pacemaker", "quorum", "maintenance", "promotable", "node", "transition", "managed"}
 
 // Assess runs the checks of a rejoin. They are the same for pgsqlms rejoin and for an automatic repair.
-func Assess(f survey.RejoinFacts, wishes diagnosis.Wishes) Assessment {
+func Assess(f survey.RejoinFacts, wishes diagnosis.RejoinOptions) Assessment {
 	found, rejoin := diagnosis.OfRejoin(f, wishes)
 	a := Assessment{Rejoin: rejoin, Checks: diagnosis.Findings{}}
 	for _, one := range found.Found {
 		switch {
 		case one.StopsRejoin(f.Node) && one.Level != diagnosis.LevelOK:
 			one.Level, a.Refused = diagnosis.LevelError, true
-		case !one.StopsRejoin(f.Node) && !one.TellsRejoin():
+		case !one.StopsRejoin(f.Node) && !one.ShownBeforeRejoin():
 			continue
 		}
 		a.Checks = append(a.Checks, one.Finding)

@@ -39,7 +39,7 @@ type Verdict struct {
 
 // Judge decides whether a node's data may be repaired automatically now. mode is the value of the parameter repair.
 func Judge(mode string, f Facts, now time.Time) Verdict {
-	plan := Assess(f.RejoinFacts, diagnosis.Wishes{})
+	plan := Assess(f.RejoinFacts, diagnosis.RejoinOptions{})
 	interrupted, commits := wasInterrupted(f.Journal), judgeCommits(f, plan)
 	tried, most := past.RepairsSince(f.Journal, now.Add(-attemptWindow)), survey.Parameters(f.Resource).RepairAttempts
 	switch {
@@ -52,7 +52,7 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 	case plan.OnlyRelease && !interrupted:
 		return Verdict{Reason: "the constraint of a person's pgsqlms rejoin is there"}
 	case !isJustified(plan, interrupted):
-		return Verdict{Final: true, Reason: plan.Ailment}
+		return Verdict{Final: true, Reason: plan.Problem}
 	case commits.Reason != "":
 		return commits
 	case mode == metadata.RepairRewind && plan.Way == diagnosis.ByClone:

@@ -94,7 +94,7 @@ func (cl Client) ReadLeniently(ctx context.Context, text string, major int) (Con
 	if err == nil {
 		return read, nil
 	}
-	values, misspelt := read.values.Mended()
+	values, misspelt := read.values.WithoutMistakes()
 	mended, still := cl.Read(ctx, libpq.Format(values), major)
 	if still != nil || mended.Host() == "" {
 		return Conninfo{}, conninfoError{err}

@@ -200,9 +200,9 @@ func (t *Table) signalPending(pid int, signal syscall.Signal) bool {
 	return false
 }
 
-// StillSent returns the address of a server that has sent data to the halted WAL receiver over a connection that is still open;
+// UnreadSender returns the address of a server that has sent data to the halted WAL receiver over a connection that is still open;
 // empty if nothing waits to be read.
-func (t *Table) StillSent() (from string, err error) {
+func (t *Table) UnreadSender() (from string, err error) {
 	r, err := t.recoveryProcesses()
 	if err != nil || r.receiver == 0 || !slices.Contains(r.stopped, r.receiver) {
 		return "", err

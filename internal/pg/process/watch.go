@@ -56,9 +56,9 @@ func (w *Watched) Ended(ctx context.Context) error {
 	return errors.Join(ctx.Err(), err)
 }
 
-// LeftLock reports whether a postmaster that has ended left its postmaster.pid behind. Every shutdown removes the file, even an
+// LeftPidFile reports whether a postmaster that has ended left its postmaster.pid behind. Every shutdown removes the file, even an
 // immediate one, so only a killed postmaster leaves it.
-func (t *Table) LeftLock(pid int) (bool, error) {
+func (t *Table) LeftPidFile(pid int) (bool, error) {
 	lock, err := t.ReadPidFile()
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -66,8 +66,8 @@ func (t *Table) LeftLock(pid int) (bool, error) {
 	return lock.PID == pid, err
 }
 
-// HasLock reports whether there is a postmaster.pid.
-func (t *Table) HasLock() (bool, error) {
+// HasPidFile reports whether there is a postmaster.pid.
+func (t *Table) HasPidFile() (bool, error) {
 	_, err := t.ReadPidFile()
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil

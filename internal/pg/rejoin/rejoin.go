@@ -93,7 +93,7 @@ func (r *Rejoin) Close() { r.parent.Close() }
 func (r *Rejoin) Dir() string { return r.work }
 
 // new returns the new data in the work directory.
-func (r *Rejoin) new() *DataDir { return Of(r.data.db.Aside(filepath.Join(r.work, newData))) }
+func (r *Rejoin) new() *DataDir { return Of(r.data.db.WithDataDir(filepath.Join(r.work, newData))) }
 
 // checkNotRunning returns an error if PostgreSQL runs, or may run, in the data directory. It guards every change to it.
 func (r *Rejoin) checkNotRunning() error {

@@ -98,7 +98,7 @@ func settledAt(t *testing.T, s *server) {
 	require.NoError(t, s.CheckpointAt(t.Context(), s.conninfo()))
 	source, err := s.AskRewindSource(t.Context(), s.conninfo())
 	require.NoError(t, err)
-	require.True(t, source.Settled())
+	require.True(t, source.CheckpointedOnTimeline())
 	require.True(t, source.Allowed && source.FullPageWrites && source.MayCheckpoint)
 	require.Zero(t, source.Tablespaces)
 	size, err := s.AskSize(t.Context(), s.conninfo())
@@ -361,7 +361,7 @@ func TestRealRewindBeforeTheFirstCheckpoint(t *testing.T) {
 	source, err := old.AskRewindSource(t.Context(), old.conninfo())
 	require.NoError(t, err)
 	require.Equal(t, [2]wal.Timeline{2, 1}, [2]wal.Timeline{source.Timeline, source.Checkpoint})
-	require.False(t, source.Settled())
+	require.False(t, source.CheckpointedOnTimeline())
 	r := old.lockRejoin()
 	if major, _ := old.Version(); major < 16 {
 		require.ErrorIs(t, r.Rewindable(t.Context(), old.conninfo(), stallTest), ErrRewindNotNeeded)
@@ -370,7 +370,7 @@ func TestRealRewindBeforeTheFirstCheckpoint(t *testing.T) {
 	require.NoError(t, old.CheckpointAt(t.Context(), old.conninfo()))
 	source, err = old.AskRewindSource(t.Context(), old.conninfo())
 	require.NoError(t, err)
-	require.True(t, source.Settled())
+	require.True(t, source.CheckpointedOnTimeline())
 	require.NoError(t, r.Rewindable(t.Context(), old.conninfo(), stallTest))
 }
 
@@ -718,7 +718,7 @@ func TestRealServiceWithARelativePassfile(t *testing.T) {
 	primary.waitStreaming("b")
 	upstream, err := standby.AskPrimary(t.Context())
 	require.NoError(t, err)
-	held, err := primary.Standing(t.Context())
+	held, err := primary.WALPosition(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, pg.Upstream{
 		Address: primary.file("socket/.s.PGSQL.5432"), Timeline: 1, End: held.End.LSN, History: wal.History{Timeline: 1}, Compared: true,

@@ -24,7 +24,7 @@ type DataDirState struct {
 	Exists     bool   // it exists, in its place or at Aside
 	Aside      string // where an interrupted rejoin has moved it, unchanged; usually empty
 	Empty      bool   // it has no entries
-	Strange    bool   // its entries are not PostgreSQL's
+	Foreign    bool   // its entries are not PostgreSQL's
 	Contested  string // complete data of an interrupted rejoin whose place is taken by something else; usually empty
 	Work       string // the work directory
 	Unfinished bool   // a rejoin was interrupted or is running
@@ -115,7 +115,7 @@ func (p *DataDirState) place(found contents) (dir string, leftovers []string) {
 		p.Contested = filepath.Join(p.Work, newData)
 		fallthrough
 	default:
-		p.Exists, p.Strange = true, found == contentsForeign
+		p.Exists, p.Foreign = true, found == contentsForeign
 	}
 	if needsOwn(p.Work, found) {
 		if p.Exists && hasOwn(p.Work) {

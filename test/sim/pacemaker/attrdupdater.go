@@ -93,7 +93,7 @@ func (t tools) SetStatus(ctx context.Context, node, resource, text string) error
 	return t.update(ctx, "SetStatus", node, update{name: crm.StatusAttribute(resource), text: text[:min(len(text), maxStatus)]})
 }
 
-func (t tools) StoreAgain(ctx context.Context) error {
+func (t tools) RefreshAttributes(ctx context.Context) error {
 	a, err := t.attrd(ctx, "StoreAgain", "")
 	if err == nil {
 		a.refresh()
@@ -113,7 +113,7 @@ func (t tools) CountFailure(ctx context.Context, node, _ string) error {
 	return t.update(ctx, "CountFailure", node, update{name: t.reportedCount(), text: increment})
 }
 
-func (t tools) CountOnce(ctx context.Context, node, resource string, before int) error {
+func (t tools) CorrectDoubleCount(ctx context.Context, node, resource string, before int) error {
 	count, err := t.ReportedFailures(ctx, node, resource)
 	if err != nil || count != before+2 {
 		return err

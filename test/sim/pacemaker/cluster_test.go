@@ -149,7 +149,7 @@ func TestAMinorityStopsItsInstanceAndLosesItsWrite(t *testing.T) {
 		assert.Equal(t, []string{"minority", ""}, []string{f.Record(f.n1), f.Record(f.n2)})
 		f.await("n1 stops", func() bool { return f.Roles[0] == scheduler.Stopped })
 		assert.True(t, f.n1.On())
-		f.tool(f.n2, func(ctx context.Context, c system.Cluster) { assert.NoError(t, c.PreferThisCIB(ctx)) })
+		f.tool(f.n2, func(ctx context.Context, c system.Cluster) { assert.NoError(t, c.RaiseAdminEpoch(ctx)) })
 		f.cutOff(f.n1, false)
 		f.await("the higher version wins", func() bool { return f.IsUp(f.n1) && f.Record(f.n1) == "" })
 	})
@@ -273,7 +273,7 @@ func TestAScoreThatIsLostInTheCIBIsWrittenOnRequest(t *testing.T) {
 				_, found := cib.Score("n3", resource)
 				assert.NoError(t, err)
 				assert.Equal(t, written, found)
-				assert.NoError(t, c.StoreAgain(ctx))
+				assert.NoError(t, c.RefreshAttributes(ctx))
 			})
 		}
 	})

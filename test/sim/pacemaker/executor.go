@@ -203,7 +203,7 @@ func (e *executor) forget() {
 	}
 }
 
-// reportFailure is crm_resource --fail. Pacemaker 2.1.5 counts it twice, see crm.Cluster.CountOnce.
+// reportFailure is crm_resource --fail. Pacemaker 2.1.5 counts it twice, see crm.Cluster.CorrectDoubleCount.
 func (e *executor) reportFailure() {
 	e.calls++
 	e.report(&request{Action: &scheduler.Action{Task: scheduler.Reported, Node: e.Name}, call: e.calls},

@@ -43,7 +43,7 @@ func (c *Config) StateOf(in scheduler.Input) crm.State {
 			})
 		}
 		if c.MigrationThreshold > 0 {
-			s.Counts = append(s.Counts, crm.Count{Resource: c.Resource, Node: n.Name, Left: c.MigrationThreshold - n.FailCount})
+			s.Counts = append(s.Counts, crm.FailureMargin{Resource: c.Resource, Node: n.Name, Left: c.MigrationThreshold - n.FailCount})
 		}
 	}
 	s.Bans = c.bans(&in)

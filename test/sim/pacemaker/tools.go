@@ -135,12 +135,12 @@ func (t tools) ban(ctx context.Context, method string, l scheduler.Location) err
 	return t.configure(ctx, method, l.ID, setLocation(l))
 }
 
-func (t tools) StepBack(ctx context.Context, clone, node string, until time.Time) error {
-	return t.ban(ctx, "StepBack", scheduler.Location{ID: crm.StepBackID(clone, node), Node: node, Promoted: true, Until: until})
+func (t tools) BanPromotion(ctx context.Context, clone, node string, until time.Time) error {
+	return t.ban(ctx, "StepBack", scheduler.Location{ID: crm.PromotionBanID(clone, node), Node: node, Promoted: true, Until: until})
 }
 
-func (t tools) StepForward(ctx context.Context, clone, node string) error {
-	return t.configure(ctx, "StepForward", node, deleteLocation(crm.StepBackID(clone, node)))
+func (t tools) AllowPromotion(ctx context.Context, clone, node string) error {
+	return t.configure(ctx, "StepForward", node, deleteLocation(crm.PromotionBanID(clone, node)))
 }
 
 func (t tools) KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error {
@@ -151,13 +151,13 @@ func (t tools) LetCrashedStart(ctx context.Context, clone, node string) error {
 	return t.configure(ctx, "LetCrashedStart", node, deleteLocation(crm.CrashedID(clone, node)))
 }
 
-// MayHaveLastingScores returns false unless the tool fails: only PAF leaves such scores.
-func (t tools) MayHaveLastingScores(ctx context.Context, _ string) bool {
+// MayHavePermanentScores returns false unless the tool fails: only PAF leaves such scores.
+func (t tools) MayHavePermanentScores(ctx context.Context, _ string) bool {
 	_, err := t.connect(ctx, "cibadmin", "MayHaveLastingScores", "")
 	return err != nil
 }
 
-func (t tools) DeleteLastingScore(ctx context.Context, node, _ string) error {
+func (t tools) DeletePermanentScore(ctx context.Context, node, _ string) error {
 	_, err := t.connect(ctx, "crm_attribute", "DeleteLastingScore", node)
 	return err
 }
@@ -182,7 +182,7 @@ func (t tools) SetProperty(ctx context.Context, _, value string) error {
 	return t.configure(ctx, "SetProperty", value, setRecord(value))
 }
 
-func (t tools) PreferThisCIB(ctx context.Context) error {
+func (t tools) RaiseAdminEpoch(ctx context.Context) error {
 	return t.write(ctx, "PreferThisCIB", "", (*daemons).raiseAdminEpoch)
 }
 

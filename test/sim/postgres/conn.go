@@ -64,13 +64,13 @@ func (i *instance) Connect(ctx context.Context) (system.Conn, error) {
 	return &conn{caller: i.caller, server: s}, nil
 }
 
-func (i *instance) Audience(ctx context.Context) (all []pg.Listener, err error) {
+func (i *instance) WALSenders(ctx context.Context) (all []pg.WALSender, err error) {
 	s, err := i.connect(ctx, "Audience")
 	if err != nil {
 		return nil, err
 	}
 	for _, w := range s.senders {
-		all = append(all, pg.Listener{PID: w.pid, Name: w.name(), Address: w.name(), User: "postgres", Slot: w.slot})
+		all = append(all, pg.WALSender{PID: w.pid, Name: w.name(), Address: w.name(), User: "postgres", Slot: w.slot})
 	}
 	return all, nil
 }

@@ -77,8 +77,8 @@ func (c *conn) AdvanceSlot(ctx context.Context, name string, to wal.LSN) error {
 	return nil
 }
 
-// ReleaseRows has nothing to release: hot_standby_feedback is off.
-func (i *instance) ReleaseRows(ctx context.Context, _ string, _ uint64) error {
+// ReleaseXmin has nothing to release: hot_standby_feedback is off.
+func (i *instance) ReleaseXmin(ctx context.Context, _ string, _ uint64) error {
 	_, err := i.connect(ctx, "ReleaseRows")
 	return err
 }

@@ -128,7 +128,7 @@ func (d *dataDir) removeOldWAL(config Config, archives bool) {
 	suffix := wal.SegmentSuffix(keep, segmentSize)
 	for name, mark := range d.files {
 		switch {
-		case pg.LogFile{Name: name}.IsHistory() || name[8:] >= suffix:
+		case pg.WALFile{Name: name}.IsHistory() || name[8:] >= suffix:
 		case archives && mark != pg.ArchiveDone:
 			d.files[name] = pg.ArchiveReady
 		default:

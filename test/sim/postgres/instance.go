@@ -78,7 +78,7 @@ func (i *instance) InstalledVersion(ctx context.Context) (string, error) {
 	return serverVersion, i.caller.Call(ctx, machine.Exec, "InstalledVersion", "")
 }
 
-func (i *instance) SetBesides(name string) string {
+func (i *instance) SettingOverride(name string) string {
 	place, _ := look(i, "SetBesides", func() string {
 		if _, found := i.options[name]; found {
 			return "start_opts"

@@ -10,20 +10,20 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-func (i *instance) LogFiles(h wal.History) ([]pg.LogFile, error) {
-	return look(i, "LogFiles", func() (files []pg.LogFile) {
+func (i *instance) WALFiles(h wal.History) ([]pg.WALFile, error) {
+	return look(i, "LogFiles", func() (files []pg.WALFile) {
 		for name, mark := range i.data.files {
-			if f := (pg.LogFile{Name: name, Mark: mark}); belongsInArchive(f, h) {
+			if f := (pg.WALFile{Name: name, Mark: mark}); belongsInArchive(f, h) {
 				files = append(files, f)
 			}
 		}
-		slices.SortFunc(files, func(a, b pg.LogFile) int { return strings.Compare(a.Name, b.Name) })
+		slices.SortFunc(files, func(a, b pg.WALFile) int { return strings.Compare(a.Name, b.Name) })
 		return files
 	})
 }
 
 // belongsInArchive reports whether a file is of a history. Of its last timeline only those with a mark are.
-func belongsInArchive(f pg.LogFile, h wal.History) bool {
+func belongsInArchive(f pg.WALFile, h wal.History) bool {
 	end, left := h.SwitchPoint(f.Timeline())
 	if !left {
 		return f.Timeline() == h.Timeline && f.Mark != pg.Unmarked
@@ -35,11 +35,11 @@ func (i *instance) IsArchived(name string) (bool, error) {
 	return look(i, "IsArchived", func() bool { return i.data.files[name] == pg.ArchiveDone })
 }
 
-func (i *instance) MarkLogFile(name string, mark pg.ArchiveMark) error {
-	return i.MarkLogFiles([]string{name}, mark)
+func (i *instance) MarkWALFile(name string, mark pg.ArchiveMark) error {
+	return i.MarkWALFiles([]string{name}, mark)
 }
 
-func (i *instance) MarkLogFiles(names []string, mark pg.ArchiveMark) error {
+func (i *instance) MarkWALFiles(names []string, mark pg.ArchiveMark) error {
 	if err := i.call(machine.DataIO, "MarkLogFiles", string(mark)); err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func (i *instance) MarkLogFiles(names []string, mark pg.ArchiveMark) error {
 	return nil
 }
 
-func (i *instance) ArchiveRest(names []string) error {
+func (i *instance) MarkUnarchivedReady(names []string) error {
 	if err := i.call(machine.DataIO, "ArchiveRest", ""); err != nil {
 		return err
 	}

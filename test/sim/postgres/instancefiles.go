@@ -116,12 +116,12 @@ func (d *dataDir) readFrom(from wal.Position) (wal.Position, bool) {
 	return from, true
 }
 
-func (i *instance) StandingOnDisk(ctx context.Context) (pg.Standing, error) {
+func (i *instance) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error) {
 	if err := i.caller.Call(ctx, machine.DataExec, "StandingOnDisk", ""); err != nil {
-		return pg.Standing{}, err
+		return pg.WALPosition{}, err
 	}
 	d := i.data
-	s := pg.Standing{Replayed: wal.Position{Timeline: d.checkpoint.timeline, LSN: d.checkpoint.begin}}
+	s := pg.WALPosition{Replayed: wal.Position{Timeline: d.checkpoint.timeline, LSN: d.checkpoint.begin}}
 	if d.minRecovery.LSN > s.Replayed.LSN {
 		s.Replayed = d.minRecovery
 	}

@@ -57,15 +57,15 @@ func (i *instance) PostmasterStatus() pg.PostmasterStatus {
 	return status
 }
 
-func (i *instance) HasLock() (bool, error) {
+func (i *instance) HasPidFile() (bool, error) {
 	return look(i, "HasLock", func() bool { return i.data.pidFile != 0 })
 }
 
-func (i *instance) LeftLock(pid int) (bool, error) {
+func (i *instance) LeftPidFile(pid int) (bool, error) {
 	return look(i, "LeftLock", func() bool { return i.data.pidFile == pid })
 }
 
-func (i *instance) ClearStaleLock() (bool, error) {
+func (i *instance) ClearStalePidFile() (bool, error) {
 	if err := i.call(machine.DataIO, "ClearStaleLock", ""); err != nil || i.data.pidFile == 0 || i.node.processes().Running() {
 		return false, err
 	}

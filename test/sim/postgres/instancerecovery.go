@@ -80,7 +80,7 @@ func (i *instance) RestartReceiver(ctx context.Context) (bool, error) {
 	return w != nil, nil
 }
 
-func (i *instance) StillSent() (string, error) {
+func (i *instance) UnreadSender() (string, error) {
 	return look(i, "StillSent", func() string {
 		if w := i.node.receiver(); w != nil && w.stopped && w.socket != nil && !w.socket.lost && w.socket.unread > 0 {
 			return addressOf(w.socket.host)
@@ -115,7 +115,7 @@ func (i *instance) Promote(ctx context.Context) error {
 	return nil
 }
 
-func (i *instance) PromotionHeard() (bool, error) {
+func (i *instance) PromotionSignalled() (bool, error) {
 	return look(i, "PromotionHeard", func() bool {
 		if r := i.node.startup(); r != nil && r.stopped {
 			return r.promoteSignaled
@@ -132,18 +132,18 @@ func (i *instance) Promoting(ctx context.Context) (bool, error) {
 	return s.inRecovery() && (i.data.promoteFile || s.recovery.promoteTriggered || !i.data.standbySignal), nil
 }
 
-func (i *instance) PromotingUnasked() (bool, error) {
+func (i *instance) PromotingByFiles() (bool, error) {
 	return look(i, "PromotingUnasked", func() bool { return i.data.promoteFile || !i.data.standbySignal })
 }
 
-func (i *instance) PromotedUnasked(_ context.Context, before wal.Timeline) (bool, error) {
+func (i *instance) PromotedByFiles(_ context.Context, before wal.Timeline) (bool, error) {
 	return look(i, "PromotedUnasked", func() bool {
 		d, p := i.data, i.node.postmaster
 		return !d.standbySignal && p != nil && p.status == pg.StatusReady && d.newestTimeline() > before && d.state == pg.StateInProduction
 	})
 }
 
-func (i *instance) StandbyUnasked(ctx context.Context) (bool, error) {
+func (i *instance) IsStandbyByFiles(ctx context.Context) (bool, error) {
 	control, err := i.Control(ctx)
 	switch {
 	case err != nil, control.State == pg.StateInProduction:
@@ -163,15 +163,15 @@ func (i *instance) connectBriefly(ctx context.Context, name string) (*server, er
 	return i.connectDespite(ctx, name, TooManyConnections)
 }
 
-func (i *instance) ReplayedOwn(ctx context.Context) (bool, error) {
+func (i *instance) ReplayedLocalWAL(ctx context.Context) (bool, error) {
 	s, err := i.connectBriefly(ctx, "ReplayedOwn")
 	return err == nil && s.standing().Complete, err
 }
 
-func (i *instance) Standing(ctx context.Context) (pg.Standing, error) {
+func (i *instance) WALPosition(ctx context.Context) (pg.WALPosition, error) {
 	s, err := i.connectBriefly(ctx, "Standing")
 	if err != nil {
-		return pg.Standing{}, err
+		return pg.WALPosition{}, err
 	}
 	standing := s.standing()
 	if !standing.Complete {
@@ -181,13 +181,13 @@ func (i *instance) Standing(ctx context.Context) (pg.Standing, error) {
 }
 
 // standing returns what SQL tells of the end of the WAL.
-func (s *server) standing() pg.Standing {
+func (s *server) standing() pg.WALPosition {
 	r := s.recovery
 	if r == nil {
 		end := s.data.wal.lastFlushed().position()
-		return pg.Standing{End: end, Replayed: end, Complete: true, Primary: true}
+		return pg.WALPosition{End: end, Replayed: end, Complete: true, Primary: true}
 	}
-	standing := pg.Standing{End: r.replayed.position(), Replayed: r.replayed.position(), Complete: !r.received.IsZero()}
+	standing := pg.WALPosition{End: r.replayed.position(), Replayed: r.replayed.position(), Complete: !r.received.IsZero()}
 	if at := r.received.LSN; at > r.replayed.end {
 		standing.End = wal.Position{Timeline: s.data.history(max(s.timeline, r.received.Timeline)).At(at), LSN: at}
 	}

@@ -119,7 +119,7 @@ func (i *instance) RecordLengthAt(ctx context.Context, c pg.Conninfo, begin wal.
 
 // follower is what a standby compares with a primary.
 type follower struct {
-	pg.Standing
+	pg.WALPosition
 	slot    string
 	started time.Time // zero for one that is known by its files only
 }
@@ -138,15 +138,15 @@ func (i *instance) follower(ctx context.Context) (follower, error) {
 }
 
 // offline returns a follower that will have replayed all its WAL before it connects.
-func offline(held pg.Standing) follower {
-	return follower{Standing: pg.Standing{End: held.End, Replayed: held.End, Complete: held.Read}}
+func offline(held pg.WALPosition) follower {
+	return follower{WALPosition: pg.WALPosition{End: held.End, Replayed: held.End, Complete: held.Read}}
 }
 
 func (i *instance) followerAnyway(ctx context.Context) (follower, error) {
 	if f, err := i.follower(ctx); err == nil {
 		return f, nil
 	}
-	held, err := i.StandingOnDisk(ctx)
+	held, err := i.WALPositionOnDisk(ctx)
 	return offline(held), err
 }
 
@@ -158,7 +158,7 @@ func (i *instance) AskPrimary(ctx context.Context) (pg.Upstream, error) {
 	return i.ask(ctx, f)
 }
 
-func (i *instance) AskPrimaryAnyway(ctx context.Context) (pg.Upstream, error) {
+func (i *instance) AskPrimaryOrUseFiles(ctx context.Context) (pg.Upstream, error) {
 	f, err := i.followerAnyway(ctx)
 	if err != nil {
 		return pg.Upstream{}, err
@@ -166,7 +166,7 @@ func (i *instance) AskPrimaryAnyway(ctx context.Context) (pg.Upstream, error) {
 	return i.ask(ctx, f)
 }
 
-func (i *instance) AskPrimaryFirst(ctx context.Context, held pg.Standing) (pg.Upstream, error) {
+func (i *instance) AskPrimaryOffline(ctx context.Context, held pg.WALPosition) (pg.Upstream, error) {
 	if _, err := i.Settings(ctx, "primary_conninfo"); err != nil {
 		return pg.Upstream{}, err
 	}
@@ -224,7 +224,7 @@ func (i *instance) ask(ctx context.Context, f follower) (pg.Upstream, error) {
 	case u.Behind:
 		u.Refusal = fmt.Sprintf("highest timeline %d of the primary is behind recovery timeline %d", s.timeline, f.Replayed.Timeline)
 	default:
-		u.Astray = i.data.staleTarget(f, u.History)
+		u.StaleTargetTimeline = i.data.staleTarget(f, u.History)
 		u.Refusal, u.Cause = s.refuseStreaming(f.slot, f.Replayed)
 	}
 	return u, nil

@@ -23,8 +23,8 @@ func TestFastShutdownWaitsForTheStandbys(t *testing.T) {
 
 		control := must(f, f.n1, system.Postgres.Control)
 		require.Equal(f, pg.StateShutDown, control.State)
-		require.Equal(f, control.Checkpoint+checkpointSize, must(f, f.n2, system.Postgres.Standing).End.LSN)
-		require.Equal(f, control.Checkpoint, must(f, f.n3, system.Postgres.Standing).End.LSN)
+		require.Equal(f, control.Checkpoint+checkpointSize, must(f, f.n2, system.Postgres.WALPosition).End.LSN)
+		require.Equal(f, control.Checkpoint, must(f, f.n3, system.Postgres.WALPosition).End.LSN)
 		_, err = ask(f, f.n1, system.Postgres.Connect)
 		require.True(f, pg.IsRefused(err), err)
 	})
@@ -129,7 +129,7 @@ func TestKindsOfConnectionError(t *testing.T) {
 		require.True(f, f.commit(f.n1).Acknowledged, "the sessions go on")
 		f.n1.PowerOff()
 		_, err = ask(f, f.n2, system.Postgres.FirstServer)
-		require.True(f, pg.IsPassing(err), err)
+		require.True(f, pg.IsTransient(err), err)
 	})
 }
 
@@ -143,6 +143,6 @@ func TestStopIsReportedOnce(t *testing.T) {
 		require.Len(f, stops, 1)
 		require.True(f, stops[0].Healthy && stops[0].Primary)
 		f.until("the shutdown ends", func() bool { return !f.Running(f.n1) })
-		require.False(f, must(f, f.n1, noContext(system.Postgres.HasLock)))
+		require.False(f, must(f, f.n1, noContext(system.Postgres.HasPidFile)))
 	}, func(c *Config) { c.OnStop = func(s Stop) { stops = append(stops, s) } })
 }

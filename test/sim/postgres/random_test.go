@@ -79,7 +79,7 @@ func (f *fixture) disturb(r *machine.Rand, n *machine.Node) {
 		func() { f.Load(n, r.Uint64N(100<<20)) },
 		func() { f.SetLag(n, r.Between(0, 20*time.Millisecond)) },
 		func() { _, _ = ask(f, n, system.Postgres.HaltReceiver) },
-		func() { _, _ = ask(f, n, system.Postgres.AskPrimaryAnyway) },
+		func() { _, _ = ask(f, n, system.Postgres.AskPrimaryOrUseFiles) },
 	)()
 }
 

@@ -51,16 +51,16 @@ func TestReloadReleasesWaiters(t *testing.T) {
 func TestHaltedReceiverConfirmsNothing(t *testing.T) {
 	play(t, "n2", func(f *fixture) {
 		require.True(f, must(f, f.n2, system.Postgres.HaltReceiver))
-		require.Empty(f, must(f, f.n2, noContext(system.Postgres.StillSent)))
+		require.Empty(f, must(f, f.n2, noContext(system.Postgres.UnreadSender)))
 		c := f.commit(f.n1)
 		require.False(f, c.Acknowledged)
 		require.True(f, f.ReceiverHalted(f.n2))
 		require.True(f, f.status(f.n2).Streams(), "PostgreSQL does not notice")
-		require.Equal(f, "vip:5432", must(f, f.n2, noContext(system.Postgres.StillSent)))
+		require.Equal(f, "vip:5432", must(f, f.n2, noContext(system.Postgres.UnreadSender)))
 
 		f.KillPostmaster(f.n1, 0)
 		f.w.Run(time.Second)
-		require.Empty(f, must(f, f.n2, noContext(system.Postgres.StillSent)), "the connection is closed")
+		require.Empty(f, must(f, f.n2, noContext(system.Postgres.UnreadSender)), "the connection is closed")
 		f.do(f.n2, resume)
 		f.w.Run(time.Second)
 		require.False(f, f.Holds(f.n2, c), "it exits without reading")
@@ -72,7 +72,7 @@ func TestPromotionWaitsForAHaltedReceiver(t *testing.T) {
 		must(f, f.n2, system.Postgres.HaltReceiver)
 		f.do(f.n2, system.Postgres.Promote)
 		f.w.Run(time.Second)
-		require.True(f, must(f, f.n2, noContext(system.Postgres.PromotionHeard)))
+		require.True(f, must(f, f.n2, noContext(system.Postgres.PromotionSignalled)))
 		require.True(f, must(f, f.n2, system.Postgres.Promoting))
 		f.do(f.n2, resume)
 		f.until("the promotion ends", func() bool { return f.AcceptsWrites(f.n2) })
@@ -176,13 +176,13 @@ func TestSlotKeepsWAL(t *testing.T) {
 
 func TestOnlyThePrimaryArchives(t *testing.T) {
 	play(t, "", func(f *fixture) {
-		files := noContext(func(db system.Postgres) ([]pg.LogFile, error) { return db.LogFiles(wal.History{Timeline: 1}) })
+		files := noContext(func(db system.Postgres) ([]pg.WALFile, error) { return db.WALFiles(wal.History{Timeline: 1}) })
 		const name = "000000010000000000000002"
 		f.SetArchiveDown(true)
 		f.inSession(f.n1, system.Conn.SwitchSegment)
 		f.w.Run(5 * time.Second)
-		require.Equal(f, []pg.LogFile{{Name: name, Mark: pg.ArchiveReady}}, must(f, f.n1, files))
-		require.Equal(f, []pg.LogFile{{Name: name, Mark: pg.ArchiveDone}}, must(f, f.n2, files))
+		require.Equal(f, []pg.WALFile{{Name: name, Mark: pg.ArchiveReady}}, must(f, f.n1, files))
+		require.Equal(f, []pg.WALFile{{Name: name, Mark: pg.ArchiveDone}}, must(f, f.n2, files))
 		f.SetArchiveDown(false)
 		f.until("the archiver tries again", func() bool { return f.archive[name] })
 	}, func(c *Config) { c.Archive = true })

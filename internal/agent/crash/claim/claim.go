@@ -107,7 +107,7 @@ func (cl *Claim) IsTakenOver() bool {
 // LetWatcherClaim keeps a monitor from taking a death away from the watcher, whose ways are quicker than Pacemaker's. A killed
 // postmaster looks gone as soon as its exit begins, and the watcher is woken only when the kernel has freed its memory.
 func (cl *Claim) LetWatcherClaim(ctx context.Context) {
-	if killed, _ := cl.db.HasLock(); !killed || !cl.req.Recurring() {
+	if killed, _ := cl.db.HasPidFile(); !killed || !cl.req.Recurring() {
 		return
 	}
 	ctx, cancelPart := timing.Part(ctx, claimPart)

@@ -9,7 +9,7 @@ import (
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
-	HasLock() (bool, error)
+	HasPidFile() (bool, error)
 }
 
 // Host is what this package needs of the host, out of system.Host.

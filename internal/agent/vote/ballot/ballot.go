@@ -24,7 +24,7 @@ func (bl *Box) OwnVote(ctx context.Context, self string) (election.Vote, *electi
 	var record *election.Record
 	var knowledge *election.Knowledge
 	var recordErr error
-	var s pg.Standing
+	var s pg.WALPosition
 	err := parallel.Beside(
 		func() {
 			wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
@@ -42,7 +42,7 @@ func (bl *Box) OwnVote(ctx context.Context, self string) (election.Vote, *electi
 		v, err = bl.replayingVote(ctx, self, record)
 	case err != nil:
 		return election.Vote{}, nil, fmt.Errorf("the instance in %s: %w", bl.conf.DataDir, err)
-	case !s.Whole():
+	case !s.EndKnown():
 		return election.Vote{}, nil, fmt.Errorf("%w: it has replayed it up to %s", ErrReplaying, action.FormatPosition(s.Replayed))
 	default:
 		v, err = bl.voteOf(self, s)
@@ -63,12 +63,12 @@ func (bl *Box) votesFor() []string {
 // started, so it cannot tell how much it holds.
 var ErrReplaying = errors.New("PostgreSQL still replays the WAL it found at its start")
 
-func (bl *Box) voteOf(self string, s pg.Standing) (election.Vote, error) {
+func (bl *Box) voteOf(self string, s pg.WALPosition) (election.Vote, error) {
 	history, err := bl.server.History(s.End.Timeline)
 	if err != nil {
 		return election.Vote{}, err
 	}
-	return election.Vote{Node: self, Position: s.End, History: history, Known: s.Known, Reigns: s.Primary}, nil
+	return election.Vote{Node: self, Position: s.End, History: history, Known: s.Known, IsPrimary: s.Primary}, nil
 }
 
 // PublishVote writes what PAF has no room for first: who sees the vote can then see
@@ -310,7 +310,7 @@ func (bl *Box) VoteForPAF(ctx context.Context, self string) error {
 		return nil
 	}
 	failpoint.Hit("notify-vote")
-	s, err := bl.db.Standing(ctx)
+	s, err := bl.db.WALPosition(ctx)
 	if err != nil {
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}

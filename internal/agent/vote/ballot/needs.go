@@ -23,8 +23,8 @@ type Postgres interface {
 	BackupLabel() (bool, error)
 	Control(ctx context.Context) (pg.ControlData, error)
 	StandbySignal() (bool, error)
-	Standing(ctx context.Context) (pg.Standing, error)
-	StandingOnDisk(ctx context.Context) (pg.Standing, error)
+	WALPosition(ctx context.Context) (pg.WALPosition, error)
+	WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error)
 	UnfinishedRejoin() (found string, err error)
 }
 

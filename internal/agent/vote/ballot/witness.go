@@ -153,7 +153,7 @@ func (bl *Box) offlineVote(ctx context.Context, self, candidate string) (v elect
 	if err != nil {
 		return v, err
 	}
-	held, diskErr := bl.db.StandingOnDisk(ctx)
+	held, diskErr := bl.db.WALPositionOnDisk(ctx)
 	rejoin, rejoinErr := bl.db.UnfinishedRejoin()
 	restored, labelErr := bl.db.BackupLabel()
 	switch err := errors.Join(diskErr, rejoinErr, labelErr); {

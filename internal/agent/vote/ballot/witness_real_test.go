@@ -17,7 +17,7 @@ import (
 // A probe answers a summons once, with the end of the WAL that the instance had when it ran last.
 func TestRealAStoppedStandbyTestifies(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
-	held, err := a.DB.Standing(t.Context())
+	held, err := a.DB.WALPosition(t.Context())
 	require.NoError(t, err)
 	a.Down(t, pg.Fast)
 	a.Req.Request = agenttest.RecurringMonitor()
@@ -32,7 +32,7 @@ func TestRealAStoppedStandbyTestifies(t *testing.T) {
 		return cluster.Attributes["b witness-pgsqld"]
 	}
 	want := election.Vote{Position: held.End, Serial: 7, Witness: true}
-	want.Knowledge = &election.Knowledge{Version: election.Version{Serial: 7}, VotedFor: election.Backed{"c": 1}}
+	want.Knowledge = &election.Knowledge{Version: election.Version{Serial: 7}, VotedFor: election.CandidateTerms{"c": 1}}
 	require.Equal(t, want.Ballot()+" summons=c@1", answer(true))
 	a.Ballots.ClearOfflineLSN(t.Context())
 	require.Empty(t, cluster.Attributes["b witness-pgsqld"], "before a start")

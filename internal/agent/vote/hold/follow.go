@@ -60,7 +60,7 @@ func (hd *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 		case <-time.After(followEvery):
 		}
 		if p.Ordered {
-			if heard, err := hd.db.PromotionHeard(); err == nil && heard {
+			if heard, err := hd.db.PromotionSignalled(); err == nil && heard {
 				hd.Release()
 				return ocf.Success, nil
 			}

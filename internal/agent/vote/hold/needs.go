@@ -15,10 +15,10 @@ type Cluster interface {
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
-	AskPrimaryAnyway(ctx context.Context) (pg.Upstream, error)
+	AskPrimaryOrUseFiles(ctx context.Context) (pg.Upstream, error)
 	AwaitPrimary(ctx context.Context) (u pg.Upstream, found bool, err error)
 	HaltReceiver(ctx context.Context) (halted bool, err error)
-	PromotionHeard() (bool, error)
+	PromotionSignalled() (bool, error)
 	ResumeReceiver() error
 	Shutdown(ctx context.Context, mode pg.ShutdownMode) error
 }

@@ -112,7 +112,7 @@ func (hd *Holder) CandidateWasLast() bool {
 
 // MayStreamOn says that a voter need not be halted: the candidate was the primary last, and the voter has not left its log.
 func MayStreamOn(record *election.Record, candidate string, v election.Vote) bool {
-	_, left, _ := record.LeftFor([]string{candidate}, v.History, v.Position)
+	_, left, _ := record.DivergedFromPrimaryAt([]string{candidate}, v.History, v.Position)
 	return record.PromotedLast(candidate) && !left
 }
 
@@ -150,7 +150,7 @@ func (hd *Holder) ReleaseOnPromotion(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	if err := timing.Poll(ctx, time.Millisecond, hd.db.PromotionHeard); err == nil {
+	if err := timing.Poll(ctx, time.Millisecond, hd.db.PromotionSignalled); err == nil {
 		hd.Release()
 	} // else the process that waits beside it does it
 }
@@ -202,7 +202,7 @@ func (hd *Holder) RefuseHalted(ctx context.Context) error {
 	}
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	up, err := hd.db.AskPrimaryAnyway(wait)
+	up, err := hd.db.AskPrimaryOrUseFiles(wait)
 	if d := up.Divergence; d != nil && !d.Unread { // also one that is pending: a halted replay would never come to it
 		if believed, _ := hd.divergence.IsClustersHistory(wait, up, nil); believed {
 			return hd.divergence.Report(ctx, *d)

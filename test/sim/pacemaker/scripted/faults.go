@@ -96,7 +96,7 @@ func (c *Cluster) runTool(n *machine.Node, fail bool) {
 		if fail {
 			_ = c.For(p).ReportFailure(p.Context(), n.Name, config.Resource) // it may as well fail
 		} else {
-			_ = c.For(p).StepBack(p.Context(), config.Clone, n.Name, n.Now().Add(20*time.Second))
+			_ = c.For(p).BanPromotion(p.Context(), config.Clone, n.Name, n.Now().Add(20*time.Second))
 		}
 		return 0
 	})
