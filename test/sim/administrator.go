@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -172,6 +173,7 @@ func maintenance(i *injection) func() {
 func restart(i *injection) func() {
 	n, at := i.node, i.console()
 	if n == i.primary() {
+		i.postgres.AlterSystem(n.Node, "max_connections", strconv.Itoa(100-i.result.Injected)) // the agent restarts only for a smaller one
 		n.Start("pgsqlms restart", func(p *machine.Process) int {
 			if report, err := i.postgres.Open(p)(pg.Config{}).Report(p.Context()); err == nil {
 				i.pacemaker.SetPrivate(n.Node, n.Node, crm.RestartAttribute(i.resource), fmt.Sprintf("%d@%d", report.Started.UnixMicro(), n.Now().Unix()))

@@ -10,7 +10,7 @@ import (
 )
 
 // fixedSeeds are played by every run of the tests, from 1 on. They take about a minute of CPU time.
-const fixedSeeds = 8
+const fixedSeeds = 150
 
 func TestFixedSeeds(t *testing.T) {
 	var total Counts
