@@ -176,7 +176,8 @@ func restart(i *injection) func() {
 		i.postgres.AlterSystem(n.Node, "max_connections", strconv.Itoa(100-i.result.Injected)) // the agent restarts only for a smaller one
 		n.Start("pgsqlms restart", func(p *machine.Process) int {
 			if report, err := i.postgres.Open(p)(pg.Config{}).Report(p.Context()); err == nil {
-				i.pacemaker.SetPrivate(n.Node, n.Node, crm.RestartAttribute(i.resource), fmt.Sprintf("%d@%d", report.Started.UnixMicro(), n.Now().Unix()))
+				request := fmt.Sprintf("%d@%d", report.Started.UnixMicro(), n.Now().Unix())
+				i.pacemaker.SetPrivate(n.Node, n.Node, crm.RestartAttribute(i.resource), request)
 			}
 			return 0
 		})

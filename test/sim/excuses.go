@@ -59,7 +59,8 @@ func (c *cluster) observe(n *node) {
 	if !present {
 		n.lastAway = now
 	}
-	if from := n.server.streamsFrom(); present && n.liedAt != never && from != nil && c.of(from).liedAt == never && now > n.liedAt+rejoinedAfter {
+	from := n.server.streamsFrom()
+	if present && n.liedAt != never && from != nil && c.of(from).liedAt == never && now > n.liedAt+rejoinedAfter {
 		n.liedAt = never
 	}
 }

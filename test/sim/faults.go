@@ -163,7 +163,8 @@ func partition(i *injection) func() {
 	for _, n := range others[:with] {
 		n.Notef("is on the side of %s", i.node.Name)
 	}
-	return i.cut(&split{side: append([]*node{i.node}, others[:with]...), other: others[with:], corosync: true, data: i.fault.Kind == Partition})
+	side := append([]*node{i.node}, others[:with]...)
+	return i.cut(&split{side: side, other: others[with:], corosync: true, data: i.fault.Kind == Partition})
 }
 
 func cutReplication(i *injection) func() {
@@ -239,7 +240,8 @@ func hang(i *injection) func() {
 // more only for one primary's WAL.
 func damageWAL(i *injection) func() {
 	n := i.node
-	if n == i.primary() && !slices.ContainsFunc(i.others(n), func(other *node) bool { return other.damagedAt != never }) && i.postgres.DamageWAL(n.Node) {
+	second := slices.ContainsFunc(i.others(n), func(other *node) bool { return other.damagedAt != never })
+	if n == i.primary() && !second && i.postgres.DamageWAL(n.Node) {
 		n.damagedAt = i.world.Elapsed()
 	}
 	return crash(i)

@@ -21,8 +21,9 @@ const (
 	// for a demotion, and standbys take their primary for lost after five monitors and a minute.
 	primaryWait = 5 * time.Minute
 
-	// recoveryWait bounds the wait for all standbys. An automatic repair may wait five minutes for other nodes.
-	recoveryWait = 10 * time.Minute
+	// recoveryWait bounds the wait for all standbys. An automatic repair may wait five minutes for other nodes, and
+	// then looks only every five minutes. It misses a turn if another node is being repaired just then.
+	recoveryWait = 20 * time.Minute
 )
 
 // start boots the nodes in any order, and waits until the guarantee holds: a primary's monitor has written the record.

@@ -43,7 +43,7 @@ type World struct {
 // New makes a world of nodes n1, n2 and so on, all without power. It must be called in a synctest bubble.
 func New(seed uint64, nodes int) *World {
 	w := &World{Seed: seed, began: time.Now(), alarm: time.NewTimer(time.Hour), alarmAt: -1, lastPID: 1000}
-	w.Timeline.world = w
+	w.world = w
 	for i := range nodes {
 		n := &Node{World: w, Name: fmt.Sprintf("n%d", i+1), Index: i, Slowdown: 1}
 		n.DataDisk, n.SystemDisk = &Disk{node: n}, &Disk{node: n}
