@@ -2,6 +2,7 @@ package standby
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -57,7 +58,9 @@ func (sb *Monitor) cutCascade(ctx context.Context, status pg.Status) {
 
 // endSendersTo leaves all others alone: a backup or a replica outside the cluster may stream from a standby.
 func (sb *Monitor) endSendersTo(ctx context.Context, nodes []string) {
-	for pid, listener := range sb.server.WalSenders(ctx) {
+	senders := sb.server.WalSenders(ctx)
+	for _, pid := range slices.Sorted(maps.Keys(senders)) {
+		listener := senders[pid]
 		if !slices.Contains(nodes, listener.Name) {
 			continue
 		}

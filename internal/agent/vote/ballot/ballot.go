@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -347,7 +348,7 @@ func (bl *Box) CleanUp(ctx context.Context) {
 		for _, name := range names { // a vote without its ballot would pass for PAF's
 			values, asked := bl.crm.PrivateOfAll(ctx, bl.req.Attribute(name))
 			err = errors.Join(err, asked)
-			for node := range values {
+			for _, node := range slices.Sorted(maps.Keys(values)) {
 				err = errors.Join(err, bl.crm.DeletePrivate(ctx, node, bl.req.Attribute(name)))
 			}
 		}

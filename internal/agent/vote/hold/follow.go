@@ -43,7 +43,7 @@ func (hd *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 	if !hd.server.StillReplays() {
 		time.Sleep(followPause)
 	}
-	ctx, cancel := context.WithDeadline(ctx, given.Given.Add(Timeout))
+	ctx, cancel := context.WithTimeout(ctx, given.Given.Add(Timeout).Sub(hd.host.Now()))
 	defer cancel()
 	appeared := hd.newPrimary(ctx)
 	var halted time.Time
