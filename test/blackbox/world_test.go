@@ -163,7 +163,7 @@ func (w *world) makeInstance(dir, port string) error {
 		w.own(in("global")), w.own(in("pg_wal"))); err != nil {
 		return err
 	}
-	conninfo := "host=10.0.0.9 user=replication password=" + secret + " application_name=n1"
+	conninfo := "host=/nonexistent user=replication password=" + secret + " application_name=n1"
 	return errors.Join(
 		w.writeOwned(in("PG_VERSION"), "15\n"),
 		w.writeOwned(in("postgresql.conf"),

@@ -92,7 +92,7 @@ const busy = time.Second
 // hostile is an environment made for psql, libpq and shells.
 var hostile = []string{
 	"PGOPTIONS=-c statement_timeout=1", "PGSERVICE=nosuch", "PGSERVICEFILE=/nonexistent", "PGPASSFILE=/nonexistent",
-	"PGUSER=nobody", "PGHOST=192.0.2.1", "PGPORT=1", "PGDATABASE=nosuch", "PGSSLMODE=verify-full", "PGCONNECT_TIMEOUT=x",
+	"PGUSER=nobody", "PGHOST=/nonexistent", "PGPORT=1", "PGDATABASE=nosuch", "PGSSLMODE=verify-full", "PGCONNECT_TIMEOUT=x",
 	"LANG=fr_FR.UTF-8", "LC_ALL=fr_FR.UTF-8", "TZ=Mars/Olympus", "IFS=x", "BASH_ENV=/nonexistent", "TMPDIR=/nonexistent",
 }
 
