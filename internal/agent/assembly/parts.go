@@ -118,6 +118,11 @@ func (a *Parts) Wire() {
 		state.Field(all, func(m *ActionState) *record.State { return &m.RecordState }), a.Journal, a.Peers, a.Server, a.Cause,
 		a.notStreaming,
 	)
+	a.wireProtocols(all)
+}
+
+// wireProtocols builds the parts that stand above the record.
+func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 	a.Storage = storage.New(
 		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, func(m *ActionState) *storage.State { return &m.StorageState }), a.Dir,
 		a.Status, a.Server, a.Scores, a.Records,

@@ -52,13 +52,13 @@ func (m ActionState) keptByStart() ActionState {
 
 // reconcile keeps the later record of the cluster, whichever of two processes has seen it.
 func reconcile(merged *ActionState, onDisk, own ActionState) {
-	merged.RecordState = merged.RecordState.WithLaterRecord(onDisk.RecordState, own.RecordState)
+	merged.RecordState = merged.WithLaterRecord(onDisk.RecordState, own.RecordState)
 }
 
 // Forget resets the state file after a start, a stop or a demotion.
 func (a *Parts) Forget() {
 	kept := a.remembered().keptByStart()
-	kept.SyncrepState = kept.SyncrepState.KeptByStop(a.Req.StaysInTouch())
+	kept.SyncrepState = kept.KeptByStop(a.Req.StaysInTouch())
 	a.Memory.Reset(kept)
 }
 

@@ -77,7 +77,7 @@ func (rs *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	if err := rs.claim.ClaimRestart(); err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
-	defer rs.host.Remove(rs.claim.DeathFile())
+	defer func() { _ = rs.host.Remove(rs.claim.DeathFile()) }()
 	rs.status.ShowAtOnce(ctx, wayOut)
 	f := rs.server.NewShutdownWait(ctx, rs.server.WalSenders(ctx), true)
 	f.LeastWait = 0 // no client can write meanwhile, and the same server goes on with whoever is not waited for

@@ -34,8 +34,8 @@ const (
 	audiencePart = 0.05
 )
 
-// shutdownWait is what is known of the processes and programs that a shutdown waits for.
-type shutdownWait struct {
+// ShutdownWait is what is known of the processes and programs that a shutdown waits for.
+type ShutdownWait struct {
 	began       time.Time
 	receivers   map[int]pg.WALSender // by the process that sends
 	nodes       []string             // of the cluster
@@ -71,8 +71,8 @@ func (srv *Server) WalSenders(ctx context.Context) map[int]pg.WALSender {
 
 // NewShutdownWait is for a shutdown that begins now. startsAgain says that the same action starts the
 // instance again on this node.
-func (srv *Server) NewShutdownWait(ctx context.Context, who map[int]pg.WALSender, startsAgain bool) *shutdownWait {
-	f := &shutdownWait{
+func (srv *Server) NewShutdownWait(ctx context.Context, who map[int]pg.WALSender, startsAgain bool) *ShutdownWait {
+	f := &ShutdownWait{
 		began: time.Now(), receivers: who, startsAgain: startsAgain, nodes: srv.req.Notify.Available,
 		activities: map[int]Activity{}, attempts: map[int]int{},
 	}
@@ -83,7 +83,7 @@ func (srv *Server) NewShutdownWait(ctx context.Context, who map[int]pg.WALSender
 }
 
 // terminateBlockers ends the processes that have held up the shutdown for long enough.
-func (srv *Server) terminateBlockers(f *shutdownWait) {
+func (srv *Server) terminateBlockers(f *ShutdownWait) {
 	workers, err := srv.db.Workers()
 	if err != nil {
 		return // the shutdown goes on as it does without this
@@ -108,7 +108,7 @@ func (srv *Server) terminateBlockers(f *shutdownWait) {
 }
 
 // overstays says whether a shutdown has waited long enough for a worker.
-func (f *shutdownWait) overstays(w pg.Worker, now time.Time) bool {
+func (f *ShutdownWait) overstays(w pg.Worker, now time.Time) bool {
 	last, known := f.activities[w.PID]
 	if !known || last.Title != w.Doing {
 		last = Activity{Title: w.Doing, Since: now}
@@ -134,13 +134,13 @@ func (f *shutdownWait) overstays(w pg.Worker, now time.Time) bool {
 
 // isStranger says whether a walsender is known to serve somebody who is no standby of the
 // cluster. Who is not known may be one.
-func (f *shutdownWait) isStranger(w pg.Worker) bool {
+func (f *ShutdownWait) isStranger(w pg.Worker) bool {
 	l, known := f.receivers[w.PID]
 	return known && len(f.nodes) > 0 && (l.Logical || !slices.Contains(f.nodes, l.Name))
 }
 
 // described names a worker, and says what it means that the shutdown waits for it no longer.
-func (f *shutdownWait) described(w pg.Worker) string {
+func (f *ShutdownWait) described(w pg.Worker) string {
 	switch l, known := f.receivers[w.PID]; {
 	case w.Kind == pg.Archiver:
 		return fmt.Sprintf("archive_command (%s, archiver %d %s), which is ended: the next primary archives what is left", w.Names(), w.PID, w.Doing)

@@ -27,7 +27,7 @@ var StopSteps = []step{{pg.Fast, 0.7}, {pg.Immediate, 0.5}, {pg.Kill, 1}}
 var DemoteSteps = []step{{pg.Fast, 1}}
 
 // ShutDown takes the steps in turn until nothing of the instance is left.
-func (srv *Server) ShutDown(ctx context.Context, steps []step, f *shutdownWait) error {
+func (srv *Server) ShutDown(ctx context.Context, steps []step, f *ShutdownWait) error {
 	for _, s := range steps {
 		down, err := srv.shutDownOnce(ctx, s, f)
 		if err != nil || down {
@@ -38,7 +38,7 @@ func (srv *Server) ShutDown(ctx context.Context, steps []step, f *shutdownWait) 
 	return srv.CheckDown()
 }
 
-func (srv *Server) shutDownOnce(ctx context.Context, s step, f *shutdownWait) (bool, error) {
+func (srv *Server) shutDownOnce(ctx context.Context, s step, f *ShutdownWait) (bool, error) {
 	ctx, cancel := timing.Part(ctx, s.part)
 	defer cancel()
 	processes, err := srv.db.Processes()
@@ -63,7 +63,7 @@ const resendEvery = time.Second
 // awaitDown waits as awaitNoProcesses does, and tells PostgreSQL again meanwhile. What
 // cannot be told once more is told a second later: the first time, it could. A fast
 // shutdown waits for others, and not for ever.
-func (srv *Server) awaitDown(ctx context.Context, mode pg.ShutdownMode, f *shutdownWait) bool {
+func (srv *Server) awaitDown(ctx context.Context, mode pg.ShutdownMode, f *ShutdownWait) bool {
 	for {
 		down := srv.awaitNoProcessesFor(ctx, resendEvery)
 		if down || ctx.Err() != nil {

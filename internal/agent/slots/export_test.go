@@ -4,6 +4,6 @@ import (
 	"context"
 )
 
-func (sl *Manager) WithSlots(ctx context.Context, look slotsLook) error {
+func (sl *Manager) WithSlots(ctx context.Context, look Look) error {
 	return sl.withSlots(ctx, look)
 }

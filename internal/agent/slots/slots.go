@@ -96,7 +96,7 @@ func (sl *Manager) slotsDue() bool {
 }
 
 // Monitor is for a monitor: whatever goes wrong with the slots is a warning.
-func (sl *Manager) Monitor(ctx context.Context, look slotsLook) {
+func (sl *Manager) Monitor(ctx context.Context, look Look) {
 	if !sl.slotsDue() {
 		return
 	}
@@ -110,10 +110,10 @@ func (sl *Manager) Monitor(ctx context.Context, look slotsLook) {
 	}
 }
 
-// slotsLook is what is done with the slots of this node's instance.
-type slotsLook = func(context.Context, *slotKeeper) error
+// Look is what is done with the slots of this node's instance.
+type Look = func(context.Context, *slotKeeper) error
 
-func (sl *Manager) withSlots(ctx context.Context, look slotsLook) error {
+func (sl *Manager) withSlots(ctx context.Context, look Look) error {
 	self, err := sl.req.NodeName(ctx)
 	if err != nil {
 		return err
@@ -155,7 +155,7 @@ func (k *slotKeeper) noteLimit() {
 }
 
 // OfPrimary keeps slots for all that stream, and tells the standbys from where each member needs WAL.
-func (sl *Manager) OfPrimary(status pg.Status) slotsLook {
+func (sl *Manager) OfPrimary(status pg.Status) Look {
 	return func(ctx context.Context, k *slotKeeper) error {
 		h, err := sl.server.History(status.Current.Timeline)
 		if err != nil {

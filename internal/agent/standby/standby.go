@@ -158,11 +158,8 @@ func (sb *Monitor) DiagnoseStandby(ctx context.Context) error {
 		return nil
 	}
 	if up.Cause.Removed() {
-		if err := sb.useArchive(ctx); err != nil {
+		if err := sb.recoverRemovedWAL(ctx, m); err != nil {
 			return err
-		}
-		if m.NotStreamingCount >= sb.req.MonitorsFor(timing.Settled) {
-			sb.divergence.RepairLost(ctx)
 		}
 	}
 	if willing {
@@ -177,6 +174,17 @@ func (sb *Monitor) DiagnoseStandby(ctx context.Context) error {
 	}
 	if why := sb.whyNotStreaming(up, err, m.NotStreamingCount); why.Text != "" {
 		sb.status.Show(ctx, why)
+	}
+	return nil
+}
+
+// recoverRemovedWAL tries the archive for WAL that the primary has removed, and starts a repair once that has lasted.
+func (sb *Monitor) recoverRemovedWAL(ctx context.Context, m State) error {
+	if err := sb.useArchive(ctx); err != nil {
+		return err
+	}
+	if m.NotStreamingCount >= sb.req.MonitorsFor(timing.Settled) {
+		sb.divergence.RepairLost(ctx)
 	}
 	return nil
 }

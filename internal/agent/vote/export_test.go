@@ -20,7 +20,7 @@ func (vt *Voter) Gather(ctx context.Context, self string, t election.Transition)
 	return vt.gather(ctx, self, t)
 }
 
-func (vt *Voter) NominateAmong(ctx context.Context, v election.Vacancy, scores map[string]int) (nominated, error) {
+func (vt *Voter) NominateAmong(ctx context.Context, v election.Vacancy, scores map[string]int) (Nomination, error) {
 	return vt.nominateAmong(ctx, v, scores)
 }
 

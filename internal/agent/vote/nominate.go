@@ -18,7 +18,7 @@ import (
 
 // Nominate gives somebody a first score if nobody has any, or anyway. waiting says what
 // is awaited when that is not possible yet, and has no text otherwise.
-func (vt *Voter) Nominate(ctx context.Context, o Occasion) (result nominated, err error) {
+func (vt *Voter) Nominate(ctx context.Context, o Occasion) (result Nomination, err error) {
 	self, err := vt.req.NodeName(ctx)
 	if err != nil {
 		return result, err
@@ -58,7 +58,7 @@ func (vt *Voter) Nominate(ctx context.Context, o Occasion) (result nominated, er
 }
 
 // nominateAmong counts the votes that stand with this node's own, the only one in v.
-func (vt *Voter) nominateAmong(ctx context.Context, v election.Vacancy, scores map[string]int) (result nominated, err error) {
+func (vt *Voter) nominateAmong(ctx context.Context, v election.Vacancy, scores map[string]int) (result Nomination, err error) {
 	votes, err := vt.ballots.PresentVotes(ctx, action.Without(v.Members, v.Votes[0].Node))
 	if err != nil {
 		return result, err
@@ -77,10 +77,10 @@ func (vt *Voter) nominateAmong(ctx context.Context, v election.Vacancy, scores m
 	}
 	if n.Node == "" {
 		err = errors.Join(err, vt.list.OutrankLostPrimary(ctx, v))
-		return nominated{Waiting: whyWaiting(ctx, vt.crm, v, n)}, err
+		return Nomination{Waiting: whyWaiting(ctx, vt.crm, v, n)}, err
 	}
 	if score, scored := scores[n.Node]; scored && vt.lagged(score) && !n.Outcome.Settled && !vt.ballots.ReachesShutdownLSN(ctx, v, n.Node) {
-		return nominated{Waiting: nodestatus.Notice{Text: election.StatusNoneWithinLimit.Text(fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary", n.Node, score))}}, nil
+		return Nomination{Waiting: nodestatus.Notice{Text: election.StatusNoneWithinLimit.Text(fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary", n.Node, score))}}, nil
 	}
 	vt.log.Infof("no node has a promotion score, that of %s is now %d: %s", n.Node, election.ScoreFirstStart, n.Reason)
 	vt.journal.Nominated(n.Node)
@@ -152,8 +152,8 @@ type Occasion struct {
 	Abandoned    func() bool // reports that the scores prove no primary; nil if they do
 }
 
-// nominated is the result of nominate.
-type nominated struct {
+// Nomination is the result of nominate.
+type Nomination struct {
 	Waiting nodestatus.Notice // what is awaited; without a text if nothing is
 	Renewed bool              // this node has given itself its score again, to make Pacemaker compute a transition
 }

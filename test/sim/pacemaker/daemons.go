@@ -35,7 +35,7 @@ type peer struct {
 	fenced                   bool // and the CIB does not say so yet
 }
 
-func (d *daemons) alive() bool { return d.node.daemons == d }
+func (d *daemons) alive() bool { return d.daemons == d }
 
 // after runs f when a time has passed, unless Pacemaker has ended here.
 func (d *daemons) after(wait time.Duration, f func()) *machine.Timer {
@@ -77,7 +77,7 @@ func (d *daemons) exit() {
 	for _, e := range d.executors {
 		e.kill()
 	}
-	d.node.daemons = nil
+	d.daemons = nil
 	d.changed.Notify()
 	d.Notef("Pacemaker has ended")
 	if d.withCorosync {

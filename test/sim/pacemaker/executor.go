@@ -116,7 +116,7 @@ func (e *executor) runAgent(r *request) {
 		r.environ = e.environment(r.Action)
 	}
 	stderr, began := &exitReason{}, e.World.Elapsed()
-	p := e.Node.Start(string(r.Task), func(p *machine.Process) int { return config.Run(p, string(r.Task), r.environ, stderr) })
+	p := e.Start(string(r.Task), func(p *machine.Process) int { return config.Run(p, string(r.Task), r.environ, stderr) })
 	timeout := e.After(config.Timeouts.of(r.Task), p.Kill)
 	e.process = p
 	p.OnExit(func(exit machine.Exit) {

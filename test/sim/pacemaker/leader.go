@@ -35,7 +35,7 @@ func (d *daemons) takeOver() {
 	d.leader.membershipChanged()
 }
 
-func (l *leader) leads() bool { return l.alive() && l.daemons.leader == l }
+func (l *leader) leads() bool { return l.alive() && l.leader == l }
 
 // abort ends the running transition early, and asks for a new one. It does nothing on a node that is not the DC.
 func (d *daemons) abort(why string) {

@@ -40,7 +40,7 @@ var ErrRestarting = errors.New("the crashed PostgreSQL is being started again, a
 // action's. After any error the watcher may start nothing. fs.ErrExist says that another process deals with the death.
 func (cl *Claim) ClaimRestart() error {
 	text := cl.dir.Path(".restart")
-	defer cl.host.Remove(text)
+	defer func() { _ = cl.host.Remove(text) }()
 	err := cl.host.WriteFile(text, []byte(RestartClaim))
 	if err == nil {
 		err = cl.host.RenameNew(text, cl.DeathFile())

@@ -135,12 +135,7 @@ func (b *builder) addSteps(i *instance) *steps {
 	allowed := i.to != nil && b.mayStart(i.Role, true)
 	stop := i.Active() && (i.Failed || i.to != i.from || !allowed)
 	start := allowed && (stop || !i.Active())
-	s := &steps{instance: i, actions: map[Task]*Action{}, needs: map[Task]bool{
-		Demote:  i.Role == Promoted && (stop || i.next != Promoted),
-		Stop:    stop,
-		Start:   start,
-		Promote: allowed && i.next == Promoted && (start || i.Role != Promoted),
-	}}
+	s := &steps{instance: i, actions: map[Task]*Action{}, needs: i.tasks(allowed, stop, start)}
 	b.addStepsDown(s)
 	blocked := !allowed || start && b.unprobed[Database] || stop && s.actions[Stop] == nil
 	if !blocked {
@@ -148,6 +143,16 @@ func (b *builder) addSteps(i *instance) *steps {
 	}
 	b.cancelOtherMonitor(s)
 	return s
+}
+
+// tasks returns which actions an instance needs, given whether it may run, and whether it is stopped and started.
+func (i *instance) tasks(allowed, stop, start bool) map[Task]bool {
+	return map[Task]bool{
+		Demote:  i.Role == Promoted && (stop || i.next != Promoted),
+		Stop:    stop,
+		Start:   start,
+		Promote: allowed && i.next == Promoted && (start || i.Role != Promoted),
+	}
 }
 
 // addStepsDown adds demote and stop. Fencing implies them (order_stop_vs_fencing).
