@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"syscall"
 	"time"
 
@@ -230,6 +232,18 @@ func (i *instance) ask(ctx context.Context, f follower) (pg.Upstream, error) {
 	return u, nil
 }
 
+// staleTarget applies the product's own rule to the history files of the model.
+func (d *dataDir) staleTarget(f follower, theirs wal.History) wal.Timeline {
+	if !f.Complete {
+		return 0
+	}
+	var files []pg.HistoryFile
+	for _, t := range slices.Sorted(maps.Keys(d.histories)) {
+		files = append(files, pg.HistoryFile{History: d.histories[t].History, Modified: d.histories[t].modified})
+	}
+	return pg.StaleTargetTimeline(files, f.Replayed.Timeline, f.started, theirs)
+}
+
 // divergence compares what was replayed, and then what was received, with a primary's history. Like package pg it goes by
 // timelines and LSNs, and does not see the identity of the records.
 func (d *dataDir) divergence(f follower, theirs wal.History) (found *pg.Divergence, compared bool) {
@@ -251,22 +265,4 @@ func (d *dataDir) divergence(f follower, theirs wal.History) (found *pg.Divergen
 		}
 	}
 	return nil, true
-}
-
-// staleTarget returns the timeline that a standby waits for although it is not in the primary's history, if another start would
-// take the primary's instead; else 0. See pg.Upstream.
-func (d *dataDir) staleTarget(f follower, theirs wal.History) wal.Timeline {
-	var target historyFile
-	last := d.newestAfter(f.Replayed.Timeline)
-	for t := f.Replayed.Timeline + 1; t <= last && t < theirs.Timeline; t++ {
-		if d.histories[t].IsAncestor(f.Replayed.Timeline) {
-			target = d.histories[t]
-		}
-	}
-	newest := d.histories[last].modified
-	if !f.Complete || last != theirs.Timeline || !newest.After(f.started) ||
-		theirs.IsAncestor(target.Timeline) || target.modified.After(newest) {
-		return 0
-	}
-	return target.Timeline
 }
