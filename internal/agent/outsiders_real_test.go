@@ -119,13 +119,13 @@ func TestRealPromotionWithoutItsPromise(t *testing.T) {
 // A query that sees what replay is to remove is ended for a promotion: here one with an open transaction that holds a lock.
 func TestRealConflictsAreFound(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
-	conn, err := a.DB.Connect(t.Context())
+	conn, err := pg.New(a.Conf.Instance()).Connect(t.Context())
 	require.NoError(t, err)
 	defer conn.Close()
 	found, err := conn.Conflicts(t.Context(), 0)
 	require.NoError(t, err)
 	require.Empty(t, found)
-	w, err := pg.New(a.Conf.Instance()).Waits(t.Context())
+	w, err := conn.Waits(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, pg.Waits{KeepsFrom: probe.Answered("")}, w)
 }
