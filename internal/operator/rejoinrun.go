@@ -77,7 +77,7 @@ func newRejoiner(c *call, s survey.Surveyor, o rejoinOptions, found survey.Rejoi
 	return r
 }
 
-// runAction locks the data directory, checks the plan again, bans the resource from this node, makes the new data, and
+// execute locks the data directory, checks the plan again, bans the resource from this node, makes the new data, and
 // removes the ban. The ban is removed on every path, even after ctx has ended.
 func (r *rejoiner) execute(ctx context.Context) (ExitCode, error) {
 	stop := r.begin()

@@ -233,7 +233,7 @@ func (r *repairer) noteInCIB(ctx context.Context, found repairSurvey, last past.
 	return r.s.Cluster.SetRepairs(ctx, found.Resource.Name, found.Node, past.RepairNotes(known, found.Node))
 }
 
-// cleanUpAfterError reports that the standby needs a manual repair.
+// giveUp reports that the standby needs a manual repair.
 func (r *repairer) giveUp(ctx context.Context, found repairSurvey, why string) {
 	r.showReason(ctx, found, "; not repaired without a person: "+why)
 	if found.plan.Risk != "" {

@@ -28,7 +28,7 @@ func newRestarter(c *call, s survey.Surveyor, o restartOptions) *restarter {
 	return &restarter{runner: newRunner(c), s: s, o: o}
 }
 
-// runAction restarts one instance after the other, and stops at the first error.
+// execute restarts one instance after the other, and stops at the first error.
 func (r *restarter) execute(ctx context.Context) (ExitCode, error) {
 	stop := r.begin()
 	defer stop()

@@ -41,7 +41,7 @@ func newMover(c *call, s survey.Surveyor, found survey.Survey, v switchoverView)
 	}
 }
 
-// runAction pauses the pools, moves the role, and prints the result.
+// execute pauses the pools, moves the role, and prints the result.
 func (m *mover) execute(ctx context.Context) (ExitCode, error) {
 	stop := m.begin()
 	defer stop()

@@ -10,7 +10,7 @@ import (
 type Request struct {
 	ocf.Request
 	names     nodeNamer
-	knownNode string // cached by nodeName
+	knownNode string // cached by NodeName
 }
 
 // nodeNamer asks the cluster for the local node's name.

@@ -33,7 +33,7 @@ func (rq *Request) NodeName(ctx context.Context) (string, error) {
 	return name, nil
 }
 
-// KnownName returns what nodeName has found before.
+// KnownName returns what NodeName has found before.
 func (rq *Request) KnownName() string { return rq.knownNode }
 
 // MissInterval is how long after one monitor that PostgreSQL does not answer the next one has

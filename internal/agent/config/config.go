@@ -33,7 +33,7 @@ type Config struct {
 	Wish      election.SyncSpec
 	WrongWish bool
 
-	// Where user is not the parameter system_user: why, and whose data these are. runsAs is system_user
+	// Where user is not the parameter system_user: why, and whose data these are. RunsAs is system_user
 	// then where it has a server there nevertheless.
 	NoStart *ocf.Error
 	Data    system.DataOwner

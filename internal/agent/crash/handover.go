@@ -62,7 +62,7 @@ func (cr *Handler) KeepDown(ctx context.Context, clone string) error {
 	if err != nil {
 		return errors.Join(err, cr.host.OverwriteFile(cr.claim.DeathFile(), nil))
 	}
-	return cr.host.WriteFile(cr.claim.DeathFile(), []byte(claim.ByWatcher)) // see isReported
+	return cr.host.WriteFile(cr.claim.DeathFile(), []byte(claim.ByWatcher)) // see IsReported
 }
 
 // awaitSuccessor waits until another node serves or a promotion has come to nothing, and gives Pacemaker's last answer.
@@ -123,7 +123,7 @@ func (cr *Handler) removeKeptDown(ctx context.Context, clone string) error {
 	return err
 }
 
-// RecallKeptDown records a constraint of keepDown that was found in the CIB.
+// RecallKeptDown records a constraint of KeepDown that was found in the CIB.
 func (cr *Handler) RecallKeptDown(clone string) {
 	_ = cr.host.WriteFile(cr.keptDownFile(), []byte(clone)) // else it stays, and has no effect any more
 }

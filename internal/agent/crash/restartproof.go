@@ -19,7 +19,7 @@ import (
 // A crash recovery takes the first record that is not valid for the end of the WAL, and the primary goes on from there on the same
 // timeline. If a page is damaged, that loses commits which the standbys have. So a restart in place needs a proof, as a promotion does.
 
-// proofWait bounds reading the WAL and asking the standbys. The rest of judgeWait is for the way that is taken then.
+// proofWait bounds reading the WAL and asking the standbys. The rest of JudgeWait is for the way that is taken then.
 const proofWait = 3 * time.Second
 
 // errWALShort says that a crash recovery would end before WAL that is known to have been flushed.

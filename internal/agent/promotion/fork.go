@@ -17,7 +17,7 @@ import (
 const forkWait = time.Second
 
 // SwitchSegment has a new primary begin the next segment. With AtHalf, the other standbys ask for that one before they stream at all,
-// see pg.Status.HasHalfSegment. Without a connection, or after a failure, a monitor does it.
+// see pg.Status.MayHavePartialRecord. Without a connection, or after a failure, a monitor does it.
 func (pr *Promoter) SwitchSegment(ctx context.Context, conn system.Conn) {
 	if conn == nil || !pr.state.Get().AtFork {
 		return

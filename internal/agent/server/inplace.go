@@ -18,7 +18,7 @@ func (srv *Server) RestartInPlace(ctx context.Context) error {
 	return srv.AwaitInPlace(ctx, server)
 }
 
-// LaunchInPlace returns when the actions can find the server. claimRestart has succeeded before.
+// LaunchInPlace returns when the actions can find the server. ClaimRestart has succeeded before.
 func (srv *Server) LaunchInPlace(ctx context.Context) (system.Launched, error) {
 	defer func() { _ = srv.host.OverwriteFile(srv.claim.DeathFile(), nil) }() // the actions find the server then, or none is coming
 	if err := srv.noteRestart(); err != nil {                                 // without the note it would start the server again and again
@@ -48,7 +48,7 @@ func (srv *Server) AwaitInPlace(ctx context.Context, server system.Launched) err
 		return srv.db.PostmasterStatus() == pg.StatusReady, nil
 	})
 	if err == nil {
-		_ = srv.noteRestart() // the standbys have connectGrace from now on
+		_ = srv.noteRestart() // the standbys have ConnectGrace from now on
 	}
 	return err
 }

@@ -27,7 +27,7 @@ const (
 	// replayStands is how long the replay may stay at one file of the log. A file has 16 MB as a rule.
 	replayStands = 2 * time.Minute
 
-	// ReplayWatched is how long a process of its own waits for the end of a replay, and connectSoon the pause
+	// ReplayWatched is how long a process of its own waits for the end of a replay, and ConnectSoon the pause
 	// between its attempts to connect. The monitors go on after that.
 	ReplayWatched = time.Hour
 	ConnectSoon   = 500 * time.Millisecond

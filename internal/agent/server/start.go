@@ -168,7 +168,7 @@ func (srv *Server) PromotedAt() time.Time { return srv.state.Get().Promoted }
 // PromotedBy returns the nodes that voted in this server's promotion.
 func (srv *Server) PromotedBy() []string { return srv.state.Get().Voters }
 
-// StartAfterCrash is startStandby for the start action. replaying reports that the server accepts no connections yet, and
+// StartAfterCrash is StartStandby for the start action. replaying reports that the server accepts no connections yet, and
 // makes progress. With handover, the start does not wait for the end of a replay at all.
 func (srv *Server) StartAfterCrash(ctx context.Context, handover bool) (replaying bool, err error) {
 	srv.handover = handover

@@ -26,7 +26,7 @@ func MayCascade(r ocf.Request) bool {
 	return t.Kind == election.Switchover && t.Candidate != "" && t.Candidate != r.Node()
 }
 
-// afterPromote only leaves a note: the start of the virtual IP waits for it.
+// AfterPromote only leaves a note: the start of the virtual IP waits for it.
 func (sb *Monitor) AfterPromote(context.Context) error {
 	sb.state.Update(func(m *State) { m.Switched, m.Peers = sb.host.Now(), sb.req.Transition().Voters })
 	return nil

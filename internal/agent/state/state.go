@@ -28,7 +28,7 @@ func Open[T any](f File, log *ocf.Logger, reconcile func(merged *T, onDisk, own 
 	return &Store[T]{file: f, log: log, reconcile: reconcile}
 }
 
-// walPositionOnDisk reads the file anew. It returns an empty state when there is none, or none that can be read.
+// OnDisk reads the file anew. It returns an empty state when there is none, or none that can be read.
 func (s *Store[T]) OnDisk() T {
 	var found, empty T
 	if s.file.Read(&found) != nil {

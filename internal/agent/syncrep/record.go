@@ -16,7 +16,7 @@ import (
 )
 
 // confirmed says whether the setting may change from have to want. Where that takes longer than some monitors it warns, now and
-// then, and has stopped instances probed: their stop may not have got as far as markBroken.
+// then, and has stopped instances probed: their stop may not have got as far as MarkBroken.
 func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
 	missing, stopped, err := sy.unconfirmed(ctx, record, have, want)
 	since := sy.state.Get().ListAwaited

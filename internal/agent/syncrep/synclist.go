@@ -47,7 +47,7 @@ const (
 type State struct {
 	// Of a standby: its own setting is ready for a promotion, and the others know that its agent knows the parameter.
 	ListReady bool   `json:"listReady,omitempty"`
-	ListWish  string `json:"listWish,omitempty"` // listWanted of then
+	ListWish  string `json:"listWish,omitempty"` // ListWanted of then
 
 	// Of a primary: when it last asked who is there, what PostgreSQL said then, and since when standbys are stopped.
 	ListLooked  time.Time            `json:"listLooked,omitzero"`
@@ -70,7 +70,7 @@ type State struct {
 
 	ListAwaited time.Time `json:"listAwaited,omitzero"` // see confirmed
 
-	Outranked bool `json:"outranked,omitempty"` // see outrankLostPrimary
+	Outranked bool `json:"outranked,omitempty"` // see OutrankLostPrimary
 
 	// InTouch says that no other node can have been promoted that this one does not know of; see recordForElection.
 	InTouch bool `json:"inTouch,omitempty"`
@@ -548,7 +548,7 @@ func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *el
 
 func (s State) KeptByStart() State { return State{InTouch: s.InTouch} }
 
-// KeptByStop returns what holds after the instance was down. inTouch is staysInTouch's answer.
+// KeptByStop returns what holds after the instance was down. inTouch is StaysInTouch's answer.
 func (s State) KeptByStop(inTouch bool) State {
 	return State{InTouch: s.InTouch && inTouch}
 }

@@ -43,7 +43,7 @@ type Voter struct {
 	receiver   *hold.Holder
 
 	lost         election.Loss // what the election says that this node lacks
-	StopsInDoubt bool          // more nodes may be stopped than the lists say, see completeStops
+	StopsInDoubt bool          // more nodes may be stopped than the lists say, see CompleteStops
 	term         election.Term // that the election has the promotion begin
 }
 

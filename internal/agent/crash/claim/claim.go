@@ -87,10 +87,10 @@ func (cl *Claim) ClaimOrAwait(ctx context.Context) error {
 	return nil
 }
 
-// TakeOver is claimOrAwait for an action that ends the server, also one that the watcher has just started. It does not wait for
-// the shutdown of restartPrimary, which may take longer than restartWait: a stop that fails has the node fenced.
+// TakeOver is ClaimOrAwait for an action that ends the server, also one that the watcher has just started. It does not wait for
+// the shutdown of RestartPrimary, which may take longer than restartWait: a stop that fails has the node fenced.
 func (cl *Claim) TakeOver(ctx context.Context) error {
-	_ = cl.host.EndLockHolder(cl.watchLock(), string(background.RestartPrimary)) // claimOrAwait finds out whether that holds it still
+	_ = cl.host.EndLockHolder(cl.watchLock(), string(background.RestartPrimary)) // ClaimOrAwait finds out whether that holds it still
 	err := cl.ClaimOrAwait(ctx)
 	if err == nil {
 		_ = cl.host.WriteFile(cl.DeathFile(), []byte(cl.req.Action))

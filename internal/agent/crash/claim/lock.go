@@ -32,7 +32,7 @@ func (cl *Claim) EnsureWatcher(ctx context.Context) {
 		return
 	}
 	_ = cl.host.Remove(cl.DeathFile()) // under the lock: it is no watcher's claim
-	_ = lock.Chmod(0o600)              // see claimOrAwait
+	_ = lock.Chmod(0o600)              // see ClaimOrAwait
 	lock.Close()
 	if err := cl.launcher.Start(ctx, background.WatchPostmaster); err != nil {
 		cl.log.Debugf("a dead postmaster is noticed by the monitors only: %v", err)

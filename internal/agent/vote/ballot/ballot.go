@@ -60,7 +60,7 @@ func (bl *Box) votesFor() []string {
 	return nil
 }
 
-// errReplaying: the instance has not yet come to the end of the WAL it had when it was
+// ErrReplaying: the instance has not yet come to the end of the WAL it had when it was
 // started, so it cannot tell how much it holds.
 var ErrReplaying = errors.New("PostgreSQL still replays the WAL it found at its start")
 
@@ -160,7 +160,7 @@ func inOrder(nodes []string, found map[string]election.Vote) []election.Vote {
 }
 
 // errNoVote says that the node has published no vote, or none that can be read;
-// errNoAnswer, that nobody could tell.
+// ErrNoAnswer, that nobody could tell.
 var (
 	errNoVote   = errors.New("no vote")
 	ErrNoAnswer = errors.New("the attribute manager does not answer")

@@ -46,7 +46,7 @@ func (bl *Box) ClearShutdownLSN(ctx context.Context) {
 	}
 }
 
-// publishShutdownLSN must not fail the demotion: a candidate that hears nothing cancels.
+// PublishShutdownLSN must not fail the demotion: a candidate that hears nothing cancels.
 func (bl *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
