@@ -174,7 +174,11 @@ func (d *daemons) shutDown(withCorosync bool) {
 		return
 	}
 	d.changeStatus(d.node, true, func(s *nodeState) { s.Shutdown = true })
+	d.after(shutdownEscalation, d.exit)
 }
+
+// shutdownEscalation is the default of shutdown-escalation, after which a controller ends without the DC's leave.
+const shutdownEscalation = 20 * time.Minute
 
 // leave ends Pacemaker when no action is under way any more (verify_stopped).
 func (d *daemons) leave() {

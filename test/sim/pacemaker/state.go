@@ -46,6 +46,11 @@ func (c *Config) StateOf(in scheduler.Input) crm.State {
 			s.Counts = append(s.Counts, crm.FailureMargin{Resource: c.Resource, Node: n.Name, Left: c.MigrationThreshold - n.FailCount})
 		}
 	}
+	// crm_mon leaves out an unmanaged resource that runs only on nodes which are offline (pcmk__rsc_filtered_by_node).
+	runsOnline := func(n *scheduler.NodeStatus) bool { return n.Online && n.Resources[scheduler.Database].Active() }
+	if in.Maintenance && !slices.ContainsFunc(nodes, runsOnline) {
+		s.Instances = slices.DeleteFunc(s.Instances, func(i crm.Instance) bool { return i.Clone != "" && i.Node != "" })
+	}
 	s.Bans = c.bans(&in)
 	return s
 }

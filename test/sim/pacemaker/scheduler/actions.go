@@ -3,7 +3,6 @@ package scheduler
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
@@ -83,7 +82,7 @@ func (b *builder) cancelAllMonitors() {
 	for _, n := range b.nodes {
 		for _, r := range b.resources() {
 			for _, interval := range n.Resources[r].monitors {
-				if n.reachable() && !n.Unclean {
+				if n.available() && n.Resources[r].Active() { // process_rsc_history
 					b.add(Action{Task: Cancel, Resource: r, Node: n.Name, Interval: interval})
 				}
 			}
@@ -98,14 +97,12 @@ func (b *builder) addFencing() {
 	slices.SortFunc(nodes, func(x, y *NodeStatus) int {
 		return cmp.Or(trueFirst(x.Name != b.DC, y.Name != b.DC), cmp.Compare(x.Name, y.Name))
 	})
-	var others []*Action
+	var previous *Action
 	for _, n := range nodes {
 		if n.Unclean && (b.Quorum || b.NoQuorumPolicy == crm.NoQuorumIgnore || n.Online) {
 			b.fencings[n] = b.add(Action{Task: Fence, Node: n.Name})
-			if n.Name == b.DC {
-				b.fencings[n].after(others...)
-			}
-			others = append(others, b.fencings[n])
+			b.fencings[n].after(previous)
+			previous = b.fencings[n]
 		}
 	}
 }
@@ -207,57 +204,6 @@ func (b *builder) cancelOtherMonitor(s *steps) {
 	}
 }
 
-// addAddress moves the virtual IP to the promoted instance. It stops after demotions, and starts after promotions.
-func (b *builder) addAddress() {
-	if !b.VirtualIP {
-		return
-	}
-	to, role := b.promoted, Stopped
-	if len(b.addresses) > 0 {
-		role = Unpromoted
-	}
-	if !b.mayStart(role, false) {
-		to = nil
-	}
-	if slices.Equal(b.addresses, []*NodeStatus{to}) {
-		if !slices.Contains(to.Resources[Address].monitors, AddressInterval) {
-			b.add(addressAction(Monitor, to, AddressInterval))
-		}
-		return
-	}
-	stops := b.stopAddresses()
-	if to == nil || b.unprobed[Address] || len(stops) < len(b.addresses) || b.isBlocked(Promote) {
-		return
-	}
-	start := b.add(addressAction(Start, to, 0))
-	start.after(slices.Concat(stops, b.probes[Address])...)
-	start.after(b.phases[Promote].end())
-	b.afterFencing(start)
-	b.add(addressAction(Monitor, to, AddressInterval)).after(start)
-}
-
-func (b *builder) stopAddresses() (stops []*Action) {
-	for _, n := range b.addresses {
-		if b.fencings[n] == nil && (!n.reachable() || b.isBlocked(Demote)) {
-			continue
-		}
-		stop := b.add(addressAction(Stop, n, 0))
-		if b.fencings[n] != nil {
-			stop.Task = Pseudo
-		}
-		stop.after(b.fencings[n], b.phases[Demote].end())
-		if stop.Task == Stop && b.promoted != nil {
-			stop.after(b.probes[Address]...)
-		}
-		stops = append(stops, stop)
-	}
-	return stops
-}
-
-func addressAction(task Task, n *NodeStatus, interval time.Duration) Action {
-	return Action{Task: task, Resource: Address, Node: n.Name, Interval: interval}
-}
-
 // addShutdowns lets a node leave when its resources are stopped, and the DC last.
 func (b *builder) addShutdowns() {
 	var dc *Action
@@ -266,12 +212,12 @@ func (b *builder) addShutdowns() {
 		if !n.Online || !n.Shutdown || b.fencings[n] != nil {
 			continue
 		}
-		shutdown := b.add(Action{Task: Shutdown, Node: n.Name})
-		for _, a := range b.Actions {
-			if a.Task == Stop && a.Node == n.Name {
-				shutdown.after(a)
-			}
+		stops, all := b.stopsOn(n)
+		if !all {
+			continue
 		}
+		shutdown := b.add(Action{Task: Shutdown, Node: n.Name})
+		shutdown.after(stops...)
 		if n.Name == b.DC {
 			dc = shutdown
 		} else {
@@ -280,4 +226,17 @@ func (b *builder) addShutdowns() {
 	}
 	dc.after(others...)
 	b.afterFencing(dc)
+}
+
+// stopsOn returns the stops on a node, and whether they are all that it needs to shut down.
+func (b *builder) stopsOn(n *NodeStatus) (stops []*Action, all bool) {
+	for _, r := range b.resources() {
+		i := slices.IndexFunc(b.Actions, func(a *Action) bool { return a.Task == Stop && a.Node == n.Name && a.Resource == r })
+		if i >= 0 {
+			stops = append(stops, b.Actions[i])
+		} else if n.Resources[r].Active() && !b.Maintenance {
+			return nil, false
+		}
+	}
+	return stops, true
 }

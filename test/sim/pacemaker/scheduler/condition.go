@@ -44,7 +44,6 @@ func (c *Condition) apply(op Operation, managed bool) {
 	case op.IsProbe() && (code == ocf.ErrArgs || code == ocf.ErrInstalled): // pcmk__xe_mask_probe_failure
 		c.clearFailure()
 		c.Role, c.banned = Stopped, true
-		c.listFailure(op)
 	case code == ocf.NotRunning && (op.IsProbe() || !managed):
 		c.clearFailure()
 		c.Role = Stopped
@@ -95,7 +94,7 @@ func (c *Condition) applyFailure(op Operation) {
 	c.Failed, c.lastFailure = true, op
 	c.listFailure(op)
 	switch op.EffectiveCode() {
-	case ocf.RunningPromoted, ocf.FailedPromoted:
+	case ocf.RunningPromoted, ocf.FailedPromoted, ocf.DegradedPromoted:
 		c.Role = Promoted
 	case ocf.ErrConfigured:
 		c.fatal = true

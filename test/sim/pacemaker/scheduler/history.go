@@ -43,12 +43,12 @@ type Operation struct {
 // Unexpected reports whether the result is not the expected one (did_rsc_op_fail). It need not be a failure.
 func (op Operation) Unexpected() bool { return !op.Pending && (op.TimedOut || op.Code != op.Expected) }
 
-// EffectiveCode returns the exit code with "degraded" taken as success (pcmk__effective_rc).
+// EffectiveCode returns the exit code with a monitor's "degraded" taken as success (remap_operation).
 func (op Operation) EffectiveCode() ocf.ExitCode {
-	switch op.Code {
-	case ocf.Degraded:
+	switch {
+	case op.Task == Monitor && op.Code == ocf.Degraded:
 		return ocf.Success
-	case ocf.DegradedPromoted:
+	case op.Task == Monitor && op.Code == ocf.DegradedPromoted:
 		return ocf.RunningPromoted
 	default:
 		return op.Code

@@ -28,13 +28,13 @@ func (b *builder) addPhases() {
 	lists := b.lists()
 	var ends []*Action
 	for _, task := range []Task{Demote, Stop, Start, Promote} {
-		if len(lists.of(task)) == 0 {
+		if len(lists.of(task)) == 0 && (task != Stop || !b.isBlocked(Stop)) {
 			continue
 		}
 		p := &phase{before: b.add(Action{Task: Pseudo}), begin: b.add(Action{Task: Pseudo})}
 		p.before.after(ends...)
 		p.begin.after(p.before)
-		if !b.isBlocked(task) {
+		if task != Stop || b.canStop(Unpromoted) { // summary_action_flags
 			p.done, p.notified = b.add(Action{Task: Pseudo, Urgent: true}), b.add(Action{Task: Pseudo, Urgent: true})
 			p.done.after(p.begin)
 			p.notified.after(p.done)
@@ -42,8 +42,12 @@ func (b *builder) addPhases() {
 		for _, s := range b.steps {
 			b.joinPhase(s, task, p, lists)
 		}
-		if task == Start {
+		switch task {
+		case Stop:
+			p.done.after(b.probes[Database]...) // add_probe_orderings_for_stops
+		case Start:
 			p.begin.after(b.probes[Database]...)
+		default:
 		}
 		b.phases[task], ends = p, append(ends, p.notified)
 	}
@@ -52,7 +56,10 @@ func (b *builder) addPhases() {
 // joinPhase orders an instance's action within a phase, and adds its notifications.
 func (b *builder) joinPhase(s *steps, task Task, p *phase, lists *Lists) {
 	if a := s.actions[task]; a != nil {
-		a.Lists = lists
+		a.Lists = b.listsAfterFencing(lists)
+		if task == Start && s.Role > s.next { // only the ordering after its stop calls for it, which Pacemaker finds later
+			a.Lists = lists
+		}
 		a.after(p.begin)
 		p.done.after(a)
 		if task == Stop {
@@ -110,8 +117,8 @@ func (b *builder) lists() *Lists {
 	return l
 }
 
-// listsAfterFencing returns the lists of the notification after a stop. If fencing implies a stop, they name only the first node that
-// is fenced as stopped (pe__order_notifs_after_fencing).
+// listsAfterFencing returns the lists of the notification after a stop, and of the actions themselves. If fencing implies a stop, they
+// name only the first node that is fenced as stopped (pe__order_notifs_after_fencing).
 func (b *builder) listsAfterFencing(lists *Lists) *Lists {
 	for _, fencing := range b.Actions {
 		i := slices.IndexFunc(lists.Stop, func(e Entry) bool { return e.Node == fencing.Node })

@@ -162,6 +162,7 @@ func (p *plan) compareInstances(a, b *instance) int {
 		return order
 	}
 	return cmp.Or(trueFirst(a.from.available(), b.from.available()), trueFirst(!a.Failed, !b.Failed),
+		trueFirst(a.from.Online && !a.from.Shutdown, b.from.Online && !b.from.Shutdown),
 		cmp.Compare(p.addressWeight(b.from), p.addressWeight(a.from)), cmp.Compare(a.number, b.number))
 }
 

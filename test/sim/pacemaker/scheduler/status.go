@@ -18,7 +18,7 @@ func Status(in *Input) []*NodeStatus {
 		for r := range n.Resources {
 			c := conditionOf(&n.History[r], !in.Maintenance)
 			if !n.Online {
-				c.monitors = nil
+				c.monitors, c.Failures = nil, nil
 			}
 			n.Unclean = n.Unclean || c.Active() && !n.Online && !in.Maintenance // process_rsc_state
 			if n.Unclean {
