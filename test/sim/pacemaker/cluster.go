@@ -34,8 +34,11 @@ type Config struct {
 	PowerCycle     func(*machine.Node)
 	AddressChanged func(n *machine.Node, has bool)
 	Finished       func(Result)
-	Scheduled      func(scheduler.Input)
 }
+
+// OnSchedule, if set, sees each input of the scheduler in any cluster of this process. Package crosscheck samples them that way from
+// simulations that it does not configure itself.
+var OnSchedule func(scheduler.Input)
 
 // Timeouts are those of the clone's operations.
 type Timeouts struct{ Start, Stop, Promote, Demote, Notify, Monitor time.Duration }

@@ -273,6 +273,8 @@ func TestAScoreThatIsLostInTheCIBIsWrittenOnRequest(t *testing.T) {
 				_, found := cib.Score("n3", resource)
 				assert.NoError(t, err)
 				assert.Equal(t, written, found)
+				assert.Equal(t, map[bool]string{true: "a < b & 'c'"}[written], cib.Status("n3", resource))
+				assert.NoError(t, c.SetStatus(ctx, "n3", resource, "a < b & 'c'"))
 				assert.NoError(t, c.RefreshAttributes(ctx))
 			})
 		}
@@ -333,7 +335,7 @@ func TestTheClusterRecoversFromRandomFaultsAndReplays(t *testing.T) {
 		var digests [2]uint64
 		for i := range digests {
 			synctest.Test(t, func(t *testing.T) {
-				f := &fixture{Cluster: scripted.NewRandom(seed, nil), t: t}
+				f := &fixture{Cluster: scripted.NewRandom(seed), t: t}
 				defer f.close()
 				f.PlayFaults(15)
 				f.repair()

@@ -163,8 +163,8 @@ func (l *leader) schedule() {
 		return
 	}
 	in := l.input()
-	if l.cluster.config.Scheduled != nil {
-		l.cluster.config.Scheduled(in)
+	if OnSchedule != nil {
+		OnSchedule(in)
 	}
 	l.wanted = false
 	l.recheck.Stop()

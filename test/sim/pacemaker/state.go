@@ -3,6 +3,7 @@ package pacemaker
 import (
 	"cmp"
 	"fmt"
+	"html"
 	"maps"
 	"slices"
 	"strings"
@@ -103,16 +104,16 @@ func (c *Config) bans(in *scheduler.Input) (bans []crm.Ban) {
 	return bans
 }
 
-// queryCIB returns this node's copy, without the history. Only a parsed CIB has attributes, so the scores go through XML.
+// queryCIB returns this node's copy, without the history. Only a parsed CIB has attributes, so those go through XML.
 func (d *daemons) queryCIB() (crm.CIB, error) {
 	c := &d.cluster.config
 	var status strings.Builder
 	for i, n := range d.cluster.nodes {
-		name := crm.ScoreAttribute(c.Resource)
-		if score, ok := d.cib.nodes[i].attributes[name]; ok {
-			fmt.Fprintf(&status, `<node_state uname=%q><transient_attributes><instance_attributes><nvpair name=%q value=%q/>`+
-				`</instance_attributes></transient_attributes></node_state>`, n.Name, name, score)
+		fmt.Fprintf(&status, `<node_state uname=%q><transient_attributes><instance_attributes>`, n.Name)
+		for name, text := range d.cib.nodes[i].attributes {
+			fmt.Fprintf(&status, `<nvpair name=%q value="%s"/>`, name, html.EscapeString(text))
 		}
+		status.WriteString(`</instance_attributes></transient_attributes></node_state>`)
 	}
 	parsed, err := crm.ParseCIB("<cib><status>" + status.String() + "</status></cib>")
 	if err != nil {

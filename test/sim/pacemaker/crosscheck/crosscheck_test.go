@@ -21,12 +21,14 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/test/lab"
+	"pgsqlms/test/sim"
+	"pgsqlms/test/sim/pacemaker"
 	"pgsqlms/test/sim/pacemaker/scheduler"
 	"pgsqlms/test/sim/pacemaker/scripted"
 )
 
 var (
-	samples   = flag.Int("samples", 400, "how many transitions are compared")
+	samples   = flag.Int("samples", 500, "how many transitions are compared")
 	firstSeed = flag.Uint64("seed", 1, "the first run that they are taken from")
 	keep      = flag.String("keep", "", "a directory in which the CIBs and graphs are kept")
 )
@@ -58,11 +60,19 @@ func (s *sampler) offer(in scheduler.Input) {
 	}
 }
 
+// sample takes up to half of the inputs from runs of the real agent. The others are from runs of the scripted one, which are quicker,
+// and fail in more ways.
 func sample(t *testing.T) []scheduler.Input {
 	s := &sampler{kinds: map[string]bool{}}
+	pacemaker.OnSchedule = s.offer
+	defer func() { pacemaker.OnSchedule = nil }()
+	for seed := *firstSeed; len(s.inputs) < *samples/2 && seed <= *firstSeed+uint64(*samples/50); seed++ {
+		sim.Play(t, sim.NewPlan(seed), sim.Brief)
+	}
+	t.Logf("%d samples are from runs of the real agent", len(s.inputs))
 	for seed := *firstSeed; len(s.inputs) < *samples && seed < *firstSeed+uint64(*samples); seed++ {
 		synctest.Test(t, func(*testing.T) {
-			c := scripted.NewRandom(seed, s.offer)
+			c := scripted.NewRandom(seed)
 			defer c.World.Close()
 			c.PlayFaults(15)
 		})
@@ -118,23 +128,23 @@ func TestTheModelAgreesWithPacemaker(t *testing.T) {
 	require.Greater(t, actions, len(inputs))
 }
 
-func compareGraphs(model, pacemaker facts) []string {
-	if found := compare(model.actions, pacemaker.actions); len(found) > 0 {
+func compareGraphs(model, actual facts) []string {
+	if found := compare(model.actions, actual.actions); len(found) > 0 {
 		return found
 	}
-	if found := compare(model.lists, pacemaker.lists); len(found) > 0 {
+	if found := compare(model.lists, actual.lists); len(found) > 0 {
 		return found
 	}
-	return compare(model.orders, pacemaker.orders)
+	return compare(model.orders, actual.orders)
 }
 
-func compare(model, pacemaker []string) (found []string) {
+func compare(model, actual []string) (found []string) {
 	for _, line := range model {
-		if !slices.Contains(pacemaker, line) {
+		if !slices.Contains(actual, line) {
 			found = append(found, "only the model: "+line)
 		}
 	}
-	for _, line := range pacemaker {
+	for _, line := range actual {
 		if !slices.Contains(model, line) {
 			found = append(found, "only Pacemaker: "+line)
 		}
@@ -183,7 +193,8 @@ func describe(in scheduler.Input) string {
 		fmt.Fprint(&b, " ", slices.Sorted(maps.Keys(flags)))
 		for _, h := range n.History {
 			for _, op := range h.Operations() {
-				fmt.Fprintf(&b, " %s/%.0f=%s", op.Task, op.Interval.Seconds(), map[bool]string{true: "pending", false: fmt.Sprint(int(op.Code))}[op.Pending])
+				result := map[bool]string{true: "pending", false: fmt.Sprint(int(op.Code))}[op.Pending]
+				fmt.Fprintf(&b, " %s/%.0f=%s", op.Task, op.Interval.Seconds(), result)
 			}
 			b.WriteString(";")
 		}

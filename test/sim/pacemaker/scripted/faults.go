@@ -10,11 +10,11 @@ import (
 	"pgsqlms/test/sim/pacemaker/scheduler"
 )
 
-// NewRandom makes a cluster of two to five nodes whose configuration depends on the seed. scheduled may be nil.
-func NewRandom(seed uint64, scheduled func(scheduler.Input)) *Cluster {
+// NewRandom makes a cluster of two to five nodes whose configuration depends on the seed.
+func NewRandom(seed uint64) *Cluster {
 	r := machine.NewRand(seed, "configuration")
 	config := pacemaker.QuickStart()
-	config.Scheduled, config.VirtualIP, config.StartFailureIsFatal = scheduled, r.Chance(0.8), r.Chance(0.7)
+	config.VirtualIP, config.StartFailureIsFatal = r.Chance(0.8), r.Chance(0.7)
 	config.MigrationThreshold = machine.Pick(r, 5, 5, 2, 1)
 	config.NoQuorumPolicy = machine.Pick(r, crm.NoQuorumStop, crm.NoQuorumStop, crm.NoQuorumStop, crm.NoQuorumDemote, crm.NoQuorumFreeze,
 		crm.NoQuorumIgnore)
