@@ -49,7 +49,7 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	wasPrimary := a.Server.WasPrimary(control.State)
 	a.Records.StoreSeen(ctx, func(s election.Stored) election.Stored { return s.ForSystem(control.SystemIdentifier) })
 	a.Receiver.Drop()
-	if err := a.Divergence.RefuseLeft(ctx); err != nil {
+	if err := a.Divergence.RefuseBeforeStart(ctx); err != nil {
 		return reason.Refuse(err)
 	}
 	if err := a.Divergence.RefuseOldPrimary(ctx, control); err != nil {
@@ -67,7 +67,7 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 		a.leaveReplaying(ctx, wasPrimary)
 		return ocf.Success, nil
 	}
-	if err := a.Divergence.RefuseDiverged(ctx); err != nil {
+	if err := a.Divergence.RefuseAfterStart(ctx); err != nil {
 		return reason.Refuse(err)
 	}
 	if handover && a.Conf.AfterCrash == metadata.AfterCrashFailover {
@@ -102,7 +102,7 @@ func (a *agent) startRunning(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(reason.StartPrimary.With(a.Conf.DataDir))
 	}
 	if !status.Streams() {
-		if err := a.Divergence.RefuseDiverged(ctx); err != nil {
+		if err := a.Divergence.RefuseAfterStart(ctx); err != nil {
 			return reason.Refuse(err)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 )
@@ -18,7 +17,7 @@ import (
 // startAfterLook is what a start does with a configuration that is right.
 func startAfterLook(a agenttest.RealInstance, t *testing.T) error {
 	t.Helper()
-	if err := a.Divergence.RefuseLeft(t.Context()); err != nil {
+	if err := a.Divergence.RefuseBeforeStart(t.Context()); err != nil {
 		return err
 	}
 	return a.Server.StartStandby(t.Context())
@@ -75,7 +74,7 @@ func TestRealDivergedStartInASwitchover(t *testing.T) {
 		"OCF_RESKEY_CRM_meta_notify_master_uname=c", "OCF_RESKEY_CRM_meta_notify_demote_uname=c", "OCF_RESKEY_CRM_meta_notify_promote_uname=a",
 	}, time.Now())
 	require.Equal(t, election.Switchover, old.Req.Transition().Kind)
-	require.ErrorContains(t, old.Divergence.RefuseLeft(t.Context()), "diverged: left timeline ")
+	require.ErrorContains(t, old.Divergence.RefuseBeforeStart(t.Context()), "diverged: left timeline ")
 }
 
 // Of gigabytes only the beginning is read in time.
@@ -85,10 +84,12 @@ func TestRealALongLogIsReadAtTheFork(t *testing.T) {
 	require.NoError(t, err)
 	held, h, err := old.Server.WalPositionOnDisk(t.Context())
 	require.NoError(t, err)
-	left := diverge.LeftAt(&record, h, held.End)
-	require.NotNil(t, left)
-	held.End, held.Read = left.Left, false
+	fork, left := record.DivergedAt(h, held.End)
+	require.True(t, left)
+	held.End, held.Read = fork, false
 	held.End.LSN -= 8
-	require.Nil(t, diverge.LeftAt(&record, h, held.End))
-	require.NotNil(t, diverge.LeftAt(&record, h, old.Divergence.EndPastFork(t.Context(), &record, h, held)))
+	_, left = record.DivergedAt(h, held.End)
+	require.False(t, left)
+	_, left = record.DivergedAt(h, old.Divergence.EndPastFork(t.Context(), &record, h, held))
+	require.True(t, left)
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -55,7 +56,8 @@ func TestWhoIsBelievedThatAStandbyHasDiverged(t *testing.T) {
 			a, cluster := agenttest.New(nil)
 			a.UseRunDir(t.TempDir())
 			cluster.Record = c.record
-			assert.Equal(t, c.believed, a.Divergence.HasDiverged(t.Context(), c.up, c.promoted...))
+			v := a.Divergence.Decide(t.Context(), diverge.NotStreaming, &diverge.Facts{Promoted: c.promoted, Answer: &diverge.Answer{Upstream: c.up}})
+			assert.Equal(t, c.believed, v.Outcome == diverge.Diverged)
 		})
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-var LeftAt = leftAt
-
-func (dv *Judge) EndPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.WALPosition) wal.Position {
-	return dv.endPastFork(ctx, record, h, held)
+func (j *Judge) EndPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.WALPosition) wal.Position {
+	return j.endPastFork(ctx, record, h, held)
 }
+
+func (j *Judge) Decide(ctx context.Context, o Occasion, f *Facts) Result { return j.decide(ctx, o, f) }

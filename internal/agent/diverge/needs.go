@@ -19,6 +19,7 @@ type Cluster interface {
 type Postgres interface {
 	AskPrimary(ctx context.Context) (pg.Upstream, error)
 	AskPrimaryOffline(ctx context.Context, held pg.WALPosition) (pg.Upstream, error)
+	AskPrimaryOrUseFiles(ctx context.Context) (pg.Upstream, error)
 	Control(ctx context.Context) (pg.ControlData, error)
 	EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position
 	FirstServer(ctx context.Context) (pg.Server, error)

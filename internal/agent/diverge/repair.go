@@ -18,44 +18,44 @@ import (
 const lostAgain = time.Hour
 
 // repairLater starts that process, unless there is one.
-func (dv *Judge) repairLater(ctx context.Context) {
-	if dv.conf.Repair == metadata.RepairOff || dv.req.Node() == "" { // a person runs the action
+func (j *Judge) repairLater(ctx context.Context) {
+	if j.conf.Repair == metadata.RepairOff || j.req.Node() == "" { // a person runs the action
 		return
 	}
-	if err := dv.launcher.Start(ctx, background.RepairStandby); err != nil {
-		dv.log.Infof("the data of this node are not repaired: %v", err)
+	if err := j.launcher.Start(ctx, background.RepairStandby); err != nil {
+		j.log.Infof("the data of this node are not repaired: %v", err)
 	}
 }
 
 // RepairLost is for the monitor of a standby whose next WAL the primary has removed, and which no archive helps.
-func (dv *Judge) RepairLost(ctx context.Context) {
-	m := dv.state.Get()
-	if dv.conf.Repair == metadata.RepairOff || system.Within(dv.host, m.RepairBegun, lostAgain) {
+func (j *Judge) RepairLost(ctx context.Context) {
+	m := j.state.Get()
+	if j.conf.Repair == metadata.RepairOff || system.Within(j.host, m.RepairBegun, lostAgain) {
 		return
 	}
-	dv.state.Update(func(m *State) { m.RepairBegun = dv.host.Now() })
-	dv.repairLater(ctx)
+	j.state.Update(func(m *State) { m.RepairBegun = j.host.Now() })
+	j.repairLater(ctx)
 }
 
 // ResumeRepair is for a probe, the only action on a node that the constraint of a repair bans. A repair that was interrupted, as
 // by a loss of power, has left that constraint, or a directory that keeps the instance from being started.
-func (dv *Judge) ResumeRepair(ctx context.Context) {
-	if dv.conf.Repair == metadata.RepairOff || !dv.req.Probe() {
+func (j *Judge) ResumeRepair(ctx context.Context) {
+	if j.conf.Repair == metadata.RepairOff || !j.req.Probe() {
 		return
 	}
-	if found, err := dv.db.UnfinishedRejoin(); err == nil && found != "" {
-		dv.repairLater(ctx)
+	if found, err := j.db.UnfinishedRejoin(); err == nil && found != "" {
+		j.repairLater(ctx)
 		return
 	}
 	bounded, cancel := context.WithTimeout(ctx, banWait)
 	defer cancel()
-	cib, err := dv.crm.CIB(bounded)
+	cib, err := j.crm.CIB(bounded)
 	if err != nil {
-		dv.log.Infof("it is not known whether a repair of this node was interrupted: %v", err)
+		j.log.Infof("it is not known whether a repair of this node was interrupted: %v", err)
 		return
 	}
-	if r, found := cib.Resource(dv.req.Instance); found && cib.HasRejoin(r.Clone, dv.req.Node()) {
-		dv.repairLater(ctx)
+	if r, found := cib.Resource(j.req.Instance); found && cib.HasRejoin(r.Clone, j.req.Node()) {
+		j.repairLater(ctx)
 	}
 }
 

@@ -14,10 +14,10 @@ import (
 
 // OldPrimaryAnswers is the reason for which a standby may not connect: primary_conninfo leads to a primary on a timeline that the
 // cluster has left. silent says that no server was reached, so that this may be so a moment later.
-func (dv *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) (silent bool, refusal error) {
+func (j *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) (silent bool, refusal error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	s, err := dv.db.FirstServer(ctx)
+	s, err := j.db.FirstServer(ctx)
 	if err == nil && s.Primary && record.HasLeft(s.Timeline, promoted...) {
 		return false, reason.OldPrimaryAnswers.With(s.Address, s.Timeline)
 	}
@@ -26,35 +26,35 @@ func (dv *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record,
 
 // RefuseOldPrimary is for a start. A standby that has something of the cluster's timeline is safe: PostgreSQL does not stream
 // from a primary that is behind.
-func (dv *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) error {
-	if dv.req.Node() == "" {
+func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) error {
+	if j.req.Node() == "" {
 		return nil
 	}
-	record, err := dv.records.ReadBriefly(ctx)
+	record, err := j.records.ReadBriefly(ctx)
 	if err != nil {
-		record = dv.records.Stored().Record
+		record = j.records.Stored().Record
 	}
-	promoted := action.Without(dv.req.Notify.Promoted, dv.req.Node())
+	promoted := action.Without(j.req.Notify.Promoted, j.req.Node())
 	if !record.HasLeft(control.LatestTimeline(), promoted...) {
 		return nil
 	}
-	_, reason := dv.OldPrimaryAnswers(ctx, record, promoted...)
+	_, reason := j.OldPrimaryAnswers(ctx, record, promoted...)
 	if reason != nil {
-		dv.status.ShowText(ctx, ocf.Explain(reason))
+		j.status.ShowText(ctx, ocf.Explain(reason))
 	}
 	return reason
 }
 
 // MayMeetOldPrimary is for a halted WAL receiver: the cluster has left its timeline, and the old primary answers, or may.
-func (dv *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
-	record, err := dv.records.ReadBriefly(ctx)
+func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
+	record, err := j.records.ReadBriefly(ctx)
 	if err != nil || record == nil {
 		return false, false
 	}
-	control, err := dv.db.Control(ctx)
+	control, err := j.db.Control(ctx)
 	if err != nil || !record.HasLeft(control.LatestTimeline()) {
 		return false, false
 	}
-	silent, reason := dv.OldPrimaryAnswers(ctx, record)
+	silent, reason := j.OldPrimaryAnswers(ctx, record)
 	return reason != nil, silent || reason != nil
 }

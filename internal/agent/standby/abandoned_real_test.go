@@ -64,7 +64,7 @@ func TestRealDivergenceBehindARefusal(t *testing.T) {
 	cluster.Record = fmt.Sprintf("serial=2 timeline=2 node=c from=1@%s sync=c:0", held-96)
 	cluster.ScoreOf["b"] = 1000 // it has voted, and is given time to connect
 	a.Req.Notify.Promoted = []string{"c"}
-	require.ErrorContains(t, a.Divergence.RefuseDiverged(t.Context()), "diverged: left timeline 1 at ")
+	require.ErrorContains(t, a.Divergence.RefuseAfterStart(t.Context()), "diverged: left timeline 1 at ")
 	require.Equal(t, election.ScoreNotConnected, cluster.ScoreOf["b"])
 
 	require.ErrorContains(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 1 at ")

@@ -58,7 +58,7 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	})
 	old.Req.Notify.Promoted = []string{"c"}
 	old.CRM.(*agenttest.FakeCluster).Record = agenttest.BegunRecord(t, primary, "c")
-	require.ErrorContains(t, old.Divergence.RefuseDiverged(t.Context()), "diverged: left timeline 2 at ")
+	require.ErrorContains(t, old.Divergence.RefuseAfterStart(t.Context()), "diverged: left timeline 2 at ")
 
 	// One that runs nevertheless is told by its monitor, which asks the primary too, once that one has its record.
 	old.CRM.(*agenttest.FakeCluster).ScoreOf["c"] = 1001

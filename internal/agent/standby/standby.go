@@ -145,8 +145,9 @@ func (sb *Monitor) DiagnoseStandby(ctx context.Context) error {
 	willing := err == nil && up.LetsStream()
 	sb.countAnswers(err == nil, willing)
 	m := sb.state.Get()
-	if sb.divergence.HasDiverged(ctx, up) {
-		return sb.divergence.Report(ctx, *up.Divergence)
+	answer := diverge.Answer{Upstream: up, Err: err}
+	if err := sb.divergence.RefuseNotStreaming(ctx, answer); err != nil {
+		return err
 	}
 	if record := sb.records.Stored().Record; up.Timeline != 0 && record.HasLeft(up.Timeline) {
 		if _, reason := sb.divergence.OldPrimaryAnswers(ctx, record); reason != nil {
@@ -167,9 +168,9 @@ func (sb *Monitor) DiagnoseStandby(ctx context.Context) error {
 			return err
 		}
 	}
-	if m.NotStreamingCount >= sb.req.MonitorsFor(timing.Settled) && !diverge.Compared(up, err) {
-		if d := sb.divergence.LeftRecord(ctx); d != nil {
-			return sb.divergence.Report(ctx, *d)
+	if m.NotStreamingCount >= sb.req.MonitorsFor(timing.Settled) {
+		if err := sb.divergence.RefuseStillNotStreaming(ctx, answer); err != nil {
+			return err
 		}
 	}
 	if why := sb.whyNotStreaming(up, err, m.NotStreamingCount); why.Text != "" {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/background"
+	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
@@ -100,11 +101,8 @@ func (hd *Holder) newPrimary(ctx context.Context) <-chan pg.Upstream {
 // receiver would confirm commits that this node does not hold, and the monitor stops the instance.
 // In doubt it stays halted, too, until a monitor knows better.
 func (hd *Holder) ResumeOnNewPrimary(ctx context.Context, p HaltedReceiver, up pg.Upstream) {
-	diverged, known := false, true
-	if up.Divergence != nil {
-		diverged, known = hd.divergence.IsClustersHistory(ctx, up, hd.req.Notify.Promote)
-	}
-	if known && !diverged {
+	v := hd.divergence.OnNewPrimary(ctx, up)
+	if v.Outcome == diverge.Follows {
 		hd.Release() // first: clients wait for it, and the log starts a program
 		hd.log.Infof("there is a new primary: the WAL receiver goes on")
 		return
@@ -112,8 +110,8 @@ func (hd *Holder) ResumeOnNewPrimary(ctx context.Context, p HaltedReceiver, up p
 	hd.log.Warnf("this node cannot follow the new primary, and does not connect to it")
 	p.Diverged = true
 	_ = hd.Note(p)
-	if hd.endReplay(ctx) && diverged && !up.Divergence.Pending {
-		_ = hd.divergence.Report(ctx, *up.Divergence)
+	if hd.endReplay(ctx) && v.Outcome == diverge.Diverged {
+		_ = hd.divergence.Report(ctx, v.Divergence)
 	}
 }
 

@@ -15,7 +15,6 @@ type Cluster interface {
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
-	AskPrimaryOrUseFiles(ctx context.Context) (pg.Upstream, error)
 	AwaitPrimary(ctx context.Context) (u pg.Upstream, found bool, err error)
 	HaltReceiver(ctx context.Context) (halted bool, err error)
 	PromotionSignalled() (bool, error)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
@@ -169,7 +170,7 @@ func (hd *Holder) ReleaseForgotten(ctx context.Context) {
 // reach so far: if the record says that this node has left its log, the receiver stays halted. So it does
 // as long as it could meet the primary of before.
 func (hd *Holder) endUnlessLeft(ctx context.Context, p HaltedReceiver) bool {
-	left := !p.Ordered && hd.divergence.DiskLeftRecord(ctx)
+	left := !p.Ordered && hd.divergence.OnHoldExpired(ctx).Outcome == diverge.Diverged
 	var oldAnswers, oldMay bool
 	if !p.Ordered && !left {
 		oldAnswers, oldMay = hd.divergence.MayMeetOldPrimary(ctx)
@@ -200,16 +201,11 @@ func (hd *Holder) RefuseHalted(ctx context.Context) error {
 	if !bound || !p.Diverged {
 		return nil
 	}
-	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
-	defer cancel()
-	up, err := hd.db.AskPrimaryOrUseFiles(wait)
-	if d := up.Divergence; d != nil && !d.Unread { // also one that is pending: a halted replay would never come to it
-		if believed, _ := hd.divergence.IsClustersHistory(wait, up, nil); believed {
-			return hd.divergence.Report(ctx, *d)
-		}
+	v := hd.divergence.WhileHalted(ctx)
+	if v.Outcome == diverge.Diverged {
+		return hd.divergence.Report(ctx, v.Divergence)
 	}
-	follows := err == nil && up.Compared && up.Divergence == nil && !hd.records.Stored().Record.HasLeft(up.Timeline)
-	if follows && p.forgotten(hd.host) { // until then there is nobody whom it could follow
+	if v.Outcome == diverge.Follows && p.forgotten(hd.host) { // until then there is nobody whom it could follow
 		hd.Release()
 	}
 	return nil

@@ -1,0 +1,156 @@
+package diverge
+
+import (
+	"context"
+	"time"
+
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+const (
+	// recordTimeoutAtStart bounds reading the record before a start. A node that has just booted is busy.
+	recordTimeoutAtStart = 3 * timing.StandbyQueryTimeout
+
+	// forkTimeout bounds reading the WAL at a switch point.
+	forkTimeout = timing.StandbyQueryTimeout / 2
+)
+
+// decide adds to f the facts that Verdict asks for, one at a time, and returns the final verdict.
+func (j *Judge) decide(ctx context.Context, o Occasion, f *Facts) Result {
+	var deadline time.Time // of the question to the primary, if the record has to be read within it, too
+	for {
+		switch v := Verdict(o, *f); v.Need {
+		case NeedNothing:
+			return v
+		case NeedLocal:
+			local := j.readLocal(ctx, o)
+			f.Local = &local
+		case NeedAnswer:
+			if o != BeforeStart {
+				deadline = time.Now().Add(timing.StandbyQueryTimeout)
+			}
+			answer := j.askPrimary(ctx, o, f.Local)
+			f.Answer = &answer
+		case NeedRecord:
+			record := j.readRecord(ctx, deadline)
+			f.Record = &record
+		case NeedStored:
+			stored := j.records.Stored()
+			f.Stored = &stored
+		}
+	}
+}
+
+// askPrimary asks the server in primary_conninfo. Before a start it presents the WAL on the disk, which local has.
+func (j *Judge) askPrimary(ctx context.Context, o Occasion, local *Local) (a Answer) {
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	switch o {
+	case BeforeStart:
+		a.Upstream, a.Err = j.db.AskPrimaryOffline(ctx, local.Held)
+	case Halted:
+		a.Upstream, a.Err = j.db.AskPrimaryOrUseFiles(ctx)
+	default:
+		if a.Upstream, a.Err = j.db.AskPrimary(ctx); a.Err != nil {
+			j.log.Infof("the primary cannot be asked whether this standby may follow: %v", a.Err)
+		}
+	}
+	return a
+}
+
+// readRecord reads the record that is to confirm a divergence. The deadline may be zero.
+func (j *Judge) readRecord(ctx context.Context, deadline time.Time) RecordRead {
+	if !deadline.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		defer cancel()
+	}
+	record, err := j.records.ReadBriefly(ctx)
+	if err != nil {
+		j.log.Warnf("this standby seems to have diverged, but the cluster's record cannot be read to confirm it: %v", err)
+	}
+	return RecordRead{Record: record, Err: err}
+}
+
+// readLocal reads the local WAL position that counts on an occasion, and the record.
+func (j *Judge) readLocal(ctx context.Context, o Occasion) Local {
+	switch o {
+	case BeforeStart:
+		return j.readFilesAtStart(ctx)
+	case HoldExpired:
+		return j.readFiles(ctx)
+	default:
+		return j.readReplayed(ctx)
+	}
+}
+
+// readFilesAtStart reads the WAL on the disk even if there is no record, because the primary can be asked instead.
+func (j *Judge) readFilesAtStart(ctx context.Context) Local {
+	held, h, err := j.server.WalPositionOnDisk(ctx)
+	if err != nil {
+		return Local{}
+	}
+	wait, cancel := context.WithTimeout(ctx, recordTimeoutAtStart)
+	defer cancel()
+	record, err := j.records.Read(wait)
+	if err != nil {
+		j.log.Warnf("the primary is asked whether this node can follow it, as the cluster's record cannot be read: %v", err)
+	}
+	return Local{Known: true, Held: held, History: h, End: j.endPastFork(ctx, record, h, held), Record: record}
+}
+
+// readFiles reads the WAL on the disk, if there is a record to compare it with.
+func (j *Judge) readFiles(ctx context.Context) Local {
+	record, err := j.records.ReadBriefly(ctx)
+	if err != nil || record == nil {
+		return Local{}
+	}
+	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	held, h, err := j.server.WalPositionOnDisk(wait)
+	if err != nil {
+		return Local{}
+	}
+	return Local{Known: true, Held: held, History: h, End: j.endPastFork(ctx, record, h, held), Record: record}
+}
+
+// readReplayed asks the standby for its replay position, if there is a record to compare it with.
+func (j *Judge) readReplayed(ctx context.Context) Local {
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	record, err := j.records.Read(ctx)
+	if err != nil || record == nil {
+		return Local{}
+	}
+	var h wal.History
+	held, err := j.db.WALPosition(ctx)
+	if err == nil {
+		h, err = j.server.History(held.Replayed.Timeline)
+	}
+	if err != nil {
+		j.log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
+		return Local{}
+	}
+	return Local{Known: true, Held: held, History: h, End: held.Replayed, Record: record}
+}
+
+// endPastFork returns the end of the local WAL, as far as it matters. WAL that was too long to be read in time is read once more,
+// at the point where the record's history leaves the local timeline.
+func (j *Judge) endPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.WALPosition) wal.Position {
+	if held.Read || record == nil {
+		return held.End
+	}
+	fork, found := wal.Fork(record.History, h)
+	if !found || fork.Timeline == record.History.Timeline || fork.LSN < held.End.LSN {
+		return held.End
+	}
+	ctx, cancel := context.WithTimeout(ctx, forkTimeout)
+	defer cancel()
+	if end := j.db.EndAfter(ctx, fork, record.History); end != fork {
+		return end
+	}
+	return held.End
+}

@@ -1,0 +1,244 @@
+package diverge
+
+import (
+	"slices"
+
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// Occasion is the moment at which this node's WAL is compared with the cluster's.
+type Occasion int
+
+const (
+	BeforeStart       Occasion = iota // a start, before PostgreSQL runs
+	AfterStart                        // a start, when the standby accepts connections
+	NotStreaming                      // the monitor of a standby that does not stream
+	StillNotStreaming                 // later in the same monitor, if that has lasted for timing.Settled
+	NewPrimary                        // the WAL receiver is halted for a vote, and a new primary answers
+	HoldExpired                       // the WAL receiver is halted for a vote, and no new primary has answered
+	Halted                            // the monitor of a standby whose WAL receiver stays halted, because it may have diverged
+)
+
+// Outcome says whether this node has diverged.
+type Outcome int
+
+const (
+	Unknown  Outcome = iota // neither of the others is shown; a start or a monitor goes on, and a halted WAL receiver stays halted
+	Follows                 // the WAL receiver may connect
+	Diverged                // this node can never follow the primary
+)
+
+// Need names one of the Facts that a verdict is waiting for.
+type Need int
+
+const (
+	NeedNothing Need = iota
+	NeedLocal
+	NeedAnswer
+	NeedRecord
+	NeedStored
+)
+
+// Result is a verdict. It is final unless Need is set.
+type Result struct {
+	Need       Need
+	Outcome    Outcome
+	Divergence pg.Divergence // if the outcome is Diverged
+}
+
+// Facts are what a verdict is based on. Each costs a call, so it is nil until Verdict has asked for it.
+type Facts struct {
+	// Promoted are the nodes that Pacemaker considers promoted, if it says so. The record may show only the beginning of their
+	// promotion.
+	Promoted []string
+
+	Local  *Local
+	Answer *Answer
+	Record *RecordRead      // read after the primary has answered, which may have written it meanwhile
+	Stored *election.Stored // this node's own copy of the record
+}
+
+// Local is the WAL that this node holds, and the record to compare it with. It is zero if the WAL could not be read.
+type Local struct {
+	Known   bool
+	Held    pg.WALPosition
+	History wal.History
+	End     wal.Position     // the position that is compared
+	Record  *election.Record // nil if there is none, or it could not be read
+}
+
+// Answer is the result of asking the server in primary_conninfo what a WAL receiver would ask.
+type Answer struct {
+	Upstream pg.Upstream
+	Err      error
+}
+
+// RecordRead is the result of reading the cluster's record.
+type RecordRead struct {
+	Record *election.Record // nil if there is none
+	Err    error
+}
+
+// rule is how the verdict is reached on one occasion.
+type rule struct {
+	checks []check // the first one that decides gives the verdict
+
+	// Which of the divergences that the primary's answer shows are ignored; see pg.Divergence.
+	ignorePending, ignoreUnread bool
+
+	pendingIsUnknown   bool // a pending divergence gives Unknown instead of Diverged
+	unreadableIsAbsent bool // a record that cannot be read counts as none, instead of confirming nothing
+}
+
+// check is one step of a rule. If it does not decide, the next one is tried.
+type check func(rule, Facts) (result Result, decided bool)
+
+var rules = map[Occasion]rule{
+	// The primary's answer outranks the record, which may date from before a restore of the cluster.
+	BeforeStart: {
+		checks:        []check{followsByRecord, divergedByPrimary, followsByPrimary, divergedFromRecordedPrimary},
+		ignorePending: true, unreadableIsAbsent: true,
+	},
+	AfterStart:        {checks: []check{withoutHistory(divergedByRecord), divergedByPrimary}, ignorePending: true},
+	NotStreaming:      {checks: []check{divergedByPrimary}, ignorePending: true},
+	StillNotStreaming: {checks: []check{withoutHistory(divergedByRecord)}},
+
+	// A receiver with pending WAL would confirm commits that this node does not hold, so it stays halted.
+	NewPrimary:  {checks: []check{divergedByPrimary, followsUnlessInDoubt}, pendingIsUnknown: true},
+	HoldExpired: {checks: []check{divergedByRecord}},
+
+	// A pending divergence counts, because a halted replay would never reach it.
+	Halted: {checks: []check{divergedByPrimary, followsCurrentPrimary}, ignoreUnread: true},
+}
+
+// Verdict decides whether this node has diverged, or names the next fact that it needs for that.
+func Verdict(o Occasion, f Facts) Result {
+	r := rules[o]
+	for _, c := range r.checks {
+		if result, decided := c(r, f); decided {
+			return result
+		}
+	}
+	return Result{Outcome: Unknown}
+}
+
+// divergedByPrimary accepts a divergence in the answer of a server that has the cluster's history.
+func divergedByPrimary(r rule, f Facts) (Result, bool) {
+	if f.Answer == nil {
+		return Result{Need: NeedAnswer}, true
+	}
+	d := f.Answer.Upstream.Divergence
+	switch {
+	case d == nil, d.Pending && r.ignorePending, d.Unread && r.ignoreUnread:
+		return Result{}, false
+	case f.Record == nil:
+		return Result{Need: NeedRecord}, true
+	case f.Record.Err != nil && !r.unreadableIsAbsent, !hasClusterHistory(f.Answer.Upstream, f.Record.Record, f.Promoted):
+		return Result{}, false
+	case d.Pending && r.pendingIsUnknown:
+		return Result{Outcome: Unknown}, true
+	}
+	return Result{Outcome: Diverged, Divergence: *d}, true
+}
+
+// hasClusterHistory reports whether a server is on the record's timeline, or on that of a promotion which the record shows as
+// begun. Without a record it is enough that the server is not behind. Compared with an old primary that still runs, or with one
+// that was promoted by hand, every healthy standby has diverged.
+func hasClusterHistory(up pg.Upstream, record *election.Record, promoted []string) bool {
+	if record == nil {
+		return !up.Behind
+	}
+	return record.HasHistory(up.History) ||
+		slices.ContainsFunc(promoted, func(node string) bool { return record.KnowsAsPrimary(node, up.History) })
+}
+
+// followsByPrimary accepts an answer that shows no divergence.
+func followsByPrimary(_ rule, f Facts) (Result, bool) {
+	if f.Answer == nil {
+		return Result{Need: NeedAnswer}, true
+	}
+	return Result{Outcome: Follows}, f.Answer.hasHistory() && f.Answer.showsNoDivergence()
+}
+
+// followsCurrentPrimary accepts an answer that shows no divergence, unless it comes from a timeline that the cluster has left.
+func followsCurrentPrimary(_ rule, f Facts) (Result, bool) {
+	switch {
+	case f.Answer == nil:
+		return Result{Need: NeedAnswer}, true
+	case !f.Answer.showsNoDivergence():
+		return Result{}, false
+	case f.Stored == nil:
+		return Result{Need: NeedStored}, true
+	}
+	return Result{Outcome: Follows}, !f.Stored.Record.HasLeft(f.Answer.Upstream.Timeline)
+}
+
+// followsUnlessInDoubt comes after divergedByPrimary. Only a divergence for which the record could not be read is still in doubt.
+func followsUnlessInDoubt(_ rule, f Facts) (Result, bool) {
+	return Result{Outcome: Follows}, f.Record == nil || f.Record.Err == nil
+}
+
+// followsByRecord spares the question to the primary if the record knows that primary, and all local WAL is in its history.
+// Files that cannot be read end the verdict: PostgreSQL's start gives the better message.
+func followsByRecord(_ rule, f Facts) (Result, bool) {
+	switch {
+	case f.Local == nil:
+		return Result{Need: NeedLocal}, true
+	case !f.Local.Known:
+		return Result{Outcome: Unknown}, true
+	}
+	_, left, known := f.Local.Record.DivergedFromPrimaryAt(f.Promoted, f.Local.History, f.Local.End)
+	return Result{Outcome: Follows}, known && !left && f.Local.Held.Read
+}
+
+// divergedFromRecordedPrimary compares the local WAL with what the record knows of the promoted node's history.
+func divergedFromRecordedPrimary(_ rule, f Facts) (Result, bool) {
+	if f.Local == nil {
+		return Result{Need: NeedLocal}, true
+	}
+	return f.Local.divergedAt(f.Local.Record.DivergedFromPrimaryAt(f.Promoted, f.Local.History, f.Local.End))
+}
+
+// divergedByRecord compares the local WAL with the record's switch points. A node that is past one of them cannot follow,
+// whichever server answers.
+func divergedByRecord(_ rule, f Facts) (Result, bool) {
+	if f.Local == nil {
+		return Result{Need: NeedLocal}, true
+	}
+	at, left := f.Local.Record.DivergedAt(f.Local.History, f.Local.End)
+	return f.Local.divergedAt(at, left, f.Local.Known)
+}
+
+// withoutHistory applies a check only if the primary's history could not be fetched.
+func withoutHistory(c check) check {
+	return func(r rule, f Facts) (Result, bool) {
+		switch {
+		case f.Answer == nil:
+			return Result{Need: NeedAnswer}, true
+		case f.Answer.hasHistory():
+			return Result{}, false
+		}
+		return c(r, f)
+	}
+}
+
+// divergedAt is the result of a check that has compared the local WAL with a history from the record.
+func (l Local) divergedAt(at wal.Position, left, known bool) (Result, bool) {
+	if !left || !known {
+		return Result{}, false
+	}
+	return Result{Outcome: Diverged, Divergence: pg.Divergence{Left: at, Bytes: uint64(l.End.LSN - at.LSN)}}, true
+}
+
+// hasHistory reports whether the server has sent its history, or has another system identifier, so that there is nothing to
+// compare. A server that refuses the connection sends neither.
+func (a Answer) hasHistory() bool {
+	return a.Err == nil && (a.Upstream.History.Timeline != 0 || a.Upstream.Foreign)
+}
+
+// showsNoDivergence reports whether the two histories were compared, and the local WAL is in the server's.
+func (a Answer) showsNoDivergence() bool {
+	return a.Err == nil && a.Upstream.Compared && a.Upstream.Divergence == nil
+}
