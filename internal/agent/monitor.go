@@ -23,7 +23,7 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 		a.Status.ResetDegraded()
 	}
 	config.WarnOf(a.Log, a.Conf.Ignored, a.Conf.Problems)
-	if _, remain := a.Storage.KilledRemain(); remain {
+	if _, remain := a.Storage.KilledProcesses(); remain {
 		return ocf.NotRunning, nil
 	}
 	a.Receiver.ReleaseForgotten(ctx)
@@ -37,7 +37,7 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 			status, err = a.Server.AwaitStatus(ctx)
 		}
 		if err != nil {
-			if hung := a.Storage.JudgeByProcesses(ctx, err, found); hung != nil {
+			if hung := a.Storage.CheckByProcesses(ctx, err, found); hung != nil {
 				return reason.Refuse(hung)
 			}
 			code, err := a.monitorNoAnswer(ctx, err, found)
@@ -53,7 +53,7 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 // monitorUp is for an instance that has answered.
 func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	a.Judge.NoteAnswer()
-	if err := a.Storage.JudgeByStatus(ctx, status); err != nil {
+	if err := a.Storage.CheckByStatus(ctx, status); err != nil {
 		return reason.Refuse(err)
 	}
 	if a.Req.Recurring() {
@@ -126,7 +126,7 @@ func (a *agent) judged(ctx context.Context, s judge.Observation, v judge.Verdict
 			return a.Promoter.MonitorResult(err)
 		}
 	}
-	if v.Err == nil && a.Req.Recurring() && s.Processes.Postmaster != 0 && a.Judge.IsRefusedForGood(s.Asked) {
+	if v.Err == nil && a.Req.Recurring() && s.Processes.Postmaster != 0 && a.Judge.IsPersistentlyRefused(s.Asked) {
 		return a.monitorRefused(ctx, s, v.Code)
 	}
 	if v.Warning != "" {
@@ -148,7 +148,7 @@ func (a *agent) monitorReplaying(ctx context.Context, s judge.Observation) (ocf.
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	if code := s.RoleBefore(); code != ocf.Success {
-		if left, long := a.Crashes.LongReplay(wait, s.Control.Segment); long {
+		if left, long := a.Crashes.IsReplayTooLong(wait, s.Control.Segment); long {
 			return reason.Refuse(reason.LongReplay.With(left >> 20))
 		}
 		return code, nil

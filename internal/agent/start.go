@@ -24,7 +24,7 @@ import (
 func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("start-begin")
 	a.recallConstraints(ctx)
-	a.Crashes.LetStart(ctx)
+	a.Crashes.AllowStart(ctx)
 	if err := a.Storage.RefuseHung(); err != nil {
 		return reason.Refuse(err)
 	}
@@ -56,7 +56,7 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	a.Ballots.ClearOfflineLSN(ctx)
-	handover := a.Crashes.HandsOver(ctx, control)
+	handover := a.Crashes.ShouldHandOver(ctx, control)
 	replaying, err := a.Server.StartAfterCrash(ctx, handover)
 	if err != nil {
 		return reason.Refuse(err)

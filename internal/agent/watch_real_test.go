@@ -61,7 +61,7 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		ended := make(chan error)
 		go func() {
 			defer watcher.Close()
-			_, err := a.Crashes.DealWithDeath(t.Context(), postmaster)
+			_, err := a.Crashes.HandleDeath(t.Context(), postmaster)
 			ended <- err
 		}()
 
@@ -107,7 +107,7 @@ func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
 	require.NoError(t, err)
 	defer postmaster.Close()
 	a.Down(t, pg.Kill)
-	restarted, err := a.Crashes.DealWithDeath(t.Context(), postmaster)
+	restarted, err := a.Crashes.HandleDeath(t.Context(), postmaster)
 	require.NoError(t, err)
 	require.False(t, restarted || a.Server.PostmasterRuns())
 	require.Equal(t, "pgsqld-clone b", cluster.Was)

@@ -71,7 +71,7 @@ type Parts struct {
 	Scores     *score.Keeper
 	Cause      *cause.Finder
 	Records    *record.Keeper
-	Storage    *storage.Watch
+	Storage    *storage.Checker
 	Judge      *judge.Judge
 	Promoter   *promotion.Promoter
 	Archive    *archive.Keeper

@@ -152,9 +152,9 @@ type LastMonitor struct {
 	Record     string
 }
 
-// HandsOver says whether a start need not wait for the end of the replay, because another node is to be promoted if
+// ShouldHandOver says whether a start need not wait for the end of the replay, because another node is to be promoted if
 // the election allows it.
-func (cr *Handler) HandsOver(ctx context.Context, control pg.ControlData) bool {
+func (cr *Handler) ShouldHandOver(ctx context.Context, control pg.ControlData) bool {
 	n := cr.req.Notify
 	if !cr.server.WasPrimary(control.State) || control.State == pg.StateShutDown || !slices.Contains(n.Promote, cr.req.Node()) ||
 		len(action.Without(cr.req.Transition().Voters, cr.req.Node())) == 0 {
@@ -175,10 +175,10 @@ func (cr *Handler) HandsOver(ctx context.Context, control pg.ControlData) bool {
 	return left > worthAFailover
 }
 
-// LongReplay is for a primary that PostgreSQL itself has started again after one of its processes crashed. It says whether
+// IsReplayTooLong is for a primary that PostgreSQL itself has started again after one of its processes crashed. It says whether
 // the replay takes so long that another node should take over. Only the rules of synchronous replication prove
 // here that one may: otherwise the replay would be begun again for nothing.
-func (cr *Handler) LongReplay(ctx context.Context, segment uint64) (left uint64, long bool) {
+func (cr *Handler) IsReplayTooLong(ctx context.Context, segment uint64) (left uint64, long bool) {
 	left, err := cr.server.LeftToReplay(ctx, segment)
 	if err != nil || cr.conf.AfterCrash == metadata.AfterCrashRecover || !cr.conf.SyncGuard || left <= worthAFailover {
 		return left, false

@@ -104,8 +104,8 @@ func (cr *Handler) insistOnStart(ctx context.Context, clone string) {
 	}
 }
 
-// LetStart is for a start: a watcher that was killed has left its constraint, which has ended.
-func (cr *Handler) LetStart(ctx context.Context) {
+// AllowStart is for a start: a watcher that was killed has left its constraint, which has ended.
+func (cr *Handler) AllowStart(ctx context.Context) {
 	if clone, err := cr.host.ReadFile(cr.keptDownFile()); err == nil {
 		if err := cr.removeKeptDown(ctx, string(clone)); err != nil {
 			cr.log.Infof("the next start removes the constraint %s: %v", crm.CrashedID(string(clone), cr.req.Node()), err)
@@ -114,7 +114,7 @@ func (cr *Handler) LetStart(ctx context.Context) {
 }
 
 func (cr *Handler) removeKeptDown(ctx context.Context, clone string) error {
-	ctx, cancel := context.WithTimeout(ctx, claim.JudgeWait)
+	ctx, cancel := context.WithTimeout(ctx, claim.WatcherTimeout)
 	defer cancel()
 	err := cr.crm.LetCrashedStart(ctx, clone, cr.req.Node())
 	if err == nil {

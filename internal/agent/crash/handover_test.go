@@ -108,11 +108,11 @@ func TestWithoutTheConstraintTheDeathIsReported(t *testing.T) {
 		a.Wire()
 		a.UseRunDir(t.TempDir())
 		require.NoError(t, a.Claim.ClaimDeath(claim.RestartClaim))
-		time.AfterFunc(claim.JudgeWait/2, func() {
+		time.AfterFunc(claim.WatcherTimeout/2, func() {
 			by, _ := os.ReadFile(a.Claim.DeathFile())
 			assert.Equal(t, claim.RestartClaim, string(by), "actions wait as long as the constraint may still come")
 		})
-		ctx, cancel := context.WithTimeout(t.Context(), claim.JudgeWait)
+		ctx, cancel := context.WithTimeout(t.Context(), claim.WatcherTimeout)
 		defer cancel()
 		require.NoError(t, a.Crashes.HandOver(ctx, "pgsqld-clone"))
 		assert.Equal(t, []string{"b pgsqld"}, fake.Failed)

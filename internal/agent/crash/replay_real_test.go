@@ -55,7 +55,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	decisions := func(control pg.ControlData) (found []bool) {
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
 			a.Conf.AfterCrash = value
-			found = append(found, a.Crashes.HandsOver(t.Context(), control))
+			found = append(found, a.Crashes.ShouldHandOver(t.Context(), control))
 		}
 		return found
 	}
@@ -112,7 +112,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		a.Conf.AfterCrash, a.Conf.SyncGuard = c.afterCrash, true
 		cluster.Record = "serial=2 timeline=2 node=b from=1@0/1000 sync=" + c.sync
 		cluster.ScoreOf = map[string]int{"b": election.ScorePrimary, "c": c.ready}
-		_, long := a.Crashes.LongReplay(t.Context(), control.Segment)
+		_, long := a.Crashes.IsReplayTooLong(t.Context(), control.Segment)
 		require.Equal(t, c.long, long, name)
 	}
 

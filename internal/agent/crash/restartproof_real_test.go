@@ -79,7 +79,7 @@ func killedAndWatched(a agenttest.RealInstance, t *testing.T) bool {
 	require.NoError(t, err)
 	defer postmaster.Close()
 	a.Down(t, pg.Kill)
-	restarted, err := a.Crashes.DealWithDeath(t.Context(), postmaster)
+	restarted, err := a.Crashes.HandleDeath(t.Context(), postmaster)
 	require.NoError(t, err)
 	require.Equal(t, restarted, a.Server.PostmasterRuns())
 	return restarted

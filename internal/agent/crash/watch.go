@@ -60,9 +60,9 @@ func (cr *Handler) watchOne(ctx context.Context, counting *sync.WaitGroup) (rest
 	}
 	died := cr.host.Now()
 	counting.Wait() // else the death before would be counted into this one's report
-	ctx, cancel := context.WithTimeout(ctx, claim.JudgeWait)
+	ctx, cancel := context.WithTimeout(ctx, claim.WatcherTimeout)
 	defer cancel()
-	restarted, err = cr.DealWithDeath(ctx, postmaster)
+	restarted, err = cr.HandleDeath(ctx, postmaster)
 	if restarted {
 		crash := past.Crash{Node: cr.req.Node(), Time: died, Took: cr.host.Now().Sub(died)}
 		counting.Go(func() { cr.countRestart(crash) })
@@ -70,9 +70,9 @@ func (cr *Handler) watchOne(ctx context.Context, counting *sync.WaitGroup) (rest
 	return restarted, err
 }
 
-// DealWithDeath takes the quickest way for a primary whose postmaster was killed, or tells Pacemaker. One that was shut down, by
+// HandleDeath takes the quickest way for a primary whose postmaster was killed, or tells Pacemaker. One that was shut down, by
 // whomever, is left to the monitors: it may be back in a moment.
-func (cr *Handler) DealWithDeath(ctx context.Context, postmaster system.Watched) (restarted bool, err error) {
+func (cr *Handler) HandleDeath(ctx context.Context, postmaster system.Watched) (restarted bool, err error) {
 	killed, err := cr.db.LeftPidFile(postmaster.Pid())
 	if err != nil || !killed {
 		return false, err
@@ -142,7 +142,7 @@ func (cr *Handler) restartOrReport(ctx context.Context) (restarted bool, err err
 
 // reportIfUnmeant is for a way that has failed. It may have taken long, and a person or Pacemaker may have acted meanwhile.
 func (cr *Handler) reportIfUnmeant(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), claim.JudgeWait)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), claim.WatcherTimeout)
 	defer cancel()
 	state, unmeant, err := cr.judgeDeath(ctx)
 	if !unmeant || cr.claim.IsTakenOver() {
@@ -182,7 +182,7 @@ func (cr *Handler) countRestart(crash past.Crash) {
 
 // noteCrash adds a crash to the attributes of all nodes, so that it is still known when its own node is gone.
 func noteCrash(cluster Cluster, resource string, crash past.Crash) error {
-	ctx, cancel := context.WithTimeout(context.Background(), claim.JudgeWait)
+	ctx, cancel := context.WithTimeout(context.Background(), claim.WatcherTimeout)
 	defer cancel()
 	name := crm.CrashesAttribute(resource)
 	told, err := cluster.PrivateOfAll(ctx, name)
@@ -198,7 +198,7 @@ func noteCrash(cluster Cluster, resource string, crash past.Crash) error {
 }
 
 func (cr *Handler) countCrash(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, claim.JudgeWait)
+	ctx, cancel := context.WithTimeout(ctx, claim.WatcherTimeout)
 	defer cancel()
 	cr.CorrectCount(ctx) // of a death just before, which could not be told from this one afterwards
 	if err := cr.crm.CountFailure(ctx, cr.req.Node(), cr.req.Instance); err != nil {

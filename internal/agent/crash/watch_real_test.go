@@ -52,7 +52,7 @@ func TestRealDeathOfPostmaster(t *testing.T) {
 			}
 			a.Down(t, c.how)
 			require.NoError(t, postmaster.Ended(t.Context()))
-			restarted, err := a.Crashes.DealWithDeath(t.Context(), postmaster)
+			restarted, err := a.Crashes.HandleDeath(t.Context(), postmaster)
 			require.NoError(t, err)
 			require.False(t, restarted, "it is a standby")
 			require.Equal(t, c.want, cluster.Failed)
@@ -74,7 +74,7 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 		defer postmaster.Close()
 		require.NoError(t, syscall.Kill(postmaster.Pid(), syscall.SIGKILL))
 		require.NoError(t, postmaster.Ended(t.Context()))
-		restarted, err := a.Crashes.DealWithDeath(t.Context(), postmaster)
+		restarted, err := a.Crashes.HandleDeath(t.Context(), postmaster)
 		require.NoError(t, err)
 		return restarted
 	}
@@ -130,7 +130,7 @@ func TestRealFailedRestartIsJudgedAnew(t *testing.T) {
 			require.NoError(t, err)
 			defer postmaster.Close()
 			a.Down(t, pg.Kill)
-			restarted, err := a.Crashes.DealWithDeath(t.Context(), postmaster)
+			restarted, err := a.Crashes.HandleDeath(t.Context(), postmaster)
 			require.NoError(t, err)
 			require.False(t, restarted)
 			require.Equal(t, managed, len(cluster.Failed) == 1)

@@ -28,9 +28,9 @@ func (jd *Judge) AddressAdvice(d pg.ActualAddress) string {
 // before that is shown.
 var refusedFor = timing.Settled
 
-// IsRefusedForGood says whether the agent is kept out for good, as far as it can tell. What passes by itself has to
+// IsPersistentlyRefused says whether the agent is kept out for good, as far as it can tell. What passes by itself has to
 // last; of a server that does not answer in time, misses.go and judge.go are to say what becomes.
-func (jd *Judge) IsRefusedForGood(asked error) bool {
+func (jd *Judge) IsPersistentlyRefused(asked error) bool {
 	switch {
 	case pg.IsTimeout(asked), pg.IsStartingUp(asked):
 		return false

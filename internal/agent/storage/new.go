@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Watch compares what consecutive monitors see of the storage.
-type Watch struct {
+// Checker compares what consecutive monitors see of the storage.
+type Checker struct {
 	req     *action.Request
 	conf    *config.Config
 	log     *ocf.Logger
@@ -30,8 +30,8 @@ type Watch struct {
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, db Postgres, host Host, state state.Section[State],
 	dir *state.Dir, status *nodestatus.Reporter, server *server.Server, scores *score.Keeper, records *record.Keeper,
-) *Watch {
-	return &Watch{
+) *Checker {
+	return &Checker{
 		req: req, conf: conf, log: log, db: db, host: host, state: state, dir: dir, status: status, server: server,
 		scores: scores, records: records,
 	}

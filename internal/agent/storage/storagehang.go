@@ -22,22 +22,22 @@ import (
 // killWait is what killed processes get to end, or to be found in state D.
 const killWait = 10 * time.Second
 
-func (sto *Watch) hungFile() state.File { return sto.dir.File(".hung") }
+func (sto *Checker) hungFile() state.File { return sto.dir.File(".hung") }
 
 // HasHung says that a monitor has failed for the storage, and that no server has run well here since.
-func (sto *Watch) HasHung() bool {
+func (sto *Checker) HasHung() bool {
 	_, err := sto.host.Stat(sto.hungFile().Path)
 	return err == nil
 }
 
-// JudgeByStatus judges the storage of an instance that has answered. Only a primary has waiters.
-func (sto *Watch) JudgeByStatus(ctx context.Context, status pg.Status) error {
+// CheckByStatus judges the storage of an instance that has answered. Only a primary has waiters.
+func (sto *Checker) CheckByStatus(ctx context.Context, status pg.Status) error {
 	return sto.judgeStorage(ctx, StorageLook{Written: status.Current.LSN, Waiters: sto.db.WithSwitches(status.Waiters)})
 }
 
-// JudgeByProcesses judges it by the processes alone: clients that hang soon take all connections. A server that merely refuses the
+// CheckByProcesses judges it by the processes alone: clients that hang soon take all connections. A server that merely refuses the
 // agent may be healthy beside one process that hangs, so there the WAL writer has to stand still, too.
-func (sto *Watch) JudgeByProcesses(ctx context.Context, asked error, found pg.Processes) error {
+func (sto *Checker) CheckByProcesses(ctx context.Context, asked error, found pg.Processes) error {
 	if !sto.req.RolePromoted() || found.Postmaster == 0 {
 		return nil
 	}
@@ -52,7 +52,7 @@ func (sto *Watch) JudgeByProcesses(ctx context.Context, asked error, found pg.Pr
 }
 
 // judgeStorage counts a look, shows a stall in the node's status, and returns the monitor's failure.
-func (sto *Watch) judgeStorage(ctx context.Context, look StorageLook) error {
+func (sto *Checker) judgeStorage(ctx context.Context, look StorageLook) error {
 	s := sto.state.Get().Stall.after(look, sto.req.Interval+time.Since(sto.req.Started))
 	sto.state.Update(func(m *State) { m.Stall = s })
 	v := judgeStall(s, sto.req.Recurring() && s.lasts(timing.Hangs) && sto.isReplaceable())
@@ -77,7 +77,7 @@ func (sto *Watch) judgeStorage(ctx context.Context, look StorageLook) error {
 }
 
 // isReplaceable says that the last monitors found a standby to promote, and that its election would need no vote of this node.
-func (sto *Watch) isReplaceable() bool {
+func (sto *Checker) isReplaceable() bool {
 	m := sto.scores.Last()
 	if m.NobodyFollowed(sto.req.Node()) {
 		return false
@@ -86,8 +86,8 @@ func (sto *Watch) isReplaceable() bool {
 	return err != nil || !sto.conf.SyncGuard || !record.Synchronous() || record.SettledBy(m.Ready)
 }
 
-// KilledRemain returns what is left of a killed server while its storage still hangs. It does not run, and keeps another from starting.
-func (sto *Watch) KilledRemain() (pg.Processes, bool) {
+// KilledProcesses returns what is left of a killed server while its storage still hangs. It does not run, and keeps another from starting.
+func (sto *Checker) KilledProcesses() (pg.Processes, bool) {
 	if !sto.HasHung() {
 		return pg.Processes{}, false
 	}
@@ -96,8 +96,8 @@ func (sto *Watch) KilledRemain() (pg.Processes, bool) {
 }
 
 // RefuseHung is for a start.
-func (sto *Watch) RefuseHung() error {
-	if found, remain := sto.KilledRemain(); remain {
+func (sto *Checker) RefuseHung() error {
+	if found, remain := sto.KilledProcesses(); remain {
 		return reason.StorageStill.With(server.DescribeProcesses(found))
 	}
 	sto.hungFile().Remove()
@@ -105,7 +105,7 @@ func (sto *Watch) RefuseHung() error {
 }
 
 // Kill ends the server as a crash would. Any shutdown would wait for the storage.
-func (sto *Watch) Kill(ctx context.Context) error {
+func (sto *Checker) Kill(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, killWait)
 	defer cancel()
 	err := timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
@@ -133,4 +133,4 @@ type State struct {
 }
 
 // IsStalled reports whether more than one monitor in a row has found the storage standing still.
-func (sto *Watch) IsStalled() bool { return sto.state.Get().Stall.Looks >= 2 }
+func (sto *Checker) IsStalled() bool { return sto.state.Get().Stall.Looks >= 2 }

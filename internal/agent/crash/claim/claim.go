@@ -26,7 +26,7 @@ const (
 
 	// restartWait bounds the wait for the watcher to launch a server. The watcher gives up before: a stop that fails
 	// has the node fenced.
-	restartWait = JudgeWait + 5*time.Second
+	restartWait = WatcherTimeout + 5*time.Second
 
 	// claimWait is how long a monitor leaves a death for the watcher to find, and claimPart how much of its time at most.
 	claimWait = 2 * time.Second
@@ -145,5 +145,5 @@ func (cl *Claim) ClaimDeath(by string) error {
 // begins to recover the instance within a fraction of that.
 const reportedFor = 5 * time.Second
 
-// JudgeWait bounds what the watcher does after the postmaster's end, but for the replay of a server that it has started.
-const JudgeWait = 10 * time.Second
+// WatcherTimeout bounds what the watcher does after the postmaster's end, but for the replay of a server that it has started.
+const WatcherTimeout = 10 * time.Second
