@@ -13,7 +13,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/ocf"
@@ -54,7 +53,7 @@ func TestRealDivergedAtThePromotion(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(old.Conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
 	require.NoError(t, old.DB.Reload(t.Context()))
 	require.Eventually(t, func() bool { _, err = old.Server.Status(t.Context()); return pg.IsAuth(err) }, time.Minute, timing.PollInterval)
-	_, err = actionsOn(old.Parts).monitorRefused(t.Context(), judge.Observation{Asked: err}, ocf.Success)
+	_, err = actionsOn(old.Parts).monitorRefused(t.Context(), old.Judge.Examine(err, pg.Processes{}), ocf.Success)
 	require.ErrorContains(t, err, "diverged: left timeline ")
 
 	primary.SQL(t, "SET synchronous_commit = local; ALTER ROLE postgres NOLOGIN")

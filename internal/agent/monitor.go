@@ -105,14 +105,11 @@ func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, err
 // unanswered judges an instance that could not be asked, by its processes and its
 // pg_control. found is findProcesses's: who looks anew and finds no server has not claimed its death.
 func (a *agent) unanswered(ctx context.Context, s judge.Observation) (ocf.ExitCode, error) {
-	if pg.IsStartingUp(s.Asked) && s.Runs() && a.Server.ReplayAdvances(ctx, s.Control.Segment) {
+	if s.IsStartingUp() && a.Server.ReplayAdvances(ctx, s.SegmentSize()) {
 		return a.monitorReplaying(ctx, s)
 	}
-	if s.Missed() {
-		s.Misses, s.Enough = a.Judge.CountMiss(), timing.Hangs.In(a.Req.MissInterval())
-	}
-	v := judge.Decide(s)
-	if v.Err != nil && a.Req.Recurring() && s.Processes.Postmaster == 0 && a.Claim.IsReported() {
+	v := a.Judge.Decide(s)
+	if v.Err != nil && a.Req.Recurring() && !s.HasPostmaster() && a.Claim.IsReported() {
 		a.Log.Infof("the postmaster is gone, and Pacemaker has been told: %v", v.Err)
 		return s.RoleBefore(), nil
 	}
@@ -126,7 +123,7 @@ func (a *agent) judged(ctx context.Context, s judge.Observation, v judge.Verdict
 			return a.Promoter.MonitorResult(err)
 		}
 	}
-	if v.Err == nil && a.Req.Recurring() && s.Processes.Postmaster != 0 && a.Judge.IsPersistentlyRefused(s.Asked) {
+	if v.Err == nil && a.Judge.IsPersistentlyRefused(s) {
 		return a.monitorRefused(ctx, s, v.Code)
 	}
 	if v.Warning != "" {
@@ -144,11 +141,11 @@ func (a *agent) monitorReplaying(ctx context.Context, s judge.Observation) (ocf.
 		}
 		return ocf.Success, nil
 	}
-	a.Status.Show(ctx, nodestatus.Notice{Subject: "replay", Text: a.Server.ReplayText(ctx, s.Control.Segment)})
+	a.Status.Show(ctx, nodestatus.Notice{Subject: "replay", Text: a.Server.ReplayText(ctx, s.SegmentSize())})
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	if code := s.RoleBefore(); code != ocf.Success {
-		if left, long := a.Crashes.IsReplayTooLong(wait, s.Control.Segment); long {
+		if left, long := a.Crashes.IsReplayTooLong(wait, s.SegmentSize()); long {
 			return reason.Refuse(reason.LongReplay.With(left >> 20))
 		}
 		return code, nil

@@ -7,7 +7,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -24,7 +23,9 @@ func TestAPrimaryThatKeepsTheAgentOut(t *testing.T) {
 		a.Req.Request = agenttest.MonitorOf("Promoted", featureSet)
 		cluster := a.CRM.(*agenttest.FakeCluster)
 		cluster.ScoreOf = map[string]int{"c": 1000}
-		code, _ := actionsOn(a.Parts).monitorRefused(t.Context(), judge.Observation{Asked: serverError("28P01", "no password"), Processes: pg.Processes{Postmaster: 42}}, ocf.RunningPromoted)
+		a.UseInstance()
+		refused := a.Judge.Examine(serverError("28P01", "no password"), pg.Processes{Postmaster: 42})
+		code, _ := actionsOn(a.Parts).monitorRefused(t.Context(), refused, ocf.RunningPromoted)
 		require.Equal(t, want, code, featureSet)
 		require.Equal(t, map[string]int{"b": election.ScorePrimary, "c": 1000}, cluster.ScoreOf)
 		require.Contains(t, cluster.Status["b"], "PostgreSQL refuses the agent's connection: no password (SQLSTATE 28P01); to do: put ")

@@ -16,14 +16,14 @@ const returnWait = 3 * time.Second
 // that it is shut down: its postmaster is there and does not listen, or a recurring monitor finds that it has removed its file.
 // One that gives up by itself, as with restart_after_crash=off, removes that, too, and has not shut down.
 func (jd *Judge) IsBeingRestarted(s Observation) bool {
-	if s.Processes.Postmaster != 0 {
+	if s.processes.Postmaster != 0 {
 		status := jd.db.PostmasterStatus()
-		return !s.Processes.Stopped && !pg.IsStartingUp(s.Asked) && !pg.IsTimeout(s.Asked) && status != pg.StatusReady && status != pg.StatusStandby
+		return !s.processes.Stopped && !pg.IsStartingUp(s.queryErr) && !pg.IsTimeout(s.queryErr) && status != pg.StatusReady && status != pg.StatusStandby
 	}
-	if locked, err := jd.db.HasPidFile(); !s.recurring || err != nil || locked || s.Processes.Running() {
+	if locked, err := jd.db.HasPidFile(); !s.recurring || err != nil || locked || s.processes.Running() {
 		return false
 	}
-	return s.controlErr == nil && (s.Control.State == pg.StateShutDown || s.Control.State == pg.StateShutDownRecovery) ||
+	return s.controlErr == nil && (s.control.State == pg.StateShutDown || s.control.State == pg.StateShutDownRecovery) ||
 		jd.db.PostmasterStatus() != pg.StatusNone // it is back already
 }
 

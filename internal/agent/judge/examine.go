@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/validate"
 	"pgsqlms/internal/pg"
 )
@@ -11,13 +12,13 @@ import (
 // Examine looks at everything that needs no answer from PostgreSQL.
 func (jd *Judge) Examine(asked error, found pg.Processes) Observation {
 	s := Observation{
-		Asked: asked, probe: jd.req.Probe() && jd.req.Node() != "",
+		queryErr: asked, probe: jd.req.Probe() && jd.req.Node() != "",
 		recurring: jd.req.Recurring(), promoted: jd.req.RolePromoted(),
-		dataDir: jd.conf.DataDir, waited: jd.req.Timeout, Processes: found,
+		dataDir: jd.conf.DataDir, waited: jd.req.Timeout, processes: found,
 	}
 	s.obstacle = jd.validator.Obstacle()
 	if !validate.NothingHere(s.obstacle) {
-		s.Control, s.controlErr = jd.control(s.Processes.Postmaster != 0)
+		s.control, s.controlErr = jd.control(s.processes.Postmaster != 0)
 	}
 	s.standby, s.standbyErr = jd.validator.StandbySignal()
 	s.backupLabel, _ = jd.db.BackupLabel() // without one, pg_control speaks
@@ -39,3 +40,11 @@ func (jd *Judge) control(up bool) (pg.ControlData, error) {
 // examineWait is what pg_controldata, which reads one file of 8 kB, gets at least. It
 // is below the tenth of the recommended 10 s that Deadline leaves.
 const examineWait = 800 * time.Millisecond
+
+// Decide returns the monitor's result for an observation, and counts a missed answer. A monitor calls it once.
+func (jd *Judge) Decide(s Observation) Verdict {
+	if s.missed() {
+		s.misses, s.missLimit = jd.CountMiss(), timing.Hangs.In(jd.req.MissInterval())
+	}
+	return decide(s)
+}

@@ -15,33 +15,42 @@ import (
 
 // Observation is what can be seen of an instance that did not answer by SQL.
 type Observation struct {
-	Asked       error // what became of the connection or the query
+	queryErr    error // what became of the connection or the query
 	probe       bool  // the cluster asks whether anything runs here at all
 	recurring   bool  // what runs here has been found up before
 	promoted    bool  // and has been promoted
-	Processes   pg.Processes
-	Control     pg.ControlData
+	processes   pg.Processes
+	control     pg.ControlData
 	controlErr  error
 	obstacle    error // a refusal: what is wrong with the data directory or the programs
 	backupLabel bool
 	standby     bool // standby.signal is there, as in a standby and in nothing else
 	standbyErr  error
-	Misses      int // monitors in a row without an answer, this one included
-	Enough      int // of them, for one that has failed
+	misses      int // monitors in a row without an answer, this one included
+	missLimit   int // of them, for one that has failed
 
 	dataDir string
 	waited  time.Duration
 }
 
-// Missed says whether PostgreSQL is up and let the question run into its bound, or
+// missed says whether PostgreSQL is up and let the question run into its bound, or
 // refuses it although it was up before: it recovers by itself from the crash of one of its processes
 // (restart_after_crash). Ended and started by Pacemaker, it would begin with that anew.
-func (s Observation) Missed() bool {
-	return s.Runs() && (pg.IsTimeout(s.Asked) || s.recurring && pg.IsStartingUp(s.Asked))
+func (s Observation) missed() bool {
+	return s.runs() && (pg.IsTimeout(s.queryErr) || s.recurring && pg.IsStartingUp(s.queryErr))
 }
 
-// Runs says whether there is a postmaster that is not stopped by a signal.
-func (s Observation) Runs() bool { return s.Processes.Postmaster != 0 && !s.Processes.Stopped }
+// runs says whether there is a postmaster that is not stopped by a signal.
+func (s Observation) runs() bool { return s.processes.Postmaster != 0 && !s.processes.Stopped }
+
+// HasPostmaster reports whether a postmaster was found.
+func (s Observation) HasPostmaster() bool { return s.processes.Postmaster != 0 }
+
+// IsStartingUp reports whether the postmaster runs and does not accept connections yet.
+func (s Observation) IsStartingUp() bool { return pg.IsStartingUp(s.queryErr) && s.runs() }
+
+// SegmentSize returns the size of a WAL segment, or zero if pg_control was not read.
+func (s Observation) SegmentSize() uint64 { return s.control.Segment }
 
 // Verdict is a monitor's result.
 type Verdict struct {
@@ -52,12 +61,12 @@ type Verdict struct {
 
 func refusal(e *ocf.Error) Verdict { return Verdict{Code: e.Code, Err: e} }
 
-// Decide is the decision table for an instance that cannot be asked.
-func Decide(s Observation) Verdict {
+// decide is the decision table for an instance that cannot be asked.
+func decide(s Observation) Verdict {
 	switch {
-	case s.Processes.Postmaster != 0:
+	case s.processes.Postmaster != 0:
 		return judgeAlive(s)
-	case s.Processes.Running():
+	case s.processes.Running():
 		return judgeOrphans(s)
 	default:
 		return judgeGone(s)
@@ -65,16 +74,16 @@ func Decide(s Observation) Verdict {
 }
 
 func judgeAlive(s Observation) Verdict {
-	pid := s.Processes.Postmaster
+	pid := s.processes.Postmaster
 	switch {
-	case s.Processes.Stopped:
+	case s.processes.Stopped:
 		return refusal(reason.Hung.With(pid, "it is stopped by a signal"))
-	case pg.IsStartingUp(s.Asked) && s.Missed() && s.Misses < s.Enough:
+	case pg.IsStartingUp(s.queryErr) && s.missed() && s.misses < s.missLimit:
 		return s.recovers()
-	case pg.IsStartingUp(s.Asked):
-		return refusal(reason.Starting.Because(s.Asked, pid, s.waited))
-	case s.Missed() && s.Misses >= s.Enough:
-		return refusal(reason.Hung.With(pid, fmt.Sprintf("%d monitors in a row had no answer", s.Misses)))
+	case pg.IsStartingUp(s.queryErr):
+		return refusal(reason.Starting.Because(s.queryErr, pid, s.waited))
+	case s.missed() && s.misses >= s.missLimit:
+		return refusal(reason.Hung.With(pid, fmt.Sprintf("%d monitors in a row had no answer", s.misses)))
 	default:
 		return roleByControl(s)
 	}
@@ -84,7 +93,7 @@ func judgeAlive(s Observation) Verdict {
 func (s Observation) recovers() Verdict {
 	return Verdict{Code: s.RoleBefore(), Warning: fmt.Sprintf(
 		"PostgreSQL (postmaster %d) refuses connections, %d of %d monitors in a row before it counts as failed: %v",
-		s.Processes.Postmaster, s.Misses, s.Enough, s.Asked)}
+		s.processes.Postmaster, s.misses, s.missLimit, s.queryErr)}
 }
 
 // RoleBefore is what a recurring monitor has found, as Pacemaker repeats it.
@@ -102,15 +111,15 @@ func (s Observation) RoleBefore() ocf.ExitCode {
 func roleByControl(s Observation) Verdict {
 	switch {
 	case errors.Is(s.obstacle, pg.ErrDataDirMissing):
-		return refusal(reason.State.Because(s.Asked, s.Processes.Postmaster, "nothing that can be read"))
+		return refusal(reason.State.Because(s.queryErr, s.processes.Postmaster, "nothing that can be read"))
 	case s.controlErr != nil, validate.NothingHere(s.obstacle):
 		return roleBySignal(s)
-	case s.Control.State == pg.StateInProduction:
+	case s.control.State == pg.StateInProduction:
 		return Verdict{Code: ocf.RunningPromoted, Warning: s.silence("pg_control")}
-	case s.Control.State == pg.StateArchiveRecovery:
+	case s.control.State == pg.StateArchiveRecovery:
 		return Verdict{Code: ocf.Success, Warning: s.silence("pg_control")}
 	default:
-		return refusal(reason.State.Because(s.Asked, s.Processes.Postmaster, s.Control.State))
+		return refusal(reason.State.Because(s.queryErr, s.processes.Postmaster, s.control.State))
 	}
 }
 
@@ -123,7 +132,7 @@ func roleBySignal(s Observation) Verdict {
 	case s.standbyErr != nil && s.recurring: // nothing at all can be known, and it runs
 		return Verdict{Code: s.RoleBefore(), Warning: s.silence("Pacemaker")}
 	case s.standbyErr != nil:
-		return refusal(reason.State.Because(s.standbyErr, s.Processes.Postmaster, "nothing that can be read"))
+		return refusal(reason.State.Because(s.standbyErr, s.processes.Postmaster, "nothing that can be read"))
 	case s.standby:
 		return Verdict{Code: ocf.Success, Warning: s.silence("standby.signal")}
 	}
@@ -133,14 +142,14 @@ func roleBySignal(s Observation) Verdict {
 // silence is the warning that goes with a role which PostgreSQL did not tell itself.
 func (s Observation) silence(source string) string {
 	return fmt.Sprintf("PostgreSQL (postmaster %d) runs but did not answer the monitor, its role is taken from %s: %v",
-		s.Processes.Postmaster, source, s.Asked)
+		s.processes.Postmaster, source, s.queryErr)
 }
 
 func judgeOrphans(s Observation) Verdict {
-	if s.controlErr == nil && s.Control.State == pg.StateInProduction {
-		return refusal(reason.OrphansPromoted.With(s.dataDir, server.DescribeProcesses(s.Processes)))
+	if s.controlErr == nil && s.control.State == pg.StateInProduction {
+		return refusal(reason.OrphansPromoted.With(s.dataDir, server.DescribeProcesses(s.processes)))
 	}
-	return refusal(reason.Orphans.With(s.dataDir, server.DescribeProcesses(s.Processes)))
+	return refusal(reason.Orphans.With(s.dataDir, server.DescribeProcesses(s.processes)))
 }
 
 // judgeUnreadable is for an instance that does not run and whose pg_control cannot be
@@ -162,7 +171,7 @@ func judgeGone(s Observation) Verdict {
 	if s.controlErr != nil || validate.NothingHere(s.obstacle) {
 		return judgeUnreadable(s)
 	}
-	state := s.Control.State
+	state := s.control.State
 	switch {
 	case s.backupLabel, state == pg.StateShutDown, state == pg.StateShutDownRecovery:
 		return Verdict{Code: ocf.NotRunning}

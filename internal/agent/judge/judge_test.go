@@ -33,8 +33,8 @@ func TestJudge(t *testing.T) {
 		code        ocf.ExitCode
 		warns       bool
 	}{
-		"primary, nothing answers in time":        {Observation{Asked: full, Processes: alive, controlErr: slow}, ocf.RunningPromoted, true},
-		"standby, nothing answers in time":        {Observation{Asked: full, Processes: alive, controlErr: slow, standby: true}, ocf.Success, true},
+		"primary, nothing answers in time":        {Observation{queryErr: full, processes: alive, controlErr: slow}, ocf.RunningPromoted, true},
+		"standby, nothing answers in time":        {Observation{queryErr: full, processes: alive, controlErr: slow, standby: true}, ocf.Success, true},
 		"stopped, pg_control not read in time":    {Observation{controlErr: slow}, ocf.ErrGeneric, false},
 		"stopped, pg_controldata was killed":      {Observation{controlErr: command.ErrNotRun}, ocf.ErrGeneric, false},
 		"no data directory":                       {Observation{controlErr: unreadable, obstacle: pg.ErrDataDirMissing}, ocf.NotRunning, false},
@@ -43,46 +43,46 @@ func TestJudge(t *testing.T) {
 		"no programs":                             {Observation{controlErr: unreadable, obstacle: noPrograms}, ocf.ErrInstalled, false},
 		"probe, no programs":                      {Observation{probe: true, controlErr: unreadable, obstacle: noPrograms}, ocf.NotRunning, false},
 		"wrong owner":                             {Observation{controlErr: unreadable, obstacle: reason.DataDirPerm.With()}, ocf.ErrPerm, false},
-		"data directory removed under the server": {Observation{Asked: slow, Processes: alive, controlErr: unreadable, obstacle: pg.ErrDataDirMissing}, ocf.ErrGeneric, false},
+		"data directory removed under the server": {Observation{queryErr: slow, processes: alive, controlErr: unreadable, obstacle: pg.ErrDataDirMissing}, ocf.ErrGeneric, false},
 
-		"primary, no free connection": {Observation{Asked: full, Processes: alive, Control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
-		"standby, no free connection": {Observation{Asked: full, Processes: alive, Control: inState(pg.StateArchiveRecovery)}, ocf.Success, true},
-		"pg_hba.conf keeps us out":    {Observation{Asked: serverError("28000", "no entry"), Processes: alive, Control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
-		"primary, slow":               {Observation{Asked: slow, Misses: 1, Enough: 3, Processes: alive, Control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
-		"primary, slow again":         {Observation{Asked: slow, Misses: 2, Enough: 3, Processes: alive, Control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
-		"primary, slow for too long":  {Observation{Asked: slow, Misses: 3, Enough: 3, Processes: alive, Control: inState(pg.StateInProduction)}, ocf.ErrGeneric, false},
-		"postmaster stopped":          {Observation{Asked: slow, Misses: 1, Enough: 3, Processes: pg.Processes{Postmaster: 42, Stopped: true}, Control: inState(pg.StateInProduction)}, ocf.ErrGeneric, false},
-		"still starting":              {Observation{Asked: starting, Processes: alive, Control: inState(pg.StateArchiveRecovery)}, ocf.ErrGeneric, false},
-		"a primary that recovers":     {Observation{Asked: starting, recurring: true, promoted: true, Misses: 1, Enough: 3, Processes: alive, Control: inState(pg.StateCrashRecovery)}, ocf.RunningPromoted, true},
-		"a standby that recovers":     {Observation{Asked: starting, recurring: true, Misses: 2, Enough: 3, Processes: alive, Control: inState(pg.StateArchiveRecovery)}, ocf.Success, true},
-		"recovers for too long":       {Observation{Asked: starting, recurring: true, promoted: true, Misses: 3, Enough: 3, Processes: alive, Control: inState(pg.StateCrashRecovery)}, ocf.ErrGeneric, false},
-		"alive, pg_control damaged":   {Observation{Asked: full, Processes: alive, controlErr: pg.ErrControlCRC}, ocf.RunningPromoted, true},
-		"alive, no programs":          {Observation{Asked: full, Processes: alive, obstacle: noPrograms, standby: true}, ocf.Success, true},
-		"alive, nothing can be read":  {Observation{Asked: full, Processes: alive, controlErr: unreadable, standbyErr: fs.ErrPermission}, ocf.ErrGeneric, false},
-		"a primary's data taken":      {Observation{Asked: full, Processes: alive, controlErr: unreadable, standbyErr: fs.ErrPermission, recurring: true, promoted: true}, ocf.RunningPromoted, true},
-		"a standby's data taken":      {Observation{Asked: full, Processes: alive, controlErr: unreadable, standbyErr: fs.ErrPermission, recurring: true}, ocf.Success, true},
-		"alive, damaged directory":    {Observation{Asked: full, Processes: alive, controlErr: unreadable, standbyErr: syscall.EIO, recurring: true, promoted: true}, ocf.RunningPromoted, true},
-		"nobody listens":              {Observation{Asked: syscall.ECONNREFUSED, Processes: alive, Control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
+		"primary, no free connection": {Observation{queryErr: full, processes: alive, control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
+		"standby, no free connection": {Observation{queryErr: full, processes: alive, control: inState(pg.StateArchiveRecovery)}, ocf.Success, true},
+		"pg_hba.conf keeps us out":    {Observation{queryErr: serverError("28000", "no entry"), processes: alive, control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
+		"primary, slow":               {Observation{queryErr: slow, misses: 1, missLimit: 3, processes: alive, control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
+		"primary, slow again":         {Observation{queryErr: slow, misses: 2, missLimit: 3, processes: alive, control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
+		"primary, slow for too long":  {Observation{queryErr: slow, misses: 3, missLimit: 3, processes: alive, control: inState(pg.StateInProduction)}, ocf.ErrGeneric, false},
+		"postmaster stopped":          {Observation{queryErr: slow, misses: 1, missLimit: 3, processes: pg.Processes{Postmaster: 42, Stopped: true}, control: inState(pg.StateInProduction)}, ocf.ErrGeneric, false},
+		"still starting":              {Observation{queryErr: starting, processes: alive, control: inState(pg.StateArchiveRecovery)}, ocf.ErrGeneric, false},
+		"a primary that recovers":     {Observation{queryErr: starting, recurring: true, promoted: true, misses: 1, missLimit: 3, processes: alive, control: inState(pg.StateCrashRecovery)}, ocf.RunningPromoted, true},
+		"a standby that recovers":     {Observation{queryErr: starting, recurring: true, misses: 2, missLimit: 3, processes: alive, control: inState(pg.StateArchiveRecovery)}, ocf.Success, true},
+		"recovers for too long":       {Observation{queryErr: starting, recurring: true, promoted: true, misses: 3, missLimit: 3, processes: alive, control: inState(pg.StateCrashRecovery)}, ocf.ErrGeneric, false},
+		"alive, pg_control damaged":   {Observation{queryErr: full, processes: alive, controlErr: pg.ErrControlCRC}, ocf.RunningPromoted, true},
+		"alive, no programs":          {Observation{queryErr: full, processes: alive, obstacle: noPrograms, standby: true}, ocf.Success, true},
+		"alive, nothing can be read":  {Observation{queryErr: full, processes: alive, controlErr: unreadable, standbyErr: fs.ErrPermission}, ocf.ErrGeneric, false},
+		"a primary's data taken":      {Observation{queryErr: full, processes: alive, controlErr: unreadable, standbyErr: fs.ErrPermission, recurring: true, promoted: true}, ocf.RunningPromoted, true},
+		"a standby's data taken":      {Observation{queryErr: full, processes: alive, controlErr: unreadable, standbyErr: fs.ErrPermission, recurring: true}, ocf.Success, true},
+		"alive, damaged directory":    {Observation{queryErr: full, processes: alive, controlErr: unreadable, standbyErr: syscall.EIO, recurring: true, promoted: true}, ocf.RunningPromoted, true},
+		"nobody listens":              {Observation{queryErr: syscall.ECONNREFUSED, processes: alive, control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
 
-		"orphans of a primary": {Observation{Processes: pg.Processes{Orphans: []int{7}}, Control: inState(pg.StateInProduction)}, ocf.FailedPromoted, false},
-		"orphans of a standby": {Observation{Processes: pg.Processes{Orphans: []int{7}}, Control: inState(pg.StateArchiveRecovery)}, ocf.ErrGeneric, false},
-		"shared memory left":   {Observation{Processes: pg.Processes{SharedMemory: true}, Control: inState(pg.StateShutDown)}, ocf.ErrGeneric, false},
+		"orphans of a primary": {Observation{processes: pg.Processes{Orphans: []int{7}}, control: inState(pg.StateInProduction)}, ocf.FailedPromoted, false},
+		"orphans of a standby": {Observation{processes: pg.Processes{Orphans: []int{7}}, control: inState(pg.StateArchiveRecovery)}, ocf.ErrGeneric, false},
+		"shared memory left":   {Observation{processes: pg.Processes{SharedMemory: true}, control: inState(pg.StateShutDown)}, ocf.ErrGeneric, false},
 
-		"primary shut down":                 {Observation{Control: inState(pg.StateShutDown)}, ocf.NotRunning, false},
-		"standby shut down":                 {Observation{Control: inState(pg.StateShutDownRecovery)}, ocf.NotRunning, false},
-		"base backup":                       {Observation{Control: inState(pg.StateInProduction), backupLabel: true}, ocf.NotRunning, false},
-		"crashed primary":                   {Observation{Control: inState(pg.StateInProduction)}, ocf.FailedPromoted, false},
-		"crashed while shutting down":       {Observation{Control: inState(pg.StateShuttingDown)}, ocf.FailedPromoted, false},
-		"crashed in crash recovery":         {Observation{Control: inState(pg.StateCrashRecovery)}, ocf.FailedPromoted, false},
-		"crashed standby":                   {Observation{Control: inState(pg.StateArchiveRecovery)}, ocf.ErrGeneric, false},
-		"probe after a power loss, primary": {Observation{probe: true, Control: inState(pg.StateInProduction)}, ocf.NotRunning, true},
-		"probe after a power loss, standby": {Observation{probe: true, Control: inState(pg.StateArchiveRecovery)}, ocf.NotRunning, true},
-		"probe, orphans":                    {Observation{probe: true, Processes: pg.Processes{Orphans: []int{7}}, Control: inState(pg.StateInProduction)}, ocf.FailedPromoted, false},
+		"primary shut down":                 {Observation{control: inState(pg.StateShutDown)}, ocf.NotRunning, false},
+		"standby shut down":                 {Observation{control: inState(pg.StateShutDownRecovery)}, ocf.NotRunning, false},
+		"base backup":                       {Observation{control: inState(pg.StateInProduction), backupLabel: true}, ocf.NotRunning, false},
+		"crashed primary":                   {Observation{control: inState(pg.StateInProduction)}, ocf.FailedPromoted, false},
+		"crashed while shutting down":       {Observation{control: inState(pg.StateShuttingDown)}, ocf.FailedPromoted, false},
+		"crashed in crash recovery":         {Observation{control: inState(pg.StateCrashRecovery)}, ocf.FailedPromoted, false},
+		"crashed standby":                   {Observation{control: inState(pg.StateArchiveRecovery)}, ocf.ErrGeneric, false},
+		"probe after a power loss, primary": {Observation{probe: true, control: inState(pg.StateInProduction)}, ocf.NotRunning, true},
+		"probe after a power loss, standby": {Observation{probe: true, control: inState(pg.StateArchiveRecovery)}, ocf.NotRunning, true},
+		"probe, orphans":                    {Observation{probe: true, processes: pg.Processes{Orphans: []int{7}}, control: inState(pg.StateInProduction)}, ocf.FailedPromoted, false},
 		"pg_control damaged":                {Observation{controlErr: pg.ErrControlCRC}, ocf.ErrArgs, false},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			got := Decide(c.observation)
+			got := decide(c.observation)
 			assert.Equal(t, c.code, got.Code, "err: %v", got.Err)
 			assert.Equal(t, c.warns, got.Warning != "", got.Warning)
 			healthy := c.code == ocf.Success || c.code == ocf.RunningPromoted || c.code == ocf.NotRunning
@@ -94,7 +94,7 @@ func TestJudge(t *testing.T) {
 func inState(s pg.State) pg.ControlData { return pg.ControlData{State: s} }
 
 func TestJudgeNamesWhatIsLeft(t *testing.T) {
-	v := Decide(Observation{dataDir: "/data", Processes: pg.Processes{Orphans: []int{7, 8}, SharedMemory: true}})
+	v := decide(Observation{dataDir: "/data", processes: pg.Processes{Orphans: []int{7, 8}, SharedMemory: true}})
 	assert.ErrorContains(t, v.Err, "backends 7 8, its shared memory")
 	assert.ErrorContains(t, v.Err, "/data")
 }

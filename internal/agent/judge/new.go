@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Judge gathers the facts for Decide, and counts the monitors without an answer.
+// Judge gathers the facts for decide, and counts the monitors without an answer.
 type Judge struct {
 	req       *action.Request
 	conf      *config.Config

@@ -30,7 +30,11 @@ var refusedFor = timing.Settled
 
 // IsPersistentlyRefused says whether the agent is kept out for good, as far as it can tell. What passes by itself has to
 // last; of a server that does not answer in time, misses.go and judge.go are to say what becomes.
-func (jd *Judge) IsPersistentlyRefused(asked error) bool {
+func (jd *Judge) IsPersistentlyRefused(s Observation) bool {
+	return s.recurring && s.HasPostmaster() && jd.refusalPersists(s.queryErr)
+}
+
+func (jd *Judge) refusalPersists(asked error) bool {
 	switch {
 	case pg.IsTimeout(asked), pg.IsStartingUp(asked):
 		return false
@@ -43,14 +47,14 @@ func (jd *Judge) IsPersistentlyRefused(asked error) bool {
 
 // RefusalReason is what was found, and what mends it.
 func (jd *Judge) RefusalReason(s Observation) *ocf.Error {
-	if pg.IsRefused(s.Asked) || pg.IsOtherInstance(s.Asked) {
-		return reason.Unreachable.With(s.Processes.Postmaster, jd.conf.Where())
+	if pg.IsRefused(s.queryErr) || pg.IsOtherInstance(s.queryErr) {
+		return reason.Unreachable.With(s.processes.Postmaster, jd.conf.Where())
 	}
-	why := reason.KeptOut.Because(pg.ServerError(s.Asked))
+	why := reason.KeptOut.Because(pg.ServerError(s.queryErr))
 	switch {
-	case pg.IsTooManyConnections(s.Asked):
+	case pg.IsTooManyConnections(s.queryErr):
 		why.Help = fmt.Sprintf("end sessions that are not needed, or raise max_connections; a limit of the role alone: ALTER ROLE %s CONNECTION LIMIT -1", jd.conf.User.Name)
-	case pg.IsAuth(s.Asked):
+	case pg.IsAuth(s.queryErr):
 		why.Help = fmt.Sprintf("put \"local all %s peer\" first into pg_hba.conf on every node; then, there: su %s -c %s",
 			jd.conf.User.Name, shell.Word(jd.conf.User.Name), shell.Word(shell.Line(jd.conf.BinDir+"/pg_ctl", "-D", jd.conf.PGData, "reload")))
 	}
