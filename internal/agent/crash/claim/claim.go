@@ -7,10 +7,30 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/background"
+	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/ocf"
 )
+
+// Claim is the right to handle the postmaster's death.
+type Claim struct {
+	req      *action.Request
+	log      *ocf.Logger
+	db       Postgres
+	host     Host
+	launcher *background.Launcher
+	dir      *state.Dir
+}
+
+// New returns the Claim of one action.
+func New(
+	req *action.Request, log *ocf.Logger, db Postgres, host Host, launcher *background.Launcher, dir *state.Dir,
+) *Claim {
+	return &Claim{req: req, log: log, db: db, host: host, launcher: launcher, dir: dir}
+}
 
 // A primary whose postmaster was killed, and whose replay is not worth a failover, is started again where it was, as
 // PostgreSQL itself does after the crash of a backend. Pacemaker would demote, stop, start and promote it for
