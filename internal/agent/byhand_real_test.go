@@ -3,13 +3,13 @@
 package agent
 
 import (
-	"os"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )
@@ -25,10 +25,7 @@ func TestRealMonitorDuringARestartByHand(t *testing.T) {
 		code, _ := actionsOn(a.Parts).monitor(t.Context())
 		monitored <- code
 	}()
-	require.Eventually(t, func() bool {
-		_, err := os.Lstat(a.Claim.DeathFile())
-		return err == nil
-	}, time.Minute, time.Millisecond, "the monitor has found no server")
+	require.Eventually(t, func() bool { return a.Claim.State() == claim.TakenByAction }, time.Minute, time.Millisecond, "the monitor has found no server")
 	a.Run(t, "pg_ctl", "start", "-w", "-D", a.Conf.DataDir, "-l", a.Conf.LogPath)
 	require.Equal(t, ocf.Success, <-monitored)
 

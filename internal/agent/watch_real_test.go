@@ -29,7 +29,7 @@ func TestRealNoActionFindsTheServerDownTooEarly(t *testing.T) {
 	a := agenttest.RealAgent(t, "primary_conninfo = 'application_name=b'\n")
 	a.Promoted(t)
 	a.Down(t, pg.Kill)
-	watcher, err := a.Claim.LockWatch()
+	watcher, err := a.Claim.BecomeWatcher()
 	require.NoError(t, err)
 	defer watcher.Close()
 	require.NoError(t, a.Claim.ClaimRestart())
@@ -56,7 +56,7 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, syscall.Kill(postmaster.Pid(), syscall.SIGKILL))
 		require.NoError(t, postmaster.Ended(t.Context()))
-		watcher, err := a.Claim.LockWatch()
+		watcher, err := a.Claim.BecomeWatcher()
 		require.NoError(t, err)
 		ended := make(chan error)
 		go func() {
@@ -85,9 +85,8 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		}
 		require.Empty(t, cluster.Failed, "a stop after %s", delay)
 		postmaster.Close()
-		for _, name := range []string{a.Claim.DeathFile(), a.Server.RestartedFile()} {
-			_ = os.Remove(name)
-		}
+		_ = a.Claim.Release()
+		_ = os.Remove(a.Server.RestartedFile())
 		_, err = a.DB.Launch(t.Context())
 		require.NoError(t, err)
 		require.Eventually(t, func() bool { return a.DB.PostmasterStatus() == pg.StatusReady }, time.Minute, timing.PollInterval)

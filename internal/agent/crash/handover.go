@@ -60,9 +60,9 @@ func (cr *Handler) KeepDown(ctx context.Context, clone string) error {
 		err = cr.crm.KeepCrashedDown(ctx, clone, cr.req.Node(), cr.host.Now().Add(keptDownFor))
 	}
 	if err != nil {
-		return errors.Join(err, cr.host.OverwriteFile(cr.claim.DeathFile(), nil))
+		return errors.Join(err, cr.claim.EndRestart())
 	}
-	return cr.host.WriteFile(cr.claim.DeathFile(), []byte(claim.ByWatcher)) // see IsReported
+	return cr.claim.MarkReported()
 }
 
 // awaitSuccessor waits until another node serves or a promotion has come to nothing, and gives Pacemaker's last answer.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -93,9 +92,7 @@ func TestACrashedPrimaryIsLetStart(t *testing.T) {
 			assert.Empty(t, cluster.KeptDown)
 			assert.Len(t, cluster.Counted, c.counted)
 			assert.Empty(t, cluster.Failed)
-			by, err := os.ReadFile(a.Claim.DeathFile())
-			require.NoError(t, err)
-			assert.Equal(t, claim.ByWatcher, string(by), "no action waits for a restart, and no monitor reports it at once")
+			assert.Equal(t, claim.Reported, a.Claim.State(), "no action waits for a restart, and no monitor reports it at once")
 		}))
 	}
 }
@@ -107,10 +104,9 @@ func TestWithoutTheConstraintTheDeathIsReported(t *testing.T) {
 		a.CRM = &agenttest.TakingOver{FakeCluster: fake, Then: agenttest.PromotedOn("b"), Hangs: true}
 		a.Wire()
 		a.UseRunDir(t.TempDir())
-		require.NoError(t, a.Claim.ClaimDeath(claim.RestartClaim))
+		claimAsWatcher(t, a)
 		time.AfterFunc(claim.WatcherTimeout/2, func() {
-			by, _ := os.ReadFile(a.Claim.DeathFile())
-			assert.Equal(t, claim.RestartClaim, string(by), "actions wait as long as the constraint may still come")
+			assert.Equal(t, claim.Restarting, a.Claim.State(), "actions wait as long as the constraint may still come")
 		})
 		ctx, cancel := context.WithTimeout(t.Context(), claim.WatcherTimeout)
 		defer cancel()

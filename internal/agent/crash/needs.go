@@ -44,7 +44,6 @@ type Host interface {
 	IsReplaced() bool
 	Note(recent string, e past.Entry) error
 	Now() time.Time
-	OverwriteFile(path string, content []byte) error
 	ReadFile(path string) ([]byte, error)
 	ReleaseMemory()
 	Remove(path string) error

@@ -15,6 +15,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
@@ -207,5 +208,5 @@ func TestRealTheWatcherHeedsOnFail(t *testing.T) {
 		_ = os.Remove(a.Server.RestartedFile())
 	}
 	require.Empty(t, cluster.Failed)
-	require.NoFileExists(t, a.Claim.DeathFile(), "the monitor waits for nobody")
+	require.Equal(t, claim.Unclaimed, a.Claim.State(), "the monitor waits for nobody")
 }

@@ -29,7 +29,7 @@ const (
 
 // Watch is the watcher. Nothing bounds its wait but the postmaster's life.
 func (cr *Handler) Watch(ctx context.Context) ocf.ExitCode {
-	lock, err := cr.claim.LockWatch()
+	lock, err := cr.claim.BecomeWatcher()
 	if err != nil {
 		return ocf.Success // another one came first
 	}
@@ -83,7 +83,7 @@ func (cr *Handler) HandleDeath(ctx context.Context, postmaster system.Watched) (
 	}
 	state, unmeant, err := cr.judgeDeath(ctx)
 	if !unmeant {
-		return false, errors.Join(err, cr.host.Remove(cr.claim.DeathFile()))
+		return false, errors.Join(err, cr.claim.Release())
 	}
 	if claimErr != nil {
 		cr.log.Infof("the crashed PostgreSQL is left to Pacemaker: %v", claimErr)
@@ -132,7 +132,7 @@ func (cr *Handler) restartOrReport(ctx context.Context) (restarted bool, err err
 	}
 	if restarted {
 		cr.log.Warnf("the postmaster of %s was killed: PostgreSQL was started again where it was", cr.conf.DataDir)
-		return true, cr.host.Remove(cr.claim.DeathFile())
+		return true, cr.claim.Release()
 	}
 	if cr.server.PostmasterRuns() {
 		return false, nil // the monitors see whether it makes progress
@@ -162,7 +162,7 @@ func (cr *Handler) reportOrLeave(ctx context.Context, s crm.State) error {
 	}
 	cr.log.Warnf("the postmaster of %s was killed: the next monitor reports it, since migration-threshold is near", cr.conf.DataDir)
 	cr.CorrectCount(ctx)
-	return cr.host.WriteFile(cr.claim.DeathFile(), nil) // a monitor does not wait for the watcher any longer
+	return cr.claim.LeaveToMonitor()
 }
 
 // countPause comes before a restart in place is counted. Clients can write when a standby is connected again, and each
@@ -211,7 +211,7 @@ func (cr *Handler) reportDeath(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err // a monitor would believe that Pacemaker has been told
 	}
-	if err := cr.host.WriteFile(cr.claim.DeathFile(), []byte(claim.ByWatcher)); err != nil {
+	if err := cr.claim.MarkReported(); err != nil {
 		return err
 	}
 	cr.log.Warnf("the postmaster of %s was killed: Pacemaker is told", cr.conf.DataDir)

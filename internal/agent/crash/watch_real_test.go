@@ -4,7 +4,6 @@ package crash_test
 
 import (
 	"context"
-	"os"
 	"syscall"
 	"testing"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
@@ -48,7 +48,7 @@ func TestRealDeathOfPostmaster(t *testing.T) {
 			require.NoError(t, err)
 			defer postmaster.Close()
 			if c.claimed {
-				require.NoError(t, a.Claim.ClaimDeath("stop"))
+				require.NoError(t, a.Claim.ClaimOrAwait(t.Context()))
 			}
 			a.Down(t, c.how)
 			require.NoError(t, postmaster.Ended(t.Context()))
@@ -56,7 +56,7 @@ func TestRealDeathOfPostmaster(t *testing.T) {
 			require.NoError(t, err)
 			require.False(t, restarted, "it is a standby")
 			require.Equal(t, c.want, cluster.Failed)
-			require.Equal(t, c.want == nil && !c.claimed, a.Claim.ClaimDeath("monitor") == nil, "whoever comes later leaves it")
+			require.Equal(t, c.want == nil && !c.claimed, a.Claim.State() == claim.Unclaimed, "whoever comes later leaves it")
 		})
 	}
 }
@@ -99,18 +99,18 @@ func TestRealReplayInPlaceOutlastsTheWatchersTime(t *testing.T) {
 	a.SQL(t, "create table t as select generate_series(1, 300000)")
 	a.Down(t, pg.Kill)
 	require.NoError(t, a.Claim.ClaimRestart())
-	require.True(t, a.Crashes.RecoverInPlace(overOnceLaunched{t.Context(), a.Claim.DeathFile()}))
+	require.True(t, a.Crashes.RecoverInPlace(overOnceLaunched{t.Context(), a.Claim}))
 	require.Equal(t, "300000", a.SQL(t, "select count(*) from t"))
 }
 
 // overOnceLaunched is a time that ends when the watcher gives up its claim.
 type overOnceLaunched struct {
 	context.Context //nolint:containedctx // it is one
-	deathFile       string
+	claim           *claim.Claim
 }
 
 func (o overOnceLaunched) Err() error {
-	if claim, _ := os.ReadFile(o.deathFile); len(claim) == 0 {
+	if o.claim.State() != claim.Restarting {
 		return context.DeadlineExceeded
 	}
 	return o.Context.Err()

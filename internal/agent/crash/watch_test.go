@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/crm"
 )
 
@@ -66,7 +65,7 @@ func TestNoReportThatWouldReachTheThresholdTooSoon(t *testing.T) {
 	}{{3, false, true}, {3, true, true}, {2, false, false}, {2, true, false}, {1, false, true}, {1, true, false}} {
 		a, cluster := agenttest.New(nil)
 		a.UseRunDir(t.TempDir())
-		require.NoError(t, os.WriteFile(a.Claim.DeathFile(), []byte(claim.RestartClaim), 0o600))
+		claimAsWatcher(t, a)
 		if c.uncorrected {
 			require.NoError(t, os.WriteFile(a.Crashes.ReportedFile(), []byte("1"), 0o600))
 		}
@@ -76,4 +75,13 @@ func TestNoReportThatWouldReachTheThresholdTooSoon(t *testing.T) {
 		require.Equal(t, c.reported, a.Claim.IsReported(), "%+v", c)
 		require.Equal(t, c.uncorrected, len(cluster.CountedOnce) == 1, "%+v", c)
 	}
+}
+
+// claimAsWatcher takes the watcher's lock for the rest of the test, and claims a death.
+func claimAsWatcher(t *testing.T, a *agenttest.Agent) {
+	t.Helper()
+	lock, err := a.Claim.BecomeWatcher()
+	require.NoError(t, err)
+	t.Cleanup(func() { lock.Close() })
+	require.NoError(t, a.Claim.ClaimRestart())
 }

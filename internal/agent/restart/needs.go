@@ -27,5 +27,4 @@ type Postgres interface {
 // Host is what this package needs of the host, out of system.Host.
 type Host interface {
 	Now() time.Time
-	Remove(path string) error
 }

@@ -57,14 +57,12 @@ func isAskedFor(asked string, started, now time.Time) bool {
 // RestartPrimary is that process. It takes the watcher's place, so that every action waits until the server is back. An action
 // that ends the server ends this process before, see takeOver.
 func (rs *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
-	lock, err := rs.claim.TakeWatch(ctx)
+	// Earlier claims are removed before Pacemaker is asked: an action that begins later makes its own, which stays.
+	lock, err := rs.claim.ReplaceWatcher(ctx)
 	if err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
 	defer lock.Close()
-	// Under the lock it is no watcher's claim. It goes before Pacemaker is asked: an action that begins later makes its own,
-	// which stays.
-	_ = rs.host.Remove(rs.claim.DeathFile())
 	state, err := rs.crm.State(ctx)
 	i, found := state.On(rs.req.Instance, rs.req.Node())
 	if err != nil || !found || !state.Quorum || !i.Managed || i.UnderWay() || i.Role != crm.RolePromoted {
@@ -77,7 +75,7 @@ func (rs *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	if err := rs.claim.ClaimRestart(); err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
-	defer func() { _ = rs.host.Remove(rs.claim.DeathFile()) }()
+	defer func() { _ = rs.claim.Release() }()
 	rs.status.ShowAtOnce(ctx, wayOut)
 	f := rs.server.NewShutdownWait(ctx, rs.server.WalSenders(ctx), true)
 	f.LeastWait = 0 // no client can write meanwhile, and the same server goes on with whoever is not waited for

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 )
@@ -39,7 +40,7 @@ func TestRealPrimaryIsRestartedWhereItIsAskedFor(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 
-	a.CRM = actingCluster{cluster, func() { require.NoError(t, a.Claim.ClaimDeath("stop")) }}
+	a.CRM = actingCluster{cluster, func() { require.NoError(t, a.Claim.ClaimOrAwait(t.Context())) }}
 	a.Wire()
 	_, err := a.Restarts.RestartPrimary(ctx)
 	require.ErrorIs(t, err, fs.ErrExist)
@@ -54,7 +55,7 @@ func TestRealPrimaryIsRestartedWhereItIsAskedFor(t *testing.T) {
 	require.Less(t, time.Since(began), 2*time.Minute)
 	require.NotEqual(t, before, started())
 	require.Equal(t, "f", a.SQL(t, "select pg_is_in_recovery()"))
-	require.NoFileExists(t, a.Claim.DeathFile())
+	require.Equal(t, claim.Unclaimed, a.Claim.State())
 }
 
 // A primary that does not come back with smaller settings does not start as a standby either. Its node's status says what it needs.

@@ -20,8 +20,8 @@ func (srv *Server) RestartInPlace(ctx context.Context) error {
 
 // LaunchInPlace returns when the actions can find the server. ClaimRestart has succeeded before.
 func (srv *Server) LaunchInPlace(ctx context.Context) (system.Launched, error) {
-	defer func() { _ = srv.host.OverwriteFile(srv.claim.DeathFile(), nil) }() // the actions find the server then, or none is coming
-	if err := srv.noteRestart(); err != nil {                                 // without the note it would start the server again and again
+	defer func() { _ = srv.claim.EndRestart() }() // the actions find the server then, or none is coming
+	if err := srv.noteRestart(); err != nil {     // without the note it would start the server again and again
 		return nil, err
 	}
 	if err := srv.EndOrphans(ctx); err != nil {

@@ -23,7 +23,7 @@ import (
 // moment, or in its last, looks like a postmaster.
 func TestRealActionsWaitForTheServerItself(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
-	watcher, err := a.Claim.LockWatch()
+	watcher, err := a.Claim.BecomeWatcher()
 	require.NoError(t, err)
 	defer watcher.Close()
 	require.NoError(t, a.Claim.ClaimRestart())
@@ -38,11 +38,11 @@ func TestRealAMonitorLeavesADeathToTheWatcher(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Down(t, pg.Kill)
 	a.Req.Request = agenttest.RecurringMonitor()
-	watcher, err := a.Claim.LockWatch()
+	watcher, err := a.Claim.BecomeWatcher()
 	require.NoError(t, err)
 	defer watcher.Close()
 	claimed := make(chan error, 1)
-	time.AfterFunc(claim.ClaimWait/10, func() { claimed <- errors.Join(a.Claim.ClaimRestart(), os.Truncate(a.Claim.DeathFile(), 0)) })
+	time.AfterFunc(claim.YieldTimeout/10, func() { claimed <- errors.Join(a.Claim.ClaimRestart(), a.Claim.EndRestart()) })
 	_, _, err = a.Server.FindProcesses(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, <-claimed)
@@ -59,7 +59,7 @@ func TestRealDeathWithoutRoomForAClaim(t *testing.T) {
 	a.UseRunDir(t.TempDir())
 	require.NoError(t, syscall.Mount("tmpfs", a.RunDir, "tmpfs", 0, "nr_inodes=8"))
 	defer func() { require.NoError(t, syscall.Unmount(a.RunDir, syscall.MNT_DETACH)) }()
-	lock, err := a.Claim.LockWatch()
+	lock, err := a.Claim.BecomeWatcher()
 	require.NoError(t, err)
 	defer lock.Close()
 	var filled []string

@@ -2,6 +2,7 @@ package claim_test
 
 import (
 	"context"
+	"io"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -14,7 +15,6 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/background"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 )
 
@@ -26,13 +26,13 @@ func TestADeathBelongsToOneProcess(t *testing.T) {
 	require.ErrorIs(t, a.Claim.ClaimRestart(), fs.ErrExist, "the watcher comes too late")
 	require.NoError(t, a.Claim.ClaimOrAwait(t.Context()), "another action does not wait for the first one")
 
-	for how, over := range map[string]func(watcher system.Lock) error{
-		"the watcher has ended":       system.Lock.Close,
-		"the server has been started": func(system.Lock) error { return os.Truncate(a.Claim.DeathFile(), 0) },
+	for how, over := range map[string]func(watcher io.Closer) error{
+		"the watcher has ended":       io.Closer.Close,
+		"the server has been started": func(io.Closer) error { return a.Claim.EndRestart() },
 	} {
 		t.Run(how, func(t *testing.T) {
 			a.UseRunDir(t.TempDir())
-			watcher, err := a.Claim.LockWatch()
+			watcher, err := a.Claim.BecomeWatcher()
 			require.NoError(t, err)
 			defer watcher.Close()
 			require.NoError(t, a.Claim.ClaimRestart())
@@ -48,8 +48,8 @@ func TestADeathBelongsToOneProcess(t *testing.T) {
 func TestAStopEndsARestartThatWasAskedFor(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
-	require.NoError(t, os.WriteFile(a.Claim.WatchLock(), nil, 0o600))
-	restart := exec.Command("flock", "--no-fork", a.Claim.WatchLock(), "cat", "-", string(background.RestartPrimary)) // one process, which holds the lock
+	require.NoError(t, os.WriteFile(a.Claim.LockFile(), nil, 0o600))
+	restart := exec.Command("flock", "--no-fork", a.Claim.LockFile(), "cat", "-", string(background.RestartPrimary)) // one process, which holds the lock
 	stdin, err := restart.StdinPipe()
 	require.NoError(t, err)
 	defer stdin.Close()
@@ -57,7 +57,7 @@ func TestAStopEndsARestartThatWasAskedFor(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- restart.Wait() }()
 	require.Eventually(t, func() bool {
-		holder, err := command.LockHolder(a.Claim.WatchLock())
+		holder, err := command.LockHolder(a.Claim.LockFile())
 		line, _ := os.ReadFile("/proc/" + strconv.Itoa(holder) + "/cmdline")
 		return err == nil && strings.HasPrefix(string(line), "cat")
 	}, time.Minute, time.Millisecond)

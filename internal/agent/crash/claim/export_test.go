@@ -1,7 +1,9 @@
 package claim
 
-const ClaimWait = claimWait
+const YieldTimeout = yieldTimeout
 
 var ErrForbidden = errForbidden
 
-func (cl *Claim) WatchLock() string { return cl.watchLock() }
+func (c *Claim) LockFile() string { return c.lockFile() }
+
+func (c *Claim) DeathFile() string { return c.deathFile() }

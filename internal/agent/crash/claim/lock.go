@@ -2,53 +2,60 @@ package claim
 
 import (
 	"context"
+	"io"
 
 	"pgsqlms/internal/agent/background"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 )
 
-// TakeWatch takes the watcher's lock, and ends the watcher for that. A monitor may start another one in between.
-func (cl *Claim) TakeWatch(ctx context.Context) (lock system.Lock, err error) {
+// BecomeWatcher makes this process the watcher until it closes the result or ends. It fails if there is another watcher.
+func (c *Claim) BecomeWatcher() (io.Closer, error) { return c.host.TryLock(c.lockFile()) }
+
+// ReplaceWatcher ends the watcher, takes its place and removes any earlier claim. It keeps trying, because a monitor may start
+// another watcher in between.
+func (c *Claim) ReplaceWatcher(ctx context.Context) (lock io.Closer, err error) {
 	err = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		if lock, err = cl.LockWatch(); err == nil {
+		if lock, err = c.BecomeWatcher(); err == nil {
 			return true, nil
 		}
-		return false, cl.host.EndLockHolder(cl.watchLock(), string(background.WatchPostmaster))
+		return false, c.endWatcher()
 	})
-	return lock, err
+	if err != nil {
+		return nil, err
+	}
+	_ = c.apply(released) // under the lock, it cannot be a living watcher's claim
+	return lock, nil
 }
 
-// EnsureWatcher sees to it that one process watches the postmaster.
-func (cl *Claim) EnsureWatcher(ctx context.Context) {
-	if cl.req.Node() == "" { // a person runs the action, and Pacemaker may know nothing of the instance
+// EnsureWatcher starts a watcher if there is none, and ends one that is older than the installed program.
+func (c *Claim) EnsureWatcher(ctx context.Context) {
+	if c.req.Node() == "" { // the action is run by hand, and Pacemaker may not know the instance
 		return
 	}
-	lock, err := cl.LockWatch()
-	if err != nil { // there is one
-		if cl.host.InstalledSince(cl.watchLock()) {
-			_ = cl.host.EndLockHolder(cl.watchLock(), string(background.WatchPostmaster)) // the next monitor starts one of this program
+	lock, err := c.host.TryLock(c.lockFile())
+	if err != nil { // there is a watcher
+		if c.host.InstalledSince(c.lockFile()) {
+			_ = c.endWatcher() // the next monitor starts one from the new program
 		}
 		return
 	}
-	_ = cl.host.Remove(cl.DeathFile()) // under the lock: it is no watcher's claim
-	_ = lock.Chmod(0o600)              // see ClaimOrAwait
+	_ = c.apply(released) // under the lock, it cannot be a living watcher's claim
+	_ = lock.Chmod(0o600) // undoes forbidRestart
 	lock.Close()
-	if err := cl.launcher.Start(ctx, background.WatchPostmaster); err != nil {
-		cl.log.Debugf("a dead postmaster is noticed by the monitors only: %v", err)
+	if err := c.launcher.Start(ctx, background.WatchPostmaster); err != nil {
+		c.log.Debugf("a dead postmaster is noticed by the monitors only: %v", err)
 	}
 }
 
-// LockWatch takes the lock that a watcher holds as long as it lives.
-func (cl *Claim) LockWatch() (system.Lock, error) { return cl.host.TryLock(cl.watchLock()) }
+func (c *Claim) endWatcher() error {
+	return c.host.EndLockHolder(c.lockFile(), string(background.WatchPostmaster))
+}
 
-// watchLockIsFree says that no watcher lives.
-func (cl *Claim) watchLockIsFree() bool {
-	lock, err := cl.LockWatch()
+// isLockFree reports whether no watcher lives.
+func (c *Claim) isLockFree() bool {
+	lock, err := c.host.TryLock(c.lockFile())
 	if err == nil {
 		lock.Close()
 	}
 	return err == nil
 }
-
-func (cl *Claim) watchLock() string { return cl.dir.Path(".watch") }

@@ -19,9 +19,9 @@ func TestAWatcherOfAnotherProgramIsToldByItsAge(t *testing.T) {
 	a.Host = system.LocalHost(program, nil)
 	a.Wire()
 	require.NoError(t, os.WriteFile(program, nil, 0o600))
-	require.NoError(t, os.WriteFile(a.Claim.WatchLock(), nil, 0o600))
-	require.False(t, a.Host.InstalledSince(a.Claim.WatchLock()))
+	require.NoError(t, os.WriteFile(a.Claim.LockFile(), nil, 0o600))
+	require.False(t, a.Host.InstalledSince(a.Claim.LockFile()))
 	require.Eventually(t, func() bool { // times of files go in steps
-		return os.Chmod(program, 0o700) == nil && a.Host.InstalledSince(a.Claim.WatchLock())
+		return os.Chmod(program, 0o700) == nil && a.Host.InstalledSince(a.Claim.LockFile())
 	}, time.Minute, timing.PollInterval)
 }

@@ -19,6 +19,7 @@ type Host interface {
 	EndLockHolder(path, argument string) error
 	InstalledSince(path string) bool
 	Now() time.Time
+	OverwriteFile(path string, content []byte) error
 	ReadFile(path string) ([]byte, error)
 	Remove(path string) error
 	RenameNew(from, to string) error
