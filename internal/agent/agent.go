@@ -93,7 +93,7 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 		do, known = b.run, true
 	}
 	if !known {
-		err := reason.NoAction.With(req.Action, strings.Join(metadata.MethodNames(), ", "))
+		err := reason.UnknownAction.With(req.Action, strings.Join(metadata.MethodNames(), ", "))
 		log.ExitReason(ocf.Explain(err))
 		return err.Code
 	}
@@ -138,7 +138,7 @@ func inTime(req ocf.Request, do func() (ocf.ExitCode, error)) (ocf.ExitCode, err
 	defer cancel()
 	code, err := command.Within(ctx, 0, do)
 	if errors.Is(err, command.ErrGivenUp) {
-		return reason.Refuse(reason.Overdue.With(req.Action, req.Timeout))
+		return reason.Refuse(reason.ActionTimedOut.With(req.Action, req.Timeout))
 	}
 	return code, err
 }

@@ -18,7 +18,7 @@ func (a *agent) monitorNoAnswer(ctx context.Context, asked error, found pg.Proce
 	a.Judge.AwaitReturn(ctx)
 	found, err := a.DB.Processes()
 	if err != nil {
-		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
+		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
 	}
 	if found.Postmaster != 0 {
 		status, err := a.Server.AwaitStatus(ctx)

@@ -41,7 +41,7 @@ func TestRealDataGivenToAnotherUser(t *testing.T) {
 			require.False(t, standby)
 
 			reconfigure(a, t)
-			require.NotNil(t, a.Conf.NoStart)
+			require.NotNil(t, a.Conf.StartRefusal)
 			require.Equal(t, uint32(4711), a.Conf.User.UID)
 			processes, err := a.DB.Processes()
 			require.NoError(t, err)

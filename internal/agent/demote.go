@@ -20,7 +20,7 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("demote-begin")
 	a.Voter.CompleteStops()
 	if err := a.Claim.TakeOver(ctx); err != nil {
-		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
+		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
 	}
 	a.Forget()
 	if a.Storage.HasHung() {
@@ -34,7 +34,7 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	})
 	processes, err := a.DB.Processes()
 	if err != nil {
-		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
+		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
 	}
 	if processes.Postmaster == 0 {
 		return a.demoteStopped(ctx)
@@ -42,7 +42,7 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	var standby bool
 	var who map[int]pg.WALSender
 	_ = parallel.Beside(
-		func() { who = a.Server.WalSenders(ctx) },
+		func() { who = a.Server.WALSenders(ctx) },
 		func() error { standby = a.Server.IsStandby(ctx); return nil })
 	if standby {
 		return ocf.Success, nil
@@ -71,7 +71,7 @@ func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(a.Req.SoftenIfLate(reason.Control.Because(err, a.Conf.DataDir)))
 	}
 	if clean := control.State == pg.StateShutDown || control.State == pg.StateShutDownRecovery; !clean {
-		unclean := reason.DemoteState.With(control.State, pg.StateShutDown)
+		unclean := reason.UncleanShutdown.With(control.State, pg.StateShutDown)
 		if a.Req.StoppedNext() {
 			a.Log.Warnf("%v; the stop that follows goes on from there", unclean)
 			return ocf.Success, nil
@@ -141,7 +141,7 @@ func (a *agent) demoteHung(ctx context.Context) (ocf.ExitCode, error) {
 	case err != nil:
 		return reason.Refuse(err)
 	case !a.Req.StoppedNext():
-		return reason.Refuse(reason.StorageStill.With("it was killed"))
+		return reason.Refuse(reason.StorageStillHangs.With("it was killed"))
 	}
 	return ocf.Success, nil
 }

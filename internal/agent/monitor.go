@@ -22,7 +22,7 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 		a.Divergence.ResumeRepair(ctx)
 		a.Status.ResetDegraded()
 	}
-	config.WarnOf(a.Log, a.Conf.Ignored, a.Conf.Problems)
+	config.LogProblems(a.Log, a.Conf.Ignored, a.Conf.Problems)
 	if _, remain := a.Storage.KilledProcesses(); remain {
 		return ocf.NotRunning, nil
 	}
@@ -31,7 +31,7 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	if err != nil {
 		found, back, unknown := a.Server.FindProcesses(ctx)
 		if unknown != nil {
-			return reason.Refuse(reason.Ask.Because(unknown, a.Conf.DataDir))
+			return reason.Refuse(reason.StateUnknown.Because(unknown, a.Conf.DataDir))
 		}
 		if back {
 			status, err = a.Server.AwaitStatus(ctx)
@@ -141,7 +141,7 @@ func (a *agent) monitorReplaying(ctx context.Context, s judge.Observation) (ocf.
 		}
 		return ocf.Success, nil
 	}
-	a.Status.Show(ctx, nodestatus.Notice{Subject: "replay", Text: a.Server.ReplayText(ctx, s.SegmentSize())})
+	a.Status.Show(ctx, nodestatus.Notice{Subject: "replay", Text: a.Server.DescribeReplay(ctx, s.SegmentSize())})
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	if code := s.RoleBefore(); code != ocf.Success {

@@ -52,7 +52,7 @@ func idle(r ocf.Request) bool {
 func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 	if err := phases[a.Req.Notify.Phase()](a, ctx); err != nil { // the others are idle
 		a.Log.Warnf("notification %s: %v", a.Req.Notify.Phase(), err)
-		a.Journal.Troubled(err)
+		a.Journal.NoteError(err)
 	}
 	return ocf.Success, nil
 }
@@ -84,5 +84,5 @@ func (a *agent) checkpoint(ctx context.Context) error {
 	}
 	defer conn.Close()
 	failpoint.Hit("notify-checkpoint")
-	return server.CheckpointOften(ctx, conn, func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() })
+	return server.CheckpointRepeatedly(ctx, conn, func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() })
 }

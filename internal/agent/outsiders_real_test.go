@@ -83,7 +83,7 @@ func TestRealPromotionWithoutSQL(t *testing.T) {
 	}, time.Minute, timing.PollInterval)
 
 	a.Req.Request = agenttest.RecurringMonitor() // for a node's name
-	read, err := a.Server.WalPosition(t.Context())
+	read, err := a.Server.WALPosition(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, told.End, read.End)
 	status, err := a.Promoter.StatusFromFiles(t.Context(), asked)

@@ -32,9 +32,9 @@ func processes() []process {
 	return []process{
 		{name: background.WatchPostmaster, unbounded: watchPostmaster}, // its lock is part of the claim to a dead postmaster, and taken there
 		{name: background.FollowNewPrimary, timeout: 2 * hold.Timeout, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Receiver.Follow(ctx) }},
-		{name: background.AwaitReplay, timeout: 2 * server.ReplayWatched, run: (*agent).awaitReplay},
+		{name: background.AwaitReplay, timeout: 2 * server.ReplayWatchTimeout, run: (*agent).awaitReplay},
 		{name: background.RestartPrimary, timeout: 2 * time.Minute, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Restarts.RestartPrimary(ctx) }},
-		{name: background.BackfillArchive, timeout: archive.LeftFor, lock: func(a *assembly.Parts) string { return a.Dir.Path(archive.Lock) }, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Archive.Backfill(ctx) }},
+		{name: background.BackfillArchive, timeout: archive.BackfillTimeout, lock: func(a *assembly.Parts) string { return a.Dir.Path(archive.LockSuffix) }, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Archive.Backfill(ctx) }},
 		{name: background.FindCause, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Cause.Find(ctx) }},
 		{name: background.StoreJournal, unbounded: storeJournal},
 		{name: background.RepairStandby, lock: func(a *assembly.Parts) string { return past.RepairLock(a.RunDir, a.Req.Instance) }}, // run by package operator

@@ -59,7 +59,7 @@ func (a *agent) carryOut(ctx context.Context, p *promotion.Attempt) (err error) 
 		return err
 	}
 	a.Background.Go(func() { a.Receiver.ReleaseOnPromotion(ctx) })
-	a.Background.Go(func() { a.Archive.BackfillLater(ctx) })
+	a.Background.Go(func() { a.Archive.StartBackfill(ctx) })
 	failpoint.Hit("promote-told")
 	return a.Promoter.AwaitWrites(ctx, p)
 }
@@ -76,14 +76,14 @@ func (a *agent) promoteAgain(ctx context.Context, status pg.Status) (ocf.ExitCod
 	}
 	h, err := a.Server.History(status.Current.Timeline)
 	if err != nil {
-		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
+		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
 	}
 	record, err := a.Records.Read(ctx)
 	if err != nil {
-		return reason.Refuse(reason.OwnVote.Because(err))
+		return reason.Refuse(reason.OwnPositionUnknown.Because(err))
 	}
 	if record != nil && !record.IsPrimary(self, h) {
-		return reason.Refuse(reason.Stranger.With(a.Conf.DataDir, h.Timeline, record.Node, record.History.Timeline))
+		return reason.Refuse(reason.UnrecordedPrimary.With(a.Conf.DataDir, h.Timeline, record.Node, record.History.Timeline))
 	}
 	a.RememberPromotion()
 	return ocf.Success, nil

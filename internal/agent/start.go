@@ -28,13 +28,13 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.Storage.RefuseHung(); err != nil {
 		return reason.Refuse(err)
 	}
-	config.WarnOf(a.Log, a.Conf.Ignored)
+	config.LogProblems(a.Log, a.Conf.Ignored)
 	if err := a.Validator.CheckAll(ctx); err != nil {
 		return reason.Refuse(err)
 	}
 	processes, _, err := a.Server.FindProcesses(ctx)
 	if err != nil {
-		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
+		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
 	}
 	if processes.Postmaster != 0 {
 		return a.startRunning(ctx)
@@ -86,20 +86,20 @@ func (a *agent) startRunning(ctx context.Context) (ocf.ExitCode, error) {
 	status, err := a.Server.StatusOrRole(ctx)
 	switch {
 	case err != nil:
-		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
+		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
 	case !status.InRecovery:
-		return reason.Refuse(reason.StartPrimary.With(a.Conf.DataDir))
+		return reason.Refuse(reason.StartOnPrimary.With(a.Conf.DataDir))
 	}
 	promoting, err := a.Server.IsPromoting(ctx)
 	switch {
 	case err != nil:
-		return reason.Refuse(reason.Ask.Because(err, a.Conf.DataDir))
+		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
 	case promoting:
-		return reason.Refuse(reason.StartPromoting.With(a.Conf.DataDir))
+		return reason.Refuse(reason.StartOnPromoting.With(a.Conf.DataDir))
 	}
 	status, err = a.Server.StatusOrRole(ctx)
 	if err != nil || !status.InRecovery { // the order has been carried out meanwhile
-		return reason.Refuse(reason.StartPrimary.With(a.Conf.DataDir))
+		return reason.Refuse(reason.StartOnPrimary.With(a.Conf.DataDir))
 	}
 	if !status.Streams() {
 		if err := a.Divergence.RefuseAfterStart(ctx); err != nil {
@@ -134,7 +134,7 @@ func (a *agent) watchReplay(ctx context.Context) {
 
 // awaitReplay is what the process does that watchReplay starts: it waits until the server accepts connections, or runs no more.
 func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
-	ctx, cancel := context.WithTimeout(ctx, server.ReplayWatched)
+	ctx, cancel := context.WithTimeout(ctx, server.ReplayWatchTimeout)
 	defer cancel()
 	err := timing.Poll(ctx, server.ConnectSoon, func() (bool, error) {
 		_, err := a.Server.Status(ctx)

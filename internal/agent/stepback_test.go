@@ -19,7 +19,7 @@ func TestABanIsRecalledAfterABoot(t *testing.T) {
 	require.NoError(t, err)
 	cluster.SteppedBack = "somebody else's"
 	a.UseRunDir(t.TempDir())
-	a.RememberNow(func(m *assembly.ActionState) { m.Trouble = "something" })
+	a.RememberNow(func(m *assembly.ActionState) { m.StatusText = "something" })
 	actionsOn(a.Parts).recallConstraints(t.Context())
 	a.Voter.AllowPromotion(t.Context())
 	assert.Equal(t, "somebody else's", cluster.SteppedBack, "there was no boot")

@@ -23,7 +23,7 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	if a.Storage.HasHung() {
 		return a.stopHung(ctx)
 	}
-	if err := a.Server.ShutDown(ctx, server.StopSteps, a.Server.NewShutdownWait(ctx, a.Server.WalSenders(ctx), false)); err != nil {
+	if err := a.Server.ShutDown(ctx, server.StopSteps, a.Server.NewShutdownWait(ctx, a.Server.WALSenders(ctx), false)); err != nil {
 		return reason.Refuse(err)
 	}
 	if err := a.Server.StopOwnersServer(ctx); err != nil {
@@ -41,7 +41,7 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 func (a *agent) retire(ctx context.Context) {
 	_ = parallel.Beside(func() { a.Ballots.Withdraw(ctx) }, func() error {
 		// A restart may be broken off, and a primary would then wait for this node for ever.
-		if !slices.Contains(a.Req.Notify.Start, a.Req.Node()) || !a.Req.StaysInTouch() {
+		if !slices.Contains(a.Req.Notify.Start, a.Req.Node()) || !a.Req.NoOtherPrimary() {
 			a.Records.MarkBroken(ctx)
 		}
 		return nil

@@ -14,7 +14,7 @@ import (
 // monitorAtActualAddress is a monitor's result for an instance that does not listen where pghost and pgport say,
 // and was asked where it does.
 func (a *agent) monitorAtActualAddress(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
-	why := reason.Elsewhere.With(config.Where(status.ActualAddress.Host, status.ActualAddress.Port), a.Conf.Where())
+	why := reason.WrongAddress.With(config.FormatAddress(status.ActualAddress.Host, status.ActualAddress.Port), a.Conf.Address())
 	why.Help = a.Judge.AddressAdvice(*status.ActualAddress)
 	a.Status.SetWarning(ocf.Explain(why))
 	code, err := a.report(ctx, status)

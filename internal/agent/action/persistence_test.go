@@ -11,8 +11,8 @@ import (
 
 // Each monitor that has no answer waits for it, so that fewer of them make as long a time.
 func TestMonitorsThatWaitForAnAnswer(t *testing.T) {
-	assert.Equal(t, 5, timing.Hangs.In(agenttest.EverySecond("10000").Req.MissInterval()))
-	assert.Equal(t, 3, timing.Hangs.In(agenttest.EverySecond("60000").Req.MissInterval()))
+	assert.Equal(t, 5, timing.Hangs.MonitorsAt(agenttest.EverySecond("10000").Req.UnansweredInterval()))
+	assert.Equal(t, 3, timing.Hangs.MonitorsAt(agenttest.EverySecond("60000").Req.UnansweredInterval()))
 	a, _ := agenttest.New(nil)
-	assert.Equal(t, 3, timing.Hangs.In(a.Req.MissInterval()), "by hand")
+	assert.Equal(t, 3, timing.Hangs.MonitorsAt(a.Req.UnansweredInterval()), "by hand")
 }

@@ -27,18 +27,18 @@ func (rq *Request) NodeName(ctx context.Context) (string, error) {
 	}
 	name, err := rq.names.NodeName(ctx)
 	if err != nil {
-		return "", reason.Tools.Because(err)
+		return "", reason.ClusterTools.Because(err)
 	}
 	rq.knownNode = name
 	return name, nil
 }
 
-// KnownName returns what NodeName has found before.
-func (rq *Request) KnownName() string { return rq.knownNode }
+// CachedNodeName returns what NodeName has found before.
+func (rq *Request) CachedNodeName() string { return rq.knownNode }
 
-// MissInterval is how long after one monitor that PostgreSQL does not answer the next one has
+// UnansweredInterval is how long after one monitor that PostgreSQL does not answer the next one has
 // waited for it: Pacemaker begins an interval when the monitor before has ended.
-func (rq *Request) MissInterval() time.Duration {
+func (rq *Request) UnansweredInterval() time.Duration {
 	if rq.Interval <= 0 {
 		return 0
 	}
@@ -51,7 +51,7 @@ func (rq *Request) AnswerTimeout() time.Duration {
 }
 
 // MonitorsFor is that number at the interval of this monitor.
-func (rq *Request) MonitorsFor(l timing.Debounce) int { return l.In(rq.Interval) }
+func (rq *Request) MonitorsFor(l timing.Debounce) int { return l.MonitorsAt(rq.Interval) }
 
 // FormatPosition is a position as PostgreSQL's own messages have it.
 func FormatPosition(p wal.Position) string {
@@ -76,15 +76,15 @@ func (rq *Request) SoftenIfLate(err error) error {
 	case !errors.As(err, &refused):
 		return err
 	case pg.IsTimeout(err):
-		return reason.Late.Because(refused.Err, rq.Timeout)
+		return reason.CheckTimedOut.Because(refused.Err, rq.Timeout)
 	case errors.Is(err, command.ErrNotRun):
-		return reason.Unchecked.Because(refused.Err)
+		return reason.CheckNotRun.Because(refused.Err)
 	}
 	return err
 }
 
-// AtLeast compares a dotted version with a lowest one.
-func AtLeast(version string, lowest []int) bool {
+// VersionAtLeast compares a dotted version with a lowest one.
+func VersionAtLeast(version string, lowest []int) bool {
 	parts := strings.Split(version, ".")
 	for i, want := range lowest {
 		if i >= len(parts) {

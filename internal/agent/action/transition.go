@@ -53,9 +53,9 @@ func (rq *Request) PrimaryStays() bool {
 	return len(n.Promoted) > 0 && len(n.Promote) == 0 && len(n.Demote) == 0
 }
 
-// StaysInTouch says whether an action after which the instance is another one leaves that so: another primary may go on alone as soon as
+// NoOtherPrimary says whether an action after which the instance is another one leaves that so: another primary may go on alone as soon as
 // this instance is down.
-func (rq *Request) StaysInTouch() bool {
+func (rq *Request) NoOtherPrimary() bool {
 	n, self := rq.Notify, rq.Node()
 	return len(Without(n.Promoted, self)) == 0 && len(Without(n.Promote, self)) == 0
 }

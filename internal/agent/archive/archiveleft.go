@@ -37,8 +37,8 @@ const (
 	// promotionWatched is how long the process waits for the end of the promotion. After that the monitors start another.
 	promotionWatched = 5 * time.Minute
 
-	// LeftFor is how long after a promotion the monitors see to it that the process has done its work.
-	LeftFor = time.Hour
+	// BackfillTimeout is how long after a promotion the monitors see to it that the process has done its work.
+	BackfillTimeout = time.Hour
 
 	// archiveTries is how often PostgreSQL tries one file before it pauses (NUM_ARCHIVE_RETRIES in pgarch.c).
 	archiveTries = 3
@@ -48,8 +48,8 @@ const (
 	archiveLook   = 200 * time.Millisecond
 )
 
-// BackfillLater starts the process, unless there is one.
-func (ar *Keeper) BackfillLater(ctx context.Context) {
+// StartBackfill starts the process, unless there is one.
+func (ar *Keeper) StartBackfill(ctx context.Context) {
 	if err := ar.launcher.Start(ctx, background.BackfillArchive); err != nil {
 		ar.log.Infof("whether the archive has all WAL is looked at by a later monitor: %v", err)
 	}
@@ -58,10 +58,10 @@ func (ar *Keeper) BackfillLater(ctx context.Context) {
 // Monitor is for a primary's monitors. They tell how far the archive reaches, or see to it that it gets there.
 func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
 	m := ar.state.Get()
-	if !ar.req.Recurring() || system.Within(ar.host, m.ArchiveSeen, archiveEvery) {
+	if !ar.req.Recurring() || system.Within(ar.host, m.ArchiveCheckedAt, archiveEvery) {
 		return
 	}
-	ar.state.Update(func(m *State) { m.ArchiveSeen = ar.host.Now() })
+	ar.state.Update(func(m *State) { m.ArchiveCheckedAt = ar.host.Now() })
 	h, err := ar.server.History(t)
 	if err != nil {
 		return
@@ -76,7 +76,7 @@ func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
 	switch {
 	case !archives(files, t):
 	case m.mayMissInArchive(ar.host, ar.server.PromotedAt(), t, left):
-		ar.BackfillLater(ctx)
+		ar.StartBackfill(ctx)
 	case len(left) == 0 && last != "":
 		ar.publishArchived(ctx, last)
 	}
@@ -84,7 +84,7 @@ func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
 
 // mayMissInArchive says whether a primary on timeline t has to look after what was written before it.
 func (s State) mayMissInArchive(clock system.Clock, promoted time.Time, t wal.Timeline, left []string) bool {
-	return system.Within(clock, promoted, LeftFor) && s.ArchiveOf != t || len(left) > 0 && !system.Within(clock, s.ArchiveFailed, archivePause)
+	return system.Within(clock, promoted, BackfillTimeout) && s.ArchiveReviewedFor != t || len(left) > 0 && !system.Within(clock, s.ArchiveFailedAt, archivePause)
 }
 
 // gap says what lies between the last file that the archive has and the first later one that is here.
@@ -107,7 +107,7 @@ func (ar *Keeper) publishGap(ctx context.Context, from, to string) {
 	if err := ar.crm.SetPrivate(ctx, ar.req.Node(), crm.ArchiveGapAttribute(ar.req.Instance), from+" "+to); err != nil {
 		ar.log.Infof("pgsqlms check does not know what the archive lacks: %v", err)
 	}
-	ar.state.Save(func(m *State) { m.ArchiveGap = to })
+	ar.state.Save(func(m *State) { m.ArchiveGapEnd = to })
 }
 
 // inheritGaps has a new primary look after the gaps that earlier ones have told, because only a primary sees a backup. Asked
@@ -127,12 +127,12 @@ func (ar *Keeper) inheritGaps(ctx context.Context) {
 			last = max(last, to)
 		}
 	}
-	ar.state.Save(func(m *State) { m.ArchiveGap = last })
+	ar.state.Save(func(m *State) { m.ArchiveGapEnd = last })
 }
 
 // closeGap is for a monitor: after a backup that began later nobody needs what is missing. A backup from a primary leaves a file.
 func (ar *Keeper) closeGap(ctx context.Context, files []pg.WALFile) {
-	after := ar.state.Get().ArchiveGap
+	after := ar.state.Get().ArchiveGapEnd
 	if after == "" || !slices.ContainsFunc(files, func(f pg.WALFile) bool { return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:] }) {
 		return
 	}
@@ -144,7 +144,7 @@ func (ar *Keeper) closeGap(ctx context.Context, files []pg.WALFile) {
 		err = parallel.Each(slices.Collect(maps.Keys(told)), func(node string) error { return ar.crm.DeletePrivate(ctx, node, name) })
 	}
 	if err == nil {
-		ar.state.Update(func(m *State) { m.ArchiveGap = "" })
+		ar.state.Update(func(m *State) { m.ArchiveGapEnd = "" })
 	}
 }
 
@@ -152,7 +152,7 @@ func (ar *Keeper) closeGap(ctx context.Context, files []pg.WALFile) {
 func (ar *Keeper) publishArchived(ctx context.Context, last string) {
 	m, scores := ar.state.Get(), ar.scores.Last()
 	told := strings.Join(slices.Concat([]string{last}, scores.Nodes, scores.Ready), " ") // who was away has forgotten it
-	if m.ArchiveTold == told && system.Within(ar.host, m.ArchiveToldAt, timing.RepublishInterval) {
+	if m.ArchivePublished == told && system.Within(ar.host, m.ArchivePublishedAt, timing.RepublishInterval) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
@@ -162,7 +162,7 @@ func (ar *Keeper) publishArchived(ctx context.Context, last string) {
 		ar.log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
 		return
 	}
-	ar.state.Update(func(m *State) { m.ArchiveTold, m.ArchiveToldAt = told, ar.host.Now() })
+	ar.state.Update(func(m *State) { m.ArchivePublished, m.ArchivePublishedAt = told, ar.host.Now() })
 }
 
 // archives says whether a primary on timeline t archives: then its own files have marks.
@@ -213,7 +213,7 @@ func reach(files []pg.WALFile, t wal.Timeline) (last string, left []string) {
 
 // Backfill is the action of the process.
 func (ar *Keeper) Backfill(ctx context.Context) (ocf.ExitCode, error) {
-	lock, err := ar.host.TryLock(ar.dir.Path(Lock))
+	lock, err := ar.host.TryLock(ar.dir.Path(LockSuffix))
 	if err != nil {
 		return ocf.Success, nil //nolint:nilerr // there is another one
 	}
@@ -256,7 +256,7 @@ func (l *archiveBackfill) promoted(ctx context.Context) (wal.Timeline, error) {
 	if err != nil {
 		return 0, err
 	}
-	if !status.InRecovery && l.ar.state.Get().ArchiveOf == status.Current.Timeline {
+	if !status.InRecovery && l.ar.state.Get().ArchiveReviewedFor == status.Current.Timeline {
 		return status.Current.Timeline, nil
 	}
 	wait, cancel := context.WithTimeout(ctx, promotionWatched)
@@ -313,7 +313,7 @@ func (l *archiveBackfill) review(ctx context.Context, t wal.Timeline, told map[s
 		}
 	}
 	l.archiveFork(ctx, h)
-	l.ar.state.Save(func(m *State) { m.ArchiveOf = t })
+	l.ar.state.Save(func(m *State) { m.ArchiveReviewedFor = t })
 	return nil
 }
 
@@ -362,7 +362,7 @@ func (l *archiveBackfill) settle(ctx context.Context, t wal.Timeline) error {
 	has, err := l.refused(ctx, h, names)
 	if err != nil {
 		l.ar.log.Debugf("%s of the last timeline are left to the archiver: %v", filesText(names), err)
-		l.ar.state.Save(func(m *State) { m.ArchiveFailed = l.ar.host.Now() })
+		l.ar.state.Save(func(m *State) { m.ArchiveFailedAt = l.ar.host.Now() })
 	}
 	rest := slices.DeleteFunc(names, func(name string) bool { return slices.Contains(has, name) })
 	if len(has) > 0 {
@@ -566,20 +566,20 @@ func (l *archiveBackfill) await(ctx context.Context, done func(pg.Archived) (boo
 
 // State is what is remembered of the archive, see monitor.
 type State struct {
-	ArchiveSeen   time.Time    `json:"archiveSeen,omitzero"` // by a primary's monitor
-	ArchiveTold   string       `json:"archiveTold,omitempty"`
-	ArchiveToldAt time.Time    `json:"archiveToldAt,omitzero"`
-	ArchiveOf     wal.Timeline `json:"archiveOf,omitempty"`    // begun here, and what the archive may lack from before is marked
-	ArchiveGap    string       `json:"archiveGap,omitempty"`   // the first file after what it lacks, whichever node has told that
-	ArchiveFailed time.Time    `json:"archiveFailed,omitzero"` // when it last took nothing, also of another timeline
+	ArchiveCheckedAt   time.Time    `json:"archiveSeen,omitzero"` // by a primary's monitor
+	ArchivePublished   string       `json:"archiveTold,omitempty"`
+	ArchivePublishedAt time.Time    `json:"archiveToldAt,omitzero"`
+	ArchiveReviewedFor wal.Timeline `json:"archiveOf,omitempty"`    // begun here, and what the archive may lack from before is marked
+	ArchiveGapEnd      string       `json:"archiveGap,omitempty"`   // the first file after what it lacks, whichever node has told that
+	ArchiveFailedAt    time.Time    `json:"archiveFailed,omitzero"` // when it last took nothing, also of another timeline
 }
 
 func (s State) KeptByStart() State {
-	return State{ArchiveOf: s.ArchiveOf, ArchiveGap: s.ArchiveGap}
+	return State{ArchiveReviewedFor: s.ArchiveReviewedFor, ArchiveGapEnd: s.ArchiveGapEnd}
 }
 
-// Lock ends the name of the file that the process holds.
-const Lock = ".archive"
+// LockSuffix ends the name of the file that the process holds.
+const LockSuffix = ".archive"
 
 // attrArchived is a private node attribute: the last file of the log up to which the archive has all, told to every node by the primary.
 const attrArchived = "archived"

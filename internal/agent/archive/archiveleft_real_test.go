@@ -144,7 +144,7 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 		require.NoError(t, os.Remove(filepath.Join(archive, name)))
 	}
 	require.NoError(t, a.DB.MarkWALFiles(append([]string{has}, lacks...), pg.Unmarked))
-	a.Remember(func(m *assembly.ActionState) { m.ArchiveOf = 5 })
+	a.Remember(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 5 })
 
 	_, err := a.Archive.Backfill(t.Context())
 	require.NoError(t, err)
@@ -168,7 +168,7 @@ func TestRealBackupClosesAGapOfAnotherPrimary(t *testing.T) {
 	a.Forget()
 	monitor := func() {
 		a.Req.Request = agenttest.RecurringMonitor()
-		a.Remember(func(m *assembly.ActionState) { m.ArchiveSeen = time.Time{} })
+		a.Remember(func(m *assembly.ActionState) { m.ArchiveCheckedAt = time.Time{} })
 		a.Archive.Monitor(t.Context(), 2)
 	}
 	monitor()
@@ -177,7 +177,7 @@ func TestRealBackupClosesAGapOfAnotherPrimary(t *testing.T) {
 	a.Run(t, "pg_basebackup", "-D", filepath.Join(a.Conf.Host, "backup"), "-c", "fast", "--no-sync")
 	monitor()
 	require.NotContains(t, cluster.Attributes, "a archive-gap-pgsqld")
-	require.Empty(t, a.Remembered().ArchiveGap, "so later monitors ask nothing")
+	require.Empty(t, a.Remembered().ArchiveGapEnd, "so later monitors ask nothing")
 }
 
 // While the archive fails, the primary keeps what waits for it, and a standby does not. The commands can see that.

@@ -43,10 +43,10 @@ func TestHowFarTheArchiveReachesIsTold(t *testing.T) {
 func TestAnArchiveThatTakesNothingIsNotAskedEveryMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		left := []string{walFile3}
-		m := assembly.ActionState{ArchiveState: archive.State{ArchiveOf: 2}}
+		m := assembly.ActionState{ArchiveState: archive.State{ArchiveReviewedFor: 2}}
 		assert.True(t, m.MayMissInArchive(agenttest.LocalHost, m.Promoted, 2, left))
 		assert.False(t, m.MayMissInArchive(agenttest.LocalHost, m.Promoted, 2, nil))
-		m.ArchiveFailed = time.Now()
+		m.ArchiveFailedAt = time.Now()
 		time.Sleep(archive.ArchiveEvery)
 		assert.False(t, m.MayMissInArchive(agenttest.LocalHost, m.Promoted, 2, left))
 		m.Promoted = time.Now()

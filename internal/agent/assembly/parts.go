@@ -89,7 +89,7 @@ type Parts struct {
 
 // Assemble opens the state file in RunDir, and builds the parts. The fields above Memory must be set.
 func (a *Parts) Assemble() {
-	a.Dir = state.New(a.Req, a.Host, a.RunDir)
+	a.Dir = state.NewDir(a.Req, a.Host, a.RunDir)
 	a.Memory = state.Open(a.MemoryFile(), a.Log, reconcile)
 	a.Wire()
 }

@@ -58,7 +58,7 @@ func reconcile(merged *ActionState, onDisk, own ActionState) {
 // Forget resets the state file after a start, a stop or a demotion.
 func (a *Parts) Forget() {
 	kept := a.remembered().keptByStart()
-	kept.SyncrepState = kept.KeptByStop(a.Req.StaysInTouch())
+	kept.SyncrepState = kept.KeptByStop(a.Req.NoOtherPrimary())
 	a.Memory.Reset(kept)
 }
 
@@ -82,7 +82,7 @@ func (a *Parts) remembered() ActionState { return a.Memory.All().Get() }
 func (a *Parts) remember(change func(*ActionState)) { a.Memory.Update(change) }
 
 // KeepMemory writes the state file, if anything has changed.
-func (a *Parts) KeepMemory() { a.Memory.All().Keep() }
+func (a *Parts) KeepMemory() { a.Memory.All().FlushOrLog() }
 
 func (a *Parts) notStreaming() bool { return a.remembered().NotStreaming }
 

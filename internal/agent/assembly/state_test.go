@@ -53,7 +53,7 @@ func TestMemoryOfAnotherVersion(t *testing.T) {
 		VoteState: vote.State{WasPrimary: true}, BallotState: ballot.State{Voted: true}, RecordState: record.State{RuleHeldAt: 7},
 		PromotionState: promotion.State{Promoting: "recovering", PromotingSince: at},
 		ServerState: server.State{
-			Replays: "000000020000000000000001", ReplayFileSince: at.Add(time.Second), ReplayFirstSeen: at.Add(2 * time.Second), ReplayLeftFirst: 8,
+			ReplayFile: "000000020000000000000001", ReplayFileSince: at.Add(time.Second), ReplayFirstSeen: at.Add(2 * time.Second), ReplayBytesAtFirst: 8,
 		},
 	}
 	f := stateFileIn(t.TempDir())

@@ -84,7 +84,7 @@ func (ca *Finder) Find(ctx context.Context) (ocf.ExitCode, error) {
 			defer cancel()
 			scores, err := ca.scores.Read(soon, slices.Concat(n.Available, n.Active, n.Promoted, n.Unpromoted, n.Start))
 			if err == nil {
-				ca.journal.Scores(scores)
+				ca.journal.NoteScores(scores)
 			}
 			return err
 		})

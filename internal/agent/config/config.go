@@ -30,14 +30,14 @@ type Config struct {
 	Ignored  []*ocf.Error // that do not
 
 	// The parameter sync_standbys, and whether it cannot be read. No start is refused for that: status tells.
-	Wish      election.SyncSpec
-	WrongWish bool
+	SyncSpec        election.SyncSpec
+	SyncSpecInvalid bool
 
 	// Where user is not the parameter system_user: why, and whose data these are. RunsAs is system_user
 	// then where it has a server there nevertheless.
-	NoStart *ocf.Error
-	Data    system.DataOwner
-	RunsAs  *command.User
+	StartRefusal *ocf.Error
+	DataOwner    system.DataOwner
+	RunsAs       *command.User
 }
 
 func Read(ctx context.Context, sys system.System, r ocf.Request, logs string) Config {
@@ -54,7 +54,7 @@ func Read(ctx context.Context, sys system.System, r ocf.Request, logs string) Co
 		}
 	}
 	wish, err := election.ParseSyncSpec(c.SyncStandbys)
-	c.Wish, c.WrongWish = wish, err != nil
+	c.SyncSpec, c.SyncSpecInvalid = wish, err != nil
 	c.readUser(ctx, sys)
 	return c
 }
@@ -74,8 +74,8 @@ var wrongParameters = map[string]ocf.Reason{
 
 func (c *Config) problem(e *ocf.Error) { c.Problems = append(c.Problems, e) }
 
-// WarnOf logs values that are wrong.
-func WarnOf(log *ocf.Logger, problems ...[]*ocf.Error) {
+// LogProblems logs values that are wrong.
+func LogProblems(log *ocf.Logger, problems ...[]*ocf.Error) {
 	for _, problem := range slices.Concat(problems...) {
 		log.Warnf("%s", problem.Error())
 	}
@@ -87,8 +87,8 @@ func (c *Config) SyncUnknown() bool { return c.Sync == parameters.SyncUnknown }
 // MayPrefer says that a primary may have gone on without standbys, by this value of sync or by the one before a wrong one.
 func (c *Config) MayPrefer() bool { return election.SyncModeOf(c.Sync) == election.Prefer }
 
-// ListWanted changes whenever a standby's list has to be looked at again.
-func (c *Config) ListWanted() string {
+// WantedList changes whenever a standby's list has to be looked at again.
+func (c *Config) WantedList() string {
 	if c.SyncUnknown() {
 		return parameters.SyncUnknown
 	}
@@ -96,10 +96,10 @@ func (c *Config) ListWanted() string {
 }
 
 // ListUnknown says that the parameters do not tell which list of synchronous standbys is wanted.
-func (c *Config) ListUnknown() bool { return c.WrongWish || c.SyncUnknown() }
+func (c *Config) ListUnknown() bool { return c.SyncSpecInvalid || c.SyncUnknown() }
 
-// Waiting says when an election waits for a node whose server still replays.
-func (c *Config) Waiting() election.ReplayWait {
+// ReplayWait says when an election waits for a node whose server still replays.
+func (c *Config) ReplayWait() election.ReplayWait {
 	switch c.AfterCrash {
 	case metadata.AfterCrashRecover:
 		return election.WaitForPrimary
@@ -141,7 +141,7 @@ func noUser(err error, name string) *ocf.Error {
 	if errors.Is(err, command.ErrUnknownUser) || pg.IsTimeout(err) {
 		return reason.User.Because(err, name)
 	}
-	return reason.Unchecked.Because(err)
+	return reason.CheckNotRun.Because(err)
 }
 
 // findServerOf looks whether the system user has a server in the data directory that is
@@ -162,7 +162,7 @@ func (c *Config) findServerOf(sys system.System, user command.User) {
 
 func (c *Config) replaceUser(why *ocf.Error, data system.DataOwner) {
 	c.problem(why)
-	c.NoStart, c.Data = why, data
+	c.StartRefusal, c.DataOwner = why, data
 }
 
 // trusted is the owner of the data, or root if a third user controls the path to them: then nothing
@@ -204,10 +204,10 @@ func (c *Config) Instance() pg.Config {
 	}
 }
 
-// Where is the address PostgreSQL is asked at.
-func (c *Config) Where() string { return Where(c.Host, c.Port) }
+// Address is the address PostgreSQL is asked at.
+func (c *Config) Address() string { return FormatAddress(c.Host, c.Port) }
 
-func Where(host string, port int) string { return fmt.Sprintf("%s port %d", host, port) }
+func FormatAddress(host string, port int) string { return fmt.Sprintf("%s port %d", host, port) }
 
 // logDir is where PostgreSQL's output goes before, or without, a log of its own. It
 // is root's, so nobody can plant a link in it. PGSQLMS_LOG_DIR in Pacemaker's

@@ -29,7 +29,7 @@ func TestRealOwnerInTheUsersPlace(t *testing.T) {
 	actor := func() uint32 {
 		req := ocf.ParseRequest([]string{"stop"}, []string{"OCF_RESKEY_pgdata=" + link}, time.Now())
 		c := config.Read(t.Context(), sys, req, "")
-		require.NotNil(t, c.NoStart)
+		require.NotNil(t, c.StartRefusal)
 		return c.User.UID
 	}
 	require.Equal(t, uint32(victim), actor(), "root's own link")

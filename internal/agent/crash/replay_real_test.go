@@ -40,7 +40,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		a.Down(t, pg.Immediate)
 		control, err := a.DB.Control(t.Context())
 		require.NoError(t, err)
-		exact, err := a.Server.WalEnd(t.Context(), false)
+		exact, err := a.Server.WALEnd(t.Context(), false)
 		require.NoError(t, err)
 		flushed, err := wal.ParseLSN(end)
 		require.NoError(t, err)
@@ -106,7 +106,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		"unproved":     {"b:1:a,c", metadata.AfterCrashAuto, election.ScoreBest, false},
 		"asynchronous": {"b:0", metadata.AfterCrashAuto, election.ScoreBest, false},
 	} {
-		a.Remember(func(m *assembly.ActionState) { *m = assembly.ActionState{ServerState: server.State{Replays: first}} })
+		a.Remember(func(m *assembly.ActionState) { *m = assembly.ActionState{ServerState: server.State{ReplayFile: first}} })
 		a.Disk = &agenttest.FakeDisk{}
 		a.Wire()
 		a.Conf.AfterCrash, a.Conf.SyncGuard = c.afterCrash, true

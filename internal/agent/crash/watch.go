@@ -257,7 +257,7 @@ func (cr *Handler) recoverInPlace(ctx context.Context) bool {
 	launched, err := cr.server.LaunchInPlace(ctx)
 	if err == nil {
 		// No action waits for the replay, so it may outlast the watcher's time. The monitors see whether it makes progress.
-		replay, cancel := context.WithTimeout(context.WithoutCancel(ctx), server.ReplayWatched)
+		replay, cancel := context.WithTimeout(context.WithoutCancel(ctx), server.ReplayWatchTimeout)
 		defer cancel()
 		err = cr.server.AwaitInPlace(replay, launched)
 	}

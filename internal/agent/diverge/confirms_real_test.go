@@ -82,7 +82,7 @@ func TestRealALongLogIsReadAtTheFork(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
 	record, err := election.ParseRecord(agenttest.FinalRecord(t, primary, "c"))
 	require.NoError(t, err)
-	held, h, err := old.Server.WalPositionOnDisk(t.Context())
+	held, h, err := old.Server.WALPositionOnDisk(t.Context())
 	require.NoError(t, err)
 	fork, left := record.DivergedAt(h, held.End)
 	require.True(t, left)

@@ -25,7 +25,7 @@ func (j *Judge) Report(ctx context.Context, d pg.Divergence) error {
 // publish has the other nodes know how much this one holds that nobody else has, and whether it ran without a standby.
 func (j *Judge) publish(ctx context.Context, found pg.Divergence) {
 	d := past.Divergence{Left: found.Left, Bytes: found.Bytes, Alone: j.ranAlone(ctx)}
-	j.journal.Diverged(d)
+	j.journal.NoteDivergence(d)
 	ctx, cancel := j.req.FinalContext(ctx)
 	defer cancel()
 	self, err := j.req.NodeName(ctx)

@@ -89,7 +89,7 @@ func (j *Judge) readLocal(ctx context.Context, o Occasion) Local {
 
 // readFilesAtStart reads the WAL on the disk even if there is no record, because the primary can be asked instead.
 func (j *Judge) readFilesAtStart(ctx context.Context) Local {
-	held, h, err := j.server.WalPositionOnDisk(ctx)
+	held, h, err := j.server.WALPositionOnDisk(ctx)
 	if err != nil {
 		return Local{}
 	}
@@ -110,7 +110,7 @@ func (j *Judge) readFiles(ctx context.Context) Local {
 	}
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	held, h, err := j.server.WalPositionOnDisk(wait)
+	held, h, err := j.server.WALPositionOnDisk(wait)
 	if err != nil {
 		return Local{}
 	}

@@ -12,7 +12,7 @@ import (
 // This cannot wait until PostgreSQL runs. A WAL receiver first reports how far the standby has replayed, on whatever timeline,
 // and the primary takes that for an acknowledgement. The WAL on the disk includes what a crashed server has yet to replay.
 func (j *Judge) RefuseBeforeStart(ctx context.Context) error {
-	f := Facts{Promoted: j.peers.PrimariesNow(ctx)}
+	f := Facts{Promoted: j.peers.CurrentPrimaries(ctx)}
 	if len(f.Promoted) == 0 {
 		return nil
 	}

@@ -84,13 +84,13 @@ func (j *Journal) tell(add func(e *past.Entry)) {
 	j.told = true
 }
 
-// Holds tells how far this node's WAL went when it was asked.
-func (j *Journal) Holds(p wal.Position) {
+// NotePosition tells how far this node's WAL went when it was asked.
+func (j *Journal) NotePosition(p wal.Position) {
 	j.tell(func(e *past.Entry) { e.Held = &p })
 }
 
-// Candidate tells what kind of promotion this node takes its own for.
-func (j *Journal) Candidate(t election.Transition, held wal.Position, votes []election.Vote) {
+// NoteCandidate tells what kind of promotion this node takes its own for.
+func (j *Journal) NoteCandidate(t election.Transition, held wal.Position, votes []election.Vote) {
 	j.tell(func(e *past.Entry) {
 		e.Kind, e.Held = t.Kind.String(), &held
 		for _, v := range votes {
@@ -99,12 +99,12 @@ func (j *Journal) Candidate(t election.Transition, held wal.Position, votes []el
 	})
 }
 
-func (j *Journal) Elected(o election.Outcome) {
+func (j *Journal) NoteOutcome(o election.Outcome) {
 	j.tell(func(e *past.Entry) { e.Elected = &past.Elected{Winner: o.Winner, Text: o.String()} })
 }
 
-// Troubled tells of what went wrong in a notification, which always succeeds.
-func (j *Journal) Troubled(err error) {
+// NoteError tells of what went wrong in a notification, which always succeeds.
+func (j *Journal) NoteError(err error) {
 	j.tell(func(e *past.Entry) { e.Text = clipped(err) })
 }
 
@@ -114,21 +114,21 @@ func clipped(err error) string {
 	return text[:min(len(text), 2000)]
 }
 
-func (j *Journal) Scores(scores map[string]int) {
+func (j *Journal) NoteScores(scores map[string]int) {
 	j.tell(func(e *past.Entry) { e.Scores = scores })
 }
 
-func (j *Journal) Nominated(node string) {
+func (j *Journal) NoteNomination(node string) {
 	j.tell(func(e *past.Entry) { e.Nominated = node })
 }
 
-func (j *Journal) Diverged(d past.Divergence) {
+func (j *Journal) NoteDivergence(d past.Divergence) {
 	j.tell(func(e *past.Entry) { e.Diverged = &d })
 }
 
-// Record keeps the cluster's record where it tells of a promotion that the one before does
+// NoteRecord keeps the cluster's record where it tells of a promotion that the one before does
 // not: an older agent that writes the record leaves out what was lost and why.
-func (j *Journal) Record(before, now string) {
+func (j *Journal) NoteRecord(before, now string) {
 	r, err := election.ParseRecord(now)
 	known, unknown := election.ParseRecord(before)
 	if err != nil || unknown == nil && known.History.Same(r.History) && known.Node == r.Node && len(known.Past) >= len(r.Past) {

@@ -31,7 +31,7 @@ func TestJournalOfMonitors(t *testing.T) {
 		"healthy":         {code: ocf.RunningPromoted},
 		"nothing is here": {code: ocf.NotRunning, err: reason.NotRunning.With("/d", "x")},
 		"fails":           {code: ocf.ErrGeneric, err: reason.Hung.With(1, "x"), written: 1},
-		"nominates":       {told: func(j *journal.Journal) { j.Nominated("n2") }, written: 1},
+		"nominates":       {told: func(j *journal.Journal) { j.NoteNomination("n2") }, written: 1},
 	} {
 		j, written := journalOf("monitor", "OCF_RESKEY_CRM_meta_interval=1000")
 		if c.told != nil {
@@ -69,7 +69,7 @@ func TestJournalKeepsRecords(t *testing.T) {
 		"more is told of one": {first, first + " past=2:5:%:n1:noprimary:%:?-", true},
 	} {
 		j, written := journalOf("monitor")
-		j.Record(c.before, c.now)
+		j.NoteRecord(c.before, c.now)
 		j.End(ocf.RunningPromoted, nil)
 		assert.Equal(t, c.kept, len(*written) == 1, name)
 	}

@@ -16,8 +16,8 @@ func (jd *Judge) Examine(asked error, found pg.Processes) Observation {
 		recurring: jd.req.Recurring(), promoted: jd.req.RolePromoted(),
 		dataDir: jd.conf.DataDir, waited: jd.req.Timeout, processes: found,
 	}
-	s.obstacle = jd.validator.Obstacle()
-	if !validate.NothingHere(s.obstacle) {
+	s.obstacle = jd.validator.CheckInstallation()
+	if !validate.IsNotInstalled(s.obstacle) {
 		s.control, s.controlErr = jd.control(s.processes.Postmaster != 0)
 	}
 	s.standby, s.standbyErr = jd.validator.StandbySignal()
@@ -44,7 +44,7 @@ const examineWait = 800 * time.Millisecond
 // Decide returns the monitor's result for an observation, and counts a missed answer. A monitor calls it once.
 func (jd *Judge) Decide(s Observation) Verdict {
 	if s.missed() {
-		s.misses, s.missLimit = jd.CountMiss(), timing.Hangs.In(jd.req.MissInterval())
+		s.misses, s.missLimit = jd.CountMiss(), timing.Hangs.MonitorsAt(jd.req.UnansweredInterval())
 	}
 	return decide(s)
 }

@@ -81,7 +81,7 @@ func judgeAlive(s Observation) Verdict {
 	case pg.IsStartingUp(s.queryErr) && s.missed() && s.misses < s.missLimit:
 		return s.recovers()
 	case pg.IsStartingUp(s.queryErr):
-		return refusal(reason.Starting.Because(s.queryErr, pid, s.waited))
+		return refusal(reason.StillStarting.Because(s.queryErr, pid, s.waited))
 	case s.missed() && s.misses >= s.missLimit:
 		return refusal(reason.Hung.With(pid, fmt.Sprintf("%d monitors in a row had no answer", s.misses)))
 	default:
@@ -111,15 +111,15 @@ func (s Observation) RoleBefore() ocf.ExitCode {
 func roleByControl(s Observation) Verdict {
 	switch {
 	case errors.Is(s.obstacle, pg.ErrDataDirMissing):
-		return refusal(reason.State.Because(s.queryErr, s.processes.Postmaster, "nothing that can be read"))
-	case s.controlErr != nil, validate.NothingHere(s.obstacle):
+		return refusal(reason.RoleUnknown.Because(s.queryErr, s.processes.Postmaster, "nothing that can be read"))
+	case s.controlErr != nil, validate.IsNotInstalled(s.obstacle):
 		return roleBySignal(s)
 	case s.control.State == pg.StateInProduction:
 		return Verdict{Code: ocf.RunningPromoted, Warning: s.silence("pg_control")}
 	case s.control.State == pg.StateArchiveRecovery:
 		return Verdict{Code: ocf.Success, Warning: s.silence("pg_control")}
 	default:
-		return refusal(reason.State.Because(s.queryErr, s.processes.Postmaster, s.control.State))
+		return refusal(reason.RoleUnknown.Because(s.queryErr, s.processes.Postmaster, s.control.State))
 	}
 }
 
@@ -132,7 +132,7 @@ func roleBySignal(s Observation) Verdict {
 	case s.standbyErr != nil && s.recurring: // nothing at all can be known, and it runs
 		return Verdict{Code: s.RoleBefore(), Warning: s.silence("Pacemaker")}
 	case s.standbyErr != nil:
-		return refusal(reason.State.Because(s.standbyErr, s.processes.Postmaster, "nothing that can be read"))
+		return refusal(reason.RoleUnknown.Because(s.standbyErr, s.processes.Postmaster, "nothing that can be read"))
 	case s.standby:
 		return Verdict{Code: ocf.Success, Warning: s.silence("standby.signal")}
 	}
@@ -157,10 +157,10 @@ func judgeOrphans(s Observation) Verdict {
 // where PostgreSQL or its data were never installed.
 func judgeUnreadable(s Observation) Verdict {
 	switch {
-	case errors.Is(s.obstacle, pg.ErrDataDirMissing), s.probe && validate.NothingHere(s.obstacle):
+	case errors.Is(s.obstacle, pg.ErrDataDirMissing), s.probe && validate.IsNotInstalled(s.obstacle):
 		return Verdict{Code: ocf.NotRunning}
 	case pg.IsTimeout(s.controlErr), errors.Is(s.controlErr, command.ErrNotRun):
-		return refusal(reason.Ask.Because(s.controlErr, s.dataDir))
+		return refusal(reason.StateUnknown.Because(s.controlErr, s.dataDir))
 	case s.obstacle != nil:
 		return Verdict{Code: ocf.CodeOf(s.obstacle), Err: s.obstacle}
 	}
@@ -168,7 +168,7 @@ func judgeUnreadable(s Observation) Verdict {
 }
 
 func judgeGone(s Observation) Verdict {
-	if s.controlErr != nil || validate.NothingHere(s.obstacle) {
+	if s.controlErr != nil || validate.IsNotInstalled(s.obstacle) {
 		return judgeUnreadable(s)
 	}
 	state := s.control.State

@@ -44,7 +44,7 @@ func TestRealMemoryThatIsFull(t *testing.T) {
 	t.Cleanup(func() { require.NoError(t, syscall.Unmount(dir, syscall.MNT_DETACH)) })
 	require.ErrorIs(t, os.WriteFile(dir+"/junk", make([]byte, 1<<20), 0o600), syscall.ENOSPC)
 	a.UseRunDir(dir)
-	for n := range timing.Hangs.Looks {
+	for n := range timing.Hangs.Monitors {
 		a.Next()
 		require.Equal(t, n+1, a.Judge.CountMiss())
 	}

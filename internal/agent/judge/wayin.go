@@ -48,9 +48,9 @@ func (jd *Judge) refusalPersists(asked error) bool {
 // RefusalReason is what was found, and what mends it.
 func (jd *Judge) RefusalReason(s Observation) *ocf.Error {
 	if pg.IsRefused(s.queryErr) || pg.IsOtherInstance(s.queryErr) {
-		return reason.Unreachable.With(s.processes.Postmaster, jd.conf.Where())
+		return reason.Unreachable.With(s.processes.Postmaster, jd.conf.Address())
 	}
-	why := reason.KeptOut.Because(pg.ServerError(s.queryErr))
+	why := reason.LoginRefused.Because(pg.ServerError(s.queryErr))
 	switch {
 	case pg.IsTooManyConnections(s.queryErr):
 		why.Help = fmt.Sprintf("end sessions that are not needed, or raise max_connections; a limit of the role alone: ALTER ROLE %s CONNECTION LIMIT -1", jd.conf.User.Name)

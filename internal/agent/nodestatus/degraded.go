@@ -25,7 +25,7 @@ func IsDegraded(code ocf.ExitCode) bool { return code == ocf.Degraded || code ==
 // were degraded when another node becomes the coordinator, that one would wait in vain for the monitor to be
 // cancelled, and the promotion after it would come a minute late.
 func (ns *Reporter) Degrade(code ocf.ExitCode, why *ocf.Error) (ocf.ExitCode, error) {
-	if !ns.req.Recurring() || !action.AtLeast(ns.req.FeatureSet(), degradedSince) || ns.state.Get().Degraded == why.Name {
+	if !ns.req.Recurring() || !action.VersionAtLeast(ns.req.FeatureSet(), degradedSince) || ns.state.Get().DegradedReason == why.Name {
 		return code, nil
 	}
 	switch code {
@@ -36,11 +36,11 @@ func (ns *Reporter) Degrade(code ocf.ExitCode, why *ocf.Error) (ocf.ExitCode, er
 	default:
 		return code, nil
 	}
-	ns.state.Update(func(m *State) { m.Degraded = why.Name })
+	ns.state.Update(func(m *State) { m.DegradedReason = why.Name })
 	return reason.Refuse(why)
 }
 
 // ResetDegraded lets the next trouble be shown by a monitor's result, also if it is the same as the last one.
 func (ns *Reporter) ResetDegraded() {
-	ns.state.Update(func(m *State) { m.Degraded = "" })
+	ns.state.Update(func(m *State) { m.DegradedReason = "" })
 }

@@ -21,7 +21,7 @@ func (ns *Reporter) ShowAtOnce(ctx context.Context, text string) {
 		ns.log.Infof("the node's status cannot be shown (%s): %v", text, err)
 		return
 	}
-	ns.state.Save(func(m *State) { m.Trouble, m.Subject, m.Shown = text, text, ns.host.Now() })
+	ns.state.Save(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, text, ns.host.Now() })
 }
 
 // Notice is what is the matter with this node's instance. The subject stays the same while only numbers in the text change.
@@ -43,8 +43,8 @@ func (ns *Reporter) Show(ctx context.Context, n Notice) {
 	}
 	n.Subject = cmp.Or(n.Subject, n.Text)
 	text, m := n.Text, ns.state.Get()
-	same := m.Trouble == text
-	if same && text == "" || text != "" && m.Subject == n.Subject && system.Within(ns.host, m.Shown, shownFor) {
+	same := m.StatusText == text
+	if same && text == "" || text != "" && m.StatusSubject == n.Subject && system.Within(ns.host, m.StatusWrittenAt, shownFor) {
 		return
 	}
 	ctx, cancel := ns.req.FinalContext(ctx)
@@ -60,25 +60,25 @@ func (ns *Reporter) Show(ctx context.Context, n Notice) {
 	if text != "" && !same {
 		ns.log.Warnf("%s", text)
 	}
-	ns.state.Update(func(m *State) { m.Trouble, m.Subject, m.Shown = text, n.Subject, ns.host.Now() })
+	ns.state.Update(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, n.Subject, ns.host.Now() })
 }
 
 // State is what this node shows to the cluster.
 type State struct {
 	// What this node's status in the cluster says of its instance, and when that was written.
-	Trouble string    `json:"trouble,omitempty"`
-	Subject string    `json:"subject,omitempty"` // of notice
-	Shown   time.Time `json:"shown,omitzero"`
+	StatusText      string    `json:"trouble,omitempty"`
+	StatusSubject   string    `json:"subject,omitempty"` // of notice
+	StatusWrittenAt time.Time `json:"shown,omitzero"`
 
 	// The reason that a monitor has given for the result "degraded", see degrade.
-	Degraded string `json:"degraded,omitempty"`
+	DegradedReason string `json:"degraded,omitempty"`
 
 	// The version of this program that the other nodes were told.
-	Version string `json:"version,omitempty"`
+	PublishedVersion string `json:"version,omitempty"`
 }
 
 func (s State) KeptByStart() State {
-	s.Degraded = ""
+	s.DegradedReason = ""
 	return s
 }
 
@@ -89,7 +89,7 @@ func (ns *Reporter) SetWarning(text string) { ns.warning = text }
 func (ns *Reporter) SetStorageWarning(text string) { ns.storageWarning = text }
 
 // ShowsMoreThanWarning reports whether the node's status says anything but what setWarning has set.
-func (ns *Reporter) ShowsMoreThanWarning() bool { return ns.state.Get().Trouble != ns.warning }
+func (ns *Reporter) ShowsMoreThanWarning() bool { return ns.state.Get().StatusText != ns.warning }
 
 // shownFor is how long a node's status stays while nothing but its numbers changes:
 // positions and counts of bytes move between any two monitors.

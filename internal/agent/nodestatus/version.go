@@ -12,7 +12,7 @@ import (
 // private, so that no transition comes of it. It is the monitors' business, as nothing waits
 // for those, and they remember what was told.
 func (ns *Reporter) PublishVersion(ctx context.Context) {
-	if !ns.req.Recurring() || ns.state.Get().Version == ns.program {
+	if !ns.req.Recurring() || ns.state.Get().PublishedVersion == ns.program {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
@@ -25,10 +25,10 @@ func (ns *Reporter) PublishVersion(ctx context.Context) {
 		ns.log.Debugf("the other nodes could not be told that this is version %s: %v", ns.program, err)
 		return // the next monitor does
 	}
-	ns.state.Update(func(m *State) { m.Version = ns.program })
+	ns.state.Update(func(m *State) { m.PublishedVersion = ns.program })
 }
 
 // RepublishVersion makes the next monitor publish the version again.
 func (ns *Reporter) RepublishVersion() {
-	ns.state.Update(func(m *State) { m.Version = "" })
+	ns.state.Update(func(m *State) { m.PublishedVersion = "" })
 }

@@ -11,9 +11,9 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// PrimariesNow are the nodes that are promoted, and stay so or hand all their WAL over, by what Pacemaker tells of the
+// CurrentPrimaries are the nodes that are promoted, and stay so or hand all their WAL over, by what Pacemaker tells of the
 // transition. Before any other promotion there is a vote. To a start by hand Pacemaker tells nothing, and is asked.
-func (pv *View) PrimariesNow(ctx context.Context) []string {
+func (pv *View) CurrentPrimaries(ctx context.Context) []string {
 	if pv.req.Notify.Present() {
 		if !pv.req.PrimaryStays() && pv.req.Transition().Kind != election.Switchover {
 			return nil
@@ -24,11 +24,11 @@ func (pv *View) PrimariesNow(ctx context.Context) []string {
 	return action.Without(promoted, pv.req.Node())
 }
 
-// SomeonePromoted says whether Pacemaker holds another node for promoted. Its score may be
+// IsOtherNodePromoted says whether Pacemaker holds another node for promoted. Its score may be
 // gone for a while: an attribute manager that is started again knows none of its own node.
 // Where Pacemaker does not say, in the part of a monitor's question that it may take, the
 // scores alone tell.
-func (pv *View) SomeonePromoted(ctx context.Context, self string) bool {
+func (pv *View) IsOtherNodePromoted(ctx context.Context, self string) bool {
 	promoted, told := pv.Promoted(ctx, timing.StandbyQueryTimeout/3)
 	return told && len(action.Without(promoted, self)) > 0
 }
@@ -55,9 +55,9 @@ func (pv *View) Promoted(ctx context.Context, wait time.Duration) (nodes []strin
 	return nodes, err == nil
 }
 
-// IsAway says that a node's instance is stopped because somebody wants that. One that has failed there is not probed: Pacemaker
+// IsStoppedOnPurpose says that a node's instance is stopped because somebody wants that. One that has failed there is not probed: Pacemaker
 // would forget the failure.
-func (pv *View) IsAway(s crm.State, n crm.Node) bool {
+func (pv *View) IsStoppedOnPurpose(s crm.State, n crm.Node) bool {
 	failed := slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == n.Name && f.Resource() == pv.req.Instance })
 	return n.Online && !n.Maintenance && s.IsStopped(pv.req.Instance, n.Name) && !failed && (n.Standby || pv.IsBanned(s, n.Name))
 }

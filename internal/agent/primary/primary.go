@@ -61,7 +61,7 @@ const (
 // agent keeps cannot wait: clients may wait for a standby in it that is gone.
 func (pm *Monitor) LeavesToNext() bool {
 	return pm.req.RolePromoted() && pm.req.Interval <= soon && !pm.records.KeepsList() &&
-		system.Within(pm.host, pm.server.PromotedAt(), timing.NewPrimaryRush)
+		system.Within(pm.host, pm.server.PromotedAt(), timing.NewPrimaryWarmup)
 }
 
 // RefreshScores gives every node the promotion score it should have. Whatever goes

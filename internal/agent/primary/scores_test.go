@@ -23,7 +23,7 @@ func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 		leaves     bool
 	}{
 		"just promoted":            {"Promoted", "", 1000, 100 * time.Millisecond, true},
-		"promoted a while ago":     {"Promoted", "", 1000, timing.NewPrimaryRush, false},
+		"promoted a while ago":     {"Promoted", "", 1000, timing.NewPrimaryWarmup, false},
 		"the next one comes late":  {"Promoted", "", 10_000, 100 * time.Millisecond, false},
 		"its list may have to go":  {"Promoted", "prefer", 1000, 100 * time.Millisecond, false},
 		"Pacemaker does not agree": {"Unpromoted", "", 1000, 100 * time.Millisecond, false},

@@ -52,7 +52,7 @@ func (pm *Monitor) SettleTwoPrimaries(ctx context.Context) error {
 	if err := pm.records.Refresh(ctx); err != nil {
 		return err
 	}
-	wait, cancel := context.WithTimeout(ctx, server.RoleWait)
+	wait, cancel := context.WithTimeout(ctx, server.RoleTimeout)
 	defer cancel()
 	status, err := pm.server.Status(wait)
 	if err != nil || status.InRecovery {

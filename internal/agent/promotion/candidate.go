@@ -20,15 +20,15 @@ func (pr *Promoter) StatusFromFiles(ctx context.Context, asked error) (s pg.Stat
 		return s, reason.NotRunning.With(pr.conf.DataDir, "promote")
 	case err != nil, processes.Stopped, pg.IsTimeout(asked), pg.IsStartingUp(asked), pr.db.PostmasterStatus() != pg.StatusReady,
 		pr.req.Node() == "": // by hand, where it must be known that it receives nothing
-		return s, reason.Ask.Because(asked, pr.conf.DataDir)
+		return s, reason.StateUnknown.Because(asked, pr.conf.DataDir)
 	}
 	control, err := pr.db.Control(ctx)
 	if err != nil {
-		return s, reason.Ask.Because(err, pr.conf.DataDir)
+		return s, reason.StateUnknown.Because(err, pr.conf.DataDir)
 	}
 	settings, err := pr.db.Settings(ctx, "synchronous_standby_names")
 	if err != nil {
-		return s, reason.Ask.Because(err, pr.conf.DataDir)
+		return s, reason.StateUnknown.Because(err, pr.conf.DataDir)
 	}
 	pr.log.Warnf("the candidate in %s cannot be asked, and is promoted by what its files tell: %v", pr.conf.DataDir, asked)
 	s.SynchronousStandbyNames = settings["synchronous_standby_names"]

@@ -92,7 +92,7 @@ func (pr *Promoter) endObstacles(ctx context.Context, p *Attempt) error {
 	if p.doing.Title == "" {
 		p.doing.Title = w.Doing
 	}
-	if p.doing.Title != w.Doing || pr.db.Restoring(server.RestorePatience) {
+	if p.doing.Title != w.Doing || pr.db.Restoring(server.RestoreCommandTimeout) {
 		p.doing = server.Activity{Title: w.Doing, Since: time.Now()}
 	}
 	idle := time.Since(p.doing.Since)
@@ -137,13 +137,13 @@ func conflicts(w pg.Worker) bool { return strings.HasSuffix(w.Doing, " waiting")
 func (pr *Promoter) restoreWait(ctx context.Context, p *Attempt) time.Duration {
 	control, err := pr.db.Control(ctx)
 	if err != nil || p.Conn == nil {
-		return server.RestorePatience
+		return server.RestoreCommandTimeout
 	}
 	status, err := p.Conn.Status(ctx)
 	if err != nil || status.Replay == nil || *status.Replay < control.Checkpoint {
-		return server.RestorePatience
+		return server.RestoreCommandTimeout
 	}
-	return server.RestorePatience + time.Duration(*status.Replay-control.Checkpoint)*time.Second/replayRate
+	return server.RestoreCommandTimeout + time.Duration(*status.Replay-control.Checkpoint)*time.Second/replayRate
 }
 
 // leaveArchive starts the standby again without restore_command, and orders its promotion anew. To
@@ -154,7 +154,7 @@ func (pr *Promoter) leaveArchive(ctx context.Context, p *Attempt, w pg.Worker) e
 		return nil //nolint:nilerr // it goes on as it is
 	}
 	pr.log.Warnf("the promotion of %s is held up by restore_command (%s), which has brought nothing for %s: "+
-		"the standby is started again without it, and promoted with the WAL that it has", pr.conf.DataDir, w.Names(), server.RestorePatience)
+		"the standby is started again without it, and promoted with the WAL that it has", pr.conf.DataDir, w.Names(), server.RestoreCommandTimeout)
 	asked := p.Conn != nil
 	p.Close()
 	p.ordered = false

@@ -11,7 +11,7 @@ import (
 
 // What the agent refuses, and why. The reference page is made from this table.
 var (
-	NoAction = listed(ocf.Reason{
+	UnknownAction = listed(ocf.Reason{
 		Name: "unknown-action", Code: ocf.ErrUnimplemented,
 		Text: "unknown action %q, expected one of %s",
 		Help: "pgsqlms --help lists the commands for a person; the actions are Pacemaker's to call",
@@ -92,7 +92,7 @@ var (
 		Text: "meta attribute clone-node-max of the clone: found %q, expected 1",
 		Help: "set clone-node-max to 1, or leave it out: one instance a node",
 	})
-	Unique = listed(ocf.Reason{
+	GloballyUnique = listed(ocf.Reason{
 		Name: "globally-unique", Code: ocf.ErrConfigured,
 		Text: "meta attribute globally-unique of the clone: found %q, expected false",
 		Help: "set globally-unique to false, or leave it out: the nodes tell the instances apart",
@@ -112,7 +112,7 @@ var (
 		Text: ocf.AfterCause + "PostgreSQL in %s does not fit the data in %s",
 		Help: "set bindir to the programs of the data's major version, or upgrade the data with pg_upgrade",
 	})
-	Rejoin = listed(ocf.Reason{
+	RejoinUnfinished = listed(ocf.Reason{
 		Name: "rejoin-unfinished", Code: ocf.ErrArgs,
 		Text: "a rejoin of %s is running or was interrupted: there is %s",
 		Help: "run pgsqlms rejoin on this node, which begins anew; do not start PostgreSQL by hand",
@@ -142,7 +142,7 @@ var (
 		Text: ocf.AfterCause + "global/pg_control of %s is damaged or cannot be read",
 		Help: "if pg_controldata cannot be run, correct bindir; if the file is damaged, restore the instance from a backup or clone it anew from the primary",
 	})
-	Template = listed(ocf.Reason{
+	RecoveryTemplate = listed(ocf.Reason{
 		Name: "recovery-template", Code: ocf.ErrArgs,
 		Text: "parameter recovery_template: %s exists, and PostgreSQL %d does not know recovery.conf",
 		Help: "remove the file and put its settings into postgresql.conf",
@@ -152,17 +152,17 @@ var (
 		Text: ocf.AfterCause + "PostgreSQL's settings cannot be read with postgres -C from %s",
 		Help: "run the command as system_user, and repair what it reports",
 	})
-	AppName = listed(ocf.Reason{
+	ApplicationName = listed(ocf.Reason{
 		Name: "application-name", Code: ocf.ErrArgs,
 		Text: "primary_conninfo has application_name %q, expected this node's name in the cluster, %q",
 		Help: "set application_name in primary_conninfo to what crm_node -n prints on this node",
 	})
-	Timeline = listed(ocf.Reason{
+	RecoveryTargetTimeline = listed(ocf.Reason{
 		Name: "recovery-target-timeline", Code: ocf.ErrArgs,
 		Text: "recovery_target_timeline is %q, expected latest",
 		Help: "set recovery_target_timeline to latest: without it a standby cannot follow a new primary",
 	})
-	Target = listed(ocf.Reason{
+	RecoveryTarget = listed(ocf.Reason{
 		Name: "recovery-target", Code: ocf.ErrArgs,
 		Text: "%s is set to %q, expected it not to be set",
 		Help: "remove the recovery target: a standby must replay all it receives",
@@ -177,17 +177,17 @@ var (
 		Text: "wal_level is %q, expected replica or logical",
 		Help: "set wal_level to replica: minimal cannot be streamed",
 	})
-	Late = listed(ocf.Reason{
+	CheckTimedOut = listed(ocf.Reason{
 		Name: "late", Code: ocf.ErrGeneric,
 		Text: "the configuration could not be checked within %s",
 		Help: "look for an overloaded machine, and for storage that hangs; if the machine is always this slow, raise the timeout of the operation",
 	})
-	Unchecked = listed(ocf.Reason{
+	CheckNotRun = listed(ocf.Reason{
 		Name: "unchecked", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "the configuration could not be checked",
 		Help: "look in the kernel's log for a lack of memory or processes, and check with getent passwd that system_user is known; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
-	StandbySignal = listed(ocf.Reason{
+	StandbySignalDenied = listed(ocf.Reason{
 		Name: "standby-signal", Code: ocf.ErrPerm,
 		Text: ocf.AfterCause + "the instance cannot be set up as a standby",
 		Help: "give system_user the right to write to the data directory",
@@ -197,12 +197,12 @@ var (
 		Text: ocf.AfterCause + "PostgreSQL did not start as a standby from %s",
 		Help: "repair what PostgreSQL names, then crm_resource --cleanup -r RESOURCE --node NODE; the first messages of a start are in the file that the reason names, later ones in PostgreSQL's own log",
 	})
-	StartPrimary = listed(ocf.Reason{
+	StartOnPrimary = listed(ocf.Reason{
 		Name: "start-on-primary", Code: ocf.ErrGeneric,
 		Text: "the instance in %s already runs as a primary, expected a stopped instance or a standby",
 		Help: "demote it, or let Pacemaker find it: crm_resource --refresh",
 	})
-	StartPromoting = listed(ocf.Reason{
+	StartOnPromoting = listed(ocf.Reason{
 		Name: "start-on-promoting", Code: ocf.ErrGeneric,
 		Text: "the instance in %s already runs and is being promoted, expected a stopped instance or a standby",
 		Help: "demote it, or let Pacemaker find it: crm_resource --refresh",
@@ -212,7 +212,7 @@ var (
 		Text: "the instance in %s is not down: %s",
 		Help: "end the processes named; otherwise Pacemaker fences the node",
 	})
-	DemoteState = listed(ocf.Reason{
+	UncleanShutdown = listed(ocf.Reason{
 		Name: "demote-state", Code: ocf.ErrGeneric,
 		Text: "after the shutdown of a demotion pg_control says %q, expected %q",
 		Help: "read PostgreSQL's log: it says what disturbed the shutdown",
@@ -247,12 +247,12 @@ var (
 		Text: "the agent cannot ask PostgreSQL (postmaster %d): it does not answer at %s",
 		Help: "if its socket was removed, restart PostgreSQL at a quiet time; until then it goes on running, and clients over TCP notice nothing",
 	})
-	Elsewhere = listed(ocf.Reason{
+	WrongAddress = listed(ocf.Reason{
 		Name: "elsewhere", Code: ocf.Degraded,
 		Text: "PostgreSQL listens at %s, not at %s",
 		Help: "set pghost and pgport to where it listens: crm_resource -r RESOURCE -p pghost -v DIRECTORY",
 	})
-	KeptOut = listed(ocf.Reason{
+	LoginRefused = listed(ocf.Reason{
 		Name: "kept-out", Code: ocf.Degraded,
 		Text: "PostgreSQL refuses the agent's connection",
 		Help: "repair the cause that PostgreSQL names; the agent connects to the database postgres as system_user, whose role there needs superuser rights",
@@ -262,27 +262,27 @@ var (
 		Text: "PostgreSQL does not answer (postmaster %d, %s)",
 		Help: "Pacemaker recovers it; look for a stopped process, a full disk, or storage that hangs",
 	})
-	Storage = listed(ocf.Reason{
+	StorageHangs = listed(ocf.Reason{
 		Name: "storage-hangs", Code: ocf.ErrArgs,
 		Text: election.StatusStorageHangs.Text(": the primary wrote no WAL for %s while process %d waited for its disk"),
-		Help: RepairStorage + "; then crm_resource --cleanup -r RESOURCE --node NODE",
+		Help: RepairStorageHelp + "; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
-	StorageStill = listed(ocf.Reason{
+	StorageStillHangs = listed(ocf.Reason{
 		Name: "storage-still-hangs", Code: ocf.ErrGeneric,
 		Text: "PostgreSQL cannot run while its storage hangs: %s",
-		Help: RepairStorage + ", or reboot the node; then crm_resource --cleanup -r RESOURCE --node NODE",
+		Help: RepairStorageHelp + ", or reboot the node; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
-	Starting = listed(ocf.Reason{
+	StillStarting = listed(ocf.Reason{
 		Name: "starting", Code: ocf.ErrGeneric,
 		Text: "PostgreSQL (postmaster %d) still refuses connections after %s",
 		Help: "crash recovery takes longer than the timeout of the operation: raise that timeout",
 	})
-	State = listed(ocf.Reason{
+	RoleUnknown = listed(ocf.Reason{
 		Name: "state", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "PostgreSQL (postmaster %d) cannot be asked for its role, and pg_control says %q",
 		Help: "look at PostgreSQL's log",
 	})
-	Overdue = listed(ocf.Reason{
+	ActionTimedOut = listed(ocf.Reason{
 		Name: "overdue", Code: ocf.ErrGeneric,
 		Text: "%s gave up after its timeout of %s: the operating system did not answer",
 		Help: "look for storage that hangs, in the kernel's log and with ps for processes in state D",
@@ -297,7 +297,7 @@ var (
 		Text: "the instance in %s does not run, expected a running standby to %s",
 		Help: "let Pacemaker start it: crm_resource --cleanup -r RESOURCE --node NODE; or, by hand, crm_resource --force-start -r RESOURCE on this node",
 	})
-	Ask = listed(ocf.Reason{
+	StateUnknown = listed(ocf.Reason{
 		Name: "ask", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "the instance in %s cannot be asked for its state",
 		Help: "look at PostgreSQL's log",
@@ -307,44 +307,44 @@ var (
 		Text: "Pacemaker's list of nodes cannot be used, so no node can be asked for its vote",
 		Help: "check the names of the nodes: crm_node -l",
 	})
-	Untold = listed(ocf.Reason{
+	NotifyDisabled = listed(ocf.Reason{
 		Name: "promote-notify", Code: ocf.ErrGeneric,
 		Text: "Pacemaker does not say which nodes can vote: meta attribute notify of the clone is %q, expected true",
 		Help: "set it: pcs resource meta CLONE notify=true, or crm resource meta CLONE set notify true; a standby's monitor then finds out which node to promote",
 	})
-	ByHand = listed(ocf.Reason{
+	ManualPromotion = listed(ocf.Reason{
 		Name: "promote-by-hand", Code: ocf.ErrGeneric,
 		Text: "the standby in %s receives WAL from a primary, so a promotion by hand would make a second one",
 		Help: "move the role instead: crm_resource --move -r CLONE --promoted --node NODE",
 	})
-	OwnVote = listed(ocf.Reason{
+	OwnPositionUnknown = listed(ocf.Reason{
 		Name: "own-vote", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "this node cannot tell how much WAL it holds",
 		Help: "look at PostgreSQL's log and at pacemaker-based on this node; no node is promoted until a standby's monitor has collected the votes",
 	})
-	Votes = listed(ocf.Reason{
+	VotesUnavailable = listed(ocf.Reason{
 		Name: "votes", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "the other nodes cannot be asked how much WAL they hold",
 		Help: "look at pacemaker-attrd on this node; Pacemaker tries the promotion again",
 	})
-	Better = listed(ocf.Reason{
+	BetterCandidate = listed(ocf.Reason{
 		Name: "better-candidate", Code: ocf.ErrGeneric,
 		Text: "%s holds more WAL (%s) than this node (%s): promoting it instead",
 		Help: "nothing to do: Pacemaker promotes the other node next; if a rule keeps that one from being promoted (pgsqlms status), " +
 			"remove the rule, or stop that instance to give up what it alone holds",
 	})
-	Reigns = listed(ocf.Reason{
+	PrimaryRuns = listed(ocf.Reason{
 		Name: "primary-runs", Code: ocf.ErrGeneric,
 		Text: "%s runs as the primary, and stays it",
 		Help: "nothing to do: Pacemaker had taken it for a standby, and promotes it again",
 	})
-	StillSends = listed(ocf.Reason{
+	OldPrimaryStillSends = listed(ocf.Reason{
 		Name: "old-primary-lives", Code: ocf.ErrGeneric,
 		Text: "not promoted: the old primary still sends WAL, from %s, though Pacemaker says that it is stopped or fenced",
 		Help: "switch the old primary's node off by hand; then find out why its fence device reports success while the node runs " +
 			"(stonith_admin --history NODE, and its delay and power_wait parameters)",
 	})
-	LivePrimary = listed(ocf.Reason{
+	PrimaryAnswers = listed(ocf.Reason{
 		Name: "primary-answers", Code: ocf.ErrGeneric,
 		Text: "not promoted: a primary, or its standby, answers at %s, where primary_conninfo leads; expected none",
 		Help: "if the cluster is to follow another site, set the clone's target-role to Unpromoted. " +
@@ -366,17 +366,17 @@ var (
 		Text: "an old primary answers at %s, on timeline %d, which the cluster has left: this standby does not connect",
 		Help: "switch that node off by hand, and find out why its fencing did not; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
-	Uninformed = listed(ocf.Reason{
+	VoteNotStored = listed(ocf.Reason{
 		Name: "vote-not-stored", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s stored no vote for this node, or a later record than the CIB has; expected such a vote",
 		Help: "the promotion is tried again; if it is refused again, see that the instance there runs, and look at that node's log",
 	})
-	Moved = listed(ocf.Reason{
+	ReceivedAfterVote = listed(ocf.Reason{
 		Name: "moved-after-vote", Code: ocf.ErrGeneric,
 		Text: "not promoted: this node voted with WAL up to %s, and has received WAL up to %s since: a primary still sends it",
 		Help: "make sure that the old primary's node is off; Pacemaker tries the promotion again",
 	})
-	Awaits = listed(ocf.Reason{
+	AwaitsVotes = listed(ocf.Reason{
 		Name: "awaits-votes", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",
 		Help: "start that node, the promotion then goes on by itself; if it is lost for good, and what only it held may be lost: " +
@@ -387,12 +387,12 @@ var (
 		Text: "not promoted: %s",
 		Help: "nothing to do: the promotion goes on when that node has replayed its WAL, and pgsqlms status shows how far it is",
 	})
-	Stranger = listed(ocf.Reason{
+	UnrecordedPrimary = listed(ocf.Reason{
 		Name: "not-the-clusters", Code: ocf.ErrGeneric,
 		Text: "the instance in %s is a primary on timeline %d, but the cluster did not promote it: the cluster's last promotion was of %s, to timeline %d",
 		Help: "nothing to do if it was promoted by mistake: Pacemaker stops it and promotes another node",
 	})
-	NoLineage = listed(ocf.Reason{
+	ForeignHistory = listed(ocf.Reason{
 		Name: "no-lineage", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",
 		Help: "if the data were restored on purpose, forget the old timelines: crm_attribute --type crm_config --name pgsqlms-RESOURCE --delete",
@@ -402,32 +402,32 @@ var (
 		Text: election.StatusDiverged.Text(": left timeline %d at %s, %d bytes of WAL beyond it are not the primary's, in %s"),
 		Help: "run pgsqlms rejoin on this node; first save its rows if pgsqlms status says that it may hold acknowledged commits",
 	})
-	Astray = listed(ocf.Reason{
+	StaleTargetTimeline = listed(ocf.Reason{
 		Name: "astray", Code: ocf.ErrGeneric,
 		Text: "this standby waits for timeline %d, but the primary's timeline %d does not descend from it: PostgreSQL must be restarted, in %s",
 		Help: "nothing to do: Pacemaker stops and starts the instance; crm_resource --cleanup -r RESOURCE --node NODE takes the failed monitor from the list",
 	})
-	HalfSegment = listed(ocf.Reason{
+	PartialRecord = listed(ocf.Reason{
 		Name: "half-segment", Code: ocf.ErrGeneric,
 		Text: "this standby waits for the end of a record that the primary's timeline %d does not have: PostgreSQL must be restarted, in %s",
 		Help: "nothing to do: Pacemaker stops and starts the instance; crm_resource --cleanup -r RESOURCE --node NODE takes the failed monitor from the list",
 	})
-	Switchover = listed(ocf.Reason{
+	SwitchoverCancelled = listed(ocf.Reason{
 		Name: "switchover-cancelled", Code: ocf.ErrGeneric,
 		Text: "switchover cancelled: this node has WAL up to %s, the old primary %s wrote up to %s",
 		Help: "nothing was lost: the old primary takes its role back; before you try again, find out why this node does not receive WAL; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
-	NoEvidence = listed(ocf.Reason{
+	SwitchoverUnproved = listed(ocf.Reason{
 		Name: "switchover-unproved", Code: ocf.ErrGeneric,
 		Text: "switchover cancelled: the old primary %s did not say where its WAL ends within %s, and the WAL of this node, up to %s, does not end with a shutdown checkpoint",
 		Help: "look at the log of the old primary's demotion, and at pacemaker-attrd on both nodes",
 	})
-	MaybeFenced = listed(ocf.Reason{
+	SwitchoverOrFenced = listed(ocf.Reason{
 		Name: "switchover-or-fenced", Code: ocf.ErrGeneric,
 		Text: "switchover cancelled: the old primary %s did not say where its WAL ends, and may have been fenced: found no note of the notification in %s, expected one",
 		Help: "if it is lost, an election follows by itself. See with df whether that directory has room",
 	})
-	Record = listed(ocf.Reason{
+	RecordNotWritten = listed(ocf.Reason{
 		Name: "record", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "the promotion cannot be written into the cluster's configuration",
 		Help: "look at pacemaker-based on this node; Pacemaker tries the promotion again",
@@ -447,12 +447,12 @@ var (
 		Text: ocf.AfterCause + "the instance in %s could not be told to reload",
 		Help: "read PostgreSQL's log",
 	})
-	Tools = listed(ocf.Reason{
+	ClusterTools = listed(ocf.Reason{
 		Name: "cluster-tools", Code: ocf.ErrInstalled,
 		Text: ocf.AfterCause + "Pacemaker's tools cannot be used on this node",
 		Help: "install pacemaker-cli-utils (pacemaker-cli), and check that crm_node -n works",
 	})
-	SignalFile = listed(ocf.Reason{
+	StandbySignalNotRegular = listed(ocf.Reason{
 		Name: "standby-signal-file", Code: ocf.ErrArgs,
 		Text: ocf.AfterCause + "the instance cannot be set up as a standby",
 		Help: "remove standby.signal in the data directory: it is not a regular file",
@@ -475,4 +475,4 @@ func listed(r ocf.Reason) ocf.Reason {
 	return r
 }
 
-const RepairStorage = "repair the storage (dmesg, multipath -ll), or thaw it (fsfreeze -u)"
+const RepairStorageHelp = "repair the storage (dmesg, multipath -ll), or thaw it (fsfreeze -u)"

@@ -60,7 +60,7 @@ func (rec *Keeper) inForce(ctx context.Context, text string) (*election.Record, 
 	if outdated {
 		rec.restore(ctx, present, r)
 	} else if before := rec.state.Get().Record; before != text {
-		rec.journal.Record(before, text)
+		rec.journal.NoteRecord(before, text)
 		rec.state.Update(func(m *State) { m.Record, m.Recorded = text, rec.host.Now() })
 	}
 	if r.Node != rec.req.Node() || !rec.Stored().Record.SamePromotion(&r) || r.Revision == 0 { // a primary stores its own revisions when it acts on them
@@ -148,7 +148,7 @@ func (rec *Keeper) Write(ctx context.Context, present, wanted *election.Record, 
 			return err
 		}
 	}
-	rec.journal.Record(m.Record, wanted.String())
+	rec.journal.NoteRecord(m.Record, wanted.String())
 	rec.log.Infof("the cluster's record of its timelines is now: %s", wanted)
 	// Remembered first: of a write that was given up nobody knows whether it was done, and
 	// what is remembered is what restore takes for the later one.

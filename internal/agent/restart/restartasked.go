@@ -77,7 +77,7 @@ func (rs *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	defer func() { _ = rs.claim.Release() }()
 	rs.status.ShowAtOnce(ctx, wayOut)
-	f := rs.server.NewShutdownWait(ctx, rs.server.WalSenders(ctx), true)
+	f := rs.server.NewShutdownWait(ctx, rs.server.WALSenders(ctx), true)
 	f.LeastWait = 0 // no client can write meanwhile, and the same server goes on with whoever is not waited for
 	if err := rs.server.ShutDown(ctx, server.DemoteSteps, f); err != nil {
 		return reason.Refuse(err)

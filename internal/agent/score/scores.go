@@ -75,7 +75,7 @@ func readyNames(status pg.Status) []string {
 // may no longer be so.
 func (sc *Keeper) learn(ctx context.Context, m *State, status pg.Status) (leftovers bool, err error) {
 	ready := readyNames(status)
-	same := slices.Equal(ready, m.Ready) || sc.server.RestartedWithin(timing.NewPrimaryRush) // they are about to connect again
+	same := slices.Equal(ready, m.Ready) || sc.server.RestartedWithin(timing.NewPrimaryWarmup) // they are about to connect again
 	m.Ready = ready
 	due := sc.verifyDue(m.Verified)
 	if !sc.req.Probe() && !due && same {

@@ -24,16 +24,16 @@ var errArchiveHangs = errors.New("restore_command does not answer")
 func (srv *Server) archiveHangs() func() bool {
 	looked := time.Now()
 	return func() bool {
-		if time.Since(looked) < RestorePatience {
+		if time.Since(looked) < RestoreCommandTimeout {
 			return false
 		}
 		looked = looked.Add(ObstacleEvery)
-		return srv.db.RestoreHangs(RestorePatience) != "" && (len(srv.req.Notify.Promoted) > 0 || !srv.MayBeBackup())
+		return srv.db.RestoreHangs(RestoreCommandTimeout) != "" && (len(srv.req.Notify.Promoted) > 0 || !srv.MayBeBackup())
 	}
 }
 
 func (srv *Server) startWithoutArchive(ctx context.Context) error {
-	srv.log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it", srv.conf.DataDir, RestorePatience)
+	srv.log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it", srv.conf.DataDir, RestoreCommandTimeout)
 	return srv.RestartStandby(ctx, srv.db.WithSetting(RestoreCommand, ""))
 }
 
@@ -54,9 +54,9 @@ func (srv *Server) RestartStandby(ctx context.Context, as Postgres) error {
 // restartSteps are both safe for a standby. The first spares it replaying.
 var restartSteps = []step{{pg.Fast, 0.3}, {pg.Immediate, 0.5}}
 
-// RestorePatience is how long a restore_command may bring nothing. A backup server that does
+// RestoreCommandTimeout is how long a restore_command may bring nothing. A backup server that does
 // not answer is given up by most programs after 20 s or more, and asked about five times.
-const RestorePatience = 5 * time.Second
+const RestoreCommandTimeout = 5 * time.Second
 
 // ObstacleEvery is the pause between two looks at what holds a promotion up.
 const ObstacleEvery = 500 * time.Millisecond

@@ -12,16 +12,16 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// RoleWait bounds the question for the role before a demotion. A primary that hangs
+// RoleTimeout bounds the question for the role before a demotion. A primary that hangs
 // does not answer, and is shut down all the same.
-const RoleWait = 3 * time.Second
+const RoleTimeout = 3 * time.Second
 
 // IsStandby says whether there is nothing to demote. A standby that was told to promote,
 // by an action that has failed since or was killed, answers as one, and would become a
 // second primary by itself. Nothing takes the order back but a restart: so it is shut
 // down as a primary is. PostgreSQL removes what is left of an order when it starts.
 func (srv *Server) IsStandby(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, RoleWait)
+	ctx, cancel := context.WithTimeout(ctx, RoleTimeout)
 	defer cancel()
 	if srv.req.StoppedNext() {
 		if _, err := srv.Status(ctx); pg.IsStartingUp(err) {
@@ -48,8 +48,8 @@ func (srv *Server) inRecovery(ctx context.Context) bool {
 	return err == nil && status.InRecovery
 }
 
-// WalPositionOnDisk is what this node's files hold of the log, and the history of its timeline.
-func (srv *Server) WalPositionOnDisk(ctx context.Context) (pg.WALPosition, wal.History, error) {
+// WALPositionOnDisk is what this node's files hold of the log, and the history of its timeline.
+func (srv *Server) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, wal.History, error) {
 	s, err := srv.db.WALPositionOnDisk(ctx)
 	if err != nil {
 		srv.log.Infof("what this node holds cannot be read from its files: %v", err)
@@ -103,7 +103,7 @@ func (srv *Server) RetryWhileFull(ctx context.Context, ask func() error) error {
 func (srv *Server) startsUp() (passes func(error) bool) {
 	began := time.Now()
 	return func(err error) bool {
-		return pg.IsStartingUp(err) && srv.state.Get().Replays == "" || pg.IsRefused(err) && time.Since(began) < listenWait && srv.db.PostmasterStatus() == pg.StatusNone && srv.PostmasterRuns()
+		return pg.IsStartingUp(err) && srv.state.Get().ReplayFile == "" || pg.IsRefused(err) && time.Since(began) < listenWait && srv.db.PostmasterStatus() == pg.StatusNone && srv.PostmasterRuns()
 	}
 }
 
@@ -142,7 +142,7 @@ func (srv *Server) Status(ctx context.Context) (pg.Status, error) {
 
 // ConnectToPrimary gives up soon on one that hangs: the transition waits for it.
 func (srv *Server) ConnectToPrimary(ctx context.Context) (system.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, RoleWait)
+	ctx, cancel := context.WithTimeout(ctx, RoleTimeout)
 	defer cancel()
 	conn, err := srv.db.Connect(ctx)
 	if err != nil {
@@ -184,10 +184,10 @@ func (srv *Server) FindProcesses(ctx context.Context) (found pg.Processes, back 
 	return found, found.Postmaster != 0, err
 }
 
-// WalPosition is what the instance says that it holds, or what its files say where it gives no
+// WALPosition is what the instance says that it holds, or what its files say where it gives no
 // answer: its socket may be gone, its role, or the way in that pg_hba.conf left. Nothing is
 // received meanwhile, for the WAL receiver is halted.
-func (srv *Server) WalPosition(ctx context.Context) (pg.WALPosition, error) {
+func (srv *Server) WALPosition(ctx context.Context) (pg.WALPosition, error) {
 	s, err := srv.db.WALPosition(ctx)
 	if err == nil || pg.IsStartingUp(err) {
 		return s, err
@@ -204,7 +204,7 @@ func (srv *Server) WalPosition(ctx context.Context) (pg.WALPosition, error) {
 }
 
 // entryWait is how long a start insists on an answer by SQL, where every connection is taken.
-const entryWait = RoleWait
+const entryWait = RoleTimeout
 
 // StatusOrRole asks the instance that runs for its state, and where it lets nobody in, pg_control for
 // its role: a start is not refused for that.

@@ -17,8 +17,8 @@ const (
 	checkpoints = 3
 )
 
-// CheckpointOften leaves a shutdown little to write. another says whether there is time for one more.
-func CheckpointOften(ctx context.Context, conn system.Conn, another func() bool) error {
+// CheckpointRepeatedly leaves a shutdown little to write. another says whether there is time for one more.
+func CheckpointRepeatedly(ctx context.Context, conn system.Conn, another func() bool) error {
 	for range checkpoints {
 		began := time.Now()
 		if err := conn.Checkpoint(ctx); err != nil {
@@ -38,5 +38,5 @@ func (srv *Server) CheckpointBeforeRestart(ctx context.Context) error {
 		return err
 	}
 	defer conn.Close()
-	return CheckpointOften(ctx, conn, func() bool { return true })
+	return CheckpointRepeatedly(ctx, conn, func() bool { return true })
 }

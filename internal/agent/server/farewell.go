@@ -51,8 +51,8 @@ type Activity struct {
 	Since time.Time
 }
 
-// WalSenders asks who receives WAL, as long as there is somebody to ask.
-func (srv *Server) WalSenders(ctx context.Context) map[int]pg.WALSender {
+// WALSenders asks who receives WAL, as long as there is somebody to ask.
+func (srv *Server) WALSenders(ctx context.Context) map[int]pg.WALSender {
 	ctx, cancel := timing.Part(ctx, audiencePart)
 	defer cancel()
 	ctx, cancelWait := context.WithTimeout(ctx, audienceWait)

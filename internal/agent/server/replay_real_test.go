@@ -47,7 +47,7 @@ func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
 	a.Down(t, pg.Fast) // no process has a file of the log open
 	require.False(t, a.Server.ReplayAdvances(t.Context(), 16<<20), "no replay was seen")
 	a.Remember(func(m *assembly.ActionState) {
-		m.Replays, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-server.ReplayStands/2)
+		m.ReplayFile, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-server.ReplayStands/2)
 	})
 	require.True(t, a.Server.ReplayAdvances(t.Context(), 16<<20))
 	a.Remember(func(m *assembly.ActionState) { m.ReplayFileSince = time.Now().Add(-server.ReplayStands) })
@@ -72,11 +72,11 @@ func TestRealWritingAllFilesIsProgress(t *testing.T) {
 		server, err := a.DB.Launch(t.Context())
 		require.NoError(t, err)
 		for ended := false; !ended && a.DB.PostmasterStatus() != pg.StatusReady; ended, _ = server.Exited() {
-			if a.Server.ReplayAdvances(t.Context(), 16<<20) && strings.HasPrefix(a.Remembered().Replays, many) {
+			if a.Server.ReplayAdvances(t.Context(), 16<<20) && strings.HasPrefix(a.Remembered().ReplayFile, many) {
 				return true
 			}
 		}
 		return false
 	}, 2*time.Minute, timing.PollInterval)
-	require.Contains(t, a.Server.ReplayText(t.Context(), 16<<20), "when all files are written to the disk")
+	require.Contains(t, a.Server.DescribeReplay(t.Context(), 16<<20), "when all files are written to the disk")
 }

@@ -22,17 +22,17 @@ import (
 // taken from, or given to, by now: see actAs. A user that could not be looked up in time
 // bans no node here either, where a demotion comes by.
 func (srv *Server) StartStandby(ctx context.Context) error {
-	if srv.conf.NoStart != nil {
-		return srv.req.SoftenIfLate(srv.conf.NoStart)
+	if srv.conf.StartRefusal != nil {
+		return srv.req.SoftenIfLate(srv.conf.StartRefusal)
 	}
 	if err := srv.db.SetStandby(ctx); err != nil {
 		if errors.Is(err, pg.ErrNotRegular) {
-			return reason.SignalFile.Because(err)
+			return reason.StandbySignalNotRegular.Because(err)
 		}
 		if !errors.Is(err, fs.ErrPermission) {
 			return reason.Start.Because(err, srv.conf.DataDir)
 		}
-		return reason.StandbySignal.Because(err)
+		return reason.StandbySignalDenied.Because(err)
 	}
 	failpoint.Hit("start-signal")
 	srv.prepareOutput()
@@ -148,13 +148,13 @@ type State struct {
 
 	// The replay of a server that accepts no connections yet: its WAL file and since when it is at that file;
 	// when a monitor first saw it replay, and how many bytes were left then.
-	Replays         string    `json:"replays,omitempty"`
-	ReplayFileSince time.Time `json:"moved,omitzero"`
-	ReplayFirstSeen time.Time `json:"began,omitzero"`
-	ReplayLeftFirst uint64    `json:"leftOnce,omitempty"`
+	ReplayFile         string    `json:"replays,omitempty"`
+	ReplayFileSince    time.Time `json:"moved,omitzero"`
+	ReplayFirstSeen    time.Time `json:"began,omitzero"`
+	ReplayBytesAtFirst uint64    `json:"leftOnce,omitempty"`
 
-	LogEnd   string `json:"logEnd,omitempty"`   // where the WAL ends that it replays, and
-	LogEndOf int    `json:"logEndOf,omitempty"` // the startup process that replays it
+	ReplayEnd    string `json:"logEnd,omitempty"`   // where the WAL ends that it replays, and
+	ReplayEndPID int    `json:"logEndOf,omitempty"` // the startup process that replays it
 }
 
 // NotePromotion records that this server has just been promoted, and who has voted.

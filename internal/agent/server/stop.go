@@ -113,14 +113,14 @@ func (srv *Server) StopOwnersServer(ctx context.Context) error {
 	}
 	srv.conf.RunsAs = nil
 	srv.openInstance()
-	return srv.ShutDown(ctx, StopSteps, srv.NewShutdownWait(ctx, srv.WalSenders(ctx), false))
+	return srv.ShutDown(ctx, StopSteps, srv.NewShutdownWait(ctx, srv.WALSenders(ctx), false))
 }
 
 // CheckOthersDown is for a data directory to which somebody else may have led us. What runs
 // there is its owner's, and is not signalled. Nor is it said to be down: it may be ours,
 // with a system_user that is wrong, and who can lead us there can hide ours elsewhere.
 func (srv *Server) CheckOthersDown() error {
-	d := srv.conf.Data
+	d := srv.conf.DataOwner
 	if d.Planted == "" {
 		return nil
 	}

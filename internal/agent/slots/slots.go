@@ -34,12 +34,12 @@ const (
 
 // State is what is remembered of the slots.
 type State struct {
-	SlotsSeen    time.Time `json:"slotsSeen,omitzero"`
-	SlotsReady   []string  `json:"slotsReady,omitempty"`   // who streamed from the primary then
-	SlotsAwaited bool      `json:"slotsAwaited,omitempty"` // the primary had none for this standby, one is to be made anew, or something went wrong
-	SlotsTold    string    `json:"slotsTold,omitempty"`
-	SlotsToldAt  time.Time `json:"slotsToldAt,omitzero"`
-	SlotsRefused string    `json:"slotsRefused,omitempty"` // the limit for which no slot was made
+	SlotsCheckedAt    time.Time `json:"slotsSeen,omitzero"`
+	SlotsStandbys     []string  `json:"slotsReady,omitempty"`   // who streamed from the primary then
+	SlotsCheckSoon    bool      `json:"slotsAwaited,omitempty"` // the primary had none for this standby, one is to be made anew, or something went wrong
+	SlotsPublished    string    `json:"slotsTold,omitempty"`
+	SlotsPublishedAt  time.Time `json:"slotsToldAt,omitzero"`
+	SlotsRefusedLimit string    `json:"slotsRefused,omitempty"` // the limit for which no slot was made
 
 	SlotManaged managed.Value `json:"slotManaged,omitzero"`
 }
@@ -89,10 +89,10 @@ func (sl *Manager) slotsDue() bool {
 		return false
 	}
 	m, pause := sl.state.Get(), slotsEvery
-	if m.SlotsAwaited {
+	if m.SlotsCheckSoon {
 		pause = slotsSoon
 	}
-	return !system.Within(sl.host, m.SlotsSeen, pause) || m.SlotsSeen.Before(sl.server.PromotedAt()) || !slices.Equal(m.SlotsReady, sl.scores.Last().Ready)
+	return !system.Within(sl.host, m.SlotsCheckedAt, pause) || m.SlotsCheckedAt.Before(sl.server.PromotedAt()) || !slices.Equal(m.SlotsStandbys, sl.scores.Last().Ready)
 }
 
 // Monitor is for a monitor: whatever goes wrong with the slots is a warning.
@@ -101,11 +101,11 @@ func (sl *Manager) Monitor(ctx context.Context, look Look) {
 		return
 	}
 	ready := sl.scores.Last().Ready
-	sl.state.Update(func(m *State) { m.SlotsSeen, m.SlotsReady = sl.host.Now(), ready })
+	sl.state.Update(func(m *State) { m.SlotsCheckedAt, m.SlotsStandbys = sl.host.Now(), ready })
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
 	if err := sl.withSlots(ctx, look); err != nil {
-		sl.state.Update(func(m *State) { m.SlotsAwaited = true })
+		sl.state.Update(func(m *State) { m.SlotsCheckSoon = true })
 		sl.log.Warnf("the replication slots of the cluster's nodes could not be brought up to date: %v", err)
 	}
 }
@@ -145,10 +145,10 @@ func (k *slotKeeper) noteLimit() {
 	if !k.has.Bounded() {
 		refused = cmp.Or(k.has.Limit, "none")
 	}
-	if refused == k.sl.state.Get().SlotsRefused {
+	if refused == k.sl.state.Get().SlotsRefusedLimit {
 		return
 	}
-	k.sl.state.Update(func(m *State) { m.SlotsRefused = refused })
+	k.sl.state.Update(func(m *State) { m.SlotsRefusedLimit = refused })
 	if refused != "" {
 		k.sl.log.Warnf("no replication slot is made: max_slot_wal_keep_size: found %s, expected a limit such as 10GB", refused)
 	}
@@ -190,10 +190,10 @@ func (k *slotKeeper) noteInvalidated() {
 		}
 	}
 	slices.Sort(names)
-	if len(names) > 0 && !k.sl.state.Get().SlotsAwaited {
+	if len(names) > 0 && !k.sl.state.Get().SlotsCheckSoon {
 		k.sl.log.Warnf("a standby streams by a replication slot that was invalidated, and keeps no WAL: %s; it is made anew", strings.Join(names, ", "))
 	}
-	k.sl.state.Update(func(m *State) { m.SlotsAwaited = len(names) > 0 })
+	k.sl.state.Update(func(m *State) { m.SlotsCheckSoon = len(names) > 0 })
 }
 
 // neededFrom is how far the members are that stream, by the names of their slots. A standby that has left the timeline which began
@@ -215,13 +215,13 @@ func neededFrom(standbys []pg.Standby, nodes []string, begin wal.LSN) map[string
 // publish writes this node's private attribute, if there is something new.
 func (sl *Manager) publish(ctx context.Context, self string, places slotPlaces) error {
 	text, m := places.String(), sl.state.Get()
-	if m.SlotsTold == text && system.Within(sl.host, m.SlotsToldAt, timing.RepublishInterval) {
+	if m.SlotsPublished == text && system.Within(sl.host, m.SlotsPublishedAt, timing.RepublishInterval) {
 		return nil
 	}
 	if err := sl.crm.SetPrivate(ctx, self, sl.req.Attribute(attrSlots), text); err != nil {
 		return err
 	}
-	sl.state.Update(func(m *State) { m.SlotsTold, m.SlotsToldAt = text, sl.host.Now() })
+	sl.state.Update(func(m *State) { m.SlotsPublished, m.SlotsPublishedAt = text, sl.host.Now() })
 	return nil
 }
 
@@ -233,7 +233,7 @@ func (sl *Manager) OfStandby(ctx context.Context, k *slotKeeper) error {
 	}
 	own := pg.MemberSlot(k.self)
 	_, there := told.from[own]
-	sl.state.Update(func(m *State) { m.SlotsAwaited = !there && k.has.Bounded() })
+	sl.state.Update(func(m *State) { m.SlotsCheckSoon = !there && k.has.Bounded() })
 	if told.timeline == 0 {
 		return nil
 	}

@@ -25,7 +25,7 @@ func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.ScoreOf["c"], cluster.PromotedNodes = 1001, []string{"c"}
 	vote := "b " + a.Req.Attribute(ballot.AttrVote)
-	for range 2 * timing.Unreachable.Looks {
+	for range 2 * timing.Unreachable.Monitors {
 		require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}))
 		require.NotContains(t, cluster.Attributes, vote)
 	}
@@ -56,7 +56,7 @@ func TestRealDivergenceBehindARefusal(t *testing.T) {
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.ScoreOf["c"] = 1001
 	a.Req.Request = agenttest.RecurringMonitor()
-	for range timing.Settled.Looks + 1 {
+	for range timing.Settled.Monitors + 1 {
 		require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}))
 	}
 	require.Contains(t, cluster.Status["b"], "does not stream: Peer authentication failed", "it has not diverged yet")

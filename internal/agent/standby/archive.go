@@ -10,12 +10,12 @@ import (
 
 // passArchive is for the monitor of a standby that the new primary would let stream.
 func (sb *Monitor) passArchive(ctx context.Context) error {
-	programs := sb.db.RestoreHangs(server.RestorePatience)
+	programs := sb.db.RestoreHangs(server.RestoreCommandTimeout)
 	if programs == "" || !sb.writesWaitForThisNode(ctx) {
 		return nil
 	}
 	sb.log.Warnf("writes wait for this standby, and it waits for restore_command (%s), which has brought nothing for %s: "+
-		"it is started again without it", programs, server.RestorePatience)
+		"it is started again without it", programs, server.RestoreCommandTimeout)
 	return sb.server.RestartStandby(ctx, sb.db.WithSetting(server.RestoreCommand, ""))
 }
 

@@ -43,7 +43,7 @@ func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
 		require.NoError(t, err)
 		return b.Standby.Watch(t.Context(), status)
 	}
-	require.Eventually(t, func() bool { return b.DB.RestoreHangs(server.RestorePatience) != "" }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool { return b.DB.RestoreHangs(server.RestoreCommandTimeout) != "" }, time.Minute, timing.PollInterval)
 	cluster.Record = "serial=1 timeline=1 node=c sync=c:0"
 	for range 3 {
 		require.NoError(t, monitor())

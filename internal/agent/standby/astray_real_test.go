@@ -51,7 +51,7 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 
 	// Once is enough; and not for a primary that the record does not know.
 	astray.Forget()
-	for range timing.Settled.Looks + 2 {
+	for range timing.Settled.Monitors + 2 {
 		require.NoError(t, monitor(held))
 	}
 	astray.CRM.(*agenttest.FakeCluster).Record = "serial=2 timeline=7 node=c from=1@0/1000 sync=c:0"

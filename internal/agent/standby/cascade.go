@@ -58,7 +58,7 @@ func (sb *Monitor) cutCascade(ctx context.Context, status pg.Status) {
 
 // endSendersTo leaves all others alone: a backup or a replica outside the cluster may stream from a standby.
 func (sb *Monitor) endSendersTo(ctx context.Context, nodes []string) {
-	senders := sb.server.WalSenders(ctx)
+	senders := sb.server.WALSenders(ctx)
 	for _, pid := range slices.Sorted(maps.Keys(senders)) {
 		listener := senders[pid]
 		if !slices.Contains(nodes, listener.Name) {

@@ -40,7 +40,7 @@ func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
 	old.Configure(t, "primary_conninfo = 'host=/nowhere'\n")
 	require.NoError(t, old.Server.StartStandby(t.Context()))
-	require.Eventually(t, func() bool { s, err := old.Server.WalPosition(t.Context()); return err == nil && s.EndKnown() }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool { s, err := old.Server.WALPosition(t.Context()); return err == nil && s.EndKnown() }, time.Minute, timing.PollInterval)
 	old.Req.Request = agenttest.RecurringMonitor()
 	old.Req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}
 	h, err := old.Server.History(2)

@@ -27,7 +27,7 @@ func TestHowManyMonitorsALengthOfTimeTakes(t *testing.T) {
 		{patience, time.Hour, 3, time.Hour, 2 * time.Hour},
 		{patience, 0, 3, 0, 0},
 	} {
-		n := c.what.In(c.every)
+		n := c.what.MonitorsAt(c.every)
 		assert.Equal(t, c.monitors, n, "%v every %s", c.what, c.every)
 		span := time.Duration(n-1) * c.every
 		assert.GreaterOrEqual(t, span, c.fewest)

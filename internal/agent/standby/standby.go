@@ -197,9 +197,9 @@ func (sb *Monitor) helpToStream(ctx context.Context, up pg.Upstream, m State) er
 	}
 	if m.SameReplayCount >= sb.req.MonitorsFor(timing.Settled) && sb.restartHelps(ctx, up) {
 		if up.AtPartialRecord {
-			return reason.HalfSegment.With(up.Timeline, sb.conf.DataDir)
+			return reason.PartialRecord.With(up.Timeline, sb.conf.DataDir)
 		}
-		return reason.Astray.With(up.StaleTargetTimeline, up.Timeline, sb.conf.DataDir)
+		return reason.StaleTargetTimeline.With(up.StaleTargetTimeline, up.Timeline, sb.conf.DataDir)
 	}
 	if sb.mayReconnect(m.PrimaryAcceptsCount) && sb.db.RestoreHangs(0) == "" { // its end would have the archive asked from the beginning
 		sb.reconnect(ctx, up.Address)
@@ -367,7 +367,7 @@ func (sb *Monitor) followRecord(ctx context.Context, status pg.Status) {
 // patience is how long the monitors of a standby without a primary still wait for the node
 // of the last promotion and for the votes of all nodes that are up. After that the election
 // is between those that have voted.
-var patience = timing.Debounce{Looks: 3, Span: 30 * time.Second}
+var patience = timing.Debounce{Monitors: 3, Span: 30 * time.Second}
 
 // isPatient says whether this monitor still waits as patience has it.
 func (sb *Monitor) isPatient() bool {

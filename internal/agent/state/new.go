@@ -12,7 +12,7 @@ type Dir struct {
 	runDir string
 }
 
-// New returns the Dir of one action.
-func New(req *action.Request, host system.Files, runDir string) *Dir {
+// NewDir returns the Dir of one action.
+func NewDir(req *action.Request, host system.Files, runDir string) *Dir {
 	return &Dir{req: req, host: host, runDir: runDir}
 }

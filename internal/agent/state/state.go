@@ -97,7 +97,7 @@ func (s *Store[T]) Reset(kept T) {
 	s.mu.Lock()
 	s.before, s.now, s.loaded = empty, kept, true
 	s.mu.Unlock()
-	s.All().Keep()
+	s.All().FlushOrLog()
 }
 
 // Section is the part of a state file that one package owns.
@@ -121,11 +121,11 @@ func (s Section[T]) Get() (value T) {
 // Save changes the section and writes the file, for what must be known even if this process is killed.
 func (s Section[T]) Save(change func(*T)) {
 	s.Update(change)
-	s.Keep()
+	s.FlushOrLog()
 }
 
-// Keep writes the file. A failure costs questions to the cluster at the next monitors, and nothing else.
-func (s Section[T]) Keep() {
+// FlushOrLog writes the file. A failure costs questions to the cluster at the next monitors, and nothing else.
+func (s Section[T]) FlushOrLog() {
 	if err := s.Flush(); err != nil {
 		s.log.Debugf("%v", err)
 	}

@@ -14,7 +14,7 @@ import (
 // for a standby by two things together: its WAL does not grow, and one and the same process stays in one wait for storage.
 
 // stallShown is how long that takes to be shown. A primary has failed after hangs, which outlasts the freeze of a snapshot.
-var stallShown = timing.Debounce{Looks: 2, Span: 8 * time.Second}
+var stallShown = timing.Debounce{Monitors: 2, Span: 8 * time.Second}
 
 // StorageLook is what one monitor sees. What it does not know is zero.
 type StorageLook struct {
@@ -56,7 +56,7 @@ func stillWaits(before, now pg.Waiter) bool {
 // differ says that two values are known, and not the same.
 func differ[T ~uint64](a, b T) bool { return a != 0 && b != 0 && a != b }
 
-func (s stall) lasts(p timing.Debounce) bool { return s.Looks >= p.Looks && s.For >= p.Span }
+func (s stall) lasts(p timing.Debounce) bool { return s.Looks >= p.Monitors && s.For >= p.Span }
 
 // stallVerdict is what a monitor does about a stall.
 type stallVerdict int

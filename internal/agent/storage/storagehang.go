@@ -58,8 +58,8 @@ func (sto *Checker) judgeStorage(ctx context.Context, look StorageLook) error {
 	v := judgeStall(s, sto.req.Recurring() && s.lasts(timing.Hangs) && sto.isReplaceable())
 	if v == stallFail {
 		_ = sto.hungFile().Replace(s) // without it the shutdown takes its timeouts, and the node is fenced
-		why := reason.Storage.With(timing.Hangs.Span, s.Waiters[0].PID)
-		why.Help = fmt.Sprintf("%s; then crm_resource --cleanup -r %s --node %s", reason.RepairStorage, shell.Word(sto.req.Instance), shell.Word(sto.req.Node()))
+		why := reason.StorageHangs.With(timing.Hangs.Span, s.Waiters[0].PID)
+		why.Help = fmt.Sprintf("%s; then crm_resource --cleanup -r %s --node %s", reason.RepairStorageHelp, shell.Word(sto.req.Instance), shell.Word(sto.req.Node()))
 		sto.status.ShowText(ctx, ocf.Explain(why))
 		return why
 	}
@@ -71,7 +71,7 @@ func (sto *Checker) judgeStorage(ctx context.Context, look StorageLook) error {
 	if v == stallEndured {
 		next = "no standby can take over"
 	}
-	sto.status.SetStorageWarning(election.StatusStorageHangs.Text(": the primary waits for its disk and writes no WAL; "+next) + ocf.HelpMark + reason.RepairStorage)
+	sto.status.SetStorageWarning(election.StatusStorageHangs.Text(": the primary waits for its disk and writes no WAL; "+next) + ocf.HelpMark + reason.RepairStorageHelp)
 	sto.status.ShowText(ctx, "")
 	return nil
 }
@@ -98,7 +98,7 @@ func (sto *Checker) KilledProcesses() (pg.Processes, bool) {
 // RefuseHung is for a start.
 func (sto *Checker) RefuseHung() error {
 	if found, remain := sto.KilledProcesses(); remain {
-		return reason.StorageStill.With(server.DescribeProcesses(found))
+		return reason.StorageStillHangs.With(server.DescribeProcesses(found))
 	}
 	sto.hungFile().Remove()
 	return nil

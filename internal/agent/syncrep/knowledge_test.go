@@ -23,7 +23,7 @@ func TestAStoppedStandbyThatIsUnbrokenIsProbed(t *testing.T) {
 		require.NoError(t, err)
 		assert.False(t, confirmed)
 		assert.Equal(t, probed, c.Probed)
-		a.Remember(func(m *assembly.ActionState) { m.ListAwaited = m.ListAwaited.Add(-timing.UntoldWait) })
+		a.Remember(func(m *assembly.ActionState) { m.ListAwaitedSince = m.ListAwaitedSince.Add(-timing.UntoldWait) })
 	}
 }
 

@@ -19,11 +19,11 @@ import (
 // then, and has stopped instances probed: their stop may not have got as far as MarkBroken.
 func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
 	missing, stopped, err := sy.unconfirmed(ctx, record, have, want)
-	since := sy.state.Get().ListAwaited
+	since := sy.state.Get().ListAwaitedSince
 	if err != nil || len(missing) == 0 || system.Within(sy.host, since, timing.UntoldWait) {
 		return err == nil && len(missing) == 0, err
 	}
-	sy.state.Update(func(m *State) { m.ListAwaited = sy.host.Now() })
+	sy.state.Update(func(m *State) { m.ListAwaitedSince = sy.host.Now() })
 	if !system.Within(sy.host, since, 2*timing.UntoldWait) {
 		return false, nil
 	}
@@ -52,7 +52,7 @@ func (sy *Keeper) unconfirmed(ctx context.Context, record election.Record, have,
 		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(sy.req.Instance, name)}
 		if k, found := known[name]; found {
 			p.Knowledge = &k
-			if k.Unbroken && k.Version.Before(record.Version()) && sy.peers.IsAway(s, node) {
+			if k.Unbroken && k.Version.Before(record.Version()) && sy.peers.IsStoppedOnPurpose(s, node) {
 				stopped = append(stopped, name)
 			}
 		} else {

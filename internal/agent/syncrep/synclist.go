@@ -46,13 +46,13 @@ const (
 // State is what is remembered of the list.
 type State struct {
 	// Of a standby: its own setting is ready for a promotion, and the others know that its agent knows the parameter.
-	ListReady bool   `json:"listReady,omitempty"`
-	ListWish  string `json:"listWish,omitempty"` // ListWanted of then
+	ListReady    bool   `json:"listReady,omitempty"`
+	ListReadyFor string `json:"listWish,omitempty"` // ListWanted of then
 
 	// Of a primary: when it last asked who is there, what PostgreSQL said then, and since when standbys are stopped.
-	ListLooked  time.Time            `json:"listLooked,omitzero"`
-	ListSeen    string               `json:"listSeen,omitempty"`
-	ListStopped map[string]time.Time `json:"listStopped,omitempty"`
+	ListCheckedAt    time.Time            `json:"listLooked,omitzero"`
+	ListInputs       string               `json:"listSeen,omitempty"`
+	ListStoppedSince map[string]time.Time `json:"listStopped,omitempty"`
 
 	// ListChanging says that an action was to change the setting, and was perhaps cut short.
 	ListChanging bool `json:"listChanging,omitempty"`
@@ -61,19 +61,19 @@ type State struct {
 
 	ListByDefault bool `json:"listByDefault,omitempty"` // see mayChangeList
 
-	// ListFixed is when the server was last found to have the setting from its command line.
-	ListFixed time.Time `json:"listFixed,omitzero"`
+	// ListFixedAt is when the server was last found to have the setting from its command line.
+	ListFixedAt time.Time `json:"listFixed,omitzero"`
 
 	// Since when standbys stream whose agent does not know the parameter, and whether that was said.
-	ListUntold     time.Time `json:"listUntold,omitzero"`
-	ListUntoldSaid bool      `json:"listUntoldSaid,omitempty"`
+	ListOlderAgentSince  time.Time `json:"listUntold,omitzero"`
+	ListOlderAgentLogged bool      `json:"listUntoldSaid,omitempty"`
 
-	ListAwaited time.Time `json:"listAwaited,omitzero"` // see confirmed
+	ListAwaitedSince time.Time `json:"listAwaited,omitzero"` // see confirmed
 
 	Outranked bool `json:"outranked,omitempty"` // see OutrankLostPrimary
 
-	// InTouch says that no other node can have been promoted that this one does not know of; see recordForElection.
-	InTouch bool `json:"inTouch,omitempty"`
+	// KnowsLastPromotion says that no other node can have been promoted that this one does not know of; see recordForElection.
+	KnowsLastPromotion bool `json:"inTouch,omitempty"`
 }
 
 // RuleOf reads the setting of a primary.
@@ -91,18 +91,18 @@ func (sy *Keeper) nextRule(ctx context.Context, self string, status pg.Status, r
 	ready := nearlyThere(status)
 	seen := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") + sy.conf.SyncStandbys
 	listed, pause := have.Listed(), changedEvery
-	wished := sy.conf.Wish.Rule(self, ready).Of
+	wished := sy.conf.SyncSpec.Rule(self, ready).Of
 	if len(wished) == len(listed) && !slices.ContainsFunc(wished, func(n string) bool { return !slices.Contains(listed, n) }) {
 		pause = listEvery
 	}
-	if len(stopped) == 0 && m.ListSeen == seen && system.Within(sy.host, m.ListLooked, pause) {
+	if len(stopped) == 0 && m.ListInputs == seen && system.Within(sy.host, m.ListCheckedAt, pause) {
 		return have, nil
 	}
 	c, err := sy.standbySet(ctx, self, ready, have, stopped)
 	if err != nil {
 		return have, err
 	}
-	sy.state.Update(func(m *State) { m.ListSeen, m.ListLooked = seen, sy.host.Now() })
+	sy.state.Update(func(m *State) { m.ListInputs, m.ListCheckedAt = seen, sy.host.Now() })
 	known, err := sy.allKnowList(ctx, c.Streams)
 	if err != nil || !known {
 		return have, err
@@ -110,7 +110,7 @@ func (sy *Keeper) nextRule(ctx context.Context, self string, status pg.Status, r
 	c.IsAlone = have.IsAlone() && record.Alone()
 	want := c.Rule()
 	if !have.Same(want) { // if this action does not get that far, the next one is not to take the record back
-		sy.state.Update(func(m *State) { m.ListSeen = "" })
+		sy.state.Update(func(m *State) { m.ListInputs = "" })
 	}
 	return want, nil
 }
@@ -131,8 +131,8 @@ func (sy *Keeper) standbySet(ctx context.Context, self string, ready []string, h
 	if err != nil {
 		return c, err
 	}
-	c = election.StandbySet{Primary: self, Listed: have.Listed(), Spec: sy.conf.Wish, Prefer: sy.conf.MayPrefer()}
-	before, since := sy.state.Get().ListStopped, map[string]time.Time{}
+	c = election.StandbySet{Primary: self, Listed: have.Listed(), Spec: sy.conf.SyncSpec, Prefer: sy.conf.MayPrefer()}
+	before, since := sy.state.Get().ListStoppedSince, map[string]time.Time{}
 	for _, node := range sy.standbyNodes(s, self, c.Listed...) {
 		c.Others = append(c.Others, node.Name)
 		switch {
@@ -154,7 +154,7 @@ func (sy *Keeper) standbySet(ctx context.Context, self string, ready []string, h
 			}
 		}
 	}
-	sy.state.Update(func(m *State) { m.ListStopped = since })
+	sy.state.Update(func(m *State) { m.ListStoppedSince = since })
 	c.AwayNodesWillKnow = !sy.conf.SyncUnknown() && sy.noneComesBackUnknowing(ctx, s) // only a value that was understood lets commits wait for fewer
 	return c, nil
 }
@@ -167,7 +167,7 @@ func (sy *Keeper) standbyNodes(s crm.State, self string, listed ...string) []crm
 		_, runs := s.On(sy.req.Instance, n.Name)
 		return sy.peers.IsBanned(s, n.Name) && !runs && !slices.Contains(listed, n.Name)
 	})
-	if len(allowed) < sy.conf.Wish.Need { // a ban does not lower the number that is wished for
+	if len(allowed) < sy.conf.SyncSpec.Need { // a ban does not lower the number that is wished for
 		return others
 	}
 	return allowed
@@ -203,13 +203,13 @@ func (sy *Keeper) allKnowList(ctx context.Context, nodes []string) (bool, error)
 	m := sy.state.Get()
 	switch {
 	case len(untold) == 0:
-		sy.state.Update(func(m *State) { m.ListUntold, m.ListUntoldSaid = time.Time{}, false })
+		sy.state.Update(func(m *State) { m.ListOlderAgentSince, m.ListOlderAgentLogged = time.Time{}, false })
 		return true, nil
-	case m.ListUntold.IsZero():
-		sy.state.Update(func(m *State) { m.ListUntold = sy.host.Now() })
-	case !system.Within(sy.host, m.ListUntold, timing.UntoldWait) && !m.ListUntoldSaid:
+	case m.ListOlderAgentSince.IsZero():
+		sy.state.Update(func(m *State) { m.ListOlderAgentSince = sy.host.Now() })
+	case !system.Within(sy.host, m.ListOlderAgentSince, timing.UntoldWait) && !m.ListOlderAgentLogged:
 		sy.log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync", strings.Join(untold, " and "))
-		sy.state.Update(func(m *State) { m.ListUntoldSaid = true })
+		sy.state.Update(func(m *State) { m.ListOlderAgentLogged = true })
 	}
 	return false, nil
 }
@@ -289,8 +289,8 @@ func (sy *Keeper) mayChangeList(ctx context.Context, have election.Rule) bool {
 // otherOrder says that a setting has the right standbys, and not the method or the order that is wished for.
 func (sy *Keeper) otherOrder(setting string, want election.Rule) bool {
 	found, _ := election.ParseSyncSpec(setting) // the caller has read it
-	matters := sy.conf.Wish.IsSet() || found.Priority && len(want.Of) > 1
-	return matters && sy.state.Get().ListUntold.IsZero() && len(want.Of) > 0 && setting != sy.conf.Wish.Setting(want)
+	matters := sy.conf.SyncSpec.IsSet() || found.Priority && len(want.Of) > 1
+	return matters && sy.state.Get().ListOlderAgentSince.IsZero() && len(want.Of) > 0 && setting != sy.conf.SyncSpec.Setting(want)
 }
 
 // moveList changes a primary's setting when the record knows both rules. A looser one waits until no election can go by the older
@@ -308,7 +308,7 @@ func (sy *Keeper) moveList(ctx context.Context, record election.Record, have, wa
 			return err
 		}
 	}
-	sy.state.Update(func(m *State) { m.ListAwaited = time.Time{} })
+	sy.state.Update(func(m *State) { m.ListAwaitedSince = time.Time{} })
 	return sy.changeList(ctx, want)
 }
 
@@ -344,7 +344,7 @@ func aloneSince(r election.Record, now time.Time) uint64 {
 
 // setList changes the setting of this node's instance.
 func (sy *Keeper) setList(ctx context.Context, want election.Rule) error {
-	return sy.setSetting(ctx, sy.conf.Wish.Setting(want))
+	return sy.setSetting(ctx, sy.conf.SyncSpec.Setting(want))
 }
 
 const ListSetting = "synchronous_standby_names"
@@ -376,7 +376,7 @@ func (sy *Keeper) CheckOverwritten(status pg.Status) {
 // stillFixed says whether it is in vain to change the setting. PostgreSQL is asked only after a change has failed.
 func (sy *Keeper) stillFixed(ctx context.Context) bool {
 	m := sy.state.Get()
-	return system.Within(sy.host, m.ListFixed, fixedFor) || (m.ListChanging || !m.ListFixed.IsZero()) && sy.isListFixed(ctx)
+	return system.Within(sy.host, m.ListFixedAt, fixedFor) || (m.ListChanging || !m.ListFixedAt.IsZero()) && sy.isListFixed(ctx)
 }
 
 // isListFixed asks PostgreSQL whether its command line has the setting, which outweighs whatever the agent changes.
@@ -386,17 +386,17 @@ func (sy *Keeper) isListFixed(ctx context.Context) bool {
 		return false
 	}
 	if found.Places[ListSetting] != metadata.StartOpts {
-		sy.state.Update(func(m *State) { m.ListFixed = time.Time{} })
+		sy.state.Update(func(m *State) { m.ListFixedAt = time.Time{} })
 		return false
 	}
 	// What was written in vain would come into force at a start without the option, and the record would not know it.
 	if sy.setSetting(ctx, found.Settings[ListSetting]) != nil {
 		return false
 	}
-	if sy.state.Get().ListFixed.IsZero() {
+	if sy.state.Get().ListFixedAt.IsZero() {
 		sy.log.Infof("synchronous_standby_names is left as it is: start_opts sets it; pgsqlms status says what to do")
 	}
-	sy.state.Update(func(m *State) { m.ListFixed, m.ListChanging = sy.host.Now(), false })
+	sy.state.Update(func(m *State) { m.ListFixedAt, m.ListChanging = sy.host.Now(), false })
 	return true
 }
 
@@ -416,7 +416,7 @@ func (sy *Keeper) noteListHeld(ctx context.Context) error {
 // take a place for held that was reached before the change.
 func (sy *Keeper) changeList(ctx context.Context, want election.Rule) error {
 	sy.records.SetRuleHeldAt(0)
-	sy.state.Save(func(m *State) { m.ListSeen, m.ListChanging = "", true })
+	sy.state.Save(func(m *State) { m.ListInputs, m.ListChanging = "", true })
 	if err := sy.setList(ctx, want); err != nil {
 		return err
 	}
@@ -464,7 +464,7 @@ func (sy *Keeper) AfterStop(ctx context.Context) error {
 // then. It costs nothing after the first monitor.
 func (sy *Keeper) PrepareStandby(ctx context.Context, status pg.Status) {
 	m := sy.state.Get()
-	if !sy.records.KeepsList() || !sy.req.Recurring() || m.ListReady && m.ListWish == sy.conf.ListWanted() {
+	if !sy.records.KeepsList() || !sy.req.Recurring() || m.ListReady && m.ListReadyFor == sy.conf.WantedList() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
@@ -473,7 +473,7 @@ func (sy *Keeper) PrepareStandby(ctx context.Context, status pg.Status) {
 		sy.log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
 		return
 	}
-	sy.state.Update(func(m *State) { m.ListReady, m.ListWish = true, sy.conf.ListWanted() })
+	sy.state.Update(func(m *State) { m.ListReady, m.ListReadyFor = true, sy.conf.WantedList() })
 }
 
 func (sy *Keeper) makeListReady(ctx context.Context, status pg.Status) error {
@@ -489,7 +489,7 @@ func (sy *Keeper) makeListReady(ctx context.Context, status pg.Status) error {
 	for _, node := range sy.standbyNodes(s, self) {
 		others = append(others, node.Name)
 	}
-	want := sy.conf.Wish.Rule(self, others)
+	want := sy.conf.SyncSpec.Rule(self, others)
 	have, err := election.RuleFor(status.SynchronousStandbyNames, self, nil, nil)
 	if !sy.conf.ListUnknown() && len(want.Of) > 0 && (err != nil || !have.Same(want)) {
 		if err := sy.setList(ctx, want); err != nil && !sy.isListFixed(ctx) {
@@ -506,7 +506,7 @@ func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, b
 	if !sy.records.KeepsList() || !rule.IsAlone() || len(others) == 0 {
 		return nil
 	}
-	err := sy.setList(ctx, sy.conf.Wish.Rule(rule.Primary, others))
+	err := sy.setList(ctx, sy.conf.SyncSpec.Rule(rule.Primary, others))
 	if err == nil {
 		return nil
 	}
@@ -519,8 +519,8 @@ func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, b
 
 // NoteContact is for every monitor that finds a primary, or a standby that streams.
 func (sy *Keeper) NoteContact() {
-	if m := sy.state.Get(); sy.records.KeepsList() && sy.req.Recurring() && (!m.InTouch || m.Outranked) {
-		sy.state.Update(func(m *State) { m.InTouch, m.Outranked = true, false })
+	if m := sy.state.Get(); sy.records.KeepsList() && sy.req.Recurring() && (!m.KnowsLastPromotion || m.Outranked) {
+		sy.state.Update(func(m *State) { m.KnowsLastPromotion, m.Outranked = true, false })
 	}
 }
 
@@ -528,7 +528,7 @@ func (sy *Keeper) NoteContact() {
 // was promoted, or went on alone, and is lost by now; with Pacemaker stopped and Corosync not, it has a quorum all the same. Where there
 // are more nodes, a majority of them has the record.
 func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *election.Record) *election.Record {
-	if !sy.conf.MayPrefer() || sy.state.Get().InTouch || !record.Synchronous() {
+	if !sy.conf.MayPrefer() || sy.state.Get().KnowsLastPromotion || !record.Synchronous() {
 		return record
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
@@ -546,16 +546,16 @@ func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *el
 	return &doubted
 }
 
-func (s State) KeptByStart() State { return State{InTouch: s.InTouch} }
+func (s State) KeptByStart() State { return State{KnowsLastPromotion: s.KnowsLastPromotion} }
 
 // KeptByStop returns what holds after the instance was down. inTouch is StaysInTouch's answer.
 func (s State) KeptByStop(inTouch bool) State {
-	return State{InTouch: s.InTouch && inTouch}
+	return State{KnowsLastPromotion: s.KnowsLastPromotion && inTouch}
 }
 
 // Republish makes the next monitor prepare the list again, after Pacemaker has been down on this node.
 func (sy *Keeper) Republish() {
-	sy.state.Update(func(m *State) { m.ListReady, m.InTouch = false, false })
+	sy.state.Update(func(m *State) { m.ListReady, m.KnowsLastPromotion = false, false })
 }
 
 // attrKeepsList is a private node attribute: the node's agent knows the parameter sync, and has prepared its setting.

@@ -36,7 +36,7 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 		status, err := a.Server.Status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, streams...)
-		a.Remember(func(m *assembly.ActionState) { m.ListLooked = time.Time{} })
+		a.Remember(func(m *assembly.ActionState) { m.ListCheckedAt = time.Time{} })
 		return a.List.KeepRecord(t.Context(), "b", status, history)
 	}
 	rules := func() []election.Rule {
@@ -51,7 +51,9 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	require.NoError(t, monitor())
 	assert.Equal(t, `ANY 1 (a, b)`, setting(), "a is not fenced yet")
 	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { off(s, false, "a"); stoppedOn(s, "c") })
-	a.Remember(func(m *assembly.ActionState) { m.ListStopped = map[string]time.Time{"c": time.Now().Add(-time.Minute)} })
+	a.Remember(func(m *assembly.ActionState) {
+		m.ListStoppedSince = map[string]time.Time{"c": time.Now().Add(-time.Minute)}
+	})
 	cluster.Behind = "c"
 	require.NoError(t, monitor())
 	assert.NotEmpty(t, setting(), "c has an older agent, which goes by its CIB")
@@ -96,7 +98,7 @@ func alonePrimary(t *testing.T, settings string) (a agenttest.RealInstance, moni
 		status, err := a.Server.Status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, streams...)
-		a.Remember(func(m *assembly.ActionState) { m.ListLooked = time.Time{} })
+		a.Remember(func(m *assembly.ActionState) { m.ListCheckedAt = time.Time{} })
 		require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, history))
 	}
 	alone = func() bool {
@@ -234,7 +236,7 @@ func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
 		status, err := a.Server.Status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, "a", "c")
-		a.Remember(func(m *assembly.ActionState) { m.ListLooked = time.Time{} })
+		a.Remember(func(m *assembly.ActionState) { m.ListCheckedAt = time.Time{} })
 		if a.List.KeepRecord(t.Context(), "b", status, history) != nil {
 			tries++
 		}
@@ -251,14 +253,14 @@ func TestRealListAsItIsWishedFor(t *testing.T) {
 	a, monitor, _ := alonePrimary(t, "")
 	monitor()
 	var err error
-	a.Conf.Wish, err = election.ParseSyncSpec("FIRST 2 (c, *)")
+	a.Conf.SyncSpec, err = election.ParseSyncSpec("FIRST 2 (c, *)")
 	require.NoError(t, err)
 	monitor()
 	assert.Equal(t, `FIRST 1 ("a")`, a.SQL(t, "SHOW synchronous_standby_names"), "c is away")
 	a.Conf.Sync = metadata.SyncStrict
 	monitor()
 	assert.Equal(t, `FIRST 2 ("c", "a")`, a.SQL(t, "SHOW synchronous_standby_names"))
-	a.Conf.Wish, a.Conf.WrongWish = election.SyncSpec{}, true
+	a.Conf.SyncSpec, a.Conf.SyncSpecInvalid = election.SyncSpec{}, true
 	monitor()
 	assert.Equal(t, `FIRST 2 ("c", "a")`, a.SQL(t, "SHOW synchronous_standby_names"))
 	assert.True(t, a.List.OtherOrder(`FIRST 1 ("c", "a")`, election.Rule{Need: 1, Of: []string{"a", "c"}}), "the method goes with the wish")
@@ -266,7 +268,7 @@ func TestRealListAsItIsWishedFor(t *testing.T) {
 
 func TestRealMistypedWishKeepsNoPrimaryAlone(t *testing.T) {
 	a, monitor, _ := alonePrimary(t, "")
-	a.Conf.WrongWish = true
+	a.Conf.SyncSpecInvalid = true
 	monitor()
 	assert.Equal(t, `ANY 1 ("a")`, a.SQL(t, "SHOW synchronous_standby_names"))
 	assert.True(t, a.List.MayChangeList(t.Context(), election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), "a may be lost next")
@@ -287,7 +289,7 @@ func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 		status, err := a.Server.Status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, "a", "c")
-		a.Remember(func(m *assembly.ActionState) { m.ListLooked = time.Time{} })
+		a.Remember(func(m *assembly.ActionState) { m.ListCheckedAt = time.Time{} })
 		require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, history))
 		return a.SQL(t, "SHOW synchronous_standby_names")
 	}

@@ -8,14 +8,14 @@ import (
 // a row, and for at least so long. With a short interval the time counts, because most trouble passes by itself. With a
 // long one the number counts, because a single look proves little.
 type Debounce struct {
-	Looks int
-	Span  time.Duration // from the first look to the last
+	Monitors int
+	Span     time.Duration // from the first look to the last
 }
 
-// In is the number of monitors in a row that it takes at this interval. Without an interval it is the least.
-func (l Debounce) In(every time.Duration) int {
+// MonitorsAt is the number of monitors in a row that it takes at this interval. Without an interval it is the least.
+func (l Debounce) MonitorsAt(every time.Duration) int {
 	if every <= 0 {
-		return l.Looks
+		return l.Monitors
 	}
-	return max(l.Looks, 1+int((l.Span+every-1)/every))
+	return max(l.Monitors, 1+int((l.Span+every-1)/every))
 }

@@ -62,20 +62,20 @@ const WithdrawTimeout = time.Second
 // Hangs is how long monitors may go without an answer from a PostgreSQL that is up, before it
 // counts as hung. A loaded machine is slow for a while; a restart would not make it faster.
 // They have no answer for three times the timeout that is recommended.
-var Hangs = Debounce{Looks: 3, Span: 30 * time.Second}
+var Hangs = Debounce{Monitors: 3, Span: 30 * time.Second}
 
 var (
 	// Settled is how long monitors must find the same before it is shown, as every change
 	// of a node's status makes Pacemaker compute a transition, and a failover passes by
 	// itself; unreachable is the same for a primary that cannot be reached at all, as there
 	// is none during a failover.
-	Settled     = Debounce{Looks: 2, Span: 15 * time.Second}
-	Unreachable = Debounce{Looks: 5, Span: time.Minute}
+	Settled     = Debounce{Monitors: 2, Span: 15 * time.Second}
+	Unreachable = Debounce{Monitors: 5, Span: time.Minute}
 )
 
-// NewPrimaryRush is the time in which the virtual IP of a new primary is started, and standbys connect to it. Clients wait
+// NewPrimaryWarmup is the time in which the virtual IP of a new primary is started, and standbys connect to it. Clients wait
 // for both.
-const NewPrimaryRush = time.Second
+const NewPrimaryWarmup = time.Second
 
 // UntoldWait is how long a standby may stream without its agent having said that it knows the parameter.
 const UntoldWait = 30 * time.Second

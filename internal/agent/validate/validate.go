@@ -35,7 +35,7 @@ func (va *Validator) CheckAll(ctx context.Context) error {
 func (va *Validator) CheckControl(ctx context.Context) error {
 	processes, err := va.db.Processes()
 	if err != nil {
-		return reason.Ask.Because(err, va.conf.DataDir)
+		return reason.StateUnknown.Because(err, va.conf.DataDir)
 	}
 	if processes.Postmaster != 0 {
 		return nil
@@ -65,7 +65,7 @@ func (va *Validator) checkMeta(context.Context) error {
 	}
 	// The instances of a unique clone have names and scores of their own.
 	if v, _ := va.req.Meta("globally_unique"); ocf.IsTrue(v) {
-		return reason.Unique.With(v)
+		return reason.GloballyUnique.With(v)
 	}
 	return nil
 }
@@ -91,7 +91,7 @@ func (va *Validator) described() bool {
 // feature set 3.0.10.
 func (va *Validator) checkFeatureSet(context.Context) error {
 	found := va.req.FeatureSet()
-	if !action.AtLeast(found, []int{3, 0, 10}) {
+	if !action.VersionAtLeast(found, []int{3, 0, 10}) {
 		return reason.FeatureSet.With(found)
 	}
 	return nil
@@ -99,7 +99,7 @@ func (va *Validator) checkFeatureSet(context.Context) error {
 
 func (va *Validator) checkTools(context.Context) error {
 	if err := va.crm.Check(); err != nil {
-		return reason.Tools.Because(err)
+		return reason.ClusterTools.Because(err)
 	}
 	return nil
 }
@@ -157,7 +157,7 @@ func (va *Validator) checkRejoin(context.Context) error {
 	case err != nil:
 		return reason.DataDir.Because(err)
 	case found != "":
-		return reason.Rejoin.With(va.conf.DataDir, found)
+		return reason.RejoinUnfinished.With(va.conf.DataDir, found)
 	}
 	return nil
 }
@@ -184,7 +184,7 @@ func (va *Validator) checkTemplate(context.Context) error {
 	}
 	for _, file := range []string{va.conf.Template, filepath.Join(va.conf.DataDir, "recovery.conf")} {
 		if va.exists(file) {
-			return reason.Template.With(file, major)
+			return reason.RecoveryTemplate.With(file, major)
 		}
 	}
 	return nil
@@ -203,11 +203,11 @@ func (va *Validator) checkPidFile(context.Context) error {
 // checkStandby wants to be able to make the instance a standby.
 func (va *Validator) checkStandby(context.Context) error {
 	if _, err := va.db.StandbySignal(); errors.Is(err, pg.ErrNotRegular) {
-		return reason.SignalFile.Because(err)
+		return reason.StandbySignalNotRegular.Because(err)
 	}
 	err := va.db.CheckWritable()
 	if err != nil {
-		return reason.StandbySignal.Because(fmt.Errorf("%s may not write to %s: %w", va.conf.User.Name, va.conf.DataDir, err))
+		return reason.StandbySignalDenied.Because(fmt.Errorf("%s may not write to %s: %w", va.conf.User.Name, va.conf.DataDir, err))
 	}
 	return nil
 }
@@ -253,11 +253,11 @@ func (va *Validator) checkSettingValues(ctx context.Context, settings map[string
 		return err
 	}
 	if v := settings["recovery_target_timeline"]; v != "latest" {
-		return va.setIn("recovery_target_timeline", reason.Timeline.With(v))
+		return va.setIn("recovery_target_timeline", reason.RecoveryTargetTimeline.With(v))
 	}
 	for _, name := range recoveryTargets {
 		if v := settings[name]; v != "" {
-			return va.setIn(name, reason.Target.With(name, v))
+			return va.setIn(name, reason.RecoveryTarget.With(name, v))
 		}
 	}
 	if v := settings["hot_standby"]; v != "on" {
@@ -293,14 +293,14 @@ func (va *Validator) checkApplicationName(ctx context.Context, conninfo string) 
 	case name == self:
 		return nil
 	case err != nil:
-		return va.setIn("primary_conninfo", reason.AppName.Because(fmt.Errorf("primary_conninfo cannot be read: %w", err), name, self))
+		return va.setIn("primary_conninfo", reason.ApplicationName.Because(fmt.Errorf("primary_conninfo cannot be read: %w", err), name, self))
 	default:
-		return va.setIn("primary_conninfo", reason.AppName.With(name, self))
+		return va.setIn("primary_conninfo", reason.ApplicationName.With(name, self))
 	}
 }
 
-// Obstacle is what may keep pg_control from being read.
-func (va *Validator) Obstacle() error {
+// CheckInstallation is what may keep pg_control from being read.
+func (va *Validator) CheckInstallation() error {
 	if err := va.checkDataDir(); err != nil {
 		return err
 	}
@@ -311,8 +311,8 @@ func (va *Validator) Obstacle() error {
 	return err
 }
 
-// NothingHere says that there are no data to look at, or no programs to do it with.
-func NothingHere(obstacle error) bool {
+// IsNotInstalled says that there are no data to look at, or no programs to do it with.
+func IsNotInstalled(obstacle error) bool {
 	for _, missing := range []error{pg.ErrDataDirMissing, pg.ErrVersionMissing, pg.ErrBinary} {
 		if errors.Is(obstacle, missing) {
 			return true

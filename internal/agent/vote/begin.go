@@ -59,11 +59,11 @@ func (vt *Voter) begin(ctx context.Context, me election.Vote, votes []election.V
 	if recorded {
 		failpoint.Hit("promote-record")
 		if err := vt.records.WriteBegun(ctx, next); err != nil {
-			return reason.Record.Because(err)
+			return reason.RecordNotWritten.Because(err)
 		}
 	}
 	if err := vt.list.PrepareForPromotion(ctx, rule, record); err != nil {
-		return reason.Record.Because(err)
+		return reason.RecordNotWritten.Because(err)
 	}
 	if err := vt.votesStand(ctx, votes); err != nil {
 		return err
@@ -78,7 +78,7 @@ func (vt *Voter) awaitConsent(ctx context.Context, record *election.Record, self
 		return nil
 	}
 	if known == nil {
-		return reason.Votes.Because(ballot.ErrNoAnswer)
+		return reason.VotesUnavailable.Because(ballot.ErrNoAnswer)
 	}
 	for _, v := range votes {
 		if v.Knowledge != nil {
@@ -86,7 +86,7 @@ func (vt *Voter) awaitConsent(ctx context.Context, record *election.Record, self
 		}
 	}
 	if nodes := record.BlockingNodes(self, known); len(nodes) > 0 {
-		return reason.Uninformed.Because(vt.scores.Suspend(ctx, self), strings.Join(nodes, ", "))
+		return reason.VoteNotStored.Because(vt.scores.Suspend(ctx, self), strings.Join(nodes, ", "))
 	}
 	return nil
 }

@@ -16,12 +16,12 @@ import (
 func TestRealWALAfterTheVoteRefusesThePromotion(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Req.Request = agenttest.RecurringMonitor()
-	holds, err := a.Server.WalPosition(t.Context())
+	holds, err := a.Server.WALPosition(t.Context())
 	require.NoError(t, err)
 	vote := election.Vote{Node: "b", Position: holds.End}
 	require.NoError(t, a.Voter.CheckNoNewWAL(t.Context(), vote, nil, nil))
 	vote.Position.LSN--
 	var refusal *ocf.Error
 	require.ErrorAs(t, a.Voter.CheckNoNewWAL(t.Context(), vote, nil, nil), &refusal)
-	require.Equal(t, reason.Moved.Name, refusal.Name)
+	require.Equal(t, reason.ReceivedAfterVote.Name, refusal.Name)
 }

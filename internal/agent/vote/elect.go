@@ -25,7 +25,7 @@ func (vt *Voter) Prepare(ctx context.Context, status pg.Status) error {
 	if !vt.req.Notify.Present() {
 		if vt.req.Node() != "" { // the cluster asks, and says nothing: notify is off
 			v, _ := vt.req.Meta("notify")
-			return reason.Untold.Because(vt.scores.Suspend(ctx, vt.req.Node()), v)
+			return reason.NotifyDisabled.Because(vt.scores.Suspend(ctx, vt.req.Node()), v)
 		}
 		return vt.mayPromoteByHand(status)
 	}
@@ -44,7 +44,7 @@ func (vt *Voter) Prepare(ctx context.Context, status pg.Status) error {
 		func() { told = vt.gather(ctx, self, t) },
 		func() (err error) { me, record, err = vt.awaitOwnVote(ctx, self); return err })
 	if err != nil {
-		return reason.OwnVote.Because(errors.Join(err, vt.scores.Suspend(ctx, self)))
+		return reason.OwnPositionUnknown.Because(errors.Join(err, vt.scores.Suspend(ctx, self)))
 	}
 	votes, err := vt.decide(ctx, me, record, t, told)
 	if err != nil {
@@ -57,7 +57,7 @@ func (vt *Voter) Prepare(ctx context.Context, status pg.Status) error {
 // asked for a vote. As long as WAL comes in, there is a primary.
 func (vt *Voter) mayPromoteByHand(status pg.Status) error {
 	if status.Receiver != nil && status.Receiver.Status == "streaming" {
-		return reason.ByHand.With(vt.conf.DataDir)
+		return reason.ManualPromotion.With(vt.conf.DataDir)
 	}
 	vt.log.Warnf("promoted by hand: no node was asked whether it holds more WAL")
 	return nil
@@ -105,16 +105,16 @@ func (vt *Voter) gatherWith(ctx context.Context, self string, t election.Transit
 // decide says whether this kind of promotion is safe. It returns the votes it was told of.
 func (vt *Voter) decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) ([]election.Vote, error) {
 	vt.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, action.FormatPosition(me.Position))
-	vt.journal.Candidate(t, me.Position, told.votes)
+	vt.journal.NoteCandidate(t, me.Position, told.votes)
 	if told.hangs() || told.asked != nil && t.Kind != election.Switchover { // a switchover asks once only
 		vt.banPromotion(ctx)
 	}
 	if t.Kind == election.Switchover {
 		if !record.Follows(me) {
-			return nil, vt.scores.BanSelf(ctx, me, reason.NoLineage.With("this node has left the cluster's timelines, it is at "+action.FormatPosition(me.Position)))
+			return nil, vt.scores.BanSelf(ctx, me, reason.ForeignHistory.With("this node has left the cluster's timelines, it is at "+action.FormatPosition(me.Position)))
 		}
 		if began := record.TimelineBegunBy(t.OldPrimary); me.Position.Timeline < began {
-			return nil, vt.scores.BanSelf(ctx, me, reason.NoLineage.With(fmt.Sprintf(
+			return nil, vt.scores.BanSelf(ctx, me, reason.ForeignHistory.With(fmt.Sprintf(
 				"this node has nothing of what %s wrote on timeline %d, it is at %s", t.OldPrimary, began, action.FormatPosition(me.Position))))
 		}
 		return told.votes, cmp.Or(vt.maySwitchOver(ctx, me, t.OldPrimary, told), told.asked)
@@ -130,7 +130,7 @@ func (vt *Voter) maySwitchOver(ctx context.Context, me election.Vote, old string
 	case election.Complete:
 		return nil
 	case election.Incomplete:
-		return vt.scores.BanSelf(ctx, me, reason.Switchover.With(action.FormatPosition(me.Position), old, action.FormatPosition(end)))
+		return vt.scores.BanSelf(ctx, me, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(end)))
 	}
 	return vt.mayFollowSilent(ctx, me, old, err)
 }
@@ -139,16 +139,16 @@ func (vt *Voter) maySwitchOver(ctx context.Context, me election.Vote, old string
 // last record was the checkpoint of its shutdown, so the candidate's must be one.
 func (vt *Voter) mayFollowSilent(ctx context.Context, me election.Vote, old string, silence error) error {
 	if vt.StopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
-		return vt.scores.BanSelf(ctx, me, reason.MaybeFenced.Because(silence, old, vt.dir.Name()))
+		return vt.scores.BanSelf(ctx, me, reason.SwitchoverOrFenced.Because(silence, old, vt.dir.Name()))
 	}
 	complete, err := vt.db.EndsWithShutdown(ctx, me.Position)
 	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	if vote, ok, _ := vt.ballots.Position(wait, old, ballot.AttrVote); ok && election.Compare(me.Position, vote) == election.Incomplete {
-		return vt.scores.BanSelf(ctx, me, reason.Switchover.With(action.FormatPosition(me.Position), old, action.FormatPosition(vote)))
+		return vt.scores.BanSelf(ctx, me, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(vote)))
 	}
 	if err != nil || !complete {
-		return vt.scores.BanSelf(ctx, me, reason.NoEvidence.Because(errors.Join(silence, err), old, timing.AttrdTimeout, action.FormatPosition(me.Position)))
+		return vt.scores.BanSelf(ctx, me, reason.SwitchoverUnproved.Because(errors.Join(silence, err), old, timing.AttrdTimeout, action.FormatPosition(me.Position)))
 	}
 	vt.log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); the last record here, before %s, is a shutdown checkpoint",
 		old, action.FormatPosition(me.Position))
@@ -186,11 +186,11 @@ func (vt *Voter) awaitEnd(ctx context.Context, me election.Vote, old string, tol
 // missing without which an acknowledged commit might be lost.
 func (vt *Voter) elect(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) ([]election.Vote, error) {
 	if told.asked != nil {
-		return nil, reason.Votes.Because(told.asked)
+		return nil, reason.VotesUnavailable.Because(told.asked)
 	}
 	q, err := vt.question(ctx, me, record, t, told)
 	if err != nil {
-		return nil, reason.Votes.Because(err)
+		return nil, reason.VotesUnavailable.Because(err)
 	}
 	o := election.Confirm(q)
 	vt.log.Infof("%s", o)
@@ -202,9 +202,9 @@ func (vt *Voter) elect(ctx context.Context, me election.Vote, record *election.R
 	case o.Winner != "":
 		err := vt.scores.PreferWinner(ctx, o.Winner, me.Node, vt.scores.LosersScore(ctx, o.Winner, me.Node))
 		if o.AlreadyPrimary {
-			return nil, reason.Reigns.Because(err, o.Winner)
+			return nil, reason.PrimaryRuns.Because(err, o.Winner)
 		}
-		return nil, reason.Better.Because(err, o.Winner, action.FormatPosition(o.Position), action.FormatPosition(me.Position))
+		return nil, reason.BetterCandidate.Because(err, o.Winner, action.FormatPosition(o.Position), action.FormatPosition(me.Position))
 	}
 	return nil, vt.await(ctx, o)
 }
@@ -229,7 +229,7 @@ func (vt *Voter) question(ctx context.Context, me election.Vote, record *electio
 	}
 	q = election.Question{
 		Candidate: me, Others: slices.Concat(told.votes, told.witnesses), Record: vt.list.RecordForElection(ctx, me.Node, record),
-		OldPrimary: t.OldPrimary, End: told.ends[t.OldPrimary], Guard: vt.conf.SyncGuard, Waiting: vt.conf.Waiting(),
+		OldPrimary: t.OldPrimary, End: told.ends[t.OldPrimary], Guard: vt.conf.SyncGuard, Waiting: vt.conf.ReplayWait(),
 	}
 	if t.Kind == election.Handover && q.End.Timeline == me.Position.Timeline {
 		if k := told.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.Prefers(me.Node, told.votes) {
@@ -270,7 +270,7 @@ func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, runn
 // await takes the promotion off Pacemaker's list until somebody comes back.
 func (vt *Voter) await(ctx context.Context, o election.Outcome) error {
 	vt.status.ShowText(ctx, o.String())
-	err := vt.scores.Suspend(ctx, vt.req.KnownName())
+	err := vt.scores.Suspend(ctx, vt.req.CachedNodeName())
 	if len(o.Outside) > 0 {
 		return reason.FollowsOutside.Because(err, o)
 	}
@@ -278,14 +278,14 @@ func (vt *Voter) await(ctx context.Context, o election.Outcome) error {
 		return reason.AwaitsReplay.Because(err, o)
 	}
 	if len(o.Awaits) == 0 {
-		return reason.NoLineage.Because(err, o)
+		return reason.ForeignHistory.Because(err, o)
 	}
-	return reason.Awaits.Because(err, o)
+	return reason.AwaitsVotes.Because(err, o)
 }
 
 // tellOutcome keeps what an election knows of what its winner lacks.
 func (vt *Voter) tellOutcome(o election.Outcome) {
-	vt.journal.Elected(o)
+	vt.journal.NoteOutcome(o)
 	vt.lost = election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
 }
 

@@ -20,12 +20,12 @@ func (vt *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []el
 	if vt.req.Transition().Kind == election.Switchover {
 		return nil
 	}
-	s, err := vt.server.WalPosition(ctx)
+	s, err := vt.server.WALPosition(ctx)
 	if err != nil {
-		return reason.OwnVote.Because(err)
+		return reason.OwnPositionUnknown.Because(err)
 	}
 	if s.End.Compare(me.Position) > 0 {
-		return vt.giveUp(ctx, reason.Moved.With(action.FormatPosition(me.Position), action.FormatPosition(s.End)))
+		return vt.giveUp(ctx, reason.ReceivedAfterVote.With(action.FormatPosition(me.Position), action.FormatPosition(s.End)))
 	}
 	if isBack(record, me, votes) {
 		return nil // what waits to be read is its server's refusal, or this node's own word by way of the virtual IP
@@ -35,7 +35,7 @@ func (vt *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []el
 		vt.log.Infof("it cannot be told whether the old primary still sends WAL: %v", err)
 	}
 	if from != "" && !vt.sentByStandby(ctx, from) {
-		return vt.giveUp(ctx, reason.StillSends.With(from))
+		return vt.giveUp(ctx, reason.OldPrimaryStillSends.With(from))
 	}
 	return nil
 }
@@ -49,7 +49,7 @@ func isBack(record *election.Record, me election.Vote, votes []election.Vote) bo
 // and nobody is promoted before the standbys find that there is no primary.
 func (vt *Voter) giveUp(ctx context.Context, why error) error {
 	vt.status.ShowText(ctx, why.Error())
-	if err := vt.scores.Suspend(ctx, vt.req.KnownName()); err != nil {
+	if err := vt.scores.Suspend(ctx, vt.req.CachedNodeName()); err != nil {
 		vt.log.Warnf("Pacemaker may try the same promotion again: %v", err)
 	}
 	vt.receiver.Release()
@@ -84,11 +84,11 @@ func (vt *Voter) votesStand(ctx context.Context, votes []election.Vote) error {
 	}
 	present, err := vt.ballots.PresentVotes(ctx, nodes)
 	if err != nil {
-		return reason.Votes.Because(err)
+		return reason.VotesUnavailable.Because(err)
 	}
 	same := func(a, b election.Vote) bool { return a.Node == b.Node && a.Ballot() == b.Ballot() }
 	if !slices.EqualFunc(votes, present, same) {
-		return reason.Votes.Because(errVotesGone)
+		return reason.VotesUnavailable.Because(errVotesGone)
 	}
 	return nil
 }
@@ -120,5 +120,5 @@ func (vt *Voter) refuseLivePrimary(ctx context.Context, me election.Vote, votes 
 			vt.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
 		}
 	}
-	return vt.giveUp(ctx, reason.LivePrimary.With(server.Address))
+	return vt.giveUp(ctx, reason.PrimaryAnswers.With(server.Address))
 }

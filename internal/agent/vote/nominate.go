@@ -41,7 +41,7 @@ func (vt *Voter) Nominate(ctx context.Context, o Occasion) (result Nomination, e
 	var me election.Vote
 	var record *election.Record
 	err = parallel.Beside(
-		func() { promoted = !score.AnyPositive(scores) && vt.peers.SomeonePromoted(ctx, self) },
+		func() { promoted = !score.AnyPositive(scores) && vt.peers.IsOtherNodePromoted(ctx, self) },
 		func() (err error) { me, record, err = vt.ballots.OwnVote(ctx, self); return err })
 	if err != nil || promoted {
 		return result, err
@@ -50,7 +50,7 @@ func (vt *Voter) Nominate(ctx context.Context, o Occasion) (result Nomination, e
 	if err := vt.ballots.VoteOnce(ctx, me); err != nil {
 		return result, err
 	}
-	v := election.Vacancy{Members: members, Votes: []election.Vote{me}, Record: vt.list.RecordForElection(ctx, self, record), Guard: vt.conf.SyncGuard, Patient: o.Patient, Waiting: vt.conf.Waiting()}
+	v := election.Vacancy{Members: members, Votes: []election.Vote{me}, Record: vt.list.RecordForElection(ctx, self, record), Guard: vt.conf.SyncGuard, Patient: o.Patient, Waiting: vt.conf.ReplayWait()}
 	if vt.state.Get().WasPrimary {
 		v.WerePrimary = []string{me.Node}
 	}
@@ -83,7 +83,7 @@ func (vt *Voter) nominateAmong(ctx context.Context, v election.Vacancy, scores m
 		return Nomination{Waiting: nodestatus.Notice{Text: election.StatusNoneWithinLimit.Text(fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary", n.Node, score))}}, nil
 	}
 	vt.log.Infof("no node has a promotion score, that of %s is now %d: %s", n.Node, election.ScoreFirstStart, n.Reason)
-	vt.journal.Nominated(n.Node)
+	vt.journal.NoteNomination(n.Node)
 	failpoint.Hit("start-nominate")
 	if n.Node == v.Votes[0].Node && scores[n.Node] == election.ScoreFirstStart {
 		result.Renewed = true

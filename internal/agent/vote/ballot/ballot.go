@@ -34,7 +34,7 @@ func (bl *Box) OwnVote(ctx context.Context, self string) (election.Vote, *electi
 				knowledge, recordErr = bl.records.StoreVote(ctx, record, bl.votesFor()...)
 			}
 		},
-		func() (err error) { s, err = bl.server.WalPosition(ctx); return err })
+		func() (err error) { s, err = bl.server.WALPosition(ctx); return err })
 	var v election.Vote
 	switch {
 	case recordErr != nil:
@@ -82,7 +82,7 @@ func (bl *Box) PublishVote(ctx context.Context, v election.Vote) error {
 	} else {
 		bl.log.Infof("this node votes: WAL up to %s", action.FormatPosition(v.Position))
 	}
-	bl.journal.Holds(v.Position)
+	bl.journal.NotePosition(v.Position)
 	if err := bl.crm.SetPrivate(ctx, v.Node, bl.req.Attribute(attrBallot), v.Ballot()); err != nil {
 		return err
 	}
@@ -326,7 +326,7 @@ func (bl *Box) VoteForPAF(ctx context.Context, self string) error {
 // more than can be read in time, or nobody needs to know, the vote names the end of the last file: this node then counts
 // as one that may hold more than the others, and never wins by it.
 func (bl *Box) replayingVote(ctx context.Context, self string, record *election.Record) (election.Vote, error) {
-	end, err := bl.server.WalEnd(ctx, bl.conf.SyncGuard && record.SettledBy(action.Without(bl.req.Transition().Voters, self)))
+	end, err := bl.server.WALEnd(ctx, bl.conf.SyncGuard && record.SettledBy(action.Without(bl.req.Transition().Voters, self)))
 	if err != nil {
 		return election.Vote{}, err
 	}

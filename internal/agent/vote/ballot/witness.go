@@ -70,7 +70,7 @@ func (bl *Box) requestLSNs(ctx context.Context, self string, nodes []string) err
 	if err != nil || !s.Settled() || len(s.Promoted(bl.req.Instance)) > 0 {
 		return err
 	}
-	away := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return !slices.Contains(nodes, n.Name) || !bl.peers.IsAway(s, n) })
+	away := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return !slices.Contains(nodes, n.Name) || !bl.peers.IsStoppedOnPurpose(s, n) })
 	if len(away) == 0 {
 		return nil
 	}

@@ -41,7 +41,7 @@ func (hd *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 	if !bound {
 		return ocf.Success, nil
 	}
-	if !hd.server.StillReplays() {
+	if !hd.server.IsReplaying() {
 		time.Sleep(followPause)
 	}
 	ctx, cancel := context.WithTimeout(ctx, given.Given.Add(Timeout).Sub(hd.host.Now()))
@@ -118,7 +118,7 @@ func (hd *Holder) ResumeOnNewPrimary(ctx context.Context, p HaltedReceiver, up p
 // endReplay ends a server that still replays a log which may not be the new primary's, and says whether there was one. At the
 // end of the replay its WAL receiver would connect, and confirm what it does not hold. The next start judges the instance.
 func (hd *Holder) endReplay(ctx context.Context) bool {
-	if !hd.server.StillReplays() {
+	if !hd.server.IsReplaying() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)

@@ -91,7 +91,7 @@ func (hd *Holder) HaltForVote(ctx context.Context) error {
 	}
 	hd.followLater(ctx)
 	failpoint.Hit("vote-promised")
-	if hd.server.StillReplays() {
+	if hd.server.IsReplaying() {
 		return nil // the process that was started halts the receiver as soon as there is one
 	}
 	_, err := hd.db.HaltReceiver(ctx)
@@ -177,7 +177,7 @@ func (hd *Holder) endUnlessLeft(ctx context.Context, p HaltedReceiver) bool {
 	}
 	switch {
 	case !hd.stands(p):
-	case left, oldAnswers, oldMay && !hd.server.StillReplays():
+	case left, oldAnswers, oldMay && !hd.server.IsReplaying():
 		p.Diverged = true
 		_ = hd.Note(p)
 		hd.endReplay(ctx)

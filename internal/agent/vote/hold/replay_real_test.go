@@ -35,8 +35,8 @@ func statusAfterDivergedReplay(t *testing.T, record string) string {
 		w, found := a.Server.StartupProcess()
 		return found && syscall.Kill(w.PID, syscall.SIGSTOP) == nil
 	}, time.Minute, time.Millisecond)
-	a.Remember(func(m *assembly.ActionState) { m.Replays = "000000020000000000000001" })
-	require.True(t, a.Server.StillReplays(), "the replay was over before it was stopped")
+	a.Remember(func(m *assembly.ActionState) { m.ReplayFile = "000000020000000000000001" })
+	require.True(t, a.Server.IsReplaying(), "the replay was over before it was stopped")
 
 	follows := pg.Upstream{Timeline: 3, Compared: true}
 	require.NoError(t, a.Receiver.Note(hold.HaltedReceiver{}))
