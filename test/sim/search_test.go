@@ -2,6 +2,7 @@ package sim
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"math"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"runtime"
 	"runtime/debug"
 	"strconv"
@@ -32,6 +34,8 @@ var (
 	digests   = flag.Bool("digests", false, "print each seed's digest of the agent's calls")
 	shrink    = flag.Bool("shrink", true, "leave out the faults that a violation does not need")
 	detail    = flag.Int("detail", 0, "of a replay: 1 adds each action and the agent's log, 2 each call")
+	planFile  = flag.String("plan", "", "play the plan in this file instead of a seed's; -seed and -runs then vary only its timing")
+	saveDir   = flag.String("save", "", "write the plan of each violation to this directory")
 	isWorker  = flag.Bool("worker", false, "play the seeds on standard input; for the search itself")
 )
 
@@ -56,20 +60,34 @@ func TestSearch(t *testing.T) {
 		work(t)
 	case *searchFor > 0 || *runs > 0:
 		search(t)
-	case *firstSeed > 0:
+	case *firstSeed > 0 || *planFile != "":
 		replay(t)
 	default:
 		t.Skip("is run by make sim")
 	}
 }
 
-// playShrunk plays a seed, and shrinks its plan if there is a violation.
-func playShrunk(t *testing.T, seed uint64) (whole, shrunk Result) {
-	whole = Play(t, NewPlan(seed), Brief)
-	if whole.Violation == nil || !*shrink {
-		return whole, whole
+// planFor returns the plan of a seed, or the one that -plan names.
+func planFor(t *testing.T, seed uint64) Plan {
+	if *planFile == "" {
+		return NewPlan(seed)
 	}
-	return whole, Shrink(whole, func(p Plan) Result { return Play(t, p, Brief) })
+	plan, err := ReadPlan(*planFile)
+	require.NoError(t, err)
+	plan.Seed = cmp.Or(seed, plan.Seed)
+	return plan
+}
+
+// playShrunk plays a seed, and shrinks and saves its plan if there is a violation.
+func playShrunk(t *testing.T, seed uint64) (whole, shrunk Result) {
+	whole = Play(t, planFor(t, seed), Brief)
+	if shrunk = whole; whole.Violation != nil && *shrink {
+		shrunk = Shrink(whole, func(p Plan) Result { return Play(t, p, Brief) })
+	}
+	if whole.Violation != nil && *saveDir != "" {
+		require.NoError(t, WritePlan(filepath.Join(*saveDir, fmt.Sprintf("%d.json", whole.Plan.Seed)), shrunk.Plan))
+	}
+	return whole, shrunk
 }
 
 func replay(t *testing.T) {
@@ -151,7 +169,8 @@ func (s *searcher) useWorker() error {
 	}
 	defer answers.Close()
 	var output bytes.Buffer
-	cmd := exec.Command(os.Args[0], "-test.run=^TestSearch$", "-worker", "-shrink="+strconv.FormatBool(*shrink))
+	cmd := exec.Command(os.Args[0], "-test.run=^TestSearch$", "-worker",
+		"-shrink="+strconv.FormatBool(*shrink), "-plan="+*planFile, "-save="+*saveDir)
 	cmd.Env, cmd.ExtraFiles, cmd.Stdout, cmd.Stderr = append(os.Environ(), "GOMAXPROCS=1"), []*os.File{theirEnd}, &output, &output
 	seeds, err := cmd.StdinPipe()
 	if err == nil {
