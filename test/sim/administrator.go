@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/metadata"
+	"pgsqlms/test/sim/host"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -51,18 +52,28 @@ func (c *cluster) attend() {
 	}
 	primary := c.primary()
 	for _, n := range c.nodes {
-		repairs := slices.ContainsFunc(n.Processes(), func(p *machine.Process) bool {
-			return p.Name == metadata.RepairProcess || p.Name == rejoinProcess
-		})
 		switch {
-		case repairs || !n.Running() || !c.pacemaker.IsUp(n.Node) || n.harms > 0:
+		case n.rejoins() || !n.Running() || !c.pacemaker.IsUp(n.Node) || n.harms > 0:
 		case primary != nil && n != primary && c.needsRejoin(n, primary):
-			n.Start(rejoinProcess, c.rejoinByHand)
+			if !n.runs(metadata.RepairProcess) {
+				n.Start(rejoinProcess, c.rejoinByHand)
+			}
 		case !n.server.running() && c.pacemaker.FailCount(dc, n.Node) > 0:
+			// An automatic repair that only waits is no reason to stand by. The status asks to start a node for which an election
+			// waits, and a refused rejoin names this command.
 			n.Notef("the administrator cleans up the failures")
 			c.pacemaker.Cleanup(dc, n.Node)
 		}
 	}
+}
+
+func (n *node) runs(process string) bool {
+	return slices.ContainsFunc(n.Processes(), func(p *machine.Process) bool { return p.Name == process })
+}
+
+// rejoins reports whether the administrator's command or an automatic repair is at work on the node.
+func (n *node) rejoins() bool {
+	return n.runs(rejoinProcess) || slices.ContainsFunc(n.host.Locks(), func(l host.Lock) bool { return l.File == rejoinLock })
 }
 
 // needsRejoin reports whether pgsqlms status would advise that command.

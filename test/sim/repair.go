@@ -19,6 +19,9 @@ import (
 // rejoinProcess is the name of the administrator's command.
 const rejoinProcess = "pgsqlms rejoin"
 
+// rejoinLock is held while the data are being replaced.
+const rejoinLock = "rejoin"
+
 // repairer is that process or that command.
 type repairer struct {
 	*cluster
@@ -87,7 +90,7 @@ func (c *cluster) rejoinByHand(p *machine.Process) int {
 // rejoin follows operator's rejoiner.carryOut.
 func (r *repairer) rejoin(source *node) error {
 	n, id := r.node, crm.RejoinID(r.clone, r.node.Name)
-	lock, err := r.Host.TryLock("rejoin")
+	lock, err := r.Host.TryLock(rejoinLock)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,8 @@ package sim
 import (
 	"fmt"
 	"math"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -12,18 +14,10 @@ import (
 // fixedSeeds are played by every run of the tests, from 1 on. They take about a minute of CPU time.
 const fixedSeeds = 150
 
-// openViolations are the seeds among them that show a fault of the agent which is not fixed yet.
-var openViolations = map[uint64]string{
-	111: "an election waits for a diverged node, which is not started, and cannot be rejoined without a primary",
-}
-
 func TestFixedSeeds(t *testing.T) {
 	var total Counts
 	for seed := uint64(1); seed <= fixedSeeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			if why, open := openViolations[seed]; open {
-				t.Skip(why)
-			}
 			r := Play(t, NewPlan(seed), Brief)
 			total.Add(r.Counts)
 			if r.Violation != nil {
@@ -32,6 +26,22 @@ func TestFixedSeeds(t *testing.T) {
 		})
 	}
 	t.Logf("%+v", total)
+}
+
+// TestSavedPlans plays the plans in testdata, each of which once ended with a violation.
+func TestSavedPlans(t *testing.T) {
+	files, err := filepath.Glob("testdata/*.json")
+	require.NoError(t, err)
+	require.NotEmpty(t, files)
+	for _, file := range files {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".json"), func(t *testing.T) {
+			plan, err := ReadPlan(file)
+			require.NoError(t, err)
+			r := Play(t, plan, Brief)
+			require.Nil(t, r.Violation, r.Report(reportLines))
+			assert.Equal(t, len(plan.Faults), r.Injected)
+		})
+	}
 }
 
 func TestASeedReplaysExactly(t *testing.T) {
