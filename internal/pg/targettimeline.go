@@ -14,26 +14,30 @@ import (
 // xlog.c until 14). That timeline may never have begun: a node that loses power during its promotion leaves the history file
 // behind without any WAL. The primary's timeline does not descend from it, so the standby never requests its WAL.
 //
+// So the target is the last file that was there at the start, or one that arrived later. Which of them is not known, because that
+// depends on when PostgreSQL looked. Any that the primary's history lacks counts, even if a later one is in that history.
+//
 // A restart targets the primary's timeline if its history file is the last one and arrived after the current start.
 func StaleTargetTimeline(files []HistoryFile, replayed wal.Timeline, started time.Time, theirs wal.History) wal.Timeline {
-	var target HistoryFile
+	var stale HistoryFile
 	newest := HistoryFile{History: wal.History{Timeline: replayed}}
 	for _, file := range files {
-		if file.History.Timeline != newest.History.Timeline+1 {
+		t := file.History.Timeline
+		if t != newest.History.Timeline+1 {
 			continue
 		}
-		if newest = file; file.History.IsAncestor(replayed) && file.History.Timeline < theirs.Timeline {
-			target = file
+		switch newest = file; {
+		case t >= theirs.Timeline, !file.History.IsAncestor(replayed):
+		case !theirs.IsAncestor(t):
+			stale = file
+		case !file.Modified.After(started):
+			stale = HistoryFile{} // the start has passed over the earlier files
 		}
 	}
-	switch t := target.History.Timeline; {
-	case newest.History.Timeline != theirs.Timeline, started.IsZero(), !newest.Modified.After(started):
+	if newest.History.Timeline != theirs.Timeline || started.IsZero() || !newest.Modified.After(started) || stale.Modified.After(newest.Modified) {
 		return 0
-	case t == 0, theirs.IsAncestor(t), target.Modified.After(newest.Modified):
-		return 0
-	default:
-		return t
 	}
+	return stale.History.Timeline
 }
 
 // staleTargetTimeline applies StaleTargetTimeline to this standby. Nothing can be concluded until replay has reached the end of
