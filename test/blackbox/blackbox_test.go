@@ -10,7 +10,6 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 )
 
 // TestMain makes this binary everything the scripts need: run under the name of a fake it is that fake, otherwise it
@@ -60,10 +59,6 @@ func (s suite) Run() int {
 // a Unix socket, which has room for 107 bytes.
 var suiteDir string
 
-// adoptOrphans makes servers that the agent started children of this process when the agent ends, to be waited for: in a
-// container there may be nobody else who does.
-func adoptOrphans() { _ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) }
-
 func agentPath() string { return filepath.Join(suiteDir, "pgsqlms") }
 
 func TestScripts(t *testing.T) { runScripts(t, "testdata") }
@@ -73,7 +68,7 @@ func runScripts(t *testing.T, dir string) { playScripts(t, dir, suiteDir, setUp)
 // playScripts has each script play in a directory of its own below the second one.
 func playScripts(t *testing.T, dir, below string, setUp func(*testscript.Env) error) {
 	require.NoError(t, noteSources())
-	testscript.RunT(patientT{t, below}, testscript.Params{
+	testscript.Run(t, testscript.Params{
 		Dir:                dir,
 		WorkdirRoot:        below,
 		Setup:              setUp,

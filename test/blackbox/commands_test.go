@@ -45,7 +45,7 @@ var scriptCommands = map[string]func(*testscript.TestScript, bool, []string){
 
 	// What is seen.
 	"reason":  command(cmdReason),
-	"within":  command(cmdWithin),
+	"early":   command(cmdEarly),
 	"called":  command(cmdCalled),
 	"by":      command(cmdBy),
 	"asked":   negatable(cmdAsked),
@@ -78,7 +78,7 @@ func command(do func(w *world, args []string) error) func(*testscript.TestScript
 func negatable(do func(w *world, args []string) (is bool, found string, err error)) func(*testscript.TestScript, bool, []string) {
 	return func(ts *testscript.TestScript, neg bool, args []string) {
 		is, found, err := do(worldOf(ts), args)
-		for deadline := time.Now().Add(busy); !is && !neg && err == nil && time.Now().Before(deadline); {
+		for deadline := time.Now().Add(hangLimit); !is && !neg && err == nil && time.Now().Before(deadline); {
 			time.Sleep(5 * time.Millisecond)
 			is, found, err = do(worldOf(ts), args)
 		}

@@ -103,17 +103,9 @@ func (w *world) meetPlanted(file, kind, role string) error {
 	return nil
 }
 
-// meet runs one action. One that waits where no deadline reaches, as for a pipe's writer, is given up shortly before its
-// timeout, which on a busy machine may befall others too: it is tried again with time enough.
+// meet runs one action, and requires that it does not wait where no deadline reaches, as for a pipe's writer.
 func (w *world) meet(i invocation) error {
 	r, err := w.runAgent(i)
-	if err != nil || !r.givenUp() {
-		return err
-	}
-	short := w.env[meta("timeout")]
-	w.env[meta("timeout")] = "15000"
-	r, err = w.runAgent(i)
-	w.env[meta("timeout")] = short
 	if err == nil && r.givenUp() {
 		err = errors.New("it waited where no deadline reaches")
 	}

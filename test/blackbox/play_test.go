@@ -90,13 +90,16 @@ func (w *world) startAsUser(path string, argv ...string) error {
 	return nil
 }
 
+// hangLimit ends a wait for something that never happens. It is no assertion about speed.
+const hangLimit = 30 * time.Second
+
 func waitFor(what string, done func() bool) error {
-	for deadline := time.Now().Add(10 * time.Second); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(hangLimit); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
 		if done() {
 			return nil
 		}
 	}
-	return fmt.Errorf("waited 10 s for %s", what)
+	return fmt.Errorf("waited %s for %s", hangLimit, what)
 }
 
 // serverPids are the fake server's processes that run.
@@ -153,14 +156,8 @@ func (w *world) signalServers(signal syscall.Signal) error {
 	return nil
 }
 
-// endAll ends what is left of the fakes when a script ends: servers, and tools whose agent was killed. Without its promise a vote
-// has nobody wait for the next primary.
+// endAll ends what is left of the fakes when a script ends: servers, and tools whose agent was killed.
 func (w *world) endAll() {
-	promises, _ := filepath.Glob(w.run() + "/*.promise")
-	ofOthers, _ := filepath.Glob(w.run() + "/*/*.promise")
-	for _, promise := range append(promises, ofOthers...) {
-		_ = os.Remove(promise)
-	}
 	if w.bystander != nil {
 		_ = w.bystander.Kill()
 	}

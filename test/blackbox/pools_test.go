@@ -34,7 +34,7 @@ func TestPoolsAreResumedAfterAKill(t *testing.T) {
 	select {
 	case command := <-asked:
 		require.Equal(t, `RESUME "rw"`, command)
-	case <-time.After(30 * time.Second):
+	case <-time.After(hangLimit):
 		t.Fatal("the clients still wait")
 	}
 	require.NoError(t, cmd.Wait())

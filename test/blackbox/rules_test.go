@@ -139,7 +139,7 @@ func (w *world) checkNothingHangs(r *run) error {
 		return nil
 	}
 	var left map[int]string
-	for deadline := time.Now().Add(busy); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(hangLimit); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
 		if left = w.processes(w.sbin()); len(left) == 0 {
 			return nil
 		}

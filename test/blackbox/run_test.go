@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
-	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -20,7 +19,7 @@ type run struct {
 	code           int
 	stdout, stderr string
 	log            string // what it added to HA_LOGFILE
-	took           time.Duration
+	took, timeout  time.Duration
 	calls          []call
 }
 
@@ -37,6 +36,10 @@ func (r *run) reasons() []string {
 	return found
 }
 
+// killDelay is how long after its timeout an action is killed. With the short timeouts of the scripts the agent itself gives up
+// only after the timeout (ocf.Request.Overdue).
+const killDelay = 3 * time.Second
+
 // runAgent calls the agent as Pacemaker does: in a process group of its own, its output going into pipes, killed
 // without a word at the timeout.
 func (w *world) runAgent(i invocation) (*run, error) {
@@ -48,11 +51,11 @@ func (w *world) runAgent(i invocation) (*run, error) {
 	if err := w.execute(r); err != nil {
 		return nil, err
 	}
+	w.settle()
 	var err error
 	if r.calls, err = w.readCalls(); err != nil {
 		return nil, err
 	}
-	w.awaitLog()
 	log, err := os.ReadFile(w.log())
 	r.log = string(log)
 	w.last = r
@@ -82,13 +85,14 @@ func (w *world) execute(r *run) error {
 		}
 		cmd.Stderr = screen.slave
 	}
-	timeout := timeoutOf(cmd.Env)
+	r.timeout = timeoutOf(cmd.Env)
 	began := time.Now()
-	if err := cmd.Start(); err != nil {
+	wait, err := startAction(cmd)
+	if err != nil {
 		return err
 	}
-	killer := time.AfterFunc(timeout+busy, func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
-	err := cmd.Wait()
+	killer := time.AfterFunc(r.timeout+killDelay, func() { _ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) })
+	err = wait()
 	inTime := killer.Stop()
 	r.took, r.code = time.Since(began), cmd.ProcessState.ExitCode()
 	r.stdout, r.stderr = stdout.String(), stderr.String()
@@ -97,7 +101,7 @@ func (w *world) execute(r *run) error {
 	}
 	switch {
 	case !inTime:
-		return fmt.Errorf("did not end within its timeout of %s and was killed, as Pacemaker would; standard error: %q", timeout, r.stderr)
+		return fmt.Errorf("did not end within its timeout of %s and was killed, as Pacemaker would; standard error: %q", r.timeout, r.stderr)
 	case errors.Is(err, exec.ErrWaitDelay):
 		return fmt.Errorf("a process it started holds its output open, Pacemaker would wait for that")
 	}
@@ -113,25 +117,6 @@ func timeoutOf(env []string) time.Duration {
 		}
 	}
 	return 20 * time.Second // Pacemaker's default
-}
-
-// awaitLog waits for the program that writes the agent's log to end: on a busy machine the agent may have ended before, and left
-// it to us. That of a process which waits for a new primary goes on.
-func (w *world) awaitLog() {
-	for n := 0; n < 1000 && w.isWriting(); n++ {
-		time.Sleep(10 * time.Millisecond)
-	}
-}
-
-func (w *world) isWriting() bool {
-	return slices.ContainsFunc(everyProcess(), func(pid int) bool {
-		command, err := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid))
-		if err != nil || !strings.HasSuffix(string(command), "\x00--\x00"+w.log()+"\x00") {
-			return false
-		}
-		status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
-		return err == nil && strings.Contains(string(status), fmt.Sprintf("\nPPid:\t%d\n", os.Getpid()))
-	})
 }
 
 // everyProcess lists what runs on this machine.

@@ -5,7 +5,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"pgsqlms/internal/ocf"
 )
@@ -46,12 +45,11 @@ func finding(reason string) string {
 	return found
 }
 
-// busy is what a loaded machine may add to the time a call takes. Where a bound is missing, it takes much longer.
-const busy = 3 * time.Second
-
-func cmdWithin(w *world, args []string) error {
-	if limit := duration(args[0]); w.last.took > limit+busy {
-		return fmt.Errorf("took %s, expected at most %s", w.last.took, limit)
+// cmdEarly requires that the last call used less than half of its timeout: something else than the action's deadline, at nine
+// tenths of it, has ended what the agent waited for. How long an action may take is asserted in test/sim.
+func cmdEarly(w *world, _ []string) error {
+	if w.last.took >= w.last.timeout/2 {
+		return fmt.Errorf("took %s, expected less than half of its timeout of %s", w.last.took, w.last.timeout)
 	}
 	return nil
 }
