@@ -4,8 +4,9 @@ package pg
 
 import (
 	"context"
+	"os"
+	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -123,24 +124,20 @@ func TestRealStatusWhileCommitsHang(t *testing.T) {
 	require.Error(t, <-hanging)
 }
 
-// Status takes two round trips: one to connect, one to query.
-func TestRealStatusIsQuick(t *testing.T) {
-	s := newPrimary(t).start()
+// A monitor of a healthy instance is quick because it costs one connection and one query.
+func TestRealStatusTakesOneQuery(t *testing.T) {
+	s := newPrimary(t)
+	s.configure("log_connections = on", "log_statement = 'all'")
+	s.start()
+	before, err := os.ReadFile(s.file("log"))
+	require.NoError(t, err)
 	s.status()
-	const rounds = 50
-	var connecting, asking time.Duration
-	for range rounds {
-		began := time.Now()
-		c, err := s.Connect(t.Context())
-		require.NoError(t, err)
-		connecting += time.Since(began)
-		began = time.Now()
-		_, err = c.Status(t.Context())
-		require.NoError(t, err)
-		asking += time.Since(began)
-		c.Close()
-	}
-	t.Logf("connecting %s, asking %s", connecting/rounds, asking/rounds)
+	after, err := os.ReadFile(s.file("log"))
+	require.NoError(t, err)
+	logged := string(after[len(before):])
+	require.Equal(t, 1, strings.Count(logged, "connection authorized: "), logged)
+	require.Equal(t, 1, strings.Count(logged, "LOG:  statement: "), logged)
+	require.NotContains(t, logged, "LOG:  execute ")
 }
 
 // A standby started while the primary is idle counts as streaming, although its receive position is a segment boundary behind

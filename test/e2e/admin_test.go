@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -45,7 +44,7 @@ func (c *cluster) any() string { return c.Nodes()[0].Name }
 func (c *cluster) forgetFailures() {
 	c.t.Helper()
 	c.run(c.any(), "crm_resource", "--cleanup", "--resource", lab.Resource)
-	c.await("failures forgotten", 30*time.Second, func() error {
+	c.await("failures forgotten", func() error {
 		status, err := c.Status(c.ctx)
 		if err != nil {
 			return err

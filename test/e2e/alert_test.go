@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -46,7 +45,7 @@ func TestAlertRunsTheHookOnceForAChange(t *testing.T) {
 	c.awaitTold(old, there, c.before.timeline+2)
 	require.NoError(t, c.WaitWhole(c.ctx))
 
-	c.await("all that was written is everywhere", 30*time.Second, func() error { return c.isEverywhere(c.ctx, old) })
+	c.await("all that was written is everywhere", func() error { return c.isEverywhere(c.ctx, old) })
 	require.NoError(t, c.KillNode(c.ctx, old))
 	require.NoError(t, c.WaitWhole(c.ctx))
 	now := c.look()
@@ -90,7 +89,7 @@ func (c *cluster) told(node string) []string {
 func (c *cluster) awaitTold(node, from string, timeline int) {
 	c.t.Helper()
 	want := fmt.Sprintf("from %s to %s timeline %d lsn ", from, node, timeline)
-	c.await("the hook on "+node, 30*time.Second, func() error {
+	c.await("the hook on "+node, func() error {
 		for _, line := range c.told(node) {
 			if strings.HasPrefix(line, "hacluster promoted ") && strings.Contains(line, want) {
 				c.t.Log(line)

@@ -15,15 +15,15 @@ import (
 // awaitEvery is the pause between two looks, each of which starts processes on a small machine.
 const awaitEvery = 200 * time.Millisecond
 
-// await calls missing until it returns nil, and fails the test with what it said last when the bound is over.
-func (c *cluster) await(what string, bound time.Duration, missing func() error) {
+// await calls missing until it returns nil, and fails the test with what it said last after lab.HangLimit.
+func (c *cluster) await(what string, missing func() error) {
 	c.t.Helper()
-	require.NoError(c.t, awaitErr(c.ctx, what, bound, missing))
+	require.NoError(c.t, awaitErr(c.ctx, what, missing))
 }
 
 // awaitErr is await for a function that is called from within a scenario.
-func awaitErr(ctx context.Context, what string, bound time.Duration, missing func() error) error {
-	err := lab.Await(ctx, lab.Patience(bound), awaitEvery, func(context.Context) error { return missing() })
+func awaitErr(ctx context.Context, what string, missing func() error) error {
+	err := lab.Await(ctx, lab.HangLimit, awaitEvery, func(context.Context) error { return missing() })
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}

@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -104,7 +103,7 @@ func TestCheckMends(t *testing.T) {
 	} {
 		trap.set()
 		var mine []shownFinding
-		c.await(trap.what+" is found", 20*time.Second, func() error {
+		c.await(trap.what+" is found", func() error {
 			mine = slices.DeleteFunc(c.findings(on), func(f shownFinding) bool { return f.Check != trap.check || !strings.Contains(f.Found, trap.found) })
 			if len(mine) == 0 {
 				return fmt.Errorf("found %+v", c.findings(on))
@@ -136,7 +135,7 @@ func TestStatusOfTroubles(t *testing.T) {
 	problem := func(on, node, text string) (todo string) {
 		t.Helper()
 		var last shownStatus
-		c.await(fmt.Sprintf("%s says of %s: %s", on, node, text), 30*time.Second, func() error {
+		c.await(fmt.Sprintf("%s says of %s: %s", on, node, text), func() error {
 			result := c.command(on, "status", "--output", "json")
 			last = shownStatus{}
 			if err := json.Unmarshal([]byte(result.Stdout), &last); err != nil {

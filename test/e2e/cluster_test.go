@@ -14,14 +14,15 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// testBound is what a test may take in all, several times what the longest one does; lab.Patience adds to it on a busy machine.
-const testBound = 4 * time.Minute
+// testBound ends a test that hangs.
+const testBound = 4 * lab.HangLimit
 
 // cluster is a lab in the hands of one test.
 type cluster struct {
 	*lab.Lab
 	t      *testing.T
 	ctx    context.Context
+	began  time.Time
 	before snapshot
 	logs   map[string]int64 // how long each log was when the test began
 }
@@ -29,9 +30,9 @@ type cluster struct {
 // begin gives a test the shared cluster, ready.
 func begin(t *testing.T) *cluster {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(interrupted, lab.Patience(testBound))
+	ctx, cancel := context.WithTimeout(interrupted, testBound)
 	t.Cleanup(cancel)
-	c := &cluster{Lab: sharedLab(ctx, t), t: t, ctx: ctx, logs: map[string]int64{}}
+	c := &cluster{Lab: sharedLab(ctx, t), t: t, ctx: ctx, began: time.Now(), logs: map[string]int64{}}
 	t.Cleanup(c.afterFailure)
 	require.NoError(t, c.WaitWhole(ctx))
 	c.markLogs()

@@ -38,10 +38,7 @@ type shownStatus struct {
 // command runs one of the agent's commands for a person.
 func (c *cluster) command(node string, args ...string) lab.Result {
 	c.t.Helper()
-	began := time.Now()
-	result := c.try(node, append([]string{c.Agent()}, args...)...)
-	assert.Less(c.t, time.Since(began), 5*time.Second, "%v on %s", args, node)
-	return result
+	return c.try(node, append([]string{c.Agent()}, args...)...)
 }
 
 func (c *cluster) shown(node string, code int) (s shownStatus) {
@@ -116,7 +113,7 @@ func (c *cluster) assertHistory(want ...shownPromotion) {
 			assert.Equal(c.t, last-len(want)+1+n, got.Timeline, "on %s", node.Name)
 			assert.True(c.t, got.Lineage, "on %s", node.Name)
 			require.NotNil(c.t, got.Time, "on %s", node.Name)
-			assert.WithinDuration(c.t, time.Now(), *got.Time, testBound)
+			assert.WithinRange(c.t, *got.Time, c.began.Truncate(time.Second), time.Now())
 			assert.Contains(c.t, got.Reason, "moved by constraint", "on %s", node.Name)
 			if node.Name == got.To {
 				require.NotNil(c.t, got.LostBytes)

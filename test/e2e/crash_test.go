@@ -8,7 +8,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -19,9 +18,10 @@ import (
 
 // Texts of PostgreSQL's log.
 const (
-	logCrashed  = "database system was interrupted" // at the start, unless it was shut down cleanly
-	logRedo     = "redo starts at"
-	logPromoted = "received promote request"
+	logCrashed     = "database system was interrupted" // at the start, unless it was shut down cleanly
+	logNewTimeline = "selected new timeline ID"
+	logRedo        = "redo starts at"
+	logPromoted    = "received promote request"
 )
 
 // A crashed primary is started again where it was, without the cluster: by one crash recovery, and no promotion. If it
@@ -34,7 +34,7 @@ func TestPrimarysPostmasterCrashes(t *testing.T) {
 	assert.Equal(t, 1, c.count(primary, logPostgres, logRedo), "crash recoveries")
 	assert.Zero(t, c.count(primary, logPostgres, logPromoted), "promotions")
 	assert.LessOrEqual(t, c.transitions(), 2, "transitions: the failure is counted")
-	c.await("another node tells of the crash", 10*time.Second, func() error {
+	c.await("another node tells of the crash", func() error {
 		told := c.command(c.before.standbys[0], "history").Stdout
 		if !regexp.MustCompile(primary + `: .*: the postmaster was killed`).MatchString(told) {
 			return fmt.Errorf("its history is %s", told)
@@ -59,7 +59,7 @@ func TestStandbyTakesOverFromACrashedPrimary(t *testing.T) {
 	c.sql(old, "checkpoint")
 	c.sql(old, "select count(pg_logical_emit_message(true, 'filler', repeat('x', 1 << 20))) from generate_series(1, 220)")
 	end := c.sql(old, "select pg_current_wal_lsn()")
-	c.await("everything replayed", time.Minute, func() error {
+	c.await("everything replayed", func() error {
 		if n := c.sql(old, "select count(*) from pg_stat_replication where replay_lsn < '"+end+"'"); n != "0" {
 			return fmt.Errorf("%s standbys are behind", n)
 		}
@@ -67,7 +67,7 @@ func TestStandbyTakesOverFromACrashedPrimary(t *testing.T) {
 	})
 	c.watcher(old)
 	require.NoError(t, c.KillPostgres(c.ctx, old))
-	require.NoError(t, c.restartedBy(old, time.Minute)(c.ctx, nil))
+	require.NoError(t, c.restartedBy(old)(c.ctx, nil))
 	require.NoError(t, c.WaitWhole(c.ctx))
 	now := c.look().primary
 	require.NotEqual(t, old, now)
@@ -88,12 +88,12 @@ func killed(node, role string) string {
 func TestStandbysPostmasterCrashes(t *testing.T) {
 	c := begin(t)
 	standby := c.before.standbys[0]
-	result := c.play(scenario.Scenario{
+	c.play(scenario.Scenario{
 		Name:   "kill -9 of a standby's postmaster",
 		Inject: c.killPostgres(standby),
-		Turned: c.restartedBy(standby, 3*unpromotedInterval),
+		Turned: c.restartedBy(standby),
 	})
-	assert.Less(t, result.Gap.Length(), lab.Patience(time.Second), "the write gap: nothing happened to the primary")
+	assert.Zero(t, c.addressStops(), "stops of the virtual IP")
 	assert.Equal(t, 1, c.count(standby, logPostgres, logCrashed), "starts after a crash")
 	c.end(outcome{
 		restarted: []string{standby},
@@ -112,10 +112,10 @@ func TestEachDeathCountsOnce(t *testing.T) {
 		c.watcher(standby)
 		was := c.sql(standby, startedSQL)
 		require.NoError(t, c.KillPostgres(c.ctx, standby))
-		require.NoError(t, c.restartedSince(c.ctx, standby, was, time.Minute))
+		require.NoError(t, c.restartedSince(c.ctx, standby, was))
 		require.NoError(t, c.WaitWhole(c.ctx))
 	}
-	c.await("a fail count of 2", time.Minute, func() error {
+	c.await("a fail count of 2", func() error {
 		xml := c.run(standby, "crm_mon", "--output-as=xml", "--node", standby)
 		if !strings.Contains(xml, `migration-threshold="3" fail-count="2"`) {
 			return errors.New(xml)

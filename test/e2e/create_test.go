@@ -115,8 +115,7 @@ func (c *cluster) assertAsInTheQuickStart(t *testing.T) {
 // beginBare gives a test a cluster of its own that has a fence device and databases, but no resource.
 func beginBare(t *testing.T, nodes int) *cluster {
 	t.Helper()
-	// Bringing up a cluster of its own, and shells that start hundreds of programs, are not in testBound.
-	ctx, cancel := context.WithTimeout(interrupted, lab.Patience(3*testBound))
+	ctx, cancel := context.WithTimeout(interrupted, testBound)
 	t.Cleanup(cancel)
 	l, err := lab.Up(ctx, lab.Config{
 		Name: labName() + "b", Nodes: nodes, Agent: agentUnderTest(t), NoResources: true, Sync: nodes > 1, Tied: true,

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -49,7 +48,7 @@ func (c *cluster) starve(ctx context.Context, primary, standby string) error {
 		return err
 	}
 	lag := fmt.Sprintf("select pg_current_wal_lsn() - write_lsn from pg_stat_replication where application_name = '%s'", standby)
-	return awaitErr(ctx, standby+" lags", 4*time.Second, func() error {
+	return awaitErr(ctx, standby+" lags", func() error {
 		bytes, err := c.SQL(ctx, primary, lag)
 		if err == nil && (bytes == "" || bytes == "0" || strings.HasPrefix(bytes, "-")) {
 			err = fmt.Errorf("its lag in bytes is %q", bytes)
@@ -91,20 +90,20 @@ func TestCancelledSwitchoverIsMadeWhenTheTargetStreams(t *testing.T) {
 		Turned: c.cancelled(target),
 		Mend:   func(ctx context.Context, _ *scenario.Play) error { return c.Unblock(ctx, primary) },
 		TidyUp: func(ctx context.Context, _ *scenario.Play) error {
-			err := awaitErr(ctx, "switched over", time.Minute, func() error { return c.isPromoted(ctx, target) })
+			err := awaitErr(ctx, "switched over", func() error { return c.isPromoted(ctx, target) })
 			return errors.Join(err, c.ClearMove(ctx, target))
 		},
 	})
 	require.Equal(t, target, result.After)
 	c.end(outcome{
-		primary: target, promotions: 2, maySkip: true, restarted: []string{primary, target},
+		primary: target, promotions: 2, skips: true, restarted: []string{primary, target},
 		failures: []string{`promote.* on ` + target + `: .*switchover cancelled`},
 	})
 }
 
 // isPromotedOnce watches a primary that has its role back for several monitors: it must not be demoted again.
 func (c *cluster) isPromotedOnce(ctx context.Context, primary string) error {
-	err := awaitErr(ctx, "promoted again", time.Minute, func() error { return c.isPromoted(ctx, primary) })
+	err := awaitErr(ctx, "promoted again", func() error { return c.isPromoted(ctx, primary) })
 	if err != nil {
 		return err
 	}
@@ -130,7 +129,7 @@ func (c *cluster) switchoverInVain(target string) step {
 // cancelled waits until the agent on a node says that it cancels the switchover.
 func (c *cluster) cancelled(target string) step {
 	return func(ctx context.Context, _ *scenario.Play) error {
-		return awaitErr(ctx, "cancelled", time.Minute, func() error {
+		return awaitErr(ctx, "cancelled", func() error {
 			if c.count(target, logPacemaker, "switchover cancelled") == 0 {
 				return fmt.Errorf("the agent on %s does not say so", target)
 			}

@@ -85,7 +85,7 @@ func TestExplainFailover(t *testing.T) {
 	require.NoError(t, c.SetFencing(c.ctx, lab.FencingMode{Fail: true}))
 	t.Cleanup(func() { assert.NoError(t, c.SetFencing(context.WithoutCancel(c.ctx), lab.FencingMode{})) })
 	require.NoError(t, c.KillNode(c.ctx, old))
-	c.await("a fencing has failed", time.Minute, func() error {
+	c.await("a fencing has failed", func() error {
 		shown, err := c.Run(c.ctx, c.before.standbys[0], "crm_mon", "-1", "-m", "3")
 		failed := strings.Contains(shown, "reboot of "+old) && strings.Contains(shown, "failed")
 		if err == nil && !failed {
@@ -93,7 +93,7 @@ func TestExplainFailover(t *testing.T) {
 		}
 		return err
 	})
-	c.await("status tells of it", 30*time.Second, func() error { // it does not wait for a Pacemaker that is busy
+	c.await("status tells of it", func() error { // it does not wait for a Pacemaker that is busy
 		problems := fmt.Sprint(c.shown(c.before.standbys[0], 1).Problems)
 		if !strings.Contains(problems, "the node is lost and not fenced yet") || !strings.Contains(problems, "no client can write here") {
 			return fmt.Errorf("the problems are %s", problems)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
 
@@ -18,7 +19,7 @@ import (
 func (c *cluster) play(s scenario.Scenario) scenario.Result {
 	c.t.Helper()
 	runner := scenario.Runner{
-		Lab: c.Lab, Pinned: true, Steady: time.Second,
+		Lab: c.Lab, Pinned: true, Steady: time.Second, Ready: lab.HangLimit, Turn: lab.HangLimit, Settle: lab.HangLimit,
 		Progress: func(line string) { c.t.Log(line) },
 	}
 	result, err := runner.Run(c.ctx, s)
@@ -38,15 +39,15 @@ func (c *cluster) killPostgres(node string) step {
 }
 
 // restartedBy waits until a node's PostgreSQL is another one than at the test's begin, and answers.
-func (c *cluster) restartedBy(node string, bound time.Duration) step {
+func (c *cluster) restartedBy(node string) step {
 	return func(ctx context.Context, _ *scenario.Play) error {
-		return c.restartedSince(ctx, node, c.before.started[node], bound)
+		return c.restartedSince(ctx, node, c.before.started[node])
 	}
 }
 
 // restartedSince waits until a node's PostgreSQL answers, and has another start time than that.
-func (c *cluster) restartedSince(ctx context.Context, node, was string, bound time.Duration) error {
-	return awaitErr(ctx, "PostgreSQL of "+node+" started again", bound, func() error {
+func (c *cluster) restartedSince(ctx context.Context, node, was string) error {
+	return awaitErr(ctx, "PostgreSQL of "+node+" started again", func() error {
 		started, err := c.SQL(ctx, node, startedSQL)
 		if err == nil && started == was {
 			err = fmt.Errorf("it runs since %s", started)
@@ -67,7 +68,7 @@ func (c *cluster) quiesce(ctx context.Context, primary string, standbys ...strin
 	}
 	behind := fmt.Sprintf("select count(*) from pg_stat_replication where application_name in ('%s') and write_lsn < pg_current_wal_lsn()",
 		strings.Join(standbys, "', '"))
-	return awaitErr(ctx, "everything sent", 5*time.Second, func() error {
+	return awaitErr(ctx, "everything sent", func() error {
 		n, err := c.SQL(ctx, primary, behind)
 		if err == nil && n != "0" {
 			err = fmt.Errorf("%s of %v are behind", n, standbys)

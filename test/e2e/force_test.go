@@ -5,7 +5,6 @@ package e2e
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -59,7 +58,7 @@ func TestForceStopAndStartOfAStandby(t *testing.T) {
 	c.byHand(standby, "start", ocfSuccess)
 	c.byHand(standby, "check", ocfSuccess)
 	c.byHand(standby, "start", ocfSuccess)
-	c.await("streaming", 30*time.Second, func() error { return c.streams(standby) })
+	c.await("streaming", func() error { return c.streams(standby) })
 	assert.Contains(t, c.byHand(standby, "promote", ocfGeneric), ": the standby in ")
 	c.maintenance(false)
 	c.end(outcome{restarted: []string{standby}})

@@ -41,13 +41,13 @@ func TestPromotionWaitsForTheVoteThatSettlesIt(t *testing.T) {
 			return c.KillNode(ctx, old)
 		},
 		Turned: func(ctx context.Context, p *scenario.Play) error {
-			err := awaitErr(ctx, "refused", time.Minute, func() error { return c.failed(ctx, "promote_0 on "+left, "waits for "+either) })
+			err := awaitErr(ctx, "refused", func() error { return c.failed(ctx, "promote_0 on "+left, "waits for "+either) })
 			if err != nil {
 				return err
 			}
 			awaited = time.Now()
 			c.assertExplainsTheWait(left, old, either)
-			return awaitErr(ctx, "promoted", time.Minute, func() error {
+			return awaitErr(ctx, "promoted", func() error {
 				_, err := c.Primary(ctx)
 				return err
 			})
@@ -61,7 +61,7 @@ func TestPromotionWaitsForTheVoteThatSettlesIt(t *testing.T) {
 	assert.True(t, promoted.After(awaited), "%s was promoted at %s, the refusal was seen at %s", result.After, promoted, awaited)
 	assert.True(t, promoted.After(c.poweredAgain(old)), "promoted before the node was back whose vote was awaited")
 	c.end(outcome{
-		primary: result.After, promotions: 1, maySkip: true, fenced: []string{old}, restarted: []string{old, left, stopped},
+		primary: result.After, promotions: 1, skips: true, fenced: []string{old}, restarted: []string{old, left, stopped},
 		failures: []string{"promote_0 on " + left + ".*waits for " + either},
 	})
 }

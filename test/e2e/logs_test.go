@@ -13,6 +13,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
 )
 
 // The logs that tests read, by their paths in a node.
@@ -82,14 +84,26 @@ func stamp(t *testing.T, line string) time.Time {
 	return at
 }
 
-// transitions is the number that Pacemaker computed, on whatever node its coordinator is.
-func (c *cluster) transitions() int {
+// countEverywhere returns the number of lines that contain a text, in that log of all nodes.
+func (c *cluster) countEverywhere(path, text string) int {
 	c.t.Helper()
 	n := 0
 	for _, node := range c.Nodes() {
-		n += c.count(node.Name, logPacemaker, "Calculated transition")
+		n += c.count(node.Name, path, text)
 	}
 	return n
+}
+
+// transitions returns how many transitions Pacemaker has computed, on whichever node the DC is.
+func (c *cluster) transitions() int {
+	c.t.Helper()
+	return c.countEverywhere(logPacemaker, "Calculated transition")
+}
+
+// addressStops returns how often Pacemaker has stopped the virtual IP.
+func (c *cluster) addressStops() int {
+	c.t.Helper()
+	return c.countEverywhere(logPacemaker, "Result of stop operation for "+lab.VIPResource+" on ")
 }
 
 // collectLogs saves the logs of all nodes, and names the directory.

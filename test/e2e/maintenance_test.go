@@ -5,11 +5,9 @@ package e2e
 import (
 	"context"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
 
@@ -18,20 +16,20 @@ import (
 // probe that finds the primary gives them again.
 func TestPacemakerRestartsUnderMaintenance(t *testing.T) {
 	c := begin(t)
-	result := c.play(scenario.Scenario{
+	c.play(scenario.Scenario{
 		Name: "restart of Pacemaker and Corosync under maintenance mode",
 		Inject: func(ctx context.Context, _ *scenario.Play) error {
 			c.maintenance(true)
 			if err := c.restartClusters(ctx); err != nil {
 				return err
 			}
-			if err := awaitErr(ctx, "scores", c.Config().ReadyTimeout, c.hasScores); err != nil {
+			if err := awaitErr(ctx, "scores", c.hasScores); err != nil {
 				return err
 			}
 			c.maintenance(false)
 			return nil
 		},
 	})
-	assert.Less(t, result.Gap.Length(), lab.Patience(time.Second), "the write gap: nothing happened to PostgreSQL")
+	assert.Zero(t, c.addressStops(), "stops of the virtual IP")
 	c.end(outcome{})
 }

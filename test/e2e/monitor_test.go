@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/assert"
@@ -48,7 +47,7 @@ func (c *cluster) monitorsSeen(ask *pgconn.PgConn, n int) {
 		return count
 	}
 	first := sessions()
-	c.await("monitors", time.Duration(n+2)*unpromotedInterval, func() error {
+	c.await("monitors", func() error {
 		if seen := sessions() - first; seen < n {
 			return fmt.Errorf("%d of %d", seen, n)
 		}

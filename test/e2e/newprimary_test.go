@@ -23,6 +23,10 @@ import (
 func TestNewPrimaryDiesBeforeAnybodyFollows(t *testing.T) {
 	c := begin(t)
 	old, target, other := c.before.primary, c.before.standbys[0], c.before.standbys[1]
+	// The dead node stays off until a write is acknowledged again, so a cluster that waited for it would never get there.
+	require.NoError(t, c.SetFencing(c.ctx, lab.FencingMode{Reboot: -1}))
+	defer func() { require.NoError(t, c.SetFencing(c.ctx, lab.FencingMode{Reboot: c.Config().FenceReboot})) }()
+	var booted time.Time
 	result := c.play(scenario.Scenario{
 		Name: "kill of a new primary's node",
 		Inject: func(ctx context.Context, _ *scenario.Play) error {
@@ -32,6 +36,10 @@ func TestNewPrimaryDiesBeforeAnybodyFollows(t *testing.T) {
 			return errors.Join(c.KillNode(ctx, target), c.ClearMove(ctx, old))
 		},
 		Mend: func(ctx context.Context, _ *scenario.Play) error {
+			booted = time.Now()
+			if err := c.Boot(ctx, target); err != nil {
+				return err
+			}
 			if err := c.refusedAsDiverged(ctx, target); err != nil {
 				return err
 			}
@@ -39,15 +47,11 @@ func TestNewPrimaryDiesBeforeAnybodyFollows(t *testing.T) {
 		},
 	})
 	assert.Contains(t, []string{old, other}, result.After)
-	restored := c.poweredAgain(target).Add(lab.Patience(clusterStart)) // a busy machine delays that, too
 	promoted := c.lastPromotion(result.After)
-	assert.True(t, promoted.Before(restored), "%s was promoted at %s, when the dead node was back, at %s", result.After, promoted, restored)
+	assert.True(t, promoted.Before(booted), "%s was promoted at %s, the dead node was booted at %s", result.After, promoted, booted)
 	// Two: the number of the dead primary's timeline is not taken again, although nobody has seen anything of it.
 	c.end(outcome{primary: result.After, promotions: 2, fenced: []string{target}, restarted: []string{old, target}})
 }
-
-// clusterStart is what a node needs at least, from its power on, until Pacemaker there asks for its instance.
-const clusterStart = 3 * time.Second
 
 // switchoverWithoutFollowers moves the promoted role to a node to which no other can connect, and returns when it has given
 // out its first scores.
@@ -60,7 +64,7 @@ func (c *cluster) switchoverWithoutFollowers(ctx context.Context, target string,
 	if err := c.StartMove(ctx, target); err != nil {
 		return err
 	}
-	return awaitErr(ctx, "promoted", time.Minute, func() error { return c.recordNames(ctx, target) })
+	return awaitErr(ctx, "promoted", func() error { return c.recordNames(ctx, target) })
 }
 
 // poweredAgain is when a node that was fenced got its power back.

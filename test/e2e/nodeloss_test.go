@@ -40,13 +40,13 @@ func TestPrimarysNodeDies(t *testing.T) {
 // refusedAsDiverged waits until a node is back whose instance has left the primary's history, and then looks whether that
 // is stopped, banned, and shown.
 func (c *cluster) refusedAsDiverged(ctx context.Context, node string) error {
-	err := awaitErr(ctx, node+" is back and refused", time.Minute, func() error {
+	err := awaitErr(ctx, node+" is back and refused", func() error {
 		return c.failed(ctx, "start_0 on "+node, "diverged: left timeline")
 	})
 	if err != nil {
 		return err
 	}
-	if err := awaitErr(ctx, "stopped", 20*time.Second, func() error { return c.hasRole(ctx, node, "") }); err != nil {
+	if err := awaitErr(ctx, "stopped", func() error { return c.hasRole(ctx, node, "") }); err != nil {
 		return err
 	}
 	shown, err := c.Run(ctx, c.any(), "attrd_updater", "-n", lab.Resource+"-status", "-N", node, "-Q")

@@ -89,7 +89,7 @@ func TestSwitchoverKilled(t *testing.T) {
 	left := c.run(on, "cibadmin", "--query", "--scope", "constraints")
 	require.Contains(t, left, `id="cli-prefer-pgsqld-clone"`)
 	require.Contains(t, left, "date_expression")
-	c.await(target+" has the role", time.Minute, func() error { return c.isPromoted(c.ctx, target) })
+	c.await(target+" has the role", func() error { return c.isPromoted(c.ctx, target) })
 	require.NoError(t, c.WaitWhole(c.ctx))
 	refused := c.try(on, c.Agent(), "switchover", c.before.primary, "--yes", "--output", "json")
 	require.Equal(t, 1, refused.Code, refused.Stdout)
@@ -117,7 +117,7 @@ func TestSwitchoverTargetDies(t *testing.T) {
 		assert.NoError(t, err)
 		ended <- result
 	}()
-	c.await("the constraint", 20*time.Second, func() error {
+	c.await("the constraint", func() error {
 		if len(c.constraints()) == len(c.before.constraints) {
 			return errors.New("none yet")
 		}
@@ -131,7 +131,6 @@ func TestSwitchoverTargetDies(t *testing.T) {
 	t.Logf("after %.1f s: exit code %d, %+v", time.Since(began).Seconds(), result.Code, s)
 	if s.Outcome != "done" { // it may have had the role before its node died
 		assert.Equal(t, "cancelled", s.Outcome)
-		assert.Less(t, time.Since(began), time.Minute)
 	}
 	assert.True(t, s.Removed, result.Stdout)
 	require.NoError(t, c.WaitWhole(c.ctx)) // the target may be the node that is asked
@@ -143,7 +142,7 @@ func TestSwitchoverTargetDies(t *testing.T) {
 // replication.
 func TestCheckCommand(t *testing.T) {
 	c := begin(t)
-	c.await("all monitors have told their version", 20*time.Second, func() error {
+	c.await("all monitors have told their version", func() error {
 		if result := c.command(c.any(), "check", "--verbose"); strings.Contains(result.Stdout, "has not told it") {
 			return errors.New(result.Stdout)
 		}

@@ -19,7 +19,7 @@ import (
 type outcome struct {
 	primary    string   // empty for the one from before
 	promotions int      // each begins one timeline
-	maySkip    bool     // numbers that another node may have taken are left out
+	skips      bool     // the agent may skip timeline numbers: promotions are counted in the logs and the history file
 	restarted  []string // the nodes whose PostgreSQL was started again
 	fenced     []string // the nodes that were fenced, in order
 	failures   []string // regular expressions, one for each failed action that Pacemaker is to remember
@@ -48,7 +48,8 @@ func (c *cluster) end(want outcome) {
 	}
 	assert.Equal(c.t, want.primary, now.primary, "the primary")
 	begun := now.timeline - c.before.timeline
-	if want.maySkip {
+	if want.skips {
+		assert.Equal(c.t, want.promotions, c.countEverywhere(logPostgres, logNewTimeline), "promotions, on all nodes")
 		begun = c.timelinesBegun(now.primary, now.timeline)
 	}
 	assert.Equal(c.t, want.promotions, begun, "the number of timelines begun")

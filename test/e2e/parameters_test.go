@@ -5,7 +5,6 @@ package e2e
 import (
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -31,7 +30,7 @@ func TestBrokenParametersDisturbNobody(t *testing.T) {
 	assert.Contains(t, result.Stderr, `parameter maxlag: found "nan"`)
 
 	c.targetRole("Stopped")
-	c.await("stopped on every node", time.Minute, func() error { return c.stoppedEverywhere() })
+	c.await("stopped on every node", func() error { return c.stoppedEverywhere() })
 	c.assertFencings(nil)
 	status, err := c.Status(c.ctx)
 	require.NoError(t, err)

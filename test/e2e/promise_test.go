@@ -32,7 +32,7 @@ func TestDivergedNodeConfirmsNothing(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, c.KillNode(c.ctx, old))
 	primary := ""
-	c.await("another node is the primary, and one follows it", 2*time.Minute, func() error {
+	c.await("another node is the primary, and one follows it", func() error {
 		for _, node := range c.before.standbys {
 			if n, err := c.SQL(c.ctx, node, "select count(*) from pg_stat_replication where state = 'streaming' and not pg_is_in_recovery()"); err == nil && n == "1" {
 				primary = node
@@ -55,7 +55,7 @@ func TestDivergedNodeConfirmsNothing(t *testing.T) {
 		acknowledged <- err
 	}()
 	const hanging = "select count(*) from pg_stat_activity where wait_event = 'SyncRep'"
-	c.await("the commit hangs", 30*time.Second, func() error {
+	c.await("the commit hangs", func() error {
 		if n := c.sql(primary, hanging); n != "1" {
 			return fmt.Errorf("%s sessions wait", n)
 		}
@@ -85,7 +85,7 @@ func TestFencingThatLies(t *testing.T) {
 		Name:   "fencing that lies",
 		Inject: func(ctx context.Context, p *scenario.Play) error { return c.CutCluster(ctx, p.Primary) },
 		Turned: func(ctx context.Context, p *scenario.Play) error {
-			return awaitErr(ctx, "another node is the primary", 2*time.Minute, func() error {
+			return awaitErr(ctx, "another node is the primary", func() error {
 				for _, node := range c.before.standbys {
 					if role, err := c.SQL(ctx, node, "select pg_is_in_recovery()"); err == nil && role == "f" {
 						return nil

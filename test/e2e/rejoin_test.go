@@ -10,7 +10,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -119,7 +118,7 @@ func (c *cluster) rejoinAfter(node, text string, do func()) string {
 		}
 		ended <- result.Code
 	}()
-	c.await("it says "+text, time.Minute, func() error {
+	c.await("it says "+text, func() error {
 		if !strings.Contains(out.String(), text) {
 			return fmt.Errorf("it says: %s", out)
 		}
@@ -173,7 +172,7 @@ func TestRejoinBrokenOff(t *testing.T) {
 	assert.Len(t, c.constraints(), len(c.before.constraints)+1)
 	c.run(node, "cibadmin", "--delete", "--xpath", "//rsc_location[@id='pgsqlms-rejoin-pgsqld-clone-on-"+node+"']")
 	c.run(node, "crm_resource", "--cleanup", "-r", lab.Resource, "--node", node)
-	c.await("the start is refused", 30*time.Second, func() error {
+	c.await("the start is refused", func() error {
 		return c.failed(c.ctx, "start_0 on "+node, "is running or was interrupted")
 	})
 	c.unstallRewind(node)
@@ -200,14 +199,14 @@ func TestRejoinOfALostStandby(t *testing.T) {
 	node, other := c.before.standbys[0], c.before.standbys[1]
 	c.takenOutAndLost(node, other)
 	c.run(other, "crm_standby", "-N", node, "-D")
-	c.await("running and lost", time.Minute, func() error {
+	c.await("running and lost", func() error {
 		result, err := c.Exec(c.ctx, node, lab.ExecOptions{}, c.Agent(), "rejoin", "--dry-run", "--output", "json")
 		if err == nil && (result.Code != 0 || !strings.Contains(result.Stdout, `"found": "too far behind: `)) {
 			err = fmt.Errorf("rejoin --dry-run ends with %d: %s%s", result.Code, result.Stdout, result.Stderr)
 		}
 		return err
 	})
-	c.await("it runs", time.Minute, func() error { return c.hasRole(c.ctx, node, "Unpromoted") })
+	c.await("it runs", func() error { return c.hasRole(c.ctx, node, "Unpromoted") })
 	// A backup begins with a new segment and a checkpoint: the other standby would be lost, too, if it were slow.
 	c.sql(c.before.primary, "alter system reset wal_keep_size")
 	c.sql(c.before.primary, "select pg_reload_conf()")
@@ -222,7 +221,7 @@ func TestRejoinOfALostStandby(t *testing.T) {
 	c.run(node, "mkdir", "-p", c.PGData()+".pgsqlms-rejoin/old")
 	c.run(node, "chown", "-R", "postgres", c.PGData()+".pgsqlms-rejoin")
 	c.run(other, "crm_standby", "-N", node, "-D")
-	c.await("the start is refused", 30*time.Second, func() error {
+	c.await("the start is refused", func() error {
 		return c.failed(c.ctx, "start_0 on "+node, "is running or was interrupted")
 	})
 	s = c.rejoin(node, 0, "--yes")
@@ -240,7 +239,7 @@ func (c *cluster) takenOutAndLost(node, other string) {
 	c.takenOut(node)
 	for range 3 {
 		end := c.sql(c.before.primary, "select pg_switch_wal()")
-		c.await("the other standby has it, before it is removed", time.Minute, func() error {
+		c.await("the other standby has it, before it is removed", func() error {
 			has := c.sql(c.before.primary, fmt.Sprintf("select count(*) from pg_stat_replication where application_name = '%s' and flush_lsn >= '%s'", other, end))
 			if has != "1" {
 				return fmt.Errorf("%s has not got it up to %s", other, end)
@@ -255,7 +254,7 @@ func (c *cluster) takenOutAndLost(node, other string) {
 func (c *cluster) takenOut(node string) {
 	c.t.Helper()
 	c.run(c.any(), "crm_standby", "-N", node, "-v", "on")
-	c.await("stopped", 60*time.Second, func() error { return c.hasRole(c.ctx, node, "") })
+	c.await("stopped", func() error { return c.hasRole(c.ctx, node, "") })
 }
 
 // banned does something to a node's data while Pacemaker leaves them alone, and then lets Pacemaker find that they have
@@ -263,7 +262,7 @@ func (c *cluster) takenOut(node string) {
 func (c *cluster) banned(node string, work func()) {
 	c.t.Helper()
 	c.run(node, "crm_resource", "--ban", "-r", lab.Resource+"-clone", "--node", node)
-	c.await("stopped", 60*time.Second, func() error { return c.hasRole(c.ctx, node, "") })
+	c.await("stopped", func() error { return c.hasRole(c.ctx, node, "") })
 	work()
 	c.run(node, "crm_resource", "--clear", "-r", lab.Resource+"-clone", "--node", node)
 	require.NoError(c.t, c.divergedOn(c.ctx, node))
@@ -271,13 +270,13 @@ func (c *cluster) banned(node string, work func()) {
 
 // divergedOn waits until a start or a monitor has found a node's instance diverged, and that is stopped.
 func (c *cluster) divergedOn(ctx context.Context, node string) error {
-	err := awaitErr(ctx, node+" found diverged", 2*time.Minute, func() error {
+	err := awaitErr(ctx, node+" found diverged", func() error {
 		return c.failed(ctx, " on "+node, "diverged: left timeline")
 	})
 	if err != nil {
 		return err
 	}
-	return awaitErr(ctx, "stopped", 30*time.Second, func() error { return c.hasRole(ctx, node, "") })
+	return awaitErr(ctx, "stopped", func() error { return c.hasRole(ctx, node, "") })
 }
 
 func (c *cluster) promoteByHand(node string) {
@@ -320,7 +319,7 @@ func (c *cluster) startRejoin(node string, flags ...string) (pid string, ended <
 		c.t.Logf("%v: %s%s%v", flags, result.Stdout, result.Stderr, err)
 		done <- result
 	}()
-	c.await("pg_rewind at work", time.Minute, func() error {
+	c.await("pg_rewind at work", func() error {
 		_, err := c.Run(c.ctx, node, "test", "-e", "/tmp/rewinding")
 		return err
 	})

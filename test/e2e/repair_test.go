@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -56,7 +55,7 @@ func TestRepairWithoutAPerson(t *testing.T) {
 		if err := c.Heal(ctx, p.Primary); err != nil {
 			return err
 		}
-		return awaitErr(ctx, p.Primary+" streams again, and nobody did anything", 4*time.Minute, func() error {
+		return awaitErr(ctx, p.Primary+" streams again, and nobody did anything", func() error {
 			repairs, err := c.repairsOf(ctx, p.Primary)
 			if err == nil && (len(repairs) == 0 || !repairs[len(repairs)-1].Streams) {
 				err = fmt.Errorf("repairs: %+v", repairs)
@@ -73,7 +72,7 @@ func TestRepairWithoutAPerson(t *testing.T) {
 	assert.NotZero(t, last.Lost)
 	require.NotEmpty(t, last.Kept)
 	assert.Contains(t, c.told(result.Before), fmt.Sprintf("hacluster repaired %s %d %s", result.Before, last.Lost, last.Kept))
-	c.await("another node's history has the repair", 30*time.Second, func() error {
+	c.await("another node's history has the repair", func() error {
 		elsewhere, err := c.repairsShown(c.ctx, result.After, result.Before)
 		if err == nil && !slices.Contains(elsewhere, last) {
 			err = fmt.Errorf("repairs: %+v, expected %+v", elsewhere, last)
@@ -96,7 +95,7 @@ func TestRepairOfALostStandby(t *testing.T) {
 	c.sql(c.before.primary, "select pg_reload_conf()")
 	c.run(other, "crm_standby", "-N", node, "-D")
 	var last shownRepair
-	c.await("it streams again, and nobody did anything", 4*time.Minute, func() error {
+	c.await("it streams again, and nobody did anything", func() error {
 		repairs, err := c.repairsOf(c.ctx, node)
 		if err == nil && (len(repairs) == 0 || !repairs[len(repairs)-1].Streams) {
 			return fmt.Errorf("repairs: %+v", repairs)

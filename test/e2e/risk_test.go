@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -30,7 +29,7 @@ func TestAcknowledgedCommitsAreNotRepairedAway(t *testing.T) {
 	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "b", Nodes: 2, Params: params})
 	await := func(what string, missing func() error) {
 		t.Helper()
-		require.NoError(t, awaitErr(ctx, what, time.Minute, missing))
+		require.NoError(t, awaitErr(ctx, what, missing))
 		t.Log(what)
 	}
 	run := func(node string, code int, argv ...string) string {

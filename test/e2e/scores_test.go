@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -29,7 +28,7 @@ func TestScoresFollowTheStandbys(t *testing.T) {
 	c.awaitScores(map[string]int{primary: 1001, first: 990, second: 1000})
 	// A sender whose socket is full hangs in what it tells its client: that it ends, or before PostgreSQL 14 also after a reload.
 	// The next signal ends it.
-	c.await("the connection has ended", 10*time.Second, func() error {
+	c.await("the connection has ended", func() error {
 		if c.sql(primary, "select pg_terminate_backend(pid) from pg_stat_replication where application_name = '"+first+"'") != "" {
 			return errors.New("it is still there")
 		}
@@ -68,11 +67,10 @@ func (c *cluster) scores() map[string]int {
 	return scores
 }
 
-// awaitScores waits longer than the standbys' order is kept, and than a silent connection lasts.
+// awaitScores waits until the nodes have these scores.
 func (c *cluster) awaitScores(want map[string]int) {
 	c.t.Helper()
-	const orderKept = 15 * time.Second
-	c.await(fmt.Sprint("scores ", want), 2*orderKept, func() error {
+	c.await(fmt.Sprint("scores ", want), func() error {
 		if got := c.scores(); !assert.ObjectsAreEqual(want, got) {
 			return fmt.Errorf("they are %v", got)
 		}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -31,7 +30,7 @@ func TestAStandbyThatWasAwayFollowsTheNextPrimary(t *testing.T) {
 			c.setParameter(metadata.SyncGuard, "false") // the vote of the node that is away is not waited for
 			if slots {
 				c.setParameter(metadata.Slots, "true")
-				c.await("each node has a slot for each other one", 2*time.Minute, c.slotsEverywhere)
+				c.await("each node has a slot for each other one", c.slotsEverywhere)
 			}
 			result := c.play(scenario.Scenario{
 				Name: "the primary's node lost while a standby is away",
@@ -44,7 +43,7 @@ func TestAStandbyThatWasAwayFollowsTheNextPrimary(t *testing.T) {
 					if err := c.activeMode(away)(ctx, p); err != nil || slots {
 						return err
 					}
-					err := awaitErr(ctx, away+" lacks WAL", time.Minute, func() error {
+					err := awaitErr(ctx, away+" lacks WAL", func() error {
 						if c.count(away, logPostgres, removedSegment) == 0 {
 							return errors.New("PostgreSQL does not say so")
 						}
@@ -77,7 +76,7 @@ func (c *cluster) removeWAL(ctx context.Context, nodes ...string) error {
 	end, err := c.SQL(ctx, nodes[0], "select pg_current_wal_lsn()")
 	for _, node := range nodes {
 		_, failed := c.SQL(ctx, node, "checkpoint")
-		err = errors.Join(err, failed, awaitErr(ctx, "replayed", time.Minute, func() error {
+		err = errors.Join(err, failed, awaitErr(ctx, "replayed", func() error {
 			if done, err := c.SQL(ctx, nodes[1], "select pg_last_wal_replay_lsn() >= '"+end+"'"); err != nil || done != "t" {
 				return fmt.Errorf("%s has not replayed %s: %w", nodes[1], end, err)
 			}
@@ -113,7 +112,7 @@ func (c *cluster) withoutSlots() {
 		c.sql(n.Name, "select pg_reload_conf()")
 	}
 	for _, n := range c.Nodes() {
-		c.await("no slots on "+n.Name, time.Minute, func() error {
+		c.await("no slots on "+n.Name, func() error {
 			_, err := c.SQL(c.ctx, n.Name, "select pg_drop_replication_slot(slot_name) from pg_replication_slots")
 			return err
 		})

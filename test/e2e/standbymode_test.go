@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -53,7 +52,7 @@ func (c *cluster) activeMode(node string) step {
 // stoppedOn waits until Pacemaker has stopped the instance of a node and has nothing more to do.
 func (c *cluster) stoppedOn(node string) step {
 	return func(ctx context.Context, _ *scenario.Play) error {
-		return awaitErr(ctx, "stopped on "+node, time.Minute, func() error {
+		return awaitErr(ctx, "stopped on "+node, func() error {
 			status, err := c.Status(ctx)
 			if err != nil {
 				return err

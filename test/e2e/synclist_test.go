@@ -32,7 +32,7 @@ func TestStoppedStandbyIsNotWaitedFor(t *testing.T) {
 			if err := c.standbyMode(away)(ctx, p); err != nil {
 				return err
 			}
-			if err := awaitErr(ctx, "commits wait for "+left+" only", time.Minute, func() error {
+			if err := awaitErr(ctx, "commits wait for "+left+" only", func() error {
 				return errors.Join(listIs(ctx, c.Lab, p.Primary, left), recordIs(ctx, c.Lab, p.Primary, left))
 			}); err != nil {
 				return err
@@ -90,7 +90,7 @@ func TestTwoNodesWithoutOne(t *testing.T) {
 	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "b", Nodes: 2, Params: map[string]string{"sync": "prefer"}})
 	await := func(what string, missing func() error) {
 		t.Helper()
-		require.NoError(t, awaitErr(ctx, what, time.Minute, missing))
+		require.NoError(t, awaitErr(ctx, what, missing))
 		t.Log(what)
 	}
 	primary, err := l.Primary(ctx)
@@ -149,7 +149,7 @@ func TestTwoNodesWithoutOne(t *testing.T) {
 // labWithoutReboots is a test's own cluster with synchronous replication, in which a node that is fenced stays off.
 func labWithoutReboots(t *testing.T, config lab.Config) (context.Context, *lab.Lab) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(interrupted, lab.Patience(2*testBound))
+	ctx, cancel := context.WithTimeout(interrupted, testBound)
 	t.Cleanup(cancel)
 	config.Agent, config.Sync, config.Tied, config.FenceReboot = agentUnderTest(t), true, true, -1
 	l, err := lab.Up(ctx, config, nil)

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/assert"
@@ -66,7 +65,7 @@ func (c *cluster) monitorsMeetNoConnection(primary string) {
 	before := c.count(primary, logPostgres, refused)
 	result := c.staysPrimary(primary)
 	assert.Contains(c.t, result.Stderr, "its role is taken from pg_control")
-	c.await("monitors that get no connection", 4*promotedInterval, func() error {
+	c.await("monitors that get no connection", func() error {
 		if n := c.count(primary, logPostgres, refused) - before; n < 3 { // the first is the one from here
 			return fmt.Errorf("%d refused", n)
 		}
@@ -79,15 +78,10 @@ func (c *cluster) monitorMeetsHangingAttrd(primary string) {
 	c.t.Helper()
 	pid := strings.TrimSpace(c.run(primary, "pidof", "pacemaker-attrd"))
 	c.run(primary, "kill", "-STOP", pid)
-	began := time.Now()
 	result := c.staysPrimary(primary)
-	assert.Less(c.t, time.Since(began), 2*time.Second+busy)
 	assert.Contains(c.t, result.Stderr, "the promotion scores could not be brought up to date")
 	c.run(primary, "kill", "-CONT", pid)
 }
-
-// busy is what a loaded machine may add to the time that is allowed.
-const busy = time.Second
 
 // hostile is an environment made for psql, libpq and shells.
 var hostile = []string{
@@ -206,7 +200,7 @@ func TestPrimaryHangs(t *testing.T) {
 	c := begin(t)
 	primary := c.before.primary
 	require.NoError(t, c.SignalPostgres(c.ctx, primary, "", unix.SIGSTOP))
-	c.await("another start", time.Minute, func() error {
+	c.await("another start", func() error {
 		started, err := c.SQL(c.ctx, primary, startedSQL)
 		if err == nil && started == c.before.started[primary] {
 			err = errors.New("it is the same")

@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -22,7 +21,7 @@ func (c *cluster) watchers(node string) []string {
 func (c *cluster) watcher(node string) string {
 	c.t.Helper()
 	var pids []string
-	c.await("watchers on "+node, 5*unpromotedInterval, func() error {
+	c.await("watchers on "+node, func() error {
 		if pids = c.watchers(node); len(pids) != 1 {
 			return fmt.Errorf("found %v, expected one", pids)
 		}
@@ -54,7 +53,7 @@ func TestOneSmallWatcher(t *testing.T) {
 		return n
 	}
 	const ticks = "awk '{ print $14 + $15 }' stat"
-	c.await("a watcher that uses no CPU through three monitors", 30*time.Second, func() error {
+	c.await("a watcher that uses no CPU through three monitors", func() error {
 		before := number(ticks)
 		c.monitorsRun(node, 3)
 		if used := number(ticks) - before; used > 0 { // it may still have been starting
@@ -71,7 +70,7 @@ func TestOneSmallWatcher(t *testing.T) {
 	}
 
 	c.run(node, "touch", c.Agent())
-	c.await("a new watcher after an upgrade", 5*unpromotedInterval, func() error {
+	c.await("a new watcher after an upgrade", func() error {
 		if pids := c.watchers(node); len(pids) != 1 || pids[0] == pid {
 			return fmt.Errorf("found %v, expected one other than %s", pids, pid)
 		}

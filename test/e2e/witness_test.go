@@ -36,7 +36,7 @@ func TestStoppedStandbyIsAWitness(t *testing.T) {
 	}
 	acknowledges(primary)
 	standbyMode("on")
-	require.NoError(t, awaitErr(ctx, away+" is stopped", time.Minute, func() error {
+	require.NoError(t, awaitErr(ctx, away+" is stopped", func() error {
 		if status, err := l.Status(ctx); err != nil || status.Nodes[away].Role != "" || status.DCState != "S_IDLE" {
 			return errors.Join(err, errors.New("not yet"))
 		}
@@ -46,7 +46,7 @@ func TestStoppedStandbyIsAWitness(t *testing.T) {
 
 	began := time.Now()
 	require.NoError(t, l.KillNode(ctx, primary))
-	require.NoError(t, awaitErr(ctx, left+" is promoted", time.Minute, func() error {
+	require.NoError(t, awaitErr(ctx, left+" is promoted", func() error {
 		if recovers, err := l.SQL(ctx, left, "select pg_is_in_recovery()"); err != nil || recovers != "f" {
 			return errors.Join(err, errors.New("not yet"))
 		}

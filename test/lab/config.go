@@ -93,7 +93,7 @@ type Config struct {
 	FenceReboot time.Duration
 
 	// ReadyTimeout bounds the wait for readiness in Up, and WaitReady when its
-	// context has no deadline: 90 s.
+	// context has no deadline: HangLimit.
 	ReadyTimeout time.Duration
 	// Keep leaves a lab that failed to come up as it is, for a look at it.
 	Keep bool
@@ -157,7 +157,7 @@ func (c Config) withDefaults() Config {
 	def(&c.Token, time.Second)
 	def(&c.DCDeadtime, 5*time.Second)
 	def(&c.FenceReboot, 3*time.Second)
-	def(&c.ReadyTimeout, 90*time.Second)
+	def(&c.ReadyTimeout, HangLimit)
 	if c.Ops == nil {
 		c.Ops = RecommendedOps(c.Agent)
 	}

@@ -22,7 +22,7 @@ import (
 const bound = 2 * time.Minute
 
 func testContext(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), HangLimit)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -40,7 +40,7 @@ func (l *Lab) WaitWholeWith(ctx context.Context, meanwhile func(missing error) e
 func (l *Lab) waitReady(ctx context.Context, whole bool) error {
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, Patience(l.plan.Config.ReadyTimeout))
+		ctx, cancel = context.WithTimeout(ctx, l.plan.Config.ReadyTimeout)
 		defer cancel()
 	}
 	start := time.Now()
@@ -51,7 +51,7 @@ func (l *Lab) waitReady(ctx context.Context, whole bool) error {
 				return nil
 			}
 		}
-		if Pause(ctx, Patience(150*time.Millisecond)) != nil { // each look costs the nodes some processes
+		if Pause(ctx, 200*time.Millisecond) != nil { // each look costs the nodes some processes
 			return l.notReady(time.Since(start), whole)
 		}
 	}

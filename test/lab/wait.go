@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"runtime"
-	"strconv"
-	"strings"
 	"time"
 )
+
+// HangLimit is the bound for a test's wait for one condition. It only ends a test that hangs, and says nothing about speed:
+// durations are asserted in test/sim.
+const HangLimit = 5 * time.Minute
 
 // Await asks again and again until nothing is missing. When the bound is over, or
 // ctx, its error has what was missing last.
@@ -29,25 +29,6 @@ func Await(ctx context.Context, bound, every time.Duration, missing func(context
 		}
 		return fmt.Errorf("not within %v: %w", bound.Round(time.Millisecond), err)
 	}
-}
-
-// Patience is how long to wait for what takes a part of d when the machine has
-// nothing else to do: up to four times as long where others work as well.
-func Patience(d time.Duration) time.Duration {
-	text, err := os.ReadFile("/proc/loadavg")
-	if err != nil {
-		return d
-	}
-	return stretched(d, string(text), runtime.NumCPU())
-}
-
-func stretched(d time.Duration, loadavg string, cpus int) time.Duration {
-	first, _, _ := strings.Cut(loadavg, " ")
-	load, err := strconv.ParseFloat(first, 64)
-	if err != nil {
-		return d
-	}
-	return time.Duration(float64(d) * min(max(load/float64(cpus), 1), 4))
 }
 
 // Pause lets a length of time pass, unless ctx ends before.

@@ -9,14 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPatienceGrowsWithTheLoad(t *testing.T) {
-	for loadavg, want := range map[string]time.Duration{
-		"0.10 0.2 0.3 1/200 5": time.Minute, "2.00 0 0": time.Minute, "5.00 0 0": 150 * time.Second, "90.5 0 0": 4 * time.Minute, "": time.Minute,
-	} {
-		require.Equal(t, want, stretched(time.Minute, loadavg, 2), loadavg)
-	}
-}
-
 func TestAwait(t *testing.T) {
 	missing := errors.New("missing")
 	n := 0

@@ -19,8 +19,8 @@ import (
 // newest is the agent under test. Its file is what "make build" leaves.
 const newest = "the newest agent"
 
-// stateBound is what one state of a cluster may take, with all that happens to it.
-const stateBound = 6 * time.Minute
+// stateBound ends a test that hangs. It counts for each state of a cluster, with all that happens to it.
+const stateBound = 20 * time.Minute
 
 func TestMain(m *testing.M) {
 	lab.Hook()
@@ -43,7 +43,7 @@ func newCluster(t *testing.T, other string, config lab.Config, states int) *clus
 	t.Helper()
 	ctx, cancel := lab.UntilInterrupted(context.Background())
 	t.Cleanup(cancel)
-	ctx, cancel = context.WithTimeout(ctx, lab.Patience(time.Duration(states)*stateBound))
+	ctx, cancel = context.WithTimeout(ctx, time.Duration(states)*stateBound)
 	t.Cleanup(cancel)
 	config.Name, config.Sync, config.Tied, config.RestToken = os.Getenv("PGSQLMS_LAB"), true, true, true
 	if config.Name == "" {
@@ -82,6 +82,7 @@ func (c *cluster) play(s scenario.Scenario) scenario.Result {
 	c.t.Helper()
 	runner := scenario.Runner{
 		Lab: c.Lab, Pinned: true, Steady: time.Second, Repair: c.Rebuild,
+		Ready: lab.HangLimit, Turn: lab.HangLimit, Settle: lab.HangLimit,
 		Progress: func(line string) { c.t.Log(line) },
 	}
 	result, err := runner.Run(c.ctx, s)

@@ -42,7 +42,7 @@ func (c *cluster) allTell() {
 	for _, n := range c.Nodes() {
 		for command, field := range map[string]string{"status": "upstream", "history": "to"} {
 			names := regexp.MustCompile(`"` + field + `": *"([^"]+)"`)
-			require.NoError(c.t, lab.Await(c.ctx, lab.Patience(time.Minute), time.Second, func(ctx context.Context) error {
+			require.NoError(c.t, lab.Await(c.ctx, lab.HangLimit, time.Second, func(ctx context.Context) error {
 				said, err := c.Run(ctx, n.Name, c.Agent(), command, "--output", "json")
 				named := names.FindAllStringSubmatch(said, -1)
 				if err == nil && (len(named) == 0 || named[len(named)-1][1] != primary) {
@@ -110,7 +110,7 @@ func (c *cluster) waits() {
 }
 
 func (c *cluster) await(ctx context.Context, what string, so func(*lab.Status) bool) error {
-	return lab.Await(ctx, lab.Patience(time.Minute), 200*time.Millisecond, func(context.Context) error {
+	return lab.Await(ctx, lab.HangLimit, 200*time.Millisecond, func(context.Context) error {
 		s, err := c.Status(ctx)
 		if err == nil && !so(s) {
 			err = fmt.Errorf("%s: not yet", what)

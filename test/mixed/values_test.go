@@ -46,7 +46,7 @@ func (c *cluster) valuesStay(versions []string) {
 				continue
 			}
 			// The cluster may change between the two calls.
-			assert.NoError(c.t, lab.Await(c.ctx, lab.Patience(10*time.Second), time.Second, func(context.Context) error {
+			assert.NoError(c.t, lab.Await(c.ctx, time.Minute, time.Second, func(context.Context) error {
 				return compare(c.answer(node, programs[version], command), c.answer(node, c.Agent(), command), version)
 			}), "%s of %s", command, version)
 		}

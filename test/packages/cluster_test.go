@@ -24,11 +24,6 @@ const (
 	monitorTimeout     = 30 * time.Second
 )
 
-// gapBound is what no interval between two writes may reach: less than the recommended 15 s between two monitors of the
-// primary, and more than a machine takes that is busy with other things. That PostgreSQL ran on is seen from its
-// processes; this is for an address or a role that went away for a while.
-const gapBound = 10 * time.Second
-
 // cluster is a lab that began with PAF's package, and a client that writes all the time.
 type cluster struct {
 	*lab.Lab
@@ -39,7 +34,7 @@ type cluster struct {
 func newCluster(t *testing.T) cluster {
 	ctx, cancel := lab.UntilInterrupted(context.Background())
 	t.Cleanup(cancel)
-	ctx, cancel = context.WithTimeout(ctx, lab.Patience(4*time.Minute))
+	ctx, cancel = context.WithTimeout(ctx, 3*lab.HangLimit)
 	t.Cleanup(cancel)
 	ops := lab.RecommendedOps(lab.AgentPAF)
 	for i := range ops {
@@ -109,6 +104,11 @@ func (c cluster) look() string {
 		require.NoError(c.t, err)
 		started := strings.Join(strings.Split(string(pid), "\n")[:3], " ")
 		fmt.Fprintf(&b, "%s is %s, %s, postmaster %s\n", n.Name, s.Nodes[n.Name].Role, s.Nodes[n.Name].SQL, started)
+		log, err := os.ReadFile(c.LogFile(n.Name, "/var/log/pacemaker/pacemaker.log"))
+		require.NoError(c.t, err)
+		for _, action := range []string{"start", "stop", "promote", "demote"} { // of the virtual IP, too
+			fmt.Fprintf(&b, "\t%s: %d times\n", action, strings.Count(string(log), "Result of "+action+" operation for "))
+		}
 	}
 	fmt.Fprintf(&b, "failed actions: %v, fencings: %d\n", s.Failures, s.Fencings)
 	return b.String()
@@ -128,7 +128,7 @@ func (c cluster) agents() []string {
 func (c cluster) monitored() { time.Sleep(unpromotedInterval + time.Second) }
 
 // From PAF to the package, to a newer package, and back to PAF, as docs/migration.md says, under a client that writes.
-// PostgreSQL runs on through all of it, and the client notices nothing.
+// PostgreSQL runs on through all of it, and Pacemaker neither moves nor restarts anything.
 func TestPackagesAreExchangedUnderARunningCluster(t *testing.T) {
 	c := newCluster(t)
 	ours, err := os.ReadFile(deb(t))
@@ -142,8 +142,8 @@ func TestPackagesAreExchangedUnderARunningCluster(t *testing.T) {
 	}
 	before := c.look()
 	require.Contains(t, before, "failed actions: [], fencings: 0")
+	require.Contains(t, before, "promote: 1 times", "Pacemaker's log has the actions")
 
-	// With a session that is refused, or ends, the writer would show a gap.
 	w, err := writer.Start(writer.Config{Address: c.VIP() + ":5432", Dial: c.Dialer(lab.Client), User: "postgres"})
 	require.NoError(t, err)
 	_, err = w.AwaitAck(c.ctx, time.Now())
@@ -176,6 +176,7 @@ func TestPackagesAreExchangedUnderARunningCluster(t *testing.T) {
 		c.maintenance(false)
 	})
 
-	gap := writer.WriteGap(w.Stop(), start)
-	require.Less(t, gap.Length(), gapBound, "writes stopped")
+	_, err = w.AwaitAck(c.ctx, time.Now())
+	require.NoError(t, err, "writes go on")
+	w.Stop()
 }

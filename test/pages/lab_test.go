@@ -33,7 +33,7 @@ var interrupted context.Context
 
 // Bounds, several times what things take on a quiet machine.
 const (
-	testBound  = 20 * time.Minute
+	testBound  = time.Hour
 	stateBound = 3 * time.Minute
 	askBound   = time.Minute
 	lookEvery  = 300 * time.Millisecond
@@ -70,7 +70,7 @@ type reader struct {
 // newReader brings up a lab of its own.
 func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	t.Setenv("PGPASSWORD", password) // for the lab's own questions to the databases
-	ctx, cancel := context.WithTimeout(interrupted, lab.Patience(testBound))
+	ctx, cancel := context.WithTimeout(interrupted, testBound)
 	t.Cleanup(cancel)
 	agent, err := filepath.Abs("../../bin/pgsqlms")
 	require.NoError(t, err)

@@ -114,11 +114,9 @@ func (r *reader) holdsUp(t *testing.T, mode, asks string) {
 	}()
 	defer func() { cancel(); <-idle }()
 	r.awaitConsole(t, "SHOW POOLS", func(row []string) bool { return row[0] == "rw" && row[6] == "1" })
-	began := time.Now()
 	res := r.switchover(t, map[string]string{"n1": "n2", "n2": "n1"}[before], rw)
 	require.Equal(t, 1, res.Code)
 	require.Contains(t, strings.Join(strings.Fields(res.Stdout), " "), "refused, nothing was done: database rw of PgBouncer at n3:6432 was not paused within 10 s")
-	assert.Less(t, time.Since(began), time.Minute)
 	r.awaitPaused(t, false)
 	require.Equal(t, before, r.primary(t))
 }

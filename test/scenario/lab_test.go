@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -25,7 +24,7 @@ func TestMain(m *testing.M) {
 func TestScenarios(t *testing.T) {
 	agent, err := filepath.Abs("../../bin/pgsqlms")
 	require.NoError(t, err)
-	ctx, cancel := context.WithTimeout(context.Background(), lab.Patience(8*time.Minute))
+	ctx, cancel := context.WithTimeout(context.Background(), 6*lab.HangLimit)
 	defer cancel()
 	config := lab.Config{Name: "scenario", Agent: agent, Sync: true, NoSync: true, Tied: true}
 	l, result, err := FirstStart(ctx, config, func(text string) { t.Log(text) })
