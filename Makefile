@@ -28,8 +28,8 @@ BUILD := $(GO) build -trimpath -buildvcs=auto -ldflags='-s -w'
 # Behind these build tags are the tests that need PostgreSQL and the cluster.
 TAGS := lab,realpg,cookbook,matrix
 
-# How long each fuzz target runs in "make test". A number of executions and not a time, because "go test" sometimes takes
-# the end of the time for a failure.
+# How long each fuzz target runs in "make test-full". A number of executions and not a time, because "go test" sometimes
+# takes the end of the time for a failure.
 FUZZTIME ?= 20000x
 
 .DEFAULT_GOAL := build
@@ -81,11 +81,20 @@ demo: root host-tools build ## show failovers and switchovers on a real cluster,
 .PHONY: check
 check: fmt-check vet lint tidy-check unit ## everything that is fast and needs no root
 
-# The lab's tree, which waits for the network mostly, is made beside the tests that need no cluster.
+# The lab's tree, which waits for the network mostly, is made beside the tests that need no cluster. The stages themselves run
+# one after the other: each keeps two processors busy.
+beside-tree = bin/lab tree & tree=$$!; trap 'kill $$tree 2>/dev/null' EXIT; $(MAKE) --no-print-directory $(1) && wait $$tree
+
 .PHONY: test
-test: root host-tools build ## everything (root)
-	@bin/lab tree & tree=$$!; trap 'kill $$tree 2>/dev/null' EXIT; \
-		$(MAKE) --no-print-directory check fuzz && wait $$tree && $(MAKE) --no-print-directory realpg lab-test
+test: root host-tools build ## check, most tests with a real PostgreSQL, and a choice of those with a cluster (root, 10 min)
+	@$(call beside-tree,check)
+	@$(MAKE) --no-print-directory realpg-quick lab-quick
+
+.PHONY: test-full
+test-full: export PGSQLMS_FULL = 1
+test-full: root host-tools build ## test, with fuzzing and all tests with a cluster (root, 30 min)
+	@$(call beside-tree,check fuzz)
+	@$(MAKE) --no-print-directory realpg lab-test
 
 # What was measured takes hours, so it goes into a directory of its own each time, out of "make clean"'s way.
 OUT ?= bench-out/$(shell date -u +%Y%m%dT%H%M%SZ)
@@ -147,12 +156,11 @@ vet:
 tidy-check:
 	$(GO) mod tidy -diff
 
-# Each test has a bound of its own that grows with the machine's load. TEST_TIMEOUT ends a package whose test does not heed its
-# own; its lab goes with it.
+# TEST_TIMEOUT ends a package whose test hangs in spite of its own bound; its lab goes with it.
 TEST_TIMEOUT ?= 2h
 
 .PHONY: unit
-unit: ## unit, property and testscript tests
+unit: ## unit, property and black-box tests, the fuzz targets' seeds, the simulator's fixed seeds
 	$(GO) test -timeout $(TEST_TIMEOUT) ./...
 	$(GO) test -tags failpoint ./internal/failpoint
 	cd tools/grafana && $(GO) test .
@@ -165,12 +173,17 @@ fuzz: ## each fuzz target, for FUZZTIME (a number as 20000x, or a time as 5m)
 realpg: root build ## tests with a real PostgreSQL, in the lab's tree (root)
 	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/realpg.sh
 
-# The packages of test without the tag have been through "make unit".
-LAB_PACKAGES = $(sort $(dir $(shell grep -rl --include='*_test.go' '^//go:build .*lab' ./test)))
+.PHONY: realpg-quick
+realpg-quick: root build ## those, but for the few that test/tiers/quick.txt skips (root)
+	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/realpg.sh quick
+
+.PHONY: lab-quick
+lab-quick: root build ## the tests with a cluster that test/tiers/quick.txt names (root)
+	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/lab-test.sh quick
 
 .PHONY: lab-test
-lab-test: root build failpoint-agent packages ## end-to-end tests in the lab, and the meta-data's validators (root)
-	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/lab-test.sh $(LAB_PACKAGES)
+lab-test: root build failpoint-agent packages ## all tests with a cluster, those of the packages, and the meta-data's validators (root)
+	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/lab-test.sh full
 
 # SLICE names some of the slices; "make matrix SLICE=list" lists them.
 .PHONY: matrix

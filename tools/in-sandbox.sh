@@ -21,6 +21,7 @@ else
 fi
 
 exec "$checkout/bin/lab" sandbox \
+	-env "PGSQLMS_FULL=${PGSQLMS_FULL:-}" \
 	-bind "$checkout:$checkout" \
 	-bind "$(dirname "$binary"):/tested" \
 	-dir "$PWD" \

@@ -1,15 +1,47 @@
-#!/bin/sh
-# Runs the tests that need a real PostgreSQL (build tag realpg), package by package, in the lab's Debian tree.
-set -eu
+#!/usr/bin/env bash
+# Runs the tests that need a real PostgreSQL (build tag realpg) in the lab's Debian tree: tools/realpg.sh [quick] [FLAG...]
+# "quick" leaves out what test/tiers/quick.txt skips. Flags, such as -test.v, go to each test binary.
+#
+# The tests mostly wait, and many change the machine that they run on. So they run in small batches, each in a sandbox of its own,
+# REALPG_JOBS of them at a time.
+set -euo pipefail
 
-go=${GO:-go}
-here=$(cd "$(dirname "$0")" && pwd)
+: "${GO:=go}" "${TEST_TIMEOUT:=2h}" "${REALPG_JOBS:=$((3 * $(nproc)))}"
+batch_size=5
+tools=$(cd "$(dirname "$0")" && pwd)
+binaries=$(mktemp -d)
+trap 'rm -rf "$binaries"' EXIT
+chmod 755 "$binaries" # tests run their own binary as other users
 
-packages=$(grep -rl --include='*_test.go' '^//go:build .*realpg' ./cmd ./internal ./metadata | xargs -r -n1 dirname | sort -u)
-if [ -z "$packages" ]; then
-	echo "$0: found no test with the build tag realpg, expected some" >&2
-	exit 1
+tests=$("$tools/tagged-tests.sh" realpg)
+if [ "${1:-}" = quick ]; then
+	tests=$(awk 'NR == FNR { if ($1 == "skip") skipped[$2]; next } !($2 in skipped)' "$tools/../test/tiers/quick.txt" - <<<"$tests")
+	shift
 fi
+flags="$*"
+export TEST_TIMEOUT tools binaries flags
 
-# shellcheck disable=SC2086 # a list of directories
-exec "$go" test -tags realpg -count=1 -timeout "${TEST_TIMEOUT:-2h}" -exec "$here/in-sandbox.sh" $packages
+for package in $(cut -d ' ' -f 1 <<<"$tests" | sort -u); do
+	"$GO" test -tags realpg -c -o "$binaries/$package/$(basename "$package").test" "$package"
+done
+
+# run_batch PACKAGE TESTS prints one line if they pass, and all that they wrote if not.
+run_batch() {
+	local output began=$SECONDS code=0
+	# shellcheck disable=SC2086 # a list of flags
+	output=$(cd "$1" && "$tools/in-sandbox.sh" "$binaries/$1/$(basename "$1").test" \
+		-test.timeout "$TEST_TIMEOUT" -test.run "^($2)\$" $flags 2>&1) || code=$?
+	if [ "$code" != 0 ]; then
+		printf '%s\nFAIL\t%s\t%s\n' "$output" "$1" "$2"
+		return 1
+	fi
+	[ -z "$flags" ] || echo "$output"
+	printf 'ok  \t%s\t%s ...\t%ss\n' "$1" "${2%%|*}" $((SECONDS - began))
+}
+export -f run_batch
+
+awk -v size="$batch_size" '
+	$1 != package || count == size { if (count) print package, batch; package = $1; count = 0 }
+	{ batch = count++ ? batch "|" $2 : $2 }
+	END { print package, batch }' <<<"$(sort -s -k 1,1 <<<"$tests")" |
+	xargs -P "$REALPG_JOBS" -L 1 bash -c 'run_batch "$@"' run_batch

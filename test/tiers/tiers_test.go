@@ -1,0 +1,90 @@
+package tiers
+
+import (
+	"io/fs"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+var repository = os.DirFS("../..")
+
+// testFunc is one test, as it is declared.
+type testFunc struct {
+	dir, name  string
+	constraint string // of its file's go:build line
+}
+
+var (
+	declaration = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(`)
+	buildLine   = regexp.MustCompile(`(?m)^//go:build (.*)$`)
+	testName    = regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w*`)
+)
+
+// declaredTests returns the tests of the repository, whatever their build tags are.
+func declaredTests(t *testing.T) (tests []testFunc) {
+	t.Helper()
+	for _, top := range []string{"cmd", "internal", "metadata", "test", "tools"} {
+		require.NoError(t, fs.WalkDir(repository, top, func(file string, _ fs.DirEntry, err error) error {
+			if err != nil || !strings.HasSuffix(file, "_test.go") {
+				return err
+			}
+			source, constraint := read(t, file), ""
+			if line := buildLine.FindStringSubmatch(source); line != nil {
+				constraint = line[1]
+			}
+			for _, found := range declaration.FindAllStringSubmatch(source, -1) {
+				tests = append(tests, testFunc{dir: path.Dir(file), name: found[1], constraint: constraint})
+			}
+			return nil
+		}))
+	}
+	return tests
+}
+
+func read(t *testing.T, file string) string {
+	t.Helper()
+	text, err := fs.ReadFile(repository, file)
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestQuickListNamesTests(t *testing.T) {
+	tests := declaredTests(t)
+	for line := range strings.Lines(read(t, "test/tiers/quick.txt")) {
+		words := strings.Fields(line)
+		if len(words) == 0 || strings.HasPrefix(line, "#") {
+			continue
+		}
+		if words[0] == "skip" {
+			require.Len(t, words, 2, line)
+			assert.True(t, slices.ContainsFunc(tests, func(f testFunc) bool { return f.name == words[1] && f.constraint == "realpg" }),
+				"there is no test %s with the build tag realpg", words[1])
+			continue
+		}
+		dir, below := strings.CutSuffix(path.Clean(words[0]), "/...")
+		if below {
+			assert.DirExists(t, "../../"+dir)
+			continue
+		}
+		require.Contains(t, []int{2, 3}, len(words), "expected a package, a test and perhaps the name of a run: %s", line)
+		assert.True(t, slices.Contains(tests, testFunc{dir: dir, name: words[1], constraint: "lab"}),
+			"%s has no test %s with the build tag lab", dir, words[1])
+	}
+}
+
+func TestGuardsNameTests(t *testing.T) {
+	tests := declaredTests(t)
+	names := testName.FindAllString(read(t, "test/guards.md"), -1)
+	require.NotEmpty(t, names)
+	for _, name := range names {
+		assert.True(t, slices.ContainsFunc(tests, func(f testFunc) bool { return f.name == name }),
+			"test/guards.md names %s, which does not exist", name)
+	}
+}
