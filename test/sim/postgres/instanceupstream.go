@@ -53,6 +53,9 @@ func (i *instance) dialPrimary(ctx context.Context, name string) (s *server, add
 	var errs []error
 	for n, host := range i.node.hosts {
 		s, err := i.dialShare(ctx, name, host, len(i.node.hosts)-n)
+		if err == nil && i.node.rejectsItself(host) {
+			return nil, addressOf(host), errRejected
+		}
 		if err == nil && s.inRecovery() && i.node.cluster.usesHostList() {
 			err = fmt.Errorf("%s: target_session_attrs=read-write, and the server is of the other kind", addressOf(host))
 		}
@@ -74,7 +77,7 @@ func (i *instance) FirstServer(ctx context.Context) (pg.Server, error) {
 	}
 	s, address, err := i.dialPrimary(ctx, "FirstServer")
 	if err != nil {
-		return pg.Server{}, err
+		return pg.Server{Address: address}, err
 	}
 	return pg.Server{Address: address, Timeline: s.timeline, Primary: !s.inRecovery()}, nil
 }
@@ -82,6 +85,9 @@ func (i *instance) FirstServer(ctx context.Context) (pg.Server, error) {
 func (i *instance) SenderIsStandby(ctx context.Context, address string) (bool, error) {
 	for n, host := range i.node.hosts {
 		if s, err := i.dialShare(ctx, "SenderIsStandby", host, len(i.node.hosts)-n); err == nil && addressOf(host) == address {
+			if i.node.rejectsItself(host) {
+				return false, errRejected
+			}
 			return s.inRecovery(), nil
 		}
 	}
@@ -210,6 +216,9 @@ func (i *instance) anyListens() bool {
 // ask puts a WAL receiver's questions to the primary.
 func (i *instance) ask(ctx context.Context, f follower) (pg.Upstream, error) {
 	s, address, err := i.dialPrimary(ctx, "AskPrimary")
+	if errors.Is(err, errRejected) {
+		return pg.Upstream{Address: address, Refusal: err.Error()}, nil
+	}
 	if err != nil {
 		return pg.Upstream{}, err
 	}

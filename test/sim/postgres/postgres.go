@@ -10,6 +10,7 @@ package postgres
 
 import (
 	"cmp"
+	"errors"
 	"net"
 	"strings"
 	"time"
@@ -153,6 +154,13 @@ func (n *node) reach(host string) *node {
 	}
 	return nil
 }
+
+// errRejected is the answer to a replication connection that rejectsItself.
+var errRejected = errors.New("pg_hba.conf rejects replication connection")
+
+// rejectsItself reports whether a host is the node itself. The pg_hba.conf of the quick start rejects such a replication
+// connection, and pgsqlms check warns of one that does not.
+func (n *node) rejectsItself(host string) bool { return n.reach(host) == n }
 
 // server returns the running server, or nil.
 func (n *node) server() *server {

@@ -63,6 +63,8 @@ func (w *receiver) dial(i int, waited, patience time.Duration) {
 	switch server := w.node.reach(host); {
 	case waited >= patience, server != nil && !server.postmaster.listens():
 		w.tryHost(i + 1)
+	case w.node.rejectsItself(host):
+		w.exit()
 	case server == nil:
 		pause := waited + time.Second
 		w.after(pause, func() { w.dial(i, waited+pause, patience) })
