@@ -113,8 +113,8 @@ func (c *cluster) awaits(such func(*node) bool) bool {
 	})
 }
 
-// nothingCanRun reports whether Pacemaker may start PostgreSQL nowhere, so that no agent can show anything: for want of a quorum, or
-// after failures, which it shows itself.
+// nothingCanRun reports whether Pacemaker may start PostgreSQL nowhere, so that no agent can show anything: for want of a quorum,
+// after failures, or while it waits for a node's probe. It shows all of that itself.
 func (c *cluster) nothingCanRun() bool {
 	away := 0
 	for _, n := range c.nodes {
@@ -126,8 +126,9 @@ func (c *cluster) nothingCanRun() bool {
 	if dc == nil {
 		return 2*away >= len(c.nodes)
 	}
+	blocked := c.pacemaker.StartsAwaitProbe()
 	return c.pacemaker.Idle() && !slices.ContainsFunc(c.nodes, func(n *node) bool {
-		return n.server.running() || n.heldOff+n.heldStopped+n.heldStandby == 0 && c.pacemaker.FailCount(dc, n.Node) == 0
+		return n.server.running() || !blocked && n.heldOff+n.heldStopped+n.heldStandby == 0 && c.pacemaker.FailCount(dc, n.Node) == 0
 	})
 }
 

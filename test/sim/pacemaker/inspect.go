@@ -50,6 +50,12 @@ func (c *Cluster) Idle() bool {
 	return l.corosync.ring.intact() && l.transition == nil && !l.wanted && !l.needsJoin()
 }
 
+// StartsAwaitProbe reports whether the DC starts no instance because it cannot probe a node on which only Corosync runs.
+func (c *Cluster) StartsAwaitProbe() bool {
+	dc := c.DC()
+	return dc != nil && scheduler.StartsAwaitProbe(c.nodes[dc.Index].daemons.input())
+}
+
 // Promoted returns the nodes on which the DC takes the clone for promoted.
 func (c *Cluster) Promoted() []string {
 	if dc := c.DC(); dc != nil {

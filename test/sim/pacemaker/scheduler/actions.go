@@ -46,6 +46,13 @@ func Schedule(in Input) Graph {
 	return b.Graph
 }
 
+// StartsAwaitProbe reports whether the clone's starts are held up by a probe that cannot run.
+func StartsAwaitProbe(in Input) bool {
+	b := &builder{plan: newPlan(&in)}
+	b.addProbes()
+	return b.unprobed[Database]
+}
+
 func (b *builder) resources() []Resource {
 	if b.VirtualIP {
 		return []Resource{Database, Address}
