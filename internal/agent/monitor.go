@@ -67,7 +67,11 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 	}
 	a.Status.ResetDegraded()
 	a.Status.SetWarning(a.Records.StoreWarning())
-	return a.report(ctx, status)
+	code, err := a.report(ctx, status)
+	if err == nil && a.Req.Recurring() {
+		a.removeStaleBans(ctx)
+	}
+	return code, err
 }
 
 // report is a monitor's result for an instance that has answered.

@@ -11,7 +11,6 @@ import (
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote"
-	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -156,27 +155,4 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 		a.Log.Infof("the replay has ended; %s", result.Waiting.Text)
 	}
 	return ocf.Success, nil
-}
-
-// recallConstraints is for the first start after a boot. The node has then forgotten that it stepped back or was kept down, and
-// would leave the constraint in place.
-func (a *agent) recallConstraints(ctx context.Context) {
-	if !a.Memory.IsNew() || a.Req.Node() == "" {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
-	defer cancel()
-	cib, err := a.CRM.CIB(ctx)
-	if err != nil {
-		return // the constraint ends by itself
-	}
-	resource, _ := cib.Resource(a.Req.Instance)
-	for _, l := range cib.Locations {
-		switch l.ID {
-		case crm.PromotionBanID(resource.Clone, a.Req.Node()):
-			a.Voter.RecallBan(resource.Clone)
-		case crm.CrashedID(resource.Clone, a.Req.Node()):
-			a.Crashes.RecallKeptDown(resource.Clone)
-		}
-	}
 }

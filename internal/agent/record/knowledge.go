@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
@@ -28,6 +29,19 @@ func (rec *Keeper) CibChanged() (changed bool) {
 		rec.state.Update(func(m *State) { changed, m.CIBWritten = !m.CIBWritten.Equal(saved), saved })
 	}
 	return changed
+}
+
+// OncePerCIB runs check when the saved CIB has stayed the same for quiet, unless check has already succeeded for that CIB.
+func (rec *Keeper) OncePerCIB(quiet time.Duration, check func() error) error {
+	saved, err := rec.host.CIBSaved()
+	if err != nil || saved.Equal(rec.state.Get().CIBChecked) || system.Within(rec.host, saved, quiet) {
+		return nil //nolint:nilerr // without that file no change can be seen
+	}
+	if err := check(); err != nil {
+		return err
+	}
+	rec.state.Update(func(m *State) { m.CIBChecked = saved })
+	return nil
 }
 
 // Published is what the nodes tell.

@@ -226,6 +226,7 @@ type State struct {
 	RuleHeldAt wal.LSN `json:"since,omitempty"`
 
 	CIBWritten time.Time `json:"cibWritten,omitzero"` // the time of the CIB's file when the record was last read
+	CIBChecked time.Time `json:"cibChecked,omitzero"` // and when OncePerCIB's check last succeeded
 
 	// What the attribute was last known to say, and when; of a standby also the timeline that it received then.
 	Told   string       `json:"told,omitempty"`

@@ -1,0 +1,67 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+)
+
+// recallConstraints is for the first start after a boot. The node has then forgotten that it stepped back or was kept down, and
+// would leave the constraint in place.
+func (a *agent) recallConstraints(ctx context.Context) {
+	if !a.Memory.IsNew() || a.Req.Node() == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	cib, err := a.CRM.CIB(ctx)
+	if err != nil {
+		return // removeStaleBans finds it later
+	}
+	resource, _ := cib.Resource(a.Req.Instance)
+	for _, l := range cib.Locations {
+		switch l.ID {
+		case crm.PromotionBanID(resource.Clone, a.Req.Node()):
+			a.Voter.RecallBan(resource.Clone)
+		case crm.CrashedID(resource.Clone, a.Req.Node()):
+			a.Crashes.RecallKeptDown(resource.Clone)
+		}
+	}
+}
+
+// staleBanAge is how long the CIB must have been unchanged before removeStaleBans reads it. A crashed primary's ban is meant to
+// have expired by then, and a failover is over.
+const staleBanAge = 30 * time.Second
+
+// removeStaleBans removes bans that the agent which made them will not remove. A deleted one can come back with the CIB of another
+// partition. And a node runs no action while it is banned, so after a reboot its ban lasts until it expires by the DC's clock,
+// which may be far behind.
+//
+// It costs one query after each change of the configuration, and none otherwise.
+func (a *agent) removeStaleBans(ctx context.Context) {
+	err := a.Records.OncePerCIB(staleBanAge, func() error {
+		ctx, cancel := context.WithTimeout(ctx, min(timing.MonitorQueryTimeout, time.Until(a.Req.Deadline)/2))
+		defer cancel()
+		cib, err := a.CRM.CIB(ctx)
+		if err != nil || !cib.Quorum { // a write in a minority could make its CIB replace the majority's
+			return err
+		}
+		resource, _ := cib.Resource(a.Req.Instance)
+		for _, l := range cib.Locations {
+			switch l.ID {
+			case crm.PromotionBanID(resource.Clone, a.Req.Node()):
+				a.Voter.RecallBan(resource.Clone) // the next monitor removes it if attrd answers
+			case crm.CrashedID(resource.Clone, l.Node):
+				a.Log.Infof("removing the constraint %s, which was left over from a crash", l.ID)
+				err = errors.Join(err, a.CRM.LetCrashedStart(ctx, resource.Clone, l.Node))
+			}
+		}
+		return err
+	})
+	if err != nil {
+		a.Log.Infof("the next monitor looks for leftover constraints again: %v", err)
+	}
+}
