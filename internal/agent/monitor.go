@@ -86,7 +86,7 @@ func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, err
 		return reason.Refuse(err)
 	}
 	a.Promoter.SwitchSegmentLate(ctx)
-	if a.Primary.LeavesToNext() {
+	if a.Primary.DefersWork() {
 		return ocf.RunningPromoted, nil
 	}
 	began := time.Now()
@@ -101,7 +101,7 @@ func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, err
 		a.Status.PublishVersion(ctx)
 		a.Restarts.Monitor(ctx)
 		a.Archive.Monitor(ctx, status.Current.Timeline)
-		a.Slots.Monitor(ctx, a.Slots.OfPrimary(status))
+		a.Slots.MonitorPrimary(ctx, status)
 	}
 	return ocf.RunningPromoted, nil
 }

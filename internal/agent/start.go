@@ -46,7 +46,7 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(a.Req.SoftenIfLate(reason.Control.Because(err, a.Conf.DataDir)))
 	}
 	wasPrimary := a.Server.WasPrimary(control.State)
-	a.Records.StoreSeen(ctx, func(s election.Stored) election.Stored { return s.ForSystem(control.SystemIdentifier) })
+	a.Records.StoreOrLog(ctx, func(s election.Stored) election.Stored { return s.ForSystem(control.SystemIdentifier) })
 	a.Receiver.Drop()
 	if err := a.Divergence.RefuseBeforeStart(ctx); err != nil {
 		return reason.Refuse(err)

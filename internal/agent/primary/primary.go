@@ -56,10 +56,10 @@ const (
 	soon = 2 * time.Second
 )
 
-// LeavesToNext says whether a primary has just begun, and a monitor follows soon that does what costs programs. Until then
+// DefersWork says whether a primary has just begun, and a monitor follows soon that does what costs programs. Until then
 // what the promotion has written counts: the record of its beginning, and a score for this node. A list of standbys that the
 // agent keeps cannot wait: clients may wait for a standby in it that is gone.
-func (pm *Monitor) LeavesToNext() bool {
+func (pm *Monitor) DefersWork() bool {
 	return pm.req.RolePromoted() && pm.req.Interval <= soon && !pm.records.KeepsList() &&
 		system.Within(pm.host, pm.server.PromotedAt(), timing.NewPrimaryWarmup)
 }

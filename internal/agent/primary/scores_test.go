@@ -34,7 +34,7 @@ func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 				"OCF_RESKEY_CRM_meta_role=" + c.role, fmt.Sprintf("OCF_RESKEY_CRM_meta_interval=%d", c.interval)}, time.Now())
 			a.Conf.Sync = c.sync
 			a.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now().Add(-c.promoted) })
-			assert.Equal(t, c.leaves, a.Primary.LeavesToNext())
+			assert.Equal(t, c.leaves, a.Primary.DefersWork())
 		})
 	}
 }

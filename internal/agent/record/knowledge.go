@@ -23,8 +23,8 @@ import (
 // writtenBy stands in the attribute before the version of the agent. An older one that takes its place does not keep it up.
 const writtenBy = " agent="
 
-// CibChanged says whether Pacemaker has saved the CIB since it was last asked. It is a hint that costs no program.
-func (rec *Keeper) CibChanged() (changed bool) {
+// CIBChanged says whether Pacemaker has saved the CIB since it was last asked. It is a hint that costs no program.
+func (rec *Keeper) CIBChanged() (changed bool) {
 	if saved, err := rec.host.CIBSaved(); err == nil {
 		rec.state.Update(func(m *State) { changed, m.CIBWritten = !m.CIBWritten.Equal(saved), saved })
 	}
@@ -92,7 +92,7 @@ func (rec *Keeper) knowledgeText(k election.Knowledge) string {
 }
 
 func (rec *Keeper) publish(ctx context.Context, k election.Knowledge) error {
-	rec.state.Update(func(m *State) { m.Told = "" })
+	rec.state.Update(func(m *State) { m.StoredPublished = "" })
 	return rec.crm.SetPrivate(ctx, rec.req.Node(), rec.req.Attribute(attrStored), rec.knowledgeText(k))
 }
 
@@ -178,20 +178,20 @@ func (rec *Keeper) PublishAsPrimary(ctx context.Context, record election.Record)
 	s, err := rec.storeOrWarn(ctx, election.Stored.Confirmed)
 	k, m := s.Knowledge(true), rec.state.Get()
 	k.Version = record.Version()
-	if err != nil || m.Told == rec.knowledgeText(k) && system.Within(rec.host, m.ToldAt, timing.VerifyInterval) {
+	if err != nil || m.StoredPublished == rec.knowledgeText(k) && system.Within(rec.host, m.StoredPublishedAt, timing.VerifyInterval) {
 		return err
 	}
 	if err := rec.publishAndWait(ctx, k); err != nil {
 		return err
 	}
-	rec.state.Update(func(m *State) { m.Told, m.ToldAt = rec.knowledgeText(k), rec.host.Now() })
+	rec.state.Update(func(m *State) { m.StoredPublished, m.StoredPublishedAt = rec.knowledgeText(k), rec.host.Now() })
 	return nil
 }
 
 // IsConfirmed says that confirmWithPrimary has nothing to do.
 func (rec *Keeper) IsConfirmed(t wal.Timeline) bool {
 	m, s := rec.state.Get(), rec.Stored()
-	return m.Told == rec.knowledgeText(s.Knowledge(true)) && m.ToldOn == t && (system.Within(rec.host, m.ToldAt, timing.VerifyInterval) || !s.Record.Synchronous() && !s.FollowsOutside)
+	return m.StoredPublished == rec.knowledgeText(s.Knowledge(true)) && m.ConfirmedTimeline == t && (system.Within(rec.host, m.StoredPublishedAt, timing.VerifyInterval) || !s.Record.Synchronous() && !s.FollowsOutside)
 }
 
 // ConfirmWithPrimary makes a standby unbroken that receives a timeline from the record's primary, if that one has no later record.
@@ -202,7 +202,7 @@ func (rec *Keeper) ConfirmWithPrimary(ctx context.Context, record *election.Reco
 	}
 	if done {
 		rec.state.Update(func(m *State) {
-			m.Told, m.ToldAt, m.ToldOn = rec.knowledgeText(rec.Stored().Knowledge(true)), rec.host.Now(), t
+			m.StoredPublished, m.StoredPublishedAt, m.ConfirmedTimeline = rec.knowledgeText(rec.Stored().Knowledge(true)), rec.host.Now(), t
 		})
 	}
 	return err
@@ -258,8 +258,8 @@ func (rec *Keeper) primaryVouches(ctx context.Context, record *election.Record, 
 	return slices.Contains(promoted, record.Node), err
 }
 
-// HasCopy says whether a node's own copy of the CIB has the record.
-func (rec *Keeper) HasCopy(ctx context.Context, node, record string) error {
+// CheckCopy says whether a node's own copy of the CIB has the record.
+func (rec *Keeper) CheckCopy(ctx context.Context, node, record string) error {
 	there, err := rec.crm.PropertyAt(ctx, node, rec.req.Instance)
 	if err == nil && there != record {
 		err = errors.New("it has another one")
@@ -273,12 +273,12 @@ func (rec *Keeper) HasCopy(ctx context.Context, node, record string) error {
 // attrStored is a private node attribute: what a node has stored of the record, and whom it has voted for; see knowledge.go.
 const attrStored = "stored"
 
-// KnownEverywhere says whether every node of the partition has the record in its own copy of the CIB. It is all that a node with
+// CheckAllCopies says whether every node of the partition has the record in its own copy of the CIB. It is all that a node with
 // an older agent goes by.
-func (rec *Keeper) KnownEverywhere(ctx context.Context, record string) error {
+func (rec *Keeper) CheckAllCopies(ctx context.Context, record string) error {
 	members, err := rec.crm.Members(ctx)
 	if err != nil {
 		return err
 	}
-	return parallel.Each(members, func(node string) error { return rec.HasCopy(ctx, node, record) })
+	return parallel.Each(members, func(node string) error { return rec.CheckCopy(ctx, node, record) })
 }

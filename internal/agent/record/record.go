@@ -42,7 +42,7 @@ func (rec *Keeper) Read(ctx context.Context) (*election.Record, error) {
 func (rec *Keeper) inForce(ctx context.Context, text string) (*election.Record, error) {
 	if text == "" {
 		rec.state.Update(func(m *State) { m.Record, m.Recorded = "", rec.host.Now() })
-		rec.StoreSeen(ctx, election.Stored.Deleted)
+		rec.StoreOrLog(ctx, election.Stored.Deleted)
 		return nil, nil
 	}
 	present, err := election.ParseRecord(text)
@@ -64,13 +64,13 @@ func (rec *Keeper) inForce(ctx context.Context, text string) (*election.Record, 
 		rec.state.Update(func(m *State) { m.Record, m.Recorded = text, rec.host.Now() })
 	}
 	if r.Node != rec.req.Node() || !rec.Stored().Record.SamePromotion(&r) || r.Revision == 0 { // a primary stores its own revisions when it acts on them
-		rec.StoreSeen(ctx, seeing(r))
+		rec.StoreOrLog(ctx, seeing(r))
 	}
 	return &r, nil
 }
 
-// StoreSeen does not fail the reading of the record: whatever relies on the disk stores again.
-func (rec *Keeper) StoreSeen(ctx context.Context, change func(election.Stored) election.Stored) {
+// StoreOrLog does not fail the reading of the record: whatever relies on the disk stores again.
+func (rec *Keeper) StoreOrLog(ctx context.Context, change func(election.Stored) election.Stored) {
 	if _, err := rec.Store(ctx, change); err != nil {
 		rec.log.Infof("%v", err)
 	}
@@ -173,7 +173,7 @@ func (rec *Keeper) lastSerial(ctx context.Context) uint64 {
 // ReadIfChanged is the record as it stands, or as it stood when it was last looked at and the CIB has not changed since. What
 // cannot be read is replaced: this primary is the one to say what is so.
 func (rec *Keeper) ReadIfChanged(ctx context.Context) (*election.Record, error) {
-	if rec.CibChanged() {
+	if rec.CIBChanged() {
 		rec.state.Update(func(m *State) { m.Recorded = time.Time{} })
 	}
 	if system.Within(rec.host, rec.state.Get().Recorded, timing.VerifyInterval) {
@@ -229,9 +229,9 @@ type State struct {
 	CIBChecked time.Time `json:"cibChecked,omitzero"` // and when OncePerCIB's check last succeeded
 
 	// What the attribute was last known to say, and when; of a standby also the timeline that it received then.
-	Told   string       `json:"told,omitempty"`
-	ToldAt time.Time    `json:"toldAt,omitzero"`
-	ToldOn wal.Timeline `json:"toldOn,omitempty"`
+	StoredPublished   string       `json:"told,omitempty"`
+	StoredPublishedAt time.Time    `json:"toldAt,omitzero"`
+	ConfirmedTimeline wal.Timeline `json:"toldOn,omitempty"`
 
 	Unstored string `json:"unstored,omitempty"` // why the last write to the disk has failed
 
@@ -269,7 +269,7 @@ func (rec *Keeper) ExpireCIB() {
 }
 
 // RepublishStored makes the next monitor publish again what this node has stored.
-func (rec *Keeper) RepublishStored() { rec.state.Update(func(m *State) { m.Told = "" }) }
+func (rec *Keeper) RepublishStored() { rec.state.Update(func(m *State) { m.StoredPublished = "" }) }
 
 // TermByClock is later than any that votes have begun, and than one which was taken from the clock a minute ago.
 func (rec *Keeper) TermByClock() election.Term {

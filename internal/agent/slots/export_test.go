@@ -2,8 +2,14 @@ package slots
 
 import (
 	"context"
+
+	"pgsqlms/internal/pg"
 )
 
-func (sl *Manager) WithSlots(ctx context.Context, look Look) error {
-	return sl.withSlots(ctx, look)
+// CheckNow does what a monitor does when a check is due, and returns the error that the monitor would log.
+func (sl *Manager) CheckNow(ctx context.Context, status pg.Status) error {
+	if status.InRecovery {
+		return sl.withSlots(ctx, sl.standbyTask)
+	}
+	return sl.withSlots(ctx, sl.primaryTask(status))
 }

@@ -95,8 +95,16 @@ func (sl *Manager) slotsDue() bool {
 	return !system.Within(sl.host, m.SlotsCheckedAt, pause) || m.SlotsCheckedAt.Before(sl.server.PromotedAt()) || !slices.Equal(m.SlotsStandbys, sl.scores.Last().Ready)
 }
 
-// Monitor is for a monitor: whatever goes wrong with the slots is a warning.
-func (sl *Manager) Monitor(ctx context.Context, look Look) {
+// MonitorPrimary maintains a primary's slots and publishes their positions, if a check is due.
+func (sl *Manager) MonitorPrimary(ctx context.Context, status pg.Status) {
+	sl.monitor(ctx, sl.primaryTask(status))
+}
+
+// MonitorStandby makes a streaming standby's slots follow the primary's, if a check is due.
+func (sl *Manager) MonitorStandby(ctx context.Context) { sl.monitor(ctx, sl.standbyTask) }
+
+// monitor is for a monitor: whatever goes wrong with the slots is a warning.
+func (sl *Manager) monitor(ctx context.Context, look task) {
 	if !sl.slotsDue() {
 		return
 	}
@@ -110,10 +118,10 @@ func (sl *Manager) Monitor(ctx context.Context, look Look) {
 	}
 }
 
-// Look is what is done with the slots of this node's instance.
-type Look = func(context.Context, *slotKeeper) error
+// task is what is done with the slots of this node's instance.
+type task = func(context.Context, *slotKeeper) error
 
-func (sl *Manager) withSlots(ctx context.Context, look Look) error {
+func (sl *Manager) withSlots(ctx context.Context, look task) error {
 	self, err := sl.req.NodeName(ctx)
 	if err != nil {
 		return err
@@ -154,8 +162,8 @@ func (k *slotKeeper) noteLimit() {
 	}
 }
 
-// OfPrimary keeps slots for all that stream, and tells the standbys from where each member needs WAL.
-func (sl *Manager) OfPrimary(status pg.Status) Look {
+// primaryTask keeps slots for all that stream, and tells the standbys from where each member needs WAL.
+func (sl *Manager) primaryTask(status pg.Status) task {
 	return func(ctx context.Context, k *slotKeeper) error {
 		h, err := sl.server.History(status.Current.Timeline)
 		if err != nil {
@@ -225,8 +233,8 @@ func (sl *Manager) publish(ctx context.Context, self string, places slotPlaces) 
 	return nil
 }
 
-// OfStandby keeps the slots that the primary has, no further than it has told, and has this standby stream by its own.
-func (sl *Manager) OfStandby(ctx context.Context, k *slotKeeper) error {
+// standbyTask keeps the slots that the primary has, no further than it has told, and has this standby stream by its own.
+func (sl *Manager) standbyTask(ctx context.Context, k *slotKeeper) error {
 	told, err := sl.published(ctx)
 	if err != nil {
 		return err

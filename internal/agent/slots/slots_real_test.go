@@ -56,11 +56,7 @@ func (s *slotted) look(all ...agenttest.RealInstance) {
 	for _, i := range all {
 		status, err := i.Server.Status(s.t.Context())
 		require.NoError(s.t, err)
-		look := i.Slots.OfStandby
-		if !status.InRecovery {
-			look = i.Slots.OfPrimary(status)
-		}
-		require.NoError(s.t, i.Slots.WithSlots(s.t.Context(), look))
+		require.NoError(s.t, i.Slots.CheckNow(s.t.Context(), status))
 	}
 }
 

@@ -35,7 +35,7 @@ func (sb *Monitor) watch(ctx context.Context, status pg.Status) error {
 		sb.list.PrepareStandby(ctx, status)
 		sb.list.NoteContact()
 		sb.restarts.Monitor(ctx)
-		sb.slots.Monitor(ctx, sb.slots.OfStandby)
+		sb.slots.MonitorStandby(ctx)
 		return nil
 	}
 	if !sb.req.Recurring() {
@@ -337,7 +337,7 @@ func (sb *Monitor) followRecord(ctx context.Context, status pg.Status) {
 		return
 	}
 	_, halted := sb.receiver.Current()
-	streams, changed := status.Streams() && !halted, sb.records.CibChanged() || status.Streams() && sb.records.LastSeen().Recorded.IsZero()
+	streams, changed := status.Streams() && !halted, sb.records.CIBChanged() || status.Streams() && sb.records.LastSeen().Recorded.IsZero()
 	if !changed && (!streams || sb.records.IsConfirmed(status.Receiver.Timeline)) {
 		return
 	}

@@ -8,7 +8,10 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-const AttrKeepsList = attrKeepsList
+const (
+	AttrKeepsList    = attrKeepsList
+	ConfirmationWait = confirmationWait
+)
 
 func (sy *Keeper) Confirmed(ctx context.Context, record election.Record, have election.Rule, want election.Rule) (bool, error) {
 	return sy.confirmed(ctx, record, have, want)

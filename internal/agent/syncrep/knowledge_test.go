@@ -9,7 +9,6 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/syncrep"
-	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/wal"
@@ -23,7 +22,7 @@ func TestAStoppedStandbyThatIsUnbrokenIsProbed(t *testing.T) {
 		require.NoError(t, err)
 		assert.False(t, confirmed)
 		assert.Equal(t, probed, c.Probed)
-		a.Remember(func(m *assembly.ActionState) { m.ListAwaitedSince = m.ListAwaitedSince.Add(-timing.UntoldWait) })
+		a.Remember(func(m *assembly.ActionState) { m.ListAwaitedSince = m.ListAwaitedSince.Add(-syncrep.ConfirmationWait) })
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
@@ -20,11 +19,11 @@ import (
 func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
 	missing, stopped, err := sy.unconfirmed(ctx, record, have, want)
 	since := sy.state.Get().ListAwaitedSince
-	if err != nil || len(missing) == 0 || system.Within(sy.host, since, timing.UntoldWait) {
+	if err != nil || len(missing) == 0 || system.Within(sy.host, since, confirmationWait) {
 		return err == nil && len(missing) == 0, err
 	}
 	sy.state.Update(func(m *State) { m.ListAwaitedSince = sy.host.Now() })
-	if !system.Within(sy.host, since, 2*timing.UntoldWait) {
+	if !system.Within(sy.host, since, 2*confirmationWait) {
 		return false, nil
 	}
 	sy.log.Warnf("synchronous_standby_names is left as it is: the cluster's record has not been stored by %s", strings.Join(missing, ", "))
@@ -56,7 +55,7 @@ func (sy *Keeper) unconfirmed(ctx context.Context, record election.Record, have,
 				stopped = append(stopped, name)
 			}
 		} else {
-			p.HasCopy = p.Away && !node.Online || node.Online && sy.records.HasCopy(ctx, name, record.String()) == nil
+			p.HasCopy = p.Away && !node.Online || node.Online && sy.records.CheckCopy(ctx, name, record.String()) == nil
 		}
 		peers = append(peers, p)
 	}

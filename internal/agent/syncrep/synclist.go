@@ -41,6 +41,12 @@ const (
 
 	// fixedFor is how long the setting is left alone once start_opts was found to fix it. Only a restart changes that.
 	fixedFor = 10 * time.Minute
+
+	// olderAgentWait is how long a standby may stream without the attribute keeps-list before the primary warns about it.
+	olderAgentWait = 30 * time.Second
+
+	// confirmationWait is how long the primary waits for confirmations before it warns, and the time between two warnings.
+	confirmationWait = 30 * time.Second
 )
 
 // State is what is remembered of the list.
@@ -207,7 +213,7 @@ func (sy *Keeper) allKnowList(ctx context.Context, nodes []string) (bool, error)
 		return true, nil
 	case m.ListOlderAgentSince.IsZero():
 		sy.state.Update(func(m *State) { m.ListOlderAgentSince = sy.host.Now() })
-	case !system.Within(sy.host, m.ListOlderAgentSince, timing.UntoldWait) && !m.ListOlderAgentLogged:
+	case !system.Within(sy.host, m.ListOlderAgentSince, olderAgentWait) && !m.ListOlderAgentLogged:
 		sy.log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync", strings.Join(untold, " and "))
 		sy.state.Update(func(m *State) { m.ListOlderAgentLogged = true })
 	}
@@ -301,7 +307,7 @@ func (sy *Keeper) moveList(ctx context.Context, record election.Record, have, wa
 		if confirmed, err := sy.confirmed(ctx, record, have, want); !confirmed {
 			return err
 		}
-		if err := sy.records.KnownEverywhere(ctx, record.String()); err != nil {
+		if err := sy.records.CheckAllCopies(ctx, record.String()); err != nil {
 			return err
 		}
 		if err := sy.makeLasting(ctx, record); err != nil {

@@ -76,6 +76,3 @@ var (
 // NewPrimaryWarmup is the time in which the virtual IP of a new primary is started, and standbys connect to it. Clients wait
 // for both.
 const NewPrimaryWarmup = time.Second
-
-// UntoldWait is how long a standby may stream without its agent having said that it knows the parameter.
-const UntoldWait = 30 * time.Second

@@ -212,7 +212,7 @@ func (vt *Voter) elect(ctx context.Context, me election.Vote, record *election.R
 // termUnguarded is for an election that does not wait for votes. If this node has not followed the last primary to its end, that one
 // may have gone on through promotions of its own, and may come back with their record.
 func (vt *Voter) termUnguarded(me election.Vote, votes []election.Vote, r *election.Record) election.Term {
-	if r == nil || vt.conf.SyncGuard && r.Synchronous() || vt.req.Transition().OldPrimary != "" || vt.records.LastSeen().ToldOn == r.History.Timeline {
+	if r == nil || vt.conf.SyncGuard && r.Synchronous() || vt.req.Transition().OldPrimary != "" || vt.records.LastSeen().ConfirmedTimeline == r.History.Timeline {
 		return 0
 	}
 	if me.Node == r.LastToldToPromote() || slices.Contains(election.NodesOf(votes), r.LastToldToPromote()) {
