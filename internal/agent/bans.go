@@ -25,7 +25,7 @@ func (a *agent) recallConstraints(ctx context.Context) {
 	for _, l := range cib.Locations {
 		switch l.ID {
 		case crm.PromotionBanID(resource.Clone, a.Req.Node()):
-			a.Voter.RecallBan(resource.Clone)
+			a.Voter.NoteBan(resource.Clone)
 		case crm.CrashedID(resource.Clone, a.Req.Node()):
 			a.Crashes.RecallKeptDown(resource.Clone)
 		}
@@ -53,7 +53,7 @@ func (a *agent) removeStaleBans(ctx context.Context) {
 		for _, l := range cib.Locations {
 			switch l.ID {
 			case crm.PromotionBanID(resource.Clone, a.Req.Node()):
-				a.Voter.RecallBan(resource.Clone) // the next monitor removes it if attrd answers
+				a.Voter.NoteBan(resource.Clone) // the next monitor removes it if attrd answers
 			case crm.CrashedID(resource.Clone, l.Node):
 				a.Log.Infof("removing the constraint %s, which was left over from a crash", l.ID)
 				err = errors.Join(err, a.CRM.LetCrashedStart(ctx, resource.Clone, l.Node))

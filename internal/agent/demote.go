@@ -80,7 +80,7 @@ func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	if a.Req.StoppedNext() {
 		if control.State == pg.StateShutDown { // else the last checkpoint is not the end of its WAL
-			a.Ballots.PublishShutdownLSN(ctx, ballot.BehindCheckpoint(control))
+			a.Ballots.PublishShutdownLSN(ctx, ballot.ShutdownLSNOf(control))
 		}
 		return ocf.Success, nil
 	}

@@ -26,7 +26,7 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	if _, remain := a.Storage.KilledProcesses(); remain {
 		return ocf.NotRunning, nil
 	}
-	a.Receiver.ReleaseForgotten(ctx)
+	a.Receiver.ReleaseOverdue(ctx)
 	status, err := a.Server.AwaitStatus(ctx)
 	if err != nil {
 		found, back, unknown := a.Server.FindProcesses(ctx)
@@ -154,7 +154,7 @@ func (a *agent) monitorReplaying(ctx context.Context, s judge.Observation) (ocf.
 		}
 		return code, nil
 	}
-	if _, err := a.Voter.Nominate(wait, vote.Occasion{Patient: true, VerifyScores: a.Standby.ScoresDue()}); err != nil {
+	if _, err := a.Voter.Nominate(wait, vote.NominateOptions{Patient: true, VerifyScores: a.Standby.ScoresDue()}); err != nil {
 		a.Log.Infof("this node replays its WAL, and has not voted: %v", err)
 	}
 	return ocf.Success, nil

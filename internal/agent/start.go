@@ -116,7 +116,7 @@ func (a *agent) leaveReplaying(ctx context.Context, wasPrimary bool) {
 	a.watchReplay(ctx)
 	scores, err := a.Scores.Read(ctx, []string{a.Req.Node()})
 	switch {
-	case err != nil, score.AnyPositive(scores), slices.Contains(a.Req.Notify.Promote, a.Req.Node()):
+	case err != nil, score.AnyPromotable(scores), slices.Contains(a.Req.Notify.Promote, a.Req.Node()):
 		a.Voter.WithdrawCandidacy(ctx)
 	case len(a.Req.Notify.Promote) == 0:
 		a.Voter.NominateAfterStart(ctx, wasPrimary)
@@ -147,7 +147,7 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	ctx, cancelLast := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
 	defer cancelLast()
-	result, err := a.Voter.Nominate(ctx, vote.Occasion{Patient: true})
+	result, err := a.Voter.Nominate(ctx, vote.NominateOptions{Patient: true})
 	if err != nil {
 		a.Log.Infof("the replay has ended, and a monitor finds out who is to be promoted: %v", err)
 	}

@@ -15,7 +15,7 @@ func TestAMonitorEndsAForgottenPromise(t *testing.T) {
 	a, _ := agenttest.WithoutServer(t)
 	a.Req.Request = agenttest.MonitorOf("Unpromoted", "3.16.1")
 	for age, bound := range map[time.Duration]bool{0: true, time.Minute: false} {
-		require.NoError(t, a.Receiver.Note(hold.HaltedReceiver{Given: time.Now().Add(-age)}))
+		require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now().Add(-age)}))
 		_, _ = actionsOn(a.Parts).monitor(t.Context())
 		_, still := a.Receiver.Current()
 		require.Equal(t, bound, still, age)

@@ -29,7 +29,7 @@ func (a *agent) monitorAtActualAddress(ctx context.Context, status pg.Status) (o
 // from elsewhere. It goes on to be one that others can succeed, and that can succeed others.
 func (a *agent) monitorRefused(ctx context.Context, s judge.Observation, code ocf.ExitCode) (ocf.ExitCode, error) {
 	if code == ocf.Success {
-		if err := a.Receiver.RefuseHalted(ctx); err != nil {
+		if err := a.Receiver.RefuseDiverged(ctx); err != nil {
 			return reason.Refuse(err)
 		}
 	}

@@ -56,7 +56,7 @@ func (cr *Handler) wayByReplay(ctx context.Context, control pg.ControlData, m La
 		restart = true
 	default:
 		handover = err == nil && left > worthAHandover
-		restart = err == nil && left <= worthAFailover || m.Scores.NobodyFollowed(cr.req.Node())
+		restart = err == nil && left <= worthAFailover || m.Scores.HadNoCandidate(cr.req.Node())
 	}
 	if handover && cr.standbysSuffice(ctx, m, s) {
 		return byStandby

@@ -37,7 +37,7 @@ func (pm *Monitor) isRecordedPrimary(ctx context.Context, self string, h wal.His
 	if err == nil {
 		scores, err = pm.scores.Read(ctx, others)
 	}
-	if err == nil && !score.AnyPositive(scores) && (record == nil || len(record.Next) == 0 && !record.Replaces(self, h) && !slices.Contains(others, record.Node)) {
+	if err == nil && !score.AnyPromotable(scores) && (record == nil || len(record.Next) == 0 && !record.Replaces(self, h) && !slices.Contains(others, record.Node)) {
 		return true
 	}
 	if err := cmp.Or(unread, err); err != nil {

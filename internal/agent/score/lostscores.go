@@ -13,19 +13,19 @@ import (
 // then demotes the primary, and promotes nobody.
 
 // RewriteLost looks whether the scores stand in the CIB, by which Pacemaker chooses.
-func (sc *Keeper) RewriteLost(ctx context.Context, scores map[string]int) {
-	cib, err := sc.crm.CIB(ctx)
+func (k *Keeper) RewriteLost(ctx context.Context, scores map[string]int) {
+	cib, err := k.crm.CIB(ctx)
 	if err != nil {
-		sc.log.Infof("it is not known whether the promotion scores stand in the CIB: %v", err)
+		k.log.Infof("it is not known whether the promotion scores stand in the CIB: %v", err)
 		return
 	}
 	for node, score := range scores {
-		if stored, found := cib.Score(node, sc.req.Instance); found && stored == score {
+		if stored, found := cib.Score(node, k.req.Instance); found && stored == score {
 			continue
 		}
-		sc.log.Infof("the promotion score of %s is not in the CIB: the attribute manager is told to write it again", node)
-		if err := sc.crm.RefreshAttributes(ctx); err != nil {
-			sc.log.Infof("the attribute manager cannot be told: %v", err)
+		k.log.Infof("the promotion score of %s is not in the CIB: the attribute manager is told to write it again", node)
+		if err := k.crm.RefreshAttributes(ctx); err != nil {
+			k.log.Infof("the attribute manager cannot be told: %v", err)
 		}
 		return
 	}
@@ -33,22 +33,22 @@ func (sc *Keeper) RewriteLost(ctx context.Context, scores map[string]int) {
 
 // KeepRole is for a primary that is to be demoted with no successor. If that is for want of its score, the score is written
 // again: Pacemaker then breaks the transition off before the demotion.
-func (sc *Keeper) KeepRole(ctx context.Context) error {
-	n, self := sc.req.Notify, sc.req.Node()
+func (k *Keeper) KeepRole(ctx context.Context) error {
+	n, self := k.req.Notify, k.req.Node()
 	if len(n.Promote) > 0 || !slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
 		return nil
 	}
 	wait, cancel := context.WithTimeout(ctx, timing.ProbeQueryTimeout)
 	defer cancel()
-	if _, stored, err := sc.crm.StoredScore(wait, self, sc.req.Instance); stored || err != nil {
+	if _, stored, err := k.crm.StoredScore(wait, self, k.req.Instance); stored || err != nil {
 		return err
 	}
-	if scores, err := sc.Read(wait, []string{self}); scores[self] != election.ScorePrimary {
+	if scores, err := k.Read(wait, []string{self}); scores[self] != election.ScorePrimary {
 		return err
 	}
-	sc.log.Infof("the promotion score of this primary is not in the CIB: the attribute manager is told to write it again")
-	if err := sc.crm.RefreshAttributes(wait); err != nil {
+	k.log.Infof("the promotion score of this primary is not in the CIB: the attribute manager is told to write it again")
+	if err := k.crm.RefreshAttributes(wait); err != nil {
 		return err
 	}
-	return sc.Await(wait, self, election.ScorePrimary)
+	return k.Await(wait, self, election.ScorePrimary)
 }

@@ -16,39 +16,39 @@ import (
 )
 
 // Update writes the scores that are not as they should be. leftovers reports that an earlier agent may have left attributes.
-func (sc *Keeper) Update(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
-	m := sc.Last()
-	if leftovers, err = sc.learn(ctx, &m, status); err != nil {
+func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
+	m := k.Last()
+	if leftovers, err = k.refresh(ctx, &m, status); err != nil {
 		return false, err // and nothing of it is remembered: it may be half of what there is
 	}
 	failpoint.Hit("monitor-scores")
-	wanted := sc.keepOrder(&m, election.Scores(sc.situation(self, status, m, h)))
-	err = sc.write(ctx, m.Scores, wanted)
+	wanted := k.keepOrder(&m, election.Scores(k.input(self, status, m, h)))
+	err = k.write(ctx, m.Scores, wanted)
 	m.Scores = wanted
 	if err != nil {
 		m.Verified = time.Time{}
 	}
-	sc.state.Update(func(r *State) { *r = m })
+	k.state.Update(func(r *State) { *r = m })
 	return leftovers, err
 }
 
 // keepOrder keeps the standbys in the order that they have for settled's time: under load they
 // pass each other again and again, and each change of a score makes Pacemaker compute a
 // transition. Who can be promoted and who cannot is not put off.
-func (sc *Keeper) keepOrder(m *State, wanted map[string]int) map[string]int {
-	if !onlyOrder(m.Scores, wanted) {
+func (k *Keeper) keepOrder(m *State, wanted map[string]int) map[string]int {
+	if !differInOrderOnly(m.Scores, wanted) {
 		return wanted
 	}
-	if system.Within(sc.host, m.Ordered, timing.Settled.Span) {
+	if system.Within(k.host, m.ReorderedAt, timing.Settled.Span) {
 		return maps.Clone(m.Scores)
 	}
-	m.Ordered = sc.host.Now()
+	m.ReorderedAt = k.host.Now()
 	return wanted
 }
 
-// onlyOrder says whether two sets of scores differ, and only in who of those that can be
+// differInOrderOnly says whether two sets of scores differ, and only in who of those that can be
 // promoted comes first.
-func onlyOrder(have, want map[string]int) bool {
+func differInOrderOnly(have, want map[string]int) bool {
 	if maps.Equal(have, want) || len(have) != len(want) {
 		return false
 	}
@@ -71,51 +71,51 @@ func readyNames(status pg.Status) []string {
 	return names
 }
 
-// learn reads the cluster's nodes and their scores, when what is remembered of them
+// refresh reads the cluster's nodes and their scores, when what is remembered of them
 // may no longer be so.
-func (sc *Keeper) learn(ctx context.Context, m *State, status pg.Status) (leftovers bool, err error) {
+func (k *Keeper) refresh(ctx context.Context, m *State, status pg.Status) (leftovers bool, err error) {
 	ready := readyNames(status)
-	same := slices.Equal(ready, m.Ready) || sc.server.RestartedWithin(timing.NewPrimaryWarmup) // they are about to connect again
+	same := slices.Equal(ready, m.Ready) || k.server.RestartedWithin(timing.NewPrimaryWarmup) // they are about to connect again
 	m.Ready = ready
-	due := sc.verifyDue(m.Verified)
-	if !sc.req.Probe() && !due && same {
+	due := k.verifyDue(m.Verified)
+	if !k.req.Probe() && !due && same {
 		return false, nil
 	}
 	known := m.Nodes
-	if m.Nodes, err = sc.crm.Members(ctx); err != nil {
+	if m.Nodes, err = k.crm.Members(ctx); err != nil {
 		return false, err
 	}
-	if m.Scores, err = sc.Read(ctx, m.Nodes); err != nil {
+	if m.Scores, err = k.Read(ctx, m.Nodes); err != nil {
 		return false, err
 	}
 	if !m.Verified.IsZero() && due {
-		sc.RewriteLost(ctx, m.Scores)
+		k.RewriteLost(ctx, m.Scores)
 	}
-	m.Verified = sc.host.Now()
+	m.Verified = k.host.Now()
 	// What an agent before this one has left is for the next monitor; what it has left on a
 	// node that was not there yet, for this one.
-	return sc.req.Probe() || known != nil && joined(known, m.Nodes), nil
+	return k.req.Probe() || known != nil && anyJoined(known, m.Nodes), nil
 }
 
 // verifyDue says whether scores that were read then are to be read again. That is once sooner after a promotion: the CIB may
 // have lost the score of a node that was fenced before it.
-func (sc *Keeper) verifyDue(verified time.Time) bool {
-	calm := sc.server.PromotedAt().Add(2 * timing.ConnectGrace)
-	return !system.Within(sc.host, verified, timing.VerifyInterval) || verified.Before(calm) && sc.host.Now().After(calm)
+func (k *Keeper) verifyDue(verified time.Time) bool {
+	calm := k.server.PromotedAt().Add(2 * timing.ConnectGrace)
+	return !system.Within(k.host, verified, timing.VerifyInterval) || verified.Before(calm) && k.host.Now().After(calm)
 }
 
-func joined(before, now []string) bool {
+func anyJoined(before, now []string) bool {
 	return slices.ContainsFunc(now, func(n string) bool { return !slices.Contains(before, n) })
 }
 
 // Read are the scores of those nodes that have one.
-func (sc *Keeper) Read(ctx context.Context, nodes []string) (map[string]int, error) {
-	return sc.crm.Scores(ctx, sc.req.Instance, nodes)
+func (k *Keeper) Read(ctx context.Context, nodes []string) (map[string]int, error) {
+	return k.crm.Scores(ctx, k.req.Instance, nodes)
 }
 
 // write writes those that differ, side by side: Pacemaker then sees them as few
 // changes.
-func (sc *Keeper) write(ctx context.Context, have, want map[string]int) error {
+func (k *Keeper) write(ctx context.Context, have, want map[string]int) error {
 	var differ []string
 	for node, score := range want {
 		if old, ok := have[node]; !ok || old != score {
@@ -123,8 +123,8 @@ func (sc *Keeper) write(ctx context.Context, have, want map[string]int) error {
 		}
 	}
 	return parallel.Each(differ, func(node string) error {
-		sc.log.Infof("promotion score of %s: %d", node, want[node])
-		err := sc.crm.SetScore(ctx, node, sc.req.Instance, want[node])
+		k.log.Infof("promotion score of %s: %d", node, want[node])
+		err := k.crm.SetScore(ctx, node, k.req.Instance, want[node])
 		failpoint.Hit("monitor-score")
 		if have == nil {
 			failpoint.Hit("notify-score") // of two that are written together
@@ -133,15 +133,15 @@ func (sc *Keeper) write(ctx context.Context, have, want map[string]int) error {
 	})
 }
 
-func (sc *Keeper) situation(self string, status pg.Status, m State, h wal.History) election.ScoreInput {
+func (k *Keeper) input(self string, status pg.Status, m State, h wal.History) election.ScoreInput {
 	s := election.ScoreInput{
-		Primary: self, Current: status.Current.LSN, MaxLag: sc.conf.MaxLag,
+		Primary: self, Current: status.Current.LSN, MaxLag: k.conf.MaxLag,
 		Nodes: m.Nodes, Previous: m.Scores,
 	}
-	if system.Within(sc.host, sc.server.PromotedAt(), timing.ConnectGrace) {
-		s.Kept = sc.server.PromotedBy()
+	if system.Within(k.host, k.server.PromotedAt(), timing.ConnectGrace) {
+		s.Kept = k.server.PromotedBy()
 	}
-	if sc.server.RestartedWithin(timing.ConnectGrace) {
+	if k.server.RestartedWithin(timing.ConnectGrace) {
 		s.Kept = m.Nodes
 	}
 	for _, b := range status.Standbys {
@@ -168,10 +168,10 @@ func Standby(b pg.Standby, begin wal.LSN) election.Standby {
 // State is what a primary's monitors remember of the promotion scores.
 type State struct {
 	// The scores as last seen or written, and when they were last read from the cluster.
-	Scores   map[string]int `json:"scores,omitempty"`
-	Nodes    []string       `json:"nodes,omitempty"`
-	Verified time.Time      `json:"verified,omitzero"`
-	Ordered  time.Time      `json:"ordered,omitzero"` // when the standbys' order among themselves was last changed
+	Scores      map[string]int `json:"scores,omitempty"`
+	Nodes       []string       `json:"nodes,omitempty"`
+	Verified    time.Time      `json:"verified,omitzero"`
+	ReorderedAt time.Time      `json:"ordered,omitzero"` // when the standbys' order among themselves was last changed
 
 	// Who could be promoted at the last monitor: when that changes, a node may have been
 	// lost and come back without its score.
@@ -179,22 +179,22 @@ type State struct {
 }
 
 // Last returns the nodes and scores that the primary's last monitor has seen.
-func (sc *Keeper) Last() State { return sc.state.Get() }
+func (k *Keeper) Last() State { return k.state.Get() }
 
 // DeletePermanent deletes the scores that PAF has left as permanent attributes.
-func (sc *Keeper) DeletePermanent(ctx context.Context) error {
-	if !sc.crm.MayHavePermanentScores(ctx, sc.req.Instance) {
+func (k *Keeper) DeletePermanent(ctx context.Context) error {
+	if !k.crm.MayHavePermanentScores(ctx, k.req.Instance) {
 		return nil
 	}
-	return parallel.Each(sc.state.Get().Nodes, func(node string) error { return sc.crm.DeletePermanentScore(ctx, node, sc.req.Instance) })
+	return parallel.Each(k.state.Get().Nodes, func(node string) error { return k.crm.DeletePermanentScore(ctx, node, k.req.Instance) })
 }
 
-// NobodyFollowed says that the primary's last monitor found no standby that could be promoted.
-func (s State) NobodyFollowed(self string) bool {
-	return len(s.Scores) > 0 && !anyPositiveBeside(s.Scores, self)
+// HadNoCandidate says that the primary's last monitor found no standby that could be promoted.
+func (s State) HadNoCandidate(self string) bool {
+	return len(s.Scores) > 0 && !anyOtherPromotable(s.Scores, self)
 }
 
-func AnyPositive(scores map[string]int) bool {
+func AnyPromotable(scores map[string]int) bool {
 	for _, score := range scores {
 		if score >= 0 {
 			return true
@@ -203,35 +203,35 @@ func AnyPositive(scores map[string]int) bool {
 	return false
 }
 
-// anyPositiveBeside says whether another node than this one could be promoted.
-func anyPositiveBeside(scores map[string]int, self string) bool {
+// anyOtherPromotable says whether another node than this one could be promoted.
+func anyOtherPromotable(scores map[string]int, self string) bool {
 	others := maps.Clone(scores)
 	delete(others, self)
-	return AnyPositive(others)
+	return AnyPromotable(others)
 }
 
 // KeepOwn leaves the promotion scores as they are, of which the instance cannot say whether they
 // still hold: whoever is promoted next has to win an election. A primary without a
 // score of its own would be demoted.
-func (sc *Keeper) KeepOwn(ctx context.Context) {
-	m := sc.Last()
-	if !sc.req.RolePromoted() || system.Within(sc.host, m.Verified, timing.VerifyInterval) {
+func (k *Keeper) KeepOwn(ctx context.Context) {
+	m := k.Last()
+	if !k.req.RolePromoted() || system.Within(k.host, m.Verified, timing.VerifyInterval) {
 		return
 	}
-	self, err := sc.req.NodeName(ctx)
+	self, err := k.req.NodeName(ctx)
 	if err == nil {
-		m.Nodes, err = sc.crm.Members(ctx)
+		m.Nodes, err = k.crm.Members(ctx)
 	}
 	if err == nil {
-		m.Scores, err = sc.Read(ctx, m.Nodes)
+		m.Scores, err = k.Read(ctx, m.Nodes)
 	}
 	if err == nil {
-		err = sc.write(ctx, m.Scores, map[string]int{self: election.ScorePrimary})
+		err = k.write(ctx, m.Scores, map[string]int{self: election.ScorePrimary})
 	}
 	if err != nil {
-		sc.log.Warnf("the promotion scores could not be brought up to date: %v", err)
+		k.log.Warnf("the promotion scores could not be brought up to date: %v", err)
 		return
 	}
-	m.Verified, m.Scores[self] = sc.host.Now(), election.ScorePrimary
-	sc.state.Update(func(r *State) { *r = m })
+	m.Verified, m.Scores[self] = k.host.Now(), election.ScorePrimary
+	k.state.Update(func(r *State) { *r = m })
 }

@@ -38,11 +38,11 @@ func TestAScoreThatTheCIBHasLostIsWrittenAgain(t *testing.T) {
 	assert.NoError(t, err)
 	var m score.State
 	m.Nodes, m.Verified = []string{"b", "c"}, time.Now().Add(-timing.VerifyInterval/2)
-	_, err = a.Scores.Learn(t.Context(), &m, pg.Status{})
+	_, err = a.Scores.Refresh(t.Context(), &m, pg.Status{})
 	assert.NoError(t, err)
 	assert.Equal(t, "c", cluster.Unstored, "it was looked at a moment ago")
 	m.Verified = time.Now().Add(-2 * timing.VerifyInterval)
-	_, err = a.Scores.Learn(t.Context(), &m, pg.Status{})
+	_, err = a.Scores.Refresh(t.Context(), &m, pg.Status{})
 	assert.NoError(t, err)
 	assert.Empty(t, cluster.Unstored)
 }

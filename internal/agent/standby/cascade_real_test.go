@@ -66,7 +66,7 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	await("it streams", func() bool { s, err := standby.Server.Status(t.Context()); return err == nil && s.Streams() })
 	require.NoError(t, os.Symlink(primary.Conf.Host, address+".new"))
 	require.NoError(t, os.Rename(address+".new", address))
-	require.NoError(t, standby.Receiver.Note(hold.HaltedReceiver{Given: time.Now()}))
+	require.NoError(t, standby.Receiver.Write(hold.Marker{Since: time.Now()}))
 	monitor(standby, true)
 	stays("it has voted since", "")
 	standby.Receiver.File().Remove()

@@ -24,8 +24,8 @@ func TestRealReceiverStaysHaltedInDoubt(t *testing.T) {
 	a.Conf.SyncGuard = true
 	for record, d := range map[string]pg.Divergence{"": {Pending: true}, "garbage": {}} {
 		a.CRM.(*agenttest.FakeCluster).Record = record
-		given := hold.HaltedReceiver{Given: time.Now()}
-		require.NoError(t, a.Receiver.Note(given))
+		given := hold.Marker{Since: time.Now()}
+		require.NoError(t, a.Receiver.Write(given))
 		require.Eventually(t, func() bool { _, err := a.DB.HaltReceiver(t.Context()); return err == nil && a.Halted(t) }, time.Minute, timing.PollInterval)
 		a.Receiver.ResumeOnNewPrimary(t.Context(), given, pg.Upstream{Divergence: &d})
 		assert.True(t, a.Receiver.StaysHalted() && a.Halted(t), "record %q", record)

@@ -26,7 +26,7 @@ const (
 // will not get better by waiting.
 func (sb *Monitor) watch(ctx context.Context, status pg.Status) error {
 	sb.followRecord(ctx, status)
-	if err := sb.receiver.RefuseHalted(ctx); err != nil {
+	if err := sb.receiver.RefuseDiverged(ctx); err != nil {
 		return err
 	}
 	if status.Streams() && !sb.receiver.StaysHalted() {
@@ -47,7 +47,7 @@ func (sb *Monitor) watch(ctx context.Context, status pg.Status) error {
 	}
 	wait, cancel := sb.electionWait(ctx)
 	defer cancel()
-	result, err := sb.voter.Nominate(wait, vote.Occasion{Patient: sb.isPatient(), VerifyScores: sb.ScoresDue(), Abandoned: func() bool { return sb.abandoned(ctx) }})
+	result, err := sb.voter.Nominate(wait, vote.NominateOptions{Patient: sb.isPatient(), VerifyScores: sb.ScoresDue(), Abandoned: func() bool { return sb.abandoned(ctx) }})
 	waiting := result.Waiting
 	if result.Renewed {
 		sb.state.Update(func(m *State) { m.PrimaryUnreachableCount = 0 })
@@ -122,13 +122,13 @@ func (sb *Monitor) abandoned(ctx context.Context) bool {
 // ClearTrouble is for a standby that streams again: it forgets what was the matter, and takes back the
 // vote given while there was no primary, since from now on the standby receives more than that vote says.
 func (sb *Monitor) ClearTrouble(ctx context.Context) {
-	if !sb.state.Get().NotStreaming && !sb.voter.IsSeeking() && !sb.status.ShowsMoreThanWarning() {
+	if !sb.state.Get().NotStreaming && !sb.voter.HasCandidacy() && !sb.status.ShowsMoreThanWarning() {
 		return
 	}
 	if sb.status.ShowsMoreThanWarning() {
 		sb.status.ShowText(ctx, "")
 	}
-	sb.voter.StopSeeking(ctx)
+	sb.voter.EndCandidacy(ctx)
 	sb.state.Update(func(m *State) {
 		m.NotStreaming = false
 		m.NoPrimaryCount, m.NotStreamingCount, m.PrimaryUnreachableCount, m.PrimaryAcceptsCount = 0, 0, 0, 0
@@ -377,7 +377,7 @@ func (sb *Monitor) isPatient() bool {
 // MonitorRefused is watch for a standby that cannot say whether it streams: where no node has a
 // promotion score, it votes.
 func (sb *Monitor) MonitorRefused(ctx context.Context) {
-	result, err := sb.voter.Nominate(ctx, vote.Occasion{Patient: sb.isPatient(), VerifyScores: sb.ScoresDue()})
+	result, err := sb.voter.Nominate(ctx, vote.NominateOptions{Patient: sb.isPatient(), VerifyScores: sb.ScoresDue()})
 	waiting := result.Waiting
 	if err != nil {
 		sb.log.Warnf("it is not known whether a node should be promoted: %v", err)

@@ -18,13 +18,13 @@ import (
 // Until the virtual IP is there the question would be waited out, and Pacemaker starts the address after this monitor only.
 func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
 	for name, c := range map[string]struct {
-		promise hold.HaltedReceiver
+		promise hold.Marker
 		asks    bool
 	}{
-		"just voted":            {hold.HaltedReceiver{Given: time.Now()}, false},
-		"no primary has come":   {hold.HaltedReceiver{Given: time.Now().Add(-hold.PromiseFresh)}, true},
-		"a long promotion":      {hold.HaltedReceiver{Given: time.Now(), Renewed: 1}, true},
-		"it cannot be followed": {hold.HaltedReceiver{Given: time.Now(), Diverged: true}, true},
+		"just voted":            {hold.Marker{Since: time.Now()}, false},
+		"no primary has come":   {hold.Marker{Since: time.Now().Add(-hold.FreshFor)}, true},
+		"a long promotion":      {hold.Marker{Since: time.Now(), Renewals: 1}, true},
+		"it cannot be followed": {hold.Marker{Since: time.Now(), Diverged: true}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, cluster := agenttest.WithoutServer(t)
@@ -32,7 +32,7 @@ func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
 				"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=2000"}, time.Now())
 			cluster.ScoreOf["c"] = election.ScoreBest
 			a.Remember(func(m *assembly.ActionState) { m.NotStreaming = true })
-			require.NoError(t, a.Receiver.Note(c.promise))
+			require.NoError(t, a.Receiver.Write(c.promise))
 			require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}))
 			assert.Equal(t, c.asks, a.Remembered().PrimaryUnreachableCount > 0)
 		})

@@ -79,7 +79,7 @@ func (sto *Checker) judgeStorage(ctx context.Context, look StorageLook) error {
 // isReplaceable says that the last monitors found a standby to promote, and that its election would need no vote of this node.
 func (sto *Checker) isReplaceable() bool {
 	m := sto.scores.Last()
-	if m.NobodyFollowed(sto.req.Node()) {
+	if m.HadNoCandidate(sto.req.Node()) {
 		return false
 	}
 	record, err := election.ParseRecord(sto.records.LastSeen().Record)

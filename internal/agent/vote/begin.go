@@ -11,10 +11,10 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// promotion is what the cluster's record is to tell of the one that begins now.
-func (vt *Voter) promotion(to string, before *election.Record) election.Promotion {
-	t := vt.req.Transition()
-	p := election.Promotion{Time: vt.host.Now().Unix(), From: vt.cause.OldPrimary(t, before), To: to, Lost: vt.lost}
+// promotionEntry is what the cluster's record is to tell of the one that begins now.
+func (v *Voter) promotionEntry(to string, before *election.Record) election.Promotion {
+	t := v.req.Transition()
+	p := election.Promotion{Time: v.host.Now().Unix(), From: v.cause.OldPrimary(t, before), To: to, Lost: v.lost}
 	switch {
 	case t.Kind == election.Switchover: // it has proved to hold everything
 		p.Lost = election.Loss{Known: true, Settled: true}
@@ -28,65 +28,65 @@ func (vt *Voter) promotion(to string, before *election.Record) election.Promotio
 // that others have begun, as far as anybody knows. PostgreSQL tells timelines by their
 // numbers and by where they fork, and could follow the wrong one of two.
 //
-// A setting of synchronous_standby_names that cannot be understood is no promotion's, as
+// A setting of synchronous_standby_names that cannot be understood is no promotionEntry's, as
 // long as the guard is on: noted as one that waits for nobody, it would let a later
 // election lose what was acknowledged, and a rule of before may be another setting's. An
 // empty setting is always understood, so this never stands in the way of asynchronous
 // replication.
-func (vt *Voter) begin(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, known map[string]election.Knowledge, status pg.Status) error {
-	if err := vt.checkNoNewWAL(ctx, me, votes, record); err != nil { // before anything is written down
+func (v *Voter) begin(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, known map[string]election.Knowledge, status pg.Status) error {
+	if err := v.checkNoNewWAL(ctx, me, votes, record); err != nil { // before anything is written down
 		return err
 	}
-	if err := vt.refuseLivePrimary(ctx, me, votes, record, status); err != nil {
+	if err := v.refuseLivePrimary(ctx, me, votes, record, status); err != nil {
 		return err
 	}
-	rule, err := vt.list.RuleOf(status.SynchronousStandbyNames, me.Node, vt.req.Notify.Available, nil)
-	if err != nil && vt.conf.SyncGuard {
-		return vt.scores.BanSelf(ctx, me, reason.SyncNames.Because(err, me.Node))
+	rule, err := v.list.RuleOf(status.SynchronousStandbyNames, me.Node, v.req.Notify.Available, nil)
+	if err != nil && v.conf.SyncGuard {
+		return v.scores.BanSelf(ctx, me, reason.SyncNames.Because(err, me.Node))
 	}
-	if err := vt.awaitConsent(ctx, record, me.Node, votes, known); err != nil {
+	if err := v.checkConsent(ctx, record, me.Node, votes, known); err != nil {
 		return err
 	}
-	for t := me.Position.Timeline + 1; t <= max(election.HighestTimeline(me, votes, record), election.HighestTimelineBefore(vt.term, record)); t++ {
-		if err := vt.db.SkipTimeline(ctx, t); err != nil {
-			return reason.Promote.Because(err, vt.conf.DataDir)
+	for t := me.Position.Timeline + 1; t <= max(election.HighestTimeline(me, votes, record), election.HighestTimelineBefore(v.term, record)); t++ {
+		if err := v.db.SkipTimeline(ctx, t); err != nil {
+			return reason.Promote.Because(err, v.conf.DataDir)
 		}
 		failpoint.Hit("promote-skipped")
 	}
-	vt.background.Go(func() { vt.scores.PreferSelf(ctx, me.Node, record) })
+	v.background.Go(func() { v.scores.PreferSelf(ctx, me.Node, record) })
 	next, recorded := record.Promoting(me, rule)
-	next = next.InTerm(max(vt.term, vt.termUnguarded(me, votes, record))).WithPromotion(vt.promotion(me.Node, record))
+	next = next.InTerm(max(v.term, v.unguardedTerm(me, votes, record))).WithPromotion(v.promotionEntry(me.Node, record))
 	if recorded {
 		failpoint.Hit("promote-record")
-		if err := vt.records.WriteBegun(ctx, next); err != nil {
+		if err := v.records.WriteBegun(ctx, next); err != nil {
 			return reason.RecordNotWritten.Because(err)
 		}
 	}
-	if err := vt.list.PrepareForPromotion(ctx, rule, record); err != nil {
+	if err := v.list.PrepareForPromotion(ctx, rule, record); err != nil {
 		return reason.RecordNotWritten.Because(err)
 	}
-	if err := vt.votesStand(ctx, votes); err != nil {
+	if err := v.checkVotesUnchanged(ctx, votes); err != nil {
 		return err
 	}
-	return vt.checkNoNewWAL(ctx, me, votes, record)
+	return v.checkNoNewWAL(ctx, me, votes, record)
 }
 
-// awaitConsent refuses a promotion while nodes that have not heard of it could hold another election. known is what the nodes had
-// published when the promotion began; a vote tells the same, and may be later.
-func (vt *Voter) awaitConsent(ctx context.Context, record *election.Record, self string, votes []election.Vote, known map[string]election.Knowledge) error {
-	if !vt.conf.SyncGuard || !record.Synchronous() {
+// checkConsent refuses a promotionEntry while nodes that have not heard of it could hold another election. known is what the nodes had
+// published when the promotionEntry began; a vote tells the same, and may be later.
+func (v *Voter) checkConsent(ctx context.Context, record *election.Record, self string, votes []election.Vote, known map[string]election.Knowledge) error {
+	if !v.conf.SyncGuard || !record.Synchronous() {
 		return nil
 	}
 	if known == nil {
 		return reason.VotesUnavailable.Because(ballot.ErrNoAnswer)
 	}
-	for _, v := range votes {
-		if v.Knowledge != nil {
-			known[v.Node] = *v.Knowledge
+	for _, other := range votes {
+		if other.Knowledge != nil {
+			known[other.Node] = *other.Knowledge
 		}
 	}
 	if nodes := record.BlockingNodes(self, known); len(nodes) > 0 {
-		return reason.VoteNotStored.Because(vt.scores.Suspend(ctx, self), strings.Join(nodes, ", "))
+		return reason.VoteNotStored.Because(v.scores.Suspend(ctx, self), strings.Join(nodes, ", "))
 	}
 	return nil
 }

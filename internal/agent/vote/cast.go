@@ -17,111 +17,111 @@ import (
 )
 
 // BeforePromote prepares the election. A switchover has none: it needs the old primary's word only.
-func (vt *Voter) BeforePromote(ctx context.Context) error {
-	if err := vt.req.Notify.Problem(); err != nil {
+func (v *Voter) BeforePromote(ctx context.Context) error {
+	if err := v.req.Notify.Problem(); err != nil {
 		return err
 	}
-	noted := vt.NoteStops(vt.req.Notify.Promote)
-	if vt.req.Transition().Kind == election.Switchover {
+	noted := v.NoteStops(v.req.Notify.Promote)
+	if v.req.Transition().Kind == election.Switchover {
 		return noted
 	}
-	return errors.Join(noted, parallel.Beside(func() { vt.cause.FindLater(ctx) }, func() error { return vt.castVote(ctx) }))
+	return errors.Join(noted, parallel.Beside(func() { v.cause.FindLater(ctx) }, func() error { return v.castVote(ctx) }))
 }
 
 // castVote tells where this node's WAL ends. The candidate looks whether it should be one.
-func (vt *Voter) castVote(ctx context.Context) error {
-	self, t := vt.req.Node(), vt.req.Transition()
+func (v *Voter) castVote(ctx context.Context) error {
+	self, t := v.req.Node(), v.req.Transition()
 	if !slices.Contains(t.Voters, self) {
 		return nil
 	}
 	failpoint.Hit("notify-vote")
-	release := vt.receiver.Release
-	if vt.receiver.StaysHalted() { // from an earlier vote, until its log has been compared
+	release := v.receiver.Release
+	if v.receiver.StaysHalted() { // from an earlier own, until its log has been compared
 		release = func() {}
 	}
 	halt := func() error {
-		err := vt.receiver.HaltForVote(ctx)
+		err := v.receiver.HaltForVote(ctx)
 		if err != nil {
 			release()
-			vt.ballots.Withdraw(ctx)
+			v.ballots.Withdraw(ctx)
 			return fmt.Errorf("this node cannot vote: %w", err)
 		}
 		return nil
 	}
-	spared := vt.receiver.CandidateWasLast() // by what this node remembers, which may be of a promotion before
-	if !spared {
+	skipHalt := v.receiver.CandidateWasLast() // by what this node remembers, which may be of a promotionEntry before
+	if !skipHalt {
 		if err := halt(); err != nil {
 			return err
 		}
 	}
 	if self == t.Candidate {
-		return vt.yieldToBetterCandidate(ctx, self, t)
+		return v.yieldToBetterCandidate(ctx, self, t)
 	}
-	vote, free, err := vt.voteFor(ctx, t.Candidate)
-	if spared && !free {
+	own, mayStream, err := v.voteFor(ctx, t.Candidate)
+	if skipHalt && !mayStream {
 		if err := halt(); err != nil {
 			return err
 		}
-		vote, free, err = vt.voteFor(ctx, t.Candidate)
+		own, mayStream, err = v.voteFor(ctx, t.Candidate)
 	}
-	if free {
+	if mayStream {
 		release()
 	}
 	if err != nil { // the receiver stays halted: it may hold more than the winner, and is compared with that one first
-		vt.ballots.Withdraw(ctx)
+		v.ballots.Withdraw(ctx)
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}
-	vote.Replays = vote.Replays || system.Within(vt.host, vt.state.Get().Yielded, yieldedFor)
-	if err := vt.ballots.PublishVote(ctx, vote); err != nil {
+	own.Replays = own.Replays || system.Within(v.host, v.state.Get().YieldedAt, yieldDuration)
+	if err := v.ballots.PublishVote(ctx, own); err != nil {
 		return err
 	}
-	// A vote of its own accord is taken back by the monitor that finds it streaming, as it may from the candidate. This one is not.
-	vt.ballots.NoteOnRequest()
+	// A own of its own accord is taken back by the monitor that finds it streaming, as it may from the candidate. This one is not.
+	v.ballots.NoteRequestedVote()
 	failpoint.Hit("notify-voted")
-	return vt.ballots.AwaitVoteShown(ctx, vote)
+	return v.ballots.AwaitPublished(ctx, own)
 }
 
-// voteFor is this node's vote, and whether its WAL receiver may go on meanwhile.
-func (vt *Voter) voteFor(ctx context.Context, candidate string) (vote election.Vote, free bool, err error) {
-	vote, record, err := vt.ballots.OwnVote(ctx, vt.req.Node())
-	return vote, err == nil && hold.MayStreamOn(record, candidate, vote), err
+// voteFor is this node's own, and whether its WAL receiver may go on meanwhile.
+func (v *Voter) voteFor(ctx context.Context, candidate string) (own election.Vote, mayStream bool, err error) {
+	own, record, err := v.ballots.OwnVote(ctx, v.req.Node())
+	return own, err == nil && hold.MayStreamOn(record, candidate, own), err
 }
 
-// WithdrawCandidacy is for a crashed primary that Pacemaker is about to promote again. Its vote is given first: with asynchronous
+// WithdrawCandidacy is for a crashed primary that Pacemaker is about to promote again. Its own is given first: with asynchronous
 // replication it alone may hold the last commits. Then Pacemaker promotes the best standby, whose election decides
 // whether that needs to wait for this node.
-func (vt *Voter) WithdrawCandidacy(ctx context.Context) {
-	vote, _, err := vt.ballots.OwnVote(ctx, vt.req.Node())
+func (v *Voter) WithdrawCandidacy(ctx context.Context) {
+	own, _, err := v.ballots.OwnVote(ctx, v.req.Node())
 	if err == nil {
-		vote.Replays = true // also where the replay has just ended: the role is on its way
-		err = vt.ballots.VoteOnce(ctx, vote)
+		own.Replays = true // also where the replay has just ended: the role is on its way
+		err = v.ballots.VoteOnce(ctx, own)
 	}
-	vt.ballots.NoteOwnAccord()
+	v.ballots.NoteUnpromptedVote()
 	ctx, cancel := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
 	defer cancel()
-	record, unread := vt.records.Read(ctx)
-	if err != nil && unread == nil && vt.conf.SyncGuard && record.Synchronous() {
-		vt.log.Warnf("this node has not voted, and counts as absent in the election: %v", err)
+	record, unread := v.records.Read(ctx)
+	if err != nil && unread == nil && v.conf.SyncGuard && record.Synchronous() {
+		v.log.Warnf("this node has not voted, and counts as absent in the election: %v", err)
 		err = nil
 	}
-	if err != nil || vt.conf.AfterCrash == metadata.AfterCrashRecover {
-		err = errors.Join(err, vt.scores.Suspend(ctx, vt.req.Node()))
+	if err != nil || v.conf.AfterCrash == metadata.AfterCrashRecover {
+		err = errors.Join(err, v.scores.Suspend(ctx, v.req.Node()))
 	} else {
-		err = vt.crm.SetScore(ctx, vt.req.Node(), vt.req.Instance, election.ScoreBannedHeld)
+		err = v.crm.SetScore(ctx, v.req.Node(), v.req.Instance, election.ScoreBannedHeld)
 	}
 	// Without the score in place Pacemaker would go on to promote this node.
-	if err = errors.Join(err, vt.scores.Await(ctx, vt.req.Node(), election.ScoreBannedHeld)); err != nil {
-		vt.log.Warnf("Pacemaker may promote this node before it has replayed its WAL: %v", err)
+	if err = errors.Join(err, v.scores.Await(ctx, v.req.Node(), election.ScoreBannedHeld)); err != nil {
+		v.log.Warnf("Pacemaker may promote this node before it has replayed its WAL: %v", err)
 	}
 }
 
 // YieldAfterCrash is for a crashed primary that is up again, where the parameter after_crash wants another node promoted. In that
 // election it votes as a node does that cannot be promoted yet; in any later one it is a candidate as the others are.
-func (vt *Voter) YieldAfterCrash(ctx context.Context) {
-	vt.state.Update(func(m *State) { m.WasPrimary, m.Yielded = true, vt.host.Now() })
-	vt.log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)", vt.conf.AfterCrash)
-	vt.WithdrawCandidacy(ctx)
+func (v *Voter) YieldAfterCrash(ctx context.Context) {
+	v.state.Update(func(m *State) { m.WasPrimary, m.YieldedAt = true, v.host.Now() })
+	v.log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)", v.conf.AfterCrash)
+	v.WithdrawCandidacy(ctx)
 }
 
-// yieldedFor is how long after a crash this node still lets another one win the election.
-const yieldedFor = 10 * time.Second
+// yieldDuration is how long after a crash this node still lets another one win the election.
+const yieldDuration = 10 * time.Second

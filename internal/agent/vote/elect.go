@@ -19,158 +19,158 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Prepare refuses a promotion that could lose what another node holds, and makes one
+// Prepare refuses a promotionEntry that could lose what another node holds, and makes one
 // that may go on known to the cluster.
-func (vt *Voter) Prepare(ctx context.Context, status pg.Status) error {
-	if !vt.req.Notify.Present() {
-		if vt.req.Node() != "" { // the cluster asks, and says nothing: notify is off
-			v, _ := vt.req.Meta("notify")
-			return reason.NotifyDisabled.Because(vt.scores.Suspend(ctx, vt.req.Node()), v)
+func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
+	if !v.req.Notify.Present() {
+		if v.req.Node() != "" { // the cluster asks, and says nothing: notify is off
+			value, _ := v.req.Meta("notify")
+			return reason.NotifyDisabled.Because(v.scores.Suspend(ctx, v.req.Node()), value)
 		}
-		return vt.mayPromoteByHand(status)
+		return v.checkManualPromotion(status)
 	}
-	if err := vt.req.Notify.Problem(); err != nil {
+	if err := v.req.Notify.Problem(); err != nil {
 		return reason.NotifyLists.Because(err)
 	}
-	self, err := vt.req.NodeName(ctx)
+	self, err := v.req.NodeName(ctx)
 	if err != nil {
 		return err
 	}
-	t := vt.req.Transition()
+	t := v.req.Transition()
 	var me election.Vote
 	var record *election.Record
-	var told evidence
+	var e evidence
 	err = parallel.Beside(
-		func() { told = vt.gather(ctx, self, t) },
-		func() (err error) { me, record, err = vt.awaitOwnVote(ctx, self); return err })
+		func() { e = v.gather(ctx, self, t) },
+		func() (err error) { me, record, err = v.awaitOwnVote(ctx, self); return err })
 	if err != nil {
-		return reason.OwnPositionUnknown.Because(errors.Join(err, vt.scores.Suspend(ctx, self)))
+		return reason.OwnPositionUnknown.Because(errors.Join(err, v.scores.Suspend(ctx, self)))
 	}
-	votes, err := vt.decide(ctx, me, record, t, told)
+	votes, err := v.decide(ctx, me, record, t, e)
 	if err != nil {
 		return err
 	}
-	return vt.begin(ctx, me, votes, record, told.known, status)
+	return v.begin(ctx, me, votes, record, e.known, status)
 }
 
-// mayPromoteByHand is for crm_resource --force-promote, where no other node can be
-// asked for a vote. As long as WAL comes in, there is a primary.
-func (vt *Voter) mayPromoteByHand(status pg.Status) error {
+// checkManualPromotion is for crm_resource --force-promote, where no other node can be
+// votesErr for a vote. As long as WAL comes in, there is a primary.
+func (v *Voter) checkManualPromotion(status pg.Status) error {
 	if status.Receiver != nil && status.Receiver.Status == "streaming" {
-		return reason.ManualPromotion.With(vt.conf.DataDir)
+		return reason.ManualPromotion.With(v.conf.DataDir)
 	}
-	vt.log.Warnf("promoted by hand: no node was asked whether it holds more WAL")
+	v.log.Warnf("promoted by hand: no node was asked whether it holds more WAL")
 	return nil
 }
 
-// evidence is what other nodes have told, for a promotion to be judged by.
+// evidence is what other nodes have e, for a promotionEntry to be judged by.
 type evidence struct {
-	votes []election.Vote
-	asked error // what went wrong with the votes
+	votes    []election.Vote
+	votesErr error // what went wrong with the votes
 
-	witnesses []election.Vote // stopped standbys that this node has summoned
+	offline []election.Vote // stopped standbys that this node has summoned
 
-	known map[string]election.Knowledge // what the nodes have stored; nil where that could not be asked
+	known map[string]election.Knowledge // what the nodes have stored; nil where that could not be votesErr
 
 	// Where the WAL of each demoted primary ended, by now.
-	ends     map[string]wal.Position
-	endAsked error
+	ends    map[string]wal.Position
+	endsErr error
 }
 
 // gather asks for what does not hang on what this node holds.
-func (vt *Voter) gather(ctx context.Context, self string, t election.Transition) (e evidence) {
-	votes := vt.ballots.Votes
+func (v *Voter) gather(ctx context.Context, self string, t election.Transition) (e evidence) {
+	votes := v.ballots.Votes
 	if t.Kind == election.Switchover { // where nobody has to vote
-		votes = vt.ballots.PresentTimelines
+		votes = v.ballots.PresentTimelines
 	}
-	return vt.gatherWith(ctx, self, t, votes)
+	return v.gatherWith(ctx, self, t, votes)
 }
 
-func (vt *Voter) gatherWith(ctx context.Context, self string, t election.Transition, votes func(context.Context, []string) ([]election.Vote, error)) (e evidence) {
+func (v *Voter) gatherWith(ctx context.Context, self string, t election.Transition, votes func(context.Context, []string) ([]election.Vote, error)) (e evidence) {
 	var running sync.WaitGroup
-	running.Go(func() { e.ends, e.endAsked = vt.ballots.ShutdownLSNs(ctx) })
+	running.Go(func() { e.ends, e.endsErr = v.ballots.ShutdownLSNs(ctx) })
 	running.Go(func() {
-		if known, err := vt.records.Published(ctx); err == nil {
+		if known, err := v.records.Published(ctx); err == nil {
 			e.known = known
 		}
 	})
 	running.Go(func() { // without them the election waits
-		e.witnesses, _ = vt.ballots.Witnesses(ctx, self, append([]string{t.OldPrimary}, t.Voters...))
+		e.offline, _ = v.ballots.OfflineVotes(ctx, self, append([]string{t.OldPrimary}, t.Voters...))
 	})
-	e.votes, e.asked = votes(ctx, action.Without(t.Voters, self))
+	e.votes, e.votesErr = votes(ctx, action.Without(t.Voters, self))
 	running.Wait()
 	return e
 }
 
-// decide says whether this kind of promotion is safe. It returns the votes it was told of.
-func (vt *Voter) decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) ([]election.Vote, error) {
-	vt.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, action.FormatPosition(me.Position))
-	vt.journal.NoteCandidate(t, me.Position, told.votes)
-	if told.hangs() || told.asked != nil && t.Kind != election.Switchover { // a switchover asks once only
-		vt.banPromotion(ctx)
+// decide says whether this kind of promotionEntry is safe. It returns the votes it was e of.
+func (v *Voter) decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) ([]election.Vote, error) {
+	v.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, action.FormatPosition(me.Position))
+	v.journal.NoteCandidate(t, me.Position, e.votes)
+	if e.attrdHangs() || e.votesErr != nil && t.Kind != election.Switchover { // a switchover asks once only
+		v.banPromotion(ctx)
 	}
 	if t.Kind == election.Switchover {
 		if !record.Follows(me) {
-			return nil, vt.scores.BanSelf(ctx, me, reason.ForeignHistory.With("this node has left the cluster's timelines, it is at "+action.FormatPosition(me.Position)))
+			return nil, v.scores.BanSelf(ctx, me, reason.ForeignHistory.With("this node has left the cluster's timelines, it is at "+action.FormatPosition(me.Position)))
 		}
 		if began := record.TimelineBegunBy(t.OldPrimary); me.Position.Timeline < began {
-			return nil, vt.scores.BanSelf(ctx, me, reason.ForeignHistory.With(fmt.Sprintf(
+			return nil, v.scores.BanSelf(ctx, me, reason.ForeignHistory.With(fmt.Sprintf(
 				"this node has nothing of what %s wrote on timeline %d, it is at %s", t.OldPrimary, began, action.FormatPosition(me.Position))))
 		}
-		return told.votes, cmp.Or(vt.maySwitchOver(ctx, me, t.OldPrimary, told), told.asked)
+		return e.votes, cmp.Or(v.checkSwitchover(ctx, me, t.OldPrimary, e), e.votesErr)
 	}
-	return vt.elect(ctx, me, record, t, told)
+	return v.elect(ctx, me, record, t, e)
 }
 
-// maySwitchOver needs proof that the candidate holds everything the old primary
+// checkSwitchover needs proof that the candidate holds everything the old primary
 // wrote. Nobody else can then hold more.
-func (vt *Voter) maySwitchOver(ctx context.Context, me election.Vote, old string, told evidence) error {
-	end, verdict, err := vt.awaitEnd(ctx, me, old, told)
+func (v *Voter) checkSwitchover(ctx context.Context, me election.Vote, old string, e evidence) error {
+	end, verdict, err := v.awaitShutdownLSN(ctx, me, old, e)
 	switch verdict {
 	case election.Complete:
 		return nil
 	case election.Incomplete:
-		return vt.scores.BanSelf(ctx, me, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(end)))
+		return v.scores.BanSelf(ctx, me, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(end)))
 	}
-	return vt.mayFollowSilent(ctx, me, old, err)
+	return v.checkShutdownCheckpoint(ctx, me, old, err)
 }
 
-// mayFollowSilent is for an old primary that published nothing, as PAF does not: its
+// checkShutdownCheckpoint is for an old primary that published nothing, as PAF does not: its
 // last record was the checkpoint of its shutdown, so the candidate's must be one.
-func (vt *Voter) mayFollowSilent(ctx context.Context, me election.Vote, old string, silence error) error {
-	if vt.StopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
-		return vt.scores.BanSelf(ctx, me, reason.SwitchoverOrFenced.Because(silence, old, vt.dir.Name()))
+func (v *Voter) checkShutdownCheckpoint(ctx context.Context, me election.Vote, old string, noLSN error) error {
+	if v.StopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
+		return v.scores.BanSelf(ctx, me, reason.SwitchoverOrFenced.Because(noLSN, old, v.dir.Name()))
 	}
-	complete, err := vt.db.EndsWithShutdown(ctx, me.Position)
+	complete, err := v.db.EndsWithShutdown(ctx, me.Position)
 	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	if vote, ok, _ := vt.ballots.Position(wait, old, ballot.AttrVote); ok && election.Compare(me.Position, vote) == election.Incomplete {
-		return vt.scores.BanSelf(ctx, me, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(vote)))
+	if vote, ok, _ := v.ballots.Position(wait, old, ballot.AttrVote); ok && election.Compare(me.Position, vote) == election.Incomplete {
+		return v.scores.BanSelf(ctx, me, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(vote)))
 	}
 	if err != nil || !complete {
-		return vt.scores.BanSelf(ctx, me, reason.SwitchoverUnproved.Because(errors.Join(silence, err), old, timing.AttrdTimeout, action.FormatPosition(me.Position)))
+		return v.scores.BanSelf(ctx, me, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old, timing.AttrdTimeout, action.FormatPosition(me.Position)))
 	}
-	vt.log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); the last record here, before %s, is a shutdown checkpoint",
+	v.log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); the last record here, before %s, is a shutdown checkpoint",
 		old, action.FormatPosition(me.Position))
 	return nil
 }
 
-// awaitEnd waits for what the old primary published in its demotion, where it has not been
-// told yet.
-func (vt *Voter) awaitEnd(ctx context.Context, me election.Vote, old string, told evidence) (end wal.Position, v election.Verdict, err error) {
-	if v = election.Compare(me.Position, told.ends[old]); v != election.Unknown {
-		return told.ends[old], v, nil
+// awaitShutdownLSN waits for what the old primary published in its demotion, where it has not been
+// e yet.
+func (v *Voter) awaitShutdownLSN(ctx context.Context, me election.Vote, old string, e evidence) (end wal.Position, verdict election.Verdict, err error) {
+	if verdict = election.Compare(me.Position, e.ends[old]); verdict != election.Unknown {
+		return e.ends[old], verdict, nil
 	}
 	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	var last error
 	err = timing.Poll(wait, timing.AttrdPollInterval, func() (bool, error) {
 		var ok bool
-		if end, ok, last = vt.ballots.Position(wait, old, ballot.AttrShutdown); last != nil || !ok {
+		if end, ok, last = v.ballots.Position(wait, old, ballot.AttrShutdown); last != nil || !ok {
 			return false, nil
 		}
-		v = election.Compare(me.Position, end)
-		return v != election.Unknown, nil
+		verdict = election.Compare(me.Position, end)
+		return verdict != election.Unknown, nil
 	})
 	if last != nil {
 		err = last
@@ -178,72 +178,72 @@ func (vt *Voter) awaitEnd(ctx context.Context, me election.Vote, old string, tol
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = nil // said by the reason itself
 	}
-	return end, v, err
+	return end, verdict, err
 }
 
-// elect counts the votes of the nodes that run an instance. The promotion goes to the
+// elect counts the votes of the nodes that run an instance. The promotionEntry goes to the
 // one that holds the most WAL of the cluster's own lineage, and waits when a vote is
 // missing without which an acknowledged commit might be lost.
-func (vt *Voter) elect(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) ([]election.Vote, error) {
-	if told.asked != nil {
-		return nil, reason.VotesUnavailable.Because(told.asked)
+func (v *Voter) elect(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) ([]election.Vote, error) {
+	if e.votesErr != nil {
+		return nil, reason.VotesUnavailable.Because(e.votesErr)
 	}
-	q, err := vt.question(ctx, me, record, t, told)
+	q, err := v.question(ctx, me, record, t, e)
 	if err != nil {
 		return nil, reason.VotesUnavailable.Because(err)
 	}
 	o := election.Confirm(q)
-	vt.log.Infof("%s", o)
-	vt.tellOutcome(o)
+	v.log.Infof("%s", o)
+	v.tellOutcome(o)
 	switch {
 	case o.Winner == me.Node:
-		vt.term = o.Term
+		v.term = o.Term
 		return q.Others, nil
 	case o.Winner != "":
-		err := vt.scores.PreferWinner(ctx, o.Winner, me.Node, vt.scores.LosersScore(ctx, o.Winner, me.Node))
+		err := v.scores.PreferWinner(ctx, o.Winner, me.Node, v.scores.LosersScore(ctx, o.Winner, me.Node))
 		if o.AlreadyPrimary {
 			return nil, reason.PrimaryRuns.Because(err, o.Winner)
 		}
 		return nil, reason.BetterCandidate.Because(err, o.Winner, action.FormatPosition(o.Position), action.FormatPosition(me.Position))
 	}
-	return nil, vt.await(ctx, o)
+	return nil, v.suspendElection(ctx, o)
 }
 
-// termUnguarded is for an election that does not wait for votes. If this node has not followed the last primary to its end, that one
+// unguardedTerm is for an election that does not wait for votes. If this node has not followed the last primary to its end, that one
 // may have gone on through promotions of its own, and may come back with their record.
-func (vt *Voter) termUnguarded(me election.Vote, votes []election.Vote, r *election.Record) election.Term {
-	if r == nil || vt.conf.SyncGuard && r.Synchronous() || vt.req.Transition().OldPrimary != "" || vt.records.LastSeen().ConfirmedTimeline == r.History.Timeline {
+func (v *Voter) unguardedTerm(me election.Vote, votes []election.Vote, r *election.Record) election.Term {
+	if r == nil || v.conf.SyncGuard && r.Synchronous() || v.req.Transition().OldPrimary != "" || v.records.LastSeen().ConfirmedTimeline == r.History.Timeline {
 		return 0
 	}
 	if me.Node == r.LastToldToPromote() || slices.Contains(election.NodesOf(votes), r.LastToldToPromote()) {
 		return 0
 	}
-	return vt.records.TermByClock()
+	return v.records.TermByClock()
 }
 
 // question is the election's. An old primary that was stopped cleanly counts as a voter
 // that cannot win.
-func (vt *Voter) question(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, told evidence) (q election.Question, err error) {
-	if told.endAsked != nil {
-		vt.log.Infof("the end of the WAL of the old primary is not known: %v", told.endAsked)
+func (v *Voter) question(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) (q election.Question, err error) {
+	if e.endsErr != nil {
+		v.log.Infof("the end of the WAL of the old primary is not known: %v", e.endsErr)
 	}
 	q = election.Question{
-		Candidate: me, Others: slices.Concat(told.votes, told.witnesses), Record: vt.list.RecordForElection(ctx, me.Node, record),
-		OldPrimary: t.OldPrimary, End: told.ends[t.OldPrimary], Guard: vt.conf.SyncGuard, Waiting: vt.conf.ReplayWait(),
+		Candidate: me, Others: slices.Concat(e.votes, e.offline), Record: v.list.RecordForElection(ctx, me.Node, record),
+		OldPrimary: t.OldPrimary, End: e.ends[t.OldPrimary], Guard: v.conf.SyncGuard, Waiting: v.conf.ReplayWait(),
 	}
 	if t.Kind == election.Handover && q.End.Timeline == me.Position.Timeline {
-		if k := told.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.Prefers(me.Node, told.votes) {
-			q.Others = append(q.Others, told.voteByEnd(t.OldPrimary, me))
+		if k := e.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.Prefers(me.Node, e.votes) {
+			q.Others = append(q.Others, e.voteAtShutdown(t.OldPrimary, me))
 		}
-	} else if v, found := told.stoppedPrimary(me, record, t.Voters); found && t.OldPrimary == "" {
-		q.Others, q.End = append(q.Others, v), v.Position
+	} else if old, found := e.stoppedPrimary(me, record, t.Voters); found && t.OldPrimary == "" {
+		q.Others, q.End = append(q.Others, old), old.Position
 	}
-	q.Setup, err = vt.Setup(ctx, record, append([]election.Vote{me}, q.Others...))
+	q.Setup, err = v.Setup(ctx, record, append([]election.Vote{me}, q.Others...))
 	return q, err
 }
 
-// voteByEnd is the vote of an old primary that has published where its WAL ends, on the candidate's timeline.
-func (e evidence) voteByEnd(node string, me election.Vote) election.Vote {
+// voteAtShutdown is the vote of an old primary that has published where its WAL ends, on the candidate's timeline.
+func (e evidence) voteAtShutdown(node string, me election.Vote) election.Vote {
 	v := election.Vote{Node: node, Position: e.ends[node], History: me.History, Serial: me.Serial, Witness: true}
 	if k, found := e.known[node]; found {
 		v.Knowledge = &k
@@ -251,11 +251,11 @@ func (e evidence) voteByEnd(node string, me election.Vote) election.Vote {
 	return v
 }
 
-// shutdownRecord is more bytes than the record of a shutdown checkpoint takes, with the header of a page in between.
-const shutdownRecord = 256
+// maxShutdownRecordSize is more bytes than the record of a shutdown checkpoint takes, with the header of a page in between.
+const maxShutdownRecordSize = 256
 
 // stoppedPrimary is the vote of the record's primary after a handover whose transition was begun anew: Pacemaker names no old
-// primary then. It counts until another promotion has begun, and not if the candidate holds WAL from after that shutdown, as
+// primary then. It counts until another promotionEntry has begun, and not if the candidate holds WAL from after that shutdown, as
 // when somebody has started the old primary by hand. Nor while another of its candidates is silent: it is summoned then.
 func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, running []string) (election.Vote, bool) {
 	if record == nil || len(record.Next) > 0 || slices.Contains(running, record.Node) {
@@ -263,14 +263,14 @@ func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, runn
 	}
 	end, k := e.ends[record.Node], e.known[record.Node]
 	valid := k.Prefers(me.Node, e.votes) && k.Version.Serial == record.Serial &&
-		end.Timeline == record.History.Timeline && end.Timeline == me.Position.Timeline && me.Position.LSN < end.LSN+shutdownRecord
-	return e.voteByEnd(record.Node, me), valid
+		end.Timeline == record.History.Timeline && end.Timeline == me.Position.Timeline && me.Position.LSN < end.LSN+maxShutdownRecordSize
+	return e.voteAtShutdown(record.Node, me), valid
 }
 
-// await takes the promotion off Pacemaker's list until somebody comes back.
-func (vt *Voter) await(ctx context.Context, o election.Outcome) error {
-	vt.status.ShowText(ctx, o.String())
-	err := vt.scores.Suspend(ctx, vt.req.CachedNodeName())
+// suspendElection takes the promotionEntry off Pacemaker's list until somebody comes back.
+func (v *Voter) suspendElection(ctx context.Context, o election.Outcome) error {
+	v.status.ShowText(ctx, o.String())
+	err := v.scores.Suspend(ctx, v.req.CachedNodeName())
 	if len(o.Outside) > 0 {
 		return reason.FollowsOutside.Because(err, o)
 	}
@@ -284,73 +284,73 @@ func (vt *Voter) await(ctx context.Context, o election.Outcome) error {
 }
 
 // tellOutcome keeps what an election knows of what its winner lacks.
-func (vt *Voter) tellOutcome(o election.Outcome) {
-	vt.journal.NoteOutcome(o)
-	vt.lost = election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
+func (v *Voter) tellOutcome(o election.Outcome) {
+	v.journal.NoteOutcome(o)
+	v.lost = election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
 }
 
 // Setup is what an election has to know of the cluster.
-func (vt *Voter) Setup(ctx context.Context, record *election.Record, votes []election.Vote) (election.Setup, error) {
-	s := election.Setup{SyncMode: election.SyncModeOf(vt.conf.Sync)}
-	if s.SyncMode == election.Fixed || !vt.conf.SyncGuard || !record.NeedsNodes(votes) {
+func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []election.Vote) (election.Setup, error) {
+	s := election.Setup{SyncMode: election.SyncModeOf(v.conf.Sync)}
+	if s.SyncMode == election.Fixed || !v.conf.SyncGuard || !record.NeedsNodes(votes) {
 		return s, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	cib, err := vt.crm.CIB(ctx)
+	cib, err := v.crm.CIB(ctx)
 	if err != nil {
 		return s, fmt.Errorf("it is not known which nodes the cluster has: %w", err)
 	}
-	s.Nodes = cib.DatabaseNodes(vt.req.Instance)
+	s.Nodes = cib.DatabaseNodes(v.req.Instance)
 	return s, nil
 }
 
-// ownVotePart is the part of a promotion's time in which the instance may still find out
-// what it holds; what is left is for the promotion.
-const ownVotePart = 0.5
+// ownVoteShare is the part of a promotionEntry's time in which the instance may still find out
+// what it holds; what is left is for the promotionEntry.
+const ownVoteShare = 0.5
 
-// ownVotePatience is how long whatever else goes wrong is taken for something that passes:
-// five times what one question to the cluster may take. ownVoteEvery is the pause between
+// ownVoteRetryTimeout is how long whatever else goes wrong is taken for something that passes:
+// five times what one question to the cluster may take. ownVoteInterval is the pause between
 // two attempts.
 const (
-	ownVotePatience = 5 * timing.AttrdTimeout
-	ownVoteEvery    = timing.ConnectInterval
+	ownVoteRetryTimeout = 5 * timing.AttrdTimeout
+	ownVoteInterval     = timing.ConnectInterval
 )
 
 // awaitOwnVote waits for an instance that still replays what it found at its start, and
-// tries again what fails: a promotion that cannot count its own vote takes the scores of
+// tries again what fails: a promotionEntry that cannot count its own vote takes the scores of
 // all nodes away, which one slow process is no reason for. A record that is not to be
 // understood does not pass.
-func (vt *Voter) awaitOwnVote(ctx context.Context, self string) (v election.Vote, r *election.Record, err error) {
-	if err := vt.receiver.Renew(ctx); err != nil {
-		return v, r, err
+func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote, r *election.Record, err error) {
+	if err := v.receiver.Renew(ctx); err != nil {
+		return me, r, err
 	}
-	wait, cancel := timing.Part(ctx, ownVotePart)
+	wait, cancel := timing.Part(ctx, ownVoteShare)
 	defer cancel()
-	var asked error
+	var last error
 	var failing time.Time // since when
-	err = timing.Poll(wait, ownVoteEvery, func() (bool, error) {
-		if v, r, asked = vt.ballots.OwnVote(ctx, self); asked == nil && v.Replays {
-			asked = ballot.ErrReplaying
+	err = timing.Poll(wait, ownVoteInterval, func() (bool, error) {
+		if me, r, last = v.ballots.OwnVote(ctx, self); last == nil && me.Replays {
+			last = ballot.ErrReplaying
 		}
 		switch {
-		case asked == nil:
+		case last == nil:
 			return true, nil
-		case errors.Is(asked, ballot.ErrReplaying):
+		case errors.Is(last, ballot.ErrReplaying):
 			failing = time.Time{}
 			return false, nil
-		case errors.Is(asked, election.ErrRecord):
-			return false, asked
+		case errors.Is(last, election.ErrRecord):
+			return false, last
 		case failing.IsZero():
 			failing = time.Now()
-		case time.Since(failing) > ownVotePatience:
-			return false, asked
+		case time.Since(failing) > ownVoteRetryTimeout:
+			return false, last
 		}
-		vt.log.Infof("this node cannot tell yet how much WAL it holds: %v", asked)
+		v.log.Infof("this node cannot tell yet how much WAL it holds: %v", last)
 		return false, nil
 	})
-	if errors.Is(err, context.DeadlineExceeded) && asked != nil {
-		err = asked
+	if errors.Is(err, context.DeadlineExceeded) && last != nil {
+		err = last
 	}
-	return v, r, err
+	return me, r, err
 }

@@ -16,87 +16,83 @@ import (
 // checkNoNewWAL is the winner's last look before it is promoted: whether anybody has sent WAL since the
 // vote. Fencing was reported by then, so who sends it says that
 // this was not true; and two primaries are worse than none.
-func (vt *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
-	if vt.req.Transition().Kind == election.Switchover {
+func (v *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
+	if v.req.Transition().Kind == election.Switchover {
 		return nil
 	}
-	s, err := vt.server.WALPosition(ctx)
+	s, err := v.server.WALPosition(ctx)
 	if err != nil {
 		return reason.OwnPositionUnknown.Because(err)
 	}
 	if s.End.Compare(me.Position) > 0 {
-		return vt.giveUp(ctx, reason.ReceivedAfterVote.With(action.FormatPosition(me.Position), action.FormatPosition(s.End)))
+		return v.abandonPromotion(ctx, reason.ReceivedAfterVote.With(action.FormatPosition(me.Position), action.FormatPosition(s.End)))
 	}
-	if isBack(record, me, votes) {
+	if lastPrimaryVoted(record, me, votes) {
 		return nil // what waits to be read is its server's refusal, or this node's own word by way of the virtual IP
 	}
-	from, err := vt.db.UnreadSender()
+	from, err := v.db.UnreadSender()
 	if err != nil {
-		vt.log.Infof("it cannot be told whether the old primary still sends WAL: %v", err)
+		v.log.Infof("it cannot be told whether the old primary still sends WAL: %v", err)
 	}
-	if from != "" && !vt.sentByStandby(ctx, from) {
-		return vt.giveUp(ctx, reason.OldPrimaryStillSends.With(from))
+	if from != "" && !v.sentByStandby(ctx, from) {
+		return v.abandonPromotion(ctx, reason.OldPrimaryStillSends.With(from))
 	}
 	return nil
 }
 
-// isBack says that the last primary is a standby again: another one, or this node itself.
-func isBack(record *election.Record, me election.Vote, votes []election.Vote) bool {
+// lastPrimaryVoted says that the last primary is a standby again: another one, or this node itself.
+func lastPrimaryVoted(record *election.Record, me election.Vote, votes []election.Vote) bool {
 	return record.PrimaryHasVoted(append(slices.Clone(votes), me))
 }
 
-// giveUp leaves everything to the old primary, which lives: this node's WAL receiver goes on,
+// abandonPromotion leaves everything to the old primary, which lives: this node's WAL receiver goes on,
 // and nobody is promoted before the standbys find that there is no primary.
-func (vt *Voter) giveUp(ctx context.Context, why error) error {
-	vt.status.ShowText(ctx, why.Error())
-	if err := vt.scores.Suspend(ctx, vt.req.CachedNodeName()); err != nil {
-		vt.log.Warnf("Pacemaker may try the same promotion again: %v", err)
+func (v *Voter) abandonPromotion(ctx context.Context, why error) error {
+	v.status.ShowText(ctx, why.Error())
+	if err := v.scores.Suspend(ctx, v.req.CachedNodeName()); err != nil {
+		v.log.Warnf("Pacemaker may try the same promotion again: %v", err)
 	}
-	vt.receiver.Release()
+	v.receiver.Release()
 	return why
 }
 
 // sentByStandby says whether the server at an address, to which this standby is connected, is one
 // itself: it passes on what it had received.
-func (vt *Voter) sentByStandby(ctx context.Context, address string) bool {
+func (v *Voter) sentByStandby(ctx context.Context, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	standby, err := vt.db.SenderIsStandby(ctx, address)
+	standby, err := v.db.SenderIsStandby(ctx, address)
 	if err != nil {
-		vt.log.Infof("the server at %s does not say whether it is a standby: %v", address, err)
+		v.log.Infof("the server at %s does not say whether it is a standby: %v", address, err)
 	}
 	return err == nil && standby
 }
 
-var errVotesGone = errors.New("another node has taken back the vote that it gave, or has given another one")
+var errVotesChanged = errors.New("another node has taken back the vote that it gave, or has given another one")
 
-// votesStand asks for the votes once more, when the record says that this promotion has begun. Who has
+// checkVotesUnchanged asks for the votes once more, when the record says that this promotionEntry has begun. Who has
 // taken back its vote before that may have confirmed more to the old primary; who looks at the record
 // later goes on with its promise.
-func (vt *Voter) votesStand(ctx context.Context, votes []election.Vote) error {
-	votes = slices.DeleteFunc(slices.Clone(votes), func(v election.Vote) bool { return v.Replays || v.Witness }) // it receives nothing
-	if vt.req.Transition().Kind == election.Switchover || len(votes) == 0 {
+func (v *Voter) checkVotesUnchanged(ctx context.Context, votes []election.Vote) error {
+	votes = slices.DeleteFunc(slices.Clone(votes), func(o election.Vote) bool { return o.Replays || o.Witness }) // it receives nothing
+	if v.req.Transition().Kind == election.Switchover || len(votes) == 0 {
 		return nil
 	}
-	var nodes []string
-	for _, v := range votes {
-		nodes = append(nodes, v.Node)
-	}
-	present, err := vt.ballots.PresentVotes(ctx, nodes)
+	present, err := v.ballots.PresentVotes(ctx, election.NodesOf(votes))
 	if err != nil {
 		return reason.VotesUnavailable.Because(err)
 	}
 	same := func(a, b election.Vote) bool { return a.Node == b.Node && a.Ballot() == b.Ballot() }
 	if !slices.EqualFunc(votes, present, same) {
-		return reason.VotesUnavailable.Because(errVotesGone)
+		return reason.VotesUnavailable.Because(errVotesChanged)
 	}
 	return nil
 }
 
 // refuseLivePrimary is for the winner of an election that cannot tell by its halted WAL receiver alone whether a primary sends to
 // it: the last one is a standby again, or there is no record, or the record lacks the winner's timeline.
-func (vt *Voter) refuseLivePrimary(ctx context.Context, me election.Vote, votes []election.Vote, last *election.Record, status pg.Status) error {
-	t, back := vt.req.Transition(), isBack(last, me, votes)
+func (v *Voter) refuseLivePrimary(ctx context.Context, me election.Vote, votes []election.Vote, last *election.Record, status pg.Status) error {
+	t, back := v.req.Transition(), lastPrimaryVoted(last, me, votes)
 	unrecorded := record.IsUnrecorded(last, me.Position.Timeline)
 	wait := timing.SilentPrimaryTimeout // as a rule nothing is there, and clients wait
 	switch {
@@ -111,14 +107,14 @@ func (vt *Voter) refuseLivePrimary(ctx context.Context, me election.Vote, votes 
 	}
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	server, outside := vt.records.OutsideServer(asking, unrecorded && t.OldPrimary == "")
+	server, outside := v.records.OutsideServer(asking, unrecorded && t.OldPrimary == "")
 	if !outside {
 		return nil
 	}
-	if !slices.ContainsFunc(votes, func(v election.Vote) bool { return v.IsPrimary }) { // no node of the cluster says that it is this one
-		if _, err := vt.records.Store(ctx, record.FollowingOutside); err != nil {
-			vt.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
+	if !slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary }) { // no node of the cluster says that it is this one
+		if _, err := v.records.Store(ctx, record.FollowingOutside); err != nil {
+			v.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
 		}
 	}
-	return vt.giveUp(ctx, reason.PrimaryAnswers.With(server.Address))
+	return v.abandonPromotion(ctx, reason.PrimaryAnswers.With(server.Address))
 }

@@ -15,12 +15,12 @@ func TestVotesStandUntilTheRecordIsWritten(t *testing.T) {
 	votes, err := a.Ballots.PresentVotes(t.Context(), []string{"a", "c"})
 	require.NoError(t, err)
 	require.Len(t, votes, 2)
-	require.NoError(t, a.Voter.VotesStand(t.Context(), votes))
+	require.NoError(t, a.Voter.CheckVotesUnchanged(t.Context(), votes))
 
 	cluster.Attributes["c lsn_location-pgsqld"] = "2#502"
-	require.ErrorIs(t, a.Voter.VotesStand(t.Context(), votes), vote.ErrVotesGone, "another one")
+	require.ErrorIs(t, a.Voter.CheckVotesUnchanged(t.Context(), votes), vote.ErrVotesChanged, "another one")
 	delete(cluster.Attributes, "c lsn_location-pgsqld")
-	require.ErrorIs(t, a.Voter.VotesStand(t.Context(), votes), vote.ErrVotesGone, "taken back")
+	require.ErrorIs(t, a.Voter.CheckVotesUnchanged(t.Context(), votes), vote.ErrVotesChanged, "taken back")
 	votes[1].Replays = true
-	require.NoError(t, a.Voter.VotesStand(t.Context(), votes), "who replays receives nothing")
+	require.NoError(t, a.Voter.CheckVotesUnchanged(t.Context(), votes), "who replays receives nothing")
 }

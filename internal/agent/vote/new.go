@@ -44,7 +44,7 @@ type Voter struct {
 
 	lost         election.Loss // what the election says that this node lacks
 	StopsInDoubt bool          // more nodes may be stopped than the lists say, see CompleteStops
-	term         election.Term // that the election has the promotion begin
+	term         election.Term // that the election has the promotionEntry begin
 }
 
 // New returns the Voter of one action.

@@ -21,7 +21,7 @@ func TestMaxLagOutlivesThePrimary(t *testing.T) {
 		maxLag uint64
 		score  int
 		record string
-		end    string // of the primary's WAL, as it told at its demotion
+		end    string // of the primary's WAL, as it e at its demotion
 		waits  bool
 	}{
 		{"beyond the limit", 100, election.ScoreNotReady, "serial=1 timeline=1 node=a sync=a:0", "", true},
@@ -55,8 +55,8 @@ func TestMaxLagOutlivesThePrimary(t *testing.T) {
 	}
 }
 
-// After a failed promotion of the only node that has a score, Pacemaker promotes nobody until something changes. The node
-// changes its own score, and that of no other, whose promotion it might break off.
+// After a failed promotionEntry of the only node that has a score, Pacemaker promotes nobody until something changes. The node
+// changes its own score, and that of no other, whose promotionEntry it might break off.
 func TestAfterAFailedPromotionPacemakerLooksAgain(t *testing.T) {
 	vote := func(node string) election.Vote {
 		return election.Vote{Node: node, Position: wal.Position{Timeline: 1, LSN: 500}, History: wal.History{Timeline: 1}, Serial: 1}

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// The candidate's promotion waits for a crashed primary that alone holds the last commits. That node's ballot is what a
+// The candidate's promotionEntry waits for a crashed primary that alone holds the last commits. That node's ballot is what a
 // replaying server gives.
 func TestPromotionWaitsForTheReplayOfWhoHoldsMore(t *testing.T) {
 	for name, c := range map[string]struct {

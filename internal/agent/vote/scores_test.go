@@ -19,7 +19,7 @@ func TestAStandbyWithoutAPrimaryHasLostScoresWrittenAgain(t *testing.T) {
 		unstored string
 	}{{0, "b"}, {a.Req.MonitorsPerSettled(), ""}} {
 		a.Remember(func(m *assembly.ActionState) { m.NotStreamingCount = c.looks })
-		_, err := a.Voter.Nominate(t.Context(), vote.Occasion{Patient: true, VerifyScores: a.Standby.ScoresDue()})
+		_, err := a.Voter.Nominate(t.Context(), vote.NominateOptions{Patient: true, VerifyScores: a.Standby.ScoresDue()})
 		assert.NoError(t, err)
 		assert.Equal(t, c.unstored, cluster.Unstored, "after %d monitors", c.looks)
 	}

@@ -13,7 +13,7 @@ import (
 // stopped. Its notifications have them all. If the old primary is left out, its loss looks like a switchover, in which no
 // votes are counted. So the notification before such an action leaves its lists to the node that acts.
 
-func (vt *Voter) StopsFile() state.File { return vt.dir.File(".stops") }
+func (v *Voter) StopsFile() state.File { return v.dir.File(".stops") }
 
 // HasStopsToNote says whether a notification has any for this node. acting are the nodes on which the action runs.
 func HasStopsToNote(r ocf.Request, acting []string) bool {
@@ -21,25 +21,25 @@ func HasStopsToNote(r ocf.Request, acting []string) bool {
 }
 
 // NoteStops is for that notification.
-func (vt *Voter) NoteStops(acting []string) error {
-	if !HasStopsToNote(vt.req.Request, acting) {
+func (v *Voter) NoteStops(acting []string) error {
+	if !HasStopsToNote(v.req.Request, acting) {
 		return nil
 	}
-	vt.StopsFile().Remove() // of a transition that was broken off, should there be no room for this one's
-	return vt.StopsFile().Replace(action.Lists(vt.req.Notify))
+	v.StopsFile().Remove() // of a transition that was broken off, should there be no room for this one's
+	return v.StopsFile().Replace(action.Lists(v.req.Notify))
 }
 
 // CompleteStops gives an action the list of stops that its notification had.
-func (vt *Voter) CompleteStops() {
-	told := action.Lists(vt.req.Notify)
+func (v *Voter) CompleteStops() {
+	own := action.Lists(v.req.Notify)
 	var noted election.Lists
-	err := vt.StopsFile().Read(&noted)
-	vt.StopsFile().Remove()
+	err := v.StopsFile().Read(&noted)
+	v.StopsFile().Remove()
 	switch {
-	case len(told.Stop) != 1:
-	case err == nil && noted.Completes(told):
-		vt.req.Notify.Stop = noted.Stop
+	case len(own.Stop) != 1:
+	case err == nil && noted.Completes(own):
+		v.req.Notify.Stop = noted.Stop
 	default:
-		vt.StopsInDoubt = true
+		v.StopsInDoubt = true
 	}
 }

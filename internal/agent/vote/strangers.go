@@ -10,11 +10,11 @@ import (
 	"pgsqlms/metadata"
 )
 
-// whyWaiting is what is shown of an election without a winner. It names the nodes that the record has and the cluster has not,
-// where no vote can make up for them. Pacemaker is asked only if the nodes that are up could not settle it.
-func whyWaiting(ctx context.Context, cluster Cluster, v election.Vacancy, n election.Nomination) nodestatus.Notice {
+// waitingNotice is what is shown of an election without a winner. It names the nodes that the record has and the cluster has not,
+// where no vote can make up for them. Pacemaker is votesErr only if the nodes that are up could not settle it.
+func waitingNotice(ctx context.Context, cluster Cluster, vacancy election.Vacancy, n election.Nomination) nodestatus.Notice {
 	usual := nodestatus.Notice{Subject: n.Subject(), Text: n.Reason}
-	if len(n.Outcome.Awaits) == 0 || len(v.Record.UnknownNodes(v.Members)) == 0 {
+	if len(n.Outcome.Awaits) == 0 || len(vacancy.Record.UnknownNodes(vacancy.Members)) == 0 {
 		return usual
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
@@ -23,7 +23,7 @@ func whyWaiting(ctx context.Context, cluster Cluster, v election.Vacancy, n elec
 	if err != nil {
 		return usual
 	}
-	names := v.Record.UnknownNodes(cib.NodeNames)
+	names := vacancy.Record.UnknownNodes(cib.NodeNames)
 	if len(names) == 0 {
 		return usual
 	}

@@ -60,7 +60,7 @@ func TestWhoCannotVoteStaysHalted(t *testing.T) {
 }
 
 // A switchover asks for the numbers of timelines that others may have begun, and for no ballot. A vote that names no record
-// does not tell how a promotion has ended that was begun before.
+// does not tell how a promotionEntry has ended that was begun before.
 func TestSwitchoverAsksForTimelinesOnly(t *testing.T) {
 	a, _ := agenttest.New(map[string]string{"a lsn_location-pgsqld": "2#400", "c lsn_location-pgsqld": "7#500", "c ballot-pgsqld": "unread"})
 	votes, err := a.Ballots.PresentTimelines(t.Context(), []string{"a", "c"})

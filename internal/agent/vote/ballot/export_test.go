@@ -1,5 +1,5 @@
 package ballot
 
-const SummonsStands = summonsStands
+const LSNRequestValidity = lsnRequestValidity
 
-func (bl *Box) LsnRequest(self string) string { return bl.lsnRequest(self) }
+func (b *Box) LSNRequest(self string) string { return b.lsnRequest(self) }

@@ -16,17 +16,17 @@ import (
 func TestVotesAreNotTakenBackByEachMonitorOfABusyMachine(t *testing.T) {
 	agenttest.InBubble(func(t *testing.T) {
 		a, cluster := agenttest.New(map[string]string{})
-		a.Remember(func(m *assembly.ActionState) { m.Published = true })
+		a.Remember(func(m *assembly.ActionState) { m.CleanupDue = true })
 		over, cancel := context.WithCancel(t.Context())
 		cancel()
 		cluster.Failing = over.Err()
 		a.Ballots.CleanUp(over)
 		cluster.Failing = nil
 		a.Ballots.CleanUp(t.Context())
-		assert.True(t, a.Remembered().Published)
+		assert.True(t, a.Remembered().CleanupDue)
 		time.Sleep(timing.VerifyInterval + time.Second)
 		a.Ballots.CleanUp(t.Context())
-		assert.False(t, a.Remembered().Published)
+		assert.False(t, a.Remembered().CleanupDue)
 	})(t)
 }
 
@@ -34,12 +34,12 @@ func TestVotesAreNotTakenBackByEachMonitorOfABusyMachine(t *testing.T) {
 func TestVotesAreTakenBackUntilTheyAreGone(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{})
 	cluster.Failing = errors.New("could not connect to attrd")
-	a.Remember(func(m *assembly.ActionState) { m.Published, m.Nodes = true, []string{"b", "c"} })
+	a.Remember(func(m *assembly.ActionState) { m.CleanupDue, m.Nodes = true, []string{"b", "c"} })
 	a.Ballots.CleanUp(t.Context())
-	assert.True(t, a.Remembered().Published, "still to be taken back")
+	assert.True(t, a.Remembered().CleanupDue, "still to be taken back")
 	cluster.Failing = nil
 	cluster.Attributes["c lsn_location-pgsqld"] = "2#500"
 	a.Ballots.CleanUp(t.Context())
-	assert.False(t, a.Remembered().Published)
+	assert.False(t, a.Remembered().CleanupDue)
 	assert.Empty(t, cluster.Attributes)
 }

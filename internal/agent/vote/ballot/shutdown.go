@@ -15,62 +15,62 @@ import (
 // PublishStopped tells where the WAL of an instance ends that was down already, by an action
 // before this one perhaps, which did not get that far; of one that was not shut down nothing
 // is known, and what was said of an earlier reign is not true any more.
-func (bl *Box) PublishStopped(ctx context.Context) {
+func (b *Box) PublishStopped(ctx context.Context) {
 	var control pg.ControlData
 	err := parallel.Beside(
-		func() { bl.ClearShutdownLSN(ctx) },
-		func() (err error) { control, err = bl.db.Control(ctx); return err })
-	if err == nil && control.State == pg.StateShutDown && !bl.server.MayBeBackup() {
-		bl.PublishShutdownLSN(ctx, BehindCheckpoint(control))
+		func() { b.ClearShutdownLSN(ctx) },
+		func() (err error) { control, err = b.db.Control(ctx); return err })
+	if err == nil && control.State == pg.StateShutDown && !b.server.MayBeBackup() {
+		b.PublishShutdownLSN(ctx, ShutdownLSNOf(control))
 	}
 }
 
-// BehindCheckpoint is where the record of the last checkpoint has been left behind, at which the
+// ShutdownLSNOf is where the record of the last checkpoint has been left behind, at which the
 // WAL of a primary ends that was shut down.
-func BehindCheckpoint(control pg.ControlData) wal.Position {
+func ShutdownLSNOf(control pg.ControlData) wal.Position {
 	return wal.Position{Timeline: control.Timeline, LSN: control.Checkpoint + 1}
 }
 
 // ClearShutdownLSN takes back where this node's WAL ended in an earlier demotion, which the monitors
 // of a primary do after a while: a candidate that stands there would believe to hold all
 // that was written in the reign which ends now.
-func (bl *Box) ClearShutdownLSN(ctx context.Context) {
+func (b *Box) ClearShutdownLSN(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	self, err := bl.req.NodeName(ctx)
+	self, err := b.req.NodeName(ctx)
 	if err == nil {
-		err = bl.crm.DeletePrivate(ctx, self, bl.req.Attribute(AttrShutdown))
+		err = b.crm.DeletePrivate(ctx, self, b.req.Attribute(AttrShutdown))
 	}
 	if err != nil {
-		bl.log.Warnf("the note of where the WAL ended in an earlier demotion cannot be deleted: %v", err)
+		b.log.Warnf("the note of where the WAL ended in an earlier demotion cannot be deleted: %v", err)
 	}
 }
 
 // PublishShutdownLSN must not fail the demotion: a candidate that hears nothing cancels.
-func (bl *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
+func (b *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	self, err := bl.req.NodeName(ctx)
+	self, err := b.req.NodeName(ctx)
 	if err == nil {
 		err = parallel.Beside(
-			func() { bl.archive.PublishAtShutdown(ctx, self, end.Timeline) },
-			func() error { return bl.crm.SetPrivate(ctx, self, bl.req.Attribute(AttrShutdown), end.String()) })
+			func() { b.archive.PublishAtShutdown(ctx, self, end.Timeline) },
+			func() error { return b.crm.SetPrivate(ctx, self, b.req.Attribute(AttrShutdown), end.String()) })
 	}
 	if err != nil {
-		bl.log.Warnf("cannot tell the other nodes where the WAL ended (%s): %v", action.FormatPosition(end), err)
+		b.log.Warnf("cannot tell the other nodes where the WAL ended (%s): %v", action.FormatPosition(end), err)
 	}
 }
 
 // ReachesShutdownLSN says whether a node holds all that the primary of the record wrote before it
-// was shut down, as that one has told: PostgreSQL sends it all to who is connected then.
-func (bl *Box) ReachesShutdownLSN(ctx context.Context, v election.Vacancy, node string) bool {
+// was shut down, as that one has found: PostgreSQL sends it all to who is connected then.
+func (b *Box) ReachesShutdownLSN(ctx context.Context, v election.Vacancy, node string) bool {
 	if v.Record == nil {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	end, told, err := bl.Position(ctx, v.Record.Node, AttrShutdown)
-	if err != nil || !told {
+	end, found, err := b.Position(ctx, v.Record.Node, AttrShutdown)
+	if err != nil || !found {
 		return false
 	}
 	i := slices.IndexFunc(v.Votes, func(o election.Vote) bool { return o.Node == node })
@@ -78,10 +78,10 @@ func (bl *Box) ReachesShutdownLSN(ctx context.Context, v election.Vacancy, node 
 }
 
 // ShutdownLSNs are the places where the WAL of old primaries ended that were stopped cleanly. One that died has said nothing.
-func (bl *Box) ShutdownLSNs(ctx context.Context) (map[string]wal.Position, error) {
+func (b *Box) ShutdownLSNs(ctx context.Context) (map[string]wal.Position, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	texts, err := bl.crm.PrivateOfAll(ctx, bl.req.Attribute(AttrShutdown))
+	texts, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(AttrShutdown))
 	ends := map[string]wal.Position{}
 	for node, text := range texts {
 		if end, bad := wal.ParsePosition(text); bad == nil {

@@ -19,29 +19,29 @@ import (
 // A standby that is stopped on purpose gives no vote, but its files tell where its WAL ends. What it said at its stop would
 // not do: somebody may have started it by hand since, and it has confirmed commits then. So its files are read when the
 // primary is gone. Pacemaker runs no action on a stopped instance but a probe. The node that leads an election which waits
-// leaves a summons for that node and asks for a probe, which answers.
+// leaves a request for that node and asks for a probe, which answers.
 
-// summonsStands is how long the answers to a summons count, or three monitors long. An election that still waits then summons again.
-const summonsStands = time.Minute
+// lsnRequestValidity is how long the answers to a request count, or three monitors long. An election that still waits then request again.
+const lsnRequestValidity = time.Minute
 
-// probeAskedWait is what asking for a probe may take, which is more than a nomination has: if it is broken off, the election
-// waits until the summons has ended.
-const probeAskedWait = 4 * time.Second
+// probeRequestTimeout is what asking for a probe may take, which is more than a nomination has: if it is broken off, the election
+// waits until the request has ended.
+const probeRequestTimeout = 4 * time.Second
 
-// answerTo stands in an answer between the ballot and the summons.
-const answerTo = " summons="
+// requestSeparator stands in an answer between the ballot and the request.
+const requestSeparator = " summons="
 
-// lsnRequest is what the answers have to name, or empty if this node has summoned nobody since it lost its primary.
-func (bl *Box) lsnRequest(self string) string {
-	m := bl.state.Get()
-	if !system.Within(bl.host, m.Summoned, m.SummonedFor) {
+// lsnRequest is what the answers have to name, or empty if this node has requested nobody since it lost its primary.
+func (b *Box) lsnRequest(self string) string {
+	m := b.state.Get()
+	if !system.Within(b.host, m.LSNRequestedAt, m.LSNRequestValidFor) {
 		return ""
 	}
-	return fmt.Sprintf("%s@%d", self, m.Summoned.UnixMilli())
+	return fmt.Sprintf("%s@%d", self, m.LSNRequestedAt.UnixMilli())
 }
 
-// WithWitnesses is for a nomination that has come to nothing. Answers count for the node that has summoned, and for no other.
-func (bl *Box) WithWitnesses(ctx context.Context, v election.Vacancy, n election.Nomination) (election.Nomination, error) {
+// NominateWithOfflineVotes is for a nomination that has come to nothing. Answers count for the node that has requested, and for no other.
+func (b *Box) NominateWithOfflineVotes(ctx context.Context, v election.Vacancy, n election.Nomination) (election.Nomination, error) {
 	me := v.Votes[0]
 	awaited := slices.DeleteFunc(slices.Clone(v.Members), func(node string) bool {
 		return !slices.ContainsFunc(n.Outcome.Awaits, func(w election.Wait) bool { return slices.Contains(w.Of, node) })
@@ -53,10 +53,10 @@ func (bl *Box) WithWitnesses(ctx context.Context, v election.Vacancy, n election
 	if n.Outcome.Leader != me.Node || another || len(awaited) == 0 {
 		return n, nil
 	}
-	if bl.lsnRequest(me.Node) == "" {
-		return n, bl.requestLSNs(ctx, me.Node, awaited)
+	if b.lsnRequest(me.Node) == "" {
+		return n, b.requestLSNs(ctx, me.Node, awaited)
 	}
-	witnesses, err := bl.Witnesses(ctx, me.Node, election.NodesOf(v.Votes))
+	witnesses, err := b.OfflineVotes(ctx, me.Node, election.NodesOf(v.Votes))
 	v.Votes = slices.Concat(v.Votes, witnesses)
 	if again := election.Nominate(v); again.Outcome.Leader == me.Node {
 		n = again
@@ -65,40 +65,42 @@ func (bl *Box) WithWitnesses(ctx context.Context, v election.Vacancy, n election
 }
 
 // requestLSNs asks those of the nodes that are stopped on purpose. Nobody is asked as long as a primary may run.
-func (bl *Box) requestLSNs(ctx context.Context, self string, nodes []string) error {
-	s, err := bl.crm.State(ctx)
-	if err != nil || !s.Settled() || len(s.Promoted(bl.req.Instance)) > 0 {
+func (b *Box) requestLSNs(ctx context.Context, self string, nodes []string) error {
+	s, err := b.crm.State(ctx)
+	if err != nil || !s.Settled() || len(s.Promoted(b.req.Instance)) > 0 {
 		return err
 	}
-	away := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return !slices.Contains(nodes, n.Name) || !bl.peers.IsStoppedOnPurpose(s, n) })
-	if len(away) == 0 {
+	stopped := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return !slices.Contains(nodes, n.Name) || !b.peers.IsStoppedOnPurpose(s, n) })
+	if len(stopped) == 0 {
 		return nil
 	}
-	// Also after an error the summons stands: the request may have gone out.
-	bl.state.Save(func(m *State) { m.Summoned, m.SummonedFor = bl.host.Now(), max(summonsStands, 3*bl.req.Interval) })
-	return parallel.Each(away, func(n crm.Node) error {
-		bl.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", n.Name)
-		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(probeAskedWait, time.Until(bl.req.Deadline)/2))
+	// Also after an error the request stands: the request may have gone out.
+	b.state.Save(func(m *State) {
+		m.LSNRequestedAt, m.LSNRequestValidFor = b.host.Now(), max(lsnRequestValidity, 3*b.req.Interval)
+	})
+	return parallel.Each(stopped, func(n crm.Node) error {
+		b.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", n.Name)
+		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(probeRequestTimeout, time.Until(b.req.Deadline)/2))
 		defer cancel()
-		if err := bl.crm.SetPrivate(wait, n.Name, bl.req.Attribute(attrSummons), bl.lsnRequest(self)); err != nil {
+		if err := b.crm.SetPrivate(wait, n.Name, b.req.Attribute(attrLSNRequest), b.lsnRequest(self)); err != nil {
 			return err
 		}
-		return bl.crm.Probe(wait, bl.req.Instance, n.Name)
+		return b.crm.Probe(wait, b.req.Instance, n.Name)
 	})
 }
 
-// Witnesses are the answers to this node's summons, but for those of nodes that run an instance by now.
-func (bl *Box) Witnesses(ctx context.Context, self string, running []string) (votes []election.Vote, err error) {
-	summons := bl.lsnRequest(self)
-	if summons == "" {
+// OfflineVotes are the answers to this node's request, but for those of nodes that run an instance by now.
+func (b *Box) OfflineVotes(ctx context.Context, self string, running []string) (votes []election.Vote, err error) {
+	request := b.lsnRequest(self)
+	if request == "" {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	answers, err := bl.crm.PrivateOfAll(ctx, bl.req.Attribute(attrWitness))
+	answers, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrOfflineLSN))
 	for node, answer := range answers {
-		ballot, to, _ := strings.Cut(answer, answerTo)
-		if v, err := election.ParseBallot(node, ballot); err == nil && v.Witness && to == summons && !slices.Contains(running, node) {
+		ballot, to, _ := strings.Cut(answer, requestSeparator)
+		if v, err := election.ParseBallot(node, ballot); err == nil && v.Witness && to == request && !slices.Contains(running, node) {
 			votes = append(votes, v)
 		}
 	}
@@ -107,55 +109,55 @@ func (bl *Box) Witnesses(ctx context.Context, self string, running []string) (vo
 }
 
 // PublishOfflineLSN is for a probe that has found the instance stopped. Whatever goes wrong, the election goes on waiting.
-func (bl *Box) PublishOfflineLSN(ctx context.Context) {
-	self := bl.req.Node()
-	if bl.records.Stored().Record.Synchronous() {
-		bl.records.MarkBroken(ctx)
+func (b *Box) PublishOfflineLSN(ctx context.Context) {
+	self := b.req.Node()
+	if b.records.Stored().Record.Synchronous() {
+		b.records.MarkBroken(ctx)
 	}
-	if standby, err := bl.db.StandbySignal(); self == "" || err != nil || !standby {
+	if standby, err := b.db.StandbySignal(); self == "" || err != nil || !standby {
 		return
 	}
 	ctx, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
 	wait, cancelWait := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancelWait()
-	summons, summoned, err := bl.crm.Private(wait, self, bl.req.Attribute(attrSummons))
-	if err != nil || !summoned {
+	request, requested, err := b.crm.Private(wait, self, b.req.Attribute(attrLSNRequest))
+	if err != nil || !requested {
 		return
 	}
-	_ = bl.crm.DeletePrivate(wait, self, bl.req.Attribute(attrSummons)) // else the next probe answers once more
-	v, err := bl.offlineVote(ctx, self, summons[:max(0, strings.LastIndexByte(summons, '@'))])
+	_ = b.crm.DeletePrivate(wait, self, b.req.Attribute(attrLSNRequest)) // else the next probe answers once more
+	v, err := b.offlineVote(ctx, self, request[:max(0, strings.LastIndexByte(request, '@'))])
 	if err == nil {
-		bl.log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s", action.FormatPosition(v.Position))
-		bl.state.Save(func(m *State) { m.Testified = true })
-		err = bl.crm.SetPrivate(ctx, self, bl.req.Attribute(attrWitness), v.Ballot()+answerTo+summons)
+		b.log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s", action.FormatPosition(v.Position))
+		b.state.Save(func(m *State) { m.OfflineLSNPublished = true })
+		err = b.crm.SetPrivate(ctx, self, b.req.Attribute(attrOfflineLSN), v.Ballot()+requestSeparator+request)
 	}
 	if err != nil {
-		bl.log.Warnf("an election waits for this node, and its files do not tell how much WAL it holds: %v; let Pacemaker start PostgreSQL here", err)
+		b.log.Warnf("an election waits for this node, and its files do not tell how much WAL it holds: %v; let Pacemaker start PostgreSQL here", err)
 	}
 }
 
 // ClearOfflineLSN comes before PostgreSQL runs again: from then on it may confirm more than the answer says.
-func (bl *Box) ClearOfflineLSN(ctx context.Context) {
-	if !bl.state.Get().Testified {
+func (b *Box) ClearOfflineLSN(ctx context.Context) {
+	if !b.state.Get().OfflineLSNPublished {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	if err := bl.crm.DeletePrivate(ctx, bl.req.Node(), bl.req.Attribute(attrWitness)); err != nil {
-		bl.log.Infof("what this node said of its WAL could not be taken back: %v", err)
+	if err := b.crm.DeletePrivate(ctx, b.req.Node(), b.req.Attribute(attrOfflineLSN)); err != nil {
+		b.log.Infof("what this node said of its WAL could not be taken back: %v", err)
 	}
 }
 
 // offlineVote is what the files hold. Those that are being replaced may say less than the node has confirmed.
-func (bl *Box) offlineVote(ctx context.Context, self, candidate string) (v election.Vote, err error) {
-	record, err := bl.records.Read(ctx)
+func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v election.Vote, err error) {
+	record, err := b.records.Read(ctx)
 	if err != nil {
 		return v, err
 	}
-	held, diskErr := bl.db.WALPositionOnDisk(ctx)
-	rejoin, rejoinErr := bl.db.UnfinishedRejoin()
-	restored, labelErr := bl.db.BackupLabel()
+	held, diskErr := b.db.WALPositionOnDisk(ctx)
+	rejoin, rejoinErr := b.db.UnfinishedRejoin()
+	restored, labelErr := b.db.BackupLabel()
 	switch err := errors.Join(diskErr, rejoinErr, labelErr); {
 	case err != nil:
 		return v, err
@@ -166,10 +168,10 @@ func (bl *Box) offlineVote(ctx context.Context, self, candidate string) (v elect
 	case record == nil:
 		return v, errors.New("the cluster has no record")
 	}
-	if v, err = bl.voteOf(self, held); err != nil {
+	if v, err = b.voteOf(self, held); err != nil {
 		return v, err
 	}
 	v.Serial, v.Witness = record.Serial, true
-	v.Knowledge, err = bl.records.StoreVote(ctx, record, candidate)
+	v.Knowledge, err = b.records.StoreVote(ctx, record, candidate)
 	return v, err
 }

@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A probe answers a summons once, with the end of the WAL that the instance had when it ran last.
+// A probe answers a request once, with the end of the WAL that the instance had when it ran last.
 func TestRealAStoppedStandbyTestifies(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	held, err := a.DB.WALPosition(t.Context())
@@ -23,9 +23,9 @@ func TestRealAStoppedStandbyTestifies(t *testing.T) {
 	a.Req.Request = agenttest.RecurringMonitor()
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.Record = "serial=7 timeline=1 node=a sync=a:1:b,c"
-	answer := func(summoned bool) string {
+	answer := func(requested bool) string {
 		delete(cluster.Attributes, "b witness-pgsqld")
-		if summoned {
+		if requested {
 			cluster.Attributes["b summons-pgsqld"] = "c@1"
 		}
 		a.Ballots.PublishOfflineLSN(t.Context())

@@ -36,7 +36,7 @@ func waitsForC(t *testing.T) (cluster *agenttest.FakeCluster, a *agenttest.Agent
 			other.Node = node
 			v.Votes = append(slices.Clone(v.Votes), other)
 		}
-		n, err := a.Ballots.WithWitnesses(t.Context(), v, election.Nominate(v))
+		n, err := a.Ballots.NominateWithOfflineVotes(t.Context(), v, election.Nominate(v))
 		require.NoError(t, err)
 		return n.Node
 	}
@@ -44,8 +44,8 @@ func waitsForC(t *testing.T) (cluster *agenttest.FakeCluster, a *agenttest.Agent
 
 func TestOnlyWhoIsStoppedOnPurposeIsSummoned(t *testing.T) {
 	for name, c := range map[string]struct {
-		change   func(*crm.State)
-		summoned bool
+		change    func(*crm.State)
+		requested bool
 	}{
 		"standby mode": {func(*crm.State) {}, true},
 		"a ban": {func(s *crm.State) {
@@ -67,31 +67,31 @@ func TestOnlyWhoIsStoppedOnPurposeIsSummoned(t *testing.T) {
 		cluster, _, nominee := waitsForC(t)
 		c.change(&cluster.ClusterState)
 		require.Empty(t, nominee(), name)
-		require.Equal(t, c.summoned, len(cluster.Probed) == 1, name)
+		require.Equal(t, c.requested, len(cluster.Probed) == 1, name)
 	}
 }
 
 func TestOnlyAnAnswerToThePresentSummonsCounts(t *testing.T) {
 	cluster, a, nominee := waitsForC(t)
 	require.Empty(t, nominee())
-	summons := cluster.Attributes["c summons-pgsqld"]
+	request := cluster.Attributes["c summons-pgsqld"]
 	answer := func(ballot, to string) string {
 		cluster.Attributes["c witness-pgsqld"] = ballot + " witness=yes summons=" + to
 		return nominee()
 	}
 	const less = "serial=7 timeline=1 lsn=0/1000"
 	require.Empty(t, answer(less, "b@1"), "it may have run since")
-	require.Empty(t, answer("serial=6 timeline=1 lsn=0/1000", summons), "there was a primary since")
-	require.Empty(t, answer("serial=7 timeline=1 lsn=0/3000", summons), "it alone may hold commits")
-	require.Equal(t, "b", answer(less, summons))
+	require.Empty(t, answer("serial=6 timeline=1 lsn=0/1000", request), "there was a primary since")
+	require.Empty(t, answer("serial=7 timeline=1 lsn=0/3000", request), "it alone may hold commits")
+	require.Equal(t, "b", answer(less, request))
 	require.Len(t, cluster.Probed, 1)
-	running, err := a.Ballots.Witnesses(t.Context(), "b", []string{"c"})
+	running, err := a.Ballots.OfflineVotes(t.Context(), "b", []string{"c"})
 	require.NoError(t, err)
 	require.Empty(t, running, "it runs by now")
 
 	a.Standby.ClearTrouble(t.Context()) // b streams again
-	require.Empty(t, a.Ballots.LsnRequest("b"))
-	a.Remember(func(m *assembly.ActionState) { m.Summoned = time.Now().Add(-ballot.SummonsStands) })
+	require.Empty(t, a.Ballots.LSNRequest("b"))
+	a.Remember(func(m *assembly.ActionState) { m.LSNRequestedAt = time.Now().Add(-ballot.LSNRequestValidity) })
 	require.Empty(t, nominee())
 	require.Len(t, cluster.Probed, 2)
 }

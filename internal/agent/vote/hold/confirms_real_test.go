@@ -20,7 +20,7 @@ func TestRealNothingStaysHaltedWithoutAPromise(t *testing.T) {
 	a.Down(t, pg.Fast)
 	a.Configure(t, "primary_conninfo = 'host=/nowhere'\n")
 	require.NoError(t, a.Server.StartStandby(t.Context()))
-	require.NoError(t, a.Receiver.Note(hold.HaltedReceiver{Given: time.Now()}))
+	require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now()}))
 	done := make(chan error, 1)
 	go func() { _, err := a.Receiver.Follow(t.Context()); done <- err }()
 	require.Eventually(t, func() bool { return a.Halted(t) }, time.Minute, timing.PollInterval)

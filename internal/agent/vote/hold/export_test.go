@@ -1,10 +1,10 @@
 package hold
 
 const (
-	MostRenewals          = mostRenewals
-	RenewalsWhilePromoted = renewalsWhilePromoted
+	MaxRenewals              = maxRenewals
+	MaxRenewalsWhilePromoted = maxRenewalsWhilePromoted
 )
 
-func (hd *Holder) Expire(given HaltedReceiver) { hd.expire(given) }
+func (h *Holder) Expire(given Marker) { h.expire(given) }
 
-func (hd *Holder) Stands(given HaltedReceiver) bool { return hd.stands(given) }
+func (h *Holder) IsCurrent(given Marker) bool { return h.isCurrent(given) }

@@ -18,80 +18,80 @@ import (
 // receiver go on, and ends.
 
 const (
-	// followPause comes first: there is no new primary so soon, and the election needs the processor.
-	followPause = 100 * time.Millisecond
+	// followDelay comes first: there is no new primary so soon, and the election needs the processor.
+	followDelay = 100 * time.Millisecond
 
-	// followEvery is the pause between two looks at what becomes of the promise.
-	followEvery = 20 * time.Millisecond
+	// followInterval is the pause between two looks at what becomes of the promise.
+	followInterval = 20 * time.Millisecond
 
-	// haltedFor is how long a halted receiver is trusted to be halted still. To look again means to read all processes.
-	haltedFor = 10 * followEvery
+	// haltRecheckInterval is how long a halted receiver is trusted to be halted still. To look again means to read all processes.
+	haltRecheckInterval = 10 * followInterval
 )
 
-// followLater starts the process that waits for the new primary.
-func (hd *Holder) followLater(ctx context.Context) {
-	if err := hd.launcher.Start(ctx, background.FollowNewPrimary); err != nil {
-		hd.log.Warnf("the WAL receiver goes on at the next monitor only: %v", err)
+// startFollower starts the process that waits for the new primary.
+func (h *Holder) startFollower(ctx context.Context) {
+	if err := h.launcher.Start(ctx, background.FollowNewPrimary); err != nil {
+		h.log.Warnf("the WAL receiver goes on at the next monitor only: %v", err)
 	}
 }
 
 // Follow waits for what ends this node's promise.
-func (hd *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
-	given, bound := hd.Current()
+func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
+	given, bound := h.Current()
 	if !bound {
 		return ocf.Success, nil
 	}
-	if !hd.server.IsReplaying() {
-		time.Sleep(followPause)
+	if !h.server.IsReplaying() {
+		time.Sleep(followDelay)
 	}
-	ctx, cancel := context.WithTimeout(ctx, given.Given.Add(Timeout).Sub(hd.host.Now()))
+	ctx, cancel := context.WithTimeout(ctx, given.Since.Add(Timeout).Sub(h.host.Now()))
 	defer cancel()
-	appeared := hd.newPrimary(ctx)
+	appeared := h.awaitPrimary(ctx)
 	var halted time.Time
 	for ctx.Err() == nil {
-		if !hd.stands(given) { // it was ended, or a later vote has a process of its own
-			hd.wakeReleased()
+		if !h.isCurrent(given) { // it was ended, or a later vote has a process of its own
+			h.wakeReleased()
 			return ocf.Success, nil
 		}
-		p, _ := hd.Current()
+		p, _ := h.Current()
 		select {
 		case up := <-appeared:
-			hd.ResumeOnNewPrimary(ctx, p, up)
+			h.ResumeOnNewPrimary(ctx, p, up)
 			return ocf.Success, nil
-		case <-time.After(followEvery):
+		case <-time.After(followInterval):
 		}
-		if p.Ordered {
-			if heard, err := hd.db.PromotionSignalled(); err == nil && heard {
-				hd.Release()
+		if p.Promoting {
+			if heard, err := h.db.PromotionSignalled(); err == nil && heard {
+				h.Release()
 				return ocf.Success, nil
 			}
-		} else if time.Since(halted) > haltedFor {
-			if found, err := hd.db.HaltReceiver(ctx); found { // one may have come after the replay
+		} else if time.Since(halted) > haltRecheckInterval {
+			if found, err := h.db.HaltReceiver(ctx); found { // one may have come after the replay
 				halted = time.Now()
 			} else if err != nil && ctx.Err() == nil {
-				hd.log.Warnf("this node has voted, and may confirm WAL to the old primary: %v", err)
+				h.log.Warnf("this node has voted, and may confirm WAL to the old primary: %v", err)
 			}
 		}
 	}
-	hd.expire(given)
+	h.expire(given)
 	return ocf.Success, nil
 }
 
 // wakeReleased is for a promise that another process has ended while this one halted the receiver.
-func (hd *Holder) wakeReleased() {
-	if _, bound := hd.Current(); !bound {
-		hd.Release()
+func (h *Holder) wakeReleased() {
+	if _, bound := h.Current(); !bound {
+		h.Release()
 	}
 }
 
-// newPrimary gives the new primary as soon as it answers.
-func (hd *Holder) newPrimary(ctx context.Context) <-chan pg.Upstream {
+// awaitPrimary gives the new primary as soon as it answers.
+func (h *Holder) awaitPrimary(ctx context.Context) <-chan pg.Upstream {
 	appeared := make(chan pg.Upstream, 1)
 	go func() {
-		if up, there, err := hd.db.AwaitPrimary(ctx); there {
+		if up, there, err := h.db.AwaitPrimary(ctx); there {
 			appeared <- up
 		} else if err != nil {
-			hd.log.Infof("the new primary cannot be waited for: %v", err)
+			h.log.Infof("the new primary cannot be waited for: %v", err)
 		}
 	}()
 	return appeared
@@ -100,77 +100,77 @@ func (hd *Holder) newPrimary(ctx context.Context) <-chan pg.Upstream {
 // ResumeOnNewPrimary lets the WAL receiver connect to a new primary, unless this node's log has diverged from that one's: then the
 // receiver would confirm commits that this node does not hold, and the monitor stops the instance.
 // In doubt it stays halted, too, until a monitor knows better.
-func (hd *Holder) ResumeOnNewPrimary(ctx context.Context, p HaltedReceiver, up pg.Upstream) {
-	v := hd.divergence.OnNewPrimary(ctx, up)
+func (h *Holder) ResumeOnNewPrimary(ctx context.Context, p Marker, up pg.Upstream) {
+	v := h.divergence.OnNewPrimary(ctx, up)
 	if v.Outcome == diverge.Follows {
-		hd.Release() // first: clients wait for it, and the log starts a program
-		hd.log.Infof("there is a new primary: the WAL receiver goes on")
+		h.Release() // first: clients wait for it, and the log starts a program
+		h.log.Infof("there is a new primary: the WAL receiver goes on")
 		return
 	}
-	hd.log.Warnf("this node cannot follow the new primary, and does not connect to it")
+	h.log.Warnf("this node cannot follow the new primary, and does not connect to it")
 	p.Diverged = true
-	_ = hd.Note(p)
-	if hd.endReplay(ctx) && v.Outcome == diverge.Diverged {
-		_ = hd.divergence.Report(ctx, v.Divergence)
+	_ = h.Write(p)
+	if h.endReplay(ctx) && v.Outcome == diverge.Diverged {
+		_ = h.divergence.Report(ctx, v.Divergence)
 	}
 }
 
 // endReplay ends a server that still replays a log which may not be the new primary's, and says whether there was one. At the
 // end of the replay its WAL receiver would connect, and confirm what it does not hold. The next start judges the instance.
-func (hd *Holder) endReplay(ctx context.Context) bool {
-	if !hd.server.IsReplaying() {
+func (h *Holder) endReplay(ctx context.Context) bool {
+	if !h.server.IsReplaying() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	if err := hd.db.Shutdown(ctx, pg.Immediate); err != nil {
-		hd.log.Warnf("the server that replays a diverged log cannot be ended: %v", err)
+	if err := h.db.Shutdown(ctx, pg.Immediate); err != nil {
+		h.log.Warnf("the server that replays a diverged log cannot be ended: %v", err)
 	}
 	return true
 }
 
 // expire is for a vote after which no new primary has appeared: it takes back the vote, and then ends its promise. A
 // later vote has a promise of its own, which is not touched.
-func (hd *Holder) expire(given HaltedReceiver) {
+func (h *Holder) expire(given Marker) {
 	ctx := context.Background() // the time of the wait is over, and withdraw has its own
-	if !hd.stands(given) {
+	if !h.isCurrent(given) {
 		return
 	}
-	if hd.promotionGoesOn(ctx, given.Renewed) {
-		given.Given, given.Renewed = hd.host.Now(), given.Renewed+1
-		if hd.Note(given) == nil {
-			hd.followLater(ctx)
+	if h.promotionInProgress(ctx, given.Renewals) {
+		given.Since, given.Renewals = h.host.Now(), given.Renewals+1
+		if h.Write(given) == nil {
+			h.startFollower(ctx)
 			return
 		}
 	}
-	hd.log.Infof("there is no new primary within %s of this node's vote: the vote is taken back", Timeout)
-	hd.ballots.Withdraw(ctx)
-	time.Sleep(takenBackWait)
-	if p, _ := hd.Current(); hd.stands(given) {
-		hd.endUnlessLeft(ctx, p)
+	h.log.Infof("there is no new primary within %s of this node's vote: the vote is taken back", Timeout)
+	h.ballots.Withdraw(ctx)
+	time.Sleep(withdrawalDelay)
+	if p, _ := h.Current(); h.isCurrent(given) {
+		h.endUnlessLeft(ctx, p)
 	}
 }
 
-// promotionGoesOn says whether the cluster's record tells of another node's promotion that was begun, and not of its end: the
+// promotionInProgress says whether the cluster's record tells of another node's promotion that was begun, and not of its end: the
 // new primary may have much to replay. For a minute it is enough that it was begun since this node voted. After that, and
 // without a vote, Pacemaker has to hold that node for promoted.
-func (hd *Holder) promotionGoesOn(ctx context.Context, renewed int) bool {
-	record, err := hd.records.ReadBriefly(ctx)
-	if err != nil || record == nil || len(record.Next) == 0 || renewed >= renewalsWhilePromoted {
+func (h *Holder) promotionInProgress(ctx context.Context, renewed int) bool {
+	record, err := h.records.ReadBriefly(ctx)
+	if err != nil || record == nil || len(record.Next) == 0 || renewed >= maxRenewalsWhilePromoted {
 		return false
 	}
 	node := record.Next[len(record.Next)-1].Rule.Primary
-	if node == hd.req.Node() {
+	if node == h.req.Node() {
 		return false
 	}
-	if renewed < mostRenewals {
-		if votes, _ := hd.ballots.PresentVotes(ctx, []string{hd.req.Node()}); len(votes) > 0 && record.Serial > votes[0].Serial {
+	if renewed < maxRenewals {
+		if votes, _ := h.ballots.PresentVotes(ctx, []string{h.req.Node()}); len(votes) > 0 && record.Serial > votes[0].Serial {
 			return true
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	state, _ := hd.crm.State(ctx)
-	i, found := state.On(hd.req.Instance, node)
+	state, _ := h.crm.State(ctx)
+	i, found := state.On(h.req.Instance, node)
 	return found && !i.Failed && (i.Role == crm.RolePromoted || i.Pending == crm.Promoting)
 }

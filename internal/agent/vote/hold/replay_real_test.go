@@ -39,13 +39,13 @@ func statusAfterDivergedReplay(t *testing.T, record string) string {
 	require.True(t, a.Server.IsReplaying(), "the replay was over before it was stopped")
 
 	follows := pg.Upstream{Timeline: 3, Compared: true}
-	require.NoError(t, a.Receiver.Note(hold.HaltedReceiver{}))
-	a.Receiver.ResumeOnNewPrimary(t.Context(), hold.HaltedReceiver{}, follows)
+	require.NoError(t, a.Receiver.Write(hold.Marker{}))
+	a.Receiver.ResumeOnNewPrimary(t.Context(), hold.Marker{}, follows)
 	require.True(t, a.Server.PostmasterRuns())
 
 	diverged := pg.Upstream{Timeline: 3, Compared: true, Divergence: &pg.Divergence{Left: wal.Position{Timeline: 2, LSN: 1}, Bytes: 1}}
 	a.Conf.SyncGuard, a.CRM.(*agenttest.FakeCluster).Record = true, record
-	a.Receiver.ResumeOnNewPrimary(t.Context(), hold.HaltedReceiver{}, diverged)
+	a.Receiver.ResumeOnNewPrimary(t.Context(), hold.Marker{}, diverged)
 	require.Eventually(t, func() bool { return !a.Server.PostmasterRuns() }, time.Minute, timing.PollInterval)
 	return a.CRM.(*agenttest.FakeCluster).Status["b"]
 }

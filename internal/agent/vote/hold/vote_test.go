@@ -19,12 +19,12 @@ import (
 func TestPromiseOfALaterVote(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
-	require.NoError(t, a.Receiver.Note(hold.HaltedReceiver{Given: time.Now()}))
+	require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now()}))
 	first, bound := a.Receiver.Current()
 	require.True(t, bound)
-	require.True(t, a.Receiver.Stands(first))
-	require.NoError(t, a.Receiver.Note(hold.HaltedReceiver{Given: time.Now().Add(time.Second)}))
-	require.False(t, a.Receiver.Stands(first))
+	require.True(t, a.Receiver.IsCurrent(first))
+	require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now().Add(time.Second)}))
+	require.False(t, a.Receiver.IsCurrent(first))
 	a.Receiver.Expire(first)
 	_, bound = a.Receiver.Current()
 	require.True(t, bound)
@@ -48,11 +48,11 @@ func TestAPromiseLastsAsLongAsThePromotion(t *testing.T) {
 		lasts   bool
 	}{
 		"begun":              {" next=c:0:2@0/1F4", 0, crm.Instance{}, true},
-		"for long":           {" next=c:0:2@0/1F4", hold.MostRenewals, crm.Instance{}, false},
-		"a long action":      {" next=c:0:2@0/1F4", hold.MostRenewals, crm.Instance{Pending: crm.Promoting}, true},
-		"a long replay":      {" next=c:0:2@0/1F4", hold.MostRenewals, crm.Instance{Role: crm.RolePromoted}, true},
-		"one that failed":    {" next=c:0:2@0/1F4", hold.MostRenewals, crm.Instance{Role: crm.RolePromoted, Failed: true}, false},
-		"one without an end": {" next=c:0:2@0/1F4", hold.RenewalsWhilePromoted, crm.Instance{Role: crm.RolePromoted}, false},
+		"for long":           {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{}, false},
+		"a long action":      {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{Pending: crm.Promoting}, true},
+		"a long replay":      {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{Role: crm.RolePromoted}, true},
+		"one that failed":    {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{Role: crm.RolePromoted, Failed: true}, false},
+		"one without an end": {" next=c:0:2@0/1F4", hold.MaxRenewalsWhilePromoted, crm.Instance{Role: crm.RolePromoted}, false},
 		"its own":            {" next=b:0:2@0/1F4", 0, crm.Instance{}, false},
 		"none begun":         {"", 0, crm.Instance{}, false},
 	} {
@@ -63,12 +63,12 @@ func TestAPromiseLastsAsLongAsThePromotion(t *testing.T) {
 			cluster.Record = "serial=4 timeline=2 node=a sync=a:0" + c.next
 			c.is.Resource, c.is.Node = "pgsqld", "c"
 			cluster.ClusterState.Instances = []crm.Instance{c.is}
-			require.NoError(t, a.Receiver.Note(hold.HaltedReceiver{Given: time.Now().Add(-hold.Timeout), Renewed: c.renewed}))
+			require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now().Add(-hold.Timeout), Renewals: c.renewed}))
 			given, _ := a.Receiver.Current()
 			a.Receiver.Expire(given)
 			now, bound := a.Receiver.Current()
 			require.Equal(t, c.lasts, bound)
-			require.Equal(t, c.lasts, now.Given.After(given.Given))
+			require.Equal(t, c.lasts, now.Since.After(given.Since))
 			require.Equal(t, c.lasts, len(cluster.Attributes) > 0, "the vote")
 		})
 	}
