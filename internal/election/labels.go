@@ -65,6 +65,18 @@ func (l *labels) number(label string, needed bool) uint64 {
 	return n
 }
 
+func (l *labels) timeline(label string, needed bool) wal.Timeline {
+	s, found := l.text(label, needed)
+	if !found {
+		return 0
+	}
+	t, err := wal.ParseTimeline(s)
+	if err != nil {
+		l.fail("%s: %w", label, err)
+	}
+	return t
+}
+
 func (l *labels) lsn(label string, needed bool) wal.LSN {
 	s, found := l.text(label, needed)
 	if !found {
@@ -79,16 +91,12 @@ func (l *labels) lsn(label string, needed bool) wal.LSN {
 
 // history parses timeline=5 from=4@0/5000060,3@0/4000028.
 func (l *labels) history() wal.History {
-	s, found := l.text("timeline", true)
-	if !found {
+	t := l.timeline("timeline", true)
+	if t == 0 {
 		return wal.History{}
 	}
-	t, err := wal.ParseTimeline(s)
-	if err != nil {
-		l.fail("timeline: %w", err)
-	}
 	h := wal.History{Timeline: t}
-	if s, found = l.text("from", false); found {
+	if s, found := l.text("from", false); found {
 		h.Ancestors = l.switchPoints("from", s)
 	}
 	if parent := h.Parent(); parent.Timeline >= t {

@@ -411,14 +411,15 @@ func (w *lossyWorld) begin(m *machine, q Question, term Term) {
 	if !w.has(beginsTerms) {
 		term = 0
 	}
-	w.writeRecord(m, r.InTerm(term), false)
+	last := max(HighestTimeline(q.Candidate, q.Others, q.Record), HighestTimelineBefore(term, q.Record))
+	w.writeRecord(m, r.InTerm(term).Skipping(q.Candidate.Position.Timeline, last), false)
 	if w.oneIn(10) {
 		return
 	}
 	if w.keeping != Fixed {
 		m.setting = parsed(w.kept.wish.Setting(w.kept.wish.Rule(m.name, except(w.nodes, m.name))))
 	}
-	w.writes(m, int(max(HighestTimeline(q.Candidate, q.Others, q.Record), HighestTimelineBefore(term, q.Record)))+1)
+	w.writes(m, int(last)+1)
 	w.primary = m
 	w.promotions++
 }

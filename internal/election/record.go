@@ -37,6 +37,10 @@ type Record struct {
 	// count as well.
 	Next []Attempt
 
+	// Reserved is the timeline that the last promotion which skipped numbers set out to begin, as long as History has not
+	// reached it; otherwise zero. See Skipping.
+	Reserved wal.Timeline
+
 	// AloneSince is the Unix time since which the primary has acknowledged commits alone; see AloneRule. No decision
 	// depends on it.
 	AloneSince uint64
@@ -75,6 +79,9 @@ func (r *Record) Promoted(node string, h wal.History, rule Rule) Record {
 	if r != nil {
 		n.Serial = r.Serial + 1
 		n.keepUncovered(r.rules())
+		if r.Reserved > h.Timeline {
+			n.Reserved = r.Reserved
+		}
 	}
 	n.Past = r.pastAfter(node, n.History)
 	return n
@@ -173,6 +180,9 @@ func (r Record) String() string {
 	for _, a := range r.Next {
 		b.WriteString(" next=" + a.Rule.text() + ":" + formatSwitchPoints(a.History.After(0, a.At.LSN)))
 	}
+	if r.Reserved != 0 {
+		fmt.Fprintf(&b, " reserved=%d", r.Reserved)
+	}
 	if r.AloneSince != 0 {
 		fmt.Fprintf(&b, " alone=%d", r.AloneSince)
 	}
@@ -198,7 +208,7 @@ func ParseRecord(s string) (Record, error) {
 	for _, s := range l.values["next"] {
 		r.Next = append(r.Next, l.attempt("next", s))
 	}
-	r.AloneSince = l.number("alone", false)
+	r.Reserved, r.AloneSince = l.timeline("reserved", false), l.number("alone", false)
 	if past, found := l.text("past", false); found {
 		r.Past = readPast(past)
 	}

@@ -8,14 +8,14 @@ import "pgsqlms/internal/wal"
 func HighestTimeline(me Vote, votes []Vote, r *Record) wal.Timeline {
 	taken := me.Position.Timeline
 	votes = append([]Vote{me}, votes...)
-	silent := wal.Timeline(0)
+	var silent, reserved wal.Timeline
 	if r != nil {
 		for n, next := range r.Next {
 			if !r.hasVote(votes, next.Rule.Primary) {
 				silent = wal.Timeline(n + 1)
 			}
 		}
-		taken = max(taken, r.History.Timeline)
+		taken, reserved = max(taken, r.lastSkipped()), r.Reserved
 		if len(absentCandidates(votes)) > 0 {
 			silent = wal.Timeline(len(r.Next) + len(candidates(votes)))
 		}
@@ -23,7 +23,26 @@ func HighestTimeline(me Vote, votes []Vote, r *Record) wal.Timeline {
 	for _, v := range votes {
 		taken = max(taken, v.Position.Timeline)
 	}
-	return taken + silent
+	return max(taken+silent, reserved)
+}
+
+// Skipping returns r, which notes a promotion from timeline from, for one that skips all numbers up to last.
+//
+// How many numbers a promotion skips depends on its votes, so a later election cannot work that out. Without this note it might
+// begin the same number, or one of which a standby has fetched the placeholder.
+func (r Record) Skipping(from, last wal.Timeline) Record {
+	if last > from {
+		r.Reserved = last + 1
+	}
+	return r
+}
+
+// lastSkipped returns the number after which the unfinished promotions begin their timelines.
+func (r *Record) lastSkipped() wal.Timeline {
+	if r.Reserved > r.History.Timeline {
+		return r.Reserved - 1
+	}
+	return r.History.Timeline
 }
 
 // hasVote reports whether node has voted since its promotion began. An earlier vote says nothing about how the promotion
@@ -44,5 +63,5 @@ func HighestTimelineBefore(t Term, r *Record) wal.Timeline {
 	if r == nil || t <= r.Version().Term() {
 		return 0
 	}
-	return r.History.Timeline + wal.Timeline(min(Term(len(r.Next))+t-r.Version().Term(), MaxAncestors))
+	return r.lastSkipped() + wal.Timeline(min(Term(len(r.Next))+t-r.Version().Term(), MaxAncestors))
 }

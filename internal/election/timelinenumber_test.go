@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/wal"
 )
@@ -27,4 +28,21 @@ func TestTakenAreAllTimelinesThatAnybodyMayHaveBegun(t *testing.T) {
 	old, later := on("n2", 4), recorded(4, attempt("n2"))
 	later.Serial, me.Serial = 2, 2
 	assert.EqualValues(t, 5, HighestTimeline(me, []Vote{old}, later), "n2's vote was left over from before it was told to promote")
+}
+
+func TestAPromotionGoesPastWhatAnEarlierOneSkipped(t *testing.T) {
+	first := (*Record)(nil).Promoted("n1", wal.History{Timeline: 4}, Rule{})
+	on := func(node string, serial uint64) Vote {
+		return Vote{Node: node, Position: wal.Position{Timeline: 4, LSN: 500}, History: first.History, Serial: serial}
+	}
+	begun, _ := first.Promoting(on("n2", 1), Rule{})
+	assert.Equal(t, begun, begun.Skipping(4, 4), "nothing was skipped")
+	r, err := ParseRecord(begun.Skipping(4, 8).String())
+	require.NoError(t, err)
+
+	assert.EqualValues(t, 9, HighestTimeline(on("n3", 2), nil, &r), "n2 may have begun timeline 9")
+	assert.EqualValues(t, 9, HighestTimeline(on("n3", 2), []Vote{on("n2", 2)}, &r), "n2 may have its history file")
+	assert.EqualValues(t, 10, HighestTimelineBefore(1, &r), "a promotion that the CIB has lost may have begun timeline 10")
+	assert.EqualValues(t, 9, r.Promoted("n1", first.History, Rule{}).Reserved, "the old primary has stayed")
+	assert.Zero(t, r.Promoted("n2", first.History.After(9, 500), Rule{}).Reserved)
 }

@@ -47,7 +47,8 @@ func (v *Voter) begin(ctx context.Context, me election.Vote, votes []election.Vo
 	if err := v.checkConsent(ctx, record, me.Node, votes, known); err != nil {
 		return err
 	}
-	for t := me.Position.Timeline + 1; t <= max(election.HighestTimeline(me, votes, record), election.HighestTimelineBefore(v.term, record)); t++ {
+	last := max(election.HighestTimeline(me, votes, record), election.HighestTimelineBefore(v.term, record))
+	for t := me.Position.Timeline + 1; t <= last; t++ {
 		if err := v.db.SkipTimeline(ctx, t); err != nil {
 			return reason.Promote.Because(err, v.conf.DataDir)
 		}
@@ -55,6 +56,7 @@ func (v *Voter) begin(ctx context.Context, me election.Vote, votes []election.Vo
 	}
 	v.background.Go(func() { v.scores.PreferSelf(ctx, me.Node, record) })
 	next, recorded := record.Promoting(me, rule)
+	next = next.Skipping(me.Position.Timeline, last)
 	next = next.InTerm(max(v.term, v.unguardedTerm(me, votes, record))).WithPromotion(v.promotionEntry(me.Node, record))
 	if recorded {
 		failpoint.Hit("promote-record")
