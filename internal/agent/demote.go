@@ -6,7 +6,6 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -49,9 +48,7 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	err = parallel.Beside(
 		func() { a.Ballots.ClearShutdownLSN(ctx) },
-		func() error {
-			return a.Server.ShutDown(ctx, server.DemoteSteps, a.Server.NewShutdownWait(ctx, who, !a.Req.StoppedNext()))
-		})
+		func() error { return a.Server.ShutDownForDemotion(ctx, who) })
 	if err != nil {
 		return reason.Refuse(err)
 	}

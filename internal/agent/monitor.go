@@ -109,7 +109,7 @@ func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, err
 // unanswered judges an instance that could not be asked, by its processes and its
 // pg_control. found is findProcesses's: who looks anew and finds no server has not claimed its death.
 func (a *agent) unanswered(ctx context.Context, s judge.Observation) (ocf.ExitCode, error) {
-	if s.IsStartingUp() && a.Server.ReplayAdvances(ctx, s.SegmentSize()) {
+	if s.IsStartingUp() && a.Server.Replay.Advances(ctx, s.SegmentSize()) {
 		return a.monitorReplaying(ctx, s)
 	}
 	v := a.Judge.Decide(s)
@@ -145,7 +145,7 @@ func (a *agent) monitorReplaying(ctx context.Context, s judge.Observation) (ocf.
 		}
 		return ocf.Success, nil
 	}
-	a.Status.Show(ctx, nodestatus.Notice{Subject: "replay", Text: a.Server.DescribeReplay(ctx, s.SegmentSize())})
+	a.Status.Show(ctx, nodestatus.Notice{Subject: "replay", Text: a.Server.Replay.Describe(ctx, s.SegmentSize())})
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	if code := s.RoleBefore(); code != ocf.Success {

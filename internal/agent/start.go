@@ -14,7 +14,6 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
 	"pgsqlms/metadata"
 )
 
@@ -110,7 +109,7 @@ func (a *agent) startRunning(ctx context.Context) (ocf.ExitCode, error) {
 
 // leaveReplaying ends a start whose server goes on replaying. What it was before is remembered for the monitors.
 func (a *agent) leaveReplaying(ctx context.Context, wasPrimary bool) {
-	a.Server.NoteReplaying()
+	a.Server.Replay.Record()
 	a.Voter.NoteWasPrimary(wasPrimary)
 	a.Standby.NoteNotStreaming() // the first monitor after the replay looks for a primary
 	a.watchReplay(ctx)
@@ -135,14 +134,7 @@ func (a *agent) watchReplay(ctx context.Context) {
 func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithTimeout(ctx, server.ReplayWatchTimeout)
 	defer cancel()
-	err := timing.Poll(ctx, server.ConnectSoon, func() (bool, error) {
-		_, err := a.Server.Status(ctx)
-		if err != nil && !a.Server.PostmasterRuns() {
-			return false, err
-		}
-		return !pg.IsStartingUp(err), nil
-	})
-	if err != nil {
+	if err := a.Server.AwaitEndOfStartup(ctx); err != nil {
 		return ocf.Success, nil //nolint:nilerr // the monitors tell what is the matter
 	}
 	ctx, cancelLast := context.WithTimeout(ctx, 3*timing.AttrdTimeout)

@@ -6,7 +6,6 @@ import (
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 )
@@ -23,13 +22,7 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	if a.Storage.HasHung() {
 		return a.stopHung(ctx)
 	}
-	if err := a.Server.ShutDown(ctx, server.StopSteps, a.Server.NewShutdownWait(ctx, a.Server.WALSenders(ctx), false)); err != nil {
-		return reason.Refuse(err)
-	}
-	if err := a.Server.StopOwnersServer(ctx); err != nil {
-		return reason.Refuse(err)
-	}
-	if err := a.Server.CheckOthersDown(); err != nil {
+	if err := a.Server.Stop(ctx); err != nil {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("stop-down")

@@ -179,7 +179,7 @@ func (cr *Handler) ShouldHandOver(ctx context.Context, control pg.ControlData) b
 // the replay takes so long that another node should take over. Only the rules of synchronous replication prove
 // here that one may: otherwise the replay would be begun again for nothing.
 func (cr *Handler) IsReplayTooLong(ctx context.Context, segment uint64) (left uint64, long bool) {
-	left, err := cr.server.LeftToReplay(ctx, segment)
+	left, err := cr.server.Replay.BytesLeft(ctx, segment)
 	if err != nil || cr.conf.AfterCrash == metadata.AfterCrashRecover || !cr.conf.SyncGuard || left <= worthAFailover {
 		return left, false
 	}

@@ -40,7 +40,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		a.Down(t, pg.Immediate)
 		control, err := a.DB.Control(t.Context())
 		require.NoError(t, err)
-		exact, err := a.Server.WALEnd(t.Context(), false)
+		exact, err := a.Server.Replay.WALEnd(t.Context(), false)
 		require.NoError(t, err)
 		flushed, err := wal.ParseLSN(end)
 		require.NoError(t, err)

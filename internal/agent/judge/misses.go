@@ -22,7 +22,7 @@ const missWait = 500 * time.Millisecond
 // NoteAnswer forgets the monitors that had no answer. A count in an attribute ends by itself, see countedBefore.
 func (jd *Judge) NoteAnswer() {
 	jd.state.Update(func(m *State) { m.Misses, m.Refused = 0, 0 })
-	jd.server.ForgetReplay()
+	jd.server.Replay.Forget()
 }
 
 // CountMiss counts one more monitor without an answer, and returns how many there were in

@@ -22,7 +22,6 @@ type Postgres interface {
 	Restoring(lately time.Duration) (yes bool)
 	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	StandbySignal() (bool, error)
-	WithSetting(name, value string) system.Postgres
 	Workers() ([]pg.Worker, error)
 }
 

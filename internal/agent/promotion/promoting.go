@@ -28,7 +28,16 @@ const (
 
 	// conflictPatience is what queries get to end by themselves that replay waits for.
 	conflictPatience = 2 * time.Second
+
+	// obstacleInterval is the pause between two checks of what holds up a promotion.
+	obstacleInterval = 500 * time.Millisecond
 )
+
+// activity is the title of a process when it was last checked, and since when it has had that title.
+type activity struct {
+	title string
+	since time.Time
+}
 
 // Attempt is one under way, ordered by this action or by one before it.
 type Attempt struct {
@@ -37,9 +46,9 @@ type Attempt struct {
 	ordered    bool         // PostgreSQL has been told
 	MayRestart bool
 
-	looked time.Time       // for what holds it up
-	doing  server.Activity // of the startup process
-	ended  []int           // sessions
+	looked time.Time // for what holds it up
+	doing  activity  // of the startup process
+	ended  []int     // sessions
 }
 
 func (p *Attempt) Close() {
@@ -59,12 +68,12 @@ func (pr *Promoter) Order(ctx context.Context, p *Attempt) error {
 // AwaitWrites waits until the instance accepts writes, and clears away what holds it up.
 func (pr *Promoter) AwaitWrites(ctx context.Context, p *Attempt) error {
 	p.looked = time.Now()
-	p.doing.Since = p.looked
+	p.doing.since = p.looked
 	return timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
 		if done, err := pr.acceptsWrites(ctx, p); done || err != nil {
 			return done, err
 		}
-		if time.Since(p.looked) < server.ObstacleEvery {
+		if time.Since(p.looked) < obstacleInterval {
 			return false, nil
 		}
 		p.looked = time.Now()
@@ -89,13 +98,13 @@ func (pr *Promoter) endObstacles(ctx context.Context, p *Attempt) error {
 	if !found {
 		return nil
 	}
-	if p.doing.Title == "" {
-		p.doing.Title = w.Doing
+	if p.doing.title == "" {
+		p.doing.title = w.Doing
 	}
-	if p.doing.Title != w.Doing || pr.db.Restoring(server.RestoreCommandTimeout) {
-		p.doing = server.Activity{Title: w.Doing, Since: time.Now()}
+	if p.doing.title != w.Doing || pr.db.Restoring(server.RestoreCommandTimeout) {
+		p.doing = activity{title: w.Doing, since: time.Now()}
 	}
-	idle := time.Since(p.doing.Since)
+	idle := time.Since(p.doing.since)
 	switch {
 	case len(w.Programs) > 0 && p.MayRestart && idle >= pr.restoreWait(ctx, p):
 		return pr.leaveArchive(ctx, p, w)
@@ -158,7 +167,7 @@ func (pr *Promoter) leaveArchive(ctx context.Context, p *Attempt, w pg.Worker) e
 	asked := p.Conn != nil
 	p.Close()
 	p.ordered = false
-	if err := pr.server.RestartStandby(ctx, pr.db.WithSetting(server.RestoreCommand, "")); err != nil {
+	if err := pr.server.RestartStandbyWithoutArchive(ctx); err != nil {
 		return err
 	}
 	if err := pr.Order(ctx, p); err != nil {
@@ -167,7 +176,7 @@ func (pr *Promoter) leaveArchive(ctx context.Context, p *Attempt, w pg.Worker) e
 	if asked {
 		p.Conn, _ = pr.db.Connect(ctx) // else the files tell
 	}
-	p.doing = server.Activity{Since: time.Now()}
+	p.doing = activity{since: time.Now()}
 	return nil
 }
 

@@ -36,12 +36,12 @@ func (pr *Promoter) StillPromoting(ctx context.Context) (bool, error) {
 	if err := pr.AwaitWrites(wait, p); err == nil || !pg.IsTimeout(err) {
 		return err == nil, nil
 	}
-	if p.doing.Title != m.Promoting {
-		pr.state.Update(func(m *State) { m.Promoting, m.PromotingSince = p.doing.Title, pr.host.Now() })
+	if p.doing.title != m.Promoting {
+		pr.state.Update(func(m *State) { m.Promoting, m.PromotingSince = p.doing.title, pr.host.Now() })
 		return true, nil
 	}
 	if !system.Within(pr.host, m.PromotingSince, stuckPromotion) {
-		return false, reason.Promote.Because(errors.New("startup "+p.doing.Title), pr.conf.DataDir)
+		return false, reason.Promote.Because(errors.New("startup "+p.doing.title), pr.conf.DataDir)
 	}
 	return true, nil
 }

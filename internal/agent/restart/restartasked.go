@@ -10,7 +10,6 @@ import (
 
 	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -77,9 +76,7 @@ func (rs *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	defer func() { _ = rs.claim.Release() }()
 	rs.status.ShowAtOnce(ctx, wayOut)
-	f := rs.server.NewShutdownWait(ctx, rs.server.WALSenders(ctx), true)
-	f.LeastWait = 0 // no client can write meanwhile, and the same server goes on with whoever is not waited for
-	if err := rs.server.ShutDown(ctx, server.DemoteSteps, f); err != nil {
+	if err := rs.server.ShutDownForRestart(ctx); err != nil {
 		return reason.Refuse(err)
 	}
 	if err := rs.server.RestartInPlace(ctx); err != nil {

@@ -27,28 +27,9 @@ func (srv *Server) archiveHangs() func() bool {
 		if time.Since(looked) < RestoreCommandTimeout {
 			return false
 		}
-		looked = looked.Add(ObstacleEvery)
+		looked = looked.Add(restoreCheckInterval)
 		return srv.db.RestoreHangs(RestoreCommandTimeout) != "" && (len(srv.req.Notify.Promoted) > 0 || !srv.MayBeBackup())
 	}
-}
-
-func (srv *Server) startWithoutArchive(ctx context.Context) error {
-	srv.log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it", srv.conf.DataDir, RestoreCommandTimeout)
-	return srv.RestartStandby(ctx, srv.db.WithSetting(RestoreCommand, ""))
-}
-
-// RestartStandby restarts a standby within an action.
-func (srv *Server) RestartStandby(ctx context.Context, as Postgres) error {
-	f := srv.NewShutdownWait(ctx, nil, true)
-	f.LeastWait = 0
-	if err := srv.ShutDown(ctx, restartSteps, f); err != nil {
-		return err
-	}
-	failpoint.Hit("standby-down")
-	configured := srv.db
-	defer func() { srv.db = configured }()
-	srv.db = as
-	return srv.StartStandby(ctx)
 }
 
 // restartSteps are both safe for a standby. The first spares it replaying.
@@ -58,5 +39,31 @@ var restartSteps = []step{{pg.Fast, 0.3}, {pg.Immediate, 0.5}}
 // not answer is given up by most programs after 20 s or more, and asked about five times.
 const RestoreCommandTimeout = 5 * time.Second
 
-// ObstacleEvery is the pause between two looks at what holds a promotion up.
-const ObstacleEvery = 500 * time.Millisecond
+// restoreCheckInterval is the pause between two checks of a restore_command that has run for RestoreCommandTimeout.
+const restoreCheckInterval = 500 * time.Millisecond
+
+// withoutArchive returns a copy of the Server whose starts leave out restore_command.
+func (srv *Server) withoutArchive() *Server {
+	return srv.withInstance(srv.db.WithSetting(RestoreCommand, ""))
+}
+
+// RestartStandby restarts a standby within an action, with its configured restore_command.
+func (srv *Server) RestartStandby(ctx context.Context) error {
+	_, err := srv.restartAs(ctx, srv, replayWait)
+	return err
+}
+
+// RestartStandbyWithoutArchive restarts a standby within an action, without restore_command.
+func (srv *Server) RestartStandbyWithoutArchive(ctx context.Context) error {
+	_, err := srv.restartAs(ctx, srv.withoutArchive(), replayWait)
+	return err
+}
+
+// restartAs shuts the standby down, and has next start it. wait and replaying are those of startStandby.
+func (srv *Server) restartAs(ctx context.Context, next *Server, wait time.Duration) (replaying bool, err error) {
+	if err := srv.shutDown(ctx, restartSteps, srv.newShutdownWait(nil, true, 0)); err != nil {
+		return false, err
+	}
+	failpoint.Hit("standby-down")
+	return next.startStandby(ctx, wait)
+}

@@ -27,6 +27,6 @@ func TestRealStartDoesNotWaitForTheArchive(t *testing.T) {
 	require.Empty(t, a.SQL(t, "SHOW restore_command"))
 
 	require.NoError(t, os.Remove(hold))
-	require.NoError(t, a.Server.RestartStandby(ctx, a.DB))
+	require.NoError(t, a.Server.RestartStandby(ctx))
 	require.NotEmpty(t, a.SQL(t, "SHOW restore_command"))
 }

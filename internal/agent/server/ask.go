@@ -20,7 +20,7 @@ const RoleTimeout = 3 * time.Second
 // by an action that has failed since or was killed, answers as one, and would become a
 // second primary by itself. Nothing takes the order back but a restart: so it is shut
 // down as a primary is. PostgreSQL removes what is left of an order when it starts.
-func (srv *Server) IsStandby(ctx context.Context) bool {
+func (srv *View) IsStandby(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, RoleTimeout)
 	defer cancel()
 	if srv.req.StoppedNext() {
@@ -43,13 +43,13 @@ func (srv *Server) IsStandby(ctx context.Context) bool {
 	return srv.inRecovery(ctx) // no order: there was none, or it has been carried out meanwhile
 }
 
-func (srv *Server) inRecovery(ctx context.Context) bool {
+func (srv *View) inRecovery(ctx context.Context) bool {
 	status, err := srv.AwaitStatus(ctx)
 	return err == nil && status.InRecovery
 }
 
 // WALPositionOnDisk is what this node's files hold of the log, and the history of its timeline.
-func (srv *Server) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, wal.History, error) {
+func (srv *View) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, wal.History, error) {
 	s, err := srv.db.WALPositionOnDisk(ctx)
 	if err != nil {
 		srv.log.Infof("what this node holds cannot be read from its files: %v", err)
@@ -60,7 +60,7 @@ func (srv *Server) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, wal.H
 }
 
 // History is the descent of a timeline, or what is known of it without its file.
-func (srv *Server) History(t wal.Timeline) (wal.History, error) {
+func (srv *View) History(t wal.Timeline) (wal.History, error) {
 	h, err := srv.db.History(t)
 	if errors.Is(err, fs.ErrNotExist) {
 		srv.log.Warnf("timeline %d has no history file in pg_wal", t)
@@ -75,7 +75,7 @@ const listenWait = 2 * time.Second
 
 // AwaitStatus asks PostgreSQL for its state, and asks again while it starts up or shuts
 // down, as long as the action has time, or does not listen yet.
-func (srv *Server) AwaitStatus(ctx context.Context) (status pg.Status, err error) {
+func (srv *View) AwaitStatus(ctx context.Context) (status pg.Status, err error) {
 	ctx, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
 	err = srv.retryWhileStarting(ctx, func() error {
@@ -87,7 +87,7 @@ func (srv *Server) AwaitStatus(ctx context.Context) (status pg.Status, err error
 
 // retryWhileStarting asks again while PostgreSQL starts up or shuts down, until ctx ends, or does
 // not listen yet. At the end it says what it was waiting for.
-func (srv *Server) retryWhileStarting(ctx context.Context, ask func() error) error {
+func (srv *View) retryWhileStarting(ctx context.Context, ask func() error) error {
 	return askWhile(ctx, srv.startsUp(), ask)
 }
 
@@ -95,15 +95,16 @@ func (srv *Server) retryWhileStarting(ctx context.Context, ask func() error) err
 // connection slot is taken. Clients that connect as a superuser take those that are reserved
 // for administration, too; in a moment one of them may have come to its end. A monitor does
 // not: it has pg_control, and little time.
-func (srv *Server) RetryWhileFull(ctx context.Context, ask func() error) error {
+func (srv *View) RetryWhileFull(ctx context.Context, ask func() error) error {
 	starts := srv.startsUp()
 	return askWhile(ctx, func(err error) bool { return starts(err) || pg.IsTooManyConnections(err) }, ask)
 }
 
-func (srv *Server) startsUp() (passes func(error) bool) {
+func (srv *View) startsUp() (passes func(error) bool) {
 	began := time.Now()
 	return func(err error) bool {
-		return pg.IsStartingUp(err) && srv.state.Get().ReplayFile == "" || pg.IsRefused(err) && time.Since(began) < listenWait && srv.db.PostmasterStatus() == pg.StatusNone && srv.PostmasterRuns()
+		return pg.IsStartingUp(err) && !srv.Replay.isRecorded() ||
+			pg.IsRefused(err) && time.Since(began) < listenWait && srv.db.PostmasterStatus() == pg.StatusNone && srv.PostmasterRuns()
 	}
 }
 
@@ -126,12 +127,12 @@ func askWhile(ctx context.Context, passes func(error) bool, ask func() error) er
 	return err
 }
 
-func (srv *Server) PostmasterRuns() bool {
+func (srv *View) PostmasterRuns() bool {
 	processes, err := srv.db.Processes()
 	return err == nil && processes.Postmaster != 0 && !processes.Stopped
 }
 
-func (srv *Server) Status(ctx context.Context) (pg.Status, error) {
+func (srv *View) Status(ctx context.Context) (pg.Status, error) {
 	conn, err := srv.db.Connect(ctx)
 	if err != nil {
 		return pg.Status{}, err
@@ -141,7 +142,7 @@ func (srv *Server) Status(ctx context.Context) (pg.Status, error) {
 }
 
 // ConnectToPrimary gives up soon on one that hangs: the transition waits for it.
-func (srv *Server) ConnectToPrimary(ctx context.Context) (system.Conn, error) {
+func (srv *View) ConnectToPrimary(ctx context.Context) (system.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, RoleTimeout)
 	defer cancel()
 	conn, err := srv.db.Connect(ctx)
@@ -159,8 +160,10 @@ func (srv *Server) ConnectToPrimary(ctx context.Context) (system.Conn, error) {
 	return conn, nil
 }
 
-func (srv *Server) StartupProcess() (pg.Worker, bool) {
-	workers, _ := srv.db.Workers()
+func (srv *View) StartupProcess() (pg.Worker, bool) { return startupProcess(srv.db) }
+
+func startupProcess(db Postgres) (pg.Worker, bool) {
+	workers, _ := db.Workers()
 	for _, w := range workers {
 		if w.Kind == pg.Startup {
 			return w, true
@@ -187,7 +190,7 @@ func (srv *Server) FindProcesses(ctx context.Context) (found pg.Processes, back 
 // WALPosition is what the instance says that it holds, or what its files say where it gives no
 // answer: its socket may be gone, its role, or the way in that pg_hba.conf left. Nothing is
 // received meanwhile, for the WAL receiver is halted.
-func (srv *Server) WALPosition(ctx context.Context) (pg.WALPosition, error) {
+func (srv *View) WALPosition(ctx context.Context) (pg.WALPosition, error) {
 	s, err := srv.db.WALPosition(ctx)
 	if err == nil || pg.IsStartingUp(err) {
 		return s, err
@@ -208,7 +211,7 @@ const entryWait = RoleTimeout
 
 // StatusOrRole asks the instance that runs for its state, and where it lets nobody in, pg_control for
 // its role: a start is not refused for that.
-func (srv *Server) StatusOrRole(ctx context.Context) (pg.Status, error) {
+func (srv *View) StatusOrRole(ctx context.Context) (pg.Status, error) {
 	var status pg.Status
 	err := srv.retryBriefly(ctx, func(ctx context.Context) (err error) { status, err = srv.Status(ctx); return err })
 	if err == nil || pg.IsTimeout(err) || pg.IsStartingUp(err) {
@@ -223,7 +226,7 @@ func (srv *Server) StatusOrRole(ctx context.Context) (pg.Status, error) {
 }
 
 // IsPromoting asks the instance whether it has been told to promote, and finds that out without SQL where it lets nobody in.
-func (srv *Server) IsPromoting(ctx context.Context) (promoting bool, err error) {
+func (srv *View) IsPromoting(ctx context.Context) (promoting bool, err error) {
 	err = srv.retryBriefly(ctx, func(ctx context.Context) (err error) { promoting, err = srv.db.Promoting(ctx); return err })
 	if err == nil || pg.IsTimeout(err) || pg.IsStartingUp(err) {
 		return promoting, err
@@ -232,7 +235,7 @@ func (srv *Server) IsPromoting(ctx context.Context) (promoting bool, err error) 
 }
 
 // retryBriefly asks again while PostgreSQL starts up, and for entryWait while it has no connection to spare.
-func (srv *Server) retryBriefly(ctx context.Context, ask func(context.Context) error) error {
+func (srv *View) retryBriefly(ctx context.Context, ask func(context.Context) error) error {
 	ctx, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
 	began, starts := time.Now(), srv.startsUp()
@@ -240,3 +243,17 @@ func (srv *Server) retryBriefly(ctx context.Context, ask func(context.Context) e
 		return starts(err) || pg.IsTooManyConnections(err) && time.Since(began) < entryWait
 	}, func() error { return ask(ctx) })
 }
+
+// AwaitEndOfStartup waits until the server no longer reports that it is starting up. It fails if the postmaster is gone.
+func (srv *View) AwaitEndOfStartup(ctx context.Context) error {
+	return timing.Poll(ctx, startupPollInterval, func() (bool, error) {
+		_, err := srv.Status(ctx)
+		if err != nil && !srv.PostmasterRuns() {
+			return false, err
+		}
+		return !pg.IsStartingUp(err), nil
+	})
+}
+
+// startupPollInterval is the pause between two connections of AwaitEndOfStartup.
+const startupPollInterval = 500 * time.Millisecond

@@ -5,6 +5,4 @@ const (
 	ReplayStands   = replayStands
 )
 
-func (srv *Server) NoteRestart() error { return srv.noteRestart() }
-
-func (srv *Server) Replays() bool { return srv.replays }
+func (srv *Server) NoteRestart() error { return srv.restarted.set() }

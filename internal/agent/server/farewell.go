@@ -34,31 +34,30 @@ const (
 	audiencePart = 0.05
 )
 
-// ShutdownWait is what is known of the processes and programs that a shutdown waits for.
-type ShutdownWait struct {
+// shutdownWait is what is known of the processes and programs that a shutdown waits for.
+type shutdownWait struct {
 	began       time.Time
 	receivers   map[int]pg.WALSender // by the process that sends
 	nodes       []string             // of the cluster
 	startsAgain bool                 // the instance is started again here, with all that it has
-	LeastWait   time.Duration        // what everybody gets if no other node waits for the role
-	activities  map[int]Activity
+	leastWait   time.Duration        // what everybody gets if no other node waits for the role
+	activities  map[int]activity
 	attempts    map[int]int // to end a process
 }
 
-// Activity is what a process was doing when it was last looked at, and since when.
-type Activity struct {
-	Title string
-	Since time.Time
+// activity is what a process was doing when it was last looked at, and since when.
+type activity struct {
+	title string
+	since time.Time
 }
 
 // WALSenders asks who receives WAL, as long as there is somebody to ask.
-func (srv *Server) WALSenders(ctx context.Context) map[int]pg.WALSender {
+func (srv *View) WALSenders(ctx context.Context) map[int]pg.WALSender {
 	ctx, cancel := timing.Part(ctx, audiencePart)
 	defer cancel()
 	ctx, cancelWait := context.WithTimeout(ctx, audienceWait)
 	defer cancelWait()
-	db := srv.db
-	found, err := command.Within(ctx, 0, func() ([]pg.WALSender, error) { return db.WALSenders(ctx) })
+	found, err := command.Within(ctx, 0, func() ([]pg.WALSender, error) { return srv.db.WALSenders(ctx) })
 	if err != nil {
 		srv.log.Debugf("it is not known who receives WAL: %v", err)
 	}
@@ -69,21 +68,25 @@ func (srv *Server) WALSenders(ctx context.Context) map[int]pg.WALSender {
 	return who
 }
 
-// NewShutdownWait is for a shutdown that begins now. startsAgain says that the same action starts the
-// instance again on this node.
-func (srv *Server) NewShutdownWait(ctx context.Context, who map[int]pg.WALSender, startsAgain bool) *ShutdownWait {
-	f := &ShutdownWait{
-		began: time.Now(), receivers: who, startsAgain: startsAgain, nodes: srv.req.Notify.Available,
-		activities: map[int]Activity{}, attempts: map[int]int{},
+// newShutdownWait returns the wait of a shutdown that begins now.
+func (srv *Server) newShutdownWait(senders map[int]pg.WALSender, startsAgain bool, leastWait time.Duration) *shutdownWait {
+	return &shutdownWait{
+		began: time.Now(), receivers: senders, startsAgain: startsAgain, nodes: srv.req.Notify.Available, leastWait: leastWait,
+		activities: map[int]activity{}, attempts: map[int]int{},
 	}
+}
+
+// leastWait returns how long a stop or a demotion waits for all processes alike: half of its time, unless another node waits
+// to be promoted.
+func (srv *Server) leastWait(ctx context.Context) time.Duration {
 	if deadline, ok := ctx.Deadline(); ok && !srv.req.HasSuccessor() {
-		f.LeastWait = time.Until(deadline) / 2
+		return time.Until(deadline) / 2
 	}
-	return f
+	return 0
 }
 
 // terminateBlockers ends the processes that have held up the shutdown for long enough.
-func (srv *Server) terminateBlockers(f *ShutdownWait) {
+func (srv *Server) terminateBlockers(f *shutdownWait) {
 	workers, err := srv.db.Workers()
 	if err != nil {
 		return // the shutdown goes on as it does without this
@@ -108,17 +111,17 @@ func (srv *Server) terminateBlockers(f *ShutdownWait) {
 }
 
 // overstays says whether a shutdown has waited long enough for a worker.
-func (f *ShutdownWait) overstays(w pg.Worker, now time.Time) bool {
+func (f *shutdownWait) overstays(w pg.Worker, now time.Time) bool {
 	last, known := f.activities[w.PID]
-	if !known || last.Title != w.Doing {
-		last = Activity{Title: w.Doing, Since: now}
+	if !known || last.title != w.Doing {
+		last = activity{title: w.Doing, since: now}
 		if !known {
-			last.Since = f.began
+			last.since = f.began
 		}
 		f.activities[w.PID] = last
 	}
-	waited, idle := now.Sub(f.began), now.Sub(last.Since)
-	if waited < f.LeastWait {
+	waited, idle := now.Sub(f.began), now.Sub(last.since)
+	if waited < f.leastWait {
 		return false
 	}
 	switch {
@@ -134,13 +137,13 @@ func (f *ShutdownWait) overstays(w pg.Worker, now time.Time) bool {
 
 // isStranger says whether a walsender is known to serve somebody who is no standby of the
 // cluster. Who is not known may be one.
-func (f *ShutdownWait) isStranger(w pg.Worker) bool {
+func (f *shutdownWait) isStranger(w pg.Worker) bool {
 	l, known := f.receivers[w.PID]
 	return known && len(f.nodes) > 0 && (l.Logical || !slices.Contains(f.nodes, l.Name))
 }
 
 // described names a worker, and says what it means that the shutdown waits for it no longer.
-func (f *ShutdownWait) described(w pg.Worker) string {
+func (f *shutdownWait) described(w pg.Worker) string {
 	switch l, known := f.receivers[w.PID]; {
 	case w.Kind == pg.Archiver:
 		return fmt.Sprintf("archive_command (%s, archiver %d %s), which is ended: the next primary archives what is left", w.Names(), w.PID, w.Doing)

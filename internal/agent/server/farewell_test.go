@@ -35,7 +35,7 @@ func TestHowLongAShutdownWaits(t *testing.T) {
 		{"the startup process", pg.Worker{PID: 6, Kind: pg.Startup}, true, 0, []string{"a", "b"}, -1},
 	} {
 		began := time.Now()
-		f := &ShutdownWait{began: began, receivers: who, nodes: c.nodes, startsAgain: c.stays, LeastWait: c.leisure, activities: map[int]Activity{}, attempts: map[int]int{}}
+		f := &shutdownWait{began: began, receivers: who, nodes: c.nodes, startsAgain: c.stays, leastWait: c.leisure, activities: map[int]activity{}, attempts: map[int]int{}}
 		got := -1
 		for s := 0; s <= 60 && got < 0; s++ {
 			if f.overstays(c.worker, began.Add(time.Duration(s)*time.Second)) {
@@ -48,7 +48,7 @@ func TestHowLongAShutdownWaits(t *testing.T) {
 
 func TestAnArchiverThatGoesOnGetsMoreTime(t *testing.T) {
 	began := time.Now()
-	f := &ShutdownWait{began: began, activities: map[int]Activity{}, attempts: map[int]int{}}
+	f := &shutdownWait{began: began, activities: map[int]activity{}, attempts: map[int]int{}}
 	w := pg.Worker{PID: 1, Kind: pg.Archiver, Programs: []pg.Program{{PID: 9, Name: "cp"}}}
 	for s := range 8 {
 		w.Doing = string(rune('a' + s)) // another file each second

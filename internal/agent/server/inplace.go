@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
@@ -11,54 +12,76 @@ import (
 
 // RestartInPlace starts a primary again, and returns when it accepts connections.
 func (srv *Server) RestartInPlace(ctx context.Context) error {
-	server, err := srv.LaunchInPlace(ctx)
+	launch, err := srv.LaunchInPlace(ctx)
 	if err != nil {
 		return err
 	}
-	return srv.AwaitInPlace(ctx, server)
+	return srv.AwaitInPlace(ctx, launch)
+}
+
+// Launch is a postmaster that has been started, and may not accept connections yet.
+type Launch struct {
+	postmaster system.Launched
+	logPath    string // where its output goes; empty for nowhere
 }
 
 // LaunchInPlace returns when the actions can find the server. ClaimRestart has succeeded before.
-func (srv *Server) LaunchInPlace(ctx context.Context) (system.Launched, error) {
-	defer func() { _ = srv.claim.EndRestart() }() // the actions find the server then, or none is coming
-	if err := srv.noteRestart(); err != nil {     // without the note it would start the server again and again
-		return nil, err
+func (srv *Server) LaunchInPlace(ctx context.Context) (Launch, error) {
+	defer func() { _ = srv.claim.EndRestart() }() // by then the actions can find the server, or none will come
+	if err := srv.restarted.set(); err != nil {   // without the mark the server would be restarted after every crash
+		return Launch{}, err
 	}
 	if err := srv.EndOrphans(ctx); err != nil {
-		return nil, err
+		return Launch{}, err
 	}
 	srv.clearStaleLock()
-	srv.prepareOutput()
-	server, err := srv.db.Launch(ctx)
-	if err == nil {
-		// A server in its first moments may not be found by its working directory, and a stop would end without it.
-		err = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-			ended, _ := server.Exited()
-			return ended || srv.db.PostmasterStatus() != pg.StatusNone, nil
-		})
+	launch, err := srv.withOutput().launch(ctx)
+	if err != nil {
+		return Launch{}, err
 	}
-	return server, err
+	// A server in its first moments may not be found by its working directory, and a stop would miss it.
+	return launch, timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
+		ended, _ := launch.postmaster.Exited()
+		return ended || srv.db.PostmasterStatus() != pg.StatusNone, nil
+	})
 }
 
-func (srv *Server) AwaitInPlace(ctx context.Context, server system.Launched) error {
+func (srv *Server) launch(ctx context.Context) (Launch, error) {
+	postmaster, err := srv.db.Launch(ctx)
+	return Launch{postmaster: postmaster, logPath: srv.conf.LogPath}, err
+}
+
+// AwaitInPlace waits until the server that LaunchInPlace has started accepts connections.
+func (srv *Server) AwaitInPlace(ctx context.Context, launch Launch) error {
 	err := timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		if ended, how := server.Exited(); ended {
-			return false, srv.ended(how)
+		if err := launch.exitError(); err != nil {
+			return false, err
 		}
 		return srv.db.PostmasterStatus() == pg.StatusReady, nil
 	})
 	if err == nil {
-		_ = srv.noteRestart() // the standbys have ConnectGrace from now on
+		_ = srv.restarted.set() // the standbys' time to reconnect begins now
 	}
 	return err
 }
 
-// RestartedFile is the path of an empty file whose time is that of the last restart in place.
-func (srv *Server) RestartedFile() string { return srv.dir.Path(".restarted") }
+// RestartedFile returns the path of an empty file whose modification time is that of the last restart in place.
+func (srv *View) RestartedFile() string { return srv.restarted.path() }
 
-func (srv *Server) noteRestart() error { return srv.host.WriteFile(srv.RestartedFile(), nil) }
+// RestartedWithin reports whether the primary was restarted in place during the last d.
+func (srv *View) RestartedWithin(d time.Duration) bool { return srv.restarted.within(d) }
 
-func (srv *Server) RestartedWithin(d time.Duration) bool {
-	info, err := srv.host.Stat(srv.RestartedFile())
-	return err == nil && system.Within(srv.host, info.Modified, d)
+// restartMark is the file that records the time of the last restart in place.
+type restartMark struct {
+	host Host
+	dir  *state.Dir
+}
+
+func (m restartMark) path() string { return m.dir.Path(".restarted") }
+
+func (m restartMark) set() error { return m.host.WriteFile(m.path(), nil) }
+
+func (m restartMark) within(d time.Duration) bool {
+	info, err := m.host.Stat(m.path())
+	return err == nil && system.Within(m.host, info.Modified, d)
 }

@@ -44,7 +44,6 @@ type Postgres interface {
 // Host is what this package needs of the host, out of system.Host.
 type Host interface {
 	Now() time.Time
-	OverwriteFile(path string, content []byte) error
 	PrepareLog(path string, user command.User) error
 	Stat(path string) (system.FileInfo, error)
 	WriteFile(path string, content []byte) error

@@ -10,20 +10,11 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// Server is this node's PostgreSQL.
+// Server starts and stops this node's PostgreSQL.
 type Server struct {
-	req   *action.Request
-	conf  *config.Config
-	log   *ocf.Logger
-	db    Postgres
+	*View
 	open  func(pg.Config) system.Postgres
-	host  Host
-	state state.Section[State]
-	dir   *state.Dir
 	claim *claim.Claim
-
-	handover bool // the start need not wait for the end of the replay
-	replays  bool // the instance that was started accepts no connections yet, and makes progress
 }
 
 // New returns the Server of one action.
@@ -31,7 +22,35 @@ func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, db Postgres, open func(pg.Config) system.Postgres,
 	host Host, state state.Section[State], dir *state.Dir, claim *claim.Claim,
 ) *Server {
-	return &Server{
-		req: req, conf: conf, log: log, db: db, open: open, host: host, state: state, dir: dir, claim: claim,
-	}
+	restarted := restartMark{host: host, dir: dir}
+	replay := &Replay{log: log, db: db, host: host, state: state, restarted: restarted}
+	view := &View{Replay: replay, req: req, conf: conf, log: log, db: db, host: host, state: state, restarted: restarted}
+	return &Server{View: view, open: open, claim: claim}
+}
+
+// withInstance returns a copy of the Server that acts on db.
+func (srv *Server) withInstance(db Postgres) *Server {
+	view := *srv.View
+	view.db = db
+	return &Server{View: &view, open: srv.open, claim: srv.claim}
+}
+
+// withConfig returns a copy of the Server that acts on the instance that conf describes.
+func (srv *Server) withConfig(conf config.Config) *Server {
+	other := srv.withInstance(srv.open(conf.Instance()))
+	other.conf = &conf
+	return other
+}
+
+// View queries this node's PostgreSQL, and knows when it was last promoted or restarted. It cannot start or stop it.
+type View struct {
+	Replay *Replay
+
+	req       *action.Request
+	conf      *config.Config
+	log       *ocf.Logger
+	db        Postgres
+	host      Host
+	state     state.Section[State]
+	restarted restartMark
 }

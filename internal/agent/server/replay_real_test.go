@@ -32,28 +32,33 @@ func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
 	a.Req.Request = agenttest.RecurringMonitor()
 	a.Req.Action = metadata.Start
 	started := make(chan error, 1)
-	go func() { started <- a.Server.StartStandby(t.Context()) }()
+	var replaying bool
+	go func() {
+		var err error
+		replaying, err = a.Server.StartAfterCrash(t.Context(), false)
+		started <- err
+	}()
 	require.Eventually(t, func() bool {
 		primary.SQL(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
 		return len(started) > 0
 	}, time.Minute, 3*time.Second)
 	require.NoError(t, <-started)
-	require.True(t, a.Server.Replays())
+	require.True(t, replaying)
 }
 
 // The checkpoint at the end of a replay has as long as one file of the log.
 func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Down(t, pg.Fast) // no process has a file of the log open
-	require.False(t, a.Server.ReplayAdvances(t.Context(), 16<<20), "no replay was seen")
+	require.False(t, a.Server.Replay.Advances(t.Context(), 16<<20), "no replay was seen")
 	a.Remember(func(m *assembly.ActionState) {
 		m.ReplayFile, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-server.ReplayStands/2)
 	})
-	require.True(t, a.Server.ReplayAdvances(t.Context(), 16<<20))
+	require.True(t, a.Server.Replay.Advances(t.Context(), 16<<20))
 	a.Remember(func(m *assembly.ActionState) { m.ReplayFileSince = time.Now().Add(-server.ReplayStands) })
-	require.False(t, a.Server.ReplayAdvances(t.Context(), 16<<20))
+	require.False(t, a.Server.Replay.Advances(t.Context(), 16<<20))
 	require.NoError(t, a.Server.NoteRestart())
-	require.True(t, a.Server.ReplayAdvances(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")
+	require.True(t, a.Server.Replay.Advances(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")
 }
 
 // Before it replays anything, a crashed server has each file written to the disk: minutes, where there are very many.
@@ -72,11 +77,11 @@ func TestRealWritingAllFilesIsProgress(t *testing.T) {
 		server, err := a.DB.Launch(t.Context())
 		require.NoError(t, err)
 		for ended := false; !ended && a.DB.PostmasterStatus() != pg.StatusReady; ended, _ = server.Exited() {
-			if a.Server.ReplayAdvances(t.Context(), 16<<20) && strings.HasPrefix(a.Remembered().ReplayFile, many) {
+			if a.Server.Replay.Advances(t.Context(), 16<<20) && strings.HasPrefix(a.Remembered().ReplayFile, many) {
 				return true
 			}
 		}
 		return false
 	}, 2*time.Minute, timing.PollInterval)
-	require.Contains(t, a.Server.DescribeReplay(t.Context(), 16<<20), "when all files are written to the disk")
+	require.Contains(t, a.Server.Replay.Describe(t.Context(), 16<<20), "when all files are written to the disk")
 }

@@ -9,65 +9,133 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg"
 )
 
-// StartStandby sets the instance up as a standby, starts it and waits until it
-// answers. At its return the instance runs, in recovery.
-//
-// It never does so as somebody else than the system user, whom the data may have been
-// taken from, or given to, by now: see actAs. A user that could not be looked up in time
-// bans no node here either, where a demotion comes by.
+// StartStandby sets the instance up as a standby, starts it, and waits until it accepts connections.
 func (srv *Server) StartStandby(ctx context.Context) error {
-	if srv.conf.StartRefusal != nil {
-		return srv.req.SoftenIfLate(srv.conf.StartRefusal)
-	}
-	if err := srv.db.SetStandby(ctx); err != nil {
-		if errors.Is(err, pg.ErrNotRegular) {
-			return reason.StandbySignalNotRegular.Because(err)
-		}
-		if !errors.Is(err, fs.ErrPermission) {
-			return reason.Start.Because(err, srv.conf.DataDir)
-		}
-		return reason.StandbySignalDenied.Because(err)
-	}
-	failpoint.Hit("start-signal")
-	srv.prepareOutput()
-	again, err := srv.launchStandby(ctx)
-	if errors.Is(err, errArchiveHangs) {
-		return srv.startWithoutArchive(ctx)
-	}
-	if err != nil && again {
-		srv.log.Warnf("%v: it is started once more", err)
-		if err := srv.EndOrphans(ctx); err != nil {
-			return err
-		}
-		_, err = srv.launchStandby(ctx)
-	}
-	if err != nil {
-		return reason.Start.Because(err, srv.conf.DataDir)
-	}
-	srv.claim.EnsureWatcher(ctx)
-	return nil
+	_, err := srv.startStandby(ctx, replayWait)
+	return err
 }
 
-// launchStandby starts the server and waits until it is up. again says that another
-// attempt makes sense: somebody killed the postmaster, often the kernel for want of
-// memory. PostgreSQL itself would have come back from that in a moment; a start that
-// fails makes Pacemaker keep the instance off the node until a person comes
-// (start-failure-is-fatal).
-func (srv *Server) launchStandby(ctx context.Context) (again bool, err error) {
-	srv.clearStaleLock()
-	server, err := srv.db.Launch(ctx)
-	if err != nil {
+// StartAfterCrash is StartStandby for the start action. replaying reports that the server accepts no connections yet, and
+// makes progress. With handover, the start does not wait for the end of a replay at all.
+func (srv *Server) StartAfterCrash(ctx context.Context, handover bool) (replaying bool, err error) {
+	if handover {
+		return srv.startStandby(ctx, 0)
+	}
+	return srv.startStandby(ctx, replayWait)
+}
+
+// startStandby starts the instance as a standby. In the start action it waits only as long as wait for a crash recovery that
+// makes progress, and then returns replaying.
+//
+// It refuses to act as anybody but system_user, also in a demotion, which validates nothing: the data directory may have
+// changed its owner since the last start (see config.Config.StartRefusal). A user that could not be looked up in time does not
+// ban the node.
+func (srv *Server) startStandby(ctx context.Context, wait time.Duration) (replaying bool, err error) {
+	if srv.conf.StartRefusal != nil {
+		return false, srv.req.SoftenIfLate(srv.conf.StartRefusal)
+	}
+	if err := srv.setStandby(ctx); err != nil {
 		return false, err
 	}
+	failpoint.Hit("start-signal")
+	starter := srv.withOutput()
+	replaying, killed, err := starter.launchStandby(ctx, wait)
+	if errors.Is(err, errArchiveHangs) {
+		srv.log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it",
+			srv.conf.DataDir, RestoreCommandTimeout)
+		return starter.restartAs(ctx, starter.withoutArchive(), wait)
+	}
+	if err != nil && killed {
+		// Often the kernel has killed it for lack of memory. A failed start would keep the instance off this node until an
+		// administrator cleans up (start-failure-is-fatal).
+		srv.log.Warnf("%v: it is started once more", err)
+		if err := srv.EndOrphans(ctx); err != nil {
+			return false, err
+		}
+		replaying, _, err = starter.launchStandby(ctx, wait)
+	}
+	if err != nil {
+		return false, reason.Start.Because(err, srv.conf.DataDir)
+	}
+	srv.claim.EnsureWatcher(ctx)
+	return replaying, nil
+}
+
+// setStandby creates standby.signal, and turns a failure into an exit reason.
+func (srv *Server) setStandby(ctx context.Context) error {
+	switch err := srv.db.SetStandby(ctx); {
+	case err == nil:
+		return nil
+	case errors.Is(err, pg.ErrNotRegular):
+		return reason.StandbySignalNotRegular.Because(err)
+	case errors.Is(err, fs.ErrPermission):
+		return reason.StandbySignalDenied.Because(err)
+	default:
+		return reason.Start.Because(err, srv.conf.DataDir)
+	}
+}
+
+// launchStandby starts the postmaster and waits as awaitStandby does. killed reports that a signal has ended the postmaster.
+func (srv *Server) launchStandby(ctx context.Context, wait time.Duration) (replaying, killed bool, err error) {
+	srv.clearStaleLock()
+	launch, err := srv.launch(ctx)
+	if err != nil {
+		return false, false, err
+	}
 	failpoint.Hit("start-launched")
-	err = srv.awaitStandby(ctx, server)
-	return server.Killed(), err
+	replaying, err = srv.awaitStandby(ctx, launch, wait)
+	return replaying, launch.postmaster.Killed(), err
+}
+
+// awaitStandby waits until postmaster.pid says that the server accepts connections, and then verifies that it is a standby.
+// It returns earlier, with replaying, when replayMoves allows that.
+func (srv *Server) awaitStandby(ctx context.Context, launch Launch, wait time.Duration) (replaying bool, err error) {
+	moves, hangs := srv.replayMoves(wait), srv.archiveHangs()
+	err = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
+		if err := launch.exitError(); err != nil {
+			return false, err
+		}
+		if hangs() {
+			return false, errArchiveHangs
+		}
+		ready := srv.db.PostmasterStatus() == pg.StatusReady
+		replaying = !ready && moves()
+		return ready || replaying, nil
+	})
+	switch {
+	case replaying, errors.Is(err, errArchiveHangs):
+		return replaying, err
+	case errors.Is(err, context.DeadlineExceeded):
+		return false, fmt.Errorf("postmaster %d was still not ready after %s, and replays nothing",
+			launch.postmaster.Pid(), srv.req.Timeout)
+	case err != nil:
+		return false, fmt.Errorf("%w (postmaster %d)", err, launch.postmaster.Pid())
+	}
+	status, err := srv.StatusOrRole(ctx)
+	if err == nil && !status.InRecovery {
+		err = errors.New("the server came up as a primary, in spite of standby.signal")
+	}
+	return false, err
+}
+
+// exitError returns nil while the postmaster runs. After that it says why it has exited, and where to read more.
+func (l Launch) exitError() error {
+	ended, how := l.postmaster.Exited()
+	if !ended {
+		return nil
+	}
+	if startup := (*pg.StartupError)(nil); errors.As(how, &startup) {
+		return fmt.Errorf("%w; PostgreSQL's messages are in %s", how, l.logPath)
+	}
+	if how == nil {
+		how = errors.New("exited with code 0")
+	}
+	return fmt.Errorf("PostgreSQL %w, its messages are in %s", how, cmp.Or(l.logPath, "/dev/null"))
 }
 
 // clearStaleLock takes away a postmaster.pid that would keep PostgreSQL from starting:
@@ -82,59 +150,16 @@ func (srv *Server) clearStaleLock() {
 	}
 }
 
-// awaitStandby waits until the instance takes connections, by the status that the
-// postmaster writes into postmaster.pid, and asks it for its role.
-func (srv *Server) awaitStandby(ctx context.Context, server system.Launched) error {
-	moves, hangs := srv.replayMoves(), srv.archiveHangs()
-	err := timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		if ended, how := server.Exited(); ended {
-			return false, srv.ended(how)
-		}
-		if hangs() {
-			return false, errArchiveHangs
-		}
-		ready := srv.db.PostmasterStatus() == pg.StatusReady
-		srv.replays = !ready && moves()
-		return ready || srv.replays, nil
-	})
-	if srv.replays || errors.Is(err, errArchiveHangs) {
-		return err
-	}
-	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("postmaster %d was still not ready after %s, and replays nothing",
-			server.Pid(), srv.req.Timeout)
-	}
-	if err != nil {
-		return fmt.Errorf("%w (postmaster %d)", err, server.Pid())
-	}
-	status, err := srv.StatusOrRole(ctx)
-	if err == nil && !status.InRecovery {
-		err = fmt.Errorf("the server came up as a primary, in spite of standby.signal")
-	}
-	return err
-}
-
-// ended says why the postmaster gave up, and where to read more.
-func (srv *Server) ended(how error) error {
-	if said := (*pg.StartupError)(nil); errors.As(how, &said) {
-		return fmt.Errorf("%w; PostgreSQL's messages are in %s", how, srv.conf.LogPath)
-	}
-	if how == nil {
-		how = errors.New("exited with code 0")
-	}
-	return fmt.Errorf("PostgreSQL %w, its messages are in %s", how, cmp.Or(srv.conf.LogPath, "/dev/null"))
-}
-
 // WasPrimary says whether the instance, which is down, was a primary when it last ran. A
 // base backup was none: it has the pg_control of the primary that it was taken from. Nor
 // is one believed to be when its backup_label cannot be read.
-func (srv *Server) WasPrimary(state pg.State) bool {
+func (srv *View) WasPrimary(state pg.State) bool {
 	return !srv.MayBeBackup() && state != pg.StateShutDownRecovery && state != pg.StateArchiveRecovery
 }
 
 // MayBeBackup says whether pg_control may be that of the server from which the data were
 // copied: there is a backup_label, or nobody can tell.
-func (srv *Server) MayBeBackup() bool {
+func (srv *View) MayBeBackup() bool {
 	backup, err := srv.db.BackupLabel()
 	return err != nil || backup
 }
@@ -163,17 +188,7 @@ func (srv *Server) NotePromotion() {
 }
 
 // PromotedAt returns when this server was promoted; zero if that is not known.
-func (srv *Server) PromotedAt() time.Time { return srv.state.Get().Promoted }
+func (srv *View) PromotedAt() time.Time { return srv.state.Get().Promoted }
 
 // PromotedBy returns the nodes that voted in this server's promotion.
-func (srv *Server) PromotedBy() []string { return srv.state.Get().Voters }
-
-// StartAfterCrash is StartStandby for the start action. replaying reports that the server accepts no connections yet, and
-// makes progress. With handover, the start does not wait for the end of a replay at all.
-func (srv *Server) StartAfterCrash(ctx context.Context, handover bool) (replaying bool, err error) {
-	srv.handover = handover
-	err = srv.StartStandby(ctx)
-	return srv.replays, err
-}
-
-func (srv *Server) openInstance() { srv.db = srv.open(srv.conf.Instance()) }
+func (srv *View) PromotedBy() []string { return srv.state.Get().Voters }

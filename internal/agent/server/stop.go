@@ -21,13 +21,48 @@ type step struct {
 // A stop that fails gets the node's power switched off, which is an immediate
 // shutdown of everything on it. So an immediate shutdown of PostgreSQL alone comes
 // before that, after a fast one had most of the time, and SIGKILL at the very end.
-var StopSteps = []step{{pg.Fast, 0.7}, {pg.Immediate, 0.5}, {pg.Kill, 1}}
+var stopSteps = []step{{pg.Fast, 0.7}, {pg.Immediate, 0.5}, {pg.Kill, 1}}
 
 // A demotion that is not clean is none: the old primary could not come back.
-var DemoteSteps = []step{{pg.Fast, 1}}
+var cleanSteps = []step{{pg.Fast, 1}}
 
-// ShutDown takes the steps in turn until nothing of the instance is left.
-func (srv *Server) ShutDown(ctx context.Context, steps []step, f *ShutdownWait) error {
+// Stop ends the instance, if necessary by force, and proves that nothing runs in its data directory.
+func (srv *Server) Stop(ctx context.Context) error {
+	if err := srv.stopInstance(ctx); err != nil {
+		return err
+	}
+	owner := srv
+	if srv.conf.RunsAs != nil {
+		// The data directory was given to another user while the server ran. The new owner may have started a second
+		// server, as PostgreSQL ignores a postmaster of another user (CreateLockFile in miscinit.c).
+		conf := *srv.conf
+		conf.RunsAs = nil
+		owner = srv.withConfig(conf)
+		if err := owner.stopInstance(ctx); err != nil {
+			return err
+		}
+	}
+	return owner.checkOthersDown()
+}
+
+func (srv *Server) stopInstance(ctx context.Context) error {
+	senders := srv.WALSenders(ctx)
+	return srv.shutDown(ctx, stopSteps, srv.newShutdownWait(senders, false, srv.leastWait(ctx)))
+}
+
+// ShutDownForDemotion shuts the primary down cleanly. senders is the result of WALSenders.
+func (srv *Server) ShutDownForDemotion(ctx context.Context, senders map[int]pg.WALSender) error {
+	return srv.shutDown(ctx, cleanSteps, srv.newShutdownWait(senders, !srv.req.StoppedNext(), srv.leastWait(ctx)))
+}
+
+// ShutDownForRestart shuts the primary down cleanly before RestartInPlace. It grants no extra time to a slow archiver or
+// receiver: no client can write meanwhile, and the same server serves them again afterwards.
+func (srv *Server) ShutDownForRestart(ctx context.Context) error {
+	return srv.shutDown(ctx, cleanSteps, srv.newShutdownWait(srv.WALSenders(ctx), true, 0))
+}
+
+// shutDown takes the steps in turn until nothing of the instance is left.
+func (srv *Server) shutDown(ctx context.Context, steps []step, f *shutdownWait) error {
 	for _, s := range steps {
 		down, err := srv.shutDownOnce(ctx, s, f)
 		if err != nil || down {
@@ -38,7 +73,7 @@ func (srv *Server) ShutDown(ctx context.Context, steps []step, f *ShutdownWait) 
 	return srv.CheckDown()
 }
 
-func (srv *Server) shutDownOnce(ctx context.Context, s step, f *ShutdownWait) (bool, error) {
+func (srv *Server) shutDownOnce(ctx context.Context, s step, f *shutdownWait) (bool, error) {
 	ctx, cancel := timing.Part(ctx, s.part)
 	defer cancel()
 	processes, err := srv.db.Processes()
@@ -63,7 +98,7 @@ const resendEvery = time.Second
 // awaitDown waits as awaitNoProcesses does, and tells PostgreSQL again meanwhile. What
 // cannot be told once more is told a second later: the first time, it could. A fast
 // shutdown waits for others, and not for ever.
-func (srv *Server) awaitDown(ctx context.Context, mode pg.ShutdownMode, f *ShutdownWait) bool {
+func (srv *Server) awaitDown(ctx context.Context, mode pg.ShutdownMode, f *shutdownWait) bool {
 	for {
 		down := srv.awaitNoProcessesFor(ctx, resendEvery)
 		if down || ctx.Err() != nil {
@@ -104,22 +139,10 @@ func (srv *Server) CheckDown() error {
 	return reason.Stop.With(srv.conf.DataDir, DescribeProcesses(processes))
 }
 
-// StopOwnersServer is for data that were given to another user under a server. That is down;
-// beside it the new owner may have started one of its own, as PostgreSQL takes no notice
-// of another user's (CreateLockFile in miscinit.c).
-func (srv *Server) StopOwnersServer(ctx context.Context) error {
-	if srv.conf.RunsAs == nil {
-		return nil
-	}
-	srv.conf.RunsAs = nil
-	srv.openInstance()
-	return srv.ShutDown(ctx, StopSteps, srv.NewShutdownWait(ctx, srv.WALSenders(ctx), false))
-}
-
-// CheckOthersDown is for a data directory to which somebody else may have led us. What runs
+// checkOthersDown is for a data directory to which somebody else may have led us. What runs
 // there is its owner's, and is not signalled. Nor is it said to be down: it may be ours,
 // with a system_user that is wrong, and who can lead us there can hide ours elsewhere.
-func (srv *Server) CheckOthersDown() error {
+func (srv *Server) checkOthersDown() error {
 	d := srv.conf.DataOwner
 	if d.Planted == "" {
 		return nil

@@ -16,7 +16,7 @@ func (sb *Monitor) passArchive(ctx context.Context) error {
 	}
 	sb.log.Warnf("writes wait for this standby, and it waits for restore_command (%s), which has brought nothing for %s: "+
 		"it is started again without it", programs, server.RestoreCommandTimeout)
-	return sb.server.RestartStandby(ctx, sb.db.WithSetting(server.RestoreCommand, ""))
+	return sb.server.RestartStandbyWithoutArchive(ctx)
 }
 
 // archiveAgain is how long a standby does without its archive before that is tried once more.
@@ -28,7 +28,7 @@ func (sb *Monitor) useArchive(ctx context.Context) error {
 		return nil
 	}
 	sb.log.Warnf("the primary has removed WAL that this standby needs, and it runs without restore_command: it is started again with it")
-	return sb.server.RestartStandby(ctx, sb.db)
+	return sb.server.RestartStandby(ctx)
 }
 
 // writesWaitForThisNode says whether the new primary needs more standbys for a commit than there are

@@ -4,21 +4,16 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/agent/server"
-
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
 )
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
-	server.Postgres // for RestartStandby
 	AskPrimary(ctx context.Context) (pg.Upstream, error)
 	EndSender(w pg.Worker) error
 	RestartReceiver(ctx context.Context) (bool, error)
 	RestoreHangs(patience time.Duration) string
 	RunsWithout(name string) time.Duration
-	WithSetting(name, value string) system.Postgres
 }
 
 // Host is what this package needs of the host, out of system.Host.

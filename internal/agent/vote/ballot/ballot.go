@@ -326,7 +326,7 @@ func (b *Box) VoteForPAF(ctx context.Context, self string) error {
 // more than can be read in time, or nobody needs to know, the vote names the end of the last file: this node then counts
 // as one that may hold more than the others, and never wins by it.
 func (b *Box) replayingVote(ctx context.Context, self string, record *election.Record) (election.Vote, error) {
-	end, err := b.server.WALEnd(ctx, b.conf.SyncGuard && record.SettledBy(action.Without(b.req.Transition().Voters, self)))
+	end, err := b.server.Replay.WALEnd(ctx, b.conf.SyncGuard && record.SettledBy(action.Without(b.req.Transition().Voters, self)))
 	if err != nil {
 		return election.Vote{}, err
 	}

@@ -41,7 +41,7 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 	if !bound {
 		return ocf.Success, nil
 	}
-	if !h.server.IsReplaying() {
+	if !h.server.Replay.InProgress() {
 		time.Sleep(followDelay)
 	}
 	ctx, cancel := context.WithTimeout(ctx, given.Since.Add(Timeout).Sub(h.host.Now()))
@@ -118,7 +118,7 @@ func (h *Holder) ResumeOnNewPrimary(ctx context.Context, p Marker, up pg.Upstrea
 // endReplay ends a server that still replays a log which may not be the new primary's, and says whether there was one. At the
 // end of the replay its WAL receiver would connect, and confirm what it does not hold. The next start judges the instance.
 func (h *Holder) endReplay(ctx context.Context) bool {
-	if !h.server.IsReplaying() {
+	if !h.server.Replay.InProgress() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)

@@ -91,7 +91,7 @@ func (h *Holder) HaltForVote(ctx context.Context) error {
 	}
 	h.startFollower(ctx)
 	failpoint.Hit("vote-promised")
-	if h.server.IsReplaying() {
+	if h.server.Replay.InProgress() {
 		return nil // the process that was started halts the receiver as soon as there is one
 	}
 	_, err := h.db.HaltReceiver(ctx)
@@ -177,7 +177,7 @@ func (h *Holder) endUnlessLeft(ctx context.Context, p Marker) bool {
 	}
 	switch {
 	case !h.isCurrent(p):
-	case left, oldAnswers, oldMay && !h.server.IsReplaying():
+	case left, oldAnswers, oldMay && !h.server.Replay.InProgress():
 		p.Diverged = true
 		_ = h.Write(p)
 		h.endReplay(ctx)
