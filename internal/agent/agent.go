@@ -75,8 +75,6 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 		}
 		fmt.Fprint(p.Stdout, xml)
 		return ocf.Success
-	case system.StoreRecordAction:
-		return system.StoreRecord(p.Environ, req.Instance, p.Stderr)
 	case metadata.Methods:
 		fmt.Fprintln(p.Stdout, strings.Join(metadata.MethodNames(), "\n"))
 		return ocf.Success

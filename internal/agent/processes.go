@@ -4,9 +4,8 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/agent/assembly"
-
 	"pgsqlms/internal/agent/archive"
+	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/system"
@@ -15,29 +14,66 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// process is a background process: this program, started anew for work that outlives an action. Each may be killed or absent at
-// any time, so the monitors do its work, too, only later.
+// process is a background process: this program, started again for work that outlives an action. Any of them may be killed or
+// absent at any time, so no action depends on one.
 type process struct {
 	name    background.Name
-	lock    func(*assembly.Parts) string // the file that it holds, so that the launcher starts no second one
+	lock    func(*assembly.Parts) string // returns the file that it locks, so that the launcher starts no second one
 	timeout time.Duration                // zero for that of the action that starts it
 
-	// A process has run, which is run like an action, or unbounded, which has no deadline and no journal entry.
+	// At most one is set. run is called like an action; unbounded has no deadline and no journal entry.
 	run       actionFunc
 	unbounded func(context.Context, system.System, Process, ocf.Request, *ocf.Logger) ocf.ExitCode
 }
 
-// processes returns all background processes.
+// processes returns the table of all background processes.
+//
+// background.Launcher starts all of them but store-record. The launcher passes on the action's environment and does not wait,
+// whereas a vote must wait for the exit code of store-record, which gets the file's content in an environment of its own. So
+// system.RecordFile.Replace starts that one.
 func processes() []process {
 	return []process{
-		{name: background.WatchPostmaster, unbounded: watchPostmaster}, // its lock is part of the claim to a dead postmaster, and taken there
-		{name: background.FollowNewPrimary, timeout: 2 * hold.Timeout, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Receiver.Follow(ctx) }},
-		{name: background.AwaitReplay, timeout: 2 * server.ReplayWatchTimeout, run: (*agent).awaitReplay},
-		{name: background.RestartPrimary, timeout: 2 * time.Minute, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Restarts.RestartPrimary(ctx) }},
-		{name: background.BackfillArchive, timeout: archive.BackfillTimeout, lock: func(a *assembly.Parts) string { return a.Dir.Path(archive.LockSuffix) }, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Archive.Backfill(ctx) }},
-		{name: background.FindCause, run: func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Cause.Find(ctx) }},
-		{name: background.StoreJournal, unbounded: storeJournal},
-		{name: background.RepairStandby, lock: func(a *assembly.Parts) string { return past.RepairLock(a.RunDir, a.Req.Instance) }}, // run by package operator
+		{
+			name:      background.WatchPostmaster, // package claim takes its lock
+			unbounded: watchPostmaster,
+		},
+		{
+			name:    background.FollowNewPrimary,
+			timeout: 2 * hold.Timeout,
+			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Receiver.Follow(ctx) },
+		},
+		{
+			name:    background.AwaitReplay,
+			timeout: 2 * server.ReplayWatchTimeout,
+			run:     (*agent).awaitReplay,
+		},
+		{
+			name:    background.RestartPrimary,
+			timeout: 2 * time.Minute,
+			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Restarts.RestartPrimary(ctx) },
+		},
+		{
+			name:    background.BackfillArchive,
+			lock:    func(a *assembly.Parts) string { return a.Dir.Path(archive.LockSuffix) },
+			timeout: archive.BackfillTimeout,
+			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Archive.Backfill(ctx) },
+		},
+		{
+			name: background.FindCause,
+			run:  func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Cause.Find(ctx) },
+		},
+		{
+			name:      background.StoreJournal,
+			unbounded: storeJournal,
+		},
+		{
+			name:      background.StoreRecord,
+			unbounded: storeRecord,
+		},
+		{
+			name: background.RepairStandby, // package operator runs it
+			lock: func(a *assembly.Parts) string { return past.RepairLock(a.RunDir, a.Req.Instance) },
+		},
 	}
 }
 
@@ -63,4 +99,8 @@ func limitsOf(a *assembly.Parts, name background.Name) background.Limits {
 
 func watchPostmaster(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger) ocf.ExitCode {
 	return newAgent(ctx, sys, p, req, log, nil).Crashes.Watch(ctx)
+}
+
+func storeRecord(_ context.Context, _ system.System, p Process, req ocf.Request, _ *ocf.Logger) ocf.ExitCode {
+	return system.StoreRecord(p.Environ, req.Instance, p.Stderr)
 }

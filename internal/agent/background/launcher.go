@@ -24,6 +24,7 @@ const (
 	RestartPrimary   Name = "restart-primary"
 	FindCause        Name = past.CauseAction
 	StoreJournal     Name = past.StoreAction
+	StoreRecord      Name = system.StoreRecordAction
 	RepairStandby    Name = metadata.RepairProcess
 )
 
