@@ -17,6 +17,9 @@ import (
 // given up.
 const lostAgain = time.Hour
 
+// banWait is for the CIB on a node that has just booted, and leaves a probe most of its timeout.
+const banWait = 3 * time.Second
+
 // repairLater starts that process, unless there is one.
 func (j *Judge) repairLater(ctx context.Context) {
 	if j.conf.Repair == metadata.RepairOff || j.req.Node() == "" { // a person runs the action
@@ -57,12 +60,4 @@ func (j *Judge) ResumeRepair(ctx context.Context) {
 	if r, found := cib.Resource(j.req.Instance); found && cib.HasRejoin(r.Clone, j.req.Node()) {
 		j.repairLater(ctx)
 	}
-}
-
-// banWait is for the CIB on a node that has just booted, and leaves a probe most of its timeout.
-const banWait = 3 * time.Second
-
-// State is what is remembered of repairs.
-type State struct {
-	RepairBegun time.Time `json:"repairBegun,omitzero"` // when a process was last started to repair a lost standby
 }

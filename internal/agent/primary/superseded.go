@@ -12,6 +12,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
+// supersededWait is a part of monitorQueryTimeout: a monitor stays quick where the CIB does not answer.
+const supersededWait = timing.MonitorQueryTimeout / 3
+
 // If a fence device reports success too early, the old primary runs on beside its successor. It gives up as soon as it sees the
 // record. Until then no standby may confirm its commits.
 
@@ -38,9 +41,6 @@ func (pm *Monitor) RefuseSuperseded(ctx context.Context, status pg.Status) error
 	err = parallel.Beside(func() { pm.scores.WithdrawOwn(ctx) }, func() error { return pm.db.Shutdown(ctx, pg.Immediate) })
 	return reason.Superseded.Because(err, record.LastToldToPromote(), h.Timeline)
 }
-
-// supersededWait is a part of monitorQueryTimeout: a monitor stays quick where the CIB does not answer.
-const supersededWait = timing.MonitorQueryTimeout / 3
 
 // SettleTwoPrimaries is for the notification before one of two primaries is demoted. The successor writes its record back, should
 // the CIB have the old primary's, and the old one gives up.

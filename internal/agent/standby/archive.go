@@ -8,6 +8,9 @@ import (
 	"pgsqlms/internal/agent/server"
 )
 
+// archiveAgain is how long a standby does without its archive before that is tried once more.
+const archiveAgain = 10 * time.Minute
+
 // passArchive is for the monitor of a standby that the new primary would let stream.
 func (sb *Monitor) passArchive(ctx context.Context) error {
 	programs := sb.db.RestoreHangs(server.RestoreCommandTimeout)
@@ -18,9 +21,6 @@ func (sb *Monitor) passArchive(ctx context.Context) error {
 		"it is started again without it", programs, server.RestoreCommandTimeout)
 	return sb.server.RestartStandbyWithoutArchive(ctx)
 }
-
-// archiveAgain is how long a standby does without its archive before that is tried once more.
-const archiveAgain = 10 * time.Minute
 
 // useArchive is for the monitor of a standby whose next WAL the primary has not kept. It may be in the archive.
 func (sb *Monitor) useArchive(ctx context.Context) error {

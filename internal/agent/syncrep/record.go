@@ -4,66 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
-	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/record"
-	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
-
-// confirmed says whether the setting may change from have to want. Where that takes longer than some monitors it warns, now and
-// then, and has stopped instances probed: their stop may not have got as far as MarkBroken.
-func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
-	missing, stopped, err := sy.unconfirmed(ctx, record, have, want)
-	since := sy.state.Get().ListAwaitedSince
-	if err != nil || len(missing) == 0 || system.Within(sy.host, since, confirmationWait) {
-		return err == nil && len(missing) == 0, err
-	}
-	sy.state.Update(func(m *State) { m.ListAwaitedSince = sy.host.Now() })
-	if !system.Within(sy.host, since, 2*confirmationWait) {
-		return false, nil
-	}
-	sy.log.Warnf("synchronous_standby_names is left as it is: the cluster's record has not been stored by %s", strings.Join(missing, ", "))
-	return false, parallel.Each(stopped, func(node string) error { return sy.crm.Probe(ctx, sy.req.Instance, node) })
-}
-
-// unconfirmed are the nodes whose confirmation of the record is missing before the setting may change from have to want.
-// stopped are those of them that a probe can ask. Pacemaker is asked last: a node that it calls stopped then has heard of the
-// record by the time it is unbroken again.
-func (sy *Keeper) unconfirmed(ctx context.Context, record election.Record, have, want election.Rule) (missing, stopped []string, err error) {
-	known, err := sy.records.Published(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	s, err := sy.crm.State(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	var peers []election.Peer
-	for _, node := range s.Nodes {
-		name := node.Name
-		if name == have.Primary || node.Remote {
-			continue
-		}
-		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(sy.req.Instance, name)}
-		if k, found := known[name]; found {
-			p.Knowledge = &k
-			if k.Unbroken && k.Version.Before(record.Version()) && sy.peers.IsStoppedOnPurpose(s, node) {
-				stopped = append(stopped, name)
-			}
-		} else {
-			p.HasCopy = p.Away && !node.Online || node.Online && sy.records.CheckCopy(ctx, name, record.String()) == nil
-		}
-		peers = append(peers, p)
-	}
-	if unaware := election.Unaware(record.Version(), peers); !have.MayChange(want, unaware) {
-		return unaware, stopped, nil
-	}
-	return nil, nil, nil
-}
 
 // KeepRecord brings the durable record up to date, when it is this primary's to write.
 func (sy *Keeper) KeepRecord(ctx context.Context, self string, status pg.Status, h wal.History) error {
@@ -97,6 +44,54 @@ func (sy *Keeper) KeepRecord(ctx context.Context, self string, status pg.Status,
 		return err
 	}
 	return sy.records.PublishAsPrimary(ctx, wanted)
+}
+
+// AfterStop is for the primary: commits need not wait any longer for a standby that was stopped or lost.
+func (sy *Keeper) AfterStop(ctx context.Context) error {
+	n, self := sy.req.Notify, sy.req.Node()
+	if !sy.records.KeepsList() || !slices.Contains(n.Promoted, self) || slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
+		return nil
+	}
+	stopped := slices.DeleteFunc(slices.Clone(n.Stop), func(node string) bool { return slices.Contains(n.Start, node) })
+	if len(stopped) == 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.ProbeQueryTimeout)
+	defer cancel()
+	status, err := sy.server.Status(ctx)
+	if err != nil || status.InRecovery {
+		return err
+	}
+	history, err := sy.server.History(status.Current.Timeline)
+	if err != nil {
+		return err
+	}
+	present, err := sy.records.ReadIfChanged(ctx)
+	if err != nil {
+		return err
+	}
+	if present.Replaces(self, history) {
+		return record.ErrSuperseded
+	}
+	return sy.keepList(ctx, self, status, history, present, stopped)
+}
+
+// staysAsynchronous says whether asynchronous replication goes on as before the parameter was set: until the agents of the standbys
+// know it. The record would call this primary alone, and no other node could be promoted.
+func (sy *Keeper) staysAsynchronous(ctx context.Context, status pg.Status, record *election.Record) bool {
+	if status.SynchronousStandbyNames != "" || record.Synchronous() {
+		return false
+	}
+	known, err := sy.allKnowList(ctx, nearlyThere(status))
+	return err != nil || !known
+}
+
+// RuleOf reads the setting of a primary.
+func (sy *Keeper) RuleOf(setting, primary string, nodes, connected []string) (election.Rule, error) {
+	if sy.records.KeepsList() {
+		return election.KeptRule(setting, primary, nodes, connected)
+	}
+	return election.RuleFor(setting, primary, nodes, connected)
 }
 
 // synchronous are the names of those that a commit may wait for.

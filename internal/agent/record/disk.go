@@ -50,6 +50,13 @@ func (rec *Keeper) Store(ctx context.Context, change func(election.Stored) elect
 	return after, nil
 }
 
+// StoreOrLog does not fail the reading of the record: whatever relies on the disk stores again.
+func (rec *Keeper) StoreOrLog(ctx context.Context, change func(election.Stored) election.Stored) {
+	if _, err := rec.Store(ctx, change); err != nil {
+		rec.log.Infof("%v", err)
+	}
+}
+
 // storeOrWarn is store for what a list that the agent keeps relies on. With the administrator's own list an election loses
 // nothing for want of it, as long as the CIB keeps the record.
 func (rec *Keeper) storeOrWarn(ctx context.Context, change func(election.Stored) election.Stored) (election.Stored, error) {
@@ -71,14 +78,4 @@ func (rec *Keeper) StoreWarning() string {
 
 func seeing(r election.Record) func(election.Stored) election.Stored {
 	return func(s election.Stored) election.Stored { return s.AfterSeeing(r) }
-}
-
-// KeepsList says whether the setting is the agent's. A wrong value of the parameter changes nothing: replication that the record
-// calls asynchronous stays so, and any other keeps all its safeguards, with the list as it is (mayChangeList).
-func (rec *Keeper) KeepsList() bool {
-	if rec.conf.SyncUnknown() {
-		record := rec.Stored().Record
-		return record == nil || record.Synchronous()
-	}
-	return rec.conf.Sync != ""
 }

@@ -1,0 +1,36 @@
+package standby
+
+import (
+	"context"
+
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/pg"
+)
+
+// followRecord is for a standby's monitor. It stores the record when that may have changed, and has the primary vouch for it.
+func (sb *Monitor) followRecord(ctx context.Context, status pg.Status) {
+	if !sb.req.Recurring() {
+		return
+	}
+	_, halted := sb.receiver.Current()
+	streams, changed := status.Streams() && !halted, sb.records.CIBChanged() || status.Streams() && sb.records.LastSeen().Recorded.IsZero()
+	if !changed && (!streams || sb.records.IsConfirmed(status.Receiver.Timeline)) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	record, err := sb.records.Read(ctx)
+	switch {
+	case err != nil:
+	case !streams: // the primary waits for its confirmation all the same
+		if record.Synchronous() {
+			_, err = sb.records.PublishStored(ctx)
+		}
+	case !sb.receiver.HaltOnLeftTimeline(ctx, record, status) && !sb.records.IsConfirmed(status.Receiver.Timeline):
+		err = sb.records.ConfirmWithPrimary(ctx, record, status.Receiver.Timeline)
+	}
+	if err != nil {
+		sb.records.ExpireCIB()
+		sb.log.Infof("the cluster's record cannot be looked at: %v", err)
+	}
+}
