@@ -14,32 +14,28 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// With archive_mode=on nobody archives what a lost primary had not archived yet: its standbys have marked all that as
-// archived. So the primary's monitors tell every node how far the archive reaches, and a promotion leaves a process that
-// has the rest archived. An archive that has a file may refuse it, and PostgreSQL then archives nothing after it: such
-// files are found, and taken for archived.
 const (
-	// archiveEvery is the pause between two looks of the primary's monitors at the archive.
-	archiveEvery = time.Minute
+	// checkInterval is the time between two checks of the archive by the primary's monitor.
+	checkInterval = time.Minute
 
-	// archivePause is how long an archive that takes nothing is left to PostgreSQL alone, before it is tried with other files.
-	archivePause = 10 * time.Minute
+	// failurePause is how long an archive that accepts nothing is left to PostgreSQL before the backfill tries again.
+	failurePause = 10 * time.Minute
 
-	// promotionWatched is how long the process waits for the end of the promotion. After that the monitors start another.
-	promotionWatched = 5 * time.Minute
+	// promotionTimeout is how long the backfill waits for the end of the promotion. After that, a monitor starts another one.
+	promotionTimeout = 5 * time.Minute
 
-	// BackfillTimeout is how long after a promotion the monitors see to it that the process has done its work.
+	// BackfillTimeout bounds the backfill. For that long after a promotion, monitors make sure that it has run.
 	BackfillTimeout = time.Hour
 
-	// archiveTries is how often PostgreSQL tries one file before it pauses (NUM_ARCHIVE_RETRIES in pgarch.c).
-	archiveTries = 3
+	// archiverRetries is how often PostgreSQL tries one file before it pauses (NUM_ARCHIVE_RETRIES in pgarch.c).
+	archiverRetries = 3
 
-	// archiveAnswer is what the archive gets for one file, and archiveLook the pause between two looks at it.
-	archiveAnswer = 5 * time.Minute
-	archiveLook   = 200 * time.Millisecond
+	// fileTimeout is how long the archiver gets for one file. It is polled every pollInterval.
+	fileTimeout  = 5 * time.Minute
+	pollInterval = 200 * time.Millisecond
 )
 
-// Keeper publishes how far the archive reaches, and has a new primary archive what the last one had not.
+// Keeper publishes the archive's progress, and makes a new primary archive what the previous one had not.
 type Keeper struct {
 	req      *action.Request
 	log      *ocf.Logger
@@ -64,27 +60,28 @@ func New(
 	}
 }
 
-// State is what is remembered of the archive, see monitor.
+// State is what this node knows about the archive.
 type State struct {
-	ArchiveCheckedAt   time.Time    `json:"archiveSeen,omitzero"` // by a primary's monitor
-	ArchivePublished   string       `json:"archiveTold,omitempty"`
+	ArchiveCheckedAt   time.Time    `json:"archiveSeen,omitzero"`  // by a primary's monitor
+	ArchivePublished   string       `json:"archiveTold,omitempty"` // the last file published, and the nodes at that time
 	ArchivePublishedAt time.Time    `json:"archiveToldAt,omitzero"`
-	ArchiveReviewedFor wal.Timeline `json:"archiveOf,omitempty"`    // begun here, and what the archive may lack from before is marked
-	ArchiveGapEnd      string       `json:"archiveGap,omitempty"`   // the first file after what it lacks, whichever node has told that
-	ArchiveFailedAt    time.Time    `json:"archiveFailed,omitzero"` // when it last took nothing, also of another timeline
+	ArchiveReviewedFor wal.Timeline `json:"archiveOf,omitempty"`    // the timeline for which the backfill has reviewed the marks
+	ArchiveGapEnd      string       `json:"archiveGap,omitempty"`   // the first file after a gap, whichever node has found it
+	ArchiveFailedAt    time.Time    `json:"archiveFailed,omitzero"` // when the archive last accepted no file, of any timeline
 }
 
+// KeptByStart returns the part of the state that is still valid after a start, a stop or a promotion.
 func (s State) KeptByStart() State {
 	return State{ArchiveReviewedFor: s.ArchiveReviewedFor, ArchiveGapEnd: s.ArchiveGapEnd}
 }
 
-// Monitor is for a primary's monitors. They tell how far the archive reaches, or see to it that it gets there.
+// Monitor publishes the last archived file of a primary on timeline t, or starts the backfill if earlier files may be missing.
 func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
-	m := ar.state.Get()
-	if !ar.req.Recurring() || system.Within(ar.host, m.ArchiveCheckedAt, archiveEvery) {
+	st := ar.state.Get()
+	if !ar.req.Recurring() || system.Within(ar.host, st.ArchiveCheckedAt, checkInterval) {
 		return
 	}
-	ar.state.Update(func(m *State) { m.ArchiveCheckedAt = ar.host.Now() })
+	ar.state.Update(func(st *State) { st.ArchiveCheckedAt = ar.host.Now() })
 	h, err := ar.server.History(t)
 	if err != nil {
 		return
@@ -95,17 +92,18 @@ func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
 		return
 	}
 	ar.closeGap(ctx, files)
-	last, left := reach(files, t)
+	last, pending := progress(files, t)
 	switch {
-	case !archives(files, t):
-	case m.mayMissInArchive(ar.host, ar.server.PromotedAt(), t, left):
+	case !isArchiving(files, t):
+	case st.needsBackfill(ar.host, ar.server.PromotedAt(), t, pending):
 		ar.StartBackfill(ctx)
-	case len(left) == 0 && last != "":
+	case len(pending) == 0 && last != "":
 		ar.publishArchived(ctx, last)
 	}
 }
 
-// mayMissInArchive says whether a primary on timeline t has to look after what was written before it.
-func (s State) mayMissInArchive(clock system.Clock, promoted time.Time, t wal.Timeline, left []string) bool {
-	return system.Within(clock, promoted, BackfillTimeout) && s.ArchiveReviewedFor != t || len(left) > 0 && !system.Within(clock, s.ArchiveFailedAt, archivePause)
+// needsBackfill reports whether a primary on timeline t has to check the WAL of earlier timelines. pending are their unarchived files.
+func (s State) needsBackfill(clock system.Clock, promoted time.Time, t wal.Timeline, pending []string) bool {
+	return system.Within(clock, promoted, BackfillTimeout) && s.ArchiveReviewedFor != t ||
+		len(pending) > 0 && !system.Within(clock, s.ArchiveFailedAt, failurePause)
 }

@@ -19,39 +19,39 @@ const (
 	walHistory, walFileOwn       = "00000002.history", "000000020000000000000005"
 )
 
-// The nodes are told when there is something new, and when one of them has come back.
-func TestHowFarTheArchiveReachesIsTold(t *testing.T) {
+// The attribute is set when the file changes, and when a node has come back.
+func TestProgressIsPublished(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := agenttest.New(map[string]string{})
 		a.Remember(func(m *assembly.ActionState) { m.Nodes = []string{"a", "b"} })
-		told := func(last string) bool {
+		published := func(last string) bool {
 			clear(cluster.Attributes)
 			a.Archive.PublishArchived(t.Context(), last)
 			return cluster.Attributes["a archived-pgsqld"] == last && cluster.Attributes["b archived-pgsqld"] == last
 		}
-		assert.True(t, told(walFile3))
-		assert.False(t, told(walFile3))
-		assert.True(t, told(walFile4))
+		assert.True(t, published(walFile3))
+		assert.False(t, published(walFile3))
+		assert.True(t, published(walFile4))
 		a.Remember(func(m *assembly.ActionState) { m.Ready = []string{"a"} })
-		assert.True(t, told(walFile4))
+		assert.True(t, published(walFile4))
 		time.Sleep(timing.RepublishInterval)
-		assert.True(t, told(walFile4))
+		assert.True(t, published(walFile4))
 	})
 }
 
-// Each attempt has the archiver try files in vain, and gives every file that is left another mark.
+// Each backfill makes the archiver try files in vain, and changes the mark of every pending file.
 func TestAnArchiveThatTakesNothingIsNotAskedEveryMinute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		left := []string{walFile3}
+		pending := []string{walFile3}
 		m := assembly.ActionState{ArchiveState: archive.State{ArchiveReviewedFor: 2}}
-		assert.True(t, m.MayMissInArchive(agenttest.LocalHost, m.Promoted, 2, left))
-		assert.False(t, m.MayMissInArchive(agenttest.LocalHost, m.Promoted, 2, nil))
+		assert.True(t, m.NeedsBackfill(agenttest.LocalHost, m.Promoted, 2, pending))
+		assert.False(t, m.NeedsBackfill(agenttest.LocalHost, m.Promoted, 2, nil))
 		m.ArchiveFailedAt = time.Now()
-		time.Sleep(archive.ArchiveEvery)
-		assert.False(t, m.MayMissInArchive(agenttest.LocalHost, m.Promoted, 2, left))
+		time.Sleep(archive.CheckInterval)
+		assert.False(t, m.NeedsBackfill(agenttest.LocalHost, m.Promoted, 2, pending))
 		m.Promoted = time.Now()
-		assert.True(t, m.MayMissInArchive(agenttest.LocalHost, m.Promoted, 3, nil), "a new timeline has begun")
-		time.Sleep(archive.ArchivePause)
-		assert.True(t, m.MayMissInArchive(agenttest.LocalHost, m.Promoted, 2, left))
+		assert.True(t, m.NeedsBackfill(agenttest.LocalHost, m.Promoted, 3, nil), "a new timeline has begun")
+		time.Sleep(archive.FailurePause)
+		assert.True(t, m.NeedsBackfill(agenttest.LocalHost, m.Promoted, 2, pending))
 	})
 }

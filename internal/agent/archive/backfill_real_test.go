@@ -19,13 +19,13 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A primary is lost while its archiver is held up. The new one has the archive get what it lacks, also where it does not know what
-// that is and the archive refuses what it has. A file that the archive cannot take is not given up.
+// A primary is lost while its archiver is blocked. The new one archives what is missing, even if it does not know what that is and
+// the archive refuses files that it has. A file that the archive cannot accept is not given up.
 func TestRealArchiveOfALostPrimary(t *testing.T) {
 	const refuses, overwrites = "test ! -f $archive/%f && cp %p $archive/%f", "cp %p $archive/%f"
 	for name, c := range map[string]struct {
 		command string
-		known   bool // how far the archive reaches
+		known   bool // the last archived file was published
 	}{
 		"known":                 {refuses, true},
 		"unknown":               {overwrites, false},
@@ -65,7 +65,7 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			require.Eventually(t, func() bool { return slices.Contains(files(), all[2]) }, time.Minute, timing.PollInterval)
 			if c.known {
 				b.CRM.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = all[2]
-			} else { // a gap, as a node leaves it that is lost while it completes the archive
+			} else { // a gap, as left by a node that is lost during its backfill
 				require.NoError(t, os.Remove(filepath.Join(archive, all[0])))
 			}
 			require.NoError(t, os.WriteFile(filepath.Join(archive, "hold"), nil, 0o644))
@@ -94,7 +94,7 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 	}
 }
 
-// archiving is a primary on timeline 2 whose archive refuses what it has, and has all that was written.
+// archiving returns a primary on timeline 2 whose archive is complete, and refuses files that it has.
 func archiving(t *testing.T) (a agenttest.RealInstance, archive string) {
 	t.Helper()
 	a = agenttest.NewRealAgent(t)
@@ -125,7 +125,7 @@ func promotedAgain(a agenttest.RealInstance, t *testing.T) {
 	a.Promoted(t)
 }
 
-// PostgreSQL archives a history before older segments. So after two promotions the archive may have it, and lack those.
+// PostgreSQL archives a history file before older segments. So after two promotions the archive may have it, and lack them.
 func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 	a, archive := archiving(t)
 	var lacks []string
@@ -157,7 +157,7 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 	}
 }
 
-// The warning of a gap ends with a backup, also from another node than the one that has told it, and after a restart.
+// A backup ends the warning about a gap, also on another node than the one that published it, and after a restart.
 func TestRealBackupClosesAGapOfAnotherPrimary(t *testing.T) {
 	a, _ := archiving(t)
 	cluster := a.CRM.(*agenttest.FakeCluster)

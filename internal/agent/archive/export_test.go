@@ -9,12 +9,12 @@ import (
 )
 
 const (
-	ArchiveEvery = archiveEvery
-	ArchivePause = archivePause
+	CheckInterval = checkInterval
+	FailurePause  = failurePause
 )
 
-func (s State) MayMissInArchive(clock system.Clock, promoted time.Time, t wal.Timeline, left []string) bool {
-	return s.mayMissInArchive(clock, promoted, t, left)
+func (s State) NeedsBackfill(clock system.Clock, promoted time.Time, t wal.Timeline, pending []string) bool {
+	return s.needsBackfill(clock, promoted, t, pending)
 }
 
 func (ar *Keeper) PublishArchived(ctx context.Context, last string) { ar.publishArchived(ctx, last) }

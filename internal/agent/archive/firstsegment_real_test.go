@@ -11,17 +11,17 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 )
 
-// A new primary does not wait for writes to fill its first segment, unless a standby could not get that one afterwards.
+// A new primary ends its first segment early, unless a standby could not get that segment afterwards.
 func TestRealNewPrimaryArchivesItsFirstSegment(t *testing.T) {
-	const archives = "archive_mode = on\narchive_command = 'true'\n"
+	const enabled = "archive_mode = on\narchive_command = 'true'\n"
 	for name, c := range map[string]struct {
 		settings, sql string
 		ends          bool
 	}{
-		"WAL is kept":         {settings: archives + "wal_keep_size = '1GB'\n", ends: true},
-		"the archive is read": {settings: archives + "restore_command = 'false'\n", ends: true},
-		"neither":             {settings: archives},
-		"it has ended":        {settings: archives + "wal_keep_size = '1GB'\n", sql: "SELECT pg_switch_wal(); CREATE TABLE written ()"},
+		"WAL is kept":         {settings: enabled + "wal_keep_size = '1GB'\n", ends: true},
+		"the archive is read": {settings: enabled + "restore_command = 'false'\n", ends: true},
+		"neither":             {settings: enabled},
+		"it has ended":        {settings: enabled + "wal_keep_size = '1GB'\n", sql: "SELECT pg_switch_wal(); CREATE TABLE written ()"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := agenttest.RealAgent(t, c.settings)

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// gap says what lies between the last file that the archive has and the first later one that is here.
+// gap returns the range of segments that is missing between the last archived file and the first later local one, if any.
 func gap(last string, files []pg.WALFile, segmentBytes uint64) (from, to string) {
 	from = wal.NextSegment(last, segmentBytes)
 	for _, f := range files {
@@ -27,49 +27,51 @@ func gap(last string, files []pg.WALFile, segmentBytes uint64) (from, to string)
 	return "", ""
 }
 
-// publishGap lets `pgsqlms check` know of what no node has any more.
+// publishGap warns about WAL that no node has any more, and publishes the range for `pgsqlms check`.
 func (ar *Keeper) publishGap(ctx context.Context, from, to string) {
 	ar.log.Warnf("the archive lacks WAL from %s to before %s: the last primary had not archived it, and it is not here any more", from, to)
 	if err := ar.crm.SetPrivate(ctx, ar.req.Node(), crm.ArchiveGapAttribute(ar.req.Instance), from+" "+to); err != nil {
 		ar.log.Infof("pgsqlms check does not know what the archive lacks: %v", err)
 	}
-	ar.state.Save(func(m *State) { m.ArchiveGapEnd = to })
+	ar.state.Save(func(st *State) { st.ArchiveGapEnd = to })
 }
 
-// inheritGaps has a new primary look after the gaps that earlier ones have told, because only a primary sees a backup. Asked
-// here, it costs the monitors nothing.
+// inheritGaps takes over the gaps that earlier primaries have published, because only a primary sees the backup that closes them.
+// It runs in the backfill, so that monitors need not ask.
 func (ar *Keeper) inheritGaps(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, promotionWatched)
+	ctx, cancel := context.WithTimeout(ctx, promotionTimeout)
 	defer cancel()
-	told, err := ar.crm.PrivateOfAll(ctx, crm.ArchiveGapAttribute(ar.req.Instance))
+	published, err := ar.crm.PrivateOfAll(ctx, crm.ArchiveGapAttribute(ar.req.Instance))
 	if err != nil {
 		ar.log.Debugf("it is not known whether an earlier primary has found a gap in the archive: %v", err)
 		return
 	}
 	last := ""
-	for _, gap := range told {
+	for _, gap := range published {
 		_, to, _ := strings.Cut(gap, " ")
 		if _, err := wal.TimelineOfSegment(to); err == nil {
 			last = max(last, to)
 		}
 	}
-	ar.state.Save(func(m *State) { m.ArchiveGapEnd = last })
+	ar.state.Save(func(st *State) { st.ArchiveGapEnd = last })
 }
 
-// closeGap is for a monitor: after a backup that began later nobody needs what is missing. A backup from a primary leaves a file.
+// closeGap deletes the published gaps once a later backup makes the missing WAL unnecessary. A backup from a primary leaves a
+// backup history file.
 func (ar *Keeper) closeGap(ctx context.Context, files []pg.WALFile) {
 	after := ar.state.Get().ArchiveGapEnd
-	if after == "" || !slices.ContainsFunc(files, func(f pg.WALFile) bool { return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:] }) {
+	isLaterBackup := func(f pg.WALFile) bool { return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:] }
+	if after == "" || !slices.ContainsFunc(files, isLaterBackup) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
 	name := crm.ArchiveGapAttribute(ar.req.Instance)
-	told, err := ar.crm.PrivateOfAll(ctx, name)
+	published, err := ar.crm.PrivateOfAll(ctx, name)
 	if err == nil {
-		err = parallel.Each(slices.Collect(maps.Keys(told)), func(node string) error { return ar.crm.DeletePrivate(ctx, node, name) })
+		err = parallel.Each(slices.Collect(maps.Keys(published)), func(node string) error { return ar.crm.DeletePrivate(ctx, node, name) })
 	}
 	if err == nil {
-		ar.state.Update(func(m *State) { m.ArchiveGapEnd = "" })
+		ar.state.Update(func(st *State) { st.ArchiveGapEnd = "" })
 	}
 }

@@ -12,14 +12,14 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// attrArchived is a private node attribute: the last file of the log up to which the archive has all, told to every node by the primary.
+// attrArchived is the private attribute that names the WAL file up to which the archive is complete. The primary sets it on every node.
 const attrArchived = "archived"
 
-// publishArchived lets every node know the last file up to which the archive has all.
+// publishArchived sets the attribute on every node, if the file or the nodes have changed, or it has not been set for a while.
 func (ar *Keeper) publishArchived(ctx context.Context, last string) {
-	m, scores := ar.state.Get(), ar.scores.Last()
-	told := strings.Join(slices.Concat([]string{last}, scores.Nodes, scores.Ready), " ") // who was away has forgotten it
-	if m.ArchivePublished == told && system.Within(ar.host, m.ArchivePublishedAt, timing.RepublishInterval) {
+	st, scores := ar.state.Get(), ar.scores.Last()
+	published := strings.Join(slices.Concat([]string{last}, scores.Nodes, scores.Ready), " ") // a node that was away has lost the attribute
+	if st.ArchivePublished == published && system.Within(ar.host, st.ArchivePublishedAt, timing.RepublishInterval) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
@@ -29,17 +29,17 @@ func (ar *Keeper) publishArchived(ctx context.Context, last string) {
 		ar.log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
 		return
 	}
-	ar.state.Update(func(m *State) { m.ArchivePublished, m.ArchivePublishedAt = told, ar.host.Now() })
+	ar.state.Update(func(st *State) { st.ArchivePublished, st.ArchivePublishedAt = published, ar.host.Now() })
 }
 
-// PublishAtShutdown is for a primary that was shut down: by then its archiver has come further than its monitors have told.
+// PublishAtShutdown publishes the last archived file after a primary's shutdown, during which its archiver has made more progress.
 func (ar *Keeper) PublishAtShutdown(ctx context.Context, self string, t wal.Timeline) {
 	h, err := ar.server.History(t)
 	if err != nil {
 		return
 	}
 	files, err := ar.db.WALFiles(h)
-	if last, _ := reach(files, t); err == nil && last != "" && archives(files, t) {
+	if last, _ := progress(files, t); err == nil && last != "" && isArchiving(files, t) {
 		err = ar.crm.SetPrivate(ctx, self, ar.req.Attribute(attrArchived), last)
 	}
 	if err != nil {
@@ -47,14 +47,14 @@ func (ar *Keeper) PublishAtShutdown(ctx context.Context, self string, t wal.Time
 	}
 }
 
-// archives says whether a primary on timeline t archives: then its own files have marks.
-func archives(files []pg.WALFile, t wal.Timeline) bool {
+// isArchiving reports whether a primary on timeline t archives. If it does, its own files have marks.
+func isArchiving(files []pg.WALFile, t wal.Timeline) bool {
 	return slices.ContainsFunc(files, func(f pg.WALFile) bool { return f.Timeline() == t })
 }
 
-// furthest is the last of what was told that is on a history.
-func furthest(told map[string]string, h wal.History) (last string) {
-	for _, name := range told {
+// lastPublished returns the latest of the published files that belong to an ancestor of h.
+func lastPublished(published map[string]string, h wal.History) (last string) {
+	for _, name := range published {
 		if h.IsAncestor(pg.WALFile{Name: name}.Timeline()) {
 			last = max(last, name)
 		}
@@ -62,9 +62,9 @@ func furthest(told map[string]string, h wal.History) (last string) {
 	return last
 }
 
-// reach is the last file up to which the archive has all that a primary on timeline t has, empty if it is not known, and what
-// it may lack of the timelines before.
-func reach(files []pg.WALFile, t wal.Timeline) (last string, left []string) {
+// progress returns the file up to which the archive has all WAL of a primary on timeline t, or "" if that is unknown. pending are
+// the files of earlier timelines that the archive may lack.
+func progress(files []pg.WALFile, t wal.Timeline) (last string, pending []string) {
 	complete := true
 	for _, f := range files {
 		complete = complete && f.Mark == pg.ArchiveDone
@@ -72,8 +72,8 @@ func reach(files []pg.WALFile, t wal.Timeline) (last string, left []string) {
 		case complete && f.IsSegmentOrHistory():
 			last = f.Name
 		case f.Mark != pg.ArchiveDone && f.Timeline() < t:
-			left = append(left, f.Name)
+			pending = append(pending, f.Name)
 		}
 	}
-	return last, left
+	return last, pending
 }

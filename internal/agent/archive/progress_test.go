@@ -15,7 +15,7 @@ const (
 	walHistory, walFileOwn       = "00000002.history", "000000020000000000000005"
 )
 
-func TestHowFarTheArchiveReaches(t *testing.T) {
+func TestProgress(t *testing.T) {
 	done := func(names ...string) (files []pg.WALFile) {
 		for _, name := range names {
 			files = append(files, pg.WALFile{Name: name, Mark: pg.ArchiveDone})
@@ -30,9 +30,9 @@ func TestHowFarTheArchiveReaches(t *testing.T) {
 		return files
 	}
 	for name, c := range map[string]struct {
-		files []pg.WALFile
-		last  string
-		left  []string
+		files   []pg.WALFile
+		last    string
+		pending []string
 	}{
 		"nothing yet":             {nil, "", nil},
 		"all":                     {done(walFile3, walHistory, walFileOwn), walFileOwn, nil},
@@ -41,14 +41,14 @@ func TestHowFarTheArchiveReaches(t *testing.T) {
 		"a partial one":           {join(done(walFile3), lacks(walFile4+".partial", pg.ArchiveReady), done(walHistory, walFileOwn)), walFile3, []string{walFile4 + ".partial"}},
 		"a partial one that went": {done(walFile3, walFile4+".partial"), walFile3, nil},
 	} {
-		last, left := reach(c.files, 2)
+		last, pending := progress(c.files, 2)
 		assert.Equal(t, c.last, last, name)
-		assert.Equal(t, c.left, left, name)
+		assert.Equal(t, c.pending, pending, name)
 	}
-	told := map[string]string{"a": walFile3, "b": walFile4, "c": "000000030000000000000009"}
-	assert.Equal(t, walFile4, furthest(told, wal.History{Timeline: 4, Ancestors: []wal.Ancestor{{Timeline: 1, End: 1}}}), "c was on another history")
-	assert.True(t, archives(done(walFile3, walHistory), 2))
-	assert.False(t, archives(done(walFile3), 2), "a standby has marked it")
+	published := map[string]string{"a": walFile3, "b": walFile4, "c": "000000030000000000000009"}
+	assert.Equal(t, walFile4, lastPublished(published, wal.History{Timeline: 4, Ancestors: []wal.Ancestor{{Timeline: 1, End: 1}}}), "c was on another history")
+	assert.True(t, isArchiving(done(walFile3, walHistory), 2))
+	assert.False(t, isArchiving(done(walFile3), 2), "a standby has marked it")
 }
 
 func TestWhatTheArchiveLacks(t *testing.T) {
@@ -69,7 +69,7 @@ func TestWhatTheArchiveLacks(t *testing.T) {
 		"it is not known":            {"", files(walFile5), "", ""},
 		"it is a history":            {walHistory, files(walFileOwn), "", ""},
 		"only older ones are":        {walFile5, files(walFile3), "", ""},
-		"at the end of a log's part": {"0000000100000000000000FF", files("000000020000000100000001"), "000000010000000100000000", "000000020000000100000001"},
+		"at the end of a 4 GB range": {"0000000100000000000000FF", files("000000020000000100000001"), "000000010000000100000000", "000000020000000100000001"},
 	} {
 		from, to := gap(c.last, c.here, 16<<20)
 		assert.Equal(t, c.from, from, name)

@@ -17,9 +17,9 @@ var (
 	errArchiveInconsistent = errors.New("the archive took a file that it had refused")
 )
 
-// refused are the files that the archive refuses because it has them. With an error, they are those found until then.
-func (l *archiveBackfill) refused(ctx context.Context, h wal.History, names []string) ([]string, error) {
-	if err := l.ar.db.MarkWALFiles(names, pg.Unmarked); err != nil {
+// refused returns the files that the archive refuses because it has them. With an error, it returns those found so far.
+func (bf *backfill) refused(ctx context.Context, h wal.History, names []string) ([]string, error) {
+	if err := bf.ar.db.MarkWALFiles(names, pg.Unmarked); err != nil {
 		return nil, err
 	}
 	var histories, others []string
@@ -30,21 +30,22 @@ func (l *archiveBackfill) refused(ctx context.Context, h wal.History, names []st
 			others = append(others, name)
 		}
 	}
-	has, err := l.refusedHistories(ctx, h, histories)
+	has, err := bf.refusedHistories(ctx, h, histories)
 	if err != nil || len(others) == 0 {
 		return has, err
 	}
-	first, err := l.refusedFirst(ctx, h, others, len(has) > 0)
+	first, err := bf.refusedSegments(ctx, h, others, len(has) > 0)
 	return slices.Sorted(slices.Values(append(has, others[:first]...))), err
 }
 
-// refusedHistories offers each by itself: PostgreSQL archives a history before any segment that waits, so its place among the
-// names says nothing. It does so twice, because the archive may have been away the first time.
-func (l *archiveBackfill) refusedHistories(ctx context.Context, h wal.History, names []string) ([]string, error) {
+// refusedHistories returns the history files that the archive refuses. Each is offered separately: PostgreSQL archives a history
+// file before any waiting segment, so its position among the names means nothing. Each is offered twice, because the archive may
+// have been unavailable the first time.
+func (bf *backfill) refusedHistories(ctx context.Context, h wal.History, names []string) ([]string, error) {
 	for range 2 {
 		var refused []string
 		for _, name := range names {
-			taken, err := l.offer(ctx, name)
+			taken, err := bf.offer(ctx, name)
 			if err != nil {
 				return nil, err
 			}
@@ -55,23 +56,22 @@ func (l *archiveBackfill) refusedHistories(ctx context.Context, h wal.History, n
 		if names = refused; len(names) == 0 {
 			break
 		}
-		if err := l.takesOthers(ctx, h); err != nil {
+		if err := bf.checkAccepts(ctx, h); err != nil {
 			return nil, err
 		}
 	}
 	return names, nil
 }
 
-// refusedFirst is how many of the segments the archive has. The old primary archived one after the other: so the archive has
-// all before a certain one, and nothing from there on. An archive that has refused nothing so far, and takes the first, takes
-// all and gets them in their order.
-func (l *archiveBackfill) refusedFirst(ctx context.Context, h wal.History, names []string, refuses bool) (has int, err error) {
+// refusedSegments returns how many of the segments the archive has. The old primary archived them in order, so the archive has all
+// before some segment and none from there on. If it has refused nothing so far and accepts the first, it gets all of them in order.
+func (bf *backfill) refusedSegments(ctx context.Context, h wal.History, names []string, refuses bool) (has int, err error) {
 	taken := false
 	if !refuses {
-		if taken, err = l.offer(ctx, names[0]); taken || err != nil {
+		if taken, err = bf.offer(ctx, names[0]); taken || err != nil {
 			return 0, err
 		}
-		if err := l.takesOthers(ctx, h); err != nil {
+		if err := bf.checkAccepts(ctx, h); err != nil {
 			return 0, err
 		}
 		has = 1
@@ -79,18 +79,18 @@ func (l *archiveBackfill) refusedFirst(ctx context.Context, h wal.History, names
 	untried := names[has:]
 	has += sort.Search(len(untried), func(n int) bool {
 		if err == nil {
-			taken, err = l.offer(ctx, untried[n])
+			taken, err = bf.offer(ctx, untried[n])
 		}
 		return taken
 	})
 	if err != nil || has == 0 {
 		return 0, err
 	}
-	if taken, err = l.offer(ctx, names[has-1]); taken { // it failed for another reason before
+	if taken, err = bf.offer(ctx, names[has-1]); taken { // the earlier failure had another cause
 		return 0, errArchiveInconsistent
 	}
 	if err == nil {
-		err = l.offerEach(ctx, h, names[:has])
+		err = bf.offerEach(ctx, h, names[:has])
 	}
 	if err != nil {
 		return 0, err
@@ -98,90 +98,90 @@ func (l *archiveBackfill) refusedFirst(ctx context.Context, h wal.History, names
 	return has, nil
 }
 
-// offerEach is for files that the archive seems to have. The search has tried some of them only, and one that a lost node had
-// begun leaves gaps. An archive that has gone away meanwhile refuses them, too: that is an error.
-func (l *archiveBackfill) offerEach(ctx context.Context, h wal.History, names []string) error {
-	if _, err := l.ar.db.Archive(ctx, names); err != nil && !errors.Is(err, pg.ErrNoArchiveCommand) {
+// offerEach offers every file that the archive seems to have. The binary search has tried only some, and a backfill on a node that
+// was lost may have left gaps. An archive that has become unavailable refuses them, too; that is an error.
+func (bf *backfill) offerEach(ctx context.Context, h wal.History, names []string) error {
+	if _, err := bf.ar.db.Archive(ctx, names); err != nil && !errors.Is(err, pg.ErrNoArchiveCommand) {
 		return err
 	}
-	return l.takesOthers(ctx, h)
+	return bf.checkAccepts(ctx, h)
 }
 
-// offer has the archiver try a file, and takes it back when the archive has refused it.
-func (l *archiveBackfill) offer(ctx context.Context, name string) (taken bool, err error) {
-	before, err := l.conn.Archived(ctx)
+// offer has the archiver try a file, and removes its mark again if the archive refuses it.
+func (bf *backfill) offer(ctx context.Context, name string) (taken bool, err error) {
+	before, err := bf.conn.Archived(ctx)
 	if err == nil {
-		err = l.ar.db.MarkWALFile(name, pg.ArchiveReady)
+		err = bf.ar.db.MarkWALFile(name, pg.ArchiveReady)
 	}
 	if err != nil {
 		return false, err
 	}
-	tries := failures{of: func(failed string) bool { return failed == name }, last: before}
-	err = l.await(ctx, func(now pg.Archived) (bool, error) {
-		if taken, err = l.ar.db.IsArchived(name); taken || err != nil {
+	tries := failures{matches: func(failed string) bool { return failed == name }, last: before}
+	err = bf.await(ctx, func(now pg.Archived) (bool, error) {
+		if taken, err = bf.ar.db.IsArchived(name); taken || err != nil {
 			return taken, err
 		}
 		if !tries.enough(now) {
 			return false, nil
 		}
-		return true, l.ar.db.MarkWALFile(name, pg.Unmarked)
+		return true, bf.ar.db.MarkWALFile(name, pg.Unmarked)
 	})
 	return taken, err
 }
 
-// takesOthers says with an error that the archive takes no file at all, also none that it cannot have: one of this primary's
-// own. If none waits, the segment is ended that it writes.
-func (l *archiveBackfill) takesOthers(ctx context.Context, h wal.History) error {
+// checkAccepts returns an error if the archive accepts no file at all, not even one of this primary's own, which it cannot have
+// yet. If no such file is waiting, it switches to a new segment.
+func (bf *backfill) checkAccepts(ctx context.Context, h wal.History) error {
 	isOwn := func(f pg.WALFile) bool { return f.Timeline() == h.Timeline }
-	before, err := l.conn.Archived(ctx)
+	before, err := bf.conn.Archived(ctx)
 	if err != nil {
 		return err
 	}
-	tries := failures{of: func(failed string) bool { return isOwn(pg.WALFile{Name: failed}) }, last: before}
-	return l.await(ctx, func(now pg.Archived) (bool, error) {
+	tries := failures{matches: func(failed string) bool { return isOwn(pg.WALFile{Name: failed}) }, last: before}
+	return bf.await(ctx, func(now pg.Archived) (bool, error) {
 		switch {
 		case now.Files > before.Files:
 			return true, nil
 		case tries.enough(now):
 			return false, errArchiveFails
 		}
-		files, err := l.ar.db.WALFiles(h)
+		files, err := bf.ar.db.WALFiles(h)
 		if err == nil && !slices.ContainsFunc(files, func(f pg.WALFile) bool { return isOwn(f) && f.Mark == pg.ArchiveReady }) {
-			err = l.conn.SwitchSegment(ctx)
+			err = bf.conn.SwitchSegment(ctx)
 		}
 		return false, err
 	})
 }
 
-// failures counts those of some files. PostgreSQL still tries the file before for a while.
+// failures counts the archiver's failures for the files that match. PostgreSQL keeps trying the previous file for a while.
 type failures struct {
-	of    func(name string) bool
-	last  pg.Archived
-	count int
+	matches func(name string) bool
+	last    pg.Archived
+	count   int
 }
 
-// enough says whether PostgreSQL has tried in vain as often as it does before it pauses.
+// enough adds the latest failures, and reports whether PostgreSQL has tried as often as it does before it pauses.
 func (f *failures) enough(now pg.Archived) bool {
-	if f.of(now.LastFailed) {
+	if f.matches(now.LastFailed) {
 		f.count += now.Failures - f.last.Failures
 	}
 	f.last = now
-	return f.count >= archiveTries
+	return f.count >= archiverRetries
 }
 
-// await looks at the archiver until it is done with what it was given.
-func (l *archiveBackfill) await(ctx context.Context, done func(pg.Archived) (bool, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, archiveAnswer)
+// await wakes and polls the archiver until done returns true.
+func (bf *backfill) await(ctx context.Context, done func(pg.Archived) (bool, error)) error {
+	ctx, cancel := context.WithTimeout(ctx, fileTimeout)
 	defer cancel()
 	woken := time.Time{}
-	return timing.Poll(ctx, archiveLook, func() (bool, error) {
-		if time.Since(woken) >= archiveTries*time.Second { // between its tries it pauses for a second
+	return timing.Poll(ctx, pollInterval, func() (bool, error) {
+		if time.Since(woken) >= archiverRetries*time.Second { // the archiver pauses for a second between attempts
 			woken = time.Now()
-			if err := l.ar.db.WakeArchiver(); err != nil {
+			if err := bf.ar.db.WakeArchiver(); err != nil {
 				return false, err
 			}
 		}
-		now, err := l.conn.Archived(ctx)
+		now, err := bf.conn.Archived(ctx)
 		if err != nil {
 			return false, err
 		}

@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Where the primary is one of other data the record, which knows numbers and places only, is not asked: this standby has
-// not left a history that it never had.
+// The record has only timelines and LSNs, so it is not consulted if the primary has another system identifier: this standby cannot
+// have left a history that it never had.
 func TestAServerOfOtherDataIsNoPrimaryToCompareWith(t *testing.T) {
 	assert.True(t, Answer{Upstream: pg.Upstream{Refusal: "database system identifier differs", Foreign: true}}.hasHistory())
 	assert.False(t, Answer{Upstream: pg.Upstream{Refusal: "no pg_hba.conf entry"}}.hasHistory())

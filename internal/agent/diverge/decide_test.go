@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A standby that is told of a divergence is stopped, and is cloned anew. An old primary that nobody has stopped yet, and
-// one that was promoted by hand, say so to every standby that follows the cluster's primary.
+// A diverged standby is stopped and cloned again. Compared with an old primary that still runs, or one that was promoted by hand,
+// every standby that follows the cluster's primary looks diverged.
 func TestWhoIsBelievedThatAStandbyHasDiverged(t *testing.T) {
 	on := func(t wal.Timeline, ancestors ...wal.Ancestor) pg.Upstream {
 		return pg.Upstream{

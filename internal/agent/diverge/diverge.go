@@ -46,7 +46,7 @@ func New(
 	}
 }
 
-// State is what is remembered of repairs.
+// State is the time of the last repair.
 type State struct {
 	RepairBegun time.Time `json:"repairBegun,omitzero"` // when a process was last started to repair a lost standby
 }

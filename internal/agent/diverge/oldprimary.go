@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// OldPrimaryAnswers is the reason for which a standby may not connect: primary_conninfo leads to a primary on a timeline that the
-// cluster has left. silent says that no server was reached, so that this may be so a moment later.
+// OldPrimaryAnswers returns a refusal if primary_conninfo leads to a primary on a timeline that the cluster has left. silent means
+// that no server was reached, so such a primary may still answer a moment later.
 func (j *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) (silent bool, refusal error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
@@ -24,8 +24,8 @@ func (j *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, 
 	return pg.IsTransient(err) && !errors.Is(err, pg.ErrConninfo), nil
 }
 
-// RefuseOldPrimary is for a start. A standby that has something of the cluster's timeline is safe: PostgreSQL does not stream
-// from a primary that is behind.
+// RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary. A standby that has WAL
+// of the cluster's timeline is safe, because PostgreSQL does not stream from a primary that is behind.
 func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) error {
 	if j.req.Node() == "" {
 		return nil
@@ -45,7 +45,8 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) er
 	return reason
 }
 
-// MayMeetOldPrimary is for a halted WAL receiver: the cluster has left its timeline, and the old primary answers, or may.
+// MayMeetOldPrimary reports whether the old primary answers, and whether it may answer, if the cluster has left this standby's
+// timeline. A halted WAL receiver must not be resumed then.
 func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 	record, err := j.records.ReadBriefly(ctx)
 	if err != nil || record == nil {

@@ -9,20 +9,19 @@ import (
 	"pgsqlms/metadata"
 )
 
-// A standby that has diverged, or lacks WAL that the primary has removed, can never follow again. Where the parameter
-// repair allows it, whichever action finds that leaves a process that does what `pgsqlms rejoin` does. Pacemaker stops the
-// instance meanwhile, so no later action would come by.
+// A standby that has diverged, or needs WAL that the primary has removed, can never follow again. If the parameter repair allows it,
+// the action that finds this starts a background process that does what `pgsqlms rejoin` does. Pacemaker stops the instance in the
+// meantime, so no later action could start it.
 
-// lostAgain is how long after one such process the monitors of a lost standby start another one: the last one may have
-// given up.
-const lostAgain = time.Hour
+// repairInterval is the time between two repairs of a standby that lacks WAL. The previous process may have given up.
+const repairInterval = time.Hour
 
-// banWait is for the CIB on a node that has just booted, and leaves a probe most of its timeout.
-const banWait = 3 * time.Second
+// cibTimeout bounds reading the CIB on a node that has just booted, and leaves a probe most of its timeout.
+const cibTimeout = 3 * time.Second
 
-// repairLater starts that process, unless there is one.
-func (j *Judge) repairLater(ctx context.Context) {
-	if j.conf.Repair == metadata.RepairOff || j.req.Node() == "" { // a person runs the action
+// startRepair starts the repair process, unless it is running.
+func (j *Judge) startRepair(ctx context.Context) {
+	if j.conf.Repair == metadata.RepairOff || j.req.Node() == "" { // the action is run by hand
 		return
 	}
 	if err := j.launcher.Start(ctx, background.RepairStandby); err != nil {
@@ -30,27 +29,27 @@ func (j *Judge) repairLater(ctx context.Context) {
 	}
 }
 
-// RepairLost is for the monitor of a standby whose next WAL the primary has removed, and which no archive helps.
+// RepairLost starts a repair of a standby whose next WAL is neither on the primary nor in an archive, at most once in repairInterval.
 func (j *Judge) RepairLost(ctx context.Context) {
-	m := j.state.Get()
-	if j.conf.Repair == metadata.RepairOff || system.Within(j.host, m.RepairBegun, lostAgain) {
+	st := j.state.Get()
+	if j.conf.Repair == metadata.RepairOff || system.Within(j.host, st.RepairBegun, repairInterval) {
 		return
 	}
-	j.state.Update(func(m *State) { m.RepairBegun = j.host.Now() })
-	j.repairLater(ctx)
+	j.state.Update(func(st *State) { st.RepairBegun = j.host.Now() })
+	j.startRepair(ctx)
 }
 
-// ResumeRepair is for a probe, the only action on a node that the constraint of a repair bans. A repair that was interrupted, as
-// by a loss of power, has left that constraint, or a directory that keeps the instance from being started.
+// ResumeRepair restarts a repair that was interrupted, by a power loss for example. That leaves a constraint, or a directory that
+// prevents a start. It acts only in a probe, the only action on a node that the constraint bans.
 func (j *Judge) ResumeRepair(ctx context.Context) {
 	if j.conf.Repair == metadata.RepairOff || !j.req.Probe() {
 		return
 	}
 	if found, err := j.db.UnfinishedRejoin(); err == nil && found != "" {
-		j.repairLater(ctx)
+		j.startRepair(ctx)
 		return
 	}
-	bounded, cancel := context.WithTimeout(ctx, banWait)
+	bounded, cancel := context.WithTimeout(ctx, cibTimeout)
 	defer cancel()
 	cib, err := j.crm.CIB(bounded)
 	if err != nil {
@@ -58,6 +57,6 @@ func (j *Judge) ResumeRepair(ctx context.Context) {
 		return
 	}
 	if r, found := cib.Resource(j.req.Instance); found && cib.HasRejoin(r.Clone, j.req.Node()) {
-		j.repairLater(ctx)
+		j.startRepair(ctx)
 	}
 }

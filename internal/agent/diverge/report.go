@@ -10,26 +10,25 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// Report shows what is the matter, and is the reason to stop the instance. It cannot
-// be promoted either: in an election it has left the lineage, and a score that a new
-// primary still leaves to it, for having voted, is taken away before.
+// Report shows and publishes a divergence, starts a repair, and returns the reason to stop the instance. The node cannot be promoted
+// either: an election finds it off the record's lineage, and the score that a new primary leaves to a voter is withdrawn first.
 func (j *Judge) Report(ctx context.Context, d pg.Divergence) error {
 	j.scores.WithdrawOwn(ctx)
 	e := reason.Diverged.With(d.Left.Timeline, d.Left.LSN, d.Bytes, j.conf.DataDir)
 	j.status.ShowText(ctx, e.Text)
 	j.publish(ctx, d)
-	j.repairLater(ctx)
+	j.startRepair(ctx)
 	return e
 }
 
-// publish has the other nodes know how much this one holds that nobody else has, and whether it ran without a standby.
+// publish sets the attributes that say how much WAL only this node holds, and whether it ran without a standby.
 func (j *Judge) publish(ctx context.Context, found pg.Divergence) {
 	d := past.Divergence{Left: found.Left, Bytes: found.Bytes, Alone: j.ranAlone(ctx)}
 	j.journal.NoteDivergence(d)
 	ctx, cancel := j.req.FinalContext(ctx)
 	defer cancel()
 	self, err := j.req.NodeName(ctx)
-	if err == nil && j.records.KeepsList() { // first: without it the divergence passes for a harmless one
+	if err == nil && j.records.KeepsList() { // first, or the divergence would look harmless
 		err = j.crm.SetPrivate(ctx, self, crm.AloneAttribute(j.req.Instance), d.AloneText())
 	}
 	if err == nil {
@@ -40,7 +39,7 @@ func (j *Judge) publish(ctx context.Context, found pg.Divergence) {
 	}
 }
 
-// ranAlone reads this node's own setting from its files, since a diverged instance may not run.
+// ranAlone returns whether this node acknowledged commits without a standby. It reads the files, because the instance may be down.
 func (j *Judge) ranAlone(ctx context.Context) past.Alone {
 	if !j.records.KeepsList() {
 		return past.NotAlone

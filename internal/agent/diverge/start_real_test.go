@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// startAfterLook is what a start does with a configuration that is right.
-func startAfterLook(a agenttest.RealInstance, t *testing.T) error {
+// checkAndStart does what a start does with a valid configuration.
+func checkAndStart(a agenttest.RealInstance, t *testing.T) error {
 	t.Helper()
 	if err := a.Divergence.RefuseBeforeStart(t.Context()); err != nil {
 		return err
@@ -23,20 +23,20 @@ func startAfterLook(a agenttest.RealInstance, t *testing.T) error {
 	return a.Server.StartStandby(t.Context())
 }
 
-// The record says where the old timeline was left, and the log on the disk goes on from there: the instance is not started.
+// The record says where the old timeline ended, and the WAL on the disk continues past that point: the instance is not started.
 func TestRealDivergedStartConfirmsNothing(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
 	ended := primary.HangingCommit(t)
 	cluster := old.CRM.(*agenttest.FakeCluster)
 	for what, record := range map[string]string{
-		"the record tells":                     agenttest.FinalRecord(t, primary, "c"),
+		"the record shows it":                  agenttest.FinalRecord(t, primary, "c"),
 		"the promotion is not written down":    agenttest.BegunRecord(t, primary, "c"),
 		"there is no record":                   "",
 		"the record is of a primary of before": agenttest.FinalRecord(t, primary, "z"),
 	} {
 		t.Run(what, func(t *testing.T) {
 			old.KnowsOnly(record)
-			err := startAfterLook(old, t)
+			err := checkAndStart(old, t)
 			require.ErrorContains(t, err, "diverged: left timeline ")
 			p, err := old.DB.Processes()
 			require.NoError(t, err)
@@ -45,17 +45,17 @@ func TestRealDivergedStartConfirmsNothing(t *testing.T) {
 		})
 	}
 
-	// The record cannot be read, and the primary tells.
+	// The record cannot be read, and the primary's answer shows the divergence.
 	old.Conf.SyncGuard, cluster.Record = true, "serial=x"
-	require.ErrorContains(t, startAfterLook(old, t), "diverged: left timeline ")
+	require.ErrorContains(t, checkAndStart(old, t), "diverged: left timeline ")
 
-	// The primary cannot be asked, and the record tells.
+	// The primary cannot be asked, and the record shows the divergence.
 	old.KnowsOnly(agenttest.FinalRecord(t, primary, "c"))
 	old.Configure(t, "primary_conninfo = 'host=/nowhere'\n")
-	err := startAfterLook(old, t)
+	err := checkAndStart(old, t)
 	require.ErrorContains(t, err, "diverged: left timeline ")
 
-	// The trap: PostgreSQL itself would have it acknowledged.
+	// Without the check, PostgreSQL would acknowledge the commit.
 	old.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres application_name=b'\n")
 	require.NoError(t, old.Server.StartStandby(t.Context()))
 	select {
@@ -77,8 +77,8 @@ func TestRealDivergedStartInASwitchover(t *testing.T) {
 	require.ErrorContains(t, old.Divergence.RefuseBeforeStart(t.Context()), "diverged: left timeline ")
 }
 
-// Of gigabytes only the beginning is read in time.
-func TestRealALongLogIsReadAtTheFork(t *testing.T) {
+// If there are gigabytes of WAL, only the beginning is read in time.
+func TestRealLongWALIsReadAtTheFork(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
 	record, err := election.ParseRecord(agenttest.FinalRecord(t, primary, "c"))
 	require.NoError(t, err)

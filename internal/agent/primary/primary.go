@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Monitor keeps the scores and the record up to date, and ends a primary that has been replaced.
+// Monitor keeps the scores and the record up to date, and shuts down a primary that has been replaced.
 type Monitor struct {
 	req     *action.Request
 	conf    *config.Config

@@ -17,37 +17,34 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-const (
+// deferInterval is the longest monitor interval at which a monitor may leave its work to the next one.
+const deferInterval = 2 * time.Second
 
-	// soon is how long another monitor may take to come, to have left to it what this one would do.
-	soon = 2 * time.Second
-)
-
-// DefersWork says whether a primary has just begun, and a monitor follows soon that does what costs programs. Until then
-// what the promotion has written counts: the record of its beginning, and a score for this node. A list of standbys that the
-// agent keeps cannot wait: clients may wait for a standby in it that is gone.
+// DefersWork reports whether this monitor leaves all work that starts processes to the next one, because the promotion has just
+// ended and that monitor comes soon. Until then, what the promotion wrote is enough: the record of its beginning, and this node's
+// score. A managed list cannot wait, because clients may be waiting for a listed standby that is gone.
 func (pm *Monitor) DefersWork() bool {
-	return pm.req.RolePromoted() && pm.req.Interval <= soon && !pm.records.KeepsList() &&
+	return pm.req.RolePromoted() && pm.req.Interval <= deferInterval && !pm.records.KeepsList() &&
 		system.Within(pm.host, pm.server.PromotedAt(), timing.NewPrimaryWarmup)
 }
 
-// RefreshScores gives every node the promotion score it should have. Whatever goes
-// wrong with it is a warning: the primary is healthy all the same.
+// RefreshScores updates the promotion scores of all nodes, and the record. An error is only logged: the primary is still healthy.
 func (pm *Monitor) RefreshScores(ctx context.Context, status pg.Status) {
 	wait := timing.MonitorQueryTimeout
-	// After a probe no monitor comes as long as maintenance mode lasts. A change of the list takes seven programs in a row, and
-	// commits wait for it.
+	// Two cases get more time. After a probe, no monitor follows as long as maintenance mode lasts. A change of the list runs
+	// seven programs in sequence, and commits wait for it.
 	if pm.req.Probe() || pm.records.KeepsList() {
 		wait = max(timing.MonitorQueryTimeout, min(timing.ProbeQueryTimeout, time.Until(pm.req.Deadline)/2))
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	if err := pm.updateScores(ctx, status); err != nil {
+	if err := pm.update(ctx, status); err != nil {
 		pm.log.Warnf("the promotion scores could not be brought up to date: %v", err)
 	}
 }
 
-func (pm *Monitor) updateScores(ctx context.Context, status pg.Status) error {
+// update writes the scores and the record concurrently, if this is the cluster's primary.
+func (pm *Monitor) update(ctx context.Context, status pg.Status) error {
 	self, err := pm.req.NodeName(ctx)
 	if err != nil {
 		return err
@@ -60,12 +57,12 @@ func (pm *Monitor) updateScores(ctx context.Context, status pg.Status) error {
 		return nil
 	}
 	before := pm.scores.Last()
-	var unkept error
-	keep := func() { unkept = pm.list.KeepRecord(ctx, self, status, history) }
+	var recordErr error
+	keepRecord := func() { recordErr = pm.list.KeepRecord(ctx, self, status, history) }
 	err = parallel.Beside(
 		func() {
 			if len(before.Nodes) > 0 {
-				keep()
+				keepRecord()
 			}
 		},
 		func() error {
@@ -75,27 +72,26 @@ func (pm *Monitor) updateScores(ctx context.Context, status pg.Status) error {
 			}
 			return err
 		})
-	if len(before.Nodes) == 0 { // which a setting of * goes by
-		keep()
+	if len(before.Nodes) == 0 { // the record needs the nodes if synchronous_standby_names is *
+		keepRecord()
 	}
-	if err == nil && unkept == nil && !before.Verified.IsZero() { // the first monitor after a promotion runs beside the start of what depends on it
+	// Not in the first monitor after a promotion, which runs while the dependent resources start.
+	if err == nil && recordErr == nil && !before.Verified.IsZero() {
 		pm.ballots.CleanUp(ctx)
 	}
-	return errors.Join(err, unkept)
+	return errors.Join(err, recordErr)
 }
 
-// isRecordedPrimary says whether a primary that a monitor has found may be taken for the
-// cluster's. The recurring monitor of a promoted instance has Pacemaker's word. Others
-// find a primary after Pacemaker was restarted beside it, but also one that somebody
-// started or promoted: there the record tells, or that nobody else has a claim, by a score
-// or as the record's own node, which may be the primary still and be asked next. What
-// cannot be told counts against it, since its scores would demote the true one.
+// isRecordedPrimary reports whether the primary that a monitor has found is the cluster's. In the recurring monitor of a promoted
+// instance, Pacemaker says so. Other monitors find a primary after a restart of Pacemaker, but also one that was started or promoted
+// by hand. Then the record must name it, or no other node may have a claim: neither a score, nor its name in the record, for that
+// node may still be the primary and be probed next. In doubt the answer is no, because its scores would demote the real primary.
 func (pm *Monitor) isRecordedPrimary(ctx context.Context, self string, h wal.History) bool {
 	if pm.req.RolePromoted() {
 		return true
 	}
-	record, unread := pm.records.Read(ctx)
-	if unread == nil && (record == nil || record.IsPrimary(self, h)) {
+	record, readErr := pm.records.Read(ctx)
+	if readErr == nil && (record == nil || record.IsPrimary(self, h)) {
 		return true
 	}
 	members, err := pm.crm.Members(ctx)
@@ -104,15 +100,18 @@ func (pm *Monitor) isRecordedPrimary(ctx context.Context, self string, h wal.His
 	if err == nil {
 		scores, err = pm.scores.Read(ctx, others)
 	}
-	if err == nil && !score.AnyPromotable(scores) && (record == nil || len(record.Next) == 0 && !record.Replaces(self, h) && !slices.Contains(others, record.Node)) {
+	if err == nil && !score.AnyPromotable(scores) &&
+		(record == nil || len(record.Next) == 0 && !record.Replaces(self, h) && !slices.Contains(others, record.Node)) {
 		return true
 	}
-	if err := cmp.Or(unread, err); err != nil {
-		pm.log.Warnf("the instance in %s is a primary on timeline %d, and whether the cluster has promoted it cannot be told: it gets no promotion score from this monitor: %v",
+	if err := cmp.Or(readErr, err); err != nil {
+		pm.log.Warnf("the instance in %s is a primary on timeline %d, and whether the cluster has promoted it cannot be told: "+
+			"it gets no promotion score from this monitor: %v",
 			pm.conf.DataDir, h.Timeline, err)
 		return false
 	}
-	pm.log.Warnf("the instance in %s is a primary on timeline %d, but the cluster did not promote it (its last promotion was of %s, to timeline %d): it gets no promotion score",
+	pm.log.Warnf("the instance in %s is a primary on timeline %d, but the cluster did not promote it "+
+		"(its last promotion was of %s, to timeline %d): it gets no promotion score",
 		pm.conf.DataDir, h.Timeline, record.Node, record.History.Timeline)
 	return false
 }

@@ -13,14 +13,14 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// What a new primary's monitor costs is left to the next one while its virtual IP is started, unless that comes late, or
-// clients may wait for a standby in a list that only a monitor changes.
+// A new primary's monitor defers its work while the virtual IP starts, unless the next monitor comes late, or clients may be
+// waiting for a standby in a managed list.
 func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 	for name, c := range map[string]struct {
 		role, sync string
 		interval   int
 		promoted   time.Duration // ago
-		leaves     bool
+		defers     bool
 	}{
 		"just promoted":            {"Promoted", "", 1000, 100 * time.Millisecond, true},
 		"promoted a while ago":     {"Promoted", "", 1000, timing.NewPrimaryWarmup, false},
@@ -34,7 +34,7 @@ func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 				"OCF_RESKEY_CRM_meta_role=" + c.role, fmt.Sprintf("OCF_RESKEY_CRM_meta_interval=%d", c.interval)}, time.Now())
 			a.Conf.Sync = c.sync
 			a.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now().Add(-c.promoted) })
-			assert.Equal(t, c.leaves, a.Primary.DefersWork())
+			assert.Equal(t, c.defers, a.Primary.DefersWork())
 		})
 	}
 }

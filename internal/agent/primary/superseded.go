@@ -3,33 +3,31 @@ package primary
 import (
 	"context"
 	"slices"
+	"time"
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/server"
-	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
 
-// supersededWait is a part of monitorQueryTimeout: a monitor stays quick where the CIB does not answer.
-const supersededWait = timing.MonitorQueryTimeout / 3
+// recordTimeout bounds reading the record. It is well below timing.MonitorQueryTimeout, so that a monitor stays quick when the CIB
+// does not answer.
+const recordTimeout = 500 * time.Millisecond
 
-// If a fence device reports success too early, the old primary runs on beside its successor. It gives up as soon as it sees the
-// record. Until then no standby may confirm its commits.
-
-// RefuseSuperseded ends a primary that the record shows to be replaced. It does not wait for Pacemaker, which may have demoted
-// the successor, and would let clients go on writing here through a round of notifications.
+// RefuseSuperseded shuts down a primary that the record shows to be replaced, and returns the reason. It does not wait for Pacemaker,
+// which may have demoted the successor, and would let clients keep writing here during a round of notifications.
 func (pm *Monitor) RefuseSuperseded(ctx context.Context, status pg.Status) error {
 	self := pm.req.Node()
 	if !pm.req.IsPromoted() {
 		return nil
 	}
-	wait, cancel := context.WithTimeout(ctx, supersededWait)
+	wait, cancel := context.WithTimeout(ctx, recordTimeout)
 	defer cancel()
 	record, err := pm.records.ReadIfChanged(wait)
 	if err != nil {
-		return nil //nolint:nilerr // the record is not written either without being read
+		return nil //nolint:nilerr // a record that cannot be read is not overwritten either
 	}
 	h, err := pm.db.History(status.Current.Timeline)
 	if err != nil {
@@ -42,13 +40,13 @@ func (pm *Monitor) RefuseSuperseded(ctx context.Context, status pg.Status) error
 	return reason.Superseded.Because(err, record.LastToldToPromote(), h.Timeline)
 }
 
-// SettleTwoPrimaries is for the notification before one of two primaries is demoted. The successor writes its record back, should
-// the CIB have the old primary's, and the old one gives up.
+// SettleTwoPrimaries handles the notification before one of two primaries is demoted. The successor restores its record if the CIB
+// has the old primary's, and the old primary shuts down.
 func (pm *Monitor) SettleTwoPrimaries(ctx context.Context) error {
 	if n := pm.req.Notify; len(n.Promoted) < 2 || !slices.Contains(n.Promoted, pm.req.Node()) {
 		return nil
 	}
-	defer pm.records.Expire() // the next monitor looks again
+	defer pm.records.Expire() // the next monitor reads it again
 	if err := pm.records.Refresh(ctx); err != nil {
 		return err
 	}
@@ -56,7 +54,7 @@ func (pm *Monitor) SettleTwoPrimaries(ctx context.Context) error {
 	defer cancel()
 	status, err := pm.server.Status(wait)
 	if err != nil || status.InRecovery {
-		return nil //nolint:nilerr // its monitor tells
+		return nil //nolint:nilerr // the next monitor reports it
 	}
 	return pm.RefuseSuperseded(ctx, status)
 }

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Two partitions have met again, each with a primary and a record of its own.
+// Two partitions have merged, each with a primary and a record of its own.
 func TestThePrimaryThatStaysLooksAtTheRecord(t *testing.T) {
 	a, cluster := agenttest.WithoutServer(t)
 	a.Remember(func(m *assembly.ActionState) { m.Record, m.Recorded = "serial=7 timeline=1 node=b", time.Now() })

@@ -10,62 +10,63 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// IsConfirmed says that confirmWithPrimary has nothing to do.
-func (rec *Keeper) IsConfirmed(t wal.Timeline) bool {
-	m, s := rec.state.Get(), rec.Stored()
-	return m.StoredPublished == rec.knowledgeText(s.Knowledge(true)) && m.ConfirmedTimeline == t && (system.Within(rec.host, m.StoredPublishedAt, timing.VerifyInterval) || !s.Record.Synchronous() && !s.FollowsOutside)
+// IsConfirmed reports whether ConfirmWithPrimary has nothing to do for a standby that receives timeline t.
+func (rk *Keeper) IsConfirmed(t wal.Timeline) bool {
+	st, s := rk.state.Get(), rk.Stored()
+	return st.StoredPublished == rk.formatAttribute(s.Knowledge(true)) && st.ConfirmedTimeline == t &&
+		(system.Within(rk.host, st.StoredPublishedAt, timing.VerifyInterval) || !s.Record.Synchronous() && !s.FollowsOutside)
 }
 
-// ConfirmWithPrimary makes a standby unbroken that receives a timeline from the record's primary, if that one has no later record.
-func (rec *Keeper) ConfirmWithPrimary(ctx context.Context, record *election.Record, t wal.Timeline) error {
+// ConfirmWithPrimary makes a standby unbroken if it receives timeline t from the record's primary, and that has no later record.
+func (rk *Keeper) ConfirmWithPrimary(ctx context.Context, record *election.Record, t wal.Timeline) error {
 	done, err := record == nil, error(nil)
 	if record != nil {
-		done, err = rec.compareWithPrimary(ctx, record, t)
+		done, err = rk.compareWithPrimary(ctx, record, t)
 	}
 	if done {
-		rec.state.Update(func(m *State) {
-			m.StoredPublished, m.StoredPublishedAt, m.ConfirmedTimeline = rec.knowledgeText(rec.Stored().Knowledge(true)), rec.host.Now(), t
+		rk.state.Update(func(st *State) {
+			st.StoredPublished, st.StoredPublishedAt, st.ConfirmedTimeline = rk.formatAttribute(rk.Stored().Knowledge(true)), rk.host.Now(), t
 		})
 	}
 	return err
 }
 
-// compareWithPrimary tells what this node has stored before it reads what the primary has: one of the two then sees the other's latest.
-// done is false where the next monitor is to ask again.
-func (rec *Keeper) compareWithPrimary(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
-	s := rec.Stored()
+// compareWithPrimary publishes what this node has stored before it reads what the primary has, so that at least one of them sees
+// the other's latest value. If done is false, the next monitor has to try again.
+func (rk *Keeper) compareWithPrimary(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
+	s := rk.Stored()
 	if !record.Synchronous() || s.Record.Version() != record.Version() {
-		return rec.lookForOutsider(ctx, record, t)
+		return rk.detectOutsidePrimary(ctx, record, t)
 	}
-	told, err := rec.PublishStored(ctx)
+	published, err := rk.PublishStored(ctx)
 	if err != nil {
 		return false, err
 	}
-	vouched, err := rec.primaryVouches(ctx, record, t)
+	vouched, err := rk.primaryVouches(ctx, record, t)
 	if err != nil {
 		return false, err
 	}
-	if !vouched { // of another timeline than the record's no word comes before the record has changed
-		done, err := rec.lookForOutsider(ctx, record, t)
-		return done && (t != record.History.Timeline || rec.Stored().FollowsOutside), err
+	if !vouched { // for another timeline than the record's, no primary vouches before the record has changed
+		done, err := rk.detectOutsidePrimary(ctx, record, t)
+		return done && (t != record.History.Timeline || rk.Stored().FollowsOutside), err
 	}
-	if s, err = rec.Store(ctx, election.Stored.Confirmed); err == nil && s.Knowledge(true).String() != told.String() {
-		err = rec.publish(ctx, s.Knowledge(true))
+	if s, err = rk.Store(ctx, election.Stored.Confirmed); err == nil && s.Knowledge(true).String() != published.String() {
+		err = rk.publish(ctx, s.Knowledge(true))
 	}
 	return err == nil, err
 }
 
-// primaryVouches says that the record's primary has no later record, and has made way for no other node. One with an older agent
-// publishes nothing, and writes no revision: Pacemaker's word has to do.
-func (rec *Keeper) primaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
+// primaryVouches reports whether the record's primary has no later record, and has voted for no other node. A primary with an
+// older agent publishes nothing and writes no revision; then it is enough that Pacemaker considers it promoted.
+func (rk *Keeper) primaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
 	if len(record.Next) > 0 || record.History.Timeline != t {
 		return false, nil
 	}
-	known, replaced, err := rec.publishedOrReplaced(ctx)
+	known, replaced, err := rk.publishedOrReplaced(ctx)
 	older := record.Revision == 0 || slices.Contains(replaced, record.Node)
 	if k, found := known[record.Node]; err != nil || found || !older {
 		return err == nil && k.VouchesFor(record.Version()), err
 	}
-	promoted, err := rec.crm.Promoted(ctx, rec.req.Instance)
+	promoted, err := rk.crm.Promoted(ctx, rk.req.Instance)
 	return slices.Contains(promoted, record.Node), err
 }

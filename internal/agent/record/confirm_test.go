@@ -11,12 +11,12 @@ import (
 )
 
 func TestPacemakerVouchesForAPrimaryWhoseAgentWasRolledBack(t *testing.T) {
-	for told, want := range map[string]bool{"stored=5.1 unbroken=yes agent=2.0": true, "": false} {
+	for published, want := range map[string]bool{"stored=5.1 unbroken=yes agent=2.0": true, "": false} {
 		a, c, r := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=1 sync=b:1:a,c",
-			map[string]string{"b stored-pgsqld": told, "b " + crm.VersionAttribute("pgsqld"): "1.0"})
+			map[string]string{"b stored-pgsqld": published, "b " + crm.VersionAttribute("pgsqld"): "1.0"})
 		c.PromotedNodes = []string{"b"}
 		vouched, err := a.Records.PrimaryVouches(t.Context(), &r, 1)
 		require.NoError(t, err)
-		assert.Equal(t, want, vouched, told)
+		assert.Equal(t, want, vouched, published)
 	}
 }

@@ -14,68 +14,71 @@ import (
 	"pgsqlms/metadata"
 )
 
-// storeWait bounds the wait for the disk.
-const storeWait = 2 * time.Second
+// storeTimeout bounds a write of the record file.
+const storeTimeout = 2 * time.Second
 
-// Stored is what this node has on its disk. A file that cannot be read counts as none.
-func (rec *Keeper) Stored() election.Stored {
-	s, err := rec.disk.Read()
+// Stored returns the contents of the record file. A file that cannot be read counts as empty.
+func (rk *Keeper) Stored() election.Stored {
+	s, err := rk.disk.Read()
 	if err != nil {
-		rec.log.Debugf("this node's own copy of the record cannot be read: %v", err)
+		rk.log.Debugf("this node's own copy of the record cannot be read: %v", err)
 	}
 	return s
 }
 
-// Store changes it, and returns when that is flushed. The first start after a boot also has it copied, so that no monitor reads the disk.
-// After an error the result is what should have been stored.
-func (rec *Keeper) Store(ctx context.Context, change func(election.Stored) election.Stored) (after election.Stored, err error) {
-	ctx, cancel := context.WithTimeout(ctx, storeWait)
+// Store changes the record file, and returns when it is flushed. The first start after a boot also has the file copied, so that
+// no monitor reads the disk. After an error, the result is what should have been stored.
+func (rk *Keeper) Store(ctx context.Context, change func(election.Stored) election.Stored) (after election.Stored, err error) {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	var last error
 	err = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		before := rec.Stored()
+		before := rk.Stored()
 		after, last = change(before), nil
-		if from, to := recordfile.Encode(before), recordfile.Encode(after); (from != to || !rec.disk.IsCopied() && rec.req.Action == metadata.Start) && rec.req.Node() != "" { // a person's call changes nothing
-			if last = rec.disk.Replace(ctx, from, to); last == nil {
-				rec.state.Update(func(m *State) { m.Unstored = "" })
+		from, to := recordfile.Encode(before), recordfile.Encode(after)
+		needed := from != to || !rk.disk.IsCopied() && rk.req.Action == metadata.Start
+		if needed && rk.req.Node() != "" { // an action that is run by hand changes nothing
+			if last = rk.disk.Replace(ctx, from, to); last == nil {
+				rk.state.Update(func(st *State) { st.Unstored = "" })
 			}
 		}
 		return !errors.Is(last, recordfile.ErrChanged), nil
 	})
 	if err = cmp.Or(last, err); err != nil {
 		err = fmt.Errorf("this node cannot store the record on its disk: %w", err)
-		rec.state.Update(func(m *State) { m.Unstored = err.Error() })
+		rk.state.Update(func(st *State) { st.Unstored = err.Error() })
 		return after, err
 	}
 	return after, nil
 }
 
-// StoreOrLog does not fail the reading of the record: whatever relies on the disk stores again.
-func (rec *Keeper) StoreOrLog(ctx context.Context, change func(election.Stored) election.Stored) {
-	if _, err := rec.Store(ctx, change); err != nil {
-		rec.log.Infof("%v", err)
+// StoreOrLog is Store for callers that continue after a failure. Whatever relies on the file stores it again.
+func (rk *Keeper) StoreOrLog(ctx context.Context, change func(election.Stored) election.Stored) {
+	if _, err := rk.Store(ctx, change); err != nil {
+		rk.log.Infof("%v", err)
 	}
 }
 
-// storeOrWarn is store for what a list that the agent keeps relies on. With the administrator's own list an election loses
-// nothing for want of it, as long as the CIB keeps the record.
-func (rec *Keeper) storeOrWarn(ctx context.Context, change func(election.Stored) election.Stored) (election.Stored, error) {
-	s, err := rec.Store(ctx, change)
-	if err != nil && (!rec.KeepsList() || !rec.conf.SyncGuard) {
-		rec.log.Warnf("only the CIB keeps the cluster's record here: %v", err)
+// storeOrWarn is Store, but fails only with a managed list and sync_guard, which rely on the file. With the administrator's own
+// list an election is safe without it, as long as the CIB keeps the record.
+func (rk *Keeper) storeOrWarn(ctx context.Context, change func(election.Stored) election.Stored) (election.Stored, error) {
+	s, err := rk.Store(ctx, change)
+	if err != nil && (!rk.KeepsList() || !rk.conf.SyncGuard) {
+		rk.log.Warnf("only the CIB keeps the cluster's record here: %v", err)
 		return s, nil
 	}
 	return s, err
 }
 
-// StoreWarning is the node's status while it cannot store the record, and gives no vote for that reason; otherwise it is empty.
-func (rec *Keeper) StoreWarning() string {
-	if why := rec.state.Get().Unstored; why != "" && rec.KeepsList() {
+// StoreWarning returns the node's status while it cannot store the record and therefore does not vote. Otherwise it is empty.
+func (rk *Keeper) StoreWarning() string {
+	if why := rk.state.Get().Unstored; why != "" && rk.KeepsList() {
 		return "gives no vote" + ocf.HelpMark + "repair this: " + why
 	}
 	return ""
 }
 
+// seeing returns the change that stores r.
 func seeing(r election.Record) func(election.Stored) election.Stored {
 	return func(s election.Stored) election.Stored { return s.AfterSeeing(r) }
 }

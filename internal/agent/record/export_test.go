@@ -7,6 +7,6 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-func (rec *Keeper) PrimaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
-	return rec.primaryVouches(ctx, record, t)
+func (rk *Keeper) PrimaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
+	return rk.primaryVouches(ctx, record, t)
 }

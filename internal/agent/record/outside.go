@@ -10,61 +10,65 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// All nodes of a cluster may follow a primary at another site. None of them is promoted then, and none when that primary no longer
-// answers: from here its loss looks like that of the link. Each node that finds such a primary stores that, until the record is
-// deleted or the cluster has a primary of its own.
+// All nodes of a cluster may follow a primary at another site. Then none of them is promoted, not even when that primary stops
+// answering: from here, its loss looks like a loss of the link. Each node that finds such a primary stores that fact, until the
+// record is deleted or the cluster has a primary of its own.
 
-// outsideLooks is how many monitors in a row must find it. A node that was promoted by hand is stopped before.
-const outsideLooks = 2
+// outsideMonitors is how many consecutive monitors must find such a primary. A node that was promoted by hand is stopped sooner.
+const outsideMonitors = 2
 
+// FollowingOutside is the change for Store that notes a primary outside the cluster.
 func FollowingOutside(s election.Stored) election.Stored {
 	s.FollowsOutside = s.Record != nil
 	return s
 }
 
-// IsUnrecorded says that no promotion in the record can have begun a timeline.
+// IsUnrecorded reports whether timeline t cannot have been begun by a promotion in the record.
 func IsUnrecorded(record *election.Record, t wal.Timeline) bool {
 	return record != nil && len(record.Next) == 0 && t > record.History.Timeline
 }
 
-// OutsideServer asks where primary_conninfo leads, while the cluster has no primary. A primary there is outside the cluster. Where this
-// node is on a timeline that the record lacks, so is any server that answers and is no node: another site's standby, for instance.
-func (rec *Keeper) OutsideServer(ctx context.Context, unrecorded bool) (s pg.Server, outside bool) {
-	s, _ = rec.db.FirstServer(ctx)
+// OutsideServer returns the server in primary_conninfo, and whether it is outside the cluster. The cluster must have no primary,
+// so any primary is outside. If this node is on an unrecorded timeline, so is any server that answers and is not on a member,
+// such as a standby at another site.
+func (rk *Keeper) OutsideServer(ctx context.Context, unrecorded bool) (s pg.Server, outside bool) {
+	s, _ = rk.db.FirstServer(ctx)
 	if s.Primary || !unrecorded || s.Address == "" {
 		return s, s.Primary
 	}
-	members, err := rec.crm.Members(ctx)
-	return s, err == nil && !slices.ContainsFunc(members, func(node string) bool { return rec.host.IsOn(ctx, s, node) })
+	members, err := rk.crm.Members(ctx)
+	return s, err == nil && !slices.ContainsFunc(members, func(node string) bool { return rk.host.IsOn(ctx, s, node) })
 }
 
-// lookForOutsider is for a standby that receives timeline t, of which no primary of the cluster has told. done is false where the
-// next monitor is to look again.
-func (rec *Keeper) lookForOutsider(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
-	s, err := rec.crm.State(ctx)
+// detectOutsidePrimary notes whether a standby follows a primary outside the cluster. It receives timeline t, for which no primary
+// of the cluster vouches. If done is false, the next monitor has to check again.
+func (rk *Keeper) detectOutsidePrimary(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
+	s, err := rk.crm.State(ctx)
 	if err != nil {
 		return false, err
 	}
-	if len(s.Promoted(rec.req.Instance)) > 0 {
-		rec.state.Update(func(m *State) { m.OutsideSeen = 0 })
-		_, err := rec.Store(ctx, func(s election.Stored) election.Stored { s.FollowsOutside = false; return s })
+	if len(s.Promoted(rk.req.Instance)) > 0 {
+		rk.state.Update(func(st *State) { st.OutsideSeen = 0 })
+		_, err := rk.Store(ctx, func(s election.Stored) election.Stored { s.FollowsOutside = false; return s })
 		return true, err
 	}
-	last, _ := s.On(rec.req.Instance, record.LastToldToPromote())
-	ours := last.Role != crm.RoleUnpromoted && (t <= record.History.Timeline || len(record.Next) > 0) // it may have outlived its fencing
-	if ours || len(s.UnderWay(rec.req.Instance)) > 0 || rec.Stored().FollowsOutside {
-		return rec.Stored().FollowsOutside, nil
+	last, _ := s.On(rk.req.Instance, record.LastToldToPromote())
+	// The last primary may have survived its fencing.
+	ours := last.Role != crm.RoleUnpromoted && (t <= record.History.Timeline || len(record.Next) > 0)
+	if ours || len(s.UnderWay(rk.req.Instance)) > 0 || rk.Stored().FollowsOutside {
+		return rk.Stored().FollowsOutside, nil
 	}
-	server, outside := rec.OutsideServer(ctx, IsUnrecorded(record, t))
-	rec.state.Update(func(m *State) {
-		if m.OutsideSeen++; !outside {
-			m.OutsideSeen = 0
+	server, outside := rk.OutsideServer(ctx, IsUnrecorded(record, t))
+	rk.state.Update(func(st *State) {
+		if st.OutsideSeen++; !outside {
+			st.OutsideSeen = 0
 		}
 	})
-	if rec.state.Get().OutsideSeen < outsideLooks {
+	if rk.state.Get().OutsideSeen < outsideMonitors {
 		return false, nil
 	}
-	rec.log.Infof("this standby follows the server at %s, which the cluster has not promoted: no node is promoted without an administrator", server.Address)
-	_, err = rec.Store(ctx, FollowingOutside)
+	rk.log.Infof("this standby follows the server at %s, which the cluster has not promoted: no node is promoted without an administrator",
+		server.Address)
+	_, err = rk.Store(ctx, FollowingOutside)
 	return err == nil, err
 }

@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Keeper is the only writer of the record on this node.
+// Keeper is the only reader and writer of the record on this node.
 type Keeper struct {
 	req          *action.Request
 	conf         *config.Config
@@ -33,7 +33,7 @@ type Keeper struct {
 	notStreaming func() bool
 }
 
-// New returns the Keeper of one action.
+// New returns the Keeper of one action. notStreaming reports whether the last monitor found a standby that does not stream.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	disk system.RecordFile, program string, state state.Section[State], journal *journal.Journal, peers *peers.View,
@@ -45,20 +45,20 @@ func New(
 	}
 }
 
-// KeepsList says whether the setting is the agent's. A wrong value of the parameter changes nothing: replication that the record
-// calls asynchronous stays so, and any other keeps all its safeguards, with the list as it is (mayChangeList).
-func (rec *Keeper) KeepsList() bool {
-	if rec.conf.SyncUnknown() {
-		record := rec.Stored().Record
+// KeepsList reports whether the agent manages synchronous_standby_names. An invalid value of the parameter sync changes nothing:
+// replication that the record shows as asynchronous stays so, and any other keeps its safeguards and its current list.
+func (rk *Keeper) KeepsList() bool {
+	if rk.conf.SyncUnknown() {
+		record := rk.Stored().Record
 		return record == nil || record.Synchronous()
 	}
-	return rec.conf.Sync != ""
+	return rk.conf.Sync != ""
 }
 
-// TermByClock is later than any that votes have begun, and than one which was taken from the clock a minute ago.
-func (rec *Keeper) TermByClock() election.Term {
-	return election.Term(rec.host.Now().Unix() / 60)
+// TermByClock returns a term derived from the clock. It is later than any term begun by votes, and than one derived a minute ago.
+func (rk *Keeper) TermByClock() election.Term {
+	return election.Term(rk.host.Now().Unix() / 60)
 }
 
-// ErrSuperseded keeps a replaced primary from writing the record.
+// ErrSuperseded is the reason why a primary that has been replaced does not write the record.
 var ErrSuperseded = errors.New("the cluster's record names a later primary")

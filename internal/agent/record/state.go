@@ -7,43 +7,43 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// State is what monitors remember of the record, so that they need not ask each time.
+// State caches the record and the attribute between actions, so that monitors need not ask the cluster each time.
 type State struct {
-	// The cluster's durable record as last seen or written, and when.
+	// The record as last read or written, and when. A zero time means that it has to be read again.
 	Record   string    `json:"record,omitempty"`
 	Recorded time.Time `json:"recorded,omitzero"`
 
-	// A place in the WAL that was reached after the rule in the record had come into
-	// force; zero while none is known.
+	// RuleHeldAt is an LSN that was reached after the record's rule had come into force, or zero. Every Write resets it.
 	RuleHeldAt wal.LSN `json:"since,omitempty"`
 
-	CIBWritten time.Time `json:"cibWritten,omitzero"` // the time of the CIB's file when the record was last read
-	CIBChecked time.Time `json:"cibChecked,omitzero"` // and when OncePerCIB's check last succeeded
+	CIBWritten time.Time `json:"cibWritten,omitzero"` // the modification time of the CIB file when the record was last read
+	CIBChecked time.Time `json:"cibChecked,omitzero"` // the same when the check of OncePerCIB last succeeded
 
-	// What the attribute was last known to say, and when; of a standby also the timeline that it received then.
+	// The last known value of the attribute, and its time. On a standby, also the timeline that it was receiving then.
 	StoredPublished   string       `json:"told,omitempty"`
 	StoredPublishedAt time.Time    `json:"toldAt,omitzero"`
 	ConfirmedTimeline wal.Timeline `json:"toldOn,omitempty"`
 
-	Unstored string `json:"unstored,omitempty"` // why the last write to the disk has failed
+	Unstored string `json:"unstored,omitempty"` // why the last write of the record file failed
 
-	OutsideSeen int `json:"outsideSeen,omitempty"` // monitors in a row that found a primary outside the cluster
+	OutsideSeen int `json:"outsideSeen,omitempty"` // consecutive monitors that found a primary outside the cluster
 }
 
+// KeptByPromotion returns the part of the state that is still valid after a promotion.
 func (s State) KeptByPromotion() State {
 	return State{Record: s.Record, Recorded: s.Recorded}
 }
 
-// WithLaterRecord returns s with the record of the state file, if that is later than this process's own.
+// WithLaterRecord returns s with the record in the state file, if that is later than the one this process has.
 func (s State) WithLaterRecord(onDisk, own State) State {
-	if onDisk.Record != "" && (own.Record == "" || newer(onDisk.Record, own.Record)) {
+	if onDisk.Record != "" && (own.Record == "" || supersedes(onDisk.Record, own.Record)) {
 		s.Record, s.Recorded = onDisk.Record, onDisk.Recorded
 	}
 	return s
 }
 
-// newer says whether a record supersedes another, both in writing.
-func newer(one, other string) bool {
+// supersedes reports whether one record supersedes another. Both are given as text.
+func supersedes(one, other string) bool {
 	r, err := election.ParseRecord(one)
 	if err != nil {
 		return false
@@ -53,22 +53,22 @@ func newer(one, other string) bool {
 }
 
 // LastSeen returns what this node last knew of the record, without asking the cluster.
-func (rec *Keeper) LastSeen() State { return rec.state.Get() }
+func (rk *Keeper) LastSeen() State { return rk.state.Get() }
 
-// SetRuleHeldAt records an LSN that was reached while the record's rule was in force; zero for none.
-func (rec *Keeper) SetRuleHeldAt(at wal.LSN) {
-	rec.state.Update(func(m *State) { m.RuleHeldAt = at })
+// SetRuleHeldAt notes an LSN that was reached while the record's rule was in force. Zero means that none is known.
+func (rk *Keeper) SetRuleHeldAt(at wal.LSN) {
+	rk.state.Update(func(st *State) { st.RuleHeldAt = at })
 }
 
 // Expire makes the primary's next monitor read the record from the CIB.
-func (rec *Keeper) Expire() {
-	rec.state.Update(func(m *State) { m.Recorded = time.Time{} })
+func (rk *Keeper) Expire() {
+	rk.state.Update(func(st *State) { st.Recorded = time.Time{} })
 }
 
-// ExpireCIB makes the standby's next monitor take the CIB for changed.
-func (rec *Keeper) ExpireCIB() {
-	rec.state.Update(func(m *State) { m.CIBWritten = time.Time{} })
+// ExpireCIB makes the next call of CIBChanged report a change.
+func (rk *Keeper) ExpireCIB() {
+	rk.state.Update(func(st *State) { st.CIBWritten = time.Time{} })
 }
 
 // RepublishStored makes the next monitor publish again what this node has stored.
-func (rec *Keeper) RepublishStored() { rec.state.Update(func(m *State) { m.StoredPublished = "" }) }
+func (rk *Keeper) RepublishStored() { rk.state.Update(func(st *State) { st.StoredPublished = "" }) }

@@ -7,37 +7,37 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// StoreVote stores that this node lets the candidates be promoted, and tells the others. Without candidates it stores the record
-// only. The result is for the ballot.
-func (rec *Keeper) StoreVote(ctx context.Context, record *election.Record, candidates ...string) (*election.Knowledge, error) {
-	if !record.Synchronous() || rec.req.Node() == "" {
-		if k := rec.Stored().Knowledge(false); record != nil && k.FollowsOutside {
+// StoreVote stores and publishes that this node agrees to the promotion of the candidates. Without candidates it stores only the
+// record. The result belongs in the node's ballot.
+func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candidates ...string) (*election.Knowledge, error) {
+	if !record.Synchronous() || rk.req.Node() == "" {
+		if k := rk.Stored().Knowledge(false); record != nil && k.FollowsOutside {
 			return &k, nil
 		}
 		return nil, nil
 	}
-	known, err := rec.Published(ctx)
-	s, unstored := rec.storeOrWarn(ctx, func(s election.Stored) election.Stored { return s.AfterSeeing(*record).Voting(known, candidates...) })
-	if unstored != nil {
-		return nil, unstored
+	known, err := rk.Published(ctx)
+	s, storeErr := rk.storeOrWarn(ctx, func(s election.Stored) election.Stored { return s.AfterSeeing(*record).Voting(known, candidates...) })
+	if storeErr != nil {
+		return nil, storeErr
 	}
-	told := known[rec.req.Node()]
-	k := s.Knowledge(told.Unbroken)
-	if err == nil && k.String() != told.String() {
+	published := known[rk.req.Node()]
+	k := s.Knowledge(published.Unbroken)
+	if err == nil && k.String() != published.String() {
 		ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 		defer cancel()
-		err = rec.publish(ctx, k)
+		err = rk.publish(ctx, k)
 	}
-	if err != nil { // the vote does not claim to be unbroken then, or tells the same by itself
-		rec.log.Infof("the other nodes are not told what this one has stored: %v", err)
+	if err != nil { // the vote then does not claim to be unbroken, or carries the same information itself
+		rk.log.Infof("the other nodes are not told what this one has stored: %v", err)
 	}
 	return &k, nil
 }
 
-// ConsentToMove stores the vote that a switchover or a handover does not ask for. A primary that is stopped next votes by where
-// its WAL ends, for whichever of the other nodes Pacemaker chooses in the end.
-func (rec *Keeper) ConsentToMove(ctx context.Context) error {
-	t, self := rec.req.Transition(), rec.req.Node()
+// ConsentToMove stores a vote in a switchover or a handover, which hold no election. A primary that is about to be stopped votes
+// with the end of its WAL, for whichever other node Pacemaker finally chooses.
+func (rk *Keeper) ConsentToMove(ctx context.Context) error {
+	t, self := rk.req.Transition(), rk.req.Node()
 	var candidates []string
 	switch {
 	case t.Kind == election.Switchover && t.Candidate != "":
@@ -45,13 +45,13 @@ func (rec *Keeper) ConsentToMove(ctx context.Context) error {
 	case t.Kind == election.Handover && t.OldPrimary == self:
 		candidates = t.Voters
 	}
-	s := rec.Stored()
+	s := rk.Stored()
 	if len(s.Voting(nil, candidates...).VotedFor) == len(s.VotedFor) || !s.Record.Synchronous() {
 		return nil
 	}
-	record, err := rec.ReadBriefly(ctx)
+	record, err := rk.ReadBriefly(ctx)
 	if err == nil {
-		_, err = rec.StoreVote(ctx, record, candidates...)
+		_, err = rk.StoreVote(ctx, record, candidates...)
 	}
 	return err
 }

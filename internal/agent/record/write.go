@@ -11,70 +11,69 @@ import (
 	"pgsqlms/internal/failpoint"
 )
 
-// Write makes wanted the cluster's, in the place of present, and gives it its version. This node has it on its disk first,
-// unless it only proposes a looser rule: one that never comes into force is not to outlast the node.
-func (rec *Keeper) Write(ctx context.Context, present, wanted *election.Record, proposes bool) error {
+// Write replaces present with wanted, and sets the version of wanted. The record goes to this node's disk first, unless it only
+// proposes a looser rule: a rule that never comes into force must not survive a restart of the node.
+func (rk *Keeper) Write(ctx context.Context, present, wanted *election.Record, proposes bool) error {
 	failpoint.Hit("monitor-record")
-	m := rec.state.Get()
+	st := rk.state.Get()
 	if present == nil {
-		if last := rec.lastSerial(ctx); last > 0 { // a node that is away may have seen more
-			wanted.Serial = max(last+1, wanted.InTerm(rec.TermByClock()).Serial)
+		if last := rk.lastSerial(ctx); last > 0 { // an absent node may have seen a higher serial
+			wanted.Serial = max(last+1, wanted.InTerm(rk.TermByClock()).Serial)
 		}
 	}
-	if present.Version().Serial == wanted.Serial || rec.KeepsList() {
+	if present.Version().Serial == wanted.Serial || rk.KeepsList() {
 		wanted.Revision++
 	}
-	rec.cause.AddTo(wanted, rec.server.PromotedAt())
-	if !proposes || !rec.Stored().Record.SamePromotion(wanted) {
-		if _, err := rec.storeOrWarn(ctx, seeing(*wanted)); err != nil {
+	rk.cause.AddTo(wanted, rk.server.PromotedAt())
+	if !proposes || !rk.Stored().Record.SamePromotion(wanted) {
+		if _, err := rk.storeOrWarn(ctx, seeing(*wanted)); err != nil {
 			return err
 		}
 	}
-	rec.journal.NoteRecord(m.Record, wanted.String())
-	rec.log.Infof("the cluster's record of its timelines is now: %s", wanted)
-	// Remembered first: of a write that was given up nobody knows whether it was done, and
-	// what is remembered is what restore takes for the later one.
-	rec.state.Save(func(m *State) { m.Record, m.Recorded, m.RuleHeldAt = wanted.String(), time.Time{}, 0 })
-	if err := rec.crm.SetProperty(ctx, rec.req.Instance, wanted.String()); err != nil {
+	rk.journal.NoteRecord(st.Record, wanted.String())
+	rk.log.Infof("the cluster's record of its timelines is now: %s", wanted)
+	// Saved first: after a timeout it is unknown whether the write happened, and restore must treat this record as the later one.
+	rk.state.Save(func(st *State) { st.Record, st.Recorded, st.RuleHeldAt = wanted.String(), time.Time{}, 0 })
+	if err := rk.crm.SetProperty(ctx, rk.req.Instance, wanted.String()); err != nil {
 		return err
 	}
-	rec.state.Update(func(m *State) { m.Recorded = rec.host.Now() })
+	rk.state.Update(func(st *State) { st.Recorded = rk.host.Now() })
 	return nil
 }
 
-// lastSerial is the highest serial that a node has stored of a record that was deleted, or cannot be read.
-func (rec *Keeper) lastSerial(ctx context.Context) uint64 {
-	last := rec.Stored().LastSerial
-	known, _ := rec.Published(ctx) // this node's own is the latest one as a rule
+// lastSerial returns the highest serial that any node has stored, for a record that was deleted or cannot be parsed.
+func (rk *Keeper) lastSerial(ctx context.Context) uint64 {
+	last := rk.Stored().LastSerial
+	known, _ := rk.Published(ctx) // after an error, this node's own serial is usually the latest
 	for _, k := range known {
 		last = max(last, k.Version.Serial)
 	}
 	return last
 }
 
-// WriteBegun writes the record of a promotion that is about to begin, to the disk and to the CIB. Where the agent keeps the list, the
-// CIB is made to outrank any that a node may bring back. That comes first: Pacemaker saves it with the next change only.
-func (rec *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
-	var unstored error
+// WriteBegun writes the record of a promotion that is about to begin, to the disk and to the CIB. With a managed list it also raises
+// admin_epoch, so that no returning node's CIB replaces this one. That comes first: Pacemaker saves it only with the next change.
+func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
+	var storeErr error
 	err := parallel.Beside(
-		func() { _, unstored = rec.storeOrWarn(ctx, seeing(next)) },
+		func() { _, storeErr = rk.storeOrWarn(ctx, seeing(next)) },
 		func() error {
-			if rec.KeepsList() {
-				if err := rec.crm.RaiseAdminEpoch(ctx); err != nil {
+			if rk.KeepsList() {
+				if err := rk.crm.RaiseAdminEpoch(ctx); err != nil {
 					return err
 				}
 			}
-			return rec.crm.SetProperty(ctx, rec.req.Instance, next.String())
+			return rk.crm.SetProperty(ctx, rk.req.Instance, next.String())
 		})
-	if err == nil { // else the first monitor may go on from the record before
-		rec.state.Save(func(m *State) { m.Record, m.Recorded = next.String(), rec.host.Now() })
+	if err == nil { // otherwise the first monitor could continue from the previous record
+		rk.state.Save(func(st *State) { st.Record, st.Recorded = next.String(), rk.host.Now() })
 	}
-	return errors.Join(err, unstored)
+	return errors.Join(err, storeErr)
 }
 
-// CheckCopy says whether a node's own copy of the CIB has the record.
-func (rec *Keeper) CheckCopy(ctx context.Context, node, record string) error {
-	there, err := rec.crm.PropertyAt(ctx, node, rec.req.Instance)
+// CheckCopy returns an error unless a node's own copy of the CIB has the record.
+func (rk *Keeper) CheckCopy(ctx context.Context, node, record string) error {
+	there, err := rk.crm.PropertyAt(ctx, node, rk.req.Instance)
 	if err == nil && there != record {
 		err = errors.New("it has another one")
 	}
@@ -84,12 +83,12 @@ func (rec *Keeper) CheckCopy(ctx context.Context, node, record string) error {
 	return nil
 }
 
-// CheckAllCopies says whether every node of the partition has the record in its own copy of the CIB. It is all that a node with
-// an older agent goes by.
-func (rec *Keeper) CheckAllCopies(ctx context.Context, record string) error {
-	members, err := rec.crm.Members(ctx)
+// CheckAllCopies returns an error unless every node of the partition has the record in its own copy of the CIB. An older agent
+// relies on that copy alone.
+func (rk *Keeper) CheckAllCopies(ctx context.Context, record string) error {
+	members, err := rk.crm.Members(ctx)
 	if err != nil {
 		return err
 	}
-	return parallel.Each(members, func(node string) error { return rec.CheckCopy(ctx, node, record) })
+	return parallel.Each(members, func(node string) error { return rk.CheckCopy(ctx, node, record) })
 }

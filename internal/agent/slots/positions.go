@@ -13,17 +13,17 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// attrSlots is a private node attribute: a primary's: from where its slots keep WAL for each member; see slotPlaces.
+// attrSlots is the private attribute in which a primary publishes its positions.
 const attrSlots = "slots"
 
-// slotPlaces are from where a primary keeps WAL for each member, by the names of the slots. Its own place is there, too.
-type slotPlaces struct {
+// positions are the LSNs from which a primary keeps WAL for each member, by slot name. They include the primary's own.
+type positions struct {
 	timeline wal.Timeline
 	from     map[string]wal.LSN
 }
 
-// String is how the primary's node attribute has it: "3 pgsqlms_n1=0/5000028 pgsqlms_n2=0/5000060".
-func (p slotPlaces) String() string {
+// String returns the value of the attribute, such as "3 pgsqlms_n1=0/5000028 pgsqlms_n2=0/5000060".
+func (p positions) String() string {
 	words := []string{p.timeline.String()}
 	for _, name := range slices.Sorted(maps.Keys(p.from)) {
 		words = append(words, name+"="+p.from[name].String())
@@ -31,7 +31,7 @@ func (p slotPlaces) String() string {
 	return strings.Join(words, " ")
 }
 
-func parseSlotPlaces(text string) (p slotPlaces, err error) {
+func parsePositions(text string) (p positions, err error) {
 	first, rest, _ := strings.Cut(text, " ")
 	if p.timeline, err = wal.ParseTimeline(first); err != nil {
 		return p, err
@@ -49,29 +49,29 @@ func parseSlotPlaces(text string) (p slotPlaces, err error) {
 	return p, nil
 }
 
-// publish writes this node's private attribute, if there is something new.
-func (sl *Manager) publish(ctx context.Context, self string, places slotPlaces) error {
-	text, m := places.String(), sl.state.Get()
-	if m.SlotsPublished == text && system.Within(sl.host, m.SlotsPublishedAt, timing.RepublishInterval) {
+// publish sets this node's attribute if it has changed, or has not been set for a while.
+func (sl *Manager) publish(ctx context.Context, self string, lsns positions) error {
+	text, st := lsns.String(), sl.state.Get()
+	if st.SlotsPublished == text && system.Within(sl.host, st.SlotsPublishedAt, timing.RepublishInterval) {
 		return nil
 	}
 	if err := sl.crm.SetPrivate(ctx, self, sl.req.Attribute(attrSlots), text); err != nil {
 		return err
 	}
-	sl.state.Update(func(m *State) { m.SlotsPublished, m.SlotsPublishedAt = text, sl.host.Now() })
+	sl.state.Update(func(st *State) { st.SlotsPublished, st.SlotsPublishedAt = text, sl.host.Now() })
 	return nil
 }
 
-// published are the latest primary's.
-func (sl *Manager) published(ctx context.Context) (last slotPlaces, err error) {
+// readPositions returns the positions of the primary with the highest timeline.
+func (sl *Manager) readPositions(ctx context.Context) (last positions, err error) {
 	values, err := sl.crm.PrivateOfAll(ctx, sl.req.Attribute(attrSlots))
 	for node, text := range values {
-		told, err := parseSlotPlaces(text)
+		p, err := parsePositions(text)
 		if err != nil {
 			return last, fmt.Errorf("the slots of %s: %w", node, err)
 		}
-		if told.timeline > last.timeline {
-			last = told
+		if p.timeline > last.timeline {
+			last = p
 		}
 	}
 	return last, err

@@ -9,25 +9,25 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-func TestSlotPlaces(t *testing.T) {
-	p := slotPlaces{timeline: 3, from: map[string]wal.LSN{"pgsqlms_n2": 0x5000060, "pgsqlms_n1": 0x5000028}}
+func TestPositions(t *testing.T) {
+	p := positions{timeline: 3, from: map[string]wal.LSN{"pgsqlms_n2": 0x5000060, "pgsqlms_n1": 0x5000028}}
 	require.Equal(t, "3 pgsqlms_n1=0/5000028 pgsqlms_n2=0/5000060", p.String())
-	read, err := parseSlotPlaces(p.String())
+	read, err := parsePositions(p.String())
 	require.NoError(t, err)
 	require.Equal(t, p, read)
 	for _, text := range []string{"", "x", "3 mine=0/1", "3 pgsqlms_n1", "3 pgsqlms_n1=x"} {
-		_, err := parseSlotPlaces(text)
+		_, err := parsePositions(text)
 		require.Error(t, err, text)
 	}
 }
 
-// A slot advances only by what a node's standby says that streams this timeline, and by the least of two.
+// A slot advances only with a member's standby that streams this timeline. Of two with the same name, the lower position counts.
 func TestNeededFrom(t *testing.T) {
 	at := func(node, state string, sent, flush wal.LSN) pg.Standby {
 		return pg.Standby{ApplicationName: node, State: state, Sent: &sent, Write: &flush, Flush: &flush}
 	}
 	require.Equal(t, map[string]wal.LSN{"pgsqlms_b": 150, "pgsqlms_c": 160}, neededFrom([]pg.Standby{
 		at("b", "streaming", 200, 180), at("b", "streaming", 200, 150), at("c", "catchup", 170, 160), at("d", "streaming", 90, 300),
-		at("e", "backup", 200, 200), at("stranger", "streaming", 200, 200), {ApplicationName: "f", State: "streaming"},
+		at("e", "backup", 200, 200), at("outsider", "streaming", 200, 200), {ApplicationName: "f", State: "streaming"},
 	}, []string{"a", "b", "c", "d", "e", "f"}, 100))
 }

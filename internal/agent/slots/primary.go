@@ -10,60 +10,60 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// primaryTask keeps slots for all that stream, and tells the standbys from where each member needs WAL.
+// primaryTask keeps a slot for each member that streams, and publishes from where each member needs WAL.
 func (sl *Manager) primaryTask(status pg.Status) task {
-	return func(ctx context.Context, k *slotKeeper) error {
+	return func(ctx context.Context, ss *session) error {
 		h, err := sl.server.History(status.Current.Timeline)
 		if err != nil {
 			return err
 		}
 		streaming := neededFrom(status.Standbys, sl.scores.Last().Nodes, h.Parent().End)
-		k.releaseRows(ctx, func(name string) bool { _, streams := streaming[name]; return !streams })
-		if err := k.keep(ctx, streaming); err != nil {
+		ss.releaseXmin(ctx, func(name string) bool { _, streams := streaming[name]; return !streams })
+		if err := ss.keep(ctx, streaming); err != nil {
 			return err
 		}
-		if k.has, err = k.conn.MemberSlots(ctx); err != nil {
+		if ss.slots, err = ss.conn.MemberSlots(ctx); err != nil {
 			return err
 		}
-		told := slotPlaces{timeline: status.Current.Timeline, from: map[string]wal.LSN{pg.MemberSlot(k.self): k.has.Redo}}
-		for name, slot := range k.has.ByName {
+		p := positions{timeline: status.Current.Timeline, from: map[string]wal.LSN{pg.MemberSlot(ss.self): ss.slots.Redo}}
+		for name, slot := range ss.slots.ByName {
 			if !slot.Lost && slot.Restart != 0 {
-				told.from[name] = slot.Restart
+				p.from[name] = slot.Restart
 			}
 		}
-		k.noteInvalidated()
-		return sl.publish(ctx, k.self, told)
+		ss.noteInvalidated()
+		return sl.publish(ctx, ss.self, p)
 	}
 }
 
-// noteInvalidated is for a slot by which a standby streams although it keeps nothing. No place is told for it, so the standby
-// leaves it, and one of the next looks makes it anew.
-func (k *slotKeeper) noteInvalidated() {
+// noteInvalidated warns about invalidated slots that are in use, and schedules an early check. No position is published for such
+// a slot, so its standby stops using it, and a later check recreates it.
+func (ss *session) noteInvalidated() {
 	var names []string
-	for name, slot := range k.has.ByName {
+	for name, slot := range ss.slots.ByName {
 		if slot.Active && slot.Lost {
 			names = append(names, name)
 		}
 	}
 	slices.Sort(names)
-	if len(names) > 0 && !k.sl.state.Get().SlotsCheckSoon {
-		k.sl.log.Warnf("a standby streams by a replication slot that was invalidated, and keeps no WAL: %s; it is made anew", strings.Join(names, ", "))
+	if len(names) > 0 && !ss.sl.state.Get().SlotsCheckSoon {
+		ss.sl.log.Warnf("a standby streams by a replication slot that was invalidated, and keeps no WAL: %s; it is made anew", strings.Join(names, ", "))
 	}
-	k.sl.state.Update(func(m *State) { m.SlotsCheckSoon = len(names) > 0 })
+	ss.sl.state.Update(func(st *State) { st.SlotsCheckSoon = len(names) > 0 })
 }
 
-// neededFrom is how far the members are that stream, by the names of their slots. A standby that has left the timeline which began
-// at that place tells of its own WAL.
+// neededFrom returns the flush positions of the members that stream, by slot name. begin is where the primary's timeline began.
+// A standby that has not followed it there reports positions in its own WAL, and is left out.
 func neededFrom(standbys []pg.Standby, nodes []string, begin wal.LSN) map[string]wal.LSN {
-	places := map[string]wal.LSN{}
+	lsns := map[string]wal.LSN{}
 	for _, s := range standbys {
 		if !slices.Contains(nodes, s.ApplicationName) || s.Flush == nil || !score.Standby(s, begin).Ready {
 			continue
 		}
 		name := pg.MemberSlot(s.ApplicationName)
-		if before, two := places[name]; !two || *s.Flush < before {
-			places[name] = *s.Flush
+		if before, found := lsns[name]; !found || *s.Flush < before {
+			lsns[name] = *s.Flush
 		}
 	}
-	return places
+	return lsns
 }

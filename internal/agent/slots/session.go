@@ -13,34 +13,34 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// slotKeeper looks after the slots of this node's instance.
-type slotKeeper struct {
-	sl   *Manager
-	conn system.Conn
-	self string
-	has  pg.MemberSlots
+// session is a connection to this node's instance, and the slots that were found there.
+type session struct {
+	sl    *Manager
+	conn  system.Conn
+	self  string
+	slots pg.MemberSlots
 }
 
-// noteLimit says once why no slot is made.
-func (k *slotKeeper) noteLimit() {
+// noteLimit warns once if no slot is created because max_slot_wal_keep_size sets no limit.
+func (ss *session) noteLimit() {
 	refused := ""
-	if !k.has.Bounded() {
-		refused = cmp.Or(k.has.Limit, "none")
+	if !ss.slots.Bounded() {
+		refused = cmp.Or(ss.slots.Limit, "none")
 	}
-	if refused == k.sl.state.Get().SlotsRefusedLimit {
+	if refused == ss.sl.state.Get().SlotsRefusedLimit {
 		return
 	}
-	k.sl.state.Update(func(m *State) { m.SlotsRefusedLimit = refused })
+	ss.sl.state.Update(func(st *State) { st.SlotsRefusedLimit = refused })
 	if refused != "" {
-		k.sl.log.Warnf("no replication slot is made: max_slot_wal_keep_size: found %s, expected a limit such as 10GB", refused)
+		ss.sl.log.Warnf("no replication slot is made: max_slot_wal_keep_size: found %s, expected a limit such as 10GB", refused)
 	}
 }
 
-// releaseRows is for the slots that nobody uses: with hot_standby_feedback no VACUUM would remove a row until the standby is back.
-// The slot of one that is away goes on keeping rows of the catalogs, because PostgreSQL would invalidate that standby's logical
-// slots without them. That ends with the slot, at max_slot_wal_keep_size.
-func (k *slotKeeper) releaseRows(ctx context.Context, away func(slot string) bool) {
-	for name, slot := range k.has.ByName {
+// releaseXmin clears the xmin of inactive slots: with hot_standby_feedback, VACUUM would remove no row until the standby is back.
+// The slot of a standby that is away keeps its catalog_xmin, because PostgreSQL would otherwise invalidate that standby's logical
+// slots. That ends with the slot, at max_slot_wal_keep_size.
+func (ss *session) releaseXmin(ctx context.Context, away func(slot string) bool) {
+	for name, slot := range ss.slots.ByName {
 		var catalogXmin uint64
 		if away(name) {
 			catalogXmin = slot.CatalogXmin
@@ -48,78 +48,79 @@ func (k *slotKeeper) releaseRows(ctx context.Context, away func(slot string) boo
 		if slot.Active || slot.Lost || !slot.Rows && slot.CatalogXmin == catalogXmin {
 			continue
 		}
-		if err := k.sl.db.ReleaseXmin(ctx, name, catalogXmin); err != nil {
-			k.sl.log.Infof("replication slot %s keeps VACUUM from removing rows: %v", name, err)
+		if err := ss.sl.db.ReleaseXmin(ctx, name, catalogXmin); err != nil {
+			ss.sl.log.Infof("replication slot %s keeps VACUUM from removing rows: %v", name, err)
 		}
 	}
 }
 
-// keep has a slot for each member whose place is known, and drops those of nodes that have left the cluster.
-func (k *slotKeeper) keep(ctx context.Context, places map[string]wal.LSN) error {
-	if !k.has.Bounded() {
-		return k.dropUnused(ctx)
+// keep creates or advances a slot for each position, and drops the slots of nodes that have left the cluster.
+func (ss *session) keep(ctx context.Context, lsns map[string]wal.LSN) error {
+	if !ss.slots.Bounded() {
+		return ss.dropUnused(ctx)
 	}
-	for _, name := range slices.Sorted(maps.Keys(places)) {
-		if err := k.keepOne(ctx, name, places[name]); err != nil {
+	for _, name := range slices.Sorted(maps.Keys(lsns)) {
+		if err := ss.keepOne(ctx, name, lsns[name]); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
-	return k.dropLeft(ctx, places)
+	return ss.dropLeft(ctx, lsns)
 }
 
-func (k *slotKeeper) keepOne(ctx context.Context, name string, from wal.LSN) error {
-	slot, there := k.has.ByName[name]
+// keepOne creates or advances a slot, or recreates it if it is lost. It leaves an active slot alone.
+func (ss *session) keepOne(ctx context.Context, name string, from wal.LSN) error {
+	slot, exists := ss.slots.ByName[name]
 	switch {
 	case slot.Active:
 		return nil
-	case there && !slot.Lost && from > slot.Restart:
-		return k.conn.AdvanceSlot(ctx, name, from)
-	case there && !slot.Lost:
+	case exists && !slot.Lost && from > slot.Restart:
+		return ss.conn.AdvanceSlot(ctx, name, from)
+	case exists && !slot.Lost:
 		return nil
-	case there:
-		if err := k.conn.DropSlot(ctx, name); err != nil {
+	case exists:
+		if err := ss.conn.DropSlot(ctx, name); err != nil {
 			return err
 		}
 	}
-	k.sl.log.Infof("replication slot %s is made", name)
-	return k.conn.MakeSlot(ctx, name)
+	ss.sl.log.Infof("replication slot %s is made", name)
+	return ss.conn.MakeSlot(ctx, name)
 }
 
-// dropUnused is for a server whose limit was taken away when it had slots: each would keep WAL until the disk is full.
-func (k *slotKeeper) dropUnused(ctx context.Context) error {
-	for name, slot := range k.has.ByName {
+// dropUnused drops all inactive slots of a server whose limit has been removed: each would keep WAL until the disk is full.
+func (ss *session) dropUnused(ctx context.Context) error {
+	for name, slot := range ss.slots.ByName {
 		if slot.Active {
 			continue
 		}
-		k.sl.log.Infof("replication slot %s is dropped: max_slot_wal_keep_size does not limit the WAL that it keeps", name)
-		if err := k.conn.DropSlot(ctx, name); err != nil {
+		ss.sl.log.Infof("replication slot %s is dropped: max_slot_wal_keep_size does not limit the WAL that it keeps", name)
+		if err := ss.conn.DropSlot(ctx, name); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-// dropLeft asks which nodes there are only if a slot is of none that is known.
-func (k *slotKeeper) dropLeft(ctx context.Context, known map[string]wal.LSN) error {
-	var doubtful []string
-	for name, slot := range k.has.ByName {
+// dropLeft drops the slots of nodes that have left the cluster. It reads the CIB only if an inactive slot has no known position.
+func (ss *session) dropLeft(ctx context.Context, known map[string]wal.LSN) error {
+	var unknown []string
+	for name, slot := range ss.slots.ByName {
 		if _, stays := known[name]; !stays && !slot.Active {
-			doubtful = append(doubtful, name)
+			unknown = append(unknown, name)
 		}
 	}
-	if len(doubtful) == 0 {
+	if len(unknown) == 0 {
 		return nil
 	}
-	cib, err := k.sl.crm.CIB(ctx)
+	cib, err := ss.sl.crm.CIB(ctx)
 	if err != nil || len(cib.NodeNames) == 0 {
 		return err
 	}
-	for _, node := range action.Without(cib.NodeNames, k.self) {
-		doubtful = action.Without(doubtful, pg.MemberSlot(node))
+	for _, node := range action.Without(cib.NodeNames, ss.self) {
+		unknown = action.Without(unknown, pg.MemberSlot(node))
 	}
-	for _, name := range doubtful {
-		k.sl.log.Infof("replication slot %s is dropped: its node has left the cluster", name)
-		if err := k.conn.DropSlot(ctx, name); err != nil {
+	for _, name := range unknown {
+		ss.sl.log.Infof("replication slot %s is dropped: its node has left the cluster", name)
+		if err := ss.conn.DropSlot(ctx, name); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}

@@ -17,15 +17,10 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// With slots=true every node keeps WAL for each member of the cluster, in a slot of its own, so that a standby that was away
-// finds its WAL after a failover, too. The primary knows how far each member is. Its monitor tells that once a minute, and the
-// standbys' monitors advance their slots to there. A slot is made for a member that streams: not for a node that runs no
-// PostgreSQL, and not again for one that was away for so long that its slot is lost.
 const (
-	// slotsEvery is the pause between two looks of a monitor at the slots, and slotsSoon that of a standby for which the
-	// primary has none yet.
-	slotsEvery = time.Minute
-	slotsSoon  = 10 * time.Second
+	// checkInterval is the time between two checks of the slots, and retryInterval is the same while State.SlotsCheckSoon is set.
+	checkInterval = time.Minute
+	retryInterval = 10 * time.Second
 )
 
 // Manager creates, advances and drops the slots.
@@ -51,16 +46,19 @@ func New(
 	}
 }
 
-// State is what is remembered of the slots.
+// State is what the last check of the slots found.
 type State struct {
-	SlotsCheckedAt    time.Time `json:"slotsSeen,omitzero"`
-	SlotsStandbys     []string  `json:"slotsReady,omitempty"`   // who streamed from the primary then
-	SlotsCheckSoon    bool      `json:"slotsAwaited,omitempty"` // the primary had none for this standby, one is to be made anew, or something went wrong
-	SlotsPublished    string    `json:"slotsTold,omitempty"`
-	SlotsPublishedAt  time.Time `json:"slotsToldAt,omitzero"`
-	SlotsRefusedLimit string    `json:"slotsRefused,omitempty"` // the limit for which no slot was made
+	SlotsCheckedAt time.Time `json:"slotsSeen,omitzero"`
+	SlotsStandbys  []string  `json:"slotsReady,omitempty"` // the standbys that streamed from the primary then
 
-	SlotManaged managed.Value `json:"slotManaged,omitzero"`
+	// SlotsCheckSoon means that the primary had no slot for this standby, that a slot must be recreated, or that the check failed.
+	SlotsCheckSoon bool `json:"slotsAwaited,omitempty"`
+
+	SlotsPublished    string    `json:"slotsTold,omitempty"` // the last value of the attribute
+	SlotsPublishedAt  time.Time `json:"slotsToldAt,omitzero"`
+	SlotsRefusedLimit string    `json:"slotsRefused,omitempty"` // the max_slot_wal_keep_size because of which no slot was created
+
+	SlotManaged managed.Value `json:"slotManaged,omitzero"` // the primary_slot_name that the agent has set
 }
 
 // MonitorPrimary maintains a primary's slots and publishes their positions, if a check is due.
@@ -71,38 +69,39 @@ func (sl *Manager) MonitorPrimary(ctx context.Context, status pg.Status) {
 // MonitorStandby makes a streaming standby's slots follow the primary's, if a check is due.
 func (sl *Manager) MonitorStandby(ctx context.Context) { sl.monitor(ctx, sl.standbyTask) }
 
-// monitor is for a monitor: whatever goes wrong with the slots is a warning.
-func (sl *Manager) monitor(ctx context.Context, look task) {
-	if !sl.slotsDue() {
+// monitor runs a task if a check is due. An error is only logged.
+func (sl *Manager) monitor(ctx context.Context, run task) {
+	if !sl.isDue() {
 		return
 	}
 	ready := sl.scores.Last().Ready
-	sl.state.Update(func(m *State) { m.SlotsCheckedAt, m.SlotsStandbys = sl.host.Now(), ready })
+	sl.state.Update(func(st *State) { st.SlotsCheckedAt, st.SlotsStandbys = sl.host.Now(), ready })
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	if err := sl.withSlots(ctx, look); err != nil {
-		sl.state.Update(func(m *State) { m.SlotsCheckSoon = true })
+	if err := sl.withSlots(ctx, run); err != nil {
+		sl.state.Update(func(st *State) { st.SlotsCheckSoon = true })
 		sl.log.Warnf("the replication slots of the cluster's nodes could not be brought up to date: %v", err)
 	}
 }
 
-// slotsDue says whether it is time for a monitor to look at the slots. A new primary does so at once, and whenever another
-// standby has come.
-func (sl *Manager) slotsDue() bool {
+// isDue reports whether this monitor checks the slots. A new primary does so at once, and whenever its standbys have changed.
+func (sl *Manager) isDue() bool {
 	if !sl.conf.Slots || !sl.req.Recurring() {
 		return false
 	}
-	m, pause := sl.state.Get(), slotsEvery
-	if m.SlotsCheckSoon {
-		pause = slotsSoon
+	st, pause := sl.state.Get(), checkInterval
+	if st.SlotsCheckSoon {
+		pause = retryInterval
 	}
-	return !system.Within(sl.host, m.SlotsCheckedAt, pause) || m.SlotsCheckedAt.Before(sl.server.PromotedAt()) || !slices.Equal(m.SlotsStandbys, sl.scores.Last().Ready)
+	return !system.Within(sl.host, st.SlotsCheckedAt, pause) || st.SlotsCheckedAt.Before(sl.server.PromotedAt()) ||
+		!slices.Equal(st.SlotsStandbys, sl.scores.Last().Ready)
 }
 
-// task is what is done with the slots of this node's instance.
-type task = func(context.Context, *slotKeeper) error
+// task is work on the slots of this node's instance.
+type task = func(context.Context, *session) error
 
-func (sl *Manager) withSlots(ctx context.Context, look task) error {
+// withSlots connects to the instance, reads its slots, and runs a task.
+func (sl *Manager) withSlots(ctx context.Context, run task) error {
 	self, err := sl.req.NodeName(ctx)
 	if err != nil {
 		return err
@@ -112,10 +111,10 @@ func (sl *Manager) withSlots(ctx context.Context, look task) error {
 		return err
 	}
 	defer conn.Close()
-	k := &slotKeeper{sl: sl, conn: conn, self: self}
-	if k.has, err = conn.MemberSlots(ctx); err != nil {
+	ss := &session{sl: sl, conn: conn, self: self}
+	if ss.slots, err = conn.MemberSlots(ctx); err != nil {
 		return err
 	}
-	k.noteLimit()
-	return look(ctx, k)
+	ss.noteLimit()
+	return run(ctx, ss)
 }

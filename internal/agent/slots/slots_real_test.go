@@ -17,21 +17,21 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// slotted are three instances of one cluster with slots=true: a is the primary, b and c stream from it.
-type slotted struct {
+// slotCluster has three instances with slots=true: a is the primary, b and c stream from it.
+type slotCluster struct {
 	t       *testing.T
 	cluster *agenttest.FakeCluster
 	a, b, c agenttest.RealInstance
 }
 
-func newSlotted(t *testing.T, settings string) *slotted {
+func newSlotCluster(t *testing.T, settings string) *slotCluster {
 	a := agenttest.RealAgent(t, "max_replication_slots = 5\n")
 	if settings != "" && a.Before13(t) {
 		t.Skip("PostgreSQL 12 has no max_slot_wal_keep_size")
 	}
 	a.Down(t, pg.Fast)
 	a.Configure(t, settings)
-	s := &slotted{t: t, cluster: a.CRM.(*agenttest.FakeCluster), a: a, b: a.Copied(t), c: a.Copied(t)}
+	s := &slotCluster{t: t, cluster: a.CRM.(*agenttest.FakeCluster), a: a, b: a.Copied(t), c: a.Copied(t)}
 	s.cluster.Configuration.NodeNames = []string{"a", "b", "c"}
 	for node, i := range map[string]agenttest.RealInstance{"a": s.a, "b": s.b, "c": s.c} {
 		i.CRM, i.Conf.Slots = s.cluster, true
@@ -50,8 +50,8 @@ func newSlotted(t *testing.T, settings string) *slotted {
 	return s
 }
 
-// look is what the next monitor does that looks at the slots.
-func (s *slotted) look(all ...agenttest.RealInstance) {
+// check runs a check of the slots on each instance.
+func (s *slotCluster) check(all ...agenttest.RealInstance) {
 	s.t.Helper()
 	for _, i := range all {
 		status, err := i.Server.Status(s.t.Context())
@@ -60,8 +60,8 @@ func (s *slotted) look(all ...agenttest.RealInstance) {
 	}
 }
 
-// stream waits until the primary knows that the standbys have all.
-func (s *slotted) stream(all ...agenttest.RealInstance) {
+// stream waits until the primary sees that the standbys have replayed everything.
+func (s *slotCluster) stream(all ...agenttest.RealInstance) {
 	s.t.Helper()
 	for _, i := range all {
 		require.Eventually(s.t, func() bool {
@@ -70,8 +70,8 @@ func (s *slotted) stream(all ...agenttest.RealInstance) {
 	}
 }
 
-// write fills some files of the log, and has the instances remove what they need not keep.
-func (s *slotted) write() {
+// write fills some WAL segments, and makes the primary remove those that it need not keep.
+func (s *slotCluster) write() {
 	s.t.Helper()
 	for range 3 {
 		s.a.SQL(s.t, "CREATE TABLE IF NOT EXISTS written (); DROP TABLE written; SELECT pg_switch_wal()")
@@ -79,26 +79,26 @@ func (s *slotted) write() {
 	s.a.SQL(s.t, "CHECKPOINT")
 }
 
-func (s *slotted) slots(i agenttest.RealInstance) string {
+func (s *slotCluster) slots(i agenttest.RealInstance) string {
 	return strings.ReplaceAll(i.SQL(s.t, "SELECT slot_name FROM pg_replication_slots ORDER BY 1"), "\n", " ")
 }
 
-// place is from where an instance keeps WAL for a node.
-func (s *slotted) place(i agenttest.RealInstance, node string) string {
+// restartLSN returns the LSN from which an instance keeps WAL for a node.
+func (s *slotCluster) restartLSN(i agenttest.RealInstance, node string) string {
 	return i.SQL(s.t, "SELECT restart_lsn FROM pg_replication_slots WHERE slot_name = '"+pg.MemberSlot(node)+"'")
 }
 
-func (s *slotted) before(one, other string) bool {
+func (s *slotCluster) before(one, other string) bool {
 	return s.a.SQL(s.t, "SELECT '"+one+"'::pg_lsn < '"+other+"'::pg_lsn") == "t"
 }
 
-// Every node keeps for each other one what that one has not received yet, also while it is away. A standby that was away streams
-// from the next primary. What the agent has not made it does not drop.
+// Every node keeps the WAL that each other node has not received, also while that node is away, so it can stream from the next
+// primary. The agent drops no slot that it has not created.
 func TestRealSlotsFollowTheMembers(t *testing.T) {
-	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\n")
+	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\n")
 	s.a.SQL(t, "SELECT pg_create_physical_replication_slot('by_hand')")
 	s.b.SQL(t, "SELECT pg_create_physical_replication_slot('by_hand')")
-	s.look(s.a, s.b, s.c)
+	s.check(s.a, s.b, s.c)
 	require.Equal(t, "by_hand pgsqlms_b pgsqlms_c", s.slots(s.a))
 	require.Equal(t, "by_hand pgsqlms_a pgsqlms_c", s.slots(s.b))
 	require.Equal(t, "pgsqlms_a pgsqlms_b", s.slots(s.c))
@@ -108,19 +108,19 @@ func TestRealSlotsFollowTheMembers(t *testing.T) {
 
 	s.write()
 	s.stream(s.b, s.c)
-	before := s.place(s.b, "c")
-	s.look(s.a, s.b)
-	reached := s.place(s.b, "c")
+	before := s.restartLSN(s.b, "c")
+	s.check(s.a, s.b)
+	reached := s.restartLSN(s.b, "c")
 	require.True(t, s.before(before, reached), "%s has moved to %s", before, reached)
 
 	s.c.Down(t, pg.Fast)
-	end := s.place(s.a, "c")
+	end := s.restartLSN(s.a, "c")
 	s.write()
 	s.stream(s.b)
-	s.look(s.a, s.b)
+	s.check(s.a, s.b)
 	s.b.SQL(t, "CHECKPOINT")
-	require.False(t, s.before(end, s.place(s.b, "c")), "b keeps what c has not received, from %s", end)
-	require.True(t, s.before(end, s.place(s.b, "a")), "and of a only what that needs")
+	require.False(t, s.before(end, s.restartLSN(s.b, "c")), "b keeps what c has not received, from %s", end)
+	require.True(t, s.before(end, s.restartLSN(s.b, "a")), "and of a only what that needs")
 
 	s.a.Down(t, pg.Fast)
 	s.b.Promoted(t)
@@ -133,14 +133,14 @@ func TestRealSlotsFollowTheMembers(t *testing.T) {
 
 	s.c.Down(t, pg.Fast)
 	s.cluster.Configuration.NodeNames = []string{"a", "b"}
-	s.look(s.b)
+	s.check(s.b)
 	require.Equal(t, "by_hand pgsqlms_a", s.slots(s.b))
 }
 
 // Without a limit PostgreSQL would keep WAL until the disk is full.
 func TestRealNoSlotsWithoutALimit(t *testing.T) {
-	s := newSlotted(t, "")
-	s.look(s.a, s.b)
+	s := newSlotCluster(t, "")
+	s.check(s.a, s.b)
 	require.Empty(t, s.slots(s.a)+s.slots(s.b))
 	require.Empty(t, s.b.SQL(t, "SHOW primary_slot_name"))
 	if s.a.Before13(t) {
@@ -148,7 +148,7 @@ func TestRealNoSlotsWithoutALimit(t *testing.T) {
 	}
 	s.a.Configure(t, "max_slot_wal_keep_size = '1GB'\n")
 	s.a.SQL(t, "SELECT pg_reload_conf()")
-	s.look(s.a, s.b)
+	s.check(s.a, s.b)
 	require.Equal(t, "pgsqlms_b pgsqlms_c", s.slots(s.a))
 	require.Empty(t, s.slots(s.b))
 
@@ -158,24 +158,24 @@ func TestRealNoSlotsWithoutALimit(t *testing.T) {
 	s.a.Configure(t, "max_slot_wal_keep_size = -1\n")
 	s.a.SQL(t, "SELECT pg_reload_conf()")
 	require.Eventually(t, func() bool { return s.a.SQL(t, "SHOW max_slot_wal_keep_size") == "-1" }, time.Minute, timing.PollInterval)
-	s.look(s.a)
+	s.check(s.a)
 	require.Equal(t, "pgsqlms_b", s.slots(s.a), "a slot that is in use keeps little")
 }
 
-// A standby that the new primary has no slot for, or another one's, streams all the same. A slot's name that somebody has set is
-// left alone, and the node's own slot advances by what it receives.
+// A standby still streams if the primary lacks its slot. A primary_slot_name set by the administrator is left alone, and the
+// node's own slot advances with what it receives.
 func TestRealStandbyLeavesASlotThatKeepsItFromStreaming(t *testing.T) {
-	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\n")
-	s.look(s.a, s.b)
+	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\n")
+	s.check(s.a, s.b)
 	require.Equal(t, "pgsqlms_b", s.b.SQL(t, "SHOW primary_slot_name"))
 	s.b.Down(t, pg.Fast)
 	s.a.SQL(t, "SELECT pg_drop_replication_slot('pgsqlms_b')")
 	require.NoError(t, s.b.Server.StartStandby(t.Context()))
-	require.Eventually(t, func() bool { // each look has a second only
+	require.Eventually(t, func() bool { // each attempt has a short timeout
 		return s.b.Standby.DiagnoseStandby(t.Context()) == nil && s.b.SQL(t, "SHOW primary_slot_name") == ""
 	}, time.Minute, timing.PollInterval)
 	s.stream(s.b)
-	s.look(s.a, s.b)
+	s.check(s.a, s.b)
 	require.Equal(t, "pgsqlms_b", s.b.SQL(t, "SHOW primary_slot_name"))
 
 	s.a.SQL(t, "SELECT pg_create_physical_replication_slot('mine')")
@@ -184,56 +184,56 @@ func TestRealStandbyLeavesASlotThatKeepsItFromStreaming(t *testing.T) {
 	require.Eventually(t, func() bool {
 		return s.a.SQL(t, "SELECT active FROM pg_replication_slots WHERE slot_name = 'mine'") == "t"
 	}, time.Minute, timing.PollInterval)
-	before := s.place(s.a, "c")
+	before := s.restartLSN(s.a, "c")
 	s.write()
 	s.stream(s.c)
-	s.look(s.a, s.c)
+	s.check(s.a, s.c)
 	require.Equal(t, "mine", s.c.SQL(t, "SHOW primary_slot_name"))
-	require.True(t, s.before(before, s.place(s.a, "c")))
+	require.True(t, s.before(before, s.restartLSN(s.a, "c")))
 }
 
-// With hot_standby_feedback a slot keeps dead rows for its standby. Nobody needs them while that is away, and none are kept on a
-// standby, which would have its primary keep them.
+// With hot_standby_feedback a slot keeps dead rows for its standby. They are not needed while it is away. A standby's slots keep
+// none, because it would make its primary keep them.
 func TestRealUnusedSlotsKeepNoRows(t *testing.T) {
-	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\nhot_standby_feedback = on\nwal_receiver_status_interval = 1\n")
-	s.look(s.a, s.b, s.c)
+	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\nhot_standby_feedback = on\nwal_receiver_status_interval = 1\n")
+	s.check(s.a, s.b, s.c)
 	keepRows := func() string { return s.a.SQL(t, "SELECT count(xmin) FROM pg_replication_slots") }
 	require.Eventually(t, func() bool { return keepRows() == "2" }, time.Minute, timing.PollInterval)
 	s.c.Down(t, pg.Fast)
 	require.Eventually(t, func() bool { return s.a.SQL(t, "SELECT count(*) FROM pg_replication_slots WHERE active") == "1" }, time.Minute, timing.PollInterval)
-	before := s.place(s.a, "c")
-	s.look(s.a)
+	before := s.restartLSN(s.a, "c")
+	s.check(s.a)
 	require.Equal(t, "1", keepRows())
-	require.Equal(t, before, s.place(s.a, "c"))
+	require.Equal(t, before, s.restartLSN(s.a, "c"))
 
 	s.a.Down(t, pg.Fast)
 	s.b.Promoted(t)
 	require.NoError(t, s.a.Server.StartStandby(t.Context()))
 	require.Equal(t, "1", keepRows())
-	s.look(s.a)
+	s.check(s.a)
 	require.Equal(t, "0", keepRows())
 	require.Contains(t, s.slots(s.a), "pgsqlms_b pgsqlms_c")
 }
 
-func (s *slotted) await(i agenttest.RealInstance, query, want string) {
+func (s *slotCluster) await(i agenttest.RealInstance, query, want string) {
 	s.t.Helper()
 	require.Eventually(s.t, func() bool { return i.SQL(s.t, query) == want }, time.Minute, timing.PollInterval, "%s is %s", query, want)
 }
 
 const ofC = " FROM pg_replication_slots WHERE slot_name = 'pgsqlms_c'"
 
-// The primary keeps the rows of the catalogs for a standby that is away. Nobody else does: that would never end.
+// Only the primary keeps catalog rows for a standby that is away. On any other node that would never end.
 func TestRealCatalogRowsAreKeptForAStandbyThatIsAway(t *testing.T) {
-	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\n")
-	s.look(s.a, s.b)
+	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\n")
+	s.check(s.a, s.b)
 	xid, err := strconv.ParseUint(s.a.SQL(t, "SELECT txid_current()"), 10, 64)
 	require.NoError(t, err)
 	s.write()
 	s.stream(s.b, s.c)
 	keeps := func(i agenttest.RealInstance) bool {
-		require.NoError(t, i.DB.ReleaseXmin(t.Context(), "pgsqlms_c", xid)) // as a standby with a logical slot says
+		require.NoError(t, i.DB.ReleaseXmin(t.Context(), "pgsqlms_c", xid)) // like the feedback of a standby with a logical slot
 		require.NotEmpty(t, i.SQL(t, "SELECT catalog_xmin"+ofC))
-		s.look(i)
+		s.check(i)
 		return i.SQL(t, "SELECT catalog_xmin"+ofC) != ""
 	}
 	require.False(t, keeps(s.b), "a standby")
@@ -245,9 +245,9 @@ func TestRealCatalogRowsAreKeptForAStandbyThatIsAway(t *testing.T) {
 
 // A VACUUM of the catalogs on the primary would invalidate it.
 func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
-	s := newSlotted(t, "max_slot_wal_keep_size = '1GB'\nwal_level = logical\nhot_standby_feedback = on\nwal_receiver_status_interval = 1\n")
+	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\nwal_level = logical\nhot_standby_feedback = on\nwal_receiver_status_interval = 1\n")
 	s.a.Since(t, 16, "a standby has logical slots")
-	s.look(s.a, s.c)
+	s.check(s.a, s.c)
 	s.await(s.a, "SELECT active"+ofC, "t")
 	made := make(chan struct{})
 	go func() {
@@ -262,7 +262,7 @@ func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
 
 	s.c.Down(t, pg.Fast)
 	s.await(s.a, "SELECT active"+ofC, "f")
-	s.look(s.a)
+	s.check(s.a)
 	require.Empty(t, s.a.SQL(t, "SELECT xmin"+ofC))
 	s.a.SQL(t, "CREATE TABLE dropped ()")
 	s.a.SQL(t, "DROP TABLE dropped")                                                          // a row that dies in its own transaction conflicts with nothing
@@ -274,10 +274,10 @@ func TestRealLogicalSlotOfAStandbySurvivesItsRestart(t *testing.T) {
 	require.Equal(t, "f", s.c.SQL(t, "SELECT conflicting FROM pg_replication_slots WHERE slot_name = 'cdc'"))
 }
 
-// A standby was away beyond the limit, and got its WAL elsewhere. PostgreSQL 16 and 17 let it stream by its slot, which keeps nothing.
-func TestRealInvalidatedSlotIsMadeAnew(t *testing.T) {
-	s := newSlotted(t, "max_slot_wal_keep_size = '32MB'\nmax_wal_size = '32MB'\nmin_wal_size = '32MB'\n")
-	s.look(s.a, s.c)
+// A standby was away beyond the limit, and got its WAL elsewhere. PostgreSQL 16 and 17 let it stream through its invalidated slot.
+func TestRealInvalidatedSlotIsRecreated(t *testing.T) {
+	s := newSlotCluster(t, "max_slot_wal_keep_size = '32MB'\nmax_wal_size = '32MB'\nmin_wal_size = '32MB'\n")
+	s.check(s.a, s.c)
 	s.await(s.a, "SELECT active"+ofC, "t")
 	s.b.Configure(t, "wal_keep_size = '1GB'\n")
 	s.b.SQL(t, "SELECT pg_reload_conf()")
@@ -292,7 +292,7 @@ func TestRealInvalidatedSlotIsMadeAnew(t *testing.T) {
 	s.c.Configure(t, "restore_command = 'cp "+s.b.Conf.DataDir+"/pg_wal/%f %p'\n")
 	require.NoError(t, s.c.Server.StartStandby(t.Context()))
 	if major, _ := s.a.DB.Version(); major >= pg.SlotRefusedMajor {
-		s.look(s.a, s.c)
+		s.check(s.a, s.c)
 	}
 	s.stream(s.c)
 	if s.a.SQL(t, "SELECT active AND wal_status = 'unreserved'"+ofC) == "t" {
@@ -303,7 +303,7 @@ func TestRealInvalidatedSlotIsMadeAnew(t *testing.T) {
 
 	require.Eventually(t, func() bool {
 		s.a.SQL(t, "CREATE TABLE written (); DROP TABLE written")
-		s.look(s.a, s.c)
+		s.check(s.a, s.c)
 		return s.a.SQL(t, "SELECT active AND wal_status = 'reserved'"+ofC) == "t"
 	}, 30*time.Second, timing.PollInterval)
 	s.c.Down(t, pg.Fast)

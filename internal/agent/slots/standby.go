@@ -10,55 +10,56 @@ import (
 	"pgsqlms/metadata"
 )
 
-// standbyTask keeps the slots that the primary has, no further than it has told, and has this standby stream by its own.
-func (sl *Manager) standbyTask(ctx context.Context, k *slotKeeper) error {
-	told, err := sl.published(ctx)
+// standbyTask keeps the same slots as the primary, no further than its positions, and makes this standby stream through its own.
+func (sl *Manager) standbyTask(ctx context.Context, ss *session) error {
+	latest, err := sl.readPositions(ctx)
 	if err != nil {
 		return err
 	}
-	own := pg.MemberSlot(k.self)
-	_, there := told.from[own]
-	sl.state.Update(func(m *State) { m.SlotsCheckSoon = !there && k.has.Bounded() })
-	if told.timeline == 0 {
+	own := pg.MemberSlot(ss.self)
+	_, exists := latest.from[own]
+	sl.state.Update(func(st *State) { st.SlotsCheckSoon = !exists && ss.slots.Bounded() })
+	if latest.timeline == 0 {
 		return nil
 	}
-	delete(told.from, own)
-	k.releaseRows(ctx, func(string) bool { return false }) // or this standby would have the primary keep them
-	if err := k.keep(ctx, told.from); err != nil {
+	delete(latest.from, own)
+	ss.releaseXmin(ctx, func(string) bool { return false }) // otherwise this standby's feedback would hold back the primary
+	if err := ss.keep(ctx, latest.from); err != nil {
 		return err
 	}
-	return k.streamBy(ctx, own, there)
+	return ss.useSlot(ctx, own, exists)
 }
 
-// streamBy has this standby use its slot while the primary has it. A name that somebody else has set stays.
-func (k *slotKeeper) streamBy(ctx context.Context, own string, there bool) error {
-	if !there {
+// useSlot sets primary_slot_name to own if the primary has that slot, and clears it otherwise. A name set by the administrator stays.
+func (ss *session) useSlot(ctx context.Context, own string, exists bool) error {
+	if !exists {
 		own = ""
 	}
-	k.sl.managedSlot().CheckOverwritten(k.has.Used)
-	if k.has.Used == own || k.has.Used != "" && !pg.IsMemberSlot(k.has.Used) {
+	ss.sl.managedSlot().CheckOverwritten(ss.slots.Used)
+	if ss.slots.Used == own || ss.slots.Used != "" && !pg.IsMemberSlot(ss.slots.Used) {
 		return nil
 	}
-	k.sl.log.Infof("primary_slot_name is set to '%s'", own)
-	return k.sl.managedSlot().Change(ctx, k.conn, own)
+	ss.sl.log.Infof("primary_slot_name is set to '%s'", own)
+	return ss.sl.managedSlot().Change(ctx, ss.conn, own)
 }
 
-// managedSlot is the setting by which a standby streams from its slot.
+// managedSlot returns the setting primary_slot_name.
 func (sl *Manager) managedSlot() managed.Setting {
-	return managed.Setting{Name: "primary_slot_name", Parameter: metadata.Slots, Log: sl.log, Last: state.Field(sl.state, func(s *State) *managed.Value { return &s.SlotManaged })}
+	last := state.Field(sl.state, func(s *State) *managed.Value { return &s.SlotManaged })
+	return managed.Setting{Name: "primary_slot_name", Parameter: metadata.Slots, Log: sl.log, Last: last}
 }
 
-// LeaveSlot is for a standby that the primary refuses for its slot. It streams without one until the primary has it. left says
-// that the primary has to be asked anew.
+// LeaveSlot clears primary_slot_name if the primary refuses this standby because of its slot. The standby streams without a slot
+// until the primary has one. left means that the setting has changed, so the primary's answer is out of date.
 func (sl *Manager) LeaveSlot(ctx context.Context, why pg.Cause) (left bool) {
 	if !sl.conf.Slots || !why.OfSlot() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	err := sl.withSlots(ctx, func(ctx context.Context, k *slotKeeper) error {
-		left = pg.IsMemberSlot(k.has.Used)
-		return k.streamBy(ctx, "", false)
+	err := sl.withSlots(ctx, func(ctx context.Context, ss *session) error {
+		left = pg.IsMemberSlot(ss.slots.Used)
+		return ss.useSlot(ctx, "", false)
 	})
 	if err != nil {
 		sl.log.Warnf("the primary refuses the slot of this standby, and primary_slot_name cannot be changed: %v", err)

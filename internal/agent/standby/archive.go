@@ -8,11 +8,11 @@ import (
 	"pgsqlms/internal/agent/server"
 )
 
-// archiveAgain is how long a standby does without its archive before that is tried once more.
-const archiveAgain = 10 * time.Minute
+// archiveRetryInterval is how long a standby runs without restore_command before that is tried again.
+const archiveRetryInterval = 10 * time.Minute
 
-// passArchive is for the monitor of a standby that the new primary would let stream.
-func (sb *Monitor) passArchive(ctx context.Context) error {
+// bypassArchive restarts the standby without restore_command if that command hangs, and commits on the primary wait for this node.
+func (sb *Monitor) bypassArchive(ctx context.Context) error {
 	programs := sb.db.RestoreHangs(server.RestoreCommandTimeout)
 	if programs == "" || !sb.writesWaitForThisNode(ctx) {
 		return nil
@@ -22,17 +22,16 @@ func (sb *Monitor) passArchive(ctx context.Context) error {
 	return sb.server.RestartStandbyWithoutArchive(ctx)
 }
 
-// useArchive is for the monitor of a standby whose next WAL the primary has not kept. It may be in the archive.
+// useArchive restarts a standby that has run without restore_command for a while. The archive may have WAL that the primary has removed.
 func (sb *Monitor) useArchive(ctx context.Context) error {
-	if sb.db.RunsWithout(server.RestoreCommand) < archiveAgain {
+	if sb.db.RunsWithout(server.RestoreCommand) < archiveRetryInterval {
 		return nil
 	}
 	sb.log.Warnf("the primary has removed WAL that this standby needs, and it runs without restore_command: it is started again with it")
 	return sb.server.RestartStandby(ctx)
 }
 
-// writesWaitForThisNode says whether the new primary needs more standbys for a commit than there are
-// beside this one.
+// writesWaitForThisNode reports whether the primary needs more standbys for a commit than it has without this one.
 func (sb *Monitor) writesWaitForThisNode(ctx context.Context) bool {
 	self, err := sb.req.NodeName(ctx)
 	if err != nil {
@@ -43,7 +42,7 @@ func (sb *Monitor) writesWaitForThisNode(ctx context.Context) bool {
 		return false
 	}
 	rule := record.Sync[0]
-	if n := len(record.Next); n > 0 { // the new primary's first monitor has not come yet
+	if n := len(record.Next); n > 0 { // the new primary's first monitor has not run yet
 		rule = record.Next[n-1].Rule
 	}
 	if !rule.WaitsFor(self) {

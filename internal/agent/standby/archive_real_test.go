@@ -41,7 +41,7 @@ func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
 	monitor := func() error {
 		status, err := b.Server.AwaitStatus(t.Context())
 		require.NoError(t, err)
-		return b.Standby.Watch(t.Context(), status)
+		return b.Standby.Check(t.Context(), status)
 	}
 	require.Eventually(t, func() bool { return b.DB.RestoreHangs(server.RestoreCommandTimeout) != "" }, time.Minute, timing.PollInterval)
 	cluster.Record = "serial=1 timeline=1 node=c sync=c:0"

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A standby is restarted for its archive's sake only where a commit has nobody else to wait for.
+// A standby is restarted without restore_command only if commits have no other standby to wait for.
 func TestForWhomWritesWait(t *testing.T) {
 	for name, c := range map[string]struct {
 		rule   election.Rule

@@ -13,35 +13,36 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// In a switchover the old primary is a standby before the virtual IP leaves it, so other nodes may connect to it once more.
-// When the address has gone, neither end hears of that. The WAL receiver waits for its keepalives. The walsender comes to the
-// end of the old timeline, and spins at a full core until wal_sender_timeout (seen on 15). The next monitors end both.
+// In a switchover the old primary becomes a standby before the virtual IP leaves it, so other nodes may reconnect to it. Neither end
+// notices when the address moves. The WAL receiver waits for its keepalives. The walsender reaches the end of the old timeline, and
+// spins on a full core until wal_sender_timeout (seen on PostgreSQL 15). The next monitors end both.
 
-// cascadeFor is how long after a switchover the monitors look for such connections. By then PostgreSQL has given them up.
-const cascadeFor = time.Minute
+// cascadeWindow is how long after a switchover the monitors look for such connections. By then PostgreSQL has given them up.
+const cascadeWindow = time.Minute
 
-// MayCascade says whether a notification is of a switchover to another node.
+// MayCascade reports whether a notification belongs to a switchover to another node.
 func MayCascade(r ocf.Request) bool {
 	t := election.Classify(action.Lists(r.Notify))
 	return t.Kind == election.Switchover && t.Candidate != "" && t.Candidate != r.Node()
 }
 
-// AfterPromote only leaves a note: the start of the virtual IP waits for it.
+// AfterPromote notes a switchover for the next monitors. It does no more, because the start of the virtual IP waits for it.
 func (sb *Monitor) AfterPromote(context.Context) error {
-	sb.state.Update(func(m *State) { m.Switched, m.Peers = sb.host.Now(), sb.req.Transition().Voters })
+	sb.state.Update(func(st *State) { st.Switched, st.Peers = sb.host.Now(), sb.req.Transition().Voters })
 	return nil
 }
 
-// cutCascade is for a standby's monitor. Once it streams and the primary answers, the address has arrived and no more of them come.
-func (sb *Monitor) cutCascade(ctx context.Context, status pg.Status) {
-	m := sb.state.Get()
-	if !sb.req.Recurring() || !system.Within(sb.host, m.Switched, cascadeFor) {
+// endCascade ends the connections to the old primary after a switchover. Once this standby streams and the primary answers, the
+// address has moved, and no more of them are made.
+func (sb *Monitor) endCascade(ctx context.Context, status pg.Status) {
+	st := sb.state.Get()
+	if !sb.req.Recurring() || !system.Within(sb.host, st.Switched, cascadeWindow) {
 		return
 	}
 	if len(status.Standbys) > 0 {
-		sb.endSendersTo(ctx, m.Peers)
+		sb.endSendersTo(ctx, st.Peers)
 	}
-	if _, halted := sb.receiver.Current(); halted || !status.Streams() { // a vote's promise holds the receiver where it is
+	if _, halted := sb.receiver.Current(); halted || !status.Streams() { // a WAL receiver that is halted for a vote stays halted
 		return
 	}
 	wait, cancel := context.WithTimeout(ctx, sb.askWait())
@@ -53,19 +54,19 @@ func (sb *Monitor) cutCascade(ctx context.Context, status pg.Status) {
 	if up.LetsStream() && up.Timeline > status.Receiver.Timeline {
 		sb.reconnect(ctx, up.Address)
 	}
-	sb.state.Update(func(m *State) { m.Switched, m.Peers = time.Time{}, nil })
+	sb.state.Update(func(st *State) { st.Switched, st.Peers = time.Time{}, nil })
 }
 
-// endSendersTo leaves all others alone: a backup or a replica outside the cluster may stream from a standby.
+// endSendersTo ends the walsenders that serve these nodes. A backup or a replica outside the cluster may also stream from a standby.
 func (sb *Monitor) endSendersTo(ctx context.Context, nodes []string) {
 	senders := sb.server.WALSenders(ctx)
 	for _, pid := range slices.Sorted(maps.Keys(senders)) {
-		listener := senders[pid]
-		if !slices.Contains(nodes, listener.Name) {
+		sender := senders[pid]
+		if !slices.Contains(nodes, sender.Name) {
 			continue
 		}
 		if err := sb.db.EndSender(pg.Worker{PID: pid}); err != nil {
-			sb.log.Infof("the connection that %s made during the switchover is left to PostgreSQL: %v", listener.Name, err)
+			sb.log.Infof("the connection that %s made during the switchover is left to PostgreSQL: %v", sender.Name, err)
 		}
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A primary that died before the first checkpoint after its promotion comes up as the standby that it was, and lets
-// clients in long before it has replayed its own commits. Its start waits for these before the primary is asked.
+// A primary that died before the first checkpoint after its promotion starts as the standby that it was, and accepts connections
+// long before it has replayed its own commits. The start waits for those before it asks the primary.
 func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	old := agenttest.RealAgent(t, "")
 	old.NeedsReload(t)
@@ -32,7 +32,7 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	require.NoError(t, syscall.Kill(checkpointer, syscall.SIGSTOP))
 	old.Promoted(t)
 
-	// Its first commit is before the place at which the primary leaves their timeline, and held back in the replay.
+	// Its first commit is before the primary's switch point, and its replay is delayed.
 	old.SQL(t, "CREATE TABLE late ()")
 	old.SQL(t, "CREATE TABLE junk AS SELECT generate_series(1, 100000)")
 	old.Down(t, pg.Kill)
@@ -60,7 +60,7 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	old.CRM.(*agenttest.FakeCluster).Record = agenttest.BegunRecord(t, primary, "c")
 	require.ErrorContains(t, old.Divergence.RefuseAfterStart(t.Context()), "diverged: left timeline 2 at ")
 
-	// One that runs nevertheless is told by its monitor, which asks the primary too, once that one has its record.
+	// If it runs anyway, its monitor finds the divergence once the primary has completed the record.
 	old.CRM.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
 	begun, err := election.ParseRecord(old.CRM.(*agenttest.FakeCluster).Record)
 	require.NoError(t, err)
@@ -68,6 +68,6 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	require.NoError(t, err)
 	old.CRM.(*agenttest.FakeCluster).Record = begun.Promoted("c", h, election.Rule{}).String()
 	old.Req.Request = agenttest.RecurringMonitor()
-	require.NoError(t, old.Standby.Watch(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
-	require.ErrorContains(t, old.Standby.Watch(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 2 at ")
+	require.NoError(t, old.Standby.Check(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
+	require.ErrorContains(t, old.Standby.Check(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 2 at ")
 }

@@ -30,7 +30,7 @@ var patience = timing.Debounce{Monitors: 3, Span: 30 * time.Second}
 // not is asked why: there may be no primary, or it cannot follow the one there is. A
 // diverged one is an error: it serves what never was in the cluster's database, and
 // will not get better by waiting.
-func (sb *Monitor) watch(ctx context.Context, status pg.Status) error {
+func (sb *Monitor) check(ctx context.Context, status pg.Status) error {
 	sb.followRecord(ctx, status)
 	if err := sb.receiver.RefuseDiverged(ctx); err != nil {
 		return err
@@ -48,7 +48,7 @@ func (sb *Monitor) watch(ctx context.Context, status pg.Status) error {
 		return nil
 	}
 	if !sb.state.Get().NotStreaming { // the monitor of a standby that has just been started, or has just lost its primary
-		sb.state.Update(func(m *State) { m.NotStreaming = true })
+		sb.state.Update(func(st *State) { st.NotStreaming = true })
 		return nil
 	}
 	wait, cancel := sb.electionWait(ctx)
@@ -56,7 +56,7 @@ func (sb *Monitor) watch(ctx context.Context, status pg.Status) error {
 	result, err := sb.voter.Nominate(wait, vote.NominateOptions{Patient: sb.isPatient(), VerifyScores: sb.ScoresDue(), Abandoned: func() bool { return sb.abandoned(ctx) }})
 	waiting := result.Waiting
 	if result.Renewed {
-		sb.state.Update(func(m *State) { m.PrimaryUnreachableCount = 0 })
+		sb.state.Update(func(st *State) { st.PrimaryUnreachableCount = 0 })
 	}
 	sb.countUndecided(err)
 	if err != nil {
@@ -67,15 +67,15 @@ func (sb *Monitor) watch(ctx context.Context, status pg.Status) error {
 		if sb.receiver.HasJustVoted() {
 			return nil
 		}
-		sb.state.Update(func(m *State) {
-			m.NoPrimaryCount, m.NotStreamingCount = 0, m.NotStreamingCount+1
-			m.countSameReplay(status.Replay)
+		sb.state.Update(func(st *State) {
+			st.NoPrimaryCount, st.NotStreamingCount = 0, st.NotStreamingCount+1
+			st.countSameReplay(status.Replay)
 		})
 		return sb.DiagnoseStandby(ctx)
 	}
-	sb.state.Update(func(m *State) {
-		m.NoPrimaryCount, m.NotStreamingCount = m.NoPrimaryCount+1, 0
-		m.countSameReplay(nil)
+	sb.state.Update(func(st *State) {
+		st.NoPrimaryCount, st.NotStreamingCount = st.NoPrimaryCount+1, 0
+		st.countSameReplay(nil)
 	})
 	if sb.state.Get().NoPrimaryCount >= sb.req.MonitorsFor(timing.Settled) {
 		sb.status.Show(ctx, waiting)
@@ -92,9 +92,9 @@ func (sb *Monitor) MonitorRefused(ctx context.Context) {
 		sb.log.Warnf("it is not known whether a node should be promoted: %v", err)
 		return
 	}
-	sb.state.Update(func(m *State) {
-		if m.NoPrimaryCount++; waiting.Text == "" {
-			m.NoPrimaryCount = 0
+	sb.state.Update(func(st *State) {
+		if st.NoPrimaryCount++; waiting.Text == "" {
+			st.NoPrimaryCount = 0
 		}
 	})
 	if sb.state.Get().NoPrimaryCount >= sb.req.MonitorsFor(timing.Settled) {
@@ -112,16 +112,16 @@ func (sb *Monitor) ClearTrouble(ctx context.Context) {
 		sb.status.ShowText(ctx, "")
 	}
 	sb.voter.EndCandidacy(ctx)
-	sb.state.Update(func(m *State) {
-		m.NotStreaming = false
-		m.NoPrimaryCount, m.NotStreamingCount, m.PrimaryUnreachableCount, m.PrimaryAcceptsCount = 0, 0, 0, 0
-		m.countSameReplay(nil)
+	sb.state.Update(func(st *State) {
+		st.NotStreaming = false
+		st.NoPrimaryCount, st.NotStreamingCount, st.PrimaryUnreachableCount, st.PrimaryAcceptsCount = 0, 0, 0, 0
+		st.countSameReplay(nil)
 	})
 }
 
 // NoteNotStreaming makes the next monitor that finds the standby not streaming look for a primary at once.
 func (sb *Monitor) NoteNotStreaming() {
-	sb.state.Update(func(m *State) { m.NotStreaming = true })
+	sb.state.Update(func(st *State) { st.NotStreaming = true })
 }
 
 // ScoresDue reports whether this monitor is to look whether the scores stand in the CIB. A standby that has not streamed for a
@@ -141,22 +141,22 @@ func (sb *Monitor) electionWait(ctx context.Context) (context.Context, context.C
 
 // countUndecided counts the monitors in a row that could not find out whom to promote.
 func (sb *Monitor) countUndecided(err error) {
-	sb.state.Update(func(m *State) {
-		if m.Undecided++; err == nil {
-			m.Undecided = 0
+	sb.state.Update(func(st *State) {
+		if st.Undecided++; err == nil {
+			st.Undecided = 0
 		}
 	})
 }
 
 // countSameReplay counts the monitors in a row that found the replay at the same place.
-func (m *State) countSameReplay(replay *wal.LSN) {
+func (st *State) countSameReplay(replay *wal.LSN) {
 	switch {
 	case replay == nil:
-		m.LastReplayLSN, m.SameReplayCount = 0, 0
-	case m.SameReplayCount > 0 && *replay == m.LastReplayLSN:
-		m.SameReplayCount++
+		st.LastReplayLSN, st.SameReplayCount = 0, 0
+	case st.SameReplayCount > 0 && *replay == st.LastReplayLSN:
+		st.SameReplayCount++
 	default:
-		m.LastReplayLSN, m.SameReplayCount = *replay, 1
+		st.LastReplayLSN, st.SameReplayCount = *replay, 1
 	}
 }
 
@@ -181,7 +181,7 @@ func (sb *Monitor) isPatient() bool {
 // askWait is standbyQueryTimeout for the first monitor that asks and once in settled's time, as there
 // are networks on which an answer takes longer than silentPrimaryTimeout.
 func (sb *Monitor) askWait() time.Duration {
-	if m := sb.state.Get(); m.PrimaryUnreachableCount == 0 || (m.NotStreamingCount-1)%sb.req.MonitorsPerSettled() == 0 {
+	if st := sb.state.Get(); st.PrimaryUnreachableCount == 0 || (st.NotStreamingCount-1)%sb.req.MonitorsPerSettled() == 0 {
 		return timing.StandbyQueryTimeout
 	}
 	return timing.SilentPrimaryTimeout
@@ -191,14 +191,14 @@ func (sb *Monitor) askWait() time.Duration {
 // be, and those in which somebody did who would let this standby stream. After some of the
 // former, a promotion score that somebody still has proves no primary.
 func (sb *Monitor) countAnswers(answered, willing bool) {
-	sb.state.Update(func(m *State) {
-		m.PrimaryUnreachableCount++
+	sb.state.Update(func(st *State) {
+		st.PrimaryUnreachableCount++
 		if answered {
-			m.PrimaryUnreachableCount = 0
+			st.PrimaryUnreachableCount = 0
 		}
-		m.PrimaryAcceptsCount++
+		st.PrimaryAcceptsCount++
 		if !willing {
-			m.PrimaryAcceptsCount = 0
+			st.PrimaryAcceptsCount = 0
 		}
 	})
 }

@@ -22,7 +22,7 @@ func (sb *Monitor) MayReconnect(willing int) bool { return sb.mayReconnect(willi
 
 func (sb *Monitor) UseArchive(ctx context.Context) error { return sb.useArchive(ctx) }
 
-func (sb *Monitor) Watch(ctx context.Context, status pg.Status) error { return sb.watch(ctx, status) }
+func (sb *Monitor) Check(ctx context.Context, status pg.Status) error { return sb.check(ctx, status) }
 
 func (sb *Monitor) WhyNotStreaming(up pg.Upstream, asked error, times int) nodestatus.Notice {
 	return sb.whyNotStreaming(up, asked, times)

@@ -18,7 +18,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// WAL that is not the new primary's and was not replayed yet, and a record that cannot be read, do not let a receiver connect.
+// A WAL receiver stays halted if the standby has diverged WAL that is not replayed yet, or if the record cannot be read.
 func TestRealReceiverStaysHaltedInDoubt(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Conf.SyncGuard = true
@@ -31,11 +31,11 @@ func TestRealReceiverStaysHaltedInDoubt(t *testing.T) {
 		assert.True(t, a.Receiver.StaysHalted() && a.Halted(t), "record %q", record)
 	}
 	a.Req.Request = agenttest.RecurringMonitor()
-	require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming"}}))
+	require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming"}}))
 	assert.True(t, a.Remembered().NotStreaming, "whatever the halted receiver has last said of itself")
 }
 
-// The last primary is promoted again, by what this node remembers. It goes on streaming only if that is so, and it can follow.
+// By this node's cached record, the last primary is promoted again. It keeps streaming only if that is true, and it can follow.
 func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
 	old.Configure(t, "primary_conninfo = 'host=/nowhere'\n")
@@ -52,7 +52,7 @@ func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
 	}{
 		"it is so":                   {of("c"), of("c"), false},
 		"another was promoted since": {of("c"), of("a"), true},
-		"it has left that log":       {agenttest.FinalRecord(t, primary, "c"), agenttest.FinalRecord(t, primary, "c"), true},
+		"it has diverged from it":    {agenttest.FinalRecord(t, primary, "c"), agenttest.FinalRecord(t, primary, "c"), true},
 	} {
 		old.Receiver.Release()
 		old.KnowsOnly(c.record)

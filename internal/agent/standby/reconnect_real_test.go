@@ -16,8 +16,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A WAL receiver has connected to somebody who never answers, as while the address of the primary moves, and waits there for
-// ever. The primary is behind that address by now, and would let it stream.
+// A WAL receiver has connected to a server that never answers, as happens while the primary's address moves, and waits forever.
+// The primary is at that address by now, and would let it stream.
 func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 	standby := agenttest.RealAgent(t, "")
 	standby.Down(t, pg.Fast)
@@ -45,9 +45,9 @@ func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 
 	standby.Req.Request = agenttest.RecurringMonitor()
 	standby.CRM.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
-	require.NoError(t, standby.Standby.Watch(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
+	require.NoError(t, standby.Standby.Check(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
 	require.True(t, waits(), "the trap is not there, this test proves nothing")
-	require.NoError(t, standby.Standby.Watch(t.Context(), pg.Status{InRecovery: true}))
+	require.NoError(t, standby.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
 	require.Eventually(t, func() bool {
 		return standby.SQL(t, "SELECT status FROM pg_stat_wal_receiver") == "streaming"
 	}, time.Minute, timing.PollInterval)

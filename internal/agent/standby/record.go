@@ -7,13 +7,14 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// followRecord is for a standby's monitor. It stores the record when that may have changed, and has the primary vouch for it.
+// followRecord stores the record if it may have changed, and has the primary confirm that it is current.
 func (sb *Monitor) followRecord(ctx context.Context, status pg.Status) {
 	if !sb.req.Recurring() {
 		return
 	}
 	_, halted := sb.receiver.Current()
-	streams, changed := status.Streams() && !halted, sb.records.CIBChanged() || status.Streams() && sb.records.LastSeen().Recorded.IsZero()
+	streams := status.Streams() && !halted
+	changed := sb.records.CIBChanged() || status.Streams() && sb.records.LastSeen().Recorded.IsZero()
 	if !changed && (!streams || sb.records.IsConfirmed(status.Receiver.Timeline)) {
 		return
 	}
@@ -22,7 +23,7 @@ func (sb *Monitor) followRecord(ctx context.Context, status pg.Status) {
 	record, err := sb.records.Read(ctx)
 	switch {
 	case err != nil:
-	case !streams: // the primary waits for its confirmation all the same
+	case !streams: // the primary still waits for its confirmation
 		if record.Synchronous() {
 			_, err = sb.records.PublishStored(ctx)
 		}

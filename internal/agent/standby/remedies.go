@@ -19,7 +19,7 @@ func (sb *Monitor) DiagnoseStandby(ctx context.Context) error {
 	up, err := sb.db.AskPrimary(wait)
 	willing := err == nil && up.LetsStream()
 	sb.countAnswers(err == nil, willing)
-	m := sb.state.Get()
+	st := sb.state.Get()
 	answer := diverge.Answer{Upstream: up, Err: err}
 	if err := sb.divergence.RefuseNotStreaming(ctx, answer); err != nil {
 		return err
@@ -34,49 +34,49 @@ func (sb *Monitor) DiagnoseStandby(ctx context.Context) error {
 		return nil
 	}
 	if up.Cause.Removed() {
-		if err := sb.recoverRemovedWAL(ctx, m); err != nil {
+		if err := sb.recoverRemovedWAL(ctx, st); err != nil {
 			return err
 		}
 	}
 	if willing {
-		if err := sb.helpToStream(ctx, up, m); err != nil {
+		if err := sb.helpToStream(ctx, up, st); err != nil {
 			return err
 		}
 	}
-	if m.NotStreamingCount >= sb.req.MonitorsFor(timing.Settled) {
+	if st.NotStreamingCount >= sb.req.MonitorsFor(timing.Settled) {
 		if err := sb.divergence.RefuseStillNotStreaming(ctx, answer); err != nil {
 			return err
 		}
 	}
-	if why := sb.whyNotStreaming(up, err, m.NotStreamingCount); why.Text != "" {
+	if why := sb.whyNotStreaming(up, err, st.NotStreamingCount); why.Text != "" {
 		sb.status.Show(ctx, why)
 	}
 	return nil
 }
 
 // recoverRemovedWAL tries the archive for WAL that the primary has removed, and starts a repair once that has lasted.
-func (sb *Monitor) recoverRemovedWAL(ctx context.Context, m State) error {
+func (sb *Monitor) recoverRemovedWAL(ctx context.Context, st State) error {
 	if err := sb.useArchive(ctx); err != nil {
 		return err
 	}
-	if m.NotStreamingCount >= sb.req.MonitorsFor(timing.Settled) {
+	if st.NotStreamingCount >= sb.req.MonitorsFor(timing.Settled) {
 		sb.divergence.RepairLost(ctx)
 	}
 	return nil
 }
 
 // helpToStream is for a standby that the primary would let stream, and that does not.
-func (sb *Monitor) helpToStream(ctx context.Context, up pg.Upstream, m State) error {
-	if err := sb.passArchive(ctx); err != nil {
+func (sb *Monitor) helpToStream(ctx context.Context, up pg.Upstream, st State) error {
+	if err := sb.bypassArchive(ctx); err != nil {
 		return err
 	}
-	if m.SameReplayCount >= sb.req.MonitorsFor(timing.Settled) && sb.restartHelps(ctx, up) {
+	if st.SameReplayCount >= sb.req.MonitorsFor(timing.Settled) && sb.restartHelps(ctx, up) {
 		if up.AtPartialRecord {
 			return reason.PartialRecord.With(up.Timeline, sb.conf.DataDir)
 		}
 		return reason.StaleTargetTimeline.With(up.StaleTargetTimeline, up.Timeline, sb.conf.DataDir)
 	}
-	if sb.mayReconnect(m.PrimaryAcceptsCount) && sb.db.RestoreHangs(0) == "" { // its end would have the archive asked from the beginning
+	if sb.mayReconnect(st.PrimaryAcceptsCount) && sb.db.RestoreHangs(0) == "" { // its end would have the archive asked from the beginning
 		sb.reconnect(ctx, up.Address)
 	}
 	return nil
@@ -111,7 +111,7 @@ func (sb *Monitor) restartHelps(ctx context.Context, up pg.Upstream) bool {
 	if err != nil || record != nil && !record.HasHistory(up.History) {
 		return false // it may be somebody's who was promoted by hand
 	}
-	sb.state.Update(func(m *State) { m.Restarted = up.Timeline })
+	sb.state.Update(func(st *State) { st.Restarted = up.Timeline })
 	return true
 }
 

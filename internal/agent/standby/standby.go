@@ -22,7 +22,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// Monitor finds out why a standby does not stream, and helps it or has a primary elected.
+// Monitor finds out why a standby does not stream, and applies a remedy or takes part in an election.
 type Monitor struct {
 	req        *action.Request
 	conf       *config.Config
@@ -57,11 +57,11 @@ func New(
 	}
 }
 
-// Monitor is a monitor's result for an instance in recovery.
+// Monitor returns a monitor's result for an instance in recovery.
 func (sb *Monitor) Monitor(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	sb.voter.AllowPromotion(ctx)
-	sb.cutCascade(ctx, status)
-	if err := sb.watch(ctx, status); err != nil {
+	sb.endCascade(ctx, status)
+	if err := sb.check(ctx, status); err != nil {
 		return reason.Refuse(err)
 	}
 	return ocf.Success, nil

@@ -6,25 +6,25 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// State is what the last monitors found of a standby.
+// State is what the last monitors found. Only Step changes the fields from NotStreaming on.
 type State struct {
-	// The last switchover to another node, and the nodes that ran an instance then; see cutCascade.
+	// The time of the last switchover to another node, and the nodes that ran an instance then; see endCascade.
 	Switched time.Time `json:"switched,omitzero"`
 	Peers    []string  `json:"peers,omitempty"`
 
-	// Of a standby that does not stream. Each count is of monitors in a row.
-	NotStreaming            bool    `json:"lonely,omitempty"`    // the last monitor did not find it streaming
+	// Each count is a number of consecutive monitors.
+	NotStreaming            bool    `json:"lonely,omitempty"`    // the last monitor did not find the standby streaming
 	NoPrimaryCount          int     `json:"alone,omitempty"`     // there was no primary
-	Undecided               int     `json:"undecided,omitempty"` // the cluster did not answer in time whom to promote
-	NotStreamingCount       int     `json:"mute,omitempty"`      // there was a primary, and it did not stream from it
-	LastReplayLSN           wal.LSN `json:"stood,omitempty"`     // how far it had replayed then
-	SameReplayCount         int     `json:"stands,omitempty"`    // it had replayed no further than that
-	PrimaryUnreachableCount int     `json:"silent,omitempty"`    // nobody answered at the primary's address
-	PrimaryAcceptsCount     int     `json:"willing,omitempty"`   // the primary would have let it stream
+	Undecided               int     `json:"undecided,omitempty"` // the election failed, usually with a timeout
+	NotStreamingCount       int     `json:"mute,omitempty"`      // there was a primary, and the standby did not stream from it
+	LastReplayLSN           wal.LSN `json:"stood,omitempty"`     // its replay position then
+	SameReplayCount         int     `json:"stands,omitempty"`    // the replay position was the same
+	PrimaryUnreachableCount int     `json:"silent,omitempty"`    // no server answered at the primary's address
+	PrimaryAcceptsCount     int     `json:"willing,omitempty"`   // the primary would have let the standby stream
 
-	// The primary's timeline for which this instance was to be started again; see
-	// restartHelps.
+	// Restarted is the primary's timeline for which a restart of this instance has been requested.
 	Restarted wal.Timeline `json:"restarted,omitempty"`
 }
 
-func (m State) KeptByStart() State { return State{Restarted: m.Restarted} }
+// KeptByStart returns the part of the state that is still valid after a start, a stop or a promotion.
+func (s State) KeptByStart() State { return State{Restarted: s.Restarted} }

@@ -17,8 +17,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A primary that this node alone cannot reach goes on acknowledging, and no vote is given beside it. Where Pacemaker has
-// promoted nobody, a score that is left over proves nothing. The vote is taken back when there is a primary again.
+// A primary that only this node cannot reach keeps acknowledging commits, so the node does not vote. If Pacemaker has promoted no
+// node, a leftover score proves nothing. The vote is withdrawn when there is a primary again.
 func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
 	a := agenttest.RealAgent(t, "primary_conninfo = 'host=/nowhere'\n")
 	a.Req.Request = agenttest.RecurringMonitor()
@@ -26,38 +26,38 @@ func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
 	cluster.ScoreOf["c"], cluster.PromotedNodes = 1001, []string{"c"}
 	vote := "b " + a.Req.Attribute(ballot.AttrVote)
 	for range 2 * timing.Unreachable.Monitors {
-		require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}))
+		require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
 		require.NotContains(t, cluster.Attributes, vote)
 	}
 	require.Contains(t, cluster.Status["b"], "does not stream: /nowhere")
 
 	cluster.PromotedNodes = nil
-	require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}))
+	require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
 	require.Contains(t, cluster.Attributes, vote)
 
-	require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming", Timeline: 1}}))
+	require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming", Timeline: 1}}))
 	require.NotContains(t, cluster.Attributes, vote)
 	require.NotContains(t, cluster.Attributes, "b ballot-pgsqld")
 }
 
-// Who is refused learns nothing of the primary's history. The record has enough of it.
+// A standby that is refused does not get the primary's history. The record has enough of it.
 func TestRealDivergenceBehindARefusal(t *testing.T) {
 	a := agenttest.RealAgent(t, "wal_retrieve_retry_interval = '1min'\n")
 	a.NeedsReload(t)
-	a.Configure(t, "primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=stranger'\n")
+	a.Configure(t, "primary_conninfo = 'host="+a.Conf.Host+" port=5432 user=unknown'\n")
 	require.NoError(t, a.DB.Reload(t.Context()))
 	require.Eventually(t, func() bool {
 		up, err := a.DB.AskPrimary(t.Context())
 		return err == nil && strings.HasPrefix(up.Refusal, "Peer authentication failed")
 	}, time.Minute, timing.PollInterval)
-	standing, err := a.DB.WALPosition(t.Context())
+	position, err := a.DB.WALPosition(t.Context())
 	require.NoError(t, err)
-	held := standing.End.LSN
+	held := position.End.LSN
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.ScoreOf["c"] = 1001
 	a.Req.Request = agenttest.RecurringMonitor()
 	for range timing.Settled.Monitors + 1 {
-		require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}))
+		require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
 	}
 	require.Contains(t, cluster.Status["b"], "does not stream: Peer authentication failed", "it has not diverged yet")
 
@@ -67,5 +67,5 @@ func TestRealDivergenceBehindARefusal(t *testing.T) {
 	require.ErrorContains(t, a.Divergence.RefuseAfterStart(t.Context()), "diverged: left timeline 1 at ")
 	require.Equal(t, election.ScoreNotConnected, cluster.ScoreOf["b"])
 
-	require.ErrorContains(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 1 at ")
+	require.ErrorContains(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 1 at ")
 }

@@ -15,11 +15,11 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// Until the virtual IP is there the question would be waited out, and Pacemaker starts the address after this monitor only.
+// Without the virtual IP the query to the primary would time out, and Pacemaker starts the address only after this monitor.
 func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
 	for name, c := range map[string]struct {
-		promise hold.Marker
-		asks    bool
+		halted hold.Marker
+		asks   bool
 	}{
 		"just voted":            {hold.Marker{Since: time.Now()}, false},
 		"no primary has come":   {hold.Marker{Since: time.Now().Add(-hold.FreshFor)}, true},
@@ -32,8 +32,8 @@ func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
 				"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=2000"}, time.Now())
 			cluster.ScoreOf["c"] = election.ScoreBest
 			a.Remember(func(m *assembly.ActionState) { m.NotStreaming = true })
-			require.NoError(t, a.Receiver.Write(c.promise))
-			require.NoError(t, a.Standby.Watch(t.Context(), pg.Status{InRecovery: true}))
+			require.NoError(t, a.Receiver.Write(c.halted))
+			require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
 			assert.Equal(t, c.asks, a.Remembered().PrimaryUnreachableCount > 0)
 		})
 	}

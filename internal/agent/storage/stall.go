@@ -10,28 +10,25 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A primary whose storage hangs still answers the monitor, while no commit ends. It is told from one that is idle, slow, or waits
-// for a standby by two things together: its WAL does not grow, and one and the same process stays in one wait for storage.
-
-// stallShown is how long that takes to be shown. A primary has failed after hangs, which outlasts the freeze of a snapshot.
+// stallShown is how long a stall must last to be shown. The primary fails after timing.Hangs, which outlasts a freeze for a snapshot.
 var stallShown = timing.Debounce{Monitors: 2, Span: 8 * time.Second}
 
-// StorageLook is what one monitor sees. What it does not know is zero.
-type StorageLook struct {
+// sample is what one monitor sees of the storage. Unknown values are zero.
+type sample struct {
 	Written   wal.LSN     `json:"written,omitempty"`
 	WALWriter uint64      `json:"walWriter,omitempty"` // stands in for Written, see pg.Instance.Blocked
 	Waiters   []pg.Waiter `json:"waiters,omitempty"`
 }
 
-// stall is what the monitors have seen since the last progress. Its Waiters have waited all that time.
+// stall sums up the samples since the last progress. Its Waiters have waited all that time.
 type stall struct {
-	StorageLook
-	Looks int           `json:"looks,omitempty"`
-	For   time.Duration `json:"for,omitempty"` // a sum of intervals, so that setting the clock changes nothing
+	sample
+	Samples int           `json:"looks,omitempty"`
+	For     time.Duration `json:"for,omitempty"` // a sum of intervals, so that setting the clock changes nothing
 }
 
-// after is the stall with one more look, which comes so long after the last one.
-func (s stall) after(now StorageLook, passed time.Duration) stall {
+// after returns the stall with one more sample, taken the given time after the last one.
+func (s stall) after(now sample, passed time.Duration) stall {
 	if len(now.Waiters) == 0 {
 		return stall{}
 	}
@@ -39,35 +36,36 @@ func (s stall) after(now StorageLook, passed time.Duration) stall {
 		return !slices.ContainsFunc(s.Waiters, func(before pg.Waiter) bool { return stillWaits(before, w) })
 	})
 	if len(still) == 0 || differ(s.Written, now.Written) || differ(s.WALWriter, now.WALWriter) {
-		return stall{StorageLook: now, Looks: 1}
+		return stall{sample: now, Samples: 1}
 	}
 	return stall{
-		StorageLook: StorageLook{Written: cmp.Or(now.Written, s.Written), WALWriter: now.WALWriter, Waiters: still},
-		Looks:       s.Looks + 1, For: s.For + passed,
+		sample:  sample{Written: cmp.Or(now.Written, s.Written), WALWriter: now.WALWriter, Waiters: still},
+		Samples: s.Samples + 1, For: s.For + passed,
 	}
 }
 
-// stillWaits says that a process has not run between two looks, or is in a wait that cannot end unless the WAL grows.
+// stillWaits reports whether a process has not run between two samples, or is in a wait that cannot end unless the WAL grows.
 func stillWaits(before, now pg.Waiter) bool {
 	asleep := now.Switches != 0 && now.Switches == before.Switches
 	return now.PID == before.PID && (asleep || now.Wait == before.Wait && (now.Wait.IsWALCall() || now.Wait.IsWALLock()))
 }
 
-// differ says that two values are known, and not the same.
+// differ reports whether two values are both known, and different.
 func differ[T ~uint64](a, b T) bool { return a != 0 && b != 0 && a != b }
 
-func (s stall) lasts(p timing.Debounce) bool { return s.Looks >= p.Monitors && s.For >= p.Span }
+func (s stall) lasts(p timing.Debounce) bool { return s.Samples >= p.Monitors && s.For >= p.Span }
 
 // stallVerdict is what a monitor does about a stall.
 type stallVerdict int
 
 const (
-	stallNone    stallVerdict = iota
-	stallShow                 // it may pass
-	stallEndured              // a failure would leave no primary even when the storage is back
+	stallNone     stallVerdict = iota
+	stallShow                  // show it; it may pass
+	stallTolerate              // show it, but do not fail: that would leave no primary even when the storage is back
 	stallFail
 )
 
+// judgeStall decides what a monitor does about a stall. replaceable means that a standby could take over.
 func judgeStall(s stall, replaceable bool) stallVerdict {
 	switch {
 	case !s.lasts(stallShown):
@@ -75,7 +73,7 @@ func judgeStall(s stall, replaceable bool) stallVerdict {
 	case !s.lasts(timing.Hangs):
 		return stallShow
 	case !replaceable:
-		return stallEndured
+		return stallTolerate
 	}
 	return stallFail
 }

@@ -11,37 +11,37 @@ import (
 )
 
 func TestStall(t *testing.T) {
-	look := func(written, pid int, wait pg.Wait, switches int) StorageLook {
-		return StorageLook{Written: wal.LSN(written), Waiters: []pg.Waiter{{PID: pid, Wait: wait, Switches: uint64(switches)}}}
+	sampleOf := func(written, pid int, wait pg.Wait, switches int) sample {
+		return sample{Written: wal.LSN(written), Waiters: []pg.Waiter{{PID: pid, Wait: wait, Switches: uint64(switches)}}}
 	}
-	unasked := func(walWriter int) StorageLook {
-		l := look(0, 7, "", 5)
+	noAnswer := func(walWriter int) sample {
+		l := sampleOf(0, 7, "", 5)
 		l.WALWriter = uint64(walWriter)
 		return l
 	}
 	const never = -1
 	for name, c := range map[string]struct {
-		at            func(second int) StorageLook
+		at            func(second int) sample
 		shown, failed int
 	}{
-		"idle, or commits wait for a standby": {func(int) StorageLook { return StorageLook{Written: 1} }, never, never},
-		"hangs in fsync, and is woken":        {func(s int) StorageLook { return look(1, 7, "io/walsync", s+1) }, 8, 30},
-		"hangs in a new segment":              {func(int) StorageLook { return look(1, 7, "io/walinitwrite", 5) }, 8, 30},
-		"waits for the lock":                  {func(int) StorageLook { return look(1, 7, "lwlock/walwritelock", 0) }, 8, 30},
-		"hangs in a data file":                {func(int) StorageLook { return look(1, 7, "io/datafileextend", 5) }, 8, 30},
-		"slow WAL":                            {func(s int) StorageLook { return look(1+s/5, 7, "io/walsync", 5) }, never, never},
-		"slow new segment":                    {func(s int) StorageLook { return look(1, 7, "io/walinitwrite", 1+s) }, never, never},
-		"slow unlogged table":                 {func(s int) StorageLook { return look(1, 7, "io/datafileextend", 1+s) }, never, never},
-		"nothing known of the process":        {func(int) StorageLook { return look(1, 7, "io/datafileextend", 0) }, never, never},
-		"one process after the other":         {func(s int) StorageLook { return look(1, 7+s/5, "io/walsync", 5) }, never, never},
-		"frozen for 10 s again and again":     {func(s int) StorageLook { return look(1+s/11, 7, "io/walwrite", 0) }, 8, never},
-		"unasked":                             {func(int) StorageLook { return unasked(3) }, 8, 30},
-		"unasked, the WAL writer works":       {func(s int) StorageLook { return unasked(1 + s/5) }, never, never},
-		"asked now and then": {func(s int) StorageLook {
-			return []StorageLook{look(1, 7, "io/walwrite", 5), unasked(3)}[s%2]
+		"idle, or commits wait for a standby": {func(int) sample { return sample{Written: 1} }, never, never},
+		"hangs in fsync, and is woken":        {func(s int) sample { return sampleOf(1, 7, "io/walsync", s+1) }, 8, 30},
+		"hangs in a new segment":              {func(int) sample { return sampleOf(1, 7, "io/walinitwrite", 5) }, 8, 30},
+		"waits for the lock":                  {func(int) sample { return sampleOf(1, 7, "lwlock/walwritelock", 0) }, 8, 30},
+		"hangs in a data file":                {func(int) sample { return sampleOf(1, 7, "io/datafileextend", 5) }, 8, 30},
+		"slow WAL":                            {func(s int) sample { return sampleOf(1+s/5, 7, "io/walsync", 5) }, never, never},
+		"slow new segment":                    {func(s int) sample { return sampleOf(1, 7, "io/walinitwrite", 1+s) }, never, never},
+		"slow unlogged table":                 {func(s int) sample { return sampleOf(1, 7, "io/datafileextend", 1+s) }, never, never},
+		"nothing known of the process":        {func(int) sample { return sampleOf(1, 7, "io/datafileextend", 0) }, never, never},
+		"one process after the other":         {func(s int) sample { return sampleOf(1, 7+s/5, "io/walsync", 5) }, never, never},
+		"frozen for 10 s again and again":     {func(s int) sample { return sampleOf(1+s/11, 7, "io/walwrite", 0) }, 8, never},
+		"no answer":                           {func(int) sample { return noAnswer(3) }, 8, 30},
+		"no answer, the WAL writer works":     {func(s int) sample { return noAnswer(1 + s/5) }, never, never},
+		"answers now and then": {func(s int) sample {
+			return []sample{sampleOf(1, 7, "io/walwrite", 5), noAnswer(3)}[s%2]
 		}, 8, 30},
-		"asked now and then, the WAL grows": {func(s int) StorageLook {
-			return []StorageLook{look(1+s, 7, "io/datafilewrite", 5), unasked(0)}[s%2]
+		"answers now and then, the WAL grows": {func(s int) sample {
+			return []sample{sampleOf(1+s, 7, "io/datafilewrite", 5), noAnswer(0)}[s%2]
 		}, never, never},
 	} {
 		first := map[stallVerdict]int{stallShow: never, stallFail: never}
@@ -57,6 +57,6 @@ func TestStall(t *testing.T) {
 	}
 }
 
-func TestTwoLooksAreNoHang(t *testing.T) {
-	assert.Equal(t, stallShow, judgeStall(stall{Looks: 2, For: time.Minute}, true))
+func TestTwoSamplesAreNoHang(t *testing.T) {
+	assert.Equal(t, stallShow, judgeStall(stall{Samples: 2, For: time.Minute}, true))
 }

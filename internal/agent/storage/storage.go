@@ -20,7 +20,7 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// Checker compares what consecutive monitors see of the storage.
+// Checker compares the samples that consecutive monitors take of a primary's storage.
 type Checker struct {
 	req     *action.Request
 	conf    *config.Config
@@ -35,7 +35,7 @@ type Checker struct {
 	records *record.Keeper
 }
 
-// New returns the Watch of one action.
+// New returns the Checker of one action.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, db Postgres, host Host, state state.Section[State],
 	dir *state.Dir, status *nodestatus.Reporter, server *server.Server, scores *score.Keeper, records *record.Keeper,
@@ -46,66 +46,68 @@ func New(
 	}
 }
 
-// State is what the monitors have seen of a primary's storage.
+// State is the stall that the last monitors have seen, if any.
 type State struct {
 	Stall stall `json:"stall,omitzero"`
 }
 
-// CheckByStatus judges the storage of an instance that has answered. Only a primary has waiters.
-func (sto *Checker) CheckByStatus(ctx context.Context, status pg.Status) error {
-	return sto.judgeStorage(ctx, StorageLook{Written: status.Current.LSN, Waiters: sto.db.WithSwitches(status.Waiters)})
+// CheckByStatus returns an error if the storage of an instance that has answered hangs. Only a primary's status has waiters.
+func (c *Checker) CheckByStatus(ctx context.Context, status pg.Status) error {
+	return c.check(ctx, sample{Written: status.Current.LSN, Waiters: c.db.WithSwitches(status.Waiters)})
 }
 
-// CheckByProcesses judges it by the processes alone: clients that hang soon take all connections. A server that merely refuses the
-// agent may be healthy beside one process that hangs, so there the WAL writer has to stand still, too.
-func (sto *Checker) CheckByProcesses(ctx context.Context, asked error, found pg.Processes) error {
-	if !sto.req.RolePromoted() || found.Postmaster == 0 {
+// CheckByProcesses is CheckByStatus for an instance whose query has failed with queryErr: hanging clients soon take all connections.
+// A server that only refuses the agent may be healthy apart from one process, so then the WAL writer must stand still, too.
+func (c *Checker) CheckByProcesses(ctx context.Context, queryErr error, found pg.Processes) error {
+	if !c.req.RolePromoted() || found.Postmaster == 0 {
 		return nil
 	}
-	var look StorageLook
-	switch waiters, walWriter := sto.db.Blocked(found); {
-	case pg.IsTimeout(asked):
-		look.Waiters = waiters
+	var now sample
+	switch waiters, walWriter := c.db.Blocked(found); {
+	case pg.IsTimeout(queryErr):
+		now.Waiters = waiters
 	case walWriter != 0:
-		look = StorageLook{Waiters: waiters, WALWriter: walWriter}
+		now = sample{Waiters: waiters, WALWriter: walWriter}
 	}
-	return sto.judgeStorage(ctx, look)
+	return c.check(ctx, now)
 }
 
-// judgeStorage counts a look, shows a stall in the node's status, and returns the monitor's failure.
-func (sto *Checker) judgeStorage(ctx context.Context, look StorageLook) error {
-	s := sto.state.Get().Stall.after(look, sto.req.Interval+time.Since(sto.req.Started))
-	sto.state.Update(func(m *State) { m.Stall = s })
-	v := judgeStall(s, sto.req.Recurring() && s.lasts(timing.Hangs) && sto.isReplaceable())
+// check adds a sample, shows a stall in the node's status, and returns an error if the monitor has to fail.
+func (c *Checker) check(ctx context.Context, now sample) error {
+	s := c.state.Get().Stall.after(now, c.req.Interval+time.Since(c.req.Started))
+	c.state.Update(func(st *State) { st.Stall = s })
+	v := judgeStall(s, c.req.Recurring() && s.lasts(timing.Hangs) && c.isReplaceable())
 	if v == stallFail {
-		_ = sto.hungFile().Replace(s) // without it the shutdown takes its timeouts, and the node is fenced
+		_ = c.hungFile().Replace(s) // without the file, the shutdown runs into its timeouts and the node is fenced
 		why := reason.StorageHangs.With(timing.Hangs.Span, s.Waiters[0].PID)
-		why.Help = fmt.Sprintf("%s; then crm_resource --cleanup -r %s --node %s", reason.RepairStorageHelp, shell.Word(sto.req.Instance), shell.Word(sto.req.Node()))
-		sto.status.ShowText(ctx, ocf.Explain(why))
+		why.Help = fmt.Sprintf("%s; then crm_resource --cleanup -r %s --node %s",
+			reason.RepairStorageHelp, shell.Word(c.req.Instance), shell.Word(c.req.Node()))
+		c.status.ShowText(ctx, ocf.Explain(why))
 		return why
 	}
-	sto.hungFile().Remove()
+	c.hungFile().Remove()
 	if v == stallNone {
 		return nil
 	}
 	next := fmt.Sprintf("after %s of this a standby takes over", timing.Hangs.Span)
-	if v == stallEndured {
+	if v == stallTolerate {
 		next = "no standby can take over"
 	}
-	sto.status.SetStorageWarning(election.StatusStorageHangs.Text(": the primary waits for its disk and writes no WAL; "+next) + ocf.HelpMark + reason.RepairStorageHelp)
-	sto.status.ShowText(ctx, "")
+	text := election.StatusStorageHangs.Text(": the primary waits for its disk and writes no WAL; " + next)
+	c.status.SetStorageWarning(text + ocf.HelpMark + reason.RepairStorageHelp)
+	c.status.ShowText(ctx, "")
 	return nil
 }
 
-// isReplaceable says that the last monitors found a standby to promote, and that its election would need no vote of this node.
-func (sto *Checker) isReplaceable() bool {
-	m := sto.scores.Last()
-	if m.HadNoCandidate(sto.req.Node()) {
+// isReplaceable reports whether the last monitors found a standby that could be elected without this node's vote.
+func (c *Checker) isReplaceable() bool {
+	scores := c.scores.Last()
+	if scores.HadNoCandidate(c.req.Node()) {
 		return false
 	}
-	record, err := election.ParseRecord(sto.records.LastSeen().Record)
-	return err != nil || !sto.conf.SyncGuard || !record.Synchronous() || record.SettledBy(m.Ready)
+	record, err := election.ParseRecord(c.records.LastSeen().Record)
+	return err != nil || !c.conf.SyncGuard || !record.Synchronous() || record.SettledBy(scores.Ready)
 }
 
-// IsStalled reports whether more than one monitor in a row has found the storage standing still.
-func (sto *Checker) IsStalled() bool { return sto.state.Get().Stall.Looks >= 2 }
+// IsStalled reports whether at least two consecutive monitors have found no progress.
+func (c *Checker) IsStalled() bool { return c.state.Get().Stall.Samples >= 2 }

@@ -20,7 +20,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// The last standby is fenced: the primary goes on alone, once every node has the record that says so, and back when a standby has caught up.
+// The last standby is fenced. The primary continues alone once every node has the record that says so, until a standby has caught up.
 func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
@@ -82,7 +82,7 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	assert.NotContains(t, cluster.Record, "alone=")
 }
 
-// alonePrimary has acknowledged commits alone, and standby a streams again. monitor is the next one, with all that a has flushed.
+// alonePrimary returns a primary that has acknowledged commits alone. monitor runs its next monitor, with standby a caught up.
 func alonePrimary(t *testing.T, settings string) (a agenttest.RealInstance, monitor func(), alone func() bool) {
 	a = agenttest.RealAgent(t, settings)
 	a.Promoted(t)
@@ -115,12 +115,12 @@ func alonePrimary(t *testing.T, settings string) (a agenttest.RealInstance, moni
 	return a, func() { t.Helper(); monitorOf("a") }, alone
 }
 
-// A monitor that is killed when it has changed the list leaves no place of before the change for one that the standbys must have.
+// If a monitor is killed after changing the list, the next one does not assume that the new rule held at an earlier LSN.
 func TestRealListWasChangedByAMonitorThatWasKilled(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "")
 	monitor()
 	require.Equal(t, `ANY 1 ("a")`, a.SQL(t, "SHOW synchronous_standby_names"))
-	a.Killed() // it was killed
+	a.Killed()
 	monitor()
 	assert.True(t, alone(), "what was acknowledged since the last monitor may be here only")
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
@@ -139,13 +139,13 @@ func checkpointer(a agenttest.RealInstance, t *testing.T) int {
 	return pid
 }
 
-// checkpointerWaitsFor is CheckpointerMain between two checkpoints, also when it has been woken.
+// checkpointerWaitsFor returns its wait event. That is CheckpointerMain between two checkpoints, even after it has been woken.
 func checkpointerWaitsFor(a agenttest.RealInstance, t *testing.T) string {
 	t.Helper()
 	return a.SQL(t, "SELECT wait_event FROM pg_stat_activity WHERE backend_type = 'checkpointer'")
 }
 
-// So they do as long as it gets no processor.
+// Commits do not wait for the new list as long as the checkpointer does not run.
 func TestRealCommitsPassUntilTheCheckpointerRuns(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "")
 	require.Eventually(t, func() bool { return checkpointerWaitsFor(a, t) == "CheckpointerMain" }, time.Minute, timing.PollInterval)
@@ -164,15 +164,14 @@ func TestRealCommitsPassUntilTheCheckpointerRuns(t *testing.T) {
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
 }
 
-// As long as the checkpointer is busy, commits pass by the older setting.
+// As long as the checkpointer is busy, commits follow the older setting.
 func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "shared_buffers = 128MB\nmax_wal_size = 4GB\ncheckpoint_timeout = 1h\n")
 	pid := checkpointer(a, t)
 	goOn := func() { _ = syscall.Kill(pid, syscall.SIGCONT) }
 	t.Cleanup(goOn)
 	a.SQL(t, "CREATE TABLE dirty (n int, filler text)")
-	// It is stopped in the middle of a checkpoint, while the disk works for it: it holds no spinlock then, for which the whole
-	// server would wait.
+	// It is stopped during a checkpoint while it waits for the disk. It then holds no spinlock, which would block the whole server.
 	waitsForDisk := func() bool { return strings.HasPrefix(checkpointerWaitsFor(a, t), "DataFile") }
 	require.Eventually(t, func() bool {
 		goOn()
@@ -208,7 +207,7 @@ func TestRealCommitsPassUntilTheCheckpointerKnowsTheList(t *testing.T) {
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
 }
 
-// start_opts outweighs what the agent changes: it finds that out once, and leaves the setting and the record as they are.
+// start_opts overrides what the agent sets. The agent finds that out once, and leaves the setting and the record as they are.
 func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
 	a := agenttest.NewRealAgent(t)
 	a.Run(t, "initdb", "-D", a.Conf.DataDir, "-A", "peer", "--no-sync", "--no-locale")
@@ -248,8 +247,8 @@ func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
 	assert.Equal(t, []election.Rule{{Primary: "b", Need: 1, Of: []string{"a"}}}, record.Sync)
 }
 
-// The method and the order are the administrator's, and a wish that cannot be read changes nothing.
-func TestRealListAsItIsWishedFor(t *testing.T) {
+// sync_standbys decides the method and the order. An invalid value changes nothing.
+func TestRealListFollowsSyncStandbys(t *testing.T) {
 	a, monitor, _ := alonePrimary(t, "")
 	monitor()
 	var err error
@@ -263,10 +262,10 @@ func TestRealListAsItIsWishedFor(t *testing.T) {
 	a.Conf.SyncSpec, a.Conf.SyncSpecInvalid = election.SyncSpec{}, true
 	monitor()
 	assert.Equal(t, `FIRST 2 ("c", "a")`, a.SQL(t, "SHOW synchronous_standby_names"))
-	assert.True(t, a.List.OtherOrder(`FIRST 1 ("c", "a")`, election.Rule{Need: 1, Of: []string{"a", "c"}}), "the method goes with the wish")
+	assert.True(t, a.List.NeedsReorder(`FIRST 1 ("c", "a")`, election.Rule{Need: 1, Of: []string{"a", "c"}}), "the method follows sync_standbys")
 }
 
-func TestRealMistypedWishKeepsNoPrimaryAlone(t *testing.T) {
+func TestRealInvalidSyncStandbysKeepsNoPrimaryAlone(t *testing.T) {
 	a, monitor, _ := alonePrimary(t, "")
 	a.Conf.SyncSpecInvalid = true
 	monitor()
@@ -283,9 +282,9 @@ func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 	before := a.Records.Stored().Record.Version()
 	history, err := a.Server.History(2)
 	require.NoError(t, err)
-	setting := func(told string, change func(*crm.State)) string {
+	setting := func(published string, change func(*crm.State)) string {
 		t.Helper()
-		cluster.ClusterState, cluster.Attributes["a stored-pgsqld"], cluster.Attributes["c keeps-list-pgsqld"] = agenttest.ThreeNodes(change), told, "yes"
+		cluster.ClusterState, cluster.Attributes["a stored-pgsqld"], cluster.Attributes["c keeps-list-pgsqld"] = agenttest.ThreeNodes(change), published, "yes"
 		status, err := a.Server.Status(t.Context())
 		require.NoError(t, err)
 		status.Standbys = standbys(status.Current.LSN, "a", "c")

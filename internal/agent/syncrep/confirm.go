@@ -9,15 +9,15 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// confirmed says whether the setting may change from have to want. Where that takes longer than some monitors it warns, now and
-// then, and has stopped instances probed: their stop may not have got as far as MarkBroken.
+// confirmed reports whether enough nodes have confirmed the record for the setting to change from have to want. If that takes long,
+// it warns periodically and has stopped instances probed: their stop may not have reached record.Keeper.MarkBroken.
 func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
 	missing, stopped, err := sy.unconfirmed(ctx, record, have, want)
 	since := sy.state.Get().ListAwaitedSince
 	if err != nil || len(missing) == 0 || system.Within(sy.host, since, confirmationWait) {
 		return err == nil && len(missing) == 0, err
 	}
-	sy.state.Update(func(m *State) { m.ListAwaitedSince = sy.host.Now() })
+	sy.state.Update(func(st *State) { st.ListAwaitedSince = sy.host.Now() })
 	if !system.Within(sy.host, since, 2*confirmationWait) {
 		return false, nil
 	}
@@ -25,10 +25,11 @@ func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, w
 	return false, parallel.Each(stopped, func(node string) error { return sy.crm.Probe(ctx, sy.req.Instance, node) })
 }
 
-// unconfirmed are the nodes whose confirmation of the record is missing before the setting may change from have to want.
-// stopped are those of them that a probe can ask. Pacemaker is asked last: a node that it calls stopped then has heard of the
-// record by the time it is unbroken again.
-func (sy *Keeper) unconfirmed(ctx context.Context, record election.Record, have, want election.Rule) (missing, stopped []string, err error) {
+// unconfirmed returns the nodes whose confirmation is missing before the setting may change from have to want. stopped are those that
+// a probe can ask. Pacemaker is asked last: a node that is stopped at that time will know the record before it is unbroken again.
+func (sy *Keeper) unconfirmed(
+	ctx context.Context, record election.Record, have, want election.Rule,
+) (missing, stopped []string, err error) {
 	known, err := sy.records.Published(ctx)
 	if err != nil {
 		return nil, nil, err

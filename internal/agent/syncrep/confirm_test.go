@@ -31,7 +31,7 @@ func TestTheCIBIsPreferredOnlyWhenALooserListIsConfirmed(t *testing.T) {
 	require.NoError(t, a.List.MoveList(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0]))
 	assert.Zero(t, c.Preferred)
 
-	require.NoError(t, a.List.MakeLasting(t.Context(), r))
+	require.NoError(t, a.List.MakeDurable(t.Context(), r))
 	assert.Equal(t, 1, c.Preferred)
 	assert.Contains(t, c.Record, "revision=4", "Pacemaker saves the CIB when it changes")
 }
@@ -57,9 +57,9 @@ func TestAnElectionThatWaitsOutranksTheCIBOfALostPrimary(t *testing.T) {
 }
 
 func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
-	for told, want := range map[string]wal.LSN{"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100} {
-		a, _, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": told})
+	for published, want := range map[string]wal.LSN{"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100} {
+		a, _, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": published})
 		a.Remember(func(m *assembly.ActionState) { m.RuleHeldAt = 0x100 })
-		assert.Equal(t, want, a.List.HeldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), told)
+		assert.Equal(t, want, a.List.HeldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), published)
 	}
 }

@@ -9,16 +9,16 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// NoteContact is for every monitor that finds a primary, or a standby that streams.
+// NoteContact notes that this node knows the last promotion. Every monitor of a primary or of a streaming standby calls it.
 func (sy *Keeper) NoteContact() {
-	if m := sy.state.Get(); sy.records.KeepsList() && sy.req.Recurring() && (!m.KnowsLastPromotion || m.Outranked) {
-		sy.state.Update(func(m *State) { m.KnowsLastPromotion, m.Outranked = true, false })
+	if st := sy.state.Get(); sy.records.KeepsList() && sy.req.Recurring() && (!st.KnowsLastPromotion || st.Outranked) {
+		sy.state.Update(func(st *State) { st.KnowsLastPromotion, st.Outranked = true, false })
 	}
 }
 
-// RecordForElection is the record for an election. Of two nodes, one that was stopped, or whose Pacemaker was, may have missed that the other one
-// was promoted, or went on alone, and is lost by now; with Pacemaker stopped and Corosync not, it has a quorum all the same. Where there
-// are more nodes, a majority of them has the record.
+// RecordForElection returns the record that an election has to assume. In a cluster of two, a node whose instance or Pacemaker was
+// stopped may have missed that the other one was promoted or continued alone, and is lost by now. If Corosync kept running, it
+// still has a quorum. In a larger cluster, a majority has the record.
 func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *election.Record) *election.Record {
 	if !sy.conf.MayPrefer() || sy.state.Get().KnowsLastPromotion || !record.Synchronous() {
 		return record
@@ -38,9 +38,9 @@ func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *el
 	return &doubted
 }
 
-// OutrankLostPrimary does for an election that waits what a promotion does: the CIB of a primary that was cut off is not to replace
-// this one, and what the administrator changes meanwhile. Only a node that has streamed since it joined the cluster knows that its
-// CIB is not the older one.
+// OutrankLostPrimary raises admin_epoch while an election waits, as a promotion would. Otherwise the CIB of a primary that was cut
+// off could replace this one, with the administrator's changes. Only a node that has streamed since it joined the cluster knows that
+// its own CIB is not the older one.
 func (sy *Keeper) OutrankLostPrimary(ctx context.Context, v election.Vacancy) error {
 	if !sy.records.KeepsList() || v.Record == nil || slices.Contains(v.Members, v.Record.Node) || sy.state.Get().Outranked {
 		return nil
@@ -54,6 +54,6 @@ func (sy *Keeper) OutrankLostPrimary(ctx context.Context, v election.Vacancy) er
 		return err
 	}
 	err = sy.crm.RaiseAdminEpoch(ctx)
-	sy.state.Update(func(m *State) { m.Outranked = err == nil })
+	sy.state.Update(func(st *State) { st.Outranked = err == nil })
 	return err
 }

@@ -21,8 +21,8 @@ func (sy *Keeper) HeldSince(ctx context.Context, record election.Record, have el
 	return sy.heldSince(ctx, record, have)
 }
 
-func (sy *Keeper) MakeLasting(ctx context.Context, proposed election.Record) error {
-	return sy.makeLasting(ctx, proposed)
+func (sy *Keeper) MakeDurable(ctx context.Context, proposed election.Record) error {
+	return sy.makeDurable(ctx, proposed)
 }
 
 func (sy *Keeper) MayChangeList(ctx context.Context, have election.Rule) bool {
@@ -33,10 +33,10 @@ func (sy *Keeper) MoveList(ctx context.Context, record election.Record, have ele
 	return sy.moveList(ctx, record, have, want)
 }
 
-func (sy *Keeper) NextRule(ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string) (election.Rule, error) {
-	return sy.nextRule(ctx, self, status, record, have, stopped)
+func (sy *Keeper) WantedRule(ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string) (election.Rule, error) {
+	return sy.wantedRule(ctx, self, status, record, have, stopped)
 }
 
-func (sy *Keeper) OtherOrder(setting string, want election.Rule) bool {
-	return sy.otherOrder(setting, want)
+func (sy *Keeper) NeedsReorder(setting string, want election.Rule) bool {
+	return sy.needsReorder(setting, want)
 }

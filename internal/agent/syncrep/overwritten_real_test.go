@@ -18,7 +18,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// The agent's own changes give no warning. Another's gives one, and a standby's list is put back.
+// The agent's own changes cause no warning. Somebody else's change causes one, and a standby's list is restored.
 func TestRealOverwrittenListIsWarnedOf(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	var log bytes.Buffer

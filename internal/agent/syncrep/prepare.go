@@ -10,26 +10,27 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// attrKeepsList is a private node attribute: the node's agent knows the parameter sync, and has prepared its setting.
+// attrKeepsList is the private attribute that says that a node's agent supports the parameter sync, and has prepared its setting.
 const attrKeepsList = "keeps-list"
 
-// PrepareStandby is for a standby that streams: the setting that it would have as a primary waits for the others, and may be narrowed
-// then. It costs nothing after the first monitor.
+// PrepareStandby sets the list of a streaming standby to the other nodes, so that commits wait for them right after a promotion.
+// The new primary may shorten it then. Only the first monitor has work to do.
 func (sy *Keeper) PrepareStandby(ctx context.Context, status pg.Status) {
-	m := sy.state.Get()
-	if !sy.records.KeepsList() || !sy.req.Recurring() || m.ListReady && m.ListReadyFor == sy.conf.WantedList() {
+	st := sy.state.Get()
+	if !sy.records.KeepsList() || !sy.req.Recurring() || st.ListReady && st.ListReadyFor == sy.conf.WantedList() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	if err := sy.makeListReady(ctx, status); err != nil {
+	if err := sy.prepareList(ctx, status); err != nil {
 		sy.log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
 		return
 	}
-	sy.state.Update(func(m *State) { m.ListReady, m.ListReadyFor = true, sy.conf.WantedList() })
+	sy.state.Update(func(st *State) { st.ListReady, st.ListReadyFor = true, sy.conf.WantedList() })
 }
 
-func (sy *Keeper) makeListReady(ctx context.Context, status pg.Status) error {
+// prepareList sets a standby's list and publishes keeps-list.
+func (sy *Keeper) prepareList(ctx context.Context, status pg.Status) error {
 	self, err := sy.req.NodeName(ctx)
 	if err != nil {
 		return err
@@ -52,8 +53,8 @@ func (sy *Keeper) makeListReady(ctx context.Context, status pg.Status) error {
 	return sy.crm.SetPrivate(ctx, self, sy.req.Attribute(attrKeepsList), "yes")
 }
 
-// PrepareForPromotion sees to it that a new primary does not begin alone: its first monitor finds out whether it may.
-// Only one that was alone before may stay so if its setting cannot be changed.
+// PrepareForPromotion makes sure that a new primary does not begin alone; its first monitor decides whether it may be. If the setting
+// cannot be changed, only a primary that was alone before may stay so.
 func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
 	others := action.Without(sy.req.Notify.Available, rule.Primary)
 	if !sy.records.KeepsList() || !rule.IsAlone() || len(others) == 0 {

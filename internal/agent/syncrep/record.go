@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// KeepRecord brings the durable record up to date, when it is this primary's to write.
+// KeepRecord brings the record up to date in the monitor of the promoted instance. With a managed list it also changes the setting.
 func (sy *Keeper) KeepRecord(ctx context.Context, self string, status pg.Status, h wal.History) error {
 	if !sy.req.RolePromoted() {
 		return nil
@@ -31,13 +31,13 @@ func (sy *Keeper) KeepRecord(ctx context.Context, self string, status pg.Status,
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	m := sy.records.LastSeen()
+	st := sy.records.LastSeen()
 	wanted, changed := present.Promoted(self, h, rule), true
 	if present.Describes(self, h) && len(present.Next) == 0 {
-		wanted, changed = present.Update(rule, m.RuleHeldAt, flushed(status.Standbys, h.Parent().End))
+		wanted, changed = present.Update(rule, st.RuleHeldAt, flushed(status.Standbys, h.Parent().End))
 	}
 	if !changed {
-		if m.RuleHeldAt == 0 {
+		if st.RuleHeldAt == 0 {
 			sy.records.SetRuleHeldAt(status.Current.LSN)
 		}
 	} else if err := sy.records.Write(ctx, present, &wanted, false); err != nil {
@@ -46,7 +46,7 @@ func (sy *Keeper) KeepRecord(ctx context.Context, self string, status pg.Status,
 	return sy.records.PublishAsPrimary(ctx, wanted)
 }
 
-// AfterStop is for the primary: commits need not wait any longer for a standby that was stopped or lost.
+// AfterStop handles the post-stop notification on the primary: commits need no longer wait for a standby that was stopped or lost.
 func (sy *Keeper) AfterStop(ctx context.Context) error {
 	n, self := sy.req.Notify, sy.req.Node()
 	if !sy.records.KeepsList() || !slices.Contains(n.Promoted, self) || slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
@@ -76,17 +76,17 @@ func (sy *Keeper) AfterStop(ctx context.Context) error {
 	return sy.keepList(ctx, self, status, history, present, stopped)
 }
 
-// staysAsynchronous says whether asynchronous replication goes on as before the parameter was set: until the agents of the standbys
-// know it. The record would call this primary alone, and no other node could be promoted.
+// staysAsynchronous reports whether replication stays asynchronous although sync is set, because a standby's agent does not support
+// it yet. Otherwise the record would show this primary as alone, and no other node could be promoted.
 func (sy *Keeper) staysAsynchronous(ctx context.Context, status pg.Status, record *election.Record) bool {
 	if status.SynchronousStandbyNames != "" || record.Synchronous() {
 		return false
 	}
-	known, err := sy.allKnowList(ctx, nearlyThere(status))
+	known, err := sy.allSupportSync(ctx, caughtUp(status))
 	return err != nil || !known
 }
 
-// RuleOf reads the setting of a primary.
+// RuleOf returns the rule that a primary's synchronous_standby_names expresses.
 func (sy *Keeper) RuleOf(setting, primary string, nodes, connected []string) (election.Rule, error) {
 	if sy.records.KeepsList() {
 		return election.KeptRule(setting, primary, nodes, connected)
@@ -94,7 +94,7 @@ func (sy *Keeper) RuleOf(setting, primary string, nodes, connected []string) (el
 	return election.RuleFor(setting, primary, nodes, connected)
 }
 
-// synchronous are the names of those that a commit may wait for.
+// synchronous returns the names of the standbys that a commit may wait for.
 func synchronous(standbys []pg.Standby) []string {
 	var all []string
 	for _, s := range standbys {
@@ -105,8 +105,8 @@ func synchronous(standbys []pg.Standby) []string {
 	return all
 }
 
-// flushed is how much of this primary's log each standby has on disk. What one says that
-// was sent nothing of the primary's timeline may be of a log of its own.
+// flushed returns how much of this primary's WAL each standby has flushed. It leaves out a standby that has been sent nothing past
+// begin, the start of the primary's timeline, because its position may be in WAL of its own.
 func flushed(standbys []pg.Standby, begin wal.LSN) map[string]wal.LSN {
 	at := map[string]wal.LSN{}
 	for _, s := range standbys {

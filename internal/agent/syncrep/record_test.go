@@ -14,9 +14,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The older rule asks for a. It is dropped once c holds all that was acknowledged by it. Before anything of the primary's
-// timeline was sent to c, which begins at 500, c may have flushed a log of its own up to any place.
-func TestAnOlderRuleIsNotDroppedForAnotherLog(t *testing.T) {
+// The older rule waits for a. It is dropped once c holds everything that was acknowledged under it. Until c has been sent WAL of
+// the primary's timeline, which begins at 500, its flush position may be in WAL of its own.
+func TestAnOlderRuleIsNotDroppedForOtherWAL(t *testing.T) {
 	const present = "serial=1 timeline=2 node=b from=1@0/1F4 sync=b:1:c"
 	const older = present + " sync=b:1:a"
 	for sent, want := range map[wal.LSN]string{500: older, 700: "serial=1 timeline=2 node=b from=1@0/1F4 revision=1 sync=b:1:c"} {
@@ -36,7 +36,7 @@ func TestAnOlderRuleIsNotDroppedForAnotherLog(t *testing.T) {
 	}
 }
 
-// Of a write that was given up nobody knows whether it was done. The next monitor looks, and the later record stays.
+// After a timeout it is unknown whether a write happened. The next monitor reads the CIB, and the later record stays.
 func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
 	const present = "serial=1 timeline=2 node=b from=1@0/1F4 sync=b:0"
 	a, cluster := agenttest.New(nil)
@@ -49,9 +49,9 @@ func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
 	status := pg.Status{SynchronousStandbyNames: "c"}
 	h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 500}}}
 	require.ErrorIs(t, a.List.KeepRecord(t.Context(), "b", status, h), context.DeadlineExceeded)
-	wanted := cluster.Record // the fake has it written, and says that it failed
+	wanted := cluster.Record // the fake writes it, and reports a failure
 	require.Contains(t, wanted, "sync=b:1:c")
-	a.Killed() // killed
+	a.Killed()
 	assert.Equal(t, wanted, a.Remembered().Record)
 	assert.Zero(t, a.Remembered().Recorded)
 

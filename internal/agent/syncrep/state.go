@@ -6,47 +6,49 @@ import (
 	"pgsqlms/internal/agent/managed"
 )
 
-// State is what is remembered of the list.
+// State is what the last actions found out about the list.
 type State struct {
-	// Of a standby: its own setting is ready for a promotion, and the others know that its agent knows the parameter.
+	// On a standby: its own setting is ready for a promotion, and it has published keeps-list.
 	ListReady    bool   `json:"listReady,omitempty"`
-	ListReadyFor string `json:"listWish,omitempty"` // ListWanted of then
+	ListReadyFor string `json:"listWish,omitempty"` // config.Config.WantedList at that time
 
-	// Of a primary: when it last asked who is there, what PostgreSQL said then, and since when standbys are stopped.
+	// On a primary: when it last asked Pacemaker for the nodes, the standbys and the list at that time, and since when each
+	// standby has been stopped.
 	ListCheckedAt    time.Time            `json:"listLooked,omitzero"`
 	ListInputs       string               `json:"listSeen,omitempty"`
 	ListStoppedSince map[string]time.Time `json:"listStopped,omitempty"`
 
-	// ListChanging says that an action was to change the setting, and was perhaps cut short.
+	// ListChanging means that an action began to change the setting, and may have been interrupted.
 	ListChanging bool `json:"listChanging,omitempty"`
 
-	ListManaged managed.Value `json:"listManaged,omitzero"`
+	ListManaged managed.Value `json:"listManaged,omitzero"` // the value that the agent has set
 
 	ListByDefault bool `json:"listByDefault,omitempty"` // see mayChangeList
 
-	// ListFixedAt is when the server was last found to have the setting from its command line.
+	// ListFixedAt is when the setting was last found on the server's command line.
 	ListFixedAt time.Time `json:"listFixed,omitzero"`
 
-	// Since when standbys stream whose agent does not know the parameter, and whether that was said.
+	// Since when standbys without keeps-list have been streaming, and whether that has been logged.
 	ListOlderAgentSince  time.Time `json:"listUntold,omitzero"`
 	ListOlderAgentLogged bool      `json:"listUntoldSaid,omitempty"`
 
-	ListAwaitedSince time.Time `json:"listAwaited,omitzero"` // see confirmed
+	ListAwaitedSince time.Time `json:"listAwaited,omitzero"` // when the wait for confirmations began, or was last warned about
 
 	Outranked bool `json:"outranked,omitempty"` // see OutrankLostPrimary
 
-	// KnowsLastPromotion says that no other node can have been promoted that this one does not know of; see recordForElection.
+	// KnowsLastPromotion means that no node can have been promoted without this one knowing; see RecordForElection.
 	KnowsLastPromotion bool `json:"inTouch,omitempty"`
 }
 
+// KeptByStart returns the part of the state that is still valid after a start, a stop or a promotion.
 func (s State) KeptByStart() State { return State{KnowsLastPromotion: s.KnowsLastPromotion} }
 
-// KeptByStop returns what holds after the instance was down. inTouch is StaysInTouch's answer.
-func (s State) KeptByStop(inTouch bool) State {
-	return State{KnowsLastPromotion: s.KnowsLastPromotion && inTouch}
+// KeptByStop returns what is still valid after the instance was down. noOtherPrimary means that no other node was promoted then.
+func (s State) KeptByStop(noOtherPrimary bool) State {
+	return State{KnowsLastPromotion: s.KnowsLastPromotion && noOtherPrimary}
 }
 
 // Republish makes the next monitor prepare the list again, after Pacemaker has been down on this node.
 func (sy *Keeper) Republish() {
-	sy.state.Update(func(m *State) { m.ListReady, m.KnowsLastPromotion = false, false })
+	sy.state.Update(func(st *State) { st.ListReady, st.KnowsLastPromotion = false, false })
 }

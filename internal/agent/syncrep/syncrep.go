@@ -13,26 +13,24 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
+// ListSetting is the PostgreSQL setting that holds the list.
 const ListSetting = "synchronous_standby_names"
 
-// With the parameter sync the agent keeps synchronous_standby_names. The primary's monitor does it, and the
-// notification after somebody was stopped. What an election must know comes first: the record says by which rules
-// commits may be acknowledged before the setting is changed, on every node that could go by it. See election's Keep.
 const (
-	// nearlyAll is how many bytes a standby may still have to flush when commits begin to wait for it.
-	nearlyAll = 16 << 20
+	// maxJoinLag is how many bytes a standby may still have to flush when commits begin to wait for it.
+	maxJoinLag = 16 << 20
 
-	// stoppedWait is how long a standby must be stopped for a monitor to leave it out: most are started again.
-	// The notification after a stop knows whether that is so.
+	// stoppedWait is how long a standby must be stopped before a monitor removes it from the list, because most are started again.
+	// The notification after a stop knows whether that will happen.
 	stoppedWait = 3 * time.Second
 
-	// listEvery is the pause between two looks at the standbys when PostgreSQL knows of no change, and
-	// changedEvery when it does: one that lost its power may pass for connected.
-	listEvery    = 15 * time.Second
-	changedEvery = 2 * time.Second
+	// steadyInterval is the time between two queries to Pacemaker while the standbys that stream match the list, because one that
+	// has lost power may still look connected. changedInterval is the same while they do not match.
+	steadyInterval  = 15 * time.Second
+	changedInterval = 2 * time.Second
 
-	// fixedFor is how long the setting is left alone once start_opts was found to fix it. Only a restart changes that.
-	fixedFor = 10 * time.Minute
+	// fixedPause is how long the setting is left alone after it was found in start_opts. Only a restart changes that.
+	fixedPause = 10 * time.Minute
 
 	// olderAgentWait is how long a standby may stream without the attribute keeps-list before the primary warns about it.
 	olderAgentWait = 30 * time.Second

@@ -39,7 +39,7 @@ func off(s *crm.State, unclean bool, nodes ...string) {
 	}
 }
 
-// banned is what constraints say that keep PostgreSQL from nodes.
+// banned returns constraints that ban PostgreSQL from nodes.
 func banned(nodes ...string) (bans []crm.Ban) {
 	for _, node := range nodes {
 		bans = append(bans, crm.Ban{Resource: "pgsqld-clone", Node: node, Score: -crm.Infinity})
@@ -54,20 +54,20 @@ func standbys(at wal.LSN, names ...string) (all []pg.Standby) {
 	return all
 }
 
-// Whom commits wait for next.
+// The wanted rule for each state of the cluster, and each value of sync.
 func TestWhomCommitsWaitFor(t *testing.T) {
 	both := election.Rule{Primary: "b", Need: 1, Of: []string{"a", "c"}}
 	only := func(names ...string) election.Rule { return election.Rule{Primary: "b", Need: 1, Of: names} }
 	alone := election.AloneRule("b")
 	for name, c := range map[string]struct {
-		change  func(*crm.State)
-		streams []string
-		stopped []string // by this transition
-		have    election.Rule
-		strict  election.Rule
-		prefer  election.Rule
-		untold  bool
-		quorum  string
+		change     func(*crm.State)
+		streams    []string
+		stopped    []string // by this transition
+		have       election.Rule
+		strict     election.Rule
+		prefer     election.Rule
+		olderAgent bool
+		quorum     string
 	}{
 		"all is well":                                   {have: both, streams: []string{"a", "c"}, strict: both, prefer: both},
 		"one is stopped":                                {have: both, streams: []string{"a"}, stopped: []string{"c"}, change: func(s *crm.State) { stoppedOn(s, "c") }, strict: only("a"), prefer: only("a")},
@@ -75,7 +75,7 @@ func TestWhomCommitsWaitFor(t *testing.T) {
 		"one is fenced, and seems to stream":            {have: both, streams: []string{"a", "c"}, change: func(s *crm.State) { off(s, false, "c") }, strict: only("a"), prefer: only("a")},
 		"one is lost, and not fenced yet":               {have: both, streams: []string{"a"}, change: func(s *crm.State) { off(s, true, "c") }, strict: both, prefer: both},
 		"one is back":                                   {have: only("a"), streams: []string{"a", "c"}, strict: both, prefer: both},
-		"one is back, with an older agent":              {have: only("a"), streams: []string{"a", "c"}, untold: true, strict: only("a"), prefer: only("a")},
+		"one is back, with an older agent":              {have: only("a"), streams: []string{"a", "c"}, olderAgent: true, strict: only("a"), prefer: only("a")},
 		"both are stopped":                              {have: both, stopped: []string{"a", "c"}, change: func(s *crm.State) { stoppedOn(s, "a", "c") }, strict: both, prefer: alone},
 		"both are gone, and there is no quorum":         {have: both, change: func(s *crm.State) { off(s, false, "a", "c"); s.Quorum = false }, strict: both, prefer: both},
 		"both are gone, and the quorum is one node's":   {have: both, change: func(s *crm.State) { off(s, false, "a", "c") }, strict: both, prefer: both},
@@ -88,13 +88,13 @@ func TestWhomCommitsWaitFor(t *testing.T) {
 		"alone, and one has caught up":                  {have: alone, streams: []string{"a"}, change: func(s *crm.State) { stoppedOn(s, "c") }, strict: only("a"), prefer: only("a")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			unknown := c.strict // by a wrong value no primary goes on alone, and none that is alone makes commits wait for nobody
+			unknown := c.strict // with an invalid value no primary becomes alone, and one that is alone waits for no absent standby
 			if c.have.IsAlone() {
 				unknown = c.prefer
 			}
 			for mode, want := range map[string]election.Rule{metadata.SyncStrict: c.strict, metadata.SyncPrefer: c.prefer, parameters.SyncUnknown: unknown} {
 				a, cluster := agenttest.New(map[string]string{"a keeps-list-pgsqld": "yes", "c keeps-list-pgsqld": "yes"})
-				if c.untold {
+				if c.olderAgent {
 					delete(cluster.Attributes, "c keeps-list-pgsqld")
 				}
 				if c.change == nil {
@@ -105,7 +105,7 @@ func TestWhomCommitsWaitFor(t *testing.T) {
 				record := (*election.Record)(nil).Promoted("b", wal.History{Timeline: 1}, c.have)
 				status := pg.Status{Standbys: standbys(1000, c.streams...)}
 				status.Current.LSN = 1000
-				got, err := a.List.NextRule(t.Context(), "b", status, &record, c.have, c.stopped)
+				got, err := a.List.WantedRule(t.Context(), "b", status, &record, c.have, c.stopped)
 				require.NoError(t, err)
 				assert.True(t, got.Same(want), "%s: %v, expected %v", mode, got, want)
 			}
@@ -120,19 +120,19 @@ func TestAStoppedStandbyLeavesTheList(t *testing.T) {
 		cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "c") })
 		a.Conf.Sync = metadata.SyncStrict
 		have := election.Rule{Primary: "b", Need: 1, Of: []string{"a", "c"}}
-		looks := 0
-		for ; have.WaitsFor("c"); looks++ {
+		checks := 0
+		for ; have.WaitsFor("c"); checks++ {
 			var err error
-			have, err = a.List.NextRule(t.Context(), "b", pg.Status{Standbys: standbys(1, "a")}, nil, have, nil)
+			have, err = a.List.WantedRule(t.Context(), "b", pg.Status{Standbys: standbys(1, "a")}, nil, have, nil)
 			require.NoError(t, err)
-			require.Less(t, looks, 10)
+			require.Less(t, checks, 10)
 			time.Sleep(time.Second)
 		}
-		assert.GreaterOrEqual(t, looks, 4)
+		assert.GreaterOrEqual(t, checks, 4)
 	})
 }
 
-// Where replication was asynchronous, an older agent on a standby keeps no node from being promoted.
+// If replication was asynchronous, an older agent on a standby prevents no promotion.
 func TestReplicationStaysAsynchronousUntilAllAgentsKnowTheParameter(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{"a keeps-list-pgsqld": "yes"})
 	cluster.ClusterState = agenttest.ThreeNodes(func(*crm.State) {})
@@ -151,7 +151,7 @@ func TestReplicationStaysAsynchronousUntilAllAgentsKnowTheParameter(t *testing.T
 	assert.True(t, record().Alone(), "from now on the list is the agent's")
 }
 
-// A wrong value of sync turns synchronous replication neither on nor off, and an election assumes the worst of it.
+// An invalid value of sync turns synchronous replication neither on nor off, and an election assumes the worst case.
 func TestAWrongValueOfSyncChangesNothing(t *testing.T) {
 	for _, setting := range []string{"", "ANY 2 (a, c)"} {
 		a, cluster := agenttest.New(map[string]string{"a keeps-list-pgsqld": "yes", "c keeps-list-pgsqld": "yes"})
@@ -173,7 +173,7 @@ func TestAWrongValueOfSyncChangesNothing(t *testing.T) {
 	}
 }
 
-// Of two nodes, one that was stopped and has heard of no primary since asks for the other's vote.
+// In a cluster of two, a node that was stopped and has seen no primary since needs the other's vote.
 func TestWhoMayHaveMissedAPrimaryDoubtsTheRecord(t *testing.T) {
 	record := (*election.Record)(nil).Promoted("a", wal.History{Timeline: 1}, election.Rule{Need: 1, Of: []string{"b"}})
 	settled := func(a *agenttest.Agent) bool {
