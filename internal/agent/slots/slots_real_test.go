@@ -171,8 +171,10 @@ func TestRealStandbyLeavesASlotThatKeepsItFromStreaming(t *testing.T) {
 	s.b.Down(t, pg.Fast)
 	s.a.SQL(t, "SELECT pg_drop_replication_slot('pgsqlms_b')")
 	require.NoError(t, s.b.Server.StartStandby(t.Context()))
+	s.cluster.ScoreOf["c"] = 1001       // a monitor asks the primary only if some node has a score
 	require.Eventually(t, func() bool { // each attempt has a short timeout
-		return s.b.Standby.DiagnoseStandby(t.Context()) == nil && s.b.SQL(t, "SHOW primary_slot_name") == ""
+		_, err := s.b.Standby.Monitor(t.Context(), pg.Status{InRecovery: true})
+		return err == nil && s.b.SQL(t, "SHOW primary_slot_name") == ""
 	}, time.Minute, timing.PollInterval)
 	s.stream(s.b)
 	s.check(s.a, s.b)

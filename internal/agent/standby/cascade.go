@@ -45,7 +45,7 @@ func (sb *Monitor) endCascade(ctx context.Context, status pg.Status) {
 	if _, halted := sb.receiver.Current(); halted || !status.Streams() { // a WAL receiver that is halted for a vote stays halted
 		return
 	}
-	wait, cancel := context.WithTimeout(ctx, sb.askWait())
+	wait, cancel := context.WithTimeout(ctx, sb.state.Get().askTimeout(sb.req.Interval))
 	defer cancel()
 	up, err := sb.db.AskPrimary(wait)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 )
 
-// What took so many monitors at the intervals of PAF takes as long where they come every second.
+// A debounce lasts as long with a monitor every second as with the intervals that PAF recommends.
 func TestHowManyMonitorsALengthOfTimeTakes(t *testing.T) {
 	for _, c := range []struct {
 		what            timing.Debounce
@@ -20,8 +20,8 @@ func TestHowManyMonitorsALengthOfTimeTakes(t *testing.T) {
 		{timing.Settled, 15 * time.Second, 2, 15 * time.Second, 15 * time.Second},
 		{timing.Settled, 16 * time.Second, 2, 15 * time.Second, 16 * time.Second},
 		{timing.Settled, 2 * time.Second, 9, 15 * time.Second, 17 * time.Second},
-		{timing.Unreachable, 16 * time.Second, 5, time.Minute, 64 * time.Second},
-		{timing.Unreachable, 2 * time.Second, 31, time.Minute, time.Minute},
+		{unreachable, 16 * time.Second, 5, time.Minute, 64 * time.Second},
+		{unreachable, 2 * time.Second, 31, time.Minute, time.Minute},
 		{patience, 16 * time.Second, 3, 30 * time.Second, 32 * time.Second},
 		{patience, 2 * time.Second, 16, 30 * time.Second, 30 * time.Second},
 		{patience, time.Hour, 3, time.Hour, 2 * time.Hour},

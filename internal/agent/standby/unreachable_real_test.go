@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/election"
@@ -25,7 +26,7 @@ func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.ScoreOf["c"], cluster.PromotedNodes = 1001, []string{"c"}
 	vote := "b " + a.Req.Attribute(ballot.AttrVote)
-	for range 2 * timing.Unreachable.Monitors {
+	for range 2 * standby.Unreachable.Monitors {
 		require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
 		require.NotContains(t, cluster.Attributes, vote)
 	}

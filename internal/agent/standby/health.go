@@ -1,0 +1,300 @@
+package standby
+
+import (
+	"time"
+
+	"pgsqlms/internal/agent/diverge"
+	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+var (
+	// patience is how long a standby without a primary waits for the last primary, and for the votes of all nodes that are up.
+	// After that, the election is among the nodes that have voted.
+	patience = timing.Debounce{Monitors: 3, Span: 30 * time.Second}
+
+	// unreachable is how long a primary must be unreachable before that is shown, and before its score is doubted. It is longer
+	// than timing.Settled, because there is no primary during a failover.
+	unreachable = timing.Debounce{Monitors: 5, Span: time.Minute}
+)
+
+// Health is the state of a standby, as the last monitors have found it.
+type Health int
+
+const (
+	Streaming          Health = iota // it streams, or no monitor has found otherwise
+	Disconnected                     // it does not stream, and the reason is not known yet
+	NoPrimary                        // an election waits
+	PrimaryUnreachable               // a node has a promotion score, but no server answers at the primary's address
+	PrimaryRefuses                   // the primary answers, and would not let the standby stream
+	PrimaryAccepts                   // the primary would let the standby stream
+)
+
+// Health returns the state that the counters express. Only the counters are stored, because older agents share the state file.
+func (s State) Health() Health {
+	switch {
+	case !s.NotStreaming:
+		return Streaming
+	case s.NoPrimaryCount > 0:
+		return NoPrimary
+	case s.NotStreamingCount == 0:
+		return Disconnected
+	case s.PrimaryUnreachableCount > 0:
+		return PrimaryUnreachable
+	case s.PrimaryAcceptsCount > 0:
+		return PrimaryAccepts
+	}
+	return PrimaryRefuses
+}
+
+// Event is something that an action has found out.
+type Event int
+
+const (
+	Streams          Event = iota // the WAL receiver streams, and is not halted
+	DoesNotStream                 // it does not, or that is unknown
+	Started                       // a start has left a standby that does not stream yet
+	ElectionFailed                // the result of Elect: it is not known whether a node should be promoted
+	ElectionWaits                 // the result of Elect: there is no primary, and no node can be elected yet
+	JustVoted                     // the result of Elect: this node has just voted, and a background process awaits the new primary
+	PrimaryExpected               // the result of Elect: a node has a promotion score
+	PrimaryAsked                  // the result of AskPrimary
+	RestartRequested              // the monitor fails, so that Pacemaker restarts the instance
+)
+
+// Observation is an event with its details.
+type Observation struct {
+	Event     Event
+	Interval  time.Duration // of the monitor
+	Recurring bool          // the action is a recurring monitor
+
+	// AgentRefused means that PostgreSQL refuses the agent, so it is unknown whether the standby streams.
+	AgentRefused bool
+
+	Leftovers    bool              // with Streams: a vote, or a status other than a warning, is still published
+	ScoreRenewed bool              // with the results of Elect: this node has set its score again, to get a transition
+	Awaited      nodestatus.Notice // with ElectionWaits
+	Replay       *wal.LSN          // with PrimaryExpected: the replay position, if it is known
+	Answer       diverge.Answer    // with PrimaryAsked and RestartRequested
+}
+
+// Action is what the driver does next.
+type Action int
+
+const (
+	Nothing     Action = iota
+	Clear              // withdraw the node's status and its vote
+	Elect              // find out whether there is a primary, and take part in an election if not
+	ShowAwaited        // show what the election waits for
+	AskPrimary         // ask the primary what a WAL receiver would ask
+	Remedy             // act on the primary's answer
+)
+
+// Decision is an action with its details.
+type Decision struct {
+	Action   Action
+	Timeout  time.Duration // of Elect and AskPrimary; zero leaves the caller's deadline
+	Election Election      // with Elect
+	Remedies Remedies      // with Remedy
+}
+
+// Election is how a monitor takes part in an election.
+type Election struct {
+	Patient      bool // see patience
+	VerifyScores bool // check that the promotion scores are in the CIB
+	DoubtScores  bool // the primary has long been unreachable, so a score proves a primary only if Pacemaker agrees
+}
+
+// Remedies are what a monitor may try for a standby that does not stream, in this order.
+type Remedies struct {
+	UseArchive    bool              // the primary has removed WAL: run with restore_command again
+	Repair        bool              // that has lasted: start a repair
+	BypassArchive bool              // run without restore_command, if that hangs
+	Restart       bool              // the replay waits for WAL that will never come: have the instance restarted
+	Reconnect     bool              // restart the WAL receiver
+	CheckRecord   bool              // compare the local WAL with the record, if the primary has sent no history
+	Notice        nodestatus.Notice // the reason to show; without a text if it is too early
+}
+
+// Step returns the state after an observation, and what to do next.
+func Step(s State, o Observation) (State, Decision) {
+	if o.AgentRefused {
+		return stepRefused(s, o)
+	}
+	switch o.Event {
+	case Streams:
+		if s.Health() == Streaming && !o.Leftovers {
+			return s, Decision{}
+		}
+		return s.cleared(), Decision{Action: Clear}
+	case DoesNotStream:
+		return stepDoesNotStream(s, o)
+	case Started:
+		s.NotStreaming = true
+	case ElectionFailed, ElectionWaits, JustVoted, PrimaryExpected:
+		return stepElection(s, o)
+	case PrimaryAsked:
+		s.PrimaryUnreachableCount = countIf(o.Answer.Err != nil, s.PrimaryUnreachableCount)
+		s.PrimaryAcceptsCount = countIf(o.Answer.Err == nil && o.Answer.Upstream.LetsStream(), s.PrimaryAcceptsCount)
+		return s, Decision{Action: Remedy, Remedies: s.remedies(o.Answer, o.Interval)}
+	case RestartRequested:
+		s.Restarted = o.Answer.Upstream.Timeline
+	}
+	return s, Decision{}
+}
+
+// stepDoesNotStream lets the first monitor pass: the standby may have just been started, or have just lost its primary.
+func stepDoesNotStream(s State, o Observation) (State, Decision) {
+	switch {
+	case !o.Recurring:
+		return s, Decision{}
+	case s.Health() == Streaming:
+		s.NotStreaming = true
+		return s, Decision{}
+	}
+	election := s.election(o)
+	election.DoubtScores = s.PrimaryUnreachableCount >= unreachable.MonitorsAt(o.Interval)
+
+	// The timeout doubles after each failure, or no node would be promoted for as long as the machine is overloaded.
+	return s, Decision{Action: Elect, Election: election, Timeout: timing.StandbyQueryTimeout << min(s.Undecided, 4)}
+}
+
+// stepElection handles the results of Elect.
+func stepElection(s State, o Observation) (State, Decision) {
+	if o.ScoreRenewed {
+		s.PrimaryUnreachableCount = 0
+	}
+	s.Undecided = countIf(o.Event == ElectionFailed, s.Undecided)
+	switch o.Event {
+	case ElectionWaits:
+		s.NoPrimaryCount, s.NotStreamingCount = s.NoPrimaryCount+1, 0
+		return s.withReplay(nil), s.showAwaited(o.Interval)
+	case PrimaryExpected:
+		s.NoPrimaryCount, s.NotStreamingCount = 0, s.NotStreamingCount+1
+		return s.withReplay(o.Replay), Decision{Action: AskPrimary, Timeout: s.askTimeout(o.Interval)}
+	default:
+		return s, Decision{}
+	}
+}
+
+// stepRefused is Step while PostgreSQL refuses the agent. The standby may well be streaming, so it only votes if no node has a
+// promotion score. Only NoPrimaryCount changes: neither NotStreaming nor Undecided does.
+func stepRefused(s State, o Observation) (State, Decision) {
+	switch o.Event {
+	case DoesNotStream:
+		return s, Decision{Action: Elect, Election: s.election(o)}
+	case ElectionWaits, PrimaryExpected:
+		s.NoPrimaryCount = countIf(o.Event == ElectionWaits, s.NoPrimaryCount)
+		return s, s.showAwaited(o.Interval)
+	default:
+		return s, Decision{}
+	}
+}
+
+// cleared returns the state of a standby that streams again. Undecided and Restarted stay.
+func (s State) cleared() State {
+	s.NotStreaming = false
+	s.NoPrimaryCount, s.NotStreamingCount, s.PrimaryUnreachableCount, s.PrimaryAcceptsCount = 0, 0, 0, 0
+	return s.withReplay(nil)
+}
+
+// withReplay counts the consecutive monitors that have found the same replay position. nil resets the count.
+func (s State) withReplay(replay *wal.LSN) State {
+	switch {
+	case replay == nil:
+		s.LastReplayLSN, s.SameReplayCount = 0, 0
+	case s.SameReplayCount > 0 && *replay == s.LastReplayLSN:
+		s.SameReplayCount++
+	default:
+		s.LastReplayLSN, s.SameReplayCount = *replay, 1
+	}
+	return s
+}
+
+// election returns how this monitor takes part in an election.
+func (s State) election(o Observation) Election {
+	return Election{Patient: s.NoPrimaryCount+1 < patience.MonitorsAt(o.Interval), VerifyScores: o.Recurring && s.scoresDue(o.Interval)}
+}
+
+// scoresDue reports whether a recurring monitor checks that the promotion scores are in the CIB. A standby that does not stream does
+// so periodically, because no primary may be left to do it.
+func (s State) scoresDue(interval time.Duration) bool {
+	return s.NotStreamingCount > 0 && s.NotStreamingCount%period(interval) == 0
+}
+
+// showAwaited shows what an election waits for once that has lasted.
+func (s State) showAwaited(interval time.Duration) Decision {
+	if hasSettled(s.NoPrimaryCount, interval) {
+		return Decision{Action: ShowAwaited}
+	}
+	return Decision{}
+}
+
+// askTimeout returns how long the primary gets to answer. One that was unreachable gets a short timeout, but the full one once in
+// each period, because some networks take longer.
+func (s State) askTimeout(interval time.Duration) time.Duration {
+	if s.PrimaryUnreachableCount == 0 || (s.NotStreamingCount-1)%period(interval) == 0 {
+		return timing.StandbyQueryTimeout
+	}
+	return timing.SilentPrimaryTimeout
+}
+
+// remedies returns what to try after the primary's answer has been counted.
+func (s State) remedies(a diverge.Answer, interval time.Duration) Remedies {
+	up, settled := a.Upstream, hasSettled(s.NotStreamingCount, interval)
+	r := Remedies{
+		UseArchive: up.Cause.Removed(), Repair: up.Cause.Removed() && settled, CheckRecord: settled, Notice: s.notice(a, interval),
+	}
+	if s.Health() != PrimaryAccepts {
+		return r
+	}
+	r.BypassArchive = true
+
+	// The replay waits for a timeline that is not the cluster's, or for the end of a record that is lost. A restart is requested once
+	// for each timeline of the primary: if an archive restores the history file at every start, the age of that file proves nothing.
+	stuck := (up.StaleTargetTimeline != 0 || up.AtPartialRecord) && hasSettled(s.SameReplayCount, interval)
+	r.Restart = stuck && s.Restarted != up.Timeline
+
+	// With a short interval, the first monitor may have come while the WAL receiver was connecting. So the second one restarts it,
+	// and then one in each period: otherwise a slow connection would never be established.
+	every := period(interval)
+	r.Reconnect = every == 1 || s.PrimaryAcceptsCount >= 2 && (s.PrimaryAcceptsCount-2)%every == 0
+	return r
+}
+
+// notice returns why the standby does not stream, once that has lasted. A mistake in primary_conninfo is shown at once, because it
+// does not pass by itself.
+func (s State) notice(a diverge.Answer, interval time.Duration) (why nodestatus.Notice) {
+	switch up := a.Upstream; {
+	case a.Err != nil && s.NotStreamingCount >= unreachable.MonitorsAt(interval), pg.IsConninfoRefused(a.Err):
+		why.Text = "does not stream: " + a.Err.Error()
+	case a.Err != nil || !hasSettled(s.NotStreamingCount, interval):
+	case up.Refusal != "":
+		why = nodestatus.Notice{Subject: string(up.Cause), Text: "does not stream: " + up.Refusal}
+	case up.Divergence != nil && up.Divergence.Unread:
+		why.Text = "does not stream: its last WAL was not read in time, and may not be the primary's; run pgsqlms rejoin here"
+	case up.Replaying:
+		why.Text = "does not stream yet: it replays the WAL that it was started with"
+	default:
+		why.Text = "does not stream, though the primary would let it"
+	}
+	return why
+}
+
+// countIf returns a count of consecutive monitors after one more, which has found the condition or not.
+func countIf(condition bool, count int) int {
+	if condition {
+		return count + 1
+	}
+	return 0
+}
+
+// hasSettled reports whether so many consecutive monitors span timing.Settled.
+func hasSettled(count int, interval time.Duration) bool {
+	return count >= timing.Settled.MonitorsAt(interval)
+}
+
+// period returns the number of monitor intervals in timing.Settled. It is at least 1.
+func period(interval time.Duration) int { return timing.Settled.MonitorsAt(interval) - 1 }

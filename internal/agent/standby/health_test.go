@@ -1,0 +1,222 @@
+package standby
+
+import (
+	"context"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/diverge"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+var (
+	noAnswer = diverge.Answer{Err: syscall.ECONNREFUSED}
+	refusal  = diverge.Answer{Upstream: pg.Upstream{Refusal: "no entry"}}
+	accepted = diverge.Answer{Upstream: pg.Upstream{Timeline: 3}}
+
+	// examples has a state for each Health, in the order of the constants.
+	examples = []State{
+		{},
+		{NotStreaming: true},
+		{NotStreaming: true, NoPrimaryCount: 1},
+		{NotStreaming: true, NotStreamingCount: 1, PrimaryUnreachableCount: 1},
+		{NotStreaming: true, NotStreamingCount: 1},
+		{NotStreaming: true, NotStreamingCount: 1, PrimaryAcceptsCount: 1},
+	}
+)
+
+// play applies observations of a recurring monitor, and returns the last decision.
+func play(s *State, interval time.Duration, all ...Observation) (d Decision) {
+	for _, o := range all {
+		o.Interval, o.Recurring = interval, true
+		*s, d = Step(*s, o)
+	}
+	return d
+}
+
+// asked plays a monitor that expects a primary, and gets an answer.
+func asked(s *State, interval time.Duration, a diverge.Answer, replay wal.LSN) Remedies {
+	return play(s, interval, Observation{Event: PrimaryExpected, Replay: &replay}, Observation{Event: PrimaryAsked, Answer: a}).Remedies
+}
+
+// Each row is a sequence of observations. Its columns are the states in examples.
+func TestStep(t *testing.T) {
+	const s, d, n, u, r, a = Streaming, Disconnected, NoPrimary, PrimaryUnreachable, PrimaryRefuses, PrimaryAccepts
+	type healths = [6]Health
+	type actions = [6]Action
+	all := func(x Action) actions { return actions{x, x, x, x, x, x} }
+	one := func(e Event) []Observation { return []Observation{{Event: e}} }
+	refused := func(e Event) []Observation { return []Observation{{Event: e, AgentRefused: true}} }
+	answer := func(a diverge.Answer) []Observation {
+		return []Observation{{Event: PrimaryExpected}, {Event: PrimaryAsked, Answer: a}}
+	}
+	same, shownSecondTime := healths{s, d, n, u, r, a}, actions{2: ShowAwaited}
+	for name, c := range map[string]struct {
+		observed []Observation
+		health   healths
+		action   actions
+	}{
+		"streams":                   {one(Streams), healths{s, s, s, s, s, s}, actions{Nothing, Clear, Clear, Clear, Clear, Clear}},
+		"streams, with leftovers":   {[]Observation{{Event: Streams, Leftovers: true}}, healths{s, s, s, s, s, s}, all(Clear)},
+		"does not stream":           {one(DoesNotStream), healths{d, d, n, u, r, a}, actions{Nothing, Elect, Elect, Elect, Elect, Elect}},
+		"started":                   {one(Started), healths{d, d, n, u, r, a}, all(Nothing)},
+		"election failed":           {one(ElectionFailed), same, all(Nothing)},
+		"election waits":            {one(ElectionWaits), healths{s, n, n, n, n, n}, shownSecondTime},
+		"just voted":                {one(JustVoted), same, all(Nothing)},
+		"primary expected":          {one(PrimaryExpected), healths{s, r, r, u, r, a}, all(AskPrimary)},
+		"no answer":                 {answer(noAnswer), healths{s, u, u, u, u, u}, all(Remedy)},
+		"refusal":                   {answer(refusal), healths{s, r, r, r, r, r}, all(Remedy)},
+		"accepted":                  {answer(accepted), healths{s, a, a, a, a, a}, all(Remedy)},
+		"restart requested":         {one(RestartRequested), same, all(Nothing)},
+		"refused":                   {refused(DoesNotStream), same, all(Elect)},
+		"refused, election failed":  {refused(ElectionFailed), same, all(Nothing)},
+		"refused, election waits":   {refused(ElectionWaits), healths{s, n, n, n, n, n}, shownSecondTime},
+		"refused, primary expected": {refused(PrimaryExpected), healths{s, d, d, u, r, a}, all(Nothing)},
+	} {
+		for from, state := range examples {
+			require.Equal(t, Health(from), state.Health())
+			decision := play(&state, time.Minute, c.observed...)
+			assert.Equal(t, c.health[from], state.Health(), "%s, from state %d", name, from)
+			assert.Equal(t, c.action[from], decision.Action, "%s, from state %d", name, from)
+		}
+	}
+}
+
+func TestAProbeChangesNothing(t *testing.T) {
+	for _, before := range examples {
+		after, d := Step(before, Observation{Event: DoesNotStream})
+		assert.Equal(t, before, after)
+		assert.Equal(t, Nothing, d.Action)
+	}
+}
+
+func TestARefusedAgentCountsOnlyMonitorsWithoutAPrimary(t *testing.T) {
+	s := State{Undecided: 2, PrimaryUnreachableCount: 9}
+	d := play(&s, time.Minute, Observation{Event: DoesNotStream, AgentRefused: true})
+	assert.Equal(t, Decision{Action: Elect, Election: Election{Patient: true}}, d)
+	for _, e := range []Event{ElectionFailed, ElectionWaits} {
+		play(&s, time.Minute, Observation{Event: e, AgentRefused: true, ScoreRenewed: true})
+	}
+	assert.Equal(t, State{Undecided: 2, PrimaryUnreachableCount: 9, NoPrimaryCount: 1}, s)
+}
+
+func TestAnElectionLosesPatience(t *testing.T) {
+	s := State{NotStreaming: true}
+	for _, patient := range []bool{true, true, false, false} {
+		assert.Equal(t, patient, play(&s, time.Minute, Observation{Event: DoesNotStream}).Election.Patient)
+		play(&s, time.Minute, Observation{Event: ElectionWaits})
+	}
+}
+
+func TestScoresAreDoubtedOnceThePrimaryHasLongBeenUnreachable(t *testing.T) {
+	s := State{NotStreaming: true}
+	doubted := func() bool { return play(&s, time.Minute, Observation{Event: DoesNotStream}).Election.DoubtScores }
+	for range unreachable.Monitors {
+		assert.False(t, doubted())
+		asked(&s, time.Minute, noAnswer, 0)
+	}
+	assert.True(t, doubted())
+	play(&s, time.Minute, Observation{Event: JustVoted, ScoreRenewed: true})
+	assert.False(t, doubted())
+}
+
+// If the cluster's tools are slow, each monitor allows more time, up to a share of its own.
+func TestAnElectionIsNotGivenUpForASlowCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		s := State{NotStreaming: true}
+		allowed := func() time.Duration {
+			ctx, cancel := electionContext(ctx, play(&s, time.Second, Observation{Event: DoesNotStream}).Timeout)
+			defer cancel()
+			end, _ := ctx.Deadline()
+			return time.Until(end).Round(time.Millisecond)
+		}
+		const first = timing.StandbyQueryTimeout
+		for _, want := range []time.Duration{first, 2 * first, 4 * first, 8 * first, 14 * time.Second, 14 * time.Second} {
+			assert.Equal(t, want, allowed())
+			play(&s, time.Second, Observation{Event: ElectionFailed})
+		}
+		play(&s, time.Second, Observation{Event: ElectionWaits})
+		assert.Equal(t, first, allowed())
+	})
+}
+
+func TestAnUnreachablePrimaryGetsTheFullTimeoutPeriodically(t *testing.T) {
+	s := State{NotStreaming: true}
+	var full []int
+	for n := 1; n <= 40; n++ {
+		if play(&s, time.Second, Observation{Event: PrimaryExpected}).Timeout == timing.StandbyQueryTimeout {
+			full = append(full, n)
+		}
+		play(&s, time.Second, Observation{Event: PrimaryAsked, Answer: noAnswer})
+	}
+	assert.Equal(t, []int{1, 16, 31}, full)
+}
+
+// A connection that takes longer than a monitor interval gets the time to be established.
+func TestHowOftenAReceiverIsEnded(t *testing.T) {
+	ended := func(interval time.Duration) (at []int) {
+		s := State{NotStreaming: true}
+		for n := 1; n <= 40; n++ {
+			if asked(&s, interval, accepted, 0).Reconnect {
+				at = append(at, n)
+			}
+		}
+		return at
+	}
+	assert.Equal(t, []int{2, 17, 32}, ended(time.Second))
+	assert.Len(t, ended(0), 40)
+}
+
+func TestReplayThatStands(t *testing.T) {
+	var s State
+	at := func(l wal.LSN) int { s = s.withReplay(&l); return s.SameReplayCount }
+	assert.Equal(t, []int{1, 2, 1, 1, 2, 3}, []int{at(7), at(7), at(8), at(9), at(9), at(9)})
+	s = s.withReplay(nil)
+	assert.Zero(t, s.SameReplayCount)
+	assert.Equal(t, 1, at(0))
+}
+
+func TestAStuckReplayIsRestartedOncePerTimeline(t *testing.T) {
+	stale := diverge.Answer{Upstream: pg.Upstream{Timeline: 3, StaleTargetTimeline: 2}}
+	s := State{NotStreaming: true}
+	assert.False(t, asked(&s, time.Minute, stale, 1).Restart)
+	assert.False(t, asked(&s, time.Minute, stale, 2).Restart, "it still replays")
+	assert.False(t, asked(&s, time.Minute, accepted, 2).Restart, "it waits for the right timeline")
+	assert.True(t, asked(&s, time.Minute, stale, 2).Restart)
+	play(&s, time.Minute, Observation{Event: RestartRequested, Answer: stale})
+	assert.False(t, asked(&s, time.Minute, stale, 2).Restart)
+	stale.Upstream.Timeline++
+	assert.True(t, asked(&s, time.Minute, stale, 2).Restart)
+}
+
+func TestRemovedWALIsRepairedOnlyAfterAWhile(t *testing.T) {
+	removed := diverge.Answer{Upstream: pg.Upstream{Refusal: "removed", Cause: pg.CauseRemoved}}
+	s := State{NotStreaming: true}
+	assert.Equal(t, Remedies{UseArchive: true}, asked(&s, time.Minute, removed, 0))
+	assert.True(t, asked(&s, time.Minute, removed, 0).Repair)
+}
+
+// A reason is shown when it has lasted for some time, whatever the interval.
+func TestWhyItDoesNotStreamIsShownAfterAWhile(t *testing.T) {
+	s := State{NotStreaming: true}
+	for n := 1; n <= 16; n++ {
+		assert.Equal(t, n == 16, asked(&s, time.Second, refusal, 0).Notice.Text != "", n)
+	}
+}
+
+// During a failover no primary can be reached for a while. A mistake in primary_conninfo does not pass by itself.
+func TestAnInvalidConninfoIsShownAtOnce(t *testing.T) {
+	assert.Empty(t, asked(&State{NotStreaming: true}, 0, noAnswer, 0).Notice.Text)
+	invalid := diverge.Answer{Err: libpq.ErrRefused}
+	assert.Equal(t, "does not stream: "+libpq.ErrRefused.Error(), asked(&State{NotStreaming: true}, 0, invalid, 0).Notice.Text)
+}
