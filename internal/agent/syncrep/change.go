@@ -14,45 +14,82 @@ import (
 	"pgsqlms/internal/wal"
 )
 
+// plan is a change, and the records that its steps need.
+type plan struct {
+	Change
+	present *election.Record // in the CIB; nil if there is none
+	record  election.Record  // has both rules
+}
+
 // keepList brings the record and the setting up to date, in an order that loses no commit.
-func (sy *Keeper) keepList(ctx context.Context, self string, status pg.Status, h wal.History, present *election.Record, stopped []string) error {
-	nodes := sy.scores.Last().Nodes
-	have, err := sy.RuleOf(status.SynchronousStandbyNames, self, nodes, synchronous(status.Standbys))
+func (sy *Keeper) keepList(
+	ctx context.Context, self string, status pg.Status, h wal.History, present *election.Record, stopped []string,
+) error {
+	have, err := sy.RuleOf(status.SynchronousStandbyNames, self, sy.scores.Last().Nodes, synchronous(status.Standbys))
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	want, asked, free := have, error(nil), sy.mayChangeList(ctx, have)
-	if free {
-		want, asked = sy.wantedRule(ctx, self, status, present, have, stopped)
+	p := plan{Change: Change{Have: have, Want: have}, present: present}
+	var wantErr error
+	if sy.mayChangeList(ctx, have) {
+		if p.Want, err = sy.wantedRule(ctx, self, status, present, have, stopped); err != nil { // the record is still kept up to date
+			wantErr = fmt.Errorf("it is not known which standbys there are: %w", err)
+		}
+		p.Reorder = sy.needsReorder(status.SynchronousStandbyNames, p.Want)
 	}
-	if asked != nil { // the record is kept all the same
-		asked = fmt.Errorf("it is not known which standbys there are: %w", asked)
-	}
-	st, heldAt := sy.state.Get(), sy.records.LastSeen().RuleHeldAt
+	p.Interrupted, p.KnownInForce = sy.state.Get().ListChanging, sy.records.LastSeen().RuleHeldAt != 0
+
 	record, begins := recordOfTimeline(present, self, h, have)
 	at := flushed(status.Standbys, h.Parent().End)
 	at[self] = status.Current.LSN
-	record, changed := record.Keep(have, want, sy.heldSince(ctx, record, have), at)
-	if changed = changed || begins || record.Revision == 0; changed {
-		record.AloneSince = aloneSince(record, sy.host.Now())
-		if err := sy.records.Write(ctx, present, &record, have.Loosens(want)); err != nil {
-			return err
-		}
-	}
-	if err := sy.records.PublishAsPrimary(ctx, record); err != nil {
+	record, changed := record.Keep(have, p.Want, sy.heldSince(ctx, record, have), at)
+	p.record, p.RecordOutdated = record, changed || begins || record.Revision == 0
+
+	reached, err := sy.runChange(ctx, Planned, &p)
+	if reached < Proposed {
 		return err
 	}
-	if have.Same(want) {
-		switch {
-		case st.ListChanging, // what was written then would come into force with any reload
-			free && sy.needsReorder(status.SynchronousStandbyNames, want):
-			asked = errors.Join(asked, sy.changeList(ctx, want))
-		case !changed && heldAt == 0:
-			asked = errors.Join(asked, sy.noteInForce(ctx))
+	return errors.Join(wantErr, err)
+}
+
+// runChange takes the steps that Next returns until one fails, has to wait, or is the last. It returns the stage that was reached.
+func (sy *Keeper) runChange(ctx context.Context, at Stage, p *plan) (Stage, error) {
+	for {
+		if at == Proposed && !p.Have.Same(p.Want) {
+			failpoint.Hit("monitor-list")
 		}
-		return asked
+		step, after := Next(at, p.Change)
+		if proceed, err := sy.take(ctx, step, p); !proceed || err != nil {
+			return at, err
+		}
+		at = after
 	}
-	return sy.moveList(ctx, record, have, want)
+}
+
+// take carries out one step, and reports whether the change may proceed in this action.
+func (sy *Keeper) take(ctx context.Context, step Step, p *plan) (proceed bool, err error) {
+	switch step {
+	case WriteRecord:
+		p.record.AloneSince = aloneSince(p.record, sy.host.Now())
+		return true, sy.records.Write(ctx, p.present, &p.record, p.Have.Loosens(p.Want))
+	case Publish:
+		return true, sy.records.PublishAsPrimary(ctx, p.record)
+	case CheckConfirmations:
+		return sy.confirmed(ctx, p.record, p.Have, p.Want)
+	case CheckCopies:
+		return true, sy.records.CheckAllCopies(ctx, p.record.String())
+	case MakeDurable:
+		return true, sy.makeDurable(ctx, p.record)
+	case Apply:
+		sy.state.Update(func(st *State) { st.ListAwaitedSince = time.Time{} })
+		return true, sy.changeList(ctx, p.Want)
+	case Reapply:
+		return true, sy.changeList(ctx, p.Want)
+	case NoteInForce:
+		return true, sy.noteInForce(ctx)
+	case Done:
+	}
+	return false, nil
 }
 
 // recordOfTimeline returns the record of this primary's timeline, and whether it is a new one.
@@ -86,24 +123,6 @@ func (sy *Keeper) heldSince(ctx context.Context, record election.Record, have el
 		return 0
 	}
 	return at
-}
-
-// moveList changes a primary's setting when the record has both rules. A looser rule waits until the nodes have confirmed it.
-func (sy *Keeper) moveList(ctx context.Context, record election.Record, have, want election.Rule) error {
-	failpoint.Hit("monitor-list")
-	if have.Loosens(want) {
-		if confirmed, err := sy.confirmed(ctx, record, have, want); !confirmed {
-			return err
-		}
-		if err := sy.records.CheckAllCopies(ctx, record.String()); err != nil {
-			return err
-		}
-		if err := sy.makeDurable(ctx, record); err != nil {
-			return err
-		}
-	}
-	sy.state.Update(func(st *State) { st.ListAwaitedSince = time.Time{} })
-	return sy.changeList(ctx, want)
 }
 
 // makeDurable stores a proposed record, and raises admin_epoch so that no returning node's CIB replaces it: older agents store

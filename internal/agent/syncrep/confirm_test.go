@@ -28,7 +28,9 @@ func TestAStoppedStandbyThatIsUnbrokenIsProbed(t *testing.T) {
 
 func TestTheCIBIsPreferredOnlyWhenALooserListIsConfirmed(t *testing.T) {
 	a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
-	require.NoError(t, a.List.MoveList(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0]))
+	reached, err := a.List.ContinueProposed(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
+	require.NoError(t, err)
+	assert.Equal(t, syncrep.Proposed, reached)
 	assert.Zero(t, c.Preferred)
 
 	require.NoError(t, a.List.MakeDurable(t.Context(), r))

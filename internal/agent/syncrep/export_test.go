@@ -29,8 +29,9 @@ func (sy *Keeper) MayChangeList(ctx context.Context, have election.Rule) bool {
 	return sy.mayChangeList(ctx, have)
 }
 
-func (sy *Keeper) MoveList(ctx context.Context, record election.Record, have election.Rule, want election.Rule) error {
-	return sy.moveList(ctx, record, have, want)
+// ContinueProposed continues a change whose record is written and published.
+func (sy *Keeper) ContinueProposed(ctx context.Context, record election.Record, have, want election.Rule) (Stage, error) {
+	return sy.runChange(ctx, Proposed, &plan{Change: Change{Have: have, Want: want}, record: record})
 }
 
 func (sy *Keeper) WantedRule(ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string) (election.Rule, error) {
