@@ -1,0 +1,127 @@
+package diverge
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// world has every fact that a verdict may ask for.
+type world struct {
+	local  Local
+	answer Answer
+	record RecordRead
+	stored election.Stored
+}
+
+// verdict gives Verdict the facts that it asks for, and returns the outcome and the order in which it asked.
+func (w world) verdict(t *testing.T, o Occasion) (outcome Outcome, asked []Need) {
+	t.Helper()
+	f := Facts{Promoted: []string{"a"}}
+	for {
+		v := Verdict(o, f)
+		require.NotContains(t, asked, v.Need, "a fact is asked for once")
+		switch v.Need {
+		case NeedNothing:
+			return v.Outcome, asked
+		case NeedLocal:
+			f.Local = &w.local
+		case NeedAnswer:
+			f.Answer = &w.answer
+		case NeedRecord:
+			f.Record = &w.record
+		case NeedStored:
+			f.Stored = &w.stored
+		}
+		asked = append(asked, v.Need)
+	}
+}
+
+// newWorld returns a cluster whose primary a left timeline 1 at 0/200, and a standby whose WAL ends at end on timeline 1.
+func newWorld(t *testing.T, end wal.LSN) world {
+	t.Helper()
+	record, err := election.ParseRecord("serial=2 timeline=2 node=a from=1@0/200 sync=a:0")
+	require.NoError(t, err)
+	up := pg.Upstream{Timeline: 2, History: record.History, Compared: true}
+	if end > 0x200 {
+		up.Divergence = &pg.Divergence{Left: wal.Position{Timeline: 1, LSN: 0x200}, Bytes: uint64(end - 0x200)}
+	}
+	local := Local{Known: true, History: wal.History{Timeline: 1}, End: wal.Position{Timeline: 1, LSN: end}, Record: &record}
+	local.Held.Read = true
+	return world{local: local, answer: Answer{Upstream: up}, record: RecordRead{Record: &record}, stored: election.Stored{Record: &record}}
+}
+
+const beforeSwitchPoint, pastSwitchPoint = 0x100, 0x300
+
+func TestVerdict(t *testing.T) {
+	const u, f, d = Unknown, Follows, Diverged
+	failed := errors.New("no answer in time")
+	noAnswer := func(w *world) { w.answer = Answer{Err: failed} }
+	oldPrimary := pg.Upstream{Timeline: 1, History: wal.History{Timeline: 1}, Compared: true}
+
+	// The columns: BeforeStart, AfterStart, NotStreaming, StillNotStreaming, NewPrimary, HoldExpired, Halted.
+	type row = [7]Outcome
+	require.Len(t, rules, len(row{}))
+	for name, c := range map[string]struct {
+		end    wal.LSN
+		change func(*world)
+		want   row
+	}{
+		"it can follow":              {beforeSwitchPoint, func(*world) {}, row{f, u, u, u, f, u, f}},
+		"it can follow, no answer":   {beforeSwitchPoint, noAnswer, row{f, u, u, u, f, u, u}},
+		"it can follow, old primary": {beforeSwitchPoint, func(w *world) { w.answer.Upstream = oldPrimary }, row{f, u, u, u, f, u, u}},
+		"diverged":                   {pastSwitchPoint, func(*world) {}, row{d, d, d, u, d, d, d}},
+		"diverged, no answer":        {pastSwitchPoint, noAnswer, row{d, d, u, d, f, d, u}},
+		"diverged, files unreadable": {pastSwitchPoint, func(w *world) { w.local = Local{} }, row{u, d, d, u, d, u, d}},
+		"diverged, not replayed yet": {
+			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence.Pending = true }, row{d, u, u, u, u, d, d},
+		},
+		"diverged, end not read in time": {
+			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence.Unread = true }, row{d, d, d, u, d, d, u},
+		},
+		"diverged, no record": {
+			pastSwitchPoint, func(w *world) { w.record, w.local.Record = RecordRead{}, nil }, row{d, d, d, u, d, u, d},
+		},
+		"diverged, record unreadable": {
+			pastSwitchPoint, func(w *world) { w.record, w.local.Record = RecordRead{Err: failed}, nil }, row{d, u, u, u, u, u, u},
+		},
+		"diverged only by the record": {
+			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence = nil }, row{f, u, u, u, f, d, f},
+		},
+		"diverged only from a primary that the record lacks": {
+			beforeSwitchPoint,
+			func(w *world) {
+				w.answer.Upstream = oldPrimary
+				w.answer.Upstream.Divergence = &pg.Divergence{Bytes: 1}
+			},
+			row{f, u, u, u, f, u, u},
+		},
+	} {
+		w := newWorld(t, c.end)
+		c.change(&w)
+		var got row
+		for o := range got {
+			got[o], _ = w.verdict(t, Occasion(o))
+		}
+		assert.Equal(t, c.want, got, name)
+	}
+}
+
+// Each fact costs a call, so a verdict asks only for those that it needs.
+func TestVerdictAsksForFewFacts(t *testing.T) {
+	for o, want := range map[Occasion][]Need{
+		BeforeStart: {NeedLocal}, AfterStart: {NeedAnswer}, NotStreaming: {NeedAnswer}, StillNotStreaming: {NeedAnswer},
+		NewPrimary: {NeedAnswer}, HoldExpired: {NeedLocal}, Halted: {NeedAnswer, NeedStored},
+	} {
+		_, asked := newWorld(t, beforeSwitchPoint).verdict(t, o)
+		assert.Equal(t, want, asked, "occasion %d", o)
+	}
+	_, asked := newWorld(t, pastSwitchPoint).verdict(t, BeforeStart)
+	assert.Equal(t, []Need{NeedLocal, NeedAnswer, NeedRecord}, asked, "the record is read again after the primary has answered")
+}
