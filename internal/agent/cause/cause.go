@@ -1,159 +1,32 @@
 package cause
 
 import (
-	"context"
-	"slices"
-	"time"
-
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/background"
-	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/journal"
+	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/past"
 )
 
-// Why another node becomes the primary, only Pacemaker knows, and not for long: a constraint is
-// removed again, and a node that comes back has a new history. So it is asked when it begins to
-// act, before the demotion. The clients wait for that transition: a process of its own asks, while the
-// old primary is shut down or fenced, and leaves the answer to the new primary's first monitor.
-// On every node that process also puts the promotion scores into the journal, which the promotion is about to change.
-
-const (
-	// causeWait is what it has for the questions.
-	causeWait = 10 * time.Second
-
-	// causeFor is how long before a promotion its cause was found out at most: where a fencing
-	// fails, Pacemaker begins anew, and so does this.
-	causeFor = 15 * time.Minute
-)
-
-// roleCause is why a node's role was taken away.
-type roleCause struct {
-	From    string         `json:"from,omitempty"` // the node
-	Asked   time.Time      `json:"asked,omitzero"`
-	Cause   election.Cause `json:"cause,omitempty"`
-	Subject string         `json:"subject,omitempty"`
+// Finder asks Pacemaker for the cause while the transition runs, and adds it to the new primary's record.
+type Finder struct {
+	req      *action.Request
+	log      *ocf.Logger
+	crm      Cluster
+	host     Host
+	journal  *journal.Journal
+	launcher *background.Launcher
+	dir      *state.Dir
+	scores   *score.Keeper
 }
 
-// FindLater starts the process, with the first notification of a transition that changes the role.
-func (ca *Finder) FindLater(ctx context.Context) {
-	if ca.req.Notify.Phase() == action.PrePromote && len(ca.req.Notify.Demote) > 0 {
-		return
+// New returns the Finder of one action.
+func New(
+	req *action.Request, log *ocf.Logger, crm Cluster, host Host, journal *journal.Journal, launcher *background.Launcher,
+	dir *state.Dir, scores *score.Keeper,
+) *Finder {
+	return &Finder{
+		req: req, log: log, crm: crm, host: host, journal: journal, launcher: launcher, dir: dir, scores: scores,
 	}
-	if err := ca.launcher.Start(ctx, background.FindCause); err != nil {
-		ca.log.Debugf("the cause of this role change is not looked for: %v", err)
-	}
-}
-
-// needsCause says whether a node is the one that is to be promoted in the place of another, or may be where Pacemaker
-// does not know it yet.
-func needsCause(n ocf.Notification, self string) bool {
-	return len(n.Demote) > 0 && (slices.Contains(n.Promote, self) || len(n.Promote) == 0 && !slices.Contains(n.Demote, self))
-}
-
-// causes is the file with the cause.
-func (ca *Finder) causes() state.File { return ca.dir.File("-cause.json") }
-
-// foundCause is what that process has left, empty if it has found nothing.
-func (ca *Finder) foundCause() roleCause {
-	var found roleCause
-	if ca.causes().Read(&found) != nil {
-		return roleCause{}
-	}
-	return found
-}
-
-// Find is what the process does that findLater starts.
-func (ca *Finder) Find(ctx context.Context) (ocf.ExitCode, error) {
-	ctx, cancel := context.WithTimeout(ctx, causeWait)
-	defer cancel()
-	n := ca.req.Notify
-	var unwritten error
-	_ = parallel.Beside(
-		func() {
-			if needsCause(n, ca.req.Node()) {
-				unwritten = ca.causes().Replace(ca.causeOf(ctx, ca.req.Transition()))
-			}
-		},
-		func() error {
-			soon, cancel := context.WithTimeout(ctx, timing.AttrdTimeout) // later they are those after the promotion
-			defer cancel()
-			scores, err := ca.scores.Read(soon, slices.Concat(n.Available, n.Active, n.Promoted, n.Unpromoted, n.Start))
-			if err == nil {
-				ca.journal.NoteScores(scores)
-			}
-			return err
-		})
-	return ocf.Success, unwritten
-}
-
-func (ca *Finder) causeOf(ctx context.Context, t election.Transition) roleCause {
-	reign := past.Tenure{From: t.OldPrimary, To: t.Candidate}
-	found := roleCause{From: t.OldPrimary, Asked: ca.host.Now()}
-	if t.Kind == election.Switchover {
-		if cib, err := ca.crm.CIB(ctx); err == nil {
-			found.Cause, found.Subject = reign.MoveCause(cib, ca.req.Instance)
-		}
-	}
-	if found.Cause != "" {
-		return found
-	}
-	if state, err := ca.crm.State(ctx); err == nil {
-		reign.Until = ca.host.Now().Add(time.Second) // a fencing may have ended meanwhile
-		if node, _ := state.Node(t.OldPrimary); node.Online && !node.Unclean {
-			state.Fencings = nil // it has come back from each of them
-		}
-		if len(state.Fencings)+len(state.Failures) > 0 {
-			reign.Since = ca.reignBegan(ctx)
-		}
-		found.Cause, found.Subject = reign.EndCause(state, ca.req.Instance)
-	}
-	switch {
-	case found.Cause != "":
-	case t.Kind == election.Switchover:
-		found.Cause = election.CauseSwitched
-	case t.Kind == election.Handover:
-		found.Cause = election.CauseHandover
-	}
-	return found
-}
-
-// reignBegan is when the present primary was promoted; zero if the CIB does not tell.
-func (ca *Finder) reignBegan(ctx context.Context) time.Time {
-	text, _, _ := ca.crm.Property(ctx, ca.req.Instance)
-	record, _ := election.ParseRecord(text)
-	return past.TenureBegan(&record)
-}
-
-// OldPrimary is whom a promotion follows. Where fencing failed at first, Pacemaker begins anew once it
-// has succeeded, and knows of no old primary any more. So it does after a switchover's demotion has failed.
-func (ca *Finder) OldPrimary(t election.Transition, record *election.Record) string {
-	found := ca.foundCause()
-	recent := system.Within(ca.host, found.Asked, causeFor) && found.Asked.After(past.TenureBegan(record))
-	resumed := slices.Contains([]election.Cause{election.CauseFenced, election.CauseMoved, election.CauseSwitched}, found.Cause)
-	if t.OldPrimary == "" && record != nil && found.From == record.Node && resumed && recent {
-		return found.From
-	}
-	return t.OldPrimary
-}
-
-// AddTo adds to a new primary's record what is known of its promotion.
-func (ca *Finder) AddTo(r *election.Record, promoted time.Time) {
-	if promoted.IsZero() || len(r.Past) == 0 || r.Past[0].Cause != "" {
-		return
-	}
-	from := r.Past[0].From
-	found := ca.foundCause()
-	before := past.TenureBegan(&election.Record{Past: r.Past[1:]})
-	switch age := promoted.Sub(found.Asked); {
-	case from == "":
-		found = roleCause{Cause: election.CauseNoPrimary}
-	case found.From != from || age < 0 || age > causeFor || found.Asked.Before(before): // it was another promotion's
-		found = roleCause{}
-	}
-	r.SetCause(found.Cause, found.Subject, promoted.Unix())
 }

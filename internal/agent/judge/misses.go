@@ -14,16 +14,13 @@ import (
 // is not restarted because the agent cannot count, and one that hangs shows as a warning
 // at each monitor.
 
+// AttrMisses is a private node attribute: monitors in a row without an answer, and when: <number>@<milliseconds>; see misses.go.
+const AttrMisses = "misses"
+
 // missWait bounds what that asks of the cluster, two processes that take milliseconds.
 // Of the recommended 10 s, PostgreSQL has had 7.2 by then (answerShare of Deadline's 9), and
 // pg_controldata 0.8 at most.
 const missWait = 500 * time.Millisecond
-
-// NoteAnswer forgets the monitors that had no answer. A count in an attribute ends by itself, see countedBefore.
-func (jd *Judge) NoteAnswer() {
-	jd.state.Update(func(m *State) { m.Misses, m.Refused = 0, 0 })
-	jd.server.Replay.Forget()
-}
 
 // CountMiss counts one more monitor without an answer, and returns how many there were in
 // a row. If the memory cannot be written, its count is not used: it may be from before an answer that could not
@@ -76,12 +73,3 @@ func (jd *Judge) countedBefore(text string) int {
 	}
 	return misses
 }
-
-// State counts monitors in a row that PostgreSQL did not answer, and those that it refused for the time being.
-type State struct {
-	Misses  int `json:"misses,omitempty"`
-	Refused int `json:"refused,omitempty"`
-}
-
-// AttrMisses is a private node attribute: monitors in a row without an answer, and when: <number>@<milliseconds>; see misses.go.
-const AttrMisses = "misses"

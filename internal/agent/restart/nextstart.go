@@ -71,15 +71,6 @@ func (rs *Planner) publishNextStart(ctx context.Context, text string) error {
 	return err
 }
 
-// State is what the other nodes were told of the next start, and when it was last looked for, see monitor.
-type State struct {
-	NextStart       string    `json:"nextStart,omitempty"`
-	NextStartLooked time.Time `json:"nextStartLooked,omitzero"`
-	NextProgram     string    `json:"nextProgram,omitempty"` // the installed file of which NextStart has the version
-}
-
-func (s State) KeptByStart() State { return State{NextStart: s.NextStart} }
-
 // Republish makes the next monitor publish it again.
 func (rs *Planner) Republish() {
 	rs.state.Update(func(m *State) { m.NextStart = "" })

@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
-	"time"
 
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
@@ -19,39 +16,6 @@ import (
 // A setting such as max_connections can get smaller only by a start of the primary as a primary: a standby does not start with
 // less than its primary had. Pacemaker starts standbys alone. So `pgsqlms restart` asks the agent by a private attribute, and a
 // process that a monitor leaves shuts the primary down and starts it again where it is.
-
-const (
-	// askedFor is how long the request holds, by two nodes' clocks.
-	askedFor = 5 * time.Minute
-)
-
-// restartIfAsked is for a primary's monitor.
-func (rs *Planner) restartIfAsked(ctx context.Context) error {
-	name := crm.RestartAttribute(rs.req.Instance)
-	asked, found, err := rs.crm.Private(ctx, rs.req.Node(), name)
-	if err != nil || !found || asked == "" {
-		return err
-	}
-	if err := rs.crm.DeletePrivate(ctx, rs.req.Node(), name); err != nil {
-		return err
-	}
-	report, err := rs.db.Report(ctx)
-	if err != nil {
-		return err
-	}
-	if !isAskedFor(asked, report.Started, rs.host.Now()) {
-		return fmt.Errorf("a restart was asked for with %q, and not of this server, which has run since %d", asked, report.Started.UnixMicro())
-	}
-	rs.log.Infof("pgsqlms restart asks for a restart of the primary in place")
-	return rs.launcher.Start(ctx, background.RestartPrimary)
-}
-
-// isAskedFor says whether a request is for the server that was started at a time, and no older than askedFor.
-func isAskedFor(asked string, started, now time.Time) bool {
-	run, at, _ := strings.Cut(asked, "@")
-	seconds, err := strconv.ParseInt(at, 10, 64)
-	return err == nil && run == strconv.FormatInt(started.UnixMicro(), 10) && now.Sub(time.Unix(seconds, 0)).Abs() < askedFor
-}
 
 // RestartPrimary is that process. It takes the watcher's place, so that every action waits until the server is back. An action
 // that ends the server ends this process before, see takeOver.

@@ -1,6 +1,8 @@
 package restart
 
 import (
+	"time"
+
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/crash/claim"
@@ -34,3 +36,12 @@ func New(
 		server: server,
 	}
 }
+
+// State is what the other nodes were told of the next start, and when it was last looked for, see monitor.
+type State struct {
+	NextStart       string    `json:"nextStart,omitempty"`
+	NextStartLooked time.Time `json:"nextStartLooked,omitzero"`
+	NextProgram     string    `json:"nextProgram,omitempty"` // the installed file of which NextStart has the version
+}
+
+func (s State) KeptByStart() State { return State{NextStart: s.NextStart} }
