@@ -19,7 +19,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Why the role changes is found out before the demotion, and told by the new primary's record.
+// The cause is found before the demotion, and ends up in the new primary's record.
 func TestCauseOfAPromotion(t *testing.T) {
 	const constraint = `<cib><configuration><resources><clone id="pgsqld-clone"><primitive id="pgsqld" type="pgsqlms"/></clone></resources>` +
 		`<constraints><rsc_location id="cli-prefer-pgsqld-clone" rsc="pgsqld-clone" node="b" score="INFINITY"/></constraints></configuration></cib>`
@@ -44,23 +44,23 @@ func TestCauseOfAPromotion(t *testing.T) {
 		found := a.Cause.CauseOf(t.Context(), election.Transition{Kind: c.kind, OldPrimary: "a", Candidate: "b"})
 		assert.Equal(t, [2]string{string(c.cause), c.subject}, [2]string{string(found.Cause), found.Subject}, name)
 
-		require.NoError(t, a.Cause.Causes().Replace(found))
+		require.NoError(t, a.Cause.File().Replace(found))
 		promoted := time.Now().Add(time.Second)
-		told := func(from string, at time.Time) election.Promotion {
+		recorded := func(from string, at time.Time) election.Promotion {
 			h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 9}}}
 			r := (&election.Record{Node: from}).Promoted("b", h, election.Rule{})
 			a.Cause.AddTo(&r, at)
 			return r.Past[0]
 		}
-		assert.Equal(t, election.Promotion{Timeline: 2, Time: promoted.Unix(), From: "a", To: "b", Cause: c.cause, Subject: c.subject}, told("a", promoted), name)
-		assert.Empty(t, told("c", promoted).Cause, "it was found out about another primary")
-		assert.Empty(t, told("a", promoted.Add(time.Hour)).Cause, "it was another promotion's")
-		assert.Equal(t, election.CauseNoPrimary, told("", promoted).Cause)
+		assert.Equal(t, election.Promotion{Timeline: 2, Time: promoted.Unix(), From: "a", To: "b", Cause: c.cause, Subject: c.subject}, recorded("a", promoted), name)
+		assert.Empty(t, recorded("c", promoted).Cause, "the finding is about another primary")
+		assert.Empty(t, recorded("a", promoted.Add(time.Hour)).Cause, "the finding is from another promotion")
+		assert.Equal(t, election.CauseNoPrimary, recorded("", promoted).Cause)
 	}
 }
 
-// What befell a node before its promotion is not why it loses the role.
-func TestCauseIsOfThisReign(t *testing.T) {
+// What happened to a node before its promotion is not why it loses the role.
+func TestCauseIsFromTheCurrentTenure(t *testing.T) {
 	ago := func(d time.Duration) time.Time { return time.Now().Add(-d) }
 	record := fmt.Sprintf("serial=3 timeline=3 node=a from=2@0/20,1@0/10 sync=a:0 past=3:%d:b:a:moved:%%:0+", ago(5*time.Minute).Unix())
 	const withoutPast = "serial=3 timeline=3 node=a from=2@0/20,1@0/10 sync=a:0"
@@ -89,13 +89,13 @@ func TestCauseIsOfThisReign(t *testing.T) {
 
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
-	require.NoError(t, a.Cause.Causes().Replace(cause.RoleCause{From: "a", Asked: ago(10 * time.Minute), Cause: election.CauseFenced}))
+	require.NoError(t, a.Cause.File().Replace(cause.Finding{From: "a", FoundAt: ago(10 * time.Minute), Cause: election.CauseFenced}))
 	before, err := election.ParseRecord(record)
 	require.NoError(t, err)
-	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &before), "it was found out about the reign before")
+	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &before), "the finding is from the previous tenure")
 	r := before.Promoted("b", before.History.After(4, 0x30), election.Rule{})
 	a.Cause.AddTo(&r, time.Now())
-	assert.Empty(t, r.Past[0].Cause, "it was found out about the reign before")
+	assert.Empty(t, r.Past[0].Cause, "the finding is from the previous tenure")
 }
 
 // Every node notes the scores. Only one that may be promoted looks for the cause, and only before the demotion.
@@ -119,7 +119,7 @@ func TestScoresAreJournaled(t *testing.T) {
 		require.Len(t, written, 1, c)
 		assert.Equal(t, scores, written[0].Scores, c)
 		assert.Equal(t, c.demote != "", written[0].Planned, c)
-		assert.Equal(t, c.cause, a.Cause.FoundCause().From == "a", c)
+		assert.Equal(t, c.cause, a.Cause.ReadFinding().From == "a", c)
 	}
 }
 
@@ -127,23 +127,23 @@ func TestScoresAreJournaled(t *testing.T) {
 func TestOldPrimaryOfALateFencing(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
-	lost := cause.RoleCause{From: "a", Asked: time.Now(), Cause: election.CauseFenced}
-	require.NoError(t, a.Cause.Causes().Replace(lost))
+	lost := cause.Finding{From: "a", FoundAt: time.Now(), Cause: election.CauseFenced}
+	require.NoError(t, a.Cause.File().Replace(lost))
 	assert.Equal(t, "a", a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "a"}))
 	assert.Equal(t, "c", a.Cause.OldPrimary(election.Transition{OldPrimary: "c"}, &election.Record{Node: "a"}))
 	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "b"}), "there was another primary since")
 	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, nil))
 	lost.Cause = election.CauseShutdown
-	require.NoError(t, a.Cause.Causes().Replace(lost))
+	require.NoError(t, a.Cause.File().Replace(lost))
 	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "a"}), "the cluster was down")
 }
 
-// A primary whose demotion failed is in no list either of the transition that completes the switchover.
+// A primary whose demotion failed is in no list of the transition that completes the switchover.
 func TestOldPrimaryOfAFailedDemotion(t *testing.T) {
 	for _, why := range []election.Cause{election.CauseMoved, election.CauseSwitched} {
 		a, _ := agenttest.New(nil)
 		a.UseRunDir(t.TempDir())
-		require.NoError(t, a.Cause.Causes().Replace(cause.RoleCause{From: "a", Asked: time.Now(), Cause: why}))
+		require.NoError(t, a.Cause.File().Replace(cause.Finding{From: "a", FoundAt: time.Now(), Cause: why}))
 		r := election.Record{Past: []election.Promotion{{From: a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "a"}), To: "b"}}}
 		a.Cause.AddTo(&r, time.Now())
 		assert.Equal(t, "a", r.Past[0].From)

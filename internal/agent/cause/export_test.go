@@ -7,12 +7,12 @@ import (
 	"pgsqlms/internal/election"
 )
 
-type RoleCause = roleCause
+type Finding = finding
 
-func (ca *Finder) CauseOf(ctx context.Context, t election.Transition) RoleCause {
-	return ca.causeOf(ctx, t)
+func (f *Finder) CauseOf(ctx context.Context, t election.Transition) Finding {
+	return f.causeOf(ctx, t)
 }
 
-func (ca *Finder) Causes() state.File { return ca.causes() }
+func (f *Finder) File() state.File { return f.file() }
 
-func (ca *Finder) FoundCause() RoleCause { return ca.foundCause() }
+func (f *Finder) ReadFinding() Finding { return f.readFinding() }

@@ -7,22 +7,22 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// roleCause is why a node's role was taken away.
-type roleCause struct {
-	From    string         `json:"from,omitempty"` // the node
-	Asked   time.Time      `json:"asked,omitzero"`
+// finding is why a node lost the promoted role.
+type finding struct {
+	From    string         `json:"from,omitempty"` // the old primary
+	FoundAt time.Time      `json:"asked,omitzero"`
 	Cause   election.Cause `json:"cause,omitempty"`
 	Subject string         `json:"subject,omitempty"`
 }
 
-// causes is the file with the cause.
-func (ca *Finder) causes() state.File { return ca.dir.File("-cause.json") }
+// file returns the file that holds the last finding.
+func (f *Finder) file() state.File { return f.dir.File("-cause.json") }
 
-// foundCause is what that process has left, empty if it has found nothing.
-func (ca *Finder) foundCause() roleCause {
-	var found roleCause
-	if ca.causes().Read(&found) != nil {
-		return roleCause{}
+// readFinding returns the finding that Find saved last, or the zero value if there is none.
+func (f *Finder) readFinding() finding {
+	var found finding
+	if f.file().Read(&found) != nil {
+		return finding{}
 	}
 	return found
 }

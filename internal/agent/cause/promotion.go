@@ -9,11 +9,15 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// OldPrimary is whom a promotion follows. Where fencing failed at first, Pacemaker begins anew once it
-// has succeeded, and knows of no old primary any more. So it does after a switchover's demotion has failed.
-func (ca *Finder) OldPrimary(t election.Transition, record *election.Record) string {
-	found := ca.foundCause()
-	recent := system.Within(ca.host, found.Asked, causeFor) && found.Asked.After(past.TenureBegan(record))
+// maxAge is how long before a promotion its cause can have been found. If fencing fails, Pacemaker begins a new transition,
+// and the cause is looked for again.
+const maxAge = 15 * time.Minute
+
+// OldPrimary returns the primary that a promotion replaces. The transition does not name it if fencing succeeded only at a later
+// attempt, or if a switchover's demotion failed: Pacemaker has then begun a new transition. The saved finding still has it.
+func (f *Finder) OldPrimary(t election.Transition, record *election.Record) string {
+	found := f.readFinding()
+	recent := system.Within(f.host, found.FoundAt, maxAge) && found.FoundAt.After(past.TenureBegan(record))
 	resumed := slices.Contains([]election.Cause{election.CauseFenced, election.CauseMoved, election.CauseSwitched}, found.Cause)
 	if t.OldPrimary == "" && record != nil && found.From == record.Node && resumed && recent {
 		return found.From
@@ -21,19 +25,19 @@ func (ca *Finder) OldPrimary(t election.Transition, record *election.Record) str
 	return t.OldPrimary
 }
 
-// AddTo adds to a new primary's record what is known of its promotion.
-func (ca *Finder) AddTo(r *election.Record, promoted time.Time) {
+// AddTo adds the cause and the time of the last promotion to the new primary's record.
+func (f *Finder) AddTo(r *election.Record, promoted time.Time) {
 	if promoted.IsZero() || len(r.Past) == 0 || r.Past[0].Cause != "" {
 		return
 	}
 	from := r.Past[0].From
-	found := ca.foundCause()
+	found := f.readFinding()
 	before := past.TenureBegan(&election.Record{Past: r.Past[1:]})
-	switch age := promoted.Sub(found.Asked); {
+	switch age := promoted.Sub(found.FoundAt); {
 	case from == "":
-		found = roleCause{Cause: election.CauseNoPrimary}
-	case found.From != from || age < 0 || age > causeFor || found.Asked.Before(before): // it was another promotion's
-		found = roleCause{}
+		found = finding{Cause: election.CauseNoPrimary}
+	case found.From != from || age < 0 || age > maxAge || found.FoundAt.Before(before): // from another promotion
+		found = finding{}
 	}
 	r.SetCause(found.Cause, found.Subject, promoted.Unix())
 }

@@ -1,6 +1,8 @@
 package crash
 
 import (
+	"time"
+
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/crash/claim"
@@ -11,7 +13,10 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Handler watches the postmaster, and chooses and carries out the recovery.
+// requestTimeout bounds a request to Pacemaker for which no action waits.
+const requestTimeout = 10 * time.Second
+
+// Handler watches the postmaster, and chooses and carries out the recovery from a crash.
 type Handler struct {
 	req             *action.Request
 	conf            *config.Config

@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	ByPacemaker    = byPacemaker
-	ByStandby      = byStandby
-	HandoverLook   = handoverLook
-	HandoverWait   = handoverWait
-	InPlace        = inPlace
-	KeptDownFor    = keptDownFor
-	WorthAFailover = worthAFailover
-	WorthAHandover = worthAHandover
+	ByPacemaker          = byPacemaker
+	ByStandby            = byStandby
+	HandoverPollInterval = handoverPollInterval
+	HandoverTimeout      = handoverTimeout
+	InPlace              = inPlace
+	ConstraintLifetime   = constraintLifetime
+	WorthAFailover       = worthAFailover
+	WorthAHandover       = worthAHandover
 )
 
 type (
@@ -24,42 +24,44 @@ type (
 )
 
 var (
-	ErrWALShort     = errWALShort
+	ErrWALDamaged   = errWALDamaged
 	ProveRestart    = proveRestart
 	RunningStandbys = runningStandbys
 	UnusualOnFail   = unusualOnFail
 )
 
-func (cr *Handler) CountCrash(ctx context.Context) { cr.countCrash(ctx) }
+func (h *Handler) CountCrash(ctx context.Context) { h.countCrash(ctx) }
 
-func (cr *Handler) CountRestart(crash past.Crash) { cr.countRestart(crash) }
+func (h *Handler) CountRestart(crash past.Crash) { h.countRestart(crash) }
 
-func (cr *Handler) CrashedPrimary(ctx context.Context) (pg.ControlData, bool) {
-	return cr.crashedPrimary(ctx)
+func (h *Handler) CrashedPrimary(ctx context.Context) (pg.ControlData, bool) {
+	return h.crashedPrimary(ctx)
 }
 
-func (cr *Handler) HandOver(ctx context.Context, clone string) error { return cr.handOver(ctx, clone) }
+func (h *Handler) HandOver(ctx context.Context, clone string) error { return h.handOver(ctx, clone) }
 
-func (cr *Handler) InsistOnStart(ctx context.Context, clone string) { cr.insistOnStart(ctx, clone) }
-
-func (cr *Handler) QuickestWay(ctx context.Context, s crm.State) Way { return cr.quickestWay(ctx, s) }
-
-func (cr *Handler) RecoverInPlace(ctx context.Context) bool { return cr.recoverInPlace(ctx) }
-
-func (cr *Handler) ReportDeath(ctx context.Context) error { return cr.reportDeath(ctx) }
-
-func (cr *Handler) ReportOrLeave(ctx context.Context, s crm.State) error {
-	return cr.reportOrLeave(ctx, s)
+func (h *Handler) RemoveConstraintWithRetries(ctx context.Context, clone string) {
+	h.removeConstraintWithRetries(ctx, clone)
 }
 
-func (cr *Handler) StandbysSuffice(ctx context.Context, m LastMonitor, s crm.State) bool {
-	return cr.standbysSuffice(ctx, m, s)
+func (h *Handler) QuickestWay(ctx context.Context, s crm.State) Way { return h.quickestWay(ctx, s) }
+
+func (h *Handler) RecoverInPlace(ctx context.Context) bool { return h.recoverInPlace(ctx) }
+
+func (h *Handler) ReportDeath(ctx context.Context) error { return h.reportDeath(ctx) }
+
+func (h *Handler) ReportOrLeave(ctx context.Context, s crm.State) error {
+	return h.reportOrLeave(ctx, s)
 }
 
-func (cr *Handler) StartsWith() string { return cr.startsWith() }
+func (h *Handler) StandbysSuffice(ctx context.Context, m LastMonitor, s crm.State) bool {
+	return h.standbysSuffice(ctx, m, s)
+}
 
-func (cr *Handler) WayByReplay(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) Way {
-	return cr.wayByReplay(ctx, control, m, s)
+func (h *Handler) StartsWith() string { return h.startsWith() }
+
+func (h *Handler) WayByReplay(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) Way {
+	return h.wayByReplay(ctx, control, m, s)
 }
 
 func RestartProofOf(self string) restartProof { return restartProof{self: self} }

@@ -12,52 +12,57 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A second crash within restartInterval is left to Pacemaker, which may have a better node.
+// restartInterval is the time after a restart in place in which another crash is left to Pacemaker, which may have a better
+// node.
 const restartInterval = 5 * time.Minute
 
-// crashedPrimary says whether a start of these files would be a primary's crash recovery.
-func (cr *Handler) crashedPrimary(ctx context.Context) (pg.ControlData, bool) {
-	if standby, err := cr.db.StandbySignal(); err != nil || standby {
+// crashedPrimary reads pg_control, and reports whether a start would be a primary's crash recovery.
+func (h *Handler) crashedPrimary(ctx context.Context) (pg.ControlData, bool) {
+	if standby, err := h.db.StandbySignal(); err != nil || standby {
 		return pg.ControlData{}, false
 	}
-	control, err := cr.db.Control(ctx)
+	control, err := h.db.Control(ctx)
 	return control, err == nil && control.State == pg.StateInProduction
 }
 
-// mayRestart leaves a second crash to Pacemaker, and a start with parameters that the watcher does not have.
-func (cr *Handler) mayRestart(m LastMonitor) bool {
-	return !cr.server.RestartedWithin(restartInterval) && cmp.Or(m.Parameters.StartsWith, cr.startsWith()) == cr.startsWith()
+// mayRestart reports whether the watcher may restart the server: not twice within restartInterval, and not if the parameters for
+// a start have changed since the watcher began.
+func (h *Handler) mayRestart(m LastMonitor) bool {
+	return !h.server.RestartedWithin(restartInterval) && cmp.Or(m.Parameters.StartsWith, h.startsWith()) == h.startsWith()
 }
 
-// standbysSuffice says that the cluster can do without this node, which may come back diverged: the election needs no vote of
-// its, Pacemaker has a candidate, and enough standbys are left to confirm that one's commits.
-func (cr *Handler) standbysSuffice(ctx context.Context, m LastMonitor, s crm.State) bool {
+// standbysSuffice reports whether the cluster can do without this node, which may come back diverged: the election does not need
+// its vote, Pacemaker has a candidate, and enough standbys are left to confirm the new primary's commits.
+func (h *Handler) standbysSuffice(ctx context.Context, m LastMonitor, s crm.State) bool {
 	record, err := election.ParseRecord(m.Record)
-	if err != nil || !cr.conf.SyncGuard || !record.PromotedLast(cr.req.Node()) {
+	if err != nil || !h.conf.SyncGuard || !record.PromotedLast(h.req.Node()) {
 		return false
 	}
 	var voters []string
 	for node, score := range m.Scores.Scores {
-		if i, _ := s.On(cr.req.Instance, node); score >= 0 && i.Role == crm.RoleUnpromoted && i.Managed && !i.Failed && !i.UnderWay() {
+		i, _ := s.On(h.req.Instance, node)
+		if score >= 0 && i.Role == crm.RoleUnpromoted && i.Managed && !i.Failed && !i.UnderWay() {
 			voters = append(voters, node)
 		}
 	}
 	return record.SettledBy(voters) &&
 		!slices.ContainsFunc(record.Sync, func(r election.Rule) bool { return r.Need >= len(voters) }) &&
-		slices.ContainsFunc(voters, func(node string) bool { return cr.mayBePromoted(s, node) }) &&
-		cr.runThisAgent(ctx, voters)
+		slices.ContainsFunc(voters, func(node string) bool { return h.isUnbanned(s, node) }) &&
+		h.allRunThisAgent(ctx, voters)
 }
 
-// runThisAgent says that none of the nodes has PAF, which would promote whoever is there.
-func (cr *Handler) runThisAgent(ctx context.Context, nodes []string) bool {
+// allRunThisAgent reports whether none of the nodes runs PAF, which would promote a node without that proof.
+func (h *Handler) allRunThisAgent(ctx context.Context, nodes []string) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	versions, err := cr.crm.PrivateOfAll(ctx, crm.VersionAttribute(cr.req.Instance))
+	versions, err := h.crm.PrivateOfAll(ctx, crm.VersionAttribute(h.req.Instance))
 	return err == nil && !slices.ContainsFunc(nodes, func(node string) bool { return versions[node] == "" })
 }
 
-// mayBePromoted says that no constraint speaks against the promoted role on a node.
-func (cr *Handler) mayBePromoted(s crm.State, node string) bool {
-	i, _ := s.On(cr.req.Instance, node)
-	return !slices.ContainsFunc(s.Bans, func(b crm.Ban) bool { return b.Node == node && (b.Resource == i.Clone || b.Resource == i.Resource) })
+// isUnbanned reports whether no constraint keeps the promoted role off a node.
+func (h *Handler) isUnbanned(s crm.State, node string) bool {
+	i, _ := s.On(h.req.Instance, node)
+	return !slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
+		return b.Node == node && (b.Resource == i.Clone || b.Resource == i.Resource)
+	})
 }

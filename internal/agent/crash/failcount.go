@@ -6,50 +6,46 @@ import (
 	"io/fs"
 	"strconv"
 	"time"
-
-	"pgsqlms/internal/agent/crash/claim"
 )
 
-const (
-
-	// recoveredAfter is how long after a report the recovery is taken for over.
-	recoveredAfter = 15 * time.Second
-)
-
-func (cr *Handler) countCrash(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, claim.WatcherTimeout)
+// countCrash raises the fail count without making Pacemaker recover the instance.
+func (h *Handler) countCrash(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	cr.CorrectCount(ctx) // of a death just before, which could not be told from this one afterwards
-	if err := cr.crm.CountFailure(ctx, cr.req.Node(), cr.req.Instance); err != nil {
-		cr.log.Infof("Pacemaker does not count that the postmaster was killed: %v", err)
+	h.CorrectCount(ctx) // afterwards an earlier death's double count could not be recognized
+	if err := h.crm.CountFailure(ctx, h.req.Node(), h.req.Instance); err != nil {
+		h.log.Infof("Pacemaker does not count that the postmaster was killed: %v", err)
 	}
 }
 
-// ReportedFile is the path of a file with the fail count of before a report.
-func (cr *Handler) ReportedFile() string { return cr.dir.Path(".reported") }
+// ReportedFile returns the path of the file with the fail count from before the last report.
+func (h *Handler) ReportedFile() string { return h.dir.Path(".reported") }
 
-// CorrectDoubleCount is for a monitor: the fail count of a reported death is put right when the recovery is over.
-// The change of an attribute breaks a transition off, and Pacemaker may then stop a healthy standby to
-// give its place in the clone to another node.
-func (cr *Handler) CorrectDoubleCount(ctx context.Context) {
-	if info, err := cr.host.Stat(cr.ReportedFile()); err == nil && cr.host.Now().Sub(info.Modified) >= recoveredAfter {
-		cr.CorrectCount(ctx)
+// correctionDelay is how long after a report Pacemaker's recovery is assumed to be over.
+const correctionDelay = 15 * time.Second
+
+// CorrectDoubleCount is CorrectCount for a monitor: it does nothing until the recovery is over. Changing an attribute aborts the
+// transition, and Pacemaker may then stop a healthy standby to give its place in the clone to another node.
+func (h *Handler) CorrectDoubleCount(ctx context.Context) {
+	if info, err := h.host.Stat(h.ReportedFile()); err == nil && h.host.Now().Sub(info.Modified) >= correctionDelay {
+		h.CorrectCount(ctx)
 	}
 }
 
-func (cr *Handler) CorrectCount(ctx context.Context) {
-	text, err := cr.host.ReadFile(cr.ReportedFile())
+// CorrectCount lowers the fail count by one if Pacemaker has counted the last report twice. It tries once for each report.
+func (h *Handler) CorrectCount(ctx context.Context) {
+	text, err := h.host.ReadFile(h.ReportedFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
 	if err == nil {
-		err = cr.host.Remove(cr.ReportedFile())
+		err = h.host.Remove(h.ReportedFile())
 	}
-	before, unread := strconv.Atoi(string(text))
-	if err == nil && unread == nil {
-		err = cr.crm.CorrectDoubleCount(ctx, cr.req.Node(), cr.req.Instance, before)
+	before, parseErr := strconv.Atoi(string(text))
+	if err == nil && parseErr == nil {
+		err = h.crm.CorrectDoubleCount(ctx, h.req.Node(), h.req.Instance, before)
 	}
 	if err != nil {
-		cr.log.Infof("the fail count of %s may be higher by one than the failures: %v", cr.req.Instance, err)
+		h.log.Infof("the fail count of %s may be higher by one than the failures: %v", h.req.Instance, err)
 	}
 }

@@ -7,123 +7,127 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/metadata"
 )
 
-// Pacemaker starts a failed instance again before it promotes any node, and that start and its replay hold the election up.
-// Where the standbys' votes are enough, the watcher keeps the crashed instance down by a constraint instead of reporting it:
-// Pacemaker then promotes a standby in one transition. Taking the constraint away is always safe, it only lets the instance start.
-
 const (
-	// handoverWait is how long the instance is kept down if no standby is promoted. The election may need its vote after all.
-	handoverWait = 15 * time.Second
+	// handoverTimeout is how long the instance is kept down if no standby is promoted. The election may need its vote after all.
+	handoverTimeout = 15 * time.Second
 
-	// keptDownFor is when the constraint ends by itself, should the watcher be killed.
-	keptDownFor = 2 * handoverWait
+	// constraintLifetime is when the constraint expires, in case the watcher is killed. It must exceed handoverTimeout.
+	constraintLifetime = 2 * handoverTimeout
 
-	// handoverLook is the pause before each question to Pacemaker. The election needs the processor.
-	handoverLook = 2 * time.Second
+	// handoverPollInterval is the pause before each query to Pacemaker. It is long because the election needs the CPU.
+	handoverPollInterval = 2 * time.Second
 )
 
-// keptDownFile has the clone's name as long as there may be such a constraint.
-func (cr *Handler) keptDownFile() string { return cr.dir.Path(".keptdown") }
+// keptDownFile returns the path of a file that holds the clone's name as long as the constraint may exist.
+func (h *Handler) keptDownFile() string { return h.dir.Path(".keptdown") }
 
-func (cr *Handler) IsKeptDown() bool {
-	_, err := cr.host.Stat(cr.keptDownFile())
+// IsKeptDown reports whether a constraint may be keeping this instance down.
+func (h *Handler) IsKeptDown() bool {
+	_, err := h.host.Stat(h.keptDownFile())
 	return err == nil
 }
 
-// handOver has a standby promoted, and then lets the crashed instance start.
-func (cr *Handler) handOver(ctx context.Context, clone string) error {
-	began := cr.host.Now()
-	err := cr.KeepDown(ctx, clone)
+// handOver keeps the crashed instance down until a standby has been promoted, and then lets it start.
+//
+// Pacemaker restarts a failed instance before it promotes any node, and that start and its replay delay the election. With a
+// constraint instead of a reported failure, it promotes a standby in one transition. Removing the constraint is always safe:
+// that only lets the instance start.
+func (h *Handler) handOver(ctx context.Context, clone string) error {
+	began := h.host.Now()
+	err := h.KeepDown(ctx, clone)
 	ctx = context.WithoutCancel(ctx)
-	defer cr.insistOnStart(ctx, clone) // also after an error: the constraint may have been made
+	defer h.removeConstraintWithRetries(ctx, clone) // also after an error: the constraint may have been created
 	if err != nil {
-		cr.log.Infof("the crashed PostgreSQL cannot be kept down while a standby takes over: %v", err)
-		return cr.reportIfUnmeant(ctx)
+		h.log.Infof("the crashed PostgreSQL cannot be kept down while a standby takes over: %v", err)
+		return h.reportIfUnexpected(ctx)
 	}
-	cr.log.Warnf("the postmaster of %s was killed: a standby takes over, and PostgreSQL is started here after that", cr.conf.DataDir)
-	if s := cr.awaitSuccessor(ctx, began); !cr.failedSince(s, began, func(f crm.Failure) bool { return f.Node == cr.req.Node() }) {
-		cr.countCrash(ctx) // else a monitor has had it counted
+	h.log.Warnf("the postmaster of %s was killed: a standby takes over, and PostgreSQL is started here after that", h.conf.DataDir)
+	s := h.awaitSuccessor(ctx, began)
+	if !h.failedSince(s, began, func(f crm.Failure) bool { return f.Node == h.req.Node() }) {
+		h.countCrash(ctx) // otherwise a monitor's failure has been counted
 	}
 	return nil
 }
 
-// KeepDown gives up the watcher's claim last. Until then every action waits, so the constraint meets no server that was started meanwhile.
-func (cr *Handler) KeepDown(ctx context.Context, clone string) error {
-	err := cr.host.WriteFile(cr.keptDownFile(), []byte(clone))
+// KeepDown creates the constraint, and only then gives up the watcher's claim. Until then every action waits, so the constraint
+// cannot stop a server that was started meanwhile.
+func (h *Handler) KeepDown(ctx context.Context, clone string) error {
+	err := h.host.WriteFile(h.keptDownFile(), []byte(clone))
 	if err == nil {
-		err = cr.crm.KeepCrashedDown(ctx, clone, cr.req.Node(), cr.host.Now().Add(keptDownFor))
+		err = h.crm.KeepCrashedDown(ctx, clone, h.req.Node(), h.host.Now().Add(constraintLifetime))
 	}
 	if err != nil {
-		return errors.Join(err, cr.claim.EndRestart())
+		return errors.Join(err, h.claim.EndRestart())
 	}
-	return cr.claim.MarkReported()
+	return h.claim.MarkReported()
 }
 
-// awaitSuccessor waits until another node serves or a promotion has come to nothing, and gives Pacemaker's last answer.
-func (cr *Handler) awaitSuccessor(ctx context.Context, began time.Time) (last crm.State) {
-	ctx, cancel := context.WithTimeout(ctx, handoverWait)
+// awaitSuccessor waits until another node is the primary or a promotion has failed, and returns the last cluster state that it
+// read.
+func (h *Handler) awaitSuccessor(ctx context.Context, began time.Time) (last crm.State) {
+	ctx, cancel := context.WithTimeout(ctx, handoverTimeout)
 	defer cancel()
-	time.Sleep(handoverLook)
-	_ = timing.Poll(ctx, handoverLook, func() (bool, error) {
-		s, err := cr.crm.State(ctx)
+	time.Sleep(handoverPollInterval)
+	_ = timing.Poll(ctx, handoverPollInterval, func() (bool, error) {
+		s, err := h.crm.State(ctx)
 		if err != nil {
-			return false, nil //nolint:nilerr // it is asked again
+			return false, nil //nolint:nilerr // the next poll tries again
 		}
 		last = s
-		serves := len(action.Without(s.Primaries(cr.req.Instance), cr.req.Node())) > 0
-		refused := cr.failedSince(s, began, func(f crm.Failure) bool { return f.Task == metadata.Promote })
-		return (serves || refused) && len(s.UnderWay("")) == 0, nil
+		promoted := len(action.Without(s.Primaries(h.req.Instance), h.req.Node())) > 0
+		refused := h.failedSince(s, began, func(f crm.Failure) bool { return f.Task == metadata.Promote })
+		return (promoted || refused) && len(s.UnderWay("")) == 0, nil
 	})
 	return last
 }
 
-// failedSince says whether Pacemaker has such a failure of the resource from that time on. It tells whole seconds.
-func (cr *Handler) failedSince(s crm.State, since time.Time, such func(crm.Failure) bool) bool {
+// failedSince reports whether the resource has a matching failure at or after since. Pacemaker records whole seconds.
+func (h *Handler) failedSince(s crm.State, since time.Time, matches func(crm.Failure) bool) bool {
 	return slices.ContainsFunc(s.Failures, func(f crm.Failure) bool {
-		return f.Resource() == cr.req.Instance && !f.At.Before(since.Truncate(time.Second)) && such(f)
+		return f.Resource() == h.req.Instance && !f.At.Before(since.Truncate(time.Second)) && matches(f)
 	})
 }
 
-// insistOnStart tries again and again to take the constraint away: the coordinator's clock may be behind, by which it ends.
-func (cr *Handler) insistOnStart(ctx context.Context, clone string) {
-	ctx, cancel := context.WithTimeout(ctx, 2*keptDownFor)
+// removeConstraintWithRetries keeps trying to remove the constraint. Its expiry is not relied on, because that goes by the DC's
+// clock, which may be behind.
+func (h *Handler) removeConstraintWithRetries(ctx context.Context, clone string) {
+	ctx, cancel := context.WithTimeout(ctx, 2*constraintLifetime)
 	defer cancel()
 	var last error
-	_ = timing.Poll(ctx, handoverLook, func() (bool, error) {
-		last = cr.removeKeptDown(ctx, clone)
+	_ = timing.Poll(ctx, handoverPollInterval, func() (bool, error) {
+		last = h.removeConstraint(ctx, clone)
 		return last == nil, nil
 	})
 	if last != nil {
-		cr.log.Warnf("the constraint %s could not be removed: %v", crm.CrashedID(clone, cr.req.Node()), last)
+		h.log.Warnf("the constraint %s could not be removed: %v", crm.CrashedID(clone, h.req.Node()), last)
 	}
 }
 
-// AllowStart is for a start: a watcher that was killed has left its constraint, which has ended.
-func (cr *Handler) AllowStart(ctx context.Context) {
-	if clone, err := cr.host.ReadFile(cr.keptDownFile()); err == nil {
-		if err := cr.removeKeptDown(ctx, string(clone)); err != nil {
-			cr.log.Infof("the next start removes the constraint %s: %v", crm.CrashedID(string(clone), cr.req.Node()), err)
+// AllowStart removes the expired constraint that a killed watcher has left behind. A start calls it.
+func (h *Handler) AllowStart(ctx context.Context) {
+	if clone, err := h.host.ReadFile(h.keptDownFile()); err == nil {
+		if err := h.removeConstraint(ctx, string(clone)); err != nil {
+			h.log.Infof("the next start removes the constraint %s: %v", crm.CrashedID(string(clone), h.req.Node()), err)
 		}
 	}
 }
 
-func (cr *Handler) removeKeptDown(ctx context.Context, clone string) error {
-	ctx, cancel := context.WithTimeout(ctx, claim.WatcherTimeout)
+func (h *Handler) removeConstraint(ctx context.Context, clone string) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	err := cr.crm.LetCrashedStart(ctx, clone, cr.req.Node())
+	err := h.crm.LetCrashedStart(ctx, clone, h.req.Node())
 	if err == nil {
-		_ = cr.host.Remove(cr.keptDownFile()) // a start may have done so
+		_ = h.host.Remove(h.keptDownFile()) // a start may have done so
 	}
 	return err
 }
 
-// RecallKeptDown records a constraint of KeepDown that was found in the CIB.
-func (cr *Handler) RecallKeptDown(clone string) {
-	_ = cr.host.WriteFile(cr.keptDownFile(), []byte(clone)) // else it stays, and has no effect any more
+// RecallKeptDown records a constraint of KeepDown that was found in the CIB, so that AllowStart removes it.
+func (h *Handler) RecallKeptDown(clone string) {
+	_ = h.host.WriteFile(h.keptDownFile(), []byte(clone)) // at worst the expired constraint stays
 }

@@ -50,30 +50,30 @@ func TestACrashedPrimaryIsKeptDownOnlyWhereTheStandbysSuffice(t *testing.T) {
 		a, cluster := agenttest.New(agenttest.WithoutPAF())
 		m, s := agenttest.FollowedByTwo(), agenttest.PromotedOn("b")
 		c.change(&m, &s)
-		assert.Equal(t, c.suffice, a.Crashes.StandbysSuffice(t.Context(), forWatcher(m), s), name)
+		assert.Equal(t, c.suffice, a.Crashes.StandbysSuffice(t.Context(), lastMonitor(m), s), name)
 		a.Conf.SyncGuard = false
-		assert.False(t, a.Crashes.StandbysSuffice(t.Context(), forWatcher(m), s), "%s, without the guard", name)
+		assert.False(t, a.Crashes.StandbysSuffice(t.Context(), lastMonitor(m), s), "%s, without the guard", name)
 		a.Conf.SyncGuard = true
 		delete(cluster.Attributes, "c version-pgsqld")
-		assert.False(t, a.Crashes.StandbysSuffice(t.Context(), forWatcher(m), s), "%s, with PAF", name)
+		assert.False(t, a.Crashes.StandbysSuffice(t.Context(), lastMonitor(m), s), "%s, with PAF", name)
 	}
 }
 
-// However the takeover ends, the instance may start again, and its crash is counted once.
-func TestACrashedPrimaryIsLetStart(t *testing.T) {
+// However the handover ends, the instance may start again, and its crash is counted once.
+func TestACrashedPrimaryMayStartAfterTheHandover(t *testing.T) {
 	for name, c := range map[string]struct {
 		primary, failedOn, task string
-		age, after              time.Duration // of the failure, of the constraint
+		age, after              time.Duration // the age of the failure; when the constraint is removed
 		counted                 int
 	}{
-		"a standby serves":          {primary: "a", after: crash.HandoverLook, counted: 1},
-		"its promotion is refused":  {failedOn: "a", after: crash.HandoverLook, counted: 1},
-		"nobody is promoted":        {after: crash.HandoverWait, counted: 1},
-		"an old failure of another": {failedOn: "a", age: time.Hour, after: crash.HandoverWait, counted: 1},
-		"a standby's monitor fails": {failedOn: "c", task: "monitor", after: crash.HandoverWait, counted: 1},
-		"Pacemaker does nothing":    {primary: "b", after: crash.HandoverWait, counted: 1},
-		"a monitor has reported it": {primary: "a", failedOn: "b", after: crash.HandoverLook},
-		"an old failure of its own": {primary: "a", failedOn: "b", age: time.Hour, after: crash.HandoverLook, counted: 1},
+		"a standby is promoted":     {primary: "a", after: crash.HandoverPollInterval, counted: 1},
+		"its promotion is refused":  {failedOn: "a", after: crash.HandoverPollInterval, counted: 1},
+		"nobody is promoted":        {after: crash.HandoverTimeout, counted: 1},
+		"an old failure of another": {failedOn: "a", age: time.Hour, after: crash.HandoverTimeout, counted: 1},
+		"a standby's monitor fails": {failedOn: "c", task: "monitor", after: crash.HandoverTimeout, counted: 1},
+		"Pacemaker does nothing":    {primary: "b", after: crash.HandoverTimeout, counted: 1},
+		"a monitor has reported it": {primary: "a", failedOn: "b", after: crash.HandoverPollInterval},
+		"an old failure of its own": {primary: "a", failedOn: "b", age: time.Hour, after: crash.HandoverPollInterval, counted: 1},
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, fake := agenttest.New(nil)
@@ -97,7 +97,7 @@ func TestACrashedPrimaryIsLetStart(t *testing.T) {
 	}
 }
 
-// Of a write that has failed nobody knows whether it was done.
+// A write to the CIB that has failed may still have taken effect.
 func TestWithoutTheConstraintTheDeathIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, fake := agenttest.New(nil)
@@ -120,16 +120,16 @@ func TestTheWatcherTriesAgainToRemoveItsConstraint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := agenttest.New(nil)
 		cluster.KeptDown, cluster.Failing = "pgsqld-clone b", errors.New("no answer")
-		time.AfterFunc(crash.KeptDownFor, func() {
+		time.AfterFunc(crash.ConstraintLifetime, func() {
 			cluster.Mu.Lock()
 			defer cluster.Mu.Unlock()
 			cluster.Failing = nil
 		})
-		a.Crashes.InsistOnStart(t.Context(), "pgsqld-clone")
+		a.Crashes.RemoveConstraintWithRetries(t.Context(), "pgsqld-clone")
 		assert.Empty(t, cluster.KeptDown)
 	})
 }
 
-func forWatcher(m assembly.ActionState) crash.LastMonitor {
+func lastMonitor(m assembly.ActionState) crash.LastMonitor {
 	return crash.LastMonitor{Parameters: m.CrashState, Scores: m.ScoreState, Record: m.Record}
 }

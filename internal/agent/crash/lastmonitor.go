@@ -4,23 +4,25 @@ import (
 	"pgsqlms/internal/agent/score"
 )
 
-// LastMonitor is what the primary's last monitor has left in the state file. The watcher outlives many, and reads it anew.
+// LastMonitor is what the primary's last monitor left in the state file. The watcher outlives many monitors, so it reads this
+// after the crash.
 type LastMonitor struct {
 	Parameters State
 	Scores     score.State
 	Record     string
 }
 
-// State has the parameter after_crash and those of startsWith, for the watcher, which may be older than their present values.
+// State holds the current values of the parameters that the watcher needs. Its own environment has those from when it was
+// started.
 type State struct {
 	AfterCrash string `json:"afterCrash,omitempty"`
 	StartsWith string `json:"startsWith,omitempty"`
 }
 
-// NoteParameters leaves their present values for the watcher.
-func (cr *Handler) NoteParameters() {
-	cr.state.Update(func(m *State) { m.AfterCrash, m.StartsWith = cr.conf.AfterCrash, cr.startsWith() })
+// NoteParameters saves the current parameters for the watcher.
+func (h *Handler) NoteParameters() {
+	h.state.Update(func(m *State) { m.AfterCrash, m.StartsWith = h.conf.AfterCrash, h.startsWith() })
 }
 
-// startsWith are the parameters that a server is started with, of those that can be changed while it runs.
-func (cr *Handler) startsWith() string { return cr.conf.BinDir + " " + cr.conf.StartOpts }
+// startsWith returns the parameters that affect the start of a server and can be changed while it runs.
+func (h *Handler) startsWith() string { return h.conf.BinDir + " " + h.conf.StartOpts }

@@ -8,15 +8,18 @@ import (
 	"pgsqlms/metadata"
 )
 
-// unusualOnFail is the on-fail of a role's recurring monitors, or empty if that is the default. The watcher leaves a death to such a
-// monitor: all its own ways amount to a restart, also its report, to which Pacemaker does not apply a monitor's on-fail.
+// unusualOnFail returns the on-fail of a role's recurring monitors, or "" if that is the default. The watcher leaves a death to
+// such a monitor, because all its own recoveries amount to a restart. That includes a report, to which Pacemaker does not apply
+// a monitor's on-fail.
 //
-// It is taken from the CIB. A monitor's environment would not do: Pacemaker goes on with a running monitor when on-fail changes.
+// The value comes from the CIB. A monitor's environment may be out of date: Pacemaker keeps a monitor running when on-fail
+// changes.
 func unusualOnFail(ops []crm.Op, role crm.Role) string {
 	for _, op := range ops {
 		every, _ := crm.Interval(op.Interval)
-		watches := op.Name == metadata.Monitor && every > 0 && !ocf.IsFalse(op.Enabled) && (op.Role == crm.RolePromoted) == (role == crm.RolePromoted)
-		if watches && op.OnFail != "" && !strings.EqualFold(op.OnFail, "restart") {
+		recurring := op.Name == metadata.Monitor && every > 0 && !ocf.IsFalse(op.Enabled)
+		sameRole := (op.Role == crm.RolePromoted) == (role == crm.RolePromoted)
+		if recurring && sameRole && op.OnFail != "" && !strings.EqualFold(op.OnFail, "restart") {
 			return op.OnFail
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// cibWith has the resource with these operations.
+// cibWith returns a CIB in which the resource has these operations.
 func cibWith(t *testing.T, ops string) crm.CIB {
 	t.Helper()
 	cib, err := crm.ParseCIB(`<cib><configuration><resources><clone id="pgsqld-clone">` +
@@ -21,7 +21,7 @@ func cibWith(t *testing.T, ops string) crm.CIB {
 }
 
 func TestTheOnFailOfTheRolesMonitorCounts(t *testing.T) {
-	for op, want := range map[string][2]string{ // of a primary, of a standby
+	for op, want := range map[string][2]string{ // for a primary, for a standby
 		`name="monitor" interval="1s" role="Promoted"`:                   {},
 		`name="monitor" interval="1s" role="Promoted" on-fail="Restart"`: {},
 		`name="monitor" interval="1s" role="Master" on-fail="demote"`:    {"demote", ""},

@@ -23,7 +23,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// recoveryOfB is what Pacemaker tells a start in a recovery of the primary b in place.
+// recoveryOfB returns the notification variables of a start with which Pacemaker recovers the primary b on the same node.
 func recoveryOfB() ocf.Notification {
 	b := []string{"b"}
 	return ocf.Notification{Active: []string{"b", "c"}, Promoted: b, Unpromoted: []string{"c"}, Demote: b, Stop: b, Start: b, Promote: b}
@@ -64,7 +64,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		require.True(t, crashed)
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
 			a.Conf.AfterCrash, a.Conf.SyncGuard = value, true
-			found = append(found, a.Crashes.WayByReplay(t.Context(), control, forWatcher(m), agenttest.PromotedOn("b")))
+			found = append(found, a.Crashes.WayByReplay(t.Context(), control, lastMonitor(m), agenttest.PromotedOn("b")))
 		}
 		return found
 	}
@@ -79,7 +79,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	control := kill(crash.WorthAHandover>>24 - 3)
 	_, left, err := a.DB.Backlog(t.Context(), control)
 	require.NoError(t, err)
-	require.InDelta(t, (crash.WorthAHandover>>24-3)<<24, left, 1<<20, "files that are all but empty count for next to nothing")
+	require.InDelta(t, (crash.WorthAHandover>>24-3)<<24, left, 1<<20, "nearly empty segments count for almost nothing")
 	require.Equal(t, []crash.Way{crash.InPlace, crash.InPlace, crash.ByStandby}, ways(agenttest.FollowedByTwo()))
 	again()
 	require.Equal(t, []bool{false, false, true}, decisions(kill(crash.WorthAFailover>>24-3)))
@@ -92,7 +92,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	alone := assembly.ActionState{ScoreState: score.State{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}}}
 	require.Equal(t, []crash.Way{crash.InPlace, crash.InPlace, crash.ByPacemaker}, ways(alone), "no standby could take over")
 
-	// The same log, replayed by a primary that PostgreSQL itself has started again.
+	// The same WAL, replayed after a backend's crash.
 	first := fmt.Sprintf("%08X%s", uint32(control.Timeline), wal.SegmentSuffix(control.Redo, control.Segment))
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	for name, c := range map[string]struct {

@@ -9,44 +9,46 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// reportIfUnmeant is for a way that has failed. It may have taken long, and a person or Pacemaker may have acted meanwhile.
-func (cr *Handler) reportIfUnmeant(ctx context.Context) error {
+// reportIfUnexpected reports the death after a recovery has failed. It asks Pacemaker again first: the attempt may have taken
+// long, and an administrator or Pacemaker may have acted meanwhile.
+func (h *Handler) reportIfUnexpected(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), claim.WatcherTimeout)
 	defer cancel()
-	state, unmeant, err := cr.judgeDeath(ctx)
-	if !unmeant || cr.claim.IsTakenOver() {
+	state, unexpected, err := h.isUnexpected(ctx)
+	if !unexpected || h.claim.IsTakenOver() {
 		return err
 	}
-	return cr.reportOrLeave(ctx, state)
+	return h.reportOrLeave(ctx, state)
 }
 
-// reportOrLeave leaves a death to the next monitor if a report, counted twice, would reach migration-threshold one failure
-// too soon. The instance would stay down, and no monitor would run to put the count right.
-func (cr *Handler) reportOrLeave(ctx context.Context, s crm.State) error {
-	left := s.FailuresLeft(cr.req.Instance, cr.req.Node())
-	_, err := cr.host.Stat(cr.ReportedFile())
-	uncorrected := err == nil // one of the failures counted may be none
+// reportOrLeave reports the death, unless Pacemaker, which counts a report twice, would then reach migration-threshold one
+// failure too soon. The instance would stay down, and no monitor would run to correct the count. Such a death is left to the
+// next monitor.
+func (h *Handler) reportOrLeave(ctx context.Context, s crm.State) error {
+	left := s.FailuresLeft(h.req.Instance, h.req.Node())
+	_, err := h.host.Stat(h.ReportedFile())
+	uncorrected := err == nil // the fail count may be one too high
 	if left != 2 && (left != 1 || !uncorrected) {
-		return cr.reportDeath(ctx)
+		return h.reportDeath(ctx)
 	}
-	cr.log.Warnf("the postmaster of %s was killed: the next monitor reports it, since migration-threshold is near", cr.conf.DataDir)
-	cr.CorrectCount(ctx)
-	return cr.claim.LeaveToMonitor()
+	h.log.Warnf("the postmaster of %s was killed: the next monitor reports it, since migration-threshold is near", h.conf.DataDir)
+	h.CorrectCount(ctx)
+	return h.claim.LeaveToMonitor()
 }
 
-// reportDeath tells Pacemaker.
-func (cr *Handler) reportDeath(ctx context.Context) error {
+// reportDeath reports a failure to Pacemaker, and saves the previous fail count for CorrectCount.
+func (h *Handler) reportDeath(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
-		return err // a monitor would believe that Pacemaker has been told
+		return err // a monitor would rely on a report that was never made
 	}
-	if err := cr.claim.MarkReported(); err != nil {
+	if err := h.claim.MarkReported(); err != nil {
 		return err
 	}
-	cr.log.Warnf("the postmaster of %s was killed: Pacemaker is told", cr.conf.DataDir)
-	cr.CorrectCount(ctx) // of a death just before, which would stay counted twice
-	before, countErr := cr.crm.ReportedFailures(ctx, cr.req.Node(), cr.req.Instance)
-	if err := cr.crm.ReportFailure(ctx, cr.req.Node(), cr.req.Instance); err != nil || countErr != nil {
+	h.log.Warnf("the postmaster of %s was killed: Pacemaker is told", h.conf.DataDir)
+	h.CorrectCount(ctx) // otherwise an earlier death would stay counted twice
+	before, countErr := h.crm.ReportedFailures(ctx, h.req.Node(), h.req.Instance)
+	if err := h.crm.ReportFailure(ctx, h.req.Node(), h.req.Instance); err != nil || countErr != nil {
 		return errors.Join(err, countErr)
 	}
-	return cr.host.WriteFile(cr.ReportedFile(), []byte(strconv.Itoa(before)))
+	return h.host.WriteFile(h.ReportedFile(), []byte(strconv.Itoa(before)))
 }

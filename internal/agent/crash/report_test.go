@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// The fail count is left alone as long as Pacemaker recovers the instance, and put right once.
+// The fail count is left alone while Pacemaker recovers the instance, and is then corrected once.
 func TestFailCountOfAReportedDeath(t *testing.T) {
 	a, cluster := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
@@ -27,7 +27,7 @@ func TestFailCountOfAReportedDeath(t *testing.T) {
 	require.Equal(t, []int{3}, cluster.CountedOnce)
 }
 
-// A watcher whose time is over leaves the report to the monitors.
+// A watcher that has timed out leaves the report to the monitors.
 func TestNoReportIsClaimedTooLate(t *testing.T) {
 	a, cluster := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
@@ -41,7 +41,7 @@ func TestNoReportIsClaimedTooLate(t *testing.T) {
 }
 
 // Two deaths and a refused promotion must not reach a migration-threshold of five.
-func TestASecondDeathPutsTheFirstOnesCountRight(t *testing.T) {
+func TestASecondDeathCorrectsTheFirstOnesCount(t *testing.T) {
 	a, cluster := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
 	require.NoError(t, a.Crashes.ReportDeath(t.Context()))
@@ -50,7 +50,7 @@ func TestASecondDeathPutsTheFirstOnesCountRight(t *testing.T) {
 	require.Len(t, cluster.CountedOnce, 1)
 }
 
-func TestACrashThatIsOnlyCountedPutsTheCountRightFirst(t *testing.T) {
+func TestCountingACrashCorrectsAnEarlierCountFirst(t *testing.T) {
 	a, cluster := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
 	require.NoError(t, a.Crashes.ReportDeath(t.Context()))

@@ -16,36 +16,38 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A crash recovery takes the first record that is not valid for the end of the WAL, and the primary goes on from there on the same
-// timeline. If a page is damaged, that loses commits which the standbys have. So a restart in place needs a proof, as a promotion does.
+// proofTimeout bounds reading the WAL and querying the standbys. The rest of claim.WatcherTimeout is for the recovery itself.
+const proofTimeout = 3 * time.Second
 
-// proofWait bounds reading the WAL and asking the standbys. The rest of JudgeWait is for the way that is taken then.
-const proofWait = 3 * time.Second
+// errWALDamaged means that crash recovery would end before WAL that is known to have been flushed.
+var errWALDamaged = errors.New("its WAL is damaged or cut short")
 
-// errWALShort says that a crash recovery would end before WAL that is known to have been flushed.
-var errWALShort = errors.New("its WAL is damaged or cut short")
-
-// restartProof is what a restart in place is decided by.
+// restartProof holds the evidence that a restart in place loses nothing.
 type restartProof struct {
 	self       string
 	guard      bool    // the parameter sync_guard
-	record     string  // the cluster's, as the last monitor has seen it
-	checkpoint wal.LSN // the last one's own record
+	record     string  // the cluster's record, as the last monitor saw it
+	checkpoint wal.LSN // the location of the last checkpoint record
 	local      pg.CrashEnd
-	standbys   []standbyEnd // all that Pacemaker runs
+	standbys   []standbyEnd // every standby that Pacemaker runs
 }
 
-// standbyEnd is a standby's answer.
+// standbyEnd is where a standby's WAL ends.
 type standbyEnd struct {
 	node       string
 	flushed    wal.Position
-	tornLength uint32 // of the record that is torn here, in its WAL; asked only if it has flushed into that
+	tornLength uint32 // its length of the record that is torn on the primary; read only if it has flushed part of that
 	err        error
 }
 
-// proveRestart says why the crashed primary must not be started in place; nil if it may. No process of the server may run.
+// proveRestart returns why the crashed primary must not be restarted in place, or nil if it may be. No process of the server may
+// be running.
+//
+// Crash recovery takes the first invalid record for the end of the WAL, and the primary continues from there on the same
+// timeline. If a page is damaged, that loses commits which the standbys have. So a restart in place needs a proof, as a
+// promotion does.
 func proveRestart(ctx context.Context, db Postgres, control pg.ControlData, p restartProof, standbys []string) error {
-	ctx, cancel := context.WithTimeout(ctx, proofWait)
+	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
 	local := sync.OnceValues(func() (pg.CrashEnd, error) {
 		return command.Within(ctx, 0, func() (pg.CrashEnd, error) { return db.CrashEnd(ctx, control) })
@@ -70,7 +72,8 @@ func proveRestart(ctx context.Context, db Postgres, control pg.ControlData, p re
 	var asked sync.WaitGroup
 	for n, node := range standbys {
 		asked.Go(func() {
-			s, err := command.Within(ctx, timing.PollInterval, func() (standbyEnd, error) { return ask(node) }) // a password file may hang
+			// Reading a password file may hang.
+			s, err := command.Within(ctx, timing.PollInterval, func() (standbyEnd, error) { return ask(node) })
 			s.node, s.err = node, err
 			p.standbys[n] = s
 		})
@@ -84,15 +87,15 @@ func proveRestart(ctx context.Context, db Postgres, control pg.ControlData, p re
 	return p.objection()
 }
 
-// objection is nil if a crash recovery keeps every acknowledged commit, and every whole record that a standby has.
+// objection returns nil if crash recovery keeps every acknowledged commit, and every complete record that a standby has.
 func (p restartProof) objection() error {
 	end := p.local.End
 	if end.LSN <= p.checkpoint {
-		return fmt.Errorf("%w: found its end at %s, expected it after the last checkpoint at %s", errWALShort, end.LSN, p.checkpoint)
+		return fmt.Errorf("%w: found its end at %s, expected it after the last checkpoint at %s", errWALDamaged, end.LSN, p.checkpoint)
 	}
 	var voters []string
 	for _, s := range p.standbys {
-		// Nobody was told of a commit in a record that is not whole. The length here may be damaged, so the standby's has to agree.
+		// No commit in an incomplete record was acknowledged. The local length may be damaged, so the standby's must agree.
 		torn := endsInTorn(s.flushed.LSN, p.local) && s.tornLength == p.local.Torn.Length
 		switch {
 		case s.err != nil:
@@ -100,24 +103,26 @@ func (p restartProof) objection() error {
 		case s.flushed.Timeline > end.Timeline:
 			return fmt.Errorf("found %s on timeline %d, expected %d at most", s.node, s.flushed.Timeline, end.Timeline)
 		case s.flushed.LSN > end.LSN && !torn:
-			return fmt.Errorf("%w: found its end at %s, expected %s, which %s has flushed", errWALShort, end.LSN, s.flushed.LSN, s.node)
+			return fmt.Errorf("%w: found its end at %s, expected %s, which %s has flushed", errWALDamaged, end.LSN, s.flushed.LSN, s.node)
 		}
 		voters = append(voters, s.node)
 	}
 	if !p.guard {
 		return nil
 	}
-	return unsettled(p.record, p.self, voters)
+	return checkSyncRules(p.record, p.self, voters)
 }
 
-// endsInTorn says that a standby has flushed beyond the last whole record here, and no further than what is here of the next one.
+// endsInTorn reports whether a standby has flushed beyond the last complete local record, but not beyond the local part of the
+// next one.
 func endsInTorn(flushed wal.LSN, here pg.CrashEnd) bool {
 	return flushed > here.End.LSN && flushed <= here.Torn.Reach
 }
 
-// unsettled says by which rule a commit may have been acknowledged that none of the voters has. The primary's own word does not
-// count, since its WAL is what is in doubt. What it has acknowledged alone, no other way would save.
-func unsettled(text, self string, voters []string) error {
+// checkSyncRules returns an error if some rule of the record allows an acknowledged commit that none of the voters has. The
+// primary does not count as a voter, because its WAL is what is in doubt. Commits that it acknowledged alone are ignored: no
+// other recovery would save them.
+func checkSyncRules(text, self string, voters []string) error {
 	record, err := election.ParseRecord(text)
 	if err != nil || !record.PromotedLast(self) {
 		return fmt.Errorf("found the cluster's record %q, expected one of %s as the primary", text, self)
@@ -135,7 +140,7 @@ func unsettled(text, self string, voters []string) error {
 	return nil
 }
 
-// runningStandbys are the other nodes on which Pacemaker has an instance, or starts one.
+// runningStandbys returns the other nodes on which Pacemaker runs or is starting an instance.
 func runningStandbys(s crm.State, resource, self string) (nodes []string) {
 	for _, i := range s.Instances {
 		if i.Resource == resource && i.Node != "" && i.Node != self && (i.Role != crm.RoleStopped || i.UnderWay()) {

@@ -22,8 +22,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// followedPrimary is b and a standby that streams from it. The name of that one's node is the directory of its socket.
-func followedPrimary(t *testing.T, settings string) (primary, standby agenttest.RealInstance) {
+// primaryWithStandby returns the primary b and a standby that streams from it. The standby's node name is its socket directory.
+func primaryWithStandby(t *testing.T, settings string) (primary, standby agenttest.RealInstance) {
 	settings += "autovacuum = off\nwal_retrieve_retry_interval = '100ms'\n"
 	primary = agenttest.RealAgent(t, "primary_conninfo = 'host=/nowhere port=5432 user=postgres'\n"+settings)
 	primary.Down(t, pg.Fast)
@@ -48,7 +48,7 @@ func awaitFlushed(a agenttest.RealInstance, t *testing.T) {
 	}, time.Minute, timing.PollInterval)
 }
 
-// writeRows commits some pages of WAL, and gives a function that damages the first of them.
+// writeRows commits some pages of WAL, and returns a function that damages the first of them.
 func writeRows(a agenttest.RealInstance, t *testing.T) (damage func()) {
 	t.Helper()
 	name, offset, _ := strings.Cut(a.SQL(t, "select * from pg_walfile_name_offset(pg_current_wal_insert_lsn())"), "|")
@@ -65,16 +65,16 @@ func writeRows(a agenttest.RealInstance, t *testing.T) (damage func()) {
 	}
 }
 
-// proof is the watcher's, for a primary that is down.
-func proof(a agenttest.RealInstance, t *testing.T, standby agenttest.RealInstance) error {
+// prove runs the watcher's proof on a primary that is down.
+func prove(a agenttest.RealInstance, t *testing.T, standby agenttest.RealInstance) error {
 	t.Helper()
 	control, err := a.DB.Control(t.Context())
 	require.NoError(t, err)
 	return crash.ProveRestart(t.Context(), a.DB, control, crash.RestartProofOf("b"), []string{standby.Conf.Host})
 }
 
-// killedAndWatched says whether the watcher has started it again.
-func killedAndWatched(a agenttest.RealInstance, t *testing.T) bool {
+// killAndHandle kills the postmaster, and reports whether the watcher has restarted it.
+func killAndHandle(a agenttest.RealInstance, t *testing.T) bool {
 	t.Helper()
 	postmaster, err := a.DB.Watch()
 	require.NoError(t, err)
@@ -87,18 +87,18 @@ func killedAndWatched(a agenttest.RealInstance, t *testing.T) bool {
 }
 
 func TestRealNoRestartInPlaceOnDamagedWAL(t *testing.T) {
-	primary, _ := followedPrimary(t, "")
+	primary, _ := primaryWithStandby(t, "")
 	writeRows(primary, t)
-	require.True(t, killedAndWatched(primary, t), "its WAL is whole")
+	require.True(t, killAndHandle(primary, t), "its WAL is intact")
 	require.NoError(t, os.Remove(primary.Server.RestartedFile()))
 	writeRows(primary, t)()
-	require.False(t, killedAndWatched(primary, t))
+	require.False(t, killAndHandle(primary, t))
 	require.Equal(t, []string{"b pgsqld"}, primary.CRM.(*agenttest.FakeCluster).Failed)
 }
 
-// A crash recovery begins before the checkpoint's own record.
+// Crash recovery begins at the REDO location, before the checkpoint record.
 func TestRealDamageBeforeTheCheckpointRecord(t *testing.T) {
-	primary, standby := followedPrimary(t, "log_checkpoints = on\n")
+	primary, standby := primaryWithStandby(t, "log_checkpoints = on\n")
 	primary.SQL(t, "checkpoint")
 	primary.SQL(t, "insert into t select generate_series(1, 30000)")
 	checkpoints := func() int {
@@ -119,12 +119,12 @@ func TestRealDamageBeforeTheCheckpointRecord(t *testing.T) {
 		return primary.SQL(t, "select checkpoint_lsn - redo_lsn > 50000 from pg_control_checkpoint()") == "t"
 	}, time.Minute, timing.ConnectInterval)
 	primary.Down(t, pg.Kill)
-	require.NoError(t, proof(primary, t, standby))
+	require.NoError(t, prove(primary, t, standby))
 	damage()
-	require.ErrorIs(t, proof(primary, t, standby), crash.ErrWALShort)
+	require.ErrorIs(t, prove(primary, t, standby), crash.ErrWALDamaged)
 }
 
-// The last checkpoint is still one of the timeline before.
+// The last checkpoint is still on the previous timeline.
 func TestRealWALIsReadAcrossAPromotion(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	checkpointer, err := strconv.Atoi(a.SQL(t, "select pid from pg_stat_activity where backend_type = 'checkpointer'"))
@@ -143,9 +143,9 @@ func TestRealWALIsReadAcrossAPromotion(t *testing.T) {
 	require.GreaterOrEqual(t, here.End.LSN, flushed)
 }
 
-// The end of a segment is flushed and sent, in the middle of a record.
+// A segment that ends in the middle of a record has been flushed and sent.
 func TestRealATornRecordIsNoDamage(t *testing.T) {
-	primary, standby := followedPrimary(t, "")
+	primary, standby := primaryWithStandby(t, "")
 	primary.SQL(t, "checkpoint")
 	writer, err := strconv.Atoi(primary.SQL(t, "select pid from pg_stat_activity where backend_type = 'walwriter'"))
 	require.NoError(t, err)
@@ -159,33 +159,33 @@ func TestRealATornRecordIsNoDamage(t *testing.T) {
 	here, err := primary.DB.CrashEnd(t.Context(), control)
 	require.NoError(t, err)
 	require.Equal(t, "t", standby.SQL(t, "select pg_last_wal_receive_lsn() > '"+here.End.LSN.String()+"'"))
-	require.NoError(t, proof(primary, t, standby))
+	require.NoError(t, prove(primary, t, standby))
 }
 
 func TestRealAStandbyMustKnowWhatItHasFlushed(t *testing.T) {
-	primary, standby := followedPrimary(t, "")
+	primary, standby := primaryWithStandby(t, "")
 	damage := writeRows(primary, t)
 	receiver, err := strconv.Atoi(standby.SQL(t, "select pid from pg_stat_wal_receiver"))
 	require.NoError(t, err)
 	require.NoError(t, syscall.Kill(receiver, syscall.SIGSTOP))
 	primary.Down(t, pg.Kill)
-	require.ErrorContains(t, proof(primary, t, standby), "its WAL receiver is still connected")
+	require.ErrorContains(t, prove(primary, t, standby), "its WAL receiver is still connected")
 	require.NoError(t, syscall.Kill(receiver, syscall.SIGCONT))
-	require.NoError(t, proof(primary, t, standby))
-	require.ErrorContains(t, proof(primary, t, agenttest.RealAgent(t, "")), "found the system identifier")
+	require.NoError(t, prove(primary, t, standby))
+	require.ErrorContains(t, prove(primary, t, agenttest.RealAgent(t, "")), "found the system identifier")
 
 	damage()
 	standby.Down(t, pg.Fast)
-	require.ErrorContains(t, proof(primary, t, standby), "it is not known how far")
+	require.ErrorContains(t, prove(primary, t, standby), "it is not known how far")
 	require.NoError(t, standby.Server.StartStandby(t.Context()))
 	require.Eventually(t, func() bool { return standby.SQL(t, "select pg_last_wal_receive_lsn()") != "" }, time.Minute, timing.PollInterval)
-	require.ErrorIs(t, proof(primary, t, standby), crash.ErrWALShort, "it names the beginning of the segment as received")
+	require.ErrorIs(t, prove(primary, t, standby), crash.ErrWALDamaged, "it names the beginning of the segment as received")
 	standby.Promoted(t)
-	require.ErrorContains(t, proof(primary, t, standby), "found a primary")
+	require.ErrorContains(t, prove(primary, t, standby), "found a primary")
 }
 
 func TestRealARestartedStandbyThatStillReplaysProvesNothing(t *testing.T) {
-	primary, standby := followedPrimary(t, "")
+	primary, standby := primaryWithStandby(t, "")
 	standby.Down(t, pg.Fast)
 	standby.Configure(t, "recovery_min_apply_delay = '1h'\n")
 	require.NoError(t, standby.Server.StartStandby(t.Context()))
@@ -194,7 +194,7 @@ func TestRealARestartedStandbyThatStillReplaysProvesNothing(t *testing.T) {
 	primary.Down(t, pg.Kill)
 	standby.Down(t, pg.Fast)
 	require.NoError(t, standby.Server.StartStandby(t.Context()))
-	require.ErrorContains(t, proof(primary, t, standby), "it has not yet replayed")
+	require.ErrorContains(t, prove(primary, t, standby), "it has not yet replayed")
 }
 
 func TestRealTheWatcherHeedsOnFail(t *testing.T) {
@@ -204,7 +204,7 @@ func TestRealTheWatcherHeedsOnFail(t *testing.T) {
 	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
 	for _, onFail := range []string{"restart", "fence"} {
 		cluster.Configuration = cibWith(t, `<op id="o" name="monitor" interval="1s" role="Promoted" on-fail="`+onFail+`"/>`)
-		require.Equal(t, onFail == "restart", killedAndWatched(a, t), onFail)
+		require.Equal(t, onFail == "restart", killAndHandle(a, t), onFail)
 		_ = os.Remove(a.Server.RestartedFile())
 	}
 	require.Empty(t, cluster.Failed)

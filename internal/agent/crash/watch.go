@@ -13,23 +13,20 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// Between two monitors nobody would notice that the postmaster has died. So a small process waits
-// for its end, and tells Pacemaker at once. It is started by whoever finds that there is none; if it
-// is killed, the next monitor starts another one, or finds the dead postmaster itself.
-
-// Watch is the watcher. Nothing bounds its wait but the postmaster's life.
-func (cr *Handler) Watch(ctx context.Context) ocf.ExitCode {
-	lock, err := cr.claim.BecomeWatcher()
+// Watch is the body of the watcher process. Only the postmaster's lifetime bounds it. Any action that finds no watcher starts
+// one. If the watcher is killed, the next monitor starts another one, or finds the dead postmaster itself.
+func (h *Handler) Watch(ctx context.Context) ocf.ExitCode {
+	lock, err := h.claim.BecomeWatcher()
 	if err != nil {
-		return ocf.Success // another one came first
+		return ocf.Success // there is a watcher already
 	}
 	defer lock.Close()
 	var counting sync.WaitGroup
 	defer counting.Wait()
 	for {
-		restarted, err := cr.watchOne(ctx, &counting)
+		restarted, err := h.watchOne(ctx, &counting)
 		if err != nil {
-			cr.log.Infof("the end of the postmaster is left to the monitors: %v", err)
+			h.log.Infof("the end of the postmaster is left to the monitors: %v", err)
 		}
 		if !restarted {
 			return ocf.Success
@@ -37,79 +34,80 @@ func (cr *Handler) Watch(ctx context.Context) ocf.ExitCode {
 	}
 }
 
-// watchOne watches the postmaster that runs now, and says whether another one took its place.
-func (cr *Handler) watchOne(ctx context.Context, counting *sync.WaitGroup) (restarted bool, err error) {
-	postmaster, err := cr.db.Watch()
+// watchOne waits for the current postmaster to exit and handles that. It reports whether the server was restarted in place.
+func (h *Handler) watchOne(ctx context.Context, counting *sync.WaitGroup) (restarted bool, err error) {
+	postmaster, err := h.db.Watch()
 	if err != nil {
 		return false, err
 	}
 	defer postmaster.Close()
-	cr.host.ReleaseMemory() // it may wait for months
+	h.host.ReleaseMemory() // it may wait for months
 	if err := postmaster.Ended(ctx); err != nil {
 		return false, err
 	}
-	died := cr.host.Now()
-	counting.Wait() // else the death before would be counted into this one's report
+	died := h.host.Now()
+	counting.Wait() // otherwise the previous crash would be counted in the middle of this one's report
 	ctx, cancel := context.WithTimeout(ctx, claim.WatcherTimeout)
 	defer cancel()
-	restarted, err = cr.HandleDeath(ctx, postmaster)
+	restarted, err = h.HandleDeath(ctx, postmaster)
 	if restarted {
-		crash := past.Crash{Node: cr.req.Node(), Time: died, Took: cr.host.Now().Sub(died)}
-		counting.Go(func() { cr.countRestart(crash) })
+		crash := past.Crash{Node: h.req.Node(), Time: died, Took: h.host.Now().Sub(died)}
+		counting.Go(func() { h.countRestart(crash) })
 	}
 	return restarted, err
 }
 
-// HandleDeath takes the quickest way for a primary whose postmaster was killed, or tells Pacemaker. One that was shut down, by
-// whomever, is left to the monitors: it may be back in a moment.
-func (cr *Handler) HandleDeath(ctx context.Context, postmaster system.Watched) (restarted bool, err error) {
-	killed, err := cr.db.LeftPidFile(postmaster.Pid())
+// HandleDeath recovers from a killed postmaster, and reports whether the server was restarted in place. A server that was shut
+// down, by whomever, is left to the monitors: it may be back in a moment.
+func (h *Handler) HandleDeath(ctx context.Context, postmaster system.Watched) (restarted bool, err error) {
+	killed, err := h.db.LeftPidFile(postmaster.Pid())
 	if err != nil || !killed {
 		return false, err
 	}
-	claimErr := cr.claim.ClaimRestart()
+	claimErr := h.claim.ClaimRestart()
 	if errors.Is(claimErr, fs.ErrExist) {
 		return false, nil
 	}
-	state, unmeant, err := cr.judgeDeath(ctx)
-	if !unmeant {
-		return false, errors.Join(err, cr.claim.Release())
+	state, unexpected, err := h.isUnexpected(ctx)
+	if !unexpected {
+		return false, errors.Join(err, h.claim.Release())
 	}
 	if claimErr != nil {
-		cr.log.Infof("the crashed PostgreSQL is left to Pacemaker: %v", claimErr)
+		h.log.Infof("the crashed PostgreSQL is left to Pacemaker: %v", claimErr)
 	}
-	instance, _ := state.On(cr.req.Instance, cr.req.Node())
+	instance, _ := state.On(h.req.Instance, h.req.Node())
 	way := byPacemaker
 	if claimErr == nil && state.Quorum && instance.Role == crm.RolePromoted {
-		way = cr.quickestWay(ctx, state)
+		way = h.quickestWay(ctx, state)
 	}
 	switch {
 	case way == inPlace:
-		return cr.restartOrReport(ctx)
-	case cr.claim.IsTakenOver():
+		return h.restartOrReport(ctx)
+	case h.claim.IsTakenOver():
 		return false, nil
 	case way == byStandby:
-		return false, cr.handOver(ctx, instance.Clone)
+		return false, h.handOver(ctx, instance.Clone)
 	}
-	return false, cr.reportOrLeave(ctx, state)
+	return false, h.reportOrLeave(ctx, state)
 }
 
-// judgeDeath says whether Pacemaker takes the instance for running and is to act on it by a restart.
-func (cr *Handler) judgeDeath(ctx context.Context) (state crm.State, unmeant bool, err error) {
+// isUnexpected reports whether Pacemaker believes that the instance runs, and would restart it if it knew of the death. It also
+// returns the cluster's state.
+func (h *Handler) isUnexpected(ctx context.Context) (state crm.State, unexpected bool, err error) {
 	var cib crm.CIB
-	var unread error
+	var cibErr error
 	var asked sync.WaitGroup
-	asked.Go(func() { cib, unread = cr.crm.CIB(ctx) })
-	state, err = cr.crm.State(ctx)
+	asked.Go(func() { cib, cibErr = h.crm.CIB(ctx) })
+	state, err = h.crm.State(ctx)
 	asked.Wait()
-	i, found := state.On(cr.req.Instance, cr.req.Node())
-	if err = errors.Join(err, unread); err != nil || !found || !i.Managed || i.UnderWay() {
+	i, found := state.On(h.req.Instance, h.req.Node())
+	if err = errors.Join(err, cibErr); err != nil || !found || !i.Managed || i.UnderWay() {
 		return state, false, err
 	}
-	resource, _ := cib.Resource(cr.req.Instance)
+	resource, _ := cib.Resource(h.req.Instance)
 	onFail := unusualOnFail(resource.Ops, i.Role)
 	if onFail != "" {
-		cr.log.Warnf("the postmaster of %s was killed: the next monitor reports it, since that has on-fail=%s", cr.conf.DataDir, onFail)
+		h.log.Warnf("the postmaster of %s was killed: the next monitor reports it, since that has on-fail=%s", h.conf.DataDir, onFail)
 	}
 	return state, onFail == "", nil
 }

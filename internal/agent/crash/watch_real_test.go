@@ -29,12 +29,12 @@ func TestRealDeathOfPostmaster(t *testing.T) {
 		claimed  bool
 		want     []string
 	}{
-		"killed":                       {how: pg.Kill, want: []string{"b pgsqld"}},
-		"killed by the agent's stop":   {how: pg.Kill, claimed: true},
-		"killed in maintenance mode":   {how: pg.Kill, instance: func(i *crm.Instance) { i.Managed = false }},
-		"killed while it is demoted":   {how: pg.Kill, instance: func(i *crm.Instance) { i.Pending = crm.Demoting }},
-		"shut down by a person":        {how: pg.Fast},
-		"shut down at once, by nobody": {how: pg.Immediate},
+		"killed":                     {how: pg.Kill, want: []string{"b pgsqld"}},
+		"killed by the agent's stop": {how: pg.Kill, claimed: true},
+		"killed in maintenance mode": {how: pg.Kill, instance: func(i *crm.Instance) { i.Managed = false }},
+		"killed while it is demoted": {how: pg.Kill, instance: func(i *crm.Instance) { i.Pending = crm.Demoting }},
+		"fast shutdown by hand":      {how: pg.Fast},
+		"immediate shutdown by hand": {how: pg.Immediate},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := agenttest.RealAgent(t, "")
@@ -56,12 +56,12 @@ func TestRealDeathOfPostmaster(t *testing.T) {
 			require.NoError(t, err)
 			require.False(t, restarted, "it is a standby")
 			require.Equal(t, c.want, cluster.Failed)
-			require.Equal(t, c.want == nil && !c.claimed, a.Claim.State() == claim.Unclaimed, "whoever comes later leaves it")
+			require.Equal(t, c.want == nil && !c.claimed, a.Claim.State() == claim.Unclaimed, "a claim stays, so that no other process handles the death")
 		})
 	}
 }
 
-// A killed primary is back at once, and the second time Pacemaker may find a better node.
+// A killed primary is restarted at once. The second crash is left to Pacemaker, which may find a better node.
 func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
@@ -92,32 +92,32 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 	require.Equal(t, []string{"b pgsqld"}, cluster.Failed)
 }
 
-// A replay may take longer than the watcher has for its decision.
-func TestRealReplayInPlaceOutlastsTheWatchersTime(t *testing.T) {
+// A replay may take longer than the watcher's timeout.
+func TestRealReplayInPlaceOutlastsTheWatchersTimeout(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	a.SQL(t, "create table t as select generate_series(1, 300000)")
 	a.Down(t, pg.Kill)
 	require.NoError(t, a.Claim.ClaimRestart())
-	require.True(t, a.Crashes.RecoverInPlace(overOnceLaunched{t.Context(), a.Claim}))
+	require.True(t, a.Crashes.RecoverInPlace(expiresOnLaunch{t.Context(), a.Claim}))
 	require.Equal(t, "300000", a.SQL(t, "select count(*) from t"))
 }
 
-// overOnceLaunched is a time that ends when the watcher gives up its claim.
-type overOnceLaunched struct {
-	context.Context //nolint:containedctx // it is one
+// expiresOnLaunch is a context that expires when the watcher gives up its claim.
+type expiresOnLaunch struct {
+	context.Context //nolint:containedctx // it is a context itself
 	claim           *claim.Claim
 }
 
-func (o overOnceLaunched) Err() error {
+func (o expiresOnLaunch) Err() error {
 	if o.claim.State() != claim.Restarting {
 		return context.DeadlineExceeded
 	}
 	return o.Context.Err()
 }
 
-// After a restart in place that has failed, Pacemaker is asked anew: somebody may have taken the instance out of its hands.
-func TestRealFailedRestartIsJudgedAnew(t *testing.T) {
+// After a failed restart in place, Pacemaker is asked again: the instance may have become unmanaged.
+func TestRealPacemakerIsAskedAgainAfterAFailedRestart(t *testing.T) {
 	for name, managed := range map[string]bool{"managed": true, "in maintenance mode by then": false} {
 		t.Run(name, func(t *testing.T) {
 			a := agenttest.RealAgent(t, "")
@@ -138,7 +138,7 @@ func TestRealFailedRestartIsJudgedAnew(t *testing.T) {
 	}
 }
 
-// changingCluster has a primary on b, and says for each question whether that is managed.
+// changingCluster has a primary on b. managed says for each query in turn whether Pacemaker manages it.
 type changingCluster struct {
 	*agenttest.FakeCluster
 	managed []bool
@@ -150,7 +150,7 @@ func (c *changingCluster) State(context.Context) (crm.State, error) {
 	return crm.State{Quorum: true, Instances: []crm.Instance{i}}, nil
 }
 
-// The watcher has the parameters of the time when it was started.
+// The watcher has the parameters from when it was started.
 func TestRealNoRestartWithOldParameters(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
@@ -161,7 +161,7 @@ func TestRealNoRestartWithOldParameters(t *testing.T) {
 	require.Equal(t, crash.ByPacemaker, a.Crashes.QuickestWay(t.Context(), crm.State{}))
 }
 
-// Its successor may be PAF, whose stop would not wait for the server that is being started.
+// The new program may be PAF, whose stop would not wait for the server that is being started.
 func TestRealNoRestartByAProgramThatWasReplaced(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)

@@ -21,118 +21,118 @@ type Verdict struct {
 
 func refusal(e *ocf.Error) Verdict { return Verdict{Code: e.Code, Err: e} }
 
-// decide is the decision table for an instance that cannot be asked.
-func decide(s Observation) Verdict {
+// decide is the decision table for an instance that did not answer.
+func decide(o Observation) Verdict {
 	switch {
-	case s.processes.Postmaster != 0:
-		return judgeAlive(s)
-	case s.processes.Running():
-		return judgeOrphans(s)
+	case o.processes.Postmaster != 0:
+		return decideAlive(o)
+	case o.processes.Running():
+		return decideOrphans(o)
 	default:
-		return judgeGone(s)
+		return decideGone(o)
 	}
 }
 
-func judgeAlive(s Observation) Verdict {
-	pid := s.processes.Postmaster
+// decideAlive decides for an instance that has a postmaster.
+func decideAlive(o Observation) Verdict {
+	pid := o.processes.Postmaster
 	switch {
-	case s.processes.Stopped:
+	case o.processes.Stopped:
 		return refusal(reason.Hung.With(pid, "it is stopped by a signal"))
-	case pg.IsStartingUp(s.queryErr) && s.missed() && s.misses < s.missLimit:
-		return s.recovers()
-	case pg.IsStartingUp(s.queryErr):
-		return refusal(reason.StillStarting.Because(s.queryErr, pid, s.waited))
-	case s.missed() && s.misses >= s.missLimit:
-		return refusal(reason.Hung.With(pid, fmt.Sprintf("%d monitors in a row had no answer", s.misses)))
+	case pg.IsStartingUp(o.queryErr) && o.missed() && o.misses < o.missLimit:
+		return o.recovering()
+	case pg.IsStartingUp(o.queryErr):
+		return refusal(reason.StillStarting.Because(o.queryErr, pid, o.waited))
+	case o.missed() && o.misses >= o.missLimit:
+		return refusal(reason.Hung.With(pid, fmt.Sprintf("%d monitors in a row had no answer", o.misses)))
 	default:
-		return roleByControl(s)
+		return roleByControl(o)
 	}
 }
 
-// recovers leaves an instance the role it had, as long as it may recover by itself.
-func (s Observation) recovers() Verdict {
-	return Verdict{Code: s.RoleBefore(), Warning: fmt.Sprintf(
+// recovering returns the verdict for an instance that may still recover by itself: it keeps its role.
+func (o Observation) recovering() Verdict {
+	return Verdict{Code: o.RoleBefore(), Warning: fmt.Sprintf(
 		"PostgreSQL (postmaster %d) refuses connections, %d of %d monitors in a row before it counts as failed: %v",
-		s.processes.Postmaster, s.misses, s.missLimit, s.queryErr)}
+		o.processes.Postmaster, o.misses, o.missLimit, o.queryErr)}
 }
 
-// roleByControl takes the role from pg_control, while PostgreSQL is up and has its
-// reasons not to answer the monitor: no free connection, a load it cannot cope with, a
-// pg_hba.conf that keeps the agent out, a socket that is gone. None of them is mended by a
-// restart but the last, and for that no client is to be cut off.
-func roleByControl(s Observation) Verdict {
+// roleByControl takes the role from pg_control when PostgreSQL is up but does not answer: it has no free connection, is
+// overloaded, rejects the agent by pg_hba.conf, or has lost its socket. A restart would fix only the last, which is not worth
+// disconnecting the clients.
+func roleByControl(o Observation) Verdict {
 	switch {
-	case errors.Is(s.obstacle, pg.ErrDataDirMissing):
-		return refusal(reason.RoleUnknown.Because(s.queryErr, s.processes.Postmaster, "nothing that can be read"))
-	case s.controlErr != nil, validate.IsNotInstalled(s.obstacle):
-		return roleBySignal(s)
-	case s.control.State == pg.StateInProduction:
-		return Verdict{Code: ocf.RunningPromoted, Warning: s.silence("pg_control")}
-	case s.control.State == pg.StateArchiveRecovery:
-		return Verdict{Code: ocf.Success, Warning: s.silence("pg_control")}
+	case errors.Is(o.installErr, pg.ErrDataDirMissing):
+		return refusal(reason.RoleUnknown.Because(o.queryErr, o.processes.Postmaster, "nothing that can be read"))
+	case o.controlErr != nil, validate.IsNotInstalled(o.installErr):
+		return roleBySignal(o)
+	case o.control.State == pg.StateInProduction:
+		return Verdict{Code: ocf.RunningPromoted, Warning: o.noAnswerWarning("pg_control")}
+	case o.control.State == pg.StateArchiveRecovery:
+		return Verdict{Code: ocf.Success, Warning: o.noAnswerWarning("pg_control")}
 	default:
-		return refusal(reason.RoleUnknown.Because(s.queryErr, s.processes.Postmaster, s.control.State))
+		return refusal(reason.RoleUnknown.Because(o.queryErr, o.processes.Postmaster, o.control.State))
 	}
 }
 
-// roleBySignal is for where pg_control cannot be read: pg_controldata is not there, or
-// does not end in time, or the file is damaged. What runs needs none of that, and would
-// not come back from a restart without. Nor would one whose data were given to another
-// user: what is there cannot be read any more, and the server goes on with what it has open.
-func roleBySignal(s Observation) Verdict {
+// roleBySignal takes the role from standby.signal when pg_control cannot be read: pg_controldata is missing or times out, or the
+// file is damaged. The running server needs neither, but would not come back from a restart. The same holds if the data
+// directory was given to another user: nothing can be read any more, and the server continues with the files that it has open.
+func roleBySignal(o Observation) Verdict {
 	switch {
-	case s.standbyErr != nil && s.recurring: // nothing at all can be known, and it runs
-		return Verdict{Code: s.RoleBefore(), Warning: s.silence("Pacemaker")}
-	case s.standbyErr != nil:
-		return refusal(reason.RoleUnknown.Because(s.standbyErr, s.processes.Postmaster, "nothing that can be read"))
-	case s.standby:
-		return Verdict{Code: ocf.Success, Warning: s.silence("standby.signal")}
+	case o.standbyErr != nil && o.recurring: // all that is known is that it runs
+		return Verdict{Code: o.RoleBefore(), Warning: o.noAnswerWarning("Pacemaker")}
+	case o.standbyErr != nil:
+		return refusal(reason.RoleUnknown.Because(o.standbyErr, o.processes.Postmaster, "nothing that can be read"))
+	case o.standby:
+		return Verdict{Code: ocf.Success, Warning: o.noAnswerWarning("standby.signal")}
 	}
-	return Verdict{Code: ocf.RunningPromoted, Warning: s.silence("standby.signal")}
+	return Verdict{Code: ocf.RunningPromoted, Warning: o.noAnswerWarning("standby.signal")}
 }
 
-// silence is the warning that goes with a role which PostgreSQL did not tell itself.
-func (s Observation) silence(source string) string {
+// noAnswerWarning returns the warning for a role that was taken from source instead of from a query.
+func (o Observation) noAnswerWarning(source string) string {
 	return fmt.Sprintf("PostgreSQL (postmaster %d) runs but did not answer the monitor, its role is taken from %s: %v",
-		s.processes.Postmaster, source, s.queryErr)
+		o.processes.Postmaster, source, o.queryErr)
 }
 
-func judgeOrphans(s Observation) Verdict {
-	if s.controlErr == nil && s.control.State == pg.StateInProduction {
-		return refusal(reason.OrphansPromoted.With(s.dataDir, server.DescribeProcesses(s.processes)))
+// decideOrphans decides for an instance whose postmaster has left backends or shared memory behind.
+func decideOrphans(o Observation) Verdict {
+	if o.controlErr == nil && o.control.State == pg.StateInProduction {
+		return refusal(reason.OrphansPromoted.With(o.dataDir, server.DescribeProcesses(o.processes)))
 	}
-	return refusal(reason.Orphans.With(s.dataDir, server.DescribeProcesses(s.processes)))
+	return refusal(reason.Orphans.With(o.dataDir, server.DescribeProcesses(o.processes)))
 }
 
-// judgeUnreadable is for an instance that does not run and whose pg_control cannot be
-// read. Without a data directory, nothing can run. A probe asks on every node, also
-// where PostgreSQL or its data were never installed.
-func judgeUnreadable(s Observation) Verdict {
+// decideUnreadable decides for an instance that does not run and whose pg_control cannot be read. Nothing can run without a data
+// directory. A probe runs on every node, even where PostgreSQL or its data were never installed.
+func decideUnreadable(o Observation) Verdict {
 	switch {
-	case errors.Is(s.obstacle, pg.ErrDataDirMissing), s.probe && validate.IsNotInstalled(s.obstacle):
+	case errors.Is(o.installErr, pg.ErrDataDirMissing), o.probe && validate.IsNotInstalled(o.installErr):
 		return Verdict{Code: ocf.NotRunning}
-	case pg.IsTimeout(s.controlErr), errors.Is(s.controlErr, command.ErrNotRun):
-		return refusal(reason.StateUnknown.Because(s.controlErr, s.dataDir))
-	case s.obstacle != nil:
-		return Verdict{Code: ocf.CodeOf(s.obstacle), Err: s.obstacle}
+	case pg.IsTimeout(o.controlErr), errors.Is(o.controlErr, command.ErrNotRun):
+		return refusal(reason.StateUnknown.Because(o.controlErr, o.dataDir))
+	case o.installErr != nil:
+		return Verdict{Code: ocf.CodeOf(o.installErr), Err: o.installErr}
 	}
-	return refusal(reason.Control.Because(s.controlErr, s.dataDir))
+	return refusal(reason.Control.Because(o.controlErr, o.dataDir))
 }
 
-func judgeGone(s Observation) Verdict {
-	if s.controlErr != nil || validate.IsNotInstalled(s.obstacle) {
-		return judgeUnreadable(s)
+// decideGone decides for an instance of which no process is left.
+func decideGone(o Observation) Verdict {
+	if o.controlErr != nil || validate.IsNotInstalled(o.installErr) {
+		return decideUnreadable(o)
 	}
-	state := s.control.State
+	state := o.control.State
 	switch {
-	case s.backupLabel, state == pg.StateShutDown, state == pg.StateShutDownRecovery:
+	case o.backupLabel, state == pg.StateShutDown, state == pg.StateShutDownRecovery:
 		return Verdict{Code: ocf.NotRunning}
-	case s.probe:
+	case o.probe:
 		return Verdict{Code: ocf.NotRunning, Warning: fmt.Sprintf(
-			"nothing runs on %s, which was not shut down (pg_control says %q): a start will replay its WAL as a standby", s.dataDir, state)}
-	case state == pg.StateArchiveRecovery, s.recurring && !s.promoted:
-		return refusal(reason.CrashedStandby.With(s.dataDir, state))
+			"nothing runs on %s, which was not shut down (pg_control says %q): a start will replay its WAL as a standby", o.dataDir, state)}
+	case state == pg.StateArchiveRecovery, o.recurring && !o.promoted:
+		return refusal(reason.CrashedStandby.With(o.dataDir, state))
 	default:
-		return refusal(reason.CrashedPrimary.With(s.dataDir, state))
+		return refusal(reason.CrashedPrimary.With(o.dataDir, state))
 	}
 }

@@ -19,7 +19,7 @@ func serverError(code, message string) error {
 	return &pgconn.PgError{Severity: "FATAL", Code: code, Message: message}
 }
 
-// The decision table of monitor for an instance that did not answer.
+// The monitor's decision table for an instance that did not answer.
 func TestJudge(t *testing.T) {
 	full := serverError("53300", "sorry, too many clients already")
 	starting := serverError("57P03", "the database system is starting up")
@@ -37,13 +37,13 @@ func TestJudge(t *testing.T) {
 		"standby, nothing answers in time":        {Observation{queryErr: full, processes: alive, controlErr: slow, standby: true}, ocf.Success, true},
 		"stopped, pg_control not read in time":    {Observation{controlErr: slow}, ocf.ErrGeneric, false},
 		"stopped, pg_controldata was killed":      {Observation{controlErr: command.ErrNotRun}, ocf.ErrGeneric, false},
-		"no data directory":                       {Observation{controlErr: unreadable, obstacle: pg.ErrDataDirMissing}, ocf.NotRunning, false},
-		"empty data directory":                    {Observation{controlErr: unreadable, obstacle: noData}, ocf.ErrArgs, false},
-		"probe, empty":                            {Observation{probe: true, controlErr: unreadable, obstacle: noData}, ocf.NotRunning, false},
-		"no programs":                             {Observation{controlErr: unreadable, obstacle: noPrograms}, ocf.ErrInstalled, false},
-		"probe, no programs":                      {Observation{probe: true, controlErr: unreadable, obstacle: noPrograms}, ocf.NotRunning, false},
-		"wrong owner":                             {Observation{controlErr: unreadable, obstacle: reason.DataDirPerm.With()}, ocf.ErrPerm, false},
-		"data directory removed under the server": {Observation{queryErr: slow, processes: alive, controlErr: unreadable, obstacle: pg.ErrDataDirMissing}, ocf.ErrGeneric, false},
+		"no data directory":                       {Observation{controlErr: unreadable, installErr: pg.ErrDataDirMissing}, ocf.NotRunning, false},
+		"empty data directory":                    {Observation{controlErr: unreadable, installErr: noData}, ocf.ErrArgs, false},
+		"probe, empty":                            {Observation{probe: true, controlErr: unreadable, installErr: noData}, ocf.NotRunning, false},
+		"no programs":                             {Observation{controlErr: unreadable, installErr: noPrograms}, ocf.ErrInstalled, false},
+		"probe, no programs":                      {Observation{probe: true, controlErr: unreadable, installErr: noPrograms}, ocf.NotRunning, false},
+		"wrong owner":                             {Observation{controlErr: unreadable, installErr: reason.DataDirPerm.With()}, ocf.ErrPerm, false},
+		"data directory removed under the server": {Observation{queryErr: slow, processes: alive, controlErr: unreadable, installErr: pg.ErrDataDirMissing}, ocf.ErrGeneric, false},
 
 		"primary, no free connection": {Observation{queryErr: full, processes: alive, control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
 		"standby, no free connection": {Observation{queryErr: full, processes: alive, control: inState(pg.StateArchiveRecovery)}, ocf.Success, true},
@@ -57,10 +57,10 @@ func TestJudge(t *testing.T) {
 		"a standby that recovers":     {Observation{queryErr: starting, recurring: true, misses: 2, missLimit: 3, processes: alive, control: inState(pg.StateArchiveRecovery)}, ocf.Success, true},
 		"recovers for too long":       {Observation{queryErr: starting, recurring: true, promoted: true, misses: 3, missLimit: 3, processes: alive, control: inState(pg.StateCrashRecovery)}, ocf.ErrGeneric, false},
 		"alive, pg_control damaged":   {Observation{queryErr: full, processes: alive, controlErr: pg.ErrControlCRC}, ocf.RunningPromoted, true},
-		"alive, no programs":          {Observation{queryErr: full, processes: alive, obstacle: noPrograms, standby: true}, ocf.Success, true},
+		"alive, no programs":          {Observation{queryErr: full, processes: alive, installErr: noPrograms, standby: true}, ocf.Success, true},
 		"alive, nothing can be read":  {Observation{queryErr: full, processes: alive, controlErr: unreadable, standbyErr: fs.ErrPermission}, ocf.ErrGeneric, false},
-		"a primary's data taken":      {Observation{queryErr: full, processes: alive, controlErr: unreadable, standbyErr: fs.ErrPermission, recurring: true, promoted: true}, ocf.RunningPromoted, true},
-		"a standby's data taken":      {Observation{queryErr: full, processes: alive, controlErr: unreadable, standbyErr: fs.ErrPermission, recurring: true}, ocf.Success, true},
+		"a primary's data unreadable": {Observation{queryErr: full, processes: alive, controlErr: unreadable, standbyErr: fs.ErrPermission, recurring: true, promoted: true}, ocf.RunningPromoted, true},
+		"a standby's data unreadable": {Observation{queryErr: full, processes: alive, controlErr: unreadable, standbyErr: fs.ErrPermission, recurring: true}, ocf.Success, true},
 		"alive, damaged directory":    {Observation{queryErr: full, processes: alive, controlErr: unreadable, standbyErr: syscall.EIO, recurring: true, promoted: true}, ocf.RunningPromoted, true},
 		"nobody listens":              {Observation{queryErr: syscall.ECONNREFUSED, processes: alive, control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
 

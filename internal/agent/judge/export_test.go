@@ -1,7 +1,7 @@
 package judge
 
-var RefusedFor = refusedFor
+func (j *Judge) CountMiss() int { return j.countMiss() }
 
-func (jd *Judge) CountedBefore(text string) int { return jd.countedBefore(text) }
+func (j *Judge) PreviousMisses(text string) int { return j.previousMisses(text) }
 
-func (jd *Judge) RefusalPersists(err error) bool { return jd.refusalPersists(err) }
+func (j *Judge) RefusalPersists(err error) bool { return j.refusalPersists(err) }

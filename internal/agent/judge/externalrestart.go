@@ -8,31 +8,32 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// returnWait is what PostgreSQL gets to be back after somebody has shut it down, as an upgrade of its package does for a
-// restart. Without it, a monitor that comes into that moment has Pacemaker stop and start it once more.
-const returnWait = 3 * time.Second
+// restartTimeout is how long PostgreSQL gets to come back after it was shut down outside the cluster, as by a package upgrade.
+// Without this wait, a monitor at that moment would make Pacemaker stop and start it once more.
+const restartTimeout = 3 * time.Second
 
-// IsBeingRestarted says whether a server that could not be asked is between an end and a beginning, for which pg_control says
-// that it is shut down: its postmaster is there and does not listen, or a recurring monitor finds that it has removed its file.
-// One that gives up by itself, as with restart_after_crash=off, removes that, too, and has not shut down.
-func (jd *Judge) IsBeingRestarted(s Observation) bool {
-	if s.processes.Postmaster != 0 {
-		status := jd.db.PostmasterStatus()
-		return !s.processes.Stopped && !pg.IsStartingUp(s.queryErr) && !pg.IsTimeout(s.queryErr) && status != pg.StatusReady && status != pg.StatusStandby
+// IsBeingRestarted reports whether the server may be in the middle of an external restart: its postmaster exists but does not
+// listen, or a recurring monitor finds postmaster.pid removed after a clean shutdown. A postmaster that gives up, as with
+// restart_after_crash=off, removes that file too, but then pg_control does not show a shutdown.
+func (j *Judge) IsBeingRestarted(o Observation) bool {
+	if o.processes.Postmaster != 0 {
+		status := j.db.PostmasterStatus()
+		return !o.processes.Stopped && !pg.IsStartingUp(o.queryErr) && !pg.IsTimeout(o.queryErr) &&
+			status != pg.StatusReady && status != pg.StatusStandby
 	}
-	if locked, err := jd.db.HasPidFile(); !s.recurring || err != nil || locked || s.processes.Running() {
+	if hasPidFile, err := j.db.HasPidFile(); !o.recurring || err != nil || hasPidFile || o.processes.Running() {
 		return false
 	}
-	return s.controlErr == nil && (s.control.State == pg.StateShutDown || s.control.State == pg.StateShutDownRecovery) ||
-		jd.db.PostmasterStatus() != pg.StatusNone // it is back already
+	return o.controlErr == nil && (o.control.State == pg.StateShutDown || o.control.State == pg.StateShutDownRecovery) ||
+		j.db.PostmasterStatus() != pg.StatusNone // it is back already
 }
 
-// AwaitReturn waits until PostgreSQL is there again.
-func (jd *Judge) AwaitReturn(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, returnWait)
+// AwaitReturn waits until PostgreSQL accepts connections again, for restartTimeout at most.
+func (j *Judge) AwaitReturn(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, restartTimeout)
 	defer cancel()
 	_ = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		status := jd.db.PostmasterStatus()
+		status := j.db.PostmasterStatus()
 		return status == pg.StatusReady || status == pg.StatusStandby, nil
 	})
 }

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A server that has died is not waited for, also if it had the time to remove its file.
+// A monitor does not wait for a server that has died, even if it has removed postmaster.pid.
 func TestRealMonitorWaitsForNoDeadServer(t *testing.T) {
 	for how, waits := range map[pg.ShutdownMode]bool{pg.Fast: true, pg.Immediate: false, pg.Kill: false} {
 		a := agenttest.RealAgent(t, "")

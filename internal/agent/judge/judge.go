@@ -32,22 +32,22 @@ func New(
 	}
 }
 
-// State counts monitors in a row that PostgreSQL did not answer, and those that it refused for the time being.
+// State counts consecutive monitors.
 type State struct {
-	Misses  int `json:"misses,omitempty"`
-	Refused int `json:"refused,omitempty"`
+	Misses  int `json:"misses,omitempty"`  // that PostgreSQL did not answer
+	Refused int `json:"refused,omitempty"` // that it refused for a transient reason
 }
 
 // Decide returns the monitor's result for an observation, and counts a missed answer. A monitor calls it once.
-func (jd *Judge) Decide(s Observation) Verdict {
-	if s.missed() {
-		s.misses, s.missLimit = jd.CountMiss(), timing.Hangs.MonitorsAt(jd.req.UnansweredInterval())
+func (j *Judge) Decide(o Observation) Verdict {
+	if o.missed() {
+		o.misses, o.missLimit = j.countMiss(), timing.Hangs.MonitorsAt(j.req.UnansweredInterval())
 	}
-	return decide(s)
+	return decide(o)
 }
 
-// NoteAnswer forgets the monitors that had no answer. A count in an attribute ends by itself, see countedBefore.
-func (jd *Judge) NoteAnswer() {
-	jd.state.Update(func(m *State) { m.Misses, m.Refused = 0, 0 })
-	jd.server.Replay.Forget()
+// NoteAnswer resets the counts after PostgreSQL has answered. A count in the attribute expires by itself, see previousMisses.
+func (j *Judge) NoteAnswer() {
+	j.state.Update(func(m *State) { m.Misses, m.Refused = 0, 0 })
+	j.server.Replay.Forget()
 }

@@ -6,69 +6,67 @@ import (
 	"time"
 )
 
-// One monitor that PostgreSQL does not answer says nothing: it may be the machine that
-// is slow. It takes some in a row (hangs), and so a count from one monitor to the next. It
-// stands in the memory. Where that cannot be written, because its file system is full or
-// read-only, it stands in a private attribute of this node, which needs no disk. Where
-// neither is to be had each of them counts as the first: a primary that may be healthy
-// is not restarted because the agent cannot count, and one that hangs shows as a warning
-// at each monitor.
-
-// AttrMisses is a private node attribute: monitors in a row without an answer, and when: <number>@<milliseconds>; see misses.go.
+// AttrMisses is the private node attribute that counts missed answers when the state file cannot be written. Its value is
+// <count>@<Unix time in milliseconds>. A stop deletes it together with the vote.
 const AttrMisses = "misses"
 
-// missWait bounds what that asks of the cluster, two processes that take milliseconds.
-// Of the recommended 10 s, PostgreSQL has had 7.2 by then (answerShare of Deadline's 9), and
-// pg_controldata 0.8 at most.
-const missWait = 500 * time.Millisecond
+// missAttributeTimeout bounds reading and writing AttrMisses: two processes that take milliseconds. Of the recommended monitor
+// timeout of 10 s, PostgreSQL has had 7.2 s by then (timing.AnswerShare of the 9 s to the deadline), and pg_controldata 0.8 s at
+// most.
+const missAttributeTimeout = 500 * time.Millisecond
 
-// CountMiss counts one more monitor without an answer, and returns how many there were in
-// a row. If the memory cannot be written, its count is not used: it may be from before an answer that could not
-// be noted either.
-func (jd *Judge) CountMiss() int {
-	jd.state.Update(func(m *State) { m.Misses++ })
-	unwritten := jd.state.Flush()
-	if unwritten == nil {
-		return jd.state.Get().Misses
+// countMiss counts a monitor without an answer, and returns how many there were in a row. A single one proves nothing: the
+// machine may be slow.
+//
+// The count is kept in the state file. If that cannot be written, because its file system is full or read-only, its count is
+// ignored: it may predate an answer that could not be saved either. The count is then kept in AttrMisses, which needs no disk.
+// If that fails too, every miss counts as the first. So a primary that may be healthy is not restarted because the agent cannot
+// count, and one that hangs causes a warning at every monitor.
+func (j *Judge) countMiss() int {
+	j.state.Update(func(m *State) { m.Misses++ })
+	writeErr := j.state.Flush()
+	if writeErr == nil {
+		return j.state.Get().Misses
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), missWait)
+	ctx, cancel := context.WithTimeout(context.Background(), missAttributeTimeout)
 	defer cancel()
-	misses, err := jd.missedByAttribute(ctx)
+	misses, err := j.countMissInAttribute(ctx)
 	if err != nil {
-		jd.log.Warnf("monitors without an answer cannot be counted, so this one counts as the first: %v; %v", unwritten, err)
+		j.log.Warnf("monitors without an answer cannot be counted, so this one counts as the first: %v; %v", writeErr, err)
 		return 1
 	}
 	return misses
 }
 
-func (jd *Judge) missedByAttribute(ctx context.Context) (int, error) {
-	self, err := jd.req.NodeName(ctx)
+func (j *Judge) countMissInAttribute(ctx context.Context) (int, error) {
+	self, err := j.req.NodeName(ctx)
 	if err != nil {
 		return 0, err
 	}
-	text, _, err := jd.crm.Private(ctx, self, jd.req.Attribute(AttrMisses))
+	text, _, err := j.crm.Private(ctx, self, j.req.Attribute(AttrMisses))
 	if err != nil {
 		return 0, err
 	}
-	misses := jd.countedBefore(text) + 1
-	return misses, jd.crm.SetPrivate(ctx, self, jd.req.Attribute(AttrMisses), fmt.Sprintf("%d@%d", misses, time.Now().UnixMilli()))
+	misses := j.previousMisses(text) + 1
+	text = fmt.Sprintf("%d@%d", misses, time.Now().UnixMilli())
+	return misses, j.crm.SetPrivate(ctx, self, j.req.Attribute(AttrMisses), text)
 }
 
-// countedBefore reads a count and its time, in milliseconds of Unix. Each is made at the end
-// of a monitor, and the next one begins an interval later; with an answer in between, it
-// is two. A count is believed for one and a half, and no monitor that has an answer needs
-// to delete it. By hand there is no interval, and it is the time that one monitor waits.
-func (jd *Judge) countedBefore(text string) int {
+// previousMisses returns the count in a value of AttrMisses, or 0 if it has expired. The value is written at the end of a
+// monitor, and the next monitor begins one interval later; with an answered monitor in between, it is two. So a count expires
+// after one and a half intervals, and a monitor that gets an answer need not delete it. A monitor that is run by hand has no
+// interval, and uses the time that it waits for an answer.
+func (j *Judge) previousMisses(text string) int {
 	var misses int
 	var at int64
 	if _, err := fmt.Sscanf(text, "%d@%d", &misses, &at); err != nil {
 		return 0
 	}
-	limit := jd.req.Interval * 3 / 2
+	limit := j.req.Interval * 3 / 2
 	if limit <= 0 {
-		limit = jd.req.AnswerTimeout()
+		limit = j.req.AnswerTimeout()
 	}
-	if age := jd.req.Started.Sub(time.UnixMilli(at)); age > limit || age < -jd.req.Timeout {
+	if age := j.req.Started.Sub(time.UnixMilli(at)); age > limit || age < -j.req.Timeout {
 		return 0
 	}
 	return misses

@@ -13,9 +13,8 @@ import (
 	"pgsqlms/internal/agent/timing"
 )
 
-// The memory's file system is read-only since two monitors had no answer. What they have
-// left there is no longer believed: there may have been answers since.
-func TestRealMemoryThatIsReadOnly(t *testing.T) {
+// The state file becomes read-only after two misses. Its count is then ignored: there may have been answers since.
+func TestRealMissesWithAReadOnlyStateFile(t *testing.T) {
 	a, _ := agenttest.New(map[string]string{})
 	dir := t.TempDir()
 	require.NoError(t, syscall.Mount("tmpfs", dir, "tmpfs", 0, ""))
@@ -30,14 +29,14 @@ func TestRealMemoryThatIsReadOnly(t *testing.T) {
 	require.NoError(t, syscall.Mount("tmpfs", dir, "tmpfs", syscall.MS_REMOUNT|syscall.MS_RDONLY, ""))
 	a.Judge.NoteAnswer()
 	a.Next()
-	require.Equal(t, 2, a.Remembered().Misses, "it could not be noted")
+	require.Equal(t, 2, a.Remembered().Misses, "the answer could not be saved")
 	require.Equal(t, 1, missed())
 	require.Equal(t, 2, missed())
-	require.Equal(t, 3, missed(), "one that hangs is noticed")
+	require.Equal(t, 3, missed(), "a hang is still noticed")
 }
 
-// It is full, and there is none yet.
-func TestRealMemoryThatIsFull(t *testing.T) {
+// The file system is full before there is a state file.
+func TestRealMissesOnAFullFileSystem(t *testing.T) {
 	a, _ := agenttest.New(map[string]string{})
 	dir := t.TempDir()
 	require.NoError(t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=64k"))

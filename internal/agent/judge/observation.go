@@ -9,80 +9,79 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// examineWait is what pg_controldata, which reads one file of 8 kB, gets at least. It
-// is below the tenth of the recommended 10 s that Deadline leaves.
-const examineWait = 800 * time.Millisecond
+// controlTimeout is the least time that pg_controldata gets; it reads one file of 8 kB. It must be below the second that the
+// deadline leaves of the recommended monitor timeout of 10 s.
+const controlTimeout = 800 * time.Millisecond
 
-// Observation is what can be seen of an instance that did not answer by SQL.
+// Observation is what is known of an instance that did not answer a query.
 type Observation struct {
-	queryErr    error // what became of the connection or the query
-	probe       bool  // the cluster asks whether anything runs here at all
-	recurring   bool  // what runs here has been found up before
-	promoted    bool  // and has been promoted
+	queryErr    error // why the connection or the query failed
+	probe       bool  // Pacemaker asks whether the resource runs here at all
+	recurring   bool  // a recurring monitor: the instance was up before
+	promoted    bool  // the monitor is that of the promoted role
 	processes   pg.Processes
 	control     pg.ControlData
 	controlErr  error
-	obstacle    error // a refusal: what is wrong with the data directory or the programs
+	installErr  error // what is wrong with the data directory or the programs
 	backupLabel bool
-	standby     bool // standby.signal is there, as in a standby and in nothing else
+	standby     bool // standby.signal exists, which it does only on a standby
 	standbyErr  error
-	misses      int // monitors in a row without an answer, this one included
-	missLimit   int // of them, for one that has failed
+	misses      int // consecutive monitors without an answer, including this one
+	missLimit   int // the number of misses at which the instance has failed
 
 	dataDir string
 	waited  time.Duration
 }
 
-// Examine looks at everything that needs no answer from PostgreSQL.
-func (jd *Judge) Examine(asked error, found pg.Processes) Observation {
-	s := Observation{
-		queryErr: asked, probe: jd.req.Probe() && jd.req.Node() != "",
-		recurring: jd.req.Recurring(), promoted: jd.req.RolePromoted(),
-		dataDir: jd.conf.DataDir, waited: jd.req.Timeout, processes: found,
+// Examine collects the facts that need no answer from PostgreSQL.
+func (j *Judge) Examine(queryErr error, found pg.Processes) Observation {
+	o := Observation{
+		queryErr: queryErr, probe: j.req.Probe() && j.req.Node() != "",
+		recurring: j.req.Recurring(), promoted: j.req.RolePromoted(),
+		dataDir: j.conf.DataDir, waited: j.req.Timeout, processes: found,
 	}
-	s.obstacle = jd.validator.CheckInstallation()
-	if !validate.IsNotInstalled(s.obstacle) {
-		s.control, s.controlErr = jd.control(s.processes.Postmaster != 0)
+	o.installErr = j.validator.CheckInstallation()
+	if !validate.IsNotInstalled(o.installErr) {
+		o.control, o.controlErr = j.readControl(o.processes.Postmaster != 0)
 	}
-	s.standby, s.standbyErr = jd.validator.StandbySignal()
-	s.backupLabel, _ = jd.db.BackupLabel() // without one, pg_control speaks
-	return s
+	o.standby, o.standbyErr = j.validator.StandbySignal()
+	o.backupLabel, _ = j.db.BackupLabel() // if it cannot be read, pg_control decides
+	return o
 }
 
-// control reads pg_control. While PostgreSQL is up there is another way to learn its
-// role; otherwise it gets what is left of the action's time.
-func (jd *Judge) control(up bool) (pg.ControlData, error) {
-	wait := examineWait
+// readControl reads pg_control. While PostgreSQL is up, the timeout is short, because standby.signal shows the role, too.
+// Otherwise it gets the rest of the action's time.
+func (j *Judge) readControl(up bool) (pg.ControlData, error) {
+	wait := controlTimeout
 	if !up {
-		wait = max(wait, time.Until(jd.req.Deadline))
+		wait = max(wait, time.Until(j.req.Deadline))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
-	return jd.db.Control(ctx)
+	return j.db.Control(ctx)
 }
 
-// missed says whether PostgreSQL is up and let the question run into its bound, or
-// refuses it although it was up before: it recovers by itself from the crash of one of its processes
-// (restart_after_crash). Ended and started by Pacemaker, it would begin with that anew.
-func (s Observation) missed() bool {
-	return s.runs() && (pg.IsTimeout(s.queryErr) || s.recurring && pg.IsStartingUp(s.queryErr))
+// missed reports whether the postmaster runs and the query timed out, or was refused by a server that was up before. Such a
+// server is recovering from a backend's crash (restart_after_crash), and a restart by Pacemaker would make it begin again.
+func (o Observation) missed() bool {
+	return o.runs() && (pg.IsTimeout(o.queryErr) || o.recurring && pg.IsStartingUp(o.queryErr))
 }
 
-// runs says whether there is a postmaster that is not stopped by a signal.
-func (s Observation) runs() bool { return s.processes.Postmaster != 0 && !s.processes.Stopped }
+// runs reports whether there is a postmaster that is not stopped by a signal.
+func (o Observation) runs() bool { return o.processes.Postmaster != 0 && !o.processes.Stopped }
 
 // HasPostmaster reports whether a postmaster was found.
-func (s Observation) HasPostmaster() bool { return s.processes.Postmaster != 0 }
+func (o Observation) HasPostmaster() bool { return o.processes.Postmaster != 0 }
 
 // IsStartingUp reports whether the postmaster runs and does not accept connections yet.
-func (s Observation) IsStartingUp() bool { return pg.IsStartingUp(s.queryErr) && s.runs() }
+func (o Observation) IsStartingUp() bool { return pg.IsStartingUp(o.queryErr) && o.runs() }
 
 // SegmentSize returns the size of a WAL segment, or zero if pg_control was not read.
-func (s Observation) SegmentSize() uint64 { return s.control.Segment }
+func (o Observation) SegmentSize() uint64 { return o.control.Segment }
 
-// RoleBefore is what a recurring monitor has found, as Pacemaker repeats it.
-func (s Observation) RoleBefore() ocf.ExitCode {
-	if s.promoted {
+// RoleBefore returns the exit code for the role that Pacemaker expects of this recurring monitor.
+func (o Observation) RoleBefore() ocf.ExitCode {
+	if o.promoted {
 		return ocf.RunningPromoted
 	}
 	return ocf.Success

@@ -10,53 +10,51 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// AddressAdvice are the commands that set the parameters to where PostgreSQL listens.
-func (jd *Judge) AddressAdvice(d pg.ActualAddress) string {
+// AddressAdvice returns the commands that set pghost and pgport to where PostgreSQL listens.
+func (j *Judge) AddressAdvice(d pg.ActualAddress) string {
 	set := func(name string, value any) string {
-		return fmt.Sprintf("crm_resource -r %s -p %s -v %v", shell.Word(jd.req.Instance), shell.Word(name), shell.Word(fmt.Sprint(value)))
+		return fmt.Sprintf("crm_resource -r %s -p %s -v %v", shell.Word(j.req.Instance), shell.Word(name), shell.Word(fmt.Sprint(value)))
 	}
 	switch {
-	case d.Port == jd.conf.Port:
+	case d.Port == j.conf.Port:
 		return set("pghost", d.Host)
-	case d.Host == jd.conf.Host:
+	case d.Host == j.conf.Host:
 		return set("pgport", d.Port)
 	}
 	return set("pghost", d.Host) + "; " + set("pgport", d.Port)
 }
 
-// refusedFor is how long an instance may have no connection to spare, or another reason that passes,
-// before that is shown.
-var refusedFor = timing.Settled
-
-// IsPersistentlyRefused says whether the agent is kept out for good, as far as it can tell. What passes by itself has to
-// last; of a server that does not answer in time, misses.go and judge.go are to say what becomes.
-func (jd *Judge) IsPersistentlyRefused(s Observation) bool {
-	return s.recurring && s.HasPostmaster() && jd.refusalPersists(s.queryErr)
+// IsPersistentlyRefused reports whether PostgreSQL keeps refusing the agent. A transient reason, such as too many connections,
+// counts only once it has lasted for timing.Settled. Timeouts and a server that is starting up are left to Decide.
+func (j *Judge) IsPersistentlyRefused(o Observation) bool {
+	return o.recurring && o.HasPostmaster() && j.refusalPersists(o.queryErr)
 }
 
-func (jd *Judge) refusalPersists(asked error) bool {
+func (j *Judge) refusalPersists(queryErr error) bool {
 	switch {
-	case pg.IsTimeout(asked), pg.IsStartingUp(asked):
+	case pg.IsTimeout(queryErr), pg.IsStartingUp(queryErr):
 		return false
-	case pg.IsRefused(asked), !pg.IsTransient(asked):
+	case pg.IsRefused(queryErr), !pg.IsTransient(queryErr):
 		return true
 	}
-	jd.state.Update(func(m *State) { m.Refused++ })
-	return jd.state.Get().Refused >= jd.req.MonitorsFor(refusedFor)
+	j.state.Update(func(m *State) { m.Refused++ })
+	return j.state.Get().Refused >= j.req.MonitorsFor(timing.Settled)
 }
 
-// RefusalReason is what was found, and what mends it.
-func (jd *Judge) RefusalReason(s Observation) *ocf.Error {
-	if pg.IsRefused(s.queryErr) || pg.IsOtherInstance(s.queryErr) {
-		return reason.Unreachable.With(s.processes.Postmaster, jd.conf.Address())
+// RefusalReason returns why PostgreSQL refuses the agent, and how to fix that.
+func (j *Judge) RefusalReason(o Observation) *ocf.Error {
+	if pg.IsRefused(o.queryErr) || pg.IsOtherInstance(o.queryErr) {
+		return reason.Unreachable.With(o.processes.Postmaster, j.conf.Address())
 	}
-	why := reason.LoginRefused.Because(pg.ServerError(s.queryErr))
+	why := reason.LoginRefused.Because(pg.ServerError(o.queryErr))
 	switch {
-	case pg.IsTooManyConnections(s.queryErr):
-		why.Help = fmt.Sprintf("end sessions that are not needed, or raise max_connections; a limit of the role alone: ALTER ROLE %s CONNECTION LIMIT -1", jd.conf.User.Name)
-	case pg.IsAuth(s.queryErr):
+	case pg.IsTooManyConnections(o.queryErr):
+		why.Help = fmt.Sprintf(
+			"end sessions that are not needed, or raise max_connections; a limit of the role alone: ALTER ROLE %s CONNECTION LIMIT -1",
+			j.conf.User.Name)
+	case pg.IsAuth(o.queryErr):
 		why.Help = fmt.Sprintf("put \"local all %s peer\" first into pg_hba.conf on every node; then, there: su %s -c %s",
-			jd.conf.User.Name, shell.Word(jd.conf.User.Name), shell.Word(shell.Line(jd.conf.BinDir+"/pg_ctl", "-D", jd.conf.PGData, "reload")))
+			j.conf.User.Name, shell.Word(j.conf.User.Name), shell.Word(shell.Line(j.conf.BinDir+"/pg_ctl", "-D", j.conf.PGData, "reload")))
 	}
 	return why
 }

@@ -6,8 +6,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-func (rs *Planner) NextStart(ctx context.Context) (pg.NextStart, error) { return rs.nextStart(ctx) }
+func (p *Planner) NextStart(ctx context.Context) (pg.NextStart, error) { return p.nextStart(ctx) }
 
-func (rs *Planner) PublishNextStart(ctx context.Context, text string) error {
-	return rs.publishNextStart(ctx, text)
+func (p *Planner) PublishNextStart(ctx context.Context, text string) error {
+	return p.publishNextStart(ctx, text)
 }

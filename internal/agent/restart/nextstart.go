@@ -10,68 +10,70 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// nextStartEvery is how often a monitor looks what the next start of PostgreSQL brings. It costs a connection.
-const nextStartEvery = 10 * time.Second
+// checkInterval is how often a monitor checks what the next start would change. Each check costs a connection.
+const checkInterval = 10 * time.Second
 
-// Monitor tells the other nodes what a restart of the instance would change, for `pgsqlms restart` there. Where it
-// would change nothing, as after every start, no program is run.
-func (rs *Planner) Monitor(ctx context.Context) {
-	m := rs.state.Get()
-	if !rs.req.Recurring() || system.Within(rs.host, m.NextStartLooked, nextStartEvery) {
+// Monitor publishes what a restart of the instance would change, and on the primary acts on a request for one. If nothing would
+// change, as after every start, it runs no program.
+func (p *Planner) Monitor(ctx context.Context) {
+	m := p.state.Get()
+	if !p.req.Recurring() || system.Within(p.host, m.NextStartChecked, checkInterval) {
 		return
 	}
-	rs.state.Update(func(m *State) { m.NextStartLooked = rs.host.Now() })
+	p.state.Update(func(m *State) { m.NextStartChecked = p.host.Now() })
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	next, err := rs.nextStart(ctx)
+	next, err := p.nextStart(ctx)
 	if err == nil && next.String() != m.NextStart {
-		err = rs.publishNextStart(ctx, next.String())
+		err = p.publishNextStart(ctx, next.String())
 	}
-	if err == nil && len(next.Sizes) > 0 && rs.req.RolePromoted() {
-		err = rs.restartIfAsked(ctx)
+	if err == nil && len(next.Sizes) > 0 && p.req.RolePromoted() {
+		err = p.restartIfRequested(ctx)
 	}
 	if err != nil {
-		rs.log.Debugf("the other nodes could not be told what a restart of PostgreSQL would change: %v", err)
+		p.log.Debugf("the other nodes could not be told what a restart of PostgreSQL would change: %v", err)
 	}
 }
 
-func (rs *Planner) nextStart(ctx context.Context) (next pg.NextStart, err error) {
-	if next.Sizes, err = rs.db.NextSizes(ctx); err != nil {
+// nextStart returns the settings and the version that the next start would change.
+func (p *Planner) nextStart(ctx context.Context) (next pg.NextStart, err error) {
+	if next.Sizes, err = p.db.NextSizes(ctx); err != nil {
 		return next, err
 	}
-	file, err := rs.db.Replaced()
+	file, err := p.db.Replaced()
 	if err != nil || file == "" {
 		return next, err
 	}
-	// An upgrade may wait for its restart for months: the program is asked once.
-	m := rs.state.Get()
+	// An upgrade may wait months for its restart, so the new binary is run only once.
+	m := p.state.Get()
 	if next.Version = pg.ParseNextStart(m.NextStart).Version; next.Version != "" && m.NextProgram == file {
 		return next, nil
 	}
-	if next.Version, err = rs.db.InstalledVersion(ctx); err == nil {
-		rs.state.Update(func(m *State) { m.NextProgram = file })
+	if next.Version, err = p.db.InstalledVersion(ctx); err == nil {
+		p.state.Update(func(m *State) { m.NextProgram = file })
 	}
 	return next, err
 }
 
-func (rs *Planner) publishNextStart(ctx context.Context, text string) error {
-	self, err := rs.req.NodeName(ctx)
+// publishNextStart sets the attribute next-start, or deletes it if text is empty.
+func (p *Planner) publishNextStart(ctx context.Context, text string) error {
+	self, err := p.req.NodeName(ctx)
 	if err != nil {
 		return err
 	}
-	name := crm.NextStartAttribute(rs.req.Instance)
+	name := crm.NextStartAttribute(p.req.Instance)
 	if text == "" {
-		err = rs.crm.DeletePrivate(ctx, self, name)
+		err = p.crm.DeletePrivate(ctx, self, name)
 	} else {
-		err = rs.crm.SetPrivate(ctx, self, name, text)
+		err = p.crm.SetPrivate(ctx, self, name, text)
 	}
 	if err == nil {
-		rs.state.Update(func(m *State) { m.NextStart = text })
+		p.state.Update(func(m *State) { m.NextStart = text })
 	}
 	return err
 }
 
-// Republish makes the next monitor publish it again.
-func (rs *Planner) Republish() {
-	rs.state.Update(func(m *State) { m.NextStart = "" })
+// Republish makes the next monitor publish the attribute next-start again.
+func (p *Planner) Republish() {
+	p.state.Update(func(m *State) { m.NextStart = "" })
 }

@@ -40,8 +40,9 @@ func TestRealAnUpgradeIsAskedOnceForItsVersion(t *testing.T) {
 	}
 }
 
-// What the next start brings of the five settings of which a standby needs as much as its primary, wherever the new value is from.
-func TestRealEachSizeIsToldBeforeItsRestart(t *testing.T) {
+// The next start is predicted for each of the five settings that a standby needs as high as its primary, wherever the new value
+// comes from.
+func TestRealChangedSettingsAreKnownBeforeTheRestart(t *testing.T) {
 	a := agenttest.RealAgent(t, "max_connections = 110\nmax_worker_processes = 9\nmax_wal_senders = 11\nmax_prepared_transactions = 5\nmax_locks_per_transaction = 70\n")
 	next := func() map[string]int {
 		t.Helper()

@@ -13,55 +13,55 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// A setting such as max_connections can get smaller only by a start of the primary as a primary: a standby does not start with
-// less than its primary had. Pacemaker starts standbys alone. So `pgsqlms restart` asks the agent by a private attribute, and a
-// process that a monitor leaves shuts the primary down and starts it again where it is.
+var errNotIdlePrimary = errors.New(
+	"the primary is not restarted: Pacemaker does not hold it for a primary in a quorate cluster with nothing under way")
 
-// RestartPrimary is that process. It takes the watcher's place, so that every action waits until the server is back. An action
-// that ends the server ends this process before, see takeOver.
-func (rs *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
+// RestartPrimary is the body of the background process that restarts the primary in place. It takes the watcher's place, so that
+// every action waits until the server is back. An action that stops the server ends this process first, see
+// claim.Claim.TakeOver.
+func (p *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	// Earlier claims are removed before Pacemaker is asked: an action that begins later makes its own, which stays.
-	lock, err := rs.claim.ReplaceWatcher(ctx)
+	lock, err := p.claim.ReplaceWatcher(ctx)
 	if err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
 	defer lock.Close()
-	state, err := rs.crm.State(ctx)
-	i, found := state.On(rs.req.Instance, rs.req.Node())
+	state, err := p.crm.State(ctx)
+	i, found := state.On(p.req.Instance, p.req.Node())
 	if err != nil || !found || !state.Quorum || !i.Managed || i.UnderWay() || i.Role != crm.RolePromoted {
-		return reason.Refuse(errors.Join(errors.New("the primary is not restarted: Pacemaker does not hold it for a primary in a quorate cluster with nothing under way"), err))
+		return reason.Refuse(errors.Join(errNotIdlePrimary, err))
 	}
-	if err := rs.server.CheckpointBeforeRestart(ctx); err != nil {
+	if err := p.server.CheckpointBeforeRestart(ctx); err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
-	wayOut := rs.wayOutOfRestart(ctx)
-	if err := rs.claim.ClaimRestart(); err != nil {
+	advice := p.fallbackAdvice(ctx)
+	if err := p.claim.ClaimRestart(); err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
-	defer func() { _ = rs.claim.Release() }()
-	rs.status.ShowAtOnce(ctx, wayOut)
-	if err := rs.server.ShutDownForRestart(ctx); err != nil {
+	defer func() { _ = p.claim.Release() }()
+	p.status.ShowAtOnce(ctx, advice)
+	if err := p.server.ShutDownForRestart(ctx); err != nil {
 		return reason.Refuse(err)
 	}
-	if err := rs.server.RestartInPlace(ctx); err != nil {
+	if err := p.server.RestartInPlace(ctx); err != nil {
 		return reason.Refuse(err)
 	}
-	rs.status.ShowText(ctx, "")
-	rs.log.Infof("the primary was restarted in place")
+	p.status.ShowText(ctx, "")
+	p.log.Infof("the primary was restarted in place")
 	return ocf.Success, nil
 }
 
-// wayOutOfRestart says how the instance starts as a standby, should it not come back as the primary: Pacemaker tries that, and
-// PostgreSQL refuses it with less than the primary had. It is empty where nothing gets smaller.
-func (rs *Planner) wayOutOfRestart(ctx context.Context) string {
-	next, err := rs.db.NextSizes(ctx)
+// fallbackAdvice returns how to start the instance as a standby if it does not come back as the primary. Pacemaker will try
+// that, and PostgreSQL refuses it with lower settings than the primary had. The result is empty if no setting is lowered.
+func (p *Planner) fallbackAdvice(ctx context.Context) string {
+	next, err := p.db.NextSizes(ctx)
 	if err != nil {
-		rs.log.Infof("it is not known which settings get smaller: %v", err)
+		p.log.Infof("it is not known which settings get smaller: %v", err)
 		return ""
 	}
-	report, err := rs.db.Report(ctx)
+	report, err := p.db.Report(ctx)
 	if err != nil {
-		rs.log.Infof("it is not known which settings get smaller: %v", err)
+		p.log.Infof("it is not known which settings get smaller: %v", err)
 		return ""
 	}
 	var earlier []string
@@ -72,5 +72,5 @@ func (rs *Planner) wayOutOfRestart(ctx context.Context) string {
 		return ""
 	}
 	return "is restarted as the primary; as a standby it needs the earlier settings" + ocf.HelpMark +
-		"if it stays down, set " + strings.Join(earlier, ", ") + " there, then crm_resource --cleanup -r " + shell.Word(rs.req.Instance)
+		"if it stays down, set " + strings.Join(earlier, ", ") + " there, then crm_resource --cleanup -r " + shell.Word(p.req.Instance)
 }

@@ -16,7 +16,7 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// actingCluster begins something as soon as it has said that nothing is under way.
+// actingCluster begins an action as soon as it has answered that none is under way.
 type actingCluster struct {
 	*agenttest.FakeCluster
 	begin func()
@@ -27,9 +27,9 @@ func (c actingCluster) State(ctx context.Context) (crm.State, error) {
 	return c.FakeCluster.State(ctx)
 }
 
-// The primary is restarted as one, and an archive_command that hangs holds that up for some seconds only. Where Pacemaker
-// begins to stop or demote it, it is not restarted.
-func TestRealPrimaryIsRestartedWhereItIsAskedFor(t *testing.T) {
+// The primary is restarted as a primary, and a hanging archive_command delays that by seconds only. It is not restarted once
+// Pacemaker has begun to stop or demote it.
+func TestRealPrimaryIsRestartedOnRequest(t *testing.T) {
 	a := agenttest.RealAgent(t, "archive_mode = on\narchive_command = 'sleep 1000'\n")
 	a.Promoted(t)
 	a.SQL(t, "select pg_switch_wal()")
@@ -59,7 +59,7 @@ func TestRealPrimaryIsRestartedWhereItIsAskedFor(t *testing.T) {
 }
 
 // A primary that does not come back with smaller settings does not start as a standby either. Its node's status says what it needs.
-func TestRealARestartThatEndsHalfwayTellsTheWayOut(t *testing.T) {
+func TestRealAFailedRestartShowsWhatToDo(t *testing.T) {
 	a := agenttest.RealAgent(t, "max_connections = 110\n")
 	a.Promoted(t)
 	cluster := a.CRM.(*agenttest.FakeCluster)
@@ -82,7 +82,7 @@ func TestRealARestartThatEndsHalfwayTellsTheWayOut(t *testing.T) {
 
 	require.Error(t, restart("2"), "fewer than are reserved for superusers")
 	require.Contains(t, cluster.Status["b"], "; to do: if it stays down, set max_connections=50 there, then crm_resource --cleanup -r pgsqld")
-	require.Equal(t, cluster.Status["b"], agenttest.ReadMemory(a.MemoryFile()).StatusText, "a later monitor takes it away")
+	require.Equal(t, cluster.Status["b"], agenttest.ReadMemory(a.MemoryFile()).StatusText, "a later monitor clears it")
 	a.Configure(t, "max_connections = 40\n")
 	require.Error(t, a.Server.StartStandby(t.Context()))
 	a.Configure(t, "max_connections = 50\n")

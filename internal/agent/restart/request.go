@@ -11,35 +11,36 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-const (
-	// askedFor is how long the request holds, by two nodes' clocks.
-	askedFor = 5 * time.Minute
-)
+// requestLifetime is how long a request is valid. Its age is measured between the clocks of two nodes.
+const requestLifetime = 5 * time.Minute
 
-// restartIfAsked is for a primary's monitor.
-func (rs *Planner) restartIfAsked(ctx context.Context) error {
-	name := crm.RestartAttribute(rs.req.Instance)
-	asked, found, err := rs.crm.Private(ctx, rs.req.Node(), name)
-	if err != nil || !found || asked == "" {
+// restartIfRequested consumes the attribute restart, and launches RestartPrimary if the request is valid.
+func (p *Planner) restartIfRequested(ctx context.Context) error {
+	name := crm.RestartAttribute(p.req.Instance)
+	request, found, err := p.crm.Private(ctx, p.req.Node(), name)
+	if err != nil || !found || request == "" {
 		return err
 	}
-	if err := rs.crm.DeletePrivate(ctx, rs.req.Node(), name); err != nil {
+	if err := p.crm.DeletePrivate(ctx, p.req.Node(), name); err != nil {
 		return err
 	}
-	report, err := rs.db.Report(ctx)
+	report, err := p.db.Report(ctx)
 	if err != nil {
 		return err
 	}
-	if !isAskedFor(asked, report.Started, rs.host.Now()) {
-		return fmt.Errorf("a restart was asked for with %q, and not of this server, which has run since %d", asked, report.Started.UnixMicro())
+	if !isValidRequest(request, report.Started, p.host.Now()) {
+		return fmt.Errorf("a restart was asked for with %q, and not of this server, which has run since %d",
+			request, report.Started.UnixMicro())
 	}
-	rs.log.Infof("pgsqlms restart asks for a restart of the primary in place")
-	return rs.launcher.Start(ctx, background.RestartPrimary)
+	p.log.Infof("pgsqlms restart asks for a restart of the primary in place")
+	return p.launcher.Start(ctx, background.RestartPrimary)
 }
 
-// isAskedFor says whether a request is for the server that was started at a time, and no older than askedFor.
-func isAskedFor(asked string, started, now time.Time) bool {
-	run, at, _ := strings.Cut(asked, "@")
+// isValidRequest reports whether a request is for the server that began at started, and has not expired. A request has the form
+// <server's start in microseconds>@<time of the request in seconds>.
+func isValidRequest(request string, started, now time.Time) bool {
+	startTime, at, _ := strings.Cut(request, "@")
 	seconds, err := strconv.ParseInt(at, 10, 64)
-	return err == nil && run == strconv.FormatInt(started.UnixMicro(), 10) && now.Sub(time.Unix(seconds, 0)).Abs() < askedFor
+	return err == nil && startTime == strconv.FormatInt(started.UnixMicro(), 10) &&
+		now.Sub(time.Unix(seconds, 0)).Abs() < requestLifetime
 }

@@ -7,10 +7,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// A request is for one run of the server, and for some minutes.
-func TestARestartIsAskedForOnce(t *testing.T) {
+// A request is valid for one run of the server, and for a few minutes.
+func TestWhichRestartRequestsAreValid(t *testing.T) {
 	started, now := time.UnixMicro(1795269808250001), time.Unix(1795270000, 0)
-	for asked, want := range map[string]bool{
+	for request, want := range map[string]bool{
 		"1795269808250001@1795269990": true,
 		"1795269808250001@1795270010": true,
 		"1795269808250001@1795269600": false,
@@ -18,6 +18,6 @@ func TestARestartIsAskedForOnce(t *testing.T) {
 		"1795269808250001":            false,
 		"":                            false,
 	} {
-		require.Equal(t, want, isAskedFor(asked, started, now), "%q", asked)
+		require.Equal(t, want, isValidRequest(request, started, now), "%q", request)
 	}
 }

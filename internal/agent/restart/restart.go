@@ -37,11 +37,12 @@ func New(
 	}
 }
 
-// State is what the other nodes were told of the next start, and when it was last looked for, see monitor.
+// State is what the monitors know of the next start.
 type State struct {
-	NextStart       string    `json:"nextStart,omitempty"`
-	NextStartLooked time.Time `json:"nextStartLooked,omitzero"`
-	NextProgram     string    `json:"nextProgram,omitempty"` // the installed file of which NextStart has the version
+	NextStart        string    `json:"nextStart,omitempty"`      // the published value
+	NextStartChecked time.Time `json:"nextStartLooked,omitzero"` // when a monitor last checked it
+	NextProgram      string    `json:"nextProgram,omitempty"`    // the installed binary whose version NextStart has
 }
 
+// KeptByStart returns the part of the state that survives a start: the attribute is still published.
 func (s State) KeptByStart() State { return State{NextStart: s.NextStart} }

@@ -19,8 +19,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// While the watcher may start the server, no backend that is left makes an action believe that it has: one in its first
-// moment, or in its last, looks like a postmaster.
+// While the watcher may still start the server, actions wait even if they see a postmaster: a leftover backend looks like one
+// just after its fork and just before its exit.
 func TestRealActionsWaitForTheServerItself(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	watcher, err := a.Claim.BecomeWatcher()
@@ -33,7 +33,7 @@ func TestRealActionsWaitForTheServerItself(t *testing.T) {
 	require.ErrorIs(t, a.Claim.ClaimOrAwait(ctx), claim.ErrRestarting)
 }
 
-// A monitor may see a death before the watcher is woken. It leaves it to one that lives, but not for ever.
+// A monitor may see a death before the watcher wakes up. It leaves the death to a living watcher, but only briefly.
 func TestRealAMonitorLeavesADeathToTheWatcher(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Down(t, pg.Kill)
@@ -53,7 +53,7 @@ func TestRealAMonitorLeavesADeathToTheWatcher(t *testing.T) {
 	require.ErrorIs(t, a.Claim.ClaimRestart(), fs.ErrExist, "a watcher that hangs has lost its turn")
 }
 
-// An action that has no room for its claim forbids the watcher to start anything nevertheless.
+// An action that cannot create the death file still keeps the watcher from starting the server.
 func TestRealDeathWithoutRoomForAClaim(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())

@@ -44,12 +44,13 @@ func TestADeathBelongsToOneProcess(t *testing.T) {
 	}
 }
 
-// A stop does not wait for the end of a restart that `pgsqlms restart` has asked for: one that fails has the node fenced.
-func TestAStopEndsARestartThatWasAskedFor(t *testing.T) {
+// A stop does not wait for a restart that `pgsqlms restart` has requested: a failed stop gets the node fenced.
+func TestAStopEndsARequestedRestart(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
 	require.NoError(t, os.WriteFile(a.Claim.LockFile(), nil, 0o600))
-	restart := exec.Command("flock", "--no-fork", a.Claim.LockFile(), "cat", "-", string(background.RestartPrimary)) // one process, which holds the lock
+	// With --no-fork, the lock holder itself has the argument by which it is recognized.
+	restart := exec.Command("flock", "--no-fork", a.Claim.LockFile(), "cat", "-", string(background.RestartPrimary))
 	stdin, err := restart.StdinPipe()
 	require.NoError(t, err)
 	defer stdin.Close()

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 )
 
-func TestAWatcherOfAnotherProgramIsToldByItsAge(t *testing.T) {
+func TestAnOutdatedWatcherIsRecognizedByItsAge(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
 	program := a.Dir.Path(".program")
@@ -21,7 +21,7 @@ func TestAWatcherOfAnotherProgramIsToldByItsAge(t *testing.T) {
 	require.NoError(t, os.WriteFile(program, nil, 0o600))
 	require.NoError(t, os.WriteFile(a.Claim.LockFile(), nil, 0o600))
 	require.False(t, a.Host.InstalledSince(a.Claim.LockFile()))
-	require.Eventually(t, func() bool { // times of files go in steps
+	require.Eventually(t, func() bool { // file timestamps are coarse
 		return os.Chmod(program, 0o700) == nil && a.Host.InstalledSince(a.Claim.LockFile())
 	}, time.Minute, timing.PollInterval)
 }
