@@ -9,19 +9,17 @@ import (
 )
 
 const (
-	ByPacemaker          = byPacemaker
-	ByStandby            = byStandby
+	FailOver             = failOver
+	HandOver             = handOver
 	HandoverPollInterval = handoverPollInterval
 	HandoverTimeout      = handoverTimeout
-	InPlace              = inPlace
+	RestartInPlace       = restartInPlace
 	ConstraintLifetime   = constraintLifetime
-	WorthAFailover       = worthAFailover
-	WorthAHandover       = worthAHandover
+	FailoverBacklog      = failoverBacklog
+	HandoverBacklog      = handoverBacklog
 )
 
-type (
-	Way = way
-)
+type Recovery = recovery
 
 var (
 	ErrWALDamaged   = errWALDamaged
@@ -44,7 +42,9 @@ func (h *Handler) RemoveConstraintWithRetries(ctx context.Context, clone string)
 	h.removeConstraintWithRetries(ctx, clone)
 }
 
-func (h *Handler) QuickestWay(ctx context.Context, s crm.State) Way { return h.quickestWay(ctx, s) }
+func (h *Handler) ChooseAfterKill(ctx context.Context, s crm.State) Recovery {
+	return h.chooseAfterKill(ctx, s)
+}
 
 func (h *Handler) RecoverInPlace(ctx context.Context) bool { return h.recoverInPlace(ctx) }
 
@@ -60,8 +60,11 @@ func (h *Handler) StandbysSuffice(ctx context.Context, m LastMonitor, s crm.Stat
 
 func (h *Handler) StartsWith() string { return h.startsWith() }
 
-func (h *Handler) WayByReplay(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) Way {
-	return h.wayByReplay(ctx, control, m, s)
+// ChooseIfProved returns the watcher's recovery on the assumption that a restart in place loses nothing.
+func (h *Handler) ChooseIfProved(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) Recovery {
+	in := h.killIncident(ctx, control, m, s)
+	in.answers[restartProved] = true
+	return h.resolve(ctx, in)
 }
 
 func RestartProofOf(self string) restartProof { return restartProof{self: self} }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
@@ -23,6 +24,54 @@ func (h *Handler) crashedPrimary(ctx context.Context) (pg.ControlData, bool) {
 	}
 	control, err := h.db.Control(ctx)
 	return control, err == nil && control.State == pg.StateInProduction
+}
+
+// measureBacklog returns and logs the bytes of WAL that a start has to replay.
+func (h *Handler) measureBacklog(ctx context.Context, control pg.ControlData) (bytes uint64, known bool) {
+	_, bytes, err := h.db.Backlog(ctx, control)
+	if err != nil {
+		h.log.Infof("it is not known how much WAL there is to replay: %v", err)
+		return 0, false
+	}
+	h.log.Infof("the last primary has crashed and has %d MB of WAL to replay: with more than %d MB another node takes over",
+		bytes>>20, failoverBacklog>>20)
+	return bytes, true
+}
+
+// checkRestart ends the orphaned backends, and returns and logs why a restart in place might lose commits.
+func (h *Handler) checkRestart(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) error {
+	err := h.server.EndOrphans(ctx) // they may still write WAL, and send it
+	if err == nil {
+		proof := restartProof{self: h.req.Node(), guard: h.conf.SyncGuard, record: m.Record}
+		err = proveRestart(ctx, h.db, control, proof, runningStandbys(s, h.req.Instance, h.req.Node()))
+	}
+	if err != nil {
+		h.log.Warnf("the crashed primary is not started in place: %v", err)
+	}
+	return err
+}
+
+// hasSuccessor reports whether the rules of synchronous replication prove that a standby which is ready may be promoted.
+func (h *Handler) hasSuccessor(ctx context.Context) bool {
+	if !h.conf.SyncGuard {
+		return false
+	}
+	record, err := h.records.Read(ctx)
+	if err != nil || !record.Synchronous() {
+		return false
+	}
+	members, err := h.crm.Members(ctx)
+	if err != nil {
+		return false
+	}
+	scores, err := h.scores.Read(ctx, action.Without(members, h.req.Node()))
+	var ready []string
+	for node, score := range scores {
+		if score >= 0 {
+			ready = append(ready, node)
+		}
+	}
+	return err == nil && record.SettledBy(ready)
 }
 
 // mayRestart reports whether the watcher may restart the server: not twice within restartInterval, and not if the parameters for

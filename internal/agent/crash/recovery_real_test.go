@@ -59,12 +59,12 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		}
 		return found
 	}
-	ways := func(m assembly.ActionState) (found []crash.Way) {
+	recoveries := func(m assembly.ActionState) (found []crash.Recovery) {
 		control, crashed := a.Crashes.CrashedPrimary(t.Context())
 		require.True(t, crashed)
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
 			a.Conf.AfterCrash, a.Conf.SyncGuard = value, true
-			found = append(found, a.Crashes.WayByReplay(t.Context(), control, lastMonitor(m), agenttest.PromotedOn("b")))
+			found = append(found, a.Crashes.ChooseIfProved(t.Context(), control, lastMonitor(m), agenttest.PromotedOn("b")))
 		}
 		return found
 	}
@@ -76,21 +76,21 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	a.CRM.(*agenttest.FakeCluster).Attributes = agenttest.WithoutPAF()
 	unproved := assembly.ActionState{ScoreState: agenttest.FollowedByTwo().ScoreState}
 	a.SQL(t, strings.Repeat("INSERT INTO t VALUES (1); SELECT pg_switch_wal();", 6)) // as archive_timeout leaves them
-	control := kill(crash.WorthAHandover>>24 - 3)
+	control := kill(crash.HandoverBacklog>>24 - 3)
 	_, left, err := a.DB.Backlog(t.Context(), control)
 	require.NoError(t, err)
-	require.InDelta(t, (crash.WorthAHandover>>24-3)<<24, left, 1<<20, "nearly empty segments count for almost nothing")
-	require.Equal(t, []crash.Way{crash.InPlace, crash.InPlace, crash.ByStandby}, ways(agenttest.FollowedByTwo()))
+	require.InDelta(t, (crash.HandoverBacklog>>24-3)<<24, left, 1<<20, "nearly empty segments count for almost nothing")
+	require.Equal(t, []crash.Recovery{crash.RestartInPlace, crash.RestartInPlace, crash.HandOver}, recoveries(agenttest.FollowedByTwo()))
 	again()
-	require.Equal(t, []bool{false, false, true}, decisions(kill(crash.WorthAFailover>>24-3)))
-	require.Equal(t, []crash.Way{crash.ByStandby, crash.InPlace, crash.ByStandby}, ways(agenttest.FollowedByTwo()))
-	require.Equal(t, []crash.Way{crash.InPlace, crash.InPlace, crash.ByPacemaker}, ways(unproved), "Pacemaker would only start it again")
+	require.Equal(t, []bool{false, false, true}, decisions(kill(crash.FailoverBacklog>>24-3)))
+	require.Equal(t, []crash.Recovery{crash.HandOver, crash.RestartInPlace, crash.HandOver}, recoveries(agenttest.FollowedByTwo()))
+	require.Equal(t, []crash.Recovery{crash.RestartInPlace, crash.RestartInPlace, crash.FailOver}, recoveries(unproved), "Pacemaker would only start it again")
 	again()
-	control = kill(crash.WorthAFailover>>24 + 3)
+	control = kill(crash.FailoverBacklog>>24 + 3)
 	require.Equal(t, []bool{true, false, true}, decisions(control))
-	require.Equal(t, []crash.Way{crash.ByPacemaker, crash.InPlace, crash.ByPacemaker}, ways(unproved))
+	require.Equal(t, []crash.Recovery{crash.FailOver, crash.RestartInPlace, crash.FailOver}, recoveries(unproved))
 	alone := assembly.ActionState{ScoreState: score.State{Scores: map[string]int{"b": election.ScorePrimary, "c": election.ScoreNotConnected}}}
-	require.Equal(t, []crash.Way{crash.InPlace, crash.InPlace, crash.ByPacemaker}, ways(alone), "no standby could take over")
+	require.Equal(t, []crash.Recovery{crash.RestartInPlace, crash.RestartInPlace, crash.FailOver}, recoveries(alone), "no standby could take over")
 
 	// The same WAL, replayed after a backend's crash.
 	first := fmt.Sprintf("%08X%s", uint32(control.Timeline), wal.SegmentSuffix(control.Redo, control.Segment))

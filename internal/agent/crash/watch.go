@@ -76,16 +76,16 @@ func (h *Handler) HandleDeath(ctx context.Context, postmaster system.Watched) (r
 		h.log.Infof("the crashed PostgreSQL is left to Pacemaker: %v", claimErr)
 	}
 	instance, _ := state.On(h.req.Instance, h.req.Node())
-	way := byPacemaker
+	chosen := failOver
 	if claimErr == nil && state.Quorum && instance.Role == crm.RolePromoted {
-		way = h.quickestWay(ctx, state)
+		chosen = h.chooseAfterKill(ctx, state)
 	}
 	switch {
-	case way == inPlace:
+	case chosen == restartInPlace:
 		return h.restartOrReport(ctx)
 	case h.claim.IsTakenOver():
 		return false, nil
-	case way == byStandby:
+	case chosen == handOver:
 		return false, h.handOver(ctx, instance.Clone)
 	}
 	return false, h.reportOrLeave(ctx, state)

@@ -156,9 +156,9 @@ func TestRealNoRestartWithOldParameters(t *testing.T) {
 	a.Promoted(t)
 	a.Down(t, pg.Kill)
 	a.RememberNow(func(m *assembly.ActionState) { m.StartsWith = a.Crashes.StartsWith() })
-	require.Equal(t, crash.InPlace, a.Crashes.QuickestWay(t.Context(), crm.State{}))
+	require.Equal(t, crash.RestartInPlace, a.Crashes.ChooseAfterKill(t.Context(), crm.State{}))
 	a.Conf.StartOpts = "-c work_mem=8MB"
-	require.Equal(t, crash.ByPacemaker, a.Crashes.QuickestWay(t.Context(), crm.State{}))
+	require.Equal(t, crash.FailOver, a.Crashes.ChooseAfterKill(t.Context(), crm.State{}))
 }
 
 // The new program may be PAF, whose stop would not wait for the server that is being started.
@@ -168,8 +168,8 @@ func TestRealNoRestartByAProgramThatWasReplaced(t *testing.T) {
 	a.Down(t, pg.Kill)
 	a.Host = system.LocalHost("/proc/self/exe", nil)
 	a.Wire()
-	require.Equal(t, crash.InPlace, a.Crashes.QuickestWay(t.Context(), crm.State{}))
+	require.Equal(t, crash.RestartInPlace, a.Crashes.ChooseAfterKill(t.Context(), crm.State{}))
 	a.Host = system.LocalHost("/bin/sh", nil)
 	a.Wire()
-	require.Equal(t, crash.ByPacemaker, a.Crashes.QuickestWay(t.Context(), crm.State{}))
+	require.Equal(t, crash.FailOver, a.Crashes.ChooseAfterKill(t.Context(), crm.State{}))
 }
