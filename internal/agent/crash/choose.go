@@ -32,7 +32,7 @@ type question string
 
 const (
 	backlogKnown         question = "backlog known"          // facts.backlog could be measured
-	nobodyFollowed       question = "nobody followed"        // the last monitor found no standby that could be promoted
+	hadNoCandidate       question = "no candidate"           // the last monitor found no standby that could be promoted
 	standbysSuffice      question = "standbys suffice"       // see Handler.standbysSuffice
 	restartAllowed       question = "restart allowed"        // see Handler.mayRestart
 	restartProved        question = "restart proved"         // see proveRestart
@@ -62,8 +62,8 @@ var rules = map[trigger][]rule{
 		{all(wantsFailover, yes(standbysSuffice)), handOver},
 		{all(wantsFailover), failOver},
 		{all(isAuto, backlogAbove(handoverBacklog), yes(standbysSuffice)), handOver},
-		{all(isAuto, backlogAbove(failoverBacklog), no(nobodyFollowed)), failOver},
-		{all(isAuto, no(backlogKnown), no(nobodyFollowed)), failOver},
+		{all(isAuto, backlogAbove(failoverBacklog), no(hadNoCandidate)), failOver},
+		{all(isAuto, no(backlogKnown), no(hadNoCandidate)), failOver},
 		{all(no(restartAllowed)), failOver},
 		{all(yes(restartProved)), restartInPlace},
 		{all(yes(walDamaged), yes(standbysStillSuffice)), handOver}, // it would lose the election, whatever after_crash says

@@ -25,7 +25,7 @@ func TestChoose(t *testing.T) {
 	)
 	var (
 		known, unknown   = answer{backlogKnown, true}, answer{backlogKnown, false}
-		alone, followed  = answer{nobodyFollowed, true}, answer{nobodyFollowed, false}
+		alone, followed  = answer{hadNoCandidate, true}, answer{hadNoCandidate, false}
 		enough, tooFew   = answer{standbysSuffice, true}, answer{standbysSuffice, false}
 		allowed, denied  = answer{restartAllowed, true}, answer{restartAllowed, false}
 		proved, unproved = answer{restartProved, true}, answer{restartProved, false}

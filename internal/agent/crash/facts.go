@@ -100,7 +100,7 @@ func (h *Handler) standbysSuffice(ctx context.Context, m LastMonitor, s crm.Stat
 		h.allRunThisAgent(ctx, voters)
 }
 
-// allRunThisAgent reports whether none of the nodes runs PAF, which would promote a node without that proof.
+// allRunThisAgent reports whether none of the nodes runs PAF, which would promote a node without checking that it has every commit.
 func (h *Handler) allRunThisAgent(ctx context.Context, nodes []string) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()

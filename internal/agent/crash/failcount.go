@@ -8,6 +8,9 @@ import (
 	"time"
 )
 
+// correctionDelay is how long after a report Pacemaker's recovery is assumed to be over.
+const correctionDelay = 15 * time.Second
+
 // countCrash raises the fail count without making Pacemaker recover the instance.
 func (h *Handler) countCrash(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
@@ -20,9 +23,6 @@ func (h *Handler) countCrash(ctx context.Context) {
 
 // ReportedFile returns the path of the file with the fail count from before the last report.
 func (h *Handler) ReportedFile() string { return h.dir.Path(".reported") }
-
-// correctionDelay is how long after a report Pacemaker's recovery is assumed to be over.
-const correctionDelay = 15 * time.Second
 
 // CorrectDoubleCount is CorrectCount for a monitor: it does nothing until the recovery is over. Changing an attribute aborts the
 // transition, and Pacemaker may then stop a healthy standby to give its place in the clone to another node.

@@ -77,7 +77,7 @@ func (h *Handler) answer(ctx context.Context, in *incident, q question) (answer 
 	switch q {
 	case backlogKnown:
 		in.backlog, answer = h.measureBacklog(ctx, in.control)
-	case nobodyFollowed:
+	case hadNoCandidate:
 		answer = in.last.Scores.HadNoCandidate(h.req.Node())
 	case standbysSuffice, standbysStillSuffice:
 		answer = h.standbysSuffice(ctx, in.last, in.cluster)

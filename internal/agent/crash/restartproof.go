@@ -91,7 +91,8 @@ func proveRestart(ctx context.Context, db Postgres, control pg.ControlData, p re
 func (p restartProof) objection() error {
 	end := p.local.End
 	if end.LSN <= p.checkpoint {
-		return fmt.Errorf("%w: found its end at %s, expected it after the last checkpoint at %s", errWALDamaged, end.LSN, p.checkpoint)
+		return fmt.Errorf("%w: found its end at %s, expected it after the last checkpoint at %s",
+			errWALDamaged, end.LSN, p.checkpoint)
 	}
 	var voters []string
 	for _, s := range p.standbys {
@@ -103,7 +104,8 @@ func (p restartProof) objection() error {
 		case s.flushed.Timeline > end.Timeline:
 			return fmt.Errorf("found %s on timeline %d, expected %d at most", s.node, s.flushed.Timeline, end.Timeline)
 		case s.flushed.LSN > end.LSN && !torn:
-			return fmt.Errorf("%w: found its end at %s, expected %s, which %s has flushed", errWALDamaged, end.LSN, s.flushed.LSN, s.node)
+			return fmt.Errorf("%w: found its end at %s, expected %s, which %s has flushed",
+				errWALDamaged, end.LSN, s.flushed.LSN, s.node)
 		}
 		voters = append(voters, s.node)
 	}

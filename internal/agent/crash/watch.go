@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// Watch is the body of the watcher process. Only the postmaster's lifetime bounds it. Any action that finds no watcher starts
-// one. If the watcher is killed, the next monitor starts another one, or finds the dead postmaster itself.
+// Watch is the body of the watcher process, which claim.Claim.EnsureWatcher launches. Only the postmaster's lifetime bounds it.
+// If the watcher is killed, the next monitor launches another one, or finds the dead postmaster itself.
 func (h *Handler) Watch(ctx context.Context) ocf.ExitCode {
 	lock, err := h.claim.BecomeWatcher()
 	if err != nil {

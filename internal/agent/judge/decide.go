@@ -129,7 +129,8 @@ func decideGone(o Observation) Verdict {
 		return Verdict{Code: ocf.NotRunning}
 	case o.probe:
 		return Verdict{Code: ocf.NotRunning, Warning: fmt.Sprintf(
-			"nothing runs on %s, which was not shut down (pg_control says %q): a start will replay its WAL as a standby", o.dataDir, state)}
+			"nothing runs on %s, which was not shut down (pg_control says %q): a start will replay its WAL as a standby",
+			o.dataDir, state)}
 	case state == pg.StateArchiveRecovery, o.recurring && !o.promoted:
 		return refusal(reason.CrashedStandby.With(o.dataDir, state))
 	default:

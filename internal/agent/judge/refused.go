@@ -13,7 +13,8 @@ import (
 // AddressAdvice returns the commands that set pghost and pgport to where PostgreSQL listens.
 func (j *Judge) AddressAdvice(d pg.ActualAddress) string {
 	set := func(name string, value any) string {
-		return fmt.Sprintf("crm_resource -r %s -p %s -v %v", shell.Word(j.req.Instance), shell.Word(name), shell.Word(fmt.Sprint(value)))
+		return fmt.Sprintf("crm_resource -r %s -p %s -v %v",
+			shell.Word(j.req.Instance), shell.Word(name), shell.Word(fmt.Sprint(value)))
 	}
 	switch {
 	case d.Port == j.conf.Port:
@@ -54,7 +55,8 @@ func (j *Judge) RefusalReason(o Observation) *ocf.Error {
 			j.conf.User.Name)
 	case pg.IsAuth(o.queryErr):
 		why.Help = fmt.Sprintf("put \"local all %s peer\" first into pg_hba.conf on every node; then, there: su %s -c %s",
-			j.conf.User.Name, shell.Word(j.conf.User.Name), shell.Word(shell.Line(j.conf.BinDir+"/pg_ctl", "-D", j.conf.PGData, "reload")))
+			j.conf.User.Name, shell.Word(j.conf.User.Name),
+			shell.Word(shell.Line(j.conf.BinDir+"/pg_ctl", "-D", j.conf.PGData, "reload")))
 	}
 	return why
 }

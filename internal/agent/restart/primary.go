@@ -72,5 +72,6 @@ func (p *Planner) fallbackAdvice(ctx context.Context) string {
 		return ""
 	}
 	return "is restarted as the primary; as a standby it needs the earlier settings" + ocf.HelpMark +
-		"if it stays down, set " + strings.Join(earlier, ", ") + " there, then crm_resource --cleanup -r " + shell.Word(p.req.Instance)
+		"if it stays down, set " + strings.Join(earlier, ", ") + " there, then crm_resource --cleanup -r " +
+		shell.Word(p.req.Instance)
 }

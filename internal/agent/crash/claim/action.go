@@ -88,7 +88,7 @@ func (c *Claim) TakeOver(ctx context.Context) error {
 	return err
 }
 
-// IsReported reports whether the watcher has just told Pacemaker of the death. If not, the monitor must.
+// IsReported reports whether the watcher has just reported the death to Pacemaker. If not, the monitor must.
 func (c *Claim) IsReported() bool {
 	s := c.State()
 	info, err := c.host.Stat(c.deathFile())

@@ -9,7 +9,7 @@ type State int
 const (
 	Unclaimed     State = iota // no death is known, or it has been dealt with
 	Restarting                 // the watcher may still start the server, so actions wait
-	Reported                   // the watcher tells Pacemaker, so a monitor need not
+	Reported                   // the watcher reports to Pacemaker, so a monitor need not
 	LeftToMonitor              // the watcher starts nothing more, and a monitor reports what it finds
 	TakenByAction              // an action has found the server dead, or stops it
 	Unreadable                 // the death file cannot be read; no event leads here

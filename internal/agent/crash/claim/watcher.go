@@ -29,7 +29,7 @@ func (c *Claim) ClaimRestart() error {
 // EndRestart lets the waiting actions go on: they can find the server now, or none is coming. It works on a full file system.
 func (c *Claim) EndRestart() error { return c.apply(restartEnds) }
 
-// MarkReported records that the watcher tells Pacemaker of the death. See IsReported.
+// MarkReported records that the watcher reports the death to Pacemaker. See IsReported.
 func (c *Claim) MarkReported() error { return c.apply(watcherReports) }
 
 // LeaveToMonitor records that the watcher does nothing about the death, so that the next monitor reports it without waiting.
