@@ -93,10 +93,12 @@ func (c *cluster) awaitsAbsentNode() bool {
 	return c.awaits(func(n *node) bool { return !n.server.answers() })
 }
 
-// awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting. Only sync_guard=false
-// ends that, which gives up the guarantee.
+// awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting, or from becoming
+// consistent. Only sync_guard=false ends that, which gives up the guarantee.
 func (c *cluster) awaitsDamagedNode() bool {
-	return c.primary() == nil && c.awaits(c.failsForDamage)
+	return c.primary() == nil && c.awaits(func(n *node) bool {
+		return c.failsForDamage(n) || n.damagedAt != never && c.postgres.EndsBeforeConsistency(n.Node)
+	})
 }
 
 func (c *cluster) failsForDamage(n *node) bool {

@@ -70,6 +70,13 @@ func (c *Cluster) LacksWAL(m, from *machine.Node) bool {
 	return c.End(m).LSN < c.on(from).data.wal.oldest
 }
 
+// EndsBeforeConsistency reports whether a node's readable WAL ends before its minimum recovery point. Such a standby accepts no
+// connections until a primary has sent it the rest.
+func (c *Cluster) EndsBeforeConsistency(m *machine.Node) bool {
+	d := c.on(m).data
+	return d.wal.readable(d.checkpoint, d.history(d.minRecovery.Timeline)).end < d.minRecovery.LSN
+}
+
 // Setting returns the value that is in force, or without a postmaster the one in the files.
 func (c *Cluster) Setting(m *machine.Node, name string) string {
 	n := c.on(m)
