@@ -56,6 +56,9 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	a.Ballots.ClearOfflineLSN(ctx)
 	handover := a.Crashes.ShouldHandOver(ctx, control)
 	replaying, err := a.Server.StartAfterCrash(ctx, handover)
+	if timeline, needed := a.Divergence.TimelineToVoteFrom(ctx, err); needed {
+		replaying, err = a.Server.StartOnTimeline(ctx, timeline)
+	}
 	if err != nil {
 		return reason.Refuse(err)
 	}

@@ -47,3 +47,29 @@ func TestRealAstray(t *testing.T) {
 	b.waitStreaming("a")
 	require.Equal(t, b.sends(), a.askPrimary())
 }
+
+// A diverged standby that has the new timeline's history file does not start, unless it is kept on its own timeline. It then
+// reports the end of its own WAL.
+func TestRealDivergedStandbyStartsOnItsOwnTimeline(t *testing.T) {
+	p, s := family(t, "a")
+	a := s[0]
+	fork := p.position().LSN
+	p.write()
+	p.stop(Fast)
+	a.stop(Fast)
+	a.plant("pg_wal/00000002.history", fmt.Sprintf("1\t%s\tno recovery target specified\n", fork))
+	held := must(a.WALPositionOnDisk(t.Context()))
+	require.True(t, held.Read)
+	require.Equal(t, wal.Timeline(1), held.End.Timeline)
+	require.Greater(t, held.End.LSN, fork)
+
+	launched := must(a.Launch(t.Context()))
+	var how error
+	a.wait("the postmaster gives up", func() (exited bool) { exited, how = launched.Exited(); return exited })
+	require.ErrorAs(t, how, new(*StartupError))
+	require.ErrorContains(t, how, "requested timeline 2 ")
+
+	a.Instance = a.WithSetting("recovery_target_timeline", "1")
+	a.start()
+	require.Equal(t, held.End, a.standing().End)
+}

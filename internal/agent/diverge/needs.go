@@ -23,6 +23,7 @@ type Postgres interface {
 	Control(ctx context.Context) (pg.ControlData, error)
 	EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position
 	FirstServer(ctx context.Context) (pg.Server, error)
+	NewestTimeline() (wal.Timeline, error)
 	ReplayedLocalWAL(ctx context.Context) (bool, error)
 	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	WALPosition(ctx context.Context) (pg.WALPosition, error)

@@ -13,6 +13,7 @@ import (
 const (
 	standbyNames   = "synchronous_standby_names"
 	slotName       = "primary_slot_name"
+	targetTimeline = "recovery_target_timeline"
 	maxConnections = "max_connections" // stands for all that need a restart
 )
 

@@ -126,7 +126,7 @@ func (n *node) initialSettings() settings {
 		conninfo += " target_session_attrs=read-write tcp_user_timeout=3000"
 	}
 	s := settings{
-		"primary_conninfo": conninfo, "recovery_target_timeline": "latest", "hot_standby": "on", "wal_level": "replica",
+		"primary_conninfo": conninfo, targetTimeline: "latest", "hot_standby": "on", "wal_level": "replica",
 		maxConnections: "100",
 	}
 	if names := n.cluster.config.SynchronousStandbyNames; names != nil {

@@ -29,6 +29,7 @@ type recovery struct {
 	archiveRecovery bool // not, or no longer, a crash recovery
 	evicts          bool // buffers are written all the time, so that the minimum recovery point follows the replay
 	target          wal.History
+	fixedTarget     bool    // recovery_target_timeline is a number
 	replayed        *record // nil until pg_control has been read
 	lastCheckpoint  *record // that was replayed
 	replaying       bool
@@ -58,6 +59,9 @@ func (r *recovery) begin() {
 	target := d.control().LatestTimeline()
 	if r.standby = d.standbySignal; r.standby {
 		target = d.newestAfter(target)
+	}
+	if fixed, err := wal.ParseTimeline(s.postmaster.settings[targetTimeline]); r.standby && err == nil {
+		target, r.fixedTarget = fixed, true
 	}
 	r.target = d.history(target)
 	if why := r.checkTarget(); why != "" {
@@ -238,7 +242,7 @@ func (r *recovery) endSleep() {
 // before what was replayed (rescanLatestTimeLine in xlogrecovery.c).
 func (r *recovery) rescanTimelines() bool {
 	newest := r.data.history(r.data.newestAfter(r.target.Timeline))
-	if end, found := newest.SwitchPoint(r.target.Timeline); !found || end < r.replayed.end {
+	if end, found := newest.SwitchPoint(r.target.Timeline); r.fixedTarget || !found || end < r.replayed.end {
 		return false
 	}
 	r.target = newest

@@ -1,0 +1,31 @@
+package diverge
+
+import (
+	"context"
+	"errors"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// TimelineToVoteFrom returns the timeline on which to start a diverged instance that PostgreSQL has refused to start, and whether
+// it should be started at all. failure is the error of that start.
+//
+// Once a diverged standby has fetched the history file of the new timeline, PostgreSQL targets that one and gives up ("requested
+// timeline is not a child of this server's history"). But while there is no primary, an election may wait for this node's vote,
+// and nothing can be rejoined. The timeline is the one on which its WAL ends, so that the vote leaves nothing out.
+func (j *Judge) TimelineToVoteFrom(ctx context.Context, failure error) (wal.Timeline, bool) {
+	if !errors.As(failure, new(*pg.StartupError)) || !j.conf.SyncGuard || !j.req.Notify.Present() || len(j.peers.CurrentPrimaries(ctx)) > 0 {
+		return 0, false
+	}
+	local := j.readFiles(ctx)
+	if !local.Known || !local.Held.Read || !local.Record.Synchronous() {
+		return 0, false
+	}
+	newest, err := j.db.NewestTimeline()
+	if err != nil {
+		return 0, false
+	}
+	target, err := j.server.History(newest)
+	return local.End.Timeline, err == nil && !target.Contains(local.Held.Replayed) && !j.server.MayBeBackup()
+}
