@@ -29,7 +29,8 @@ func gap(last string, files []pg.WALFile, segmentBytes uint64) (from, to string)
 
 // publishGap warns about WAL that no node has any more, and publishes the range for `pgsqlms check`.
 func (ar *Keeper) publishGap(ctx context.Context, from, to string) {
-	ar.log.Warnf("the archive lacks WAL from %s to before %s: the last primary had not archived it, and it is not here any more", from, to)
+	ar.log.Warnf("the archive lacks WAL from %s to before %s: the last primary had not archived it, and it is not here any more",
+		from, to)
 	if err := ar.crm.SetPrivate(ctx, ar.req.Node(), crm.ArchiveGapAttribute(ar.req.Instance), from+" "+to); err != nil {
 		ar.log.Infof("pgsqlms check does not know what the archive lacks: %v", err)
 	}
@@ -69,7 +70,9 @@ func (ar *Keeper) closeGap(ctx context.Context, files []pg.WALFile) {
 	name := crm.ArchiveGapAttribute(ar.req.Instance)
 	published, err := ar.crm.PrivateOfAll(ctx, name)
 	if err == nil {
-		err = parallel.Each(slices.Collect(maps.Keys(published)), func(node string) error { return ar.crm.DeletePrivate(ctx, node, name) })
+		err = parallel.Each(slices.Collect(maps.Keys(published)), func(node string) error {
+			return ar.crm.DeletePrivate(ctx, node, name)
+		})
 	}
 	if err == nil {
 		ar.state.Update(func(st *State) { st.ArchiveGapEnd = "" })

@@ -18,13 +18,16 @@ const attrArchived = "archived"
 // publishArchived sets the attribute on every node, if the file or the nodes have changed, or it has not been set for a while.
 func (ar *Keeper) publishArchived(ctx context.Context, last string) {
 	st, scores := ar.state.Get(), ar.scores.Last()
-	published := strings.Join(slices.Concat([]string{last}, scores.Nodes, scores.Ready), " ") // a node that was away has lost the attribute
+	// The nodes are part of what is compared, because one that was away has lost the attribute.
+	published := strings.Join(slices.Concat([]string{last}, scores.Nodes, scores.Ready), " ")
 	if st.ArchivePublished == published && system.Within(ar.host, st.ArchivePublishedAt, timing.RepublishInterval) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	err := parallel.Each(scores.Nodes, func(node string) error { return ar.crm.SetPrivate(ctx, node, ar.req.Attribute(attrArchived), last) })
+	err := parallel.Each(scores.Nodes, func(node string) error {
+		return ar.crm.SetPrivate(ctx, node, ar.req.Attribute(attrArchived), last)
+	})
 	if err != nil {
 		ar.log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
 		return

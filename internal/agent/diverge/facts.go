@@ -11,11 +11,12 @@ import (
 )
 
 const (
-	// recordTimeoutAtStart bounds reading the record before a start. A node that has just booted is busy.
-	recordTimeoutAtStart = 3 * timing.StandbyQueryTimeout
+	// recordTimeoutAtStart bounds reading the record before a start. It exceeds a monitor's timeout, because a node that has
+	// just booted is busy.
+	recordTimeoutAtStart = 4500 * time.Millisecond
 
 	// forkTimeout bounds reading the WAL at a switch point.
-	forkTimeout = timing.StandbyQueryTimeout / 2
+	forkTimeout = 750 * time.Millisecond
 )
 
 // decide adds to f the facts that Verdict asks for, one at a time, and returns the final verdict.

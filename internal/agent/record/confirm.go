@@ -25,7 +25,8 @@ func (rk *Keeper) ConfirmWithPrimary(ctx context.Context, record *election.Recor
 	}
 	if done {
 		rk.state.Update(func(st *State) {
-			st.StoredPublished, st.StoredPublishedAt, st.ConfirmedTimeline = rk.formatAttribute(rk.Stored().Knowledge(true)), rk.host.Now(), t
+			st.StoredPublished = rk.formatAttribute(rk.Stored().Knowledge(true))
+			st.StoredPublishedAt, st.ConfirmedTimeline = rk.host.Now(), t
 		})
 	}
 	return err

@@ -67,8 +67,8 @@ func (rk *Keeper) detectOutsidePrimary(ctx context.Context, record *election.Rec
 	if rk.state.Get().OutsideSeen < outsideMonitors {
 		return false, nil
 	}
-	rk.log.Infof("this standby follows the server at %s, which the cluster has not promoted: no node is promoted without an administrator",
-		server.Address)
+	rk.log.Infof("this standby follows the server at %s, which the cluster has not promoted: "+
+		"no node is promoted without an administrator", server.Address)
 	_, err = rk.Store(ctx, FollowingOutside)
 	return err == nil, err
 }

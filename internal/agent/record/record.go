@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Keeper is the only reader and writer of the record on this node.
+// Keeper reads the record, and is its only writer on this node.
 type Keeper struct {
 	req          *action.Request
 	conf         *config.Config

@@ -17,7 +17,9 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 		return nil, nil
 	}
 	known, err := rk.Published(ctx)
-	s, storeErr := rk.storeOrWarn(ctx, func(s election.Stored) election.Stored { return s.AfterSeeing(*record).Voting(known, candidates...) })
+	s, storeErr := rk.storeOrWarn(ctx, func(s election.Stored) election.Stored {
+		return s.AfterSeeing(*record).Voting(known, candidates...)
+	})
 	if storeErr != nil {
 		return nil, storeErr
 	}

@@ -50,8 +50,8 @@ func parsePositions(text string) (p positions, err error) {
 }
 
 // publish sets this node's attribute if it has changed, or has not been set for a while.
-func (sl *Manager) publish(ctx context.Context, self string, lsns positions) error {
-	text, st := lsns.String(), sl.state.Get()
+func (sl *Manager) publish(ctx context.Context, self string, p positions) error {
+	text, st := p.String(), sl.state.Get()
 	if st.SlotsPublished == text && system.Within(sl.host, st.SlotsPublishedAt, timing.RepublishInterval) {
 		return nil
 	}

@@ -47,7 +47,8 @@ func (ss *session) noteInvalidated() {
 	}
 	slices.Sort(names)
 	if len(names) > 0 && !ss.sl.state.Get().SlotsCheckSoon {
-		ss.sl.log.Warnf("a standby streams by a replication slot that was invalidated, and keeps no WAL: %s; it is made anew", strings.Join(names, ", "))
+		ss.sl.log.Warnf("a standby streams by a replication slot that was invalidated, and keeps no WAL: %s; it is made anew",
+			strings.Join(names, ", "))
 	}
 	ss.sl.state.Update(func(st *State) { st.SlotsCheckSoon = len(names) > 0 })
 }

@@ -22,7 +22,8 @@ func (sb *Monitor) bypassArchive(ctx context.Context) error {
 	return sb.server.RestartStandbyWithoutArchive(ctx)
 }
 
-// useArchive restarts a standby that has run without restore_command for a while. The archive may have WAL that the primary has removed.
+// useArchive restarts a standby that has run without restore_command for a while. The archive may have WAL that the primary
+// has removed.
 func (sb *Monitor) useArchive(ctx context.Context) error {
 	if sb.db.RunsWithout(server.RestoreCommand) < archiveRetryInterval {
 		return nil

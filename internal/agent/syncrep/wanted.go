@@ -142,7 +142,8 @@ func (sy *Keeper) allSupportSync(ctx context.Context, nodes []string) (bool, err
 	case st.ListOlderAgentSince.IsZero():
 		sy.state.Update(func(st *State) { st.ListOlderAgentSince = sy.host.Now() })
 	case !system.Within(sy.host, st.ListOlderAgentSince, olderAgentWait) && !st.ListOlderAgentLogged:
-		sy.log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync", strings.Join(olderAgent, " and "))
+		sy.log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync",
+			strings.Join(olderAgent, " and "))
 		sy.state.Update(func(st *State) { st.ListOlderAgentLogged = true })
 	}
 	return false, nil

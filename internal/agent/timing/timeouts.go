@@ -67,10 +67,8 @@ var Hangs = Debounce{Monitors: 3, Span: 30 * time.Second}
 var (
 	// Settled is how long monitors must find the same before it is shown, as every change
 	// of a node's status makes Pacemaker compute a transition, and a failover passes by
-	// itself; unreachable is the same for a primary that cannot be reached at all, as there
-	// is none during a failover.
-	Settled     = Debounce{Monitors: 2, Span: 15 * time.Second}
-	Unreachable = Debounce{Monitors: 5, Span: time.Minute}
+	// itself.
+	Settled = Debounce{Monitors: 2, Span: 15 * time.Second}
 )
 
 // NewPrimaryWarmup is the time in which the virtual IP of a new primary is started, and standbys connect to it. Clients wait
