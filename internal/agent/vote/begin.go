@@ -2,6 +2,7 @@ package vote
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"pgsqlms/internal/agent/reason"
@@ -10,19 +11,6 @@ import (
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg"
 )
-
-// promotionEntry is what the cluster's record is to tell of the one that begins now.
-func (v *Voter) promotionEntry(to string, before *election.Record) election.Promotion {
-	t := v.req.Transition()
-	p := election.Promotion{Time: v.host.Now().Unix(), From: v.cause.OldPrimary(t, before), To: to, Lost: v.lost}
-	switch {
-	case t.Kind == election.Switchover: // it has proved to hold everything
-		p.Lost = election.Loss{Known: true, Settled: true}
-	case t.Kind == election.Recovery && (p.Lost.Settled || !before.Synchronous()): // it has replayed its own, and no voter holds more
-		p.Lost.Known, p.Lost.Settled = true, p.Lost.Settled || p.Lost.Bytes == 0
-	}
-	return p
-}
 
 // begin makes known that this node is about to begin a timeline, and skips the numbers
 // that others have begun, as far as anybody knows. PostgreSQL tells timelines by their
@@ -91,4 +79,29 @@ func (v *Voter) checkConsent(ctx context.Context, record *election.Record, self 
 		return reason.VoteNotStored.Because(v.scores.Suspend(ctx, self), strings.Join(nodes, ", "))
 	}
 	return nil
+}
+
+// promotionEntry is what the cluster's record is to tell of the one that begins now.
+func (v *Voter) promotionEntry(to string, before *election.Record) election.Promotion {
+	t := v.req.Transition()
+	p := election.Promotion{Time: v.host.Now().Unix(), From: v.cause.OldPrimary(t, before), To: to, Lost: v.lost}
+	switch {
+	case t.Kind == election.Switchover: // it has proved to hold everything
+		p.Lost = election.Loss{Known: true, Settled: true}
+	case t.Kind == election.Recovery && (p.Lost.Settled || !before.Synchronous()): // it has replayed its own, and no voter holds more
+		p.Lost.Known, p.Lost.Settled = true, p.Lost.Settled || p.Lost.Bytes == 0
+	}
+	return p
+}
+
+// unguardedTerm is for an election that does not wait for votes. If this node has not followed the last primary to its end, that one
+// may have gone on through promotions of its own, and may come back with their record.
+func (v *Voter) unguardedTerm(me election.Vote, votes []election.Vote, r *election.Record) election.Term {
+	if r == nil || v.conf.SyncGuard && r.Synchronous() || v.req.Transition().OldPrimary != "" || v.records.LastSeen().ConfirmedTimeline == r.History.Timeline {
+		return 0
+	}
+	if me.Node == r.LastToldToPromote() || slices.Contains(election.NodesOf(votes), r.LastToldToPromote()) {
+		return 0
+	}
+	return v.records.TermByClock()
 }

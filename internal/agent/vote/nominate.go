@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/nodestatus"
@@ -14,7 +13,22 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/metadata"
 )
+
+// NominateOptions is what the caller of nominate knows.
+type NominateOptions struct {
+	Patient      bool        // wait for the last primary, and for the votes of all nodes that are up
+	VerifyScores bool        // if there are scores, look whether they stand in the CIB
+	Abandoned    func() bool // reports that the scores prove no primary; nil if they do
+}
+
+// Nomination is the result of nominate.
+type Nomination struct {
+	Waiting nodestatus.Notice // what is awaited; without a text if nothing is
+	Renewed bool              // this node has given itself its score again, to make Pacemaker compute a transition
+}
 
 // Nominate gives somebody a first score if nobody has any, or anyway. waiting says what
 // is awaited when that is not possible yet, and has no text otherwise.
@@ -55,6 +69,35 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 		vacancy.WerePrimary = []string{me.Node}
 	}
 	return v.nominateAmong(ctx, vacancy, scores)
+}
+
+// NominateAfterStart finds out who is to be promoted, when nobody has a promotionEntry score: at the
+// first start of a cluster, after all of it was down, and when an election waited for
+// this node. An instance is up here and so is consistent: PostgreSQL takes no connection
+// before.
+func (v *Voter) NominateAfterStart(ctx context.Context, wasPrimary bool) {
+	n := v.req.Notify
+	if len(action.Without(n.Promoted, v.req.Node())) > 0 && len(n.Demote) == 0 {
+		return // there is a primary, and it stays one
+	}
+	if !wasPrimary && (!n.Present() || len(n.Promoted) > 0) {
+		return // there is a primary
+	}
+	ctx, cancel := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
+	defer cancel()
+	if wasPrimary { // the monitors ask again, should this fail
+		v.state.Update(func(m *State) { m.WasPrimary = true })
+	}
+	if len(n.Promote) > 0 {
+		return // by this very transition
+	}
+	result, err := v.Nominate(ctx, NominateOptions{Patient: true})
+	if err != nil {
+		v.log.Warnf("it is not known whether this node should be promoted first: %v", err)
+	}
+	if result.Waiting.Text != "" {
+		v.log.Infof("%s", result.Waiting.Text)
+	}
 }
 
 // nominateAmong counts the votes that stand with this node's own, the only one in vacancy.
@@ -118,16 +161,25 @@ func (v *Voter) lagged(score int) bool {
 	return v.conf.MaxLag > 0 && slices.Contains([]int{election.ScoreNotReady, election.ScoreNotConnected, election.ScoreBanned}, score)
 }
 
-// State is what is remembered for this node's elections.
-type State struct {
-	WasPrimary bool      `json:"wasPrimary,omitempty"` // before it was started
-	YieldedAt  time.Time `json:"yielded,omitzero"`     // when this node gave its role away after a crash
-
-	// The clone whose promoted role a constraint keeps from this node, see banPromotion.
-	BannedClone string `json:"steppedBack,omitempty"`
+// waitingNotice is what is shown of an election without a winner. It names the nodes that the record has and the cluster has not,
+// where no vote can make up for them. Pacemaker is votesErr only if the nodes that are up could not settle it.
+func waitingNotice(ctx context.Context, cluster Cluster, vacancy election.Vacancy, n election.Nomination) nodestatus.Notice {
+	usual := nodestatus.Notice{Subject: n.Subject(), Text: n.Reason}
+	if len(n.Outcome.Awaits) == 0 || len(vacancy.Record.UnknownNodes(vacancy.Members)) == 0 {
+		return usual
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	cib, err := cluster.CIB(ctx)
+	if err != nil {
+		return usual
+	}
+	names := vacancy.Record.UnknownNodes(cib.NodeNames)
+	if len(names) == 0 {
+		return usual
+	}
+	return nodestatus.Notice{Text: election.AwaitsUnknownNodes(names) + ocf.HelpMark + "start PostgreSQL on all nodes, then set " + metadata.SyncGuard + "=false until one is promoted: pgsqlms explain"}
 }
-
-func (s State) KeptByStart() State { return State{BannedClone: s.BannedClone} }
 
 // NoteWasPrimary records whether the instance was a primary before it was started.
 func (v *Voter) NoteWasPrimary(was bool) {
@@ -143,46 +195,4 @@ func (v *Voter) HasCandidacy() bool {
 func (v *Voter) EndCandidacy(ctx context.Context) {
 	v.ballots.EndCandidacy(ctx)
 	v.NoteWasPrimary(false)
-}
-
-// NominateOptions is what the caller of nominate knows.
-type NominateOptions struct {
-	Patient      bool        // wait for the last primary, and for the votes of all nodes that are up
-	VerifyScores bool        // if there are scores, look whether they stand in the CIB
-	Abandoned    func() bool // reports that the scores prove no primary; nil if they do
-}
-
-// Nomination is the result of nominate.
-type Nomination struct {
-	Waiting nodestatus.Notice // what is awaited; without a text if nothing is
-	Renewed bool              // this node has given itself its score again, to make Pacemaker compute a transition
-}
-
-// NominateAfterStart finds out who is to be promoted, when nobody has a promotionEntry score: at the
-// first start of a cluster, after all of it was down, and when an election waited for
-// this node. An instance is up here and so is consistent: PostgreSQL takes no connection
-// before.
-func (v *Voter) NominateAfterStart(ctx context.Context, wasPrimary bool) {
-	n := v.req.Notify
-	if len(action.Without(n.Promoted, v.req.Node())) > 0 && len(n.Demote) == 0 {
-		return // there is a primary, and it stays one
-	}
-	if !wasPrimary && (!n.Present() || len(n.Promoted) > 0) {
-		return // there is a primary
-	}
-	ctx, cancel := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
-	defer cancel()
-	if wasPrimary { // the monitors ask again, should this fail
-		v.state.Update(func(m *State) { m.WasPrimary = true })
-	}
-	if len(n.Promote) > 0 {
-		return // by this very transition
-	}
-	result, err := v.Nominate(ctx, NominateOptions{Patient: true})
-	if err != nil {
-		v.log.Warnf("it is not known whether this node should be promoted first: %v", err)
-	}
-	if result.Waiting.Text != "" {
-		v.log.Infof("%s", result.Waiting.Text)
-	}
 }

@@ -12,6 +12,21 @@ import (
 	"pgsqlms/internal/wal"
 )
 
+// PublishShutdownLSN must not fail the demotion: a candidate that hears nothing cancels.
+func (b *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	self, err := b.req.NodeName(ctx)
+	if err == nil {
+		err = parallel.Beside(
+			func() { b.archive.PublishAtShutdown(ctx, self, end.Timeline) },
+			func() error { return b.crm.SetPrivate(ctx, self, b.req.Attribute(AttrShutdown), end.String()) })
+	}
+	if err != nil {
+		b.log.Warnf("cannot tell the other nodes where the WAL ended (%s): %v", action.FormatPosition(end), err)
+	}
+}
+
 // PublishStopped tells where the WAL of an instance ends that was down already, by an action
 // before this one perhaps, which did not get that far; of one that was not shut down nothing
 // is known, and what was said of an earlier reign is not true any more.
@@ -46,19 +61,18 @@ func (b *Box) ClearShutdownLSN(ctx context.Context) {
 	}
 }
 
-// PublishShutdownLSN must not fail the demotion: a candidate that hears nothing cancels.
-func (b *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
+// ShutdownLSNs are the places where the WAL of old primaries ended that were stopped cleanly. One that died has said nothing.
+func (b *Box) ShutdownLSNs(ctx context.Context) (map[string]wal.Position, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	self, err := b.req.NodeName(ctx)
-	if err == nil {
-		err = parallel.Beside(
-			func() { b.archive.PublishAtShutdown(ctx, self, end.Timeline) },
-			func() error { return b.crm.SetPrivate(ctx, self, b.req.Attribute(AttrShutdown), end.String()) })
+	texts, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(AttrShutdown))
+	ends := map[string]wal.Position{}
+	for node, text := range texts {
+		if end, bad := wal.ParsePosition(text); bad == nil {
+			ends[node] = end
+		}
 	}
-	if err != nil {
-		b.log.Warnf("cannot tell the other nodes where the WAL ended (%s): %v", action.FormatPosition(end), err)
-	}
+	return ends, err
 }
 
 // ReachesShutdownLSN says whether a node holds all that the primary of the record wrote before it
@@ -75,18 +89,4 @@ func (b *Box) ReachesShutdownLSN(ctx context.Context, v election.Vacancy, node s
 	}
 	i := slices.IndexFunc(v.Votes, func(o election.Vote) bool { return o.Node == node })
 	return i >= 0 && election.Compare(v.Votes[i].Position, end) == election.Complete
-}
-
-// ShutdownLSNs are the places where the WAL of old primaries ended that were stopped cleanly. One that died has said nothing.
-func (b *Box) ShutdownLSNs(ctx context.Context) (map[string]wal.Position, error) {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
-	defer cancel()
-	texts, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(AttrShutdown))
-	ends := map[string]wal.Position{}
-	for node, text := range texts {
-		if end, bad := wal.ParsePosition(text); bad == nil {
-			ends[node] = end
-		}
-	}
-	return ends, err
 }

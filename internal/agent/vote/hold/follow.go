@@ -115,20 +115,6 @@ func (h *Holder) ResumeOnNewPrimary(ctx context.Context, p Marker, up pg.Upstrea
 	}
 }
 
-// endReplay ends a server that still replays a log which may not be the new primary's, and says whether there was one. At the
-// end of the replay its WAL receiver would connect, and confirm what it does not hold. The next start judges the instance.
-func (h *Holder) endReplay(ctx context.Context) bool {
-	if !h.server.Replay.InProgress() {
-		return false
-	}
-	ctx, cancel := context.WithTimeout(ctx, Timeout)
-	defer cancel()
-	if err := h.db.Shutdown(ctx, pg.Immediate); err != nil {
-		h.log.Warnf("the server that replays a diverged log cannot be ended: %v", err)
-	}
-	return true
-}
-
 // expire is for a vote after which no new primary has appeared: it takes back the vote, and then ends its promise. A
 // later vote has a promise of its own, which is not touched.
 func (h *Holder) expire(given Marker) {

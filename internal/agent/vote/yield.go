@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
+	"pgsqlms/metadata"
 )
 
 // yieldToBetterCandidate hands the promotionEntry over to a node that holds more, before it begins. A
@@ -61,4 +64,43 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 		return err
 	}
 	return errors.Join(v.scores.Await(ctx, o.Winner, election.ScoreBest), v.scores.Await(ctx, self, election.ScoreFirstStart))
+}
+
+// yieldDuration is how long after a crash this node still lets another one win the election.
+const yieldDuration = 10 * time.Second
+
+// YieldAfterCrash is for a crashed primary that is up again, where the parameter after_crash wants another node promoted. In that
+// election it votes as a node does that cannot be promoted yet; in any later one it is a candidate as the others are.
+func (v *Voter) YieldAfterCrash(ctx context.Context) {
+	v.state.Update(func(m *State) { m.WasPrimary, m.YieldedAt = true, v.host.Now() })
+	v.log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)", v.conf.AfterCrash)
+	v.WithdrawCandidacy(ctx)
+}
+
+// WithdrawCandidacy is for a crashed primary that Pacemaker is about to promote again. Its own is given first: with asynchronous
+// replication it alone may hold the last commits. Then Pacemaker promotes the best standby, whose election decides
+// whether that needs to wait for this node.
+func (v *Voter) WithdrawCandidacy(ctx context.Context) {
+	own, _, err := v.ballots.OwnVote(ctx, v.req.Node())
+	if err == nil {
+		own.Replays = true // also where the replay has just ended: the role is on its way
+		err = v.ballots.VoteOnce(ctx, own)
+	}
+	v.ballots.NoteUnpromptedVote()
+	ctx, cancel := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
+	defer cancel()
+	record, unread := v.records.Read(ctx)
+	if err != nil && unread == nil && v.conf.SyncGuard && record.Synchronous() {
+		v.log.Warnf("this node has not voted, and counts as absent in the election: %v", err)
+		err = nil
+	}
+	if err != nil || v.conf.AfterCrash == metadata.AfterCrashRecover {
+		err = errors.Join(err, v.scores.Suspend(ctx, v.req.Node()))
+	} else {
+		err = v.crm.SetScore(ctx, v.req.Node(), v.req.Instance, election.ScoreBannedHeld)
+	}
+	// Without the score in place Pacemaker would go on to promote this node.
+	if err = errors.Join(err, v.scores.Await(ctx, v.req.Node(), election.ScoreBannedHeld)); err != nil {
+		v.log.Warnf("Pacemaker may promote this node before it has replayed its WAL: %v", err)
+	}
 }

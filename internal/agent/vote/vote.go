@@ -2,6 +2,7 @@ package vote
 
 import (
 	"sync"
+	"time"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/cause"
@@ -60,3 +61,14 @@ func New(
 		records: records, list: list, ballots: ballots, receiver: receiver,
 	}
 }
+
+// State is what is remembered for this node's elections.
+type State struct {
+	WasPrimary bool      `json:"wasPrimary,omitempty"` // before it was started
+	YieldedAt  time.Time `json:"yielded,omitzero"`     // when this node gave its role away after a crash
+
+	// The clone whose promoted role a constraint keeps from this node, see banPromotion.
+	BannedClone string `json:"steppedBack,omitempty"`
+}
+
+func (s State) KeptByStart() State { return State{BannedClone: s.BannedClone} }

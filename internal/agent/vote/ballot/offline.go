@@ -31,15 +31,6 @@ const probeRequestTimeout = 4 * time.Second
 // requestSeparator stands in an answer between the ballot and the request.
 const requestSeparator = " summons="
 
-// lsnRequest is what the answers have to name, or empty if this node has requested nobody since it lost its primary.
-func (b *Box) lsnRequest(self string) string {
-	m := b.state.Get()
-	if !system.Within(b.host, m.LSNRequestedAt, m.LSNRequestValidFor) {
-		return ""
-	}
-	return fmt.Sprintf("%s@%d", self, m.LSNRequestedAt.UnixMilli())
-}
-
 // NominateWithOfflineVotes is for a nomination that has come to nothing. Answers count for the node that has requested, and for no other.
 func (b *Box) NominateWithOfflineVotes(ctx context.Context, v election.Vacancy, n election.Nomination) (election.Nomination, error) {
 	me := v.Votes[0]
@@ -87,6 +78,15 @@ func (b *Box) requestLSNs(ctx context.Context, self string, nodes []string) erro
 		}
 		return b.crm.Probe(wait, b.req.Instance, n.Name)
 	})
+}
+
+// lsnRequest is what the answers have to name, or empty if this node has requested nobody since it lost its primary.
+func (b *Box) lsnRequest(self string) string {
+	m := b.state.Get()
+	if !system.Within(b.host, m.LSNRequestedAt, m.LSNRequestValidFor) {
+		return ""
+	}
+	return fmt.Sprintf("%s@%d", self, m.LSNRequestedAt.UnixMilli())
 }
 
 // OfflineVotes are the answers to this node's request, but for those of nodes that run an instance by now.
@@ -137,18 +137,6 @@ func (b *Box) PublishOfflineLSN(ctx context.Context) {
 	}
 }
 
-// ClearOfflineLSN comes before PostgreSQL runs again: from then on it may confirm more than the answer says.
-func (b *Box) ClearOfflineLSN(ctx context.Context) {
-	if !b.state.Get().OfflineLSNPublished {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
-	defer cancel()
-	if err := b.crm.DeletePrivate(ctx, b.req.Node(), b.req.Attribute(attrOfflineLSN)); err != nil {
-		b.log.Infof("what this node said of its WAL could not be taken back: %v", err)
-	}
-}
-
 // offlineVote is what the files hold. Those that are being replaced may say less than the node has confirmed.
 func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v election.Vote, err error) {
 	record, err := b.records.Read(ctx)
@@ -174,4 +162,16 @@ func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v electi
 	v.Serial, v.Witness = record.Serial, true
 	v.Knowledge, err = b.records.StoreVote(ctx, record, candidate)
 	return v, err
+}
+
+// ClearOfflineLSN comes before PostgreSQL runs again: from then on it may confirm more than the answer says.
+func (b *Box) ClearOfflineLSN(ctx context.Context) {
+	if !b.state.Get().OfflineLSNPublished {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	if err := b.crm.DeletePrivate(ctx, b.req.Node(), b.req.Attribute(attrOfflineLSN)); err != nil {
+		b.log.Infof("what this node said of its WAL could not be taken back: %v", err)
+	}
 }

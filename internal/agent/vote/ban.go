@@ -3,8 +3,6 @@ package vote
 import (
 	"context"
 	"time"
-
-	"pgsqlms/internal/pg"
 )
 
 // A candidate whose own attribute manager attrdHangs cannot ask for votes, and cannot give up its promotionEntry score
@@ -59,10 +57,6 @@ func (v *Voter) AllowPromotion(ctx context.Context) {
 	}
 	v.state.Update(func(m *State) { m.BannedClone = "" })
 }
-
-// attrdHangs says whether no vote is known because this node's own attribute manager attrdHangs. One that refuses a connection is
-// only being started again.
-func (e evidence) attrdHangs() bool { return pg.IsTimeout(e.votesErr) }
 
 // NoteBan records a constraint of banPromotion that was found in the CIB.
 func (v *Voter) NoteBan(clone string) {

@@ -1,0 +1,78 @@
+package ballot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/metadata"
+)
+
+// ErrReplaying: the instance has not yet come to the end of the WAL it had when it was
+// started, so it cannot tell how much it holds.
+var ErrReplaying = errors.New("PostgreSQL still replays the WAL it found at its start")
+
+// OwnVote is what this node holds, and the record that it was held against.
+func (b *Box) OwnVote(ctx context.Context, self string) (election.Vote, *election.Record, error) {
+	var record *election.Record
+	var knowledge *election.Knowledge
+	var recordErr error
+	var s pg.WALPosition
+	err := parallel.Beside(
+		func() {
+			wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+			defer cancel()
+			if record, recordErr = b.records.Read(wait); recordErr == nil {
+				knowledge, recordErr = b.records.StoreVote(ctx, record, b.candidates()...)
+			}
+		},
+		func() (err error) { s, err = b.server.WALPosition(ctx); return err })
+	var v election.Vote
+	switch {
+	case recordErr != nil:
+		return election.Vote{}, nil, recordErr
+	case pg.IsStartingUp(err):
+		v, err = b.replayingVote(ctx, self, record)
+	case err != nil:
+		return election.Vote{}, nil, fmt.Errorf("the instance in %s: %w", b.conf.DataDir, err)
+	case !s.EndKnown():
+		return election.Vote{}, nil, fmt.Errorf("%w: it has replayed it up to %s", ErrReplaying, action.FormatPosition(s.Replayed))
+	default:
+		v, err = b.voteOf(self, s)
+	}
+	v.Serial, v.Knowledge = record.Version().Serial, knowledge
+	return v, record, err
+}
+
+// candidates is the candidate of the promotion that this action prepares or carries out. A vote of a node's own accord is for none.
+func (b *Box) candidates() []string {
+	if b.req.Action == metadata.Promote || b.req.Action == metadata.Notify {
+		return b.req.Notify.Promote
+	}
+	return nil
+}
+
+func (b *Box) voteOf(self string, s pg.WALPosition) (election.Vote, error) {
+	history, err := b.server.History(s.End.Timeline)
+	if err != nil {
+		return election.Vote{}, err
+	}
+	return election.Vote{Node: self, Position: s.End, History: history, Known: s.Known, IsPrimary: s.Primary}, nil
+}
+
+// replayingVote is the vote of a node whose server accepts no connections yet. Its files tell what it holds. If there is
+// more than can be read in time, or nobody needs to know, the vote names the end of the last file: this node then counts
+// as one that may hold more than the others, and never wins by it.
+func (b *Box) replayingVote(ctx context.Context, self string, record *election.Record) (election.Vote, error) {
+	end, err := b.server.Replay.WALEnd(ctx, b.conf.SyncGuard && record.SettledBy(action.Without(b.req.Transition().Voters, self)))
+	if err != nil {
+		return election.Vote{}, err
+	}
+	history, err := b.server.History(end.Timeline)
+	return election.Vote{Node: self, Position: end, History: history, Replays: true}, err
+}

@@ -1,0 +1,81 @@
+package ballot
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/failpoint"
+)
+
+// PublishVote writes what PAF has no room for first: who sees the vote can then see
+// the ballot too.
+func (b *Box) PublishVote(ctx context.Context, v election.Vote) error {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	if v.Replays {
+		b.log.Infof("this node still replays its WAL, which ends before %s, and cannot be promoted yet", action.FormatPosition(v.Position))
+	} else {
+		b.log.Infof("this node votes: WAL up to %s", action.FormatPosition(v.Position))
+	}
+	b.journal.NotePosition(v.Position)
+	if err := b.crm.SetPrivate(ctx, v.Node, b.req.Attribute(attrBallot), v.Ballot()); err != nil {
+		return err
+	}
+	failpoint.Hit("notify-ballot")
+	return b.crm.SetPrivate(ctx, v.Node, b.req.Attribute(AttrVote), v.Position.String())
+}
+
+// VoteOnce publishes a vote, unless it published already: an election that waits for somebody is
+// looked at by each monitor.
+func (b *Box) VoteOnce(ctx context.Context, me election.Vote) error {
+	published, _, err := b.readVotes(ctx, []string{me.Node}, false)
+	if v, given := published[me.Node]; err == nil && given && v.Ballot() == me.Ballot() {
+		return nil
+	}
+	if err := b.PublishVote(ctx, me); err != nil {
+		return err
+	}
+	return b.AwaitPublished(ctx, me)
+}
+
+// AwaitPublished waits until both parts of a vote can be read back.
+func (b *Box) AwaitPublished(ctx context.Context, v election.Vote) error {
+	return parallel.Each([][2]string{{attrBallot, v.Ballot()}, {AttrVote, v.Position.String()}}, func(part [2]string) error {
+		return b.peers.AwaitAttribute(ctx, v.Node, b.req.Attribute(part[0]), part[1])
+	})
+}
+
+// VoteForPAF is for a switchover's candidate that runs PAF: it wants a vote from every node,
+// none of which holds more than it does after the old primary's clean shutdown. Given before
+// that, with the WAL there is by then, it costs the clients no time. The ballot, of no record,
+// keeps it from being counted in a later election.
+func (b *Box) VoteForPAF(ctx context.Context, self string) error {
+	t := b.req.Transition()
+	if b.req.Notify.Problem() != nil || t.Kind != election.Switchover || self == t.Candidate || !slices.Contains(t.Voters, self) {
+		return nil
+	}
+	failpoint.Hit("notify-vote")
+	s, err := b.db.WALPosition(ctx)
+	if err != nil {
+		return fmt.Errorf("this node cannot vote: %w", err)
+	}
+	v, err := b.voteOf(self, s)
+	if err != nil {
+		return fmt.Errorf("this node cannot vote: %w", err)
+	}
+	return b.PublishVote(ctx, v)
+}
+
+// NoteUnpromptedVote records that this node is about to vote without being readErr. It takes that vote back when it streams again.
+func (b *Box) NoteUnpromptedVote() { b.state.Save(func(m *State) { m.Voted = true }) }
+
+// NoteRequestedVote records that this node's vote was given for a promotion, and stays while the node streams.
+func (b *Box) NoteRequestedVote() { b.state.Update(func(m *State) { m.Voted = false }) }
+
+// HasUnpromptedVote reports whether such a vote may still be published.
+func (b *Box) HasUnpromptedVote() bool { return b.state.Get().Voted }

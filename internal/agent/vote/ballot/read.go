@@ -1,0 +1,185 @@
+package ballot
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
+)
+
+// errNoVote says that the node has published no vote, or none that can be read;
+// ErrNoAnswer, that nobody could tell.
+var (
+	errNoVote   = errors.New("no vote")
+	ErrNoAnswer = errors.New("the attribute manager does not answer")
+)
+
+// Votes waits for the votes of others. A node that has given none counts as absent; an
+// attribute manager that cannot be readErr is an error.
+func (b *Box) Votes(ctx context.Context, others []string) ([]election.Vote, error) {
+	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	var found map[string]election.Vote
+	var missing map[string]error
+	readErr := ErrNoAnswer
+	partialFrom := time.Now().Add(timing.AttrdTimeout * 3 / 4) // by when the votes that there are have to do
+	_ = timing.Poll(wait, timing.AttrdPollInterval, func() (bool, error) {
+		f, m, err := b.readVotes(wait, others, time.Now().Before(partialFrom))
+		if err == nil {
+			found, missing, readErr = f, m, nil
+		} else if wait.Err() == nil {
+			readErr = err
+		}
+		return readErr == nil && len(missing) == 0, nil
+	})
+	if errors.Is(readErr, ErrNoAnswer) {
+		readErr = fmt.Errorf("%w within %s", readErr, timing.AttrdTimeout)
+	}
+	if readErr != nil {
+		return nil, readErr
+	}
+	for _, node := range others {
+		if why, ok := missing[node]; ok {
+			b.log.Warnf("%s counts as absent: %v within %s", node, why, timing.AttrdTimeout)
+			continue
+		}
+		b.log.Infof("vote of %s: WAL up to %s", node, action.FormatPosition(found[node].Position))
+	}
+	return inOrder(others, found), nil
+}
+
+// earlyVotesTimeout is how long votes are waited for before a promotion begins. They are given
+// at the same time, by notifications that Pacemaker waits for anyway, in some tens of
+// milliseconds; but a cluster under load runs one notification after the other
+// (load-threshold), and then the others' may come after this one.
+const earlyVotesTimeout = 400 * time.Millisecond
+
+// EarlyVotes waits for the votes of all nodes. If one is still missing when the time is over, it returns none.
+func (b *Box) EarlyVotes(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
+	began := time.Now()
+	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	err = timing.Poll(wait, timing.AttrdPollInterval, func() (bool, error) {
+		found, missing, err := b.readVotes(wait, nodes, true)
+		if votes = inOrder(nodes, found); len(missing) > 0 {
+			votes = nil
+		}
+		return len(missing) == 0 || time.Since(began) > earlyVotesTimeout, err
+	})
+	return votes, err
+}
+
+// PresentVotes are the votes that stand at this moment.
+func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote, error) {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	found, _, err := b.readVotes(ctx, nodes, false)
+	return inOrder(nodes, found), err
+}
+
+// PresentTimelines are the votes that stand, for a switchover: it wants to know the numbers of timelines that others may have
+// begun, and no ballot tells more of them.
+func (b *Box) PresentTimelines(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
+	if len(nodes) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	positions, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(AttrVote))
+	for _, node := range nodes {
+		if p, unread := wal.ParsePosition(positions[node]); unread == nil {
+			votes = append(votes, election.Vote{Node: node, Position: p, History: wal.History{Timeline: p.Timeline}})
+		}
+	}
+	return votes, err
+}
+
+// AttrdAnswers reports whether this node's vote can be read.
+func (b *Box) AttrdAnswers(ctx context.Context) bool {
+	_, _, err := b.crm.Private(ctx, b.req.Node(), b.req.Attribute(AttrVote))
+	return err == nil
+}
+
+// Position is a private attribute that holds a position.
+func (b *Box) Position(ctx context.Context, node, name string) (wal.Position, bool, error) {
+	value, ok, err := b.crm.Private(ctx, node, b.req.Attribute(name))
+	if err != nil || !ok {
+		return wal.Position{}, false, err
+	}
+	p, err := wal.ParsePosition(value)
+	if err != nil {
+		return wal.Position{}, false, fmt.Errorf("attribute %s of %s: %w", b.req.Attribute(name), node, err)
+	}
+	return p, true, nil
+}
+
+// readVotes are the votes that nodes have published, and why there is none of the others; of
+// all of them allOrNone, as long as one is missing, there is none. Who voted had a ballot
+// before, so the votes are readErr for first.
+func (b *Box) readVotes(ctx context.Context, nodes []string, allOrNone bool) (found map[string]election.Vote, missing map[string]error, err error) {
+	found, missing = map[string]election.Vote{}, map[string]error{}
+	if len(nodes) == 0 {
+		return found, missing, nil
+	}
+	positions, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(AttrVote))
+	if err != nil {
+		return nil, nil, err
+	}
+	voted := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return positions[n] == "" })
+	if allOrNone && len(voted) < len(nodes) {
+		voted, positions = nil, nil
+	}
+	var ballots map[string]string
+	if len(voted) > 0 {
+		if ballots, err = b.crm.PrivateOfAll(ctx, b.req.Attribute(attrBallot)); err != nil {
+			return nil, nil, err
+		}
+	}
+	for _, node := range nodes {
+		if v, why := b.parseVote(node, positions[node], ballots[node]); why != nil {
+			missing[node] = why
+		} else {
+			found[node] = v
+		}
+	}
+	return found, missing, nil
+}
+
+// parseVote is what a node has published. Without a ballot it is a vote of PAF's agent; with
+// one that belongs to another vote, it is on its way.
+func (b *Box) parseVote(node, position, ballot string) (election.Vote, error) {
+	if position == "" {
+		return election.Vote{}, errNoVote
+	}
+	p, err := wal.ParsePosition(position)
+	if err != nil {
+		return election.Vote{}, fmt.Errorf("%w: attribute %s of %s: %w", errNoVote, b.req.Attribute(AttrVote), node, err)
+	}
+	if ballot == "" {
+		return election.Vote{Node: node, Position: p}, nil
+	}
+	v, err := election.ParseBallot(node, ballot)
+	if err != nil {
+		return election.Vote{}, fmt.Errorf("%w: %w", errNoVote, err)
+	}
+	if v.Position != p {
+		return election.Vote{}, errNoVote
+	}
+	return v, nil
+}
+
+func inOrder(nodes []string, found map[string]election.Vote) []election.Vote {
+	var votes []election.Vote
+	for _, node := range nodes {
+		if v, ok := found[node]; ok {
+			votes = append(votes, v)
+		}
+	}
+	return votes
+}

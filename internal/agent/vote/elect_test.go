@@ -1,0 +1,142 @@
+package vote_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/metadata"
+)
+
+func TestPromotionGoesToTheBestVoter(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": "2#501"})
+		err := decide(a, failover)
+		assert.ErrorContains(t, err, "c holds more WAL")
+		assert.Equal(t, ocf.ErrGeneric, ocf.CodeOf(err))
+		assert.Equal(t, map[string]int{"b": 1, "c": 1000}, cluster.ScoreOf)
+	})
+}
+
+// Who was chosen again after it stepped aside was so by a location rule.
+func TestARuleDoesNotWinAgainAndAgain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": "2#501"})
+		cluster.ScoreOf = map[string]int{"b": 1, "c": 1000}
+		assert.ErrorContains(t, decide(a, failover), "c holds more WAL")
+		assert.Equal(t, map[string]int{"b": election.ScoreBanned, "c": 1000}, cluster.ScoreOf)
+	})
+}
+
+func TestPromotionGoesOnWithTheBest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": "2#500"})
+		require.NoError(t, decide(a, failover))
+		assert.Empty(t, cluster.ScoreOf, "a score that is written disturbs the transition")
+	})
+}
+
+// A vote that never comes costs a bounded time; an unreadable one too.
+func TestVoterThatSaysNothingIsAbsent(t *testing.T) {
+	for name, private := range map[string]map[string]string{
+		"no vote": {}, "garbage": {"c lsn_location-pgsqld": "2#many"},
+	} {
+		t.Run(name, agenttest.InBubble(func(t *testing.T) {
+			a, _ := agenttest.New(private)
+			began := time.Now()
+			require.NoError(t, decide(a, failover))
+			assert.Less(t, time.Since(began), timing.AttrdTimeout+time.Second)
+		}))
+	}
+}
+
+// A vote may arrive after the candidate began to wait.
+func TestVoteThatComesLateCounts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, cluster := agenttest.New(map[string]string{})
+		time.AfterFunc(5*timing.AttrdPollInterval, func() {
+			_ = cluster.SetPrivate(context.Background(), "c", "lsn_location-pgsqld", "3#1")
+		})
+		assert.ErrorContains(t, decide(a, failover), "c holds more WAL")
+	})
+}
+
+// A vote that was read once counts, whatever the attribute manager says of it later.
+func TestGarbageAfterAFailureIsNoExcuse(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, cluster := agenttest.New(map[string]string{})
+		cluster.Failing = errors.New("busy")
+		time.AfterFunc(5*timing.AttrdPollInterval, func() {
+			cluster.Mu.Lock()
+			defer cluster.Mu.Unlock()
+			cluster.Failing = nil
+			cluster.Attributes["c lsn_location-pgsqld"] = "2#500"
+		})
+		assert.NoError(t, decide(a, failover))
+	})
+}
+
+// A vote and a ballot that differ are not of one election: one of them is left over. To count what the older one says would
+// be to take the node for one that holds less.
+func TestBallotOfAnotherVoteDoesNotCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, cluster := agenttest.New(map[string]string{
+			"c ballot-pgsqld": "serial=0 timeline=2 lsn=0/100", "c lsn_location-pgsqld": "2#501",
+		})
+		time.AfterFunc(5*timing.AttrdPollInterval, func() {
+			_ = cluster.SetPrivate(context.Background(), "c", "ballot-pgsqld", "serial=0 timeline=2 lsn=0/1F5")
+		})
+		assert.ErrorContains(t, decide(a, failover), "c holds more WAL")
+	})
+}
+
+func TestHandoverIsDecidedByThoseWhoRemain(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, _ := agenttest.New(map[string]string{
+			"a shutdown_lsn-pgsqld": "2#900", "c lsn_location-pgsqld": "2#400"})
+		assert.NoError(t, decide(a, handover), "there is no old primary to go back to")
+	})
+}
+
+// The candidate's promotionEntry waits for a crashed primary that alone holds the last commits. That node's ballot is what a
+// replaying server gives.
+func TestPromotionWaitsForTheReplayOfWhoHoldsMore(t *testing.T) {
+	for name, c := range map[string]struct {
+		holds, afterCrash, refusal string
+	}{
+		"more":                  {"0/1F5", metadata.AfterCrashAuto, "waits for c; c still replays its WAL"},
+		"as much":               {"0/1F4", metadata.AfterCrashAuto, ""},
+		"as much, recover":      {"0/1F4", metadata.AfterCrashRecover, "waits for c"},
+		"more, and not awaited": {"0/1F5", metadata.AfterCrashFailover, ""},
+	} {
+		t.Run(name, agenttest.InBubble(func(t *testing.T) {
+			ballot := "serial=2 timeline=2 lsn=" + c.holds + " from=1@0/100 witness=yes replays=yes"
+			vote, err := election.ParseBallot("c", ballot)
+			require.NoError(t, err)
+			a, cluster := agenttest.New(map[string]string{"c ballot-pgsqld": ballot, "c lsn_location-pgsqld": vote.Position.String()})
+			a.Conf.AfterCrash = c.afterCrash
+			a.Req.Deadline = time.Now().Add(time.Minute)
+			cluster.ScoreOf = map[string]int{"b": election.ScoreBest, "c": election.ScoreBannedHeld}
+			record, err := election.ParseRecord("serial=2 timeline=2 node=c from=1@0/100 sync=c:0")
+			require.NoError(t, err)
+			me := candidate
+			me.Serial, me.History = 2, record.History
+			_, err = a.Voter.Decide(t.Context(), me, &record, failover, a.Voter.Gather(t.Context(), "b", failover))
+			if c.refusal == "" {
+				require.NoError(t, err)
+				return
+			}
+			require.ErrorContains(t, err, c.refusal)
+			require.Equal(t, map[string]int{"b": election.ScoreBannedHeld, "c": election.ScoreBannedHeld}, cluster.ScoreOf)
+		}))
+	}
+}

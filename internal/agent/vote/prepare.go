@@ -1,0 +1,131 @@
+package vote
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+)
+
+// Prepare refuses a promotionEntry that could lose what another node holds, and makes one
+// that may go on known to the cluster.
+func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
+	if !v.req.Notify.Present() {
+		if v.req.Node() != "" { // the cluster asks, and says nothing: notify is off
+			value, _ := v.req.Meta("notify")
+			return reason.NotifyDisabled.Because(v.scores.Suspend(ctx, v.req.Node()), value)
+		}
+		return v.checkManualPromotion(status)
+	}
+	if err := v.req.Notify.Problem(); err != nil {
+		return reason.NotifyLists.Because(err)
+	}
+	self, err := v.req.NodeName(ctx)
+	if err != nil {
+		return err
+	}
+	t := v.req.Transition()
+	var me election.Vote
+	var record *election.Record
+	var e evidence
+	err = parallel.Beside(
+		func() { e = v.gather(ctx, self, t) },
+		func() (err error) { me, record, err = v.awaitOwnVote(ctx, self); return err })
+	if err != nil {
+		return reason.OwnPositionUnknown.Because(errors.Join(err, v.scores.Suspend(ctx, self)))
+	}
+	votes, err := v.decide(ctx, me, record, t, e)
+	if err != nil {
+		return err
+	}
+	return v.begin(ctx, me, votes, record, e.known, status)
+}
+
+// checkManualPromotion is for crm_resource --force-promote, where no other node can be
+// votesErr for a vote. As long as WAL comes in, there is a primary.
+func (v *Voter) checkManualPromotion(status pg.Status) error {
+	if status.Receiver != nil && status.Receiver.Status == "streaming" {
+		return reason.ManualPromotion.With(v.conf.DataDir)
+	}
+	v.log.Warnf("promoted by hand: no node was asked whether it holds more WAL")
+	return nil
+}
+
+// ownVoteShare is the part of a promotionEntry's time in which the instance may still find out
+// what it holds; what is left is for the promotionEntry.
+const ownVoteShare = 0.5
+
+// ownVoteRetryTimeout is how long whatever else goes wrong is taken for something that passes:
+// five times what one question to the cluster may take. ownVoteInterval is the pause between
+// two attempts.
+const (
+	ownVoteRetryTimeout = 5 * timing.AttrdTimeout
+	ownVoteInterval     = timing.ConnectInterval
+)
+
+// awaitOwnVote waits for an instance that still replays what it found at its start, and
+// tries again what fails: a promotionEntry that cannot count its own vote takes the scores of
+// all nodes away, which one slow process is no reason for. A record that is not to be
+// understood does not pass.
+func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote, r *election.Record, err error) {
+	if err := v.receiver.Renew(ctx); err != nil {
+		return me, r, err
+	}
+	wait, cancel := timing.Part(ctx, ownVoteShare)
+	defer cancel()
+	var last error
+	var failing time.Time // since when
+	err = timing.Poll(wait, ownVoteInterval, func() (bool, error) {
+		if me, r, last = v.ballots.OwnVote(ctx, self); last == nil && me.Replays {
+			last = ballot.ErrReplaying
+		}
+		switch {
+		case last == nil:
+			return true, nil
+		case errors.Is(last, ballot.ErrReplaying):
+			failing = time.Time{}
+			return false, nil
+		case errors.Is(last, election.ErrRecord):
+			return false, last
+		case failing.IsZero():
+			failing = time.Now()
+		case time.Since(failing) > ownVoteRetryTimeout:
+			return false, last
+		}
+		v.log.Infof("this node cannot tell yet how much WAL it holds: %v", last)
+		return false, nil
+	})
+	if errors.Is(err, context.DeadlineExceeded) && last != nil {
+		err = last
+	}
+	return me, r, err
+}
+
+// decide says whether this kind of promotionEntry is safe. It returns the votes it was e of.
+func (v *Voter) decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) ([]election.Vote, error) {
+	v.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, action.FormatPosition(me.Position))
+	v.journal.NoteCandidate(t, me.Position, e.votes)
+	if e.attrdHangs() || e.votesErr != nil && t.Kind != election.Switchover { // a switchover asks once only
+		v.banPromotion(ctx)
+	}
+	if t.Kind == election.Switchover {
+		if !record.Follows(me) {
+			return nil, v.scores.BanSelf(ctx, me, reason.ForeignHistory.With("this node has left the cluster's timelines, it is at "+action.FormatPosition(me.Position)))
+		}
+		if began := record.TimelineBegunBy(t.OldPrimary); me.Position.Timeline < began {
+			return nil, v.scores.BanSelf(ctx, me, reason.ForeignHistory.With(fmt.Sprintf(
+				"this node has nothing of what %s wrote on timeline %d, it is at %s", t.OldPrimary, began, action.FormatPosition(me.Position))))
+		}
+		return e.votes, cmp.Or(v.checkSwitchover(ctx, me, t.OldPrimary, e), e.votesErr)
+	}
+	return v.elect(ctx, me, record, t, e)
+}

@@ -1,0 +1,120 @@
+package vote
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/record"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+)
+
+// checkNoNewWAL is the winner's last look before it is promoted: whether anybody has sent WAL since the
+// vote. Fencing was reported by then, so who sends it says that
+// this was not true; and two primaries are worse than none.
+func (v *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
+	if v.req.Transition().Kind == election.Switchover {
+		return nil
+	}
+	s, err := v.server.WALPosition(ctx)
+	if err != nil {
+		return reason.OwnPositionUnknown.Because(err)
+	}
+	if s.End.Compare(me.Position) > 0 {
+		return v.abandonPromotion(ctx, reason.ReceivedAfterVote.With(action.FormatPosition(me.Position), action.FormatPosition(s.End)))
+	}
+	if lastPrimaryVoted(record, me, votes) {
+		return nil // what waits to be read is its server's refusal, or this node's own word by way of the virtual IP
+	}
+	from, err := v.db.UnreadSender()
+	if err != nil {
+		v.log.Infof("it cannot be told whether the old primary still sends WAL: %v", err)
+	}
+	if from != "" && !v.sentByStandby(ctx, from) {
+		return v.abandonPromotion(ctx, reason.OldPrimaryStillSends.With(from))
+	}
+	return nil
+}
+
+// refuseLivePrimary is for the winner of an election that cannot tell by its halted WAL receiver alone whether a primary sends to
+// it: the last one is a standby again, or there is no record, or the record lacks the winner's timeline.
+func (v *Voter) refuseLivePrimary(ctx context.Context, me election.Vote, votes []election.Vote, last *election.Record, status pg.Status) error {
+	t, back := v.req.Transition(), lastPrimaryVoted(last, me, votes)
+	unrecorded := record.IsUnrecorded(last, me.Position.Timeline)
+	wait := timing.SilentPrimaryTimeout // as a rule nothing is there, and clients wait
+	switch {
+	case t.Kind == election.Switchover:
+		return nil
+	case unrecorded && t.OldPrimary == "": // the way to another site may be long
+		wait = 2 * timing.AttrdTimeout
+	case unrecorded, back && status.Streams():
+		wait = timing.StandbyQueryTimeout
+	case t.OldPrimary != "" || !back && last != nil:
+		return nil
+	}
+	asking, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	server, outside := v.records.OutsideServer(asking, unrecorded && t.OldPrimary == "")
+	if !outside {
+		return nil
+	}
+	if !slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary }) { // no node of the cluster says that it is this one
+		if _, err := v.records.Store(ctx, record.FollowingOutside); err != nil {
+			v.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
+		}
+	}
+	return v.abandonPromotion(ctx, reason.PrimaryAnswers.With(server.Address))
+}
+
+var errVotesChanged = errors.New("another node has taken back the vote that it gave, or has given another one")
+
+// checkVotesUnchanged asks for the votes once more, when the record says that this promotionEntry has begun. Who has
+// taken back its vote before that may have confirmed more to the old primary; who looks at the record
+// later goes on with its promise.
+func (v *Voter) checkVotesUnchanged(ctx context.Context, votes []election.Vote) error {
+	votes = slices.DeleteFunc(slices.Clone(votes), func(o election.Vote) bool { return o.Replays || o.Witness }) // it receives nothing
+	if v.req.Transition().Kind == election.Switchover || len(votes) == 0 {
+		return nil
+	}
+	present, err := v.ballots.PresentVotes(ctx, election.NodesOf(votes))
+	if err != nil {
+		return reason.VotesUnavailable.Because(err)
+	}
+	same := func(a, b election.Vote) bool { return a.Node == b.Node && a.Ballot() == b.Ballot() }
+	if !slices.EqualFunc(votes, present, same) {
+		return reason.VotesUnavailable.Because(errVotesChanged)
+	}
+	return nil
+}
+
+// lastPrimaryVoted says that the last primary is a standby again: another one, or this node itself.
+func lastPrimaryVoted(record *election.Record, me election.Vote, votes []election.Vote) bool {
+	return record.PrimaryHasVoted(append(slices.Clone(votes), me))
+}
+
+// sentByStandby says whether the server at an address, to which this standby is connected, is one
+// itself: it passes on what it had received.
+func (v *Voter) sentByStandby(ctx context.Context, address string) bool {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	standby, err := v.db.SenderIsStandby(ctx, address)
+	if err != nil {
+		v.log.Infof("the server at %s does not say whether it is a standby: %v", address, err)
+	}
+	return err == nil && standby
+}
+
+// abandonPromotion leaves everything to the old primary, which lives: this node's WAL receiver goes on,
+// and nobody is promoted before the standbys find that there is no primary.
+func (v *Voter) abandonPromotion(ctx context.Context, why error) error {
+	v.status.ShowText(ctx, why.Error())
+	if err := v.scores.Suspend(ctx, v.req.CachedNodeName()); err != nil {
+		v.log.Warnf("Pacemaker may try the same promotion again: %v", err)
+	}
+	v.receiver.Release()
+	return why
+}

@@ -1,0 +1,72 @@
+package vote
+
+import (
+	"context"
+	"errors"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
+)
+
+// checkSwitchover needs proof that the candidate holds everything the old primary
+// wrote. Nobody else can then hold more.
+func (v *Voter) checkSwitchover(ctx context.Context, me election.Vote, old string, e evidence) error {
+	end, verdict, err := v.awaitShutdownLSN(ctx, me, old, e)
+	switch verdict {
+	case election.Complete:
+		return nil
+	case election.Incomplete:
+		return v.scores.BanSelf(ctx, me, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(end)))
+	}
+	return v.checkShutdownCheckpoint(ctx, me, old, err)
+}
+
+// awaitShutdownLSN waits for what the old primary published in its demotion, where it has not been
+// e yet.
+func (v *Voter) awaitShutdownLSN(ctx context.Context, me election.Vote, old string, e evidence) (end wal.Position, verdict election.Verdict, err error) {
+	if verdict = election.Compare(me.Position, e.ends[old]); verdict != election.Unknown {
+		return e.ends[old], verdict, nil
+	}
+	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	var last error
+	err = timing.Poll(wait, timing.AttrdPollInterval, func() (bool, error) {
+		var ok bool
+		if end, ok, last = v.ballots.Position(wait, old, ballot.AttrShutdown); last != nil || !ok {
+			return false, nil
+		}
+		verdict = election.Compare(me.Position, end)
+		return verdict != election.Unknown, nil
+	})
+	if last != nil {
+		err = last
+	}
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = nil // said by the reason itself
+	}
+	return end, verdict, err
+}
+
+// checkShutdownCheckpoint is for an old primary that published nothing, as PAF does not: its
+// last record was the checkpoint of its shutdown, so the candidate's must be one.
+func (v *Voter) checkShutdownCheckpoint(ctx context.Context, me election.Vote, old string, noLSN error) error {
+	if v.StopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
+		return v.scores.BanSelf(ctx, me, reason.SwitchoverOrFenced.Because(noLSN, old, v.dir.Name()))
+	}
+	complete, err := v.db.EndsWithShutdown(ctx, me.Position)
+	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	if vote, ok, _ := v.ballots.Position(wait, old, ballot.AttrVote); ok && election.Compare(me.Position, vote) == election.Incomplete {
+		return v.scores.BanSelf(ctx, me, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(vote)))
+	}
+	if err != nil || !complete {
+		return v.scores.BanSelf(ctx, me, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old, timing.AttrdTimeout, action.FormatPosition(me.Position)))
+	}
+	v.log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); the last record here, before %s, is a shutdown checkpoint",
+		old, action.FormatPosition(me.Position))
+	return nil
+}
