@@ -8,11 +8,11 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// A node that stood still for some seconds takes the others for lost, and may delete their attributes from the CIB when it is
-// back among them (seen on Pacemaker 2.1.5). The attribute managers still have the scores, and take them for written. Pacemaker
-// then demotes the primary, and promotes nobody.
+// A node that was frozen for some seconds takes the others for lost, and may delete their attributes from the CIB when it is
+// back (seen on Pacemaker 2.1.5). attrd still has the scores and believes that they are written. Pacemaker then demotes the
+// primary, and promotes nobody.
 
-// RewriteLost looks whether the scores stand in the CIB, by which Pacemaker chooses.
+// RewriteLost makes attrd write its attributes again if the CIB, from which Pacemaker chooses, lacks any of the scores.
 func (k *Keeper) RewriteLost(ctx context.Context, scores map[string]int) {
 	cib, err := k.crm.CIB(ctx)
 	if err != nil {
@@ -31,8 +31,8 @@ func (k *Keeper) RewriteLost(ctx context.Context, scores map[string]int) {
 	}
 }
 
-// KeepRole is for a primary that is to be demoted with no successor. If that is for want of its score, the score is written
-// again: Pacemaker then breaks the transition off before the demotion.
+// KeepRole restores the score of a primary that is about to be demoted without a successor, if the CIB has lost it. Pacemaker
+// then aborts the transition before the demotion.
 func (k *Keeper) KeepRole(ctx context.Context) error {
 	n, self := k.req.Notify, k.req.Node()
 	if len(n.Promote) > 0 || !slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
@@ -50,5 +50,5 @@ func (k *Keeper) KeepRole(ctx context.Context) error {
 	if err := k.crm.RefreshAttributes(wait); err != nil {
 		return err
 	}
-	return k.Await(wait, self, election.ScorePrimary)
+	return k.await(wait, self, Promoted)
 }

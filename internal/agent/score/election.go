@@ -10,63 +10,81 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Suspend takes the scores away, so that Pacemaker does not ask for a promotion again that
-// can only be refused again, until a start or a monitor finds the votes that are awaited.
-// A node whose instance is stopped has a score too, and would pass for a candidate.
-// This node is banned until it streams or is nominated: a location rule for it would
-// make up for any other score.
+// Nominate gives a node its first score. scores is the result of Read.
+//
+// A node that nominates itself again first takes its score back, and reports that: after a failed promotion Pacemaker restarts
+// the instance, promotes nobody, and computes a new transition only when something changes. Other nodes must not do so, since
+// each change aborts the transition; the nominee itself is not monitored while it is being promoted.
+func (k *Keeper) Nominate(ctx context.Context, node, self string, scores map[string]int) (renewed bool, err error) {
+	if node == self {
+		if renewed, err = k.apply(ctx, node, NominationIgnored, currentOf(scores, node)); err != nil {
+			return renewed, err
+		}
+	}
+	_, err = k.apply(ctx, node, Nominated, currentOf(scores, node))
+	return renewed, err
+}
+
+// Suspend makes all nodes unpromotable until a start or a monitor finds the awaited votes. Otherwise Pacemaker would repeat a
+// promotion that can only be refused. It covers all members, because a stopped instance has a score, too, and would pass for a
+// candidate. This node stays banned until it streams or is nominated.
 func (k *Keeper) Suspend(ctx context.Context, self string) error {
 	members, err := k.crm.Members(ctx)
 	if err != nil {
 		return err
 	}
 	scores, err := k.Read(ctx, members)
-	wanted := map[string]int{}
-	for node, score := range scores {
-		if score >= 0 {
-			wanted[node] = election.ScoreHeld
-		}
+	events := map[string]Event{}
+	for node := range scores {
+		events[node] = ElectionWaits
 	}
-	wanted[self] = election.ScoreBannedHeld
+	events[self] = CandidateWaits
 	failpoint.Hit("promote-hold")
-	return errors.Join(err, k.write(ctx, scores, wanted))
+	return errors.Join(err, k.applyAll(ctx, events, scores))
 }
 
-// TriggerTransition takes back this node's score, which is given again next. After a failed promotion Pacemaker starts the
-// instance again and promotes nobody, and it looks anew only when something changes. Only the node itself does so, which
-// is not monitored while it is promoted, and not with every monitor: each change breaks off what Pacemaker is at.
-func (k *Keeper) TriggerTransition(ctx context.Context, self string) error {
-	return k.crm.SetScore(ctx, self, k.req.Instance, election.ScoreHeld)
+// SuspendOwn is Suspend for this node alone, so that Pacemaker chooses among the others.
+func (k *Keeper) SuspendOwn(ctx context.Context, self string) error {
+	_, err := k.apply(ctx, self, CandidateWaits, unread)
+	return err
 }
 
-// BanSelf keeps Pacemaker from trying the same again at once.
-func (k *Keeper) BanSelf(ctx context.Context, me election.Vote, reason *ocf.Error) error {
-	if err := k.crm.SetScore(ctx, me.Node, k.req.Instance, election.ScoreBanned); err != nil {
+// AwaitSuspended waits until the CIB has this node's score of Suspend or SuspendOwn.
+func (k *Keeper) AwaitSuspended(ctx context.Context, self string) error {
+	return k.await(ctx, self, CandidateWaits)
+}
+
+// BanSelf bans this node from promotion, so that Pacemaker does not retry at once, and returns the refusal.
+func (k *Keeper) BanSelf(ctx context.Context, self string, refusal *ocf.Error) error {
+	if _, err := k.apply(ctx, self, CandidateRefused, unread); err != nil {
 		k.log.Warnf("Pacemaker may try this switchover again: %v", err)
 	}
-	return reason
+	return refusal
 }
 
-// LosersScore is for a node whose promotion is refused. Where it has stepped aside
-// before, and was chosen all the same, a location rule, of a move perhaps, is stronger than
-// any score but Pacemaker's -INFINITY.
-func (k *Keeper) LosersScore(ctx context.Context, winner, loser string) int {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
-	defer cancel()
-	scores, err := k.Read(ctx, []string{winner, loser})
-	if err == nil && scores[winner] == election.ScoreBest && scores[loser] == election.ScoreFirstStart {
-		return election.ScoreBanned
+// Yield makes Pacemaker prefer the winner before this node's promotion has begun, and waits until the CIB has both scores.
+func (k *Keeper) Yield(ctx context.Context, winner, self string) error {
+	if err := k.applyAll(ctx, map[string]Event{winner: ElectionWon, self: Outvoted}, nil); err != nil {
+		return err
 	}
-	return election.ScoreFirstStart
+	return errors.Join(k.await(ctx, winner, ElectionWon), k.await(ctx, self, Outvoted))
 }
 
-// PreferWinner makes Pacemaker prefer the winner over this node.
-func (k *Keeper) PreferWinner(ctx context.Context, winner, loser string, score int) error {
-	return k.write(ctx, nil, map[string]int{winner: election.ScoreBest, loser: score})
+// Concede makes Pacemaker prefer the winner when this node's promotion is refused. It writes both scores, changed or not.
+func (k *Keeper) Concede(ctx context.Context, winner, self string) error {
+	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	scores, err := k.Read(wait, []string{winner, self})
+	loss := Outvoted
+	if err == nil && scores[winner] == election.ScoreBest {
+		loss = OutvotedAgain
+	}
+	won, _ := For(ElectionWon, currentOf(scores, winner))
+	lost, _ := For(loss, currentOf(scores, self))
+	return k.write(ctx, nil, map[string]int{winner: won, self: lost})
 }
 
-// WithdrawOwn gives this node the score of one that is not connected, if it has one with
-// which it could be promoted.
+// WithdrawOwn makes this node unpromotable, unless it is so already. It works after the action's context has ended, too.
 func (k *Keeper) WithdrawOwn(ctx context.Context) {
 	ctx, cancel := k.req.FinalContext(ctx)
 	defer cancel()
@@ -75,8 +93,8 @@ func (k *Keeper) WithdrawOwn(ctx context.Context) {
 	if err == nil {
 		scores, err = k.Read(ctx, []string{self})
 	}
-	if err == nil && AnyPromotable(scores) {
-		err = k.crm.SetScore(ctx, self, k.req.Instance, election.ScoreNotConnected)
+	if err == nil {
+		_, err = k.apply(ctx, self, Disqualified, currentOf(scores, self))
 	}
 	if err != nil {
 		k.log.Warnf("this node's promotion score cannot be taken away: %v", err)

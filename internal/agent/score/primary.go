@@ -14,11 +14,12 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Update writes the scores that are not as they should be. leftovers reports that an earlier agent may have left attributes.
+// Update computes the scores from the primary's status, and writes those that differ. leftovers reports that an earlier agent
+// may have left attributes to clean up.
 func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
 	m := k.Last()
 	if leftovers, err = k.refresh(ctx, &m, status); err != nil {
-		return false, err // and nothing of it is remembered: it may be half of what there is
+		return false, err // a partial read is not remembered
 	}
 	failpoint.Hit("monitor-scores")
 	wanted := k.keepOrder(&m, election.Scores(k.input(self, status, m, h)))
@@ -31,9 +32,8 @@ func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wa
 	return leftovers, err
 }
 
-// KeepOwn leaves the promotion scores as they are, of which the instance cannot say whether they
-// still hold: whoever is promoted next has to win an election. A primary without a
-// score of its own would be demoted.
+// KeepOwn makes sure that a primary which cannot be queried has its score, without which it would be demoted. The standbys'
+// scores stay as they are: whichever is promoted next has to win an election anyway.
 func (k *Keeper) KeepOwn(ctx context.Context) {
 	m := k.Last()
 	if !k.req.RolePromoted() || system.Within(k.host, m.Verified, timing.VerifyInterval) {
@@ -47,7 +47,7 @@ func (k *Keeper) KeepOwn(ctx context.Context) {
 		m.Scores, err = k.Read(ctx, m.Nodes)
 	}
 	if err == nil {
-		err = k.write(ctx, m.Scores, map[string]int{self: election.ScorePrimary})
+		err = k.applyAll(ctx, map[string]Event{self: PrimaryUnverified}, m.Scores)
 	}
 	if err != nil {
 		k.log.Warnf("the promotion scores could not be brought up to date: %v", err)
@@ -57,11 +57,10 @@ func (k *Keeper) KeepOwn(ctx context.Context) {
 	k.state.Update(func(r *State) { *r = m })
 }
 
-// refresh reads the cluster's nodes and their scores, when what is remembered of them
-// may no longer be so.
+// refresh reads the cluster's nodes and their scores into m, if the remembered ones may be out of date.
 func (k *Keeper) refresh(ctx context.Context, m *State, status pg.Status) (leftovers bool, err error) {
 	ready := readyNames(status)
-	same := slices.Equal(ready, m.Ready) || k.server.RestartedWithin(timing.NewPrimaryWarmup) // they are about to connect again
+	same := slices.Equal(ready, m.Ready) || k.server.RestartedWithin(timing.NewPrimaryWarmup) // the standbys are about to reconnect
 	m.Ready = ready
 	due := k.verifyDue(m.Verified)
 	if !k.req.Probe() && !due && same {
@@ -78,23 +77,23 @@ func (k *Keeper) refresh(ctx context.Context, m *State, status pg.Status) (lefto
 		k.RewriteLost(ctx, m.Scores)
 	}
 	m.Verified = k.host.Now()
-	// What an agent before this one has left is for the next monitor; what it has left on a
-	// node that was not there yet, for this one.
+	// A probe may come after another agent, and a node that has joined may bring such an agent's attributes.
 	return k.req.Probe() || known != nil && anyJoined(known, m.Nodes), nil
 }
 
-// verifyDue says whether scores that were read then are to be read again. That is once sooner after a promotion: the CIB may
-// have lost the score of a node that was fenced before it.
+// verifyDue reports whether scores that were read at the given time are to be read again. That happens once early after a
+// promotion, because the CIB may have lost the score of a node that was fenced before it.
 func (k *Keeper) verifyDue(verified time.Time) bool {
-	calm := k.server.PromotedAt().Add(2 * timing.ConnectGrace)
-	return !system.Within(k.host, verified, timing.VerifyInterval) || verified.Before(calm) && k.host.Now().After(calm)
+	settled := k.server.PromotedAt().Add(2 * timing.ConnectGrace)
+	return !system.Within(k.host, verified, timing.VerifyInterval) || verified.Before(settled) && k.host.Now().After(settled)
 }
 
+// anyJoined reports whether now has a node that before lacks.
 func anyJoined(before, now []string) bool {
 	return slices.ContainsFunc(now, func(n string) bool { return !slices.Contains(before, n) })
 }
 
-// readyNames are the names of the standbys that stream or catch up.
+// readyNames returns the names of the standbys that stream or catch up.
 func readyNames(status pg.Status) []string {
 	var names []string
 	for _, s := range status.Standbys {
@@ -105,6 +104,8 @@ func readyNames(status pg.Status) []string {
 	return names
 }
 
+// input returns what election.Scores needs to know. After a promotion or a restart, standbys keep their scores while they
+// reconnect.
 func (k *Keeper) input(self string, status pg.Status, m State, h wal.History) election.ScoreInput {
 	s := election.ScoreInput{
 		Primary: self, Current: status.Current.LSN, MaxLag: k.conf.MaxLag,
@@ -122,11 +123,11 @@ func (k *Keeper) input(self string, status pg.Status, m State, h wal.History) el
 	return s
 }
 
-// Standby reads one row of pg_stat_replication. In states startup and backup the
-// connection is not, or not yet, one of a standby that could be promoted. Nor is one
-// to which nothing of the primary's own timeline was sent: a standby that diverged on
-// the timeline before asks for that one again and again, and looks well between two
-// attempts. What it says to have written does not count, that may be its own WAL.
+// Standby converts one row of pg_stat_replication. begin is the LSN at which the primary's timeline begins.
+//
+// A connection in state startup or backup is not ready. Nor is one that was sent nothing of the primary's own timeline: a
+// standby that diverged on the previous timeline requests that one again and again, and looks healthy between two attempts.
+// Its write LSN proves nothing, since that may be its own WAL.
 func Standby(b pg.Standby, begin wal.LSN) election.Standby {
 	s := election.Standby{Node: b.ApplicationName, Sync: b.SyncState == "sync" || b.SyncState == "quorum"}
 	if b.Write == nil || b.Sent == nil {
@@ -137,9 +138,9 @@ func Standby(b pg.Standby, begin wal.LSN) election.Standby {
 	return s
 }
 
-// keepOrder keeps the standbys in the order that they have for settled's time: under load they
-// pass each other again and again, and each change of a score makes Pacemaker compute a
-// transition. Who can be promoted and who cannot is not put off.
+// keepOrder returns the scores to write. It changes the order of the standbys at most once in timing.Settled: under load they
+// overtake each other all the time, and each change makes Pacemaker compute a transition. A change in which nodes are
+// promotable is never delayed.
 func (k *Keeper) keepOrder(m *State, wanted map[string]int) map[string]int {
 	if !differInOrderOnly(m.Scores, wanted) {
 		return wanted
@@ -151,8 +152,7 @@ func (k *Keeper) keepOrder(m *State, wanted map[string]int) map[string]int {
 	return wanted
 }
 
-// differInOrderOnly says whether two sets of scores differ, and only in who of those that can be
-// promoted comes first.
+// differInOrderOnly reports whether two sets of scores differ, and only in the order of the promotable nodes.
 func differInOrderOnly(have, want map[string]int) bool {
 	if maps.Equal(have, want) || len(have) != len(want) {
 		return false

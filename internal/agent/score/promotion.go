@@ -11,34 +11,31 @@ import (
 	"pgsqlms/internal/failpoint"
 )
 
-// PreferSelf gives this node the primary's score, and takes it from the old primary. One that
-// runs on gets the score of a standby that holds everything. The record, once
-// written, makes Pacemaker compute a transition as soon as the promotion is done, often
-// before the first monitor of the new primary has given out scores: with the old
-// primary's still the highest, it would demote the new one at once. Only the constraint of a
-// move keeps it from that, and somebody may take that back meanwhile. So the promotion does not
-// end before the scores stand in the CIB.
+// PreferSelf gives this node the primary's score, lowers the old primary's, and waits until the CIB has them.
+//
+// Writing the record makes Pacemaker compute a transition as soon as the promotion ends, often before the new primary's first
+// monitor. If the old primary's score were still the highest, the new one would be demoted at once. Only the constraint of a
+// move prevents that, and somebody may clear it meanwhile.
 func (k *Keeper) PreferSelf(ctx context.Context, self string, record *election.Record) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	var asked error
+	var lowerErr error
 	err := parallel.Beside(
-		func() { asked = k.lowerOldPrimary(ctx, self, record) },
+		func() { lowerErr = k.lowerOldPrimary(ctx, self, record) },
 		func() error {
-			if err := k.crm.SetScore(ctx, self, k.req.Instance, election.ScorePrimary); err != nil {
+			if _, err := k.apply(ctx, self, Promoted, unread); err != nil {
 				return err
 			}
-			return k.Await(ctx, self, election.ScorePrimary)
+			return k.await(ctx, self, Promoted)
 		})
 	failpoint.Hit("promote-preferred")
-	if err = errors.Join(err, asked); err != nil {
+	if err = errors.Join(err, lowerErr); err != nil {
 		k.log.Warnf("Pacemaker may give the promoted role back until this primary's first monitor: %v", err)
 	}
 }
 
-// lowerOldPrimary leaves any score alone but a primary's: to Pacemaker a node whose
-// promotion failed was promoted, too, and may have been banned for it. Where the transition was
-// begun anew after the demotion, Pacemaker names no old primary, and the record does.
+// lowerOldPrimary takes the primary's score from the old primary. If the transition was aborted after the demotion, Pacemaker
+// names no old primary, so the record's is taken.
 func (k *Keeper) lowerOldPrimary(ctx context.Context, self string, record *election.Record) error {
 	t := k.req.Transition()
 	old := t.OldPrimary
@@ -49,22 +46,21 @@ func (k *Keeper) lowerOldPrimary(ctx context.Context, self string, record *elect
 		return nil
 	}
 	scores, err := k.Read(ctx, []string{old})
-	if score, ok := scores[old]; err != nil || !ok || score < election.ScorePrimary {
+	if err != nil {
 		return err
 	}
-	if !slices.Contains(t.Voters, old) {
-		// Pacemaker would make room for it, when it may run again, by restarting another standby. The CIB is not
-		// waited for: the node may be leaving.
-		return k.crm.SetScore(ctx, old, k.req.Instance, election.ScoreNotConnected)
-	}
-	if err := k.crm.SetScore(ctx, old, k.req.Instance, election.ScoreBest); err != nil {
+	if !slices.Contains(t.Voters, old) { // the CIB is not awaited, because the node may be leaving
+		_, err := k.apply(ctx, old, DemotedAndStopped, currentOf(scores, old))
 		return err
 	}
-	return k.Await(ctx, old, election.ScoreBest)
+	if written, err := k.apply(ctx, old, Demoted, currentOf(scores, old)); err != nil || !written {
+		return err
+	}
+	return k.await(ctx, old, Demoted)
 }
 
-// RetryPromotion is for an instance whose promotion has failed when no other node had a score. Pacemaker starts it again without
-// promoting it, and looks anew only when something changes. So its score does.
+// RetryPromotion changes this node's score when it is started after a failed promotion and no other node is promotable.
+// Pacemaker starts it without promoting it, and computes a new transition only when something changes.
 func (k *Keeper) RetryPromotion(ctx context.Context) {
 	n, self := k.req.Notify, k.req.Node()
 	if !slices.Contains(n.Promoted, self) || len(n.Promote) > 0 {
@@ -73,8 +69,8 @@ func (k *Keeper) RetryPromotion(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	scores, err := k.Read(ctx, n.Active)
-	if err == nil && scores[self] == election.ScorePrimary && !anyOtherPromotable(scores, self) {
-		err = k.crm.SetScore(ctx, self, k.req.Instance, election.ScoreFirstStart)
+	if err == nil && !anyOtherPromotable(scores, self) {
+		_, err = k.apply(ctx, self, PromotionFailed, currentOf(scores, self))
 	}
 	if err != nil {
 		k.log.Infof("Pacemaker may not try another promotion until the monitors ask for one: %v", err)

@@ -30,7 +30,7 @@ func (v *Voter) begin(ctx context.Context, me election.Vote, votes []election.Vo
 	}
 	rule, err := v.list.RuleOf(status.SynchronousStandbyNames, me.Node, v.req.Notify.Available, nil)
 	if err != nil && v.conf.SyncGuard {
-		return v.scores.BanSelf(ctx, me, reason.SyncNames.Because(err, me.Node))
+		return v.scores.BanSelf(ctx, me.Node, reason.SyncNames.Because(err, me.Node))
 	}
 	if err := v.checkConsent(ctx, record, me.Node, votes, known); err != nil {
 		return err

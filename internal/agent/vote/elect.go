@@ -30,7 +30,7 @@ func (v *Voter) elect(ctx context.Context, me election.Vote, record *election.Re
 		v.term = o.Term
 		return q.Others, nil
 	case o.Winner != "":
-		err := v.scores.PreferWinner(ctx, o.Winner, me.Node, v.scores.LosersScore(ctx, o.Winner, me.Node))
+		err := v.scores.Concede(ctx, o.Winner, me.Node)
 		if o.AlreadyPrimary {
 			return nil, reason.PrimaryRuns.Because(err, o.Winner)
 		}

@@ -12,7 +12,6 @@ import (
 type Cluster interface {
 	CIB(ctx context.Context) (crm.CIB, error)
 	Members(ctx context.Context) ([]string, error)
-	SetScore(ctx context.Context, node, resource string, score int) error
 	BanPromotion(ctx context.Context, clone, node string, until time.Time) error
 	AllowPromotion(ctx context.Context, clone, node string) error
 }

@@ -122,19 +122,18 @@ func (v *Voter) nominateAmong(ctx context.Context, vacancy election.Vacancy, sco
 		err = errors.Join(err, v.list.OutrankLostPrimary(ctx, vacancy))
 		return Nomination{Waiting: waitingNotice(ctx, v.crm, vacancy, n)}, err
 	}
-	if score, scored := scores[n.Node]; scored && v.lagged(score) && !n.Outcome.Settled && !v.ballots.ReachesShutdownLSN(ctx, vacancy, n.Node) {
-		return Nomination{Waiting: nodestatus.Notice{Text: election.StatusNoneWithinLimit.Text(fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary", n.Node, score))}}, nil
+	// With maxlag set, a standby that lagged is nominated only if it is proved to lack nothing. Without, the best one will do.
+	lagged := v.conf.MaxLag > 0 && score.Lagged(scores[n.Node])
+	if lagged && !n.Outcome.Settled && !v.ballots.ReachesShutdownLSN(ctx, vacancy, n.Node) {
+		why := fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary",
+			n.Node, scores[n.Node])
+		return Nomination{Waiting: nodestatus.Notice{Text: election.StatusNoneWithinLimit.Text(why)}}, nil
 	}
 	v.log.Infof("no node has a promotion score, that of %s is now %d: %s", n.Node, election.ScoreFirstStart, n.Reason)
 	v.journal.NoteNomination(n.Node)
 	failpoint.Hit("start-nominate")
-	if n.Node == vacancy.Votes[0].Node && scores[n.Node] == election.ScoreFirstStart {
-		result.Renewed = true
-		if err := v.scores.TriggerTransition(ctx, n.Node); err != nil {
-			return result, err
-		}
-	}
-	return result, v.crm.SetScore(ctx, n.Node, v.req.Instance, election.ScoreFirstStart)
+	result.Renewed, err = v.scores.Nominate(ctx, n.Node, vacancy.Votes[0].Node, scores)
+	return result, err
 }
 
 // withStoppedPrimary are the votes, and that of a primary which has handed over to this node.
@@ -151,14 +150,6 @@ func (v *Voter) withStoppedPrimary(ctx context.Context, vacancy election.Vacancy
 		return append(vacancy.Votes, old)
 	}
 	return vacancy.Votes
-}
-
-// lagged says whether a score is one with which a standby is not to be promoted because of
-// what it may lack, where the administrator has set a limit to that: it lagged, was not
-// connected, or has not streamed since a promotionEntry of it was refused. Without a limit the
-// best of those that are there will do.
-func (v *Voter) lagged(score int) bool {
-	return v.conf.MaxLag > 0 && slices.Contains([]int{election.ScoreNotReady, election.ScoreNotConnected, election.ScoreBanned}, score)
 }
 
 // waitingNotice is what is shown of an election without a winner. It names the nodes that the record has and the cluster has not,

@@ -119,10 +119,10 @@ func (v *Voter) decide(ctx context.Context, me election.Vote, record *election.R
 	}
 	if t.Kind == election.Switchover {
 		if !record.Follows(me) {
-			return nil, v.scores.BanSelf(ctx, me, reason.ForeignHistory.With("this node has left the cluster's timelines, it is at "+action.FormatPosition(me.Position)))
+			return nil, v.scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With("this node has left the cluster's timelines, it is at "+action.FormatPosition(me.Position)))
 		}
 		if began := record.TimelineBegunBy(t.OldPrimary); me.Position.Timeline < began {
-			return nil, v.scores.BanSelf(ctx, me, reason.ForeignHistory.With(fmt.Sprintf(
+			return nil, v.scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With(fmt.Sprintf(
 				"this node has nothing of what %s wrote on timeline %d, it is at %s", t.OldPrimary, began, action.FormatPosition(me.Position))))
 		}
 		return e.votes, cmp.Or(v.checkSwitchover(ctx, me, t.OldPrimary, e), e.votesErr)

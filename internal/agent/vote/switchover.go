@@ -20,7 +20,7 @@ func (v *Voter) checkSwitchover(ctx context.Context, me election.Vote, old strin
 	case election.Complete:
 		return nil
 	case election.Incomplete:
-		return v.scores.BanSelf(ctx, me, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(end)))
+		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(end)))
 	}
 	return v.checkShutdownCheckpoint(ctx, me, old, err)
 }
@@ -55,16 +55,16 @@ func (v *Voter) awaitShutdownLSN(ctx context.Context, me election.Vote, old stri
 // last record was the checkpoint of its shutdown, so the candidate's must be one.
 func (v *Voter) checkShutdownCheckpoint(ctx context.Context, me election.Vote, old string, noLSN error) error {
 	if v.StopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
-		return v.scores.BanSelf(ctx, me, reason.SwitchoverOrFenced.Because(noLSN, old, v.dir.Name()))
+		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverOrFenced.Because(noLSN, old, v.dir.Name()))
 	}
 	complete, err := v.db.EndsWithShutdown(ctx, me.Position)
 	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	if vote, ok, _ := v.ballots.Position(wait, old, ballot.AttrVote); ok && election.Compare(me.Position, vote) == election.Incomplete {
-		return v.scores.BanSelf(ctx, me, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(vote)))
+		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(vote)))
 	}
 	if err != nil || !complete {
-		return v.scores.BanSelf(ctx, me, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old, timing.AttrdTimeout, action.FormatPosition(me.Position)))
+		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old, timing.AttrdTimeout, action.FormatPosition(me.Position)))
 	}
 	v.log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); the last record here, before %s, is a shutdown checkpoint",
 		old, action.FormatPosition(me.Position))

@@ -48,7 +48,7 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 	o := election.Decide(q)
 	if len(o.Replaying) > 0 && !slices.Contains(o.Replaying, self) {
 		v.status.ShowText(ctx, o.String())
-		return errors.Join(v.scores.Suspend(ctx, self), v.scores.Await(ctx, self, election.ScoreBannedHeld))
+		return errors.Join(v.scores.Suspend(ctx, self), v.scores.AwaitSuspended(ctx, self))
 	}
 	if o.Winner == "" || o.Winner == self {
 		return nil
@@ -60,10 +60,7 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 			o.Winner, action.FormatPosition(o.Position), action.FormatPosition(me.Position))
 	}
 	failpoint.Hit("notify-aside")
-	if err := v.scores.PreferWinner(ctx, o.Winner, self, election.ScoreFirstStart); err != nil {
-		return err
-	}
-	return errors.Join(v.scores.Await(ctx, o.Winner, election.ScoreBest), v.scores.Await(ctx, self, election.ScoreFirstStart))
+	return v.scores.Yield(ctx, o.Winner, self)
 }
 
 // yieldDuration is how long after a crash this node still lets another one win the election.
@@ -97,10 +94,10 @@ func (v *Voter) WithdrawCandidacy(ctx context.Context) {
 	if err != nil || v.conf.AfterCrash == metadata.AfterCrashRecover {
 		err = errors.Join(err, v.scores.Suspend(ctx, v.req.Node()))
 	} else {
-		err = v.crm.SetScore(ctx, v.req.Node(), v.req.Instance, election.ScoreBannedHeld)
+		err = v.scores.SuspendOwn(ctx, v.req.Node())
 	}
 	// Without the score in place Pacemaker would go on to promote this node.
-	if err = errors.Join(err, v.scores.Await(ctx, v.req.Node(), election.ScoreBannedHeld)); err != nil {
+	if err = errors.Join(err, v.scores.AwaitSuspended(ctx, v.req.Node())); err != nil {
 		v.log.Warnf("Pacemaker may promote this node before it has replayed its WAL: %v", err)
 	}
 }

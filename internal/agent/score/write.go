@@ -1,0 +1,60 @@
+package score
+
+import (
+	"context"
+
+	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/failpoint"
+)
+
+// apply writes the score that an event gives one node, if any, and reports whether there was one.
+func (k *Keeper) apply(ctx context.Context, node string, e Event, current Current) (written bool, err error) {
+	score, write := For(e, current)
+	if !write {
+		return false, nil
+	}
+	return true, k.crm.SetScore(ctx, node, k.req.Instance, score)
+}
+
+// applyAll writes the scores that events give several nodes. current is nil if the scores have not been read.
+func (k *Keeper) applyAll(ctx context.Context, events map[string]Event, current map[string]int) error {
+	want := map[string]int{}
+	for node, e := range events {
+		if score, write := For(e, currentOf(current, node)); write {
+			want[node] = score
+		}
+	}
+	return k.write(ctx, current, want)
+}
+
+// write logs and writes the scores that differ. It writes them concurrently, so that Pacemaker computes fewer transitions.
+func (k *Keeper) write(ctx context.Context, have, want map[string]int) error {
+	var differ []string
+	for node, score := range want {
+		if !currentOf(have, node).is(score) {
+			differ = append(differ, node)
+		}
+	}
+	return parallel.Each(differ, func(node string) error {
+		k.log.Infof("promotion score of %s: %d", node, want[node])
+		err := k.crm.SetScore(ctx, node, k.req.Instance, want[node])
+		failpoint.Hit("monitor-score")
+		if have == nil {
+			failpoint.Hit("notify-score") // between two scores that are written together
+		}
+		return err
+	})
+}
+
+// await waits until the CIB has the score that an event gives a node. By then the DC knows of it, or is about to. If it starts
+// the old transition's promotion all the same, that promotion is refused.
+func (k *Keeper) await(ctx context.Context, node string, e Event) error {
+	score, _ := For(e, unread)
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	return timing.Poll(ctx, timing.AttrdPollInterval, func() (bool, error) {
+		stored, ok, err := k.crm.StoredScore(ctx, node, k.req.Instance)
+		return ok && stored == score, err
+	})
+}
