@@ -32,14 +32,11 @@ func (v *Voter) castVote(ctx context.Context) error {
 		return nil
 	}
 	failpoint.Hit("notify-vote")
-	release := v.receiver.Release
-	if v.receiver.StaysHalted() { // from an earlier own, until its log has been compared
-		release = func() {}
-	}
+	before := v.receiver.State()
 	halt := func() error {
 		err := v.receiver.HaltForVote(ctx)
 		if err != nil {
-			release()
+			v.receiver.ReleaseUnneeded(ctx, before)
 			v.ballots.Withdraw(ctx)
 			return fmt.Errorf("this node cannot vote: %w", err)
 		}
@@ -62,7 +59,7 @@ func (v *Voter) castVote(ctx context.Context) error {
 		own, mayStream, err = v.voteFor(ctx, t.Candidate)
 	}
 	if mayStream {
-		release()
+		v.receiver.ReleaseUnneeded(ctx, before)
 	}
 	if err != nil { // the receiver stays halted: it may hold more than the winner, and is compared with that one first
 		v.ballots.Withdraw(ctx)

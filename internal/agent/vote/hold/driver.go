@@ -2,35 +2,133 @@ package hold
 
 import (
 	"context"
+	"time"
 
 	"pgsqlms/internal/agent/diverge"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg"
 )
 
-// endUnlessLeft ends a promise after which no primary was met, and says whether it has. There may be one all the same, out of
-// reach so far: if the record says that this node has left its log, the receiver stays halted. So it does
-// as long as it could meet the primary of before.
-func (h *Holder) endUnlessLeft(ctx context.Context, p Marker) bool {
-	left := !p.Promoting && h.divergence.OnHoldExpired(ctx).Outcome == diverge.Diverged
-	var oldAnswers, oldMay bool
-	if !p.Promoting && !left {
-		oldAnswers, oldMay = h.divergence.MayMeetOldPrimary(ctx)
-	}
-	switch {
-	case !h.isCurrent(p):
-	case left, oldAnswers, oldMay && !h.server.Replay.InProgress():
-		p.Diverged = true
-		_ = h.Write(p)
-		h.endReplay(ctx)
-	default:
-		h.Release()
-		return true
-	}
-	return false
+// result is what an effect has done or found.
+type result struct {
+	then          event // the event that follows, if any
+	released      bool  // resume: it was attempted
+	stored        bool  // haltAtOnce, extend: the marker was written
+	receiverFound bool  // haltAgain
+	replayEnded   bool  // keepHalted
+	err           error
 }
 
-// endReplay ends a server that still replays a log which may not be the new primary's, and says whether there was one. At the
-// end of the replay its WAL receiver would connect, and confirm what it does not hold. The next start judges the instance.
+// handle carries out the transition for an event, and those for the events that follow from it. m is the marker of state s.
+// It returns the result of the last effect.
+func (h *Holder) handle(ctx context.Context, s State, m Marker, e event) result {
+	for {
+		step := next(s, e)
+		r := h.perform(ctx, step, m.in(step.to))
+		if r.then == noEvent {
+			return r
+		}
+		s, e = step.to, r.then
+	}
+}
+
+// handleCurrent is handle for the state that the marker file has now.
+func (h *Holder) handleCurrent(ctx context.Context, e event) result {
+	s, m := h.read()
+	return h.handle(ctx, s, m, e)
+}
+
+// handleAlways is handle for an event that has the same transition in every state. It does not read the marker file.
+func (h *Holder) handleAlways(ctx context.Context, e event) result {
+	return h.handle(ctx, Streaming, Marker{Since: h.host.Now()}, e)
+}
+
+// perform does the I/O of a step. m is the marker of the step's new state.
+func (h *Holder) perform(ctx context.Context, s step, m Marker) (r result) {
+	switch s.do {
+	case haltWithFollower:
+		r.err = h.haltWithFollower(ctx, m)
+	case haltAtOnce:
+		if r.stored = h.Write(m) == nil; r.stored {
+			_, r.err = h.db.HaltReceiver(ctx)
+		}
+	case haltAgain:
+		r.receiverFound, r.err = h.db.HaltReceiver(ctx)
+	case keepHalted:
+		_ = h.Write(m)
+		r.replayEnded = h.endReplay(ctx)
+	case extend:
+		r.stored = h.extend(ctx, m)
+	case resume:
+		h.resume()
+		r.released = true
+	case removeMarker:
+		h.File().Remove()
+	case awaitSignal:
+		if s.to != Streaming {
+			_ = h.Write(m)
+		}
+		r.then = h.awaitSignal(ctx)
+	case checkSignal:
+		r.then = h.checkSignal()
+	case checkCurrent:
+		r.then = resumeIf(h.isCurrent(m))
+	case checkRecord:
+		r.then = h.checkRecord(ctx, m)
+	case checkPrimary:
+		r.then, r.err = h.checkPrimary(ctx, m)
+	}
+	return r
+}
+
+func resumeIf(safe bool) event {
+	if safe {
+		return safeToResume
+	}
+	return noEvent
+}
+
+// haltWithFollower begins a hold. If the marker cannot be written it halts nothing, because no process would end that hold.
+// A commit can then be lost only if fencing has lied.
+func (h *Holder) haltWithFollower(ctx context.Context, m Marker) error {
+	if h.Write(m) != nil {
+		return nil
+	}
+	h.startFollower(ctx)
+	failpoint.Hit("vote-promised")
+	if h.server.Replay.InProgress() {
+		return nil // the follower halts the receiver as soon as there is one
+	}
+	_, err := h.db.HaltReceiver(ctx)
+	if !h.isCurrent(m) { // the follower of an earlier vote has just ended this hold with its own
+		_ = h.Write(m)
+		h.startFollower(ctx)
+	}
+	failpoint.Hit("vote-halted")
+	return err
+}
+
+// extend renews a hold for another Timeout, and reports whether it could.
+func (h *Holder) extend(ctx context.Context, m Marker) bool {
+	if h.Write(m) != nil {
+		return false
+	}
+	h.startFollower(ctx)
+	return true
+}
+
+// resume lets the receiver go on. If that fails the marker stays, so that a monitor tries again.
+func (h *Holder) resume() {
+	if err := h.db.ResumeReceiver(); err != nil {
+		h.log.Warnf("the WAL receiver cannot be woken: %v", err)
+		return
+	}
+	h.File().Remove()
+}
+
+// endReplay shuts down a server that still replays WAL which may have diverged, and reports whether there was one. At the end of
+// the replay its WAL receiver would connect, and acknowledge WAL that it does not have. The next start checks the instance.
 func (h *Holder) endReplay(ctx context.Context) bool {
 	if !h.server.Replay.InProgress() {
 		return false
@@ -41,4 +139,42 @@ func (h *Holder) endReplay(ctx context.Context) bool {
 		h.log.Warnf("the server that replays a diverged log cannot be ended: %v", err)
 	}
 	return true
+}
+
+// awaitSignal waits briefly until PostgreSQL has noticed the order to promote. If it takes longer, the follower ends the hold.
+func (h *Holder) awaitSignal(ctx context.Context) event {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	return resumeIf(timing.Poll(ctx, time.Millisecond, h.db.PromotionSignalled) == nil)
+}
+
+func (h *Holder) checkSignal() event {
+	signalled, err := h.db.PromotionSignalled()
+	return resumeIf(err == nil && signalled)
+}
+
+// checkRecord decides about a hold after which no new primary has answered. There may be one that is unreachable so far, so the
+// receiver stays halted if the record shows a divergence. It also stays halted as long as it could connect to the old primary.
+func (h *Holder) checkRecord(ctx context.Context, m Marker) event {
+	diverged := h.divergence.OnHoldExpired(ctx).Outcome == diverge.Diverged
+	var oldAnswers, oldMayAnswer bool
+	if !diverged {
+		oldAnswers, oldMayAnswer = h.divergence.MayMeetOldPrimary(ctx)
+	}
+	switch {
+	case !h.isCurrent(m):
+		return noEvent
+	case diverged, oldAnswers, oldMayAnswer && !h.server.Replay.InProgress():
+		return unsafeToResume
+	}
+	return safeToResume
+}
+
+// checkPrimary compares this node's history with the primary's, and returns the error of a divergence.
+func (h *Holder) checkPrimary(ctx context.Context, m Marker) (event, error) {
+	v := h.divergence.WhileHalted(ctx)
+	if v.Outcome == diverge.Diverged {
+		return noEvent, h.divergence.Report(ctx, v.Divergence)
+	}
+	return resumeIf(v.Outcome == diverge.Follows && m.overdue(h.host)), nil // before that there is nobody to follow
 }

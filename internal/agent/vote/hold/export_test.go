@@ -5,6 +5,6 @@ const (
 	MaxRenewalsWhilePromoted = maxRenewalsWhilePromoted
 )
 
-func (h *Holder) Expire(given Marker) { h.expire(given) }
+func (h *Holder) Expire(own Marker) { h.expire(own) }
 
-func (h *Holder) IsCurrent(given Marker) bool { return h.isCurrent(given) }
+func (h *Holder) IsCurrent(own Marker) bool { return h.isCurrent(own) }

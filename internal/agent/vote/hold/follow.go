@@ -12,83 +12,75 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// With synchronous replication nobody can write until a standby streams from the new primary.
-// By then no action of the agent's is under way on the standby, and none that begins before may
-// wait: so the vote leaves a process of its own that waits for the new primary, has the WAL
-// receiver go on, and ends.
+// With synchronous replication nobody can write until a standby streams from the new primary. By then no action runs on the
+// standby, and no earlier action may wait for that moment. So a vote starts the follower, a background process that waits for
+// the new primary, resumes the WAL receiver, and exits.
 
 const (
-	// followDelay comes first: there is no new primary so soon, and the election needs the processor.
+	// followDelay is the follower's first pause: there is no new primary so soon, and the election needs the CPU.
 	followDelay = 100 * time.Millisecond
 
-	// followInterval is the pause between two looks at what becomes of the promise.
+	// followInterval is the pause between two reads of the marker.
 	followInterval = 20 * time.Millisecond
 
-	// haltRecheckInterval is how long a halted receiver is trusted to be halted still. To look again means to read all processes.
+	// haltRecheckInterval is how long a halted receiver is trusted to stay halted. A check has to read all processes.
 	haltRecheckInterval = 10 * followInterval
 )
 
-// startFollower starts the process that waits for the new primary.
+// startFollower starts the background process that runs Follow.
 func (h *Holder) startFollower(ctx context.Context) {
 	if err := h.launcher.Start(ctx, background.FollowNewPrimary); err != nil {
 		h.log.Warnf("the WAL receiver goes on at the next monitor only: %v", err)
 	}
 }
 
-// Follow waits for what ends this node's promise.
+// Follow is the follower: it keeps the receiver halted until there is a new primary, this node is promoted, or the hold runs out.
 func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
-	given, bound := h.Current()
-	if !bound {
+	own, held := h.Current()
+	if !held {
 		return ocf.Success, nil
 	}
 	if !h.server.Replay.InProgress() {
 		time.Sleep(followDelay)
 	}
-	ctx, cancel := context.WithTimeout(ctx, given.Since.Add(Timeout).Sub(h.host.Now()))
+	ctx, cancel := context.WithTimeout(ctx, own.Since.Add(Timeout).Sub(h.host.Now()))
 	defer cancel()
 	appeared := h.awaitPrimary(ctx)
 	var halted time.Time
 	for ctx.Err() == nil {
-		if !h.isCurrent(given) { // it was ended, or a later vote has a process of its own
-			h.wakeReleased()
+		if !h.isCurrent(own) { // a later vote has its own follower
+			h.handleCurrent(ctx, holdChanged)
 			return ocf.Success, nil
 		}
-		p, _ := h.Current()
+		s, m := h.read()
 		select {
 		case up := <-appeared:
-			h.ResumeOnNewPrimary(ctx, p, up)
+			h.ResumeOnNewPrimary(ctx, m, up)
 			return ocf.Success, nil
 		case <-time.After(followInterval):
 		}
-		if p.Promoting {
-			if heard, err := h.db.PromotionSignalled(); err == nil && heard {
-				h.Release()
-				return ocf.Success, nil
-			}
-		} else if time.Since(halted) > haltRecheckInterval {
-			if found, err := h.db.HaltReceiver(ctx); found { // one may have come after the replay
-				halted = time.Now()
-			} else if err != nil && ctx.Err() == nil {
-				h.log.Warnf("this node has voted, and may confirm WAL to the old primary: %v", err)
-			}
+		e := polled
+		if time.Since(halted) > haltRecheckInterval { // PostgreSQL starts a receiver at the end of its replay
+			e = haltUnverified
+		}
+		switch r := h.handle(ctx, s, m, e); {
+		case r.released:
+			return ocf.Success, nil
+		case r.receiverFound:
+			halted = time.Now()
+		case r.err != nil && ctx.Err() == nil:
+			h.log.Warnf("this node has voted, and may confirm WAL to the old primary: %v", r.err)
 		}
 	}
-	h.expire(given)
+	h.expire(own)
 	return ocf.Success, nil
 }
 
-// wakeReleased is for a promise that another process has ended while this one halted the receiver.
-func (h *Holder) wakeReleased() {
-	if _, bound := h.Current(); !bound {
-		h.Release()
-	}
-}
-
-// awaitPrimary gives the new primary as soon as it answers.
+// awaitPrimary returns a channel that delivers the new primary as soon as it answers.
 func (h *Holder) awaitPrimary(ctx context.Context) <-chan pg.Upstream {
 	appeared := make(chan pg.Upstream, 1)
 	go func() {
-		if up, there, err := h.db.AwaitPrimary(ctx); there {
+		if up, found, err := h.db.AwaitPrimary(ctx); found {
 			appeared <- up
 		} else if err != nil {
 			h.log.Infof("the new primary cannot be waited for: %v", err)
@@ -97,59 +89,56 @@ func (h *Holder) awaitPrimary(ctx context.Context) <-chan pg.Upstream {
 	return appeared
 }
 
-// ResumeOnNewPrimary lets the WAL receiver connect to a new primary, unless this node's log has diverged from that one's: then the
-// receiver would confirm commits that this node does not hold, and the monitor stops the instance.
-// In doubt it stays halted, too, until a monitor knows better.
-func (h *Holder) ResumeOnNewPrimary(ctx context.Context, p Marker, up pg.Upstream) {
+// ResumeOnNewPrimary lets the WAL receiver connect to the new primary, unless this node has diverged from it. The receiver would
+// then acknowledge commits that this node does not have, so it stays halted, and the monitor stops the instance. In doubt it
+// stays halted, too, until a monitor knows more.
+func (h *Holder) ResumeOnNewPrimary(ctx context.Context, m Marker, up pg.Upstream) {
 	v := h.divergence.OnNewPrimary(ctx, up)
 	if v.Outcome == diverge.Follows {
-		h.Release() // first: clients wait for it, and the log starts a program
+		h.handle(ctx, m.state(), m, safeToResume) // first: clients wait for it, and logging starts a program
 		h.log.Infof("there is a new primary: the WAL receiver goes on")
 		return
 	}
 	h.log.Warnf("this node cannot follow the new primary, and does not connect to it")
-	p.Diverged = true
-	_ = h.Write(p)
-	if h.endReplay(ctx) && v.Outcome == diverge.Diverged {
+	if h.handle(ctx, m.state(), m, unsafeToResume).replayEnded && v.Outcome == diverge.Diverged {
 		_ = h.divergence.Report(ctx, v.Divergence)
 	}
 }
 
-// expire is for a vote after which no new primary has appeared: it takes back the vote, and then ends its promise. A
-// later vote has a promise of its own, which is not touched.
-func (h *Holder) expire(given Marker) {
-	ctx := context.Background() // the time of the wait is over, and withdraw has its own
-	if !h.isCurrent(given) {
+// expire handles a hold that has run out without a new primary. It extends the hold while a promotion is in progress. Otherwise
+// it withdraws the vote, and then ends the hold if that is safe. It leaves the hold of a later vote alone.
+func (h *Holder) expire(own Marker) {
+	ctx := context.Background() // the follower's has ended, and each step has its own timeout
+	if !h.isCurrent(own) {
 		return
 	}
-	if h.promotionInProgress(ctx, given.Renewals) {
-		given.Since, given.Renewals = h.host.Now(), given.Renewals+1
-		if h.Write(given) == nil {
-			h.startFollower(ctx)
+	if h.promotionInProgress(ctx, own.Renewals) {
+		own.Since, own.Renewals = h.host.Now(), own.Renewals+1
+		if h.handle(ctx, own.state(), own, promotionContinues).stored {
 			return
 		}
 	}
 	h.log.Infof("there is no new primary within %s of this node's vote: the vote is taken back", Timeout)
 	h.ballots.Withdraw(ctx)
 	time.Sleep(withdrawalDelay)
-	if p, _ := h.Current(); h.isCurrent(given) {
-		h.endUnlessLeft(ctx, p)
+	if s, m := h.read(); h.isCurrent(own) {
+		h.handle(ctx, s, m, expired)
 	}
 }
 
-// promotionInProgress says whether the cluster's record tells of another node's promotion that was begun, and not of its end: the
-// new primary may have much to replay. For a minute it is enough that it was begun since this node voted. After that, and
-// without a vote, Pacemaker has to hold that node for promoted.
-func (h *Holder) promotionInProgress(ctx context.Context, renewed int) bool {
+// promotionInProgress reports whether the record shows that another node's promotion has begun and not ended: the new primary
+// may have much to replay. For a minute it is enough that the promotion began after this node's vote. After that, or without a
+// vote, Pacemaker must show that node as promoted or promoting.
+func (h *Holder) promotionInProgress(ctx context.Context, renewals int) bool {
 	record, err := h.records.ReadBriefly(ctx)
-	if err != nil || record == nil || len(record.Next) == 0 || renewed >= maxRenewalsWhilePromoted {
+	if err != nil || record == nil || len(record.Next) == 0 || renewals >= maxRenewalsWhilePromoted {
 		return false
 	}
 	node := record.Next[len(record.Next)-1].Rule.Primary
 	if node == h.req.Node() {
 		return false
 	}
-	if renewed < maxRenewals {
+	if renewals < maxRenewals {
 		if votes, _ := h.ballots.PresentVotes(ctx, []string{h.req.Node()}); len(votes) > 0 && record.Serial > votes[0].Serial {
 			return true
 		}

@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// The promise may be ended while the process that it has left is halting the receiver again. Nobody else would wake it.
-func TestRealNothingStaysHaltedWithoutAPromise(t *testing.T) {
+// Another process may end the hold while the follower halts the receiver again. Nobody but the follower would resume it.
+func TestRealNothingStaysHaltedWithoutAMarker(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Down(t, pg.Fast)
 	a.Configure(t, "primary_conninfo = 'host=/nowhere'\n")

@@ -15,23 +15,23 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// The process of a vote that came to nothing leaves the promise of the next one alone.
-func TestPromiseOfALaterVote(t *testing.T) {
+// The follower of a vote that came to nothing does not end the hold of the next vote.
+func TestHoldOfALaterVoteIsLeftAlone(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
 	require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now()}))
-	first, bound := a.Receiver.Current()
-	require.True(t, bound)
+	first, held := a.Receiver.Current()
+	require.True(t, held)
 	require.True(t, a.Receiver.IsCurrent(first))
 	require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now().Add(time.Second)}))
 	require.False(t, a.Receiver.IsCurrent(first))
 	a.Receiver.Expire(first)
-	_, bound = a.Receiver.Current()
-	require.True(t, bound)
+	_, held = a.Receiver.Current()
+	require.True(t, held)
 }
 
-// Where no promise can be written down nobody would wake the WAL receiver, so it is not halted.
-func TestNothingIsHaltedWithoutAPromise(t *testing.T) {
+// Without a marker nobody would resume the WAL receiver, so it is not halted.
+func TestNothingIsHaltedWithoutAMarker(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	blocked := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(blocked, nil, 0o600))
@@ -39,8 +39,8 @@ func TestNothingIsHaltedWithoutAPromise(t *testing.T) {
 	require.NoError(t, a.Receiver.HaltForVote(t.Context())) // without an instance to look for a receiver in
 }
 
-// A promotion that has begun may take longer than a promise: who voted for it does not go back to the old primary meanwhile.
-func TestAPromiseLastsAsLongAsThePromotion(t *testing.T) {
+// A promotion may take longer than Timeout. Its voters must not reconnect to the old primary meanwhile.
+func TestAHoldLastsAsLongAsThePromotion(t *testing.T) {
 	for name, c := range map[string]struct {
 		next    string
 		renewed int
@@ -64,18 +64,18 @@ func TestAPromiseLastsAsLongAsThePromotion(t *testing.T) {
 			c.is.Resource, c.is.Node = "pgsqld", "c"
 			cluster.ClusterState.Instances = []crm.Instance{c.is}
 			require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now().Add(-hold.Timeout), Renewals: c.renewed}))
-			given, _ := a.Receiver.Current()
-			a.Receiver.Expire(given)
-			now, bound := a.Receiver.Current()
-			require.Equal(t, c.lasts, bound)
-			require.Equal(t, c.lasts, now.Since.After(given.Since))
+			own, _ := a.Receiver.Current()
+			a.Receiver.Expire(own)
+			now, held := a.Receiver.Current()
+			require.Equal(t, c.lasts, held)
+			require.Equal(t, c.lasts, now.Since.After(own.Since))
 			require.Equal(t, c.lasts, len(cluster.Attributes) > 0, "the vote")
 		})
 	}
 }
 
-// After a reload Pacemaker promotes the primary again: its standbys go on confirming. So do they for a primary that was
-// recovered, as nobody ruled between. Where another promotion was begun, somebody may have.
+// After a reload Pacemaker promotes the primary again, and its standbys go on acknowledging. So they do for a primary that was
+// recovered, since there was no other in between. There may have been one if another promotion has begun.
 func TestVoteForTheLastPrimaryHaltsNothing(t *testing.T) {
 	for last, halts := range map[string]bool{"c": false, "a": true, "c next=c:0:2@0/1F4": false, "c next=a:0:2@0/1F4": true} {
 		a, _ := agenttest.New(nil)

@@ -7,51 +7,74 @@ import (
 	"pgsqlms/internal/agent/system"
 )
 
-// Marker is kept in a file of its own, next to the state file, as long as the WAL receiver is halted.
-// If the file is lost, clients wait longer for the new primary, and no commit is lost.
+// Marker is the content of the file that exists as long as the WAL receiver is halted. If the file is lost, clients wait longer
+// for the new primary, but no commit is lost.
 type Marker struct {
-	Since     time.Time `json:"given"`
-	Promoting bool      `json:"ordered,omitempty"`  // this node was told to promote
-	Diverged  bool      `json:"diverged,omitempty"` // there is a new primary, which this node cannot follow
-	Renewals  int       `json:"renewed,omitempty"`  // how often, for a promotion that takes long
+	Since     time.Time `json:"given"`              // when the hold began or was last extended; it identifies the hold
+	Promoting bool      `json:"ordered,omitempty"`  // the state is Promoting or DivergedPromoting
+	Diverged  bool      `json:"diverged,omitempty"` // the state is Diverged or DivergedPromoting
+	Renewals  int       `json:"renewed,omitempty"`  // how often it was extended for a long promotion
 }
 
-// overdue tells whether the promise is older than any may become: the process that should have ended it has not done so.
-func (p Marker) overdue(clock system.Clock) bool {
-	return !system.Within(clock, p.Since, Timeout+2*withdrawalDelay)
+func (m Marker) state() State { return stateOf(m.Promoting, m.Diverged) }
+
+// in returns the marker of the same hold in another state.
+func (m Marker) in(s State) Marker {
+	m.Promoting, m.Diverged = s.promoting(), s.diverged()
+	return m
 }
 
+// overdue reports whether the hold is so old that its follower should have ended it.
+func (m Marker) overdue(clock system.Clock) bool {
+	return !system.Within(clock, m.Since, Timeout+2*withdrawalDelay)
+}
+
+// File returns the marker file.
 func (h *Holder) File() state.File { return h.dir.File(".promise") }
 
-// Current is the promise that this node is bound by, if it is.
-func (h *Holder) Current() (p Marker, bound bool) {
-	err := h.File().Read(&p)
-	return p, err == nil
+// Current returns the marker, and whether there is a hold.
+func (h *Holder) Current() (m Marker, held bool) {
+	err := h.File().Read(&m)
+	return m, err == nil
 }
 
-func (h *Holder) Write(p Marker) error {
-	err := h.File().Replace(p)
+// Write replaces the marker, and logs a failure. It does not touch the receiver; other packages need it in tests only.
+func (h *Holder) Write(m Marker) error {
+	err := h.File().Replace(m)
 	if err != nil {
 		h.log.Warnf("it cannot be noted for how long the WAL receiver is halted: %v", err)
 	}
 	return err
 }
 
-// isCurrent says whether this node is still bound by the given promise, and not by a later one.
-func (h *Holder) isCurrent(given Marker) bool {
-	p, bound := h.Current()
-	return bound && p.Since.Equal(given.Since)
+// read returns the state of the hold, and its marker.
+func (h *Holder) read() (State, Marker) {
+	m, held := h.Current()
+	if !held {
+		return Streaming, m
+	}
+	return m.state(), m
 }
 
-// HasJustVoted says that the process of a vote waits for the new primary, and will compare the logs. A monitor that asked, too,
-// would wait for the virtual IP, whose start waits for a notification, which waits for that monitor.
+// State returns the state of the hold.
+func (h *Holder) State() State {
+	s, _ := h.read()
+	return s
+}
+
+// isCurrent reports whether the hold of m has been neither ended nor replaced by a later one.
+func (h *Holder) isCurrent(m Marker) bool {
+	current, held := h.Current()
+	return held && current.Since.Equal(m.Since)
+}
+
+// HasJustVoted reports whether the follower of a recent vote waits for the new primary, and will compare the histories. A monitor
+// that asked, too, would wait for the virtual IP, whose start waits for a notification, which waits for that monitor.
 func (h *Holder) HasJustVoted() bool {
-	p, bound := h.Current()
-	return bound && !p.Diverged && p.Renewals == 0 && system.Within(h.host, p.Since, FreshFor)
+	m, held := h.Current()
+	return held && !m.Diverged && m.Renewals == 0 && system.Within(h.host, m.Since, FreshFor)
 }
 
-// StaysHalted says that the WAL receiver waits for a comparison with the primary's log. To PostgreSQL it may stream all the while.
-func (h *Holder) StaysHalted() bool {
-	p, bound := h.Current()
-	return bound && p.Diverged
-}
+// StaysHalted reports whether the WAL receiver is halted until a comparison with the primary. PostgreSQL may show it as
+// streaming all the while.
+func (h *Holder) StaysHalted() bool { return h.State().diverged() }

@@ -17,9 +17,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A new primary appears while this node still replays a log that has left the primary's. At the end of the replay its WAL receiver
-// would connect, and confirm what it does not hold: the server is ended before.
-func TestRealReplayOfADivergedLogIsEnded(t *testing.T) {
+// A new primary appears while this node still replays WAL that has diverged from it. At the end of the replay its WAL receiver
+// would connect, and acknowledge WAL that it does not have. So the server is shut down before.
+func TestRealReplayOfADivergedWALIsEnded(t *testing.T) {
 	require.Contains(t, statusAfterDivergedReplay(t, ""), "diverged")
 	require.Empty(t, statusAfterDivergedReplay(t, "garbage"), "without the record it is left to the next start")
 }
