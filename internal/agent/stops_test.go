@@ -39,7 +39,7 @@ func TestAPromotionLearnsOfStopsFromItsNotification(t *testing.T) {
 			_, err := actionsOn(a.Parts).promote(t.Context())
 			require.Error(t, err, "there is no PostgreSQL")
 			assert.Equal(t, c.want, a.Req.Transition())
-			assert.Equal(t, c.doubt, a.Voter.StopsInDoubt)
+			assert.Equal(t, c.doubt, a.Voter.StopsInDoubt())
 			assert.NoFileExists(t, a.Voter.StopsFile().Path)
 		})
 	}

@@ -13,7 +13,6 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 )
@@ -25,7 +24,7 @@ func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
 	a.Req.Request = agenttest.RecurringMonitor()
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.ScoreOf["c"], cluster.PromotedNodes = 1001, []string{"c"}
-	vote := "b " + a.Req.Attribute(ballot.AttrVote)
+	vote := "b " + a.Req.Attribute("lsn_location")
 	for range 2 * standby.Unreachable.Monitors {
 		require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
 		require.NotContains(t, cluster.Attributes, vote)

@@ -21,7 +21,8 @@ import (
 // election lose what was acknowledged, and a rule of before may be another setting's. An
 // empty setting is always understood, so this never stands in the way of asynchronous
 // replication.
-func (v *Voter) begin(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record, known map[string]election.Knowledge, status pg.Status) error {
+func (v *Voter) begin(ctx context.Context, me election.Vote, a approval, record *election.Record, known map[string]election.Knowledge, status pg.Status) error {
+	votes := a.votes
 	if err := v.checkNoNewWAL(ctx, me, votes, record); err != nil { // before anything is written down
 		return err
 	}
@@ -35,7 +36,7 @@ func (v *Voter) begin(ctx context.Context, me election.Vote, votes []election.Vo
 	if err := v.checkConsent(ctx, record, me.Node, votes, known); err != nil {
 		return err
 	}
-	last := max(election.HighestTimeline(me, votes, record), election.HighestTimelineBefore(v.term, record))
+	last := max(election.HighestTimeline(me, votes, record), election.HighestTimelineBefore(a.term, record))
 	for t := me.Position.Timeline + 1; t <= last; t++ {
 		if err := v.db.SkipTimeline(ctx, t); err != nil {
 			return reason.Promote.Because(err, v.conf.DataDir)
@@ -45,7 +46,7 @@ func (v *Voter) begin(ctx context.Context, me election.Vote, votes []election.Vo
 	v.background.Go(func() { v.scores.PreferSelf(ctx, me.Node, record) })
 	next, recorded := record.Promoting(me, rule)
 	next = next.Skipping(me.Position.Timeline, last)
-	next = next.InTerm(max(v.term, v.unguardedTerm(me, votes, record))).WithPromotion(v.promotionEntry(me.Node, record))
+	next = next.InTerm(max(a.term, v.unguardedTerm(me, votes, record))).WithPromotion(v.promotionEntry(me.Node, record, a.lost))
 	if recorded {
 		failpoint.Hit("promote-record")
 		if err := v.records.WriteBegun(ctx, next); err != nil {
@@ -82,9 +83,9 @@ func (v *Voter) checkConsent(ctx context.Context, record *election.Record, self 
 }
 
 // promotionEntry is what the cluster's record is to tell of the one that begins now.
-func (v *Voter) promotionEntry(to string, before *election.Record) election.Promotion {
+func (v *Voter) promotionEntry(to string, before *election.Record, lost election.Loss) election.Promotion {
 	t := v.req.Transition()
-	p := election.Promotion{Time: v.host.Now().Unix(), From: v.cause.OldPrimary(t, before), To: to, Lost: v.lost}
+	p := election.Promotion{Time: v.host.Now().Unix(), From: v.cause.OldPrimary(t, before), To: to, Lost: lost}
 	switch {
 	case t.Kind == election.Switchover: // it has proved to hold everything
 		p.Lost = election.Loss{Known: true, Settled: true}
@@ -97,7 +98,8 @@ func (v *Voter) promotionEntry(to string, before *election.Record) election.Prom
 // unguardedTerm is for an election that does not wait for votes. If this node has not followed the last primary to its end, that one
 // may have gone on through promotions of its own, and may come back with their record.
 func (v *Voter) unguardedTerm(me election.Vote, votes []election.Vote, r *election.Record) election.Term {
-	if r == nil || v.conf.SyncGuard && r.Synchronous() || v.req.Transition().OldPrimary != "" || v.records.LastSeen().ConfirmedTimeline == r.History.Timeline {
+	if r == nil || v.conf.SyncGuard && r.Synchronous() || v.req.Transition().OldPrimary != "" ||
+		v.records.LastSeen().ConfirmedTimeline == r.History.Timeline {
 		return 0
 	}
 	if me.Node == r.LastToldToPromote() || slices.Contains(election.NodesOf(votes), r.LastToldToPromote()) {

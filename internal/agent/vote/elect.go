@@ -14,29 +14,30 @@ import (
 // elect counts the votes of the nodes that run an instance. The promotionEntry goes to the
 // one that holds the most WAL of the cluster's own lineage, and waits when a vote is
 // missing without which an acknowledged commit might be lost.
-func (v *Voter) elect(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) ([]election.Vote, error) {
+func (v *Voter) elect(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) (approval, error) {
 	if e.votesErr != nil {
-		return nil, reason.VotesUnavailable.Because(e.votesErr)
+		return approval{}, reason.VotesUnavailable.Because(e.votesErr)
 	}
 	q, err := v.question(ctx, me, record, t, e)
 	if err != nil {
-		return nil, reason.VotesUnavailable.Because(err)
+		return approval{}, reason.VotesUnavailable.Because(err)
 	}
 	o := election.Confirm(q)
 	v.log.Infof("%s", o)
-	v.tellOutcome(o)
+	v.journal.NoteOutcome(o)
 	switch {
 	case o.Winner == me.Node:
-		v.term = o.Term
-		return q.Others, nil
+		lost := election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
+		return approval{votes: q.Others, term: o.Term, lost: lost}, nil
 	case o.Winner != "":
 		err := v.scores.Concede(ctx, o.Winner, me.Node)
 		if o.AlreadyPrimary {
-			return nil, reason.PrimaryRuns.Because(err, o.Winner)
+			return approval{}, reason.PrimaryRuns.Because(err, o.Winner)
 		}
-		return nil, reason.BetterCandidate.Because(err, o.Winner, action.FormatPosition(o.Position), action.FormatPosition(me.Position))
+		theirs, ours := action.FormatPosition(o.Position), action.FormatPosition(me.Position)
+		return approval{}, reason.BetterCandidate.Because(err, o.Winner, theirs, ours)
 	}
-	return nil, v.suspendElection(ctx, o)
+	return approval{}, v.suspendElection(ctx, o)
 }
 
 // question is the election's. An old primary that was stopped cleanly counts as a voter
@@ -90,10 +91,4 @@ func (v *Voter) suspendElection(ctx context.Context, o election.Outcome) error {
 		return reason.ForeignHistory.Because(err, o)
 	}
 	return reason.AwaitsVotes.Because(err, o)
-}
-
-// tellOutcome keeps what an election knows of what its winner lacks.
-func (v *Voter) tellOutcome(o election.Outcome) {
-	v.journal.NoteOutcome(o)
-	v.lost = election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
 }

@@ -13,8 +13,11 @@ func (v *Voter) CheckNoNewWAL(ctx context.Context, me election.Vote, votes []ele
 }
 
 func (v *Voter) Decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) ([]election.Vote, error) {
-	return v.decide(ctx, me, record, t, e)
+	a, err := v.decide(ctx, me, record, t, e)
+	return a.votes, err
 }
+
+func (v *Voter) DoubtStops() { v.stopsInDoubt = true }
 
 func (v *Voter) Gather(ctx context.Context, self string, t election.Transition) evidence {
 	return v.gather(ctx, self, t)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"pgsqlms/internal/agent/action"
@@ -43,11 +42,11 @@ func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 	if err != nil {
 		return reason.OwnPositionUnknown.Because(errors.Join(err, v.scores.Suspend(ctx, self)))
 	}
-	votes, err := v.decide(ctx, me, record, t, e)
+	a, err := v.decide(ctx, me, record, t, e)
 	if err != nil {
 		return err
 	}
-	return v.begin(ctx, me, votes, record, e.known, status)
+	return v.begin(ctx, me, a, record, e.known, status)
 }
 
 // checkManualPromotion is for crm_resource --force-promote, where no other node can be
@@ -111,21 +110,21 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote
 }
 
 // decide says whether this kind of promotionEntry is safe. It returns the votes it was e of.
-func (v *Voter) decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) ([]election.Vote, error) {
+func (v *Voter) decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) (approval, error) {
 	v.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, action.FormatPosition(me.Position))
 	v.journal.NoteCandidate(t, me.Position, e.votes)
 	if e.attrdHangs() || e.votesErr != nil && t.Kind != election.Switchover { // a switchover asks once only
 		v.banPromotion(ctx)
 	}
 	if t.Kind == election.Switchover {
-		if !record.Follows(me) {
-			return nil, v.scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With("this node has left the cluster's timelines, it is at "+action.FormatPosition(me.Position)))
-		}
-		if began := record.TimelineBegunBy(t.OldPrimary); me.Position.Timeline < began {
-			return nil, v.scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With(fmt.Sprintf(
-				"this node has nothing of what %s wrote on timeline %d, it is at %s", t.OldPrimary, began, action.FormatPosition(me.Position))))
-		}
-		return e.votes, cmp.Or(v.checkSwitchover(ctx, me, t.OldPrimary, e), e.votesErr)
+		return approval{votes: e.votes}, cmp.Or(v.checkSwitchover(ctx, me, record, t.OldPrimary, e), e.votesErr)
 	}
 	return v.elect(ctx, me, record, t, e)
+}
+
+// approval is the result of decide for a promotion that may begin. A switchover has only votes.
+type approval struct {
+	votes []election.Vote // those of the other nodes
+	term  election.Term   // that the promotion begins; zero if it begins none
+	lost  election.Loss   // what the election says that this node lacks
 }

@@ -40,6 +40,9 @@ func (v *Voter) CompleteStops() {
 	case err == nil && noted.Completes(own):
 		v.req.Notify.Stop = noted.Stop
 	default:
-		v.StopsInDoubt = true
+		v.stopsInDoubt = true
 	}
 }
+
+// StopsInDoubt reports whether CompleteStops could not tell which instances the transition stops.
+func (v *Voter) StopsInDoubt() bool { return v.stopsInDoubt }

@@ -3,24 +3,32 @@ package vote
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/wal"
 )
 
 // checkSwitchover needs proof that the candidate holds everything the old primary
 // wrote. Nobody else can then hold more.
-func (v *Voter) checkSwitchover(ctx context.Context, me election.Vote, old string, e evidence) error {
+func (v *Voter) checkSwitchover(ctx context.Context, me election.Vote, record *election.Record, old string, e evidence) error {
+	at := action.FormatPosition(me.Position)
+	if !record.Follows(me) {
+		return v.scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With("this node has left the cluster's timelines, it is at "+at))
+	}
+	if began := record.TimelineBegunBy(old); me.Position.Timeline < began {
+		why := fmt.Sprintf("this node has nothing of what %s wrote on timeline %d, it is at %s", old, began, at)
+		return v.scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With(why))
+	}
 	end, verdict, err := v.awaitShutdownLSN(ctx, me, old, e)
 	switch verdict {
 	case election.Complete:
 		return nil
 	case election.Incomplete:
-		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(end)))
+		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(at, old, action.FormatPosition(end)))
 	}
 	return v.checkShutdownCheckpoint(ctx, me, old, err)
 }
@@ -36,7 +44,7 @@ func (v *Voter) awaitShutdownLSN(ctx context.Context, me election.Vote, old stri
 	var last error
 	err = timing.Poll(wait, timing.AttrdPollInterval, func() (bool, error) {
 		var ok bool
-		if end, ok, last = v.ballots.Position(wait, old, ballot.AttrShutdown); last != nil || !ok {
+		if end, ok, last = v.ballots.ShutdownLSN(wait, old); last != nil || !ok {
 			return false, nil
 		}
 		verdict = election.Compare(me.Position, end)
@@ -54,19 +62,20 @@ func (v *Voter) awaitShutdownLSN(ctx context.Context, me election.Vote, old stri
 // checkShutdownCheckpoint is for an old primary that published nothing, as PAF does not: its
 // last record was the checkpoint of its shutdown, so the candidate's must be one.
 func (v *Voter) checkShutdownCheckpoint(ctx context.Context, me election.Vote, old string, noLSN error) error {
-	if v.StopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
+	if v.stopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
 		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverOrFenced.Because(noLSN, old, v.dir.Name()))
 	}
+	at := action.FormatPosition(me.Position)
 	complete, err := v.db.EndsWithShutdown(ctx, me.Position)
 	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	if vote, ok, _ := v.ballots.Position(wait, old, ballot.AttrVote); ok && election.Compare(me.Position, vote) == election.Incomplete {
-		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(action.FormatPosition(me.Position), old, action.FormatPosition(vote)))
+	if vote, ok, _ := v.ballots.VotePosition(wait, old); ok && election.Compare(me.Position, vote) == election.Incomplete {
+		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(at, old, action.FormatPosition(vote)))
 	}
 	if err != nil || !complete {
-		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old, timing.AttrdTimeout, action.FormatPosition(me.Position)))
+		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old, timing.AttrdTimeout, at))
 	}
 	v.log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); the last record here, before %s, is a shutdown checkpoint",
-		old, action.FormatPosition(me.Position))
+		old, at)
 	return nil
 }

@@ -17,7 +17,6 @@ import (
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/agent/vote/hold"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 )
 
@@ -43,9 +42,7 @@ type Voter struct {
 	ballots    *ballot.Box
 	receiver   *hold.Holder
 
-	lost         election.Loss // what the election says that this node lacks
-	StopsInDoubt bool          // more nodes may be stopped than the lists say, see CompleteStops
-	term         election.Term // that the election has the promotionEntry begin
+	stopsInDoubt bool // more nodes may be stopped than this action's lists say; see CompleteStops
 }
 
 // New returns the Voter of one action.

@@ -60,9 +60,9 @@ type State struct {
 // The private node attributes of an election. Those that PAF has too keep its name and form, as both agents run in one cluster
 // during a migration.
 const (
-	AttrVote       = "lsn_location" // PAF's: <timeline>#<lsn in decimal>
+	attrVote       = "lsn_location" // PAF's: <timeline>#<lsn in decimal>
 	attrBallot     = "ballot"       // what a vote says of its node's timelines; election.Vote's Ballot
-	AttrShutdown   = "shutdown_lsn" // where the WAL of a demoted primary ended, same form
+	attrShutdown   = "shutdown_lsn" // where the WAL of a demoted primary ended, same form
 	attrLSNRequest = "summons"      // an election wants to know where the WAL of this stopped instance ends; see witness.go
 	attrOfflineLSN = "witness"      // the answer
 )

@@ -27,7 +27,7 @@ func (b *Box) PublishVote(ctx context.Context, v election.Vote) error {
 		return err
 	}
 	failpoint.Hit("notify-ballot")
-	return b.crm.SetPrivate(ctx, v.Node, b.req.Attribute(AttrVote), v.Position.String())
+	return b.crm.SetPrivate(ctx, v.Node, b.req.Attribute(attrVote), v.Position.String())
 }
 
 // VoteOnce publishes a vote, unless it published already: an election that waits for somebody is
@@ -45,7 +45,7 @@ func (b *Box) VoteOnce(ctx context.Context, me election.Vote) error {
 
 // AwaitPublished waits until both parts of a vote can be read back.
 func (b *Box) AwaitPublished(ctx context.Context, v election.Vote) error {
-	return parallel.Each([][2]string{{attrBallot, v.Ballot()}, {AttrVote, v.Position.String()}}, func(part [2]string) error {
+	return parallel.Each([][2]string{{attrBallot, v.Ballot()}, {attrVote, v.Position.String()}}, func(part [2]string) error {
 		return b.peers.AwaitAttribute(ctx, v.Node, b.req.Attribute(part[0]), part[1])
 	})
 }

@@ -91,7 +91,7 @@ func (b *Box) PresentTimelines(ctx context.Context, nodes []string) (votes []ele
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	positions, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(AttrVote))
+	positions, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrVote))
 	for _, node := range nodes {
 		if p, unread := wal.ParsePosition(positions[node]); unread == nil {
 			votes = append(votes, election.Vote{Node: node, Position: p, History: wal.History{Timeline: p.Timeline}})
@@ -102,12 +102,17 @@ func (b *Box) PresentTimelines(ctx context.Context, nodes []string) (votes []ele
 
 // AttrdAnswers reports whether this node's vote can be read.
 func (b *Box) AttrdAnswers(ctx context.Context) bool {
-	_, _, err := b.crm.Private(ctx, b.req.Node(), b.req.Attribute(AttrVote))
+	_, _, err := b.crm.Private(ctx, b.req.Node(), b.req.Attribute(attrVote))
 	return err == nil
 }
 
+// VotePosition returns the position in a node's vote, and whether it has published one. It does not read the ballot.
+func (b *Box) VotePosition(ctx context.Context, node string) (wal.Position, bool, error) {
+	return b.readPosition(ctx, node, attrVote)
+}
+
 // Position is a private attribute that holds a position.
-func (b *Box) Position(ctx context.Context, node, name string) (wal.Position, bool, error) {
+func (b *Box) readPosition(ctx context.Context, node, name string) (wal.Position, bool, error) {
 	value, ok, err := b.crm.Private(ctx, node, b.req.Attribute(name))
 	if err != nil || !ok {
 		return wal.Position{}, false, err
@@ -127,7 +132,7 @@ func (b *Box) readVotes(ctx context.Context, nodes []string, allOrNone bool) (fo
 	if len(nodes) == 0 {
 		return found, missing, nil
 	}
-	positions, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(AttrVote))
+	positions, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrVote))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -159,7 +164,7 @@ func (b *Box) parseVote(node, position, ballot string) (election.Vote, error) {
 	}
 	p, err := wal.ParsePosition(position)
 	if err != nil {
-		return election.Vote{}, fmt.Errorf("%w: attribute %s of %s: %w", errNoVote, b.req.Attribute(AttrVote), node, err)
+		return election.Vote{}, fmt.Errorf("%w: attribute %s of %s: %w", errNoVote, b.req.Attribute(attrVote), node, err)
 	}
 	if ballot == "" {
 		return election.Vote{Node: node, Position: p}, nil

@@ -20,7 +20,7 @@ func (b *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
 	if err == nil {
 		err = parallel.Beside(
 			func() { b.archive.PublishAtShutdown(ctx, self, end.Timeline) },
-			func() error { return b.crm.SetPrivate(ctx, self, b.req.Attribute(AttrShutdown), end.String()) })
+			func() error { return b.crm.SetPrivate(ctx, self, b.req.Attribute(attrShutdown), end.String()) })
 	}
 	if err != nil {
 		b.log.Warnf("cannot tell the other nodes where the WAL ended (%s): %v", action.FormatPosition(end), err)
@@ -54,18 +54,23 @@ func (b *Box) ClearShutdownLSN(ctx context.Context) {
 	defer cancel()
 	self, err := b.req.NodeName(ctx)
 	if err == nil {
-		err = b.crm.DeletePrivate(ctx, self, b.req.Attribute(AttrShutdown))
+		err = b.crm.DeletePrivate(ctx, self, b.req.Attribute(attrShutdown))
 	}
 	if err != nil {
 		b.log.Warnf("the note of where the WAL ended in an earlier demotion cannot be deleted: %v", err)
 	}
 }
 
+// ShutdownLSN returns where a demoted primary's WAL ended, and whether it has published that.
+func (b *Box) ShutdownLSN(ctx context.Context, node string) (wal.Position, bool, error) {
+	return b.readPosition(ctx, node, attrShutdown)
+}
+
 // ShutdownLSNs are the places where the WAL of old primaries ended that were stopped cleanly. One that died has said nothing.
 func (b *Box) ShutdownLSNs(ctx context.Context) (map[string]wal.Position, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	texts, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(AttrShutdown))
+	texts, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrShutdown))
 	ends := map[string]wal.Position{}
 	for node, text := range texts {
 		if end, bad := wal.ParsePosition(text); bad == nil {
@@ -83,7 +88,7 @@ func (b *Box) ReachesShutdownLSN(ctx context.Context, v election.Vacancy, node s
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	end, found, err := b.Position(ctx, v.Record.Node, AttrShutdown)
+	end, found, err := b.ShutdownLSN(ctx, v.Record.Node)
 	if err != nil || !found {
 		return false
 	}

@@ -23,7 +23,7 @@ func (b *Box) Withdraw(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
-	err := parallel.Each([]string{AttrVote, attrBallot, judge.AttrMisses}, func(name string) error {
+	err := parallel.Each([]string{attrVote, attrBallot, judge.AttrMisses}, func(name string) error {
 		return b.crm.DeletePrivate(ctx, self, b.req.Attribute(name))
 	})
 	if err != nil {
@@ -51,7 +51,7 @@ func (b *Box) CleanUp(ctx context.Context) {
 	if !m.CleanupDue || system.Within(b.host, m.CleanupTimedOutAt, timing.VerifyInterval) {
 		return
 	}
-	private := parallel.Each([][]string{{AttrVote, attrBallot}, {AttrShutdown}}, func(names []string) (err error) {
+	private := parallel.Each([][]string{{attrVote, attrBallot}, {attrShutdown}}, func(names []string) (err error) {
 		for _, name := range names { // a vote without its ballot would pass for PAF's
 			values, readErr := b.crm.PrivateOfAll(ctx, b.req.Attribute(name))
 			err = errors.Join(err, readErr)
