@@ -16,8 +16,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// What could be learned by half is not remembered: the next monitor would believe it.
-func TestHalfOfWhatIsLearnedIsForgotten(t *testing.T) {
+// The next monitor would trust a partial read.
+func TestAPartialReadIsNotRemembered(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{})
 	cluster.Failing = errors.New("could not connect to the cluster")
 	before := assembly.ActionState{ScoreState: score.State{Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"}}}
@@ -27,7 +27,7 @@ func TestHalfOfWhatIsLearnedIsForgotten(t *testing.T) {
 	assert.Equal(t, before, a.Remembered())
 }
 
-// The attribute manager may know a score that is no longer in the CIB, where Pacemaker looks for it.
+// attrd may have a score that is no longer in the CIB, where Pacemaker reads it.
 func TestAScoreThatTheCIBHasLostIsWrittenAgain(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{})
 	cluster.ScoreOf, cluster.Unstored = map[string]int{"b": 1001, "c": 1000}, "c"
@@ -47,8 +47,8 @@ func TestAScoreThatTheCIBHasLostIsWrittenAgain(t *testing.T) {
 	assert.Empty(t, cluster.Unstored)
 }
 
-// Two standbys that pass each other again and again, while the primary is asked every second. Who cannot be promoted any more
-// loses its score at once, all the same.
+// Two standbys overtake each other again and again, while the primary is monitored every second. One that is no longer
+// promotable still loses its score at once.
 func TestTheOrderOfTheStandbysIsKeptForAWhile(t *testing.T) {
 	agenttest.InBubble(func(t *testing.T) {
 		a, _ := agenttest.New(nil)

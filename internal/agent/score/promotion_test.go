@@ -12,9 +12,9 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// A move is taken back while the new primary is being promoted. Pacemaker computes its next transition as soon as the
-// promotion is over, and by the scores that stand in the CIB then: they have to be the new primary's. After a transition that
-// was broken off behind the demotion, only the record tells who was the primary.
+// A move is cleared while the new primary is being promoted. Pacemaker computes its next transition as soon as the promotion
+// ends, so the CIB must have the new scores by then. If the transition was aborted after the demotion, only the record names
+// the old primary.
 func TestScoresStandBeforeAPromotionEnds(t *testing.T) {
 	for name, n := range map[string]ocf.Notification{
 		"switchover": {Active: []string{"a", "b"}, Promoted: []string{"a"}, Unpromoted: []string{"b"}, Demote: []string{"a"}, Promote: []string{"b"}},

@@ -5,19 +5,19 @@ import (
 	"time"
 )
 
-// A candidate whose own attribute manager attrdHangs cannot ask for votes, and cannot give up its promotionEntry score
-// either: Pacemaker would choose it again and again. So it steps back by a constraint, which needs no attribute manager.
-// Its monitor takes that away as soon as the manager answers.
+// A candidate whose attrd hangs can neither read votes nor give up its promotion score, so Pacemaker would choose it again and
+// again. It therefore bans itself by a location constraint, which needs no attrd. Its monitor removes the constraint as soon
+// as attrd answers.
 
 const (
-	// banDuration is how long the constraint holds at most, if nobody takes it away.
+	// banDuration is how long the constraint lasts if nobody removes it.
 	banDuration = 10 * time.Minute
 
-	// attrdCheckTimeout bounds a monitor's question whether the attribute manager answers again.
+	// attrdCheckTimeout bounds a monitor's check whether attrd answers again.
 	attrdCheckTimeout = 300 * time.Millisecond
 )
 
-// banPromotion keeps the promoted role from this node.
+// banPromotion creates the constraint that keeps the promoted role from this node.
 func (v *Voter) banPromotion(ctx context.Context) {
 	ctx, cancel := v.req.FinalContext(ctx)
 	defer cancel()
@@ -38,7 +38,7 @@ func (v *Voter) banPromotion(ctx context.Context) {
 	v.log.Warnf("the attribute manager of this node does not answer: a constraint keeps the promoted role from the node until it does")
 }
 
-// AllowPromotion removes the constraint once the attribute manager answers. Every monitor of a standby calls it.
+// AllowPromotion removes the constraint once attrd answers. Every monitor of a standby calls it.
 func (v *Voter) AllowPromotion(ctx context.Context) {
 	clone := v.state.Get().BannedClone
 	if clone == "" {
@@ -58,7 +58,7 @@ func (v *Voter) AllowPromotion(ctx context.Context) {
 	v.state.Update(func(m *State) { m.BannedClone = "" })
 }
 
-// NoteBan records a constraint of banPromotion that was found in the CIB.
+// NoteBan records a constraint of banPromotion that was found in the CIB, so that AllowPromotion removes it.
 func (v *Voter) NoteBan(clone string) {
 	v.state.Update(func(m *State) { m.BannedClone = clone })
 }

@@ -12,14 +12,14 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// A node that cannot ask for votes would be chosen again and again: its score cannot be changed either.
-func TestCandidateStepsBackWhenItsAttributeManagerHangs(t *testing.T) {
+// A node that cannot read votes would be chosen again and again, since its score cannot be changed either.
+func TestCandidateBansItselfWhileAttrdHangs(t *testing.T) {
 	for _, transition := range []election.Transition{failover, switchover} {
-		t.Run(transition.Kind.String(), agenttest.InBubble(func(t *testing.T) { stepsBackAndForth(t, transition) }))
+		t.Run(transition.Kind.String(), agenttest.InBubble(func(t *testing.T) { bansAndAllows(t, transition) }))
 	}
 }
 
-func stepsBackAndForth(t *testing.T, transition election.Transition) {
+func bansAndAllows(t *testing.T, transition election.Transition) {
 	a, cluster := agenttest.New(nil)
 	a.Req.Deadline = time.Now().Add(time.Minute)
 	var err error

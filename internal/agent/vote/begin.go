@@ -12,18 +12,18 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// begin makes known that this node is about to begin a timeline, and skips the numbers
-// that others have begun, as far as anybody knows. PostgreSQL tells timelines by their
-// numbers and by where they fork, and could follow the wrong one of two.
+// begin records that this node is about to begin a timeline, and skips the timeline numbers that other nodes may have used.
+// PostgreSQL identifies a timeline by its number and its switch point, and could follow the wrong one of two.
 //
-// A setting of synchronous_standby_names that cannot be understood is no promotionEntry's, as
-// long as the guard is on: noted as one that waits for nobody, it would let a later
-// election lose what was acknowledged, and a rule of before may be another setting's. An
-// empty setting is always understood, so this never stands in the way of asynchronous
-// replication.
-func (v *Voter) begin(ctx context.Context, me election.Vote, a approval, record *election.Record, known map[string]election.Knowledge, status pg.Status) error {
+// While sync_guard is on, it refuses a synchronous_standby_names that cannot be parsed. Recorded as waiting for nobody, that
+// would let a later election lose acknowledged commits, and an earlier rule may belong to another setting. An empty setting
+// always parses, so asynchronous replication is never refused for this.
+func (v *Voter) begin(
+	ctx context.Context, me election.Vote, a approval, record *election.Record,
+	known map[string]election.Knowledge, status pg.Status,
+) error {
 	votes := a.votes
-	if err := v.checkNoNewWAL(ctx, me, votes, record); err != nil { // before anything is written down
+	if err := v.checkNoNewWAL(ctx, me, votes, record); err != nil { // before anything is written
 		return err
 	}
 	if err := v.refuseLivePrimary(ctx, me, votes, record, status); err != nil {
@@ -62,9 +62,11 @@ func (v *Voter) begin(ctx context.Context, me election.Vote, a approval, record 
 	return v.checkNoNewWAL(ctx, me, votes, record)
 }
 
-// checkConsent refuses a promotionEntry while nodes that have not heard of it could hold another election. known is what the nodes had
-// published when the promotionEntry began; a vote tells the same, and may be later.
-func (v *Voter) checkConsent(ctx context.Context, record *election.Record, self string, votes []election.Vote, known map[string]election.Knowledge) error {
+// checkConsent refuses a promotion while nodes that do not know of it could hold another election. known is what the nodes had
+// published when the promotion began; a vote carries the same information, and may be newer.
+func (v *Voter) checkConsent(
+	ctx context.Context, record *election.Record, self string, votes []election.Vote, known map[string]election.Knowledge,
+) error {
 	if !v.conf.SyncGuard || !record.Synchronous() {
 		return nil
 	}
@@ -82,21 +84,22 @@ func (v *Voter) checkConsent(ctx context.Context, record *election.Record, self 
 	return nil
 }
 
-// promotionEntry is what the cluster's record is to tell of the one that begins now.
+// promotionEntry returns the record's entry for the promotion that begins now.
 func (v *Voter) promotionEntry(to string, before *election.Record, lost election.Loss) election.Promotion {
 	t := v.req.Transition()
 	p := election.Promotion{Time: v.host.Now().Unix(), From: v.cause.OldPrimary(t, before), To: to, Lost: lost}
 	switch {
-	case t.Kind == election.Switchover: // it has proved to hold everything
+	case t.Kind == election.Switchover: // the candidate is proved to have all WAL
 		p.Lost = election.Loss{Known: true, Settled: true}
-	case t.Kind == election.Recovery && (p.Lost.Settled || !before.Synchronous()): // it has replayed its own, and no voter holds more
+	case t.Kind == election.Recovery && (p.Lost.Settled || !before.Synchronous()): // replayed, and no voter has more
 		p.Lost.Known, p.Lost.Settled = true, p.Lost.Settled || p.Lost.Bytes == 0
 	}
 	return p
 }
 
-// unguardedTerm is for an election that does not wait for votes. If this node has not followed the last primary to its end, that one
-// may have gone on through promotions of its own, and may come back with their record.
+// unguardedTerm returns a term from the clock for an election that does not wait for votes, or zero if none is needed. If this
+// node has not followed the last primary to its end, that one may have gone through promotions of its own, and may come back
+// with their record.
 func (v *Voter) unguardedTerm(me election.Vote, votes []election.Vote, r *election.Record) election.Term {
 	if r == nil || v.conf.SyncGuard && r.Synchronous() || v.req.Transition().OldPrimary != "" ||
 		v.records.LastSeen().ConfirmedTimeline == r.History.Timeline {

@@ -13,7 +13,8 @@ import (
 	"pgsqlms/internal/failpoint"
 )
 
-// BeforePromote prepares the election. A switchover has none: it needs the old primary's word only.
+// BeforePromote handles the notification before a promotion: this node votes. A switchover has no election, and needs only the
+// old primary's shutdown LSN.
 func (v *Voter) BeforePromote(ctx context.Context) error {
 	if err := v.req.Notify.Problem(); err != nil {
 		return err
@@ -25,7 +26,8 @@ func (v *Voter) BeforePromote(ctx context.Context) error {
 	return errors.Join(noted, parallel.Beside(func() { v.cause.FindLater(ctx) }, func() error { return v.castVote(ctx) }))
 }
 
-// castVote tells where this node's WAL ends. The candidate looks whether it should be one.
+// castVote halts the WAL receiver and publishes where this node's WAL ends. The candidate instead checks whether it should
+// yield.
 func (v *Voter) castVote(ctx context.Context) error {
 	self, t := v.req.Node(), v.req.Transition()
 	if !slices.Contains(t.Voters, self) {
@@ -42,7 +44,7 @@ func (v *Voter) castVote(ctx context.Context) error {
 		}
 		return nil
 	}
-	skipHalt := v.receiver.CandidateWasLast() // by what this node remembers, which may be of a promotionEntry before
+	skipHalt := v.receiver.CandidateWasLast() // by the remembered record, which may be out of date
 	if !skipHalt {
 		if err := halt(); err != nil {
 			return err
@@ -61,7 +63,7 @@ func (v *Voter) castVote(ctx context.Context) error {
 	if mayStream {
 		v.receiver.ReleaseUnneeded(ctx, before)
 	}
-	if err != nil { // the receiver stays halted: it may hold more than the winner, and is compared with that one first
+	if err != nil { // the receiver stays halted: this node may have more WAL than the winner, and is compared first
 		v.ballots.Withdraw(ctx)
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}
@@ -69,13 +71,13 @@ func (v *Voter) castVote(ctx context.Context) error {
 	if err := v.ballots.PublishVote(ctx, own); err != nil {
 		return err
 	}
-	// A own of its own accord is taken back by the monitor that finds it streaming, as it may from the candidate. This one is not.
+	// A monitor withdraws an unprompted vote when the node streams, as it may from the candidate. This one must stay.
 	v.ballots.NoteRequestedVote()
 	failpoint.Hit("notify-voted")
 	return v.ballots.AwaitPublished(ctx, own)
 }
 
-// voteFor is this node's own, and whether its WAL receiver may go on meanwhile.
+// voteFor returns this node's vote, and whether its WAL receiver may go on streaming meanwhile.
 func (v *Voter) voteFor(ctx context.Context, candidate string) (own election.Vote, mayStream bool, err error) {
 	own, record, err := v.ballots.OwnVote(ctx, v.req.Node())
 	return own, err == nil && hold.MayStreamOn(record, candidate, own), err

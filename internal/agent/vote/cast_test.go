@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// A node that cannot vote may hold more than the winner: it is not to meet that one unasked.
-func TestWhoCannotVoteStaysHalted(t *testing.T) {
+// A node that cannot vote may have more WAL than the winner, and must not connect to it before a comparison.
+func TestANodeThatCannotVoteStaysHalted(t *testing.T) {
 	a, cluster := agenttest.WithoutServer(t)
 	a.Req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}
 	cluster.Failing = errors.New("busy")

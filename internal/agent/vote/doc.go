@@ -1,3 +1,10 @@
-// Package vote decides whether this node may be promoted, and nominates a candidate when no node has a score. The rules are
-// package election's.
+// Package vote decides whether this node may be promoted, and nominates a candidate when no node has a promotion score. The
+// rules are those of package election; this package collects their input and acts on their outcome.
+//
+// In the notification before a promotion, each standby halts its WAL receiver and publishes where its WAL ends (cast.go). A
+// candidate that sees a better one yields before its promotion begins (yield.go). The promote action then counts the votes
+// (elect.go), or in a switchover checks the old primary's shutdown LSN (switchover.go), and writes the record (begin.go). Before
+// and after that it checks that the votes still hold (recheck.go).
+//
+// The package owns the file .stops in the runtime directory, and the constraint that bans a node whose attrd hangs.
 package vote

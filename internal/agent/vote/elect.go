@@ -11,10 +11,11 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// elect counts the votes of the nodes that run an instance. The promotionEntry goes to the
-// one that holds the most WAL of the cluster's own lineage, and waits when a vote is
-// missing without which an acknowledged commit might be lost.
-func (v *Voter) elect(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) (approval, error) {
+// elect counts the votes of the nodes that run an instance. The node with the most WAL of the cluster's own history wins. The
+// election waits if a vote is missing without which an acknowledged commit might be lost.
+func (v *Voter) elect(
+	ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence,
+) (approval, error) {
 	if e.votesErr != nil {
 		return approval{}, reason.VotesUnavailable.Because(e.votesErr)
 	}
@@ -40,9 +41,10 @@ func (v *Voter) elect(ctx context.Context, me election.Vote, record *election.Re
 	return approval{}, v.suspendElection(ctx, o)
 }
 
-// question is the election's. An old primary that was stopped cleanly counts as a voter
-// that cannot win.
-func (v *Voter) question(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) (q election.Question, err error) {
+// question returns the input of the election. An old primary that was shut down cleanly counts as a voter that cannot win.
+func (v *Voter) question(
+	ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence,
+) (q election.Question, err error) {
 	if e.endsErr != nil {
 		v.log.Infof("the end of the WAL of the old primary is not known: %v", e.endsErr)
 	}
@@ -61,7 +63,8 @@ func (v *Voter) question(ctx context.Context, me election.Vote, record *election
 	return q, err
 }
 
-// Setup is what an election has to know of the cluster.
+// Setup returns what an election must know of the cluster's configuration. It reads the CIB only if the record needs the
+// nodes.
 func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []election.Vote) (election.Setup, error) {
 	s := election.Setup{SyncMode: election.SyncModeOf(v.conf.Sync)}
 	if s.SyncMode == election.Fixed || !v.conf.SyncGuard || !record.NeedsNodes(votes) {
@@ -77,7 +80,7 @@ func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []elec
 	return s, nil
 }
 
-// suspendElection takes the promotionEntry off Pacemaker's list until somebody comes back.
+// suspendElection keeps Pacemaker from promoting anybody until the awaited nodes are back, and returns the refusal.
 func (v *Voter) suspendElection(ctx context.Context, o election.Outcome) error {
 	v.status.ShowText(ctx, o.String())
 	err := v.scores.Suspend(ctx, v.req.CachedNodeName())

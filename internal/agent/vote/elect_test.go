@@ -27,8 +27,8 @@ func TestPromotionGoesToTheBestVoter(t *testing.T) {
 	})
 }
 
-// Who was chosen again after it stepped aside was so by a location rule.
-func TestARuleDoesNotWinAgainAndAgain(t *testing.T) {
+// If a node is chosen again after it has yielded, a location rule has chosen it.
+func TestALocationRuleDoesNotRepeatALostElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": "2#501"})
 		cluster.ScoreOf = map[string]int{"b": 1, "c": 1000}
@@ -45,8 +45,8 @@ func TestPromotionGoesOnWithTheBest(t *testing.T) {
 	})
 }
 
-// A vote that never comes costs a bounded time; an unreadable one too.
-func TestVoterThatSaysNothingIsAbsent(t *testing.T) {
+// A missing or unreadable vote costs a bounded time.
+func TestVoterWithoutAVoteIsAbsent(t *testing.T) {
 	for name, private := range map[string]map[string]string{
 		"no vote": {}, "garbage": {"c lsn_location-pgsqld": "2#many"},
 	} {
@@ -70,8 +70,8 @@ func TestVoteThatComesLateCounts(t *testing.T) {
 	})
 }
 
-// A vote that was read once counts, whatever the attribute manager says of it later.
-func TestGarbageAfterAFailureIsNoExcuse(t *testing.T) {
+// An error of attrd that passes within the wait does not refuse the promotion.
+func TestVotesAreReadAgainAfterAnAttrdError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := agenttest.New(map[string]string{})
 		cluster.Failing = errors.New("busy")
@@ -85,8 +85,8 @@ func TestGarbageAfterAFailureIsNoExcuse(t *testing.T) {
 	})
 }
 
-// A vote and a ballot that differ are not of one election: one of them is left over. To count what the older one says would
-// be to take the node for one that holds less.
+// If lsn_location and ballot differ, one of them is left from an earlier election. Counting that one would understate the
+// node's WAL.
 func TestBallotOfAnotherVoteDoesNotCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := agenttest.New(map[string]string{
@@ -99,7 +99,7 @@ func TestBallotOfAnotherVoteDoesNotCount(t *testing.T) {
 	})
 }
 
-func TestHandoverIsDecidedByThoseWhoRemain(t *testing.T) {
+func TestHandoverIsDecidedByTheRemainingNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := agenttest.New(map[string]string{
 			"a shutdown_lsn-pgsqld": "2#900", "c lsn_location-pgsqld": "2#400"})
@@ -107,9 +107,8 @@ func TestHandoverIsDecidedByThoseWhoRemain(t *testing.T) {
 	})
 }
 
-// The candidate's promotionEntry waits for a crashed primary that alone holds the last commits. That node's ballot is what a
-// replaying server gives.
-func TestPromotionWaitsForTheReplayOfWhoHoldsMore(t *testing.T) {
+// The promotion waits for a crashed primary that alone has the last commits. Its ballot is that of a replaying server.
+func TestPromotionWaitsForAReplayingNodeWithMoreWAL(t *testing.T) {
 	for name, c := range map[string]struct {
 		holds, afterCrash, refusal string
 	}{

@@ -11,21 +11,21 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// evidence is what other nodes have e, for a promotionEntry to be judged by.
+// evidence is what the other nodes have published, and by which a promotion is decided.
 type evidence struct {
 	votes    []election.Vote
-	votesErr error // what went wrong with the votes
+	votesErr error // why the votes could not be read
 
-	offline []election.Vote // stopped standbys that this node has summoned
+	offline []election.Vote // the answers of stopped standbys to this node's LSN request
 
-	known map[string]election.Knowledge // what the nodes have stored; nil where that could not be votesErr
+	known map[string]election.Knowledge // what the nodes have stored; nil if that could not be read
 
-	// Where the WAL of each demoted primary ended, by now.
+	// The shutdown LSNs that demoted primaries have published so far.
 	ends    map[string]wal.Position
 	endsErr error
 }
 
-// gather asks for what does not hang on what this node holds.
+// gather reads the evidence for a promotion. It does not depend on this node's WAL, so it can run beside awaitOwnVote.
 func (v *Voter) gather(ctx context.Context, self string, t election.Transition) (e evidence) {
 	votes := v.ballots.Votes
 	if t.Kind == election.Switchover { // where nobody has to vote
@@ -34,7 +34,10 @@ func (v *Voter) gather(ctx context.Context, self string, t election.Transition) 
 	return v.gatherWith(ctx, self, t, votes)
 }
 
-func (v *Voter) gatherWith(ctx context.Context, self string, t election.Transition, votes func(context.Context, []string) ([]election.Vote, error)) (e evidence) {
+// gatherWith is gather with the given way to read the votes.
+func (v *Voter) gatherWith(
+	ctx context.Context, self string, t election.Transition, votes func(context.Context, []string) ([]election.Vote, error),
+) (e evidence) {
 	var running sync.WaitGroup
 	running.Go(func() { e.ends, e.endsErr = v.ballots.ShutdownLSNs(ctx) })
 	running.Go(func() {
@@ -50,11 +53,11 @@ func (v *Voter) gatherWith(ctx context.Context, self string, t election.Transiti
 	return e
 }
 
-// attrdHangs says whether no vote is known because this node's own attribute manager attrdHangs. One that refuses a connection is
-// only being started again.
+// attrdHangs reports whether reading the votes has timed out, because this node's attrd hangs. One that refuses connections is
+// only being restarted.
 func (e evidence) attrdHangs() bool { return pg.IsTimeout(e.votesErr) }
 
-// voteAtShutdown is the vote of an old primary that has published where its WAL ends, on the candidate's timeline.
+// voteAtShutdown returns the vote of an old primary that has published its shutdown LSN on the candidate's timeline.
 func (e evidence) voteAtShutdown(node string, me election.Vote) election.Vote {
 	v := election.Vote{Node: node, Position: e.ends[node], History: me.History, Serial: me.Serial, Witness: true}
 	if k, found := e.known[node]; found {
@@ -63,18 +66,20 @@ func (e evidence) voteAtShutdown(node string, me election.Vote) election.Vote {
 	return v
 }
 
-// maxShutdownRecordSize is more bytes than the record of a shutdown checkpoint takes, with the header of a page in between.
+// maxShutdownRecordSize exceeds the bytes of a shutdown checkpoint record, including a page header within it.
 const maxShutdownRecordSize = 256
 
-// stoppedPrimary is the vote of the record's primary after a handover whose transition was begun anew: Pacemaker names no old
-// primary then. It counts until another promotionEntry has begun, and not if the candidate holds WAL from after that shutdown, as
-// when somebody has started the old primary by hand. Nor while another of its candidates is silent: it is summoned then.
+// stoppedPrimary returns the vote of the record's primary, and whether it counts. It is needed after a handover whose
+// transition was aborted, since Pacemaker names no old primary then. The vote counts until another promotion has begun. It
+// does not if the candidate has WAL from after that shutdown, as when somebody has started the old primary by hand. Nor does
+// it while another candidate that the old primary voted for is silent: the old primary is asked for an offline vote then.
 func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, running []string) (election.Vote, bool) {
 	if record == nil || len(record.Next) > 0 || slices.Contains(running, record.Node) {
 		return election.Vote{}, false
 	}
 	end, k := e.ends[record.Node], e.known[record.Node]
 	valid := k.Prefers(me.Node, e.votes) && k.Version.Serial == record.Serial &&
-		end.Timeline == record.History.Timeline && end.Timeline == me.Position.Timeline && me.Position.LSN < end.LSN+maxShutdownRecordSize
+		end.Timeline == record.History.Timeline && end.Timeline == me.Position.Timeline &&
+		me.Position.LSN < end.LSN+maxShutdownRecordSize
 	return e.voteAtShutdown(record.Node, me), valid
 }

@@ -12,7 +12,9 @@ func (v *Voter) CheckNoNewWAL(ctx context.Context, me election.Vote, votes []ele
 	return v.checkNoNewWAL(ctx, me, votes, record)
 }
 
-func (v *Voter) Decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) ([]election.Vote, error) {
+func (v *Voter) Decide(
+	ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence,
+) ([]election.Vote, error) {
 	a, err := v.decide(ctx, me, record, t, e)
 	return a.votes, err
 }

@@ -17,21 +17,21 @@ import (
 	"pgsqlms/metadata"
 )
 
-// NominateOptions is what the caller of nominate knows.
+// NominateOptions are the options of Nominate.
 type NominateOptions struct {
 	Patient      bool        // wait for the last primary, and for the votes of all nodes that are up
-	VerifyScores bool        // if there are scores, look whether they stand in the CIB
+	VerifyScores bool        // if there are scores, check that the CIB has them
 	Abandoned    func() bool // reports that the scores prove no primary; nil if they do
 }
 
-// Nomination is the result of nominate.
+// Nomination is the result of Nominate.
 type Nomination struct {
 	Waiting nodestatus.Notice // what is awaited; without a text if nothing is
 	Renewed bool              // this node has given itself its score again, to make Pacemaker compute a transition
 }
 
-// Nominate gives somebody a first score if nobody has any, or anyway. waiting says what
-// is awaited when that is not possible yet, and has no text otherwise.
+// Nominate votes, and gives the best node a first score. It does so only if no node is promotable, or if o.Abandoned reports
+// that the scores prove no primary.
 func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nomination, err error) {
 	self, err := v.req.NodeName(ctx)
 	if err != nil {
@@ -64,17 +64,18 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 	if err := v.ballots.VoteOnce(ctx, me); err != nil {
 		return result, err
 	}
-	vacancy := election.Vacancy{Members: members, Votes: []election.Vote{me}, Record: v.list.RecordForElection(ctx, self, record), Guard: v.conf.SyncGuard, Patient: o.Patient, Waiting: v.conf.ReplayWait()}
+	vacancy := election.Vacancy{
+		Members: members, Votes: []election.Vote{me}, Record: v.list.RecordForElection(ctx, self, record),
+		Guard: v.conf.SyncGuard, Patient: o.Patient, Waiting: v.conf.ReplayWait(),
+	}
 	if v.state.Get().WasPrimary {
 		vacancy.WerePrimary = []string{me.Node}
 	}
 	return v.nominateAmong(ctx, vacancy, scores)
 }
 
-// NominateAfterStart finds out who is to be promoted, when nobody has a promotionEntry score: at the
-// first start of a cluster, after all of it was down, and when an election waited for
-// this node. An instance is up here and so is consistent: PostgreSQL takes no connection
-// before.
+// NominateAfterStart nominates a node if none has a promotion score: at a cluster's first start, after all of it was down, and
+// when an election waited for this node. This instance is consistent by then, since PostgreSQL accepts no connections before.
 func (v *Voter) NominateAfterStart(ctx context.Context, wasPrimary bool) {
 	n := v.req.Notify
 	if len(action.Without(n.Promoted, v.req.Node())) > 0 && len(n.Demote) == 0 {
@@ -85,11 +86,11 @@ func (v *Voter) NominateAfterStart(ctx context.Context, wasPrimary bool) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
 	defer cancel()
-	if wasPrimary { // the monitors ask again, should this fail
+	if wasPrimary { // the monitors try again if this fails
 		v.state.Update(func(m *State) { m.WasPrimary = true })
 	}
 	if len(n.Promote) > 0 {
-		return // by this very transition
+		return // this transition promotes a node already
 	}
 	result, err := v.Nominate(ctx, NominateOptions{Patient: true})
 	if err != nil {
@@ -100,8 +101,10 @@ func (v *Voter) NominateAfterStart(ctx context.Context, wasPrimary bool) {
 	}
 }
 
-// nominateAmong counts the votes that stand with this node's own, the only one in vacancy.
-func (v *Voter) nominateAmong(ctx context.Context, vacancy election.Vacancy, scores map[string]int) (result Nomination, err error) {
+// nominateAmong counts the published votes together with this node's own, which is the only one in vacancy.
+func (v *Voter) nominateAmong(
+	ctx context.Context, vacancy election.Vacancy, scores map[string]int,
+) (result Nomination, err error) {
 	votes, err := v.ballots.PresentVotes(ctx, action.Without(vacancy.Members, vacancy.Votes[0].Node))
 	if err != nil {
 		return result, err
@@ -136,24 +139,24 @@ func (v *Voter) nominateAmong(ctx context.Context, vacancy election.Vacancy, sco
 	return result, err
 }
 
-// withStoppedPrimary are the votes, and that of a primary which has handed over to this node.
+// withStoppedPrimary returns the votes, plus that of a primary which has handed over to this node.
 func (v *Voter) withStoppedPrimary(ctx context.Context, vacancy election.Vacancy) []election.Vote {
-	voters := election.NodesOf(vacancy.Votes)
-	if vacancy.Record == nil || slices.Contains(voters, vacancy.Record.Node) || !slices.Contains(vacancy.Members, vacancy.Record.Node) {
+	voters, r := election.NodesOf(vacancy.Votes), vacancy.Record
+	if r == nil || slices.Contains(voters, r.Node) || !slices.Contains(vacancy.Members, r.Node) {
 		return vacancy.Votes
 	}
 	e := evidence{votes: vacancy.Votes}
 	_ = parallel.Beside( // without an answer the election goes on waiting
 		func() { e.known, _ = v.records.Published(ctx) },
 		func() (err error) { e.ends, err = v.ballots.ShutdownLSNs(ctx); return err })
-	if old, found := e.stoppedPrimary(vacancy.Votes[0], vacancy.Record, voters); found {
+	if old, found := e.stoppedPrimary(vacancy.Votes[0], r, voters); found {
 		return append(vacancy.Votes, old)
 	}
 	return vacancy.Votes
 }
 
-// waitingNotice is what is shown of an election without a winner. It names the nodes that the record has and the cluster has not,
-// where no vote can make up for them. Pacemaker is votesErr only if the nodes that are up could not settle it.
+// waitingNotice returns the status text for an election without a winner. If the record has nodes that the cluster lacks, it
+// names them, since no vote can make up for those. It reads the CIB only if the record has nodes that are not members.
 func waitingNotice(ctx context.Context, cluster Cluster, vacancy election.Vacancy, n election.Nomination) nodestatus.Notice {
 	usual := nodestatus.Notice{Subject: n.Subject(), Text: n.Reason}
 	if len(n.Outcome.Awaits) == 0 || len(vacancy.Record.UnknownNodes(vacancy.Members)) == 0 {
@@ -169,7 +172,8 @@ func waitingNotice(ctx context.Context, cluster Cluster, vacancy election.Vacanc
 	if len(names) == 0 {
 		return usual
 	}
-	return nodestatus.Notice{Text: election.AwaitsUnknownNodes(names) + ocf.HelpMark + "start PostgreSQL on all nodes, then set " + metadata.SyncGuard + "=false until one is promoted: pgsqlms explain"}
+	help := "start PostgreSQL on all nodes, then set " + metadata.SyncGuard + "=false until one is promoted: pgsqlms explain"
+	return nodestatus.Notice{Text: election.AwaitsUnknownNodes(names) + ocf.HelpMark + help}
 }
 
 // NoteWasPrimary records whether the instance was a primary before it was started.
@@ -177,12 +181,13 @@ func (v *Voter) NoteWasPrimary(was bool) {
 	v.state.Update(func(m *State) { m.WasPrimary = was })
 }
 
-// HasCandidacy reports whether anything is left of a time without a primary: a vote, or the claim of a former primary.
+// HasCandidacy reports whether anything is left from a time without a primary: an unprompted vote, or the note of
+// NoteWasPrimary.
 func (v *Voter) HasCandidacy() bool {
 	return v.state.Get().WasPrimary || v.ballots.HasUnpromptedVote()
 }
 
-// EndCandidacy takes both back, for a standby that streams: from now on it receives more than its vote says.
+// EndCandidacy removes both for a standby that streams: from now on it receives more WAL than its vote says.
 func (v *Voter) EndCandidacy(ctx context.Context) {
 	v.ballots.EndCandidacy(ctx)
 	v.NoteWasPrimary(false)

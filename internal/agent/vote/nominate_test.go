@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The primary is lost, and its last word was that no standby is within maxlag. The votes promote one of them only where
-// they prove that it lacks nothing that was acknowledged, or there is no limit.
+// The primary is lost, and its last scores say that no standby is within maxlag. One of them is nominated only if the votes
+// prove that it lacks no acknowledged commit, or if there is no limit.
 func TestMaxLagOutlivesThePrimary(t *testing.T) {
 	own := election.Vote{Node: "b", Position: wal.Position{Timeline: 1, LSN: 500}, History: wal.History{Timeline: 1}, Serial: 1}
 	for _, c := range []struct {
@@ -57,8 +57,8 @@ func TestMaxLagOutlivesThePrimary(t *testing.T) {
 	}
 }
 
-// After a failed promotionEntry of the only node that has a score, Pacemaker promotes nobody until something changes. The node
-// changes its own score, and that of no other, whose promotionEntry it might break off.
+// After a failed promotion of the only node with a score, Pacemaker promotes nobody until something changes. The node changes
+// its own score, and never another's, whose promotion that might abort.
 func TestAfterAFailedPromotionPacemakerLooksAgain(t *testing.T) {
 	vote := func(node string) election.Vote {
 		return election.Vote{Node: node, Position: wal.Position{Timeline: 1, LSN: 500}, History: wal.History{Timeline: 1}, Serial: 1}

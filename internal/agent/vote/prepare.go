@@ -15,11 +15,11 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// Prepare refuses a promotionEntry that could lose what another node holds, and makes one
-// that may go on known to the cluster.
+// Prepare refuses a promotion that could lose commits which another node has. Otherwise it records that the promotion has
+// begun.
 func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 	if !v.req.Notify.Present() {
-		if v.req.Node() != "" { // the cluster asks, and says nothing: notify is off
+		if v.req.Node() != "" { // Pacemaker calls without lists: notify is off
 			value, _ := v.req.Meta("notify")
 			return reason.NotifyDisabled.Because(v.scores.Suspend(ctx, v.req.Node()), value)
 		}
@@ -49,8 +49,8 @@ func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 	return v.begin(ctx, me, a, record, e.known, status)
 }
 
-// checkManualPromotion is for crm_resource --force-promote, where no other node can be
-// votesErr for a vote. As long as WAL comes in, there is a primary.
+// checkManualPromotion checks a crm_resource --force-promote, where no other node can be asked for a vote. It refuses while
+// WAL is streamed, since there is a primary then.
 func (v *Voter) checkManualPromotion(status pg.Status) error {
 	if status.Receiver != nil && status.Receiver.Status == "streaming" {
 		return reason.ManualPromotion.With(v.conf.DataDir)
@@ -59,22 +59,18 @@ func (v *Voter) checkManualPromotion(status pg.Status) error {
 	return nil
 }
 
-// ownVoteShare is the part of a promotionEntry's time in which the instance may still find out
-// what it holds; what is left is for the promotionEntry.
+// ownVoteShare is the share of a promotion's time that the instance gets to find the end of its WAL.
 const ownVoteShare = 0.5
 
-// ownVoteRetryTimeout is how long whatever else goes wrong is taken for something that passes:
-// five times what one question to the cluster may take. ownVoteInterval is the pause between
-// two attempts.
+// ownVoteRetryTimeout is how long other errors count as transient, and ownVoteInterval is the pause between two attempts.
 const (
 	ownVoteRetryTimeout = 5 * timing.AttrdTimeout
 	ownVoteInterval     = timing.ConnectInterval
 )
 
-// awaitOwnVote waits for an instance that still replays what it found at its start, and
-// tries again what fails: a promotionEntry that cannot count its own vote takes the scores of
-// all nodes away, which one slow process is no reason for. A record that is not to be
-// understood does not pass.
+// awaitOwnVote renews the hold, and returns the candidate's vote and the record. It waits for an instance that still replays
+// its local WAL. It also retries errors: a promotion without its own vote suspends the scores of all nodes, and one slow
+// process is no reason for that. A record that cannot be parsed is not retried.
 func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote, r *election.Record, err error) {
 	if err := v.receiver.Renew(ctx); err != nil {
 		return me, r, err
@@ -82,7 +78,7 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote
 	wait, cancel := timing.Part(ctx, ownVoteShare)
 	defer cancel()
 	var last error
-	var failing time.Time // since when
+	var failing time.Time // when the errors began
 	err = timing.Poll(wait, ownVoteInterval, func() (bool, error) {
 		if me, r, last = v.ballots.OwnVote(ctx, self); last == nil && me.Replays {
 			last = ballot.ErrReplaying
@@ -109,11 +105,13 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote
 	return me, r, err
 }
 
-// decide says whether this kind of promotionEntry is safe. It returns the votes it was e of.
-func (v *Voter) decide(ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence) (approval, error) {
+// decide returns an error unless the promotion is safe.
+func (v *Voter) decide(
+	ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence,
+) (approval, error) {
 	v.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, action.FormatPosition(me.Position))
 	v.journal.NoteCandidate(t, me.Position, e.votes)
-	if e.attrdHangs() || e.votesErr != nil && t.Kind != election.Switchover { // a switchover asks once only
+	if e.attrdHangs() || e.votesErr != nil && t.Kind != election.Switchover { // a switchover reads only once
 		v.banPromotion(ctx)
 	}
 	if t.Kind == election.Switchover {

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// decide is without a record, as before the first promotionEntry by this agent.
+// decide decides without a record, as before the first promotion by this agent.
 func decide(a *agenttest.Agent, t election.Transition) error {
 	_, err := a.Voter.Decide(context.Background(), candidate, nil, t, a.Voter.Gather(context.Background(), "b", t))
 	return err

@@ -13,9 +13,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// checkNoNewWAL is the winner's last look before it is promoted: whether anybody has sent WAL since the
-// vote. Fencing was reported by then, so who sends it says that
-// this was not true; and two primaries are worse than none.
+// checkNoNewWAL refuses the promotion if anybody has sent WAL since the vote. Fencing was reported by then, so a sender proves
+// that report wrong, and two primaries are worse than none.
 func (v *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
 	if v.req.Transition().Kind == election.Switchover {
 		return nil
@@ -28,7 +27,7 @@ func (v *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []ele
 		return v.abandonPromotion(ctx, reason.ReceivedAfterVote.With(action.FormatPosition(me.Position), action.FormatPosition(s.End)))
 	}
 	if lastPrimaryVoted(record, me, votes) {
-		return nil // what waits to be read is its server's refusal, or this node's own word by way of the virtual IP
+		return nil // unread data are that server's refusal, or this node's own by way of the virtual IP
 	}
 	from, err := v.db.UnreadSender()
 	if err != nil {
@@ -40,16 +39,18 @@ func (v *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []ele
 	return nil
 }
 
-// refuseLivePrimary is for the winner of an election that cannot tell by its halted WAL receiver alone whether a primary sends to
-// it: the last one is a standby again, or there is no record, or the record lacks the winner's timeline.
-func (v *Voter) refuseLivePrimary(ctx context.Context, me election.Vote, votes []election.Vote, last *election.Record, status pg.Status) error {
+// refuseLivePrimary refuses the promotion if a primary answers at primary_conninfo. It asks only where the halted WAL receiver
+// cannot show that: the last primary is a standby again, there is no record, or the record lacks the winner's timeline.
+func (v *Voter) refuseLivePrimary(
+	ctx context.Context, me election.Vote, votes []election.Vote, last *election.Record, status pg.Status,
+) error {
 	t, back := v.req.Transition(), lastPrimaryVoted(last, me, votes)
 	unrecorded := record.IsUnrecorded(last, me.Position.Timeline)
-	wait := timing.SilentPrimaryTimeout // as a rule nothing is there, and clients wait
+	wait := timing.SilentPrimaryTimeout // usually nothing answers, and clients wait
 	switch {
 	case t.Kind == election.Switchover:
 		return nil
-	case unrecorded && t.OldPrimary == "": // the way to another site may be long
+	case unrecorded && t.OldPrimary == "": // another site may be slow to answer
 		wait = 2 * timing.AttrdTimeout
 	case unrecorded, back && status.Streams():
 		wait = timing.StandbyQueryTimeout
@@ -62,7 +63,7 @@ func (v *Voter) refuseLivePrimary(ctx context.Context, me election.Vote, votes [
 	if !outside {
 		return nil
 	}
-	if !slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary }) { // no node of the cluster says that it is this one
+	if !slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary }) { // it is no node of the cluster
 		if _, err := v.records.Store(ctx, record.FollowingOutside); err != nil {
 			v.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
 		}
@@ -72,11 +73,11 @@ func (v *Voter) refuseLivePrimary(ctx context.Context, me election.Vote, votes [
 
 var errVotesChanged = errors.New("another node has taken back the vote that it gave, or has given another one")
 
-// checkVotesUnchanged asks for the votes once more, when the record says that this promotionEntry has begun. Who has
-// taken back its vote before that may have confirmed more to the old primary; who looks at the record
-// later goes on with its promise.
+// checkVotesUnchanged reads the votes again after the record shows that this promotion has begun. A node that withdrew its
+// vote before that may have acknowledged more WAL to the old primary. One that reads the record later extends its hold.
 func (v *Voter) checkVotesUnchanged(ctx context.Context, votes []election.Vote) error {
-	votes = slices.DeleteFunc(slices.Clone(votes), func(o election.Vote) bool { return o.Replays || o.Witness }) // it receives nothing
+	// A node that replays or is stopped receives no WAL.
+	votes = slices.DeleteFunc(slices.Clone(votes), func(o election.Vote) bool { return o.Replays || o.Witness })
 	if v.req.Transition().Kind == election.Switchover || len(votes) == 0 {
 		return nil
 	}
@@ -91,13 +92,12 @@ func (v *Voter) checkVotesUnchanged(ctx context.Context, votes []election.Vote) 
 	return nil
 }
 
-// lastPrimaryVoted says that the last primary is a standby again: another one, or this node itself.
+// lastPrimaryVoted reports whether the last primary is a standby again, be it this node or another.
 func lastPrimaryVoted(record *election.Record, me election.Vote, votes []election.Vote) bool {
 	return record.PrimaryHasVoted(append(slices.Clone(votes), me))
 }
 
-// sentByStandby says whether the server at an address, to which this standby is connected, is one
-// itself: it passes on what it had received.
+// sentByStandby reports whether the server to which this standby is connected is a standby itself, which only passes on WAL.
 func (v *Voter) sentByStandby(ctx context.Context, address string) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
@@ -108,8 +108,8 @@ func (v *Voter) sentByStandby(ctx context.Context, address string) bool {
 	return err == nil && standby
 }
 
-// abandonPromotion leaves everything to the old primary, which lives: this node's WAL receiver goes on,
-// and nobody is promoted before the standbys find that there is no primary.
+// abandonPromotion leaves the role to the old primary, which is alive, and returns why. It resumes this node's WAL receiver.
+// Nobody is promoted until the standbys find that there is no primary.
 func (v *Voter) abandonPromotion(ctx context.Context, why error) error {
 	v.status.ShowText(ctx, why.Error())
 	if err := v.scores.Suspend(ctx, v.req.CachedNodeName()); err != nil {

@@ -8,8 +8,8 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// A primary that is recovered where it was may receive from itself, while the virtual IP is still there.
-func TestLastPrimaryThatIsBack(t *testing.T) {
+// A primary that is recovered in place may connect to itself while it still has the virtual IP.
+func TestLastPrimaryVoted(t *testing.T) {
 	record := &election.Record{Serial: 7, Node: "a"}
 	voteOf := func(node string, serial uint64) election.Vote { return election.Vote{Node: node, Serial: serial} }
 	require.True(t, lastPrimaryVoted(record, voteOf("a", 7), []election.Vote{voteOf("b", 7)}), "this node")

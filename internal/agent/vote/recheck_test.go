@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/agent/vote"
 )
 
-// A node that has taken back its vote may have confirmed more since, however fresh this node's own vote is.
-func TestVotesStandUntilTheRecordIsWritten(t *testing.T) {
+// A node that has withdrawn its vote may have acknowledged more WAL since, however recent this node's own vote is.
+func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": "2#501", "a lsn_location-pgsqld": "2#400"})
 	votes, err := a.Ballots.PresentVotes(t.Context(), []string{"a", "c"})
 	require.NoError(t, err)

@@ -9,27 +9,29 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// In a transition with a fencing, Pacemaker 2.1.5 names one fenced node to demote and promote as the only one that is
-// stopped. Its notifications have them all. If the old primary is left out, its loss looks like a switchover, in which no
-// votes are counted. So the notification before such an action leaves its lists to the node that acts.
+// In a transition with fencing, Pacemaker 2.1.5 tells the demote and promote actions of only one stopped node, a fenced one.
+// Its notifications list them all. If the old primary is left out, its loss looks like a switchover, in which no votes are
+// counted. So the notification before such an action stores its lists for the action.
 
+// StopsFile returns the file in which a notification stores its lists.
 func (v *Voter) StopsFile() state.File { return v.dir.File(".stops") }
 
-// HasStopsToNote says whether a notification has any for this node. acting are the nodes on which the action runs.
+// HasStopsToNote reports whether a notification has lists to store on this node. acting are the nodes on which the action
+// runs.
 func HasStopsToNote(r ocf.Request, acting []string) bool {
 	return len(r.Notify.Stop) > 0 && slices.Contains(acting, r.Node())
 }
 
-// NoteStops is for that notification.
+// NoteStops stores the notification's lists if HasStopsToNote says so.
 func (v *Voter) NoteStops(acting []string) error {
 	if !HasStopsToNote(v.req.Request, acting) {
 		return nil
 	}
-	v.StopsFile().Remove() // of a transition that was broken off, should there be no room for this one's
+	v.StopsFile().Remove() // that of an aborted transition must go, even if there is no room for a new one
 	return v.StopsFile().Replace(action.Lists(v.req.Notify))
 }
 
-// CompleteStops gives an action the list of stops that its notification had.
+// CompleteStops replaces the action's list of stops by that of its notification.
 func (v *Voter) CompleteStops() {
 	own := action.Lists(v.req.Notify)
 	var noted election.Lists

@@ -12,8 +12,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// checkSwitchover needs proof that the candidate holds everything the old primary
-// wrote. Nobody else can then hold more.
+// checkSwitchover demands proof that the candidate has all WAL of the old primary. No other node can have more then.
 func (v *Voter) checkSwitchover(ctx context.Context, me election.Vote, record *election.Record, old string, e evidence) error {
 	at := action.FormatPosition(me.Position)
 	if !record.Follows(me) {
@@ -33,9 +32,10 @@ func (v *Voter) checkSwitchover(ctx context.Context, me election.Vote, record *e
 	return v.checkShutdownCheckpoint(ctx, me, old, err)
 }
 
-// awaitShutdownLSN waits for what the old primary published in its demotion, where it has not been
-// e yet.
-func (v *Voter) awaitShutdownLSN(ctx context.Context, me election.Vote, old string, e evidence) (end wal.Position, verdict election.Verdict, err error) {
+// awaitShutdownLSN compares the candidate's position with the old primary's shutdown LSN, and waits for that if e lacks it.
+func (v *Voter) awaitShutdownLSN(
+	ctx context.Context, me election.Vote, old string, e evidence,
+) (end wal.Position, verdict election.Verdict, err error) {
 	if verdict = election.Compare(me.Position, e.ends[old]); verdict != election.Unknown {
 		return e.ends[old], verdict, nil
 	}
@@ -54,13 +54,13 @@ func (v *Voter) awaitShutdownLSN(ctx context.Context, me election.Vote, old stri
 		err = last
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
-		err = nil // said by the reason itself
+		err = nil // the refusal names the timeout
 	}
 	return end, verdict, err
 }
 
-// checkShutdownCheckpoint is for an old primary that published nothing, as PAF does not: its
-// last record was the checkpoint of its shutdown, so the candidate's must be one.
+// checkShutdownCheckpoint is the proof for an old primary that has published no shutdown LSN; PAF never does. The old
+// primary's last record was its shutdown checkpoint, so the candidate's last record must be one.
 func (v *Voter) checkShutdownCheckpoint(ctx context.Context, me election.Vote, old string, noLSN error) error {
 	if v.stopsInDoubt { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
 		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverOrFenced.Because(noLSN, old, v.dir.Name()))
@@ -75,7 +75,7 @@ func (v *Voter) checkShutdownCheckpoint(ctx context.Context, me election.Vote, o
 	if err != nil || !complete {
 		return v.scores.BanSelf(ctx, me.Node, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old, timing.AttrdTimeout, at))
 	}
-	v.log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); the last record here, before %s, is a shutdown checkpoint",
-		old, at)
+	v.log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); "+
+		"the last record here, before %s, is a shutdown checkpoint", old, at)
 	return nil
 }

@@ -44,8 +44,8 @@ func TestSwitchoverNeedsEvidence(t *testing.T) {
 	}
 }
 
-// What a primary said of an earlier reign, and the checkpoint of another one's shutdown, prove nothing about the timeline
-// that it has begun since.
+// A shutdown LSN from an earlier promotion, or another node's shutdown checkpoint, proves nothing about the timeline that the
+// old primary has begun since.
 func TestSwitchoverNeedsTheOldPrimarysTimeline(t *testing.T) {
 	for text, refused := range map[string]bool{
 		"serial=3 timeline=3 node=a from=2@0/1F4 sync=a:0": true,
@@ -72,9 +72,9 @@ func TestSwitchoverNeedsTheOldPrimarysTimeline(t *testing.T) {
 	}
 }
 
-// On a timeline that is not the cluster's, a candidate can be past the end of the old primary's log, or at a shutdown
-// checkpoint of its own, and hold nothing of what that one wrote.
-func TestSwitchoverToWhoLeftTheTimelines(t *testing.T) {
+// On a timeline that is not the cluster's, a candidate can be past the old primary's shutdown LSN, or at a shutdown checkpoint
+// of its own, and yet have none of that primary's WAL.
+func TestSwitchoverToANodeOffTheClustersTimelines(t *testing.T) {
 	record, err := election.ParseRecord("serial=7 timeline=3 node=a from=2@0/300 sync=a:0")
 	require.NoError(t, err)
 	cases := map[string]struct {
@@ -103,7 +103,7 @@ func TestSwitchoverToWhoLeftTheTimelines(t *testing.T) {
 	}
 }
 
-// An old primary run by PAF publishes nothing; its shutdown checkpoint speaks for it.
+// An old primary that PAF runs publishes no shutdown LSN, so its shutdown checkpoint is the proof.
 func TestSwitchoverFromPAF(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := agenttest.New(map[string]string{})
@@ -116,8 +116,8 @@ func TestSwitchoverFromPAF(t *testing.T) {
 	})
 }
 
-// An old primary that PAF runs votes when it is down. The last record of a candidate can be the checkpoint of another
-// shutdown, one before: what the old primary has written since is missing here.
+// An old primary that PAF runs votes when it is down. The candidate's last record can be the checkpoint of an earlier
+// shutdown, and then it lacks what the old primary has written since.
 func TestSwitchoverFromPAFThatHoldsMore(t *testing.T) {
 	for vote, refused := range map[string]bool{"2#500": false, "2#501": true} {
 		t.Run(vote, agenttest.InBubble(func(t *testing.T) {
@@ -145,8 +145,8 @@ func TestAShutdownCheckpointIsNoProofIfThePrimaryMayBeFenced(t *testing.T) {
 	})
 }
 
-// A switchover asks for the numbers of timelines that others may have begun, and for no ballot. A vote that names no record
-// does not tell how a promotionEntry has ended that was begun before.
+// A switchover reads the timeline numbers that other nodes may have used, and no ballot. A vote without a serial does not show
+// how an earlier promotion has ended.
 func TestSwitchoverAsksForTimelinesOnly(t *testing.T) {
 	a, _ := agenttest.New(map[string]string{"a lsn_location-pgsqld": "2#400", "c lsn_location-pgsqld": "7#500", "c ballot-pgsqld": "unread"})
 	votes, err := a.Ballots.PresentTimelines(t.Context(), []string{"a", "c"})

@@ -59,13 +59,14 @@ func New(
 	}
 }
 
-// State is what is remembered for this node's elections.
+// State is this package's part of the state file.
 type State struct {
-	WasPrimary bool      `json:"wasPrimary,omitempty"` // before it was started
-	YieldedAt  time.Time `json:"yielded,omitzero"`     // when this node gave its role away after a crash
+	WasPrimary bool      `json:"wasPrimary,omitempty"` // the instance was a primary before its start
+	YieldedAt  time.Time `json:"yielded,omitzero"`     // when this node gave up its role after a crash
 
-	// The clone whose promoted role a constraint keeps from this node, see banPromotion.
+	// The clone whose promoted role banPromotion keeps from this node.
 	BannedClone string `json:"steppedBack,omitempty"`
 }
 
+// KeptByStart returns what still holds after the instance was stopped, started or promoted.
 func (s State) KeptByStart() State { return State{BannedClone: s.BannedClone} }

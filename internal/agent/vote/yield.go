@@ -15,12 +15,11 @@ import (
 	"pgsqlms/metadata"
 )
 
-// yieldToBetterCandidate hands the promotionEntry over to a node that holds more, before it begins. A
-// promotionEntry that is refused has failed: Pacemaker stops and starts the instance, and
-// only then promotes the other one. When a score changes while notifications are under
-// way it breaks the transition off and computes another (Transient attribute change),
-// and nothing has failed. A vote may still be one from before this transition, or be
-// missing: then the promotionEntry begins, and has the last word.
+// yieldToBetterCandidate passes the promotion to a node with more WAL before it begins.
+//
+// A refused promotion is a failure: Pacemaker restarts the instance, and only then promotes the other node. But if a score
+// changes while notifications run, it aborts the transition and computes another ("Transient attribute change"), and nothing
+// has failed. A vote may still be missing, or be from before this transition. Then the promotion begins, and Prepare decides.
 func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t election.Transition) error {
 	voters := action.Without(t.Voters, self)
 	if len(voters) == 0 {
@@ -32,7 +31,7 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 	err := parallel.Beside(
 		func() { e = v.gatherWith(ctx, self, t, v.ballots.EarlyVotes) },
 		func() (err error) { me, record, err = v.ballots.OwnVote(ctx, self); return err })
-	if err == nil && e.votesErr == nil && len(e.votes) < len(voters) { // it has taken its time itself
+	if err == nil && e.votesErr == nil && len(e.votes) < len(voters) { // more may have come while this node read its own
 		e.votes, e.votesErr = v.ballots.EarlyVotes(ctx, voters)
 	}
 	if e.attrdHangs() {
@@ -66,21 +65,22 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 // yieldDuration is how long after a crash this node still lets another one win the election.
 const yieldDuration = 10 * time.Second
 
-// YieldAfterCrash is for a crashed primary that is up again, where the parameter after_crash wants another node promoted. In that
-// election it votes as a node does that cannot be promoted yet; in any later one it is a candidate as the others are.
+// YieldAfterCrash gives up the role of a crashed primary that is up again, if the parameter after_crash asks for a failover.
+// In that election this node votes like one that cannot be promoted yet; in any later one it is a candidate like the others.
 func (v *Voter) YieldAfterCrash(ctx context.Context) {
 	v.state.Update(func(m *State) { m.WasPrimary, m.YieldedAt = true, v.host.Now() })
-	v.log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)", v.conf.AfterCrash)
+	v.log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)",
+		v.conf.AfterCrash)
 	v.WithdrawCandidacy(ctx)
 }
 
-// WithdrawCandidacy is for a crashed primary that Pacemaker is about to promote again. Its own is given first: with asynchronous
-// replication it alone may hold the last commits. Then Pacemaker promotes the best standby, whose election decides
-// whether that needs to wait for this node.
+// WithdrawCandidacy keeps Pacemaker from promoting a crashed primary again. The node votes first, because with asynchronous
+// replication it alone may have the last commits. Pacemaker then promotes the best standby, whose election decides whether to
+// wait for this node.
 func (v *Voter) WithdrawCandidacy(ctx context.Context) {
 	own, _, err := v.ballots.OwnVote(ctx, v.req.Node())
 	if err == nil {
-		own.Replays = true // also where the replay has just ended: the role is on its way
+		own.Replays = true // also if the replay has just ended: the role is about to move
 		err = v.ballots.VoteOnce(ctx, own)
 	}
 	v.ballots.NoteUnpromptedVote()

@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Box is the votes of all nodes.
+// Box publishes this node's votes, and reads those of all nodes.
 type Box struct {
 	req     *action.Request
 	conf    *config.Config
@@ -44,25 +44,25 @@ func New(
 	}
 }
 
-// State is what is remembered of the votes that this node has published or readErr for.
+// State is this package's part of the state file.
 type State struct {
-	Voted bool `json:"voted,omitempty"` // this node's vote of its own accord may still be published
+	Voted bool `json:"voted,omitempty"` // an unprompted vote of this node may still be published
 
-	LSNRequestedAt      time.Time     `json:"summoned,omitzero"`      // when it readErr stopped standbys where their WAL ends
+	LSNRequestedAt      time.Time     `json:"summoned,omitzero"`      // when this node asked stopped standbys for their LSNs
 	LSNRequestValidFor  time.Duration `json:"summoned_for,omitempty"` // how long their answers count
-	OfflineLSNPublished bool          `json:"testified,omitempty"`    // it is such a standby, and has answered
+	OfflineLSNPublished bool          `json:"testified,omitempty"`    // this node is such a standby, and has answered
 
-	// The votes of the last promotion are still to be taken back.
+	// The votes of the last promotion are still to be deleted.
 	CleanupDue        bool      `json:"published,omitempty"`
-	CleanupTimedOutAt time.Time `json:"cutShort,omitzero"` // when a monitor had too little time for that
+	CleanupTimedOutAt time.Time `json:"cutShort,omitzero"` // when a monitor ran out of time for that
 }
 
-// The private node attributes of an election. Those that PAF has too keep its name and form, as both agents run in one cluster
-// during a migration.
+// The private node attributes of an election. PAF's keeps its name and format, since both agents run in one cluster during a
+// migration.
 const (
 	attrVote       = "lsn_location" // PAF's: <timeline>#<lsn in decimal>
-	attrBallot     = "ballot"       // what a vote says of its node's timelines; election.Vote's Ballot
-	attrShutdown   = "shutdown_lsn" // where the WAL of a demoted primary ended, same form
-	attrLSNRequest = "summons"      // an election wants to know where the WAL of this stopped instance ends; see witness.go
+	attrBallot     = "ballot"       // the rest of the vote: election.Vote.Ballot
+	attrShutdown   = "shutdown_lsn" // where a demoted primary's WAL ended, in the format of lsn_location
+	attrLSNRequest = "summons"      // a request for the LSN of this stopped instance; see offline.go
 	attrOfflineLSN = "witness"      // the answer
 )

@@ -16,28 +16,32 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// A standby that is stopped on purpose gives no vote, but its files tell where its WAL ends. What it said at its stop would
-// not do: somebody may have started it by hand since, and it has confirmed commits then. So its files are read when the
-// primary is gone. Pacemaker runs no action on a stopped instance but a probe. The node that leads an election which waits
-// leaves a request for that node and asks for a probe, which answers.
+// A standby that is stopped on purpose does not vote, but its files show where its WAL ends. A value from the time of its stop
+// would not do: somebody may have started it by hand since, and it may have acknowledged commits. So its files are read after
+// the primary is gone. Pacemaker runs no action on a stopped instance except a probe. The node that leads a waiting election
+// therefore sets an LSN request on that node and asks for a probe, which answers with an offline vote.
 
-// lsnRequestValidity is how long the answers to a request count, or three monitors long. An election that still waits then request again.
+// lsnRequestValidity is how long the answers to a request count, or three monitor intervals if that is longer. An election
+// that still waits then asks again.
 const lsnRequestValidity = time.Minute
 
-// probeRequestTimeout is what asking for a probe may take, which is more than a nomination has: if it is broken off, the election
-// waits until the request has ended.
+// probeRequestTimeout bounds the request for a probe. It exceeds the time of a nomination, because after a cancelled request
+// the election waits until the LSN request has expired.
 const probeRequestTimeout = 4 * time.Second
 
-// requestSeparator stands in an answer between the ballot and the request.
+// requestSeparator separates the ballot from the request in an answer.
 const requestSeparator = " summons="
 
-// NominateWithOfflineVotes is for a nomination that has come to nothing. Answers count for the node that has requested, and for no other.
-func (b *Box) NominateWithOfflineVotes(ctx context.Context, v election.Vacancy, n election.Nomination) (election.Nomination, error) {
+// NominateWithOfflineVotes continues a nomination that has no winner: it requests the LSNs of stopped standbys, or counts
+// their answers. An answer counts only for the node that has requested it.
+func (b *Box) NominateWithOfflineVotes(
+	ctx context.Context, v election.Vacancy, n election.Nomination,
+) (election.Nomination, error) {
 	me := v.Votes[0]
 	awaited := slices.DeleteFunc(slices.Clone(v.Members), func(node string) bool {
 		return !slices.ContainsFunc(n.Outcome.Awaits, func(w election.Wait) bool { return slices.Contains(w.Of, node) })
 	})
-	// Of nodes that hold the same each takes itself for the leader, and a stopped node answers one.
+	// Nodes with equal WAL each take themselves for the leader, and a stopped node answers only one request.
 	another := slices.ContainsFunc(v.Votes, func(o election.Vote) bool {
 		return o.Node < me.Node && o.Position == me.Position && o.Serial == me.Serial && !o.Replays
 	})
@@ -47,25 +51,27 @@ func (b *Box) NominateWithOfflineVotes(ctx context.Context, v election.Vacancy, 
 	if b.lsnRequest(me.Node) == "" {
 		return n, b.requestLSNs(ctx, me.Node, awaited)
 	}
-	witnesses, err := b.OfflineVotes(ctx, me.Node, election.NodesOf(v.Votes))
-	v.Votes = slices.Concat(v.Votes, witnesses)
+	answers, err := b.OfflineVotes(ctx, me.Node, election.NodesOf(v.Votes))
+	v.Votes = slices.Concat(v.Votes, answers)
 	if again := election.Nominate(v); again.Outcome.Leader == me.Node {
 		n = again
 	}
 	return n, err
 }
 
-// requestLSNs asks those of the nodes that are stopped on purpose. Nobody is asked as long as a primary may run.
+// requestLSNs sends a request to those of the nodes that are stopped on purpose. It sends none as long as a primary may run.
 func (b *Box) requestLSNs(ctx context.Context, self string, nodes []string) error {
 	s, err := b.crm.State(ctx)
 	if err != nil || !s.Settled() || len(s.Promoted(b.req.Instance)) > 0 {
 		return err
 	}
-	stopped := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return !slices.Contains(nodes, n.Name) || !b.peers.IsStoppedOnPurpose(s, n) })
+	stopped := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool {
+		return !slices.Contains(nodes, n.Name) || !b.peers.IsStoppedOnPurpose(s, n)
+	})
 	if len(stopped) == 0 {
 		return nil
 	}
-	// Also after an error the request stands: the request may have gone out.
+	// The request is remembered even after an error, since it may have gone out.
 	b.state.Save(func(m *State) {
 		m.LSNRequestedAt, m.LSNRequestValidFor = b.host.Now(), max(lsnRequestValidity, 3*b.req.Interval)
 	})
@@ -80,7 +86,7 @@ func (b *Box) requestLSNs(ctx context.Context, self string, nodes []string) erro
 	})
 }
 
-// lsnRequest is what the answers have to name, or empty if this node has requested nobody since it lost its primary.
+// lsnRequest returns this node's current request, which answers must quote. It is empty if there is none.
 func (b *Box) lsnRequest(self string) string {
 	m := b.state.Get()
 	if !system.Within(b.host, m.LSNRequestedAt, m.LSNRequestValidFor) {
@@ -89,7 +95,7 @@ func (b *Box) lsnRequest(self string) string {
 	return fmt.Sprintf("%s@%d", self, m.LSNRequestedAt.UnixMilli())
 }
 
-// OfflineVotes are the answers to this node's request, but for those of nodes that run an instance by now.
+// OfflineVotes returns the answers to this node's request, except those of nodes that run an instance by now.
 func (b *Box) OfflineVotes(ctx context.Context, self string, running []string) (votes []election.Vote, err error) {
 	request := b.lsnRequest(self)
 	if request == "" {
@@ -108,7 +114,8 @@ func (b *Box) OfflineVotes(ctx context.Context, self string, running []string) (
 	return votes, err
 }
 
-// PublishOfflineLSN is for a probe that has found the instance stopped. Whatever goes wrong, the election goes on waiting.
+// PublishOfflineLSN answers an LSN request in a probe that has found the instance stopped. After any failure the election goes
+// on waiting.
 func (b *Box) PublishOfflineLSN(ctx context.Context) {
 	self := b.req.Node()
 	if b.records.Stored().Record.Synchronous() {
@@ -133,11 +140,13 @@ func (b *Box) PublishOfflineLSN(ctx context.Context) {
 		err = b.crm.SetPrivate(ctx, self, b.req.Attribute(attrOfflineLSN), v.Ballot()+requestSeparator+request)
 	}
 	if err != nil {
-		b.log.Warnf("an election waits for this node, and its files do not tell how much WAL it holds: %v; let Pacemaker start PostgreSQL here", err)
+		b.log.Warnf("an election waits for this node, and its files do not tell how much WAL it holds: %v; "+
+			"let Pacemaker start PostgreSQL here", err)
 	}
 }
 
-// offlineVote is what the files hold. Those that are being replaced may say less than the node has confirmed.
+// offlineVote returns the vote by the instance's files. It refuses files that are being replaced, which may show less WAL than
+// the node has acknowledged.
 func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v election.Vote, err error) {
 	record, err := b.records.Read(ctx)
 	if err != nil {
@@ -164,7 +173,8 @@ func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v electi
 	return v, err
 }
 
-// ClearOfflineLSN comes before PostgreSQL runs again: from then on it may confirm more than the answer says.
+// ClearOfflineLSN deletes the answer. It must precede a start, after which the instance may acknowledge more than the answer
+// says.
 func (b *Box) ClearOfflineLSN(ctx context.Context) {
 	if !b.state.Get().OfflineLSNPublished {
 		return

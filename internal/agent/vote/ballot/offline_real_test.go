@@ -14,8 +14,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A probe answers a request once, with the end of the WAL that the instance had when it ran last.
-func TestRealAStoppedStandbyTestifies(t *testing.T) {
+// A probe answers a request once, with the end of the WAL that the instance had when it last ran.
+func TestRealAStoppedStandbyPublishesItsLSN(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	held, err := a.DB.WALPosition(t.Context())
 	require.NoError(t, err)

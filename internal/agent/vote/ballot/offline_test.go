@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// waitsForC is b, whose election waits for c. That is in standby mode, and a, the primary, is lost.
+// waitsForC returns node b, whose election waits for c. Node c is in standby mode, and a, the primary, is lost.
 func waitsForC(t *testing.T) (cluster *agenttest.FakeCluster, a *agenttest.Agent, nominee func(others ...string) string) {
 	t.Helper()
 	a, cluster = agenttest.New(map[string]string{})
@@ -31,7 +31,7 @@ func waitsForC(t *testing.T) (cluster *agenttest.FakeCluster, a *agenttest.Agent
 	v := election.Vacancy{Members: []string{"b", "c"}, Votes: []election.Vote{me}, Record: &record, Guard: true, Patient: true}
 	return cluster, a, func(others ...string) string {
 		v := v
-		for _, node := range others { // that hold the same
+		for _, node := range others { // with the same WAL
 			other := me
 			other.Node = node
 			v.Votes = append(slices.Clone(v.Votes), other)
@@ -42,7 +42,7 @@ func waitsForC(t *testing.T) (cluster *agenttest.FakeCluster, a *agenttest.Agent
 	}
 }
 
-func TestOnlyWhoIsStoppedOnPurposeIsSummoned(t *testing.T) {
+func TestOnlyANodeStoppedOnPurposeIsAskedForItsLSN(t *testing.T) {
 	for name, c := range map[string]struct {
 		change    func(*crm.State)
 		requested bool
@@ -71,7 +71,7 @@ func TestOnlyWhoIsStoppedOnPurposeIsSummoned(t *testing.T) {
 	}
 }
 
-func TestOnlyAnAnswerToThePresentSummonsCounts(t *testing.T) {
+func TestOnlyAnAnswerToTheCurrentLSNRequestCounts(t *testing.T) {
 	cluster, a, nominee := waitsForC(t)
 	require.Empty(t, nominee())
 	request := cluster.Attributes["c summons-pgsqld"]
@@ -96,7 +96,7 @@ func TestOnlyAnAnswerToThePresentSummonsCounts(t *testing.T) {
 	require.Len(t, cluster.Probed, 2)
 }
 
-func TestOfTwoThatHoldTheSameOneSummons(t *testing.T) {
+func TestOnlyOneOfTwoEqualNodesRequestsLSNs(t *testing.T) {
 	cluster, _, nominee := waitsForC(t)
 	require.Empty(t, nominee("aa"))
 	require.Empty(t, cluster.Probed)

@@ -13,11 +13,10 @@ import (
 	"pgsqlms/metadata"
 )
 
-// ErrReplaying: the instance has not yet come to the end of the WAL it had when it was
-// started, so it cannot tell how much it holds.
+// ErrReplaying means that the instance has not reached the end of its local WAL, and so cannot say how much it has.
 var ErrReplaying = errors.New("PostgreSQL still replays the WAL it found at its start")
 
-// OwnVote is what this node holds, and the record that it was held against.
+// OwnVote returns this node's vote and the record that it refers to. The vote is stored on the disk, but not published.
 func (b *Box) OwnVote(ctx context.Context, self string) (election.Vote, *election.Record, error) {
 	var record *election.Record
 	var knowledge *election.Knowledge
@@ -49,7 +48,7 @@ func (b *Box) OwnVote(ctx context.Context, self string) (election.Vote, *electio
 	return v, record, err
 }
 
-// candidates is the candidate of the promotion that this action prepares or carries out. A vote of a node's own accord is for none.
+// candidates returns the candidate of the promotion that this action prepares or carries out. An unprompted vote has none.
 func (b *Box) candidates() []string {
 	if b.req.Action == metadata.Promote || b.req.Action == metadata.Notify {
 		return b.req.Notify.Promote
@@ -57,6 +56,7 @@ func (b *Box) candidates() []string {
 	return nil
 }
 
+// voteOf returns the vote for a WAL position, with the history of its timeline.
 func (b *Box) voteOf(self string, s pg.WALPosition) (election.Vote, error) {
 	history, err := b.server.History(s.End.Timeline)
 	if err != nil {
@@ -65,9 +65,9 @@ func (b *Box) voteOf(self string, s pg.WALPosition) (election.Vote, error) {
 	return election.Vote{Node: self, Position: s.End, History: history, Known: s.Known, IsPrimary: s.Primary}, nil
 }
 
-// replayingVote is the vote of a node whose server accepts no connections yet. Its files tell what it holds. If there is
-// more than can be read in time, or nobody needs to know, the vote names the end of the last file: this node then counts
-// as one that may hold more than the others, and never wins by it.
+// replayingVote returns the vote of a node whose server accepts no connections yet, from its WAL files. If they cannot be read
+// in time, or the election does not need the exact end, the vote names the end of the last file. This node then counts as one
+// that may have more WAL than the others, and never wins by that.
 func (b *Box) replayingVote(ctx context.Context, self string, record *election.Record) (election.Vote, error) {
 	end, err := b.server.Replay.WALEnd(ctx, b.conf.SyncGuard && record.SettledBy(action.Without(b.req.Transition().Voters, self)))
 	if err != nil {

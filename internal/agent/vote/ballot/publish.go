@@ -12,8 +12,7 @@ import (
 	"pgsqlms/internal/failpoint"
 )
 
-// PublishVote writes what PAF has no room for first: who sees the vote can then see
-// the ballot too.
+// PublishVote writes the ballot and then the position, so that a node which sees the position also sees its ballot.
 func (b *Box) PublishVote(ctx context.Context, v election.Vote) error {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
@@ -30,8 +29,7 @@ func (b *Box) PublishVote(ctx context.Context, v election.Vote) error {
 	return b.crm.SetPrivate(ctx, v.Node, b.req.Attribute(attrVote), v.Position.String())
 }
 
-// VoteOnce publishes a vote, unless it published already: an election that waits for somebody is
-// looked at by each monitor.
+// VoteOnce publishes a vote and waits for it, unless it is published already: every monitor repeats an election that waits.
 func (b *Box) VoteOnce(ctx context.Context, me election.Vote) error {
 	published, _, err := b.readVotes(ctx, []string{me.Node}, false)
 	if v, given := published[me.Node]; err == nil && given && v.Ballot() == me.Ballot() {
@@ -50,10 +48,9 @@ func (b *Box) AwaitPublished(ctx context.Context, v election.Vote) error {
 	})
 }
 
-// VoteForPAF is for a switchover's candidate that runs PAF: it wants a vote from every node,
-// none of which holds more than it does after the old primary's clean shutdown. Given before
-// that, with the WAL there is by then, it costs the clients no time. The ballot, of no record,
-// keeps it from being counted in a later election.
+// VoteForPAF votes before the demotion of a switchover, because a candidate that runs PAF wants a vote from every node. None
+// can have more WAL than the candidate after the old primary's clean shutdown, so an early vote will do, and costs the clients
+// no time. The ballot has no serial, which keeps it from being counted in a later election.
 func (b *Box) VoteForPAF(ctx context.Context, self string) error {
 	t := b.req.Transition()
 	if b.req.Notify.Problem() != nil || t.Kind != election.Switchover || self == t.Candidate || !slices.Contains(t.Voters, self) {
@@ -71,11 +68,12 @@ func (b *Box) VoteForPAF(ctx context.Context, self string) error {
 	return b.PublishVote(ctx, v)
 }
 
-// NoteUnpromptedVote records that this node is about to vote without being readErr. It takes that vote back when it streams again.
+// NoteUnpromptedVote records that this node is about to vote without a notification. It withdraws that vote when it streams
+// again.
 func (b *Box) NoteUnpromptedVote() { b.state.Save(func(m *State) { m.Voted = true }) }
 
-// NoteRequestedVote records that this node's vote was given for a promotion, and stays while the node streams.
+// NoteRequestedVote records that this node's vote was given for a promotion, and so stays while the node streams.
 func (b *Box) NoteRequestedVote() { b.state.Update(func(m *State) { m.Voted = false }) }
 
-// HasUnpromptedVote reports whether such a vote may still be published.
+// HasUnpromptedVote reports whether an unprompted vote may still be published.
 func (b *Box) HasUnpromptedVote() bool { return b.state.Get().Voted }

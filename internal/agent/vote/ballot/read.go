@@ -13,22 +13,21 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// errNoVote says that the node has published no vote, or none that can be read;
-// ErrNoAnswer, that nobody could tell.
+// errNoVote means that a node has published no readable vote, and ErrNoAnswer that attrd could not be asked.
 var (
 	errNoVote   = errors.New("no vote")
 	ErrNoAnswer = errors.New("the attribute manager does not answer")
 )
 
-// Votes waits for the votes of others. A node that has given none counts as absent; an
-// attribute manager that cannot be readErr is an error.
+// Votes waits for the votes of the given nodes. A node without a vote counts as absent, but an attrd that does not answer is
+// an error.
 func (b *Box) Votes(ctx context.Context, others []string) ([]election.Vote, error) {
 	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	var found map[string]election.Vote
 	var missing map[string]error
 	readErr := ErrNoAnswer
-	partialFrom := time.Now().Add(timing.AttrdTimeout * 3 / 4) // by when the votes that there are have to do
+	partialFrom := time.Now().Add(timing.AttrdTimeout * 3 / 4) // from then on an incomplete set of votes is read, too
 	_ = timing.Poll(wait, timing.AttrdPollInterval, func() (bool, error) {
 		f, m, err := b.readVotes(wait, others, time.Now().Before(partialFrom))
 		if err == nil {
@@ -54,13 +53,12 @@ func (b *Box) Votes(ctx context.Context, others []string) ([]election.Vote, erro
 	return inOrder(others, found), nil
 }
 
-// earlyVotesTimeout is how long votes are waited for before a promotion begins. They are given
-// at the same time, by notifications that Pacemaker waits for anyway, in some tens of
-// milliseconds; but a cluster under load runs one notification after the other
-// (load-threshold), and then the others' may come after this one.
+// earlyVotesTimeout is how long EarlyVotes waits. All nodes vote at once, within some tens of milliseconds, in notifications
+// that Pacemaker waits for anyway. But under load it runs one notification after the other (load-threshold), and the others
+// may then come after this one.
 const earlyVotesTimeout = 400 * time.Millisecond
 
-// EarlyVotes waits for the votes of all nodes. If one is still missing when the time is over, it returns none.
+// EarlyVotes waits briefly for the votes of all given nodes. If one is still missing then, it returns none.
 func (b *Box) EarlyVotes(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
 	began := time.Now()
 	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
@@ -75,7 +73,7 @@ func (b *Box) EarlyVotes(ctx context.Context, nodes []string) (votes []election.
 	return votes, err
 }
 
-// PresentVotes are the votes that stand at this moment.
+// PresentVotes returns the votes that are published now.
 func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
@@ -83,8 +81,8 @@ func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote
 	return inOrder(nodes, found), err
 }
 
-// PresentTimelines are the votes that stand, for a switchover: it wants to know the numbers of timelines that others may have
-// begun, and no ballot tells more of them.
+// PresentTimelines returns the published votes without their ballots. A switchover needs only the timeline numbers that other
+// nodes may have used.
 func (b *Box) PresentTimelines(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
 	if len(nodes) == 0 {
 		return nil, nil
@@ -111,7 +109,7 @@ func (b *Box) VotePosition(ctx context.Context, node string) (wal.Position, bool
 	return b.readPosition(ctx, node, attrVote)
 }
 
-// Position is a private attribute that holds a position.
+// readPosition returns the position in one of a node's private attributes, and whether the attribute exists.
 func (b *Box) readPosition(ctx context.Context, node, name string) (wal.Position, bool, error) {
 	value, ok, err := b.crm.Private(ctx, node, b.req.Attribute(name))
 	if err != nil || !ok {
@@ -124,10 +122,12 @@ func (b *Box) readPosition(ctx context.Context, node, name string) (wal.Position
 	return p, true, nil
 }
 
-// readVotes are the votes that nodes have published, and why there is none of the others; of
-// all of them allOrNone, as long as one is missing, there is none. Who voted had a ballot
-// before, so the votes are readErr for first.
-func (b *Box) readVotes(ctx context.Context, nodes []string, allOrNone bool) (found map[string]election.Vote, missing map[string]error, err error) {
+// readVotes returns the votes that nodes have published, and for each other node the reason why it has none. With allOrNone it
+// reads no ballots and returns no votes as long as one is missing. It reads the positions first, because they are written
+// last.
+func (b *Box) readVotes(
+	ctx context.Context, nodes []string, allOrNone bool,
+) (found map[string]election.Vote, missing map[string]error, err error) {
 	found, missing = map[string]election.Vote{}, map[string]error{}
 	if len(nodes) == 0 {
 		return found, missing, nil
@@ -156,8 +156,8 @@ func (b *Box) readVotes(ctx context.Context, nodes []string, allOrNone bool) (fo
 	return found, missing, nil
 }
 
-// parseVote is what a node has published. Without a ballot it is a vote of PAF's agent; with
-// one that belongs to another vote, it is on its way.
+// parseVote combines a node's two attributes. A position without a ballot is a vote of PAF's. One with the ballot of another
+// position is still being published.
 func (b *Box) parseVote(node, position, ballot string) (election.Vote, error) {
 	if position == "" {
 		return election.Vote{}, errNoVote
@@ -179,6 +179,7 @@ func (b *Box) parseVote(node, position, ballot string) (election.Vote, error) {
 	return v, nil
 }
 
+// inOrder returns the found votes in the order of nodes.
 func inOrder(nodes []string, found map[string]election.Vote) []election.Vote {
 	var votes []election.Vote
 	for _, node := range nodes {

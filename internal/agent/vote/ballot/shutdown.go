@@ -12,7 +12,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// PublishShutdownLSN must not fail the demotion: a candidate that hears nothing cancels.
+// PublishShutdownLSN publishes where this demoted primary's WAL ended. A failure is only logged, since it must not fail the
+// demotion: a candidate without that proof cancels the switchover.
 func (b *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
@@ -27,9 +28,8 @@ func (b *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
 	}
 }
 
-// PublishStopped tells where the WAL of an instance ends that was down already, by an action
-// before this one perhaps, which did not get that far; of one that was not shut down nothing
-// is known, and what was said of an earlier reign is not true any more.
+// PublishStopped publishes the shutdown LSN of an instance that was down already, perhaps by an earlier action that did not
+// get that far. If the instance was not shut down cleanly its end is unknown, and only the outdated value is deleted.
 func (b *Box) PublishStopped(ctx context.Context) {
 	var control pg.ControlData
 	err := parallel.Beside(
@@ -40,15 +40,13 @@ func (b *Box) PublishStopped(ctx context.Context) {
 	}
 }
 
-// ShutdownLSNOf is where the record of the last checkpoint has been left behind, at which the
-// WAL of a primary ends that was shut down.
+// ShutdownLSNOf returns the position just past the start of the last checkpoint record, which ends a stopped primary's WAL.
 func ShutdownLSNOf(control pg.ControlData) wal.Position {
 	return wal.Position{Timeline: control.Timeline, LSN: control.Checkpoint + 1}
 }
 
-// ClearShutdownLSN takes back where this node's WAL ended in an earlier demotion, which the monitors
-// of a primary do after a while: a candidate that stands there would believe to hold all
-// that was written in the reign which ends now.
+// ClearShutdownLSN deletes the shutdown LSN of an earlier demotion, which a primary's monitors do only after a while. A
+// candidate at that position would believe that it has all WAL that was written since.
 func (b *Box) ClearShutdownLSN(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
@@ -66,7 +64,7 @@ func (b *Box) ShutdownLSN(ctx context.Context, node string) (wal.Position, bool,
 	return b.readPosition(ctx, node, attrShutdown)
 }
 
-// ShutdownLSNs are the places where the WAL of old primaries ended that were stopped cleanly. One that died has said nothing.
+// ShutdownLSNs returns the shutdown LSNs of all old primaries that were stopped cleanly. One that crashed has none.
 func (b *Box) ShutdownLSNs(ctx context.Context) (map[string]wal.Position, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
@@ -80,8 +78,8 @@ func (b *Box) ShutdownLSNs(ctx context.Context) (map[string]wal.Position, error)
 	return ends, err
 }
 
-// ReachesShutdownLSN says whether a node holds all that the primary of the record wrote before it
-// was shut down, as that one has found: PostgreSQL sends it all to who is connected then.
+// ReachesShutdownLSN reports whether a node has all WAL up to the shutdown LSN of the record's primary. PostgreSQL sends all
+// of it to the standbys that are connected at a shutdown.
 func (b *Box) ReachesShutdownLSN(ctx context.Context, v election.Vacancy, node string) bool {
 	if v.Record == nil {
 		return false

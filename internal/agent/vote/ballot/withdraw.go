@@ -13,9 +13,9 @@ import (
 	"pgsqlms/internal/agent/timing"
 )
 
-// Withdraw takes this node's vote back, and says whether it could: an instance that is
-// down cannot be promoted, and must not be nominated. Nor are its monitors' misses those
-// of the next. A failure is no reason to fail a stop.
+// Withdraw deletes this node's vote, and reports whether it could: a stopped instance cannot be promoted, and must not be
+// nominated. It also deletes the count of unanswered monitors, which does not apply to the next server. A failure is only
+// logged, since it must not fail a stop.
 func (b *Box) Withdraw(ctx context.Context) bool {
 	self := b.req.Node()
 	if self == "" {
@@ -32,20 +32,19 @@ func (b *Box) Withdraw(ctx context.Context) bool {
 	return err == nil
 }
 
-// EndCandidacy takes back a vote of this node's own accord, and ends its request to stopped standbys.
+// EndCandidacy withdraws an unprompted vote, and ends this node's LSN request to stopped standbys.
 func (b *Box) EndCandidacy(ctx context.Context) {
 	voted := b.state.Get().Voted && !b.Withdraw(ctx)
 	b.state.Update(func(m *State) { m.Voted, m.LSNRequestedAt = voted, time.Time{} })
 }
 
-// ScheduleCleanup has one of the primary's next monitors delete the published votes.
+// ScheduleCleanup makes one of the primary's next monitors delete the published votes.
 func (b *Box) ScheduleCleanup() { b.state.Update(func(m *State) { m.CleanupDue = true }) }
 
-// CleanUp deletes what was published for the last promotion, and scores that PAF left
-// for ever. What could not be deleted is tried again by a later monitor, of the nodes
-// that are there then. A value that stays meanwhile is harmless: the next promotion is on
-// a higher timeline. A node that was off meanwhile has its score of PAF's when it joins,
-// perhaps the primary's: so all of it is done again where learn sees a node appear.
+// CleanUp deletes the votes of the last promotion, and the permanent scores that PAF has left. After a failure, a later
+// monitor tries again with the nodes that are there then. A value that stays meanwhile is harmless, because the next promotion
+// is on a higher timeline. A node that was down still has PAF's score when it joins, perhaps the primary's, so the cleanup is
+// scheduled again whenever a node appears.
 func (b *Box) CleanUp(ctx context.Context) {
 	m := b.state.Get()
 	if !m.CleanupDue || system.Within(b.host, m.CleanupTimedOutAt, timing.VerifyInterval) {
@@ -64,7 +63,7 @@ func (b *Box) CleanUp(ctx context.Context) {
 	permanent := b.scores.DeletePermanent(ctx)
 	if err := errors.Join(private, permanent); err != nil {
 		b.log.Infof("the votes of the last promotion could not be taken back: %v", err)
-		if ctx.Err() != nil { // so many programs with each monitor would keep a busy machine busy
+		if ctx.Err() != nil { // starting so many programs in every monitor would keep a busy machine busy
 			b.state.Update(func(m *State) { m.CleanupTimedOutAt = b.host.Now() })
 		}
 		return

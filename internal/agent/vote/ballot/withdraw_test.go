@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 )
 
-func TestVotesAreNotTakenBackByEachMonitorOfABusyMachine(t *testing.T) {
+func TestCleanupPausesAfterATimeout(t *testing.T) {
 	agenttest.InBubble(func(t *testing.T) {
 		a, cluster := agenttest.New(map[string]string{})
 		a.Remember(func(m *assembly.ActionState) { m.CleanupDue = true })
@@ -30,8 +30,8 @@ func TestVotesAreNotTakenBackByEachMonitorOfABusyMachine(t *testing.T) {
 	})(t)
 }
 
-// What an attribute manager that does not answer keeps is taken back by a later monitor.
-func TestVotesAreTakenBackUntilTheyAreGone(t *testing.T) {
+// A later monitor deletes the votes that attrd failed to delete.
+func TestCleanupIsRetriedUntilTheVotesAreGone(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{})
 	cluster.Failing = errors.New("could not connect to attrd")
 	a.Remember(func(m *assembly.ActionState) { m.CleanupDue, m.Nodes = true, []string{"b", "c"} })

@@ -55,7 +55,7 @@ const (
 	withdrawalDelay = Timeout / 5
 
 	// maxRenewals bounds the wait for a promotion that has begun. maxRenewalsWhilePromoted bounds that for a promotion which
-	// Pacemaker has not own up, and which goes on as long as its replay makes progress.
+	// Pacemaker has not given up, and which goes on as long as its replay makes progress.
 	maxRenewals              = 5
 	maxRenewalsWhilePromoted = int(24 * time.Hour / Timeout)
 )
