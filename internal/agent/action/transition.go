@@ -7,6 +7,15 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
+// PrePromote is the phase of the vote.
+const PrePromote = "pre-promote"
+
+// PostPromote is the phase after which the virtual IP of a switchover arrives.
+const PostPromote = "post-promote"
+
+// PostStop is the phase in which a primary that keeps its list of standbys learns that one is gone.
+const PostStop = "post-stop"
+
 // Transition is the promotion under way as Pacemaker's lists describe it.
 func (rq *Request) Transition() election.Transition { return election.Classify(Lists(rq.Notify)) }
 
@@ -27,23 +36,10 @@ func (rq *Request) IsPromoted() bool {
 	return rq.RolePromoted() || slices.Contains(rq.Notify.Promoted, rq.Node())
 }
 
-// PrePromote is the phase of the vote.
-const PrePromote = "pre-promote"
-
-// PostPromote is the phase after which the virtual IP of a switchover arrives.
-const PostPromote = "post-promote"
-
-// PostStop is the phase in which a primary that keeps its list of standbys learns that one is gone.
-const PostStop = "post-stop"
-
 // HasSuccessor says whether another node is promoted next. Where nobody is, what is written
 // until the demotion is lost to most, and that should not be put off.
 func (rq *Request) HasSuccessor() bool {
 	return len(Without(rq.Notify.Promote, rq.Node())) > 0
-}
-
-func Without(nodes []string, self string) []string {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return n == self })
 }
 
 // PrimaryStays says whether there is a primary, and is not soon to be another one, by what
@@ -58,4 +54,8 @@ func (rq *Request) PrimaryStays() bool {
 func (rq *Request) NoOtherPrimary() bool {
 	n, self := rq.Notify, rq.Node()
 	return len(Without(n.Promoted, self)) == 0 && len(Without(n.Promote, self)) == 0
+}
+
+func Without(nodes []string, self string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return n == self })
 }

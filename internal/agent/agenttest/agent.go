@@ -26,35 +26,8 @@ import (
 // Agent is the parts of the agent, with what only a test does to them. Its host cannot start processes.
 type Agent struct{ *assembly.Parts }
 
-// MonitoredWith is a recurring monitor on a node that has stored a record, which the CIB has, too.
-func MonitoredWith(t *testing.T, node, record string, private map[string]string) (*Agent, *FakeCluster, election.Record) {
-	t.Helper()
-	r, err := election.ParseRecord(record)
-	require.NoError(t, err)
-	a, c := New(private)
-	a.Conf.Sync = metadata.SyncPrefer
-	a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{
-		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=2000",
-	}, time.Now()))
-	a.Disk = &FakeDisk{stored: election.Stored{}.AfterSeeing(r)}
-	a.Wire()
-	c.ClusterState, c.Record = ThreeNodes(func(*crm.State) {}), record
-	return a, c, r
-}
-
-func EverySecond(timeout string) *Agent {
-	a, _ := New(nil)
-	a.Req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
-		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b",
-		"OCF_RESKEY_CRM_meta_interval=1000", "OCF_RESKEY_CRM_meta_timeout=" + timeout,
-	}, time.Now())
-	return a
-}
-
-// InBubble runs a test on a clock of its own, on which waiting costs no time.
-func InBubble(test func(*testing.T)) func(*testing.T) {
-	return func(t *testing.T) { synctest.Test(t, test) }
-}
+// LocalHost is this machine, on which no process can be started.
+var LocalHost = system.LocalHost("", nil)
 
 func New(private map[string]string) (*Agent, *FakeCluster) {
 	if private == nil {
@@ -75,34 +48,6 @@ func New(private map[string]string) (*Agent, *FakeCluster) {
 	return a, cluster
 }
 
-// Next is the agent of the next action, which has nothing but what this one has left.
-func (a *Agent) Next() {
-	a.KeepMemory()
-	a.Killed()
-}
-
-// LocalHost is this machine, on which no process can be started.
-var LocalHost = system.LocalHost("", nil)
-
-// Killed is the agent of the next action, when this one was killed before it wrote the state file.
-func (a *Agent) Killed() { a.Assemble() }
-
-// UseRunDir gives the agent a directory for its files.
-func (a *Agent) UseRunDir(dir string) {
-	a.RunDir = dir
-	a.Assemble()
-}
-
-func ReadMemory(f state.File) assembly.ActionState {
-	return state.Open[assembly.ActionState](f, nil, nil).OnDisk()
-}
-
-// UseInstance gives the agent the real instance that its configuration describes.
-func (a *Agent) UseInstance() {
-	a.DB = a.Open(a.Conf.Instance())
-	a.Wire()
-}
-
 // On is a test agent with this cluster and request.
 func On(t *testing.T, cluster system.Cluster, req ocf.Request) *Agent {
 	a, _ := New(nil)
@@ -110,6 +55,52 @@ func On(t *testing.T, cluster system.Cluster, req ocf.Request) *Agent {
 	a.UseRequest(req)
 	a.UseRunDir(t.TempDir())
 	return a
+}
+
+func EverySecond(timeout string) *Agent {
+	a, _ := New(nil)
+	a.Req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b",
+		"OCF_RESKEY_CRM_meta_interval=1000", "OCF_RESKEY_CRM_meta_timeout=" + timeout,
+	}, time.Now())
+	return a
+}
+
+// MonitoredWith is a recurring monitor on a node that has stored a record, which the CIB has, too.
+func MonitoredWith(t *testing.T, node, record string, private map[string]string) (*Agent, *FakeCluster, election.Record) {
+	t.Helper()
+	r, err := election.ParseRecord(record)
+	require.NoError(t, err)
+	a, c := New(private)
+	a.Conf.Sync = metadata.SyncPrefer
+	a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=2000",
+	}, time.Now()))
+	a.Disk = &FakeDisk{stored: election.Stored{}.AfterSeeing(r)}
+	a.Wire()
+	c.ClusterState, c.Record = ThreeNodes(func(*crm.State) {}), record
+	return a, c, r
+}
+
+// WithoutServer has a data directory in which nothing runs.
+func WithoutServer(t *testing.T) (*Agent, *FakeCluster) {
+	a, cluster := New(map[string]string{})
+	a.UseRunDir(t.TempDir())
+	a.Conf.DataDir, a.Conf.Host, a.Conf.Port = t.TempDir(), t.TempDir(), 5432
+	a.UseInstance()
+	return a, cluster
+}
+
+// UseRunDir gives the agent a directory for its files.
+func (a *Agent) UseRunDir(dir string) {
+	a.RunDir = dir
+	a.Assemble()
+}
+
+// UseInstance gives the agent the real instance that its configuration describes.
+func (a *Agent) UseInstance() {
+	a.DB = a.Open(a.Conf.Instance())
+	a.Wire()
 }
 
 // UseRequest replaces the request, and with it the name of the node.
@@ -124,14 +115,14 @@ func NextAction(a *Agent, action string, lists ...string) {
 	a.Req.Request = ocf.ParseRequest([]string{action}, env, time.Now())
 }
 
-// WithoutServer has a data directory in which nothing runs.
-func WithoutServer(t *testing.T) (*Agent, *FakeCluster) {
-	a, cluster := New(map[string]string{})
-	a.UseRunDir(t.TempDir())
-	a.Conf.DataDir, a.Conf.Host, a.Conf.Port = t.TempDir(), t.TempDir(), 5432
-	a.UseInstance()
-	return a, cluster
+// Next is the agent of the next action, which has nothing but what this one has left.
+func (a *Agent) Next() {
+	a.KeepMemory()
+	a.Killed()
 }
+
+// Killed is the agent of the next action, when this one was killed before it wrote the state file.
+func (a *Agent) Killed() { a.Assemble() }
 
 // Remembered returns the state as this action knows it.
 func (a *Agent) Remembered() assembly.ActionState { return a.Memory.All().Get() }
@@ -142,3 +133,12 @@ func (a *Agent) Remember(change func(*assembly.ActionState)) { a.Memory.Update(c
 func (a *Agent) RememberNow(change func(*assembly.ActionState)) { a.Memory.All().Save(change) }
 
 func (a *Agent) WriteMemory() error { return a.Memory.Flush() }
+
+func ReadMemory(f state.File) assembly.ActionState {
+	return state.Open[assembly.ActionState](f, nil, nil).OnDisk()
+}
+
+// InBubble runs a test on a clock of its own, on which waiting costs no time.
+func InBubble(test func(*testing.T)) func(*testing.T) {
+	return func(t *testing.T) { synctest.Test(t, test) }
+}

@@ -10,56 +10,6 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// TakingOver is a cluster whose primary is b until that is kept down.
-type TakingOver struct {
-	*FakeCluster
-	Then  crm.State
-	Was   string // what was kept down
-	Hangs bool
-}
-
-func (c *TakingOver) KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error {
-	c.Was = clone + " " + node
-	err := c.FakeCluster.KeepCrashedDown(ctx, clone, node, until)
-	if c.Hangs {
-		<-ctx.Done()
-		return ctx.Err()
-	}
-	return err
-}
-
-func (c *TakingOver) State(context.Context) (crm.State, error) {
-	if c.Was == "" {
-		return PromotedOn("b"), nil
-	}
-	return c.Then, nil
-}
-
-func (f *FakeCluster) State(context.Context) (crm.State, error) { return f.ClusterState, f.Failing }
-
-func (f *FakeCluster) CIB(context.Context) (crm.CIB, error) { return f.Configuration, f.Failing }
-
-func (f *FakeCluster) CountFailure(_ context.Context, node, resource string) error {
-	f.Mu.Lock()
-	defer f.Mu.Unlock()
-	f.Counted = append(f.Counted, node+" "+resource)
-	return nil
-}
-
-func (f *FakeCluster) ReportFailure(_ context.Context, node, resource string) error {
-	f.Failed = append(f.Failed, node+" "+resource)
-	return f.Failing
-}
-
-func (f *FakeCluster) ReportedFailures(context.Context, string, string) (int, error) {
-	return len(f.Failed), f.Failing
-}
-
-func (f *FakeCluster) CorrectDoubleCount(_ context.Context, _, _ string, before int) error {
-	f.CountedOnce = append(f.CountedOnce, before)
-	return f.Failing
-}
-
 // FakeCluster holds attributes as attrd does. What is under test is what the agent
 // makes of them, and of their absence.
 type FakeCluster struct {
@@ -91,6 +41,31 @@ type FakeCluster struct {
 	Failed      []string
 	Counted     []string // reported failures, as "node resource"
 	CountedOnce []int    // the fail counts before
+}
+
+func (f *FakeCluster) State(context.Context) (crm.State, error) { return f.ClusterState, f.Failing }
+
+func (f *FakeCluster) CIB(context.Context) (crm.CIB, error) { return f.Configuration, f.Failing }
+
+func (f *FakeCluster) CountFailure(_ context.Context, node, resource string) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	f.Counted = append(f.Counted, node+" "+resource)
+	return nil
+}
+
+func (f *FakeCluster) ReportFailure(_ context.Context, node, resource string) error {
+	f.Failed = append(f.Failed, node+" "+resource)
+	return f.Failing
+}
+
+func (f *FakeCluster) ReportedFailures(context.Context, string, string) (int, error) {
+	return len(f.Failed), f.Failing
+}
+
+func (f *FakeCluster) CorrectDoubleCount(_ context.Context, _, _ string, before int) error {
+	f.CountedOnce = append(f.CountedOnce, before)
+	return f.Failing
 }
 
 func (f *FakeCluster) NodeName(context.Context) (string, error) { return "b", f.Failing }

@@ -42,6 +42,26 @@ type ActionState struct {
 	SlotsState
 }
 
+// The parts of the state file. The aliases give the embedded fields their names.
+type (
+	ScoreState      = score.State
+	ServerState     = server.State
+	PromotionState  = promotion.State
+	RecordState     = record.State
+	JudgeState      = judge.State
+	StorageState    = storage.State
+	StandbyState    = standby.State
+	BallotState     = ballot.State
+	VoteState       = vote.State
+	NodestatusState = nodestatus.State
+	DivergeState    = diverge.State
+	CrashState      = crash.State
+	RestartState    = restart.State
+	ArchiveState    = archive.State
+	SyncrepState    = syncrep.State
+	SlotsState      = slots.State
+)
+
 // keptByStart returns what still holds when the instance has been stopped, started or promoted.
 func (m ActionState) keptByStart() ActionState {
 	return ActionState{
@@ -90,23 +110,3 @@ func (a *Parts) readLastMonitor() crash.LastMonitor {
 	m := a.Memory.OnDisk()
 	return crash.LastMonitor{Parameters: m.CrashState, Scores: m.ScoreState, Record: m.Record}
 }
-
-// The parts of the state file. The aliases give the embedded fields their names.
-type (
-	ScoreState      = score.State
-	ServerState     = server.State
-	PromotionState  = promotion.State
-	RecordState     = record.State
-	JudgeState      = judge.State
-	StorageState    = storage.State
-	StandbyState    = standby.State
-	BallotState     = ballot.State
-	VoteState       = vote.State
-	NodestatusState = nodestatus.State
-	DivergeState    = diverge.State
-	CrashState      = crash.State
-	RestartState    = restart.State
-	ArchiveState    = archive.State
-	SyncrepState    = syncrep.State
-	SlotsState      = slots.State
-)

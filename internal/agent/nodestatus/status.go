@@ -9,29 +9,13 @@ import (
 	"pgsqlms/internal/agent/timing"
 )
 
-// ShowAtOnce shows that in the node's status before the server is down: this process may be killed. The next monitor of a
-// healthy instance takes it away.
-func (ns *Reporter) ShowAtOnce(ctx context.Context, text string) {
-	if text == "" {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
-	defer cancel()
-	if err := ns.crm.SetStatus(ctx, ns.req.Node(), ns.req.Instance, text); err != nil {
-		ns.log.Infof("the node's status cannot be shown (%s): %v", text, err)
-		return
-	}
-	ns.state.Save(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, text, ns.host.Now() })
-}
+// shownFor is how long a node's status stays while nothing but its numbers changes:
+// positions and counts of bytes move between any two monitors.
+const shownFor = time.Minute
 
 // Notice is what is the matter with this node's instance. The subject stays the same while only numbers in the text change.
 // Without one, the text itself is the subject.
 type Notice struct{ Subject, Text string }
-
-// ShowText shows a text as it is.
-func (ns *Reporter) ShowText(ctx context.Context, text string) {
-	ns.Show(ctx, Notice{Text: text})
-}
 
 // Show shows in crm_mon -A what is the matter with this node's instance; nothing
 // when the text is empty. A change of its numbers alone is not written often: Pacemaker
@@ -63,23 +47,24 @@ func (ns *Reporter) Show(ctx context.Context, n Notice) {
 	ns.state.Update(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, n.Subject, ns.host.Now() })
 }
 
-// State is what this node shows to the cluster.
-type State struct {
-	// What this node's status in the cluster says of its instance, and when that was written.
-	StatusText      string    `json:"trouble,omitempty"`
-	StatusSubject   string    `json:"subject,omitempty"` // of notice
-	StatusWrittenAt time.Time `json:"shown,omitzero"`
-
-	// The reason that a monitor has given for the result "degraded", see degrade.
-	DegradedReason string `json:"degraded,omitempty"`
-
-	// The version of this program that the other nodes were told.
-	PublishedVersion string `json:"version,omitempty"`
+// ShowText shows a text as it is.
+func (ns *Reporter) ShowText(ctx context.Context, text string) {
+	ns.Show(ctx, Notice{Text: text})
 }
 
-func (s State) KeptByStart() State {
-	s.DegradedReason = ""
-	return s
+// ShowAtOnce shows that in the node's status before the server is down: this process may be killed. The next monitor of a
+// healthy instance takes it away.
+func (ns *Reporter) ShowAtOnce(ctx context.Context, text string) {
+	if text == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	if err := ns.crm.SetStatus(ctx, ns.req.Node(), ns.req.Instance, text); err != nil {
+		ns.log.Infof("the node's status cannot be shown (%s): %v", text, err)
+		return
+	}
+	ns.state.Save(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, text, ns.host.Now() })
 }
 
 // SetWarning sets what is shown when nothing worse is: what is wrong with the agent's connection, or with its disk.
@@ -90,7 +75,3 @@ func (ns *Reporter) SetStorageWarning(text string) { ns.storageWarning = text }
 
 // ShowsMoreThanWarning reports whether the node's status says anything but what setWarning has set.
 func (ns *Reporter) ShowsMoreThanWarning() bool { return ns.state.Get().StatusText != ns.warning }
-
-// shownFor is how long a node's status stays while nothing but its numbers changes:
-// positions and counts of bytes move between any two monitors.
-const shownFor = time.Minute

@@ -9,7 +9,31 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
 )
+
+// View asks Pacemaker about the resource's instances.
+type View struct {
+	req *action.Request
+	log *ocf.Logger
+	crm Cluster
+}
+
+// New returns the View of one action.
+func New(req *action.Request, log *ocf.Logger, crm Cluster) *View {
+	return &View{req: req, log: log, crm: crm}
+}
+
+// Promoted are the nodes whose instance is promoted, by Pacemaker's word; told is false if it did not answer in time.
+func (pv *View) Promoted(ctx context.Context, wait time.Duration) (nodes []string, told bool) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	nodes, err := pv.crm.Promoted(ctx, pv.req.Instance)
+	if err != nil {
+		pv.log.Infof("Pacemaker does not say which node it has promoted: %v", err)
+	}
+	return nodes, err == nil
+}
 
 // CurrentPrimaries are the nodes that are promoted, and stay so or hand all their WAL over, by what Pacemaker tells of the
 // transition. Before any other promotion there is a vote. To a start by hand Pacemaker tells nothing, and is asked.
@@ -42,17 +66,6 @@ func (pv *View) AwaitAttribute(ctx context.Context, node, name, want string) err
 		value, ok, err := pv.crm.Private(ctx, node, name)
 		return ok && value == want, err
 	})
-}
-
-// Promoted are the nodes whose instance is promoted, by Pacemaker's word; told is false if it did not answer in time.
-func (pv *View) Promoted(ctx context.Context, wait time.Duration) (nodes []string, told bool) {
-	ctx, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	nodes, err := pv.crm.Promoted(ctx, pv.req.Instance)
-	if err != nil {
-		pv.log.Infof("Pacemaker does not say which node it has promoted: %v", err)
-	}
-	return nodes, err == nil
 }
 
 // IsStoppedOnPurpose says that a node's instance is stopped because somebody wants that. One that has failed there is not probed: Pacemaker

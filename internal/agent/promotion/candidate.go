@@ -9,6 +9,30 @@ import (
 	"pgsqlms/internal/pg"
 )
 
+// answerPart is the part of a promotion's time in which a candidate must answer: with the
+// suggested timeout, as long as a monitor. Nobody else is promoted before it has failed.
+const answerPart = 0.2
+
+// Connect connects to the instance that is to be promoted. One that starts up has until
+// the end of answerPart: when one of its backends dies, PostgreSQL ends all sessions and
+// recovers by itself, and a promotion that comes by then would fail for no reason.
+func (pr *Promoter) Connect(ctx context.Context) (conn system.Conn, status pg.Status, err error) {
+	ctx, cancel := timing.Part(ctx, answerPart)
+	defer cancel()
+	err = pr.server.RetryWhileFull(ctx, func() error {
+		conn, err = pr.db.Connect(ctx)
+		if err != nil {
+			return err
+		}
+		status, err = conn.Status(ctx)
+		if err != nil {
+			conn.Close()
+		}
+		return err
+	})
+	return conn, status, err
+}
+
 // StatusFromFiles is the status of a candidate that did not answer by SQL, as far as its files
 // tell. A socket that was removed, a pg_hba.conf that keeps the agent out or a role that is
 // missing keep nobody from writing, once it is promoted. One that hangs, or still starts, is no
@@ -38,28 +62,4 @@ func (pr *Promoter) StatusFromFiles(ctx context.Context, asked error) (s pg.Stat
 		s.Current.Timeline = max(s.Current.Timeline, control.Timeline)
 	}
 	return s, err
-}
-
-// answerPart is the part of a promotion's time in which a candidate must answer: with the
-// suggested timeout, as long as a monitor. Nobody else is promoted before it has failed.
-const answerPart = 0.2
-
-// Connect connects to the instance that is to be promoted. One that starts up has until
-// the end of answerPart: when one of its backends dies, PostgreSQL ends all sessions and
-// recovers by itself, and a promotion that comes by then would fail for no reason.
-func (pr *Promoter) Connect(ctx context.Context) (conn system.Conn, status pg.Status, err error) {
-	ctx, cancel := timing.Part(ctx, answerPart)
-	defer cancel()
-	err = pr.server.RetryWhileFull(ctx, func() error {
-		conn, err = pr.db.Connect(ctx)
-		if err != nil {
-			return err
-		}
-		status, err = conn.Status(ctx)
-		if err != nil {
-			conn.Close()
-		}
-		return err
-	})
-	return conn, status, err
 }

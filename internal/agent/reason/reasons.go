@@ -9,6 +9,8 @@ import (
 	"pgsqlms/metadata"
 )
 
+const RepairStorageHelp = "repair the storage (dmesg, multipath -ll), or thaw it (fsfreeze -u)"
+
 // What the agent refuses, and why. The reference page is made from this table.
 var (
 	UnknownAction = listed(ocf.Reason{
@@ -474,5 +476,3 @@ func listed(r ocf.Reason) ocf.Reason {
 	reasons = append(reasons, r)
 	return r
 }
-
-const RepairStorageHelp = "repair the storage (dmesg, multipath -ll), or thaw it (fsfreeze -u)"

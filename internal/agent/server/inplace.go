@@ -19,12 +19,6 @@ func (srv *Server) RestartInPlace(ctx context.Context) error {
 	return srv.AwaitInPlace(ctx, launch)
 }
 
-// Launch is a postmaster that has been started, and may not accept connections yet.
-type Launch struct {
-	postmaster system.Launched
-	logPath    string // where its output goes; empty for nowhere
-}
-
 // LaunchInPlace returns when the actions can find the server. ClaimRestart has succeeded before.
 func (srv *Server) LaunchInPlace(ctx context.Context) (Launch, error) {
 	defer func() { _ = srv.claim.EndRestart() }() // by then the actions can find the server, or none will come
@@ -44,11 +38,6 @@ func (srv *Server) LaunchInPlace(ctx context.Context) (Launch, error) {
 		ended, _ := launch.postmaster.Exited()
 		return ended || srv.db.PostmasterStatus() != pg.StatusNone, nil
 	})
-}
-
-func (srv *Server) launch(ctx context.Context) (Launch, error) {
-	postmaster, err := srv.db.Launch(ctx)
-	return Launch{postmaster: postmaster, logPath: srv.conf.LogPath}, err
 }
 
 // AwaitInPlace waits until the server that LaunchInPlace has started accepts connections.

@@ -12,7 +12,6 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
-	"pgsqlms/metadata"
 )
 
 // A server that replays after a crash accepts no connections, for minutes if max_wal_size is large. To end it would
@@ -34,6 +33,9 @@ const (
 	ReplayWatchTimeout = time.Hour
 )
 
+// endPart is the part of a vote's time that reading the files to the end of the log may take.
+const endPart = 0.5
+
 // Replay tracks the crash recovery of a server that accepts no connections yet.
 type Replay struct {
 	log       *ocf.Logger
@@ -43,48 +45,22 @@ type Replay struct {
 	restarted restartMark
 }
 
+// Record records that a start leaves the server replaying.
+func (r *Replay) Record() {
+	file, _ := r.db.Replaying()
+	r.state.Update(func(m *State) { m.ReplayFile, m.ReplayFileSince = file, r.host.Now() })
+	r.log.Infof("PostgreSQL recovers from a crash, is at %s and goes on with that: the start has succeeded", file)
+}
+
+// Forget records that the server accepts connections.
+func (r *Replay) Forget() {
+	r.state.Update(func(m *State) {
+		m.ReplayFile, m.ReplayFileSince, m.ReplayBytesAtFirst, m.ReplayFirstSeen, m.ReplayEnd = "", time.Time{}, 0, time.Time{}, ""
+	})
+}
+
 // isRecorded reports whether a start or a monitor has seen the server replay, and no monitor has had an answer since.
 func (r *Replay) isRecorded() bool { return r.state.Get().ReplayFile != "" }
-
-// replayMoves is asked again and again by a start. It says whether the server has been seen to go from one file of the
-// log to another, and the start need not wait any longer. For a demotion, whose server was shut down, and for
-// a person, it never says so.
-func (srv *Server) replayMoves(wait time.Duration) func() bool {
-	began, looked, first := time.Now(), time.Time{}, ""
-	return func() bool {
-		if srv.req.Action != metadata.Start || srv.req.Node() == "" || time.Since(looked) < replayLook {
-			return false
-		}
-		looked = time.Now()
-		file, _ := srv.db.Replaying()
-		if first == "" {
-			first = file
-		}
-		return time.Since(began) >= wait && file != "" && file != first
-	}
-}
-
-// WALEnd is where the log ends in pg_wal, or roughly the end of its last file. No more comes while a server replays.
-func (r *Replay) WALEnd(ctx context.Context, roughly bool) (wal.Position, error) {
-	startup, _ := startupProcess(r.db)
-	if m := r.state.Get(); m.ReplayEnd != "" && m.ReplayEndPID == startup.PID && startup.PID != 0 {
-		return wal.ParsePosition(m.ReplayEnd)
-	}
-	if !roughly {
-		wait, cancel := timing.Part(ctx, endPart)
-		defer cancel()
-		if s, err := r.db.WALPositionOnDisk(wait); err == nil && s.Read {
-			r.state.Update(func(m *State) { m.ReplayEnd, m.ReplayEndPID = s.End.String(), startup.PID })
-			return s.End, nil
-		}
-	}
-	control, err := r.db.Control(ctx)
-	if err != nil {
-		return wal.Position{}, err
-	}
-	end, _, err := r.db.Backlog(ctx, control)
-	return end, err
-}
 
 // InProgress says whether the instance was left replaying, and accepts no connections yet.
 func (r *Replay) InProgress() bool {
@@ -134,24 +110,29 @@ func (r *Replay) Describe(ctx context.Context, segment uint64) string {
 	return text
 }
 
-// Forget records that the server accepts connections.
-func (r *Replay) Forget() {
-	r.state.Update(func(m *State) {
-		m.ReplayFile, m.ReplayFileSince, m.ReplayBytesAtFirst, m.ReplayFirstSeen, m.ReplayEnd = "", time.Time{}, 0, time.Time{}, ""
-	})
-}
-
-// Record records that a start leaves the server replaying.
-func (r *Replay) Record() {
-	file, _ := r.db.Replaying()
-	r.state.Update(func(m *State) { m.ReplayFile, m.ReplayFileSince = file, r.host.Now() })
-	r.log.Infof("PostgreSQL recovers from a crash, is at %s and goes on with that: the start has succeeded", file)
-}
-
 // BytesLeft returns the bytes of WAL after the file that the server was last seen to replay.
 func (r *Replay) BytesLeft(ctx context.Context, segment uint64) (uint64, error) {
 	return r.db.ToReplay(ctx, r.state.Get().ReplayFile, segment)
 }
 
-// endPart is the part of a vote's time that reading the files to the end of the log may take.
-const endPart = 0.5
+// WALEnd is where the log ends in pg_wal, or roughly the end of its last file. No more comes while a server replays.
+func (r *Replay) WALEnd(ctx context.Context, roughly bool) (wal.Position, error) {
+	startup, _ := startupProcess(r.db)
+	if m := r.state.Get(); m.ReplayEnd != "" && m.ReplayEndPID == startup.PID && startup.PID != 0 {
+		return wal.ParsePosition(m.ReplayEnd)
+	}
+	if !roughly {
+		wait, cancel := timing.Part(ctx, endPart)
+		defer cancel()
+		if s, err := r.db.WALPositionOnDisk(wait); err == nil && s.Read {
+			r.state.Update(func(m *State) { m.ReplayEnd, m.ReplayEndPID = s.End.String(), startup.PID })
+			return s.End, nil
+		}
+	}
+	control, err := r.db.Control(ctx)
+	if err != nil {
+		return wal.Position{}, err
+	}
+	end, _, err := r.db.Backlog(ctx, control)
+	return end, err
+}

@@ -9,9 +9,11 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg"
+	"pgsqlms/metadata"
 )
 
 // StartStandby sets the instance up as a standby, starts it, and waits until it accepts connections.
@@ -80,6 +82,31 @@ func (srv *Server) setStandby(ctx context.Context) error {
 	}
 }
 
+// withOutput creates the file that a new postmaster writes to, owned by its user, and returns the Server that is to launch it.
+// Without the file PostgreSQL's output is lost, which is no reason not to start.
+func (srv *Server) withOutput() *Server {
+	err := srv.host.PrepareLog(srv.conf.LogPath, srv.conf.User)
+	if err == nil {
+		return srv
+	}
+	srv.log.Warnf("PostgreSQL's output goes to /dev/null: %v", err)
+	conf := *srv.conf
+	conf.LogPath = ""
+	return srv.withConfig(conf)
+}
+
+// clearStaleLock takes away a postmaster.pid that would keep PostgreSQL from starting:
+// after a reboot its process number may be that of another instance's process.
+func (srv *Server) clearStaleLock() {
+	cleared, err := srv.db.ClearStalePidFile()
+	switch {
+	case err != nil:
+		srv.log.Warnf("postmaster.pid is left as it is: %v", err)
+	case cleared:
+		srv.log.Warnf("removed a postmaster.pid in %s whose postmaster is gone", srv.conf.DataDir)
+	}
+}
+
 // launchStandby starts the postmaster and waits as awaitStandby does. killed reports that a signal has ended the postmaster.
 func (srv *Server) launchStandby(ctx context.Context, wait time.Duration) (replaying, killed bool, err error) {
 	srv.clearStaleLock()
@@ -123,6 +150,35 @@ func (srv *Server) awaitStandby(ctx context.Context, launch Launch, wait time.Du
 	return false, err
 }
 
+// replayMoves is asked again and again by a start. It says whether the server has been seen to go from one file of the
+// log to another, and the start need not wait any longer. For a demotion, whose server was shut down, and for
+// a person, it never says so.
+func (srv *Server) replayMoves(wait time.Duration) func() bool {
+	began, looked, first := time.Now(), time.Time{}, ""
+	return func() bool {
+		if srv.req.Action != metadata.Start || srv.req.Node() == "" || time.Since(looked) < replayLook {
+			return false
+		}
+		looked = time.Now()
+		file, _ := srv.db.Replaying()
+		if first == "" {
+			first = file
+		}
+		return time.Since(began) >= wait && file != "" && file != first
+	}
+}
+
+// Launch is a postmaster that has been started, and may not accept connections yet.
+type Launch struct {
+	postmaster system.Launched
+	logPath    string // where its output goes; empty for nowhere
+}
+
+func (srv *Server) launch(ctx context.Context) (Launch, error) {
+	postmaster, err := srv.db.Launch(ctx)
+	return Launch{postmaster: postmaster, logPath: srv.conf.LogPath}, err
+}
+
 // exitError returns nil while the postmaster runs. After that it says why it has exited, and where to read more.
 func (l Launch) exitError() error {
 	ended, how := l.postmaster.Exited()
@@ -137,58 +193,3 @@ func (l Launch) exitError() error {
 	}
 	return fmt.Errorf("PostgreSQL %w, its messages are in %s", how, cmp.Or(l.logPath, "/dev/null"))
 }
-
-// clearStaleLock takes away a postmaster.pid that would keep PostgreSQL from starting:
-// after a reboot its process number may be that of another instance's process.
-func (srv *Server) clearStaleLock() {
-	cleared, err := srv.db.ClearStalePidFile()
-	switch {
-	case err != nil:
-		srv.log.Warnf("postmaster.pid is left as it is: %v", err)
-	case cleared:
-		srv.log.Warnf("removed a postmaster.pid in %s whose postmaster is gone", srv.conf.DataDir)
-	}
-}
-
-// WasPrimary says whether the instance, which is down, was a primary when it last ran. A
-// base backup was none: it has the pg_control of the primary that it was taken from. Nor
-// is one believed to be when its backup_label cannot be read.
-func (srv *View) WasPrimary(state pg.State) bool {
-	return !srv.MayBeBackup() && state != pg.StateShutDownRecovery && state != pg.StateArchiveRecovery
-}
-
-// MayBeBackup says whether pg_control may be that of the server from which the data were
-// copied: there is a backup_label, or nobody can tell.
-func (srv *View) MayBeBackup() bool {
-	backup, err := srv.db.BackupLabel()
-	return err != nil || backup
-}
-
-// State is what is remembered of the running server.
-type State struct {
-	// The last promotion on this node, and who voted in it. Voters keep a score until
-	// they have had the time to connect.
-	Promoted time.Time `json:"promoted,omitzero"`
-	Voters   []string  `json:"voters,omitempty"`
-
-	// The replay of a server that accepts no connections yet: its WAL file and since when it is at that file;
-	// when a monitor first saw it replay, and how many bytes were left then.
-	ReplayFile         string    `json:"replays,omitempty"`
-	ReplayFileSince    time.Time `json:"moved,omitzero"`
-	ReplayFirstSeen    time.Time `json:"began,omitzero"`
-	ReplayBytesAtFirst uint64    `json:"leftOnce,omitempty"`
-
-	ReplayEnd    string `json:"logEnd,omitempty"`   // where the WAL ends that it replays, and
-	ReplayEndPID int    `json:"logEndOf,omitempty"` // the startup process that replays it
-}
-
-// NotePromotion records that this server has just been promoted, and who has voted.
-func (srv *Server) NotePromotion() {
-	srv.state.Update(func(m *State) { m.Promoted, m.Voters = srv.host.Now(), srv.req.Transition().Voters })
-}
-
-// PromotedAt returns when this server was promoted; zero if that is not known.
-func (srv *View) PromotedAt() time.Time { return srv.state.Get().Promoted }
-
-// PromotedBy returns the nodes that voted in this server's promotion.
-func (srv *View) PromotedBy() []string { return srv.state.Get().Voters }

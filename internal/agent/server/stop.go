@@ -2,9 +2,6 @@ package server
 
 import (
 	"context"
-	"errors"
-	"fmt"
-	"strings"
 	"time"
 
 	"pgsqlms/internal/agent/reason"
@@ -25,6 +22,15 @@ var stopSteps = []step{{pg.Fast, 0.7}, {pg.Immediate, 0.5}, {pg.Kill, 1}}
 
 // A demotion that is not clean is none: the old primary could not come back.
 var cleanSteps = []step{{pg.Fast, 1}}
+
+// restartSteps are both safe for a standby. The first spares it replaying.
+var restartSteps = []step{{pg.Fast, 0.3}, {pg.Immediate, 0.5}}
+
+// resendEvery is how often PostgreSQL is told again to shut down: a postmaster in its
+// first moments may not heed the signal yet. One that is shutting down takes no notice
+// of a second that asks for no more (process_pm_shutdown_request in postmaster.c, pmdie
+// until 15), and each costs a look at /proc.
+const resendEvery = time.Second
 
 // Stop ends the instance, if necessary by force, and proves that nothing runs in its data directory.
 func (srv *Server) Stop(ctx context.Context) error {
@@ -89,12 +95,6 @@ func (srv *Server) shutDownOnce(ctx context.Context, s step, f *shutdownWait) (b
 	return srv.awaitDown(ctx, s.mode, f), nil
 }
 
-// resendEvery is how often PostgreSQL is told again to shut down: a postmaster in its
-// first moments may not heed the signal yet. One that is shutting down takes no notice
-// of a second that asks for no more (process_pm_shutdown_request in postmaster.c, pmdie
-// until 15), and each costs a look at /proc.
-const resendEvery = time.Second
-
 // awaitDown waits as awaitNoProcesses does, and tells PostgreSQL again meanwhile. What
 // cannot be told once more is told a second later: the first time, it could. A fast
 // shutdown waits for others, and not for ever.
@@ -115,101 +115,4 @@ func (srv *Server) awaitDown(ctx context.Context, mode pg.ShutdownMode, f *shutd
 			srv.terminateBlockers(f)
 		}
 	}
-}
-
-// awaitNoProcesses waits until nothing of the instance runs, and says whether that came.
-func (srv *Server) awaitNoProcesses(ctx context.Context) bool {
-	nothing := false
-	_ = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		processes, err := srv.db.Processes()
-		nothing = err == nil && !processes.Running()
-		return nothing, nil
-	})
-	return nothing
-}
-
-func (srv *Server) CheckDown() error {
-	processes, err := srv.db.Processes()
-	switch {
-	case err != nil:
-		return srv.unlisted(err)
-	case !processes.Running():
-		return nil
-	}
-	return reason.Stop.With(srv.conf.DataDir, DescribeProcesses(processes))
-}
-
-// checkOthersDown is for a data directory to which somebody else may have led us. What runs
-// there is its owner's, and is not signalled. Nor is it said to be down: it may be ours,
-// with a system_user that is wrong, and who can lead us there can hide ours elsewhere.
-func (srv *Server) checkOthersDown() error {
-	d := srv.conf.DataOwner
-	if d.Planted == "" {
-		return nil
-	}
-	pids, err := srv.db.RunningAs(d.Owner.UID)
-	switch {
-	case err != nil:
-		return srv.unlisted(err)
-	case len(pids) == 0:
-		return nil
-	}
-	return reason.Stop.With(srv.conf.DataDir, fmt.Sprintf("processes %s of uid %d, which system_user is not, and on the way there %s",
-		strings.Trim(fmt.Sprint(pids), "[]"), d.Owner.UID, d.Planted))
-}
-
-func (srv *Server) unlisted(err error) error {
-	var moved *pg.MovedAwayError
-	if errors.As(err, &moved) {
-		return reason.Stop.With(srv.conf.DataDir, moved)
-	}
-	return reason.Stop.Because(err, srv.conf.DataDir, "its processes cannot be listed")
-}
-
-// orphanPatience is what backends get to notice that their postmaster is gone: they
-// do at their next wait, which for one that computes may be long.
-const orphanPatience = 2 * time.Second
-
-// EndOrphans makes sure that no backend and no shared memory of a postmaster that is
-// gone is left. Only processes of this data directory are ever signalled.
-func (srv *Server) EndOrphans(ctx context.Context) error {
-	processes, err := srv.db.Processes()
-	if err != nil {
-		return srv.unlisted(err)
-	}
-	if !processes.Running() {
-		return nil
-	}
-	srv.log.Warnf("the postmaster of %s is gone, waiting for %s", srv.conf.DataDir, DescribeProcesses(processes))
-	if srv.awaitNoProcessesFor(ctx, orphanPatience) {
-		return nil
-	}
-	if err := srv.db.KillOrphans(ctx); err != nil {
-		return reason.Stop.Because(err, srv.conf.DataDir, DescribeProcesses(processes))
-	}
-	if srv.awaitNoProcessesFor(ctx, orphanPatience) {
-		return nil
-	}
-	return srv.CheckDown()
-}
-
-func (srv *Server) awaitNoProcessesFor(ctx context.Context, d time.Duration) bool {
-	ctx, cancel := context.WithTimeout(ctx, d)
-	defer cancel()
-	return srv.awaitNoProcesses(ctx)
-}
-
-// DescribeProcesses names what is there of an instance, for a message.
-func DescribeProcesses(p pg.Processes) string {
-	var parts []string
-	if p.Postmaster != 0 {
-		parts = append(parts, fmt.Sprintf("postmaster %d", p.Postmaster))
-	}
-	if len(p.Orphans) > 0 {
-		parts = append(parts, "backends "+strings.Trim(fmt.Sprint(p.Orphans), "[]"))
-	}
-	if p.SharedMemory {
-		parts = append(parts, "its shared memory")
-	}
-	return strings.Join(parts, ", ")
 }

@@ -59,18 +59,6 @@ const SilentPrimaryTimeout = 300 * time.Millisecond
 // WithdrawTimeout is for three processes that take milliseconds.
 const WithdrawTimeout = time.Second
 
-// Hangs is how long monitors may go without an answer from a PostgreSQL that is up, before it
-// counts as hung. A loaded machine is slow for a while; a restart would not make it faster.
-// They have no answer for three times the timeout that is recommended.
-var Hangs = Debounce{Monitors: 3, Span: 30 * time.Second}
-
-var (
-	// Settled is how long monitors must find the same before it is shown, as every change
-	// of a node's status makes Pacemaker compute a transition, and a failover passes by
-	// itself.
-	Settled = Debounce{Monitors: 2, Span: 15 * time.Second}
-)
-
 // NewPrimaryWarmup is the time in which the virtual IP of a new primary is started, and standbys connect to it. Clients wait
 // for both.
 const NewPrimaryWarmup = time.Second

@@ -41,16 +41,3 @@ func (srv *Server) withConfig(conf config.Config) *Server {
 	other.conf = &conf
 	return other
 }
-
-// View queries this node's PostgreSQL, and knows when it was last promoted or restarted. It cannot start or stop it.
-type View struct {
-	Replay *Replay
-
-	req       *action.Request
-	conf      *config.Config
-	log       *ocf.Logger
-	db        Postgres
-	host      Host
-	state     state.Section[State]
-	restarted restartMark
-}

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
 	"time"
 
 	"pgsqlms/internal/agent/reason"
@@ -15,6 +13,22 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
+
+// Request is Pacemaker's request for one action, with what follows from it.
+type Request struct {
+	ocf.Request
+	names     nodeNamer
+	knownNode string // cached by NodeName
+}
+
+// nodeNamer asks the cluster for the local node's name.
+type nodeNamer interface {
+	NodeName(ctx context.Context) (string, error)
+}
+
+func New(r ocf.Request, names nodeNamer) *Request {
+	return &Request{Request: r, names: names, knownNode: r.Node()}
+}
 
 // Attribute returns the full name of one of the resource's private node attributes.
 func (rq *Request) Attribute(name string) string { return name + "-" + rq.Instance }
@@ -36,36 +50,11 @@ func (rq *Request) NodeName(ctx context.Context) (string, error) {
 // CachedNodeName returns what NodeName has found before.
 func (rq *Request) CachedNodeName() string { return rq.knownNode }
 
-// UnansweredInterval is how long after one monitor that PostgreSQL does not answer the next one has
-// waited for it: Pacemaker begins an interval when the monitor before has ended.
-func (rq *Request) UnansweredInterval() time.Duration {
-	if rq.Interval <= 0 {
-		return 0
-	}
-	return rq.Interval + rq.AnswerTimeout()
-}
-
-// AnswerTimeout is how long a monitor waits for PostgreSQL.
-func (rq *Request) AnswerTimeout() time.Duration {
-	return time.Duration(timing.AnswerShare * (1 - ocf.Margin) * float64(rq.Timeout))
-}
-
-// MonitorsFor is that number at the interval of this monitor.
-func (rq *Request) MonitorsFor(l timing.Debounce) int { return l.MonitorsAt(rq.Interval) }
-
-// FormatPosition is a position as PostgreSQL's own messages have it.
-func FormatPosition(p wal.Position) string {
-	return fmt.Sprintf("%s on timeline %d", p.LSN, p.Timeline)
-}
-
 // FinalContext is a context for writing to the cluster's attributes at the end of an action, when the
 // action's own context may have ended.
 func (rq *Request) FinalContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(ctx), min(timing.MonitorQueryTimeout, time.Until(rq.Deadline)))
 }
-
-// MonitorsPerSettled is how many monitors there are in settled's time.
-func (rq *Request) MonitorsPerSettled() int { return rq.MonitorsFor(timing.Settled) - 1 }
 
 // SoftenIfLate takes a refusal back that comes from the end of the action's time, or from a
 // program that did not come to its end for another reason: what could not be found out is
@@ -83,20 +72,7 @@ func (rq *Request) SoftenIfLate(err error) error {
 	return err
 }
 
-// VersionAtLeast compares a dotted version with a lowest one.
-func VersionAtLeast(version string, lowest []int) bool {
-	parts := strings.Split(version, ".")
-	for i, want := range lowest {
-		if i >= len(parts) {
-			return false
-		}
-		got, err := strconv.Atoi(parts[i])
-		if err != nil || got < want {
-			return false
-		}
-		if got > want {
-			return true
-		}
-	}
-	return true
+// FormatPosition is a position as PostgreSQL's own messages have it.
+func FormatPosition(p wal.Position) string {
+	return fmt.Sprintf("%s on timeline %d", p.LSN, p.Timeline)
 }

@@ -10,7 +10,6 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/wal"
 )
 
 // A promotion may have more to replay than its action has time. It is never begun anew: to fail
@@ -20,6 +19,22 @@ import (
 
 // stuckPromotion is how long it may then do nothing more. After that another node is tried.
 const stuckPromotion = 2 * time.Minute
+
+// GoesOn reports whether a promotion that has not ended in time goes on by itself, and returns the startup process.
+func (pr *Promoter) GoesOn(p *Attempt, err error) (pg.Worker, bool) {
+	if !p.ordered || !errors.Is(err, context.DeadlineExceeded) || !pr.req.Notify.Present() {
+		return pg.Worker{}, false
+	}
+	return pr.server.StartupProcess()
+}
+
+// LeaveToMonitors records such a promotion, so that the monitors look after it.
+func (pr *Promoter) LeaveToMonitors(p *Attempt, startup pg.Worker) {
+	pr.state.Update(func(m *State) {
+		m.Promoting, m.PromotingSince, m.PromotingFrom = startup.Doing, pr.host.Now(), p.Before
+	})
+	pr.log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", pr.conf.DataDir, startup.Doing)
+}
 
 // StillPromoting is a monitor's look at a standby that Pacemaker has promoted. While its promotion goes
 // on, it is what it should be.
@@ -52,35 +67,4 @@ func (pr *Promoter) MonitorResult(err error) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	return ocf.RunningPromoted, nil
-}
-
-// State is what is remembered of a promotion that still needs attention.
-type State struct {
-	// This primary may still write to the WAL segment in which it has left another node's WAL; see switchSegment.
-	AtFork bool `json:"atFork,omitempty"`
-	AtHalf bool `json:"atHalf,omitempty"` // and the other standbys may wait for the next one
-
-	// What PostgreSQL was doing for a promotion that goes on after its action, and since when;
-	// see stillPromoting.
-	Promoting      string       `json:"promoting,omitempty"`
-	PromotingSince time.Time    `json:"progressed,omitzero"`
-	PromotingFrom  wal.Timeline `json:"promotingFrom,omitempty"`
-}
-
-func (s State) KeptByPromotion() State { return State{AtHalf: s.AtHalf} }
-
-// GoesOn reports whether a promotion that has not ended in time goes on by itself, and returns the startup process.
-func (pr *Promoter) GoesOn(p *Attempt, err error) (pg.Worker, bool) {
-	if !p.ordered || !errors.Is(err, context.DeadlineExceeded) || !pr.req.Notify.Present() {
-		return pg.Worker{}, false
-	}
-	return pr.server.StartupProcess()
-}
-
-// LeaveToMonitors records such a promotion, so that the monitors look after it.
-func (pr *Promoter) LeaveToMonitors(p *Attempt, startup pg.Worker) {
-	pr.state.Update(func(m *State) {
-		m.Promoting, m.PromotingSince, m.PromotingFrom = startup.Doing, pr.host.Now(), p.Before
-	})
-	pr.log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", pr.conf.DataDir, startup.Doing)
 }

@@ -16,6 +16,18 @@ import (
 // forkWait bounds that: PostgreSQL writes the rest of one segment. It goes on with it when nobody waits any more.
 const forkWait = time.Second
 
+// NoteHalfSegment records, before a promotion, whether the standby has received only a part of its last segment.
+func (pr *Promoter) NoteHalfSegment(status pg.Status) {
+	pr.state.Update(func(m *State) { m.AtHalf = status.MayHavePartialRecord() })
+}
+
+// NoteFork records, after a promotion, whether the new primary has to begin the next segment.
+func (pr *Promoter) NoteFork() {
+	pr.state.Update(func(m *State) {
+		m.AtFork = m.AtHalf || pr.req.Notify.Present() && pr.req.Transition().Kind.MayFork()
+	})
+}
+
 // SwitchSegment has a new primary begin the next segment. With AtHalf, the other standbys ask for that one before they stream at all,
 // see pg.Status.MayHavePartialRecord. Without a connection, or after a failure, a monitor does it.
 func (pr *Promoter) SwitchSegment(ctx context.Context, conn system.Conn) {
@@ -49,16 +61,4 @@ func (pr *Promoter) SwitchSegmentLate(ctx context.Context) {
 	defer conn.Close()
 	pr.SwitchSegment(ctx, conn)
 	pr.state.Update(func(m *State) { m.AtFork = false })
-}
-
-// NoteHalfSegment records, before a promotion, whether the standby has received only a part of its last segment.
-func (pr *Promoter) NoteHalfSegment(status pg.Status) {
-	pr.state.Update(func(m *State) { m.AtHalf = status.MayHavePartialRecord() })
-}
-
-// NoteFork records, after a promotion, whether the new primary has to begin the next segment.
-func (pr *Promoter) NoteFork() {
-	pr.state.Update(func(m *State) {
-		m.AtFork = m.AtHalf || pr.req.Notify.Present() && pr.req.Transition().Kind.MayFork()
-	})
 }

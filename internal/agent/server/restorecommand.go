@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/failpoint"
-	"pgsqlms/internal/pg"
 )
 
 // A standby looks for WAL with restore_command at its start, and before it connects to a new primary. The
@@ -15,6 +14,13 @@ import (
 // start has it again.
 
 const RestoreCommand = "restore_command"
+
+// RestoreCommandTimeout is how long a restore_command may bring nothing. A backup server that does
+// not answer is given up by most programs after 20 s or more, and asked about five times.
+const RestoreCommandTimeout = 5 * time.Second
+
+// restoreCheckInterval is the pause between two checks of a restore_command that has run for RestoreCommandTimeout.
+const restoreCheckInterval = 500 * time.Millisecond
 
 // errArchiveHangs says that a server which is being started waits for restore_command.
 var errArchiveHangs = errors.New("restore_command does not answer")
@@ -31,16 +37,6 @@ func (srv *Server) archiveHangs() func() bool {
 		return srv.db.RestoreHangs(RestoreCommandTimeout) != "" && (len(srv.req.Notify.Promoted) > 0 || !srv.MayBeBackup())
 	}
 }
-
-// restartSteps are both safe for a standby. The first spares it replaying.
-var restartSteps = []step{{pg.Fast, 0.3}, {pg.Immediate, 0.5}}
-
-// RestoreCommandTimeout is how long a restore_command may bring nothing. A backup server that does
-// not answer is given up by most programs after 20 s or more, and asked about five times.
-const RestoreCommandTimeout = 5 * time.Second
-
-// restoreCheckInterval is the pause between two checks of a restore_command that has run for RestoreCommandTimeout.
-const restoreCheckInterval = 500 * time.Millisecond
 
 // withoutArchive returns a copy of the Server whose starts leave out restore_command.
 func (srv *Server) withoutArchive() *Server {
