@@ -14,11 +14,11 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Request is Pacemaker's request for one action, with what follows from it.
+// Request is Pacemaker's request for one action, with what can be derived from it.
 type Request struct {
 	ocf.Request
-	names     nodeNamer
-	knownNode string // cached by NodeName
+	names    nodeNamer
+	nodeName string // cached by NodeName
 }
 
 // nodeNamer asks the cluster for the local node's name.
@@ -26,53 +26,51 @@ type nodeNamer interface {
 	NodeName(ctx context.Context) (string, error)
 }
 
-func New(r ocf.Request, names nodeNamer) *Request {
-	return &Request{Request: r, names: names, knownNode: r.Node()}
+// New returns the Request of one action.
+func New(req ocf.Request, names nodeNamer) *Request {
+	return &Request{Request: req, names: names, nodeName: req.Node()}
 }
 
 // Attribute returns the full name of one of the resource's private node attributes.
-func (rq *Request) Attribute(name string) string { return name + "-" + rq.Instance }
+func (r *Request) Attribute(name string) string { return name + "-" + r.Instance }
 
-// NodeName is this node's name in the cluster: from Pacemaker, or asked for where a
-// person runs the action.
-func (rq *Request) NodeName(ctx context.Context) (string, error) {
-	if rq.knownNode != "" {
-		return rq.knownNode, nil
+// NodeName returns this node's name in the cluster. Pacemaker passes it; when a person runs the action, the cluster is asked.
+func (r *Request) NodeName(ctx context.Context) (string, error) {
+	if r.nodeName != "" {
+		return r.nodeName, nil
 	}
-	name, err := rq.names.NodeName(ctx)
+	name, err := r.names.NodeName(ctx)
 	if err != nil {
 		return "", reason.ClusterTools.Because(err)
 	}
-	rq.knownNode = name
+	r.nodeName = name
 	return name, nil
 }
 
-// CachedNodeName returns what NodeName has found before.
-func (rq *Request) CachedNodeName() string { return rq.knownNode }
+// CachedNodeName returns the node's name without asking the cluster. It is empty if that is not known yet.
+func (r *Request) CachedNodeName() string { return r.nodeName }
 
-// FinalContext is a context for writing to the cluster's attributes at the end of an action, when the
-// action's own context may have ended.
-func (rq *Request) FinalContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), min(timing.MonitorQueryTimeout, time.Until(rq.Deadline)))
+// FinalContext returns a context for writing attributes at the end of an action, when ctx may have expired.
+func (r *Request) FinalContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(context.WithoutCancel(ctx), min(timing.MonitorQueryTimeout, time.Until(r.Deadline)))
 }
 
-// SoftenIfLate takes a refusal back that comes from the end of the action's time, or from a
-// program that did not come to its end for another reason: what could not be found out is
-// no reason to ban the node.
-func (rq *Request) SoftenIfLate(err error) error {
+// SoftenIfLate turns a refusal into a soft error if it was caused by a timeout, or by a program that could not run to its end. A
+// check that could not be made is no reason to ban the node.
+func (r *Request) SoftenIfLate(err error) error {
 	var refused *ocf.Error
 	switch {
 	case !errors.As(err, &refused):
 		return err
 	case pg.IsTimeout(err):
-		return reason.CheckTimedOut.Because(refused.Err, rq.Timeout)
+		return reason.CheckTimedOut.Because(refused.Err, r.Timeout)
 	case errors.Is(err, command.ErrNotRun):
 		return reason.CheckNotRun.Because(refused.Err)
 	}
 	return err
 }
 
-// FormatPosition is a position as PostgreSQL's own messages have it.
+// FormatPosition formats a WAL position as PostgreSQL's own messages do.
 func FormatPosition(p wal.Position) string {
 	return fmt.Sprintf("%s on timeline %d", p.LSN, p.Timeline)
 }

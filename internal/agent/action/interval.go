@@ -7,22 +7,22 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// AnswerTimeout is how long a monitor waits for PostgreSQL.
-func (rq *Request) AnswerTimeout() time.Duration {
-	return time.Duration(timing.AnswerShare * (1 - ocf.Margin) * float64(rq.Timeout))
+// AnswerTimeout returns how long a monitor waits for PostgreSQL.
+func (r *Request) AnswerTimeout() time.Duration {
+	return time.Duration(timing.AnswerShare * (1 - ocf.Margin) * float64(r.Timeout))
 }
 
-// UnansweredInterval is how long after one monitor that PostgreSQL does not answer the next one has
-// waited for it: Pacemaker begins an interval when the monitor before has ended.
-func (rq *Request) UnansweredInterval() time.Duration {
-	if rq.Interval <= 0 {
+// UnansweredInterval returns the time from one monitor to the next while PostgreSQL does not answer. Pacemaker begins an interval
+// only when the previous monitor has ended.
+func (r *Request) UnansweredInterval() time.Duration {
+	if r.Interval <= 0 {
 		return 0
 	}
-	return rq.Interval + rq.AnswerTimeout()
+	return r.Interval + r.AnswerTimeout()
 }
 
-// MonitorsFor is that number at the interval of this monitor.
-func (rq *Request) MonitorsFor(l timing.Debounce) int { return l.MonitorsAt(rq.Interval) }
+// MonitorsFor returns how many monitors in a row d takes at this monitor's interval.
+func (r *Request) MonitorsFor(d timing.Debounce) int { return d.MonitorsAt(r.Interval) }
 
-// MonitorsPerSettled is how many monitors there are in settled's time.
-func (rq *Request) MonitorsPerSettled() int { return rq.MonitorsFor(timing.Settled) - 1 }
+// MonitorsPerSettled returns how many monitor intervals timing.Settled spans.
+func (r *Request) MonitorsPerSettled() int { return r.MonitorsFor(timing.Settled) - 1 }

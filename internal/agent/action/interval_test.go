@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 )
 
-// Each monitor that has no answer waits for it, so that fewer of them make as long a time.
+// Each unanswered monitor waits for its timeout, so fewer of them span the same time.
 func TestMonitorsThatWaitForAnAnswer(t *testing.T) {
 	assert.Equal(t, 5, timing.Hangs.MonitorsAt(agenttest.EverySecond("10000").Req.UnansweredInterval()))
 	assert.Equal(t, 3, timing.Hangs.MonitorsAt(agenttest.EverySecond("60000").Req.UnansweredInterval()))

@@ -7,18 +7,19 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// PrePromote is the phase of the vote.
+// PrePromote is the notification in which the nodes vote.
 const PrePromote = "pre-promote"
 
-// PostPromote is the phase after which the virtual IP of a switchover arrives.
+// PostPromote is the notification after which the virtual IP of a switchover is started.
 const PostPromote = "post-promote"
 
-// PostStop is the phase in which a primary that keeps its list of standbys learns that one is gone.
+// PostStop is the notification in which a primary that manages synchronous_standby_names learns that a standby is gone.
 const PostStop = "post-stop"
 
-// Transition is the promotion under way as Pacemaker's lists describe it.
-func (rq *Request) Transition() election.Transition { return election.Classify(Lists(rq.Notify)) }
+// Transition classifies the promotion in progress by Pacemaker's notify lists.
+func (r *Request) Transition() election.Transition { return election.Classify(Lists(r.Notify)) }
 
+// Lists converts the notify lists for package election.
 func Lists(n ocf.Notification) election.Lists {
 	return election.Lists{
 		Active: n.Active, Promoted: n.Promoted, Unpromoted: n.Unpromoted,
@@ -26,36 +27,36 @@ func Lists(n ocf.Notification) election.Lists {
 	}
 }
 
-// StoppedNext says whether this transition stops this node's instance.
-func (rq *Request) StoppedNext() bool {
-	return slices.Contains(rq.Notify.Stop, rq.Node())
+// StoppedNext reports whether this transition stops this node's instance.
+func (r *Request) StoppedNext() bool {
+	return slices.Contains(r.Notify.Stop, r.Node())
 }
 
-// IsPromoted says that Pacemaker holds this node for promoted.
-func (rq *Request) IsPromoted() bool {
-	return rq.RolePromoted() || slices.Contains(rq.Notify.Promoted, rq.Node())
+// IsPromoted reports whether Pacemaker considers this node promoted.
+func (r *Request) IsPromoted() bool {
+	return r.RolePromoted() || slices.Contains(r.Notify.Promoted, r.Node())
 }
 
-// HasSuccessor says whether another node is promoted next. Where nobody is, what is written
-// until the demotion is lost to most, and that should not be put off.
-func (rq *Request) HasSuccessor() bool {
-	return len(Without(rq.Notify.Promote, rq.Node())) > 0
+// HasSuccessor reports whether this transition promotes another node. If it does not, most of what is written until the demotion
+// is lost, so the demotion should not be delayed.
+func (r *Request) HasSuccessor() bool {
+	return len(Without(r.Notify.Promote, r.Node())) > 0
 }
 
-// PrimaryStays says whether there is a primary, and is not soon to be another one, by what
-// Pacemaker tells of the transition.
-func (rq *Request) PrimaryStays() bool {
-	n := rq.Notify
+// PrimaryStays reports whether there is a primary, and this transition neither demotes nor promotes any node.
+func (r *Request) PrimaryStays() bool {
+	n := r.Notify
 	return len(n.Promoted) > 0 && len(n.Promote) == 0 && len(n.Demote) == 0
 }
 
-// NoOtherPrimary says whether an action after which the instance is another one leaves that so: another primary may go on alone as soon as
-// this instance is down.
-func (rq *Request) NoOtherPrimary() bool {
-	n, self := rq.Notify, rq.Node()
+// NoOtherPrimary reports whether no other node is promoted or about to be. Another primary may continue alone as soon as this
+// instance is down.
+func (r *Request) NoOtherPrimary() bool {
+	n, self := r.Notify, r.Node()
 	return len(Without(n.Promoted, self)) == 0 && len(Without(n.Promote, self)) == 0
 }
 
+// Without returns a copy of nodes that lacks self.
 func Without(nodes []string, self string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return n == self })
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// VersionAtLeast compares a dotted version with a lowest one.
+// VersionAtLeast reports whether a dotted version is lowest or higher.
 func VersionAtLeast(version string, lowest []int) bool {
 	parts := strings.Split(version, ".")
 	for i, want := range lowest {

@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestAtLeast(t *testing.T) {
+func TestVersionAtLeast(t *testing.T) {
 	lowest := []int{3, 0, 10}
 	for _, ok := range []string{"3.0.10", "3.0.14", "3.1.0", "3.16.1", "4.0.0"} {
 		assert.True(t, VersionAtLeast(ok, lowest), ok)

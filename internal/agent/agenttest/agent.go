@@ -23,12 +23,13 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Agent is the parts of the agent, with what only a test does to them. Its host cannot start processes.
+// Agent is the agent's parts, with helpers for tests. Its host cannot start processes.
 type Agent struct{ *assembly.Parts }
 
 // LocalHost is this machine, on which no process can be started.
 var LocalHost = system.LocalHost("", nil)
 
+// New returns an agent for a promotion on node b, and its cluster with these private attributes.
 func New(private map[string]string) (*Agent, *FakeCluster) {
 	if private == nil {
 		private = map[string]string{}
@@ -44,11 +45,11 @@ func New(private map[string]string) (*Agent, *FakeCluster) {
 	a.Disk = &FakeDisk{}
 	a.Host, a.Open = LocalHost, system.OpenLocal
 	a.DB = &FakeInstance{OnEndsWithShutdown: func(context.Context, wal.Position) (bool, error) { return false, nil }}
-	a.UseRunDir("/dev/null") // nothing is left for another action
+	a.UseRunDir("/dev/null") // no state file can be written
 	return a, cluster
 }
 
-// On is a test agent with this cluster and request.
+// On returns an agent with this cluster and request, and a run-time directory.
 func On(t *testing.T, cluster system.Cluster, req ocf.Request) *Agent {
 	a, _ := New(nil)
 	a.CRM = cluster
@@ -57,6 +58,7 @@ func On(t *testing.T, cluster system.Cluster, req ocf.Request) *Agent {
 	return a
 }
 
+// EverySecond returns an agent for a monitor with an interval of 1 s and this timeout in milliseconds.
 func EverySecond(timeout string) *Agent {
 	a, _ := New(nil)
 	a.Req.Request = ocf.ParseRequest([]string{"monitor"}, []string{
@@ -66,7 +68,7 @@ func EverySecond(timeout string) *Agent {
 	return a
 }
 
-// MonitoredWith is a recurring monitor on a node that has stored a record, which the CIB has, too.
+// MonitoredWith returns an agent for a recurring monitor on a node whose disk and CIB both have the record.
 func MonitoredWith(t *testing.T, node, record string, private map[string]string) (*Agent, *FakeCluster, election.Record) {
 	t.Helper()
 	r, err := election.ParseRecord(record)
@@ -82,7 +84,7 @@ func MonitoredWith(t *testing.T, node, record string, private map[string]string)
 	return a, c, r
 }
 
-// WithoutServer has a data directory in which nothing runs.
+// WithoutServer returns an agent with a data directory in which nothing runs.
 func WithoutServer(t *testing.T) (*Agent, *FakeCluster) {
 	a, cluster := New(map[string]string{})
 	a.UseRunDir(t.TempDir())
@@ -106,7 +108,7 @@ func (a *Agent) UseInstance() {
 // UseRequest replaces the request, and with it the name of the node.
 func (a *Agent) UseRequest(req ocf.Request) { *a.Req = *action.New(req, a.CRM) }
 
-// NextAction gives the agent on b its next action, with lists of Pacemaker's.
+// NextAction replaces the request with one for this action on b, with these notify lists.
 func NextAction(a *Agent, action string, lists ...string) {
 	env := []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}
 	for _, list := range append(lists, "active_uname=c a b") {
@@ -115,13 +117,13 @@ func NextAction(a *Agent, action string, lists ...string) {
 	a.Req.Request = ocf.ParseRequest([]string{action}, env, time.Now())
 }
 
-// Next is the agent of the next action, which has nothing but what this one has left.
+// Next ends the action. The agent then knows only what the state file has.
 func (a *Agent) Next() {
 	a.KeepMemory()
 	a.Killed()
 }
 
-// Killed is the agent of the next action, when this one was killed before it wrote the state file.
+// Killed is Next for an action that was killed before it wrote the state file.
 func (a *Agent) Killed() { a.Assemble() }
 
 // Remembered returns the state as this action knows it.
@@ -130,15 +132,18 @@ func (a *Agent) Remembered() assembly.ActionState { return a.Memory.All().Get() 
 // Remember changes the state, and does not write it.
 func (a *Agent) Remember(change func(*assembly.ActionState)) { a.Memory.Update(change) }
 
+// RememberNow changes the state and writes it.
 func (a *Agent) RememberNow(change func(*assembly.ActionState)) { a.Memory.All().Save(change) }
 
+// WriteMemory writes the state file.
 func (a *Agent) WriteMemory() error { return a.Memory.Flush() }
 
+// ReadMemory reads a state file.
 func ReadMemory(f state.File) assembly.ActionState {
 	return state.Open[assembly.ActionState](f, nil, nil).OnDisk()
 }
 
-// InBubble runs a test on a clock of its own, on which waiting costs no time.
+// InBubble runs a test with package synctest's clock, on which waiting takes no time.
 func InBubble(test func(*testing.T)) func(*testing.T) {
 	return func(t *testing.T) { synctest.Test(t, test) }
 }

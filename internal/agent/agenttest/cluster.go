@@ -10,37 +10,36 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// FakeCluster holds attributes as attrd does. What is under test is what the agent
-// makes of them, and of their absence.
+// FakeCluster keeps attributes in memory as attrd does, so that a test can see how the agent handles them and their absence.
 type FakeCluster struct {
 	Preferred int // how often RaiseAdminEpoch was called
 	Probed    []string
 
-	Mu            sync.Mutex
-	Attributes    map[string]string // "node name"
-	ScoreOf       map[string]int
-	lasting       map[string]bool
-	Record        string
-	Status        map[string]string
-	PromotedNodes []string
-	Failing       error
-	Hanging       bool
-	ClusterState  crm.State
-	Configuration crm.CIB
+	Mu              sync.Mutex
+	Attributes      map[string]string // "node name"
+	ScoreOf         map[string]int
+	permanentScores map[string]bool
+	Record          string
+	Status          map[string]string
+	PromotedNodes   []string
+	Failing         error
+	Hanging         bool
+	ClusterState    crm.State
+	Configuration   crm.CIB
 
 	QuorumState crm.Quorum
 	Behind      string // the node whose own CIB lacks the record
 
-	SteppedBack string // clone and node
-	KeptDown    string // the same
+	SteppedBack string // the clone and node whose promotion is banned
+	KeptDown    string // the clone and node that are kept down
 
-	ToCIB       time.Duration // what the attribute manager needs to write a score there
-	written     time.Time     // the last one
-	Changes     int           // of scores: one that is written as it was is none, and Pacemaker takes no notice
+	ToCIB       time.Duration // how long attrd takes to write a score to the CIB
+	written     time.Time     // when the last score was set
+	Changes     int           // of scores; writing the same value is none, as Pacemaker ignores it
 	Unstored    string        // the node whose score the CIB lacks
 	Failed      []string
 	Counted     []string // reported failures, as "node resource"
-	CountedOnce []int    // the fail counts before
+	CountedOnce []int    // the arguments of CorrectDoubleCount
 }
 
 func (f *FakeCluster) State(context.Context) (crm.State, error) { return f.ClusterState, f.Failing }
@@ -180,13 +179,13 @@ func (f *FakeCluster) LetCrashedStart(context.Context, string, string) error {
 func (f *FakeCluster) MayHavePermanentScores(context.Context, string) bool {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()
-	return len(f.lasting) > 0 || f.Failing != nil
+	return len(f.permanentScores) > 0 || f.Failing != nil
 }
 
 func (f *FakeCluster) DeletePermanentScore(_ context.Context, node, _ string) error {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()
-	delete(f.lasting, node)
+	delete(f.permanentScores, node)
 	return f.Failing
 }
 

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/recordfile"
 )
 
-// FakeDisk is a node's file in memory.
+// FakeDisk is a record file in memory.
 type FakeDisk struct {
 	mu      sync.Mutex
 	stored  election.Stored

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// FollowedByTwo is what the monitors of b remember while its commits wait for a or c.
+// FollowedByTwo returns the state of the primary b while its commits wait for a or c.
 func FollowedByTwo() assembly.ActionState {
 	return assembly.ActionState{
 		RecordState: record.State{Record: "serial=2 timeline=2 node=b from=1@0/1000 sync=b:1:a,c"},
@@ -19,12 +19,12 @@ func FollowedByTwo() assembly.ActionState {
 	}
 }
 
-// WithoutPAF are the attributes of standbys that run this agent.
+// WithoutPAF returns the attributes of standbys that run this agent.
 func WithoutPAF() map[string]string {
 	return map[string]string{"a version-pgsqld": "1", "c version-pgsqld": "1"}
 }
 
-// PromotedOn is Pacemaker's word of a healthy cluster of a, b and c.
+// PromotedOn returns the state of a healthy cluster of a, b and c.
 func PromotedOn(primary string) crm.State {
 	s := crm.State{Quorum: true}
 	for _, node := range []string{"a", "b", "c"} {
@@ -37,7 +37,7 @@ func PromotedOn(primary string) crm.State {
 	return s
 }
 
-// PromotedMonitor is the recurring monitor of the instance that Pacemaker has promoted.
+// PromotedMonitor returns the request for a recurring monitor of the promoted instance.
 func PromotedMonitor() ocf.Request {
 	return ocf.ParseRequest([]string{"monitor"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b",
@@ -45,7 +45,7 @@ func PromotedMonitor() ocf.Request {
 	}, time.Now())
 }
 
-// ThreeNodes is Pacemaker's view of them, b being the primary, with what the given change makes of it.
+// ThreeNodes returns the state of a cluster of a, b and c with the primary b, after change.
 func ThreeNodes(change func(*crm.State)) crm.State {
 	s := crm.State{Quorum: true, Fencing: true}
 	for _, node := range []string{"a", "b", "c"} {
@@ -60,10 +60,11 @@ func ThreeNodes(change func(*crm.State)) crm.State {
 	return s
 }
 
-// MonitorOf is a request for a recurring monitor of an instance in that role.
+// MonitorOf returns the request for a recurring monitor of an instance in that role.
 func MonitorOf(role, featureSet string) ocf.Request {
 	return ocf.ParseRequest([]string{"monitor"}, []string{
-		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=1000", "OCF_RESKEY_CRM_meta_timeout=10000",
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=1000",
+		"OCF_RESKEY_CRM_meta_timeout=10000",
 		"OCF_RESKEY_CRM_meta_role=" + role, "OCF_RESKEY_crm_feature_set=" + featureSet,
 	}, time.Now())
 }

@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// FakeInstance answers the one question that an election has for PostgreSQL itself.
+// FakeInstance answers the only query that an election makes to PostgreSQL.
 type FakeInstance struct {
 	system.Postgres
 	OnEndsWithShutdown func(context.Context, wal.Position) (bool, error)

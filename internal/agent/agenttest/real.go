@@ -21,8 +21,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// RealAgent acts on a PostgreSQL of its own, fresh from initdb, with these settings and standby.signal. Root runs it; what
-// it asks of the cluster, a fake answers.
+// RealAgent returns an agent with a running standby, fresh from initdb, with these settings. It needs root. The cluster is a
+// fake.
 func RealAgent(t *testing.T, settings string) RealInstance {
 	a := NewRealAgent(t)
 	a.Run(t, "initdb", "-D", a.Conf.DataDir, "-A", "peer", "--no-sync", "--no-locale")
@@ -31,24 +31,25 @@ func RealAgent(t *testing.T, settings string) RealInstance {
 	return a
 }
 
-// RealInstance is an agent with what only a test does to its instance.
+// RealInstance is an agent with helpers that act on its real instance.
 type RealInstance struct{ *Agent }
 
-// RecurringMonitor is Pacemaker's request for one of node b, a minute from its timeout.
+// RecurringMonitor returns the request for a recurring monitor on node b, with a timeout of a minute.
 func RecurringMonitor() ocf.Request {
 	return ocf.ParseRequest([]string{"monitor"}, []string{
-		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=15000", "OCF_RESKEY_CRM_meta_timeout=60000",
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_interval=15000",
+		"OCF_RESKEY_CRM_meta_timeout=60000",
 	}, time.Now())
 }
 
-// otherPrograms is read before a connection takes all variables that libpq might know out of the environment.
-var otherPrograms = os.Getenv("PGSQLMS_BINDIR")
+// binDirOverride is read at start-up, because a connection removes all variables that libpq might know from the environment.
+var binDirOverride = os.Getenv("PGSQLMS_BINDIR")
 
-// NewRealAgent has no data yet.
+// NewRealAgent returns an agent whose data directory does not exist yet.
 func NewRealAgent(t *testing.T) RealInstance {
 	user, err := command.LookupUser(t.Context(), "postgres")
 	require.NoError(t, err)
-	bin := otherPrograms
+	bin := binDirOverride
 	if bin == "" {
 		found, err := filepath.Glob("/usr/lib/postgresql/*/bin")
 		require.NoError(t, err)
@@ -81,7 +82,7 @@ func NewRealAgent(t *testing.T) RealInstance {
 	return RealInstance{a}
 }
 
-// Run is one of PostgreSQL's programs, as the system user.
+// Run runs one of PostgreSQL's programs as the system user, and returns its output.
 func (a RealInstance) Run(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	out, err := command.Run(t.Context(), command.Cmd{
@@ -92,12 +93,13 @@ func (a RealInstance) Run(t *testing.T, name string, args ...string) string {
 	return strings.TrimSpace(out.Stdout)
 }
 
+// SQL runs statements with psql, and returns their output.
 func (a RealInstance) SQL(t *testing.T, text string) string {
 	t.Helper()
 	return a.Run(t, "psql", "-XAtqc", text, "postgres")
 }
 
-// Configure adds settings, which win over those of before, for the next start or reload.
+// Configure adds settings, which override earlier ones, for the next start or reload.
 func (a RealInstance) Configure(t *testing.T, settings string) {
 	t.Helper()
 	f, err := os.OpenFile(filepath.Join(a.Conf.DataDir, "postgresql.auto.conf"), os.O_APPEND|os.O_WRONLY, 0)
@@ -110,7 +112,7 @@ func (a RealInstance) Configure(t *testing.T, settings string) {
 	require.NoError(t, err)
 }
 
-// Before13 says that PostgreSQL is 12, where a reload changes neither primary_conninfo nor a delay of the replay that is under way.
+// Before13 reports whether PostgreSQL is 12, where a reload changes neither primary_conninfo nor a replay delay in progress.
 func (a RealInstance) Before13(t *testing.T) bool {
 	t.Helper()
 	version, err := os.ReadFile(filepath.Join(a.Conf.DataDir, "PG_VERSION"))
@@ -118,6 +120,7 @@ func (a RealInstance) Before13(t *testing.T) bool {
 	return strings.TrimSpace(string(version)) == "12"
 }
 
+// NeedsReload skips the test on PostgreSQL 12; see Before13.
 func (a RealInstance) NeedsReload(t *testing.T) {
 	t.Helper()
 	if a.Before13(t) {
@@ -125,7 +128,7 @@ func (a RealInstance) NeedsReload(t *testing.T) {
 	}
 }
 
-// Promoted waits for the end of its promotion.
+// Promoted promotes the instance and waits until it is a primary.
 func (a RealInstance) Promoted(t *testing.T) {
 	t.Helper()
 	require.NoError(t, a.DB.Promote(t.Context()))
@@ -135,7 +138,7 @@ func (a RealInstance) Promoted(t *testing.T) {
 	}, time.Minute, timing.PollInterval)
 }
 
-// Down waits until nothing of it runs.
+// Down shuts the instance down and waits until none of its processes runs.
 func (a RealInstance) Down(t *testing.T, how pg.ShutdownMode) {
 	t.Helper()
 	require.NoError(t, a.DB.Shutdown(t.Context(), how))
@@ -145,7 +148,7 @@ func (a RealInstance) Down(t *testing.T, how pg.ShutdownMode) {
 	}, time.Minute, timing.PollInterval)
 }
 
-// Copied is another instance with the data of this one, which is down.
+// Copied returns another instance with a copy of this one's data. This one must be down.
 func (a RealInstance) Copied(t *testing.T) RealInstance {
 	t.Helper()
 	b := NewRealAgent(t)

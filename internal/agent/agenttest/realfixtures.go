@@ -18,7 +18,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// DivergedPair is a primary c, and the one of before, b, which crashed with WAL that nobody else has.
+// DivergedPair returns the old primary b, which has crashed with WAL that no other node has, and the new primary c.
 func DivergedPair(t *testing.T) (old, primary RealInstance) {
 	old = RealAgent(t, "")
 	old.Down(t, pg.Fast)
@@ -39,7 +39,7 @@ func DivergedPair(t *testing.T) (old, primary RealInstance) {
 	return old, primary
 }
 
-// FinalRecord is what the new primary's first monitor writes.
+// FinalRecord returns the record that the new primary's first monitor writes.
 func FinalRecord(t *testing.T, primary RealInstance, node string) string {
 	h, err := primary.DB.History(3)
 	require.NoError(t, err)
@@ -48,7 +48,7 @@ func FinalRecord(t *testing.T, primary RealInstance, node string) string {
 	return begun.Promoted(node, h, election.Rule{}).String()
 }
 
-// commitsWait says whether they go by synchronous_standby_names as it is now.
+// commitsWait reports whether commits already obey the current synchronous_standby_names.
 func (a RealInstance) commitsWait(t *testing.T) bool {
 	conn, err := a.DB.Connect(t.Context())
 	require.NoError(t, err)
@@ -58,7 +58,7 @@ func (a RealInstance) commitsWait(t *testing.T) bool {
 	return at != 0
 }
 
-// HangingCommit begins one that waits for a standby, and says how it ended.
+// HangingCommit begins a commit that waits for a standby. The channel is closed when its client ends.
 func (a RealInstance) HangingCommit(t *testing.T) (ended <-chan struct{}) {
 	a.Configure(t, "synchronous_standby_names = 'ANY 1 (a, b)'\n")
 	require.NoError(t, a.DB.Reload(t.Context()))
@@ -66,7 +66,8 @@ func (a RealInstance) HangingCommit(t *testing.T) (ended <-chan struct{}) {
 		return a.SQL(t, "SHOW synchronous_standby_names") != "" && a.commitsWait(t)
 	}, time.Minute, timing.PollInterval)
 	client, err := command.Start(t.Context(), command.Cmd{
-		Path: filepath.Join(a.Conf.BinDir, "psql"), Args: []string{"-h", a.Conf.Host, "-Xc", "CREATE TABLE acknowledged ()", "postgres"}, User: &a.Conf.User,
+		Path: filepath.Join(a.Conf.BinDir, "psql"), Args: []string{"-h", a.Conf.Host, "-Xc", "CREATE TABLE acknowledged ()",
+			"postgres"}, User: &a.Conf.User,
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = syscall.Kill(client.Pid, syscall.SIGKILL); <-client.Done() })
@@ -76,13 +77,14 @@ func (a RealInstance) HangingCommit(t *testing.T) (ended <-chan struct{}) {
 	return client.Done()
 }
 
-// KnowsOnly puts a record into the CIB, and has the node forget those that it has seen.
+// KnowsOnly puts a record into the CIB, and makes the node forget those that it has seen.
 func (a RealInstance) KnowsOnly(record string) {
 	a.CRM.(*FakeCluster).Record, a.Disk = record, &FakeDisk{}
 	a.Wire()
 	a.Remember(func(m *assembly.ActionState) { m.Record = "" })
 }
 
+// StillHangs fails the test if the commit of HangingCommit ends within a second.
 func StillHangs(t *testing.T, ended <-chan struct{}) {
 	t.Helper()
 	select {
@@ -92,31 +94,32 @@ func StillHangs(t *testing.T, ended <-chan struct{}) {
 	}
 }
 
-// Halted says whether a process of the server is stopped.
+// Halted reports whether a process of the server is stopped by a signal.
 func (a RealInstance) Halted(t *testing.T) bool {
 	p, err := a.DB.Processes()
 	require.NoError(t, err)
 	return len(p.Frozen) > 0
 }
 
-// BegunRecord is the cluster's record between a promotion to this instance's timeline and the new primary's first monitor.
+// BegunRecord returns the cluster's record between the promotion to this instance's timeline and the new primary's first monitor.
 func BegunRecord(t *testing.T, primary RealInstance, node string) string {
 	h, err := primary.DB.History(3)
 	require.NoError(t, err)
 	before, found := h.Until(2)
 	require.True(t, found)
 	at := wal.Position{Timeline: h.Parent().Timeline, LSN: h.Parent().End}
-	record, changed := (&election.Record{Serial: 1, Node: "b", History: before}).Promoting(election.Vote{Node: node, Position: at, History: before}, election.Rule{})
+	record, changed := (&election.Record{Serial: 1, Node: "b", History: before}).Promoting(election.Vote{Node: node, Position: at,
+		History: before}, election.Rule{})
 	require.True(t, changed)
 	return record.String()
 }
 
-// SegmentNow names the file to which a primary writes.
+// SegmentNow returns the name of the WAL file that a primary writes to.
 func (a RealInstance) SegmentNow(t *testing.T) string {
 	return a.SQL(t, "SELECT pg_walfile_name(pg_current_wal_insert_lsn())")
 }
 
-// Since skips a test of what PostgreSQL does from this version on.
+// Since skips the test before this major version of PostgreSQL. what names the feature.
 func (a RealInstance) Since(t *testing.T, major int, what string) {
 	t.Helper()
 	version, err := a.DB.Version()

@@ -7,11 +7,11 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// TakingOver is a cluster whose primary is b until that is kept down.
+// TakingOver is a cluster whose primary is b until that is kept down. After that its state is Then.
 type TakingOver struct {
 	*FakeCluster
 	Then  crm.State
-	Was   string // what was kept down
+	Was   string // the clone and node that were kept down
 	Hangs bool
 }
 

@@ -35,7 +35,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// Parts are all parts of the agent, for one action.
+// Parts holds all parts of the agent for one action.
 type Parts struct {
 	Req  *action.Request
 	Conf config.Config
@@ -47,9 +47,9 @@ type Parts struct {
 	Host system.Host
 	Disk system.RecordFile
 
-	RunDir  string   // where what later actions need to know is left
+	RunDir  string   // the directory of the files that package state manages
 	Environ []string // of the action
-	Program string   // the version of this one
+	Program string   // the version of this program
 
 	// LimitsOf returns how the launcher is to start a background process.
 	LimitsOf func(*Parts, background.Name) background.Limits
@@ -58,8 +58,7 @@ type Parts struct {
 	Journal  *journal.Journal
 	Launcher *background.Launcher
 
-	// Background is what a promotion does in the cluster while PostgreSQL is promoted. The action
-	// waits for it before it ends.
+	// Background runs a promotion's calls to the cluster while PostgreSQL is promoted. The action waits for them before it ends.
 	Background sync.WaitGroup
 
 	Dir        *state.Dir
@@ -94,7 +93,7 @@ func (a *Parts) Assemble() {
 	a.Wire()
 }
 
-// Wire builds the parts of the agent, each from those below it.
+// Wire builds the parts, each from those that it may import.
 func (a *Parts) Wire() {
 	limitsOf := func(name background.Name) background.Limits { return a.LimitsOf(a, name) }
 	a.Launcher = background.New(a.Host, a.Environ, limitsOf, a.KeepMemory)
@@ -121,7 +120,7 @@ func (a *Parts) Wire() {
 	a.wireProtocols(all)
 }
 
-// wireProtocols builds the parts that stand above the record.
+// wireProtocols builds the parts that may depend on the record.
 func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 	a.Storage = storage.New(
 		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, func(m *ActionState) *storage.State { return &m.StorageState }), a.Dir,

@@ -20,9 +20,9 @@ import (
 	"pgsqlms/internal/agent/vote/ballot"
 )
 
-// ActionState is the state file: what one action leaves for the next one on this node. Each package owns one part. All of it can be
-// lost at any time: it saves questions to the cluster, and decides nothing that could cost data. What must not be lost is in the
-// record file. The JSON names are flat and stay, because an older agent on this node reads them.
+// ActionState is the content of the state file, which one action leaves for the next on this node. Each package owns one part. It
+// can be lost at any time: it saves queries to the cluster, and decides nothing that could cost data. What must not be lost is in
+// the record file. The JSON keys are flat and must not change, because an older agent on this node reads them.
 type ActionState struct {
 	ScoreState
 	ServerState
@@ -62,15 +62,17 @@ type (
 	SlotsState      = slots.State
 )
 
-// keptByStart returns what still holds when the instance has been stopped, started or promoted.
+// keptByStart returns the part of the state that survives a start, a stop or a change of role.
 func (m ActionState) keptByStart() ActionState {
 	return ActionState{
-		NodestatusState: m.NodestatusState.KeptByStart(), StandbyState: m.StandbyState.KeptByStart(), VoteState: m.VoteState.KeptByStart(),
-		RestartState: m.RestartState.KeptByStart(), ArchiveState: m.ArchiveState.KeptByStart(), SyncrepState: m.SyncrepState.KeptByStart(),
+		NodestatusState: m.NodestatusState.KeptByStart(), StandbyState: m.StandbyState.KeptByStart(),
+		VoteState:    m.VoteState.KeptByStart(),
+		RestartState: m.RestartState.KeptByStart(), ArchiveState: m.ArchiveState.KeptByStart(),
+		SyncrepState: m.SyncrepState.KeptByStart(),
 	}
 }
 
-// reconcile keeps the later record of the cluster, whichever of two processes has seen it.
+// reconcile keeps the later record when two processes have each seen one.
 func reconcile(merged *ActionState, onDisk, own ActionState) {
 	merged.RecordState = merged.WithLaterRecord(onDisk.RecordState, own.RecordState)
 }
@@ -104,8 +106,10 @@ func (a *Parts) remember(change func(*ActionState)) { a.Memory.Update(change) }
 // KeepMemory writes the state file, if anything has changed.
 func (a *Parts) KeepMemory() { a.Memory.All().FlushOrLog() }
 
+// notStreaming reports whether the last monitor found a standby that does not stream.
 func (a *Parts) notStreaming() bool { return a.remembered().NotStreaming }
 
+// readLastMonitor reads from the file what the last monitor has left, for the watcher, which outlives many monitors.
 func (a *Parts) readLastMonitor() crash.LastMonitor {
 	m := a.Memory.OnDisk()
 	return crash.LastMonitor{Parameters: m.CrashState, Scores: m.ScoreState, Record: m.Record}

@@ -26,11 +26,12 @@ import (
 	"pgsqlms/internal/agent/vote/ballot"
 )
 
-func TestMemorySurvives(t *testing.T) {
+func TestStateSurvivesAnAction(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(t.TempDir())
 	assert.Equal(t, assembly.ActionState{}, a.Remembered(), "none yet")
-	m := assembly.ActionState{ScoreState: score.State{Scores: map[string]int{"n1": 1001}, Verified: time.Now().UTC().Round(0)}, JudgeState: judge.State{Misses: 2}, StandbyState: standby.State{Restarted: 7}}
+	m := assembly.ActionState{ScoreState: score.State{Scores: map[string]int{"n1": 1001}, Verified: time.Now().UTC().Round(0)},
+		JudgeState: judge.State{Misses: 2}, StandbyState: standby.State{Restarted: 7}}
 	a.Remember(func(now *assembly.ActionState) { *now = m })
 	a.Next()
 	assert.Equal(t, m, a.Remembered())
@@ -39,8 +40,8 @@ func TestMemorySurvives(t *testing.T) {
 	assert.Equal(t, assembly.ActionState{StandbyState: standby.State{Restarted: 7}}, a.Remembered())
 }
 
-// During an upgrade agents of two versions take turns on a node.
-func TestMemoryOfAnotherVersion(t *testing.T) {
+// During an upgrade, two versions of the agent take turns on a node.
+func TestStateOfAnotherVersion(t *testing.T) {
 	text := `{"lonely":true,"alone":1,"mute":2,"stood":3,"stands":4,"silent":5,"willing":6,"wasPrimary":true,"voted":true,
 		"since":7,"promoting":"recovering","progressed":"2026-11-21T14:04:37Z","replays":"000000020000000000000001","moved":"2026-11-21T14:04:38Z",
 		"began":"2026-11-21T14:04:39Z","leftOnce":8}`
@@ -53,7 +54,8 @@ func TestMemoryOfAnotherVersion(t *testing.T) {
 		VoteState: vote.State{WasPrimary: true}, BallotState: ballot.State{Voted: true}, RecordState: record.State{RuleHeldAt: 7},
 		PromotionState: promotion.State{Promoting: "recovering", PromotingSince: at},
 		ServerState: server.State{
-			ReplayFile: "000000020000000000000001", ReplayFileSince: at.Add(time.Second), ReplayFirstSeen: at.Add(2 * time.Second), ReplayBytesAtFirst: 8,
+			ReplayFile: "000000020000000000000001", ReplayFileSince: at.Add(time.Second), ReplayFirstSeen: at.Add(2 * time.Second),
+			ReplayBytesAtFirst: 8,
 		},
 	}
 	f := stateFileIn(t.TempDir())
@@ -65,7 +67,7 @@ func TestMemoryOfAnotherVersion(t *testing.T) {
 	assert.JSONEq(t, text, string(written))
 }
 
-func TestMemoryThatCannotBeRead(t *testing.T) {
+func TestUnreadableStateFile(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.Req.Instance = "a/b"
 	a.UseRunDir(t.TempDir())
@@ -74,15 +76,15 @@ func TestMemoryThatCannotBeRead(t *testing.T) {
 	assert.Equal(t, assembly.ActionState{}, a.Remembered())
 }
 
-func TestMemoryThatCannotBeWritten(t *testing.T) {
+func TestUnwritableStateFile(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.Remember(func(m *assembly.ActionState) { m.Misses = 1 })
 	assert.Error(t, a.WriteMemory())
 }
 
-// On a file system that is full no second file can be made; the name that is too long
-// for one stands in for that. Monitors without an answer must still be counted.
-func TestMemoryWithoutRoomForAnother(t *testing.T) {
+// A full file system has no room for a temporary file; a name that is too long for one simulates that. Unanswered monitors must
+// still be counted.
+func TestStateFileOnAFullFileSystem(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.Req.Instance = strings.Repeat("r", 238)
 	a.UseRunDir(t.TempDir())
@@ -97,8 +99,8 @@ func TestMemoryWithoutRoomForAnother(t *testing.T) {
 	}
 }
 
-// Where others can write, nothing but a file of our own counts.
-func TestMemoryPlantedByOthers(t *testing.T) {
+// In a directory that others can write to, only a regular file of our own is used.
+func TestStateFilePlantedByOthers(t *testing.T) {
 	dir := t.TempDir()
 	f := stateFileIn(dir)
 	theirs := filepath.Join(dir, "theirs")
@@ -110,7 +112,7 @@ func TestMemoryPlantedByOthers(t *testing.T) {
 		"pipe":      func() error { return syscall.Mkfifo(f.Path, 0o600) },
 		"directory": func() error { return os.Mkdir(f.Path, 0o700) },
 	}
-	if os.Geteuid() == 0 { // who else could make a file of another's
+	if os.Geteuid() == 0 { // only root can create a file of another user
 		plant["another user's"] = func() error {
 			return errors.Join(os.WriteFile(f.Path, text, 0o644), os.Chown(f.Path, 4711, 4711))
 		}
@@ -135,8 +137,8 @@ func TestWithinIgnoresTheFuture(t *testing.T) {
 	assert.False(t, system.Within(agenttest.LocalHost, time.Time{}, time.Minute))
 }
 
-// The processes that an action leaves behind remember things beside the monitors.
-func TestMemoryOfTwoAtATime(t *testing.T) {
+// Background processes write the state file concurrently with the monitors.
+func TestStateOfConcurrentProcesses(t *testing.T) {
 	one, _ := agenttest.New(nil)
 	one.UseRunDir(t.TempDir())
 	other, _ := agenttest.New(nil)

@@ -11,8 +11,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Name is the argument with which this program is started for work that outlives an action. None is an action of
-// Pacemaker's. The names stay, because agents of two releases may meet on one node.
+// Name is the argument with which this program is started as a background process. None is an action of Pacemaker's. The names
+// must not change, because two releases of the agent may run on one node.
 type Name string
 
 // The background processes.
@@ -30,7 +30,7 @@ const (
 
 // Limits says how a background process is started.
 type Limits struct {
-	Lock    string        // the path of a file that one such process holds; empty if there may be several
+	Lock    string        // the path of the file that the process locks; empty if there may be several
 	Timeout time.Duration // zero for that of the action that starts it
 }
 
@@ -59,7 +59,7 @@ func (l *Launcher) Start(ctx context.Context, name Name) error {
 	if limits.Lock != "" {
 		lock, err := l.host.TryLock(limits.Lock)
 		if err != nil {
-			return nil //nolint:nilerr // one runs
+			return nil //nolint:nilerr // such a process is running
 		}
 		lock.Close()
 	}

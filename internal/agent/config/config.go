@@ -18,31 +18,31 @@ import (
 	"pgsqlms/metadata"
 )
 
-// logDir is where PostgreSQL's output goes before, or without, a log of its own. It
-// is root's, so nobody can plant a link in it. PGSQLMS_LOG_DIR in Pacemaker's
-// environment (/etc/default/pacemaker, /etc/sysconfig/pacemaker) names another.
+// logDir is where PostgreSQL's output goes before, or without, a log of its own. It belongs to root, so nobody can plant a link
+// in it. PGSQLMS_LOG_DIR in Pacemaker's environment (/etc/default/pacemaker, /etc/sysconfig/pacemaker) overrides it.
 const logDir = past.DefaultDir
 
-// Config is the agent's parameters, read. validate-all refuses a value that is wrong, a monitor warns of it, and stop goes on
-// without it. start refuses only those that an instance cannot run without.
+// Config holds the parsed parameters. validate-all refuses a wrong value, a monitor warns of it, and stop ignores it. start
+// refuses only those that an instance cannot run without.
 type Config struct {
 	parameters.Parameters
 	User     command.User
 	LogPath  string
-	Problems []*ocf.Error // that refuse a start
-	Ignored  []*ocf.Error // that do not
+	Problems []*ocf.Error // wrong values that refuse a start
+	Ignored  []*ocf.Error // wrong values that do not
 
-	// The parameter sync_standbys, and whether it cannot be read. No start is refused for that: status tells.
+	// The parameter sync_standbys, and whether it cannot be parsed. That refuses no start; pgsqlms status reports it.
 	SyncSpec        election.SyncSpec
 	SyncSpecInvalid bool
 
-	// Where user is not the parameter system_user: why, and whose data these are. RunsAs is system_user
-	// then where it has a server there nevertheless.
+	// Set if system_user cannot be looked up or does not own the data: the reason, and the owner. RunsAs is then system_user if
+	// that has a server in the data directory nevertheless.
 	StartRefusal *ocf.Error
 	DataOwner    system.DataOwner
 	RunsAs       *command.User
 }
 
+// Read parses the request's parameters and looks up the user. logs replaces logDir unless it is empty.
 func Read(ctx context.Context, sys system.System, r ocf.Request, logs string) Config {
 	value := func(name string) string { v, _ := r.Param(name); return v }
 	c := Config{
@@ -53,16 +53,16 @@ func Read(ctx context.Context, sys system.System, r ocf.Request, logs string) Co
 		if refusal, ok := wrongParameters[w.Name]; ok {
 			c.Ignored = append(c.Ignored, refusal.With(w.Value))
 		} else {
-			c.problem(reason.Path.With(w.Name, w.Value))
+			c.addProblem(reason.Path.With(w.Name, w.Value))
 		}
 	}
-	wish, err := election.ParseSyncSpec(c.SyncStandbys)
-	c.SyncSpec, c.SyncSpecInvalid = wish, err != nil
+	spec, err := election.ParseSyncSpec(c.SyncStandbys)
+	c.SyncSpec, c.SyncSpecInvalid = spec, err != nil
 	c.readUser(ctx, sys)
 	return c
 }
 
-// wrongParameters has the reasons that parameters are refused for, but for the paths.
+// wrongParameters maps each parameter, except the paths, to the reason for refusing its value.
 var wrongParameters = map[string]ocf.Reason{
 	metadata.PGPort:         reason.Port,
 	metadata.MaxLag:         reason.MaxLag,
@@ -75,15 +75,16 @@ var wrongParameters = map[string]ocf.Reason{
 	metadata.Slots:          reason.Slots,
 }
 
-func (c *Config) problem(e *ocf.Error) { c.Problems = append(c.Problems, e) }
+func (c *Config) addProblem(e *ocf.Error) { c.Problems = append(c.Problems, e) }
 
-// LogProblems logs values that are wrong.
+// LogProblems logs a warning for each wrong value.
 func LogProblems(log *ocf.Logger, problems ...[]*ocf.Error) {
 	for _, problem := range slices.Concat(problems...) {
 		log.Warnf("%s", problem.Error())
 	}
 }
 
+// Instance returns the description of the instance for package pg.
 func (c *Config) Instance() pg.Config {
 	return pg.Config{
 		BinDir: c.BinDir, PGData: c.PGData, DataDir: c.DataDir, Host: c.Host, Port: c.Port,
@@ -91,18 +92,20 @@ func (c *Config) Instance() pg.Config {
 	}
 }
 
-// Address is the address PostgreSQL is asked at.
+// Address returns the address at which the agent connects to PostgreSQL, for a message.
 func (c *Config) Address() string { return FormatAddress(c.Host, c.Port) }
 
+// FormatAddress formats a host and a port for a message.
 func FormatAddress(host string, port int) string { return fmt.Sprintf("%s port %d", host, port) }
 
-// SyncUnknown says that the parameter sync is set, and not to a value that it can have.
+// SyncUnknown reports whether the parameter sync has an invalid value.
 func (c *Config) SyncUnknown() bool { return c.Sync == parameters.SyncUnknown }
 
-// MayPrefer says that a primary may have gone on without standbys, by this value of sync or by the one before a wrong one.
+// MayPrefer reports whether a primary may have continued without standbys, under this value of sync or the one before an invalid
+// one.
 func (c *Config) MayPrefer() bool { return election.SyncModeOf(c.Sync) == election.Prefer }
 
-// WantedList changes whenever a standby's list has to be looked at again.
+// WantedList returns a text that changes whenever a standby's synchronous_standby_names has to be checked again.
 func (c *Config) WantedList() string {
 	if c.SyncUnknown() {
 		return parameters.SyncUnknown
@@ -110,10 +113,10 @@ func (c *Config) WantedList() string {
 	return c.SyncStandbys
 }
 
-// ListUnknown says that the parameters do not tell which list of synchronous standbys is wanted.
+// ListUnknown reports whether invalid parameters leave it unknown which synchronous standbys are wanted.
 func (c *Config) ListUnknown() bool { return c.SyncSpecInvalid || c.SyncUnknown() }
 
-// ReplayWait says when an election waits for a node whose server still replays.
+// ReplayWait returns when an election waits for a node that is still in crash recovery.
 func (c *Config) ReplayWait() election.ReplayWait {
 	switch c.AfterCrash {
 	case metadata.AfterCrashRecover:

@@ -16,9 +16,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// A system user that is gone is replaced by the owner of the data, unless somebody else
-// has a hand in the way to them.
-func TestRealOwnerInTheUsersPlace(t *testing.T) {
+// A missing system user is replaced by the owner of the data, unless a third user controls the path to them.
+func TestRealOwnerReplacesAMissingUser(t *testing.T) {
 	const victim, other = 4711, 4712
 	top := t.TempDir()
 	data, link := filepath.Join(top, "data"), filepath.Join(top, "link")

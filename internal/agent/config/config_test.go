@@ -21,8 +21,7 @@ func hang(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// A name service that hangs leaves most of an action's time: stop must be able to end
-// what runs.
+// A hung name service leaves most of an action's time: stop must still be able to end the server.
 func TestNameServiceThatHangs(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
 	defer cancel()
@@ -33,9 +32,8 @@ func TestNameServiceThatHangs(t *testing.T) {
 	assert.ErrorContains(t, c.Problems[0], `no user "far"`)
 }
 
-// A demotion, which validates nothing, starts the instance in no other's place. It keeps the
-// instance away from the node for a user that there is not, and not for one that could not
-// be looked up.
+// A demotion validates nothing, and still starts no instance as a substitute user. It bans the node for a user that does not
+// exist, but not for a failed lookup.
 func TestDemotionWithoutTheSystemUser(t *testing.T) {
 	unknown := func(context.Context) error { return command.ErrUnknownUser }
 	broken := func(context.Context) error { return errors.New("/usr/bin/getent exited with 1: ") }
@@ -44,7 +42,8 @@ func TestDemotionWithoutTheSystemUser(t *testing.T) {
 		want   ocf.ExitCode
 	}{{hang, ocf.ErrGeneric}, {broken, ocf.ErrGeneric}, {unknown, ocf.ErrInstalled}} {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-		req := ocf.ParseRequest([]string{"demote"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"}, time.Now())
+		req := ocf.ParseRequest([]string{"demote"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"},
+			time.Now())
 		a := agenttest.On(t, &agenttest.FakeCluster{}, req)
 		a.Conf = config.Read(ctx, withNameService(c.answer), req, "")
 		cancel()
@@ -53,7 +52,7 @@ func TestDemotionWithoutTheSystemUser(t *testing.T) {
 	}
 }
 
-// nameService answers in the place of the machine's users.
+// nameService replaces the machine's lookup of users.
 type nameService struct {
 	system.Host
 	answer func(context.Context) error

@@ -1,2 +1,2 @@
-// Package config reads the resource's parameters, and finds the user as whom the agent acts.
+// Package config reads the resource's parameters, and determines the user that the agent acts as.
 package config

@@ -1,2 +1,2 @@
-// Package journal collects what an action leaves for the commands history and explain.
+// Package journal collects an action's journal entry, which the commands history and explain read.
 package journal

@@ -13,17 +13,16 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Journal collects what an action has to tell later. What changes something is written down
-// always, a monitor only when it fails or has learned something: a healthy one costs
-// nothing. All of it works without a journal.
+// Journal collects the entry of one action. An action that changes something is always recorded. A monitor is recorded only if it
+// fails or notes something, so a healthy one costs nothing. The Note methods may be called on a nil Journal.
 type Journal struct {
-	mu    sync.Mutex // an action that is given up may still be at work
-	entry past.Entry
-	told  bool // there is something to tell beside the result
-	write func(past.Entry)
+	mu         sync.Mutex // an action that has timed out may still be running
+	entry      past.Entry
+	noteworthy bool // the entry is written whatever the result
+	write      func(past.Entry)
 }
 
-// New is for an action that begins now.
+// New returns the Journal of an action that begins now. It records the beginning of an action that changes something.
 func New(req ocf.Request, write func(past.Entry)) *Journal {
 	j := &Journal{entry: past.Entry{Time: time.Now(), Node: req.Node(), Action: req.Action}, write: write}
 	if req.Action == metadata.Notify {
@@ -33,18 +32,18 @@ func New(req ocf.Request, write func(past.Entry)) *Journal {
 		j.entry.Demotes, j.entry.Promotes = req.Notify.Demote, req.Notify.Promote
 		j.entry.Planned = election.Classify(action.Lists(req.Notify)).Kind == election.Switchover
 	}
-	if changes(req) {
+	if isAlwaysRecorded(req) {
 		begun := j.entry
 		begun.Begun = true
 		j.write(begun)
-		j.told = true
+		j.noteworthy = true
 	}
 	return j
 }
 
-// changes says whether an action belongs to the past of the cluster however it ends. Before a
-// start and after a promotion every node is notified, and has nothing to say of it.
-func changes(req ocf.Request) bool {
+// isAlwaysRecorded reports whether an action is recorded whatever its result. The pre-start and post-promote notifications reach
+// every node, and are not worth an entry.
+func isAlwaysRecorded(req ocf.Request) bool {
 	switch req.Action {
 	case metadata.Start, metadata.Stop, metadata.Promote, metadata.Demote:
 		return true
@@ -54,44 +53,44 @@ func changes(req ocf.Request) bool {
 	return false
 }
 
-// End writes down how the action has ended.
+// End writes the entry with the action's result, if it is to be recorded.
 func (j *Journal) End(code ocf.ExitCode, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	e := j.entry
 	e.Took, e.Code = time.Since(e.Time), int(code)
 	if err != nil {
-		e.Text = clipped(err)
+		e.Text = truncate(err)
 	}
 	var refused *ocf.Error
 	if errors.As(err, &refused) {
 		e.Reason = refused.Name
 	}
 	failed := err != nil && e.Action == metadata.Monitor && code != ocf.NotRunning
-	if j.told || failed {
+	if j.noteworthy || failed {
 		j.write(e)
 	}
 }
 
-// tell adds to the entry.
-func (j *Journal) tell(add func(e *past.Entry)) {
+// add changes the entry, and marks it to be written.
+func (j *Journal) add(change func(e *past.Entry)) {
 	if j == nil {
 		return
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	add(&j.entry)
-	j.told = true
+	change(&j.entry)
+	j.noteworthy = true
 }
 
-// NotePosition tells how far this node's WAL went when it was asked.
+// NotePosition notes this node's WAL position when it voted.
 func (j *Journal) NotePosition(p wal.Position) {
-	j.tell(func(e *past.Entry) { e.Held = &p })
+	j.add(func(e *past.Entry) { e.Held = &p })
 }
 
-// NoteCandidate tells what kind of promotion this node takes its own for.
+// NoteCandidate notes how this candidate has classified its promotion, its WAL position, and the votes.
 func (j *Journal) NoteCandidate(t election.Transition, held wal.Position, votes []election.Vote) {
-	j.tell(func(e *past.Entry) {
+	j.add(func(e *past.Entry) {
 		e.Kind, e.Held = t.Kind.String(), &held
 		for _, v := range votes {
 			e.Votes = append(e.Votes, past.Vote{Node: v.Node, Held: v.Position})
@@ -99,40 +98,45 @@ func (j *Journal) NoteCandidate(t election.Transition, held wal.Position, votes 
 	})
 }
 
+// NoteOutcome notes the result of an election.
 func (j *Journal) NoteOutcome(o election.Outcome) {
-	j.tell(func(e *past.Entry) { e.Elected = &past.Elected{Winner: o.Winner, Text: o.String()} })
+	j.add(func(e *past.Entry) { e.Elected = &past.Elected{Winner: o.Winner, Text: o.String()} })
 }
 
-// NoteError tells of what went wrong in a notification, which always succeeds.
+// NoteError notes an error in a notification, which always succeeds.
 func (j *Journal) NoteError(err error) {
-	j.tell(func(e *past.Entry) { e.Text = clipped(err) })
+	j.add(func(e *past.Entry) { e.Text = truncate(err) })
 }
 
-// clipped leaves of a reason what has room in the journal.
-func clipped(err error) string {
+// truncate returns as much of an error's text as an entry has room for.
+func truncate(err error) string {
 	text := err.Error()
 	return text[:min(len(text), 2000)]
 }
 
+// NoteScores notes the promotion scores that were written.
 func (j *Journal) NoteScores(scores map[string]int) {
-	j.tell(func(e *past.Entry) { e.Scores = scores })
+	j.add(func(e *past.Entry) { e.Scores = scores })
 }
 
+// NoteNomination notes the node that was nominated for promotion.
 func (j *Journal) NoteNomination(node string) {
-	j.tell(func(e *past.Entry) { e.Nominated = node })
+	j.add(func(e *past.Entry) { e.Nominated = node })
 }
 
+// NoteDivergence notes that this node's WAL has diverged from the primary's.
 func (j *Journal) NoteDivergence(d past.Divergence) {
-	j.tell(func(e *past.Entry) { e.Diverged = &d })
+	j.add(func(e *past.Entry) { e.Diverged = &d })
 }
 
-// NoteRecord keeps the cluster's record where it tells of a promotion that the one before does
-// not: an older agent that writes the record leaves out what was lost and why.
+// NoteRecord notes the cluster's record if it describes a promotion that the previous one does not. An older agent that rewrites
+// the record drops what was lost and why.
 func (j *Journal) NoteRecord(before, now string) {
 	r, err := election.ParseRecord(now)
-	known, unknown := election.ParseRecord(before)
-	if err != nil || unknown == nil && known.History.Same(r.History) && known.Node == r.Node && len(known.Past) >= len(r.Past) {
+	previous, beforeErr := election.ParseRecord(before)
+	if err != nil || beforeErr == nil && previous.History.Same(r.History) && previous.Node == r.Node &&
+		len(previous.Past) >= len(r.Past) {
 		return
 	}
-	j.tell(func(e *past.Entry) { e.Record = now })
+	j.add(func(e *past.Entry) { e.Record = now })
 }

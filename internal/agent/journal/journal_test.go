@@ -13,29 +13,30 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// journalOf is the journal of an action, and what it writes.
+// journalOf returns the journal of an action, and the entries that it writes.
 func journalOf(action string, env ...string) (*journal.Journal, *[]past.Entry) {
 	written := &[]past.Entry{}
-	req := ocf.ParseRequest([]string{action}, append(env, "OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=n1"), time.Now())
+	req := ocf.ParseRequest([]string{action}, append(env, "OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=n1"),
+		time.Now())
 	return journal.New(req, func(e past.Entry) { *written = append(*written, e) }), written
 }
 
-// A monitor that has nothing to tell writes nothing.
+// A monitor with nothing to report writes nothing.
 func TestJournalOfMonitors(t *testing.T) {
 	for name, c := range map[string]struct {
 		code    ocf.ExitCode
 		err     error
-		told    func(*journal.Journal)
+		note    func(*journal.Journal)
 		written int
 	}{
 		"healthy":         {code: ocf.RunningPromoted},
 		"nothing is here": {code: ocf.NotRunning, err: reason.NotRunning.With("/d", "x")},
 		"fails":           {code: ocf.ErrGeneric, err: reason.Hung.With(1, "x"), written: 1},
-		"nominates":       {told: func(j *journal.Journal) { j.NoteNomination("n2") }, written: 1},
+		"nominates":       {note: func(j *journal.Journal) { j.NoteNomination("n2") }, written: 1},
 	} {
 		j, written := journalOf("monitor", "OCF_RESKEY_CRM_meta_interval=1000")
-		if c.told != nil {
-			c.told(j)
+		if c.note != nil {
+			c.note(j)
 		}
 		j.End(c.code, c.err)
 		assert.Len(t, *written, c.written, name)
@@ -54,7 +55,7 @@ func TestJournalOfMonitors(t *testing.T) {
 	assert.Empty(t, *written)
 }
 
-// A record is kept where it tells of another promotion than the one before.
+// A record is kept if it describes another promotion than the previous one.
 func TestJournalKeepsRecords(t *testing.T) {
 	const first = "serial=1 timeline=2 node=n1 from=1@0/1742110 sync=n1:0"
 	const second = "serial=3 timeline=3 node=n2 from=2@0/1742318,1@0/1742110 sync=n2:0"

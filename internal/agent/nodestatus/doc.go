@@ -1,2 +1,3 @@
-// Package nodestatus shows to the cluster what is wrong with this node's instance, and which version of the agent runs here.
+// Package nodestatus shows the cluster what is wrong with this node's instance, and which version of the agent runs here. It owns
+// State, the node's status attribute and the private attribute with the version.
 package nodestatus

@@ -1,3 +1,3 @@
 package nodestatus
 
-const ShownFor = shownFor
+const RewriteInterval = rewriteInterval

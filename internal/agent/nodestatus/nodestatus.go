@@ -14,34 +14,35 @@ type Reporter struct {
 	log     *ocf.Logger
 	crm     Cluster
 	host    Host
-	program string
+	version string
 	state   state.Section[State]
 
-	storageWarning string // what is wrong with the primary's storage; empty for nothing
-	warning        string // what is wrong with the way on which the instance is asked; empty for nothing
+	storageWarning string // see SetStorageWarning
+	warning        string // see SetWarning
 }
 
-// New returns the Reporter of one action.
+// New returns the Reporter of one action. version is that of this program.
 func New(
-	req *action.Request, log *ocf.Logger, crm Cluster, host Host, program string, state state.Section[State],
+	req *action.Request, log *ocf.Logger, crm Cluster, host Host, version string, state state.Section[State],
 ) *Reporter {
-	return &Reporter{req: req, log: log, crm: crm, host: host, program: program, state: state}
+	return &Reporter{req: req, log: log, crm: crm, host: host, version: version, state: state}
 }
 
-// State is what this node shows to the cluster.
+// State is the package's part of the state file.
 type State struct {
-	// What this node's status in the cluster says of its instance, and when that was written.
+	// The node's status attribute, and when it was written.
 	StatusText      string    `json:"trouble,omitempty"`
-	StatusSubject   string    `json:"subject,omitempty"` // of notice
+	StatusSubject   string    `json:"subject,omitempty"` // see Notice
 	StatusWrittenAt time.Time `json:"shown,omitzero"`
 
-	// The reason that a monitor has given for the result "degraded", see degrade.
+	// The name of the reason for which a monitor has last returned "degraded"; see Degrade.
 	DegradedReason string `json:"degraded,omitempty"`
 
-	// The version of this program that the other nodes were told.
+	// The version that PublishVersion has last written.
 	PublishedVersion string `json:"version,omitempty"`
 }
 
+// KeptByStart returns the part of the state that survives a start, a stop or a change of role.
 func (s State) KeptByStart() State {
 	s.DegradedReason = ""
 	return s

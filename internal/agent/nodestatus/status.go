@@ -9,69 +9,71 @@ import (
 	"pgsqlms/internal/agent/timing"
 )
 
-// shownFor is how long a node's status stays while nothing but its numbers changes:
-// positions and counts of bytes move between any two monitors.
-const shownFor = time.Minute
+// rewriteInterval is how long a status stays while only its numbers change. Positions and byte counts differ between any two
+// monitors.
+const rewriteInterval = time.Minute
 
-// Notice is what is the matter with this node's instance. The subject stays the same while only numbers in the text change.
-// Without one, the text itself is the subject.
+// Notice describes what is wrong with this node's instance. Subject stays the same while only numbers in Text change. It defaults
+// to Text.
 type Notice struct{ Subject, Text string }
 
-// Show shows in crm_mon -A what is the matter with this node's instance; nothing
-// when the text is empty. A change of its numbers alone is not written often: Pacemaker
-// computes a transition. What has not changed is written again now and then, which
-// costs none: the attribute ends with Pacemaker, and what is remembered of it does not.
-func (ns *Reporter) Show(ctx context.Context, n Notice) {
+// Show writes the status attribute, which crm_mon -A displays. An empty notice shows the warning, if one is set, or else clears
+// the attribute.
+//
+// Every change makes Pacemaker compute a transition, so a change of numbers alone is written only after rewriteInterval. An
+// unchanged text is written again then, too, which causes no transition: the attribute is lost when Pacemaker restarts, and the
+// state file is not.
+func (r *Reporter) Show(ctx context.Context, n Notice) {
 	if n.Text == "" {
-		n = Notice{Text: cmp.Or(ns.storageWarning, ns.warning)}
+		n = Notice{Text: cmp.Or(r.storageWarning, r.warning)}
 	}
 	n.Subject = cmp.Or(n.Subject, n.Text)
-	text, m := n.Text, ns.state.Get()
+	text, m := n.Text, r.state.Get()
 	same := m.StatusText == text
-	if same && text == "" || text != "" && m.StatusSubject == n.Subject && system.Within(ns.host, m.StatusWrittenAt, shownFor) {
+	if same && text == "" || text != "" && m.StatusSubject == n.Subject && system.Within(r.host, m.StatusWrittenAt, rewriteInterval) {
 		return
 	}
-	ctx, cancel := ns.req.FinalContext(ctx)
+	ctx, cancel := r.req.FinalContext(ctx)
 	defer cancel()
-	self, err := ns.req.NodeName(ctx)
+	self, err := r.req.NodeName(ctx)
 	if err == nil {
-		err = ns.crm.SetStatus(ctx, self, ns.req.Instance, text)
+		err = r.crm.SetStatus(ctx, self, r.req.Instance, text)
 	}
 	if err != nil {
-		ns.log.Warnf("the node's status cannot be shown (%s): %v", text, err)
+		r.log.Warnf("the node's status cannot be shown (%s): %v", text, err)
 		return
 	}
 	if text != "" && !same {
-		ns.log.Warnf("%s", text)
+		r.log.Warnf("%s", text)
 	}
-	ns.state.Update(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, n.Subject, ns.host.Now() })
+	r.state.Update(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, n.Subject, r.host.Now() })
 }
 
-// ShowText shows a text as it is.
-func (ns *Reporter) ShowText(ctx context.Context, text string) {
-	ns.Show(ctx, Notice{Text: text})
+// ShowText shows a text that is its own subject.
+func (r *Reporter) ShowText(ctx context.Context, text string) {
+	r.Show(ctx, Notice{Text: text})
 }
 
-// ShowAtOnce shows that in the node's status before the server is down: this process may be killed. The next monitor of a
-// healthy instance takes it away.
-func (ns *Reporter) ShowAtOnce(ctx context.Context, text string) {
+// ShowAtOnce shows a text and saves the state file, for a process that may be killed while the server is down. The next monitor
+// of a healthy instance clears it.
+func (r *Reporter) ShowAtOnce(ctx context.Context, text string) {
 	if text == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	if err := ns.crm.SetStatus(ctx, ns.req.Node(), ns.req.Instance, text); err != nil {
-		ns.log.Infof("the node's status cannot be shown (%s): %v", text, err)
+	if err := r.crm.SetStatus(ctx, r.req.Node(), r.req.Instance, text); err != nil {
+		r.log.Infof("the node's status cannot be shown (%s): %v", text, err)
 		return
 	}
-	ns.state.Save(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, text, ns.host.Now() })
+	r.state.Save(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, text, r.host.Now() })
 }
 
 // SetWarning sets what is shown when nothing worse is: what is wrong with the agent's connection, or with its disk.
-func (ns *Reporter) SetWarning(text string) { ns.warning = text }
+func (r *Reporter) SetWarning(text string) { r.warning = text }
 
-// SetStorageWarning sets what is shown of a primary's storage that hangs. It outranks setWarning.
-func (ns *Reporter) SetStorageWarning(text string) { ns.storageWarning = text }
+// SetStorageWarning sets the warning that a primary's storage hangs. It outranks SetWarning.
+func (r *Reporter) SetStorageWarning(text string) { r.storageWarning = text }
 
-// ShowsMoreThanWarning reports whether the node's status says anything but what setWarning has set.
-func (ns *Reporter) ShowsMoreThanWarning() bool { return ns.state.Get().StatusText != ns.warning }
+// ShowsMoreThanWarning reports whether the node's status differs from what SetWarning has set.
+func (r *Reporter) ShowsMoreThanWarning() bool { return r.state.Get().StatusText != r.warning }

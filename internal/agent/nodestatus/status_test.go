@@ -11,8 +11,7 @@ import (
 	"pgsqlms/internal/agent/nodestatus"
 )
 
-// Each change of a node's status makes Pacemaker compute a transition: numbers alone are
-// no reason for one at every monitor.
+// Each change of a node's status makes Pacemaker compute a transition. Changed numbers alone must not cause one at every monitor.
 func TestStatusIsNotRewrittenForItsNumbers(t *testing.T) {
 	agenttest.InBubble(func(t *testing.T) {
 		a, cluster := agenttest.New(nil)
@@ -26,7 +25,7 @@ func TestStatusIsNotRewrittenForItsNumbers(t *testing.T) {
 		const second = "waits for n2: n3 leads with 0/50000F8, 80 bytes behind"
 		show(first, first)
 		show(second, first)
-		time.Sleep(nodestatus.ShownFor - time.Second)
+		time.Sleep(nodestatus.RewriteInterval - time.Second)
 		show(second, first)
 		a.Forget()
 		show(second, first)
@@ -42,7 +41,7 @@ func TestStatusIsNotRewrittenForItsNumbers(t *testing.T) {
 		// Pacemaker was restarted on this node.
 		delete(cluster.Status, "b")
 		show(other, "")
-		time.Sleep(nodestatus.ShownFor)
+		time.Sleep(nodestatus.RewriteInterval)
 		show(other, other)
 	})(t)
 }

@@ -7,28 +7,27 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// PublishVersion tells the other nodes which version of this program runs here, once after
-// Pacemaker's start and after an upgrade: `pgsqlms check` on any of them compares. The attribute is
-// private, so that no transition comes of it. It is the monitors' business, as nothing waits
-// for those, and they remember what was told.
-func (ns *Reporter) PublishVersion(ctx context.Context) {
-	if !ns.req.Recurring() || ns.state.Get().PublishedVersion == ns.program {
+// PublishVersion writes this program's version into a private attribute, which causes no transition. `pgsqlms check` compares the
+// nodes' versions. It is written once after Pacemaker's start and after an upgrade, by a recurring monitor, as nothing waits for
+// that.
+func (r *Reporter) PublishVersion(ctx context.Context) {
+	if !r.req.Recurring() || r.state.Get().PublishedVersion == r.version {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	self, err := ns.req.NodeName(ctx)
+	self, err := r.req.NodeName(ctx)
 	if err == nil {
-		err = ns.crm.SetPrivate(ctx, self, crm.VersionAttribute(ns.req.Instance), ns.program)
+		err = r.crm.SetPrivate(ctx, self, crm.VersionAttribute(r.req.Instance), r.version)
 	}
 	if err != nil {
-		ns.log.Debugf("the other nodes could not be told that this is version %s: %v", ns.program, err)
-		return // the next monitor does
+		r.log.Debugf("the other nodes could not be told that this is version %s: %v", r.version, err)
+		return // the next monitor tries again
 	}
-	ns.state.Update(func(m *State) { m.PublishedVersion = ns.program })
+	r.state.Update(func(m *State) { m.PublishedVersion = r.version })
 }
 
 // RepublishVersion makes the next monitor publish the version again.
-func (ns *Reporter) RepublishVersion() {
-	ns.state.Update(func(m *State) { m.PublishedVersion = "" })
+func (r *Reporter) RepublishVersion() {
+	r.state.Update(func(m *State) { m.PublishedVersion = "" })
 }

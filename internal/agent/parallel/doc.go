@@ -1,2 +1,2 @@
-// Package parallel runs questions to the cluster side by side. Each costs a process, and clients wait for all of them.
+// Package parallel runs queries to the cluster concurrently. Each costs a process, and clients wait for all of them.
 package parallel

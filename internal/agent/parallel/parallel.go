@@ -4,23 +4,22 @@ import (
 	"sync"
 )
 
-// Beside does something while something else is asked, and gives the answer. Each
-// question to the cluster is a process, and the clients wait for all of them.
-func Beside(also func(), ask func() error) error {
+// Beside runs side and main concurrently, waits for both, and returns the error of main.
+func Beside(side func(), main func() error) error {
 	var running sync.WaitGroup
-	running.Go(also)
+	running.Go(side)
 	defer running.Wait()
-	return ask()
+	return main()
 }
 
-// Each runs do for all names side by side and returns one of the errors.
-func Each[T any](names []T, do func(T) error) error {
-	errs := make(chan error, len(names))
-	for _, name := range names {
-		go func() { errs <- do(name) }()
+// Each runs do for all items concurrently, waits for all, and returns the first error.
+func Each[T any](items []T, do func(T) error) error {
+	errs := make(chan error, len(items))
+	for _, item := range items {
+		go func() { errs <- do(item) }()
 	}
 	var first error
-	for range names {
+	for range items {
 		if err := <-errs; err != nil && first == nil {
 			first = err
 		}

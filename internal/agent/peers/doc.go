@@ -1,2 +1,2 @@
-// Package peers answers what Pacemaker knows of the other nodes.
+// Package peers queries what Pacemaker knows about the other nodes. It keeps no state.
 package peers

@@ -24,61 +24,62 @@ func New(req *action.Request, log *ocf.Logger, crm Cluster) *View {
 	return &View{req: req, log: log, crm: crm}
 }
 
-// Promoted are the nodes whose instance is promoted, by Pacemaker's word; told is false if it did not answer in time.
-func (pv *View) Promoted(ctx context.Context, wait time.Duration) (nodes []string, told bool) {
+// Promoted returns the nodes that Pacemaker has promoted. answered is false if it did not answer within wait.
+func (v *View) Promoted(ctx context.Context, wait time.Duration) (nodes []string, answered bool) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	nodes, err := pv.crm.Promoted(ctx, pv.req.Instance)
+	nodes, err := v.crm.Promoted(ctx, v.req.Instance)
 	if err != nil {
-		pv.log.Infof("Pacemaker does not say which node it has promoted: %v", err)
+		v.log.Infof("Pacemaker does not say which node it has promoted: %v", err)
 	}
 	return nodes, err == nil
 }
 
-// CurrentPrimaries are the nodes that are promoted, and stay so or hand all their WAL over, by what Pacemaker tells of the
-// transition. Before any other promotion there is a vote. To a start by hand Pacemaker tells nothing, and is asked.
-func (pv *View) CurrentPrimaries(ctx context.Context) []string {
-	if pv.req.Notify.Present() {
-		if !pv.req.PrimaryStays() && pv.req.Transition().Kind != election.Switchover {
+// CurrentPrimaries returns the promoted nodes if this transition keeps them promoted or is a switchover, which hands over all
+// their WAL. Any other promotion has a vote. A manual start has no notify lists, so Pacemaker is asked.
+func (v *View) CurrentPrimaries(ctx context.Context) []string {
+	if v.req.Notify.Present() {
+		if !v.req.PrimaryStays() && v.req.Transition().Kind != election.Switchover {
 			return nil
 		}
-		return pv.req.Notify.Promoted
+		return v.req.Notify.Promoted
 	}
-	promoted, _ := pv.Promoted(ctx, timing.StandbyQueryTimeout)
-	return action.Without(promoted, pv.req.Node())
+	promoted, _ := v.Promoted(ctx, timing.StandbyQueryTimeout)
+	return action.Without(promoted, v.req.Node())
 }
 
-// IsOtherNodePromoted says whether Pacemaker holds another node for promoted. Its score may be
-// gone for a while: an attribute manager that is started again knows none of its own node.
-// Where Pacemaker does not say, in the part of a monitor's question that it may take, the
-// scores alone tell.
-func (pv *View) IsOtherNodePromoted(ctx context.Context, self string) bool {
-	promoted, told := pv.Promoted(ctx, timing.StandbyQueryTimeout/3)
-	return told && len(action.Without(promoted, self)) > 0
+// IsOtherNodePromoted reports whether Pacemaker considers another node promoted. That node's score may be missing for a while,
+// because a restarted attrd has lost its own node's attributes. Without an answer in time the result is false, and the scores
+// alone decide.
+func (v *View) IsOtherNodePromoted(ctx context.Context, self string) bool {
+	promoted, answered := v.Promoted(ctx, timing.StandbyQueryTimeout/3)
+	return answered && len(action.Without(promoted, self)) > 0
 }
 
-// AwaitAttribute waits until a value can be read back: attrd answers an update before
-// it is applied, and until then a vote from an earlier transition stands there.
-func (pv *View) AwaitAttribute(ctx context.Context, node, name, want string) error {
+// AwaitAttribute waits until a private attribute reads back as want. attrd acknowledges an update before it applies it, and until
+// then a vote from an earlier transition is visible.
+func (v *View) AwaitAttribute(ctx context.Context, node, name, want string) error {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	return timing.Poll(ctx, timing.AttrdPollInterval, func() (bool, error) {
-		value, ok, err := pv.crm.Private(ctx, node, name)
+		value, ok, err := v.crm.Private(ctx, node, name)
 		return ok && value == want, err
 	})
 }
 
-// IsStoppedOnPurpose says that a node's instance is stopped because somebody wants that. One that has failed there is not probed: Pacemaker
-// would forget the failure.
-func (pv *View) IsStoppedOnPurpose(s crm.State, n crm.Node) bool {
-	failed := slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == n.Name && f.Resource() == pv.req.Instance })
-	return n.Online && !n.Maintenance && s.IsStopped(pv.req.Instance, n.Name) && !failed && (n.Standby || pv.IsBanned(s, n.Name))
+// IsStoppedOnPurpose reports whether a node's instance is stopped by standby mode or a ban. One that has failed there does not
+// count: probing it would make Pacemaker forget the failure.
+func (v *View) IsStoppedOnPurpose(s crm.State, n crm.Node) bool {
+	failed := slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == n.Name && f.Resource() == v.req.Instance })
+	return n.Online && !n.Maintenance && s.IsStopped(v.req.Instance, n.Name) && !failed && (n.Standby || v.IsBanned(s, n.Name))
 }
 
-// IsBanned says that a constraint keeps the instance from a node. A crashed primary is started in a moment, and votes then.
-func (pv *View) IsBanned(s crm.State, node string) bool {
+// IsBanned reports whether a constraint keeps the instance off a node. The ban of a crashed primary does not count, as that is
+// started again shortly, and then votes.
+func (v *View) IsBanned(s crm.State, node string) bool {
 	return slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
-		clone := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == pv.req.Instance && i.Clone == b.Resource })
-		return b.Node == node && !b.Promoted && !crm.IsCrashed(b.ID) && b.Score <= -crm.Infinity && (clone || b.Resource == pv.req.Instance)
+		clone := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == v.req.Instance && i.Clone == b.Resource })
+		return b.Node == node && !b.Promoted && !crm.IsCrashed(b.ID) && b.Score <= -crm.Infinity &&
+			(clone || b.Resource == v.req.Instance)
 	})
 }

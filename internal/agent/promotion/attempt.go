@@ -9,54 +9,55 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Attempt is one under way, ordered by this action or by one before it.
+// Attempt is a promotion in progress, requested by this action or by an earlier one.
 type Attempt struct {
-	Conn       system.Conn  // nil where the instance cannot be asked
-	Before     wal.Timeline // the newest one when it was ordered
-	ordered    bool         // PostgreSQL has been told
-	MayRestart bool
+	Conn       system.Conn  // nil if the server cannot be queried
+	Before     wal.Timeline // the newest timeline when the promotion was requested
+	ordered    bool         // PostgreSQL has been signalled
+	MayRestart bool         // the standby may be restarted without restore_command
 
-	looked time.Time // for what holds it up
-	doing  activity  // of the startup process
-	ended  []int     // sessions
+	checkedAt       time.Time // the last check for obstacles
+	startupActivity activity  // of the startup process
+	endedPIDs       []int     // the sessions whose queries were cancelled
 }
 
-func (p *Attempt) Close() {
-	if p.Conn != nil {
-		p.Conn.Close()
-		p.Conn = nil
+// Close closes the connection, if there is one.
+func (a *Attempt) Close() {
+	if a.Conn != nil {
+		a.Conn.Close()
+		a.Conn = nil
 	}
 }
 
 // Order tells PostgreSQL to promote.
-func (pr *Promoter) Order(ctx context.Context, p *Attempt) error {
-	err := pr.db.Promote(ctx)
-	p.ordered = err == nil
+func (p *Promoter) Order(ctx context.Context, a *Attempt) error {
+	err := p.db.Promote(ctx)
+	a.ordered = err == nil
 	return err
 }
 
-// AwaitWrites waits until the instance accepts writes, and clears away what holds it up.
-func (pr *Promoter) AwaitWrites(ctx context.Context, p *Attempt) error {
-	p.looked = time.Now()
-	p.doing.since = p.looked
+// AwaitWrites waits until the server accepts writes, and ends what holds up the promotion.
+func (p *Promoter) AwaitWrites(ctx context.Context, a *Attempt) error {
+	a.checkedAt = time.Now()
+	a.startupActivity.since = a.checkedAt
 	return timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		if done, err := pr.acceptsWrites(ctx, p); done || err != nil {
+		if done, err := p.acceptsWrites(ctx, a); done || err != nil {
 			return done, err
 		}
-		if time.Since(p.looked) < obstacleInterval {
+		if time.Since(a.checkedAt) < obstacleInterval {
 			return false, nil
 		}
-		p.looked = time.Now()
-		return false, pr.endObstacles(ctx, p)
+		a.checkedAt = time.Now()
+		return false, p.endObstacles(ctx, a)
 	})
 }
 
-// acceptsWrites asks over the connection that was open before: a promotion does not close
-// it. Without one, the files tell.
-func (pr *Promoter) acceptsWrites(ctx context.Context, p *Attempt) (bool, error) {
-	if p.Conn == nil {
-		return pr.db.PromotedByFiles(ctx, p.Before)
+// acceptsWrites reports whether the promotion is complete. It uses the connection that was open before, which a promotion does
+// not close, or else the files.
+func (p *Promoter) acceptsWrites(ctx context.Context, a *Attempt) (bool, error) {
+	if a.Conn == nil {
+		return p.db.PromotedByFiles(ctx, a.Before)
 	}
-	inRecovery, err := p.Conn.InRecovery(ctx)
+	inRecovery, err := a.Conn.InRecovery(ctx)
 	return err == nil && !inRecovery, err
 }

@@ -9,18 +9,17 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// answerPart is the part of a promotion's time in which a candidate must answer: with the
-// suggested timeout, as long as a monitor. Nobody else is promoted before it has failed.
-const answerPart = 0.2
+// answerShare is the share of a promotion's time in which the candidate must answer. With the suggested timeouts that is as long
+// as a monitor waits. No other node is promoted until this one has failed.
+const answerShare = 0.2
 
-// Connect connects to the instance that is to be promoted. One that starts up has until
-// the end of answerPart: when one of its backends dies, PostgreSQL ends all sessions and
-// recovers by itself, and a promotion that comes by then would fail for no reason.
-func (pr *Promoter) Connect(ctx context.Context) (conn system.Conn, status pg.Status, err error) {
-	ctx, cancel := timing.Part(ctx, answerPart)
+// Connect connects to the candidate and returns its status. It retries for answerShare while the server starts up: when a backend
+// dies, PostgreSQL ends all sessions and recovers by itself, which should not fail a promotion.
+func (p *Promoter) Connect(ctx context.Context) (conn system.Conn, status pg.Status, err error) {
+	ctx, cancel := timing.Part(ctx, answerShare)
 	defer cancel()
-	err = pr.server.RetryWhileFull(ctx, func() error {
-		conn, err = pr.db.Connect(ctx)
+	err = p.server.RetryWhileFull(ctx, func() error {
+		conn, err = p.db.Connect(ctx)
 		if err != nil {
 			return err
 		}
@@ -33,32 +32,31 @@ func (pr *Promoter) Connect(ctx context.Context) (conn system.Conn, status pg.St
 	return conn, status, err
 }
 
-// StatusFromFiles is the status of a candidate that did not answer by SQL, as far as its files
-// tell. A socket that was removed, a pg_hba.conf that keeps the agent out or a role that is
-// missing keep nobody from writing, once it is promoted. One that hangs, or still starts, is no
-// candidate.
-func (pr *Promoter) StatusFromFiles(ctx context.Context, asked error) (s pg.Status, err error) {
-	processes, err := pr.db.Processes()
+// StatusFromFiles returns the status of a candidate whose query has failed with queryErr, as far as its files show it. A removed
+// socket, a pg_hba.conf that rejects the agent or a missing role keep no client from writing after the promotion. A server that
+// hangs or is still starting is refused.
+func (p *Promoter) StatusFromFiles(ctx context.Context, queryErr error) (s pg.Status, err error) {
+	processes, err := p.db.Processes()
 	switch {
 	case err == nil && processes.Postmaster == 0:
-		return s, reason.NotRunning.With(pr.conf.DataDir, "promote")
-	case err != nil, processes.Stopped, pg.IsTimeout(asked), pg.IsStartingUp(asked), pr.db.PostmasterStatus() != pg.StatusReady,
-		pr.req.Node() == "": // by hand, where it must be known that it receives nothing
-		return s, reason.StateUnknown.Because(asked, pr.conf.DataDir)
+		return s, reason.NotRunning.With(p.conf.DataDir, "promote")
+	case err != nil, processes.Stopped, pg.IsTimeout(queryErr), pg.IsStartingUp(queryErr), p.db.PostmasterStatus() != pg.StatusReady,
+		p.req.Node() == "": // a manual promotion must know that it receives no WAL
+		return s, reason.StateUnknown.Because(queryErr, p.conf.DataDir)
 	}
-	control, err := pr.db.Control(ctx)
+	control, err := p.db.Control(ctx)
 	if err != nil {
-		return s, reason.StateUnknown.Because(err, pr.conf.DataDir)
+		return s, reason.StateUnknown.Because(err, p.conf.DataDir)
 	}
-	settings, err := pr.db.Settings(ctx, "synchronous_standby_names")
+	settings, err := p.db.Settings(ctx, "synchronous_standby_names")
 	if err != nil {
-		return s, reason.StateUnknown.Because(err, pr.conf.DataDir)
+		return s, reason.StateUnknown.Because(err, p.conf.DataDir)
 	}
-	pr.log.Warnf("the candidate in %s cannot be asked, and is promoted by what its files tell: %v", pr.conf.DataDir, asked)
+	p.log.Warnf("the candidate in %s cannot be asked, and is promoted by what its files tell: %v", p.conf.DataDir, queryErr)
 	s.SynchronousStandbyNames = settings["synchronous_standby_names"]
 	s.InRecovery = control.State != pg.StateInProduction
 	if !s.InRecovery {
-		s.Current.Timeline, err = pr.db.NewestTimeline()
+		s.Current.Timeline, err = p.db.NewestTimeline()
 		s.Current.Timeline = max(s.Current.Timeline, control.Timeline)
 	}
 	return s, err

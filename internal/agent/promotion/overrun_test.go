@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// An action that runs out of time before PostgreSQL was told to promote has failed.
+// An action that times out before PostgreSQL was told to promote has failed.
 func TestAPromotionWithoutAnOrderDoesNotGoOn(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.Req.Request = ocf.ParseRequest([]string{"promote"}, []string{"OCF_RESKEY_CRM_meta_notify_promote_uname=b"}, time.Now())

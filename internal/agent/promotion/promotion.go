@@ -30,17 +30,18 @@ func New(
 	return &Promoter{req: req, conf: conf, log: log, db: db, host: host, state: state, server: server}
 }
 
-// State is what is remembered of a promotion that still needs attention.
+// State is the package's part of the state file: what remains to be done after a promotion.
 type State struct {
-	// This primary may still write to the WAL segment in which it has left another node's WAL; see switchSegment.
+	// This primary may still be writing to the WAL segment in which its timeline forked off; see SwitchSegment.
 	AtFork bool `json:"atFork,omitempty"`
-	AtHalf bool `json:"atHalf,omitempty"` // and the other standbys may wait for the next one
+	AtHalf bool `json:"atHalf,omitempty"` // its WAL ended in mid-record, so the other standbys may wait for the next segment
 
-	// What PostgreSQL was doing for a promotion that goes on after its action, and since when;
-	// see stillPromoting.
+	// A promotion that has outlasted its action: the title of the startup process, since when it has had it, and the newest
+	// timeline before the promotion; see StillPromoting.
 	Promoting      string       `json:"promoting,omitempty"`
 	PromotingSince time.Time    `json:"progressed,omitzero"`
 	PromotingFrom  wal.Timeline `json:"promotingFrom,omitempty"`
 }
 
+// KeptByPromotion returns the part of the state that survives the reset after a promotion.
 func (s State) KeptByPromotion() State { return State{AtHalf: s.AtHalf} }

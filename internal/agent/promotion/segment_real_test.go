@@ -19,7 +19,7 @@ import (
 
 const anyOfTwo = "synchronous_standby_names = 'ANY 1 (a, b)'\n"
 
-// Nobody looks at the instance before it connects. TestRealDivergedStartConfirmsNothing shows what PostgreSQL alone does then.
+// No agent checks the instance before it connects. TestRealDivergedStartConfirmsNothing shows what PostgreSQL alone does then.
 func TestRealDivergedStartByHandConfirmsNothing(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
 	primary.Configure(t, anyOfTwo+"wal_keep_size = '1GB'\n")
@@ -29,7 +29,7 @@ func TestRealDivergedStartByHandConfirmsNothing(t *testing.T) {
 		"OCF_RESKEY_CRM_meta_notify_promote_uname=b", "OCF_RESKEY_CRM_meta_notify_promote_resource=pgsqld:0",
 	}, time.Now()).Notify
 	primary.RememberPromotion()
-	leftFork(primary, t)
+	awaitSegmentSwitch(primary, t)
 	ended := primary.HangingCommit(t)
 
 	require.NoError(t, old.Server.StartStandby(t.Context()))
@@ -40,12 +40,12 @@ func TestRealDivergedStartByHandConfirmsNothing(t *testing.T) {
 	agenttest.StillHangs(t, ended)
 }
 
-// leftFork plays monitors until one has got a connection in its time.
-func leftFork(a agenttest.RealInstance, t *testing.T) {
+// awaitSegmentSwitch runs monitors until one has got a connection in time.
+func awaitSegmentSwitch(a agenttest.RealInstance, t *testing.T) {
 	require.Eventually(t, func() bool { a.Promoter.SwitchSegmentLate(t.Context()); return !a.Remembered().AtFork }, time.Minute, timing.PollInterval)
 }
 
-func TestRealForkIsLeftOnlyWhereItHelpsAndDoesNoHarm(t *testing.T) {
+func TestRealSegmentIsSwitchedOnlyWhereNeeded(t *testing.T) {
 	for name, c := range map[string]struct {
 		settings, sql string
 		half, left    bool
@@ -61,7 +61,7 @@ func TestRealForkIsLeftOnlyWhereItHelpsAndDoesNoHarm(t *testing.T) {
 			a.SQL(t, c.sql+";")
 			before := a.SegmentNow(t)
 			a.Remember(func(m *assembly.ActionState) { m.AtFork, m.AtHalf = true, c.half })
-			leftFork(a, t)
+			awaitSegmentSwitch(a, t)
 			assert.Equal(t, c.left, a.SegmentNow(t) != before)
 		})
 	}

@@ -19,10 +19,10 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// The primary is lost in silence while logical slots are copied from it. PostgreSQL 17.9 and 18.3 would wait for its answer.
+// The primary stops answering while logical slots are synchronized from it. PostgreSQL 17.9 and 18.3 would wait for its answer.
 func TestRealPromotionDoesNotWaitForSlotSync(t *testing.T) {
 	for waiter, start := range map[string]func(agenttest.RealInstance, *testing.T){
-		"slotsync worker": syncsByWorker, "client backend": syncsByHand,
+		"slotsync worker": syncsByWorker, "client backend": syncsBySession,
 	} {
 		t.Run(waiter, func(t *testing.T) {
 			a := agenttest.RealAgent(t, "wal_level = logical\nhot_standby_feedback = on\nprimary_slot_name = 'b'\n")
@@ -37,15 +37,15 @@ func TestRealPromotionDoesNotWaitForSlotSync(t *testing.T) {
 			defer cancel()
 			conn, err := a.DB.Connect(ctx)
 			require.NoError(t, err)
-			p := &promotion.Attempt{Conn: conn}
-			defer p.Close()
-			require.NoError(t, a.Promoter.Order(ctx, p))
-			require.NoError(t, a.Promoter.AwaitWrites(ctx, p))
+			attempt := &promotion.Attempt{Conn: conn}
+			defer attempt.Close()
+			require.NoError(t, a.Promoter.Order(ctx, attempt))
+			require.NoError(t, a.Promoter.AwaitWrites(ctx, attempt))
 		})
 	}
 }
 
-// syncsByWorker starts a standby whose primary takes connections, and says nothing.
+// syncsByWorker starts a standby whose primary accepts connections and never answers.
 func syncsByWorker(a agenttest.RealInstance, t *testing.T) {
 	t.Helper()
 	socket := filepath.Join(a.Conf.Host, ".s.PGSQL.5433")
@@ -57,15 +57,16 @@ func syncsByWorker(a agenttest.RealInstance, t *testing.T) {
 	require.NoError(t, a.Server.StartStandby(t.Context()))
 }
 
-// syncsByHand leaves a session in pg_sync_replication_slots(). It is connected to a primary, whose answer waits for a lock.
-func syncsByHand(a agenttest.RealInstance, t *testing.T) {
+// syncsBySession leaves a session in pg_sync_replication_slots(). Its query on the primary waits for a lock.
+func syncsBySession(a agenttest.RealInstance, t *testing.T) {
 	t.Helper()
 	primary := a.Copied(t)
 	require.NoError(t, primary.Server.StartStandby(t.Context()))
 	primary.Promoted(t)
 	inBackground := func(i agenttest.RealInstance, text string) {
 		go command.Run(t.Context(), command.Cmd{
-			Path: filepath.Join(i.Conf.BinDir, "psql"), Args: []string{"-XAtqc", text, "postgres"}, Env: []string{"PGHOST=" + i.Conf.Host}, User: &i.Conf.User,
+			Path: filepath.Join(i.Conf.BinDir, "psql"), Args: []string{"-XAtqc", text, "postgres"},
+			Env: []string{"PGHOST=" + i.Conf.Host}, User: &i.Conf.User,
 		})
 	}
 	inBackground(primary, "SET allow_system_table_mods = on; ALTER VIEW pg_replication_slots SET (security_barrier); SELECT pg_sleep(100)")

@@ -9,470 +9,471 @@ import (
 	"pgsqlms/metadata"
 )
 
+// RepairStorageHelp is the advice for storage that hangs.
 const RepairStorageHelp = "repair the storage (dmesg, multipath -ll), or thaw it (fsfreeze -u)"
 
-// What the agent refuses, and why. The reference page is made from this table.
+// The exit reasons. The reference page is generated from this table.
 var (
-	UnknownAction = listed(ocf.Reason{
+	UnknownAction = register(ocf.Reason{
 		Name: "unknown-action", Code: ocf.ErrUnimplemented,
 		Text: "unknown action %q, expected one of %s",
 		Help: "pgsqlms --help lists the commands for a person; the actions are Pacemaker's to call",
 	})
-	User = listed(ocf.Reason{
+	User = register(ocf.Reason{
 		Name: "system-user", Code: ocf.ErrInstalled,
 		Text: "parameter system_user: no user %q on this node",
 		Help: "create the user, or set system_user to the owner of the data directory",
 	})
-	Port = listed(ocf.Reason{
+	Port = register(ocf.Reason{
 		Name: "pgport", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.PGPort),
 		Help: "set pgport to the port PostgreSQL listens on",
 	})
-	MaxLag = listed(ocf.Reason{
+	MaxLag = register(ocf.Reason{
 		Name: "maxlag", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.MaxLag),
 		Help: "set maxlag to a whole number of bytes, or to a number with one of the units kB, MB, GB and TB",
 	})
-	SyncGuard = listed(ocf.Reason{
+	SyncGuard = register(ocf.Reason{
 		Name: "sync-guard", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.SyncGuard),
 		Help: "set sync_guard to true, or leave it out",
 	})
-	AfterCrash = listed(ocf.Reason{
+	AfterCrash = register(ocf.Reason{
 		Name: "after-crash", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.AfterCrash),
 		Help: "set after_crash to one of the three, or leave it out",
 	})
-	Sync = listed(ocf.Reason{
+	Sync = register(ocf.Reason{
 		Name: "sync", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.Sync),
 		Help: "set sync to one of the two, or leave it out",
 	})
-	Repair = listed(ocf.Reason{
+	Repair = register(ocf.Reason{
 		Name: "repair", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.Repair),
 		Help: "set repair to one of the three, or leave it out",
 	})
-	RepairAttempts = listed(ocf.Reason{
+	RepairAttempts = register(ocf.Reason{
 		Name: "repair-attempts", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.RepairAttempts),
 		Help: "set repair_attempts to a number such as 3, or leave it out",
 	})
-	RepairKeep = listed(ocf.Reason{
+	RepairKeep = register(ocf.Reason{
 		Name: "repair-keep", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.RepairKeep),
 		Help: "set repair_keep to a number such as 2, or leave it out",
 	})
-	Slots = listed(ocf.Reason{
+	Slots = register(ocf.Reason{
 		Name: "slots", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.Slots),
 		Help: "set slots to true, or leave it out",
 	})
-	Path = listed(ocf.Reason{
+	Path = register(ocf.Reason{
 		Name: "path", Code: ocf.ErrArgs,
 		Text: "parameter %s: found %q, expected an absolute path",
 		Help: "give the whole path, from the first slash on",
 	})
-	Notify = listed(ocf.Reason{
+	Notify = register(ocf.Reason{
 		Name: "notify", Code: ocf.ErrConfigured,
 		Text: "meta attribute notify of the clone: found %q, expected true",
 		Help: "set it: pcs resource meta CLONE notify=true, or crm resource meta CLONE set notify true",
 	})
-	PromotedMax = listed(ocf.Reason{
+	PromotedMax = register(ocf.Reason{
 		Name: "promoted-max", Code: ocf.ErrConfigured,
 		Text: "meta attribute promoted-max of the clone: found %q, expected 1",
 		Help: "set promoted-max to 1, or leave it out: there is one primary",
 	})
-	Clone = listed(ocf.Reason{
+	Clone = register(ocf.Reason{
 		Name: "clone", Code: ocf.ErrConfigured,
 		Text: "the resource %q is not a promotable clone",
 		Help: "wrap it in one: pcs resource promotable RESOURCE and pcs resource meta RESOURCE-clone notify=true, or " +
 			"crm configure clone RESOURCE-clone RESOURCE meta promotable=true notify=true; then crm_resource --cleanup -r RESOURCE",
 	})
-	CloneNodeMax = listed(ocf.Reason{
+	CloneNodeMax = register(ocf.Reason{
 		Name: "clone-node-max", Code: ocf.ErrConfigured,
 		Text: "meta attribute clone-node-max of the clone: found %q, expected 1",
 		Help: "set clone-node-max to 1, or leave it out: one instance a node",
 	})
-	GloballyUnique = listed(ocf.Reason{
+	GloballyUnique = register(ocf.Reason{
 		Name: "globally-unique", Code: ocf.ErrConfigured,
 		Text: "meta attribute globally-unique of the clone: found %q, expected false",
 		Help: "set globally-unique to false, or leave it out: the nodes tell the instances apart",
 	})
-	FeatureSet = listed(ocf.Reason{
+	FeatureSet = register(ocf.Reason{
 		Name: "feature-set", Code: ocf.ErrInstalled,
 		Text: "crm_feature_set: found %q, expected a version above 3.0.9 (Pacemaker 1.1.13)",
 		Help: "run the agent from Pacemaker 1.1.13 or newer",
 	})
-	Binaries = listed(ocf.Reason{
+	Binaries = register(ocf.Reason{
 		Name: "binaries", Code: ocf.ErrInstalled,
 		Text: ocf.AfterCause + "PostgreSQL's programs in %s (parameter bindir) cannot be used",
 		Help: "install PostgreSQL's server on this node, and set bindir to the directory of pg_ctl",
 	})
-	Version = listed(ocf.Reason{
+	Version = register(ocf.Reason{
 		Name: "version", Code: ocf.ErrInstalled,
 		Text: ocf.AfterCause + "PostgreSQL in %s does not fit the data in %s",
 		Help: "set bindir to the programs of the data's major version, or upgrade the data with pg_upgrade",
 	})
-	RejoinUnfinished = listed(ocf.Reason{
+	RejoinUnfinished = register(ocf.Reason{
 		Name: "rejoin-unfinished", Code: ocf.ErrArgs,
 		Text: "a rejoin of %s is running or was interrupted: there is %s",
 		Help: "run pgsqlms rejoin on this node, which begins anew; do not start PostgreSQL by hand",
 	})
-	DataDir = listed(ocf.Reason{
+	DataDir = register(ocf.Reason{
 		Name: "data-directory", Code: ocf.ErrArgs,
 		Text: ocf.AfterCause + "the data directory cannot be used",
 		Help: "set pgdata (and datadir, when data_directory differs) to the directory that holds PG_VERSION",
 	})
-	DataDirSetting = listed(ocf.Reason{
+	DataDirSetting = register(ocf.Reason{
 		Name: "data-directory-setting", Code: ocf.ErrArgs,
 		Text: "data_directory in PostgreSQL's configuration is %q, expected %q, as parameter datadir or pgdata says",
 		Help: "set datadir to that directory, and pgdata to the one of postgresql.conf, or correct data_directory",
 	})
-	DataDirPerm = listed(ocf.Reason{
+	DataDirPerm = register(ocf.Reason{
 		Name: "data-directory-permissions", Code: ocf.ErrPerm,
 		Text: "the data directory has the wrong owner or mode",
 		Help: "chown it to system_user and chmod it to 0700 or 0750, as PostgreSQL itself demands",
 	})
-	PidFile = listed(ocf.Reason{
+	PidFile = register(ocf.Reason{
 		Name: "postmaster-pid", Code: ocf.ErrArgs,
 		Text: "%s is not a regular file, expected a regular file or none",
 		Help: "remove it: PostgreSQL does not start while it is there",
 	})
-	Control = listed(ocf.Reason{
+	Control = register(ocf.Reason{
 		Name: "pg-control", Code: ocf.ErrArgs,
 		Text: ocf.AfterCause + "global/pg_control of %s is damaged or cannot be read",
 		Help: "if pg_controldata cannot be run, correct bindir; if the file is damaged, restore the instance from a backup or clone it anew from the primary",
 	})
-	RecoveryTemplate = listed(ocf.Reason{
+	RecoveryTemplate = register(ocf.Reason{
 		Name: "recovery-template", Code: ocf.ErrArgs,
 		Text: "parameter recovery_template: %s exists, and PostgreSQL %d does not know recovery.conf",
 		Help: "remove the file and put its settings into postgresql.conf",
 	})
-	Settings = listed(ocf.Reason{
+	Settings = register(ocf.Reason{
 		Name: "settings", Code: ocf.ErrArgs,
 		Text: ocf.AfterCause + "PostgreSQL's settings cannot be read with postgres -C from %s",
 		Help: "run the command as system_user, and repair what it reports",
 	})
-	ApplicationName = listed(ocf.Reason{
+	ApplicationName = register(ocf.Reason{
 		Name: "application-name", Code: ocf.ErrArgs,
 		Text: "primary_conninfo has application_name %q, expected this node's name in the cluster, %q",
 		Help: "set application_name in primary_conninfo to what crm_node -n prints on this node",
 	})
-	RecoveryTargetTimeline = listed(ocf.Reason{
+	RecoveryTargetTimeline = register(ocf.Reason{
 		Name: "recovery-target-timeline", Code: ocf.ErrArgs,
 		Text: "recovery_target_timeline is %q, expected latest",
 		Help: "set recovery_target_timeline to latest: without it a standby cannot follow a new primary",
 	})
-	RecoveryTarget = listed(ocf.Reason{
+	RecoveryTarget = register(ocf.Reason{
 		Name: "recovery-target", Code: ocf.ErrArgs,
 		Text: "%s is set to %q, expected it not to be set",
 		Help: "remove the recovery target: a standby must replay all it receives",
 	})
-	HotStandby = listed(ocf.Reason{
+	HotStandby = register(ocf.Reason{
 		Name: "hot-standby", Code: ocf.ErrArgs,
 		Text: "hot_standby is %q, expected on",
 		Help: "set hot_standby to on: the agent asks a standby for its position by SQL",
 	})
-	WALLevel = listed(ocf.Reason{
+	WALLevel = register(ocf.Reason{
 		Name: "wal-level", Code: ocf.ErrArgs,
 		Text: "wal_level is %q, expected replica or logical",
 		Help: "set wal_level to replica: minimal cannot be streamed",
 	})
-	CheckTimedOut = listed(ocf.Reason{
+	CheckTimedOut = register(ocf.Reason{
 		Name: "late", Code: ocf.ErrGeneric,
 		Text: "the configuration could not be checked within %s",
 		Help: "look for an overloaded machine, and for storage that hangs; if the machine is always this slow, raise the timeout of the operation",
 	})
-	CheckNotRun = listed(ocf.Reason{
+	CheckNotRun = register(ocf.Reason{
 		Name: "unchecked", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "the configuration could not be checked",
 		Help: "look in the kernel's log for a lack of memory or processes, and check with getent passwd that system_user is known; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
-	StandbySignalDenied = listed(ocf.Reason{
+	StandbySignalDenied = register(ocf.Reason{
 		Name: "standby-signal", Code: ocf.ErrPerm,
 		Text: ocf.AfterCause + "the instance cannot be set up as a standby",
 		Help: "give system_user the right to write to the data directory",
 	})
-	Start = listed(ocf.Reason{
+	Start = register(ocf.Reason{
 		Name: "start", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "PostgreSQL did not start as a standby from %s",
 		Help: "repair what PostgreSQL names, then crm_resource --cleanup -r RESOURCE --node NODE; the first messages of a start are in the file that the reason names, later ones in PostgreSQL's own log",
 	})
-	StartOnPrimary = listed(ocf.Reason{
+	StartOnPrimary = register(ocf.Reason{
 		Name: "start-on-primary", Code: ocf.ErrGeneric,
 		Text: "the instance in %s already runs as a primary, expected a stopped instance or a standby",
 		Help: "demote it, or let Pacemaker find it: crm_resource --refresh",
 	})
-	StartOnPromoting = listed(ocf.Reason{
+	StartOnPromoting = register(ocf.Reason{
 		Name: "start-on-promoting", Code: ocf.ErrGeneric,
 		Text: "the instance in %s already runs and is being promoted, expected a stopped instance or a standby",
 		Help: "demote it, or let Pacemaker find it: crm_resource --refresh",
 	})
-	Stop = listed(ocf.Reason{
+	Stop = register(ocf.Reason{
 		Name: "stop", Code: ocf.ErrGeneric,
 		Text: "the instance in %s is not down: %s",
 		Help: "end the processes named; otherwise Pacemaker fences the node",
 	})
-	UncleanShutdown = listed(ocf.Reason{
+	UncleanShutdown = register(ocf.Reason{
 		Name: "demote-state", Code: ocf.ErrGeneric,
 		Text: "after the shutdown of a demotion pg_control says %q, expected %q",
 		Help: "read PostgreSQL's log: it says what disturbed the shutdown",
 	})
-	Orphans = listed(ocf.Reason{
+	Orphans = register(ocf.Reason{
 		Name: "orphans", Code: ocf.ErrGeneric,
 		Text: "the postmaster of %s is gone, but some of its processes still run: %s",
 		Help: "the agent's stop ends them; without Pacemaker, end the processes named",
 	})
-	OrphansPromoted = listed(ocf.Reason{
+	OrphansPromoted = register(ocf.Reason{
 		Name: "orphans-primary", Code: ocf.FailedPromoted,
 		Text: "the postmaster of the primary in %s is gone, but some of its processes still run: %s",
 		Help: "the agent's stop ends them; without Pacemaker, end the processes named",
 	})
-	CrashedPrimary = listed(ocf.Reason{
+	CrashedPrimary = register(ocf.Reason{
 		Name: "crashed-primary", Code: ocf.FailedPromoted,
 		Text: "the primary in %s crashed: it does not run, and pg_control says %q",
 		Help: "Pacemaker recovers it; read PostgreSQL's log for the cause",
 	})
-	LongReplay = listed(ocf.Reason{
+	LongReplay = register(ocf.Reason{
 		Name: "long-replay", Code: ocf.FailedPromoted,
 		Text: "a process of PostgreSQL crashed, and %d MB of WAL are left to replay: a standby takes over",
 		Help: "nothing to do: Pacemaker promotes another node; read PostgreSQL's log for the cause of the crash",
 	})
-	CrashedStandby = listed(ocf.Reason{
+	CrashedStandby = register(ocf.Reason{
 		Name: "crashed-standby", Code: ocf.ErrGeneric,
 		Text: "the standby in %s crashed: it does not run, and pg_control says %q",
 		Help: "Pacemaker recovers it; read PostgreSQL's log for the cause",
 	})
-	Unreachable = listed(ocf.Reason{
+	Unreachable = register(ocf.Reason{
 		Name: "unreachable", Code: ocf.Degraded,
 		Text: "the agent cannot ask PostgreSQL (postmaster %d): it does not answer at %s",
 		Help: "if its socket was removed, restart PostgreSQL at a quiet time; until then it goes on running, and clients over TCP notice nothing",
 	})
-	WrongAddress = listed(ocf.Reason{
+	WrongAddress = register(ocf.Reason{
 		Name: "elsewhere", Code: ocf.Degraded,
 		Text: "PostgreSQL listens at %s, not at %s",
 		Help: "set pghost and pgport to where it listens: crm_resource -r RESOURCE -p pghost -v DIRECTORY",
 	})
-	LoginRefused = listed(ocf.Reason{
+	LoginRefused = register(ocf.Reason{
 		Name: "kept-out", Code: ocf.Degraded,
 		Text: "PostgreSQL refuses the agent's connection",
 		Help: "repair the cause that PostgreSQL names; the agent connects to the database postgres as system_user, whose role there needs superuser rights",
 	})
-	Hung = listed(ocf.Reason{
+	Hung = register(ocf.Reason{
 		Name: "hung", Code: ocf.ErrGeneric,
 		Text: "PostgreSQL does not answer (postmaster %d, %s)",
 		Help: "Pacemaker recovers it; look for a stopped process, a full disk, or storage that hangs",
 	})
-	StorageHangs = listed(ocf.Reason{
+	StorageHangs = register(ocf.Reason{
 		Name: "storage-hangs", Code: ocf.ErrArgs,
 		Text: election.StatusStorageHangs.Text(": the primary wrote no WAL for %s while process %d waited for its disk"),
 		Help: RepairStorageHelp + "; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
-	StorageStillHangs = listed(ocf.Reason{
+	StorageStillHangs = register(ocf.Reason{
 		Name: "storage-still-hangs", Code: ocf.ErrGeneric,
 		Text: "PostgreSQL cannot run while its storage hangs: %s",
 		Help: RepairStorageHelp + ", or reboot the node; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
-	StillStarting = listed(ocf.Reason{
+	StillStarting = register(ocf.Reason{
 		Name: "starting", Code: ocf.ErrGeneric,
 		Text: "PostgreSQL (postmaster %d) still refuses connections after %s",
 		Help: "crash recovery takes longer than the timeout of the operation: raise that timeout",
 	})
-	RoleUnknown = listed(ocf.Reason{
+	RoleUnknown = register(ocf.Reason{
 		Name: "state", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "PostgreSQL (postmaster %d) cannot be asked for its role, and pg_control says %q",
 		Help: "look at PostgreSQL's log",
 	})
-	ActionTimedOut = listed(ocf.Reason{
+	ActionTimedOut = register(ocf.Reason{
 		Name: "overdue", Code: ocf.ErrGeneric,
 		Text: "%s gave up after its timeout of %s: the operating system did not answer",
 		Help: "look for storage that hangs, in the kernel's log and with ps for processes in state D",
 	})
-	Internal = listed(ocf.Reason{
+	Internal = register(ocf.Reason{
 		Name: "internal-error", Code: ocf.ErrGeneric,
 		Text: "an error in the agent itself: %v",
 		Help: "report it as pgsqlms --help says, with the stack from the log; PostgreSQL itself may be healthy",
 	})
-	NotRunning = listed(ocf.Reason{
+	NotRunning = register(ocf.Reason{
 		Name: "not-running", Code: ocf.NotRunning,
 		Text: "the instance in %s does not run, expected a running standby to %s",
 		Help: "let Pacemaker start it: crm_resource --cleanup -r RESOURCE --node NODE; or, by hand, crm_resource --force-start -r RESOURCE on this node",
 	})
-	StateUnknown = listed(ocf.Reason{
+	StateUnknown = register(ocf.Reason{
 		Name: "ask", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "the instance in %s cannot be asked for its state",
 		Help: "look at PostgreSQL's log",
 	})
-	NotifyLists = listed(ocf.Reason{
+	NotifyLists = register(ocf.Reason{
 		Name: "notify-lists", Code: ocf.ErrGeneric,
 		Text: "Pacemaker's list of nodes cannot be used, so no node can be asked for its vote",
 		Help: "check the names of the nodes: crm_node -l",
 	})
-	NotifyDisabled = listed(ocf.Reason{
+	NotifyDisabled = register(ocf.Reason{
 		Name: "promote-notify", Code: ocf.ErrGeneric,
 		Text: "Pacemaker does not say which nodes can vote: meta attribute notify of the clone is %q, expected true",
 		Help: "set it: pcs resource meta CLONE notify=true, or crm resource meta CLONE set notify true; a standby's monitor then finds out which node to promote",
 	})
-	ManualPromotion = listed(ocf.Reason{
+	ManualPromotion = register(ocf.Reason{
 		Name: "promote-by-hand", Code: ocf.ErrGeneric,
 		Text: "the standby in %s receives WAL from a primary, so a promotion by hand would make a second one",
 		Help: "move the role instead: crm_resource --move -r CLONE --promoted --node NODE",
 	})
-	OwnPositionUnknown = listed(ocf.Reason{
+	OwnPositionUnknown = register(ocf.Reason{
 		Name: "own-vote", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "this node cannot tell how much WAL it holds",
 		Help: "look at PostgreSQL's log and at pacemaker-based on this node; no node is promoted until a standby's monitor has collected the votes",
 	})
-	VotesUnavailable = listed(ocf.Reason{
+	VotesUnavailable = register(ocf.Reason{
 		Name: "votes", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "the other nodes cannot be asked how much WAL they hold",
 		Help: "look at pacemaker-attrd on this node; Pacemaker tries the promotion again",
 	})
-	BetterCandidate = listed(ocf.Reason{
+	BetterCandidate = register(ocf.Reason{
 		Name: "better-candidate", Code: ocf.ErrGeneric,
 		Text: "%s holds more WAL (%s) than this node (%s): promoting it instead",
 		Help: "nothing to do: Pacemaker promotes the other node next; if a rule keeps that one from being promoted (pgsqlms status), " +
 			"remove the rule, or stop that instance to give up what it alone holds",
 	})
-	PrimaryRuns = listed(ocf.Reason{
+	PrimaryRuns = register(ocf.Reason{
 		Name: "primary-runs", Code: ocf.ErrGeneric,
 		Text: "%s runs as the primary, and stays it",
 		Help: "nothing to do: Pacemaker had taken it for a standby, and promotes it again",
 	})
-	OldPrimaryStillSends = listed(ocf.Reason{
+	OldPrimaryStillSends = register(ocf.Reason{
 		Name: "old-primary-lives", Code: ocf.ErrGeneric,
 		Text: "not promoted: the old primary still sends WAL, from %s, though Pacemaker says that it is stopped or fenced",
 		Help: "switch the old primary's node off by hand; then find out why its fence device reports success while the node runs " +
 			"(stonith_admin --history NODE, and its delay and power_wait parameters)",
 	})
-	PrimaryAnswers = listed(ocf.Reason{
+	PrimaryAnswers = register(ocf.Reason{
 		Name: "primary-answers", Code: ocf.ErrGeneric,
 		Text: "not promoted: a primary, or its standby, answers at %s, where primary_conninfo leads; expected none",
 		Help: "if the cluster is to follow another site, set the clone's target-role to Unpromoted. " +
 			"To take over, stop that primary, and delete the record: crm_attribute --type crm_config --name pgsqlms-RESOURCE --delete",
 	})
-	FollowsOutside = listed(ocf.Reason{
+	FollowsOutside = register(ocf.Reason{
 		Name: "follows-outside", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",
 		Help: "if that primary is stopped for good, delete the record: crm_attribute --type crm_config --name pgsqlms-RESOURCE --delete; " +
 			"then name the node with the most WAL: attrd_updater -n master-RESOURCE -N NODE -U 1",
 	})
-	Superseded = listed(ocf.Reason{
+	Superseded = register(ocf.Reason{
 		Name: "superseded", Code: ocf.FailedPromoted,
 		Text: "%s was promoted while this primary ran on timeline %d: it is shut down",
 		Help: "find out why this node's fence device reported success while the node ran (stonith_admin --history NODE); then pgsqlms status",
 	})
-	OldPrimaryAnswers = listed(ocf.Reason{
+	OldPrimaryAnswers = register(ocf.Reason{
 		Name: "old-primary-answers", Code: ocf.ErrGeneric,
 		Text: "an old primary answers at %s, on timeline %d, which the cluster has left: this standby does not connect",
 		Help: "switch that node off by hand, and find out why its fencing did not; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
-	VoteNotStored = listed(ocf.Reason{
+	VoteNotStored = register(ocf.Reason{
 		Name: "vote-not-stored", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s stored no vote for this node, or a later record than the CIB has; expected such a vote",
 		Help: "the promotion is tried again; if it is refused again, see that the instance there runs, and look at that node's log",
 	})
-	ReceivedAfterVote = listed(ocf.Reason{
+	ReceivedAfterVote = register(ocf.Reason{
 		Name: "moved-after-vote", Code: ocf.ErrGeneric,
 		Text: "not promoted: this node voted with WAL up to %s, and has received WAL up to %s since: a primary still sends it",
 		Help: "make sure that the old primary's node is off; Pacemaker tries the promotion again",
 	})
-	AwaitsVotes = listed(ocf.Reason{
+	AwaitsVotes = register(ocf.Reason{
 		Name: "awaits-votes", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",
 		Help: "start that node, the promotion then goes on by itself; if it is lost for good, and what only it held may be lost: " +
 			"crm_resource -r RESOURCE -p sync_guard -v false, and back to true as soon as there is a primary",
 	})
-	AwaitsReplay = listed(ocf.Reason{
+	AwaitsReplay = register(ocf.Reason{
 		Name: "awaits-replay", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",
 		Help: "nothing to do: the promotion goes on when that node has replayed its WAL, and pgsqlms status shows how far it is",
 	})
-	UnrecordedPrimary = listed(ocf.Reason{
+	UnrecordedPrimary = register(ocf.Reason{
 		Name: "not-the-clusters", Code: ocf.ErrGeneric,
 		Text: "the instance in %s is a primary on timeline %d, but the cluster did not promote it: the cluster's last promotion was of %s, to timeline %d",
 		Help: "nothing to do if it was promoted by mistake: Pacemaker stops it and promotes another node",
 	})
-	ForeignHistory = listed(ocf.Reason{
+	ForeignHistory = register(ocf.Reason{
 		Name: "no-lineage", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",
 		Help: "if the data were restored on purpose, forget the old timelines: crm_attribute --type crm_config --name pgsqlms-RESOURCE --delete",
 	})
-	Diverged = listed(ocf.Reason{
+	Diverged = register(ocf.Reason{
 		Name: "diverged", Code: ocf.ErrGeneric,
 		Text: election.StatusDiverged.Text(": left timeline %d at %s, %d bytes of WAL beyond it are not the primary's, in %s"),
 		Help: "run pgsqlms rejoin on this node; first save its rows if pgsqlms status says that it may hold acknowledged commits",
 	})
-	StaleTargetTimeline = listed(ocf.Reason{
+	StaleTargetTimeline = register(ocf.Reason{
 		Name: "astray", Code: ocf.ErrGeneric,
 		Text: "this standby waits for timeline %d, but the primary's timeline %d does not descend from it: PostgreSQL must be restarted, in %s",
 		Help: "nothing to do: Pacemaker stops and starts the instance; crm_resource --cleanup -r RESOURCE --node NODE takes the failed monitor from the list",
 	})
-	PartialRecord = listed(ocf.Reason{
+	PartialRecord = register(ocf.Reason{
 		Name: "half-segment", Code: ocf.ErrGeneric,
 		Text: "this standby waits for the end of a record that the primary's timeline %d does not have: PostgreSQL must be restarted, in %s",
 		Help: "nothing to do: Pacemaker stops and starts the instance; crm_resource --cleanup -r RESOURCE --node NODE takes the failed monitor from the list",
 	})
-	SwitchoverCancelled = listed(ocf.Reason{
+	SwitchoverCancelled = register(ocf.Reason{
 		Name: "switchover-cancelled", Code: ocf.ErrGeneric,
 		Text: "switchover cancelled: this node has WAL up to %s, the old primary %s wrote up to %s",
 		Help: "nothing was lost: the old primary takes its role back; before you try again, find out why this node does not receive WAL; then crm_resource --cleanup -r RESOURCE --node NODE",
 	})
-	SwitchoverUnproved = listed(ocf.Reason{
+	SwitchoverUnproved = register(ocf.Reason{
 		Name: "switchover-unproved", Code: ocf.ErrGeneric,
 		Text: "switchover cancelled: the old primary %s did not say where its WAL ends within %s, and the WAL of this node, up to %s, does not end with a shutdown checkpoint",
 		Help: "look at the log of the old primary's demotion, and at pacemaker-attrd on both nodes",
 	})
-	SwitchoverOrFenced = listed(ocf.Reason{
+	SwitchoverOrFenced = register(ocf.Reason{
 		Name: "switchover-or-fenced", Code: ocf.ErrGeneric,
 		Text: "switchover cancelled: the old primary %s did not say where its WAL ends, and may have been fenced: found no note of the notification in %s, expected one",
 		Help: "if it is lost, an election follows by itself. See with df whether that directory has room",
 	})
-	RecordNotWritten = listed(ocf.Reason{
+	RecordNotWritten = register(ocf.Reason{
 		Name: "record", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "the promotion cannot be written into the cluster's configuration",
 		Help: "look at pacemaker-based on this node; Pacemaker tries the promotion again",
 	})
-	SyncNames = listed(ocf.Reason{
+	SyncNames = register(ocf.Reason{
 		Name: "synchronous-standby-names", Code: ocf.ErrGeneric,
 		Text: "not promoted: synchronous_standby_names of %s is not understood: a later election would not know whose vote it needs",
 		Help: "write the setting in a simpler form on every node and reload; or crm_resource -r RESOURCE -p sync_guard -v false, and back to true as soon as there is a primary",
 	})
-	Promote = listed(ocf.Reason{
+	Promote = register(ocf.Reason{
 		Name: "promote", Code: ocf.ErrGeneric,
 		Text: "the instance in %s was told to promote and does not accept writes yet",
 		Help: "read PostgreSQL's log",
 	})
-	Reload = listed(ocf.Reason{
+	Reload = register(ocf.Reason{
 		Name: "reload", Code: ocf.ErrGeneric,
 		Text: ocf.AfterCause + "the instance in %s could not be told to reload",
 		Help: "read PostgreSQL's log",
 	})
-	ClusterTools = listed(ocf.Reason{
+	ClusterTools = register(ocf.Reason{
 		Name: "cluster-tools", Code: ocf.ErrInstalled,
 		Text: ocf.AfterCause + "Pacemaker's tools cannot be used on this node",
 		Help: "install pacemaker-cli-utils (pacemaker-cli), and check that crm_node -n works",
 	})
-	StandbySignalNotRegular = listed(ocf.Reason{
+	StandbySignalNotRegular = register(ocf.Reason{
 		Name: "standby-signal-file", Code: ocf.ErrArgs,
 		Text: ocf.AfterCause + "the instance cannot be set up as a standby",
 		Help: "remove standby.signal in the data directory: it is not a regular file",
 	})
 )
 
-// wrongValue is the text of a reason for a parameter's value.
+// wrongValue returns the text of the reason for a parameter's invalid value.
 func wrongValue(name string) string {
 	return "parameter " + name + ": found %q, expected " + parameters.Expected(name)
 }
 
-// All are all of the above, in the order of the file, for the reference page.
+// All returns all reasons in the order of their declaration, for the reference page.
 func All() []ocf.Reason { return slices.Clone(reasons) }
 
 var reasons []ocf.Reason
 
-// listed puts a reason into the table.
-func listed(r ocf.Reason) ocf.Reason {
+// register adds a reason to those that All returns.
+func register(r ocf.Reason) ocf.Reason {
 	reasons = append(reasons, r)
 	return r
 }

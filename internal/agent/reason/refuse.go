@@ -4,5 +4,5 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Refuse is how an action ends with an error that carries its exit code.
+// Refuse returns the result of an action that fails with err, which carries its exit code.
 func Refuse(err error) (ocf.ExitCode, error) { return ocf.CodeOf(err), err }

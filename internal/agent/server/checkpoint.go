@@ -8,32 +8,33 @@ import (
 )
 
 const (
-	// shortCheckpoint is one after which the shutdown's will be short, too: between the two
-	// less is written than before this one.
+	// shortCheckpoint is the duration below which the shutdown checkpoint will be short, too: less is written between the two
+	// than before this one.
 	shortCheckpoint = 200 * time.Millisecond
 
-	// checkpoints is how many are made at most. Each one that follows has only to write
-	// what became dirty during the one before.
-	checkpoints = 3
+	// maxCheckpoints limits their number. Each further one only has to write what became dirty during the one before.
+	maxCheckpoints = 3
 )
 
-// CheckpointRepeatedly leaves a shutdown little to write. another says whether there is time for one more.
-func CheckpointRepeatedly(ctx context.Context, conn system.Conn, another func() bool) error {
-	for range checkpoints {
+// CheckpointRepeatedly runs checkpoints until one is short, so that a shutdown has little to write. hasTime reports whether there
+// is time for another.
+func CheckpointRepeatedly(ctx context.Context, conn system.Conn, hasTime func() bool) error {
+	for range maxCheckpoints {
 		began := time.Now()
 		if err := conn.Checkpoint(ctx); err != nil {
 			return err
 		}
-		if time.Since(began) < shortCheckpoint || !another() {
+		if time.Since(began) < shortCheckpoint || !hasTime() {
 			break
 		}
 	}
 	return nil
 }
 
-// CheckpointBeforeRestart is for a primary that nobody takes over from meanwhile: there is time.
-func (srv *Server) CheckpointBeforeRestart(ctx context.Context) error {
-	conn, err := srv.ConnectToPrimary(ctx)
+// CheckpointBeforeRestart runs the checkpoints before a restart in place. No other node waits for the role, so there is time for
+// all.
+func (s *Server) CheckpointBeforeRestart(ctx context.Context) error {
+	conn, err := s.ConnectToPrimary(ctx)
 	if err != nil {
 		return err
 	}

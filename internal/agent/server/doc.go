@@ -1,2 +1,5 @@
-// Package server starts, stops and queries this node's PostgreSQL, each within the action's time.
+// Package server starts, stops and queries this node's PostgreSQL, each within the action's timeout.
+//
+// View only queries. Server adds starts and shutdowns. Replay tracks a crash recovery that outlasts the start action. The package
+// owns State and the file .restarted, and creates standby.signal and the file for the postmaster's output.
 package server

@@ -1,8 +1,8 @@
 package server
 
 const (
-	OrphanPatience = orphanPatience
-	ReplayStands   = replayStands
+	OrphanTimeout      = orphanTimeout
+	ReplayStallTimeout = replayStallTimeout
 )
 
-func (srv *Server) NoteRestart() error { return srv.restarted.set() }
+func (s *Server) NoteRestart() error { return s.restarted.set() }

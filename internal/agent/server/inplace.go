@@ -11,54 +11,55 @@ import (
 )
 
 // RestartInPlace starts a primary again, and returns when it accepts connections.
-func (srv *Server) RestartInPlace(ctx context.Context) error {
-	launch, err := srv.LaunchInPlace(ctx)
+func (s *Server) RestartInPlace(ctx context.Context) error {
+	launch, err := s.LaunchInPlace(ctx)
 	if err != nil {
 		return err
 	}
-	return srv.AwaitInPlace(ctx, launch)
+	return s.AwaitInPlace(ctx, launch)
 }
 
-// LaunchInPlace returns when the actions can find the server. ClaimRestart has succeeded before.
-func (srv *Server) LaunchInPlace(ctx context.Context) (Launch, error) {
-	defer func() { _ = srv.claim.EndRestart() }() // by then the actions can find the server, or none will come
-	if err := srv.restarted.set(); err != nil {   // without the mark the server would be restarted after every crash
+// LaunchInPlace starts a primary again, and returns as soon as the actions can find it. The caller holds the claim
+// (ClaimRestart).
+func (s *Server) LaunchInPlace(ctx context.Context) (Launch, error) {
+	defer func() { _ = s.claim.EndRestart() }() // by then the actions can find the server, or none will come
+	if err := s.restarted.set(); err != nil {   // without the mark the server would be restarted after every crash
 		return Launch{}, err
 	}
-	if err := srv.EndOrphans(ctx); err != nil {
+	if err := s.EndOrphans(ctx); err != nil {
 		return Launch{}, err
 	}
-	srv.clearStaleLock()
-	launch, err := srv.withOutput().launch(ctx)
+	s.clearStalePidFile()
+	launch, err := s.withOutput().launch(ctx)
 	if err != nil {
 		return Launch{}, err
 	}
 	// A server in its first moments may not be found by its working directory, and a stop would miss it.
 	return launch, timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
 		ended, _ := launch.postmaster.Exited()
-		return ended || srv.db.PostmasterStatus() != pg.StatusNone, nil
+		return ended || s.db.PostmasterStatus() != pg.StatusNone, nil
 	})
 }
 
 // AwaitInPlace waits until the server that LaunchInPlace has started accepts connections.
-func (srv *Server) AwaitInPlace(ctx context.Context, launch Launch) error {
+func (s *Server) AwaitInPlace(ctx context.Context, launch Launch) error {
 	err := timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
 		if err := launch.exitError(); err != nil {
 			return false, err
 		}
-		return srv.db.PostmasterStatus() == pg.StatusReady, nil
+		return s.db.PostmasterStatus() == pg.StatusReady, nil
 	})
 	if err == nil {
-		_ = srv.restarted.set() // the standbys' time to reconnect begins now
+		_ = s.restarted.set() // the standbys' time to reconnect begins now
 	}
 	return err
 }
 
 // RestartedFile returns the path of an empty file whose modification time is that of the last restart in place.
-func (srv *View) RestartedFile() string { return srv.restarted.path() }
+func (v *View) RestartedFile() string { return v.restarted.path() }
 
 // RestartedWithin reports whether the primary was restarted in place during the last d.
-func (srv *View) RestartedWithin(d time.Duration) bool { return srv.restarted.within(d) }
+func (v *View) RestartedWithin(d time.Duration) bool { return v.restarted.within(d) }
 
 // restartMark is the file that records the time of the last restart in place.
 type restartMark struct {

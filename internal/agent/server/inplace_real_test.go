@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A restart that cannot be noted would be followed by another one at each crash.
-func TestRealNoRestartWithoutItsNote(t *testing.T) {
+// A restart that cannot be recorded would be repeated after every crash.
+func TestRealNoRestartWithoutItsMark(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	a.Down(t, pg.Kill)

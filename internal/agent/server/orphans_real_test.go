@@ -19,18 +19,19 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// A backend that computes does not notice that its postmaster is gone. It is let come to its end.
+// A busy backend does not notice that its postmaster is gone. It gets time to finish.
 func TestRealOrphansMayEndByThemselves(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	begun, ended := filepath.Join(a.Conf.Host, "begun"), filepath.Join(a.Conf.Host, "ended")
 	statement := fmt.Sprintf(`DO $$ DECLARE until timestamptz := clock_timestamp() + '%d ms';
 		BEGIN COPY (SELECT 1) TO '%s'; WHILE clock_timestamp() < until LOOP END LOOP; COPY (SELECT 1) TO '%s'; END $$`,
-		(server.OrphanPatience / 2).Milliseconds(), begun, ended)
+		(server.OrphanTimeout / 2).Milliseconds(), begun, ended)
 	over := make(chan struct{})
 	go func() {
 		defer close(over)
 		_, _ = command.Run(context.WithoutCancel(t.Context()), command.Cmd{
-			Path: filepath.Join(a.Conf.BinDir, "psql"), Args: []string{"-XAtqc", statement, "postgres"}, Env: []string{"PGHOST=" + a.Conf.Host}, User: &a.Conf.User,
+			Path: filepath.Join(a.Conf.BinDir, "psql"), Args: []string{"-XAtqc", statement, "postgres"},
+			Env: []string{"PGHOST=" + a.Conf.Host}, User: &a.Conf.User,
 		})
 	}()
 	require.Eventually(t, func() bool { _, err := os.Stat(begun); return err == nil }, time.Minute, timing.PollInterval)

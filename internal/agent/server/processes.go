@@ -12,104 +12,106 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// orphanPatience is what backends get to notice that their postmaster is gone: they
-// do at their next wait, which for one that computes may be long.
-const orphanPatience = 2 * time.Second
+// orphanTimeout is how long backends get to notice that their postmaster is gone. They do so at their next wait, which may be far
+// off for a busy one.
+const orphanTimeout = 2 * time.Second
 
-// FindProcesses looks for the server's processes, for a monitor that has no answer and for a start. After it has found no
-// postmaster, the watcher starts none. back says that the watcher had just started one.
-func (srv *Server) FindProcesses(ctx context.Context) (found pg.Processes, back bool, err error) {
-	found, err = srv.db.Processes()
+// FindProcesses returns the server's processes, for a start and for a monitor that got no answer. Once it has found no
+// postmaster, the watcher starts none. restarted reports that the watcher had just started one.
+func (s *Server) FindProcesses(ctx context.Context) (found pg.Processes, restarted bool, err error) {
+	found, err = s.db.Processes()
 	if err != nil || found.Postmaster != 0 {
 		return found, false, err
 	}
-	srv.claim.LetWatcherClaim(ctx)
-	if err := srv.claim.ClaimOrAwait(ctx); err != nil {
+	s.claim.LetWatcherClaim(ctx)
+	if err := s.claim.ClaimOrAwait(ctx); err != nil {
 		return found, false, err
 	}
-	found, err = srv.db.Processes()
+	found, err = s.db.Processes()
 	return found, found.Postmaster != 0, err
 }
 
-// EndOrphans makes sure that no backend and no shared memory of a postmaster that is
-// gone is left. Only processes of this data directory are ever signalled.
-func (srv *Server) EndOrphans(ctx context.Context) error {
-	processes, err := srv.db.Processes()
+// EndOrphans makes sure that a dead postmaster has left no backend and no shared memory. It signals only processes of this data
+// directory.
+func (s *Server) EndOrphans(ctx context.Context) error {
+	processes, err := s.db.Processes()
 	if err != nil {
-		return srv.unlisted(err)
+		return s.processListError(err)
 	}
 	if !processes.Running() {
 		return nil
 	}
-	srv.log.Warnf("the postmaster of %s is gone, waiting for %s", srv.conf.DataDir, DescribeProcesses(processes))
-	if srv.awaitNoProcessesFor(ctx, orphanPatience) {
+	s.log.Warnf("the postmaster of %s is gone, waiting for %s", s.conf.DataDir, DescribeProcesses(processes))
+	if s.awaitNoProcessesFor(ctx, orphanTimeout) {
 		return nil
 	}
-	if err := srv.db.KillOrphans(ctx); err != nil {
-		return reason.Stop.Because(err, srv.conf.DataDir, DescribeProcesses(processes))
+	if err := s.db.KillOrphans(ctx); err != nil {
+		return reason.Stop.Because(err, s.conf.DataDir, DescribeProcesses(processes))
 	}
-	if srv.awaitNoProcessesFor(ctx, orphanPatience) {
+	if s.awaitNoProcessesFor(ctx, orphanTimeout) {
 		return nil
 	}
-	return srv.CheckDown()
+	return s.CheckDown()
 }
 
-func (srv *Server) CheckDown() error {
-	processes, err := srv.db.Processes()
+// CheckDown returns an error unless it is certain that nothing of the instance runs.
+func (s *Server) CheckDown() error {
+	processes, err := s.db.Processes()
 	switch {
 	case err != nil:
-		return srv.unlisted(err)
+		return s.processListError(err)
 	case !processes.Running():
 		return nil
 	}
-	return reason.Stop.With(srv.conf.DataDir, DescribeProcesses(processes))
+	return reason.Stop.With(s.conf.DataDir, DescribeProcesses(processes))
 }
 
-// checkOthersDown is for a data directory to which somebody else may have led us. What runs
-// there is its owner's, and is not signalled. Nor is it said to be down: it may be ours,
-// with a system_user that is wrong, and who can lead us there can hide ours elsewhere.
-func (srv *Server) checkOthersDown() error {
-	d := srv.conf.DataOwner
+// checkOthersDown fails if processes run in a data directory whose path a third user controls. They belong to the directory's
+// owner, and are not signalled. Nor is the instance reported as down: they may be ours, with a wrong system_user, and whoever can
+// redirect the path can also hide our server elsewhere.
+func (s *Server) checkOthersDown() error {
+	d := s.conf.DataOwner
 	if d.Planted == "" {
 		return nil
 	}
-	pids, err := srv.db.RunningAs(d.Owner.UID)
+	pids, err := s.db.RunningAs(d.Owner.UID)
 	switch {
 	case err != nil:
-		return srv.unlisted(err)
+		return s.processListError(err)
 	case len(pids) == 0:
 		return nil
 	}
-	return reason.Stop.With(srv.conf.DataDir, fmt.Sprintf("processes %s of uid %d, which system_user is not, and on the way there %s",
+	return reason.Stop.With(s.conf.DataDir, fmt.Sprintf("processes %s of uid %d, which system_user is not, and on the way there %s",
 		strings.Trim(fmt.Sprint(pids), "[]"), d.Owner.UID, d.Planted))
 }
 
-// awaitNoProcesses waits until nothing of the instance runs, and says whether that came.
-func (srv *Server) awaitNoProcesses(ctx context.Context) bool {
-	nothing := false
+// awaitNoProcesses waits until nothing of the instance runs, and reports whether that happened in time.
+func (s *Server) awaitNoProcesses(ctx context.Context) bool {
+	down := false
 	_ = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		processes, err := srv.db.Processes()
-		nothing = err == nil && !processes.Running()
-		return nothing, nil
+		processes, err := s.db.Processes()
+		down = err == nil && !processes.Running()
+		return down, nil
 	})
-	return nothing
+	return down
 }
 
-func (srv *Server) awaitNoProcessesFor(ctx context.Context, d time.Duration) bool {
+func (s *Server) awaitNoProcessesFor(ctx context.Context, d time.Duration) bool {
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
-	return srv.awaitNoProcesses(ctx)
+	return s.awaitNoProcesses(ctx)
 }
 
-func (srv *Server) unlisted(err error) error {
+// processListError returns the exit reason for a failure to list the instance's processes.
+func (s *Server) processListError(err error) error {
 	var moved *pg.MovedAwayError
 	if errors.As(err, &moved) {
-		return reason.Stop.With(srv.conf.DataDir, moved)
+		return reason.Stop.With(s.conf.DataDir, moved)
 	}
-	return reason.Stop.Because(err, srv.conf.DataDir, "its processes cannot be listed")
+	return reason.Stop.Because(err, s.conf.DataDir, "its processes cannot be listed")
 }
 
-// DescribeProcesses names what is there of an instance, for a message.
+// DescribeProcesses lists the processes and the shared memory of an instance, for a message.
 func DescribeProcesses(p pg.Processes) string {
 	var parts []string
 	if p.Postmaster != 0 {

@@ -14,27 +14,26 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A server that replays after a crash accepts no connections, for minutes if max_wal_size is large. To end it would
-// only begin the same replay again. So a start succeeds as soon as the replay is seen to make progress, and the
-// monitors go on looking. Meanwhile the node votes with what its files hold, and is not promoted.
+// A server in crash recovery accepts no connections, for minutes if max_wal_size is large. Stopping it would only begin the same
+// replay again. So a start succeeds as soon as the replay is seen to make progress, and the monitors keep checking it. Meanwhile
+// the node votes with the WAL in its files, and is not promoted.
 
 const (
 	// replayWait is how long a start waits for the replay to end. A failover takes a few seconds, too.
 	replayWait = 5 * time.Second
 
-	// replayLook is the pause between two looks at what is replayed.
-	replayLook = 200 * time.Millisecond
+	// replayCheckInterval is the pause between two checks of which file is being replayed.
+	replayCheckInterval = 200 * time.Millisecond
 
-	// replayStands is how long the replay may stay at one file of the log. A file has 16 MB as a rule.
-	replayStands = 2 * time.Minute
+	// replayStallTimeout is how long the replay may stay at one WAL file, which usually has 16 MB.
+	replayStallTimeout = 2 * time.Minute
 
-	// ReplayWatchTimeout is how long a process of its own waits for the end of a replay, and ConnectSoon the pause
-	// between its attempts to connect. The monitors go on after that.
+	// ReplayWatchTimeout is how long a background process waits for the end of a replay. The monitors continue after that.
 	ReplayWatchTimeout = time.Hour
 )
 
-// endPart is the part of a vote's time that reading the files to the end of the log may take.
-const endPart = 0.5
+// walEndShare is the share of a vote's time that reading the WAL to its end may take.
+const walEndShare = 0.5
 
 // Replay tracks the crash recovery of a server that accepts no connections yet.
 type Replay struct {
@@ -45,14 +44,14 @@ type Replay struct {
 	restarted restartMark
 }
 
-// Record records that a start leaves the server replaying.
+// Record notes that a start leaves the server replaying.
 func (r *Replay) Record() {
 	file, _ := r.db.Replaying()
 	r.state.Update(func(m *State) { m.ReplayFile, m.ReplayFileSince = file, r.host.Now() })
 	r.log.Infof("PostgreSQL recovers from a crash, is at %s and goes on with that: the start has succeeded", file)
 }
 
-// Forget records that the server accepts connections.
+// Forget notes that the server accepts connections.
 func (r *Replay) Forget() {
 	r.state.Update(func(m *State) {
 		m.ReplayFile, m.ReplayFileSince, m.ReplayBytesAtFirst, m.ReplayFirstSeen, m.ReplayEnd = "", time.Time{}, 0, time.Time{}, ""
@@ -62,24 +61,24 @@ func (r *Replay) Forget() {
 // isRecorded reports whether a start or a monitor has seen the server replay, and no monitor has had an answer since.
 func (r *Replay) isRecorded() bool { return r.state.Get().ReplayFile != "" }
 
-// InProgress says whether the instance was left replaying, and accepts no connections yet.
+// InProgress reports whether the server was left replaying, and still accepts no connections.
 func (r *Replay) InProgress() bool {
 	return r.isRecorded() && r.db.PostmasterStatus() == pg.StatusStarting
 }
 
-// Advances says whether a server that starts up has gone on since it was last looked at, or has
-// not stood for long.
+// Advances reports whether a starting server has moved on to another file since the last check, or has stayed at one for less
+// than replayStallTimeout. segment is the size of a WAL segment.
 func (r *Replay) Advances(ctx context.Context, segment uint64) bool {
 	file, err := r.db.Replaying()
 	if err != nil {
 		return false
 	}
 	m := r.state.Get()
-	if file == "" { // no file of the log is open during the checkpoint that ends a replay
-		return system.Within(r.host, m.ReplayFileSince, replayStands) || r.restarted.within(replayStands)
+	if file == "" { // no WAL file is open during the end-of-recovery checkpoint
+		return system.Within(r.host, m.ReplayFileSince, replayStallTimeout) || r.restarted.within(replayStallTimeout)
 	}
 	if file == m.ReplayFile && !m.ReplayFileSince.IsZero() {
-		return system.Within(r.host, m.ReplayFileSince, replayStands)
+		return system.Within(r.host, m.ReplayFileSince, replayStallTimeout)
 	}
 	now := r.host.Now()
 	if m.ReplayFirstSeen.IsZero() && !filepath.IsAbs(file) {
@@ -93,7 +92,7 @@ func (r *Replay) Advances(ctx context.Context, segment uint64) bool {
 	return true
 }
 
-// Describe says how far the replay is, and how long it will still take at the pace it had.
+// Describe returns how far the replay is, and how long it will take at its rate so far.
 func (r *Replay) Describe(ctx context.Context, segment uint64) string {
 	m := r.state.Get()
 	if filepath.IsAbs(m.ReplayFile) {
@@ -115,14 +114,15 @@ func (r *Replay) BytesLeft(ctx context.Context, segment uint64) (uint64, error) 
 	return r.db.ToReplay(ctx, r.state.Get().ReplayFile, segment)
 }
 
-// WALEnd is where the log ends in pg_wal, or roughly the end of its last file. No more comes while a server replays.
+// WALEnd returns where the WAL in pg_wal ends; with roughly, or if time runs out, the end of its last file. The exact position is
+// cached, as no WAL arrives during a replay.
 func (r *Replay) WALEnd(ctx context.Context, roughly bool) (wal.Position, error) {
 	startup, _ := startupProcess(r.db)
 	if m := r.state.Get(); m.ReplayEnd != "" && m.ReplayEndPID == startup.PID && startup.PID != 0 {
 		return wal.ParsePosition(m.ReplayEnd)
 	}
 	if !roughly {
-		wait, cancel := timing.Part(ctx, endPart)
+		wait, cancel := timing.Part(ctx, walEndShare)
 		defer cancel()
 		if s, err := r.db.WALPositionOnDisk(wait); err == nil && s.Read {
 			r.state.Update(func(m *State) { m.ReplayEnd, m.ReplayEndPID = s.End.String(), startup.PID })

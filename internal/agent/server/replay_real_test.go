@@ -21,7 +21,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// A server without hot_standby stands for one whose replay is longer than any start: it never lets anybody in.
+// A server without hot_standby never accepts connections, like one whose replay outlasts any start.
 func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
 	primary := agenttest.RealAgent(t, "wal_keep_size = '1GB'\n")
 	primary.Down(t, pg.Fast)
@@ -46,23 +46,23 @@ func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
 	require.True(t, replaying)
 }
 
-// The checkpoint at the end of a replay has as long as one file of the log.
+// The end-of-recovery checkpoint gets as much time as one WAL file.
 func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
-	a.Down(t, pg.Fast) // no process has a file of the log open
+	a.Down(t, pg.Fast) // no process has a WAL file open
 	require.False(t, a.Server.Replay.Advances(t.Context(), 16<<20), "no replay was seen")
 	a.Remember(func(m *assembly.ActionState) {
-		m.ReplayFile, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-server.ReplayStands/2)
+		m.ReplayFile, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-server.ReplayStallTimeout/2)
 	})
 	require.True(t, a.Server.Replay.Advances(t.Context(), 16<<20))
-	a.Remember(func(m *assembly.ActionState) { m.ReplayFileSince = time.Now().Add(-server.ReplayStands) })
+	a.Remember(func(m *assembly.ActionState) { m.ReplayFileSince = time.Now().Add(-server.ReplayStallTimeout) })
 	require.False(t, a.Server.Replay.Advances(t.Context(), 16<<20))
 	require.NoError(t, a.Server.NoteRestart())
 	require.True(t, a.Server.Replay.Advances(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")
 }
 
-// Before it replays anything, a crashed server has each file written to the disk: minutes, where there are very many.
-func TestRealWritingAllFilesIsProgress(t *testing.T) {
+// A crashed server syncs every file before it replays anything. With very many files that takes minutes.
+func TestRealSyncingAllFilesIsProgress(t *testing.T) {
 	a := agenttest.RealAgent(t, "fsync = on\n")
 	many := filepath.Join(a.Conf.DataDir, "many")
 	require.NoError(t, command.AsUser(a.Conf.User, func() error {

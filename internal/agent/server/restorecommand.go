@@ -8,56 +8,56 @@ import (
 	"pgsqlms/internal/failpoint"
 )
 
-// A standby looks for WAL with restore_command at its start, and before it connects to a new primary. The
-// command of an archive that does not answer takes a minute or more to say so, in which the cluster waits for
-// the start, or clients for their commits. The standby is started without restore_command then. The next
-// start has it again.
+// A standby calls restore_command when it starts, and before it connects to a new primary. If the archive does not answer, the
+// command takes a minute or more to fail. Meanwhile the cluster waits for the start, or clients wait for their commits. So the
+// standby is restarted without restore_command. The next start has it again.
 
+// RestoreCommand is the name of PostgreSQL's setting.
 const RestoreCommand = "restore_command"
 
-// RestoreCommandTimeout is how long a restore_command may bring nothing. A backup server that does
-// not answer is given up by most programs after 20 s or more, and asked about five times.
+// RestoreCommandTimeout is how long restore_command may run without delivering anything. Most programs give up on a backup server
+// after 20 s or more, and PostgreSQL calls them about five times.
 const RestoreCommandTimeout = 5 * time.Second
 
 // restoreCheckInterval is the pause between two checks of a restore_command that has run for RestoreCommandTimeout.
 const restoreCheckInterval = 500 * time.Millisecond
 
-// errArchiveHangs says that a server which is being started waits for restore_command.
+// errArchiveHangs means that a starting server waits for restore_command.
 var errArchiveHangs = errors.New("restore_command does not answer")
 
-// archiveHangs tells whether a start waits for an archive that does not answer. A backup needs one where there
-// is no primary.
-func (srv *Server) archiveHangs() func() bool {
-	looked := time.Now()
+// archiveHangs returns a function for a start to poll. It reports whether restore_command hangs and the server can do without it.
+// A restored backup needs the archive unless there is a primary.
+func (s *Server) archiveHangs() func() bool {
+	checkedAt := time.Now()
 	return func() bool {
-		if time.Since(looked) < RestoreCommandTimeout {
+		if time.Since(checkedAt) < RestoreCommandTimeout {
 			return false
 		}
-		looked = looked.Add(restoreCheckInterval)
-		return srv.db.RestoreHangs(RestoreCommandTimeout) != "" && (len(srv.req.Notify.Promoted) > 0 || !srv.MayBeBackup())
+		checkedAt = checkedAt.Add(restoreCheckInterval)
+		return s.db.RestoreHangs(RestoreCommandTimeout) != "" && (len(s.req.Notify.Promoted) > 0 || !s.MayBeBackup())
 	}
 }
 
 // withoutArchive returns a copy of the Server whose starts leave out restore_command.
-func (srv *Server) withoutArchive() *Server {
-	return srv.withInstance(srv.db.WithSetting(RestoreCommand, ""))
+func (s *Server) withoutArchive() *Server {
+	return s.withInstance(s.db.WithSetting(RestoreCommand, ""))
 }
 
 // RestartStandby restarts a standby within an action, with its configured restore_command.
-func (srv *Server) RestartStandby(ctx context.Context) error {
-	_, err := srv.restartAs(ctx, srv, replayWait)
+func (s *Server) RestartStandby(ctx context.Context) error {
+	_, err := s.restartAs(ctx, s, replayWait)
 	return err
 }
 
 // RestartStandbyWithoutArchive restarts a standby within an action, without restore_command.
-func (srv *Server) RestartStandbyWithoutArchive(ctx context.Context) error {
-	_, err := srv.restartAs(ctx, srv.withoutArchive(), replayWait)
+func (s *Server) RestartStandbyWithoutArchive(ctx context.Context) error {
+	_, err := s.restartAs(ctx, s.withoutArchive(), replayWait)
 	return err
 }
 
 // restartAs shuts the standby down, and has next start it. wait and replaying are those of startStandby.
-func (srv *Server) restartAs(ctx context.Context, next *Server, wait time.Duration) (replaying bool, err error) {
-	if err := srv.shutDown(ctx, restartSteps, srv.newShutdownWait(nil, true, 0)); err != nil {
+func (s *Server) restartAs(ctx context.Context, next *Server, wait time.Duration) (replaying bool, err error) {
+	if err := s.shutDown(ctx, restartSteps, s.newShutdownWait(nil, true, 0)); err != nil {
 		return false, err
 	}
 	failpoint.Hit("standby-down")

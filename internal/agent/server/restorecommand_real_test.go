@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// PostgreSQL asks restore_command for newer timelines before anything else.
+// PostgreSQL calls restore_command for newer timelines before anything else.
 func TestRealStartDoesNotWaitForTheArchive(t *testing.T) {
 	a := agenttest.RealAgent(t, "restore_command = 'test -e hold && sleep 100; exit 1'\n")
 	a.Down(t, pg.Fast)

@@ -8,61 +8,63 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// listenWait is what a postmaster that runs gets to listen, before it writes its status into
-// postmaster.pid. A monitor may come into that moment when somebody restarts it.
-const listenWait = 2 * time.Second
+// listenTimeout is how long a running postmaster may take to listen and to write its status into postmaster.pid. A monitor can
+// hit that moment when somebody restarts PostgreSQL.
+const listenTimeout = 2 * time.Second
 
-// entryWait is how long a start insists on an answer by SQL, where every connection is taken.
-const entryWait = RoleTimeout
+// freeSlotTimeout is how long a start retries while all connection slots are taken.
+const freeSlotTimeout = RoleTimeout
 
-// retryWhileStarting asks again while PostgreSQL starts up or shuts down, until ctx ends, or does
-// not listen yet. At the end it says what it was waiting for.
-func (srv *View) retryWhileStarting(ctx context.Context, ask func() error) error {
-	return askWhile(ctx, srv.startsUp(), ask)
+// retryWhileStarting calls ask, and retries until ctx ends while PostgreSQL starts up, shuts down or does not listen yet.
+func (v *View) retryWhileStarting(ctx context.Context, ask func() error) error {
+	return retryWhile(ctx, v.startupErrors(), ask)
 }
 
-// RetryWhileFull is patiently for who needs an answer: it asks again as well while every
-// connection slot is taken. Clients that connect as a superuser take those that are reserved
-// for administration, too; in a moment one of them may have come to its end. A monitor does
-// not: it has pg_control, and little time.
-func (srv *View) RetryWhileFull(ctx context.Context, ask func() error) error {
-	starts := srv.startsUp()
-	return askWhile(ctx, func(err error) bool { return starts(err) || pg.IsTooManyConnections(err) }, ask)
+// RetryWhileFull calls ask, and retries until ctx ends while PostgreSQL starts up or all its connection slots are taken. Clients
+// that connect as a superuser take the reserved slots, too, and one may disconnect at any moment. A monitor does not use this: it
+// has little time, and can fall back on pg_control.
+func (v *View) RetryWhileFull(ctx context.Context, ask func() error) error {
+	isStarting := v.startupErrors()
+	return retryWhile(ctx, func(err error) bool { return isStarting(err) || pg.IsTooManyConnections(err) }, ask)
 }
 
-// retryBriefly asks again while PostgreSQL starts up, and for entryWait while it has no connection to spare.
-func (srv *View) retryBriefly(ctx context.Context, ask func(context.Context) error) error {
+// retryBriefly calls ask, and retries while PostgreSQL starts up, and for freeSlotTimeout while all its connection slots are
+// taken.
+func (v *View) retryBriefly(ctx context.Context, ask func(context.Context) error) error {
 	ctx, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
-	began, starts := time.Now(), srv.startsUp()
-	return askWhile(ctx, func(err error) bool {
-		return starts(err) || pg.IsTooManyConnections(err) && time.Since(began) < entryWait
+	began, isStarting := time.Now(), v.startupErrors()
+	return retryWhile(ctx, func(err error) bool {
+		return isStarting(err) || pg.IsTooManyConnections(err) && time.Since(began) < freeSlotTimeout
 	}, func() error { return ask(ctx) })
 }
 
-func (srv *View) startsUp() (passes func(error) bool) {
+// startupErrors returns a function that reports whether an error comes from a start that will soon be over. A recorded replay is
+// not waited for.
+func (v *View) startupErrors() (isTransient func(error) bool) {
 	began := time.Now()
 	return func(err error) bool {
-		return pg.IsStartingUp(err) && !srv.Replay.isRecorded() ||
-			pg.IsRefused(err) && time.Since(began) < listenWait && srv.db.PostmasterStatus() == pg.StatusNone && srv.PostmasterRuns()
+		return pg.IsStartingUp(err) && !v.Replay.isRecorded() ||
+			pg.IsRefused(err) && time.Since(began) < listenTimeout && v.db.PostmasterStatus() == pg.StatusNone && v.PostmasterRuns()
 	}
 }
 
-// askWhile asks again while what became of it passes by itself.
-func askWhile(ctx context.Context, passes func(error) bool, ask func() error) error {
-	var waiting error // said before the time was up
+// retryWhile calls ask until it succeeds or its error is not transient. On a timeout it returns the last transient error, which
+// says more.
+func retryWhile(ctx context.Context, isTransient func(error) bool, ask func() error) error {
+	var lastTransient error
 	err := timing.Poll(ctx, timing.ConnectInterval, func() (bool, error) {
 		err := ask()
-		if err == nil || !passes(err) {
+		if err == nil || !isTransient(err) {
 			return true, err
 		}
 		if !pg.IsRefused(err) {
-			waiting = err
+			lastTransient = err
 		}
 		return false, nil
 	})
-	if waiting != nil && pg.IsTimeout(err) {
-		err = waiting
+	if lastTransient != nil && pg.IsTimeout(err) {
+		err = lastTransient
 	}
 	return err
 }

@@ -29,15 +29,15 @@ func New(
 }
 
 // withInstance returns a copy of the Server that acts on db.
-func (srv *Server) withInstance(db Postgres) *Server {
-	view := *srv.View
+func (s *Server) withInstance(db Postgres) *Server {
+	view := *s.View
 	view.db = db
-	return &Server{View: &view, open: srv.open, claim: srv.claim}
+	return &Server{View: &view, open: s.open, claim: s.claim}
 }
 
 // withConfig returns a copy of the Server that acts on the instance that conf describes.
-func (srv *Server) withConfig(conf config.Config) *Server {
-	other := srv.withInstance(srv.open(conf.Instance()))
+func (s *Server) withConfig(conf config.Config) *Server {
+	other := s.withInstance(s.open(conf.Instance()))
 	other.conf = &conf
 	return other
 }

@@ -12,154 +12,156 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A fast shutdown ends the sessions at once and then waits, without a bound of its own, for the
-// archiver to archive what is left and for everybody who receives WAL to have all of it. Of the
-// standbys of the cluster that is what a switchover lives on. Anybody else gets his time, and
-// then the shutdown goes on without him: a pg_receivewal, a backup server and a subscription
-// connect again, and what is not archived is archived once the command works again.
+// A fast shutdown ends the sessions at once. It then waits, without a timeout, until the archiver has archived what is left and
+// every receiver has all WAL. A switchover relies on that for the cluster's standbys. Everything else gets a limited time, and
+// then the shutdown continues without it. pg_receivewal, a backup server and a subscription reconnect, and the remaining files
+// are archived once archive_command works again.
 
 const (
-	// strangerPatience is what a receiver of WAL that is no standby of the cluster gets to take
-	// the rest. One that reads has it in a moment.
-	strangerPatience = 3 * time.Second
+	// externalReceiverTimeout is how long a receiver that is not a standby of the cluster gets to take the remaining WAL. One
+	// that reads needs only a moment.
+	externalReceiverTimeout = 3 * time.Second
 
-	// archivePatience is what archive_command gets for one file, and mostPatience what it gets
-	// for all that are left, and a standby that takes nothing more.
-	archivePatience = 5 * time.Second
-	mostPatience    = 8 * time.Second
+	// archiveFileTimeout is how long archive_command gets for one file. blockerTimeout is how long it gets for all remaining
+	// files, and how long a standby may receive nothing.
+	archiveFileTimeout = 5 * time.Second
+	blockerTimeout     = 8 * time.Second
 
-	// audienceWait bounds the question who receives WAL, with audiencePart of the action's time. A
-	// server that hangs gives no answer.
-	audienceWait = 500 * time.Millisecond
-	audiencePart = 0.05
+	// walSendersTimeout and walSendersShare, of the action's time, bound the query for the walsenders. A hung server does not
+	// answer.
+	walSendersTimeout = 500 * time.Millisecond
+	walSendersShare   = 0.05
 )
 
-// shutdownWait is what is known of the processes and programs that a shutdown waits for.
+// shutdownWait tracks the processes and programs that a shutdown waits for.
 type shutdownWait struct {
 	began       time.Time
-	receivers   map[int]pg.WALSender // by the process that sends
+	senders     map[int]pg.WALSender // by PID
 	nodes       []string             // of the cluster
-	startsAgain bool                 // the instance is started again here, with all that it has
-	leastWait   time.Duration        // what everybody gets if no other node waits for the role
+	startsAgain bool                 // the same action starts the instance again, so its WAL stays available
+	leastWait   time.Duration        // no process is ended before this
 	activities  map[int]activity
-	attempts    map[int]int // to end a process
+	attempts    map[int]int // to end a process, by PID
 }
 
-// activity is what a process was doing when it was last looked at, and since when.
+// activity is the title of a process when it was last checked, and since when it has had that title.
 type activity struct {
 	title string
 	since time.Time
 }
 
-// WALSenders asks who receives WAL, as long as there is somebody to ask.
-func (srv *View) WALSenders(ctx context.Context) map[int]pg.WALSender {
-	ctx, cancel := timing.Part(ctx, audiencePart)
+// WALSenders returns the walsenders by PID, or none if the server does not answer in time.
+func (v *View) WALSenders(ctx context.Context) map[int]pg.WALSender {
+	ctx, cancel := timing.Part(ctx, walSendersShare)
 	defer cancel()
-	ctx, cancelWait := context.WithTimeout(ctx, audienceWait)
+	ctx, cancelWait := context.WithTimeout(ctx, walSendersTimeout)
 	defer cancelWait()
-	found, err := command.Within(ctx, 0, func() ([]pg.WALSender, error) { return srv.db.WALSenders(ctx) })
+	found, err := command.Within(ctx, 0, func() ([]pg.WALSender, error) { return v.db.WALSenders(ctx) })
 	if err != nil {
-		srv.log.Debugf("it is not known who receives WAL: %v", err)
+		v.log.Debugf("it is not known who receives WAL: %v", err)
 	}
-	who := map[int]pg.WALSender{}
-	for _, l := range found {
-		who[l.PID] = l
+	senders := map[int]pg.WALSender{}
+	for _, sender := range found {
+		senders[sender.PID] = sender
 	}
-	return who
+	return senders
 }
 
 // newShutdownWait returns the wait of a shutdown that begins now.
-func (srv *Server) newShutdownWait(senders map[int]pg.WALSender, startsAgain bool, leastWait time.Duration) *shutdownWait {
+func (s *Server) newShutdownWait(senders map[int]pg.WALSender, startsAgain bool, leastWait time.Duration) *shutdownWait {
 	return &shutdownWait{
-		began: time.Now(), receivers: senders, startsAgain: startsAgain, nodes: srv.req.Notify.Available, leastWait: leastWait,
+		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: s.req.Notify.Available, leastWait: leastWait,
 		activities: map[int]activity{}, attempts: map[int]int{},
 	}
 }
 
 // leastWait returns how long a stop or a demotion waits for all processes alike: half of its time, unless another node waits
 // to be promoted.
-func (srv *Server) leastWait(ctx context.Context) time.Duration {
-	if deadline, ok := ctx.Deadline(); ok && !srv.req.HasSuccessor() {
+func (s *Server) leastWait(ctx context.Context) time.Duration {
+	if deadline, ok := ctx.Deadline(); ok && !s.req.HasSuccessor() {
 		return time.Until(deadline) / 2
 	}
 	return 0
 }
 
 // terminateBlockers ends the processes that have held up the shutdown for long enough.
-func (srv *Server) terminateBlockers(f *shutdownWait) {
-	workers, err := srv.db.Workers()
+func (s *Server) terminateBlockers(w *shutdownWait) {
+	workers, err := s.db.Workers()
 	if err != nil {
-		return // the shutdown goes on as it does without this
+		return // the shutdown just keeps waiting
 	}
-	for _, w := range workers {
-		if !f.overstays(w, time.Now()) {
+	for _, worker := range workers {
+		if !w.isOverdue(worker, time.Now()) {
 			continue
 		}
-		f.attempts[w.PID]++
-		if f.attempts[w.PID] == 1 {
-			srv.log.Warnf("the shutdown of %s is held up by %s", srv.conf.DataDir, f.described(w))
+		w.attempts[worker.PID]++
+		if w.attempts[worker.PID] == 1 {
+			s.log.Warnf("the shutdown of %s is held up by %s", s.conf.DataDir, w.describe(worker))
 		}
-		if w.Kind == pg.Archiver {
-			err = srv.db.EndPrograms(w, f.attempts[w.PID] > 1)
+		if worker.Kind == pg.Archiver {
+			err = s.db.EndPrograms(worker, w.attempts[worker.PID] > 1)
 		} else {
-			err = srv.db.EndSender(w)
+			err = s.db.EndSender(worker)
 		}
 		if err != nil {
-			srv.log.Warnf("%v", err)
+			s.log.Warnf("%v", err)
 		}
 	}
 }
 
-// overstays says whether a shutdown has waited long enough for a worker.
-func (f *shutdownWait) overstays(w pg.Worker, now time.Time) bool {
-	last, known := f.activities[w.PID]
-	if !known || last.title != w.Doing {
-		last = activity{title: w.Doing, since: now}
+// isOverdue records what a worker is doing, and reports whether the shutdown has waited long enough for it.
+func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
+	last, known := w.activities[worker.PID]
+	if !known || last.title != worker.Doing {
+		last = activity{title: worker.Doing, since: now}
 		if !known {
-			last.since = f.began
+			last.since = w.began
 		}
-		f.activities[w.PID] = last
+		w.activities[worker.PID] = last
 	}
-	waited, idle := now.Sub(f.began), now.Sub(last.since)
-	if waited < f.leastWait {
+	waited, idle := now.Sub(w.began), now.Sub(last.since)
+	if waited < w.leastWait {
 		return false
 	}
 	switch {
-	case w.Kind == pg.Archiver:
-		return len(w.Programs) > 0 && (idle >= archivePatience || waited >= mostPatience)
-	case w.Kind != pg.Walsender:
+	case worker.Kind == pg.Archiver:
+		return len(worker.Programs) > 0 && (idle >= archiveFileTimeout || waited >= blockerTimeout)
+	case worker.Kind != pg.Walsender:
 		return false
-	case f.isStranger(w):
-		return waited >= strangerPatience
+	case w.isExternal(worker):
+		return waited >= externalReceiverTimeout
 	}
-	return f.startsAgain && idle >= mostPatience
+	return w.startsAgain && idle >= blockerTimeout
 }
 
-// isStranger says whether a walsender is known to serve somebody who is no standby of the
-// cluster. Who is not known may be one.
-func (f *shutdownWait) isStranger(w pg.Worker) bool {
-	l, known := f.receivers[w.PID]
-	return known && len(f.nodes) > 0 && (l.Logical || !slices.Contains(f.nodes, l.Name))
+// isExternal reports whether a walsender is known to serve a client that is not a standby of the cluster. An unknown one may
+// serve a standby.
+func (w *shutdownWait) isExternal(worker pg.Worker) bool {
+	sender, known := w.senders[worker.PID]
+	return known && len(w.nodes) > 0 && (sender.Logical || !slices.Contains(w.nodes, sender.Name))
 }
 
-// described names a worker, and says what it means that the shutdown waits for it no longer.
-func (f *shutdownWait) described(w pg.Worker) string {
-	switch l, known := f.receivers[w.PID]; {
-	case w.Kind == pg.Archiver:
-		return fmt.Sprintf("archive_command (%s, archiver %d %s), which is ended: the next primary archives what is left", w.Names(), w.PID, w.Doing)
+// describe names a worker for the log, and says what ending it means.
+func (w *shutdownWait) describe(worker pg.Worker) string {
+	switch sender, known := w.senders[worker.PID]; {
+	case worker.Kind == pg.Archiver:
+		return fmt.Sprintf("archive_command (%s, archiver %d %s), which is ended: the next primary archives what is left",
+			worker.Names(), worker.PID, worker.Doing)
 	case !known:
-		return fmt.Sprintf("a receiver of WAL that no longer reads (walsender %d %s): its connection is ended", w.PID, w.Doing)
-	case f.isStranger(w):
-		return fmt.Sprintf("%s, no standby of the cluster, which has not taken the last WAL (walsender %d): its connection is ended", listenerText(l), w.PID)
+		return fmt.Sprintf("a receiver of WAL that no longer reads (walsender %d %s): its connection is ended", worker.PID, worker.Doing)
+	case w.isExternal(worker):
+		return fmt.Sprintf("%s, no standby of the cluster, which has not taken the last WAL (walsender %d): its connection is ended",
+			describeSender(sender), worker.PID)
 	default:
-		return fmt.Sprintf("the standby %s, which no longer reads (walsender %d): its connection is ended", listenerText(l), w.PID)
+		return fmt.Sprintf("the standby %s, which no longer reads (walsender %d): its connection is ended", describeSender(sender),
+			worker.PID)
 	}
 }
 
-func listenerText(l pg.WALSender) string {
-	text := fmt.Sprintf("%q (user %s, from %s", l.Name, l.User, cmp.Or(l.Address, "this node"))
-	if l.Slot != "" {
-		text += ", slot " + l.Slot
+func describeSender(sender pg.WALSender) string {
+	text := fmt.Sprintf("%q (user %s, from %s", sender.Name, sender.User, cmp.Or(sender.Address, "this node"))
+	if sender.Slot != "" {
+		text += ", slot " + sender.Slot
 	}
 	return text + ")"
 }

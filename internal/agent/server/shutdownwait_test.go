@@ -9,19 +9,18 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// What a shutdown waits for, and how long: the seconds after which a worker that does nothing new has overstayed, -1 for never
-// within a minute.
+// want is the number of seconds after which a worker that makes no progress is overdue; -1 for not within a minute.
 func TestHowLongAShutdownWaits(t *testing.T) {
 	archiver := pg.Worker{PID: 1, Kind: pg.Archiver, Programs: []pg.Program{{PID: 9, Name: "cp"}}}
 	sender := func(pid int) pg.Worker { return pg.Worker{PID: pid, Kind: pg.Walsender} }
-	who := map[int]pg.WALSender{2: {Name: "b"}, 3: {Name: "pg_receivewal"}, 4: {Name: "b", Logical: true}}
+	senders := map[int]pg.WALSender{2: {Name: "b"}, 3: {Name: "pg_receivewal"}, 4: {Name: "b", Logical: true}}
 	for _, c := range []struct {
-		name    string
-		worker  pg.Worker
-		stays   bool
-		leisure time.Duration
-		nodes   []string
-		want    int
+		name        string
+		worker      pg.Worker
+		startsAgain bool
+		leastWait   time.Duration
+		nodes       []string
+		want        int
 	}{
 		{"archive_command", archiver, true, 0, []string{"a", "b"}, 5},
 		{"archive_command, nobody waits for the role", archiver, true, 20 * time.Second, []string{"a", "b"}, 20},
@@ -35,10 +34,11 @@ func TestHowLongAShutdownWaits(t *testing.T) {
 		{"the startup process", pg.Worker{PID: 6, Kind: pg.Startup}, true, 0, []string{"a", "b"}, -1},
 	} {
 		began := time.Now()
-		f := &shutdownWait{began: began, receivers: who, nodes: c.nodes, startsAgain: c.stays, leastWait: c.leisure, activities: map[int]activity{}, attempts: map[int]int{}}
+		wait := &shutdownWait{began: began, senders: senders, nodes: c.nodes, startsAgain: c.startsAgain, leastWait: c.leastWait,
+			activities: map[int]activity{}, attempts: map[int]int{}}
 		got := -1
 		for s := 0; s <= 60 && got < 0; s++ {
-			if f.overstays(c.worker, began.Add(time.Duration(s)*time.Second)) {
+			if wait.isOverdue(c.worker, began.Add(time.Duration(s)*time.Second)) {
 				got = s
 			}
 		}
@@ -46,13 +46,13 @@ func TestHowLongAShutdownWaits(t *testing.T) {
 	}
 }
 
-func TestAnArchiverThatGoesOnGetsMoreTime(t *testing.T) {
+func TestAnArchiverThatMakesProgressGetsMoreTime(t *testing.T) {
 	began := time.Now()
-	f := &shutdownWait{began: began, activities: map[int]activity{}, attempts: map[int]int{}}
+	wait := &shutdownWait{began: began, activities: map[int]activity{}, attempts: map[int]int{}}
 	w := pg.Worker{PID: 1, Kind: pg.Archiver, Programs: []pg.Program{{PID: 9, Name: "cp"}}}
 	for s := range 8 {
 		w.Doing = string(rune('a' + s)) // another file each second
-		assert.False(t, f.overstays(w, began.Add(time.Duration(s)*time.Second)), s)
+		assert.False(t, wait.isOverdue(w, began.Add(time.Duration(s)*time.Second)), s)
 	}
-	assert.True(t, f.overstays(w, began.Add(mostPatience)))
+	assert.True(t, wait.isOverdue(w, began.Add(blockerTimeout)))
 }

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// What Pacemaker keeps of the exit reason has PostgreSQL's own error, that of this start and of no earlier one.
+// The part of the exit reason that Pacemaker keeps has PostgreSQL's own error, from this start and not from an earlier one.
 func TestRealFailedStartNamesTheCauseFirst(t *testing.T) {
 	const kept = 128
 	a := agenttest.RealAgent(t, "")

@@ -4,31 +4,31 @@ import (
 	"time"
 )
 
-// State is what is remembered of the running server.
+// State is the package's part of the state file.
 type State struct {
-	// The last promotion on this node, and who voted in it. Voters keep a score until
-	// they have had the time to connect.
+	// The time of this node's last promotion, and the nodes that voted in it. Voters keep their scores until they have had time
+	// to connect.
 	Promoted time.Time `json:"promoted,omitzero"`
 	Voters   []string  `json:"voters,omitempty"`
 
-	// The replay of a server that accepts no connections yet: its WAL file and since when it is at that file;
-	// when a monitor first saw it replay, and how many bytes were left then.
+	// The replay of a server that accepts no connections yet: its current WAL file and since when it has been at that file; when
+	// a monitor first saw the replay, and how many bytes were left then.
 	ReplayFile         string    `json:"replays,omitempty"`
 	ReplayFileSince    time.Time `json:"moved,omitzero"`
 	ReplayFirstSeen    time.Time `json:"began,omitzero"`
 	ReplayBytesAtFirst uint64    `json:"leftOnce,omitempty"`
 
-	ReplayEnd    string `json:"logEnd,omitempty"`   // where the WAL ends that it replays, and
-	ReplayEndPID int    `json:"logEndOf,omitempty"` // the startup process that replays it
+	ReplayEnd    string `json:"logEnd,omitempty"`   // the end of the WAL that it replays
+	ReplayEndPID int    `json:"logEndOf,omitempty"` // the startup process for which that was read
 }
 
 // NotePromotion records that this server has just been promoted, and who has voted.
-func (srv *Server) NotePromotion() {
-	srv.state.Update(func(m *State) { m.Promoted, m.Voters = srv.host.Now(), srv.req.Transition().Voters })
+func (s *Server) NotePromotion() {
+	s.state.Update(func(m *State) { m.Promoted, m.Voters = s.host.Now(), s.req.Transition().Voters })
 }
 
 // PromotedAt returns when this server was promoted; zero if that is not known.
-func (srv *View) PromotedAt() time.Time { return srv.state.Get().Promoted }
+func (v *View) PromotedAt() time.Time { return v.state.Get().Promoted }
 
 // PromotedBy returns the nodes that voted in this server's promotion.
-func (srv *View) PromotedBy() []string { return srv.state.Get().Voters }
+func (v *View) PromotedBy() []string { return v.state.Get().Voters }

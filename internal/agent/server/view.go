@@ -26,12 +26,14 @@ type View struct {
 	restarted restartMark
 }
 
-func (srv *View) PostmasterRuns() bool {
-	processes, err := srv.db.Processes()
+// PostmasterRuns reports whether there is a postmaster that is not stopped by a signal.
+func (v *View) PostmasterRuns() bool {
+	processes, err := v.db.Processes()
 	return err == nil && processes.Postmaster != 0 && !processes.Stopped
 }
 
-func (srv *View) StartupProcess() (pg.Worker, bool) { return startupProcess(srv.db) }
+// StartupProcess returns the process that replays WAL, if there is one.
+func (v *View) StartupProcess() (pg.Worker, bool) { return startupProcess(v.db) }
 
 func startupProcess(db Postgres) (pg.Worker, bool) {
 	workers, _ := db.Workers()
@@ -43,55 +45,53 @@ func startupProcess(db Postgres) (pg.Worker, bool) {
 	return pg.Worker{}, false
 }
 
-// WasPrimary says whether the instance, which is down, was a primary when it last ran. A
-// base backup was none: it has the pg_control of the primary that it was taken from. Nor
-// is one believed to be when its backup_label cannot be read.
-func (srv *View) WasPrimary(state pg.State) bool {
-	return !srv.MayBeBackup() && state != pg.StateShutDownRecovery && state != pg.StateArchiveRecovery
+// WasPrimary reports whether the instance, which is down, was a primary when it last ran. A base backup was not, although it has
+// the pg_control of the primary that it was taken from. An unreadable backup_label counts as a backup.
+func (v *View) WasPrimary(state pg.State) bool {
+	return !v.MayBeBackup() && state != pg.StateShutDownRecovery && state != pg.StateArchiveRecovery
 }
 
-// MayBeBackup says whether pg_control may be that of the server from which the data were
-// copied: there is a backup_label, or nobody can tell.
-func (srv *View) MayBeBackup() bool {
-	backup, err := srv.db.BackupLabel()
+// MayBeBackup reports whether pg_control may be that of the server from which the data were copied: there is a backup_label, or
+// that cannot be determined.
+func (v *View) MayBeBackup() bool {
+	backup, err := v.db.BackupLabel()
 	return err != nil || backup
 }
 
-// WALPosition is what the instance says that it holds, or what its files say where it gives no
-// answer: its socket may be gone, its role, or the way in that pg_hba.conf left. Nothing is
-// received meanwhile, for the WAL receiver is halted.
-func (srv *View) WALPosition(ctx context.Context) (pg.WALPosition, error) {
-	s, err := srv.db.WALPosition(ctx)
+// WALPosition returns how much WAL the instance holds. It reads the files of a standby that does not answer: its socket, the
+// agent's role or its line in pg_hba.conf may be gone. The caller has halted the WAL receiver, so the files do not change.
+func (v *View) WALPosition(ctx context.Context) (pg.WALPosition, error) {
+	pos, err := v.db.WALPosition(ctx)
 	if err == nil || pg.IsStartingUp(err) {
-		return s, err
+		return pos, err
 	}
-	if inRecovery, lookErr := srv.db.Recovers(); lookErr != nil || !inRecovery {
-		return s, err
+	if inRecovery, filesErr := v.db.Recovers(); filesErr != nil || !inRecovery {
+		return pos, err
 	}
-	onDisk, diskErr := srv.db.WALPositionOnDisk(ctx)
+	onDisk, diskErr := v.db.WALPositionOnDisk(ctx)
 	if diskErr != nil {
-		return s, errors.Join(err, diskErr)
+		return pos, errors.Join(err, diskErr)
 	}
-	srv.log.Warnf("PostgreSQL does not say how much WAL it holds, so its files are read: %v", err)
+	v.log.Warnf("PostgreSQL does not say how much WAL it holds, so its files are read: %v", err)
 	return onDisk, nil
 }
 
-// WALPositionOnDisk is what this node's files hold of the log, and the history of its timeline.
-func (srv *View) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, wal.History, error) {
-	s, err := srv.db.WALPositionOnDisk(ctx)
+// WALPositionOnDisk returns how much WAL this node's files hold, and the history of that timeline.
+func (v *View) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, wal.History, error) {
+	pos, err := v.db.WALPositionOnDisk(ctx)
 	if err != nil {
-		srv.log.Infof("what this node holds cannot be read from its files: %v", err)
-		return s, wal.History{}, err
+		v.log.Infof("what this node holds cannot be read from its files: %v", err)
+		return pos, wal.History{}, err
 	}
-	h, err := srv.History(s.End.Timeline)
-	return s, h, err
+	h, err := v.History(pos.End.Timeline)
+	return pos, h, err
 }
 
-// History is the descent of a timeline, or what is known of it without its file.
-func (srv *View) History(t wal.Timeline) (wal.History, error) {
-	h, err := srv.db.History(t)
+// History returns the history of a timeline. Without a history file, the result has only the timeline's number.
+func (v *View) History(t wal.Timeline) (wal.History, error) {
+	h, err := v.db.History(t)
 	if errors.Is(err, fs.ErrNotExist) {
-		srv.log.Warnf("timeline %d has no history file in pg_wal", t)
+		v.log.Warnf("timeline %d has no history file in pg_wal", t)
 		return wal.History{Timeline: t}, nil
 	}
 	return h, err

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// Dir is the run-time directory, for one resource.
+// Dir names the files of one resource in the run-time directory.
 type Dir struct {
 	req    *action.Request
 	host   system.Files
@@ -21,25 +21,24 @@ func NewDir(req *action.Request, host system.Files, runDir string) *Dir {
 	return &Dir{req: req, host: host, runDir: runDir}
 }
 
-// Name returns the directory of these files.
+// Name returns the path of the directory.
 func (d *Dir) Name() string { return d.runDir }
 
-// Path is that of the resource's file with this ending.
-func (d *Dir) Path(ending string) string {
-	return filepath.Join(d.runDir, "pgsqlms-"+past.FileName(d.req.Instance)+ending)
+// Path returns the path of the resource's file with this suffix.
+func (d *Dir) Path(suffix string) string {
+	return filepath.Join(d.runDir, "pgsqlms-"+past.FileName(d.req.Instance)+suffix)
 }
 
-// File is one that an action leaves for later ones on this node. It lies in resource-agents' run-time directory, which does
-// not survive a reboot.
+// File is a JSON file that an action leaves for later ones on this node.
 type File struct {
 	files system.Files
 	Path  string
 }
 
-// File returns the resource's file with this ending.
-func (d *Dir) File(ending string) File { return File{d.host, d.Path(ending)} }
+// File returns the resource's file with this suffix.
+func (d *Dir) File(suffix string) File { return File{d.host, d.Path(suffix)} }
 
-// Read fills in what stands in the file.
+// Read decodes the file's JSON.
 func (f File) Read(into any) error {
 	data, err := f.files.ReadFile(f.Path)
 	if err != nil {
@@ -48,6 +47,7 @@ func (f File) Read(into any) error {
 	return json.Unmarshal(data, into)
 }
 
+// Replace writes the file atomically.
 func (f File) Replace(content any) error {
 	data, err := json.Marshal(content)
 	if err != nil {
@@ -56,7 +56,7 @@ func (f File) Replace(content any) error {
 	return f.files.ReplaceFile(f.Path, data)
 }
 
-// Overwrite writes into the file that is there: a full file system has no room for another one.
+// Overwrite writes into the existing file. That also works on a full file system, which has no room for a second one.
 func (f File) Overwrite(content any) error {
 	data, err := json.Marshal(content)
 	if err != nil {
@@ -65,4 +65,5 @@ func (f File) Overwrite(content any) error {
 	return f.files.OverwriteFile(f.Path, data)
 }
 
+// Remove deletes the file, if it can.
 func (f File) Remove() { _ = f.files.Remove(f.Path) }

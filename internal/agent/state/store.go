@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Store is the state of one process. It is read from its file when it is first asked for, and written when the action ends,
-// if anything has changed. What another process needs, or what must not be lost with an action that is killed, is saved at once.
+// Store is one process's view of the state file. The file is read on first use, and written at the end of the action if anything
+// has changed. What another process needs, or what must survive a killed action, is saved at once.
 type Store[T any] struct {
 	file      File
 	log       *ocf.Logger
@@ -19,16 +19,16 @@ type Store[T any] struct {
 
 	mu     sync.Mutex
 	loaded bool
-	before T // what stands in the file, as far as this process knows
+	before T // the file's content, as far as this process knows
 	now    T
 }
 
-// Open describes a state file. It reads nothing yet. T is a struct that package json can encode.
+// Open returns the Store of a file, without reading it. T is a struct that package json can encode.
 func Open[T any](f File, log *ocf.Logger, reconcile func(merged *T, onDisk, own T)) *Store[T] {
 	return &Store[T]{file: f, log: log, reconcile: reconcile}
 }
 
-// OnDisk reads the file anew. It returns an empty state when there is none, or none that can be read.
+// OnDisk reads the file again. It returns an empty state if the file is missing or unreadable.
 func (s *Store[T]) OnDisk() T {
 	var found, empty T
 	if s.file.Read(&found) != nil {
@@ -48,6 +48,7 @@ func (s *Store[T]) All() Section[T] {
 	return Section[T]{Update: s.Update, Flush: s.Flush, log: s.log}
 }
 
+// Update changes the state in memory.
 func (s *Store[T]) Update(change func(*T)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -58,7 +59,7 @@ func (s *Store[T]) Update(change func(*T)) {
 	change(&s.now)
 }
 
-// Flush writes what has changed, and leaves what another process of the agent has written meanwhile.
+// Flush writes the fields that this process has changed, and keeps what other processes have written meanwhile.
 func (s *Store[T]) Flush() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,7 +79,7 @@ func (s *Store[T]) Flush() error {
 	return nil
 }
 
-// copyChanged sets each field of a struct that differs between two others. It descends into embedded structs.
+// copyChanged copies each field that differs between before and now from now to into. It descends into embedded structs.
 func copyChanged(into, before, now reflect.Value) {
 	for n := range now.NumField() {
 		switch field := now.Field(n); {
@@ -90,7 +91,7 @@ func copyChanged(into, before, now reflect.Value) {
 	}
 }
 
-// Reset replaces the state, also what other processes have written.
+// Reset replaces the whole state, including what other processes have written.
 func (s *Store[T]) Reset(kept T) {
 	var empty T
 	s.file.Remove()

@@ -11,69 +11,67 @@ import (
 	"pgsqlms/internal/command"
 )
 
-// DataOwner is who the data directory belongs to, if it is there.
+// DataOwner describes who owns the data directory.
 type DataOwner struct {
-	There   bool
-	Owner   command.User // no more than the numbers
-	Planted string       // what of the path is in others' hands, in words; empty when nothing is
+	There   bool         // the directory exists
+	Owner   command.User // only UID and GID are set
+	Planted string       // describes the part of the path that a third user controls; empty if none does
 }
 
 // maxLinks is how many links the kernel follows in one path (MAXSYMLINKS).
 const maxLinks = 40
 
-// ownerOf follows the path as the kernel does, link by link. Whoever owns a link or a
-// directory on the way, or may write to one, can lead it to any other user's data. So each
-// has to be root's or the owner's, as /var/lib/postgresql is that leads to /srv/pg: else
-// root, acting as the owner of what it finds, would be a third user's tool.
+// ownerOf returns the owner of dir, resolving the path link by link as the kernel does. Whoever owns or may write to a link or
+// directory in the path can redirect it to any other user's data. So each must belong to root or to the owner, like a
+// /var/lib/postgresql that points to /srv/pg. Otherwise a third user could choose whom root acts as.
 func ownerOf(dir string) DataOwner {
-	way, err := follow(dir)
+	elements, err := resolve(dir)
 	if err != nil {
 		return DataOwner{}
 	}
-	end := way[len(way)-1]
+	end := elements[len(elements)-1]
 	d := DataOwner{There: true, Owner: command.User{UID: end.stat.Uid, GID: end.stat.Gid}}
-	for _, s := range way[:len(way)-1] {
+	for _, s := range elements[:len(elements)-1] {
 		if uid := s.stat.Uid; uid != 0 && uid != end.stat.Uid {
 			d.Planted = fmt.Sprintf("%s belongs to uid %d", s.path, uid)
-		} else if s.openToAll() {
+		} else if s.isWorldWritable() {
 			d.Planted = fmt.Sprintf("%s can be changed by everybody", s.path)
 		}
 	}
 	return d
 }
 
-// passed is a link or a directory on the way to the data.
-type passed struct {
+// pathElement is a link or a directory in the path to the data.
+type pathElement struct {
 	path string
 	stat syscall.Stat_t
 }
 
-// openToAll says whether everybody can put something else in the place of what is in the
-// directory. In /tmp they cannot.
-func (p passed) openToAll() bool {
+// isWorldWritable reports whether anybody can replace the directory's entries. The sticky bit, as on /tmp, prevents that.
+func (p pathElement) isWorldWritable() bool {
 	return p.stat.Mode&syscall.S_IFMT == syscall.S_IFDIR && p.stat.Mode&0o002 != 0 && p.stat.Mode&syscall.S_ISVTX == 0
 }
 
-func (p passed) isLink() bool { return p.stat.Mode&syscall.S_IFMT == syscall.S_IFLNK }
+func (p pathElement) isLink() bool { return p.stat.Mode&syscall.S_IFMT == syscall.S_IFLNK }
 
-// follow gives everything that is passed on the way to an absolute path, and its end.
-func follow(path string) (way []passed, err error) {
+// resolve returns every link and directory that an absolute path passes through, and its target last.
+func resolve(path string) (elements []pathElement, err error) {
 	if !filepath.IsAbs(path) {
 		return nil, fmt.Errorf("%s: %w", path, fs.ErrInvalid)
 	}
-	at, ahead, links := "/", strings.Split(path, "/"), 0
-	for len(ahead) > 0 {
-		next := passed{path: filepath.Join(at, ahead[0])} // at has no links, so that ".." is where it seems to be
-		ahead = ahead[1:]
-		if len(way) > 0 && next.path == at {
+	current, remaining, links := "/", strings.Split(path, "/"), 0
+	for len(remaining) > 0 {
+		next := pathElement{path: filepath.Join(current, remaining[0])} // current has no links, so ".." can be resolved lexically
+		remaining = remaining[1:]
+		if len(elements) > 0 && next.path == current {
 			continue
 		}
 		if err := syscall.Lstat(next.path, &next.stat); err != nil {
 			return nil, err
 		}
-		way = append(way, next)
+		elements = append(elements, next)
 		if !next.isLink() {
-			at = next.path
+			current = next.path
 			continue
 		}
 		target, err := os.Readlink(next.path)
@@ -81,9 +79,9 @@ func follow(path string) (way []passed, err error) {
 			return nil, fmt.Errorf("%s: %w", path, syscall.ELOOP)
 		}
 		if filepath.IsAbs(target) {
-			at = "/"
+			current = "/"
 		}
-		ahead = append(strings.Split(target, "/"), ahead...)
+		remaining = append(strings.Split(target, "/"), remaining...)
 	}
-	return way, nil
+	return elements, nil
 }

@@ -9,9 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// What belongs to others only root can make: see as_root_planted_directory in
-// test/blackbox.
-func TestWayToTheData(t *testing.T) {
+// Only root can create files of other users; see as_root_planted_directory in test/blackbox.
+func TestOwnerOfThePathToTheData(t *testing.T) {
 	top, err := filepath.EvalSymlinks(t.TempDir())
 	require.NoError(t, err)
 	in := func(name string) string { return filepath.Join(top, name) }

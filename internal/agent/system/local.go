@@ -19,7 +19,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// Local is this machine. environ is the process's environment, in which Pacemaker names its directories.
+// Local returns this machine. environ is the process's environment, in which Pacemaker names its directories.
 func Local(environ []string) System {
 	program, _ := os.Executable()
 	return System{
@@ -29,14 +29,14 @@ func Local(environ []string) System {
 	}
 }
 
-// LocalHost is this machine's operating system. program is the path by which this program is started again.
+// LocalHost returns this machine's operating system. program is the path by which this program is started again.
 func LocalHost(program string, environ []string) Host {
 	return localHost{program: program, environ: environ}
 }
 
 type localHost struct {
 	localFiles
-	program string // the path of this one; empty if it is not known
+	program string // the path of this program; empty if it is not known
 	environ []string
 }
 

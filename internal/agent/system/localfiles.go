@@ -14,7 +14,7 @@ import (
 
 type localFiles struct{}
 
-// maxFile is more bytes than the state file of the largest cluster has.
+// maxFile exceeds the size in bytes of the largest cluster's state file.
 const maxFile = 1 << 20
 
 func (localFiles) ReadFile(path string) ([]byte, error) {

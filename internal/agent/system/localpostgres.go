@@ -7,10 +7,10 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// OpenLocal describes an instance on this machine.
+// OpenLocal returns an instance on this machine.
 func OpenLocal(c pg.Config) Postgres { return localPostgres{pg.New(c)} }
 
-// localPostgres gives those methods of pg.Instance that return its own types the signatures of Postgres.
+// localPostgres adapts the methods of pg.Instance that return concrete types to the interface Postgres.
 type localPostgres struct{ *pg.Instance }
 
 func (l localPostgres) WithSetting(name, value string) Postgres {

@@ -15,16 +15,16 @@ import (
 	"pgsqlms/internal/recordfile"
 )
 
-// Each node stores the newest record that it has seen, and its votes, on its own disk. A process of its own writes the file:
-// one that waits for a hung disk cannot be ended, and Pacemaker would count the action as failed.
+// Each node stores the newest record that it has seen, and its votes, on its own disk. A separate process writes the file: a
+// process that waits for a hung disk cannot be killed, and Pacemaker would count the action as failed.
 
-// StoreRecordAction is the first argument of that process. It is no action of Pacemaker's.
+// StoreRecordAction is the argument of that process. It is not an action of Pacemaker's.
 const StoreRecordAction = "store-record"
 
-// The variables in which it gets the file's content before and after.
+// The environment variables that pass it the file's old and new content.
 const (
-	storedBefore = "PGSQLMS_STORED_BEFORE"
-	storedAfter  = "PGSQLMS_STORED_AFTER"
+	beforeVariable = "PGSQLMS_STORED_BEFORE"
+	afterVariable  = "PGSQLMS_STORED_AFTER"
 )
 
 // exitChanged is that process's exit code for recordfile.ErrChanged.
@@ -38,9 +38,9 @@ func recordFile(environ []string, resource string) recordfile.File {
 	}
 }
 
-// StoreRecord is that process.
+// StoreRecord is the main function of that process.
 func StoreRecord(environ []string, resource string, stderr io.Writer) ocf.ExitCode {
-	err := recordFile(environ, resource).Replace(command.Variable(environ, storedBefore), command.Variable(environ, storedAfter))
+	err := recordFile(environ, resource).Replace(command.Variable(environ, beforeVariable), command.Variable(environ, afterVariable))
 	switch {
 	case err == nil:
 		return ocf.Success
@@ -51,7 +51,7 @@ func StoreRecord(environ []string, resource string, stderr io.Writer) ocf.ExitCo
 	return ocf.ErrGeneric
 }
 
-// localRecordFile has the file written by a process of its own.
+// localRecordFile writes the file through that process.
 type localRecordFile struct {
 	recordfile.File
 	program, resource string
@@ -60,7 +60,7 @@ type localRecordFile struct {
 func (d localRecordFile) Replace(ctx context.Context, before, after string) error {
 	result, err := command.Within(ctx, 0, func() (command.Result, error) {
 		return command.Run(ctx, command.Cmd{Path: d.program, Args: []string{StoreRecordAction}, Env: []string{
-			"OCF_RESOURCE_INSTANCE=" + d.resource, storedBefore + "=" + before, storedAfter + "=" + after,
+			"OCF_RESOURCE_INSTANCE=" + d.resource, beforeVariable + "=" + before, afterVariable + "=" + after,
 			recordfile.DirVariable + "=" + filepath.Dir(d.Path), "HA_RSCTMP=" + filepath.Dir(d.Copy),
 		}})
 	})

@@ -32,13 +32,13 @@ func (localHost) IsRoot() bool { return os.Geteuid() == 0 }
 func (localHost) OwnerOf(dir string) DataOwner { return ownerOf(dir) }
 
 func (localHost) PrepareLog(path string, user command.User) error {
-	if err := makeLog(path, int(user.UID), int(user.GID)); err != nil {
+	if err := createLog(path, int(user.UID), int(user.GID)); err != nil {
 		return err
 	}
 	return canAppend(path, user)
 }
 
-// canAppend tries what the launch will do.
+// canAppend opens the file as the user, the way the launch will.
 func canAppend(path string, user command.User) error {
 	return command.AsUser(user, func() error {
 		f, err := os.OpenFile(path, os.O_WRONLY|os.O_APPEND|syscall.O_NOFOLLOW|syscall.O_NONBLOCK, 0)
@@ -54,7 +54,7 @@ func canAppend(path string, user command.User) error {
 	})
 }
 
-func makeLog(path string, uid, gid int) error {
+func createLog(path string, uid, gid int) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}

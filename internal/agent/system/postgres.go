@@ -27,7 +27,7 @@ type Postgres interface {
 	Report(ctx context.Context) (pg.Report, error)
 }
 
-// Installation is the programs and the configuration.
+// Installation reads PostgreSQL's programs and configuration.
 type Installation interface {
 	CheckBinaries() error
 	CheckVersion(ctx context.Context) error
@@ -40,7 +40,7 @@ type Installation interface {
 	Version() (int, error)
 }
 
-// DataDirectory is what the files tell, whether a server runs or not.
+// DataDirectory accesses the instance's files, whether or not a server runs.
 type DataDirectory interface {
 	Backlog(ctx context.Context, c pg.ControlData) (end wal.Position, bytes uint64, err error)
 	BackupLabel() (bool, error)
@@ -62,7 +62,7 @@ type DataDirectory interface {
 	IsDataDir(path string) (bool, error)
 }
 
-// Postmaster is the server's processes.
+// Postmaster starts, inspects and signals the server's processes.
 type Postmaster interface {
 	Launch(ctx context.Context) (Launched, error)
 	Watch() (Watched, error)
@@ -86,7 +86,7 @@ type Postmaster interface {
 	Workers() ([]pg.Worker, error)
 }
 
-// Recovery is a standby's replay, its WAL receiver and its promotion.
+// Recovery covers a standby's replay, its WAL receiver and its promotion.
 type Recovery interface {
 	HaltReceiver(ctx context.Context) (halted bool, err error)
 	Promote(ctx context.Context) error
@@ -107,7 +107,7 @@ type Recovery interface {
 	ToReplay(ctx context.Context, file string, segment uint64) (bytes uint64, err error)
 }
 
-// Upstream is what the instance can ask of other servers, by its primary_conninfo.
+// Upstream queries other servers with the instance's primary_conninfo.
 type Upstream interface {
 	AskPrimary(ctx context.Context) (pg.Upstream, error)
 	AskPrimaryOrUseFiles(ctx context.Context) (pg.Upstream, error)
@@ -119,7 +119,7 @@ type Upstream interface {
 	SenderIsStandby(ctx context.Context, address string) (bool, error)
 }
 
-// WALArchive is the archiver, and the marks of the WAL files.
+// WALArchive covers the archiver and the files in archive_status.
 type WALArchive interface {
 	Archive(ctx context.Context, names []string) (refused []string, err error)
 	MarkUnarchivedReady(names []string) error

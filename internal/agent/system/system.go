@@ -2,10 +2,10 @@ package system
 
 import "pgsqlms/internal/pg"
 
-// System is one node's surroundings.
+// System is what the agent can use on one node.
 type System struct {
 	Host    Host
 	Cluster Cluster
-	// Open describes an instance of PostgreSQL. It looks at nothing yet.
+	// Open returns an instance of PostgreSQL, without accessing it yet.
 	Open func(pg.Config) Postgres
 }

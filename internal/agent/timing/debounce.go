@@ -4,31 +4,26 @@ import (
 	"time"
 )
 
-// Debounce is how long monitors must find the same before it is acted on: at least so many of them in
-// a row, and for at least so long. With a short interval the time counts, because most trouble passes by itself. With a
-// long one the number counts, because a single look proves little.
+// Debounce is how long monitors must find the same condition before it is acted on: at least Monitors in a row, and for at least
+// Span. With a short interval the time decides, because most trouble passes by itself. With a long one the number decides,
+// because one observation proves little.
 type Debounce struct {
 	Monitors int
-	Span     time.Duration // from the first look to the last
+	Span     time.Duration // from the first monitor to the last
 }
 
-// MonitorsAt is the number of monitors in a row that it takes at this interval. Without an interval it is the least.
-func (l Debounce) MonitorsAt(every time.Duration) int {
-	if every <= 0 {
-		return l.Monitors
+// MonitorsAt returns how many monitors in a row it takes at this interval, or Monitors if there is no interval.
+func (d Debounce) MonitorsAt(interval time.Duration) int {
+	if interval <= 0 {
+		return d.Monitors
 	}
-	return max(l.Monitors, 1+int((l.Span+every-1)/every))
+	return max(d.Monitors, 1+int((d.Span+interval-1)/interval))
 }
 
-// Hangs is how long monitors may go without an answer from a PostgreSQL that is up, before it
-// counts as hung. A loaded machine is slow for a while; a restart would not make it faster.
-// They have no answer for three times the timeout that is recommended.
+// Hangs is how long a running PostgreSQL may fail to answer before it counts as hung: three times the suggested timeout of a
+// monitor. A loaded machine is slow for a while, and a restart would not make it faster.
 var Hangs = Debounce{Monitors: 3, Span: 30 * time.Second}
 
-var (
-	// Settled is how long monitors must find the same before it is shown, as every change
-	// of a node's status makes Pacemaker compute a transition, and a failover passes by
-	// itself; unreachable is the same for a primary that cannot be reached at all, as there
-	// is none during a failover.
-	Settled = Debounce{Monitors: 2, Span: 15 * time.Second}
-)
+// Settled is how long a condition must last before it is shown. Every change of a node's status makes Pacemaker compute a
+// transition, and a failover passes by itself.
+var Settled = Debounce{Monitors: 2, Span: 15 * time.Second}

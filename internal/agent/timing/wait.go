@@ -5,14 +5,13 @@ import (
 	"time"
 )
 
-// PollInterval is how long the agent sleeps between two looks at something that costs
-// no process and no connection to look at.
+// PollInterval is the pause between two checks that cost neither a process nor a connection.
 const PollInterval = 10 * time.Millisecond
 
-// Poll calls done until it says true or fails, or ctx ends; it then returns ctx's
-// error. It looks once more after the end, so that a slow last look still counts.
-func Poll(ctx context.Context, every time.Duration, done func() (bool, error)) error {
-	timer := time.NewTimer(every)
+// Poll calls done until it returns true or an error. If ctx ends first, Poll calls done once more, so that a late success still
+// counts, and then returns ctx's error.
+func Poll(ctx context.Context, interval time.Duration, done func() (bool, error)) error {
+	timer := time.NewTimer(interval)
 	defer timer.Stop()
 	for {
 		ok, err := done()
@@ -22,7 +21,7 @@ func Poll(ctx context.Context, every time.Duration, done func() (bool, error)) e
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		timer.Reset(every)
+		timer.Reset(interval)
 		select {
 		case <-ctx.Done():
 		case <-timer.C:
@@ -30,7 +29,7 @@ func Poll(ctx context.Context, every time.Duration, done func() (bool, error)) e
 	}
 }
 
-// Part is a context that ends after the given part of the time that is left.
+// Part returns a context that ends after the given fraction of ctx's remaining time.
 func Part(ctx context.Context, fraction float64) (context.Context, context.CancelFunc) {
 	deadline, ok := ctx.Deadline()
 	if !ok {

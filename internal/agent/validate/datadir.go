@@ -11,85 +11,83 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// checkRejoin refuses data that `pgsqlms rejoin` is at work on, or left half-done: beside
-// them, or in their place, is the directory in which it works. It comes before the check
-// of the data directory, which may be gone for that reason.
-func (va *Validator) checkRejoin(context.Context) error {
-	found, err := va.db.UnfinishedRejoin()
+// checkRejoin refuses data that `pgsqlms rejoin` is working on or has left half-done, which its work directory shows. It runs
+// before the check of the data directory, which may be missing for that reason.
+func (v *Validator) checkRejoin(context.Context) error {
+	found, err := v.db.UnfinishedRejoin()
 	switch {
 	case err != nil:
 		return reason.DataDir.Because(err)
 	case found != "":
-		return reason.RejoinUnfinished.With(va.conf.DataDir, found)
+		return reason.RejoinUnfinished.With(v.conf.DataDir, found)
 	}
 	return nil
 }
 
-func (va *Validator) checkData(context.Context) error { return va.checkDataDir() }
+func (v *Validator) checkData(context.Context) error { return v.checkDataDir() }
 
-func (va *Validator) checkDataDir() error {
-	err := va.db.CheckDataDir()
+func (v *Validator) checkDataDir() error {
+	err := v.db.CheckDataDir()
 	switch {
 	case err == nil:
 		return nil
 	case errors.Is(err, pg.ErrDataDirAccess):
-		return reason.DataDirPerm.Because(rest{err, pg.ErrDataDirAccess})
+		return reason.DataDirPerm.Because(trimmedError{err, pg.ErrDataDirAccess})
 	}
 	return reason.DataDir.Because(err)
 }
 
-// checkTemplate refuses a recovery.conf, with which the server would not start, and the
-// template of one, which somebody may believe to have an effect.
-func (va *Validator) checkTemplate(context.Context) error {
-	major, err := va.version()
+// checkTemplate refuses a recovery.conf, with which the server would not start, and a template for one, which somebody may
+// believe to have an effect.
+func (v *Validator) checkTemplate(context.Context) error {
+	major, err := v.version()
 	if err != nil {
 		return err
 	}
-	for _, file := range []string{va.conf.Template, filepath.Join(va.conf.DataDir, "recovery.conf")} {
-		if va.exists(file) {
+	for _, file := range []string{v.conf.Template, filepath.Join(v.conf.DataDir, "recovery.conf")} {
+		if v.exists(file) {
 			return reason.RecoveryTemplate.With(file, major)
 		}
 	}
 	return nil
 }
 
-// checkPidFile refuses a postmaster.pid that is no file. The server would read it, of a
-// named pipe for ever.
-func (va *Validator) checkPidFile(context.Context) error {
-	file := filepath.Join(va.conf.DataDir, "postmaster.pid")
-	if mode, err := va.db.FileType(file); err == nil && !mode.IsRegular() {
+// checkPidFile refuses a postmaster.pid that is not a regular file. The server would block forever on a named pipe.
+func (v *Validator) checkPidFile(context.Context) error {
+	file := filepath.Join(v.conf.DataDir, "postmaster.pid")
+	if mode, err := v.db.FileType(file); err == nil && !mode.IsRegular() {
 		return reason.PidFile.With(file)
 	}
 	return nil
 }
 
-// checkStandby wants to be able to make the instance a standby.
-func (va *Validator) checkStandby(context.Context) error {
-	if _, err := va.db.StandbySignal(); errors.Is(err, pg.ErrNotRegular) {
+// checkStandby checks that standby.signal can be created.
+func (v *Validator) checkStandby(context.Context) error {
+	if _, err := v.db.StandbySignal(); errors.Is(err, pg.ErrNotRegular) {
 		return reason.StandbySignalNotRegular.Because(err)
 	}
-	err := va.db.CheckWritable()
+	err := v.db.CheckWritable()
 	if err != nil {
-		return reason.StandbySignalDenied.Because(fmt.Errorf("%s may not write to %s: %w", va.conf.User.Name, va.conf.DataDir, err))
+		return reason.StandbySignalDenied.Because(fmt.Errorf("%s may not write to %s: %w", v.conf.User.Name, v.conf.DataDir, err))
 	}
 	return nil
 }
 
-// StandbySignal says whether what runs was started as a standby and has not been
-// promoted, whatever it is that has the file's name.
-func (va *Validator) StandbySignal() (bool, error) {
-	err := va.lstat(filepath.Join(va.conf.DataDir, "standby.signal"))
+// StandbySignal reports whether standby.signal exists, as any kind of file: the server was started as a standby and has not been
+// promoted.
+func (v *Validator) StandbySignal() (bool, error) {
+	err := v.lstat(filepath.Join(v.conf.DataDir, "standby.signal"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
 	return err == nil, err
 }
 
-// exists says whether there is a file of that name, or anything else.
-func (va *Validator) exists(file string) bool { return va.lstat(file) == nil }
+// exists reports whether a file of any kind has that name.
+func (v *Validator) exists(file string) bool { return v.lstat(file) == nil }
 
-// lstat looks as the system user: the file is below its directory.
-func (va *Validator) lstat(file string) error {
-	_, err := va.db.FileType(file)
+// lstat looks a file up as the system user, because it is below the data directory.
+func (v *Validator) lstat(file string) error {
+	_, err := v.db.FileType(file)
 	return err
 }

@@ -10,46 +10,45 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-func (va *Validator) checkInstalled(ctx context.Context) error {
-	if err := va.checkBinaries(); err != nil {
+func (v *Validator) checkInstalled(ctx context.Context) error {
+	if err := v.checkBinaries(); err != nil {
 		return err
 	}
-	if _, err := va.version(); err != nil {
+	if _, err := v.version(); err != nil {
 		return err
 	}
-	if err := va.db.CheckVersion(ctx); err != nil {
-		return reason.Version.Because(rest{err, pg.ErrVersionMismatch}, va.conf.BinDir, va.conf.DataDir)
+	if err := v.db.CheckVersion(ctx); err != nil {
+		return reason.Version.Because(trimmedError{err, pg.ErrVersionMismatch}, v.conf.BinDir, v.conf.DataDir)
 	}
 	return nil
 }
 
-func (va *Validator) checkBinaries() error {
-	if err := va.db.CheckBinaries(); err != nil {
-		return reason.Binaries.Because(rest{err, pg.ErrBinary}, va.conf.BinDir)
+func (v *Validator) checkBinaries() error {
+	if err := v.db.CheckBinaries(); err != nil {
+		return reason.Binaries.Because(trimmedError{err, pg.ErrBinary}, v.conf.BinDir)
 	}
 	return nil
 }
 
-// version is the data's major version, or the refusal that fits why there is none.
-func (va *Validator) version() (int, error) {
-	major, err := va.db.Version()
+// version returns the data's major version, or the refusal that says why it is unknown.
+func (v *Validator) version() (int, error) {
+	major, err := v.db.Version()
 	switch {
 	case err == nil:
 		return major, nil
 	case errors.Is(err, fs.ErrPermission):
 		return 0, reason.DataDirPerm.Because(err)
 	case errors.Is(err, pg.ErrVersionUnsupported):
-		return 0, reason.Version.Because(err, va.conf.BinDir, va.conf.DataDir)
+		return 0, reason.Version.Because(err, v.conf.BinDir, v.conf.DataDir)
 	}
 	return 0, reason.DataDir.Because(err)
 }
 
-// rest is a cause without the words that its reason has said already: crm_mon shows no
-// more than the beginning of an exit reason.
-type rest struct{ error, said error }
+// trimmedError is a cause without the prefix that its exit reason already states. crm_mon shows only the beginning of a reason.
+type trimmedError struct{ error, prefix error }
 
-func (r rest) Error() string {
-	return strings.TrimPrefix(r.error.Error(), r.said.Error()+": ")
+func (r trimmedError) Error() string {
+	return strings.TrimPrefix(r.error.Error(), r.prefix.Error()+": ")
 }
 
-func (r rest) Unwrap() error { return r.error }
+func (r trimmedError) Unwrap() error { return r.error }

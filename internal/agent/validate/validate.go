@@ -23,54 +23,54 @@ func New(req *action.Request, conf *config.Config, crm Cluster, db Postgres) *Va
 	return &Validator{req: req, conf: conf, crm: crm, db: db}
 }
 
-// CheckAll is what start checks as well.
-func (va *Validator) CheckAll(ctx context.Context) error {
-	for _, problem := range va.conf.Problems {
-		return va.req.SoftenIfLate(problem)
+// CheckAll runs the checks that validate-all and start share, and returns the first refusal.
+func (v *Validator) CheckAll(ctx context.Context) error {
+	for _, problem := range v.conf.Problems {
+		return v.req.SoftenIfLate(problem)
 	}
 	for _, check := range []func(context.Context) error{
-		va.checkMeta, va.checkFeatureSet, va.checkTools, va.checkRejoin, va.checkData, va.checkInstalled, va.checkTemplate,
-		va.checkPidFile, va.checkStandby, va.checkSettings,
+		v.checkMeta, v.checkFeatureSet, v.checkTools, v.checkRejoin, v.checkData, v.checkInstalled, v.checkTemplate,
+		v.checkPidFile, v.checkStandby, v.checkSettings,
 	} {
 		if err := check(ctx); err != nil {
-			return va.req.SoftenIfLate(err)
+			return v.req.SoftenIfLate(err)
 		}
 	}
 	return nil
 }
 
-// CheckControl wants a pg_control that can be believed, of an instance that does not
-// run: one that does is judged by what it says. start looks at it by itself.
-func (va *Validator) CheckControl(ctx context.Context) error {
-	processes, err := va.db.Processes()
+// CheckControl requires a valid pg_control if the instance is down. A running one is judged by its answers. start reads
+// pg_control itself.
+func (v *Validator) CheckControl(ctx context.Context) error {
+	processes, err := v.db.Processes()
 	if err != nil {
-		return reason.StateUnknown.Because(err, va.conf.DataDir)
+		return reason.StateUnknown.Because(err, v.conf.DataDir)
 	}
 	if processes.Postmaster != 0 {
 		return nil
 	}
-	if _, err = va.db.Control(ctx); err != nil {
-		return reason.Control.Because(err, va.conf.DataDir)
+	if _, err = v.db.Control(ctx); err != nil {
+		return reason.Control.Because(err, v.conf.DataDir)
 	}
 	return nil
 }
 
-// CheckInstallation is what may keep pg_control from being read.
-func (va *Validator) CheckInstallation() error {
-	if err := va.checkDataDir(); err != nil {
+// CheckInstallation checks what is needed to read pg_control: the data directory, the programs and the version.
+func (v *Validator) CheckInstallation() error {
+	if err := v.checkDataDir(); err != nil {
 		return err
 	}
-	if err := va.checkBinaries(); err != nil {
+	if err := v.checkBinaries(); err != nil {
 		return err
 	}
-	_, err := va.version()
+	_, err := v.version()
 	return err
 }
 
-// IsNotInstalled says that there are no data to look at, or no programs to do it with.
-func IsNotInstalled(obstacle error) bool {
+// IsNotInstalled reports whether an error of CheckInstallation means that the data or the programs are missing.
+func IsNotInstalled(err error) bool {
 	for _, missing := range []error{pg.ErrDataDirMissing, pg.ErrVersionMissing, pg.ErrBinary} {
-		if errors.Is(obstacle, missing) {
+		if errors.Is(err, missing) {
 			return true
 		}
 	}
