@@ -23,6 +23,7 @@ type cib struct {
 type configuration struct {
 	adminEpoch, epoch int
 	record            string
+	parameters        int // how often one of the clone was changed
 	maintenance       bool
 	standby           []bool // by node
 	locations         []scheduler.Location

@@ -14,12 +14,13 @@ import (
 // executor runs the actions of one resource on a node, one at a time (pacemaker-execd).
 type executor struct {
 	*daemons
-	resource scheduler.Resource
-	queue    []*request
-	current  *request
-	process  *machine.Process // of the current request, if that runs the agent
-	monitors []*request       // the recurring ones
-	history  scheduler.History
+	resource   scheduler.Resource
+	queue      []*request
+	current    *request
+	process    *machine.Process // of the current request, if that runs the agent
+	monitors   []*request       // the recurring ones
+	history    scheduler.History
+	parameters int // of the configuration with which the resource was started or reloaded
 }
 
 // request is an action that the executor has accepted.
@@ -50,9 +51,15 @@ func (d *daemons) execute(a *scheduler.Action, from *daemons) {
 func (e *executor) accept(a *scheduler.Action) {
 	e.calls++
 	r := &request{Action: a, call: e.calls}
+	if recordedAs(a.Task) == scheduler.Start {
+		e.parameters = e.cib.parameters
+	}
 	if a.Task != scheduler.Notify {
 		e.cancelMonitors(func(m *request) bool { return a.Task != scheduler.Monitor || m.Interval == a.Interval })
 		op := scheduler.Operation{Task: a.Task, Interval: a.Interval, Call: r.call, Expected: a.Expected, Pending: true, At: e.Now()}
+		if a.Task == reload {
+			op.Task = scheduler.Monitor // see recordedAs
+		}
 		e.changeStatus(e.node, false, func(s *nodeState) { s.history[e.resource].Record(op) })
 	}
 	if a.Interval > 0 {
@@ -171,7 +178,7 @@ func (e *executor) finish(r *request, result Result) {
 func (e *executor) report(r *request, result Result) {
 	e.cluster.sequence++
 	op := scheduler.Operation{
-		Task: r.Task, Interval: r.Interval, Call: r.call, Sequence: e.cluster.sequence, Code: result.Code, Expected: r.Expected,
+		Task: recordedAs(r.Task), Interval: r.Interval, Call: r.call, Sequence: e.cluster.sequence, Code: result.Code, Expected: r.Expected,
 		TimedOut: result.Killed, Reason: result.Reason, At: e.Now().Add(-result.Took).Truncate(time.Second),
 	}
 	note := e.Debugf

@@ -78,3 +78,17 @@ func (c *Cluster) SetFencing(f Fencing) {
 		}
 	}
 }
+
+// KillCorosync kills a node's Corosync. Pacemaker ends at once and stops nothing (crmd_cs_destroy); the others wait for the token.
+func (c *Cluster) KillCorosync(on *machine.Node) {
+	n := c.nodes[on.Index]
+	if n.corosync == nil || !n.Running() {
+		return
+	}
+	if d := n.daemons; d != nil {
+		d.withCorosync = false
+		d.exit()
+	}
+	n.corosync = nil
+	c.checkRings()
+}

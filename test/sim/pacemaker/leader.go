@@ -169,7 +169,7 @@ func (l *leader) schedule() {
 	l.wanted = false
 	l.recheck.Stop()
 	l.recheck = l.after(untilRecheck(&in), func() { l.abort("it is time to recheck") })
-	l.transition = newTransition(l, scheduler.Schedule(in))
+	l.transition = newTransition(l, l.withReloads(&in, scheduler.Schedule(in)))
 	l.transition.advance()
 }
 
