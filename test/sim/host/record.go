@@ -3,6 +3,9 @@ package host
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
+	"sync/atomic"
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
@@ -17,6 +20,7 @@ type record struct {
 	copied  string // below /run
 	writer  *machine.Process
 	random  *machine.Rand
+	decoded atomic.Pointer[decoded]
 }
 
 func (r *record) losePower() {
@@ -45,7 +49,32 @@ func (f recordFile) Read() (election.Stored, error) {
 	if text == "" {
 		return election.Stored{}, nil
 	}
-	return recordfile.Decode([]byte(text))
+	return f.record.decode(text)
+}
+
+// decode is recordfile.Decode with a cache of one text. That saves a search about 7 % of its time.
+func (r *record) decode(text string) (election.Stored, error) {
+	last := r.decoded.Load()
+	if last == nil || last.text != text {
+		s, err := recordfile.Decode([]byte(text))
+		if err != nil {
+			return s, err
+		}
+		last = &decoded{text, s}
+		r.decoded.Store(last)
+	}
+	s := last.stored
+	if s.VotedFor = maps.Clone(s.VotedFor); s.Record != nil {
+		own := *s.Record
+		own.Sync, own.Next, own.Past = slices.Clone(own.Sync), slices.Clone(own.Next), slices.Clone(own.Past)
+		s.Record = &own
+	}
+	return s, nil
+}
+
+type decoded struct {
+	text   string
+	stored election.Stored
 }
 
 func (f recordFile) IsCopied() (copied bool) {
