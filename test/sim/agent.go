@@ -69,6 +69,7 @@ func (l agentLog) Write(line []byte) (int, error) {
 
 // checkAction reports a recurring monitor that fails, and so has PostgreSQL stopped, although that was healthy all along.
 func (c *cluster) checkAction(r pacemaker.Result) {
+	c.checkPromotion(r)
 	if r.Task != scheduler.Monitor || r.Interval == 0 || r.Killed && !r.TimedOut {
 		return
 	}
@@ -94,5 +95,5 @@ const harmedFor = 90 * time.Second
 
 // harmed reports whether PostgreSQL itself, its storage or the whole node has had a fault lately.
 func (c *cluster) harmed(n *node) bool {
-	return n.harms > 0 || n.liedAt != never || n.harmEnded != never && c.world.Elapsed()-n.harmEnded < harmedFor
+	return n.harms > 0 || n.liedAt != never || n.harmEnded != never && c.world.Elapsed()-n.harmEnded < c.atLeastMonitors(harmedFor, 5)
 }

@@ -1,10 +1,12 @@
 package sim
 
 import (
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"pgsqlms/internal/crm"
 	"pgsqlms/test/sim/host"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"
@@ -36,6 +38,9 @@ type cluster struct {
 	ledger        ledger
 	ongoing       []*ongoing
 	splits        []*split
+	slowCIBs      []*slowCIB
+	trigger       func(machine.Call) time.Duration // of the fault that waits for a call
+	progress      progress
 	lastTarget    *node
 	lastFault     time.Duration
 	maintenance   int           // faults that keep maintenance mode on
@@ -51,12 +56,14 @@ type node struct {
 	server server
 	exposure
 
-	heldOff      int           // faults that keep the node without power
-	heldStopped  int           // faults that keep Pacemaker from running
-	heldStandby  int           // faults that keep it in standby mode
-	addressSince time.Duration // when it took the virtual IP, if it has that
-	rejoinBegun  bool          // and has left its directory
-	wasHealthy   bool          // at the beginning of the monitor that runs
+	heldOff       int              // faults that keep the node without power
+	heldStopped   int              // faults that keep Pacemaker from running
+	heldStandby   int              // faults that keep it in standby mode
+	addressSince  time.Duration    // when it took the virtual IP, if it has that
+	slowCalls     [2]time.Duration // when a fault has last delayed a call, and when before that
+	startedBeside *node            // an old primary that it could reach during its last start, until it streams
+	rejoinBegun   bool             // and has left its directory
+	wasHealthy    bool             // at the beginning of the monitor that runs
 }
 
 // server is PostgreSQL on one node.
@@ -136,6 +143,9 @@ func (c *cluster) pacemakerConfig() pacemaker.Config {
 		config.Params[p[0]] = p[1]
 	}
 	config.PromotedInterval, config.UnpromotedInterval, config.VirtualIP = s.PrimaryMonitor, s.StandbyMonitor, !s.HostList
+	if s.NoQuorumFreeze {
+		config.NoQuorumPolicy = crm.NoQuorumFreeze
+	}
 	config.Run, config.Finished = c.runAction, c.checkAction
 	config.AddressChanged = func(n *machine.Node, _ bool) { c.of(n).addressSince = c.world.Elapsed() }
 	reboots := c.world.Rand("reboots")
@@ -184,6 +194,9 @@ func (c *cluster) others(than *node) (nodes []*node) {
 
 // primary returns the node whose PostgreSQL takes writes and that Pacemaker has promoted, or nil.
 func (c *cluster) primary() *node {
+	if !c.anyWritable() {
+		return nil // without the cost of asking Pacemaker
+	}
 	promoted := c.pacemaker.Promoted()
 	if len(promoted) != 1 {
 		return nil
@@ -192,6 +205,10 @@ func (c *cluster) primary() *node {
 		return n
 	}
 	return nil
+}
+
+func (c *cluster) anyWritable() bool {
+	return slices.ContainsFunc(c.nodes, func(n *node) bool { return n.server.writable() })
 }
 
 // lastPrimary returns the primary, or else the node that has acknowledged last.

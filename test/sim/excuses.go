@@ -20,6 +20,7 @@ type exposure struct {
 	reachableSince []time.Duration // from each node; never while it is not
 	startBegan     time.Duration   // the last start action
 	lastAway       time.Duration   // when it last could not have voted
+	lastOutside    time.Duration   // when it last was no member of a partition with a quorum
 	damagedAt      time.Duration   // its WAL
 	selfRestarted  time.Duration   // PostgreSQL, after the crash of a backend
 	runWasFull     time.Duration   // until when nothing could be written below /run
@@ -55,9 +56,13 @@ func (c *cluster) observe(n *node) {
 			n.reachableSince[i] = now
 		}
 	}
-	present := n.Running() && n.server.answers() && c.pacemaker.IsUp(n.Node) && c.pacemaker.Quorate(n.Node)
+	member := n.Running() && c.pacemaker.IsUp(n.Node) && c.pacemaker.Quorate(n.Node)
+	present := member && n.server.answers()
 	if !present {
 		n.lastAway = now
+	}
+	if !member {
+		n.lastOutside = now
 	}
 	from := n.server.streamsFrom()
 	if present && n.liedAt != never && from != nil && c.of(from).liedAt == never && now > n.liedAt+rejoinedAfter {

@@ -41,6 +41,9 @@ const (
 	AttrdSlow       Kind = "late attributes"
 	CIBSavedLate    Kind = "CIB saved late"
 	PacemakerCrash  Kind = "killed Pacemaker"
+	CorosyncCrash   Kind = "killed Corosync"
+	InterfaceDown   Kind = "network interface down, which ends Corosync"
+	SlowCIB         Kind = "slow answers of the CIB"
 	AbortTransition Kind = "unrelated attribute change"
 	FencingSlow     Kind = "slow fencing"
 	FencingFails    Kind = "failing fencing"
@@ -52,6 +55,7 @@ const (
 	StopNode        Kind = "cluster stopped on one node"
 	ColdStart       Kind = "cluster stopped on all nodes"
 	Reconfigure     Kind = "unrelated change of the configuration"
+	ChangeParameter Kind = "change of a parameter"
 )
 
 // kind describes one.
@@ -62,43 +66,48 @@ type kind struct {
 	share  float64 // of the seeds that use it
 
 	lasts         bool
-	movesPrimary  bool // often, if it hits the primary
-	takesNodeAway bool // it may outlast the other faults: the cluster has to do without the node, or say that it cannot
-	harms         bool // a monitor may fail for it
+	standing      bool   // it may be a property of the cluster, and last from the beginning to the end
+	movesPrimary  bool   // often, if it hits the primary; or it has the primary promoted again
+	takesNodeAway bool   // it may outlast the other faults: the cluster has to do without the node, or say that it cannot
+	goesWith      []Kind // with which it matters: a seed that uses it uses some of those, too
+	harms         bool   // a monitor may fail for it
 }
 
 var kinds = []kind{
 	{kind: PowerLoss, inject: powerLoss, share: 0.6, lasts: true, movesPrimary: true, takesNodeAway: true},
-	{kind: Blackout, inject: blackout, share: 0.25, lasts: true},
-	{kind: Freeze, inject: freeze, share: 0.25, lasts: true, movesPrimary: true, harms: true},
-	{kind: Partition, inject: partition, share: 0.4, lasts: true, movesPrimary: true},
+	{kind: Blackout, inject: blackout, share: 0.25, lasts: true, goesWith: []Kind{CIBSavedLate}},
+	{kind: Freeze, inject: freeze, share: 0.15, lasts: true, movesPrimary: true, harms: true},
+	{kind: Partition, inject: partition, share: 0.5, lasts: true, movesPrimary: true},
 	{kind: CorosyncCut, inject: partition, share: 0.2, lasts: true, movesPrimary: true},
 	{kind: ReplicationCut, inject: cutReplication, share: 0.2, lasts: true},
 	{kind: DataDiskHang, inject: hangDisk, share: 0.08, lasts: true, harms: true},
 	{kind: SystemDiskHang, inject: hangDisk, share: 0.08, lasts: true},
 	{kind: RunFull, inject: fillRun, share: 0.08, lasts: true},
 	{kind: ClockJump, inject: jumpClock, share: 0.1},
-	{kind: Load, inject: load, share: 0.15, lasts: true},
+	{kind: Load, inject: load, share: 0.15, lasts: true, standing: true},
 	{kind: Crash, inject: crash, share: 0.4, movesPrimary: true, harms: true},
 	{kind: BackendCrash, inject: crashBackend, share: 0.1, harms: true},
 	{kind: Hang, inject: hang, share: 0.1, lasts: true, movesPrimary: true, harms: true},
 	{kind: DamagedWAL, inject: damageWAL, share: 0.1, movesPrimary: true, harms: true},
 	{kind: BulkWrite, inject: bulkWrite, share: 0.15},
-	{kind: SlowReplay, inject: slowReplay, share: 0.1, lasts: true},
-	{kind: Lag, inject: lag, share: 0.2, lasts: true},
+	{kind: SlowReplay, inject: slowReplay, share: 0.15, lasts: true, standing: true},
+	{kind: Lag, inject: lag, share: 0.2, lasts: true, standing: true},
 	{kind: NoConnections, inject: useUpConnections, share: 0.05, lasts: true},
 	{kind: AttributesLost, inject: loseAttributes, share: 0.05},
 	{kind: KillAgent, inject: killAgent, share: 0.25},
 	{kind: SlowCall, inject: slowCall, share: 0.2, harms: true},
 	{kind: AttrdCrash, inject: killAttrd, share: 0.12},
 	{kind: AttrdHang, inject: hangAttrd, share: 0.08, lasts: true},
-	{kind: AttrdSlow, inject: delayAttrd, share: 0.12, lasts: true},
-	{kind: CIBSavedLate, inject: delayCIBSave, share: 0.15, lasts: true},
+	{kind: AttrdSlow, inject: delayAttrd, share: 0.12, lasts: true, standing: true},
+	{kind: CIBSavedLate, inject: delayCIBSave, share: 0.15, lasts: true, standing: true},
 	{kind: PacemakerCrash, inject: crashPacemaker, share: 0.12, movesPrimary: true},
+	{kind: CorosyncCrash, inject: crashCorosync, share: 0.1, lasts: true, movesPrimary: true},
+	{kind: InterfaceDown, inject: takeInterfaceDown, share: 0.05, lasts: true, movesPrimary: true},
+	{kind: SlowCIB, inject: slowDownCIB, share: 0.12, lasts: true, standing: true},
 	{kind: AbortTransition, inject: abortTransition, share: 0.25},
-	{kind: FencingSlow, inject: spoilFencing, share: 0.2, lasts: true},
+	{kind: FencingSlow, inject: spoilFencing, share: 0.2, lasts: true, standing: true},
 	{kind: FencingFails, inject: spoilFencing, share: 0.1, lasts: true},
-	{kind: FencingLies, inject: lie, share: 0.2, lasts: true},
+	{kind: FencingLies, inject: lie, share: 0.25, lasts: true, standing: true, goesWith: []Kind{Freeze, InterfaceDown}},
 	{kind: Switchover, inject: switchover, share: 0.15, movesPrimary: true},
 	{kind: StandbyMode, inject: standbyMode, share: 0.35, lasts: true, movesPrimary: true, takesNodeAway: true},
 	{kind: Maintenance, inject: maintenance, share: 0.1, lasts: true},
@@ -106,6 +115,7 @@ var kinds = []kind{
 	{kind: StopNode, inject: stopNode, share: 0.15, lasts: true, movesPrimary: true, takesNodeAway: true},
 	{kind: ColdStart, inject: coldStart, share: 0.1, lasts: true},
 	{kind: Reconfigure, inject: reconfigure, share: 0.1},
+	{kind: ChangeParameter, inject: changeParameter, share: 0.15, movesPrimary: true, goesWith: []Kind{SlowCIB}},
 }
 
 func describe(k Kind) kind {
@@ -160,6 +170,9 @@ func partition(i *injection) func() {
 	others := i.others(i.node)
 	i.random.Shuffle(len(others), func(a, b int) { others[a], others[b] = others[b], others[a] })
 	with := machine.Pick(i.random, 0, i.random.IntN(len(others)))
+	if partner := slices.Index(others, i.find(i.fault.With)); i.fault.With != "" && partner >= 0 && len(others) > 1 {
+		others[0], others[partner], with = others[partner], others[0], 1
+	}
 	for _, n := range others[:with] {
 		n.Notef("is on the side of %s", i.node.Name)
 	}
@@ -313,9 +326,16 @@ func delayAttrd(i *injection) func() {
 	return func() { i.pacemaker.DelayAttrd(i.node.Node, 0) }
 }
 
+// delayCIBSave hits the target, or all nodes, as if they shared their storage.
 func delayCIBSave(i *injection) func() {
-	i.pacemaker.DelayCIBSave(i.node.Node, i.random.Between(0, 20*time.Second))
-	return func() { i.pacemaker.DelayCIBSave(i.node.Node, 0) }
+	by, nodes := i.random.Between(0, 20*time.Second), machine.Pick(i.random, []*node{i.node}, i.nodes, i.nodes)
+	set := func(delay time.Duration) {
+		for _, n := range nodes {
+			i.pacemaker.DelayCIBSave(n.Node, delay)
+		}
+	}
+	set(by)
+	return func() { set(0) }
 }
 
 func crashPacemaker(i *injection) func() {
@@ -323,8 +343,63 @@ func crashPacemaker(i *injection) func() {
 	return nil
 }
 
+// crashCorosync takes Pacemaker with it, which stops nothing. Both stay down until the fault ends, or the node boots.
+func crashCorosync(i *injection) func() {
+	i.node.heldStopped++
+	i.pacemaker.KillCorosync(i.node.Node)
+	return func() { i.startAgain(i.node) }
+}
+
+// takeInterfaceDown brings the links back some time before Corosync is started again.
+func takeInterfaceDown(i *injection) func() {
+	restart, mend := crashCorosync(i), i.cut(&split{side: []*node{i.node}, other: i.others(i.node), corosync: true, data: true})
+	return func() {
+		mend()
+		i.lastFor(i.random.Between(0, time.Minute), restart)
+	}
+}
+
+// slowCIB is a CIB manager that is busy, and answers some requests after seconds.
+type slowCIB struct {
+	on     *machine.Node // nil for all nodes
+	share  float64       // of the requests
+	random *machine.Rand
+}
+
+// cibCalls are the calls of the agent that the CIB manager answers.
+var cibCalls = []string{
+	"Property", "PropertyAt", "SetProperty", "PreferThisCIB", "CIB", "State", "StoredScore",
+	"StepBack", "StepForward", "KeepCrashedDown", "LetCrashedStart",
+}
+
+func (s *slowCIB) delay(call machine.Call) time.Duration {
+	if s.on != nil && s.on != call.Process.Node || !slices.Contains(cibCalls, call.Name) || !s.random.Chance(s.share) {
+		return 0
+	}
+	return s.random.Between(time.Second, 4*time.Second)
+}
+
+func slowDownCIB(i *injection) func() {
+	s := &slowCIB{share: machine.Pick(i.random, 0.05, 0.15, 0.3), random: i.random}
+	if i.fault.For != Forever && i.random.Chance(0.5) {
+		s.on, s.share = i.node.Node, 1
+	}
+	i.slowCIBs = append(i.slowCIBs, s)
+	return func() { i.slowCIBs = slices.DeleteFunc(i.slowCIBs, func(other *slowCIB) bool { return other == s }) }
+}
+
+// changeParameter has Pacemaker reload the instances. As a rule a script changes several, each of which aborts the transition.
+func changeParameter(i *injection) func() {
+	var pause time.Duration
+	for range 1 + i.random.IntN(10) {
+		i.world.After(pause, func() { i.pacemaker.ChangeParameter(i.console()) })
+		pause += i.random.Between(20*time.Millisecond, 60*time.Millisecond)
+	}
+	return nil
+}
+
 func lie(i *injection) func() {
-	i.fencingEarly = i.random.Between(time.Second, machine.Pick(i.random, 15*time.Second, 90*time.Second))
+	i.fencingEarly = i.random.Between(time.Second, machine.Pick(i.random, 15*time.Second, 90*time.Second, 90*time.Second, 3*time.Minute))
 	return func() { i.fencingEarly = 0 }
 }
 

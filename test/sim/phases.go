@@ -33,11 +33,17 @@ func (c *cluster) start() {
 		c.world.After(r.Between(0, 3*time.Second), n.boot)
 	}
 	ready := func() bool { return c.allStream() && c.recordIsSynchronous() == c.plan.Setup.synchronous() }
-	if !c.pollUntil(startWait, ready) {
-		c.violate(NotRecovered, "it has not started within %s: %s", startWait, c.describe())
+	if limit := c.atLeastMonitors(startWait, 6); !c.pollUntil(limit, ready) {
+		c.violate(NotRecovered, "it has not started within %s: %s", limit, c.describe())
 	}
 	c.runUntil(2*c.plan.Setup.StandbyMonitor, func() bool { return false })
 	c.startClients()
+	c.watchProgress()
+}
+
+// atLeastMonitors returns a time limit, or the time of so many monitors if that is longer.
+func (c *cluster) atLeastMonitors(limit, monitors time.Duration) time.Duration {
+	return max(limit, monitors*c.plan.Setup.StandbyMonitor)
 }
 
 func (c *cluster) recordIsSynchronous() bool {
@@ -59,8 +65,11 @@ func (c *cluster) calm() bool {
 	return c.faultsLast() || c.allStream()
 }
 
+// faultsLast reports whether a fault goes on, other than one that is a property of the cluster.
 func (c *cluster) faultsLast() bool {
-	return slices.ContainsFunc(c.ongoing, func(o *ongoing) bool { return o.timer.Pending() })
+	return slices.ContainsFunc(c.ongoing, func(o *ongoing) bool {
+		return o.timer.Pending() && (o.fault.For != Forever || !describe(o.fault.Kind).standing)
+	})
 }
 
 // expectPrimary ends the faults, but for nodes that stay away, and checks that there is a primary without a person's help, or a
@@ -70,7 +79,8 @@ func (c *cluster) expectPrimary() {
 	c.endFaults(func(f Fault) bool { return f.For != Forever || !describe(f.Kind).takesNodeAway })
 	c.lastFault = c.world.Elapsed()
 	c.world.Notef("the faults are over")
-	settled := c.pollUntil(primaryWait, func() bool {
+	limit := c.atLeastMonitors(primaryWait, 12)
+	settled := c.pollUntil(limit, func() bool {
 		c.restoreSetup()
 		if c.pendingFences > 0 {
 			c.lastFault = c.world.Elapsed()
@@ -81,7 +91,7 @@ func (c *cluster) expectPrimary() {
 		return c.primary() != nil && c.pacemaker.Idle() || c.awaitsAbsentNode() || c.nothingCanRun()
 	})
 	if !settled {
-		c.violate(NoPrimary, "%s after the faults: %s", primaryWait, c.describe())
+		c.violate(NoPrimary, "%s after the faults: %s", limit, c.describe())
 	}
 }
 
@@ -130,7 +140,7 @@ func (c *cluster) nothingCanRun() bool {
 	}
 	blocked := c.pacemaker.StartsAwaitProbe()
 	return c.pacemaker.Idle() && !slices.ContainsFunc(c.nodes, func(n *node) bool {
-		return n.server.running() || !blocked && n.heldOff+n.heldStopped+n.heldStandby == 0 && c.pacemaker.FailCount(dc, n.Node) == 0
+		return n.server.running() || !blocked && !n.heldAway() && c.pacemaker.FailCount(dc, n.Node) == 0
 	})
 }
 

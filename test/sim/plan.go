@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"time"
-
-	"pgsqlms/test/sim/machine"
 )
 
 // Plan is all that decides a run. It is plain data, so that a test can write one, and Shrink can leave faults out.
@@ -22,6 +20,10 @@ type Fault struct {
 	Target Target
 	// For is how long the fault lasts, if it is of a kind that does.
 	For time.Duration
+	// From is the moment from which For counts. So faults overlap, and end at moments that matter.
+	From Moment `json:",omitempty"`
+	// With is a node that a partition leaves on the target's side, as the only one. Without it, Choice decides.
+	With Target `json:",omitempty"`
 	// Choice decides all else, such as which standby is meant, or in which order nodes boot.
 	Choice uint64
 }
@@ -29,13 +31,26 @@ type Fault struct {
 // Forever is the duration of a fault that only the end of the run removes.
 const Forever = 24 * time.Hour
 
+// Moment is an event in the course of a plan.
+type Moment string
+
+// The moments.
+const (
+	Injection     Moment = ""
+	NextFault     Moment = "the next fault"     // that counts from another moment than this
+	NextPromotion Moment = "the next promotion" // when PostgreSQL is told to promote; at the latest with NextPrimary
+	NextPrimary   Moment = "the next primary"   // when the episode's faults have begun and there is a primary, or that is given up
+)
+
 // Target says which node a fault hits. It is found when the fault is injected.
 type Target string
 
 // The targets.
 const (
-	Primary Target = "the primary" // or the last one
-	Standby Target = "a standby"   // any other node
+	Primary Target = "the primary"       // or the last one
+	Standby Target = "a standby"         // any other node
+	Running Target = "a running standby" // if there is none, any
+	Newest  Target = "the standby that was started last"
 	DC      Target = "the DC"
 	Caller  Target = "that node" // of the call that has triggered the fault, or else of the fault before
 )
@@ -49,85 +64,6 @@ type Trigger struct {
 	Nth           int
 	// Without a Delay, a fault that a call triggers comes before the call takes effect.
 	Delay time.Duration
-}
-
-// NewPlan returns the plan of a seed: some episodes, each of which begins when the cluster is calm, and has a few faults in quick
-// succession. A seed uses only some kinds of fault, so that those meet each other often (swarm testing).
-func NewPlan(seed uint64) Plan {
-	r := machine.NewRand(seed, "plan")
-	plan := Plan{Seed: seed, Setup: randomSetup(r)}
-	opening, others := randomKinds(r)
-	for range 6 + r.IntN(10) {
-		first := Trigger{Calm: true, Delay: r.Between(0, machine.Pick(r, time.Second, 8*time.Second))}
-		for range machine.Pick(r, 0, 0, 0, 1, 1, 2) { // these prepare the ground
-			plan.Faults = append(plan.Faults, randomFault(r, machine.Pick(r, others...), first))
-			first = randomTrigger(r)
-		}
-		main := randomFault(r, machine.Pick(r, opening...), first)
-		if r.Chance(0.8) {
-			main.Target = Primary
-		}
-		plan.Faults = append(plan.Faults, main)
-		for range machine.Pick(r, 0, 0, 0, 1, 1, 2) {
-			plan.Faults = append(plan.Faults, randomFault(r, machine.Pick(r, others...), randomTrigger(r)))
-		}
-	}
-	if last := &plan.Faults[len(plan.Faults)-1]; last.For > 0 && r.Chance(0.5) {
-		last.For = Forever
-	}
-	return plan
-}
-
-// randomKinds returns the kinds that a seed uses: some that move the primary, and some of all.
-func randomKinds(r *machine.Rand) (opening, others []Kind) {
-	for len(opening) == 0 || len(others) == 0 {
-		opening, others = nil, nil
-		for _, k := range kinds {
-			if !r.Chance(k.share) {
-				continue
-			}
-			others = append(others, k.kind)
-			if k.movesPrimary {
-				opening = append(opening, k.kind)
-			}
-		}
-	}
-	return opening, others
-}
-
-func randomFault(r *machine.Rand, kind Kind, when Trigger) Fault {
-	f := Fault{When: when, Kind: kind, Choice: r.Uint64(), Target: machine.Pick(r, Primary, Primary, Primary, Standby, Standby, DC)}
-	if when.Nth > 0 && r.Chance(0.6) {
-		f.Target = Caller
-	}
-	if describe(kind).lasts {
-		f.For = r.Between(0, machine.Pick(r, 3*time.Second, 15*time.Second, 15*time.Second, 45*time.Second, 2*time.Minute))
-	}
-	return f
-}
-
-// The processes and the calls around which the protocols have their narrow windows.
-var (
-	triggerProcesses = []string{"notify", "notify", "promote", "promote", "demote", "start", "stop", "watch-postmaster", "follow-new-primary"}
-	triggerCalls     = []string{
-		"SetProperty", "SetProperty", "SetScore", "SetPrivate", "PreferThisCIB", "ReplaceRecord", "ChangeSetting",
-		"Promote", "Launch", "Shutdown", "HaltReceiver",
-	}
-)
-
-func randomTrigger(r *machine.Rand) (t Trigger) {
-	switch r.IntN(3) {
-	case 0:
-		return Trigger{Delay: r.Between(0, machine.Pick(r, time.Second, 5*time.Second, 15*time.Second))}
-	case 1:
-		t = Trigger{Process: machine.Pick(r, triggerProcesses...), Nth: 1 + r.IntN(machine.Pick(r, 5, 40))}
-	default:
-		t = Trigger{Call: machine.Pick(r, triggerCalls...), Nth: machine.Pick(r, 1, 1, 1, 2, 3)}
-	}
-	if r.Chance(0.5) {
-		t.Delay = r.Between(0, machine.Pick(r, 5*time.Millisecond, 100*time.Millisecond, time.Second))
-	}
-	return t
 }
 
 func (t Trigger) String() string {
@@ -152,15 +88,21 @@ func (t Trigger) String() string {
 }
 
 func (f Fault) String() string {
-	return fmt.Sprintf("%s: %s, %s%s", f.When, f.Kind, f.Target, f.duration())
+	target := f.Target
+	if f.With != "" {
+		target += " with " + f.With
+	}
+	return fmt.Sprintf("%s: %s, %s%s", f.When, f.Kind, target, f.duration())
 }
 
 func (f Fault) duration() string {
-	switch f.For {
-	case 0:
+	switch {
+	case f.For == 0:
 		return ""
-	case Forever:
+	case f.For == Forever:
 		return ", until the end"
+	case f.From != Injection:
+		return fmt.Sprintf(", until %s after %s", f.For.Round(time.Millisecond), f.From)
 	}
 	return ", for " + f.For.Round(time.Millisecond).String()
 }

@@ -13,13 +13,19 @@ type Check string
 
 // The checks, by what it means if one fails.
 const (
-	CommitLost     Check = "an acknowledged commit is lost"
-	TwoPrimaries   Check = "two nodes acknowledge commits"
-	NoPrimary      Check = "there is no primary, and no status names who is awaited"
-	NotRecovered   Check = "the cluster does not recover"
-	StillHeld      Check = "something stays held"
-	HealthyStopped Check = "a healthy PostgreSQL is given up"
-	Panicked       Check = "the agent panics"
+	CommitLost      Check = "an acknowledged commit is lost"
+	TwoPrimaries    Check = "two nodes acknowledge commits"
+	NoPrimary       Check = "there is no primary, and no status names who is awaited"
+	NotRecovered    Check = "the cluster does not recover"
+	StillHeld       Check = "something stays held"
+	HealthyStopped  Check = "a healthy PostgreSQL is given up"
+	NeedlessWait    Check = "an election waits although the nodes that are up can settle it"
+	NeedlessRefusal Check = "the right node's promotion fails"
+	NeedlessHalt    Check = "a WAL receiver is halted although the primary stays"
+	NeedlessRejoin  Check = "after a mere crash, commits wait for a diverged node"
+	DivergedStarted Check = "a diverged standby is started"
+	LeftTimeline    Check = "a standby that is started streams from a replaced primary"
+	Panicked        Check = "the agent panics"
 )
 
 // Violation is a guarantee that was not kept.

@@ -20,6 +20,8 @@ type Setup struct {
 	HostList bool
 	// Archive says that archive_mode is on.
 	Archive bool
+	// NoQuorumFreeze says that no-quorum-policy is freeze instead of stop: a minority runs on until it is fenced.
+	NoQuorumFreeze bool `json:",omitempty"`
 	// The intervals of the monitors.
 	PrimaryMonitor, StandbyMonitor time.Duration
 	// CommitEvery is the longest pause between two commits of a client.
@@ -43,7 +45,7 @@ func randomSetup(r *machine.Rand) Setup {
 		Archive:     r.Chance(0.15),
 		CommitEvery: machine.Pick(r, 100*time.Millisecond, 400*time.Millisecond, 2*time.Second),
 	}
-	s.PrimaryMonitor = machine.Pick(r, time.Second, time.Second, 3*time.Second, 5*time.Second, 15*time.Second)
+	s.PrimaryMonitor = machine.Pick(r, time.Second, 3*time.Second, 3*time.Second, 5*time.Second, 15*time.Second)
 	s.StandbyMonitor = s.PrimaryMonitor + time.Second
 	method := "ANY 1"
 	if r.Chance(0.3) {
@@ -58,6 +60,10 @@ func randomSetup(r *machine.Rand) Setup {
 		if method != "ANY 1" {
 			s.SyncStandbys = fmt.Sprintf("%s (%s)", method, strings.Join(s.nodeNames(), ", "))
 		}
+	}
+	s.NoQuorumFreeze = r.Chance(0.3)
+	if r.Chance(0.08) {
+		s.PrimaryMonitor, s.StandbyMonitor = time.Minute, time.Minute+time.Second
 	}
 	return s
 }
@@ -97,6 +103,9 @@ func (s Setup) String() string {
 	}
 	if s.Archive {
 		parts = append(parts, "archive")
+	}
+	if s.NoQuorumFreeze {
+		parts = append(parts, "no-quorum-policy=freeze")
 	}
 	address := "virtual IP"
 	if s.HostList {

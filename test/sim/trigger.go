@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"pgsqlms/test/sim/machine"
@@ -12,12 +14,18 @@ const (
 
 	// callWait bounds the wait for a call. If none comes, the fault is injected all the same.
 	callWait = 12 * time.Second
+
+	// primaryAgainWait bounds the wait for the moment NextPrimary, beside two monitors, if the election may rightly wait for a node
+	// that a fault keeps away until then.
+	primaryAgainWait = 20 * time.Second
 )
 
 // injectAll carries out the plan's faults, and returns when the last one has begun, or at a violation.
 func (c *cluster) injectAll() {
+	c.world.OnCall = c.onCall
 	for _, f := range c.plan.Faults {
 		if f.When.Calm {
+			c.awaitNextPrimary()
 			c.attendUntil(calmWait, c.calm)
 		}
 		injected := false
@@ -32,26 +40,77 @@ func (c *cluster) injectAll() {
 			return
 		}
 	}
+	c.reach(NextFault)
+	c.awaitNextPrimary()
+}
+
+// onCall sees each call of the agent before it takes effect, and returns by how much it is delayed.
+func (c *cluster) onCall(call machine.Call) (delay time.Duration) {
+	c.checkCall(call)
+	if call.Name == "Promote" {
+		c.reach(NextPromotion)
+	}
+	if c.trigger != nil {
+		delay = c.trigger(call)
+	}
+	for _, s := range c.slowCIBs {
+		delay += s.delay(call)
+	}
+	if delay > 0 {
+		n := c.of(call.Process.Node)
+		n.slowCalls = [2]time.Duration{c.world.Elapsed(), n.slowCalls[0]}
+	}
+	return delay
+}
+
+// awaitNextPrimary runs the world, without an administrator, until the moment NextPrimary, if a fault waits for that.
+func (c *cluster) awaitNextPrimary() {
+	if !slices.ContainsFunc(c.ongoing, func(o *ongoing) bool { return o.from == NextPromotion || o.from == NextPrimary }) {
+		return
+	}
+	before := c.ledger.current.node
+	c.pollUntil(2*c.needlessWait(), func() bool {
+		primary, waited := c.primary(), c.world.Elapsed()-c.lastFault
+		if primary != nil {
+			return primary != before || waited > 2*noticedWithin
+		}
+		return waited > primaryAgainWait+2*c.plan.Setup.StandbyMonitor && !c.progress.winnerCertain
+	})
+	c.reach(NextPromotion)
+	c.reach(NextPrimary)
+}
+
+// reach has the durations begin that count from a moment.
+func (c *cluster) reach(m Moment) {
+	for _, o := range c.ongoing {
+		if o.from != m {
+			continue
+		}
+		if o.from = Injection; o.timer.Pending() {
+			o.timer.Stop()
+			o.timer = c.world.After(o.fault.For, o.end)
+		}
+	}
 }
 
 // awaitCall runs the world until the trigger's call, has inject run there or after the trigger's delay, and reports whether the call came.
 func (c *cluster) awaitCall(t Trigger, inject func(*machine.Call) time.Duration) bool {
 	left := t.Nth
-	c.world.OnCall = func(call machine.Call) time.Duration {
+	c.trigger = func(call machine.Call) time.Duration {
 		if t.Process != "" && t.Process != call.Process.Name || t.Call != "" && t.Call != call.Name {
 			return 0
 		}
 		if left--; left > 0 {
 			return 0
 		}
-		c.world.OnCall = nil
+		c.trigger = nil
 		if t.Delay == 0 {
 			return inject(&call)
 		}
 		c.world.After(t.Delay, func() { inject(&call) })
 		return 0
 	}
-	defer func() { c.world.OnCall = nil }()
+	defer func() { c.trigger = nil }()
 	return c.runUntil(callWait, func() bool { return left == 0 })
 }
 
@@ -68,7 +127,11 @@ type injection struct {
 // inject makes a fault happen, and returns by how much the call that has triggered it is delayed.
 func (c *cluster) inject(f Fault, call *machine.Call) time.Duration {
 	i := &injection{cluster: c, fault: f, call: call, random: machine.NewRand(f.Choice, "fault")}
-	i.node = i.target()
+	i.node = i.find(f.Target)
+	if f.From != NextFault {
+		c.reach(NextFault)
+	}
+	c.progress.lastSeen[f.Kind] = c.world.Elapsed()
 	c.lastTarget, c.lastFault = i.node, c.world.Elapsed()
 	c.result.Injected++
 	at := ""
@@ -80,10 +143,10 @@ func (c *cluster) inject(f Fault, call *machine.Call) time.Duration {
 	undo := k.inject(i)
 	if k.harms {
 		i.node.harms++
-		i.lastFor(f.For, func() { i.node.harms, i.node.harmEnded = i.node.harms-1, c.world.Elapsed() })
+		i.atEnd(func() { i.node.harms, i.node.harmEnded = i.node.harms-1, c.world.Elapsed() })
 	}
 	if undo != nil {
-		i.lastFor(f.For, func() {
+		i.atEnd(func() {
 			i.node.Notef("end of %s", f.Kind)
 			undo()
 		})
@@ -91,30 +154,50 @@ func (c *cluster) inject(f Fault, call *machine.Call) time.Duration {
 	return i.delay
 }
 
-func (i *injection) target() *node {
+// find returns the node that a target stands for now.
+func (i *injection) find(target Target) *node {
+	standbys := i.others(i.lastPrimary())
+	running := slices.DeleteFunc(slices.Clone(standbys), func(n *node) bool { return !n.server.running() || n.heldAway() })
 	switch dc := i.pacemaker.DC(); {
-	case i.fault.Target == Caller && i.call != nil:
+	case target == Caller && i.call != nil:
 		return i.of(i.call.Process.Node)
-	case i.fault.Target == Caller && i.lastTarget != nil:
+	case target == Caller && i.lastTarget != nil:
 		return i.lastTarget
-	case i.fault.Target == DC && dc != nil:
+	case target == DC && dc != nil:
 		return i.of(dc)
-	case i.fault.Target == Standby:
-		return machine.Pick(i.random, i.others(i.lastPrimary())...)
+	case target == Running && len(running) > 0:
+		return machine.Pick(i.random, running...)
+	case target == Standby || target == Running:
+		return machine.Pick(i.random, standbys...)
+	case target == Newest:
+		return slices.MaxFunc(standbys, func(a, b *node) int { return cmp.Compare(a.startBegan, b.startBegan) })
 	}
 	return i.lastPrimary()
 }
 
+// heldAway reports whether a fault keeps PostgreSQL from running on the node.
+func (n *node) heldAway() bool { return n.heldOff+n.heldStopped+n.heldStandby > 0 }
+
 // ongoing is a fault that has not ended yet.
 type ongoing struct {
 	fault Fault
+	from  Moment // for which it still waits before its duration counts
 	timer *machine.Timer
 	end   func()
 }
 
 // lastFor has the fault count as ongoing for a time, after which end runs, unless endFaults does that before.
 func (i *injection) lastFor(d time.Duration, end func()) {
-	i.ongoing = append(i.ongoing, &ongoing{i.fault, i.world.After(d, end), end})
+	i.ongoing = append(i.ongoing, &ongoing{i.fault, Injection, i.world.After(d, end), end})
+}
+
+// atEnd is lastFor for the fault's own duration.
+func (i *injection) atEnd(end func()) {
+	if i.fault.From == Injection {
+		i.lastFor(i.fault.For, end)
+		return
+	}
+	i.ongoing = append(i.ongoing, &ongoing{i.fault, i.fault.From, i.world.After(Forever, end), end})
 }
 
 // endFaults ends the ongoing faults of which the function says so. Nodes still boot one by one after that.

@@ -1,0 +1,203 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"pgsqlms/test/sim/machine"
+)
+
+// NewPlan returns the plan of a seed: some episodes, each of which begins when the cluster is calm. An episode has a main fault,
+// often others that prepare the ground and last until after it, and often some that hit the recovery.
+//
+// Most faults of a protocol need several things at once. So a seed uses only some kinds of fault, and has its own habits, which
+// then meet each other often (swarm testing).
+func NewPlan(seed uint64) Plan {
+	r := machine.NewRand(seed, "plan")
+	g := &generator{Rand: r, plan: Plan{Seed: seed, Setup: randomSetup(r)}}
+	g.chooseHabits()
+	g.chooseKinds()
+	for range 6 + r.IntN(10) {
+		g.addEpisode()
+	}
+	if last := &g.plan.Faults[len(g.plan.Faults)-1]; last.For > 0 && r.Chance(0.5) {
+		last.For, last.From = Forever, Injection
+	}
+	return g.plan
+}
+
+// generator makes one plan.
+type generator struct {
+	*machine.Rand
+	plan Plan
+	next Trigger // of the fault that is added next
+
+	main, others, absences []Kind
+
+	// The shares of the episodes that have these features.
+	thinned  float64 // standbys are taken away first
+	busy     float64 // the main fault follows a bulk write at once
+	atChange float64 // the main fault waits until the agent changes the record or the list
+}
+
+func (g *generator) chooseHabits() {
+	g.thinned = machine.Pick(g.Rand, 0, 0.1, 0.3, 0.7)
+	g.busy = machine.Pick(g.Rand, 0, 0, 0, 0.6)
+	if g.plan.Setup.Sync != "" { // otherwise the record changes only with the primary
+		g.atChange = machine.Pick(g.Rand, 0, 0.3, 0.8)
+	}
+}
+
+// chooseKinds chooses the kinds that the seed uses, and adds those faults that last for the whole run.
+func (g *generator) chooseKinds() {
+	var used, standing []Kind
+	for !slices.ContainsFunc(used, func(k Kind) bool { return describe(k).movesPrimary }) {
+		used = nil
+		for _, k := range kinds {
+			if g.Chance(k.share) {
+				used = append(used, k.kind)
+				used = append(used, slices.DeleteFunc(slices.Clone(k.goesWith), func(Kind) bool { return g.Chance(0.3) })...)
+			}
+		}
+	}
+	slices.Sort(used)
+	for _, k := range slices.Compact(used) {
+		if describe(k).standing && g.Chance(0.7) {
+			standing = append(standing, k)
+			continue
+		}
+		if g.others = append(g.others, k); describe(k).movesPrimary {
+			g.main = append(g.main, k)
+		}
+	}
+	if slices.Contains(g.main, PowerLoss) { // the quickest way to a failover, which the other faults then meet
+		g.main = append(g.main, PowerLoss)
+	}
+	g.absences = machine.Pick(g.Rand, []Kind{StandbyMode}, []Kind{StandbyMode, PowerLoss}, []Kind{StandbyMode, PowerLoss, StopNode})
+	for _, k := range standing {
+		g.add(k).For = Forever
+	}
+}
+
+func (g *generator) addEpisode() {
+	g.next = Trigger{Calm: true, Delay: g.Between(0, machine.Pick(g.Rand, time.Second, 8*time.Second))}
+	for range machine.Pick(g.Rand, 0, 0, 0, 0, 0, 1, 2) {
+		g.outlast(g.add(machine.Pick(g.Rand, g.others...)), Injection, NextFault, NextPrimary)
+		g.next = g.trigger()
+	}
+	kind, atChange := machine.Pick(g.Rand, g.main...), g.Chance(g.atChange)
+	if g.Chance(g.thinned) {
+		count := machine.Pick(g.Rand, 1, 1, 1+g.IntN(g.plan.Setup.Nodes-1))
+		switch { // a change of the list is in danger if some nodes miss it, or forget it
+		case g.plan.Setup.Sync == "":
+		case atChange && g.Chance(0.5):
+			kind, count = Partition, machine.Pick(g.Rand, count, g.plan.Setup.Nodes-1)
+		case slices.Contains(g.others, Blackout) && g.Chance(0.7):
+			kind, count, atChange = Blackout, g.plan.Setup.Nodes-1, false
+		}
+		g.takeStandbysAway(count)
+		atChange = atChange && g.next.Nth == 0
+	}
+	switch {
+	case atChange:
+		g.next = Trigger{Calm: g.next.Calm, Call: machine.Pick(g.Rand, "SetProperty", "SetProperty", "ChangeSetting"), Nth: 1}
+	case g.next.Nth == 0 && g.Chance(g.busy):
+		g.add(BulkWrite).From = NextFault
+		g.next.Delay = g.Between(0, machine.Pick(g.Rand, 20*time.Millisecond, 3*time.Second))
+	}
+	g.addMainFault(kind)
+	for range machine.Pick(g.Rand, 0, 0, 0, 1, 1, 2) {
+		g.next = g.trigger()
+		g.add(machine.Pick(g.Rand, g.others...))
+	}
+}
+
+// takeStandbysAway removes so many, mostly with time for the primary to notice each. They come back with the main fault,
+// after the failover, or just before the main fault.
+func (g *generator) takeStandbysAway(count int) {
+	setup := g.plan.Setup
+	back := machine.Pick(g.Rand, NextFault, NextPrimary, NextPrimary, Injection)
+	if count == setup.Nodes-1 { // no other node could become the primary
+		back = NextFault
+	}
+	spare := max(1, (setup.Nodes-1)/2) // so many nodes can be lost without the quorum
+	for range count {
+		kind := machine.Pick(g.Rand, g.absences...)
+		if kind != StandbyMode {
+			if spare--; spare < 0 {
+				kind = StandbyMode
+			}
+		}
+		f := g.add(kind)
+		f.Target = Running
+		if g.outlast(f, back); back == Injection {
+			f.For = g.Between(time.Second, callWait)
+			g.next = Trigger{Process: "start", Call: "Launch", Nth: 1, Delay: g.Between(0, 500*time.Millisecond)}
+			return
+		}
+		g.next.Delay = g.Between(0, 8*time.Second+2*setup.PrimaryMonitor)
+	}
+}
+
+func (g *generator) addMainFault(kind Kind) {
+	f := g.add(kind)
+	if g.Chance(0.8) {
+		f.Target = Primary
+	}
+	if (kind == Partition || kind == CorosyncCut) && g.plan.Setup.Nodes > 4 && g.Chance(0.6) {
+		f.With = Newest
+	}
+	if kind != Blackout {
+		g.outlast(f, Injection, Injection, NextPromotion, NextPrimary, NextPrimary)
+	} else if f.For = g.Between(0, 5*time.Second); g.Chance(0.7) { // and the primary's node does not come back by itself
+		late := g.add(PowerLoss)
+		late.Target, late.For = Primary, g.Between(30*time.Second, 90*time.Second)
+	}
+}
+
+// outlast has a fault's duration count from one of these moments, if it has a duration.
+func (g *generator) outlast(f *Fault, moments ...Moment) {
+	if !describe(f.Kind).lasts {
+		return
+	}
+	if f.From = machine.Pick(g.Rand, moments...); f.From != Injection {
+		f.For = 1 + g.Between(0, machine.Pick(g.Rand, 50*time.Millisecond, 3*time.Second, 15*time.Second))
+	}
+}
+
+// add appends a fault with the trigger that is due. The pointer is valid until the next one is added.
+func (g *generator) add(kind Kind) *Fault {
+	f := Fault{When: g.next, Kind: kind, Choice: g.Uint64(), Target: machine.Pick(g.Rand, Primary, Primary, Primary, Standby, Standby, DC)}
+	if f.When.Nth > 0 && g.Chance(0.6) {
+		f.Target = Caller
+	}
+	if describe(kind).lasts {
+		f.For = g.Between(0, machine.Pick(g.Rand, 3*time.Second, 15*time.Second, 15*time.Second, 45*time.Second, 2*time.Minute))
+	}
+	g.plan.Faults, g.next = append(g.plan.Faults, f), Trigger{}
+	return &g.plan.Faults[len(g.plan.Faults)-1]
+}
+
+// The processes and the calls around which the protocols have their narrow windows.
+var (
+	triggerProcesses = []string{"notify", "notify", "promote", "promote", "demote", "start", "stop", "watch-postmaster", "follow-new-primary"}
+	triggerCalls     = []string{
+		"SetProperty", "SetProperty", "SetScore", "SetPrivate", "PreferThisCIB", "ReplaceRecord", "ChangeSetting",
+		"Promote", "Launch", "Shutdown", "HaltReceiver",
+	}
+)
+
+func (g *generator) trigger() (t Trigger) {
+	switch g.IntN(3) {
+	case 0:
+		return Trigger{Delay: g.Between(0, machine.Pick(g.Rand, time.Second, 5*time.Second, 15*time.Second))}
+	case 1:
+		t = Trigger{Process: machine.Pick(g.Rand, triggerProcesses...), Nth: 1 + g.IntN(machine.Pick(g.Rand, 5, 40))}
+	default:
+		t = Trigger{Call: machine.Pick(g.Rand, triggerCalls...), Nth: machine.Pick(g.Rand, 1, 1, 1, 2, 3)}
+	}
+	if g.Chance(0.5) {
+		t.Delay = g.Between(0, machine.Pick(g.Rand, 5*time.Millisecond, 100*time.Millisecond, time.Second))
+	}
+	return t
+}

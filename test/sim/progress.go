@@ -1,0 +1,231 @@
+package sim
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/metadata"
+	"pgsqlms/test/sim/machine"
+	"pgsqlms/test/sim/pacemaker"
+	"pgsqlms/test/sim/pacemaker/scheduler"
+)
+
+// The checks in this file find what costs time or a person's work, and as a rule no commit. With faults enough, any wait may be
+// right. So each check names the kinds of fault that are no excuse, and is silent after any other.
+
+// progress is what these checks remember.
+type progress struct {
+	lastSeen      map[Kind]time.Duration  // when a fault of that kind last went on
+	lastWhole     time.Duration           // when all standbys last streamed
+	lastUnsolved  time.Duration           // when the cluster last had a primary, or too few nodes for an election
+	winnerCertain bool                    // at the last look
+	lastKeptDown  time.Duration           // when the agent last kept a crashed primary from starting
+	lastFree      map[*node]time.Duration // when its WAL receiver was last not halted
+}
+
+const (
+	// progressEvery is the pause between two looks at the cluster.
+	progressEvery = time.Second
+
+	// needlessHalt is how long a WAL receiver may be halted for a promotion that is none. A vote's hold ends after 12 s.
+	needlessHalt = 7 * time.Second
+)
+
+// harmless are the kinds of fault that are an excuse for none of the checks.
+var harmless = []Kind{AbortTransition, Reconfigure, ChangeParameter, CIBSavedLate, Lag, FencingSlow, FencingFails, FencingLies}
+
+// onlyFaults reports whether all faults since a moment were harmless or of these kinds.
+func (c *cluster) onlyFaults(since time.Duration, allowed ...Kind) bool {
+	for k, at := range c.progress.lastSeen {
+		if at >= since-progressEvery && !slices.Contains(harmless, k) && !slices.Contains(allowed, k) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n.liedAt != never })
+}
+
+// watchProgress looks at the cluster now and then, from now on.
+func (c *cluster) watchProgress() {
+	p, now := &c.progress, c.world.Elapsed()
+	if p.lastSeen == nil {
+		p.lastSeen, p.lastFree = map[Kind]time.Duration{}, map[*node]time.Duration{}
+	}
+	c.world.After(progressEvery, c.watchProgress)
+	for _, o := range c.ongoing {
+		if o.timer.Pending() {
+			p.lastSeen[o.fault.Kind] = now
+		}
+	}
+	last := c.ledger.last.node
+	if last == nil {
+		return
+	}
+	if !slices.ContainsFunc(c.others(last), func(n *node) bool { return n.server.streamsFrom() != last.Node }) {
+		p.lastWhole = now
+	}
+	c.checkElection(last)
+	c.checkReceivers(last)
+	c.checkRejoins()
+	c.checkUpstreams()
+}
+
+// needlessWait returns how long an election may take that lacks no vote. It waits half a minute for the last primary in any case.
+func (c *cluster) needlessWait() time.Duration { return 40*time.Second + 4*c.plan.Setup.StandbyMonitor }
+
+// checkElection reports an election that lasts although the votes of the nodes that are up settle it.
+func (c *cluster) checkElection(last *node) {
+	now, p := c.world.Elapsed(), &c.progress
+	winner := c.certainWinner(last)
+	if p.winnerCertain = winner != nil; winner == nil {
+		p.lastUnsolved = now
+	} else if waited := now - p.lastUnsolved; waited > c.needlessWait() {
+		c.violate(NeedlessWait, "%s could be promoted for %s: %s", winner.Name, waited.Round(time.Second), c.describe())
+	}
+}
+
+// certainWinner returns a standby that the manual promises to promote now, or nil: the last primary has handed over, or all other
+// nodes can vote. A node in standby mode can. With sync=prefer more depends on what the nodes have missed.
+func (c *cluster) certainWinner(last *node) *node {
+	since, dc := c.ledger.last.acknowledged, c.pacemaker.DC()
+	if dc == nil || c.plan.Setup.Sync == metadata.SyncPrefer || c.anyWritable() ||
+		!c.onlyFaults(since, StandbyMode, PowerLoss, Partition) || len(c.pacemaker.Promoted()) > 0 {
+		return nil
+	}
+	if r, err := election.ParseRecord(c.pacemaker.Record(dc)); err != nil || r.Node != last.Name || len(r.Next) > 0 || r.Alone() {
+		return nil
+	}
+	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
+		setAside := n.heldStandby > 0 && !n.server.running() && c.pacemaker.FailCount(dc, n.Node) == 0
+		return n.lastOutside >= since || !setAside && !n.server.answers()
+	})
+	if slices.ContainsFunc(voters, func(n *node) bool { return n.heldAway() && c.hasScore(dc, n) }) {
+		return nil // the standbys take that for a sign of a primary, for five monitors and a minute
+	}
+	if !slices.Contains(voters, last) && len(voters) < len(c.nodes)-1 {
+		return nil
+	}
+	for _, n := range voters {
+		if n.server.answers() && !n.heldAway() && !c.postgres.Diverged(n.Node, last.Node) && c.holdsAllOf(n, voters) {
+			return n
+		}
+	}
+	return nil
+}
+
+// hasScore reports whether a node's promotion score is positive.
+func (c *cluster) hasScore(dc *machine.Node, n *node) bool {
+	score, _ := strconv.Atoi(c.pacemaker.Private(dc, n.Node, crm.ScoreAttribute(c.resource)))
+	return score > 0
+}
+
+// holdsAllOf reports whether a node has all the WAL that the others have.
+func (c *cluster) holdsAllOf(n *node, others []*node) bool {
+	return !slices.ContainsFunc(others, func(other *node) bool { return c.postgres.Diverged(other.Node, n.Node) })
+}
+
+// checkPromotion reports a promotion after a crash that fails although all nodes could vote, and the candidate holds the most WAL.
+// Pacemaker then stops a healthy PostgreSQL, and the recovery begins again.
+func (c *cluster) checkPromotion(r pacemaker.Result) {
+	if r.Task != scheduler.Promote || r.Code == ocf.Success || !c.onlyFaults(c.progress.lastWhole, Crash, BulkWrite, SlowReplay) {
+		return
+	}
+	n, before := c.of(r.Node), c.world.Elapsed()-r.Took-noticedWithin
+	away := slices.ContainsFunc(c.others(n), func(other *node) bool { return other.lastAway >= before })
+	if !away && n.server.answers() && c.holdsAllOf(n, c.nodes) {
+		c.violate(NeedlessRefusal, "on %s: %s", n.Name, r.Reason)
+	}
+}
+
+// checkReceivers reports a WAL receiver that stays halted beside a primary to which nothing has happened. Commits may wait for it.
+// One slow call is no excuse.
+func (c *cluster) checkReceivers(primary *node) {
+	now := c.world.Elapsed()
+	for _, n := range c.nodes {
+		if !c.postgres.ReceiverHalted(n.Node) || !primary.server.writable() {
+			c.progress.lastFree[n] = now
+		}
+		since := c.progress.lastFree[n]
+		before := since - 2*noticedWithin
+		if now-since > needlessHalt && c.onlyFaults(before, SlowCIB, SlowCall, BulkWrite, SlowReplay) && primary.lastAway < before &&
+			n.slowCalls[1] < before {
+			c.violate(NeedlessHalt, "on %s, for %s: %s", n.Name, (now - since).Round(time.Second), c.describe())
+		}
+	}
+}
+
+// checkRejoins reports a crashed primary that was kept down for a failover, has diverged, and is now needed to confirm commits. Its own
+// recovery would have needed no rejoin.
+func (c *cluster) checkRejoins() {
+	if c.plan.Setup.Sync == metadata.SyncPrefer || c.progress.lastKeptDown <= c.progress.lastWhole ||
+		!c.onlyFaults(c.progress.lastWhole, Crash, BulkWrite, SlowReplay, Load) {
+		return
+	}
+	primary := c.primary()
+	if primary == nil {
+		return
+	}
+	followers := slices.DeleteFunc(c.others(primary), func(n *node) bool { return c.postgres.Diverged(n.Node, primary.Node) })
+	list, err := election.ParseSyncSpec(c.postgres.Setting(primary.Node, "synchronous_standby_names"))
+	if err == nil && len(followers) < list.Need {
+		c.violate(NeedlessRejoin, "%s needs %d standbys, and %d can follow it: %s", primary.Name, list.Need, len(followers), c.describe())
+	}
+}
+
+// checkCall sees each call of the agent.
+func (c *cluster) checkCall(call machine.Call) {
+	switch {
+	case call.Name == "KeepCrashedDown":
+		c.progress.lastKeptDown = c.world.Elapsed()
+	case call.Name == "Launch" && call.Process.Name == metadata.Start:
+		c.noteOldPrimary(c.of(call.Process.Node))
+		c.checkLaunch(c.of(call.Process.Node))
+	}
+}
+
+// checkLaunch reports a start that launches a diverged standby although the primary could be asked all the while. Such a standby
+// may confirm commits that it does not hold.
+func (c *cluster) checkLaunch(n *node) {
+	primary := c.primary()
+	if primary == nil || primary == n || !c.postgres.Diverged(n.Node, primary.Node) {
+		return
+	}
+	since := primary.reachableSince[n.Index]
+	reached := since != never && since < n.startBegan &&
+		(c.plan.Setup.HostList || c.addressFrom(n.Node) == primary.Node && primary.addressSince < n.startBegan)
+	if reached && c.onlyFaults(n.startBegan, SlowCIB, StandbyMode, PowerLoss) {
+		c.violate(DivergedStarted, "%s, whose WAL ends at %s: %s", n.Name, c.postgres.End(n.Node), c.describe())
+	}
+}
+
+// noteOldPrimary remembers for a node that is being started a primary that has outlived its fencing, if the start could see it.
+func (c *cluster) noteOldPrimary(n *node) {
+	n.startedBeside = nil
+	for _, old := range c.others(n) {
+		since := old.reachableSince[n.Index]
+		if old.liedAt == never || !old.server.writable() || since == never || since >= n.startBegan {
+			continue
+		}
+		if primary := c.primary(); primary != nil && primary != old {
+			n.startedBeside = old
+		}
+	}
+}
+
+// checkUpstreams reports a standby that was started after a failover, and streams from the old primary. It confirms that one's commits
+// if it is listed there.
+func (c *cluster) checkUpstreams() {
+	for _, n := range c.nodes {
+		old, from := n.startedBeside, n.server.streamsFrom()
+		if old == nil || from == nil {
+			continue
+		}
+		if since := old.reachableSince[n.Index]; from == old.Node && old.liedAt != never && since != never && since < n.startBegan {
+			c.violate(LeftTimeline, "%s", c.describe())
+		}
+		n.startedBeside = nil
+	}
+}

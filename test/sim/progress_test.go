@@ -1,0 +1,103 @@
+package sim
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/metadata"
+	"pgsqlms/test/sim/machine"
+	"pgsqlms/test/sim/pacemaker"
+	"pgsqlms/test/sim/pacemaker/scheduler"
+)
+
+// isolatePrimary has n1 diverge and a standby promoted.
+func isolatePrimary(c *cluster) (mend func()) {
+	mend = c.cut(&split{side: c.nodes[:1], other: c.nodes[1:], corosync: true, data: true})
+	c.world.Run(30 * time.Second)
+	return mend
+}
+
+func TestProgressChecksFail(t *testing.T) {
+	for check, spoil := range map[Check]func(*cluster){
+		NeedlessWait: func(c *cluster) {
+			c.world.OnCall = func(call machine.Call) time.Duration {
+				return map[string]time.Duration{metadata.Notify: time.Minute}[call.Process.Name]
+			}
+			c.nodes[0].heldOff++
+			c.nodes[0].PowerOff()
+			c.world.Run(time.Minute)
+		},
+		NeedlessRefusal: func(c *cluster) {
+			c.checkAction(pacemaker.Result{Node: c.nodes[0].Node, Task: scheduler.Promote, Code: ocf.ErrGeneric})
+		},
+		NeedlessHalt: func(c *cluster) {
+			c.world.Run(10 * time.Second)
+			c.nodes[1].Start("by hand", func(p *machine.Process) int {
+				_, err := c.postgres.Open(p)(pg.Config{}).HaltReceiver(p.Context())
+				assert.NoError(t, err)
+				return 0
+			})
+			c.world.Run(10 * time.Second)
+		},
+		NeedlessRejoin: func(c *cluster) {
+			c.world.After(2*time.Second, func() { c.checkCall(machine.Call{Name: "KeepCrashedDown"}) })
+			isolatePrimary(c)
+		},
+		DivergedStarted: func(c *cluster) {
+			isolatePrimary(c)()
+			c.world.Run(time.Second)
+			c.nodes[0].startBegan = c.world.Elapsed()
+			c.checkLaunch(c.nodes[0])
+		},
+		LeftTimeline: func(c *cluster) {
+			old, standby := c.nodes[0], c.nodes[1]
+			old.liedAt, standby.startBegan, standby.startedBeside = c.world.Elapsed(), c.world.Elapsed(), old
+			c.world.Run(2 * progressEvery)
+		},
+	} {
+		setup := DefaultSetup()
+		if check == NeedlessRejoin {
+			setup.List = "ANY 2 (n1, n2, n3)"
+		}
+		assert.Equal(t, check, sabotage(t, setup, spoil))
+	}
+}
+
+// timeOf returns when the timeline first has a text.
+func timeOf(t *testing.T, r Result, text string) time.Duration {
+	t.Helper()
+	for _, e := range r.Timeline {
+		if e.At > 0 && strings.Contains(e.String(), text) {
+			return e.At
+		}
+	}
+	require.Fail(t, "not in the timeline", "%q\n%s", text, r.Report(reportLines))
+	return 0
+}
+
+func TestADurationCountsFromItsMoment(t *testing.T) {
+	r := Play(t, Plan{Seed: 1, Setup: DefaultSetup(), Faults: []Fault{
+		{When: Trigger{Calm: true}, Kind: Lag, For: time.Second, From: NextFault},
+		{When: Trigger{Delay: 5 * time.Second}, Kind: CorosyncCrash, For: time.Second, From: NextPrimary},
+	}}, Brief)
+	require.Nil(t, r.Violation, r.Report(reportLines))
+	assert.Equal(t, time.Second, timeOf(t, r, "end of "+string(Lag))-timeOf(t, r, "FAULT "+string(CorosyncCrash)))
+	assert.InDelta(t, 1.3, (timeOf(t, r, "end of "+string(CorosyncCrash)) - timeOf(t, r, "a primary on timeline 3")).Seconds(), 0.3)
+}
+
+func TestAnAbortedReloadHasThePrimaryPromotedAgain(t *testing.T) {
+	plan := Plan{Seed: 1, Setup: DefaultSetup()}
+	for choice := range uint64(5) {
+		plan.Faults = append(plan.Faults, Fault{When: Trigger{Calm: true}, Kind: ChangeParameter, Choice: choice})
+	}
+	r := Play(t, plan, Brief)
+	require.Nil(t, r.Violation, r.Report(reportLines))
+	assert.Greater(t, strings.Count(r.Report(len(r.Timeline)), "promote on n1: 0"), 1)
+	assert.LessOrEqual(t, r.LongestGap, 2*plan.Setup.CommitEvery)
+}
