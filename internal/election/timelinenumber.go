@@ -1,6 +1,10 @@
 package election
 
-import "pgsqlms/internal/wal"
+import (
+	"slices"
+
+	"pgsqlms/internal/wal"
+)
 
 // HighestTimeline returns the highest timeline number that any node may have used; a promotion must begin a higher one. A node whose
 // promotion was begun, and that does not vote, may have reached the next number after skipping one for each earlier
@@ -64,4 +68,19 @@ func HighestTimelineBefore(t Term, r *Record) wal.Timeline {
 		return 0
 	}
 	return r.lastSkipped() + wal.Timeline(min(Term(len(r.Next))+t-r.Version().Term(), MaxAncestors))
+}
+
+// SkipToOwnTimeline returns the last number that node has to skip if other nodes may have been promoted without its knowledge.
+// last is the highest one that is known to be in use, and nodes are all of the cluster.
+//
+// Every node has its own numbers then, by its place among the sorted names, so two nodes in this situation never begin the same
+// timeline. The number right after last is left to a node that was in no doubt.
+func SkipToOwnTimeline(last wal.Timeline, node string, nodes []string) wal.Timeline {
+	nodes = slices.Sorted(slices.Values(union(nodes, []string{node})))
+	place := slices.IndexFunc(nodes, func(n string) bool { return sameName(n, node) })
+	last++
+	for int(last+1)%len(nodes) != place {
+		last++
+	}
+	return last
 }

@@ -2,7 +2,6 @@ package vote
 
 import (
 	"context"
-	"slices"
 	"strings"
 
 	"pgsqlms/internal/agent/reason"
@@ -37,6 +36,7 @@ func (v *Voter) begin(
 		return err
 	}
 	last := max(election.HighestTimeline(me, votes, record), election.HighestTimelineBefore(a.term, record))
+	term, last := v.allowForUnseen(ctx, me, votes, record, last)
 	for t := me.Position.Timeline + 1; t <= last; t++ {
 		if err := v.db.SkipTimeline(ctx, t); err != nil {
 			return reason.Promote.Because(err, v.conf.DataDir)
@@ -46,7 +46,7 @@ func (v *Voter) begin(
 	v.background.Go(func() { v.scores.PreferSelf(ctx, me.Node, record) })
 	next, recorded := record.Promoting(me, rule)
 	next = next.Skipping(me.Position.Timeline, last)
-	next = next.InTerm(max(a.term, v.unguardedTerm(me, votes, record))).WithPromotion(v.promotionEntry(me.Node, record, a.lost))
+	next = next.InTerm(max(a.term, term)).WithPromotion(v.promotionEntry(me.Node, record, a.lost))
 	if recorded {
 		failpoint.Hit("promote-record")
 		if err := v.records.WriteBegun(ctx, next); err != nil {
@@ -95,18 +95,4 @@ func (v *Voter) promotionEntry(to string, before *election.Record, lost election
 		p.Lost.Known, p.Lost.Settled = true, p.Lost.Settled || p.Lost.Bytes == 0
 	}
 	return p
-}
-
-// unguardedTerm returns a term from the clock for an election that does not wait for votes, or zero if none is needed. If this
-// node has not followed the last primary to its end, that one may have gone through promotions of its own, and may come back
-// with their record.
-func (v *Voter) unguardedTerm(me election.Vote, votes []election.Vote, r *election.Record) election.Term {
-	if r == nil || v.conf.SyncGuard && r.Synchronous() || v.req.Transition().OldPrimary != "" ||
-		v.records.LastSeen().ConfirmedTimeline == r.History.Timeline {
-		return 0
-	}
-	if me.Node == r.LastToldToPromote() || slices.Contains(election.NodesOf(votes), r.LastToldToPromote()) {
-		return 0
-	}
-	return v.records.TermByClock()
 }
