@@ -45,14 +45,14 @@ type Keeper struct {
 	state    state.Section[State]
 	launcher *background.Launcher
 	dir      *state.Dir
-	server   *server.Server
+	server   *server.View
 	scores   *score.Keeper
 }
 
 // New returns the Keeper of one action.
 func New(
 	req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, host Host,
-	state state.Section[State], launcher *background.Launcher, dir *state.Dir, server *server.Server, scores *score.Keeper,
+	state state.Section[State], launcher *background.Launcher, dir *state.Dir, server *server.View, scores *score.Keeper,
 ) *Keeper {
 	return &Keeper{
 		req: req, log: log, crm: crm, db: db, host: host, state: state, launcher: launcher, dir: dir, server: server,

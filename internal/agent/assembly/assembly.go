@@ -99,82 +99,60 @@ func (a *Parts) Wire() {
 	a.Launcher = background.New(a.Host, a.Environ, limitsOf, a.KeepMemory)
 	all := a.Memory.All()
 	a.Peers = peers.New(a.Req, a.Log, a.CRM)
-	a.Status = nodestatus.New(
-		a.Req, a.Log, a.CRM, a.Host, a.Program, state.Field(all, func(m *ActionState) *nodestatus.State { return &m.NodestatusState }),
-	)
+	a.Status = nodestatus.New(a.Req, a.Log, a.CRM, a.Host, a.Program, state.Field(all, nodestatusPart))
 	a.Claim = claim.New(a.Req, a.Log, a.DB, a.Host, a.Launcher, a.Dir)
-	a.Server = server.New(
-		a.Req, &a.Conf, a.Log, a.DB, a.Open, a.Host, state.Field(all, func(m *ActionState) *server.State { return &m.ServerState }),
-		a.Dir, a.Claim,
-	)
+	a.Server = server.New(a.Req, &a.Conf, a.Log, a.DB, a.Open, a.Host, state.Field(all, serverPart), a.Dir, a.Claim)
+	view := a.Server.View
 	a.Validator = validate.New(a.Req, &a.Conf, a.CRM, a.DB)
-	a.Scores = score.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.Host, state.Field(all, func(m *ActionState) *score.State { return &m.ScoreState }), a.Server,
-	)
+	a.Scores = score.New(a.Req, &a.Conf, a.Log, a.CRM, a.Host, state.Field(all, scorePart), view)
 	a.Cause = cause.New(a.Req, a.Log, a.CRM, a.Host, a.Journal, a.Launcher, a.Dir, a.Scores)
 	a.Records = record.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, a.Disk, a.Program,
-		state.Field(all, func(m *ActionState) *record.State { return &m.RecordState }), a.Journal, a.Peers, a.Server, a.Cause,
-		a.notStreaming,
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, a.Disk, a.Program, state.Field(all, recordPart), a.Journal, a.Peers, view,
+		a.Cause, a.notStreaming,
 	)
 	a.wireProtocols(all)
 }
 
 // wireProtocols builds the parts that may depend on the record.
 func (a *Parts) wireProtocols(all state.Section[ActionState]) {
+	view := a.Server.View
 	a.Storage = storage.New(
-		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, func(m *ActionState) *storage.State { return &m.StorageState }), a.Dir,
-		a.Status, a.Server, a.Scores, a.Records,
+		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, storagePart), a.Dir, a.Status, a.Server, a.Scores, a.Records,
 	)
-	a.Judge = judge.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, state.Field(all, func(m *ActionState) *judge.State { return &m.JudgeState }), a.Server,
-		a.Validator,
-	)
-	a.Promoter = promotion.New(
-		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, func(m *ActionState) *promotion.State { return &m.PromotionState }),
-		a.Server,
-	)
+	a.Judge = judge.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, state.Field(all, judgePart), view.Replay, a.Validator)
+	a.Promoter = promotion.New(a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, promotionPart), a.Server)
 	a.Archive = archive.New(
-		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *archive.State { return &m.ArchiveState }), a.Launcher,
-		a.Dir, a.Server, a.Scores,
+		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, archivePart), a.Launcher, a.Dir, view, a.Scores,
 	)
-	a.Slots = slots.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *slots.State { return &m.SlotsState }),
-		a.Server, a.Scores,
-	)
+	a.Slots = slots.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, slotsPart), view, a.Scores)
 	a.List = syncrep.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *syncrep.State { return &m.SyncrepState }),
-		a.Peers, a.Server, a.Scores, a.Records,
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, syncrepPart), a.Peers, view, a.Scores, a.Records,
 	)
 	a.Divergence = diverge.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *diverge.State { return &m.DivergeState }),
-		a.Journal, a.Launcher, a.Peers, a.Status, a.Server, a.Scores, a.Records,
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, divergePart), a.Journal, a.Launcher, a.Peers, a.Status,
+		view, a.Scores, a.Records,
 	)
 	a.Ballots = ballot.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *ballot.State { return &m.BallotState }),
-		a.Journal, a.Peers, a.Server, a.Scores, a.Records, a.Archive,
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, ballotPart), a.Journal, a.Peers, view, a.Scores, a.Records,
+		a.Archive,
 	)
 	a.Receiver = hold.New(
-		a.Req, a.Log, a.CRM, a.DB, a.Host, a.Launcher, a.Dir, a.Server, a.Records, a.Divergence, a.Ballots,
+		a.Req, a.Log, a.CRM, a.DB, a.Host, a.Launcher, a.Dir, view.Replay, a.Records, a.Divergence, a.Ballots,
 	)
 	a.Voter = vote.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *vote.State { return &m.VoteState }),
-		a.Journal, &a.Background, a.Dir, a.Peers, a.Status, a.Server, a.Scores, a.Cause, a.Records, a.List, a.Ballots,
-		a.Receiver,
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, votePart), a.Journal, &a.Background, a.Dir, a.Peers,
+		a.Status, view, a.Scores, a.Cause, a.Records, a.List, a.Ballots, a.Receiver,
 	)
 	a.Crashes = crash.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *crash.State { return &m.CrashState }), a.Dir,
-		a.Claim, a.Server, a.Scores, a.Records, a.readLastMonitor,
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, crashPart), a.Dir, a.Claim, a.Server, a.Scores, a.Records,
+		a.readLastMonitor,
 	)
 	a.Restarts = restart.New(
-		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, func(m *ActionState) *restart.State { return &m.RestartState }), a.Launcher,
-		a.Status, a.Claim, a.Server,
+		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, restartPart), a.Launcher, a.Status, a.Claim, a.Server,
 	)
 	a.Standby = standby.New(
-		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, func(m *ActionState) *standby.State { return &m.StandbyState }), a.Peers,
-		a.Status, a.Server, a.Scores, a.Records, a.Slots, a.List, a.Divergence, a.Receiver, a.Voter, a.Restarts,
+		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, standbyPart), a.Peers, a.Status, a.Server, a.Scores, a.Records,
+		a.Slots, a.List, a.Divergence, a.Receiver, a.Voter, a.Restarts,
 	)
-	a.Primary = primary.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, a.Server, a.Scores, a.Records, a.List, a.Ballots,
-	)
+	a.Primary = primary.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, view, a.Scores, a.Records, a.List, a.Ballots)
 }

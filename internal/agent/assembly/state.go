@@ -62,13 +62,34 @@ type (
 	SlotsState      = slots.State
 )
 
+// The selectors of those parts, for state.Field.
+
+func nodestatusPart(m *ActionState) *nodestatus.State { return &m.NodestatusState }
+func serverPart(m *ActionState) *server.State         { return &m.ServerState }
+func scorePart(m *ActionState) *score.State           { return &m.ScoreState }
+func recordPart(m *ActionState) *record.State         { return &m.RecordState }
+func storagePart(m *ActionState) *storage.State       { return &m.StorageState }
+func judgePart(m *ActionState) *judge.State           { return &m.JudgeState }
+func promotionPart(m *ActionState) *promotion.State   { return &m.PromotionState }
+func archivePart(m *ActionState) *archive.State       { return &m.ArchiveState }
+func slotsPart(m *ActionState) *slots.State           { return &m.SlotsState }
+func syncrepPart(m *ActionState) *syncrep.State       { return &m.SyncrepState }
+func divergePart(m *ActionState) *diverge.State       { return &m.DivergeState }
+func ballotPart(m *ActionState) *ballot.State         { return &m.BallotState }
+func votePart(m *ActionState) *vote.State             { return &m.VoteState }
+func crashPart(m *ActionState) *crash.State           { return &m.CrashState }
+func restartPart(m *ActionState) *restart.State       { return &m.RestartState }
+func standbyPart(m *ActionState) *standby.State       { return &m.StandbyState }
+
 // keptByStart returns the part of the state that survives a start, a stop or a change of role.
 func (m ActionState) keptByStart() ActionState {
 	return ActionState{
-		NodestatusState: m.NodestatusState.KeptByStart(), StandbyState: m.StandbyState.KeptByStart(),
-		VoteState:    m.VoteState.KeptByStart(),
-		RestartState: m.RestartState.KeptByStart(), ArchiveState: m.ArchiveState.KeptByStart(),
-		SyncrepState: m.SyncrepState.KeptByStart(),
+		NodestatusState: m.NodestatusState.KeptByStart(),
+		StandbyState:    m.StandbyState.KeptByStart(),
+		VoteState:       m.VoteState.KeptByStart(),
+		RestartState:    m.RestartState.KeptByStart(),
+		ArchiveState:    m.ArchiveState.KeptByStart(),
+		SyncrepState:    m.SyncrepState.KeptByStart(),
 	}
 }
 

@@ -29,7 +29,7 @@ type Judge struct {
 	launcher *background.Launcher
 	peers    *peers.View
 	status   *nodestatus.Reporter
-	server   *server.Server
+	server   *server.View
 	scores   *score.Keeper
 	records  *record.Keeper
 }
@@ -38,7 +38,7 @@ type Judge struct {
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], journal *journal.Journal, launcher *background.Launcher, peers *peers.View, status *nodestatus.Reporter,
-	server *server.Server, scores *score.Keeper, records *record.Keeper,
+	server *server.View, scores *score.Keeper, records *record.Keeper,
 ) *Judge {
 	return &Judge{
 		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, journal: journal, launcher: launcher,

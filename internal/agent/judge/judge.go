@@ -18,17 +18,17 @@ type Judge struct {
 	crm       Cluster
 	db        Postgres
 	state     state.Section[State]
-	server    *server.Server
+	replay    *server.Replay
 	validator *validate.Validator
 }
 
 // New returns the Judge of one action.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, state state.Section[State],
-	server *server.Server, validator *validate.Validator,
+	replay *server.Replay, validator *validate.Validator,
 ) *Judge {
 	return &Judge{
-		req: req, conf: conf, log: log, crm: crm, db: db, state: state, server: server, validator: validator,
+		req: req, conf: conf, log: log, crm: crm, db: db, state: state, replay: replay, validator: validator,
 	}
 }
 
@@ -49,5 +49,5 @@ func (j *Judge) Decide(o Observation) Verdict {
 // NoteAnswer resets the counts after PostgreSQL has answered. A count in the attribute expires by itself, see previousMisses.
 func (j *Judge) NoteAnswer() {
 	j.state.Update(func(m *State) { m.Misses, m.Refused = 0, 0 })
-	j.server.Replay.Forget()
+	j.replay.Forget()
 }

@@ -19,7 +19,7 @@ type Monitor struct {
 	crm     Cluster
 	db      Postgres
 	host    Host
-	server  *server.Server
+	server  *server.View
 	scores  *score.Keeper
 	records *record.Keeper
 	list    *syncrep.Keeper
@@ -29,7 +29,7 @@ type Monitor struct {
 // New returns the Monitor of one action.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
-	server *server.Server, scores *score.Keeper, records *record.Keeper, list *syncrep.Keeper, ballots *ballot.Box,
+	server *server.View, scores *score.Keeper, records *record.Keeper, list *syncrep.Keeper, ballots *ballot.Box,
 ) *Monitor {
 	return &Monitor{
 		req: req, conf: conf, log: log, crm: crm, db: db, host: host, server: server, scores: scores, records: records,

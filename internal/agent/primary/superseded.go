@@ -7,7 +7,6 @@ import (
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -40,6 +39,9 @@ func (pm *Monitor) RefuseSuperseded(ctx context.Context, status pg.Status) error
 	return reason.Superseded.Because(err, record.LastToldToPromote(), h.Timeline)
 }
 
+// statusTimeout bounds the query in SettleTwoPrimaries. The transition waits for it, and a primary that hangs does not answer.
+const statusTimeout = 3 * time.Second
+
 // SettleTwoPrimaries handles the notification before one of two primaries is demoted. The successor restores its record if the CIB
 // has the old primary's, and the old primary shuts down.
 func (pm *Monitor) SettleTwoPrimaries(ctx context.Context) error {
@@ -50,7 +52,7 @@ func (pm *Monitor) SettleTwoPrimaries(ctx context.Context) error {
 	if err := pm.records.Refresh(ctx); err != nil {
 		return err
 	}
-	wait, cancel := context.WithTimeout(ctx, server.RoleTimeout)
+	wait, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	status, err := pm.server.Status(wait)
 	if err != nil || status.InRecovery {

@@ -28,7 +28,7 @@ type Keeper struct {
 	state        state.Section[State]
 	journal      *journal.Journal
 	peers        *peers.View
-	server       *server.Server
+	server       *server.View
 	cause        *cause.Finder
 	notStreaming func() bool
 }
@@ -37,7 +37,7 @@ type Keeper struct {
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	disk system.RecordFile, program string, state state.Section[State], journal *journal.Journal, peers *peers.View,
-	server *server.Server, cause *cause.Finder, notStreaming func() bool,
+	server *server.View, cause *cause.Finder, notStreaming func() bool,
 ) *Keeper {
 	return &Keeper{
 		req: req, conf: conf, log: log, crm: crm, db: db, host: host, disk: disk, program: program, state: state,

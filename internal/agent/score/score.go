@@ -21,13 +21,13 @@ type Keeper struct {
 	crm    Cluster
 	host   Host
 	state  state.Section[State]
-	server *server.Server
+	server *server.View
 }
 
 // New returns the Keeper of one action.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, host Host, state state.Section[State],
-	server *server.Server,
+	server *server.View,
 ) *Keeper {
 	return &Keeper{req: req, conf: conf, log: log, crm: crm, host: host, state: state, server: server}
 }

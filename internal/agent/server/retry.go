@@ -13,7 +13,7 @@ import (
 const listenTimeout = 2 * time.Second
 
 // freeSlotTimeout is how long a start retries while all connection slots are taken.
-const freeSlotTimeout = RoleTimeout
+const freeSlotTimeout = 3 * time.Second
 
 // retryWhileStarting calls ask, and retries until ctx ends while PostgreSQL starts up, shuts down or does not listen yet.
 func (v *View) retryWhileStarting(ctx context.Context, ask func() error) error {

@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// RoleTimeout bounds the query for the role before a demotion. A primary that hangs does not answer, and is shut down anyway.
-const RoleTimeout = 3 * time.Second
+// roleTimeout bounds the query for the role before a demotion. A primary that hangs does not answer, and is shut down anyway.
+const roleTimeout = 3 * time.Second
 
 // startupPollInterval is the pause between two connections of AwaitEndOfStartup.
 const startupPollInterval = 500 * time.Millisecond
@@ -71,7 +71,7 @@ func (v *View) StatusOrRole(ctx context.Context) (pg.Status, error) {
 // would become a second primary by itself. Only a restart cancels the request, so it is shut down like a primary. PostgreSQL
 // removes a leftover promote file when it starts.
 func (v *View) IsStandby(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, RoleTimeout)
+	ctx, cancel := context.WithTimeout(ctx, roleTimeout)
 	defer cancel()
 	if v.req.StoppedNext() {
 		if _, err := v.Status(ctx); pg.IsStartingUp(err) {
@@ -107,10 +107,10 @@ func (v *View) IsPromoting(ctx context.Context) (promoting bool, err error) {
 	return v.db.PromotingByFiles()
 }
 
-// ConnectToPrimary connects to the server, and fails if it is a standby. It gives up after RoleTimeout, because the transition
+// ConnectToPrimary connects to the server, and fails if it is a standby. It gives up after roleTimeout, because the transition
 // waits.
 func (v *View) ConnectToPrimary(ctx context.Context) (system.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, RoleTimeout)
+	ctx, cancel := context.WithTimeout(ctx, roleTimeout)
 	defer cancel()
 	conn, err := v.db.Connect(ctx)
 	if err != nil {

@@ -32,14 +32,14 @@ type Manager struct {
 	db     Postgres
 	host   Host
 	state  state.Section[State]
-	server *server.Server
+	server *server.View
 	scores *score.Keeper
 }
 
 // New returns the Manager of one action.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
-	state state.Section[State], server *server.Server, scores *score.Keeper,
+	state state.Section[State], server *server.View, scores *score.Keeper,
 ) *Manager {
 	return &Manager{
 		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, server: server, scores: scores,

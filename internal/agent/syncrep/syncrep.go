@@ -49,7 +49,7 @@ type Keeper struct {
 	host    Host
 	state   state.Section[State]
 	peers   *peers.View
-	server  *server.Server
+	server  *server.View
 	scores  *score.Keeper
 	records *record.Keeper
 }
@@ -57,7 +57,7 @@ type Keeper struct {
 // New returns the Keeper of one action.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
-	state state.Section[State], peers *peers.View, server *server.Server, scores *score.Keeper, records *record.Keeper,
+	state state.Section[State], peers *peers.View, server *server.View, scores *score.Keeper, records *record.Keeper,
 ) *Keeper {
 	return &Keeper{
 		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, peers: peers, server: server,

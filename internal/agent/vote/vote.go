@@ -34,7 +34,7 @@ type Voter struct {
 	dir        *state.Dir
 	peers      *peers.View
 	status     *nodestatus.Reporter
-	server     *server.Server
+	server     *server.View
 	scores     *score.Keeper
 	cause      *cause.Finder
 	records    *record.Keeper
@@ -49,7 +49,7 @@ type Voter struct {
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], journal *journal.Journal, background *sync.WaitGroup, dir *state.Dir, peers *peers.View,
-	status *nodestatus.Reporter, server *server.Server, scores *score.Keeper, cause *cause.Finder, records *record.Keeper,
+	status *nodestatus.Reporter, server *server.View, scores *score.Keeper, cause *cause.Finder, records *record.Keeper,
 	list *syncrep.Keeper, ballots *ballot.Box, receiver *hold.Holder,
 ) *Voter {
 	return &Voter{

@@ -26,7 +26,7 @@ type Box struct {
 	state   state.Section[State]
 	journal *journal.Journal
 	peers   *peers.View
-	server  *server.Server
+	server  *server.View
 	scores  *score.Keeper
 	records *record.Keeper
 	archive *archive.Keeper
@@ -35,7 +35,7 @@ type Box struct {
 // New returns the Box of one action.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
-	state state.Section[State], journal *journal.Journal, peers *peers.View, server *server.Server, scores *score.Keeper,
+	state state.Section[State], journal *journal.Journal, peers *peers.View, server *server.View, scores *score.Keeper,
 	records *record.Keeper, archive *archive.Keeper,
 ) *Box {
 	return &Box{

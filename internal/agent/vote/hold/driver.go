@@ -97,7 +97,7 @@ func (h *Holder) haltWithFollower(ctx context.Context, m Marker) error {
 	}
 	h.startFollower(ctx)
 	failpoint.Hit("vote-promised")
-	if h.server.Replay.InProgress() {
+	if h.replay.InProgress() {
 		return nil // the follower halts the receiver as soon as there is one
 	}
 	_, err := h.db.HaltReceiver(ctx)
@@ -130,7 +130,7 @@ func (h *Holder) resume() {
 // endReplay shuts down a server that still replays WAL which may have diverged, and reports whether there was one. At the end of
 // the replay its WAL receiver would connect, and acknowledge WAL that it does not have. The next start checks the instance.
 func (h *Holder) endReplay(ctx context.Context) bool {
-	if !h.server.Replay.InProgress() {
+	if !h.replay.InProgress() {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
@@ -164,7 +164,7 @@ func (h *Holder) checkRecord(ctx context.Context, m Marker) event {
 	switch {
 	case !h.isCurrent(m):
 		return noEvent
-	case diverged, oldAnswers, oldMayAnswer && !h.server.Replay.InProgress():
+	case diverged, oldAnswers, oldMayAnswer && !h.replay.InProgress():
 		return unsafeToResume
 	}
 	return safeToResume

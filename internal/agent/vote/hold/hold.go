@@ -25,7 +25,7 @@ type Holder struct {
 	host       Host
 	launcher   *background.Launcher
 	dir        *state.Dir
-	server     *server.Server
+	replay     *server.Replay
 	records    *record.Keeper
 	divergence *diverge.Judge
 	ballots    *ballot.Box
@@ -34,10 +34,10 @@ type Holder struct {
 // New returns the Holder of one action.
 func New(
 	req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, host Host, launcher *background.Launcher,
-	dir *state.Dir, server *server.Server, records *record.Keeper, divergence *diverge.Judge, ballots *ballot.Box,
+	dir *state.Dir, replay *server.Replay, records *record.Keeper, divergence *diverge.Judge, ballots *ballot.Box,
 ) *Holder {
 	return &Holder{
-		req: req, log: log, crm: crm, db: db, host: host, launcher: launcher, dir: dir, server: server, records: records,
+		req: req, log: log, crm: crm, db: db, host: host, launcher: launcher, dir: dir, replay: replay, records: records,
 		divergence: divergence, ballots: ballots,
 	}
 }
