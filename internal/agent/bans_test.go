@@ -1,13 +1,16 @@
 package agent
 
 import (
+	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 )
@@ -44,4 +47,51 @@ func TestAMonitorRemovesStaleBans(t *testing.T) {
 	assert.Equal(t, both, left(old.Add(-time.Hour), false), "no quorum")
 	assert.Equal(t, []string{"", ""}, left(old, true))
 	assert.Equal(t, both, left(old, true), "the CIB is not read again until it changes")
+}
+
+func TestABanIsRecalledAfterABoot(t *testing.T) {
+	a, cluster := agenttest.New(nil)
+	var err error
+	cluster.Configuration, err = crm.ParseCIB(`<cib><configuration><resources><clone id="pgsqld-clone"><primitive id="pgsqld" type="pgsqlms"/></clone></resources>
+		<constraints><rsc_location id="pgsqlms-unheard-pgsqld-clone-on-b" rsc="pgsqld-clone"/></constraints></configuration></cib>`)
+	require.NoError(t, err)
+	cluster.SteppedBack = "somebody else's"
+	a.UseRunDir(t.TempDir())
+	a.RememberNow(func(m *assembly.ActionState) { m.StatusText = "something" })
+	actionsOn(a.Parts).recallConstraints(t.Context())
+	a.Voter.AllowPromotion(t.Context())
+	assert.Equal(t, "somebody else's", cluster.SteppedBack, "there was no boot")
+	cluster.SteppedBack = "pgsqld-clone b"
+	a.MemoryFile().Remove()
+	actionsOn(a.Parts).recallConstraints(t.Context())
+	a.Voter.AllowPromotion(t.Context())
+	assert.Empty(t, cluster.SteppedBack)
+}
+
+func TestAStartRemovesTheConstraintThatAWatcherHasLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, cluster := agenttest.New(nil)
+		start := func() {
+			_, err := actionsOn(a.Parts).start(t.Context())
+			require.Error(t, err, "there are no data")
+		}
+		a.UseInstance()
+		a.UseRunDir(t.TempDir())
+		require.NoError(t, a.Crashes.KeepDown(t.Context(), "pgsqld-clone"))
+		cluster.Failing = errors.New("no answer")
+		start()
+		require.NotEmpty(t, cluster.KeptDown)
+		cluster.Failing = nil
+		start()
+		assert.Empty(t, cluster.KeptDown, "the next one tries again")
+
+		require.NoError(t, a.Crashes.KeepDown(t.Context(), "pgsqld-clone"))
+		a.UseRunDir(t.TempDir())
+		var err error
+		cluster.Configuration, err = crm.ParseCIB(`<cib><configuration><resources><clone id="pgsqld-clone"><primitive id="pgsqld" type="pgsqlms"/></clone></resources>
+			<constraints><rsc_location id="pgsqlms-crashed-pgsqld-clone-on-b" rsc="pgsqld-clone"/></constraints></configuration></cib>`)
+		require.NoError(t, err)
+		start()
+		assert.Empty(t, cluster.KeptDown, "after a boot")
+	})
 }

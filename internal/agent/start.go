@@ -2,15 +2,9 @@ package agent
 
 import (
 	"context"
-	"slices"
 
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/score"
-	"pgsqlms/internal/agent/server"
-	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -106,48 +100,6 @@ func (a *agent) startRunning(ctx context.Context) (ocf.ExitCode, error) {
 		if err := a.Divergence.RefuseAfterStart(ctx); err != nil {
 			return reason.Refuse(err)
 		}
-	}
-	return ocf.Success, nil
-}
-
-// leaveReplaying ends a start whose server goes on replaying. What it was before is remembered for the monitors.
-func (a *agent) leaveReplaying(ctx context.Context, wasPrimary bool) {
-	a.Server.Replay.Record()
-	a.Voter.NoteWasPrimary(wasPrimary)
-	a.Standby.NoteNotStreaming() // the first monitor after the replay looks for a primary
-	a.watchReplay(ctx)
-	scores, err := a.Scores.Read(ctx, []string{a.Req.Node()})
-	switch {
-	case err != nil, score.AnyPromotable(scores), slices.Contains(a.Req.Notify.Promote, a.Req.Node()):
-		a.Voter.WithdrawCandidacy(ctx)
-	case len(a.Req.Notify.Promote) == 0:
-		a.Voter.NominateAfterStart(ctx, wasPrimary)
-	}
-}
-
-// watchReplay leaves a process that waits for the end of the replay. A monitor may come much later, and
-// the cluster may have no primary until this node can be promoted.
-func (a *agent) watchReplay(ctx context.Context) {
-	if err := a.Launcher.Start(ctx, background.AwaitReplay); err != nil {
-		a.Log.Infof("the end of the replay is seen by the next monitor only: %v", err)
-	}
-}
-
-// awaitReplay is what the process does that watchReplay starts: it waits until the server accepts connections, or runs no more.
-func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
-	ctx, cancel := context.WithTimeout(ctx, server.ReplayWatchTimeout)
-	defer cancel()
-	if err := a.Server.AwaitEndOfStartup(ctx); err != nil {
-		return ocf.Success, nil //nolint:nilerr // the monitors tell what is the matter
-	}
-	ctx, cancelLast := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
-	defer cancelLast()
-	result, err := a.Voter.Nominate(ctx, vote.NominateOptions{Patient: true})
-	if err != nil {
-		a.Log.Infof("the replay has ended, and a monitor finds out who is to be promoted: %v", err)
-	}
-	if result.Waiting.Text != "" {
-		a.Log.Infof("the replay has ended; %s", result.Waiting.Text)
 	}
 	return ocf.Success, nil
 }

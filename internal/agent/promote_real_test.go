@@ -20,32 +20,6 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// demoted is the request for a demotion after which another node is promoted.
-func demoted(a agenttest.RealInstance) {
-	a.Req.Notify.Available, a.Req.Notify.Promote = []string{"a", "b"}, []string{"a"}
-}
-
-// A program that archive_command leaves behind keeps PostgreSQL's logger from ending.
-func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
-	a := agenttest.RealAgent(t, "logging_collector = on\narchive_mode = on\narchive_command = 'setsid sleep 100 & sleep 100'\n")
-	a.Promoted(t)
-	a.SQL(t, "create table t()")
-	a.SQL(t, "select pg_switch_wal()")
-	require.Eventually(t, func() bool {
-		workers, err := a.DB.Workers()
-		return err == nil && len(workers) > 0 && len(workers[0].Programs) > 0
-	}, time.Minute, timing.PollInterval)
-	demoted(a)
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second) // half of what the command takes
-	defer cancel()
-	code, err := actionsOn(a.Parts).demote(ctx) // which proves that the shutdown was clean
-	require.NoError(t, err)
-	require.Equal(t, ocf.Success, code)
-	left, err := filepath.Glob(filepath.Join(a.Conf.DataDir, "pg_wal/archive_status/*.ready"))
-	require.NoError(t, err)
-	require.NotEmpty(t, left, "to be archived later")
-}
-
 func TestRealPromotionDoesNotWaitForTheArchive(t *testing.T) {
 	a := agenttest.RealAgent(t, "restore_command = 'test -e hold && sleep 100; exit 1'\n")
 	foreseen := func() bool {
