@@ -10,9 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/agent/assembly"
-
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/journal"
@@ -26,7 +25,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Process is what the agent is given by its process.
+// Process holds the arguments, environment and output streams of the agent's process.
 type Process struct {
 	Args     []string // without the program's name
 	Environ  []string
@@ -37,12 +36,12 @@ type Process struct {
 	Version  string
 }
 
-// agent is one action under way.
+// agent runs one action. No other package can reach it: each gets only the parts that it needs.
 type agent struct{ *assembly.Parts }
 
 type actionFunc func(*agent, context.Context) (ocf.ExitCode, error)
 
-// The actions that need a configuration, by the names Pacemaker gives them.
+// actions are the actions that need the resource's parameters, by their OCF names.
 var actions = map[string]actionFunc{
 	metadata.Start:       (*agent).start,
 	metadata.Stop:        (*agent).stop,
@@ -54,14 +53,13 @@ var actions = map[string]actionFunc{
 	metadata.ValidateAll: (*agent).validate,
 }
 
-// Run carries out the action that p asks for and returns the process's exit code.
-// Meta-data and methods are answered before any configuration is read.
+// Run runs the action that p names on this machine, and returns the exit code.
 func Run(ctx context.Context, p Process) ocf.ExitCode {
 	dieBySignal()
 	return RunOn(ctx, system.Local(p.Environ), p)
 }
 
-// RunOn is Run in other surroundings than this machine's.
+// RunOn is Run on the given system, which may be a simulated one. meta-data and methods are answered before any parameter is read.
 func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	req := ocf.ParseRequest(p.Args, p.Environ, p.Started)
 	req.ExtendIfLate(time.Now())
@@ -100,9 +98,9 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	}
 	ctx, cancel := context.WithDeadline(ctx, req.Deadline)
 	defer cancel()
-	journal := journal.New(req, noteDown(sys.Host, p, req, log))
-	code, err := inTime(req, func() (ocf.ExitCode, error) {
-		return contained(log, func() (ocf.ExitCode, error) {
+	journal := journal.New(req, journalWriter(sys.Host, p, req, log))
+	code, err := withinTimeout(req, func() (ocf.ExitCode, error) {
+		return recoverPanic(log, func() (ocf.ExitCode, error) {
 			a := newAgent(ctx, sys, p, req, log, journal)
 			defer a.KeepMemory()
 			return do(a, ctx)
@@ -112,7 +110,7 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	return conclude(req, log, code, err)
 }
 
-// conclude tells Pacemaker why an action has ended as it has, and gives the process's exit code.
+// conclude passes the exit reason to Pacemaker, and returns the exit code.
 func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) ocf.ExitCode {
 	if err != nil && req.Action == metadata.Notify { // which always succeeds
 		log.Warnf("%v", err)
@@ -128,10 +126,9 @@ func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) oc
 	return code
 }
 
-// inTime gives an action up that does not come back although its deadline is over: it
-// waits where no deadline reaches, in a system call on storage that hangs. Pacemaker
-// would kill it a moment later, without a word, and fence the node after a stop.
-func inTime(req ocf.Request, do func() (ocf.ExitCode, error)) (ocf.ExitCode, error) {
+// withinTimeout abandons an action that has not returned after its deadline, such as one that is blocked in a system call on hung
+// storage. Pacemaker would kill it a moment later without an exit reason, and fence the node if it is a stop.
+func withinTimeout(req ocf.Request, do func() (ocf.ExitCode, error)) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithDeadline(context.Background(), req.Overdue())
 	defer cancel()
 	code, err := command.Within(ctx, 0, do)
@@ -141,6 +138,7 @@ func inTime(req ocf.Request, do func() (ocf.ExitCode, error)) (ocf.ExitCode, err
 	return code, err
 }
 
+// newAgent reads the parameters and builds the parts for one action.
 func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *journal.Journal) *agent {
 	env := func(name string) string { return command.Variable(p.Environ, name) }
 	a := &assembly.Parts{
@@ -152,4 +150,9 @@ func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request
 	a.DB = sys.Open(a.Conf.Instance())
 	a.Assemble()
 	return &agent{a}
+}
+
+// stateUnknown fails an action that cannot find out the state of the instance.
+func (a *agent) stateUnknown(err error) (ocf.ExitCode, error) {
+	return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
 }

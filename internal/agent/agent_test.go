@@ -13,9 +13,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Storage that hangs is not to be had for a test: an action waits for ever, and takes no
-// notice of its deadline, as a system call does.
-func TestActionThatDoesNotComeBack(t *testing.T) {
+// The action blocks forever and ignores its deadline, as a system call on hung storage does.
+func TestActionThatDoesNotReturn(t *testing.T) {
 	const said = "gave up after its timeout of 400ms: the operating system did not answer"
 	for name, want := range map[string]struct {
 		code ocf.ExitCode

@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// recallConstraints is for the first start after a boot. The node has then forgotten that it stepped back or was kept down, and
-// would leave the constraint in place.
+// recallConstraints finds this node's own bans in the CIB, in the first start after a boot. The files that recorded them are gone
+// then, and the bans would be left in place.
 func (a *agent) recallConstraints(ctx context.Context) {
 	if !a.Memory.IsNew() || a.Req.Node() == "" {
 		return

@@ -17,8 +17,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// A primary whose data are given to another user goes on, for those who are connected. It
-// lets nobody in any more. Its monitor does not say that it is gone, and stop ends it.
+// A primary whose data directory gets another owner still serves its sessions, but accepts no new ones. Its monitor does not
+// report it as stopped, and stop ends it.
 func TestRealDataGivenToAnotherUser(t *testing.T) {
 	const other = "4711:4711"
 	for what, given := range map[string][]string{

@@ -11,13 +11,13 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// monitorAtActualAddress is a monitor's result for an instance that does not listen where pghost and pgport say,
-// and was asked where it does.
+// monitorAtActualAddress monitors an instance that does not listen at pghost and pgport, and has answered at its actual address.
+// The result is degraded.
 func (a *agent) monitorAtActualAddress(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	why := reason.WrongAddress.With(config.FormatAddress(status.ActualAddress.Host, status.ActualAddress.Port), a.Conf.Address())
 	why.Help = a.Judge.AddressAdvice(*status.ActualAddress)
 	a.Status.SetWarning(ocf.Explain(why))
-	code, err := a.report(ctx, status)
+	code, err := a.monitorRole(ctx, status)
 	if err != nil {
 		return code, err
 	}
@@ -25,15 +25,15 @@ func (a *agent) monitorAtActualAddress(ctx context.Context, status pg.Status) (o
 	return a.Status.Degrade(code, why)
 }
 
-// monitorRefused is a recurring monitor's result for an instance that keeps the agent out, and whose role is known
-// from elsewhere. It goes on to be one that others can succeed, and that can succeed others.
-func (a *agent) monitorRefused(ctx context.Context, s judge.Observation, code ocf.ExitCode) (ocf.ExitCode, error) {
+// monitorRefused is the recurring monitor of an instance that refuses the agent's connections, and whose role (code) is known from
+// its files. The result is degraded. The scores are kept up, so that a failover from or to this node remains possible.
+func (a *agent) monitorRefused(ctx context.Context, o judge.Observation, code ocf.ExitCode) (ocf.ExitCode, error) {
 	if code == ocf.Success {
 		if err := a.Receiver.RefuseDiverged(ctx); err != nil {
 			return reason.Refuse(err)
 		}
 	}
-	why := a.Judge.RefusalReason(s)
+	why := a.Judge.RefusalReason(o)
 	a.Status.SetWarning(ocf.Explain(why))
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()

@@ -16,8 +16,8 @@ func serverError(code, message string) error {
 	return &pgconn.PgError{Severity: "FATAL", Code: code, Message: message}
 }
 
-// A primary that keeps the agent out stays what it is, keeps its score, and leaves those of the others alone.
-func TestAPrimaryThatKeepsTheAgentOut(t *testing.T) {
+// A primary that refuses the agent's connections keeps its role and its score, and leaves the other scores alone.
+func TestAPrimaryThatRefusesTheAgent(t *testing.T) {
 	for featureSet, want := range map[string]ocf.ExitCode{"3.16.1": ocf.DegradedPromoted, "3.3.0": ocf.RunningPromoted} {
 		a, _ := agenttest.New(map[string]string{})
 		a.Req.Request = agenttest.MonitorOf("Promoted", featureSet)

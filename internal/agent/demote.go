@@ -12,43 +12,42 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// demote makes the primary a standby: a clean shutdown, and a start as a standby. When
-// the transition stops the instance next, it is left down: starting it would cost the
-// cluster a second shutdown, and a crashed one a second crash recovery.
+// demote makes the primary a standby, by a clean shutdown and a start as a standby. If the transition stops the instance next, it
+// is left down: a start would cost a second shutdown, and after a crash a second crash recovery.
 func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("demote-begin")
 	a.Voter.CompleteStops()
 	if err := a.Claim.TakeOver(ctx); err != nil {
-		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
+		return a.stateUnknown(err)
 	}
 	a.Forget()
 	if a.Storage.HasHung() {
 		return a.demoteHung(ctx)
 	}
 	defer a.Background.Wait()
-	a.Background.Go(func() { // the notification has done so, as a rule
+	a.Background.Go(func() { // usually the notification has done this already
 		if err := a.Records.ConsentToMove(ctx); err != nil {
 			a.Log.Infof("the promotion of another node may wait for this one's vote: %v", err)
 		}
 	})
 	processes, err := a.DB.Processes()
 	if err != nil {
-		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
+		return a.stateUnknown(err)
 	}
 	if processes.Postmaster == 0 {
 		return a.demoteStopped(ctx)
 	}
 	var standby bool
-	var who map[int]pg.WALSender
+	var senders map[int]pg.WALSender
 	_ = parallel.Beside(
-		func() { who = a.Server.WALSenders(ctx) },
+		func() { senders = a.Server.WALSenders(ctx) },
 		func() error { standby = a.Server.IsStandby(ctx); return nil })
 	if standby {
 		return ocf.Success, nil
 	}
 	err = parallel.Beside(
 		func() { a.Ballots.ClearShutdownLSN(ctx) },
-		func() error { return a.Server.ShutDownForDemotion(ctx, who) })
+		func() error { return a.Server.ShutDownForDemotion(ctx, senders) })
 	if err != nil {
 		return reason.Refuse(err)
 	}
@@ -56,8 +55,8 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	return a.demoteDown(ctx)
 }
 
-// demoteDown goes on once the instance is down: the shutdown must have been clean, of
-// a primary or of a standby that could not be asked.
+// demoteDown continues after the shutdown, which must have been clean. It publishes where the WAL ends, and starts the standby.
+// The instance may also have been a standby that did not answer.
 func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 	control, err := a.DB.Control(ctx)
 	if err != nil && a.Req.StoppedNext() {
@@ -83,7 +82,7 @@ func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	end, known := a.DB.ShutdownEnd(ctx, control)
 	if !known {
-		return a.followUp(ctx)
+		return a.startAndPublishEnd(ctx)
 	}
 	err = parallel.Beside(
 		func() {
@@ -98,8 +97,7 @@ func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, nil
 }
 
-// demoteStopped is demote on an instance that does not run, because it crashed or was
-// stopped by hand.
+// demoteStopped demotes an instance that has crashed or was stopped by hand.
 func (a *agent) demoteStopped(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.Server.EndOrphans(ctx); err != nil {
 		return reason.Refuse(err)
@@ -109,12 +107,12 @@ func (a *agent) demoteStopped(ctx context.Context) (ocf.ExitCode, error) {
 		return ocf.Success, nil
 	}
 	a.Ballots.ClearShutdownLSN(ctx)
-	return a.followUp(ctx)
+	return a.startAndPublishEnd(ctx)
 }
 
-// followUp starts an old primary as a standby whose WAL does not tell where it ends, and
-// tells the candidate that when it has replayed all it had.
-func (a *agent) followUp(ctx context.Context) (ocf.ExitCode, error) {
+// startAndPublishEnd starts an old primary as a standby when its files do not show where its WAL ends. It publishes that position
+// for the candidate if all local WAL has been replayed.
+func (a *agent) startAndPublishEnd(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.Server.StartStandby(ctx); err != nil {
 		return reason.Refuse(err)
 	}
@@ -122,7 +120,7 @@ func (a *agent) followUp(ctx context.Context) (ocf.ExitCode, error) {
 	switch s, err := a.DB.WALPosition(ctx); {
 	case err != nil:
 		a.Log.Warnf("the standby is up, and cannot tell the other nodes where the WAL ended: %v", err)
-	case !s.EndKnown(): // less than what there is would have a candidate take itself for complete
+	case !s.EndKnown(): // with too low a position, a candidate that lacks WAL would count as complete
 		a.Log.Warnf("the standby is up, and still replays what it had, %s by now: the other nodes are not told where the WAL ended", action.FormatPosition(s.End))
 	default:
 		a.Ballots.PublishShutdownLSN(ctx, s.End)
@@ -131,7 +129,7 @@ func (a *agent) followUp(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, nil
 }
 
-// demoteHung leaves no standby. If no stop follows, it fails, so that one does.
+// demoteHung kills a primary whose storage hangs. That leaves no standby, so it fails unless a stop follows.
 func (a *agent) demoteHung(ctx context.Context) (ocf.ExitCode, error) {
 	err := parallel.Beside(func() { a.Ballots.ClearShutdownLSN(ctx) }, func() error { return a.Storage.Kill(ctx) })
 	switch {

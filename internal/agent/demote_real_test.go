@@ -16,8 +16,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// A promotion is held where standby.signal is gone and the role is still the old one. Let go after the demotion, it must
-// not come to its end.
+// A promotion is held after standby.signal is removed and before the role changes. Released after the demotion, it must not complete.
 func TestRealDemotionOfAHalfPromoted(t *testing.T) {
 	a := agenttest.RealAgent(t, "recovery_end_command = 'while test -e hold; do sleep 0.01; done'\n") // in the data directory
 	hold := filepath.Join(a.Conf.DataDir, "hold")

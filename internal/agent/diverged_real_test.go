@@ -19,7 +19,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// A standby that started while there was no primary meets one whose log it has left: it stays halted, and is refused.
+// A standby that started while there was no primary has diverged from the new one: it stays halted, and its monitor fails.
 func TestRealDivergedAtThePromotion(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
 	old.NeedsReload(t)

@@ -1,7 +1,6 @@
-// Package agent carries out one action of the resource agent, one file an action.
-// It is the only place where the cluster, the database and the decisions meet.
+// Package agent runs the actions of the resource agent and its background processes. Each action has a file, and puts the steps
+// of the packages below this one in order. It keeps no state of its own.
 //
-// An action returns an exit code and an error. For a monitor, 7 (stopped) and 8
-// (running, promoted) are results and not errors; everything else that is not
-// success comes with an error, whose text becomes the exit reason.
+// An action returns an exit code and an error. For a monitor, 7 (stopped) and 8 (running, promoted) are results and not errors.
+// Any other code but success comes with an error, whose text becomes the exit reason.
 package agent

@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// noteDown writes an entry where no storage can hold it up. An action is not worth less without it.
-func noteDown(journal system.Journal, p Process, req ocf.Request, log *ocf.Logger) func(past.Entry) {
+// journalWriter returns a function that appends an entry to the journal below /run, where no disk can block it. Errors are only logged.
+func journalWriter(journal system.Journal, p Process, req ocf.Request, log *ocf.Logger) func(past.Entry) {
 	recent := recentJournal(p.Environ, req)
 	return func(e past.Entry) {
 		if err := journal.Note(recent, e); err != nil {
@@ -21,11 +21,12 @@ func noteDown(journal system.Journal, p Process, req ocf.Request, log *ocf.Logge
 	}
 }
 
+// recentJournal returns the path of the journal below /run.
 func recentJournal(environ []string, req ocf.Request) string {
 	return past.RecentPath(cmp.Or(command.Variable(environ, "HA_RSCTMP"), past.DefaultRecentDir), req.Instance)
 }
 
-// storeJournalLater is for a monitor, after a role change.
+// storeJournalLater starts the process store-journal if a role change has left entries to store.
 func (a *agent) storeJournalLater(ctx context.Context) {
 	if !a.Host.ToStore(past.RecentPath(a.Dir.Name(), a.Req.Instance)) {
 		return
@@ -35,7 +36,7 @@ func (a *agent) storeJournalLater(ctx context.Context) {
 	}
 }
 
-// storeJournal is the process that it starts.
+// storeJournal is the process store-journal. It copies the journal to the disk.
 func storeJournal(_ context.Context, sys system.System, p Process, req ocf.Request, _ *ocf.Logger) ocf.ExitCode {
 	dir := cmp.Or(command.Variable(p.Environ, past.DirVariable), past.DefaultDir)
 	if sys.Host.Store(recentJournal(p.Environ, req), past.Path(dir, req.Instance)) != nil {

@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// monitor tells the truth about the instance. While PostgreSQL answers, that costs
-// one connection and no other process, unless a promotion score has changed.
+// monitor reports the state of the instance. While PostgreSQL answers, that costs one connection and no other process, unless a
+// promotion score has changed.
 func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	if !a.Req.Recurring() {
 		a.resetPublished()
@@ -24,30 +24,31 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 		return ocf.NotRunning, nil
 	}
 	a.Receiver.ReleaseOverdue(ctx)
-	status, err := a.Server.AwaitStatus(ctx)
+
+	status, queryErr := a.Server.AwaitStatus(ctx)
+	if queryErr == nil {
+		return a.monitorUp(ctx, status)
+	}
+	processes, restarted, err := a.Server.FindProcesses(ctx)
 	if err != nil {
-		found, back, unknown := a.Server.FindProcesses(ctx)
-		if unknown != nil {
-			return reason.Refuse(reason.StateUnknown.Because(unknown, a.Conf.DataDir))
-		}
-		if back {
-			status, err = a.Server.AwaitStatus(ctx)
-		}
-		if err != nil {
-			if hung := a.Storage.CheckByProcesses(ctx, err, found); hung != nil {
-				return reason.Refuse(hung)
-			}
-			code, err := a.monitorNoAnswer(ctx, err, found)
-			if code == ocf.NotRunning && a.Req.Probe() {
-				a.Ballots.PublishOfflineLSN(ctx)
-			}
-			return code, err
+		return a.stateUnknown(err)
+	}
+	if restarted { // by the watcher, after a crash
+		if status, queryErr = a.Server.AwaitStatus(ctx); queryErr == nil {
+			return a.monitorUp(ctx, status)
 		}
 	}
-	return a.monitorUp(ctx, status)
+	if hung := a.Storage.CheckByProcesses(ctx, queryErr, processes); hung != nil {
+		return reason.Refuse(hung)
+	}
+	code, err := a.monitorNoAnswer(ctx, queryErr, processes)
+	if code == ocf.NotRunning && a.Req.Probe() {
+		a.Ballots.PublishOfflineLSN(ctx)
+	}
+	return code, err
 }
 
-// monitorUp is for an instance that has answered.
+// monitorUp monitors an instance that has answered.
 func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	a.Judge.NoteAnswer()
 	if err := a.Storage.CheckByStatus(ctx, status); err != nil {
@@ -64,21 +65,26 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 	}
 	a.Status.ResetDegraded()
 	a.Status.SetWarning(a.Records.StoreWarning())
-	code, err := a.report(ctx, status)
+	code, err := a.monitorRole(ctx, status)
 	if err == nil && a.Req.Recurring() {
 		a.removeStaleBans(ctx)
 	}
 	return code, err
 }
 
-// report is a monitor's result for an instance that has answered.
-func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
-	if status.InRecovery {
-		if going, err := a.Promoter.StillPromoting(ctx); going || err != nil {
-			return a.Promoter.MonitorResult(err)
-		}
-		return a.Standby.Monitor(ctx, status)
+// monitorRole does the work of the role that PostgreSQL has reported.
+func (a *agent) monitorRole(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
+	if !status.InRecovery {
+		return a.monitorPrimary(ctx, status)
 	}
+	if promoting, err := a.Promoter.StillPromoting(ctx); promoting || err != nil {
+		return a.Promoter.MonitorResult(err)
+	}
+	return a.Standby.Monitor(ctx, status)
+}
+
+// monitorPrimary checks that the primary has not been replaced, and then does its upkeep, the most urgent first.
+func (a *agent) monitorPrimary(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	if err := a.Primary.RefuseSuperseded(ctx, status); err != nil {
 		return reason.Refuse(err)
 	}
@@ -103,9 +109,8 @@ func (a *agent) report(ctx context.Context, status pg.Status) (ocf.ExitCode, err
 	return ocf.RunningPromoted, nil
 }
 
-// resetPublished has the next monitor tell the version, and the next start: the attributes go with the node's
-// Pacemaker, and a probe follows each start of that, also while PostgreSQL runs on under
-// maintenance mode.
+// resetPublished makes the next monitor publish its attributes again. They are lost when the node's Pacemaker restarts, and a
+// probe follows each restart, also while PostgreSQL keeps running in maintenance mode.
 func (a *agent) resetPublished() {
 	a.Status.RepublishVersion()
 	a.Restarts.Republish()

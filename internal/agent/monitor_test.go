@@ -14,9 +14,8 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// The version is told once, again after an upgrade, and by the next monitor where it could
-// not be told. Who runs a monitor by hand tells nothing.
-func TestTheVersionIsTold(t *testing.T) {
+// The version is published once, again after an upgrade, and by the next monitor after a failure. A monitor run by hand publishes nothing.
+func TestTheVersionIsPublished(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{})
 	name := "b " + crm.VersionAttribute("pgsqld")
 	tell := func(version string) {
@@ -56,8 +55,8 @@ func TestTheVersionIsTold(t *testing.T) {
 	require.Equal(t, "1.1", cluster.Attributes[name])
 }
 
-// A monitor wakes what was halted for a vote and forgotten, also where the instance gives no answer.
-func TestAMonitorEndsAForgottenPromise(t *testing.T) {
+// A monitor releases a WAL receiver that was halted for a vote too long ago, even if the instance does not answer.
+func TestAMonitorReleasesAnOverdueHold(t *testing.T) {
 	a, _ := agenttest.WithoutServer(t)
 	a.Req.Request = agenttest.MonitorOf("Unpromoted", "3.16.1")
 	for age, bound := range map[time.Duration]bool{0: true, time.Minute: false} {

@@ -12,51 +12,50 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// monitorNoAnswer is for an instance that could not be asked. found is findProcesses's. One that somebody restarts at this moment is asked once
-// more.
-func (a *agent) monitorNoAnswer(ctx context.Context, asked error, found pg.Processes) (ocf.ExitCode, error) {
-	s := a.Judge.Examine(asked, found)
-	if !a.Judge.IsBeingRestarted(s) {
-		return a.unanswered(ctx, s)
+// monitorNoAnswer monitors an instance whose query has failed with queryErr. One that somebody is restarting at this moment is
+// queried once more. The processes must come from FindProcesses, which also claims a dead postmaster.
+func (a *agent) monitorNoAnswer(ctx context.Context, queryErr error, processes pg.Processes) (ocf.ExitCode, error) {
+	observed := a.Judge.Examine(queryErr, processes)
+	if !a.Judge.IsBeingRestarted(observed) {
+		return a.monitorByProcesses(ctx, observed)
 	}
 	a.Judge.AwaitReturn(ctx)
-	found, err := a.DB.Processes()
+	processes, err := a.DB.Processes()
 	if err != nil {
-		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
+		return a.stateUnknown(err)
 	}
-	if found.Postmaster != 0 {
+	if processes.Postmaster != 0 {
 		status, err := a.Server.AwaitStatus(ctx)
 		if err == nil {
 			return a.monitorUp(ctx, status)
 		}
-		asked = err
+		queryErr = err
 	}
-	return a.unanswered(ctx, a.Judge.Examine(asked, found))
+	return a.monitorByProcesses(ctx, a.Judge.Examine(queryErr, processes))
 }
 
-// unanswered judges an instance that could not be asked, by its processes and its
-// pg_control. found is findProcesses's: who looks anew and finds no server has not claimed its death.
-func (a *agent) unanswered(ctx context.Context, s judge.Observation) (ocf.ExitCode, error) {
-	if s.IsStartingUp() && a.Server.Replay.Advances(ctx, s.SegmentSize()) {
-		return a.monitorReplaying(ctx, s)
+// monitorByProcesses derives the result from the instance's processes and pg_control.
+func (a *agent) monitorByProcesses(ctx context.Context, o judge.Observation) (ocf.ExitCode, error) {
+	if o.IsStartingUp() && a.Server.Replay.Advances(ctx, o.SegmentSize()) {
+		return a.monitorReplaying(ctx, o)
 	}
-	v := a.Judge.Decide(s)
-	if v.Err != nil && a.Req.Recurring() && !s.HasPostmaster() && a.Claim.IsReported() {
+	v := a.Judge.Decide(o)
+	if v.Err != nil && a.Req.Recurring() && !o.HasPostmaster() && a.Claim.IsReported() {
 		a.Log.Infof("the postmaster is gone, and Pacemaker has been told: %v", v.Err)
-		return s.RoleBefore(), nil
+		return o.RoleBefore(), nil
 	}
-	return a.judged(ctx, s, v)
+	return a.applyVerdict(ctx, o, v)
 }
 
-// judged is a monitor's result for a verdict that needed no answer from PostgreSQL.
-func (a *agent) judged(ctx context.Context, s judge.Observation, v judge.Verdict) (ocf.ExitCode, error) {
+// applyVerdict returns the result for a verdict, unless a promotion goes on or PostgreSQL keeps refusing the agent.
+func (a *agent) applyVerdict(ctx context.Context, o judge.Observation, v judge.Verdict) (ocf.ExitCode, error) {
 	if v.Err == nil && v.Code == ocf.Success {
-		if going, err := a.Promoter.StillPromoting(ctx); going || err != nil {
+		if promoting, err := a.Promoter.StillPromoting(ctx); promoting || err != nil {
 			return a.Promoter.MonitorResult(err)
 		}
 	}
-	if v.Err == nil && a.Judge.IsPersistentlyRefused(s) {
-		return a.monitorRefused(ctx, s, v.Code)
+	if v.Err == nil && a.Judge.IsPersistentlyRefused(o) {
+		return a.monitorRefused(ctx, o, v.Code)
 	}
 	if v.Warning != "" {
 		a.Log.Warnf("%s", v.Warning)
@@ -64,8 +63,8 @@ func (a *agent) judged(ctx context.Context, s judge.Observation, v judge.Verdict
 	return v.Code, v.Err
 }
 
-// monitorReplaying is a monitor's result for an instance that replays and lets nobody in yet.
-func (a *agent) monitorReplaying(ctx context.Context, s judge.Observation) (ocf.ExitCode, error) {
+// monitorReplaying monitors an instance that replays WAL and accepts no connections yet.
+func (a *agent) monitorReplaying(ctx context.Context, o judge.Observation) (ocf.ExitCode, error) {
 	if !a.Req.Recurring() {
 		standby, err := a.DB.StandbySignal()
 		if err == nil && !standby {
@@ -73,11 +72,11 @@ func (a *agent) monitorReplaying(ctx context.Context, s judge.Observation) (ocf.
 		}
 		return ocf.Success, nil
 	}
-	a.Status.Show(ctx, nodestatus.Notice{Subject: "replay", Text: a.Server.Replay.Describe(ctx, s.SegmentSize())})
+	a.Status.Show(ctx, nodestatus.Notice{Subject: "replay", Text: a.Server.Replay.Describe(ctx, o.SegmentSize())})
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	if code := s.RoleBefore(); code != ocf.Success {
-		if left, long := a.Crashes.IsReplayTooLong(wait, s.SegmentSize()); long {
+	if code := o.RoleBefore(); code != ocf.Success {
+		if left, long := a.Crashes.IsReplayTooLong(wait, o.SegmentSize()); long {
 			return reason.Refuse(reason.LongReplay.With(left >> 20))
 		}
 		return code, nil

@@ -17,7 +17,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// phases has what to do in a notification, by its phase. In the others there is nothing to do.
+// phases has the work of each notification that has any.
 var phases = map[string]func(*agent, context.Context) error{
 	"pre-start":        func(a *agent, ctx context.Context) error { return a.Records.BeforeStart(ctx) },
 	"pre-demote":       (*agent).beforeDemote,
@@ -26,29 +26,28 @@ var phases = map[string]func(*agent, context.Context) error{
 	action.PostStop:    func(a *agent, ctx context.Context) error { return a.List.AfterStop(ctx) },
 }
 
-// idle says whether a request is a notification that asks for nothing. Most do, Pacemaker waits
-// for each on all nodes, and clients wait for Pacemaker: so not even the parameters are read.
+// idle reports whether a request is a notification with nothing to do. Most are. Pacemaker waits for each on all nodes, and clients
+// wait for Pacemaker, so not even the parameters are read then.
 func idle(r ocf.Request) bool {
 	if r.Action != metadata.Notify {
 		return false
 	}
 	phase := r.Notify.Phase()
 	if phase == action.PrePromote { // in a switchover nobody votes
-		return r.Notify.Problem() == nil && !vote.HasStopsToNote(r, r.Notify.Promote) && election.Classify(action.Lists(r.Notify)).Kind == election.Switchover
+		return r.Notify.Problem() == nil && !vote.HasStopsToNote(r, r.Notify.Promote) &&
+			election.Classify(action.Lists(r.Notify)).Kind == election.Switchover
 	}
 	if phase == action.PostPromote {
 		return !standby.MayCascade(r)
 	}
-	if keeps, _ := r.Param(metadata.Sync); phase == action.PostStop {
-		return keeps == "" || !slices.Contains(r.Notify.Promoted, r.Node())
+	if syncMode, _ := r.Param(metadata.Sync); phase == action.PostStop {
+		return syncMode == "" || !slices.Contains(r.Notify.Promoted, r.Node())
 	}
 	return phases[phase] == nil
 }
 
-// notify prepares the actions of a transition. Pacemaker ignores its result, so it
-// always succeeds, and what promote must know travels in private attributes. All other
-// actions of a transition wait for it, so it does nothing that can wait: the clean-up
-// after a promotion is left to the new primary's monitors.
+// notify prepares the actions of a transition. Pacemaker ignores its result, so it always succeeds, and what promote must know is
+// passed in private attributes. The whole transition waits for it, so whatever can wait is left to the new primary's monitors.
 func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 	if err := phases[a.Req.Notify.Phase()](a, ctx); err != nil { // the others are idle
 		a.Log.Warnf("notification %s: %v", a.Req.Notify.Phase(), err)
@@ -57,8 +56,7 @@ func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, nil
 }
 
-// beforeDemote is for what a demotion and a promotion would have to wait for, as long as
-// clients can still write.
+// beforeDemote does ahead of time, while clients can still write, what the demotion and the promotion would have to wait for.
 func (a *agent) beforeDemote(ctx context.Context) error {
 	noted := a.Voter.NoteStops(a.Req.Notify.Demote)
 	a.Cause.FindLater(ctx)
@@ -70,9 +68,8 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 	return errors.Join(noted, role, vote, checkpoint)
 }
 
-// checkpoint makes a primary that is to be demoted write its dirty buffers, so that the
-// shutdown has little left to write. One that took long is followed by another one, as long
-// as half of the action's time is left and another node waits for the role.
+// checkpoint makes a primary that is to be demoted write its dirty buffers, so that its shutdown is short. A slow checkpoint is
+// repeated while half of the action's time is left and another node is to be promoted.
 func (a *agent) checkpoint(ctx context.Context) error {
 	if !slices.Contains(a.Req.Notify.Demote, a.Req.Node()) || a.Storage.HasHung() {
 		return nil
@@ -84,5 +81,6 @@ func (a *agent) checkpoint(ctx context.Context) error {
 	}
 	defer conn.Close()
 	failpoint.Hit("notify-checkpoint")
-	return server.CheckpointRepeatedly(ctx, conn, func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() })
+	again := func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() }
+	return server.CheckpointRepeatedly(ctx, conn, again)
 }

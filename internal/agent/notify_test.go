@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// Of the notifications that a switchover waits for only the one before the demotion has something to do, and the standbys' last.
+// Of the notifications in a switchover, only pre-demote and the standbys' post-promote have work to do.
 func TestIdleNotifications(t *testing.T) {
 	const prefix = "OCF_RESKEY_CRM_meta_notify_"
 	request := func(action, kind, operation string, more ...string) ocf.Request {

@@ -8,14 +8,12 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// The Go runtime ends a program that panics with 2. That is OCF_ERR_ARGS, which bans the
-// instance from the node, also where a healthy one was only looked at. So a panic becomes
-// a failure like any other, in two ways: contained, around an action, and dieBySignal, for
-// what happens in the goroutines that an action starts, in those of libraries, and to the
-// runtime itself.
+// The Go runtime ends a program that panics with exit code 2. That is OCF_ERR_ARGS, which bans the instance from the node, even a
+// healthy one that was only monitored. So a panic is made an ordinary failure: by recoverPanic in the action's own goroutine, and by
+// dieBySignal in all others and in the runtime itself.
 
-// contained gives the panic of an action as an error, and logs where it happened.
-func contained(log *ocf.Logger, do func() (ocf.ExitCode, error)) (code ocf.ExitCode, err error) {
+// recoverPanic returns a panic of do as an error, and logs its stack.
+func recoverPanic(log *ocf.Logger, do func() (ocf.ExitCode, error)) (code ocf.ExitCode, err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			log.Errorf("%v: %s", p, strings.ReplaceAll(string(debug.Stack()), "\n\t", " "))
@@ -25,7 +23,6 @@ func contained(log *ocf.Logger, do func() (ocf.ExitCode, error)) (code ocf.ExitC
 	return do()
 }
 
-// dieBySignal has the runtime end this process by SIGABRT, after it has printed the stacks
-// to standard error, which Pacemaker logs. To Pacemaker a signal is a failure (1) of which
-// nobody can say the reason (operation_finished in its services_linux.c).
+// dieBySignal makes the runtime end this process with SIGABRT after a panic. It first prints the stacks to standard error, which
+// Pacemaker logs. Pacemaker counts a signal as a generic failure (1) without a reason (operation_finished in services_linux.c).
 func dieBySignal() { debug.SetTraceback("crash") }

@@ -18,7 +18,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// instead puts something in the place of an action.
+// instead replaces an action for one test.
 func instead(t *testing.T, name string, do actionFunc) {
 	t.Helper()
 	was := actions[name]
@@ -51,8 +51,7 @@ func TestPanicOfAnAction(t *testing.T) {
 	}
 }
 
-// What no action's goroutine can catch ends the process by a signal. This is run again in a
-// process that can be lost.
+// A panic outside the action's goroutine ends the process with a signal. The test runs itself in a child process for that.
 func TestPanicBesideAnAction(t *testing.T) {
 	const lost = "PGSQLMS_TEST_PANIC"
 	if os.Getenv(lost) != "" {

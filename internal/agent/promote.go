@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// promote makes the standby the primary, if it may, and returns as soon as it accepts
-// writes. The checkpoint that PostgreSQL then makes is not waited for.
+// promote makes the standby the primary, if it may become one, and returns as soon as it accepts writes. It does not wait for the
+// checkpoint that follows.
 func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("promote-begin")
 	defer a.Background.Wait()
@@ -19,39 +19,42 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	conn, status, err := a.Promoter.Connect(ctx)
 	if err != nil {
 		conn = nil
-		status, err = a.Promoter.StatusFromFiles(ctx, err)
+		if status, err = a.Promoter.StatusFromFiles(ctx, err); err != nil {
+			return reason.Refuse(err)
+		}
 	}
-	if err != nil {
-		return reason.Refuse(err)
-	}
-	p := &promotion.Attempt{Conn: conn, MayRestart: true}
-	defer p.Close()
+	attempt := &promotion.Attempt{Conn: conn, MayRestart: true}
+	defer attempt.Close()
 	if !status.InRecovery {
 		return a.promoteAgain(ctx, status)
 	}
+
+	// Halt the WAL receiver, count the votes, write the record, and check that no WAL has arrived since.
 	if err := a.Voter.Prepare(ctx, status); err != nil {
 		a.Crashes.CorrectCount(ctx) // or this failure and one that is counted twice could reach migration-threshold
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("promote-decided")
+
 	a.Promoter.NoteHalfSegment(status)
-	if err := a.carryOut(ctx, p); err != nil {
-		if startup, goesOn := a.Promoter.GoesOn(p, err); goesOn {
-			a.RememberPromotion()
-			a.Promoter.LeaveToMonitors(p, startup)
-			return ocf.Success, nil
+	if err := a.promoteServer(ctx, attempt); err != nil {
+		startup, goesOn := a.Promoter.GoesOn(attempt, err)
+		if !goesOn {
+			return reason.Refuse(reason.Promote.Because(err, a.Conf.DataDir))
 		}
-		return reason.Refuse(reason.Promote.Because(err, a.Conf.DataDir))
+		a.RememberPromotion()
+		a.Promoter.LeaveToMonitors(attempt, startup)
+		return ocf.Success, nil
 	}
 	failpoint.Hit("promote-writes")
 	a.RememberPromotion()
-	a.Promoter.SwitchSegment(ctx, p.Conn)
+	a.Promoter.SwitchSegment(ctx, attempt.Conn)
 	a.Claim.EnsureWatcher(ctx)
 	return ocf.Success, nil
 }
 
-// carryOut gives the order, and waits until the instance accepts writes.
-func (a *agent) carryOut(ctx context.Context, p *promotion.Attempt) (err error) {
+// promoteServer tells PostgreSQL to promote, and waits until it accepts writes.
+func (a *agent) promoteServer(ctx context.Context, p *promotion.Attempt) (err error) {
 	if p.Before, err = a.DB.NewestTimeline(); err != nil {
 		return err
 	}
@@ -64,8 +67,8 @@ func (a *agent) carryOut(ctx context.Context, p *promotion.Attempt) (err error) 
 	return a.Promoter.AwaitWrites(ctx, p)
 }
 
-// promoteAgain is for an instance that is a primary already: by a promotion that was cut
-// short and completed meanwhile, or by somebody's hand, beside the cluster.
+// promoteAgain handles an instance that is a primary already: an interrupted promotion has completed meanwhile, or somebody has
+// promoted it by hand. It succeeds unless the record names another primary.
 func (a *agent) promoteAgain(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	if !a.Req.Notify.Present() {
 		return ocf.Success, nil
@@ -76,7 +79,7 @@ func (a *agent) promoteAgain(ctx context.Context, status pg.Status) (ocf.ExitCod
 	}
 	h, err := a.Server.History(status.Current.Timeline)
 	if err != nil {
-		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
+		return a.stateUnknown(err)
 	}
 	record, err := a.Records.Read(ctx)
 	if err != nil {

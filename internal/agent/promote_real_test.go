@@ -35,12 +35,12 @@ func TestRealPromotionDoesNotWaitForTheArchive(t *testing.T) {
 	require.NoError(t, err)
 	p := &promotion.Attempt{Conn: conn, MayRestart: true}
 	defer p.Close()
-	require.NoError(t, actionsOn(a.Parts).carryOut(ctx, p))
+	require.NoError(t, actionsOn(a.Parts).promoteServer(ctx, p))
 	a.SQL(t, "create table t()")
 	require.Empty(t, a.SQL(t, "show restore_command"))
 }
 
-// With pg_hba.conf closed nobody can ask; how much WAL there is, and that writes are accepted, is seen in the files.
+// When pg_hba.conf rejects the agent, the WAL position and the end of the promotion are read from the files.
 func TestRealPromotionWithoutSQL(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	told, err := a.DB.WALPosition(t.Context())
@@ -66,7 +66,7 @@ func TestRealPromotionWithoutSQL(t *testing.T) {
 	done, err := a.DB.PromotedByFiles(t.Context(), 1)
 	require.NoError(t, err)
 	require.False(t, done)
-	require.NoError(t, actionsOn(a.Parts).carryOut(t.Context(), &promotion.Attempt{}))
+	require.NoError(t, actionsOn(a.Parts).promoteServer(t.Context(), &promotion.Attempt{}))
 
 	require.NoError(t, os.WriteFile(hba, open, 0o600))
 	require.NoError(t, a.DB.Reload(t.Context()))
@@ -77,15 +77,15 @@ func TestRealPromotionWithoutSQL(t *testing.T) {
 	require.False(t, status.InRecovery)
 }
 
-// A vote has stopped the startup process, which promotes, and nobody remembers it.
-func TestRealPromotionWithoutItsPromise(t *testing.T) {
+// A vote has halted the startup process, which has to do the promotion, and the file that records that is gone.
+func TestRealPromotionWithoutTheHoldFile(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	halted, err := a.DB.HaltReceiver(t.Context())
 	require.NoError(t, err)
 	require.True(t, halted)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	require.NoError(t, actionsOn(a.Parts).carryOut(ctx, &promotion.Attempt{}))
+	require.NoError(t, actionsOn(a.Parts).promoteServer(ctx, &promotion.Attempt{}))
 	a.Background.Wait()
 	a.SQL(t, "create table t()")
 }
@@ -104,7 +104,7 @@ func TestRealConflictsAreFound(t *testing.T) {
 	require.Equal(t, pg.Waits{KeepsFrom: probe.Answered("")}, w)
 }
 
-// A promotion that has outlasted its action is not taken for a standby by a monitor that is kept out.
+// A monitor that cannot connect does not mistake a promotion that has outlasted its action for a standby.
 func TestRealPromotionGoesOnWithoutSQL(t *testing.T) {
 	a := agenttest.RealAgent(t, "restore_command = 'while test -e hold; do sleep 0.1; done; exit 1'\n")
 	hold := filepath.Join(a.Conf.DataDir, "hold")

@@ -11,7 +11,7 @@ import (
 func (a *agent) reload(ctx context.Context) (ocf.ExitCode, error) {
 	processes, err := a.DB.Processes()
 	if err != nil {
-		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
+		return a.stateUnknown(err)
 	}
 	if processes.Postmaster == 0 {
 		return reason.Refuse(reason.NotRunning.With(a.Conf.DataDir, "reload"))

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// leaveReplaying ends a start whose server goes on replaying. What it was before is remembered for the monitors.
+// leaveReplaying ends a start whose server is still replaying WAL. It records the former role for the monitors.
 func (a *agent) leaveReplaying(ctx context.Context, wasPrimary bool) {
 	a.Server.Replay.Record()
 	a.Voter.NoteWasPrimary(wasPrimary)
@@ -27,20 +27,20 @@ func (a *agent) leaveReplaying(ctx context.Context, wasPrimary bool) {
 	}
 }
 
-// watchReplay leaves a process that waits for the end of the replay. A monitor may come much later, and
-// the cluster may have no primary until this node can be promoted.
+// watchReplay starts the process await-replay. The next monitor may come much later, and the cluster may have no primary until this
+// node can be promoted.
 func (a *agent) watchReplay(ctx context.Context) {
 	if err := a.Launcher.Start(ctx, background.AwaitReplay); err != nil {
 		a.Log.Infof("the end of the replay is seen by the next monitor only: %v", err)
 	}
 }
 
-// awaitReplay is what the process does that watchReplay starts: it waits until the server accepts connections, or runs no more.
+// awaitReplay is the process await-replay. It waits until the server accepts connections, and then offers it as a candidate.
 func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithTimeout(ctx, server.ReplayWatchTimeout)
 	defer cancel()
 	if err := a.Server.AwaitEndOfStartup(ctx); err != nil {
-		return ocf.Success, nil //nolint:nilerr // the monitors tell what is the matter
+		return ocf.Success, nil //nolint:nilerr // the monitors report the problem
 	}
 	ctx, cancelLast := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
 	defer cancelLast()

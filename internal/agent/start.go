@@ -11,8 +11,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// start brings the instance up, always as a standby: who is the primary is decided by
-// a promotion and by nothing else. A crashed primary replays its own WAL first.
+// start starts the instance, always as a standby: only a promotion makes a primary. A crashed primary replays its own WAL first.
 func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("start-begin")
 	a.recallConstraints(ctx)
@@ -26,11 +25,16 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	processes, _, err := a.Server.FindProcesses(ctx)
 	if err != nil {
-		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
+		return a.stateUnknown(err)
 	}
 	if processes.Postmaster != 0 {
 		return a.startRunning(ctx)
 	}
+	return a.startStopped(ctx)
+}
+
+// startStopped starts an instance that does not run, unless it has diverged, and offers it as a candidate.
+func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.Server.EndOrphans(ctx); err != nil {
 		return reason.Refuse(err)
 	}
@@ -75,25 +79,24 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, nil
 }
 
-// startRunning is start on an instance that is up: success when it is a standby, and is
-// to stay one.
+// startRunning handles an instance that runs already. It succeeds for a standby that is not being promoted.
 func (a *agent) startRunning(ctx context.Context) (ocf.ExitCode, error) {
 	status, err := a.Server.StatusOrRole(ctx)
 	switch {
 	case err != nil:
-		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
+		return a.stateUnknown(err)
 	case !status.InRecovery:
 		return reason.Refuse(reason.StartOnPrimary.With(a.Conf.DataDir))
 	}
 	promoting, err := a.Server.IsPromoting(ctx)
 	switch {
 	case err != nil:
-		return reason.Refuse(reason.StateUnknown.Because(err, a.Conf.DataDir))
+		return a.stateUnknown(err)
 	case promoting:
 		return reason.Refuse(reason.StartOnPromoting.With(a.Conf.DataDir))
 	}
 	status, err = a.Server.StatusOrRole(ctx)
-	if err != nil || !status.InRecovery { // the order has been carried out meanwhile
+	if err != nil || !status.InRecovery { // a promotion has completed meanwhile
 		return reason.Refuse(reason.StartOnPrimary.With(a.Conf.DataDir))
 	}
 	if !status.Streams() {

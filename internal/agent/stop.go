@@ -10,14 +10,14 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// stop ends the instance and proves it. It looks at no parameter but those that say
-// where the instance is: a failed stop gets the node fenced.
+// stop shuts the instance down and verifies that. It uses only the parameters that locate the instance, because a failed stop gets
+// the node fenced.
 func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("stop-begin")
 	if err := a.Claim.TakeOver(ctx); err != nil {
 		return reason.Refuse(reason.Stop.Because(err, a.Conf.DataDir, "a server that is being started"))
 	}
-	a.Ballots.ClearOfflineLSN(ctx) // the next start would not know of it any more
+	a.Ballots.ClearOfflineLSN(ctx) // the next start would not know that it was published
 	a.Forget()
 	if a.Storage.HasHung() {
 		return a.stopHung(ctx)
@@ -26,14 +26,14 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("stop-down")
-	a.retire(ctx)
+	a.withdraw(ctx)
 	return ocf.Success, nil
 }
 
-// retire ends every stop: the other nodes are to rely on this instance no longer.
-func (a *agent) retire(ctx context.Context) {
+// withdraw is the last step of every stop. It takes back what other nodes could rely on: the vote, and the unbroken streaming.
+func (a *agent) withdraw(ctx context.Context) {
 	_ = parallel.Beside(func() { a.Ballots.Withdraw(ctx) }, func() error {
-		// A restart may be broken off, and a primary would then wait for this node for ever.
+		// Also before a restart beside a primary: if that is aborted, the primary would wait for this node forever.
 		if !slices.Contains(a.Req.Notify.Start, a.Req.Node()) || !a.Req.NoOtherPrimary() {
 			a.Records.MarkBroken(ctx)
 		}
@@ -41,10 +41,11 @@ func (a *agent) retire(ctx context.Context) {
 	})
 }
 
+// stopHung kills an instance whose storage hangs.
 func (a *agent) stopHung(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.Storage.Kill(ctx); err != nil {
 		return reason.Refuse(err)
 	}
-	a.retire(ctx)
+	a.withdraw(ctx)
 	return ocf.Success, nil
 }

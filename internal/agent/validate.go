@@ -7,8 +7,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// validate checks the configuration, for validate-all. It runs in the way of no other
-// action but start.
+// validate checks the configuration, for validate-all. Of the other actions, only start makes these checks.
 func (a *agent) validate(ctx context.Context) (ocf.ExitCode, error) {
 	if len(a.Conf.Ignored) > 0 && len(a.Conf.Problems) == 0 {
 		return reason.Refuse(a.Conf.Ignored[0])

@@ -45,7 +45,7 @@ func TestRealNoActionFindsTheServerDownTooEarly(t *testing.T) {
 	}
 }
 
-// Whenever a stop begins, nothing runs after it, and Pacemaker hears of no failure of what it has stopped.
+// Whenever a stop begins, nothing runs after it, and no failure of the stopped server is reported to Pacemaker.
 func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
@@ -93,7 +93,7 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 	}
 }
 
-// The watcher itself takes the way by a standby: Pacemaker hears of no failure, and the server stays down.
+// The watcher hands over to a standby: no failure is reported to Pacemaker, and the server stays down.
 func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
@@ -120,7 +120,7 @@ func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
 }
 
 // The first monitor of the new role may be far away.
-func TestRealAPromotionSeesToAWatcher(t *testing.T) {
+func TestRealAPromotionStartsAWatcher(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	program := filepath.Join(t.TempDir(), "agent")
 	a.Host = system.LocalHost(program, nil)
@@ -136,7 +136,7 @@ func TestRealAPromotionSeesToAWatcher(t *testing.T) {
 	require.Eventually(t, func() bool { _, err := os.Stat(program + "." + string(background.WatchPostmaster)); return err == nil }, time.Minute, timing.PollInterval)
 }
 
-func TestRealARefusedPromotionPutsTheCountRight(t *testing.T) {
+func TestRealARefusedPromotionCorrectsTheFailCount(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	require.NoError(t, os.WriteFile(a.Crashes.ReportedFile(), []byte("2"), 0o600))
 	_, err := actionsOn(a.Parts).promote(t.Context())
