@@ -55,7 +55,7 @@ func (c *cluster) attend() {
 		switch {
 		case n.rejoins() || !n.Running() || !c.pacemaker.IsUp(n.Node) || n.harms > 0:
 		case primary != nil && n != primary && c.needsRejoin(n, primary):
-			if !n.runs(metadata.RepairProcess) {
+			if !n.runs(metadata.RepairProcess) || n.byHandUnfinished { // an automatic repair leaves that to the person
 				n.Start(rejoinProcess, c.rejoinByHand)
 			}
 		case !n.server.running() && c.pacemaker.FailCount(dc, n.Node) > 0:

@@ -4,6 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/hold"
+	"pgsqlms/internal/election"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 )
@@ -19,6 +22,8 @@ type exposure struct {
 	liedAt         time.Duration   // when it was reported as fenced, and ran on
 	reachableSince []time.Duration // from each node; never while it is not
 	startBegan     time.Duration   // the last start action
+	haltedAt       time.Duration   // its WAL receiver, if that has not been resumed since
+	holdEnded      time.Duration   // when the receiver was last resumed after a vote, for a good reason
 	lastAway       time.Duration   // when it last could not have voted
 	lastOutside    time.Duration   // when it last was no member of a partition with a quorum
 	damagedAt      time.Duration   // its WAL
@@ -32,7 +37,7 @@ type exposure struct {
 
 func newExposure(nodes int) exposure {
 	return exposure{
-		liedAt: never, damagedAt: never, selfRestarted: never, harmEnded: never, runWasFull: never,
+		liedAt: never, damagedAt: never, selfRestarted: never, harmEnded: never, runWasFull: never, haltedAt: never, holdEnded: never,
 		reachableSince: slices.Repeat([]time.Duration{never}, nodes),
 	}
 }
@@ -73,6 +78,30 @@ func (c *cluster) observe(n *node) {
 // rejoinedAfter is when a node that was wrongly reported as fenced counts as a member again, if it looks like one.
 const rejoinedAfter = 30 * time.Second
 
+// lastQuestion is how long before the end of a hold the agent may have tried the old primary for the last time.
+const lastQuestion = timing.StandbyQueryTimeout
+
+// noteHold follows the halts of a node's WAL receiver. A hold ends for a good reason if the node reaches a new primary, or if it has
+// run out and the record shows no new primary.
+func (c *cluster) noteHold(n *node, halts bool) {
+	now, since := c.world.Elapsed(), n.haltedAt
+	if halts {
+		if since == never {
+			n.haltedAt = now
+		}
+		return
+	}
+	n.haltedAt = never
+	successor := slices.ContainsFunc(c.others(n), func(other *node) bool {
+		return other.liedAt == never && other.server.writable() && c.world.Data.Reaches(n.Node, other.Node)
+	})
+	r, err := election.ParseRecord(c.pacemaker.Record(n.Node))
+	ranOut := now-since >= hold.Timeout && err == nil && !r.HasLeft(c.postgres.End(n.Node).Timeline)
+	if since != never && (successor || ranOut) {
+		n.holdEnded = now
+	}
+}
+
 // excusedByLie reports whether a commit is one of those under "If fencing reports success wrongly".
 func (c *cluster) excusedByLie(d commit) bool {
 	old := d.node
@@ -84,7 +113,8 @@ func (c *cluster) excusedByLie(d commit) bool {
 		standby := c.of(by)
 		startedOutOfReach := standby.startBegan > old.liedAt && old.reachableSince[standby.Index] > standby.startBegan
 		unwritable := standby.host.RunFull || standby.runWasFull > old.liedAt
-		return standby.liedAt != never || unwritable || startedOutOfReach
+		resumedOutOfReach := standby.holdEnded > old.liedAt && old.reachableSince[standby.Index] > standby.holdEnded-lastQuestion
+		return standby.liedAt != never || unwritable || startedOutOfReach || resumedOutOfReach
 	})
 }
 

@@ -24,6 +24,8 @@ type progress struct {
 	lastUnsolved  time.Duration           // when the cluster last had a primary, or too few nodes for an election
 	winnerCertain bool                    // at the last look
 	lastKeptDown  time.Duration           // when the agent last kept a crashed primary from starting
+	primary       term                    // at the last look
+	primarySince  time.Duration           // since when that one has taken writes
 	lastFree      map[*node]time.Duration // when its WAL receiver was last not halted
 }
 
@@ -105,6 +107,9 @@ func (c *cluster) certainWinner(last *node) *node {
 	if slices.ContainsFunc(voters, func(n *node) bool { return n.heldAway() && c.hasScore(dc, n) }) {
 		return nil // the standbys take that for a sign of a primary, for five monitors and a minute
 	}
+	if slices.ContainsFunc(voters, func(n *node) bool { return c.postgres.SeemsToStream(n.Node) && !c.hasScore(dc, n) }) {
+		return nil // it looks for a primary only after wal_receiver_timeout
+	}
 	if !slices.Contains(voters, last) && len(voters) < len(c.nodes)-1 {
 		return nil
 	}
@@ -144,6 +149,9 @@ func (c *cluster) checkPromotion(r pacemaker.Result) {
 // One slow call is no excuse.
 func (c *cluster) checkReceivers(primary *node) {
 	now := c.world.Elapsed()
+	if !primary.server.writable() || c.progress.primary != c.ledger.current {
+		c.progress.primary, c.progress.primarySince = c.ledger.current, now
+	}
 	for _, n := range c.nodes {
 		if !c.postgres.ReceiverHalted(n.Node) || !primary.server.writable() {
 			c.progress.lastFree[n] = now
@@ -151,7 +159,7 @@ func (c *cluster) checkReceivers(primary *node) {
 		since := c.progress.lastFree[n]
 		before := since - 2*noticedWithin
 		if now-since > needlessHalt && c.onlyFaults(before, SlowCIB, SlowCall, BulkWrite, SlowReplay) && primary.lastAway < before &&
-			n.slowCalls[1] < before {
+			n.slowCalls[1] < before && c.progress.primarySince < before {
 			c.violate(NeedlessHalt, "on %s, for %s: %s", n.Name, (now - since).Round(time.Second), c.describe())
 		}
 	}
@@ -180,6 +188,8 @@ func (c *cluster) checkCall(call machine.Call) {
 	switch {
 	case call.Name == "KeepCrashedDown":
 		c.progress.lastKeptDown = c.world.Elapsed()
+	case call.Name == "HaltReceiver", call.Name == "ResumeReceiver":
+		c.noteHold(c.of(call.Process.Node), call.Name == "HaltReceiver")
 	case call.Name == "Launch" && call.Process.Name == metadata.Start:
 		c.noteOldPrimary(c.of(call.Process.Node))
 		c.checkLaunch(c.of(call.Process.Node))

@@ -82,7 +82,8 @@ func (r *repairer) attempt(f repair.Facts) (final bool) {
 // rejoinByHand is an administrator who repairs a node whatever it may hold.
 func (c *cluster) rejoinByHand(p *machine.Process) int {
 	if r := c.newRepairer(p); p.Sleep(p.Context(), time.Second) == nil && c.primary() != nil && c.primary() != r.node {
-		_ = r.rejoin(c.primary())
+		r.node.byHandUnfinished = true
+		r.node.byHandUnfinished = r.rejoin(c.primary()) != nil
 	}
 	return 0
 }

@@ -54,6 +54,12 @@ func (c *Cluster) StreamsFrom(m *machine.Node) *machine.Node {
 	return w.sender.node.Node
 }
 
+// SeemsToStream reports whether pg_stat_wal_receiver shows streaming, although the other end may be gone.
+func (c *Cluster) SeemsToStream(m *machine.Node) bool {
+	w := c.on(m).receiver()
+	return w != nil && w.streaming && !w.stopped
+}
+
 // ReceiverHalted reports whether the WAL receiver or the startup process is stopped by a signal.
 func (c *Cluster) ReceiverHalted(m *machine.Node) bool {
 	r := c.on(m).startup()
