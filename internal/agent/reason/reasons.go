@@ -359,6 +359,11 @@ var (
 		Help: "if that primary is stopped for good, delete the record: crm_attribute --type crm_config --name pgsqlms-RESOURCE --delete; " +
 			"then name the node with the most WAL: attrd_updater -n master-RESOURCE -N NODE -U 1",
 	})
+	NoQuorum = register(ocf.Reason{
+		Name: "no-quorum", Code: ocf.ErrGeneric,
+		Text: "not promoted: this partition has no quorum, and the other nodes may be promoting one of theirs; expected a quorum",
+		Help: "repair the network between the nodes (corosync-quorumtool -s); then pgsqlms status",
+	})
 	Superseded = register(ocf.Reason{
 		Name: "superseded", Code: ocf.FailedPromoted,
 		Text: "%s was promoted while this primary ran on timeline %d: it is shut down",

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 )
@@ -36,6 +37,9 @@ func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 	var me election.Vote
 	var record *election.Record
 	var e evidence
+	if t.Kind == election.Recovery && v.isInFrozenMinority(ctx) {
+		return reason.NoQuorum.With()
+	}
 	err = parallel.Beside(
 		func() { e = v.gather(ctx, self, t) },
 		func() (err error) { me, record, err = v.awaitOwnVote(ctx, self); return err })
@@ -47,6 +51,17 @@ func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 		return err
 	}
 	return v.begin(ctx, me, a, record, e.known, status)
+}
+
+// isInFrozenMinority reports whether this partition has no quorum, and no-quorum-policy is freeze. Pacemaker still recovers a failed
+// primary there, since its role does not rise (update_resource_action_runnable). That promotion would take the same serial and
+// timeline as the majority's, and its record could replace theirs. If the CIB cannot be read, the promotion goes on: it has to write
+// the record there.
+func (v *Voter) isInFrozenMinority(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	cib, err := v.crm.CIB(ctx)
+	return err == nil && !cib.Quorum && cib.NoQuorumPolicy() == crm.NoQuorumFreeze
 }
 
 // checkManualPromotion checks a crm_resource --force-promote, where no other node can be asked for a vote. It refuses while
