@@ -203,6 +203,9 @@ func (c *cluster) checkLaunch(n *node) {
 	if primary == nil || primary == n || !c.postgres.Diverged(n.Node, primary.Node) {
 		return
 	}
+	if primary.damagedAt != never && c.postgres.End(n.Node).Timeline == c.postgres.End(primary.Node).Timeline {
+		return // the primary has taken damage for the end of its WAL, and gone on with the same timeline: no history shows that
+	}
 	since := primary.reachableSince[n.Index]
 	reached := since != never && since < n.startBegan &&
 		(c.plan.Setup.HostList || c.addressFrom(n.Node) == primary.Node && primary.addressSince < n.startBegan)
