@@ -39,6 +39,7 @@ type cluster struct {
 	ongoing       []*ongoing
 	splits        []*split
 	slowCIBs      []*slowCIB
+	aborts        *machine.Rand                    // while ManyAborts lasts
 	trigger       func(machine.Call) time.Duration // of the fault that waits for a call
 	progress      progress
 	lastTarget    *node
@@ -60,7 +61,7 @@ type node struct {
 	heldStopped      int              // faults that keep Pacemaker from running
 	heldStandby      int              // faults that keep it in standby mode
 	addressSince     time.Duration    // when it took the virtual IP, if it has that
-	slowCalls        [2]time.Duration // when a fault has last delayed a call, and when before that
+	slowCalls        [2]time.Duration // when a fault has last delayed a call of a notification, and when before that
 	startedBeside    *node            // an old primary that it could reach during its last start, until it streams
 	rejoinBegun      bool             // and has left its directory
 	byHandUnfinished bool             // the administrator's last rejoin

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"
 	"pgsqlms/test/sim/postgres"
@@ -45,6 +46,7 @@ const (
 	InterfaceDown   Kind = "network interface down, which ends Corosync"
 	SlowCIB         Kind = "slow answers of the CIB"
 	AbortTransition Kind = "unrelated attribute change"
+	ManyAborts      Kind = "an attribute that often changes"
 	FencingSlow     Kind = "slow fencing"
 	FencingFails    Kind = "failing fencing"
 	FencingLies     Kind = "fencing that reports success early"
@@ -85,7 +87,7 @@ var kinds = []kind{
 	{kind: RunFull, inject: fillRun, share: 0.08, lasts: true},
 	{kind: ClockJump, inject: jumpClock, share: 0.1},
 	{kind: Load, inject: load, share: 0.15, lasts: true, standing: true},
-	{kind: Crash, inject: crash, share: 0.4, movesPrimary: true, harms: true},
+	{kind: Crash, inject: crash, share: 0.4, movesPrimary: true, goesWith: []Kind{SlowReplay}, harms: true},
 	{kind: BackendCrash, inject: crashBackend, share: 0.1, harms: true},
 	{kind: Hang, inject: hang, share: 0.1, lasts: true, movesPrimary: true, harms: true},
 	{kind: DamagedWAL, inject: damageWAL, share: 0.1, movesPrimary: true, harms: true},
@@ -105,6 +107,7 @@ var kinds = []kind{
 	{kind: InterfaceDown, inject: takeInterfaceDown, share: 0.05, lasts: true, movesPrimary: true},
 	{kind: SlowCIB, inject: slowDownCIB, share: 0.12, lasts: true, standing: true},
 	{kind: AbortTransition, inject: abortTransition, share: 0.25},
+	{kind: ManyAborts, inject: abortOften, share: 0.55, lasts: true, standing: true},
 	{kind: FencingSlow, inject: spoilFencing, share: 0.2, lasts: true, standing: true},
 	{kind: FencingFails, inject: spoilFencing, share: 0.1, lasts: true},
 	{kind: FencingLies, inject: lie, share: 0.25, lasts: true, standing: true, goesWith: []Kind{Freeze, InterfaceDown}},
@@ -361,9 +364,10 @@ func takeInterfaceDown(i *injection) func() {
 
 // slowCIB is a CIB manager that is busy, and answers some requests after seconds.
 type slowCIB struct {
-	on     *machine.Node // nil for all nodes
-	share  float64       // of the requests
-	random *machine.Rand
+	on        *machine.Node // nil for all nodes
+	share     float64       // of the requests
+	random    *machine.Rand
+	busyUntil map[*machine.Node]time.Duration // if it is busy in bursts: until then, all requests are slow
 }
 
 // cibCalls are the calls of the agent that the CIB manager answers.
@@ -373,16 +377,29 @@ var cibCalls = []string{
 }
 
 func (s *slowCIB) delay(call machine.Call) time.Duration {
-	if s.on != nil && s.on != call.Process.Node || !slices.Contains(cibCalls, call.Name) || !s.random.Chance(s.share) {
+	n := call.Process.Node
+	if s.on != nil && s.on != n || !slices.Contains(cibCalls, call.Name) {
 		return 0
 	}
-	return s.random.Between(time.Second, 4*time.Second)
+	now := n.World.Elapsed()
+	inBurst := now < s.busyUntil[n]
+	if !inBurst && !s.random.Chance(s.share) {
+		return 0
+	}
+	delay := s.random.Between(time.Second, 4*time.Second)
+	if s.busyUntil != nil && !inBurst {
+		s.busyUntil[n] = now + delay
+	}
+	return delay
 }
 
 func slowDownCIB(i *injection) func() {
 	s := &slowCIB{share: machine.Pick(i.random, 0.05, 0.15, 0.3), random: i.random}
 	if i.fault.For != Forever && i.random.Chance(0.5) {
 		s.on, s.share = i.node.Node, 1
+	}
+	if i.random.Chance(0.5) {
+		s.busyUntil = map[*machine.Node]time.Duration{}
 	}
 	i.slowCIBs = append(i.slowCIBs, s)
 	return func() { i.slowCIBs = slices.DeleteFunc(i.slowCIBs, func(other *slowCIB) bool { return other == s }) }
@@ -396,6 +413,20 @@ func changeParameter(i *injection) func() {
 		pause += i.random.Between(20*time.Millisecond, 60*time.Millisecond)
 	}
 	return nil
+}
+
+// abortOften stands for a health or ping attribute. Only the changes that matter are made: those during an action.
+func abortOften(i *injection) func() {
+	i.aborts = i.random
+	return func() { i.aborts = nil }
+}
+
+// abortDuring aborts the transition at the end of some of the actions that change an instance.
+func (c *cluster) abortDuring(call machine.Call) {
+	changes := []string{metadata.Start, metadata.Stop, metadata.Promote, metadata.Demote}
+	if c.aborts != nil && call.Name == "exit" && slices.Contains(changes, call.Process.Name) && c.aborts.Chance(0.4) {
+		c.pacemaker.SetUnrelatedAttribute(call.Process.Node)
+	}
 }
 
 func lie(i *injection) func() {

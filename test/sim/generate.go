@@ -87,29 +87,43 @@ func (g *generator) addEpisode() {
 	}
 	kind, atChange := machine.Pick(g.Rand, g.main...), g.Chance(g.atChange)
 	if g.Chance(g.thinned) {
-		count := machine.Pick(g.Rand, 1, 1, 1+g.IntN(g.plan.Setup.Nodes-1))
-		switch { // a change of the list is in danger if some nodes miss it, or forget it
-		case g.plan.Setup.Sync == "":
-		case atChange && g.Chance(0.5):
-			kind, count = Partition, machine.Pick(g.Rand, count, g.plan.Setup.Nodes-1)
-		case slices.Contains(g.others, Blackout) && g.Chance(0.7):
-			kind, count, atChange = Blackout, g.plan.Setup.Nodes-1, false
-		}
-		g.takeStandbysAway(count)
-		atChange = atChange && g.next.Nth == 0
+		kind, atChange = g.thinOut(kind, atChange)
 	}
 	switch {
 	case atChange:
 		g.next = Trigger{Calm: g.next.Calm, Call: machine.Pick(g.Rand, "SetProperty", "SetProperty", "ChangeSetting"), Nth: 1}
-	case g.next.Nth == 0 && g.Chance(g.busy):
+	case g.next.Nth == 0 && (g.Chance(g.busy) || kind == Crash && g.Chance(0.5)):
 		g.add(BulkWrite).From = NextFault
 		g.next.Delay = g.Between(0, machine.Pick(g.Rand, 20*time.Millisecond, 3*time.Second))
 	}
 	g.addMainFault(kind)
+	if kind == Crash && g.Chance(0.5) { // what has caused it is often still there
+		g.next.Delay = g.Between(0, 10*time.Second)
+		g.add(kind).Target = Primary
+	}
 	for range machine.Pick(g.Rand, 0, 0, 0, 1, 1, 2) {
 		g.next = g.trigger()
 		g.add(machine.Pick(g.Rand, g.others...))
 	}
+}
+
+// thinOut takes standbys away, and returns the main fault and whether that waits for a change. It prefers those to which absent
+// nodes matter: they may miss a failover, or a change of the list, and that change may be lost.
+func (g *generator) thinOut(kind Kind, atChange bool) (Kind, bool) {
+	setup := g.plan.Setup
+	count := machine.Pick(g.Rand, 1, 1, 1+g.IntN(setup.Nodes-1))
+	switch {
+	case slices.Contains(g.main, InterfaceDown) && g.Chance(0.5):
+		kind, atChange = InterfaceDown, false
+	case setup.Sync == "": // a fixed list still names the absent nodes, so a handover or a failover lacks their votes
+		kind = machine.Pick(g.Rand, kind, StandbyMode, PowerLoss)
+	case slices.Contains(g.others, Blackout) && g.Chance(0.7):
+		kind, count, atChange = Blackout, setup.Nodes-1, false
+	case atChange && g.Chance(0.7):
+		kind, count = Partition, machine.Pick(g.Rand, count, setup.Nodes-1)
+	}
+	g.takeStandbysAway(count)
+	return kind, atChange && g.next.Nth == 0
 }
 
 // takeStandbysAway removes so many, mostly with time for the primary to notice each. They come back with the main fault,
@@ -135,6 +149,9 @@ func (g *generator) takeStandbysAway(count int) {
 			g.next = Trigger{Process: "start", Call: "Launch", Nth: 1, Delay: g.Between(0, 500*time.Millisecond)}
 			return
 		}
+		if back == NextPrimary {
+			f.For = g.Between(0, 8*time.Second)
+		}
 		g.next.Delay = g.Between(0, 8*time.Second+2*setup.PrimaryMonitor)
 	}
 }
@@ -151,7 +168,7 @@ func (g *generator) addMainFault(kind Kind) {
 		g.outlast(f, Injection, Injection, NextPromotion, NextPrimary, NextPrimary)
 	} else if f.For = g.Between(0, 5*time.Second); g.Chance(0.7) { // and the primary's node does not come back by itself
 		late := g.add(PowerLoss)
-		late.Target, late.For = Primary, g.Between(30*time.Second, 90*time.Second)
+		late.Target, late.For = Primary, g.Between(time.Minute, 2*time.Minute)
 	}
 }
 

@@ -38,7 +38,7 @@ const (
 )
 
 // harmless are the kinds of fault that are an excuse for none of the checks.
-var harmless = []Kind{AbortTransition, Reconfigure, ChangeParameter, CIBSavedLate, Lag, FencingSlow, FencingFails, FencingLies}
+var harmless = []Kind{AbortTransition, ManyAborts, Reconfigure, ChangeParameter, CIBSavedLate, Lag, FencingSlow, FencingFails, FencingLies}
 
 // onlyFaults reports whether all faults since a moment were harmless or of these kinds.
 func (c *cluster) onlyFaults(since time.Duration, allowed ...Kind) bool {
@@ -94,7 +94,7 @@ func (c *cluster) checkElection(last *node) {
 func (c *cluster) certainWinner(last *node) *node {
 	since, dc := c.ledger.last.acknowledged, c.pacemaker.DC()
 	if dc == nil || c.plan.Setup.Sync == metadata.SyncPrefer || c.anyWritable() ||
-		!c.onlyFaults(since, StandbyMode, PowerLoss, Partition) || len(c.pacemaker.Promoted()) > 0 {
+		!c.onlyFaults(since, StandbyMode, StopNode, PowerLoss, Partition) || len(c.pacemaker.Promoted()) > 0 {
 		return nil
 	}
 	if r, err := election.ParseRecord(c.pacemaker.Record(dc)); err != nil || r.Node != last.Name || len(r.Next) > 0 || r.Alone() {
@@ -135,7 +135,7 @@ func (c *cluster) holdsAllOf(n *node, others []*node) bool {
 // checkPromotion reports a promotion after a crash that fails although all nodes could vote, and the candidate holds the most WAL.
 // Pacemaker then stops a healthy PostgreSQL, and the recovery begins again.
 func (c *cluster) checkPromotion(r pacemaker.Result) {
-	if r.Task != scheduler.Promote || r.Code == ocf.Success || !c.onlyFaults(c.progress.lastWhole, Crash, BulkWrite, SlowReplay) {
+	if r.Task != scheduler.Promote || r.Code == ocf.Success || !c.onlyFaults(c.progress.lastWhole, Crash, BulkWrite, SlowReplay, Load) {
 		return
 	}
 	n, before := c.of(r.Node), c.world.Elapsed()-r.Took-noticedWithin
@@ -146,14 +146,14 @@ func (c *cluster) checkPromotion(r pacemaker.Result) {
 }
 
 // checkReceivers reports a WAL receiver that stays halted beside a primary to which nothing has happened. Commits may wait for it.
-// One slow call is no excuse.
+// One slow call in the notification is no excuse.
 func (c *cluster) checkReceivers(primary *node) {
 	now := c.world.Elapsed()
 	if !primary.server.writable() || c.progress.primary != c.ledger.current {
 		c.progress.primary, c.progress.primarySince = c.ledger.current, now
 	}
 	for _, n := range c.nodes {
-		if !c.postgres.ReceiverHalted(n.Node) || !primary.server.writable() {
+		if !c.postgres.ReceiverHalted(n.Node) {
 			c.progress.lastFree[n] = now
 		}
 		since := c.progress.lastFree[n]
@@ -209,7 +209,7 @@ func (c *cluster) checkLaunch(n *node) {
 	since := primary.reachableSince[n.Index]
 	reached := since != never && since < n.startBegan &&
 		(c.plan.Setup.HostList || c.addressFrom(n.Node) == primary.Node && primary.addressSince < n.startBegan)
-	if reached && c.onlyFaults(n.startBegan, SlowCIB, StandbyMode, PowerLoss) {
+	if reached && c.onlyFaults(n.startBegan, SlowCIB, AttrdSlow, SlowReplay, BulkWrite, StandbyMode, PowerLoss) {
 		c.violate(DivergedStarted, "%s, whose WAL ends at %s: %s", n.Name, c.postgres.End(n.Node), c.describe())
 	}
 }
@@ -232,11 +232,15 @@ func (c *cluster) noteOldPrimary(n *node) {
 // if it is listed there.
 func (c *cluster) checkUpstreams() {
 	for _, n := range c.nodes {
+		if old := n.startedBeside; old != nil && !old.server.writable() { // it may be promoted again
+			n.startedBeside = nil
+		}
 		old, from := n.startedBeside, n.server.streamsFrom()
 		if old == nil || from == nil {
 			continue
 		}
-		if since := old.reachableSince[n.Index]; from == old.Node && old.liedAt != never && since != never && since < n.startBegan {
+		since := old.reachableSince[n.Index]
+		if from == old.Node && old.liedAt != never && since != never && since < n.startBegan {
 			c.violate(LeftTimeline, "%s", c.describe())
 		}
 		n.startedBeside = nil

@@ -38,10 +38,10 @@ func DefaultSetup() Setup {
 
 func randomSetup(r *machine.Rand) Setup {
 	s := Setup{
-		Nodes:       machine.Pick(r, 2, 3, 3, 3, 3, 4, 5, 5),
+		Nodes:       machine.Pick(r, 2, 2, 3, 3, 3, 3, 3, 4, 5, 5),
 		AfterCrash:  machine.Pick(r, "", "", metadata.AfterCrashRecover, metadata.AfterCrashFailover),
 		Repair:      machine.Pick(r, "", metadata.RepairRewind, metadata.RepairCopy),
-		HostList:    r.Chance(0.4),
+		HostList:    r.Chance(0.5),
 		Archive:     r.Chance(0.15),
 		CommitEvery: machine.Pick(r, 100*time.Millisecond, 400*time.Millisecond, 2*time.Second),
 	}

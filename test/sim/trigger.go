@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -47,6 +48,7 @@ func (c *cluster) injectAll() {
 // onCall sees each call of the agent before it takes effect, and returns by how much it is delayed.
 func (c *cluster) onCall(call machine.Call) (delay time.Duration) {
 	c.checkCall(call)
+	c.abortDuring(call)
 	if call.Name == "Promote" {
 		c.reach(NextPromotion)
 	}
@@ -56,7 +58,7 @@ func (c *cluster) onCall(call machine.Call) (delay time.Duration) {
 	for _, s := range c.slowCIBs {
 		delay += s.delay(call)
 	}
-	if delay > 0 {
+	if delay > 0 && call.Process.Name == metadata.Notify {
 		n := c.of(call.Process.Node)
 		n.slowCalls = [2]time.Duration{c.world.Elapsed(), n.slowCalls[0]}
 	}
@@ -68,13 +70,16 @@ func (c *cluster) awaitNextPrimary() {
 	if !slices.ContainsFunc(c.ongoing, func(o *ongoing) bool { return o.from == NextPromotion || o.from == NextPrimary }) {
 		return
 	}
-	before := c.ledger.current.node
-	c.pollUntil(2*c.needlessWait(), func() bool {
+	before, lastHope := c.ledger.current.node, never
+	c.pollUntil(time.Minute+c.needlessWait(), func() bool {
 		primary, waited := c.primary(), c.world.Elapsed()-c.lastFault
 		if primary != nil {
 			return primary != before || waited > 2*noticedWithin
 		}
-		return waited > primaryAgainWait+2*c.plan.Setup.StandbyMonitor && !c.progress.winnerCertain
+		if c.pacemaker.DC() != nil && !c.pacemaker.Idle() || c.progress.winnerCertain {
+			lastHope = c.world.Elapsed()
+		}
+		return waited > primaryAgainWait+2*c.plan.Setup.StandbyMonitor && c.world.Elapsed() > lastHope+2*progressEvery
 	})
 	c.reach(NextPromotion)
 	c.reach(NextPrimary)
