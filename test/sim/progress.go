@@ -104,7 +104,7 @@ func (c *cluster) certainWinner(last *node) *node {
 		setAside := n.heldStandby > 0 && !n.server.running() && c.pacemaker.FailCount(dc, n.Node) == 0
 		return n.lastOutside >= since || !setAside && !n.server.answers()
 	})
-	if slices.ContainsFunc(voters, func(n *node) bool { return n.heldAway() && c.hasScore(dc, n) }) {
+	if slices.ContainsFunc(c.nodes, func(n *node) bool { return n.heldAway() && c.hasScore(dc, n) }) {
 		return nil // the standbys take that for a sign of a primary, for five monitors and a minute
 	}
 	if slices.ContainsFunc(voters, func(n *node) bool { return c.postgres.SeemsToStream(n.Node) && !c.hasScore(dc, n) }) {
