@@ -19,6 +19,7 @@ type Cluster interface {
 	PropertyAt(ctx context.Context, node, resource string) (value string, err error)
 	SetPrivate(ctx context.Context, node, name, value string) error
 	SetProperty(ctx context.Context, resource, value string) error
+	Scores(ctx context.Context, resource string, nodes []string) (scores map[string]int, err error)
 	State(ctx context.Context) (crm.State, error)
 }
 

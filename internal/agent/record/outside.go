@@ -58,6 +58,9 @@ func (rk *Keeper) detectOutsidePrimary(ctx context.Context, record *election.Rec
 	if ours || len(s.UnderWay(rk.req.Instance)) > 0 || rk.Stored().FollowsOutside {
 		return rk.Stored().FollowsOutside, nil
 	}
+	if mistaken, err := rk.mayBeTakenForStandby(ctx, record, t); mistaken || err != nil {
+		return false, err
+	}
 	server, outside := rk.OutsideServer(ctx, IsUnrecorded(record, t))
 	rk.state.Update(func(st *State) {
 		if st.OutsideSeen++; !outside {
@@ -71,4 +74,17 @@ func (rk *Keeper) detectOutsidePrimary(ctx context.Context, record *election.Rec
 		"no node is promoted without an administrator", server.Address)
 	_, err = rk.Store(ctx, FollowingOutside)
 	return err == nil, err
+}
+
+// mayBeTakenForStandby reports whether timeline t may come from the record's primary, although Pacemaker shows that as a standby.
+// It does so after each reload until the next monitor's result, and after an aborted one until it has promoted the node again.
+// The node has its promotion score all the while. If it is a standby after all, that score has it promoted, and the promotion
+// looks for a primary outside the cluster, too.
+func (rk *Keeper) mayBeTakenForStandby(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
+	if t != record.History.Timeline && len(record.Next) == 0 {
+		return false, nil
+	}
+	node := record.LastToldToPromote()
+	scores, err := rk.crm.Scores(ctx, rk.req.Instance, []string{node})
+	return node != rk.req.Node() && scores[node] > 0, err
 }
