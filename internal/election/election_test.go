@@ -148,3 +148,12 @@ func TestBanStaysUntilTheStandbyStreams(t *testing.T) {
 	s.Standbys[0].Ready = true
 	assert.Equal(t, 1000, Scores(s)["n2"])
 }
+
+func TestNominateNamesTheLastPrimaryIfAllVotersHaveDiverged(t *testing.T) {
+	first := wal.History{Timeline: 1}
+	r := (*Record)(nil).Promoted("n1", first.After(2, 100), Rule{})
+	diverged := Vote{Node: "n2", Position: wal.Position{Timeline: 1, LSN: 200}, History: first, Serial: r.Serial}
+	n := Nominate(Vacancy{Members: names("n1", "n2"), Votes: []Vote{diverged}, Record: &r})
+	assert.Empty(t, n.Node)
+	assert.Equal(t, "waits for n1: n1 was the primary, and no node that voted has the cluster's data", n.Reason)
+}

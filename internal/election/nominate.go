@@ -60,7 +60,10 @@ func Nominate(v Vacancy) Nomination {
 	votes := v.votes(node)
 	member := containsName(v.Members, node)
 	switch {
-	case !v.Patient || votes || len(n.Outcome.Outside) > 0:
+	case votes || len(n.Outcome.Outside) > 0:
+	case !v.Patient && n.Outcome.Leader == "" && len(n.Awaits) == 0 && len(n.Outcome.Forked) > 0:
+		return v.wait(n, node, fmt.Sprintf("%s was the primary, and no node that voted has the cluster's data", node))
+	case !v.Patient:
 	case member:
 		return v.wait(n, node, fmt.Sprintf("%s was the primary and has not started its instance yet", node))
 	case n.Node == "" || !n.Outcome.Settled:
