@@ -63,7 +63,9 @@ func (v *Voter) refuseLivePrimary(
 	if !outside {
 		return nil
 	}
-	if !slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary }) { // it is no node of the cluster
+	// A former primary that has outlived its fencing is behind this node, which therefore cannot have followed it.
+	former := server.Primary && server.Timeline < me.Position.Timeline && last.HasLeft(server.Timeline)
+	if !former && !slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary }) { // it is no node of the cluster
 		if _, err := v.records.Store(ctx, record.FollowingOutside); err != nil {
 			v.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
 		}
