@@ -102,7 +102,7 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	code, err := withinTimeout(req, func() (ocf.ExitCode, error) {
 		return recoverPanic(log, func() (ocf.ExitCode, error) {
 			a := newAgent(ctx, sys, p, req, log, journal)
-			defer a.KeepMemory()
+			defer a.SaveState()
 			return do(a, ctx)
 		})
 	})

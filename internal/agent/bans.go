@@ -12,7 +12,7 @@ import (
 // recallConstraints finds this node's own bans in the CIB, in the first start after a boot. The files that recorded them are gone
 // then, and the bans would be left in place.
 func (a *agent) recallConstraints(ctx context.Context) {
-	if !a.Memory.IsNew() || a.Req.Node() == "" {
+	if !a.State.IsNew() || a.Req.Node() == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)

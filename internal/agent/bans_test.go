@@ -37,10 +37,10 @@ func TestAMonitorRemovesStaleBans(t *testing.T) {
 	require.NoError(t, err)
 	left := func(saved time.Time, quorum bool) []string {
 		host.saved, cluster.Configuration.Quorum = saved, quorum
-		cluster.KeptDown, cluster.SteppedBack = "pgsqld-clone c", "pgsqld-clone b"
+		cluster.KeptDown, cluster.PromotionBan = "pgsqld-clone c", "pgsqld-clone b"
 		actionsOn(a.Parts).removeStaleBans(t.Context())
 		a.Voter.AllowPromotion(t.Context())
-		return []string{cluster.KeptDown, cluster.SteppedBack}
+		return []string{cluster.KeptDown, cluster.PromotionBan}
 	}
 	both, old := []string{"pgsqld-clone c", "pgsqld-clone b"}, time.Now().Add(-time.Hour)
 	assert.Equal(t, both, left(time.Now(), true), "a handover may be under way")
@@ -55,17 +55,17 @@ func TestABanIsRecalledAfterABoot(t *testing.T) {
 	cluster.Configuration, err = crm.ParseCIB(`<cib><configuration><resources><clone id="pgsqld-clone"><primitive id="pgsqld" type="pgsqlms"/></clone></resources>
 		<constraints><rsc_location id="pgsqlms-unheard-pgsqld-clone-on-b" rsc="pgsqld-clone"/></constraints></configuration></cib>`)
 	require.NoError(t, err)
-	cluster.SteppedBack = "somebody else's"
+	cluster.PromotionBan = "somebody else's"
 	a.UseRunDir(t.TempDir())
 	a.RememberNow(func(m *assembly.ActionState) { m.StatusText = "something" })
 	actionsOn(a.Parts).recallConstraints(t.Context())
 	a.Voter.AllowPromotion(t.Context())
-	assert.Equal(t, "somebody else's", cluster.SteppedBack, "there was no boot")
-	cluster.SteppedBack = "pgsqld-clone b"
-	a.MemoryFile().Remove()
+	assert.Equal(t, "somebody else's", cluster.PromotionBan, "there was no boot")
+	cluster.PromotionBan = "pgsqld-clone b"
+	a.StateFile().Remove()
 	actionsOn(a.Parts).recallConstraints(t.Context())
 	a.Voter.AllowPromotion(t.Context())
-	assert.Empty(t, cluster.SteppedBack)
+	assert.Empty(t, cluster.PromotionBan)
 }
 
 func TestAStartRemovesTheConstraintThatAWatcherHasLeft(t *testing.T) {

@@ -18,15 +18,15 @@ func recordOf(t *testing.T, text string) *Record {
 }
 
 func TestTheRecordInForce(t *testing.T) {
-	const reign = "serial=7 timeline=3 node=n1 from=2@0/200 "
+	const begun = "serial=7 timeline=3 node=n1 from=2@0/200 "
 	for name, c := range map[string]struct{ stored, cib, want string }{
-		"the CIB has a later revision": {reign + "revision=1 sync=n1:1:n2", reign + "revision=2 sync=n1:1:n1", reign + "revision=2 sync=n1:1:n1"},
-		"it has lost one":              {reign + "revision=2 sync=n1:1:n1", reign + "revision=1 sync=n1:1:n2", reign + "revision=2 sync=n1:1:n1"},
+		"the CIB has a later revision": {begun + "revision=1 sync=n1:1:n2", begun + "revision=2 sync=n1:1:n1", begun + "revision=2 sync=n1:1:n1"},
+		"it has lost one":              {begun + "revision=2 sync=n1:1:n1", begun + "revision=1 sync=n1:1:n2", begun + "revision=2 sync=n1:1:n1"},
 		"an older agent may have written it": {
-			reign + "revision=2 sync=n1:1:n2", reign + "sync=n1:1:n3", reign + "revision=2 sync=n1:1:n2 sync=n1:1:n3",
+			begun + "revision=2 sync=n1:1:n2", begun + "sync=n1:1:n3", begun + "revision=2 sync=n1:1:n2 sync=n1:1:n3",
 		},
-		"it has lost a promotion": {reign + "sync=n1:0", "serial=5 timeline=2 node=n2 revision=9 sync=n2:0", reign + "sync=n1:0"},
-		"two were promoted apart": {"serial=7 timeline=3 node=n2 from=2@0/200 sync=n2:0", reign + "sync=n1:0", "serial=7 timeline=3 node=n2 from=2@0/200 sync=n2:0"},
+		"it has lost a promotion": {begun + "sync=n1:0", "serial=5 timeline=2 node=n2 revision=9 sync=n2:0", begun + "sync=n1:0"},
+		"two were promoted apart": {"serial=7 timeline=3 node=n2 from=2@0/200 sync=n2:0", begun + "sync=n1:0", "serial=7 timeline=3 node=n2 from=2@0/200 sync=n2:0"},
 	} {
 		r, outdated := Stored{Record: recordOf(t, c.stored)}.InForce(*recordOf(t, c.cib))
 		assert.Equal(t, c.want, r.String(), name)

@@ -31,9 +31,9 @@ func (l Snapshot) At(now time.Time) Snapshot {
 		l.Database = Database{}
 	}
 	c := l.Cluster
-	heard := isRecent(now, c.Asked, clusterValidity)
-	l.pacemakerAlive = heard || c.Maintenance
-	l.clusterValid = heard || c.Maintenance && (isRecent(now, c.Asked, maintenanceValidity) || isRecent(now, l.Database.Followed, maintenanceValidity))
+	clusterAnswered := isRecent(now, c.Asked, clusterValidity)
+	l.pacemakerAlive = clusterAnswered || c.Maintenance
+	l.clusterValid = clusterAnswered || c.Maintenance && (isRecent(now, c.Asked, maintenanceValidity) || isRecent(now, l.Database.Followed, maintenanceValidity))
 	return l
 }
 

@@ -228,11 +228,11 @@ func (h *history) explainLast(all []Promotion) {
 	if p.Cause != "" || p.To == "" || p.Time.IsZero() || len(h.State.Nodes) == 0 {
 		return
 	}
-	reign := Tenure{From: p.From, To: p.To, Until: p.Time.Add(time.Second)}
+	tenure := Tenure{From: p.From, To: p.To, Until: p.Time.Add(time.Second)}
 	if len(all) > 1 {
-		reign.Since = all[len(all)-2].Time
+		tenure.Since = all[len(all)-2].Time
 	}
 	if p.From != "" {
-		p.Cause, p.Subject = reign.EndCause(h.State, h.Resource.Name)
+		p.Cause, p.Subject = tenure.EndCause(h.State, h.Resource.Name)
 	}
 }

@@ -222,8 +222,8 @@ func TestRealPromoting(t *testing.T) {
 }
 
 // The startup process is stopped and has not seen the promotion request. A restart discards the request.
-func TestRealPromotingUnheard(t *testing.T) {
-	since(t, 13, "a shutdown comes before a promotion that was not heard")
+func TestRealPromotionNotYetNoticed(t *testing.T) {
+	since(t, 13, "a shutdown comes before a promotion that was not noticed")
 	primary := newPrimary(t).start()
 	s := newStandby(t, primary, "b").start()
 	primary.waitStreaming("b")

@@ -14,7 +14,7 @@ import (
 
 // A node loses power during its promotion, after writing the history file of timeline 2 but no WAL, and another node begins
 // timeline 3. If the standby ever streams without a restart, PostgreSQL's behaviour has changed.
-func TestRealAstray(t *testing.T) {
+func TestRealStaleTargetTimeline(t *testing.T) {
 	p, s := family(t, "a", "b")
 	a, b := s[0], s[1]
 	p.stop(Immediate)

@@ -119,7 +119,7 @@ func NextAction(a *Agent, action string, lists ...string) {
 
 // Next ends the action. The agent then knows only what the state file has.
 func (a *Agent) Next() {
-	a.KeepMemory()
+	a.SaveState()
 	a.Killed()
 }
 
@@ -127,19 +127,19 @@ func (a *Agent) Next() {
 func (a *Agent) Killed() { a.Assemble() }
 
 // Remembered returns the state as this action knows it.
-func (a *Agent) Remembered() assembly.ActionState { return a.Memory.All().Get() }
+func (a *Agent) Remembered() assembly.ActionState { return a.State.All().Get() }
 
 // Remember changes the state, and does not write it.
-func (a *Agent) Remember(change func(*assembly.ActionState)) { a.Memory.Update(change) }
+func (a *Agent) Remember(change func(*assembly.ActionState)) { a.State.Update(change) }
 
 // RememberNow changes the state and writes it.
-func (a *Agent) RememberNow(change func(*assembly.ActionState)) { a.Memory.All().Save(change) }
+func (a *Agent) RememberNow(change func(*assembly.ActionState)) { a.State.All().Save(change) }
 
-// WriteMemory writes the state file.
-func (a *Agent) WriteMemory() error { return a.Memory.Flush() }
+// WriteState writes the state file.
+func (a *Agent) WriteState() error { return a.State.Flush() }
 
-// ReadMemory reads a state file.
-func ReadMemory(f state.File) assembly.ActionState {
+// ReadState reads a state file.
+func ReadState(f state.File) assembly.ActionState {
 	return state.Open[assembly.ActionState](f, nil, nil).OnDisk()
 }
 

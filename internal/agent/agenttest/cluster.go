@@ -30,8 +30,8 @@ type FakeCluster struct {
 	QuorumState crm.Quorum
 	Behind      string // the node whose own CIB lacks the record
 
-	SteppedBack string // the clone and node whose promotion is banned
-	KeptDown    string // the clone and node that are kept down
+	PromotionBan string // the clone and node whose promotion is banned
+	KeptDown     string // the clone and node that are kept down
 
 	ToCIB       time.Duration // how long attrd takes to write a score to the CIB
 	written     time.Time     // when the last score was set
@@ -151,12 +151,12 @@ func (f *FakeCluster) SetScore(_ context.Context, node, _ string, score int) err
 }
 
 func (f *FakeCluster) BanPromotion(_ context.Context, clone, node string, _ time.Time) error {
-	f.SteppedBack = clone + " " + node
+	f.PromotionBan = clone + " " + node
 	return nil
 }
 
 func (f *FakeCluster) AllowPromotion(context.Context, string, string) error {
-	f.SteppedBack = ""
+	f.PromotionBan = ""
 	return nil
 }
 

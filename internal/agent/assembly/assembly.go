@@ -54,7 +54,7 @@ type Parts struct {
 	// LimitsOf returns how the launcher is to start a background process.
 	LimitsOf func(*Parts, background.Name) background.Limits
 
-	Memory   *state.Store[ActionState]
+	State    *state.Store[ActionState]
 	Journal  *journal.Journal
 	Launcher *background.Launcher
 
@@ -86,18 +86,18 @@ type Parts struct {
 	Primary    *primary.Monitor
 }
 
-// Assemble opens the state file in RunDir, and builds the parts. The fields above Memory must be set.
+// Assemble opens the state file in RunDir, and builds the parts. The fields above State must be set.
 func (a *Parts) Assemble() {
 	a.Dir = state.NewDir(a.Req, a.Host, a.RunDir)
-	a.Memory = state.Open(a.MemoryFile(), a.Log, reconcile)
+	a.State = state.Open(a.StateFile(), a.Log, reconcile)
 	a.Wire()
 }
 
 // Wire builds the parts, each from those that it may import.
 func (a *Parts) Wire() {
 	limitsOf := func(name background.Name) background.Limits { return a.LimitsOf(a, name) }
-	a.Launcher = background.New(a.Host, a.Environ, limitsOf, a.KeepMemory)
-	all := a.Memory.All()
+	a.Launcher = background.New(a.Host, a.Environ, limitsOf, a.SaveState)
+	all := a.State.All()
 	a.Peers = peers.New(a.Req, a.Log, a.CRM)
 	a.Status = nodestatus.New(a.Req, a.Log, a.CRM, a.Host, a.Program, state.Field(all, nodestatusPart))
 	a.Claim = claim.New(a.Req, a.Log, a.DB, a.Host, a.Launcher, a.Dir)

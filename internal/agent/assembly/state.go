@@ -102,7 +102,7 @@ func reconcile(merged *ActionState, onDisk, own ActionState) {
 func (a *Parts) Forget() {
 	kept := a.remembered().keptByStart()
 	kept.SyncrepState = kept.KeptByStop(a.Req.NoOtherPrimary())
-	a.Memory.Reset(kept)
+	a.State.Reset(kept)
 }
 
 // RememberPromotion resets the state file after a promotion, and notes that promotion for the monitors.
@@ -117,21 +117,21 @@ func (a *Parts) RememberPromotion() {
 	a.Ballots.ScheduleCleanup()
 }
 
-// MemoryFile returns the state file.
-func (a *Parts) MemoryFile() state.File { return a.Dir.File(".json") }
+// StateFile returns the state file.
+func (a *Parts) StateFile() state.File { return a.Dir.File(".json") }
 
-func (a *Parts) remembered() ActionState { return a.Memory.All().Get() }
+func (a *Parts) remembered() ActionState { return a.State.All().Get() }
 
-func (a *Parts) remember(change func(*ActionState)) { a.Memory.Update(change) }
+func (a *Parts) remember(change func(*ActionState)) { a.State.Update(change) }
 
-// KeepMemory writes the state file, if anything has changed.
-func (a *Parts) KeepMemory() { a.Memory.All().FlushOrLog() }
+// SaveState writes the state file, if anything has changed.
+func (a *Parts) SaveState() { a.State.All().FlushOrLog() }
 
 // notStreaming reports whether the last monitor found a standby that does not stream.
 func (a *Parts) notStreaming() bool { return a.remembered().NotStreaming }
 
 // readLastMonitor reads from the file what the last monitor has left, for the watcher, which outlives many monitors.
 func (a *Parts) readLastMonitor() crash.LastMonitor {
-	m := a.Memory.OnDisk()
+	m := a.State.OnDisk()
 	return crash.LastMonitor{Parameters: m.CrashState, Scores: m.ScoreState, Record: m.Record}
 }

@@ -60,7 +60,7 @@ func TestStateOfAnotherVersion(t *testing.T) {
 	}
 	f := stateFileIn(t.TempDir())
 	require.NoError(t, os.WriteFile(f.Path, []byte(text), 0o600))
-	assert.Equal(t, m, agenttest.ReadMemory(f))
+	assert.Equal(t, m, agenttest.ReadState(f))
 	require.NoError(t, f.Replace(m))
 	written, err := os.ReadFile(f.Path)
 	require.NoError(t, err)
@@ -71,15 +71,15 @@ func TestUnreadableStateFile(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.Req.Instance = "a/b"
 	a.UseRunDir(t.TempDir())
-	assert.Equal(t, a.RunDir, filepath.Dir(a.MemoryFile().Path), "a resource's name is one part of the path")
-	require.NoError(t, os.WriteFile(a.MemoryFile().Path, []byte("{"), 0o600))
+	assert.Equal(t, a.RunDir, filepath.Dir(a.StateFile().Path), "a resource's name is one part of the path")
+	require.NoError(t, os.WriteFile(a.StateFile().Path, []byte("{"), 0o600))
 	assert.Equal(t, assembly.ActionState{}, a.Remembered())
 }
 
 func TestUnwritableStateFile(t *testing.T) {
 	a, _ := agenttest.New(nil)
 	a.Remember(func(m *assembly.ActionState) { m.Misses = 1 })
-	assert.Error(t, a.WriteMemory())
+	assert.Error(t, a.WriteState())
 }
 
 // A full file system has no room for a temporary file; a name that is too long for one simulates that. Unanswered monitors must
@@ -91,11 +91,11 @@ func TestStateFileOnAFullFileSystem(t *testing.T) {
 	for _, misses := range []int{1, 12345, 3} {
 		a.Remember(func(m *assembly.ActionState) { m.Misses = misses })
 		if misses == 1 {
-			require.Error(t, a.WriteMemory(), "no file yet, and no room for one")
-			require.NoError(t, os.WriteFile(a.MemoryFile().Path, []byte(strings.Repeat(" ", 500)), 0o600))
+			require.Error(t, a.WriteState(), "no file yet, and no room for one")
+			require.NoError(t, os.WriteFile(a.StateFile().Path, []byte(strings.Repeat(" ", 500)), 0o600))
 		}
-		require.NoError(t, a.WriteMemory())
-		assert.Equal(t, assembly.ActionState{JudgeState: judge.State{Misses: misses}}, agenttest.ReadMemory(a.MemoryFile()))
+		require.NoError(t, a.WriteState())
+		assert.Equal(t, assembly.ActionState{JudgeState: judge.State{Misses: misses}}, agenttest.ReadState(a.StateFile()))
 	}
 }
 
@@ -120,7 +120,7 @@ func TestStateFilePlantedByOthers(t *testing.T) {
 	for name, plant := range plant {
 		t.Run(name, func(t *testing.T) {
 			require.NoError(t, plant())
-			assert.Equal(t, assembly.ActionState{}, agenttest.ReadMemory(f))
+			assert.Equal(t, assembly.ActionState{}, agenttest.ReadState(f))
 			assert.Error(t, f.Overwrite(assembly.ActionState{}))
 			found, err := os.ReadFile(theirs)
 			require.NoError(t, err)
@@ -144,21 +144,21 @@ func TestStateOfConcurrentProcesses(t *testing.T) {
 	other, _ := agenttest.New(nil)
 	other.UseRunDir(one.RunDir)
 	one.Remember(func(m *assembly.ActionState) { m.Misses, m.Promoting = 1, "recovering" })
-	one.KeepMemory()
+	one.SaveState()
 
 	const older, newer = "serial=1 timeline=2 node=a from=1@0/1742110 sync=a:0", "serial=2 timeline=3 node=b from=2@0/2742110 sync=b:0"
 	other.Remember(func(m *assembly.ActionState) { m.Voted, m.Record = true, newer })
 	one.Remember(func(m *assembly.ActionState) { m.Misses, m.Record = 2, older })
-	other.KeepMemory()
-	one.KeepMemory()
+	other.SaveState()
+	one.SaveState()
 	assert.Equal(t, assembly.ActionState{
 		JudgeState: judge.State{Misses: 2}, PromotionState: promotion.State{Promoting: "recovering"},
 		BallotState: ballot.State{Voted: true}, RecordState: record.State{Record: newer},
-	}, agenttest.ReadMemory(one.MemoryFile()))
+	}, agenttest.ReadState(one.StateFile()))
 }
 
 func stateFileIn(dir string) state.File {
 	a, _ := agenttest.New(nil)
 	a.UseRunDir(dir)
-	return a.MemoryFile()
+	return a.StateFile()
 }

@@ -30,11 +30,11 @@ func (c *Config) readUser(ctx context.Context, sys system.System) {
 	case err != nil:
 		c.refuseStart(lookupRefusal(err, c.SystemUser), data)
 		c.User = c.substituteUser(ctx, sys.Host, c.trustedOwner(data))
-	case data.There && data.Owner.UID != 0 && data.Owner.UID != found.UID && sys.Host.IsRoot():
+	case data.Exists && data.Owner.UID != 0 && data.Owner.UID != found.UID && sys.Host.IsRoot():
 		c.refuseStart(reason.DataDirPerm.Because(fmt.Errorf("%s belongs to uid %d, expected %s (uid %d)",
 			c.DataDir, data.Owner.UID, c.SystemUser, found.UID)), data)
 		c.User = found
-		if data.Planted == "" {
+		if data.Untrusted == "" {
 			c.User = c.substituteUser(ctx, sys.Host, data.Owner)
 			c.findServerOf(sys, found)
 		}
@@ -76,7 +76,7 @@ func (c *Config) refuseStart(why *ocf.Error, data system.DataOwner) {
 // trustedOwner returns the owner of the data, or root if a third user controls the path to them. Nothing then runs as that owner,
 // because substituteUser replaces root with nobody.
 func (c *Config) trustedOwner(data system.DataOwner) command.User {
-	if data.Planted != "" {
+	if data.Untrusted != "" {
 		return command.User{}
 	}
 	return data.Owner

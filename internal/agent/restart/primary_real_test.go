@@ -82,7 +82,7 @@ func TestRealAFailedRestartShowsWhatToDo(t *testing.T) {
 
 	require.Error(t, restart("2"), "fewer than are reserved for superusers")
 	require.Contains(t, cluster.Status["b"], "; to do: if it stays down, set max_connections=50 there, then crm_resource --cleanup -r pgsqld")
-	require.Equal(t, cluster.Status["b"], agenttest.ReadMemory(a.MemoryFile()).StatusText, "a later monitor clears it")
+	require.Equal(t, cluster.Status["b"], agenttest.ReadState(a.StateFile()).StatusText, "a later monitor clears it")
 	a.Configure(t, "max_connections = 40\n")
 	require.Error(t, a.Server.StartStandby(t.Context()))
 	a.Configure(t, "max_connections = 50\n")

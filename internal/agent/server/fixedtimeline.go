@@ -8,8 +8,8 @@ import (
 
 // StartOnTimeline is StartAfterCrash for a standby that is to stay on timeline t, whatever history files it has. The next start
 // follows the latest timeline again.
-func (srv *Server) StartOnTimeline(ctx context.Context, t wal.Timeline) (replaying bool, err error) {
-	srv.log.Warnf("PostgreSQL refuses the newest timeline, which does not continue the WAL in %s: it is started on timeline %d, "+
-		"because an election may need this node's vote", srv.conf.DataDir, t)
-	return srv.withInstance(srv.db.WithSetting("recovery_target_timeline", t.String())).startStandby(ctx, replayWait)
+func (s *Server) StartOnTimeline(ctx context.Context, t wal.Timeline) (replaying bool, err error) {
+	s.log.Warnf("PostgreSQL refuses the newest timeline, which does not continue the WAL in %s: it is started on timeline %d, "+
+		"because an election may need this node's vote", s.conf.DataDir, t)
+	return s.withInstance(s.db.WithSetting("recovery_target_timeline", t.String())).startStandby(ctx, replayWait)
 }

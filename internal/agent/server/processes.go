@@ -71,7 +71,7 @@ func (s *Server) CheckDown() error {
 // redirect the path can also hide our server elsewhere.
 func (s *Server) checkOthersDown() error {
 	d := s.conf.DataOwner
-	if d.Planted == "" {
+	if d.Untrusted == "" {
 		return nil
 	}
 	pids, err := s.db.RunningAs(d.Owner.UID)
@@ -82,7 +82,7 @@ func (s *Server) checkOthersDown() error {
 		return nil
 	}
 	return reason.Stop.With(s.conf.DataDir, fmt.Sprintf("processes %s of uid %d, which system_user is not, and on the way there %s",
-		strings.Trim(fmt.Sprint(pids), "[]"), d.Owner.UID, d.Planted))
+		strings.Trim(fmt.Sprint(pids), "[]"), d.Owner.UID, d.Untrusted))
 }
 
 // awaitNoProcesses waits until nothing of the instance runs, and reports whether that happened in time.

@@ -111,7 +111,7 @@ func alonePrimary(t *testing.T, settings string) (a agenttest.RealInstance, moni
 	require.Eventually(t, func() bool { monitorOf(); return a.Remembered().RuleHeldAt != 0 }, time.Minute, timing.PollInterval)
 	require.True(t, alone())
 	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { off(s, false, "c") })
-	a.KeepMemory()
+	a.SaveState()
 	return a, func() { t.Helper(); monitorOf("a") }, alone
 }
 

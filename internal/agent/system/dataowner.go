@@ -13,9 +13,9 @@ import (
 
 // DataOwner describes who owns the data directory.
 type DataOwner struct {
-	There   bool         // the directory exists
-	Owner   command.User // only UID and GID are set
-	Planted string       // describes the part of the path that a third user controls; empty if none does
+	Exists    bool         // the directory exists
+	Owner     command.User // only UID and GID are set
+	Untrusted string       // describes the part of the path that a third user controls; empty if none does
 }
 
 // maxLinks is how many links the kernel follows in one path (MAXSYMLINKS).
@@ -30,12 +30,12 @@ func ownerOf(dir string) DataOwner {
 		return DataOwner{}
 	}
 	end := elements[len(elements)-1]
-	d := DataOwner{There: true, Owner: command.User{UID: end.stat.Uid, GID: end.stat.Gid}}
+	d := DataOwner{Exists: true, Owner: command.User{UID: end.stat.Uid, GID: end.stat.Gid}}
 	for _, s := range elements[:len(elements)-1] {
 		if uid := s.stat.Uid; uid != 0 && uid != end.stat.Uid {
-			d.Planted = fmt.Sprintf("%s belongs to uid %d", s.path, uid)
+			d.Untrusted = fmt.Sprintf("%s belongs to uid %d", s.path, uid)
 		} else if s.isWorldWritable() {
-			d.Planted = fmt.Sprintf("%s can be changed by everybody", s.path)
+			d.Untrusted = fmt.Sprintf("%s can be changed by everybody", s.path)
 		}
 	}
 	return d

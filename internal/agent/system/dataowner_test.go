@@ -35,9 +35,9 @@ func TestOwnerOfThePathToTheData(t *testing.T) {
 		"through/data":   in("open") + " can be changed by everybody",
 	} {
 		d := ownerOf(top + "/" + path)
-		assert.True(t, d.There, path)
+		assert.True(t, d.Exists, path)
 		assert.Equal(t, uint32(os.Geteuid()), d.Owner.UID, path)
-		assert.Equal(t, planted, d.Planted, path)
+		assert.Equal(t, planted, d.Untrusted, path)
 	}
 	for _, path := range []string{in("none"), in("loop"), in("loop/data"), top + "/a/data/none/..", "a/data", ""} {
 		assert.Equal(t, DataOwner{}, ownerOf(path), path)

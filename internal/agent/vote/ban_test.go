@@ -28,14 +28,14 @@ func bansAndAllows(t *testing.T, transition election.Transition) {
 	require.NoError(t, err)
 	cluster.Hanging = true
 	assert.Error(t, decide(a, transition))
-	assert.Equal(t, "pgsqld-clone b", cluster.SteppedBack)
+	assert.Equal(t, "pgsqld-clone b", cluster.PromotionBan)
 
 	a.Voter.AllowPromotion(t.Context())
-	assert.Equal(t, "pgsqld-clone b", cluster.SteppedBack, "it still hangs")
+	assert.Equal(t, "pgsqld-clone b", cluster.PromotionBan, "it still hangs")
 	cluster.Hanging = false
 	a.Voter.AllowPromotion(t.Context())
-	assert.Empty(t, cluster.SteppedBack)
-	cluster.SteppedBack = "somebody else's"
+	assert.Empty(t, cluster.PromotionBan)
+	cluster.PromotionBan = "somebody else's"
 	a.Voter.AllowPromotion(t.Context())
-	assert.Equal(t, "somebody else's", cluster.SteppedBack, "it is taken away once")
+	assert.Equal(t, "somebody else's", cluster.PromotionBan, "it is taken away once")
 }

@@ -117,7 +117,7 @@ func (view) LookupUID(_ context.Context, uid uint32) (command.User, bool) {
 func (view) IsRoot() bool { return true }
 
 func (view) OwnerOf(string) system.DataOwner {
-	return system.DataOwner{There: true, Owner: command.User{UID: postgres.UID, GID: postgres.GID}}
+	return system.DataOwner{Exists: true, Owner: command.User{UID: postgres.UID, GID: postgres.GID}}
 }
 
 func (view) PrepareLog(string, command.User) error { return nil }
