@@ -11,5 +11,5 @@ import (
 func (s *Server) StartOnTimeline(ctx context.Context, t wal.Timeline) (replaying bool, err error) {
 	s.log.Warnf("PostgreSQL refuses the newest timeline, which does not continue the WAL in %s: it is started on timeline %d, "+
 		"because an election may need this node's vote", s.conf.DataDir, t)
-	return s.withInstance(s.db.WithSetting("recovery_target_timeline", t.String())).startStandby(ctx, replayWait)
+	return s.withSetting("recovery_target_timeline", t.String()).startStandby(ctx, replayWait)
 }

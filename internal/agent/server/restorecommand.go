@@ -40,7 +40,7 @@ func (s *Server) archiveHangs() func() bool {
 
 // withoutArchive returns a copy of the Server whose starts leave out restore_command.
 func (s *Server) withoutArchive() *Server {
-	return s.withInstance(s.db.WithSetting(RestoreCommand, ""))
+	return s.withSetting(RestoreCommand, "")
 }
 
 // RestartStandby restarts a standby within an action, with its configured restore_command.

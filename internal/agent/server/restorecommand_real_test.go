@@ -30,3 +30,11 @@ func TestRealStartDoesNotWaitForTheArchive(t *testing.T) {
 	require.NoError(t, a.Server.RestartStandby(ctx))
 	require.NotEmpty(t, a.SQL(t, "SHOW restore_command"))
 }
+
+// A start that has no file for PostgreSQL's output opens the instance again, and must still leave out restore_command.
+func TestRealRestartWithoutArchiveAndWithoutOutputFile(t *testing.T) {
+	a := agenttest.RealAgent(t, "restore_command = 'exit 1'\n")
+	a.Conf.LogPath = filepath.Join(a.Conf.DataDir, "PG_VERSION", "log") // below a file
+	require.NoError(t, a.Server.RestartStandbyWithoutArchive(t.Context()))
+	require.Empty(t, a.SQL(t, "SHOW restore_command"))
+}

@@ -15,7 +15,11 @@ type Server struct {
 	*View
 	open  func(pg.Config) system.Postgres
 	claim *claim.Claim
+
+	override *setting // what this copy's starts set in place of the configuration, if anything
 }
+
+type setting struct{ name, value string }
 
 // New returns the Server of one action.
 func New(
@@ -30,14 +34,25 @@ func New(
 
 // withInstance returns a copy of the Server that acts on db.
 func (s *Server) withInstance(db Postgres) *Server {
-	view := *s.View
+	other, view := *s, *s.View
 	view.db = db
-	return &Server{View: &view, open: s.open, claim: s.claim}
+	other.View = &view
+	return &other
+}
+
+// withSetting returns a copy of the Server whose starts override one setting.
+func (s *Server) withSetting(name, value string) *Server {
+	other := s.withInstance(s.db.WithSetting(name, value))
+	other.override = &setting{name, value}
+	return other
 }
 
 // withConfig returns a copy of the Server that acts on the instance that conf describes.
 func (s *Server) withConfig(conf config.Config) *Server {
 	other := s.withInstance(s.open(conf.Instance()))
 	other.conf = &conf
+	if o := s.override; o != nil {
+		return other.withSetting(o.name, o.value)
+	}
 	return other
 }
