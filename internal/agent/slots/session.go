@@ -40,7 +40,8 @@ func (ss *session) noteLimit() {
 // The slot of a standby that is away keeps its catalog_xmin, because PostgreSQL would otherwise invalidate that standby's logical
 // slots. That ends with the slot, at max_slot_wal_keep_size.
 func (ss *session) releaseXmin(ctx context.Context, away func(slot string) bool) {
-	for name, slot := range ss.slots.ByName {
+	for _, name := range slices.Sorted(maps.Keys(ss.slots.ByName)) {
+		slot := ss.slots.ByName[name]
 		var catalogXmin uint64
 		if away(name) {
 			catalogXmin = slot.CatalogXmin
@@ -88,7 +89,8 @@ func (ss *session) keepOne(ctx context.Context, name string, from wal.LSN) error
 
 // dropUnused drops all inactive slots of a server whose limit has been removed: each would keep WAL until the disk is full.
 func (ss *session) dropUnused(ctx context.Context) error {
-	for name, slot := range ss.slots.ByName {
+	for _, name := range slices.Sorted(maps.Keys(ss.slots.ByName)) {
+		slot := ss.slots.ByName[name]
 		if slot.Active {
 			continue
 		}
@@ -103,7 +105,8 @@ func (ss *session) dropUnused(ctx context.Context) error {
 // dropLeft drops the slots of nodes that have left the cluster. It reads the CIB only if an inactive slot has no known position.
 func (ss *session) dropLeft(ctx context.Context, known map[string]wal.LSN) error {
 	var unknown []string
-	for name, slot := range ss.slots.ByName {
+	for _, name := range slices.Sorted(maps.Keys(ss.slots.ByName)) {
+		slot := ss.slots.ByName[name]
 		if _, stays := known[name]; !stays && !slot.Active {
 			unknown = append(unknown, name)
 		}
