@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -27,5 +28,14 @@ func (j *Judge) TimelineToVoteFrom(ctx context.Context, failure error) (wal.Time
 		return 0, false
 	}
 	target, err := j.server.History(newest)
-	return local.End.Timeline, err == nil && !target.Contains(local.Held.Replayed) && !j.server.MayBeBackup()
+	return local.End.Timeline, err == nil && !target.Contains(local.Held.Replayed) && !j.server.MayBeBackup() && !j.primaryAnswers(ctx)
+}
+
+// primaryAnswers reports whether primary_conninfo leads to a primary. Pacemaker may know of none while one runs, and a diverged
+// standby that connects to it could confirm commits that it lacks.
+func (j *Judge) primaryAnswers(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	s, err := j.db.FirstServer(ctx)
+	return err == nil && s.Primary
 }

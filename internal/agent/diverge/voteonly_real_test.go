@@ -1,0 +1,32 @@
+//go:build realpg
+
+package diverge_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/pg"
+)
+
+// Pacemaker knows of no primary, but one runs. A diverged node is started for its vote only once that primary is gone.
+func TestRealNoStartForAVoteBesideAPrimary(t *testing.T) {
+	old, primary := agenttest.DivergedPair(t)
+	history := filepath.Join(old.Conf.DataDir, "pg_wal", "00000003.history")
+	require.NoError(t, os.WriteFile(history, []byte("1\t0/1000000\tno recovery target specified\n"), 0o644))
+	old.CRM.(*agenttest.FakeCluster).Record = "serial=2 timeline=3 node=c from=1@0/1000000 sync=c:1:b"
+	old.Conf.SyncGuard = true
+	agenttest.NextAction(old.Agent, "start", "start_uname=b")
+
+	_, needed := old.Divergence.TimelineToVoteFrom(t.Context(), &pg.StartupError{})
+	require.False(t, needed)
+
+	primary.Down(t, pg.Fast)
+	timeline, needed := old.Divergence.TimelineToVoteFrom(t.Context(), &pg.StartupError{})
+	require.True(t, needed)
+	require.EqualValues(t, 2, timeline)
+}
