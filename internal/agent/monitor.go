@@ -12,7 +12,7 @@ import (
 )
 
 // monitor reports the state of the instance. While PostgreSQL answers, that costs one connection and no other process, unless a
-// promotion score has changed.
+// promotion score or the CIB has changed, or periodic upkeep is due.
 func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	if !a.Req.Recurring() {
 		a.resetPublished()

@@ -59,7 +59,7 @@ func TestABinDirWithoutProgramsRefusesARestart(t *testing.T) {
 	assert.False(t, Of(f.Survey).Has("bindir-unknown"))
 }
 
-func TestAWrongValueOfAnotherNodeIsTold(t *testing.T) {
+func TestAWrongValueOfAnotherNodeIsReported(t *testing.T) {
 	f := healthy(t)
 	f.write(`<instance_attributes id="pgsqld-params"`, `<instance_attributes id="n3" score="9"><rule id="r" score="0"><expression id="e" attribute="#uname" operation="eq" value="n3"/></rule>`+
 		`<nvpair id="p" name="maxlag" value="much"/></instance_attributes>`)

@@ -293,9 +293,9 @@ func maxMonitorInterval(role metadata.Role) time.Duration {
 	return 16 * time.Second
 }
 
-// operation adds a finding about an operation. mend is the pcs command that corrects it.
-func (j *checker) operation(c Code, l Level, mend, found, expected string) {
-	j.add(c, "operations", "", false, l, found, expected, mend+", or crm configure edit "+shell.Word(j.Resource.Name))
+// operation adds a finding about an operation. fix is the pcs command that corrects it.
+func (j *checker) operation(c Code, l Level, fix, found, expected string) {
+	j.add(c, "operations", "", false, l, found, expected, fix+", or crm configure edit "+shell.Word(j.Resource.Name))
 }
 
 // updateOpCommand returns the command that changes some options of an operation and keeps the others. It repeats them all, because
@@ -311,15 +311,15 @@ func opName(a metadata.Action) string { return strings.TrimSpace(a.Name + " " + 
 // commonOptions checks the options that every operation has.
 func (j *checker) commonOptions(want metadata.Action, op crm.Op) {
 	if d, ok := crm.Duration(op.Timeout); !ok || d < want.Timeout {
-		mend := j.updateOpCommand(op, map[string]string{"timeout": recommended(want).Timeout})
-		j.operation("operation-timeout", LevelWarning, mend, opName(want)+": timeout "+console.OrUnset(op.Timeout), want.Timeout.String()+" or more")
+		fix := j.updateOpCommand(op, map[string]string{"timeout": recommended(want).Timeout})
+		j.operation("operation-timeout", LevelWarning, fix, opName(want)+": timeout "+console.OrUnset(op.Timeout), want.Timeout.String()+" or more")
 	}
 	if op.OnFail == "ignore" || op.OnFail == "block" {
-		mend := j.updateOpCommand(op, map[string]string{"on-fail": ""})
+		fix := j.updateOpCommand(op, map[string]string{"on-fail": ""})
 		if op.Own["on-fail"] == "" { // it comes from op_defaults
-			mend = "crm_attribute --type op_defaults --name on-fail --delete"
+			fix = "crm_attribute --type op_defaults --name on-fail --delete"
 		}
-		j.operation("operation-on-fail", LevelError, mend, opName(want)+": on-fail="+op.OnFail, "on-fail not set: with this value, Pacemaker does nothing about a failure")
+		j.operation("operation-on-fail", LevelError, fix, opName(want)+": on-fail="+op.OnFail, "on-fail not set: with this value, Pacemaker does nothing about a failure")
 	}
 }
 
@@ -380,14 +380,14 @@ func (j *checker) colocations() {
 	}
 	for _, l := range j.CIB.Colocations {
 		ours := l.With == j.Resource.Clone || l.With == j.Resource.Name
-		mend := fmt.Sprintf("pcs constraint delete %s; pcs constraint colocation add %s with %[4]s %[3]s score=INFINITY, or crm configure delete %[1]s; crm configure colocation %[2]s-with-primary inf: %[2]s %[3]s:%[4]s",
+		fix := fmt.Sprintf("pcs constraint delete %s; pcs constraint colocation add %s with %[4]s %[3]s score=INFINITY, or crm configure delete %[1]s; crm configure colocation %[2]s-with-primary inf: %[2]s %[3]s:%[4]s",
 			shell.Word(l.ID), shell.Word(l.Resource), shell.Word(j.Resource.TopLevelName()), shell.Word(role))
 		switch {
 		case !ours || l.Score <= 0:
 		case l.WithRole == "" || l.WithRole == crm.RoleStarted:
-			j.warn("colocated-with-any", check, "", fmt.Sprintf("%s: %s runs with any instance of %s", l.ID, l.Resource, l.With), "with the promoted one, unless clients are to reach standbys, too", mend)
+			j.warn("colocated-with-any", check, "", fmt.Sprintf("%s: %s runs with any instance of %s", l.ID, l.Resource, l.With), "with the promoted one, unless clients are to reach standbys, too", fix)
 		case l.WithRole == crm.RolePromoted && l.Score < crm.Infinity:
-			j.warn("colocated-loosely", check, "", fmt.Sprintf("%s: %s prefers to run with the primary (%d)", l.ID, l.Resource, l.Score), "INFINITY: with less, it may stay on a node that has become a standby", mend)
+			j.warn("colocated-loosely", check, "", fmt.Sprintf("%s: %s prefers to run with the primary (%d)", l.ID, l.Resource, l.Score), "INFINITY: with less, it may stay on a node that has become a standby", fix)
 		}
 	}
 	if len(j.CIB.ColocationSets) > 0 {

@@ -313,10 +313,10 @@ func (j *checker) synchronous() {
 	const check = "synchronous"
 	const name = "synchronous_standby_names"
 	if mode := survey.Parameters(j.Resource).Sync; mode != "" {
-		switch wish := j.Resource.Params[metadata.SyncStandbys]; {
+		switch configured := j.Resource.Params[metadata.SyncStandbys]; {
 		case j.Has(listFixed) || j.Has(badSyncStandbys) || mode == parameters.SyncUnknown:
-		case wish != "" && mode == metadata.SyncStrict:
-			j.enoughStandbys(check, metadata.SyncStandbys+"='"+wish+"'", wish, "name more nodes or a smaller number in "+metadata.SyncStandbys+", or set "+metadata.Sync+"="+metadata.SyncPrefer)
+		case configured != "" && mode == metadata.SyncStrict:
+			j.enoughStandbys(check, metadata.SyncStandbys+"='"+configured+"'", configured, "name more nodes or a smaller number in "+metadata.SyncStandbys+", or set "+metadata.Sync+"="+metadata.SyncPrefer)
 		default:
 			j.pass(check, "", metadata.Sync+"="+mode+": the agent keeps "+name)
 		}

@@ -47,8 +47,8 @@ const badSyncStandbys Code = "sync-standbys"
 func (d *Diagnosis) syncStandbysProblem() []Case {
 	text, nodes := d.Resource.Params[metadata.SyncStandbys], d.NodeNames()
 	found, todo := metadata.SyncStandbys+"='"+text+"'", setParameter(d.Resource, metadata.SyncStandbys, "ANY 1 (*)")+", or your own list"
-	wish, err := election.ParseSyncSpec(text)
-	switch strangers := nonNodeNames(wish.Names, nodes); {
+	spec, err := election.ParseSyncSpec(text)
+	switch strangers := nonNodeNames(spec.Names, nodes); {
 	case text == "":
 		return nil
 	case survey.Parameters(d.Resource).Sync == "":
@@ -59,7 +59,7 @@ func (d *Diagnosis) syncStandbysProblem() []Case {
 		return invalidSyncStandbys(found+": "+strings.Join(strangers, ", ")+" is no node", "some of "+strings.Join(nodes, ", "), todo)
 	}
 	servers := slices.DeleteFunc(nodes, func(node string) bool { return d.KeptOffBy(node) != "" })
-	return reportIf(wish.Need >= len(servers), found+" asks for more standbys than there are", "a number below that of the nodes that run PostgreSQL", todo)
+	return reportIf(spec.Need >= len(servers), found+" asks for more standbys than there are", "a number below that of the nodes that run PostgreSQL", todo)
 }
 
 // invalidSyncStandbys reports an invalid sync_standbys, with the same severity as any other invalid parameter.

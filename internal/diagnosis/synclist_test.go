@@ -11,7 +11,7 @@ import (
 )
 
 // The command leaves the other options of start_opts as they are.
-func TestAFixedListIsToldWithItsRemedy(t *testing.T) {
+func TestAFixedListIsReportedWithItsRemedy(t *testing.T) {
 	const restart = "; then pgsqlms restart"
 	for opts, todo := range map[string]string{
 		"": "", "-c port=5433": "", "-c": "",

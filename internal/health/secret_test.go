@@ -16,7 +16,7 @@ func TestTheDocumentShowsNoPassword(t *testing.T) {
 }
 
 // Every user of the node can ask the source.
-func TestTheSourceTellsNoPassword(t *testing.T) {
+func TestTheSourceRevealsNoPassword(t *testing.T) {
 	l := primaryNode()
 	l.Database.Standbys = []Standby{{"password=hunter2", "streaming", "async"}}
 	told, err := remote(t, supplies(local(t, l))).Snapshot(t.Context())

@@ -12,7 +12,7 @@ import (
 
 // A crash that was recovered in place is shown, also on another node, and counts neither as a promotion nor as a role
 // change.
-func TestCrashesAreTold(t *testing.T) {
+func TestCrashesAreShown(t *testing.T) {
 	f := capturedWithJournal(t, "switchover", "n2", "switchover-n2")
 	promotions, changes := historyOf(f).Promotions, explainAll(f, "", 3).Changes
 	elsewhere := past.Crash{Node: "n1", Time: time.Date(2026, 11, 21, 17, 47, 30, 0, time.UTC), Took: 1500 * time.Millisecond}

@@ -93,7 +93,7 @@ func TestHistoryAsJSON(t *testing.T) {
 }
 
 // What a node does not know is null, and the text claims nothing about it.
-func TestHistoryThatCannotBeTold(t *testing.T) {
+func TestHistoryThatIsUnknown(t *testing.T) {
 	f := historySituations(t)["odd"]
 	f.Files = historyFiles(t, 5, "1\t0/1742110\tx\n2\t0/175E9C0\tx\n3\t0/175EAA0\tx\n4\t0/175F000\tx\n", "2026-11-21 14:03:31", "2026-11-21 14:04:37", "2026-11-21 14:04:53", "2026-11-21 14:09:00")
 	v := historyOf(f)

@@ -284,7 +284,7 @@ func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
 }
 
 // Every report of a repair names the WAL that only this node had.
-func TestRepairIsTold(t *testing.T) {
+func TestRepairIsReported(t *testing.T) {
 	bytesLost := past.Divergence{Left: at(2, 0x1742228), Bytes: 162472}
 	e := attempt(time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC), past.Repair{Way: "rewind", Ended: true, Streams: true, Kept: "/data.before-rejoin-20261121T120000Z"})
 	e.Node, e.Diverged = "n1", &bytesLost

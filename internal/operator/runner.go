@@ -42,7 +42,7 @@ func (r *runner) say(format string, args ...any) {
 	}
 }
 
-// condition is what a procedure waits for. It returns what is still missing, or an error that more waiting cannot mend.
+// condition is what a procedure waits for. It returns what is still missing, or an error that more waiting cannot resolve.
 // Both are nil when the condition holds.
 type condition func(ctx context.Context) (missing, fatal error)
 

@@ -13,7 +13,7 @@ import (
 )
 
 // The files for the archive are listed with their marks. The 1 MB segments are complete up to where their timeline was left.
-func TestLogFiles(t *testing.T) {
+func TestWALFilesAndTheirArchiveMarks(t *testing.T) {
 	i := New(Config{PGData: t.TempDir(), User: command.User{UID: uint32(os.Geteuid())}})
 	require.NoError(t, os.MkdirAll(i.path(archiveStatus), 0o700))
 	write := func(name string, marks ...ArchiveMark) {

@@ -278,7 +278,7 @@ func TestRealPidFileOfAnotherHost(t *testing.T) {
 
 // The disk of pg_wal is full: the server is gone, and cannot come back before
 // there is room. It loses nothing that it had.
-func TestRealLogDiskFull(t *testing.T) {
+func TestRealWALDiskFull(t *testing.T) {
 	s := newPrimary(t)
 	s.tmpfs("pg_wal", "48m")
 	s.configure("min_wal_size = 32MB", "max_wal_size = 1GB")

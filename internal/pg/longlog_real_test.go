@@ -12,7 +12,7 @@ import (
 
 // A divergence is found even if a crashed primary has more WAL than can be read in time, by looking where the new primary's
 // timeline begins.
-func TestRealDivergenceOfALogThatIsTooLongToRead(t *testing.T) {
+func TestRealDivergenceOfWALThatIsTooLongToRead(t *testing.T) {
 	a := newPrimary(t).start()
 	b := newStandby(t, a, "b").start()
 	a.write()

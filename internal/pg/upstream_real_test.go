@@ -217,7 +217,7 @@ func TestRealAskPrimaryOfTheSameTimelineTwice(t *testing.T) {
 
 // WAL that a standby received past the primary's switch point is not yet in its data, but PostgreSQL will replay it. If this
 // fails, PostgreSQL has changed, and Divergence.Pending is obsolete.
-func TestRealAskPrimaryWithLogItNeverHad(t *testing.T) {
+func TestRealAskPrimaryWithWALItNeverHad(t *testing.T) {
 	p, s := family(t, "a", "b")
 	a, b := s[0], s[1]
 	b.sql("SELECT pg_wal_replay_pause()")
@@ -287,7 +287,7 @@ func TestRealAskPrimaryThatIsAStandby(t *testing.T) {
 	require.Nil(t, u.Divergence)
 }
 
-func TestRealAskPrimaryThatLacksTheLog(t *testing.T) {
+func TestRealAskPrimaryThatLacksTheWAL(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()
 	primary.write()

@@ -349,7 +349,7 @@ func TestRealStandingWithoutAPrimary(t *testing.T) {
 	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true}, standby.standing())
 }
 
-// A crashed primary that was started as a standby has replayed its own log.
+// A crashed primary that was started as a standby has replayed its own WAL.
 func TestRealStandingOfACrashedPrimary(t *testing.T) {
 	s := newPrimary(t).start()
 	s.write()

@@ -196,8 +196,8 @@ func (p *Play) wasDiverged(node string) bool {
 // stopBound is how long a diverged instance may take to stop once the cluster shows what it is.
 const stopBound = 15 * time.Second
 
-// shownWait is how much longer than two monitors take it may be until a standby's trouble is shown: 15 s (settled, in the
-// agent's standby.go), and what they wait for.
+// shownWait is how much longer than two monitors take it may be until a standby's trouble is shown: 15 s (Settled, in
+// internal/agent/timing), and what they wait for.
 const shownWait = 25 * time.Second
 
 // settleDiverged gives the cluster the time of two monitors, and shownWait, to show the divergence, and that of a stop to

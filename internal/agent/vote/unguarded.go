@@ -9,8 +9,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// allowForUnseen is for an election that does not wait for votes. If this node has not followed the last primary to its end, absent
-// nodes may have gone through promotions that the CIB has lost, and may come back with their timelines and their record.
+// allowForUnseen returns the term and the timeline numbers to skip for an election that does not wait for votes. If this node has
+// not followed the last primary to its end, absent nodes may have gone through promotions that the CIB has lost, and may come back
+// with their timelines and their record.
 //
 // It then returns a term from the clock, and how far to skip beyond last, the highest timeline that is known to be in use.
 // Otherwise it returns zero and last.

@@ -16,8 +16,8 @@ type Assessment struct {
 var firstChecks = []string{"pacemaker", "quorum", "maintenance", "promotable", "node", "transition", "managed"}
 
 // Assess runs the checks of a rejoin. They are the same for pgsqlms rejoin and for an automatic repair.
-func Assess(f survey.RejoinFacts, wishes diagnosis.RejoinOptions) Assessment {
-	found, rejoin := diagnosis.OfRejoin(f, wishes)
+func Assess(f survey.RejoinFacts, options diagnosis.RejoinOptions) Assessment {
+	found, rejoin := diagnosis.OfRejoin(f, options)
 	a := Assessment{Rejoin: rejoin, Checks: diagnosis.Findings{}}
 	for _, one := range found.Found {
 		switch {

@@ -214,7 +214,7 @@ func TestProcessesOnADeadMount(t *testing.T) {
 }
 
 // A server of the user's whose directory cannot be looked at may be ours, unless it has ended in the meantime.
-func TestProcessesThatCannotBeTold(t *testing.T) {
+func TestProcessesThatCannotBeIdentified(t *testing.T) {
 	f := newFakeProc(t)
 	f.server(100, 1, masterTitle)
 	f.server(200, 1, masterTitle)
@@ -337,7 +337,7 @@ func (f *fakeProc) space(pid string) {
 	require.NoError(f.t, os.Symlink("/", base+"/root"))
 }
 
-func TestTellsNothing(t *testing.T) {
+func TestIsUnusablePidFile(t *testing.T) {
 	for _, err := range []error{syscall.EIO, syscall.ESTALE, syscall.EUCLEAN, syscall.EBADMSG, syscall.EACCES, syscall.ENOENT, safefile.ErrNotRegular} {
 		require.True(t, isUnusablePidFile(&fs.PathError{Op: "read", Path: "postmaster.pid", Err: err}), err)
 	}
