@@ -55,7 +55,7 @@ func (c *cluster) attend() {
 		switch {
 		case n.rejoins() || !n.Running() || !c.pacemaker.IsUp(n.Node) || n.harms > 0:
 		case primary != nil && n != primary && c.needsRejoin(n, primary):
-			if !n.runs(metadata.RepairProcess) || n.byHandUnfinished { // an automatic repair leaves that to the person
+			if !n.runs(metadata.RepairProcess) || c.rejoinUnfinished(n) { // an automatic repair may leave that to a person
 				n.Start(rejoinProcess, c.rejoinByHand)
 			}
 		case !n.server.running() && c.pacemaker.FailCount(dc, n.Node) > 0:
@@ -79,7 +79,11 @@ func (n *node) rejoins() bool {
 // needsRejoin reports whether pgsqlms status would advise that command.
 func (c *cluster) needsRejoin(n, primary *node) bool {
 	lost := c.postgres.Diverged(n.Node, primary.Node) || c.postgres.LacksWAL(n.Node, primary.Node)
-	return lost || c.failsForDamage(n) || n.rejoinBegun || c.hasConstraint(crm.RejoinID(c.clone, n.Name))
+	return lost || c.failsForDamage(n) || c.rejoinUnfinished(n)
+}
+
+func (c *cluster) rejoinUnfinished(n *node) bool {
+	return n.rejoinBegun || c.hasConstraint(crm.RejoinID(c.clone, n.Name))
 }
 
 func (c *cluster) hasConstraint(id string) bool {

@@ -57,15 +57,14 @@ type node struct {
 	server server
 	exposure
 
-	heldOff          int              // faults that keep the node without power
-	heldStopped      int              // faults that keep Pacemaker from running
-	heldStandby      int              // faults that keep it in standby mode
-	addressSince     time.Duration    // when it took the virtual IP, if it has that
-	slowCalls        [2]time.Duration // when a fault has last delayed a call of a notification, and when before that
-	startedBeside    *node            // an old primary that it could reach during its last start, until it streams
-	rejoinBegun      bool             // and has left its directory
-	byHandUnfinished bool             // the administrator's last rejoin
-	wasHealthy       bool             // at the beginning of the monitor that runs
+	heldOff       int              // faults that keep the node without power
+	heldStopped   int              // faults that keep Pacemaker from running
+	heldStandby   int              // faults that keep it in standby mode
+	addressSince  time.Duration    // when it took the virtual IP, if it has that
+	slowCalls     [2]time.Duration // when a fault has last delayed a call of a notification, and when before that
+	startedBeside *node            // an old primary that it could reach during its last start, until it streams
+	rejoinBegun   bool             // and has left its directory
+	wasHealthy    bool             // at the beginning of the monitor that runs
 }
 
 // server is PostgreSQL on one node.

@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/agent/system"
@@ -82,8 +83,7 @@ func (r *repairer) attempt(f repair.Facts) (final bool) {
 // rejoinByHand is an administrator who repairs a node whatever it may hold.
 func (c *cluster) rejoinByHand(p *machine.Process) int {
 	if r := c.newRepairer(p); p.Sleep(p.Context(), time.Second) == nil && c.primary() != nil && c.primary() != r.node {
-		r.node.byHandUnfinished = true
-		r.node.byHandUnfinished = r.rejoin(c.primary()) != nil
+		_ = r.rejoin(c.primary())
 	}
 	return 0
 }
@@ -96,7 +96,7 @@ func (r *repairer) rejoin(source *node) error {
 		return err
 	}
 	defer lock.Close()
-	if err := r.await(0, func() bool { return r.primary() == source && r.pacemaker.Ban(n.Node, id, n.Node, time.Time{}) }); err != nil {
+	if err := r.await(0, func() bool { return r.isSource(source) && r.pacemaker.Ban(n.Node, id, n.Node, time.Time{}) }); err != nil {
 		return err
 	}
 	failed := r.rewind(source)
@@ -109,6 +109,11 @@ func (r *repairer) rejoin(source *node) error {
 	}
 	_ = r.Cluster.SetStatus(r.process.Context(), n.Name, r.resource, "")
 	return nil
+}
+
+// isSource reports whether a node is the primary, also in this node's partition. A rejoin accepts no other.
+func (r *repairer) isSource(source *node) bool {
+	return r.primary() == source && slices.Equal(r.pacemaker.State(r.node.Node).Promoted(r.resource), []string{source.Name})
 }
 
 func (r *repairer) rewind(source *node) error {
@@ -125,7 +130,7 @@ func (r *repairer) rewind(source *node) error {
 		return err
 	}
 	r.setRejoining(false)
-	if r.primary() != source {
+	if !r.isSource(source) {
 		return errors.New("the primary is another one")
 	}
 	r.expectCommitsOn(source, r.world.Elapsed())
