@@ -94,7 +94,7 @@ func (c *cluster) checkElection(last *node) {
 func (c *cluster) certainWinner(last *node) *node {
 	since, dc := c.ledger.last.acknowledged, c.pacemaker.DC()
 	if dc == nil || c.plan.Setup.Sync == metadata.SyncPrefer || c.anyWritable() ||
-		!c.onlyFaults(since, StandbyMode, StopNode, PowerLoss, Partition) || len(c.pacemaker.Promoted()) > 0 {
+		!c.onlyFaults(since, StandbyMode, StopNode, PowerLoss, Partition, BulkWrite, SlowReplay) || len(c.pacemaker.Promoted()) > 0 {
 		return nil
 	}
 	if r, err := election.ParseRecord(c.pacemaker.Record(dc)); err != nil || r.Node != last.Name || len(r.Next) > 0 || r.Alone() {
@@ -102,7 +102,7 @@ func (c *cluster) certainWinner(last *node) *node {
 	}
 	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
 		setAside := n.heldStandby > 0 && !n.server.running() && c.pacemaker.FailCount(dc, n.Node) == 0
-		return n.lastOutside >= since || !setAside && !n.server.answers()
+		return n.lastOutside >= since || !setAside && !n.server.answers() || c.postgres.Replays(n.Node)
 	})
 	if slices.ContainsFunc(c.nodes, func(n *node) bool { return n.heldAway() && c.hasScore(dc, n) }) {
 		return nil // the standbys take that for a sign of a primary, for five monitors and a minute
@@ -157,8 +157,8 @@ func (c *cluster) checkReceivers(primary *node) {
 			c.progress.lastFree[n] = now
 		}
 		since := c.progress.lastFree[n]
-		before := since - 2*noticedWithin
-		if now-since > needlessHalt && c.onlyFaults(before, SlowCIB, SlowCall, BulkWrite, SlowReplay) && primary.lastAway < before &&
+		before := since - noticedWithin
+		if now-since > needlessHalt && c.onlyFaults(since, SlowCIB, SlowCall, AttrdSlow, BulkWrite, SlowReplay) && primary.lastAway < before &&
 			n.slowCalls[1] < before && c.progress.primarySince < before {
 			c.violate(NeedlessHalt, "on %s, for %s: %s", n.Name, (now - since).Round(time.Second), c.describe())
 		}

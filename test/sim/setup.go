@@ -62,7 +62,7 @@ func randomSetup(r *machine.Rand) Setup {
 		}
 	}
 	s.NoQuorumFreeze = r.Chance(0.3)
-	if r.Chance(0.08) {
+	if r.Chance(0.2) {
 		s.PrimaryMonitor, s.StandbyMonitor = time.Minute, time.Minute+time.Second
 	}
 	return s

@@ -66,6 +66,12 @@ func (c *Cluster) ReceiverHalted(m *machine.Node) bool {
 	return r != nil && (r.stopped || r.receiver != nil && r.receiver.stopped)
 }
 
+// Replays reports whether a standby has WAL that it has not replayed yet.
+func (c *Cluster) Replays(m *machine.Node) bool {
+	r := c.on(m).startup()
+	return r != nil && r.replayed != r.data.wal.last()
+}
+
 // Diverged reports whether a node has WAL that another one lacks.
 func (c *Cluster) Diverged(m, from *machine.Node) bool {
 	return !c.on(from).data.wal.holds(c.on(m).data.wal.last())
