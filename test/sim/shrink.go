@@ -14,11 +14,11 @@ func Shrink(failed Result, play func(Plan) Result) Result {
 		same := r.Violation != nil && r.Violation.Check == failed.Violation.Check
 		if same {
 			failed = r
-			failed.Plan.Faults = faults[:r.Injected]
 		}
 		return same
 	}
-	failed.Plan.Faults = failed.Plan.Faults[:failed.Injected]
+	// The first fault that was not injected may matter: without it the run goes on to end the others.
+	failed.Plan.Faults = failed.Plan.Faults[:min(failed.Injected+1, len(failed.Plan.Faults))]
 	for before := -1; before != len(failed.Plan.Faults); {
 		before = len(failed.Plan.Faults)
 		for size := max(1, before/2); size > 0; size /= 2 {
