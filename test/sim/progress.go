@@ -92,25 +92,12 @@ func (c *cluster) checkElection(last *node) {
 // certainWinner returns a standby that the manual promises to promote now, or nil: the last primary has handed over, or all other
 // nodes can vote. A node in standby mode can. With sync=prefer more depends on what the nodes have missed.
 func (c *cluster) certainWinner(last *node) *node {
-	since, dc := c.ledger.last.acknowledged, c.pacemaker.DC()
-	if dc == nil || c.plan.Setup.Sync == metadata.SyncPrefer || c.anyWritable() ||
-		!c.onlyFaults(since, StandbyMode, StopNode, PowerLoss, Partition, BulkWrite, SlowReplay) || len(c.pacemaker.Promoted()) > 0 {
+	dc := c.pacemaker.DC()
+	if dc == nil || !c.isPlainElection(dc, last) {
 		return nil
 	}
-	if r, err := election.ParseRecord(c.pacemaker.Record(dc)); err != nil || r.Node != last.Name || len(r.Next) > 0 || r.Alone() {
-		return nil
-	}
-	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
-		setAside := n.heldStandby > 0 && !n.server.running() && c.pacemaker.FailCount(dc, n.Node) == 0
-		return n.lastOutside >= since || !setAside && !n.server.answers() || c.postgres.Replays(n.Node)
-	})
-	if slices.ContainsFunc(c.nodes, func(n *node) bool { return n.heldAway() && c.hasScore(dc, n) }) {
-		return nil // the standbys take that for a sign of a primary, for five monitors and a minute
-	}
-	if slices.ContainsFunc(voters, func(n *node) bool { return c.postgres.SeemsToStream(n.Node) && !c.hasScore(dc, n) }) {
-		return nil // it looks for a primary only after wal_receiver_timeout
-	}
-	if !slices.Contains(voters, last) && len(voters) < len(c.nodes)-1 {
+	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !c.canVote(dc, n) })
+	if c.seemsToHavePrimary(dc, voters) || !slices.Contains(voters, last) && len(voters) < len(c.nodes)-1 {
 		return nil
 	}
 	for _, n := range voters {
@@ -119,6 +106,30 @@ func (c *cluster) certainWinner(last *node) *node {
 		}
 	}
 	return nil
+}
+
+// isPlainElection reports whether the last primary is gone, and neither a fault nor the record makes the election harder.
+func (c *cluster) isPlainElection(dc *machine.Node, last *node) bool {
+	if c.plan.Setup.Sync == metadata.SyncPrefer || c.anyWritable() ||
+		!c.onlyFaults(c.ledger.last.acknowledged, StandbyMode, StopNode, PowerLoss, Partition, BulkWrite, SlowReplay) ||
+		len(c.pacemaker.Promoted()) > 0 {
+		return false
+	}
+	r, err := election.ParseRecord(c.pacemaker.Record(dc))
+	return err == nil && r.Node == last.Name && len(r.Next) == 0 && !r.Alone()
+}
+
+// canVote reports whether a node has been a member since the last commit, and can say where its WAL ends.
+func (c *cluster) canVote(dc *machine.Node, n *node) bool {
+	setAside := n.heldStandby > 0 && !n.server.running() && c.pacemaker.FailCount(dc, n.Node) == 0
+	return n.lastOutside < c.ledger.last.acknowledged && (setAside || n.server.answers()) && !c.postgres.Replays(n.Node)
+}
+
+// seemsToHavePrimary reports whether the standbys may believe that there is one. They take a stopped node's score for a sign of it,
+// for five monitors and a minute. One that seems to stream looks for a primary only after wal_receiver_timeout.
+func (c *cluster) seemsToHavePrimary(dc *machine.Node, voters []*node) bool {
+	return slices.ContainsFunc(c.nodes, func(n *node) bool { return n.heldAway() && c.hasScore(dc, n) }) ||
+		slices.ContainsFunc(voters, func(n *node) bool { return c.postgres.SeemsToStream(n.Node) && !c.hasScore(dc, n) })
 }
 
 // hasScore reports whether a node's promotion score is positive.
