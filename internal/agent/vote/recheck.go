@@ -63,14 +63,19 @@ func (v *Voter) refuseLivePrimary(
 	if !outside {
 		return nil
 	}
-	// A former primary that has outlived its fencing is behind this node, which therefore cannot have followed it.
-	former := server.Primary && server.Timeline < me.Position.Timeline && last.HasLeft(server.Timeline)
-	if !former && !slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary }) { // it is no node of the cluster
+	if !isClusterNode(server, me, votes, last) {
 		if _, err := v.records.Store(ctx, record.FollowingOutside); err != nil {
 			v.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
 		}
 	}
 	return v.abandonPromotion(ctx, reason.PrimaryAnswers.With(server.Address))
+}
+
+// isClusterNode reports whether a server that answers is known to be on a node of the cluster: one that has voted as a primary, or a
+// former primary that has outlived its fencing. That one is behind this node, which therefore cannot have followed it.
+func isClusterNode(server pg.Server, me election.Vote, votes []election.Vote, last *election.Record) bool {
+	former := server.Primary && server.Timeline < me.Position.Timeline && last.HasLeft(server.Timeline)
+	return former || slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary })
 }
 
 var errVotesChanged = errors.New("another node has taken back the vote that it gave, or has given another one")
