@@ -89,10 +89,10 @@ func (h *Holder) CandidateWasLast() bool {
 }
 
 // MayStreamOn reports whether a voter needs no hold: the candidate is the last primary, and the voter has not diverged from
-// it.
+// it. A voter that is still on an earlier timeline needs one: it would stream from that timeline's primary, if that still runs.
 func MayStreamOn(record *election.Record, candidate string, v election.Vote) bool {
 	_, left, _ := record.DivergedFromPrimaryAt([]string{candidate}, v.History, v.Position)
-	return record.PromotedLast(candidate) && !left
+	return record.PromotedLast(candidate) && !left && !record.HasLeft(v.Position.Timeline)
 }
 
 // Release ends the hold, whatever its state.
