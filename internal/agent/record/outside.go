@@ -53,8 +53,9 @@ func (rk *Keeper) detectOutsidePrimary(ctx context.Context, record *election.Rec
 		return true, err
 	}
 	last, _ := s.On(rk.req.Instance, record.LastToldToPromote())
-	// The last primary may have survived its fencing.
-	ours := last.Role != crm.RoleUnpromoted && (t <= record.History.Timeline || len(record.Next) > 0)
+	recorded, _ := s.On(rk.req.Instance, record.Node)
+	// The record's primary may have survived its fencing, and so may a node whose promotion has begun since.
+	ours := recorded.Role != crm.RoleUnpromoted && t <= record.History.Timeline || last.Role != crm.RoleUnpromoted && len(record.Next) > 0
 	if ours || len(s.UnderWay(rk.req.Instance)) > 0 || rk.Stored().FollowsOutside {
 		return rk.Stored().FollowsOutside, nil
 	}
