@@ -19,6 +19,7 @@ const (
 	NewPrimary                        // the WAL receiver is halted for a vote, and a new primary answers
 	HoldExpired                       // the WAL receiver is halted for a vote, and no new primary has answered
 	Halted                            // the monitor of a standby whose WAL receiver stays halted, because it may have diverged
+	Voting                            // the standby votes, and the candidate is the last primary
 )
 
 // Outcome says whether this node has diverged.
@@ -111,6 +112,8 @@ var rules = map[Occasion]rule{
 
 	// A pending divergence counts, because a halted replay would never reach it.
 	Halted: {checks: []check{divergedByPrimary, followsCurrentPrimary}, ignoreUnread: true},
+
+	Voting: {checks: []check{divergedFromRecordedPrimary}},
 }
 
 // Verdict decides whether this node has diverged, or names the next fact that it needs for that.

@@ -65,34 +65,34 @@ func TestVerdict(t *testing.T) {
 	noAnswer := func(w *world) { w.answer = Answer{Err: failed} }
 	oldPrimary := pg.Upstream{Timeline: 1, History: wal.History{Timeline: 1}, Compared: true}
 
-	// The columns: BeforeStart, AfterStart, NotStreaming, StillNotStreaming, NewPrimary, HoldExpired, Halted.
-	type row = [7]Outcome
+	// The columns: BeforeStart, AfterStart, NotStreaming, StillNotStreaming, NewPrimary, HoldExpired, Halted, Voting.
+	type row = [8]Outcome
 	require.Len(t, rules, len(row{}))
 	for name, c := range map[string]struct {
 		end    wal.LSN
 		change func(*world)
 		want   row
 	}{
-		"it can follow":              {beforeSwitchPoint, func(*world) {}, row{f, u, u, u, f, u, f}},
-		"it can follow, no answer":   {beforeSwitchPoint, noAnswer, row{f, u, u, u, f, u, u}},
-		"it can follow, old primary": {beforeSwitchPoint, func(w *world) { w.answer.Upstream = oldPrimary }, row{f, u, u, u, f, u, u}},
-		"diverged":                   {pastSwitchPoint, func(*world) {}, row{d, d, d, u, d, d, d}},
-		"diverged, no answer":        {pastSwitchPoint, noAnswer, row{d, d, u, d, f, d, u}},
-		"diverged, files unreadable": {pastSwitchPoint, func(w *world) { w.local = Local{} }, row{u, d, d, u, d, u, d}},
+		"it can follow":              {beforeSwitchPoint, func(*world) {}, row{f, u, u, u, f, u, f, u}},
+		"it can follow, no answer":   {beforeSwitchPoint, noAnswer, row{f, u, u, u, f, u, u, u}},
+		"it can follow, old primary": {beforeSwitchPoint, func(w *world) { w.answer.Upstream = oldPrimary }, row{f, u, u, u, f, u, u, u}},
+		"diverged":                   {pastSwitchPoint, func(*world) {}, row{d, d, d, u, d, d, d, d}},
+		"diverged, no answer":        {pastSwitchPoint, noAnswer, row{d, d, u, d, f, d, u, d}},
+		"diverged, files unreadable": {pastSwitchPoint, func(w *world) { w.local = Local{} }, row{u, d, d, u, d, u, d, u}},
 		"diverged, not replayed yet": {
-			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence.Pending = true }, row{d, u, u, u, u, d, d},
+			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence.Pending = true }, row{d, u, u, u, u, d, d, d},
 		},
 		"diverged, end not read in time": {
-			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence.Unread = true }, row{d, d, d, u, d, d, u},
+			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence.Unread = true }, row{d, d, d, u, d, d, u, d},
 		},
 		"diverged, no record": {
-			pastSwitchPoint, func(w *world) { w.record, w.local.Record = RecordRead{}, nil }, row{d, d, d, u, d, u, d},
+			pastSwitchPoint, func(w *world) { w.record, w.local.Record = RecordRead{}, nil }, row{d, d, d, u, d, u, d, u},
 		},
 		"diverged, record unreadable": {
-			pastSwitchPoint, func(w *world) { w.record, w.local.Record = RecordRead{Err: failed}, nil }, row{d, u, u, u, u, u, u},
+			pastSwitchPoint, func(w *world) { w.record, w.local.Record = RecordRead{Err: failed}, nil }, row{d, u, u, u, u, u, u, u},
 		},
 		"diverged only by the record": {
-			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence = nil }, row{f, u, u, u, f, d, f},
+			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence = nil }, row{f, u, u, u, f, d, f, d},
 		},
 		"diverged only from a primary that the record lacks": {
 			beforeSwitchPoint,
@@ -100,7 +100,7 @@ func TestVerdict(t *testing.T) {
 				w.answer.Upstream = oldPrimary
 				w.answer.Upstream.Divergence = &pg.Divergence{Bytes: 1}
 			},
-			row{f, u, u, u, f, u, u},
+			row{f, u, u, u, f, u, u, u},
 		},
 	} {
 		w := newWorld(t, c.end)
@@ -117,7 +117,7 @@ func TestVerdict(t *testing.T) {
 func TestVerdictAsksForFewFacts(t *testing.T) {
 	for o, want := range map[Occasion][]Need{
 		BeforeStart: {NeedLocal}, AfterStart: {NeedAnswer}, NotStreaming: {NeedAnswer}, StillNotStreaming: {NeedAnswer},
-		NewPrimary: {NeedAnswer}, HoldExpired: {NeedLocal}, Halted: {NeedAnswer, NeedStored},
+		NewPrimary: {NeedAnswer}, HoldExpired: {NeedLocal}, Halted: {NeedAnswer, NeedStored}, Voting: {NeedLocal},
 	} {
 		_, asked := newWorld(t, beforeSwitchPoint).verdict(t, o)
 		assert.Equal(t, want, asked, "occasion %d", o)

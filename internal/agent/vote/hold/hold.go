@@ -88,11 +88,15 @@ func (h *Holder) CandidateWasLast() bool {
 	return err == nil && record.PromotedLast(h.req.Transition().Candidate)
 }
 
-// MayStreamOn reports whether a voter needs no hold: the candidate is the last primary, and the voter has not diverged from
-// it. A voter that is still on an earlier timeline needs one: it would stream from that timeline's primary, if that still runs.
+// MayStreamOn reports whether a voter needs no hold: the candidate is the last primary, and the voter has not diverged from it.
+// A voter that is still on an earlier timeline needs one: it would stream from that timeline's primary, if that still runs.
 func MayStreamOn(record *election.Record, candidate string, v election.Vote) bool {
-	_, left, _ := record.DivergedFromPrimaryAt([]string{candidate}, v.History, v.Position)
-	return record.PromotedLast(candidate) && !left && !record.HasLeft(v.Position.Timeline)
+	facts := diverge.Facts{
+		Promoted: []string{candidate},
+		Local:    &diverge.Local{Known: true, History: v.History, End: v.Position, Record: record},
+	}
+	return record.PromotedLast(candidate) && diverge.Verdict(diverge.Voting, facts).Outcome != diverge.Diverged &&
+		!record.HasLeft(v.Position.Timeline)
 }
 
 // Release ends the hold, whatever its state.
