@@ -55,8 +55,7 @@ func (a *agent) removeStaleBans(ctx context.Context) {
 			case crm.PromotionBanID(resource.Clone, a.Req.Node()):
 				a.Voter.NoteBan(resource.Clone) // the next monitor removes it if attrd answers
 			case crm.CrashedID(resource.Clone, l.Node):
-				a.Log.Infof("removing the constraint %s, which was left over from a crash", l.ID)
-				err = errors.Join(err, a.CRM.LetCrashedStart(ctx, resource.Clone, l.Node))
+				err = errors.Join(err, a.Crashes.RemoveLeftoverConstraint(ctx, resource.Clone, l.Node))
 			}
 		}
 		return err

@@ -127,6 +127,12 @@ func (h *Handler) removeConstraint(ctx context.Context, clone string) error {
 	return err
 }
 
+// RemoveLeftoverConstraint removes a constraint of KeepDown, of any node, that has outlived its handover.
+func (h *Handler) RemoveLeftoverConstraint(ctx context.Context, clone, node string) error {
+	h.log.Infof("removing the constraint %s, which was left over from a crash", crm.CrashedID(clone, node))
+	return h.crm.LetCrashedStart(ctx, clone, node)
+}
+
 // RecallKeptDown records a constraint of KeepDown that was found in the CIB, so that AllowStart removes it.
 func (h *Handler) RecallKeptDown(clone string) {
 	_ = h.host.WriteFile(h.keptDownFile(), []byte(clone)) // at worst the expired constraint stays
