@@ -93,11 +93,8 @@ func labName() string {
 	return fmt.Sprintf("e%d", os.Getpid()%1_000_000)
 }
 
-// The monitors' intervals, as recommended.
-var (
-	promotedInterval   = lab.MonitorInterval(lab.RecommendedOps(""), "Promoted")
-	unpromotedInterval = lab.MonitorInterval(lab.RecommendedOps(""), "Unpromoted")
-)
+// promotedInterval is the recommended interval of the primary's monitor.
+var promotedInterval = lab.MonitorInterval(lab.RecommendedOps(""), "Promoted")
 
 // sharedLab brings the shared cluster up, or finds it up.
 func sharedLab(ctx context.Context, t *testing.T) *lab.Lab {
