@@ -20,7 +20,7 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 		a.Status.ResetDegraded()
 	}
 	config.LogProblems(a.Log, a.Conf.Ignored, a.Conf.Problems)
-	if _, remain := a.Storage.KilledProcesses(); remain {
+	if _, remain := a.Storage.KilledProcesses(); remain { // killed for hung storage, and unable to exit
 		return ocf.NotRunning, nil
 	}
 	a.Receiver.ReleaseOverdue(ctx)
@@ -57,7 +57,7 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 	if a.Req.Recurring() {
 		a.Claim.EnsureWatcher(ctx)
 		a.storeJournalLater(ctx)
-		a.Crashes.CorrectDoubleCount(ctx)
+		a.Crashes.CorrectDoubleCount(ctx) // of a crash that both the watcher and a monitor have reported
 		a.List.CheckOverwritten(status)
 	}
 	if status.ActualAddress != nil {

@@ -15,7 +15,7 @@ import (
 func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("promote-begin")
 	defer a.Background.Wait()
-	a.Voter.CompleteStops()
+	a.Voter.CompleteStops() // beside fencing, Pacemaker names only one of the nodes that it stops
 	conn, status, err := a.Promoter.Connect(ctx)
 	if err != nil {
 		conn = nil
@@ -36,7 +36,7 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	failpoint.Hit("promote-decided")
 
-	a.Promoter.NoteHalfSegment(status)
+	a.Promoter.NoteHalfSegment(status) // if the WAL ends in mid-record, SwitchSegment has to help the other standbys
 	if err := a.promoteServer(ctx, attempt); err != nil {
 		startup, goesOn := a.Promoter.GoesOn(attempt, err)
 		if !goesOn {
