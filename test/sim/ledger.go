@@ -17,7 +17,8 @@ type commit struct {
 }
 
 func (d commit) String() string {
-	return fmt.Sprintf("%s, acknowledged by %s at %.3f", d.Position, d.node.Name, d.acknowledged.Seconds())
+	return fmt.Sprintf("%s on timeline %d, acknowledged by %s at %.3f", d.Position.LSN, d.Position.Timeline, d.node.Name,
+		d.acknowledged.Seconds())
 }
 
 // term is one node's time as the primary on one timeline. A restart in place does not end it.
@@ -120,6 +121,6 @@ func (c *cluster) judgeLoss(n *node, before time.Duration) {
 		return true
 	})
 	if len(lost) > 0 {
-		c.violate(CommitLost, "the primary %s lacks %d, the first of them %s", n.Name, len(lost), lost[0])
+		c.violate(CommitLost, "the primary %s lacks %d commits, the first of them at %s", n.Name, len(lost), lost[0])
 	}
 }

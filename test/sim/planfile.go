@@ -18,6 +18,9 @@ func ReadPlan(path string) (p Plan, err error) {
 	if err := decoder.Decode(&p); err != nil {
 		return p, fmt.Errorf("%s: %w", path, err)
 	}
+	if p.Setup.Nodes < 2 {
+		return p, fmt.Errorf("%s: the plan has %d nodes, and needs at least 2", path, p.Setup.Nodes)
+	}
 	return p, nil
 }
 

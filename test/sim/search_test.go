@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -13,6 +14,7 @@ import (
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -58,13 +60,51 @@ func TestSearch(t *testing.T) {
 	switch {
 	case *isWorker:
 		work(t)
-	case *searchFor > 0 || *runs > 0:
-		search(t)
-	case *firstSeed > 0 || *planFile != "":
-		replay(t)
-	default:
+	case !givenAnyOf("for", "runs", "seed", "plan"):
 		t.Skip("is run by make sim")
+	default:
+		if err := checkFlags(); err != nil {
+			t.Fatal(err)
+		}
+		if givenAnyOf("for", "runs") {
+			search(t)
+		} else {
+			replay(t)
+		}
 	}
+}
+
+func givenAnyOf(names ...string) (given bool) {
+	flag.Visit(func(f *flag.Flag) { given = given || slices.Contains(names, f.Name) })
+	return given
+}
+
+// checkFlags refuses what would play nothing or be ignored, and finds wrong paths before a long search depends on them.
+func checkFlags() error {
+	searches := givenAnyOf("for", "runs")
+	switch {
+	case flag.NArg() > 0:
+		return fmt.Errorf("unexpected argument %q; write a flag's value as in -shrink=false", flag.Arg(0))
+	case givenAnyOf("for") && *searchFor <= 0, givenAnyOf("runs") && *runs == 0, givenAnyOf("seed") && *firstSeed == 0, *workers < 1:
+		return errors.New("-for, -runs, -seed and -workers must be greater than zero")
+	case searches && givenAnyOf("detail"):
+		return errors.New("-detail is for the replay of one seed or plan; leave out FOR and RUNS")
+	case !searches && givenAnyOf("digests", "keep-going", "workers"):
+		return errors.New("-digests, -keep-going and -workers are for a search; add FOR or RUNS")
+	}
+	return checkPaths()
+}
+
+func checkPaths() error {
+	if *planFile != "" {
+		if _, err := ReadPlan(*planFile); err != nil {
+			return err
+		}
+	}
+	if *saveDir != "" {
+		return os.MkdirAll(*saveDir, 0o755)
+	}
+	return nil
 }
 
 // planFor returns the plan of a seed, or the one that -plan names.
@@ -82,6 +122,7 @@ func planFor(t *testing.T, seed uint64) Plan {
 func playShrunk(t *testing.T, seed uint64) (whole, shrunk Result) {
 	whole = Play(t, planFor(t, seed), Brief)
 	if shrunk = whole; whole.Violation != nil && *shrink {
+		fmt.Printf("seed %d has a violation; shrinking its plan\n", whole.Plan.Seed) // a worker's output is not shown
 		shrunk = Shrink(whole, func(p Plan) Result { return Play(t, p, Brief) })
 	}
 	if whole.Violation != nil && *saveDir != "" {
@@ -223,6 +264,10 @@ func (s *searcher) add(seed uint64, o outcome) {
 	}
 	if o.Report != "" {
 		s.failed++
-		fmt.Printf("%sfound after %s; to replay it: make sim SEED=%d\n\n", o.Report, time.Since(s.began).Round(time.Second), seed)
+		again := fmt.Sprintf("make sim SEED=%d", seed)
+		if *planFile != "" {
+			again += fmt.Sprintf(" SIMFLAGS=%q", "-plan "+*planFile)
+		}
+		fmt.Printf("%sfound after %s; to replay it: %s\n\n", o.Report, time.Since(s.began).Round(time.Second), again)
 	}
 }
