@@ -153,18 +153,19 @@ func (r *Runner) Play(ctx context.Context, f Fault, mode Mode, round int, seed u
 	return run, r.afterwards(ctx, f, p, &run)
 }
 
-// healthy gives the cluster that is there, or a new one: what an earlier scenario left behind is no finding of the next one.
-func (r *Runner) healthy(ctx context.Context, mode Mode, say func(string)) (l *lab.Lab, err error) {
-	for range upAttempts {
-		if l, err = r.stand.ready(ctx, mode); err == nil || ctx.Err() != nil || r.stand.lab == nil {
-			return l, err
-		}
-		say("the cluster is not healthy, it is thrown away: " + err.Error())
-		if left := r.stand.discard(ctx); left != nil {
-			return nil, errors.Join(err, left)
-		}
+// healthy returns the existing cluster, or replaces it if it is not healthy: what an earlier scenario left behind is no finding of
+// the next one. A new cluster that is not healthy is an error.
+func (r *Runner) healthy(ctx context.Context, mode Mode, say func(string)) (*lab.Lab, error) {
+	used := r.stand.lab != nil
+	l, err := r.stand.ready(ctx, mode)
+	if err == nil || ctx.Err() != nil || !used {
+		return l, err
 	}
-	return nil, err
+	say("the cluster is not healthy, it is thrown away: " + err.Error())
+	if left := r.stand.discard(ctx); left != nil {
+		return nil, errors.Join(err, left)
+	}
+	return r.stand.ready(ctx, mode)
 }
 
 // course is everything that counts: from the last look at a healthy cluster to the verdict.

@@ -20,10 +20,6 @@ type stand struct {
 	make   func(context.Context, lab.Config, func(string)) (*lab.Lab, error) // lab.Up
 }
 
-// upAttempts is how often a cluster is brought up at most: on a busy machine one may not be ready in time, and a run of hours is
-// not to end for that.
-const upAttempts = 3
-
 // readyBound is for a cluster that is up and was healthy a moment ago.
 const readyBound = 90 * time.Second
 
@@ -54,26 +50,17 @@ func (s *stand) ready(ctx context.Context, mode Mode) (*lab.Lab, error) {
 	return s.lab, nil
 }
 
-// up brings a cluster up, again if need be. What a failed attempt has made is gone by then; what is there all the same may be
-// somebody else's.
+// up brings a cluster up. After a failure, what it has made is gone.
 func (s *stand) up(ctx context.Context, mode Mode) error {
 	config := s.config
 	config.Sync = mode == Sync
-	var errs []error
-	for attempt := range upAttempts {
-		s.say("bringing a cluster up: " + shapeOf(config).String())
-		l, err := s.make(ctx, config, nil)
-		if err == nil {
-			s.lab, s.mode = l, mode
-			return nil
-		}
-		s.say(fmt.Sprintf("attempt %d of %d: %v", attempt+1, upAttempts, err))
-		errs = append(errs, fmt.Errorf("bring the cluster up: %w", err))
-		if ctx.Err() != nil || errors.Is(err, lab.ErrExists) {
-			break
-		}
+	s.say("bringing a cluster up: " + shapeOf(config).String())
+	l, err := s.make(ctx, config, nil)
+	if err != nil {
+		return fmt.Errorf("bring the cluster up: %w", err)
 	}
-	return errors.Join(errs...)
+	s.lab, s.mode = l, mode
+	return nil
 }
 
 func (s *stand) whole(ctx context.Context) error {
