@@ -211,7 +211,7 @@ func (c *cluster) checkCall(call machine.Call) {
 // may confirm commits that it does not hold.
 func (c *cluster) checkLaunch(n *node) {
 	primary := c.primary()
-	if primary == nil || primary == n || !c.postgres.Diverged(n.Node, primary.Node) {
+	if primary == nil || primary == n || !c.postgres.ReadsDiverged(n.Node, primary.Node) {
 		return
 	}
 	if primary.damagedAt != never && c.postgres.End(n.Node).Timeline == c.postgres.End(primary.Node).Timeline {

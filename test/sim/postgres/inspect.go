@@ -77,6 +77,15 @@ func (c *Cluster) Diverged(m, from *machine.Node) bool {
 	return !c.on(from).data.wal.holds(c.on(m).data.wal.last())
 }
 
+// ReadsDiverged is Diverged for the WAL that a start can read. What follows a damaged record is never replayed or confirmed.
+func (c *Cluster) ReadsDiverged(m, from *machine.Node) bool {
+	d := c.on(m).data
+	if bad := d.wal.damaged; bad != nil && bad.index > d.checkpoint.index {
+		return !c.on(from).data.wal.holds(bad.prev)
+	}
+	return c.Diverged(m, from)
+}
+
 // LacksWAL reports whether another node has removed WAL that this one would stream next.
 func (c *Cluster) LacksWAL(m, from *machine.Node) bool {
 	return c.End(m).LSN < c.on(from).data.wal.oldest
