@@ -99,6 +99,8 @@ var warnings = []Warning{
 		"`/run/resource-agents` is full or read-only, and pacemaker-attrd does not answer. Until that is repaired, a PostgreSQL that hangs is not noticed"},
 	{[]string{"PostgreSQL's output goes to /dev/null"},
 		"`/var/log/pgsqlms` cannot be written to. PostgreSQL runs, but what it says before its own log begins is lost"},
+	{[]string{"PostgreSQL refuses the newest timeline"},
+		"This standby has diverged, and runs only so that it can vote. When there is a primary again, it is stopped, and needs `pgsqlms rejoin`"},
 	{[]string{"parameter ...: found ..., expected ..."},
 		"Correct the parameter. `pgsqlms status` says what the agent does until then. Only a path that is wrong keeps an instance from starting"},
 	{[]string{"the instance in ... is not down after a shutdown of mode"},

@@ -74,7 +74,7 @@ func TestStepsOfAMode(t *testing.T) {
 
 // The steps of a start that a demotion comes by are those of starting the server as a standby, which both do.
 func TestStepsOfADemotionsStart(t *testing.T) {
-	assert.Contains(t, body(t, "demote.go", "followUp"), ".StartStandby(ctx)")
+	assert.Contains(t, body(t, "demote.go", "startAndPublishEnd"), ".StartStandby(ctx)")
 	assert.Contains(t, body(t, "server/start.go", "StartStandby"), ".launchStandby(ctx)")
 	passed := body(t, "server/start.go", "StartStandby") + body(t, "server/start.go", "launchStandby")
 	var points []string
