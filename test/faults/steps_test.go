@@ -75,8 +75,9 @@ func TestStepsOfAMode(t *testing.T) {
 // The steps of a start that a demotion comes by are those of starting the server as a standby, which both do.
 func TestStepsOfADemotionsStart(t *testing.T) {
 	assert.Contains(t, body(t, "demote.go", "startAndPublishEnd"), ".StartStandby(ctx)")
-	assert.Contains(t, body(t, "server/start.go", "StartStandby"), ".launchStandby(ctx)")
-	passed := body(t, "server/start.go", "StartStandby") + body(t, "server/start.go", "launchStandby")
+	assert.Contains(t, body(t, "server/start.go", "StartStandby"), ".startStandby(ctx, ")
+	assert.Contains(t, body(t, "server/start.go", "startStandby"), ".launchStandby(ctx, wait)")
+	passed := body(t, "server/start.go", "startStandby") + body(t, "server/start.go", "launchStandby")
 	var points []string
 	for _, m := range regexp.MustCompile(`failpoint\.Hit\("([^"]*)"\)`).FindAllStringSubmatch(passed, -1) {
 		points = append(points, m[1])
