@@ -89,7 +89,7 @@ func (s *scenario) play(line string) {
 		"ahead":       func(v string) { assert.Equal(s.t, strings.Fields(v), s.outcome.Ahead, s.where) },
 		"stale":       func(v string) { assert.Equal(s.t, strings.Fields(v), s.outcome.Stale, s.where) },
 		"conflict":    func(v string) { assert.Equal(s.t, v == "yes", s.outcome.Conflict != "", s.where) },
-		"unheard":     func(v string) { assert.Equal(s.t, v, cmp.Or(s.outcome.EndUnknownOf, "nobody"), s.where) },
+		"end unknown": func(v string) { assert.Equal(s.t, v, cmp.Or(s.outcome.EndUnknownOf, "nobody"), s.where) },
 		"says":        func(v string) { assert.Contains(s.t, s.reason, v, s.where) },
 		"keeps":       func(v string) { assert.Equal(s.t, v, rulesText(s.record.Sync), s.where) },
 	}[head]
@@ -201,7 +201,7 @@ func (s *scenario) vote(node string, words []string) {
 			v.Witness = true
 		case "replays":
 			v.Replays = true
-		case "reigns":
+		case "primary":
 			v.IsPrimary = true
 		case "from":
 			v.History = s.history([]string{words[0], "from", words[i+1]})

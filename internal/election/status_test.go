@@ -22,7 +22,7 @@ func TestStatusCodes(t *testing.T) {
 	}
 }
 
-// A status is shown anew at once when other nodes are in it, and not when only a position in the log has changed.
+// A status is shown anew at once when other nodes are in it, and not when only a position in the WAL has changed.
 func TestSubjectOfANomination(t *testing.T) {
 	h := wal.History{Timeline: 1}
 	subject := func(at wal.LSN, voters ...string) string {
