@@ -15,9 +15,9 @@ import (
 // nothing more from it until the vote is withdrawn.
 type lyingWorld struct {
 	*world
-	ghost    *machine
-	promised map[*machine]bool
-	keeps    bool // whether a vote stops the node from receiving
+	ghost *machine
+	voted map[*machine]bool
+	keeps bool // whether a vote stops the node from receiving
 
 	written int // bytes that the old primary acknowledged after its supposed fencing
 }
@@ -47,9 +47,9 @@ func (w *lyingWorld) writeOnOldPrimary(t *rapid.T) {
 	g := w.ghost
 	w.writes(g, g.disk[len(g.disk)-1].timeline)
 	for _, m := range w.machines {
-		listens := m != g && m != w.primary && m.up && startsWith(g.disk, m.disk) && (!w.keeps || !w.promised[m])
+		listens := m != g && m != w.primary && m.up && startsWith(g.disk, m.disk) && (!w.keeps || !w.voted[m])
 		if listens && rapid.Bool().Draw(t, m.name+" receives") {
-			m.disk, m.heard = slices.Clone(g.disk), len(g.disk)
+			m.disk, m.lastSent = slices.Clone(g.disk), len(g.disk)
 		}
 	}
 	if w.primary == nil {
@@ -95,7 +95,7 @@ func (w *lyingWorld) elect(t *rapid.T) {
 		if m != candidate && (!votes(m) || rapid.IntRange(0, 3).Draw(t, m.name+" is silent") == 0) {
 			continue
 		}
-		w.promised[m] = true
+		w.voted[m] = true
 		if v := w.vote(m); m == candidate {
 			q.Candidate = v
 		} else {
@@ -109,7 +109,7 @@ func (w *lyingWorld) elect(t *rapid.T) {
 	w.elections++
 	if o.Winner == "" {
 		w.refusals++
-		clear(w.promised) // the votes were withdrawn
+		clear(w.voted) // the votes were withdrawn
 		return
 	}
 	w.promotions++
@@ -127,11 +127,11 @@ func (w *lyingWorld) elect(t *rapid.T) {
 func (w *lyingWorld) start(t *rapid.T) {
 	m := pick(t, "start", w.cluster(), func(m *machine) bool { return !m.up })
 	m.up = true
-	delete(w.promised, m)
+	delete(w.voted, m)
 }
 
 func playLyingWorld(t *rapid.T, keeps bool) *lyingWorld {
-	w := &lyingWorld{world: newWorld(t, false), promised: map[*machine]bool{}, keeps: keeps}
+	w := &lyingWorld{world: newWorld(t, false), voted: map[*machine]bool{}, keeps: keeps}
 	for _, m := range w.machines { // one fixed setting: turning synchronous replication off would end the guarantee
 		m.setting = w.primary.setting
 	}

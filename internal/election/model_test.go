@@ -27,15 +27,15 @@ type stored struct {
 }
 
 type machine struct {
-	name    string
-	disk    []stored
-	up      bool
-	byHand  bool // was promoted by somebody while it was cut off
-	heard   int  // how far the primary had written when it last sent something
-	setting StandbyNames
-	left    *Vote // its last published vote, if that was not withdrawn
-	paf     bool
-	node    membership // in worlds with kept lists
+	name     string
+	disk     []stored
+	up       bool
+	byHand   bool // was promoted by somebody while it was cut off
+	lastSent int  // how far the primary had written when it last sent something
+	setting  StandbyNames
+	left     *Vote // its last published vote, if that was not withdrawn
+	paf      bool
+	node     membership // in worlds with kept lists
 }
 
 type world struct {
@@ -179,7 +179,7 @@ func (w *world) stream(t *rapid.T) {
 		return m != p && m.up && startsWith(p.disk, m.disk) && len(m.disk) < len(p.disk)
 	})
 	end := rapid.IntRange(len(m.disk)+1, len(p.disk)).Draw(t, "up to")
-	m.disk, m.heard, m.byHand = slices.Clone(p.disk[:end]), p.endOf(p.disk[end-1].timeline), false
+	m.disk, m.lastSent, m.byHand = slices.Clone(p.disk[:end]), p.endOf(p.disk[end-1].timeline), false
 	w.acknowledge()
 }
 
@@ -290,7 +290,7 @@ func (w *world) rebuild(t *rapid.T) {
 		t.Skip("no primary")
 	}
 	m := pick(t, "rebuild", w.machines, func(m *machine) bool { return m.up && !startsWith(w.primary.disk, m.disk) })
-	m.disk, m.byHand, m.heard = slices.Clone(w.primary.disk), false, len(w.primary.disk)
+	m.disk, m.byHand, m.lastSent = slices.Clone(w.primary.disk), false, len(w.primary.disk)
 	w.acknowledge()
 }
 
@@ -301,13 +301,13 @@ func (w *world) changeSetting(t *rapid.T) {
 		t.Skip("no primary, or no monitor yet")
 	}
 	w.primary.setting = w.drawSetting(t)
-	w.promiseEnds(w.primary)
+	w.guaranteeEnds(w.primary)
 	w.monitor(t)
 	w.acknowledge()
 }
 
-// promiseEnds ends the guarantee if synchronous replication was turned off.
-func (w *world) promiseEnds(p *machine) {
+// guaranteeEnds ends the guarantee if synchronous replication was turned off.
+func (w *world) guaranteeEnds(p *machine) {
 	if p.setting.Need == 0 && w.kept == nil {
 		clear(w.acked)
 	}
@@ -384,7 +384,7 @@ func (w *world) vote(m *machine) Vote {
 	}
 	v.History, v.Serial = path, w.record.Serial
 	if !m.byHand {
-		v.Known = wal.LSN(m.heard)
+		v.Known = wal.LSN(m.lastSent)
 	}
 	read, err := ParseBallot(m.name, v.Ballot())
 	if err != nil {
@@ -484,7 +484,7 @@ func (w *world) promote(t *rapid.T, m *machine) {
 	}
 	w.writes(m, w.newTimeline(m))
 	w.primary, m.byHand, w.since = m, false, 0
-	w.promiseEnds(m)
+	w.guaranteeEnds(m)
 	if w.kept == nil && rapid.IntRange(0, 3).Draw(t, "recorded at once") > 0 {
 		w.monitor(t)
 	}
