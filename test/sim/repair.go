@@ -82,10 +82,22 @@ func (r *repairer) attempt(f repair.Facts) (final bool) {
 
 // rejoinByHand is an administrator who repairs a node whatever it may hold.
 func (c *cluster) rejoinByHand(p *machine.Process) int {
-	if r := c.newRepairer(p); p.Sleep(p.Context(), time.Second) == nil && c.primary() != nil && c.primary() != r.node {
-		_ = r.rejoin(c.primary())
+	r := c.newRepairer(p)
+	if p.Sleep(p.Context(), time.Second) != nil {
+		return 0
+	}
+	if source := c.primary(); source != nil && source != r.node && r.isOnRecord(source) {
+		_ = r.rejoin(source)
 	}
 	return 0
+}
+
+// isOnRecord reports whether the record, if there is one, has a node's history. The command refuses any other source
+// (source-off-record in package diagnosis).
+func (r *repairer) isOnRecord(source *node) bool {
+	text := r.pacemaker.Record(r.node.Node)
+	record, err := election.ParseRecord(text)
+	return text == "" || err == nil && record.HasHistory(r.postgres.History(source.Node))
 }
 
 // rejoin follows operator's rejoiner.carryOut.

@@ -15,6 +15,11 @@ func (c *Cluster) Holds(m *machine.Node, commit *Commit) bool {
 // End returns where a node's flushed WAL ends.
 func (c *Cluster) End(m *machine.Node) wal.Position { return c.on(m).data.wal.lastFlushed().position() }
 
+// History returns the history of the timeline on which a node's WAL ends.
+func (c *Cluster) History(m *machine.Node) wal.History {
+	return c.on(m).data.history(c.End(m).Timeline)
+}
+
 // Running reports whether a node has a postmaster.
 func (c *Cluster) Running(m *machine.Node) bool { return c.on(m).postmaster != nil }
 
