@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/parallel"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
@@ -67,7 +66,6 @@ func (v *Voter) castVote(ctx context.Context) error {
 		v.ballots.Withdraw(ctx)
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}
-	own.Replays = own.Replays || system.Within(v.host, v.state.Get().YieldedAt, yieldDuration)
 	if err := v.ballots.PublishVote(ctx, own); err != nil {
 		return err
 	}
@@ -80,5 +78,7 @@ func (v *Voter) castVote(ctx context.Context) error {
 // voteFor returns this node's vote, and whether its WAL receiver may go on streaming meanwhile.
 func (v *Voter) voteFor(ctx context.Context, candidate string) (own election.Vote, mayStream bool, err error) {
 	own, record, err := v.ballots.OwnVote(ctx, v.req.Node())
-	return own, err == nil && hold.MayStreamOn(record, candidate, own), err
+	mayStream = err == nil && hold.MayStreamOn(record, candidate, own)
+	own.Replays = own.Replays || v.yields(record)
+	return own, mayStream, err
 }

@@ -9,6 +9,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
@@ -72,6 +73,11 @@ func (v *Voter) YieldAfterCrash(ctx context.Context) {
 	v.log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)",
 		v.conf.AfterCrash)
 	v.WithdrawCandidacy(ctx)
+}
+
+// yields reports whether this is still the election in which this node has given up its role: no other has been promoted since.
+func (v *Voter) yields(record *election.Record) bool {
+	return system.Within(v.host, v.state.Get().YieldedAt, yieldDuration) && (record == nil || record.LastToldToPromote() == v.req.Node())
 }
 
 // WithdrawCandidacy keeps Pacemaker from promoting a crashed primary again. The node votes first, because with asynchronous
