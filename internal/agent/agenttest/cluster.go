@@ -205,6 +205,8 @@ func (f *FakeCluster) PropertyAt(_ context.Context, node, _ string) (string, err
 }
 
 func (f *FakeCluster) Probe(_ context.Context, _, node string) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
 	f.Probed = append(f.Probed, node)
 	return f.Failing
 }

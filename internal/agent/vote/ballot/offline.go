@@ -49,7 +49,7 @@ func (b *Box) NominateWithOfflineVotes(
 		return n, nil
 	}
 	if b.lsnRequest(me.Node) == "" {
-		return n, b.requestLSNs(ctx, me.Node, awaited)
+		return n, b.requestLSNs(ctx, v, awaited)
 	}
 	answers, err := b.OfflineVotes(ctx, me.Node, election.NodesOf(v.Votes))
 	v.Votes = slices.Concat(v.Votes, answers)
@@ -59,16 +59,18 @@ func (b *Box) NominateWithOfflineVotes(
 	return n, err
 }
 
-// requestLSNs sends a request to those of the nodes that are stopped on purpose. It sends none as long as a primary may run.
-func (b *Box) requestLSNs(ctx context.Context, self string, nodes []string) error {
+// requestLSNs sends a request to all members that are stopped on purpose, if one of them is awaited: the election may turn out to
+// need the others only when it has counted that one's answer. It sends none as long as a primary may run.
+func (b *Box) requestLSNs(ctx context.Context, v election.Vacancy, awaited []string) error {
+	self := v.Votes[0].Node
 	s, err := b.crm.State(ctx)
 	if err != nil || !s.Settled() || len(s.Promoted(b.req.Instance)) > 0 {
 		return err
 	}
 	stopped := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool {
-		return !slices.Contains(nodes, n.Name) || !b.peers.IsStoppedOnPurpose(s, n)
+		return !slices.Contains(v.Members, n.Name) || !b.peers.IsStoppedOnPurpose(s, n)
 	})
-	if len(stopped) == 0 {
+	if !slices.ContainsFunc(stopped, func(n crm.Node) bool { return slices.Contains(awaited, n.Name) }) {
 		return nil
 	}
 	// The request is remembered even after an error, since it may have gone out.

@@ -71,6 +71,20 @@ func TestOnlyANodeStoppedOnPurposeIsAskedForItsLSN(t *testing.T) {
 	}
 }
 
+// The answer of the awaited node may leave a doubt that only another stopped node can settle.
+func TestAllStoppedNodesAreAskedIfOneIsAwaited(t *testing.T) {
+	for cStopped, want := range map[bool]int{true: 2, false: 0} {
+		cluster, a, _ := waitsForC(t)
+		cluster.ClusterState.Nodes[2].Standby = cStopped
+		cluster.ClusterState.Nodes = append(cluster.ClusterState.Nodes, crm.Node{Name: "d", Online: true, Standby: true})
+		v := election.Vacancy{Members: []string{"b", "c", "d"}, Votes: []election.Vote{{Node: "b"}}}
+		waits := election.Outcome{Leader: "b", Awaits: []election.Wait{{Of: []string{"c"}, Short: 1}}}
+		_, err := a.Ballots.NominateWithOfflineVotes(t.Context(), v, election.Nomination{Outcome: waits})
+		require.NoError(t, err)
+		require.Len(t, cluster.Probed, want)
+	}
+}
+
 func TestOnlyAnAnswerToTheCurrentLSNRequestCounts(t *testing.T) {
 	cluster, a, nominee := waitsForC(t)
 	require.Empty(t, nominee())
