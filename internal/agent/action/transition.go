@@ -43,10 +43,14 @@ func (r *Request) HasSuccessor() bool {
 	return len(Without(r.Notify.Promote, r.Node())) > 0
 }
 
-// PrimaryStays reports whether there is a primary, and this transition neither demotes nor promotes any node.
-func (r *Request) PrimaryStays() bool {
+// StayingPrimaries returns the promoted nodes that this transition does not demote, or none if it promotes a node. Pacemaker may
+// demote a failed instance beside a primary that stays.
+func (r *Request) StayingPrimaries() []string {
 	n := r.Notify
-	return len(n.Promoted) > 0 && len(n.Promote) == 0 && len(n.Demote) == 0
+	if len(n.Promote) > 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(n.Promoted), func(node string) bool { return slices.Contains(n.Demote, node) })
 }
 
 // NoOtherPrimary reports whether no other node is promoted or about to be. Another primary may continue alone as soon as this

@@ -25,11 +25,12 @@ func (j *Judge) RefuseBeforeStart(ctx context.Context) error {
 
 // RefuseAfterStart returns an error if the cluster has a primary, and the running standby has diverged from it.
 func (j *Judge) RefuseAfterStart(ctx context.Context) error {
-	if !j.req.PrimaryStays() {
+	f := Facts{Promoted: j.req.StayingPrimaries()}
+	if len(f.Promoted) == 0 {
 		return nil
 	}
 	j.awaitLocalWAL(ctx)
-	return j.refuse(ctx, j.decide(ctx, AfterStart, &Facts{Promoted: j.req.Notify.Promoted}))
+	return j.refuse(ctx, j.decide(ctx, AfterStart, &f))
 }
 
 // awaitLocalWAL waits briefly until the standby has replayed the WAL that it was started with: a divergence does not show

@@ -39,8 +39,8 @@ func (v *View) Promoted(ctx context.Context, wait time.Duration) (nodes []string
 // their WAL. Any other promotion has a vote. A manual start has no notify lists, so Pacemaker is asked.
 func (v *View) CurrentPrimaries(ctx context.Context) []string {
 	if v.req.Notify.Present() {
-		if !v.req.PrimaryStays() && v.req.Transition().Kind != election.Switchover {
-			return nil
+		if staying := v.req.StayingPrimaries(); len(staying) > 0 || v.req.Transition().Kind != election.Switchover {
+			return staying
 		}
 		return v.req.Notify.Promoted
 	}
