@@ -89,8 +89,8 @@ type rule struct {
 	// Which of the divergences that the primary's answer shows are ignored; see pg.Divergence.
 	ignorePending, ignoreUnread bool
 
-	pendingIsUnknown   bool // a pending divergence gives Unknown instead of Diverged
-	unreadableIsAbsent bool // a record that cannot be read counts as none, instead of confirming nothing
+	pendingIsUnknown bool // a pending divergence gives Unknown instead of Diverged
+	unusableIsAbsent bool // a record that cannot be read or is outdated counts as none, instead of confirming nothing
 }
 
 // check is one step of a rule. If it does not decide, the next one is tried.
@@ -100,7 +100,7 @@ var rules = map[Occasion]rule{
 	// The primary's answer outranks the record, which may date from before a restore of the cluster.
 	BeforeStart: {
 		checks:        []check{followsByRecord, divergedByPrimary, followsByPrimary, divergedFromRecordedPrimary},
-		ignorePending: true, unreadableIsAbsent: true,
+		ignorePending: true, unusableIsAbsent: true,
 	},
 	AfterStart:        {checks: []check{withoutHistory(divergedByRecord), divergedByPrimary}, ignorePending: true},
 	NotStreaming:      {checks: []check{divergedByPrimary}, ignorePending: true},
@@ -138,12 +138,27 @@ func divergedByPrimary(r rule, f Facts) (Result, bool) {
 		return Result{}, false
 	case f.Record == nil:
 		return Result{Need: NeedRecord}, true
-	case f.Record.Err != nil && !r.unreadableIsAbsent, !hasClusterHistory(f.Answer.Upstream, f.Record.Record, f.Promoted):
+	case !r.trustsServer(f):
 		return Result{}, false
 	case d.Pending && r.pendingIsUnknown:
 		return Result{Outcome: Unknown}, true
 	}
 	return Result{Outcome: Diverged, Divergence: *d}, true
+}
+
+// trustsServer reports whether the answer counts as that of the cluster's primary.
+func (r rule) trustsServer(f Facts) bool {
+	up, record := f.Answer.Upstream, f.Record.Record
+	if r.unusableIsAbsent && isOutdated(record, up, f.Promoted) {
+		record = nil
+	}
+	return (f.Record.Err == nil || r.unusableIsAbsent) && hasClusterHistory(up, record, f.Promoted)
+}
+
+// isOutdated reports whether the record lacks the promotion of the promoted nodes, and the server's timeline. A node that joins
+// may bring such a record with its CIB, and start before the primary has written its own back.
+func isOutdated(record *election.Record, up pg.Upstream, promoted []string) bool {
+	return record != nil && up.Timeline > record.History.Timeline && !slices.Contains(promoted, record.LastToldToPromote())
 }
 
 // hasClusterHistory reports whether a server is on the record's timeline, or on that of a promotion which the record shows as

@@ -91,6 +91,11 @@ func TestVerdict(t *testing.T) {
 		"diverged, record unreadable": {
 			pastSwitchPoint, func(w *world) { w.record, w.local.Record = RecordRead{Err: failed}, nil }, row{d, u, u, u, u, u, u, u},
 		},
+		"diverged, record from before the promotion": {
+			pastSwitchPoint,
+			func(w *world) { *w.record.Record = election.Record{Serial: 1, Node: "b", History: w.local.History} },
+			row{d, u, u, u, f, u, u, u},
+		},
 		"diverged only by the record": {
 			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence = nil }, row{f, u, u, u, f, d, f, d},
 		},
