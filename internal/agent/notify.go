@@ -19,7 +19,7 @@ import (
 
 // phases has the work of each notification that has any.
 var phases = map[string]func(*agent, context.Context) error{
-	"pre-start":        func(a *agent, ctx context.Context) error { return a.Records.BeforeStart(ctx) },
+	"pre-start":        (*agent).beforeStart,
 	"pre-demote":       (*agent).beforeDemote,
 	action.PrePromote:  func(a *agent, ctx context.Context) error { return a.Voter.BeforePromote(ctx) },
 	action.PostPromote: func(a *agent, ctx context.Context) error { return a.Standby.AfterPromote(ctx) },
@@ -54,6 +54,12 @@ func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 		a.Journal.NoteError(err)
 	}
 	return ocf.Success, nil
+}
+
+// beforeStart prepares this node for the start of an instance on another one.
+func (a *agent) beforeStart(ctx context.Context) error {
+	a.Standby.BeforeStart()
+	return a.Records.BeforeStart(ctx)
 }
 
 // beforeDemote does ahead of time, while clients can still write, what the demotion and the promotion would have to wait for.

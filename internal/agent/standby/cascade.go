@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -69,4 +71,32 @@ func (sb *Monitor) endSendersTo(ctx context.Context, nodes []string) {
 			sb.log.Infof("the connection that %s made during the switchover is left to PostgreSQL: %v", sender.Name, err)
 		}
 	}
+}
+
+// BeforeStart handles the notification before an instance is started. Unless a primary stays, the next monitor checks where this
+// standby streams from; see streamsWithoutPrimary.
+func (sb *Monitor) BeforeStart() {
+	if len(sb.req.StayingPrimaries()) == 0 {
+		sb.NoteNotStreaming()
+	}
+}
+
+// streamsWithoutPrimary reports whether this standby streams from another standby while no node is known to be promoted. A former
+// primary keeps the virtual IP if Pacemaker has not demoted it, as after a cleanup. Those that stream from it must still vote.
+// It asks only when the standby has begun to stream again, and not in a cluster that follows another site.
+func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status pg.Status) bool {
+	if _, halted := sb.receiver.Current(); halted || sb.state.Get().Health() == Streaming && !sb.voter.HasCandidacy() {
+		return false
+	}
+	stored := sb.records.Stored()
+	if stored.Record == nil || stored.FollowsOutside || record.IsUnrecorded(stored.Record, status.Receiver.Timeline) {
+		return false
+	}
+	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	if server, err := sb.db.FirstServer(wait); err != nil || server.Primary {
+		return false
+	}
+	promoted, _ := sb.peers.Promoted(ctx, timing.StandbyQueryTimeout)
+	return len(promoted) == 0
 }

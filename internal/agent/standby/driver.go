@@ -20,7 +20,7 @@ func (sb *Monitor) check(ctx context.Context, status pg.Status) error {
 	if err := sb.receiver.RefuseDiverged(ctx); err != nil {
 		return err
 	}
-	if !status.Streams() || sb.receiver.StaysHalted() {
+	if !status.Streams() || sb.receiver.StaysHalted() || sb.streamsWithoutPrimary(ctx, status) {
 		return sb.run(ctx, Observation{Event: DoesNotStream, Replay: status.Replay})
 	}
 	sb.ClearTrouble(ctx)

@@ -17,3 +17,7 @@ func (sb *Monitor) UseArchive(ctx context.Context) error { return sb.useArchive(
 func (sb *Monitor) WritesWaitForThisNode(ctx context.Context) bool {
 	return sb.writesWaitForThisNode(ctx)
 }
+
+func (sb *Monitor) StreamsWithoutPrimary(ctx context.Context, status pg.Status) bool {
+	return sb.streamsWithoutPrimary(ctx, status)
+}

@@ -11,6 +11,7 @@ import (
 type Postgres interface {
 	AskPrimary(ctx context.Context) (pg.Upstream, error)
 	EndSender(w pg.Worker) error
+	FirstServer(ctx context.Context) (pg.Server, error)
 	RestartReceiver(ctx context.Context) (bool, error)
 	RestoreHangs(patience time.Duration) string
 	RunsWithout(name string) time.Duration
