@@ -340,6 +340,23 @@ func (f *cluster) keepsOff(resource string, score int) {
 	f.CIB.Locations = []crm.Location{{ID: "x", Resource: resource, Node: "n3", Score: score}}
 }
 
+// A rejoin refuses without a primary, and there is none until the diverged node has voted.
+func TestADivergedNodeIsStartedForAnElectionThatWaits(t *testing.T) {
+	f := healthy(t)
+	advice := func() string {
+		found := Of(f.Survey).Select(func(one Case) bool { return one.Code == Diverged })
+		require.Len(t, found, 1)
+		return found[0].ToDo
+	}
+	f.stopped()
+	f.tells("diverged: left timeline 2")
+	f.write(`<nvpair id="status-2-master-pgsqld"`, `<nvpair id="y" name="pgsqld-status" value="waits for n3"/>`)
+	assert.Equal(t, "pgsqlms rejoin, on n3", advice(), "there is a primary")
+	f.demoted()
+	assert.Equal(t, "if the election waits for n3, have it started to vote: crm_resource --cleanup -r pgsqld --node n3; "+
+		"when there is a primary: pgsqlms rejoin, on n3", advice())
+}
+
 // While Pacemaker starts the instance here, it is no problem that nobody listens yet.
 func TestInstanceBeingStarted(t *testing.T) {
 	for name, c := range map[string]struct {

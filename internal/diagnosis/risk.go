@@ -28,7 +28,8 @@ func (d *Diagnosis) riskOf(v *Node) past.Risk {
 	return d.ClusterSources().RiskOf(v.Name)
 }
 
-// diverged reports a diverged node. It advises a rejoin only if no acknowledged commits may be lost by it.
+// diverged reports a diverged node. It advises a rejoin only if no acknowledged commits may be lost by it. A rejoin needs a
+// primary, so an election that waits for the node comes first.
 func (d *Diagnosis) diverged(v *Node) []Case {
 	todo := "pgsqlms rejoin, on " + v.Name
 	switch {
@@ -36,6 +37,10 @@ func (d *Diagnosis) diverged(v *Node) []Case {
 		todo = "keep its data until its rows are saved"
 	case d.DivergedErr != nil:
 		todo = "pgsqlms rejoin --dry-run, on " + v.Name + ": it is not known here whether the node may hold acknowledged commits"
+	}
+	if d.unpromoted() && slices.ContainsFunc(d.Nodes, func(n Node) bool { return election.StatusCodeOf(n.status) == election.StatusWaits }) {
+		todo = "if the election waits for " + v.Name + ", have it started to vote: " + Cleanup(d.Resource.Name, v.Name) +
+			"; when there is a primary: " + todo
 	}
 	return v.statusOf(election.StatusDiverged, "", todo)
 }
