@@ -6,6 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
+
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
@@ -88,5 +91,25 @@ func TestVoteForTheLastPrimaryHaltsNothing(t *testing.T) {
 			m.Record = "serial=1 timeline=2 from=1@0/1742110 sync=c:0 node=" + last
 		})
 		require.Equal(t, !halts, a.Receiver.CandidateWasLast(), last)
+	}
+}
+
+// The last primary a is on timeline 2, which left timeline 1 at 0/1000.
+func TestWhoMayStreamOn(t *testing.T) {
+	record, err := election.ParseRecord("serial=2 timeline=2 node=a from=1@0/1000 sync=a:1:b")
+	require.NoError(t, err)
+	first := wal.History{Timeline: 1}
+	for name, c := range map[string]struct {
+		candidate string
+		history   wal.History
+		want      bool
+	}{
+		"it follows the last primary":         {"a", record.History, true},
+		"another node is the candidate":       {"c", record.History, false},
+		"it is still on the first timeline":   {"a", first, false},
+		"it has diverged on a later timeline": {"a", first.After(3, 0x400), false},
+	} {
+		vote := election.Vote{Node: "b", History: c.history, Position: wal.Position{Timeline: c.history.Timeline, LSN: 0x800}}
+		require.Equal(t, c.want, hold.MayStreamOn(&record, c.candidate, vote), name)
 	}
 }
