@@ -83,13 +83,17 @@ func (sb *Monitor) BeforeStart() {
 
 // streamsWithoutPrimary reports whether this standby streams from another standby while no node is known to be promoted. A former
 // primary keeps the virtual IP if Pacemaker has not demoted it, as after a cleanup. Those that stream from it must still vote.
-// It asks only when the standby has begun to stream again, and not in a cluster that follows another site.
+// It asks only when the standby has begun to stream again, and the last primary has voted. Without that vote, the sender may be a
+// standby of another site, or one that cascades beside a healthy primary.
 func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status pg.Status) bool {
 	if _, halted := sb.receiver.Current(); halted || sb.state.Get().Health() == Streaming && !sb.voter.HasCandidacy() {
 		return false
 	}
 	stored := sb.records.Stored()
 	if stored.Record == nil || stored.FollowsOutside || record.IsUnrecorded(stored.Record, status.Receiver.Timeline) {
+		return false
+	}
+	if last := stored.Record.LastToldToPromote(); last == sb.req.Node() || !sb.voter.HasVoted(ctx, last) {
 		return false
 	}
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)

@@ -25,15 +25,20 @@ func (s sender) FirstServer(context.Context) (pg.Server, error) {
 func TestStreamingFromAStandbyIsNoSignOfAPrimary(t *testing.T) {
 	for name, c := range map[string]struct {
 		started, primary bool
+		silent           bool // the former primary has not voted
 		timeline         wal.Timeline
 		want             bool
 	}{
-		"the former primary was started": {started: true, timeline: 1, want: true},
-		"it is promoted again":           {started: true, primary: true, timeline: 1},
-		"a standby of another site":      {started: true, timeline: 2},
-		"nothing has happened":           {timeline: 1},
+		"the former primary was started":    {started: true, timeline: 1, want: true},
+		"it is promoted again":              {started: true, primary: true, timeline: 1},
+		"a standby of another site":         {started: true, timeline: 2},
+		"another site on the same timeline": {started: true, silent: true, timeline: 1},
+		"nothing has happened":              {timeline: 1},
 	} {
-		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a", map[string]string{})
+		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a", map[string]string{})
+		if !c.silent {
+			cluster.Attributes["b "+a.Req.Attribute("lsn_location")] = "1#500"
+		}
 		a.DB = sender{a.DB, c.primary}
 		a.UseRunDir(t.TempDir())
 		a.Wire()

@@ -192,3 +192,9 @@ func (v *Voter) EndCandidacy(ctx context.Context) {
 	v.ballots.EndCandidacy(ctx)
 	v.NoteWasPrimary(false)
 }
+
+// HasVoted reports whether a node's vote is published.
+func (v *Voter) HasVoted(ctx context.Context, node string) bool {
+	votes, _ := v.ballots.PresentVotes(ctx, []string{node})
+	return len(votes) > 0
+}
