@@ -25,7 +25,8 @@ func (j *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, 
 }
 
 // RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary. A standby that has WAL
-// of the cluster's timeline is safe, because PostgreSQL does not stream from a primary that is behind.
+// of the cluster's timeline is safe, because PostgreSQL does not stream from a primary that is behind. But a crashed primary
+// replays from its last checkpoint: if that is on an earlier timeline, damaged WAL may end the replay there.
 func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) error {
 	if j.req.Node() == "" {
 		return nil
@@ -35,10 +36,17 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) er
 		record = j.records.Stored().Record
 	}
 	promoted := action.Without(j.req.Notify.Promoted, j.req.Node())
-	if !record.HasLeft(control.LatestTimeline(), promoted...) {
+	wait := timing.StandbyQueryTimeout
+	switch {
+	case record.HasLeft(control.LatestTimeline(), promoted...):
+	case control.State == pg.StateInProduction && record.HasLeft(control.Timeline, promoted...):
+		wait = timing.SilentPrimaryTimeout // usually nothing answers, and clients wait
+	default:
 		return nil
 	}
-	_, reason := j.OldPrimaryAnswers(ctx, record, promoted...)
+	asking, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	_, reason := j.OldPrimaryAnswers(asking, record, promoted...)
 	if reason != nil {
 		j.status.ShowText(ctx, ocf.Explain(reason))
 	}

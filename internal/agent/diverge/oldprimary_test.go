@@ -1,0 +1,38 @@
+package diverge_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// besideOldPrimary is an instance whose primary_conninfo leads to a primary on timeline 1.
+type besideOldPrimary struct{ system.Postgres }
+
+func (besideOldPrimary) FirstServer(context.Context) (pg.Server, error) {
+	return pg.Server{Address: "c:5432", Timeline: 1, Primary: true}, nil
+}
+
+func TestNoStartThatMayStreamFromAnOldPrimary(t *testing.T) {
+	promoted := wal.Position{Timeline: 2, LSN: 0x230}
+	for name, c := range map[string]struct {
+		control pg.ControlData
+		refused bool
+	}{
+		"a standby on the old timeline":            {pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1}, true},
+		"a standby on the new timeline":            {pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1, MinRecovery: promoted}, false},
+		"crashed before the checkpoint of its own": {pg.ControlData{State: pg.StateInProduction, Timeline: 1, MinRecovery: promoted}, true},
+		"crashed after it":                         {pg.ControlData{State: pg.StateInProduction, Timeline: 2}, false},
+	} {
+		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=a from=1@0/200 sync=a:1:b,c", map[string]string{})
+		a.DB = besideOldPrimary{a.DB}
+		a.Wire()
+		assert.Equal(t, c.refused, a.Divergence.RefuseOldPrimary(t.Context(), c.control) != nil, name)
+	}
+}
