@@ -58,6 +58,9 @@ func (c *cluster) attend() {
 			if !n.runs(metadata.RepairProcess) || c.rejoinUnfinished(n) { // an automatic repair may leave that to a person
 				n.Start(rejoinProcess, c.rejoinByHand)
 			}
+		case primary == nil && c.hasConstraint(crm.RejoinID(c.clone, n.Name)) && c.awaits(func(awaited *node) bool { return awaited == n }):
+			// A rejoin refuses without a primary. The status then says to delete its constraint (diagnosis.Removal).
+			c.pacemaker.Unban(dc, crm.RejoinID(c.clone, n.Name))
 		case !n.server.running() && c.pacemaker.FailCount(dc, n.Node) > 0:
 			// An automatic repair that only waits is no reason to stand by. The status asks to start a node for which an election
 			// waits, and a refused rejoin names this command.
