@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
 )
 
 // A standby that is stopped on purpose does not vote, but its files show where its WAL ends. A value from the time of its stop
@@ -123,11 +124,11 @@ func (b *Box) PublishOfflineLSN(ctx context.Context) {
 	if b.records.Stored().Record.Synchronous() {
 		b.records.MarkBroken(ctx)
 	}
-	if standby, err := b.db.StandbySignal(); self == "" || err != nil || !standby {
-		return
-	}
 	ctx, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
+	if standby, err := b.db.StandbySignal(); self == "" || err != nil || !standby && !b.isFormerPrimary(ctx) {
+		return
+	}
 	wait, cancelWait := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancelWait()
 	request, requested, err := b.crm.Private(wait, self, b.req.Attribute(attrLSNRequest))
@@ -145,6 +146,17 @@ func (b *Box) PublishOfflineLSN(ctx context.Context) {
 		b.log.Warnf("an election waits for this node, and its files do not tell how much WAL it holds: %v; "+
 			"let Pacemaker start PostgreSQL here", err)
 	}
+}
+
+// isFormerPrimary reports whether the data are those of a primary of this cluster that was shut down cleanly. After a handover
+// it stays without standby.signal until its next start. Only a synchronous record makes an election ask for it.
+func (b *Box) isFormerPrimary(ctx context.Context) bool {
+	stored := b.records.Stored()
+	if !stored.Record.Synchronous() {
+		return false
+	}
+	control, err := b.db.Control(ctx)
+	return err == nil && control.State == pg.StateShutDown && control.SystemIdentifier == stored.System
 }
 
 // offlineVote returns the vote by the instance's files. It refuses files that are being replaced, which may show less WAL than

@@ -1,0 +1,53 @@
+package ballot_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// primaryFiles is a stopped instance without standby.signal.
+type primaryFiles struct {
+	system.Postgres
+	control pg.ControlData
+}
+
+func (primaryFiles) StandbySignal() (bool, error)      { return false, nil }
+func (primaryFiles) BackupLabel() (bool, error)        { return false, nil }
+func (primaryFiles) UnfinishedRejoin() (string, error) { return "", nil }
+func (primaryFiles) History(t wal.Timeline) (wal.History, error) {
+	return wal.History{Timeline: t}, nil
+}
+func (f primaryFiles) Control(context.Context) (pg.ControlData, error) { return f.control, nil }
+
+func (primaryFiles) WALPositionOnDisk(context.Context) (pg.WALPosition, error) {
+	return pg.WALPosition{End: wal.Position{Timeline: 1, LSN: 0x200}, Read: true}, nil
+}
+
+func TestOnlyAPrimaryThatWasShutDownAnswersAnLSNRequest(t *testing.T) {
+	for name, c := range map[string]struct {
+		control pg.ControlData
+		answers bool
+	}{
+		"it has handed over": {pg.ControlData{State: pg.StateShutDown, SystemIdentifier: "1"}, true},
+		"it has crashed":     {pg.ControlData{State: pg.StateInProduction, SystemIdentifier: "1"}, false},
+		"after an initdb":    {pg.ControlData{State: pg.StateShutDown, SystemIdentifier: "2"}, false},
+	} {
+		const record = "serial=5 timeline=2 node=b from=1@0/200 sync=b:1:a,c"
+		a, cluster, _ := agenttest.MonitoredWith(t, "a", record, map[string]string{"a summons-pgsqld": "c@1"})
+		a.DB = primaryFiles{a.DB, c.control}
+		a.Wire()
+		_, err := a.Records.Store(t.Context(), func(s election.Stored) election.Stored { return s.ForSystem("1") })
+		require.NoError(t, err)
+		a.Ballots.PublishOfflineLSN(t.Context())
+		assert.Equal(t, c.answers, cluster.Attributes["a witness-pgsqld"] != "", name)
+	}
+}
