@@ -58,6 +58,8 @@ func (v *Voter) castVote(ctx context.Context) error {
 			return err
 		}
 		own, mayStream, err = v.voteFor(ctx, t.Candidate)
+	} else if err != nil && v.records.Refresh(ctx) == nil && v.receiver.CandidateWasLast() {
+		own, mayStream, err = v.voteFor(ctx, t.Candidate) // or one slow read keeps the receiver halted beside that primary
 	}
 	if mayStream {
 		v.receiver.ReleaseUnneeded(ctx, before)

@@ -1,13 +1,17 @@
 package vote_test
 
 import (
+	"context"
 	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
 )
 
 // A node that cannot vote may have more WAL than the winner, and must not connect to it before a comparison.
@@ -18,4 +22,37 @@ func TestANodeThatCannotVoteStaysHalted(t *testing.T) {
 	require.ErrorContains(t, a.Voter.BeforePromote(t.Context()), "this node cannot vote")
 	_, bound := a.Receiver.Current()
 	require.True(t, bound)
+}
+
+// slowOnce is a cluster whose first read of the record times out.
+type slowOnce struct {
+	system.Cluster
+	reads *int
+}
+
+func (c slowOnce) Property(ctx context.Context, resource string) (string, bool, error) {
+	if *c.reads++; *c.reads == 1 {
+		return "", false, context.DeadlineExceeded
+	}
+	return c.Cluster.Property(ctx, resource)
+}
+
+// runningStandby is an instance that knows where its WAL ends.
+type runningStandby struct{ system.Postgres }
+
+func (runningStandby) WALPosition(context.Context) (pg.WALPosition, error) {
+	end := wal.Position{Timeline: 1, LSN: 0x200}
+	return pg.WALPosition{End: end, Replayed: end, Read: true}, nil
+}
+
+// After a reload Pacemaker promotes the running primary again. A standby that was just started has no record to recognize that by.
+func TestOneSlowReadKeepsNoReceiverHaltedBesideTheLastPrimary(t *testing.T) {
+	a, cluster := agenttest.WithoutServer(t)
+	a.Req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}
+	cluster.Record = "serial=1 timeline=1 node=c sync=c:0"
+	a.CRM, a.DB = slowOnce{a.CRM, new(int)}, runningStandby{a.DB}
+	a.Wire()
+	require.NoError(t, a.Voter.BeforePromote(t.Context()))
+	_, halted := a.Receiver.Current()
+	require.False(t, halted)
 }
