@@ -8,7 +8,8 @@ import (
 
 // HighestTimeline returns the highest timeline number that any node may have used; a promotion must begin a higher one. A node whose
 // promotion was begun, and that does not vote, may have reached the next number after skipping one for each earlier
-// attempt. An absent candidate that the record does not name counts as coming after all that it names.
+// attempt. An absent candidate that the record does not name counts as coming after all that it names. One that votes on the
+// earlier timeline may still have the next one's history file, which PostgreSQL writes before any WAL of it (StartupXLOG).
 func HighestTimeline(me Vote, votes []Vote, r *Record) wal.Timeline {
 	taken := me.Position.Timeline
 	votes = append([]Vote{me}, votes...)
@@ -17,9 +18,11 @@ func HighestTimeline(me Vote, votes []Vote, r *Record) wal.Timeline {
 		for n, next := range r.Next {
 			if !r.hasVote(votes, next.Rule.Primary) {
 				silent = wal.Timeline(n + 1)
+			} else if !sameName(next.Rule.Primary, me.Node) {
+				reserved = r.lastSkipped() + 1
 			}
 		}
-		taken, reserved = max(taken, r.lastSkipped()), r.Reserved
+		taken, reserved = max(taken, r.lastSkipped()), max(reserved, r.Reserved)
 		if len(absentCandidates(votes)) > 0 {
 			silent = wal.Timeline(len(r.Next) + len(candidates(votes)))
 		}

@@ -23,8 +23,9 @@ func TestTakenAreAllTimelinesThatAnybodyMayHaveBegun(t *testing.T) {
 	assert.EqualValues(t, 5, HighestTimeline(me, nil, recorded(5)), "the record's is later")
 	assert.EqualValues(t, 6, HighestTimeline(me, []Vote{on("n3", 6)}, recorded(4)), "somebody promoted by hand")
 	assert.EqualValues(t, 5, HighestTimeline(me, nil, recorded(4, attempt("n2"))), "n2 was told to promote, and nothing is heard of it")
-	assert.EqualValues(t, 4, HighestTimeline(me, []Vote{on("n2", 4)}, recorded(4, attempt("n2"))), "n2 did not come so far")
-	assert.EqualValues(t, 4, HighestTimeline(me, nil, recorded(4, attempt("n1"))), "nor did this node")
+	assert.EqualValues(t, 5, HighestTimeline(me, []Vote{on("n2", 4)}, recorded(4, attempt("n2"))), "n2 may have only the history file")
+	assert.EqualValues(t, 5, HighestTimeline(me, []Vote{on("n2", 5)}, recorded(4, attempt("n2"))), "n2 has begun it")
+	assert.EqualValues(t, 4, HighestTimeline(me, nil, recorded(4, attempt("n1"))), "PostgreSQL sees this node's own files")
 	old, later := on("n2", 4), recorded(4, attempt("n2"))
 	later.Serial, me.Serial = 2, 2
 	assert.EqualValues(t, 5, HighestTimeline(me, []Vote{old}, later), "n2's vote was left over from before it was told to promote")
