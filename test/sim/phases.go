@@ -104,10 +104,10 @@ func (c *cluster) awaitsAbsentNode() bool {
 }
 
 // awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting, or from becoming
-// consistent. Only sync_guard=false ends that, which gives up the guarantee.
+// consistent, or whose data a rejoin has left half replaced. Only sync_guard=false ends that, which gives up the guarantee.
 func (c *cluster) awaitsDamagedNode() bool {
 	return c.primary() == nil && c.awaits(func(n *node) bool {
-		return c.failsForDamage(n) || n.damagedAt != never && c.postgres.EndsBeforeConsistency(n.Node)
+		return c.failsForDamage(n) || n.damagedAt != never && c.postgres.EndsBeforeConsistency(n.Node) || n.rejoinBegun
 	})
 }
 

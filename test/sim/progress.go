@@ -157,10 +157,12 @@ func (c *cluster) checkPromotion(r pacemaker.Result) {
 }
 
 // checkReceivers reports a WAL receiver that stays halted beside a primary to which nothing has happened. Commits may wait for it.
-// One slow call in the notification is no excuse.
+// One slow call in the notification is no excuse. Until the record names the primary, a voter cannot know that it needs no hold.
 func (c *cluster) checkReceivers(primary *node) {
 	now := c.world.Elapsed()
-	if !primary.server.writable() || c.progress.primary != c.ledger.current {
+	r, err := election.ParseRecord(c.pacemaker.Record(primary.Node))
+	unrecorded := err == nil && !r.PromotedLast(primary.Name)
+	if !primary.server.writable() || c.progress.primary != c.ledger.current || unrecorded {
 		c.progress.primary, c.progress.primarySince = c.ledger.current, now
 	}
 	for _, n := range c.nodes {
