@@ -53,12 +53,12 @@ func (c *cluster) attend() {
 	primary := c.primary()
 	for _, n := range c.nodes {
 		switch {
-		case n.rejoins() || !n.Running() || !c.pacemaker.IsUp(n.Node) || n.harms > 0:
+		case !c.canBeAttended(n):
 		case primary != nil && n != primary && c.needsRejoin(n, primary):
 			if !n.runs(metadata.RepairProcess) || c.rejoinUnfinished(n) { // an automatic repair may leave that to a person
 				n.Start(rejoinProcess, c.rejoinByHand)
 			}
-		case primary == nil && c.hasConstraint(crm.RejoinID(c.clone, n.Name)) && c.awaits(func(awaited *node) bool { return awaited == n }):
+		case c.rejoinBlocksElection(n):
 			// A rejoin refuses without a primary. The status then says to delete its constraint (diagnosis.Removal).
 			c.pacemaker.Unban(dc, crm.RejoinID(c.clone, n.Name))
 		case !n.server.running() && c.pacemaker.FailCount(dc, n.Node) > 0:
@@ -68,6 +68,16 @@ func (c *cluster) attend() {
 			c.pacemaker.Cleanup(dc, n.Node)
 		}
 	}
+}
+
+// canBeAttended reports whether a node is up, and neither a rejoin nor a fault is at work there.
+func (c *cluster) canBeAttended(n *node) bool {
+	return !n.rejoins() && n.Running() && c.pacemaker.IsUp(n.Node) && n.harms <= 0
+}
+
+// rejoinBlocksElection reports whether an election waits for a node that the constraint of a rejoin keeps stopped.
+func (c *cluster) rejoinBlocksElection(n *node) bool {
+	return c.primary() == nil && c.hasConstraint(crm.RejoinID(c.clone, n.Name)) && c.awaits(func(other *node) bool { return other == n })
 }
 
 func (n *node) runs(process string) bool {
