@@ -107,7 +107,7 @@ func (c *cluster) awaitsAbsentNode() bool {
 // consistent, or whose data a rejoin has left half replaced. Only sync_guard=false ends that, which gives up the guarantee.
 func (c *cluster) awaitsDamagedNode() bool {
 	return c.primary() == nil && c.awaits(func(n *node) bool {
-		return c.failsForDamage(n) || n.damagedAt != never && c.postgres.EndsBeforeConsistency(n.Node) || n.rejoinBegun
+		return c.failsForDamage(n) || n.damagedAt != never && c.postgres.EndsBeforeConsistency(n.Node) || n.rejoinBegun && !n.rejoins()
 	})
 }
 

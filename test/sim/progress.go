@@ -161,7 +161,7 @@ func (c *cluster) checkPromotion(r pacemaker.Result) {
 func (c *cluster) checkReceivers(primary *node) {
 	now := c.world.Elapsed()
 	r, err := election.ParseRecord(c.pacemaker.Record(primary.Node))
-	unrecorded := err == nil && !r.PromotedLast(primary.Name)
+	unrecorded := err == nil && r.Node != primary.Name
 	if !primary.server.writable() || c.progress.primary != c.ledger.current || unrecorded {
 		c.progress.primary, c.progress.primarySince = c.ledger.current, now
 	}
