@@ -7,9 +7,11 @@ import (
 	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
 )
 
 // With synchronous replication nobody can write until a standby streams from the new primary. By then no action runs on the
@@ -76,17 +78,35 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, nil
 }
 
-// awaitPrimary returns a channel that delivers the new primary as soon as it answers.
+// awaitPrimary returns a channel that delivers the new primary as soon as it answers. A timeline later than this standby's is not
+// enough: a standby that lags by a promotion would take the primary that is being replaced for the new one.
 func (h *Holder) awaitPrimary(ctx context.Context) <-chan pg.Upstream {
-	appeared := make(chan pg.Upstream, 1)
+	appeared, replaced := make(chan pg.Upstream, 1), h.replacedTimeline()
 	go func() {
-		if up, found, err := h.db.AwaitPrimary(ctx); found {
-			appeared <- up
-		} else if err != nil {
-			h.log.Infof("the new primary cannot be waited for: %v", err)
+		for {
+			up, found, err := h.db.AwaitPrimary(ctx)
+			switch {
+			case err != nil:
+				h.log.Infof("the new primary cannot be waited for: %v", err)
+			case found && up.Timeline > replaced:
+				appeared <- up
+			case found && command.Pause(ctx, followDelay) == nil:
+				continue
+			}
+			return
 		}
 	}()
 	return appeared
+}
+
+// replacedTimeline returns the timeline of the primary that this vote replaces, or zero if there is none. It goes by the record
+// on this node's disk, which a reboot does not lose.
+func (h *Holder) replacedTimeline() wal.Timeline {
+	record := h.records.Stored().Record
+	if record == nil || record.PromotedLast(h.req.Transition().Candidate) {
+		return 0
+	}
+	return record.History.Timeline
 }
 
 // ResumeOnNewPrimary lets the WAL receiver connect to the new primary, unless this node has diverged from it. The receiver would
