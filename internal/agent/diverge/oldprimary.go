@@ -12,12 +12,17 @@ import (
 	"pgsqlms/internal/pg"
 )
 
+// firstServer asks the server that a WAL receiver would connect to for its role and timeline.
+func (j *Judge) firstServer(ctx context.Context) (pg.Server, error) {
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	return j.db.FirstServer(ctx)
+}
+
 // OldPrimaryAnswers returns a refusal if primary_conninfo leads to a primary on a timeline that the cluster has left. silent means
 // that no server was reached, so such a primary may still answer a moment later.
 func (j *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) (silent bool, refusal error) {
-	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
-	defer cancel()
-	s, err := j.db.FirstServer(ctx)
+	s, err := j.firstServer(ctx)
 	if err == nil && s.Primary && record.HasLeft(s.Timeline, promoted...) {
 		return false, reason.OldPrimaryAnswers.With(s.Address, s.Timeline)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -34,8 +33,6 @@ func (j *Judge) TimelineToVoteFrom(ctx context.Context, failure error) (wal.Time
 // primaryAnswers reports whether primary_conninfo leads to a primary. Pacemaker may know of none while one runs, and a diverged
 // standby that connects to it could confirm commits that it lacks.
 func (j *Judge) primaryAnswers(ctx context.Context) bool {
-	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
-	defer cancel()
-	s, err := j.db.FirstServer(ctx)
+	s, err := j.firstServer(ctx)
 	return err == nil && s.Primary
 }
