@@ -83,17 +83,17 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 func (h *Holder) awaitPrimary(ctx context.Context) <-chan pg.Upstream {
 	appeared, replaced := make(chan pg.Upstream, 1), h.replacedTimeline()
 	go func() {
-		for {
-			up, found, err := h.db.AwaitPrimary(ctx)
-			switch {
-			case err != nil:
-				h.log.Infof("the new primary cannot be waited for: %v", err)
-			case found && up.Timeline > replaced:
-				appeared <- up
-			case found && command.Pause(ctx, followDelay) == nil:
-				continue
+		up, found, err := h.db.AwaitPrimary(ctx)
+		for found && up.Timeline <= replaced {
+			if command.Pause(ctx, followDelay) != nil {
+				return
 			}
-			return
+			up, found, err = h.db.AwaitPrimary(ctx)
+		}
+		if found {
+			appeared <- up
+		} else if err != nil {
+			h.log.Infof("the new primary cannot be waited for: %v", err)
 		}
 	}()
 	return appeared
