@@ -86,7 +86,10 @@ func (sb *Monitor) BeforeStart() {
 // It asks only when the standby has begun to stream again, and the last primary has voted. Without that vote, the sender may be a
 // standby of another site, or one that cascades beside a healthy primary.
 func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status pg.Status) bool {
-	if _, halted := sb.receiver.Current(); halted || sb.state.Get().Health() == Streaming && !sb.voter.HasCandidacy() {
+	if sb.state.Get().Health() == Streaming && !sb.voter.HasCandidacy() {
+		return false
+	}
+	if _, halted := sb.receiver.Current(); halted {
 		return false
 	}
 	stored := sb.records.Stored()
