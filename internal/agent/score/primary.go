@@ -14,6 +14,11 @@ import (
 	"pgsqlms/internal/wal"
 )
 
+// connectGrace is how long after a promotion a voter keeps its score without being connected. A standby waits
+// wal_retrieve_retry_interval (5 s by default) before it tries the new primary, and if that is lost meanwhile there must be a
+// candidate.
+const connectGrace = 10 * time.Second
+
 // Update computes the scores from the primary's status, and writes those that differ. leftovers reports that an earlier agent
 // may have left attributes to clean up.
 func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
@@ -84,7 +89,7 @@ func (k *Keeper) refresh(ctx context.Context, m *State, status pg.Status) (lefto
 // verifyDue reports whether scores that were read at the given time are to be read again. That happens once early after a
 // promotion, because the CIB may have lost the score of a node that was fenced before it.
 func (k *Keeper) verifyDue(verified time.Time) bool {
-	settled := k.server.PromotedAt().Add(2 * timing.ConnectGrace)
+	settled := k.server.PromotedAt().Add(2 * connectGrace)
 	return !system.Within(k.host, verified, timing.VerifyInterval) || verified.Before(settled) && k.host.Now().After(settled)
 }
 
@@ -111,10 +116,10 @@ func (k *Keeper) input(self string, status pg.Status, m State, h wal.History) el
 		Primary: self, Current: status.Current.LSN, MaxLag: k.conf.MaxLag,
 		Nodes: m.Nodes, Previous: m.Scores,
 	}
-	if system.Within(k.host, k.server.PromotedAt(), timing.ConnectGrace) {
+	if system.Within(k.host, k.server.PromotedAt(), connectGrace) {
 		s.Kept = k.server.PromotedBy()
 	}
-	if k.server.RestartedWithin(timing.ConnectGrace) {
+	if k.server.RestartedWithin(connectGrace) {
 		s.Kept = m.Nodes
 	}
 	for _, b := range status.Standbys {

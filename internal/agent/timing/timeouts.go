@@ -26,11 +26,6 @@ const (
 	// Pacemaker are corrected within that time.
 	VerifyInterval = time.Minute
 
-	// ConnectGrace is how long after a promotion a voter keeps its score without being connected. A standby waits
-	// wal_retrieve_retry_interval (5 s by default) before it tries the new primary, and if that is lost meanwhile there must be a
-	// candidate.
-	ConnectGrace = 10 * time.Second
-
 	// StandbyQueryTimeout bounds the queries to the cluster and to the primary in the monitor of a standby that does not stream.
 	// After an aborted transition, Pacemaker waits for running monitors before it begins the next one.
 	StandbyQueryTimeout = 1500 * time.Millisecond
