@@ -28,15 +28,20 @@ func DivergedPair(t *testing.T) (old, primary RealInstance) {
 	old.SQL(t, "CREATE TABLE alone AS SELECT generate_series(1, 100000)")
 	old.Down(t, pg.Kill)
 
-	require.NoError(t, primary.Server.StartStandby(t.Context()))
-	primary.Promoted(t)
-	primary.SQL(t, "CREATE TABLE pad AS SELECT generate_series(1, 3000)")
-	primary.Down(t, pg.Fast)
-	require.NoError(t, primary.Server.StartStandby(t.Context()))
-	primary.Promoted(t)
+	primary.PromotedTwice(t)
 	old.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres application_name=b'\n")
 	old.CRM.(*FakeCluster).PromotedNodes = []string{"c"}
 	return old, primary
+}
+
+// PromotedTwice makes a stopped standby a primary on timeline 3, with some WAL on timeline 2.
+func (a RealInstance) PromotedTwice(t *testing.T) {
+	require.NoError(t, a.Server.StartStandby(t.Context()))
+	a.Promoted(t)
+	a.SQL(t, "CREATE TABLE pad AS SELECT generate_series(1, 3000)")
+	a.Down(t, pg.Fast)
+	require.NoError(t, a.Server.StartStandby(t.Context()))
+	a.Promoted(t)
 }
 
 // FinalRecord returns the record that the new primary's first monitor writes.

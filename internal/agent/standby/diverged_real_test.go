@@ -37,12 +37,7 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	old.SQL(t, "CREATE TABLE junk AS SELECT generate_series(1, 100000)")
 	old.Down(t, pg.Kill)
 
-	require.NoError(t, primary.Server.StartStandby(t.Context()))
-	primary.Promoted(t)
-	primary.SQL(t, "CREATE TABLE pad AS SELECT generate_series(1, 3000)")
-	primary.Down(t, pg.Fast)
-	require.NoError(t, primary.Server.StartStandby(t.Context()))
-	primary.Promoted(t)
+	primary.PromotedTwice(t)
 
 	old.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres'\nrecovery_min_apply_delay = '1h'\n")
 	require.NoError(t, old.Server.StartStandby(t.Context()))
