@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
@@ -86,7 +85,9 @@ func (a RealInstance) HangingCommit(t *testing.T) (ended <-chan struct{}) {
 func (a RealInstance) KnowsOnly(record string) {
 	a.CRM.(*FakeCluster).Record, a.Disk = record, &FakeDisk{}
 	a.Wire()
-	a.Remember(func(m *assembly.ActionState) { m.Record = "" })
+	kept := a.Remembered()
+	kept.Record = ""
+	a.State.Reset(kept) // a mere update would get the state file's record back at the next write
 }
 
 // StillHangs fails the test if the commit of HangingCommit ends within a second.
