@@ -30,7 +30,7 @@ type Rejoin struct {
 	Lost      string   `json:"would_be_lost,omitempty"`          // what only this node has
 	LostBytes *uint64  `json:"would_be_lost_bytes,omitempty"`    // bytes of WAL
 	LostSlots []string `json:"would_be_lost_slots,omitempty"`    // this node's own replication slots
-	Way       Way      `json:"way,omitempty"`                    //
+	Way       Way      `json:"way,omitempty"`                    // `rewind`, `clone`, or `sweep`: only clean up after a killed rejoin
 	WhyClone  string   `json:"why_not_rewind,omitempty"`         // why pg_rewind cannot be used
 	InPlace   bool     `json:"in_place"`                         // the data directory itself is rewound
 	Backup    string   `json:"backup,omitempty"`                 // the program that makes a new copy, if not pg_basebackup

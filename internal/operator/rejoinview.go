@@ -18,7 +18,7 @@ type rejoinView struct {
 	rejoinPlan
 	primitive  string
 	DryRun     bool          `json:"dry_run"`
-	Outcome    outcome       `json:"outcome"`
+	Outcome    outcome       `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`, `not streaming`
 	Reason     string        `json:"reason,omitempty"`
 	Seconds    float64       `json:"seconds,omitempty"`                // from the request to the end
 	Used       diagnosis.Way `json:"used,omitempty"`                   // how the data were made in the end

@@ -16,7 +16,7 @@ type restartView struct {
 	options    restartOptions
 	primitive  string
 	DryRun     bool         `json:"dry_run"`
-	Outcome    outcome      `json:"outcome"`
+	Outcome    outcome      `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `stopped`
 	Reason     string       `json:"reason,omitempty"`
 	Primary    string       `json:"primary,omitempty"` // the promoted node in the end, as Pacemaker says
 	Seconds    float64      `json:"seconds,omitempty"`

@@ -15,10 +15,11 @@ type switchoverView struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"`
 	switchoverPlan
-	primitive  string
-	byAgent    bool         // the target's agent cancelled the switchover
-	DryRun     bool         `json:"dry_run"`
-	Outcome    outcome      `json:"outcome"`
+	primitive string
+	byAgent   bool    // the target's agent cancelled the switchover
+	DryRun    bool    `json:"dry_run"`
+	Outcome   outcome `json:"outcome"` /* `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`,
+	`timeout`, `cancelled`, `not followed`, `elsewhere`, `returned` */
 	Reason     string       `json:"reason,omitempty"`
 	NotStarted []string     `json:"not_started,omitempty"` // of the followers
 	Primary    string       `json:"primary,omitempty"`     // the promoted node in the end, as Pacemaker says

@@ -138,7 +138,8 @@ func (s source) field(f *ast.Field, prefix string) []metadata.Field {
 	if !ok {
 		return []metadata.Field{row}
 	}
-	if values := s.values[name.Name]; len(values) > 0 {
+	// A comment that quotes values takes the place of the list of all the type's constants.
+	if values := s.values[name.Name]; len(values) > 0 && !strings.Contains(row.Meaning, "`") {
 		row.Meaning = strings.TrimPrefix(row.Meaning+"; `"+strings.Join(values, "`, `")+"`", "; ")
 	}
 	if slices.Contains(parts, name.Name) {

@@ -3,6 +3,8 @@ package main
 import (
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -42,4 +44,24 @@ func TestFieldsOfTheCommands(t *testing.T) {
 	assert.Contains(t, fields["status"], metadata.Field{Path: "nodes[].role", Type: "string", Meaning: "`primary`, `standby`"})
 	assert.Contains(t, fields["check"], metadata.Field{Path: "findings[]", Type: "finding"})
 	assert.Contains(t, fields["a finding"], metadata.Field{Path: "level", Type: "string", Meaning: "`ok`, `warning`, `error`, `unknown`"})
+}
+
+// Each command lists only its own outcomes, and together they list every constant of the type.
+func TestOutcomesOfTheCommands(t *testing.T) {
+	s, err := readSource("../..")
+	require.NoError(t, err)
+	listed := map[string][]string{}
+	var all []string
+	for _, command := range []string{"switchover", "restart", "rejoin"} {
+		for _, f := range s.fields(viewOf(command), "") {
+			if f.Path == "outcome" {
+				listed[command] = strings.Split(strings.ReplaceAll(f.Meaning, "`", ""), ", ")
+			}
+		}
+		all = append(all, listed[command]...)
+	}
+	slices.Sort(all)
+	assert.ElementsMatch(t, s.values["outcome"], slices.Compact(all))
+	assert.NotContains(t, listed["switchover"], "stopped")
+	assert.NotContains(t, listed["switchover"], "not streaming")
 }
