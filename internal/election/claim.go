@@ -71,6 +71,24 @@ func (r *Record) HasLeft(t wal.Timeline, promoted ...string) bool {
 	}))
 }
 
+// Successors returns the nodes, other than the record's primary, that have been told to promote. Each may be a primary by now.
+func (r *Record) Successors() (nodes []string) {
+	if r == nil {
+		return nil
+	}
+	for _, a := range r.Next {
+		nodes = union(nodes, except([]string{a.Rule.Primary}, r.Node))
+	}
+	return nodes
+}
+
+// MayBeServedByNode reports whether timeline t may come from a node of the cluster that has outlived its fencing: the record's
+// primary, or any node that has been told to promote since. standbys are the nodes that are known to run as standbys.
+func (r *Record) MayBeServedByNode(t wal.Timeline, standbys []string) bool {
+	return r != nil && (t <= r.History.Timeline && !containsName(standbys, r.Node) ||
+		slices.ContainsFunc(r.Next, func(a Attempt) bool { return !containsName(standbys, a.Rule.Primary) }))
+}
+
 // TimelineBegunBy returns the timeline that node began and wrote to, if it is the record's primary, and zero otherwise.
 func (r *Record) TimelineBegunBy(node string) wal.Timeline {
 	if r == nil || !sameName(r.Node, node) {

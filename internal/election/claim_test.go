@@ -186,3 +186,14 @@ func TestLastPrimaryHasVoted(t *testing.T) {
 	assert.False(t, r.PrimaryHasVoted([]Vote{{Node: "n2", Serial: 3}}))
 	assert.False(t, (*Record)(nil).PrimaryHasVoted([]Vote{{Node: "n1"}}))
 }
+
+func TestATimelineThatANodeMayServe(t *testing.T) {
+	r := claimed()
+	r.Next = append(r.Next, Attempt{Rule: Rule{Primary: "n1"}})
+	assert.Equal(t, []string{"n3", "n1"}, r.Successors())
+	assert.True(t, r.MayBeServedByNode(5, []string{"n1", "n3"}), "the record's primary")
+	assert.False(t, r.MayBeServedByNode(6, []string{"n1", "n3"}), "that one has not begun it")
+	assert.True(t, r.MayBeServedByNode(6, []string{"n1", "n2"}), "a promotion before the last")
+	assert.False(t, r.MayBeServedByNode(5, []string{"n1", "n2", "n3"}))
+	assert.False(t, (*Record)(nil).MayBeServedByNode(5, nil))
+}

@@ -38,9 +38,6 @@ func (j *Judge) decide(ctx context.Context, o Occasion, f *Facts) Result {
 		case NeedRecord:
 			record := j.readRecord(ctx, deadline)
 			f.Record = &record
-		case NeedStored:
-			stored := j.records.Stored()
-			f.Stored = &stored
 		}
 	}
 }
@@ -62,7 +59,7 @@ func (j *Judge) askPrimary(ctx context.Context, o Occasion, local *Local) (a Ans
 	return a
 }
 
-// readRecord reads the record that is to confirm a divergence. The deadline may be zero.
+// readRecord reads the record that is to confirm the primary's answer. The deadline may be zero.
 func (j *Judge) readRecord(ctx context.Context, deadline time.Time) RecordRead {
 	if !deadline.IsZero() {
 		var cancel context.CancelFunc
@@ -71,7 +68,7 @@ func (j *Judge) readRecord(ctx context.Context, deadline time.Time) RecordRead {
 	}
 	record, err := j.records.ReadBriefly(ctx)
 	if err != nil {
-		j.log.Warnf("this standby seems to have diverged, but the cluster's record cannot be read to confirm it: %v", err)
+		j.log.Warnf("it is not known whether this standby can follow the primary, as the cluster's record cannot be read: %v", err)
 	}
 	return RecordRead{Record: record, Err: err}
 }

@@ -59,16 +59,16 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) er
 }
 
 // MayMeetOldPrimary reports whether the old primary answers, and whether it may answer, if the cluster has left this standby's
-// timeline. A halted WAL receiver must not be resumed then.
+// timeline or has begun to. A halted WAL receiver must not be resumed then. If the record cannot be read, the old primary may answer.
 func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 	record, err := j.records.ReadBriefly(ctx)
 	if err != nil || record == nil {
-		return false, false
+		return false, err != nil
 	}
 	control, err := j.db.Control(ctx)
-	if err != nil || !record.HasLeft(control.LatestTimeline()) {
-		return false, false
+	if err != nil || !record.HasLeft(control.LatestTimeline(), record.Successors()...) {
+		return false, err != nil
 	}
-	silent, reason := j.OldPrimaryAnswers(ctx, record)
+	silent, reason := j.OldPrimaryAnswers(ctx, record, record.Successors()...)
 	return reason != nil, silent || reason != nil
 }

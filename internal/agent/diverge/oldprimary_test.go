@@ -19,6 +19,31 @@ func (besideOldPrimary) FirstServer(context.Context) (pg.Server, error) {
 	return pg.Server{Address: "c:5432", Timeline: 1, Primary: true}, nil
 }
 
+func (besideOldPrimary) Control(context.Context) (pg.ControlData, error) {
+	return pg.ControlData{Timeline: 1}, nil
+}
+
+func TestAHoldDoesNotRunOutBesideAnOldPrimary(t *testing.T) {
+	const unchanged = "serial=3 timeline=1 node=c sync=c:1:a,b"
+	for name, c := range map[string]struct {
+		record  string
+		failing error
+		may     bool
+	}{
+		"it is still the primary":    {unchanged, nil, false},
+		"it is being promoted again": {unchanged + " next=c:1:a,b:1@0/200", nil, false},
+		"it has a successor":         {"serial=5 timeline=2 node=b from=1@0/200 sync=b:1:a,c", nil, true},
+		"it may have one":            {unchanged + " next=b:1:a,c:1@0/200", nil, true},
+		"the record cannot be read":  {unchanged, context.DeadlineExceeded, true},
+	} {
+		a, cluster, _ := agenttest.MonitoredWith(t, "a", c.record, map[string]string{})
+		a.DB, cluster.Failing = besideOldPrimary{a.DB}, c.failing
+		a.Wire()
+		_, may := a.Divergence.MayMeetOldPrimary(t.Context())
+		assert.Equal(t, c.may, may, name)
+	}
+}
+
 func TestNoStartThatMayStreamFromAnOldPrimary(t *testing.T) {
 	promoted := wal.Position{Timeline: 2, LSN: 0x230}
 	for name, c := range map[string]struct {

@@ -39,7 +39,6 @@ const (
 	NeedLocal
 	NeedAnswer
 	NeedRecord
-	NeedStored
 )
 
 // Result is a verdict. It is final unless Need is set.
@@ -57,8 +56,7 @@ type Facts struct {
 
 	Local  *Local
 	Answer *Answer
-	Record *RecordRead      // read after the primary has answered, which may have written it meanwhile
-	Stored *election.Stored // this node's own copy of the record
+	Record *RecordRead // read after the primary has answered, which may have written it meanwhile
 }
 
 // Local is the WAL that this node holds, and the record to compare it with. It is zero if the WAL could not be read.
@@ -180,17 +178,19 @@ func followsByPrimary(_ rule, f Facts) (Result, bool) {
 	return Result{Outcome: Follows}, f.Answer.hasHistory() && f.Answer.showsNoDivergence()
 }
 
-// followsCurrentPrimary accepts an answer that shows no divergence, unless it comes from a timeline that the cluster has left.
+// followsCurrentPrimary accepts an answer that shows no divergence, if the record shows that the cluster has not left its timeline,
+// nor begun to.
 func followsCurrentPrimary(_ rule, f Facts) (Result, bool) {
 	switch {
 	case f.Answer == nil:
 		return Result{Need: NeedAnswer}, true
 	case !f.Answer.showsNoDivergence():
 		return Result{}, false
-	case f.Stored == nil:
-		return Result{Need: NeedStored}, true
+	case f.Record == nil:
+		return Result{Need: NeedRecord}, true
 	}
-	return Result{Outcome: Follows}, !f.Stored.Record.HasLeft(f.Answer.Upstream.Timeline)
+	record := f.Record.Record
+	return Result{Outcome: Follows}, f.Record.Err == nil && !record.HasLeft(f.Answer.Upstream.Timeline, record.Successors()...)
 }
 
 // followsUnlessInDoubt comes after divergedByPrimary. Only a divergence for which the record could not be read is still in doubt.

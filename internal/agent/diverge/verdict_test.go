@@ -17,7 +17,6 @@ type world struct {
 	local  Local
 	answer Answer
 	record RecordRead
-	stored election.Stored
 }
 
 // verdict gives Verdict the facts that it asks for, and returns the outcome and the order in which it asked.
@@ -36,8 +35,6 @@ func (w world) verdict(t *testing.T, o Occasion) (outcome Outcome, asked []Need)
 			f.Answer = &w.answer
 		case NeedRecord:
 			f.Record = &w.record
-		case NeedStored:
-			f.Stored = &w.stored
 		}
 		asked = append(asked, v.Need)
 	}
@@ -54,7 +51,7 @@ func newWorld(t *testing.T, end wal.LSN) world {
 	}
 	local := Local{Known: true, History: wal.History{Timeline: 1}, End: wal.Position{Timeline: 1, LSN: end}, Record: &record}
 	local.Held.Read = true
-	return world{local: local, answer: Answer{Upstream: up}, record: RecordRead{Record: &record}, stored: election.Stored{Record: &record}}
+	return world{local: local, answer: Answer{Upstream: up}, record: RecordRead{Record: &record}}
 }
 
 const beforeSwitchPoint, pastSwitchPoint = 0x100, 0x300
@@ -79,6 +76,18 @@ func TestVerdict(t *testing.T) {
 		"diverged":                   {pastSwitchPoint, func(*world) {}, row{d, d, d, u, d, d, d, d}},
 		"diverged, no answer":        {pastSwitchPoint, noAnswer, row{d, d, u, d, f, d, u, d}},
 		"diverged, files unreadable": {pastSwitchPoint, func(w *world) { w.local = Local{} }, row{u, d, d, u, d, u, d, u}},
+		"it can follow, record unreadable": {
+			beforeSwitchPoint, func(w *world) { w.record = RecordRead{Err: failed} }, row{f, u, u, u, f, u, u, u},
+		},
+		"it can follow, but a successor of that primary was told to promote": {
+			beforeSwitchPoint,
+			func(w *world) {
+				at := wal.Position{Timeline: 2, LSN: 0x400}
+				*w.record.Record, _ = w.record.Record.Promoting(election.Vote{Node: "c", Position: at, History: w.record.Record.History},
+					election.Rule{})
+			},
+			row{f, u, u, u, f, u, u, u},
+		},
 		"diverged, not replayed yet": {
 			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence.Pending = true }, row{d, u, u, u, u, d, d, d},
 		},
@@ -122,7 +131,7 @@ func TestVerdict(t *testing.T) {
 func TestVerdictAsksForFewFacts(t *testing.T) {
 	for o, want := range map[Occasion][]Need{
 		BeforeStart: {NeedLocal}, AfterStart: {NeedAnswer}, NotStreaming: {NeedAnswer}, StillNotStreaming: {NeedAnswer},
-		NewPrimary: {NeedAnswer}, HoldExpired: {NeedLocal}, Halted: {NeedAnswer, NeedStored}, Voting: {NeedLocal},
+		NewPrimary: {NeedAnswer}, HoldExpired: {NeedLocal}, Halted: {NeedAnswer, NeedRecord}, Voting: {NeedLocal},
 	} {
 		_, asked := newWorld(t, beforeSwitchPoint).verdict(t, o)
 		assert.Equal(t, want, asked, "occasion %d", o)

@@ -1,18 +1,21 @@
 package hold_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"testing"
 	"time"
 
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
@@ -42,6 +45,17 @@ func TestNothingIsHaltedWithoutAMarker(t *testing.T) {
 	require.NoError(t, a.Receiver.HaltForVote(t.Context())) // without an instance to look for a receiver in
 }
 
+// besideStandby is an instance on timeline 2 whose primary_conninfo leads to another standby.
+type besideStandby struct{ system.Postgres }
+
+func (besideStandby) Control(context.Context) (pg.ControlData, error) {
+	return pg.ControlData{Timeline: 2}, nil
+}
+
+func (besideStandby) FirstServer(context.Context) (pg.Server, error) {
+	return pg.Server{Timeline: 2}, nil
+}
+
 // A promotion may take longer than Timeout. Its voters must not reconnect to the old primary meanwhile.
 func TestAHoldLastsAsLongAsThePromotion(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -62,6 +76,8 @@ func TestAHoldLastsAsLongAsThePromotion(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			a, cluster := agenttest.WithoutServer(t)
+			a.DB = besideStandby{a.DB}
+			a.Wire()
 			cluster.Attributes = map[string]string{"b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4", "b lsn_location-pgsqld": "2#500"}
 			cluster.Record = "serial=4 timeline=2 node=a sync=a:0" + c.next
 			c.is.Resource, c.is.Node = "pgsqld", "c"
