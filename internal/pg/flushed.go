@@ -35,6 +35,9 @@ func (i *Instance) ConfiguredConninfo(ctx context.Context) (Conninfo, error) {
 	return c, err
 }
 
+// ErrPrimary means that a server which was taken for a standby is a primary.
+var ErrPrimary = errors.New("found a primary, expected a standby")
+
 // FlushedAt returns how far another standby, whose primary is gone, has flushed WAL. The timeline is from its pg_control and
 // may lag.
 //
@@ -55,7 +58,7 @@ func (i *Instance) FlushedAt(ctx context.Context, c Conninfo, system string) (wa
 	case err != nil:
 		return wal.Position{}, err
 	case !w.inRecovery:
-		return wal.Position{}, errors.New("found a primary, expected a standby")
+		return wal.Position{}, ErrPrimary
 	case !w.complete:
 		return wal.Position{}, errors.New("it has not yet replayed the WAL that it was started with")
 	}

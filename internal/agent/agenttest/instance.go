@@ -4,15 +4,36 @@ import (
 	"context"
 
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/wal"
 )
 
-// FakeInstance answers the only query that an election makes to PostgreSQL.
+// FakeInstance is a standby that answers the queries of an election.
 type FakeInstance struct {
 	system.Postgres
 	OnEndsWithShutdown func(context.Context, wal.Position) (bool, error)
+
+	IsPrimary bool   // it is no standby after all
+	PrimaryOn string // another node whose server is a primary
 }
 
 func (f *FakeInstance) EndsWithShutdown(ctx context.Context, end wal.Position) (bool, error) {
 	return f.OnEndsWithShutdown(ctx, end)
+}
+
+func (f *FakeInstance) StandbySignal() (bool, error) { return !f.IsPrimary, nil }
+
+func (f *FakeInstance) Control(context.Context) (pg.ControlData, error) { return pg.ControlData{}, nil }
+
+func (f *FakeInstance) ConfiguredConninfo(context.Context) (pg.Conninfo, error) {
+	return conninfo.New(libpq.Values{"host": "vip"}), nil
+}
+
+func (f *FakeInstance) FlushedAt(_ context.Context, c pg.Conninfo, _ string) (wal.Position, error) {
+	if c.Host() == f.PrimaryOn {
+		return wal.Position{}, pg.ErrPrimary
+	}
+	return wal.Position{}, nil
 }

@@ -52,11 +52,11 @@ func (rk *Keeper) detectOutsidePrimary(ctx context.Context, record *election.Rec
 		_, err := rk.Store(ctx, func(s election.Stored) election.Stored { s.FollowsOutside = false; return s })
 		return true, err
 	}
-	last, _ := s.On(rk.req.Instance, record.LastToldToPromote())
-	recorded, _ := s.On(rk.req.Instance, record.Node)
-	// The record's primary may have survived its fencing, and so may a node whose promotion has begun since.
-	ours := recorded.Role != crm.RoleUnpromoted && t <= record.History.Timeline || last.Role != crm.RoleUnpromoted && len(record.Next) > 0
-	if ours || len(s.UnderWay(rk.req.Instance)) > 0 || rk.Stored().FollowsOutside {
+	standbys := slices.DeleteFunc(append(record.Successors(), record.Node), func(node string) bool {
+		i, _ := s.On(rk.req.Instance, node)
+		return i.Role != crm.RoleUnpromoted
+	})
+	if record.MayBeServedByNode(t, standbys) || len(s.UnderWay(rk.req.Instance)) > 0 || rk.Stored().FollowsOutside {
 		return rk.Stored().FollowsOutside, nil
 	}
 	if mistaken, err := rk.mayBeTakenForStandby(ctx, record, t); mistaken || err != nil {

@@ -17,10 +17,14 @@ const (
 	attrdCheckTimeout = 300 * time.Millisecond
 )
 
-// banPromotion creates the constraint that keeps the promoted role from this node.
+// banPromotion creates the constraint that keeps the promoted role from this node. A primary that Pacemaker takes for a standby needs
+// no votes to be promoted again, and gets none.
 func (v *Voter) banPromotion(ctx context.Context) {
 	ctx, cancel := v.req.FinalContext(ctx)
 	defer cancel()
+	if standby, err := v.db.StandbySignal(); err == nil && !standby {
+		return
+	}
 	cib, err := v.crm.CIB(ctx)
 	if err != nil {
 		v.log.Warnf("Pacemaker may choose this node again, whose attribute manager does not answer: %v", err)

@@ -27,6 +27,12 @@ func bansAndAllows(t *testing.T, transition election.Transition) {
 		<constraints><rsc_location id="pgsqlms-unheard-pgsqld-clone-on-b" rsc="pgsqld-clone"/></constraints></configuration></cib>`)
 	require.NoError(t, err)
 	cluster.Hanging = true
+	instance := a.DB.(*agenttest.FakeInstance)
+	instance.IsPrimary = true
+	assert.Error(t, decide(a, transition))
+	assert.Empty(t, cluster.PromotionBan, "a primary that is taken for a standby keeps its role")
+
+	instance.IsPrimary = false
 	assert.Error(t, decide(a, transition))
 	assert.Equal(t, "pgsqld-clone b", cluster.PromotionBan)
 

@@ -19,6 +19,9 @@ func (v *Voter) elect(
 	if e.votesErr != nil {
 		return approval{}, reason.VotesUnavailable.Because(e.votesErr)
 	}
+	if node, runs := v.silentPrimary(ctx, record, t, e.votes); runs {
+		return approval{}, reason.PrimaryRuns.Because(v.scores.Concede(ctx, node, me.Node), node)
+	}
 	q, err := v.question(ctx, me, record, t, e)
 	if err != nil {
 		return approval{}, reason.VotesUnavailable.Because(err)

@@ -139,3 +139,24 @@ func TestPromotionWaitsForAReplayingNodeWithMoreWAL(t *testing.T) {
 		}))
 	}
 }
+
+// After an aborted reload Pacemaker takes the primary for a standby, and would not demote it.
+func TestNoPromotionBesideALastPrimaryThatHasNotVoted(t *testing.T) {
+	record, err := election.ParseRecord("serial=5 timeline=2 node=c from=1@0/100 sync=c:0")
+	require.NoError(t, err)
+	for primaryOn, refused := range map[string]bool{"c": true, "a": false} {
+		synctest.Test(t, func(t *testing.T) {
+			a, cluster := agenttest.New(nil)
+			a.DB.(*agenttest.FakeInstance).PrimaryOn = primaryOn
+			me := candidate
+			me.Serial, me.History = record.Serial, record.History
+			_, err := a.Voter.Decide(t.Context(), me, &record, failover, a.Voter.Gather(t.Context(), "b", failover))
+			if !refused {
+				require.NoError(t, err)
+				return
+			}
+			require.ErrorContains(t, err, "c runs as the primary")
+			assert.Equal(t, map[string]int{"b": 1, "c": 1000}, cluster.ScoreOf)
+		})
+	}
+}

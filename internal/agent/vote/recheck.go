@@ -71,11 +71,35 @@ func (v *Voter) refuseLivePrimary(
 	return v.abandonPromotion(ctx, reason.PrimaryAnswers.With(server.Address))
 }
 
-// isClusterNode reports whether a server that answers is known to be on a node of the cluster: one that has voted as a primary, or a
-// former primary that has outlived its fencing. That one is behind this node, which therefore cannot have followed it.
+// isClusterNode reports whether a server that answers may be on a node of the cluster: one that has voted as a primary, or a primary
+// that has outlived its fencing. The record names that one, or it is behind this node, which therefore cannot have followed it.
 func isClusterNode(server pg.Server, me election.Vote, votes []election.Vote, last *election.Record) bool {
-	former := server.Primary && server.Timeline < me.Position.Timeline && last.HasLeft(server.Timeline)
-	return former || slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary })
+	former := server.Timeline < me.Position.Timeline && last.HasLeft(server.Timeline)
+	recorded := last.MayBeServedByNode(server.Timeline, append(election.NodesOf(votes), me.Node))
+	return server.Primary && (former || recorded) || slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary })
+}
+
+// silentPrimary returns the last primary if it has not voted, and still runs as the primary although Pacemaker takes it for a standby,
+// as after an aborted reload. It would not be demoted. Its server is asked, because the virtual IP may be stopped by now.
+func (v *Voter) silentPrimary(ctx context.Context, last *election.Record, t election.Transition, votes []election.Vote) (string, bool) {
+	if last == nil {
+		return "", false
+	}
+	node := last.LastToldToPromote()
+	if node == t.Candidate || !slices.Contains(t.Voters, node) || slices.Contains(election.NodesOf(votes), node) {
+		return "", false
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	control, err := v.db.Control(ctx)
+	var conninfo pg.Conninfo
+	if err == nil {
+		conninfo, err = v.db.ConfiguredConninfo(ctx)
+	}
+	if err == nil {
+		_, err = v.db.FlushedAt(ctx, conninfo.At(node), control.SystemIdentifier)
+	}
+	return node, errors.Is(err, pg.ErrPrimary)
 }
 
 var errVotesChanged = errors.New("another node has taken back the vote that it gave, or has given another one")
