@@ -55,10 +55,8 @@ func (rk *Keeper) KeepsList() bool {
 	return rk.conf.Sync != ""
 }
 
-// TermByClock returns a term derived from the clock. It is later than any term begun by votes, and than one derived a minute ago.
-func (rk *Keeper) TermByClock() election.Term {
-	return election.Term(rk.host.Now().Unix() / 60)
-}
+// TermByClock returns a term derived from the clock. It is later than any term begun by votes, and than one derived a second ago.
+func (rk *Keeper) TermByClock() election.Term { return election.Term(rk.host.Now().Unix()) }
 
 // ErrSuperseded is the reason why a primary that has been replaced does not write the record.
 var ErrSuperseded = errors.New("the cluster's record names a later primary")

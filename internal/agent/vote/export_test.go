@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
 )
 
 var ErrVotesChanged = errVotesChanged
@@ -31,4 +32,10 @@ func (v *Voter) NominateAmong(ctx context.Context, vacancy election.Vacancy, sco
 
 func (v *Voter) CheckVotesUnchanged(ctx context.Context, votes []election.Vote) error {
 	return v.checkVotesUnchanged(ctx, votes)
+}
+
+func (v *Voter) AllowForUnseen(
+	ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record, last wal.Timeline,
+) (election.Term, wal.Timeline) {
+	return v.allowForUnseen(ctx, me, votes, r, last)
 }
