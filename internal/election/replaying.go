@@ -11,7 +11,7 @@ const (
 	WaitIfNeeded ReplayWait = iota
 	// WaitForPrimary also waits for the last primary, whatever the others hold.
 	WaitForPrimary
-	// WaitForNone elects among the nodes that are ready.
+	// WaitForNone elects among the nodes that are ready, unless the guard needs the vote of one that is not.
 	WaitForNone
 )
 
@@ -32,7 +32,9 @@ func Decide(q Question) Outcome {
 		return decide(q)
 	}
 	if q.Waiting == WaitForNone && !q.Candidate.Replays {
-		return decide(q.without(late))
+		if ready := decide(q.without(late)); ready.Winner != "" || !ready.guarded {
+			return ready
+		}
 	}
 	o := decide(q)
 	needed := slices.DeleteFunc(slices.Clone(late), func(n string) bool { return !slices.Contains(o.Ahead, n) })
