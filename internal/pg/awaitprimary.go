@@ -39,6 +39,7 @@ func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, er
 		return u, false, err
 	}
 	addresses := lookUp(ctx, configs)
+	self.hurried = true
 	for ctx.Err() == nil {
 		wait := dialInterval
 		if anyListens(ctx, addresses) {

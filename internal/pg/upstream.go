@@ -155,6 +155,7 @@ type standbyState struct {
 	complete         bool    // replay has come to the end of what was there at the start
 	segment          uint64
 	offline          bool // it does not run
+	hurried          bool // its WAL receiver connects right after the question, and must not find the slot in use
 }
 
 const standbyStateSQL = `
@@ -225,7 +226,11 @@ func (i *Instance) ask(ctx context.Context, c *Conn, f standbyState, u *Upstream
 		return err
 	}
 	u.AtPartialRecord = f.stuckAtPartialRecord(u.History, end.LSN)
-	return c.startReplication(ctx, f.slot, f.replayed, end)
+	from := f.replayed
+	if !f.hurried { // at a switch point the server sends nothing of the old timeline, and may have removed the new one's first segment
+		from = u.History.Onward(from)
+	}
+	return c.startReplication(ctx, f.slot, from, end)
 }
 
 // divergence compares the replay position with the primary's history, then the receive position, and last the amount of WAL.

@@ -304,6 +304,26 @@ func TestRealAskPrimaryThatLacksTheWAL(t *testing.T) {
 	require.Equal(t, primary.position(), wal.Position{Timeline: u.Timeline, LSN: u.End})
 }
 
+// A standby that has all of the old timeline needs the first segment of the new one.
+func TestRealAskPrimaryThatLacksTheNextTimeline(t *testing.T) {
+	old := newPrimary(t).start()
+	primary, standby := newStandby(t, old, "a").start(), newStandby(t, old, "b").start()
+	old.write()
+	old.waitStreaming("a")
+	old.waitStreaming("b")
+	old.stop(Fast)
+	primary.promote()
+	for range 3 {
+		primary.write()
+		primary.sql("SELECT pg_switch_wal(); CHECKPOINT")
+	}
+	standby.redirect(primary, "b")
+	u := standby.askPrimary()
+	require.Regexp(t, "requested WAL segment 00000002[0-9A-F]{16} has already been removed", u.Refusal)
+	require.True(t, u.Cause.Removed())
+	require.Nil(t, u.Divergence)
+}
+
 func TestRealAskPrimaryThatWasSetBack(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()

@@ -135,3 +135,12 @@ func (h History) At(l LSN) Timeline {
 	}
 	return h.Timeline
 }
+
+// Onward returns the position from which WAL that ends at p goes on: p itself, or the same LSN on a later timeline if p is a switch
+// point.
+func (h History) Onward(p Position) Position {
+	if end, left := h.SwitchPoint(p.Timeline); left && end == p.LSN {
+		p.Timeline = h.At(p.LSN + 1)
+	}
+	return p
+}

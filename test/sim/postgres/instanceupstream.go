@@ -106,7 +106,7 @@ func (i *instance) FlushedAt(ctx context.Context, c pg.Conninfo, _ string) (wal.
 	case err != nil:
 		return wal.Position{}, err
 	case !s.inRecovery():
-		return wal.Position{}, errors.New("found a primary, expected a standby")
+		return wal.Position{}, pg.ErrPrimary
 	case !s.standing().Complete:
 		return wal.Position{}, errors.New("it has not yet replayed the WAL that it was started with")
 	}
@@ -130,6 +130,7 @@ type follower struct {
 	pg.WALPosition
 	slot    string
 	started time.Time // zero for one that is known by its files only
+	hurried bool
 }
 
 func (i *instance) follower(ctx context.Context) (follower, error) {
@@ -142,7 +143,7 @@ func (i *instance) follower(ctx context.Context) (follower, error) {
 	case !s.inRecovery():
 		return follower{}, errors.New("this instance is a primary and has no primary to ask")
 	}
-	return follower{s.standing(), s.postmaster.settings[slotName], s.postmaster.started}, nil
+	return follower{WALPosition: s.standing(), slot: s.postmaster.settings[slotName], started: s.postmaster.started}, nil
 }
 
 // offline returns a follower that will have replayed all its WAL before it connects.
@@ -187,6 +188,7 @@ func (i *instance) AwaitPrimary(ctx context.Context) (pg.Upstream, bool, error) 
 	if err != nil {
 		return pg.Upstream{}, false, err
 	}
+	f.hurried = true
 	for {
 		pause := dialEvery
 		if i.anyListens() {
@@ -236,7 +238,11 @@ func (i *instance) ask(ctx context.Context, f follower) (pg.Upstream, error) {
 		u.Refusal = fmt.Sprintf("highest timeline %d of the primary is behind recovery timeline %d", s.timeline, f.Replayed.Timeline)
 	default:
 		u.StaleTargetTimeline = i.data.staleTarget(f, u.History)
-		u.Refusal, u.Cause = s.refuseStreaming(f.slot, f.Replayed)
+		from := f.Replayed
+		if !f.hurried {
+			from = u.History.Onward(from)
+		}
+		u.Refusal, u.Cause = s.refuseStreaming(f.slot, from)
 	}
 	return u, nil
 }
