@@ -83,27 +83,30 @@ func (sb *Monitor) BeforeStart() {
 
 // streamsWithoutPrimary reports whether this standby streams from another standby while no node is known to be promoted. A former
 // primary keeps the virtual IP if Pacemaker has not demoted it, as after a cleanup. Those that stream from it must still vote.
-// It asks only when the standby has begun to stream again, and the last primary has voted. Without that vote, the sender may be a
-// standby of another site, or one that cascades beside a healthy primary.
-func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status pg.Status) bool {
+//
+// It asks only when the standby has begun to stream again. Until the last primary has voted, the sender may be a standby of another
+// site: then, as without an answer, settled is false, and the next monitor has to ask again.
+func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status pg.Status) (without, settled bool) {
 	if sb.state.Get().Health() == Streaming && !sb.voter.HasCandidacy() {
-		return false
+		return false, true
 	}
 	if _, halted := sb.receiver.Current(); halted {
-		return false
+		return false, true
 	}
 	stored := sb.records.Stored()
 	if stored.Record == nil || stored.FollowsOutside || record.IsUnrecorded(stored.Record, status.Receiver.Timeline) {
-		return false
+		return false, true
 	}
-	if last := stored.Record.LastToldToPromote(); last == sb.req.Node() || !sb.voter.HasVoted(ctx, last) {
-		return false
-	}
+	last := stored.Record.LastToldToPromote()
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	if server, err := sb.db.FirstServer(wait); err != nil || server.Primary {
-		return false
+	server, err := sb.db.FirstServer(wait)
+	if server.Primary || last == sb.req.Node() {
+		return false, true
 	}
-	promoted, _ := sb.peers.Promoted(ctx, timing.StandbyQueryTimeout)
-	return len(promoted) == 0
+	if promoted, _ := sb.peers.Promoted(ctx, timing.StandbyQueryTimeout); len(promoted) > 0 {
+		return false, true
+	}
+	without = err == nil && sb.voter.HasVoted(ctx, last)
+	return without, without
 }

@@ -46,6 +46,8 @@ func TestStreamingFromAStandbyIsNoSignOfAPrimary(t *testing.T) {
 			a.Standby.BeforeStart()
 		}
 		status := pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming", Timeline: c.timeline}}
-		assert.Equal(t, c.want, a.Standby.StreamsWithoutPrimary(t.Context(), status), name)
+		without, settled := a.Standby.StreamsWithoutPrimary(t.Context(), status)
+		assert.Equal(t, c.want, without, name)
+		assert.Equal(t, !c.silent, settled, "%s: the former primary may vote later", name)
 	}
 }

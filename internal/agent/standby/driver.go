@@ -20,10 +20,17 @@ func (sb *Monitor) check(ctx context.Context, status pg.Status) error {
 	if err := sb.receiver.RefuseDiverged(ctx); err != nil {
 		return err
 	}
-	if !status.Streams() || sb.receiver.StaysHalted() || sb.streamsWithoutPrimary(ctx, status) {
+	lacksPrimary, settled := !status.Streams() || sb.receiver.StaysHalted(), true
+	if !lacksPrimary {
+		lacksPrimary, settled = sb.streamsWithoutPrimary(ctx, status)
+	}
+	if lacksPrimary {
 		return sb.run(ctx, Observation{Event: DoesNotStream, Replay: status.Replay})
 	}
 	sb.ClearTrouble(ctx)
+	if !settled {
+		sb.NoteNotStreaming()
+	}
 	sb.status.PublishVersion(ctx)
 	sb.list.PrepareStandby(ctx, status)
 	sb.list.NoteContact()

@@ -18,6 +18,6 @@ func (sb *Monitor) WritesWaitForThisNode(ctx context.Context) bool {
 	return sb.writesWaitForThisNode(ctx)
 }
 
-func (sb *Monitor) StreamsWithoutPrimary(ctx context.Context, status pg.Status) bool {
+func (sb *Monitor) StreamsWithoutPrimary(ctx context.Context, status pg.Status) (without, settled bool) {
 	return sb.streamsWithoutPrimary(ctx, status)
 }
