@@ -55,7 +55,7 @@ func (c *cluster) attend() {
 		switch {
 		case !c.canBeAttended(n):
 		case primary != nil && n != primary && c.needsRejoin(n, primary):
-			if !n.runs(metadata.RepairProcess) || c.rejoinUnfinished(n) { // an automatic repair may leave that to a person
+			if !n.runs(metadata.RepairProcess) || c.needsPerson(n, primary) {
 				n.Start(rejoinProcess, c.rejoinByHand)
 			}
 		case c.rejoinBlocksElection(n):
@@ -93,6 +93,11 @@ func (n *node) rejoins() bool {
 func (c *cluster) needsRejoin(n, primary *node) bool {
 	lost := c.postgres.Diverged(n.Node, primary.Node) || c.postgres.LacksWAL(n.Node, primary.Node)
 	return lost || c.failsForDamage(n) || c.rejoinUnfinished(n)
+}
+
+// needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, or no history shows its divergence.
+func (c *cluster) needsPerson(n, primary *node) bool {
+	return c.rejoinUnfinished(n) || c.damagedBefore(c.world.Elapsed()) && c.postgres.SplitsTimeline(n.Node, primary.Node)
 }
 
 func (c *cluster) rejoinUnfinished(n *node) bool {
@@ -145,6 +150,7 @@ func (i *injection) await(done func() bool, then func()) {
 	deadline := i.world.Elapsed() + commandWait
 	var look func()
 	look = func() {
+		i.progress.lastSeen[i.fault.Kind] = i.world.Elapsed()
 		if !done() && i.world.Elapsed() < deadline {
 			i.world.After(250*time.Millisecond, look)
 			return

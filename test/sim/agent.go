@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/agent"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
@@ -27,6 +28,8 @@ func (c *cluster) runAction(p *machine.Process, action string, environ []string,
 		n.wasHealthy = c.healthy(n)
 	case metadata.Start:
 		n.startBegan = c.world.Elapsed()
+	case metadata.Promote:
+		c.noteUnfenced(n)
 	}
 	return int(agent.RunOn(p.Context(), c.system(p), agent.Process{
 		Args: []string{action}, Environ: environ, Stdout: io.Discard, Stderr: agentLog{c, p, stderr}, Started: time.Now(), Version: "simulated",
@@ -79,7 +82,7 @@ func (c *cluster) checkAction(r pacemaker.Result) {
 			return
 		}
 	}
-	if n := c.of(r.Node); n.wasHealthy && !c.harmed(n) {
+	if n := c.of(r.Node); n.wasHealthy && !c.harmed(n) && !(r.Code == ocf.FailedPromoted && c.yieldsToRecord(n)) {
 		c.violate(HealthyStopped, "the monitor on %s has ended with %d after %s: %s", n.Name, r.Code, r.Took.Round(time.Millisecond), r.Reason)
 	}
 }
@@ -88,6 +91,16 @@ func (c *cluster) checkAction(r pacemaker.Result) {
 func (c *cluster) healthy(n *node) bool {
 	primary := c.primary()
 	return primary != nil && !c.harmed(n) && (n == primary || n.server.streamsFrom() == primary.Node)
+}
+
+// yieldsToRecord reports whether a primary has acknowledged nothing with synchronous replication, and the record now names another.
+// The nodes that it waited for were enough for an election of their own, and have brought a later record.
+func (c *cluster) yieldsToRecord(n *node) bool {
+	if !c.plan.Setup.synchronous() || c.ledger.current.node == n && c.ledger.current.timeline == c.postgres.End(n.Node).Timeline {
+		return false
+	}
+	r, err := election.ParseRecord(c.pacemaker.Record(n.Node))
+	return err == nil && r.LastToldToPromote() != n.Name
 }
 
 // harmedFor is how long after a fault of PostgreSQL or of its node a monitor may fail for it: the agent waits for three monitors.

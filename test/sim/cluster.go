@@ -44,6 +44,7 @@ type cluster struct {
 	progress      progress
 	lastTarget    *node
 	lastFault     time.Duration
+	firstDamage   time.Duration // of any node's WAL; zero without one
 	maintenance   int           // faults that keep maintenance mode on
 	fencingEarly  time.Duration // by how much the fence device reports success before it cuts the power
 	pendingFences int           // that have been reported so

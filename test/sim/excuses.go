@@ -23,11 +23,12 @@ type exposure struct {
 	reachableSince []time.Duration // from each node; never while it is not
 	startBegan     time.Duration   // the last start action
 	haltedAt       time.Duration   // its WAL receiver, if that has not been resumed since
-	holdEnded      time.Duration   // when the receiver was last resumed after a vote, for a good reason
+	wentOnBlind    []time.Duration // when it was last started, or resumed after a vote for a good reason, with each node out of reach
 	lastAway       time.Duration   // when it last could not have voted
 	lastOutside    time.Duration   // when it last was no member of a partition with a quorum
 	damagedAt      time.Duration   // its WAL
 	selfRestarted  time.Duration   // PostgreSQL, after the crash of a backend
+	abandoned      bool            // Pacemaker was killed there, and PostgreSQL may have run on since
 	runWasFull     time.Duration   // until when nothing could be written below /run
 
 	harms           int // faults of PostgreSQL, its storage or the whole node that last yet
@@ -37,14 +38,15 @@ type exposure struct {
 
 func newExposure(nodes int) exposure {
 	return exposure{
-		liedAt: never, damagedAt: never, selfRestarted: never, harmEnded: never, runWasFull: never, haltedAt: never, holdEnded: never,
-		reachableSince: slices.Repeat([]time.Duration{never}, nodes),
+		liedAt: never, damagedAt: never, selfRestarted: never, harmEnded: never, runWasFull: never, haltedAt: never,
+		reachableSince: slices.Repeat([]time.Duration{never}, nodes), wentOnBlind: slices.Repeat([]time.Duration{never}, nodes),
 	}
 }
 
 func (c *cluster) watchExposure(change machine.Change) {
 	if change.Kind == machine.PoweredOff {
-		c.of(change.Node).liedAt = never
+		n := c.of(change.Node)
+		n.liedAt, n.abandoned = never, false
 	}
 	for _, n := range c.nodes {
 		c.observe(n)
@@ -69,9 +71,21 @@ func (c *cluster) observe(n *node) {
 	if !member {
 		n.lastOutside = now
 	}
+	n.abandoned = n.abandoned && !member
 	from := n.server.streamsFrom()
 	if present && n.liedAt != never && from != nil && c.of(from).liedAt == never && now > n.liedAt+rejoinedAfter {
 		n.liedAt = never
+	}
+}
+
+// noteUnfenced treats a primary like one that was wrongly reported as fenced, if Pacemaker was killed there and promotes another node
+// without any fencing. It does so when the other nodes have restarted since, and have seen only Corosync there.
+func (c *cluster) noteUnfenced(promoted *node) {
+	for _, n := range c.others(promoted) {
+		if n.abandoned && n.liedAt == never && n.server.writable() {
+			n.Notef("is not fenced")
+			n.liedAt = c.world.Elapsed()
+		}
 	}
 }
 
@@ -93,12 +107,23 @@ func (c *cluster) noteHold(n *node, halts bool) {
 	}
 	n.haltedAt = never
 	successor := slices.ContainsFunc(c.others(n), func(other *node) bool {
-		return other.liedAt == never && other.server.writable() && c.world.Data.Reaches(n.Node, other.Node)
+		promotedSince := other.startBegan > other.liedAt && c.postgres.End(other.Node).Timeline > c.postgres.End(n.Node).Timeline
+		return (other.liedAt == never || promotedSince) && other.server.writable() && c.world.Data.Reaches(n.Node, other.Node)
 	})
 	r, err := election.ParseRecord(c.pacemaker.Record(n.Node))
 	ranOut := now-since >= hold.Timeout && err == nil && !r.HasLeft(c.postgres.End(n.Node).Timeline)
 	if since != never && (successor || ranOut) {
-		n.holdEnded = now
+		c.noteOutOfReach(n, now-lastQuestion, now)
+	}
+}
+
+// noteOutOfReach notes the nodes that a standby could not ask all the time since a moment. at is when it decided to go on.
+func (c *cluster) noteOutOfReach(n *node, since, at time.Duration) {
+	for _, other := range c.others(n) {
+		c.observe(other)
+		if reachable := other.reachableSince[n.Index]; reachable == never || reachable > since {
+			n.wentOnBlind[other.Index] = at
+		}
 	}
 }
 
@@ -111,16 +136,18 @@ func (c *cluster) excusedByLie(d commit) bool {
 	}
 	return !d.Synchronous || slices.ContainsFunc(d.ConfirmedBy, func(by *machine.Node) bool {
 		standby := c.of(by)
-		startedOutOfReach := standby.startBegan > old.liedAt && old.reachableSince[standby.Index] > standby.startBegan
 		unwritable := standby.host.RunFull || standby.runWasFull > old.liedAt
-		resumedOutOfReach := standby.holdEnded > old.liedAt && old.reachableSince[standby.Index] > standby.holdEnded-lastQuestion
-		return standby.liedAt != never || unwritable || startedOutOfReach || resumedOutOfReach
+		return standby.liedAt != never || unwritable || standby.wentOnBlind[old.Index] > old.liedAt
 	})
 }
 
 // excusedByDamage reports whether a commit was lost with a primary's damaged WAL, and either PostgreSQL has restarted by itself, or
-// all nodes that hold the commit have been away since.
-func (c *cluster) excusedByDamage(d commit) bool {
+// all nodes that hold the commit have been away since. If that primary has gone on with its timeline, its later commits are lost when
+// a node is promoted that has the earlier ones.
+func (c *cluster) excusedByDamage(d commit, primary *node) bool {
+	if c.damagedBefore(d.acknowledged) && c.postgres.SplitsTimelineOf(primary.Node, d.Commit) {
+		return true
+	}
 	return slices.ContainsFunc(c.nodes, func(damaged *node) bool {
 		if damaged.damagedAt == never || damaged.server.holds(d.Commit) {
 			return false
@@ -129,4 +156,9 @@ func (c *cluster) excusedByDamage(d commit) bool {
 			return n.server.holds(d.Commit) && n.lastAway < damaged.damagedAt
 		})
 	})
+}
+
+// damagedBefore reports whether a node's WAL was damaged before a moment.
+func (c *cluster) damagedBefore(moment time.Duration) bool {
+	return c.firstDamage != 0 && c.firstDamage < moment
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -258,7 +259,7 @@ func damageWAL(i *injection) func() {
 	n := i.node
 	second := slices.ContainsFunc(i.others(n), func(other *node) bool { return other.damagedAt != never })
 	if n == i.primary() && !second && i.postgres.DamageWAL(n.Node) {
-		n.damagedAt = i.world.Elapsed()
+		n.damagedAt, i.firstDamage = i.world.Elapsed(), cmp.Or(i.firstDamage, i.world.Elapsed())
 	}
 	return crash(i)
 }
@@ -343,6 +344,7 @@ func delayCIBSave(i *injection) func() {
 
 func crashPacemaker(i *injection) func() {
 	i.pacemaker.CrashPacemaker(i.node.Node)
+	i.node.abandoned = true
 	return nil
 }
 
@@ -350,6 +352,7 @@ func crashPacemaker(i *injection) func() {
 func crashCorosync(i *injection) func() {
 	i.node.heldStopped++
 	i.pacemaker.KillCorosync(i.node.Node)
+	i.node.abandoned = true
 	return func() { i.startAgain(i.node) }
 }
 

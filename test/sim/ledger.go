@@ -25,6 +25,7 @@ func (d commit) String() string {
 type term struct {
 	node     *node
 	timeline wal.Timeline
+	begin    wal.LSN // a number may be used again when a rewind has removed its timeline
 }
 
 // ledger has what clients were told.
@@ -66,7 +67,7 @@ func (c *cluster) acknowledge(d commit) {
 // followTerms counts the changes of the primary, and checks that a former one acknowledges nothing more. It may answer late, after
 // a freeze, for a commit that was begun in its time; its successor has to hold that one like any other.
 func (c *cluster) followTerms(d commit) {
-	l, t := &c.ledger, term{d.node, d.Position.Timeline}
+	l, t := &c.ledger, term{d.node, d.Position.Timeline, c.postgres.History(d.node.Node).Parent().End}
 	if t == l.current {
 		return
 	}
@@ -113,7 +114,7 @@ func (c *cluster) judgeLoss(n *node, before time.Duration) {
 		switch {
 		case d.acknowledged >= before || n.server.holds(d.Commit):
 			return false
-		case c.excusedByDamage(d):
+		case c.excusedByDamage(d, n):
 			c.result.Excused++
 		default:
 			lost = append(lost, d)

@@ -104,11 +104,20 @@ func (c *cluster) awaitsAbsentNode() bool {
 }
 
 // awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting, or from becoming
-// consistent, or whose data a rejoin has left half replaced. Only sync_guard=false ends that, which gives up the guarantee.
+// consistent, or whose data a rejoin has left half replaced. Only sync_guard=false ends that, which gives up the guarantee. If all
+// other nodes have diverged from that one, they may show their divergence instead.
 func (c *cluster) awaitsDamagedNode() bool {
-	return c.primary() == nil && c.awaits(func(n *node) bool {
+	damaged := func(n *node) bool {
 		return c.failsForDamage(n) || n.damagedAt != never && c.postgres.EndsBeforeConsistency(n.Node) || n.rejoinBegun && !n.rejoins()
-	})
+	}
+	isOnlyCopy := func(n *node) bool {
+		return damaged(n) && !slices.ContainsFunc(c.others(n), func(other *node) bool { return !c.showsDivergence(other) })
+	}
+	return c.primary() == nil && (c.awaits(damaged) || slices.ContainsFunc(c.nodes, isOnlyCopy))
+}
+
+func (c *cluster) showsDivergence(n *node) bool {
+	return election.StatusCodeOf(c.pacemaker.Status(c.console(), n.Node)) == election.StatusDiverged
 }
 
 func (c *cluster) failsForDamage(n *node) bool {

@@ -66,7 +66,7 @@ func (c *cluster) watchProgress() {
 	if last == nil {
 		return
 	}
-	if !slices.ContainsFunc(c.others(last), func(n *node) bool { return n.server.streamsFrom() != last.Node }) {
+	if last.server.writable() && !slices.ContainsFunc(c.others(last), func(n *node) bool { return n.server.streamsFrom() != last.Node }) {
 		p.lastWhole = now
 	}
 	c.checkElection(last)
@@ -125,17 +125,21 @@ func (c *cluster) canVote(dc *machine.Node, n *node) bool {
 	return n.lastOutside < c.ledger.last.acknowledged && (setAside || n.server.answers()) && !c.postgres.Replays(n.Node)
 }
 
-// seemsToHavePrimary reports whether the standbys may believe that there is one. They take a stopped node's score for a sign of it,
-// for five monitors and a minute. One that seems to stream looks for a primary only after wal_receiver_timeout.
+// seemsToHavePrimary reports whether the standbys may believe that there is one. They take the score of a stopped node, or of a
+// primary that was demoted without a successor, for a sign of it, for five monitors and a minute. One that seems to stream looks for
+// a primary only after wal_receiver_timeout.
 func (c *cluster) seemsToHavePrimary(dc *machine.Node, voters []*node) bool {
-	return slices.ContainsFunc(c.nodes, func(n *node) bool { return n.heldAway() && c.hasScore(dc, n) }) ||
-		slices.ContainsFunc(voters, func(n *node) bool { return c.postgres.SeemsToStream(n.Node) && !c.hasScore(dc, n) })
+	return slices.ContainsFunc(c.nodes, func(n *node) bool {
+		score := c.score(dc, n)
+		return n.heldAway() && score > 0 || score == election.ScorePrimary ||
+			slices.Contains(voters, n) && c.postgres.SeemsToStream(n.Node) && score <= 0
+	})
 }
 
-// hasScore reports whether a node's promotion score is positive.
-func (c *cluster) hasScore(dc *machine.Node, n *node) bool {
+// score returns a node's promotion score, or zero if it has none.
+func (c *cluster) score(dc *machine.Node, n *node) int {
 	score, _ := strconv.Atoi(c.pacemaker.Private(dc, n.Node, crm.ScoreAttribute(c.resource)))
-	return score > 0
+	return score
 }
 
 // holdsAllOf reports whether a node has all the WAL that the others have.
@@ -157,11 +161,11 @@ func (c *cluster) checkPromotion(r pacemaker.Result) {
 }
 
 // checkReceivers reports a WAL receiver that stays halted beside a primary to which nothing has happened. Commits may wait for it.
-// One slow call in the notification is no excuse. Until the record names the primary, a voter cannot know that it needs no hold.
+// One slow call in the notification is no excuse. Until the record has the primary's timeline, a voter cannot know that it needs no hold.
 func (c *cluster) checkReceivers(primary *node) {
 	now := c.world.Elapsed()
 	r, err := election.ParseRecord(c.pacemaker.Record(primary.Node))
-	unrecorded := err == nil && r.Node != primary.Name
+	unrecorded := err == nil && (r.Node != primary.Name || len(r.Next) > 0)
 	if !primary.server.writable() || c.progress.primary != c.ledger.current || unrecorded {
 		c.progress.primary, c.progress.primarySince = c.ledger.current, now
 	}
@@ -179,9 +183,9 @@ func (c *cluster) checkReceivers(primary *node) {
 }
 
 // checkRejoins reports a crashed primary that was kept down for a failover, has diverged, and is now needed to confirm commits. Its own
-// recovery would have needed no rejoin.
+// recovery would have needed no rejoin. The agent cannot foresee a further crash.
 func (c *cluster) checkRejoins() {
-	if c.plan.Setup.Sync == metadata.SyncPrefer || c.progress.lastKeptDown <= c.progress.lastWhole ||
+	if c.plan.Setup.Sync == metadata.SyncPrefer || c.progress.lastKeptDown <= max(c.progress.lastWhole, c.progress.lastSeen[Crash]) ||
 		!c.onlyFaults(c.progress.lastWhole, Crash, BulkWrite, SlowReplay, Load) {
 		return
 	}
@@ -204,8 +208,10 @@ func (c *cluster) checkCall(call machine.Call) {
 	case call.Name == "HaltReceiver", call.Name == "ResumeReceiver":
 		c.noteHold(c.of(call.Process.Node), call.Name == "HaltReceiver")
 	case call.Name == "Launch" && call.Process.Name == metadata.Start:
-		c.noteOldPrimary(c.of(call.Process.Node))
-		c.checkLaunch(c.of(call.Process.Node))
+		n := c.of(call.Process.Node)
+		c.noteOutOfReach(n, n.startBegan, n.startBegan)
+		c.noteOldPrimary(n)
+		c.checkLaunch(n)
 	}
 }
 
@@ -216,7 +222,8 @@ func (c *cluster) checkLaunch(n *node) {
 	if primary == nil || primary == n || !c.postgres.ReadsDiverged(n.Node, primary.Node) {
 		return
 	}
-	if primary.damagedAt != never && c.postgres.End(n.Node).Timeline == c.postgres.End(primary.Node).Timeline {
+	sameTimeline := primary.damagedAt != never && c.postgres.End(n.Node).Timeline == c.postgres.End(primary.Node).Timeline
+	if sameTimeline || c.damagedBefore(c.world.Elapsed()) && c.postgres.SplitsTimeline(n.Node, primary.Node) {
 		return // the primary has taken damage for the end of its WAL, and gone on with the same timeline: no history shows that
 	}
 	since := primary.reachableSince[n.Index]
@@ -235,7 +242,7 @@ func (c *cluster) noteOldPrimary(n *node) {
 		if old.liedAt == never || !old.server.writable() || since == never || since >= n.startBegan {
 			continue
 		}
-		if primary := c.primary(); primary != nil && primary != old {
+		if primary := c.primary(); primary != nil && c.postgres.End(primary.Node).Timeline > c.postgres.End(old.Node).Timeline {
 			n.startedBeside = old
 		}
 	}

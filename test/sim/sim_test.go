@@ -14,16 +14,10 @@ import (
 // fixedSeeds are played by every run of the tests, from 1 on. They take about a minute of CPU time.
 const fixedSeeds = 150
 
-// openViolations are the fixed seeds that end with a violation which is not fixed yet, and their plans in testdata/open.
-var openViolations = map[uint64]string{76: "commits-lost-after-wrong-fencing.json"}
-
 func TestFixedSeeds(t *testing.T) {
 	var total Counts
 	for seed := uint64(1); seed <= fixedSeeds; seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			if plan, open := openViolations[seed]; open {
-				t.Skip("an open violation; see testdata/open/" + plan)
-			}
 			r := Play(t, NewPlan(seed), Brief)
 			total.Add(r.Counts)
 			if r.Violation != nil {

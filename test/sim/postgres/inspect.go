@@ -91,6 +91,16 @@ func (c *Cluster) ReadsDiverged(m, from *machine.Node) bool {
 	return c.Diverged(m, from)
 }
 
+// SplitsTimeline reports whether a node and another one continue the same timeline with different WAL. No history shows that.
+func (c *Cluster) SplitsTimeline(m, other *machine.Node) bool {
+	return c.on(m).data.wal.splitsTimeline(c.on(other).data.wal.last())
+}
+
+// SplitsTimelineOf is SplitsTimeline for the WAL that leads to a commit.
+func (c *Cluster) SplitsTimelineOf(m *machine.Node, commit *Commit) bool {
+	return c.on(m).data.wal.splitsTimeline(commit.record)
+}
+
 // LacksWAL reports whether another node has removed WAL that this one would stream next.
 func (c *Cluster) LacksWAL(m, from *machine.Node) bool {
 	return c.End(m).LSN < c.on(from).data.wal.oldest

@@ -68,6 +68,17 @@ func (l *walLog) lastFlushed() *record { return l.records[l.flushed-1] }
 
 func (l *walLog) holds(r *record) bool { return r.index < len(l.records) && l.records[r.index] == r }
 
+// splitsTimeline reports whether this WAL and that which ends with r part in the middle of a timeline, and both go on with it.
+func (l *walLog) splitsTimeline(r *record) bool {
+	if l.holds(r) {
+		return false
+	}
+	for !l.holds(r.prev) {
+		r = r.prev
+	}
+	return r.index < len(l.records) && r.timeline == r.prev.timeline && l.records[r.index].timeline == r.timeline
+}
+
 // after returns the index of the first record that ends beyond an LSN.
 func (l *walLog) after(at wal.LSN) int {
 	return sort.Search(len(l.records), func(i int) bool { return l.records[i].end > at })
