@@ -82,7 +82,7 @@ func (rk *Keeper) detectOutsidePrimary(ctx context.Context, record *election.Rec
 // The node has its promotion score all the while. If it is a standby after all, that score has it promoted, and the promotion
 // looks for a primary outside the cluster, too.
 func (rk *Keeper) mayBeTakenForStandby(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
-	if t != record.History.Timeline && len(record.Next) == 0 {
+	if IsUnrecorded(record, t) {
 		return false, nil
 	}
 	node := record.LastToldToPromote()
