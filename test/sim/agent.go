@@ -87,10 +87,11 @@ func (c *cluster) checkAction(r pacemaker.Result) {
 	}
 }
 
-// healthy reports whether a node's PostgreSQL is the primary or streams from it.
+// healthy reports whether a node's PostgreSQL is the primary, or streams from it and has no other WAL.
 func (c *cluster) healthy(n *node) bool {
 	primary := c.primary()
-	return primary != nil && !c.harmed(n) && (n == primary || n.server.streamsFrom() == primary.Node)
+	return primary != nil && !c.harmed(n) &&
+		(n == primary || n.server.streamsFrom() == primary.Node && !c.postgres.Diverged(n.Node, primary.Node))
 }
 
 // yieldsToRecord reports whether a primary has acknowledged nothing with synchronous replication, and the record now names another.

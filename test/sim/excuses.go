@@ -74,7 +74,9 @@ func (c *cluster) observe(n *node) {
 	n.abandoned = n.abandoned && !member
 	from := n.server.streamsFrom()
 	if present && n.liedAt != never && from != nil && c.of(from).liedAt == never && now > n.liedAt+rejoinedAfter {
-		n.liedAt = never
+		if seen, _ := c.pacemaker.State(from).Node(n.Name); seen.Online { // after a freeze a node takes itself for a member
+			n.liedAt = never
+		}
 	}
 }
 
@@ -107,8 +109,8 @@ func (c *cluster) noteHold(n *node, halts bool) {
 	}
 	n.haltedAt = never
 	successor := slices.ContainsFunc(c.others(n), func(other *node) bool {
-		promotedSince := other.startBegan > other.liedAt && c.postgres.End(other.Node).Timeline > c.postgres.End(n.Node).Timeline
-		return (other.liedAt == never || promotedSince) && other.server.writable() && c.world.Data.Reaches(n.Node, other.Node)
+		later := c.postgres.End(other.Node).Timeline > c.postgres.End(n.Node).Timeline
+		return (other.liedAt == never || later) && other.server.writable() && c.world.Data.Reaches(n.Node, other.Node)
 	})
 	r, err := election.ParseRecord(c.pacemaker.Record(n.Node))
 	ranOut := now-since >= hold.Timeout && err == nil && !r.HasLeft(c.postgres.End(n.Node).Timeline)

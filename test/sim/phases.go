@@ -135,7 +135,7 @@ func (c *cluster) awaits(such func(*node) bool) bool {
 }
 
 // nothingCanRun reports whether Pacemaker may start PostgreSQL nowhere, so that no agent can show anything: for want of a quorum,
-// after failures, or while it waits for a node's probe. It shows all of that itself.
+// after failures, during a node's shutdown, or while it waits for a node's probe. It shows all of that itself.
 func (c *cluster) nothingCanRun() bool {
 	away := 0
 	for _, n := range c.nodes {
@@ -149,7 +149,8 @@ func (c *cluster) nothingCanRun() bool {
 	}
 	blocked := c.pacemaker.StartsAwaitProbe()
 	return c.pacemaker.Idle() && !slices.ContainsFunc(c.nodes, func(n *node) bool {
-		return n.server.running() || !blocked && !n.heldAway() && c.pacemaker.FailCount(dc, n.Node) == 0
+		return n.server.running() || !blocked && !n.heldAway() && !c.pacemaker.ShutsDown(n.Node) &&
+			c.pacemaker.FailCount(dc, n.Node) == 0
 	})
 }
 

@@ -90,7 +90,7 @@ func (c *cluster) checkElection(last *node) {
 }
 
 // certainWinner returns a standby that the manual promises to promote now, or nil: the last primary has handed over, or all other
-// nodes can vote. A node in standby mode can. With sync=prefer more depends on what the nodes have missed.
+// nodes can vote. A node in standby mode can, and is awaited if it has more. With sync=prefer more depends on what the nodes have missed.
 func (c *cluster) certainWinner(last *node) *node {
 	dc := c.pacemaker.DC()
 	if dc == nil || !c.isPlainElection(dc, last) {
@@ -100,8 +100,9 @@ func (c *cluster) certainWinner(last *node) *node {
 	if c.seemsToHavePrimary(dc, voters) || !slices.Contains(voters, last) && len(voters) < len(c.nodes)-1 {
 		return nil
 	}
+	asked := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !slices.Contains(voters, n) && n.heldStandby == 0 })
 	for _, n := range voters {
-		if n.server.answers() && !n.heldAway() && !c.postgres.Diverged(n.Node, last.Node) && c.holdsAllOf(n, voters) {
+		if n.server.answers() && !n.heldAway() && !c.postgres.Diverged(n.Node, last.Node) && c.holdsAllOf(n, asked) {
 			return n
 		}
 	}
@@ -112,7 +113,7 @@ func (c *cluster) certainWinner(last *node) *node {
 func (c *cluster) isPlainElection(dc *machine.Node, last *node) bool {
 	if c.plan.Setup.Sync == metadata.SyncPrefer || c.anyWritable() ||
 		!c.onlyFaults(c.ledger.last.acknowledged, StandbyMode, StopNode, PowerLoss, Partition, BulkWrite, SlowReplay) ||
-		len(c.pacemaker.Promoted()) > 0 {
+		len(c.pacemaker.Promoted()) > 0 || c.pacemaker.State(dc).Maintenance {
 		return false
 	}
 	r, err := election.ParseRecord(c.pacemaker.Record(dc))
@@ -225,6 +226,9 @@ func (c *cluster) checkLaunch(n *node) {
 	sameTimeline := primary.damagedAt != never && c.postgres.End(n.Node).Timeline == c.postgres.End(primary.Node).Timeline
 	if sameTimeline || c.damagedBefore(c.world.Elapsed()) && c.postgres.SplitsTimeline(n.Node, primary.Node) {
 		return // the primary has taken damage for the end of its WAL, and gone on with the same timeline: no history shows that
+	}
+	if c.postgres.End(n.Node).Timeline > c.postgres.End(primary.Node).Timeline && c.yieldsToRecord(primary) {
+		return // PostgreSQL does not stream from a primary on an earlier timeline, and that one is about to shut down
 	}
 	since := primary.reachableSince[n.Index]
 	reached := since != never && since < n.startBegan &&

@@ -102,3 +102,9 @@ func (c *Cluster) Private(on, of *machine.Node, name string) string {
 	}
 	return ""
 }
+
+// ShutsDown reports whether Pacemaker on a node was asked to shut down, and has not ended yet.
+func (c *Cluster) ShutsDown(on *machine.Node) bool {
+	d := c.nodes[on.Index].daemons
+	return d != nil && d.stopping
+}
