@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"pgsqlms/internal/wal"
 )
 
 // The CIB carries the record from node to node, but is not trusted to keep it: a write may be lost, reach only a minority,
@@ -111,6 +113,13 @@ func (s Stored) Voting(known map[string]Knowledge, candidates ...string) Stored 
 func (s Stored) Confirmed() Stored {
 	s.VotedFor, s.FollowsOutside = nil, false
 	return s
+}
+
+// MayHaveLeft reports whether a successor of the primary on timeline t may have been promoted: the record shows one, or the node has
+// voted for one and has not seen what came of it.
+func (s Stored) MayHaveLeft(t wal.Timeline) bool {
+	r := s.Record
+	return r.HasLeft(t, r.Successors()...) || r != nil && t <= r.History.Timeline && len(s.VotedFor.without(r.Node)) > 0
 }
 
 // Knowledge is the summary of its stored state that a node publishes, in a node attribute and with its vote.

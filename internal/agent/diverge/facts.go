@@ -38,6 +38,9 @@ func (j *Judge) decide(ctx context.Context, o Occasion, f *Facts) Result {
 		case NeedRecord:
 			record := j.readRecord(ctx, deadline)
 			f.Record = &record
+		case NeedStored:
+			stored := j.records.Stored()
+			f.Stored = &stored
 		}
 	}
 }

@@ -19,14 +19,13 @@ func (j *Judge) firstServer(ctx context.Context) (pg.Server, error) {
 	return j.db.FirstServer(ctx)
 }
 
-// OldPrimaryAnswers returns a refusal if primary_conninfo leads to a primary on a timeline that the cluster has left. silent means
-// that no server was reached, so such a primary may still answer a moment later.
-func (j *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) (silent bool, refusal error) {
+// OldPrimaryAnswers returns a refusal if primary_conninfo leads to a primary on a timeline that the cluster has left.
+func (j *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) error {
 	s, err := j.firstServer(ctx)
 	if err == nil && s.Primary && record.HasLeft(s.Timeline, promoted...) {
-		return false, reason.OldPrimaryAnswers.With(s.Address, s.Timeline)
+		return reason.OldPrimaryAnswers.With(s.Address, s.Timeline)
 	}
-	return pg.IsTransient(err) && !errors.Is(err, pg.ErrConninfo), nil
+	return nil
 }
 
 // RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary. A standby that has WAL
@@ -51,24 +50,29 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) er
 	}
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	_, reason := j.OldPrimaryAnswers(asking, record, promoted...)
+	reason := j.OldPrimaryAnswers(asking, record, promoted...)
 	if reason != nil {
 		j.status.ShowText(ctx, ocf.Explain(reason))
 	}
 	return reason
 }
 
-// MayMeetOldPrimary reports whether the old primary answers, and whether it may answer, if the cluster has left this standby's
-// timeline or has begun to. A halted WAL receiver must not be resumed then. If the record cannot be read, the old primary may answer.
+// MayMeetOldPrimary reports whether the old primary answers, and whether it may answer, if the cluster may have left this standby's
+// timeline. A halted WAL receiver must not be resumed then. If the record cannot be read, it goes by what this node has stored.
 func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 	record, err := j.records.ReadBriefly(ctx)
-	if err != nil || record == nil {
-		return false, err != nil
+	known := election.Stored{Record: record}
+	if err != nil {
+		known = j.records.Stored()
 	}
-	control, err := j.db.Control(ctx)
-	if err != nil || !record.HasLeft(control.LatestTimeline(), record.Successors()...) {
-		return false, err != nil
+	control, _ := j.db.Control(ctx) // without it, any timeline may be this node's
+	if !known.MayHaveLeft(control.LatestTimeline()) {
+		return false, false
 	}
-	silent, reason := j.OldPrimaryAnswers(ctx, record, record.Successors()...)
-	return reason != nil, silent || reason != nil
+	s, err := j.firstServer(ctx)
+	answers = err == nil && s.Primary && known.MayHaveLeft(s.Timeline)
+	return answers, answers || isSilent(err)
 }
+
+// isSilent reports whether an error of firstServer means that no server was reached, so that one may answer a moment later.
+func isSilent(err error) bool { return pg.IsTransient(err) && !errors.Is(err, pg.ErrConninfo) }

@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -28,7 +29,7 @@ func TestAHoldDoesNotRunOutBesideAnOldPrimary(t *testing.T) {
 	for name, c := range map[string]struct {
 		record  string
 		failing error
-		may     bool
+		answers bool
 	}{
 		"it is still the primary":    {unchanged, nil, false},
 		"it is being promoted again": {unchanged + " next=c:1:a,b:1@0/200", nil, false},
@@ -37,10 +38,11 @@ func TestAHoldDoesNotRunOutBesideAnOldPrimary(t *testing.T) {
 		"the record cannot be read":  {unchanged, context.DeadlineExceeded, true},
 	} {
 		a, cluster, _ := agenttest.MonitoredWith(t, "a", c.record, map[string]string{})
+		a.Records.StoreOrLog(t.Context(), func(s election.Stored) election.Stored { return s.Voting(nil, "b") })
 		a.DB, cluster.Failing = besideOldPrimary{a.DB}, c.failing
 		a.Wire()
-		_, may := a.Divergence.MayMeetOldPrimary(t.Context())
-		assert.Equal(t, c.may, may, name)
+		answers, _ := a.Divergence.MayMeetOldPrimary(t.Context())
+		assert.Equal(t, c.answers, answers, name)
 	}
 }
 

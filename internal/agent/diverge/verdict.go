@@ -39,6 +39,7 @@ const (
 	NeedLocal
 	NeedAnswer
 	NeedRecord
+	NeedStored
 )
 
 // Result is a verdict. It is final unless Need is set.
@@ -56,7 +57,8 @@ type Facts struct {
 
 	Local  *Local
 	Answer *Answer
-	Record *RecordRead // read after the primary has answered, which may have written it meanwhile
+	Record *RecordRead      // read after the primary has answered, which may have written it meanwhile
+	Stored *election.Stored // this node's own copy of the record, and its votes
 }
 
 // Local is the WAL that this node holds, and the record to compare it with. It is zero if the WAL could not be read.
@@ -178,19 +180,23 @@ func followsByPrimary(_ rule, f Facts) (Result, bool) {
 	return Result{Outcome: Follows}, f.Answer.hasHistory() && f.Answer.showsNoDivergence()
 }
 
-// followsCurrentPrimary accepts an answer that shows no divergence, if the record shows that the cluster has not left its timeline,
-// nor begun to.
+// followsCurrentPrimary accepts an answer that shows no divergence, unless that primary may have a successor. The record is read only
+// if what this node has stored leaves that open, so that a slow CIB does not keep it from a new primary.
 func followsCurrentPrimary(_ rule, f Facts) (Result, bool) {
 	switch {
 	case f.Answer == nil:
 		return Result{Need: NeedAnswer}, true
 	case !f.Answer.showsNoDivergence():
 		return Result{}, false
+	case f.Stored == nil:
+		return Result{Need: NeedStored}, true
+	case !f.Stored.MayHaveLeft(f.Answer.Upstream.Timeline):
+		return Result{Outcome: Follows}, true
 	case f.Record == nil:
 		return Result{Need: NeedRecord}, true
 	}
-	record := f.Record.Record
-	return Result{Outcome: Follows}, f.Record.Err == nil && !record.HasLeft(f.Answer.Upstream.Timeline, record.Successors()...)
+	current := election.Stored{Record: f.Record.Record}
+	return Result{Outcome: Follows}, f.Record.Err == nil && !current.MayHaveLeft(f.Answer.Upstream.Timeline)
 }
 
 // followsUnlessInDoubt comes after divergedByPrimary. Only a divergence for which the record could not be read is still in doubt.

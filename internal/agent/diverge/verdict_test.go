@@ -17,6 +17,7 @@ type world struct {
 	local  Local
 	answer Answer
 	record RecordRead
+	stored election.Stored
 }
 
 // verdict gives Verdict the facts that it asks for, and returns the outcome and the order in which it asked.
@@ -35,6 +36,8 @@ func (w world) verdict(t *testing.T, o Occasion) (outcome Outcome, asked []Need)
 			f.Answer = &w.answer
 		case NeedRecord:
 			f.Record = &w.record
+		case NeedStored:
+			f.Stored = &w.stored
 		}
 		asked = append(asked, v.Need)
 	}
@@ -51,7 +54,7 @@ func newWorld(t *testing.T, end wal.LSN) world {
 	}
 	local := Local{Known: true, History: wal.History{Timeline: 1}, End: wal.Position{Timeline: 1, LSN: end}, Record: &record}
 	local.Held.Read = true
-	return world{local: local, answer: Answer{Upstream: up}, record: RecordRead{Record: &record}}
+	return world{local: local, answer: Answer{Upstream: up}, record: RecordRead{Record: &record}, stored: election.Stored{Record: &record}}
 }
 
 const beforeSwitchPoint, pastSwitchPoint = 0x100, 0x300
@@ -77,7 +80,13 @@ func TestVerdict(t *testing.T) {
 		"diverged, no answer":        {pastSwitchPoint, noAnswer, row{d, d, u, d, f, d, u, d}},
 		"diverged, files unreadable": {pastSwitchPoint, func(w *world) { w.local = Local{} }, row{u, d, d, u, d, u, d, u}},
 		"it can follow, record unreadable": {
-			beforeSwitchPoint, func(w *world) { w.record = RecordRead{Err: failed} }, row{f, u, u, u, f, u, u, u},
+			beforeSwitchPoint, func(w *world) { w.record = RecordRead{Err: failed} }, row{f, u, u, u, f, u, f, u},
+		},
+		"it can follow, and has voted for a successor in vain": {
+			beforeSwitchPoint, func(w *world) { w.stored = w.stored.Voting(nil, "c") }, row{f, u, u, u, f, u, f, u},
+		},
+		"it can follow, has voted for a successor, record unreadable": {
+			beforeSwitchPoint, func(w *world) { w.stored, w.record = w.stored.Voting(nil, "c"), RecordRead{Err: failed} }, row{f, u, u, u, f, u, u, u},
 		},
 		"it can follow, but a successor of that primary was told to promote": {
 			beforeSwitchPoint,
@@ -131,7 +140,7 @@ func TestVerdict(t *testing.T) {
 func TestVerdictAsksForFewFacts(t *testing.T) {
 	for o, want := range map[Occasion][]Need{
 		BeforeStart: {NeedLocal}, AfterStart: {NeedAnswer}, NotStreaming: {NeedAnswer}, StillNotStreaming: {NeedAnswer},
-		NewPrimary: {NeedAnswer}, HoldExpired: {NeedLocal}, Halted: {NeedAnswer, NeedRecord}, Voting: {NeedLocal},
+		NewPrimary: {NeedAnswer}, HoldExpired: {NeedLocal}, Halted: {NeedAnswer, NeedStored}, Voting: {NeedLocal},
 	} {
 		_, asked := newWorld(t, beforeSwitchPoint).verdict(t, o)
 		assert.Equal(t, want, asked, "occasion %d", o)

@@ -36,7 +36,7 @@ func (sb *Monitor) showOldPrimary(ctx context.Context, a diverge.Answer) bool {
 	if t := a.Upstream.Timeline; t == 0 || !record.HasLeft(t) {
 		return false
 	}
-	_, refusal := sb.divergence.OldPrimaryAnswers(ctx, record)
+	refusal := sb.divergence.OldPrimaryAnswers(ctx, record)
 	if refusal != nil {
 		sb.status.ShowText(ctx, ocf.Explain(refusal))
 	}
