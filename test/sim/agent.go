@@ -28,8 +28,6 @@ func (c *cluster) runAction(p *machine.Process, action string, environ []string,
 		n.wasHealthy = c.healthy(n)
 	case metadata.Start:
 		n.startBegan = c.world.Elapsed()
-	case metadata.Promote:
-		c.noteUnfenced(n)
 	}
 	return int(agent.RunOn(p.Context(), c.system(p), agent.Process{
 		Args: []string{action}, Environ: environ, Stdout: io.Discard, Stderr: agentLog{c, p, stderr}, Started: time.Now(), Version: "simulated",
@@ -101,7 +99,7 @@ func (c *cluster) yieldsToRecord(n *node) bool {
 		return false
 	}
 	r, err := election.ParseRecord(c.pacemaker.Record(n.Node))
-	return err == nil && r.LastToldToPromote() != n.Name
+	return err == nil && r.LastToldToPromote() != n.Name && r.Serial >= n.promotedBy
 }
 
 // harmedFor is how long after a fault of PostgreSQL or of its node a monitor may fail for it: the agent waits for three monitors.

@@ -28,7 +28,8 @@ type exposure struct {
 	lastOutside    time.Duration   // when it last was no member of a partition with a quorum
 	damagedAt      time.Duration   // its WAL
 	selfRestarted  time.Duration   // PostgreSQL, after the crash of a backend
-	abandoned      bool            // Pacemaker was killed there, and PostgreSQL may have run on since
+	abandonedAt    time.Duration   // when Pacemaker was killed there, until it is a member again; PostgreSQL may have run on
+	lastDown       time.Duration   // when Pacemaker last did not run there
 	runWasFull     time.Duration   // until when nothing could be written below /run
 
 	harms           int // faults of PostgreSQL, its storage or the whole node that last yet
@@ -38,7 +39,7 @@ type exposure struct {
 
 func newExposure(nodes int) exposure {
 	return exposure{
-		liedAt: never, damagedAt: never, selfRestarted: never, harmEnded: never, runWasFull: never, haltedAt: never,
+		liedAt: never, abandonedAt: never, damagedAt: never, selfRestarted: never, harmEnded: never, runWasFull: never, haltedAt: never,
 		reachableSince: slices.Repeat([]time.Duration{never}, nodes), wentOnBlind: slices.Repeat([]time.Duration{never}, nodes),
 	}
 }
@@ -46,7 +47,7 @@ func newExposure(nodes int) exposure {
 func (c *cluster) watchExposure(change machine.Change) {
 	if change.Kind == machine.PoweredOff {
 		n := c.of(change.Node)
-		n.liedAt, n.abandoned = never, false
+		n.liedAt, n.abandonedAt = never, never
 	}
 	for _, n := range c.nodes {
 		c.observe(n)
@@ -71,7 +72,11 @@ func (c *cluster) observe(n *node) {
 	if !member {
 		n.lastOutside = now
 	}
-	n.abandoned = n.abandoned && !member
+	if member {
+		n.abandonedAt = never
+	} else if !c.pacemaker.IsUp(n.Node) {
+		n.lastDown = now
+	}
 	from := n.server.streamsFrom()
 	if present && n.liedAt != never && from != nil && c.of(from).liedAt == never && now > n.liedAt+rejoinedAfter {
 		if seen, _ := c.pacemaker.State(from).Node(n.Name); seen.Online { // after a freeze a node takes itself for a member
@@ -80,11 +85,18 @@ func (c *cluster) observe(n *node) {
 	}
 }
 
+// noteAbandoned is called before Pacemaker is killed on a node.
+func (c *cluster) noteAbandoned(n *node) {
+	if n.abandonedAt == never {
+		n.abandonedAt = c.world.Elapsed()
+	}
+}
+
 // noteUnfenced treats a primary like one that was wrongly reported as fenced, if Pacemaker was killed there and promotes another node
 // without any fencing. It does so when the other nodes have restarted since, and have seen only Corosync there.
 func (c *cluster) noteUnfenced(promoted *node) {
 	for _, n := range c.others(promoted) {
-		if n.abandoned && n.liedAt == never && n.server.writable() {
+		if n.abandonedAt != never && promoted.lastDown >= n.abandonedAt && n.liedAt == never && n.server.writable() {
 			n.Notef("is not fenced")
 			n.liedAt = c.world.Elapsed()
 		}
@@ -123,6 +135,7 @@ func (c *cluster) noteHold(n *node, halts bool) {
 func (c *cluster) noteOutOfReach(n *node, since, at time.Duration) {
 	for _, other := range c.others(n) {
 		c.observe(other)
+		n.wentOnBlind[other.Index] = never
 		if reachable := other.reachableSince[n.Index]; reachable == never || reachable > since {
 			n.wentOnBlind[other.Index] = at
 		}
@@ -147,7 +160,7 @@ func (c *cluster) excusedByLie(d commit) bool {
 // all nodes that hold the commit have been away since. If that primary has gone on with its timeline, its later commits are lost when
 // a node is promoted that has the earlier ones.
 func (c *cluster) excusedByDamage(d commit, primary *node) bool {
-	if c.damagedBefore(d.acknowledged) && c.postgres.SplitsTimelineOf(primary.Node, d.Commit) {
+	if primary.damagedAt == never && c.damagedBefore(d.acknowledged) && c.postgres.SplitsTimelineOf(primary.Node, d.Commit) {
 		return true
 	}
 	return slices.ContainsFunc(c.nodes, func(damaged *node) bool {

@@ -343,16 +343,16 @@ func delayCIBSave(i *injection) func() {
 }
 
 func crashPacemaker(i *injection) func() {
+	i.noteAbandoned(i.node)
 	i.pacemaker.CrashPacemaker(i.node.Node)
-	i.node.abandoned = true
 	return nil
 }
 
 // crashCorosync takes Pacemaker with it, which stops nothing. Both stay down until the fault ends, or the node boots.
 func crashCorosync(i *injection) func() {
 	i.node.heldStopped++
+	i.noteAbandoned(i.node)
 	i.pacemaker.KillCorosync(i.node.Node)
-	i.node.abandoned = true
 	return func() { i.startAgain(i.node) }
 }
 

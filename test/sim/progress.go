@@ -130,9 +130,14 @@ func (c *cluster) canVote(dc *machine.Node, n *node) bool {
 // primary that was demoted without a successor, for a sign of it, for five monitors and a minute. One that seems to stream looks for
 // a primary only after wal_receiver_timeout.
 func (c *cluster) seemsToHavePrimary(dc *machine.Node, voters []*node) bool {
+	lastChange := c.ledger.last.acknowledged
+	for _, n := range voters {
+		lastChange = max(lastChange, n.startBegan, n.lastAway)
+	}
+	trusted := c.world.Elapsed() < lastChange+time.Minute+5*c.plan.Setup.StandbyMonitor
 	return slices.ContainsFunc(c.nodes, func(n *node) bool {
 		score := c.score(dc, n)
-		return n.heldAway() && score > 0 || score == election.ScorePrimary ||
+		return n.heldAway() && score > 0 || trusted && score == election.ScorePrimary ||
 			slices.Contains(voters, n) && c.postgres.SeemsToStream(n.Node) && score <= 0
 	})
 }
@@ -206,6 +211,11 @@ func (c *cluster) checkCall(call machine.Call) {
 	switch {
 	case call.Name == "KeepCrashedDown":
 		c.progress.lastKeptDown = c.world.Elapsed()
+	case call.Name == "Promote":
+		n := c.of(call.Process.Node)
+		r, _ := election.ParseRecord(c.pacemaker.Record(n.Node))
+		n.promotedBy = r.Serial
+		c.noteUnfenced(n)
 	case call.Name == "HaltReceiver", call.Name == "ResumeReceiver":
 		c.noteHold(c.of(call.Process.Node), call.Name == "HaltReceiver")
 	case call.Name == "Launch" && call.Process.Name == metadata.Start:
