@@ -24,10 +24,10 @@ func (v *Voter) allowForUnseen(
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	cib, err := v.crm.CIB(ctx)
-	if err != nil {
-		v.log.Infof("it is not known whether all nodes have voted: %v", err)
-	}
 	nodes, voters := cib.DatabaseNodes(v.req.Instance), append(election.NodesOf(votes), me.Node)
+	if err != nil { // Pacemaker's list also has the nodes without data, which then count as absent
+		nodes = v.req.Notify.Available
+	}
 	absent := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return slices.Contains(voters, node) })
 	guarded := v.conf.SyncGuard && r.Synchronous()
 	switch {

@@ -1,6 +1,7 @@
 package vote_test
 
 import (
+	"context"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,6 +22,11 @@ func TestElectionsWithoutACommonVoterBeginDifferentTimelines(t *testing.T) {
 		term, last := a.Voter.AllowForUnseen(t.Context(), candidate, []election.Vote{{Node: "a"}}, &record, 2)
 		assert.Equal(t, skips, last > 2, "%s, without c", rule)
 		assert.Equal(t, !record.Synchronous(), term > 0, "%s: stored votes limit the term", rule)
+
+		cluster.Configuration.NodeNames, cluster.Failing = nil, context.DeadlineExceeded
+		a.Req.Notify.Available = []string{"a", "b", "c"}
+		_, withoutCIB := a.Voter.AllowForUnseen(t.Context(), candidate, []election.Vote{{Node: "a"}}, &record, 2)
+		assert.Equal(t, last, withoutCIB, rule)
 	}
 }
 
