@@ -150,7 +150,6 @@ func (i *injection) await(done func() bool, then func()) {
 	deadline := i.world.Elapsed() + commandWait
 	var look func()
 	look = func() {
-		i.progress.lastSeen[i.fault.Kind] = i.world.Elapsed()
 		if !done() && i.world.Elapsed() < deadline {
 			i.world.After(250*time.Millisecond, look)
 			return

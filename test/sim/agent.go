@@ -28,6 +28,8 @@ func (c *cluster) runAction(p *machine.Process, action string, environ []string,
 		n.wasHealthy = c.healthy(n)
 	case metadata.Start:
 		n.startBegan = c.world.Elapsed()
+	case metadata.Notify:
+		c.noteCandidate(ocf.ParseRequest([]string{action}, environ, time.Now()).Notify)
 	}
 	return int(agent.RunOn(p.Context(), c.system(p), agent.Process{
 		Args: []string{action}, Environ: environ, Stdout: io.Discard, Stderr: agentLog{c, p, stderr}, Started: time.Now(), Version: "simulated",

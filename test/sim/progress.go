@@ -24,6 +24,7 @@ type progress struct {
 	lastUnsolved  time.Duration           // when the cluster last had a primary, or too few nodes for an election
 	winnerCertain bool                    // at the last look
 	lastKeptDown  time.Duration           // when the agent last kept a crashed primary from starting
+	lastRival     time.Duration           // when Pacemaker last set out to promote another node than the last primary
 	primary       term                    // at the last look
 	primarySince  time.Duration           // since when that one has taken writes
 	lastFree      map[*node]time.Duration // when its WAL receiver was last not halted
@@ -167,7 +168,8 @@ func (c *cluster) checkPromotion(r pacemaker.Result) {
 }
 
 // checkReceivers reports a WAL receiver that stays halted beside a primary to which nothing has happened. Commits may wait for it.
-// One slow call in the notification is no excuse. Until the record has the primary's timeline, a voter cannot know that it needs no hold.
+// One slow call in the notification is no excuse, but another candidate is.
+// Until the record has the primary's timeline, a voter cannot know that it needs no hold.
 func (c *cluster) checkReceivers(primary *node) {
 	now := c.world.Elapsed()
 	r, err := election.ParseRecord(c.pacemaker.Record(primary.Node))
@@ -182,9 +184,16 @@ func (c *cluster) checkReceivers(primary *node) {
 		since := c.progress.lastFree[n]
 		before := since - noticedWithin
 		if now-since > needlessHalt && c.onlyFaults(since, SlowCIB, SlowCall, AttrdSlow, BulkWrite, SlowReplay) && primary.lastAway < before &&
-			n.slowCalls[1] < before && c.progress.primarySince < before {
+			n.slowCalls[1] < before && max(c.progress.primarySince, c.progress.lastRival) < before {
 			c.violate(NeedlessHalt, "on %s, for %s: %s", n.Name, (now - since).Round(time.Second), c.describe())
 		}
+	}
+}
+
+// noteCandidate sees each notification.
+func (c *cluster) noteCandidate(n ocf.Notification) {
+	if last := c.ledger.current.node; last != nil && len(n.Promote) > 0 && n.Promote[0] != last.Name {
+		c.progress.lastRival = c.world.Elapsed()
 	}
 }
 
