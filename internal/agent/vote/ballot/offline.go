@@ -40,7 +40,7 @@ func (b *Box) NominateWithOfflineVotes(
 ) (election.Nomination, error) {
 	me := v.Votes[0]
 	awaited := slices.DeleteFunc(slices.Clone(v.Members), func(node string) bool {
-		return !slices.ContainsFunc(n.Outcome.Awaits, func(w election.Wait) bool { return slices.Contains(w.Of, node) })
+		return !slices.ContainsFunc(n.Outcome.Awaits, func(w election.Wait) bool { return w.Primary == node || slices.Contains(w.Of, node) })
 	})
 	// Nodes with equal WAL each take themselves for the leader, and a stopped node answers only one request.
 	another := slices.ContainsFunc(v.Votes, func(o election.Vote) bool {
