@@ -86,7 +86,7 @@ func (i *Instance) AskSource(ctx context.Context, c Conninfo, replayed, end wal.
 	if s.Divergence, s.Compared, err = i.divergence(ctx, conn, standbyState{replayed: replayed, end: end}, s.History, s.End.LSN); err != nil || s.Divergence != nil {
 		return s, err
 	}
-	err = conn.startReplication(ctx, "", end, s.End)
+	err = conn.startReplication(ctx, "", s.History.Onward(end), s.End)
 	var said *pgconn.PgError
 	if errors.As(err, &said) {
 		s.Refusal, s.Cause, err = serverMessage(said), causeOf(err), nil

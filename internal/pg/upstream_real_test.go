@@ -322,6 +322,10 @@ func TestRealAskPrimaryThatLacksTheNextTimeline(t *testing.T) {
 	require.Regexp(t, "requested WAL segment 00000002[0-9A-F]{16} has already been removed", u.Refusal)
 	require.True(t, u.Cause.Removed())
 	require.Nil(t, u.Divergence)
+
+	standby.stop(Fast)
+	_, source := standby.compared()
+	require.True(t, source.Cause.Removed(), "a rejoin finds the same")
 }
 
 func TestRealAskPrimaryThatWasSetBack(t *testing.T) {
