@@ -84,10 +84,10 @@ func termFor(candidate string, votes []Vote) (t Term) {
 	return t
 }
 
-// Prefers reports whether the node's stored votes allow candidate a later term than any other candidate that is not among
-// the voters. A primary that hands over allows all candidates the same term.
+// Prefers reports whether the node's stored votes allow candidate a later term than any absent candidate may have begun, by what this
+// node or any of the voters has stored. A primary that hands over allows all candidates the same term.
 func (k Knowledge) Prefers(candidate string, voters []Vote) bool {
-	return k.VotedFor[candidate] > k.VotedFor.without(append(NodesOf(voters), candidate)...).highest(0)
+	return k.VotedFor[candidate] > k.VotedFor.with(candidates(voters)).without(append(NodesOf(voters), candidate)...).highest(0)
 }
 
 // needsTerm reports whether an absent node may have written records that the voters have not seen.

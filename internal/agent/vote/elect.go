@@ -56,7 +56,7 @@ func (v *Voter) question(
 		OldPrimary: t.OldPrimary, End: e.ends[t.OldPrimary], Guard: v.conf.SyncGuard, Waiting: v.conf.ReplayWait(),
 	}
 	if t.Kind == election.Handover && q.End.Timeline == me.Position.Timeline {
-		if k := e.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.Prefers(me.Node, e.votes) {
+		if k := e.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.Prefers(me.Node, e.votesWith(me)) {
 			q.Others = append(q.Others, e.voteAtShutdown(t.OldPrimary, me))
 		}
 	} else if old, found := e.stoppedPrimary(me, record, t.Voters); found && t.OldPrimary == "" {

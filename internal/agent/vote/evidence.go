@@ -57,6 +57,9 @@ func (v *Voter) gatherWith(
 // only being restarted.
 func (e evidence) attrdHangs() bool { return pg.IsTimeout(e.votesErr) }
 
+// votesWith returns the votes together with the candidate's.
+func (e evidence) votesWith(me election.Vote) []election.Vote { return append(slices.Clone(e.votes), me) }
+
 // voteAtShutdown returns the vote of an old primary that has published its shutdown LSN on the candidate's timeline.
 func (e evidence) voteAtShutdown(node string, me election.Vote) election.Vote {
 	v := election.Vote{Node: node, Position: e.ends[node], History: me.History, Serial: me.Serial, Witness: true}
@@ -78,7 +81,7 @@ func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, runn
 		return election.Vote{}, false
 	}
 	end, k := e.ends[record.Node], e.known[record.Node]
-	valid := k.Prefers(me.Node, e.votes) && k.Version.Serial == record.Serial &&
+	valid := k.Prefers(me.Node, e.votesWith(me)) && k.Version.Serial == record.Serial &&
 		end.Timeline == record.History.Timeline && end.Timeline == me.Position.Timeline &&
 		me.Position.LSN < end.LSN+maxShutdownRecordSize
 	return e.voteAtShutdown(record.Node, me), valid
