@@ -54,6 +54,11 @@ func (c *cluster) attend() {
 	for _, n := range c.nodes {
 		switch {
 		case !c.canBeAttended(n):
+		case c.pacemaker.ShutsDown(n.Node) && n.heldStopped == 0 && primary == nil:
+			// Pacemaker cannot stop the virtual IP before the next promotion, which may need this node.
+			n.Notef("the administrator reboots the node, whose shutdown hangs")
+			n.PowerOff()
+			c.world.After(attendEvery, n.boot)
 		case primary != nil && n != primary && c.needsRejoin(n, primary):
 			if !n.runs(metadata.RepairProcess) || c.needsPerson(n, primary) {
 				n.Start(rejoinProcess, c.rejoinByHand)

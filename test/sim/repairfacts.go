@@ -35,6 +35,8 @@ func (r *repairer) survey() (survey.RejoinFacts, error) {
 	}
 	if f.Local.OK() {
 		f.Asked, f.AskedErr = up, err
+	} else if source := r.world.Node(f.Source); err == nil && source != nil && up.Divergence == nil && r.postgres.LacksWAL(r.node.Node, source) {
+		f.Upstream.Refusal, f.Upstream.Cause = "requested WAL segment has already been removed", pg.CauseRemoved // see pg.AskSource
 	}
 	f.UpstreamSQL = pg.RewindSource{Allowed: true, MayCheckpoint: true, FullPageWrites: true, Timeline: up.Timeline, Checkpoint: up.Timeline}
 	return f, r.process.Sleep(r.process.Context(), 0)
