@@ -42,6 +42,9 @@ type generator struct {
 
 func (g *generator) chooseHabits() {
 	g.thinned = machine.Pick(g.Rand, 0, 0.1, 0.3, 0.7)
+	if g.plan.Setup.List != "" { // it goes on naming the absent nodes
+		g.thinned = machine.Pick(g.Rand, g.thinned, 0.7)
+	}
 	g.busy = machine.Pick(g.Rand, 0, 0, 0, 0.6)
 	if g.plan.Setup.Sync != "" { // otherwise the record changes only with the primary
 		g.atChange = machine.Pick(g.Rand, 0, 0.3, 0.8)
@@ -73,6 +76,9 @@ func (g *generator) chooseKinds() {
 	if slices.Contains(g.main, PowerLoss) { // the quickest way to a failover, which the other faults then meet
 		g.main = append(g.main, PowerLoss)
 	}
+	if slices.Contains(g.main, ChangeParameter) { // a run of them costs little, and few are aborted at the moment that matters
+		g.main = append(g.main, ChangeParameter, ChangeParameter)
+	}
 	g.absences = machine.Pick(g.Rand, []Kind{StandbyMode}, []Kind{StandbyMode, PowerLoss}, []Kind{StandbyMode, PowerLoss, StopNode})
 	for _, k := range standing {
 		g.add(k).For = Forever
@@ -86,8 +92,9 @@ func (g *generator) addEpisode() {
 		g.next = g.trigger()
 	}
 	kind, atChange := machine.Pick(g.Rand, g.main...), g.Chance(g.atChange)
+	var lasting bool
 	if g.Chance(g.thinned) {
-		kind, atChange = g.thinOut(kind, atChange)
+		kind, atChange, lasting = g.thinOut(kind, atChange)
 	}
 	switch {
 	case atChange:
@@ -96,7 +103,7 @@ func (g *generator) addEpisode() {
 		g.add(BulkWrite).From = NextFault
 		g.next.Delay = g.Between(0, machine.Pick(g.Rand, 20*time.Millisecond, 3*time.Second))
 	}
-	g.addMainFault(kind)
+	g.addMainFault(kind, lasting)
 	if kind == Crash && g.Chance(0.5) { // what has caused it is often still there
 		g.next.Delay = g.Between(0, 10*time.Second)
 		g.add(kind).Target = Primary
@@ -107,9 +114,9 @@ func (g *generator) addEpisode() {
 	}
 }
 
-// thinOut takes standbys away, and returns the main fault and whether that waits for a change. It prefers those to which absent
-// nodes matter: they may miss a failover, or a change of the list, and that change may be lost.
-func (g *generator) thinOut(kind Kind, atChange bool) (Kind, bool) {
+// thinOut takes standbys away, and returns the main fault, whether that waits for a change, and whether the others have to do without
+// the primary. It prefers faults to which absent nodes matter: they may miss a failover, or a change of the list, which may be lost.
+func (g *generator) thinOut(kind Kind, atChange bool) (main Kind, waits, lasting bool) {
 	setup := g.plan.Setup
 	count := machine.Pick(g.Rand, 1, 1, 1+g.IntN(setup.Nodes-1))
 	switch {
@@ -122,13 +129,16 @@ func (g *generator) thinOut(kind Kind, atChange bool) (Kind, bool) {
 	case atChange && g.Chance(0.7):
 		kind, count = Partition, machine.Pick(g.Rand, count, setup.Nodes-1)
 	}
-	g.takeStandbysAway(count)
-	return kind, atChange && g.next.Nth == 0
+	back := g.takeStandbysAway(count)
+	if back == Injection && setup.Sync != "" && g.Chance(0.7) { // the list changes when a standby returns, too
+		kind = Partition
+	}
+	return kind, atChange && g.next.Nth == 0, back != NextFault && g.Chance(0.8)
 }
 
 // takeStandbysAway removes so many, mostly with time for the primary to notice each. They come back with the main fault,
 // after the failover, or just before the main fault.
-func (g *generator) takeStandbysAway(count int) {
+func (g *generator) takeStandbysAway(count int) Moment {
 	setup := g.plan.Setup
 	back := machine.Pick(g.Rand, NextFault, NextPrimary, NextPrimary, Injection)
 	if count == setup.Nodes-1 { // no other node could become the primary
@@ -145,30 +155,37 @@ func (g *generator) takeStandbysAway(count int) {
 		f := g.add(kind)
 		f.Target = Running
 		if g.outlast(f, back); back == Injection {
-			f.For = g.Between(time.Second, callWait)
+			f.For = g.Between(3*time.Second, callWait)
 			g.next = Trigger{Process: "start", Call: "Launch", Nth: 1, Delay: g.Between(0, 500*time.Millisecond)}
-			return
+			return back
 		}
 		if back == NextPrimary {
 			f.For = g.Between(0, 8*time.Second)
 		}
 		g.next.Delay = g.Between(0, 8*time.Second+2*setup.PrimaryMonitor)
 	}
+	return back
 }
 
-func (g *generator) addMainFault(kind Kind) {
+// addMainFault adds the fault that an episode is about. A lasting one keeps the primary away until there is another.
+func (g *generator) addMainFault(kind Kind, lasting bool) {
 	f := g.add(kind)
-	if g.Chance(0.8) {
+	if lasting || g.Chance(0.8) {
 		f.Target = Primary
 	}
-	if (kind == Partition || kind == CorosyncCut) && g.plan.Setup.Nodes > 4 && g.Chance(0.6) {
+	if (kind == Partition || kind == CorosyncCut) && g.plan.Setup.Nodes > 4 && (lasting || g.Chance(0.6)) {
 		f.With = Newest
 	}
-	if kind != Blackout {
+	switch {
+	case kind == Blackout:
+		if f.For = g.Between(0, 5*time.Second); g.Chance(0.7) { // and the primary's node does not come back by itself
+			late := g.add(PowerLoss)
+			late.Target, late.For = Primary, g.Between(time.Minute, 2*time.Minute)
+		}
+	case lasting:
+		g.outlast(f, NextPrimary)
+	default:
 		g.outlast(f, Injection, Injection, NextPromotion, NextPrimary, NextPrimary)
-	} else if f.For = g.Between(0, 5*time.Second); g.Chance(0.7) { // and the primary's node does not come back by itself
-		late := g.add(PowerLoss)
-		late.Target, late.For = Primary, g.Between(time.Minute, 2*time.Minute)
 	}
 }
 

@@ -3,8 +3,10 @@ package sim
 import (
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
+	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -27,6 +29,7 @@ type progress struct {
 	lastRival     time.Duration           // when Pacemaker last set out to promote another node than the last primary
 	primary       term                    // at the last look
 	primarySince  time.Duration           // since when that one has taken writes
+	voted         map[*node]time.Duration // when it has voted for a promotion that PostgreSQL has not been told of yet
 	lastFree      map[*node]time.Duration // when its WAL receiver was last not halted
 }
 
@@ -55,7 +58,7 @@ func (c *cluster) onlyFaults(since time.Duration, allowed ...Kind) bool {
 func (c *cluster) watchProgress() {
 	p, now := &c.progress, c.world.Elapsed()
 	if p.lastSeen == nil {
-		p.lastSeen, p.lastFree = map[Kind]time.Duration{}, map[*node]time.Duration{}
+		p.lastSeen, p.lastFree, p.voted = map[Kind]time.Duration{}, map[*node]time.Duration{}, map[*node]time.Duration{}
 	}
 	c.world.After(progressEvery, c.watchProgress)
 	for _, o := range c.ongoing {
@@ -228,6 +231,9 @@ func (c *cluster) checkCall(call machine.Call) {
 		r, _ := election.ParseRecord(c.pacemaker.Record(n.Node))
 		n.promotedBy = r.Serial
 		c.noteUnfenced(n)
+		clear(c.progress.voted)
+	case call.Name == "SetPrivate", call.Name == "DeletePrivate":
+		c.checkVote(call)
 	case call.Name == "HaltReceiver", call.Name == "ResumeReceiver":
 		c.noteHold(c.of(call.Process.Node), call.Name == "HaltReceiver")
 	case call.Name == "Launch" && call.Process.Name == metadata.Start:
@@ -235,6 +241,24 @@ func (c *cluster) checkCall(call machine.Call) {
 		c.noteOutOfReach(n, n.startBegan, n.startBegan)
 		c.noteOldPrimary(n)
 		c.checkLaunch(n)
+	}
+}
+
+// checkVote reports a standby's monitor that deletes the vote which a notification has just given. The promotion may fail for it.
+func (c *cluster) checkVote(call machine.Call) {
+	n, now := c.of(call.Process.Node), c.world.Elapsed()
+	if c.progress.voted == nil || !strings.HasPrefix(call.Detail, n.Name+" ballot-") {
+		return
+	}
+	at, voted := c.progress.voted[n]
+	switch process := call.Process.Name; {
+	case process == metadata.Notify && call.Name == "SetPrivate":
+		c.progress.voted[n] = now
+	case process != metadata.Monitor:
+		delete(c.progress.voted, n)
+	case call.Name == "DeletePrivate" && voted && now < at+hold.FreshFor && !c.anyWritable() &&
+		c.onlyFaults(at, Crash, BulkWrite, SlowReplay, Load, SlowCIB, AttrdSlow):
+		c.violate(VoteWithdrawn, "on %s, %s after it was given", n.Name, (now - at).Round(time.Millisecond))
 	}
 }
 

@@ -36,6 +36,13 @@ func TestProgressChecksFail(t *testing.T) {
 		NeedlessRefusal: func(c *cluster) {
 			c.checkAction(pacemaker.Result{Node: c.nodes[0].Node, Task: scheduler.Promote, Code: ocf.ErrGeneric})
 		},
+		VoteWithdrawn: func(c *cluster) {
+			c.nodes[0].PowerOff()
+			for process, name := range [...]string{"SetPrivate", "DeletePrivate"} {
+				by := &machine.Process{Node: c.nodes[1].Node, Name: [...]string{metadata.Notify, metadata.Monitor}[process]}
+				c.checkCall(machine.Call{Process: by, Name: name, Detail: "n2 ballot-pgsqld"})
+			}
+		},
 		NeedlessHalt: func(c *cluster) {
 			c.world.Run(10 * time.Second)
 			c.nodes[1].Start("by hand", func(p *machine.Process) int {

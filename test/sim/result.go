@@ -21,6 +21,7 @@ const (
 	HealthyStopped  Check = "a healthy PostgreSQL is given up"
 	NeedlessWait    Check = "an election waits although the nodes that are up can settle it"
 	NeedlessRefusal Check = "the right node's promotion fails"
+	VoteWithdrawn   Check = "a monitor takes back the vote for a promotion that is under way"
 	NeedlessHalt    Check = "a WAL receiver is halted although the primary stays"
 	NeedlessRejoin  Check = "after a mere crash, commits wait for a diverged node"
 	DivergedStarted Check = "a diverged standby is started"

@@ -61,7 +61,7 @@ func randomSetup(r *machine.Rand) Setup {
 			s.SyncStandbys = fmt.Sprintf("%s (%s)", method, strings.Join(s.nodeNames(), ", "))
 		}
 	}
-	s.NoQuorumFreeze = r.Chance(0.3)
+	s.NoQuorumFreeze = r.Chance(0.4)
 	if r.Chance(0.2) {
 		s.PrimaryMonitor, s.StandbyMonitor = time.Minute, time.Minute+time.Second
 	}
