@@ -54,11 +54,12 @@ func cmdEarly(w *world, _ []string) error {
 	return nil
 }
 
-// cmdCalled wants just these programs to have been called, in any order and number; "called nothing": none.
+// cmdCalled wants just these programs to have been called, in any order and number; "called nothing": none. One in brackets is
+// called by a background process, which may or may not get that far while the action runs.
 func cmdCalled(w *world, args []string) error {
 	found := map[string]bool{}
 	for _, c := range w.last.calls {
-		if c.name != serverName {
+		if c.name != serverName && !slices.Contains(args, "["+c.name+"]") {
 			found[c.name] = true
 		}
 	}
@@ -67,7 +68,7 @@ func cmdCalled(w *world, args []string) error {
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	want := slices.Sorted(slices.Values(args))
+	want := slices.DeleteFunc(slices.Sorted(slices.Values(args)), func(name string) bool { return strings.HasPrefix(name, "[") })
 	if slices.Equal(args, []string{"nothing"}) {
 		want = nil
 	}
