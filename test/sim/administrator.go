@@ -54,8 +54,7 @@ func (c *cluster) attend() {
 	for _, n := range c.nodes {
 		switch {
 		case !c.canBeAttended(n):
-		case c.pacemaker.ShutsDown(n.Node) && n.heldStopped == 0 && primary == nil:
-			// Pacemaker cannot stop the virtual IP before the next promotion, which may need this node.
+		case c.shutdownHangs(n):
 			n.Notef("the administrator reboots the node, whose shutdown hangs")
 			n.PowerOff()
 			c.world.After(attendEvery, n.boot)
@@ -78,6 +77,12 @@ func (c *cluster) attend() {
 // canBeAttended reports whether a node is up, and neither a rejoin nor a fault is at work there.
 func (c *cluster) canBeAttended(n *node) bool {
 	return !n.rejoins() && n.Running() && c.pacemaker.IsUp(n.Node) && n.harms <= 0
+}
+
+// shutdownHangs reports whether an idle Pacemaker has not left a node that is wanted back. It cannot stop the virtual IP before the next
+// promotion, which may need that node.
+func (c *cluster) shutdownHangs(n *node) bool {
+	return c.pacemaker.ShutsDown(n.Node) && n.heldStopped == 0 && c.primary() == nil
 }
 
 // rejoinBlocksElection reports whether an election waits for a node that the constraint of a rejoin keeps stopped.

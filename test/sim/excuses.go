@@ -77,12 +77,19 @@ func (c *cluster) observe(n *node) {
 	} else if !c.pacemaker.IsUp(n.Node) {
 		n.lastDown = now
 	}
-	from := n.server.streamsFrom()
-	if present && n.liedAt != never && from != nil && c.of(from).liedAt == never && now > n.liedAt+rejoinedAfter {
-		if seen, _ := c.pacemaker.State(from).Node(n.Name); seen.Online { // after a freeze a node takes itself for a member
-			n.liedAt = never
-		}
+	if present && n.liedAt != never && now > n.liedAt+rejoinedAfter && c.streamsAsMember(n) {
+		n.liedAt = never
 	}
+}
+
+// streamsAsMember reports whether a node streams from one that takes it for a member. Its own view may be from before a freeze.
+func (c *cluster) streamsAsMember(n *node) bool {
+	from := n.server.streamsFrom()
+	if from == nil || c.of(from).liedAt != never {
+		return false
+	}
+	seen, _ := c.pacemaker.State(from).Node(n.Name)
+	return seen.Online
 }
 
 // noteAbandoned is called before Pacemaker is killed on a node.

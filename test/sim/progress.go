@@ -266,15 +266,8 @@ func (c *cluster) checkVote(call machine.Call) {
 // may confirm commits that it does not hold.
 func (c *cluster) checkLaunch(n *node) {
 	primary := c.primary()
-	if primary == nil || primary == n || !c.postgres.ReadsDiverged(n.Node, primary.Node) {
+	if primary == nil || primary == n || !c.postgres.ReadsDiverged(n.Node, primary.Node) || c.mayStartDiverged(n, primary) {
 		return
-	}
-	sameTimeline := primary.damagedAt != never && c.postgres.End(n.Node).Timeline == c.postgres.End(primary.Node).Timeline
-	if sameTimeline || c.damagedBefore(c.world.Elapsed()) && c.postgres.SplitsTimeline(n.Node, primary.Node) {
-		return // the primary has taken damage for the end of its WAL, and gone on with the same timeline: no history shows that
-	}
-	if c.postgres.End(n.Node).Timeline > c.postgres.End(primary.Node).Timeline && c.yieldsToRecord(primary) {
-		return // PostgreSQL does not stream from a primary on an earlier timeline, and that one is about to shut down
 	}
 	since := primary.reachableSince[n.Index]
 	reached := since != never && since < n.startBegan &&
@@ -282,6 +275,14 @@ func (c *cluster) checkLaunch(n *node) {
 	if reached && c.onlyFaults(n.startBegan, SlowCIB, AttrdSlow, SlowReplay, BulkWrite, StandbyMode, PowerLoss) {
 		c.violate(DivergedStarted, "%s, whose WAL ends at %s: %s", n.Name, c.postgres.End(n.Node), c.describe())
 	}
+}
+
+// mayStartDiverged reports whether the agent cannot see a divergence, or need not. A primary that has taken damage for the end of its WAL
+// goes on with the same timeline, and no history shows that. One on an earlier timeline that is about to shut down sends no WAL.
+func (c *cluster) mayStartDiverged(n, primary *node) bool {
+	own, theirs := c.postgres.End(n.Node).Timeline, c.postgres.End(primary.Node).Timeline
+	return primary.damagedAt != never && own == theirs || c.damagedBefore(c.world.Elapsed()) && c.postgres.SplitsTimeline(n.Node, primary.Node) ||
+		own > theirs && c.yieldsToRecord(primary)
 }
 
 // noteOldPrimary remembers for a node that is being started a primary that has outlived its fencing, if the start could see it.

@@ -2,11 +2,11 @@ package agenttest
 
 import (
 	"context"
+	"os"
 
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/wal"
 )
 
@@ -27,8 +27,9 @@ func (f *FakeInstance) StandbySignal() (bool, error) { return !f.IsPrimary, nil 
 
 func (f *FakeInstance) Control(context.Context) (pg.ControlData, error) { return pg.ControlData{}, nil }
 
-func (f *FakeInstance) ConfiguredConninfo(context.Context) (pg.Conninfo, error) {
-	return conninfo.New(libpq.Values{"host": "vip"}), nil
+func (f *FakeInstance) ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error) {
+	self := command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
+	return pg.New(pg.Config{PGData: os.DevNull, User: self}).ReadConninfo(ctx, "host=vip")
 }
 
 func (f *FakeInstance) FlushedAt(_ context.Context, c pg.Conninfo, _ string) (wal.Position, error) {

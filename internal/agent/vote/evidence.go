@@ -58,7 +58,9 @@ func (v *Voter) gatherWith(
 func (e evidence) attrdHangs() bool { return pg.IsTimeout(e.votesErr) }
 
 // votesWith returns the votes together with the candidate's.
-func (e evidence) votesWith(me election.Vote) []election.Vote { return append(slices.Clone(e.votes), me) }
+func (e evidence) votesWith(me election.Vote) []election.Vote {
+	return append(slices.Clone(e.votes), me)
+}
 
 // voteAtShutdown returns the vote of an old primary that has published its shutdown LSN on the candidate's timeline.
 func (e evidence) voteAtShutdown(node string, me election.Vote) election.Vote {
