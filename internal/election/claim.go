@@ -66,9 +66,13 @@ func (r *Record) LastToldToPromote() string {
 // HasLeft reports whether the cluster has moved on from timeline t. promoted are the nodes that Pacemaker considers
 // promoted: the record may not show the end of their promotion yet.
 func (r *Record) HasLeft(t wal.Timeline, promoted ...string) bool {
-	return r != nil && (t < r.History.Timeline || slices.ContainsFunc(r.Next, func(a Attempt) bool {
-		return t <= a.At.Timeline && containsName(promoted, a.Rule.Primary)
-	}))
+	return r != nil && t < r.History.Timeline || r.IsLeaving(t, promoted...)
+}
+
+// IsLeaving reports whether one of the nodes has been told to promote from timeline t or a later one, and the record does not show the
+// end of that.
+func (r *Record) IsLeaving(t wal.Timeline, nodes ...string) bool {
+	return r != nil && slices.ContainsFunc(r.Next, func(a Attempt) bool { return t <= a.At.Timeline && containsName(nodes, a.Rule.Primary) })
 }
 
 // Successors returns the nodes, other than the record's primary, that have been told to promote. Each may be a primary by now.

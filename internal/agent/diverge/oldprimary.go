@@ -39,7 +39,7 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) er
 	if err != nil {
 		record = j.records.Stored().Record
 	}
-	promoted := action.Without(j.req.Notify.Promoted, j.req.Node())
+	promoted := append(record.Successors(), action.Without(j.req.Notify.Promoted, j.req.Node())...) // a successor may be down by now
 	wait := timing.StandbyQueryTimeout
 	switch {
 	case record.HasLeft(control.LatestTimeline(), promoted...):

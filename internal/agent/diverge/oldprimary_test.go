@@ -63,3 +63,13 @@ func TestNoStartThatMayStreamFromAnOldPrimary(t *testing.T) {
 		assert.Equal(t, c.refused, a.Divergence.RefuseOldPrimary(t.Context(), c.control) != nil, name)
 	}
 }
+
+func TestNoStartBesideAPrimaryWhoseSuccessorIsDown(t *testing.T) {
+	for next, refused := range map[string]bool{"": false, " next=c:1:a,b:1@0/200": false, " next=b:1:a,c:1@0/200": true} {
+		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=4 timeline=1 node=c sync=c:1:a,b"+next, map[string]string{})
+		a.DB = besideOldPrimary{a.DB}
+		a.Wire()
+		err := a.Divergence.RefuseOldPrimary(t.Context(), pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1})
+		assert.Equal(t, refused, err != nil, next)
+	}
+}

@@ -172,12 +172,14 @@ func hasClusterHistory(up pg.Upstream, record *election.Record, promoted []strin
 		slices.ContainsFunc(promoted, func(node string) bool { return record.KnowsAsPrimary(node, up.History) })
 }
 
-// followsByPrimary accepts an answer that shows no divergence.
+// followsByPrimary accepts an answer that shows no divergence, unless the promoted node has yet to begin its timeline. That node is
+// still a standby, which takes a node with more WAL for one that is ahead.
 func followsByPrimary(_ rule, f Facts) (Result, bool) {
 	if f.Answer == nil {
 		return Result{Need: NeedAnswer}, true
 	}
-	return Result{Outcome: Follows}, f.Answer.hasHistory() && f.Answer.showsNoDivergence()
+	early := f.Local.Record.IsLeaving(f.Answer.Upstream.Timeline, f.Promoted...)
+	return Result{Outcome: Follows}, f.Answer.hasHistory() && f.Answer.showsNoDivergence() && !early
 }
 
 // followsCurrentPrimary accepts an answer that shows no divergence, unless that primary may have a successor. The record is read only

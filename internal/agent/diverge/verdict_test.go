@@ -114,6 +114,15 @@ func TestVerdict(t *testing.T) {
 			func(w *world) { *w.record.Record = election.Record{Serial: 1, Node: "b", History: w.local.History} },
 			row{d, u, u, u, f, u, u, u},
 		},
+		"diverged, and the promoted node still replays": {
+			pastSwitchPoint,
+			func(w *world) {
+				before := election.Record{Serial: 1, Node: "b", History: w.local.History}
+				*w.record.Record, _ = before.Promoting(election.Vote{Node: "a", Position: wal.Position{Timeline: 1, LSN: 0x200}}, election.Rule{})
+				w.answer.Upstream = oldPrimary
+			},
+			row{d, u, u, u, f, u, u, d},
+		},
 		"diverged only by the record": {
 			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence = nil }, row{f, u, u, u, f, d, f, d},
 		},
