@@ -68,10 +68,11 @@ func (v *View) AwaitAttribute(ctx context.Context, node, name, want string) erro
 }
 
 // IsStoppedOnPurpose reports whether a node's instance is stopped by standby mode or a ban. One that has failed there does not
-// count: probing it would make Pacemaker forget the failure.
+// count: probing it would make Pacemaker forget the failure. Nor does a node that has only Corosync, which Pacemaker shows in standby
+// mode, too.
 func (v *View) IsStoppedOnPurpose(s crm.State, n crm.Node) bool {
 	failed := slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == n.Name && f.Resource() == v.req.Instance })
-	return n.Online && !n.Maintenance && s.IsStopped(v.req.Instance, n.Name) && !failed && (n.Standby || v.IsBanned(s, n.Name))
+	return n.Online && !n.Pending && !n.Maintenance && s.IsStopped(v.req.Instance, n.Name) && !failed && (n.Standby || v.IsBanned(s, n.Name))
 }
 
 // IsBanned reports whether a constraint keeps the instance off a node. The ban of a crashed primary does not count, as that is
