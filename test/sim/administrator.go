@@ -107,7 +107,7 @@ func (c *cluster) needsRejoin(n, primary *node) bool {
 
 // needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, or no history shows its divergence.
 func (c *cluster) needsPerson(n, primary *node) bool {
-	return c.rejoinUnfinished(n) || c.damagedBefore(c.world.Elapsed()) && c.postgres.SplitsTimeline(n.Node, primary.Node)
+	return c.rejoinUnfinished(n) || c.hidesDivergence(n, primary)
 }
 
 func (c *cluster) rejoinUnfinished(n *node) bool {

@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
+	"pgsqlms/test/sim/postgres"
 )
 
 // This file has what docs/election.md takes out of the guarantee, as far as the simulator can make it happen. Nothing else is
@@ -167,7 +168,7 @@ func (c *cluster) excusedByLie(d commit) bool {
 // all nodes that hold the commit have been away since. If that primary has gone on with its timeline, its later commits are lost when
 // a node is promoted that has the earlier ones.
 func (c *cluster) excusedByDamage(d commit, primary *node) bool {
-	if primary.damagedAt == never && c.damagedBefore(d.acknowledged) && c.postgres.SplitsTimelineOf(primary.Node, d.Commit) {
+	if primary.damagedAt == never && c.damagedBefore(d.acknowledged) && c.postgres.SplitFrom(primary.Node, d.Commit) == postgres.WithinTimeline {
 		return true
 	}
 	return slices.ContainsFunc(c.nodes, func(damaged *node) bool {
@@ -183,4 +184,17 @@ func (c *cluster) excusedByDamage(d commit, primary *node) bool {
 // damagedBefore reports whether a node's WAL was damaged before a moment.
 func (c *cluster) damagedBefore(moment time.Duration) bool {
 	return c.firstDamage != 0 && c.firstDamage < moment
+}
+
+// hidesDivergence reports whether no history shows that a node has diverged from the primary, in a case that the manual names: a primary
+// has taken damage for the end of its WAL, or two nodes were promoted at once after a wrong report of fencing.
+func (c *cluster) hidesDivergence(n, primary *node) bool {
+	switch c.postgres.Split(n.Node, primary.Node) {
+	case postgres.WithinTimeline:
+		return c.damagedBefore(c.world.Elapsed())
+	case postgres.SameTimelineTwice:
+		return c.promotedFenced
+	default:
+		return false
+	}
 }

@@ -229,7 +229,7 @@ func (c *cluster) checkCall(call machine.Call) {
 	case call.Name == "Promote":
 		n := c.of(call.Process.Node)
 		r, _ := election.ParseRecord(c.pacemaker.Record(n.Node))
-		n.promotedBy = r.Serial
+		n.promotedBy, c.promotedFenced = r.Serial, c.promotedFenced || n.liedAt != never
 		c.noteUnfenced(n)
 		clear(c.progress.voted)
 	case call.Name == "SetPrivate", call.Name == "DeletePrivate":
@@ -281,8 +281,7 @@ func (c *cluster) checkLaunch(n *node) {
 // goes on with the same timeline, and no history shows that. One on an earlier timeline that is about to shut down sends no WAL.
 func (c *cluster) mayStartDiverged(n, primary *node) bool {
 	own, theirs := c.postgres.End(n.Node).Timeline, c.postgres.End(primary.Node).Timeline
-	return primary.damagedAt != never && own == theirs || c.damagedBefore(c.world.Elapsed()) && c.postgres.SplitsTimeline(n.Node, primary.Node) ||
-		own > theirs && c.yieldsToRecord(primary)
+	return primary.damagedAt != never && own == theirs || c.hidesDivergence(n, primary) || own > theirs && c.yieldsToRecord(primary)
 }
 
 // noteOldPrimary remembers for a node that is being started a primary that has outlived its fencing, if the start could see it.

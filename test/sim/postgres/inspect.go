@@ -91,14 +91,24 @@ func (c *Cluster) ReadsDiverged(m, from *machine.Node) bool {
 	return c.Diverged(m, from)
 }
 
-// SplitsTimeline reports whether a node and another one continue the same timeline with different WAL. No history shows that.
-func (c *Cluster) SplitsTimeline(m, other *machine.Node) bool {
-	return c.on(m).data.wal.splitsTimeline(c.on(other).data.wal.last())
+// Split is a way in which two nodes' WAL can part although no timeline history shows it.
+type Split int
+
+// The ways.
+const (
+	VisibleOrNone     Split = iota
+	WithinTimeline          // both go on with the timeline
+	SameTimelineTwice       // both begin the same number at the same place
+)
+
+// Split returns how the WAL of a node and of another one part.
+func (c *Cluster) Split(m, other *machine.Node) Split {
+	return c.on(m).data.wal.split(c.on(other).data.wal.last())
 }
 
-// SplitsTimelineOf is SplitsTimeline for the WAL that leads to a commit.
-func (c *Cluster) SplitsTimelineOf(m *machine.Node, commit *Commit) bool {
-	return c.on(m).data.wal.splitsTimeline(commit.record)
+// SplitFrom is Split for the WAL that leads to a commit.
+func (c *Cluster) SplitFrom(m *machine.Node, commit *Commit) Split {
+	return c.on(m).data.wal.split(commit.record)
 }
 
 // LacksWAL reports whether another node has removed WAL that this one would stream next.

@@ -68,15 +68,21 @@ func (l *walLog) lastFlushed() *record { return l.records[l.flushed-1] }
 
 func (l *walLog) holds(r *record) bool { return r.index < len(l.records) && l.records[r.index] == r }
 
-// splitsTimeline reports whether this WAL and that which ends with r part in the middle of a timeline, and both go on with it.
-func (l *walLog) splitsTimeline(r *record) bool {
+// split returns how this WAL and that which ends with r part.
+func (l *walLog) split(r *record) Split {
 	if l.holds(r) {
-		return false
+		return VisibleOrNone
 	}
 	for !l.holds(r.prev) {
 		r = r.prev
 	}
-	return r.index < len(l.records) && r.timeline == r.prev.timeline && l.records[r.index].timeline == r.timeline
+	switch {
+	case r.index == len(l.records) || l.records[r.index].timeline != r.timeline:
+		return VisibleOrNone
+	case r.timeline == r.prev.timeline:
+		return WithinTimeline
+	}
+	return SameTimelineTwice
 }
 
 // after returns the index of the first record that ends beyond an LSN.
