@@ -50,6 +50,10 @@ func (c *cluster) watchExposure(change machine.Change) {
 		n := c.of(change.Node)
 		n.liedAt, n.abandonedAt = never, never
 	}
+	c.observeAll()
+}
+
+func (c *cluster) observeAll() {
 	for _, n := range c.nodes {
 		c.observe(n)
 	}

@@ -108,6 +108,7 @@ func (c *cluster) expectCommitsOn(n *node, before time.Duration) {
 
 // judgeLoss forgets the lost commits that the manual excuses, and reports the others.
 func (c *cluster) judgeLoss(n *node, before time.Duration) {
+	c.observeAll()
 	var lost []commit
 	l := &c.ledger
 	l.verified, l.guaranteed = 0, slices.DeleteFunc(l.guaranteed, func(d commit) bool {

@@ -163,9 +163,7 @@ func (c *cluster) checkPromotion(r pacemaker.Result) {
 	if r.Task != scheduler.Promote || r.Code == ocf.Success || !c.onlyFaults(c.progress.lastWhole, Crash, BulkWrite, SlowReplay, Load) {
 		return
 	}
-	for _, n := range c.nodes {
-		c.observe(n)
-	}
+	c.observeAll()
 	n, before := c.of(r.Node), c.world.Elapsed()-r.Took-noticedWithin
 	away := slices.ContainsFunc(c.others(n), func(other *node) bool { return other.lastAway >= before })
 	if !away && n.server.answers() && c.holdsAllOf(n, c.nodes) {
