@@ -30,6 +30,19 @@ func TestElectionsWithoutACommonVoterBeginDifferentTimelines(t *testing.T) {
 	}
 }
 
+// The record that c wrote before its promotion may have reached only a minority.
+func TestAnOldPrimaryThatTheRecordLacksMayHaveBegunATimeline(t *testing.T) {
+	record, err := election.ParseRecord("serial=5 timeline=2 node=a from=1@0/100 sync=a:0")
+	require.NoError(t, err)
+	for old, skips := range map[string]bool{"a": false, "c": true} {
+		a, cluster := agenttest.New(nil)
+		cluster.Configuration.NodeNames = []string{"a", "b", "c"}
+		a.Req.Notify.Promoted, a.Req.Notify.Promote = []string{old}, []string{"b"}
+		_, last := a.Voter.AllowForUnseen(t.Context(), candidate, nil, &record, 2)
+		assert.Equal(t, skips, last > 2, old)
+	}
+}
+
 func TestATermFromTheClockIsLaterAfterASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := agenttest.New(nil)
