@@ -150,6 +150,17 @@ func (r *Record) DivergedAt(h wal.History, p wal.Position) (at wal.Position, lef
 	return at, true
 }
 
+// history returns that of the timeline which the promotion begins. Its number is not known, and stands for any later one.
+func (a Attempt) history() wal.History { return a.History.After(math.MaxUint32, a.At.LSN) }
+
+// LatestHistory returns the history of the node that was last told to promote, as far as the record knows it.
+func (r *Record) LatestHistory() wal.History {
+	if n := len(r.Next); n > 0 {
+		return r.Next[n-1].history()
+	}
+	return r.History
+}
+
 // DivergedFromPrimaryAt returns where WAL with history h that ends at p has diverged from the primary, which is one of the nodes in
 // promoted. This is known for the record's primary, and for a node whose promotion is recorded as begun: its timeline
 // starts where its WAL ended, or slightly before if that was in the middle of a WAL record. For any other primary, known
@@ -164,7 +175,7 @@ func (r *Record) DivergedFromPrimaryAt(promoted []string, h wal.History, p wal.P
 	theirs, known := r.History, is(r.Node)
 	for _, a := range r.Next {
 		if is(a.Rule.Primary) {
-			theirs, known = a.History.After(math.MaxUint32, a.At.LSN), true
+			theirs, known = a.history(), true
 		}
 	}
 	at, found := wal.Fork(theirs, h)

@@ -197,3 +197,11 @@ func TestATimelineThatANodeMayServe(t *testing.T) {
 	assert.False(t, r.MayBeServedByNode(5, []string{"n1", "n2", "n3"}))
 	assert.False(t, (*Record)(nil).MayBeServedByNode(5, nil))
 }
+
+func TestAVoteMayHaveReplacedThePrimaryOfAnUnfinishedPromotion(t *testing.T) {
+	s := Stored{Record: claimed()}
+	assert.False(t, s.MayHaveLeft(6), "n3's own timeline")
+	assert.False(t, s.Voting(nil, "n3").MayHaveLeft(6))
+	assert.True(t, s.Voting(nil, "n1").MayHaveLeft(6))
+	assert.True(t, s.Voting(nil, "n2").MayHaveLeft(6))
+}

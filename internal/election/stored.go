@@ -116,10 +116,15 @@ func (s Stored) Confirmed() Stored {
 }
 
 // MayHaveLeft reports whether a successor of the primary on timeline t may have been promoted: the record shows one, or the node has
-// voted for one and has not seen what came of it.
+// voted for one and has not seen what came of it. During an unfinished promotion the replaced primary may be on any later timeline.
 func (s Stored) MayHaveLeft(t wal.Timeline) bool {
 	r := s.Record
-	return r.HasLeft(t, r.Successors()...) || r != nil && t <= r.History.Timeline && len(s.VotedFor.without(r.Node)) > 0
+	if r == nil {
+		return false
+	}
+	voted := len(s.VotedFor.without(r.Node)) > 0 && t <= r.History.Timeline ||
+		len(r.Next) > 0 && len(s.VotedFor.without(r.LastToldToPromote())) > 0
+	return voted || r.HasLeft(t, r.Successors()...)
 }
 
 // Knowledge is the summary of its stored state that a node publishes, in a node attribute and with its vote.

@@ -1,12 +1,14 @@
 package diverge_test
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/diverge"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -59,5 +61,24 @@ func TestWhoIsBelievedThatAStandbyHasDiverged(t *testing.T) {
 			v := a.Divergence.Decide(t.Context(), diverge.NotStreaming, &diverge.Facts{Promoted: c.promoted, Answer: &diverge.Answer{Upstream: c.up}})
 			assert.Equal(t, c.believed, v.Outcome == diverge.Diverged)
 		})
+	}
+}
+
+// endsAt is an instance whose WAL goes on from any fork to this position.
+type endsAt struct {
+	system.Postgres
+	end wal.Position
+}
+
+func (e endsAt) EndAfter(context.Context, wal.Position, wal.History) wal.Position { return e.end }
+
+func TestLongWALIsReadWhereABegunPromotionLeavesIt(t *testing.T) {
+	partly := pg.WALPosition{End: wal.Position{Timeline: 1, LSN: 0x100}}
+	beyond, begun := wal.Position{Timeline: 1, LSN: 0x300}, wal.Position{Timeline: 2, LSN: 0x300}
+	for end, want := range map[wal.Position]wal.Position{beyond: beyond, begun: partly.End} {
+		a, _, record := agenttest.MonitoredWith(t, "c", "serial=4 timeline=1 node=c sync=c:0 next=a:0:1@0/200", nil)
+		a.DB = endsAt{a.DB, end}
+		a.Wire()
+		assert.Equal(t, want, a.Divergence.EndPastFork(t.Context(), &record, wal.History{Timeline: 1}, partly), "%s", end)
 	}
 }

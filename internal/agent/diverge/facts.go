@@ -39,7 +39,7 @@ func (j *Judge) decide(ctx context.Context, o Occasion, f *Facts) Result {
 			record := j.readRecord(ctx, deadline)
 			f.Record = &record
 		case NeedStored:
-			stored := j.records.Stored()
+			stored := j.records.StoredIfComplete()
 			f.Stored = &stored
 		}
 	}
@@ -139,19 +139,22 @@ func (j *Judge) readReplayed(ctx context.Context) Local {
 }
 
 // endPastFork returns the end of the local WAL, as far as it matters. WAL that was too long to be read in time is read once more,
-// at the point where the record's history leaves the local timeline.
+// at the point where the record's history, or the promotion that has begun, leaves the local timeline.
 func (j *Judge) endPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.WALPosition) wal.Position {
 	if held.Read || record == nil {
 		return held.End
 	}
-	fork, found := wal.Fork(record.History, h)
-	if !found || fork.Timeline == record.History.Timeline || fork.LSN < held.End.LSN {
+	theirs := record.LatestHistory()
+	fork, found := wal.Fork(theirs, h)
+	if !found || fork.Timeline == theirs.Timeline || fork.LSN < held.End.LSN {
 		return held.End
 	}
 	ctx, cancel := context.WithTimeout(ctx, forkTimeout)
 	defer cancel()
-	if end := j.db.EndAfter(ctx, fork, record.History); end != fork {
-		return end
+	end := j.db.EndAfter(ctx, fork, theirs)
+	begun := len(record.Next) > 0 && fork.Timeline == theirs.Parent().Timeline && end.Timeline != fork.Timeline // its number is unknown
+	if end == fork || begun {
+		return held.End
 	}
-	return held.End
+	return end
 }

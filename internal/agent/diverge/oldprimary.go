@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
 )
 
 // firstServer asks the server that a WAL receiver would connect to for its role and timeline.
@@ -58,19 +59,21 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) er
 }
 
 // MayMeetOldPrimary reports whether the old primary answers, and whether it may answer, if the cluster may have left this standby's
-// timeline. A halted WAL receiver must not be resumed then. If the record cannot be read, it goes by what this node has stored.
+// timeline. A halted WAL receiver must not be resumed then. If the record cannot be read, it goes by what this node has stored; without
+// that, only a later timeline is safe.
 func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 	record, err := j.records.ReadBriefly(ctx)
-	known := election.Stored{Record: record}
-	if err != nil {
-		known = j.records.Stored()
-	}
 	control, _ := j.db.Control(ctx) // without it, any timeline may be this node's
-	if !known.MayHaveLeft(control.LatestTimeline()) {
+	own, mayHaveLeft := control.LatestTimeline(), election.Stored{Record: record}.MayHaveLeft
+	if err != nil {
+		stored := j.records.StoredIfComplete()
+		mayHaveLeft = func(t wal.Timeline) bool { return stored.MayHaveLeft(t) || stored.Record == nil && t <= own }
+	}
+	if !mayHaveLeft(own) {
 		return false, false
 	}
 	s, err := j.firstServer(ctx)
-	answers = err == nil && s.Primary && known.MayHaveLeft(s.Timeline)
+	answers = err == nil && s.Primary && mayHaveLeft(s.Timeline)
 	return answers, answers || isSilent(err)
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
@@ -71,5 +72,16 @@ func TestNoStartBesideAPrimaryWhoseSuccessorIsDown(t *testing.T) {
 		a.Wire()
 		err := a.Divergence.RefuseOldPrimary(t.Context(), pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1})
 		assert.Equal(t, refused, err != nil, next)
+	}
+}
+
+func TestARecordFileThatCannotBeWrittenProvesNothing(t *testing.T) {
+	for unstored, want := range map[string]bool{"": false, "no space left on device": true} {
+		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=3 timeline=1 node=c sync=c:1:a,b", map[string]string{})
+		a.DB, cluster.Failing = besideOldPrimary{a.DB}, context.DeadlineExceeded
+		a.Wire()
+		a.Remember(func(m *assembly.ActionState) { m.Unstored = unstored })
+		answers, _ := a.Divergence.MayMeetOldPrimary(t.Context())
+		assert.Equal(t, want, answers, unstored)
 	}
 }

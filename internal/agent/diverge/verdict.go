@@ -192,7 +192,7 @@ func followsCurrentPrimary(_ rule, f Facts) (Result, bool) {
 		return Result{}, false
 	case f.Stored == nil:
 		return Result{Need: NeedStored}, true
-	case !f.Stored.MayHaveLeft(f.Answer.Upstream.Timeline):
+	case f.Stored.Record != nil && !f.Stored.MayHaveLeft(f.Answer.Upstream.Timeline):
 		return Result{Outcome: Follows}, true
 	case f.Record == nil:
 		return Result{Need: NeedRecord}, true

@@ -82,6 +82,9 @@ func TestVerdict(t *testing.T) {
 		"it can follow, record unreadable": {
 			beforeSwitchPoint, func(w *world) { w.record = RecordRead{Err: failed} }, row{f, u, u, u, f, u, f, u},
 		},
+		"it can follow, has stored nothing, record unreadable": {
+			beforeSwitchPoint, func(w *world) { w.stored, w.record = election.Stored{}, RecordRead{Err: failed} }, row{f, u, u, u, f, u, u, u},
+		},
 		"it can follow, and has voted for a successor in vain": {
 			beforeSwitchPoint, func(w *world) { w.stored = w.stored.Voting(nil, "c") }, row{f, u, u, u, f, u, f, u},
 		},

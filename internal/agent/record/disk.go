@@ -26,6 +26,14 @@ func (rk *Keeper) Stored() election.Stored {
 	return s
 }
 
+// StoredIfComplete is Stored, but empty if the last write has failed: the file may then lack a vote or a record.
+func (rk *Keeper) StoredIfComplete() election.Stored {
+	if rk.state.Get().Unstored != "" {
+		return election.Stored{}
+	}
+	return rk.Stored()
+}
+
 // Store changes the record file, and returns when it is flushed. The first start after a boot also has the file copied, so that
 // no monitor reads the disk. After an error, the result is what should have been stored.
 func (rk *Keeper) Store(ctx context.Context, change func(election.Stored) election.Stored) (after election.Stored, err error) {
