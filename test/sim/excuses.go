@@ -30,6 +30,7 @@ type exposure struct {
 	damagedAt      time.Duration   // its WAL
 	selfRestarted  time.Duration   // PostgreSQL, after the crash of a backend
 	abandonedAt    time.Duration   // when Pacemaker was killed there, until it is a member again; PostgreSQL may have run on
+	promotedAt     time.Duration   // when PostgreSQL was last told to promote
 	lastDown       time.Duration   // when Pacemaker last did not run there
 	runWasFull     time.Duration   // until when nothing could be written below /run
 
@@ -62,13 +63,7 @@ func (c *cluster) observeAll() {
 // observe brings a node's exposure up to date.
 func (c *cluster) observe(n *node) {
 	now := c.world.Elapsed()
-	for i, from := range c.nodes {
-		if !c.world.Data.Reaches(from.Node, n.Node) || !n.server.answers() {
-			n.reachableSince[i] = never
-		} else if n.reachableSince[i] == never {
-			n.reachableSince[i] = now
-		}
-	}
+	c.observeReach(n)
 	member := n.Running() && c.pacemaker.IsUp(n.Node) && c.pacemaker.Quorate(n.Node)
 	present := member && n.server.answers()
 	if !present {
@@ -84,6 +79,18 @@ func (c *cluster) observe(n *node) {
 	}
 	if present && n.liedAt != never && now > n.liedAt+rejoinedAfter && c.streamsAsMember(n) {
 		n.liedAt = never
+	}
+}
+
+// observeReach notes from which nodes a server can be asked.
+func (c *cluster) observeReach(n *node) {
+	now := c.world.Elapsed()
+	for i, from := range c.nodes {
+		if !c.world.Data.Reaches(from.Node, n.Node) || !n.server.answers() {
+			n.reachableSince[i] = never
+		} else if n.reachableSince[i] == never {
+			n.reachableSince[i] = now
+		}
 	}
 }
 
@@ -133,8 +140,7 @@ func (c *cluster) noteHold(n *node, halts bool) {
 	}
 	n.haltedAt = never
 	successor := slices.ContainsFunc(c.others(n), func(other *node) bool {
-		later := c.postgres.End(other.Node).Timeline > c.postgres.End(n.Node).Timeline
-		return (other.liedAt == never || later) && other.server.writable() && c.world.Data.Reaches(n.Node, other.Node)
+		return (other.liedAt == never || other.promotedAt > other.liedAt) && other.server.writable() && c.world.Data.Reaches(n.Node, other.Node)
 	})
 	r, err := election.ParseRecord(c.pacemaker.Record(n.Node))
 	ranOut := now-since >= hold.Timeout && err == nil && !r.HasLeft(c.postgres.End(n.Node).Timeline)
@@ -197,7 +203,7 @@ func (c *cluster) hidesDivergence(n, primary *node) bool {
 	case postgres.WithinTimeline:
 		return c.damagedBefore(c.world.Elapsed())
 	case postgres.SameTimelineTwice:
-		return c.promotedFenced
+		return slices.Contains(c.leftWhileFenced, c.postgres.LastCommon(n.Node, primary.Node))
 	default:
 		return false
 	}

@@ -227,7 +227,9 @@ func (c *cluster) checkCall(call machine.Call) {
 	case call.Name == "Promote":
 		n := c.of(call.Process.Node)
 		r, _ := election.ParseRecord(c.pacemaker.Record(n.Node))
-		n.promotedBy, c.promotedFenced = r.Serial, c.promotedFenced || n.liedAt != never
+		if n.promotedBy, n.promotedAt = r.Serial, c.world.Elapsed(); n.liedAt != never {
+			c.leftWhileFenced = append(c.leftWhileFenced, c.postgres.End(n.Node).LSN)
+		}
 		c.noteUnfenced(n)
 		clear(c.progress.voted)
 	case call.Name == "SetPrivate", call.Name == "DeletePrivate":

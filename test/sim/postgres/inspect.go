@@ -106,6 +106,15 @@ func (c *Cluster) Split(m, other *machine.Node) Split {
 	return c.on(m).data.wal.split(c.on(other).data.wal.last())
 }
 
+// LastCommon returns where the WAL ends that two nodes share.
+func (c *Cluster) LastCommon(m, other *machine.Node) wal.LSN {
+	r := c.on(other).data.wal.last()
+	for !c.on(m).data.wal.holds(r) {
+		r = r.prev
+	}
+	return r.end
+}
+
 // SplitFrom is Split for the WAL that leads to a commit.
 func (c *Cluster) SplitFrom(m *machine.Node, commit *Commit) Split {
 	return c.on(m).data.wal.split(commit.record)

@@ -53,6 +53,7 @@ func (r *recovery) promote() {
 	step := func(f func()) { r.write(r.node.random.Between(2*time.Millisecond, 25*time.Millisecond), f) }
 	history := d.history(r.replayed.timeline).After(d.newestAfter(r.target.Timeline)+1, r.replayed.end)
 	step(func() {
+		r.updateMinRecovery() // XLogInitNewTimeline
 		d.standbySignal = false
 		step(func() {
 			d.writeHistory(history, r.node.Now(), s.newFileMark())
