@@ -149,7 +149,7 @@ func (c *cluster) nothingCanRun() bool {
 	}
 	blocked := c.pacemaker.StartsAwaitProbe()
 	return c.pacemaker.Idle() && !slices.ContainsFunc(c.nodes, func(n *node) bool {
-		return n.server.running() || !blocked && !n.heldAway() && !c.pacemaker.ShutsDown(n.Node) &&
+		return n.server.running() && c.pacemaker.IsUp(n.Node) || !blocked && !n.heldAway() && !c.pacemaker.ShutsDown(n.Node) &&
 			c.pacemaker.FailCount(dc, n.Node) == 0
 	})
 }

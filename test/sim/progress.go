@@ -101,7 +101,7 @@ func (c *cluster) certainWinner(last *node) *node {
 		return nil
 	}
 	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !c.canVote(dc, n) })
-	if c.seemsToHavePrimary(dc, voters) || !slices.Contains(voters, last) && len(voters) < len(c.nodes)-1 {
+	if c.seemsToHavePrimary(dc, voters) || c.votedForAbsent(dc, voters) || !slices.Contains(voters, last) && len(voters) < len(c.nodes)-1 {
 		return nil
 	}
 	asked := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !slices.Contains(voters, n) && n.heldStandby == 0 })
@@ -143,6 +143,16 @@ func (c *cluster) seemsToHavePrimary(dc *machine.Node, voters []*node) bool {
 		score := c.score(dc, n)
 		return n.heldAway() && score > 0 || trusted && score == election.ScorePrimary ||
 			slices.Contains(voters, n) && c.postgres.SeemsToStream(n.Node) && score <= 0
+	})
+}
+
+// votedForAbsent reports whether a voter has stored a vote for a node that cannot vote. That one may have been promoted.
+func (c *cluster) votedForAbsent(dc *machine.Node, voters []*node) bool {
+	return slices.ContainsFunc(voters, func(voter *node) bool {
+		k, _ := election.ParseKnowledge(c.pacemaker.Private(dc, voter.Node, "stored-"+c.resource))
+		return slices.ContainsFunc(c.nodes, func(n *node) bool {
+			return k.HasVotedFor(n.Name) && !slices.Contains(voters, n) && n != c.ledger.last.node
+		})
 	})
 }
 
