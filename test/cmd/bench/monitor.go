@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"pgsqlms/test/lab"
 )
@@ -42,6 +43,15 @@ func monitorCost(ctx context.Context, l *lab.Lab, node string, m monitored, n in
 	environment, err := monitorEnvironment(ctx, l, node)
 	if err != nil {
 		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute+time.Duration(n)*10*time.Second)
+	defer cancel()
+	// Capturing the environment has installed the agent anew. One monitor then ends the watcher, the next starts another, and the
+	// third finds it. A measured monitor must not start it, since Measure waits for all descendants.
+	for range 3 {
+		if _, err := l.Exec(ctx, node, lab.ExecOptions{Env: environment}, l.Agent(), "monitor"); err != nil {
+			return nil, err
+		}
 	}
 	samples, err := l.Measure(ctx, node, n, false, environment, l.Agent(), "monitor")
 	if err != nil {
