@@ -22,11 +22,27 @@ func (j *Judge) firstServer(ctx context.Context) (pg.Server, error) {
 
 // OldPrimaryAnswers returns a refusal if primary_conninfo leads to a primary on a timeline that the cluster has left.
 func (j *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) error {
+	refusal, _ := j.askFirstServer(ctx, func(t wal.Timeline) bool { return record.HasLeft(t, promoted...) })
+	return refusal
+}
+
+// askFirstServer returns a refusal if primary_conninfo leads to a primary on a timeline for which left is true, and the error of the
+// question.
+func (j *Judge) askFirstServer(ctx context.Context, left func(wal.Timeline) bool) (refusal, err error) {
 	s, err := j.firstServer(ctx)
-	if err == nil && s.Primary && record.HasLeft(s.Timeline, promoted...) {
-		return reason.OldPrimaryAnswers.With(s.Address, s.Timeline)
+	if err == nil && s.Primary && left(s.Timeline) {
+		return reason.OldPrimaryAnswers.With(s.Address, s.Timeline), nil
 	}
-	return nil
+	return nil, err
+}
+
+// recordOrStored returns the record or, if that cannot be read, what this node has stored, with its votes. It is not complete if
+// nothing is stored, or the last write has failed.
+func (j *Judge) recordOrStored(ctx context.Context) (known election.Stored, complete bool) {
+	if record, err := j.records.ReadBriefly(ctx); err == nil {
+		return election.Stored{Record: record}, true
+	}
+	return j.records.Stored(), j.records.StoredIfComplete().Record != nil
 }
 
 // RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary. A standby that has WAL
@@ -36,45 +52,41 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) er
 	if j.req.Node() == "" {
 		return nil
 	}
-	record, err := j.records.ReadBriefly(ctx)
-	if err != nil {
-		record = j.records.Stored().Record
-	}
-	promoted := append(record.Successors(), action.Without(j.req.Notify.Promoted, j.req.Node())...) // a successor may be down by now
+	known, _ := j.recordOrStored(ctx)
+	promoted := action.Without(j.req.Notify.Promoted, j.req.Node())
+	left := func(t wal.Timeline) bool { return known.MayHaveLeft(t) || known.Record.IsLeaving(t, promoted...) }
 	wait := timing.StandbyQueryTimeout
 	switch {
-	case record.HasLeft(control.LatestTimeline(), promoted...):
-	case control.State == pg.StateInProduction && record.HasLeft(control.Timeline, promoted...):
+	case left(control.LatestTimeline()):
+	case control.State == pg.StateInProduction && left(control.Timeline):
 		wait = timing.SilentPrimaryTimeout // usually nothing answers, and clients wait
 	default:
 		return nil
 	}
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	reason := j.OldPrimaryAnswers(asking, record, promoted...)
-	if reason != nil {
-		j.status.ShowText(ctx, ocf.Explain(reason))
+	refusal, _ := j.askFirstServer(asking, left)
+	if refusal != nil {
+		j.status.ShowText(ctx, ocf.Explain(refusal))
 	}
-	return reason
+	return refusal
 }
 
 // MayMeetOldPrimary reports whether the old primary answers, and whether it may answer, if the cluster may have left this standby's
-// timeline. A halted WAL receiver must not be resumed then. If the record cannot be read, it goes by what this node has stored; without
-// that, only a later timeline is safe.
+// timeline. A halted WAL receiver must not be resumed then. Without the record or a complete copy of it, only a later timeline is safe.
 func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
-	record, err := j.records.ReadBriefly(ctx)
-	control, _ := j.db.Control(ctx) // without it, any timeline may be this node's
-	own, mayHaveLeft := control.LatestTimeline(), election.Stored{Record: record}.MayHaveLeft
-	if err != nil {
-		stored := j.records.StoredIfComplete()
-		mayHaveLeft = func(t wal.Timeline) bool { return stored.MayHaveLeft(t) || stored.Record == nil && t <= own }
-	}
-	if !mayHaveLeft(own) {
+	known, complete := j.recordOrStored(ctx)
+	if complete && known.Record == nil {
 		return false, false
 	}
-	s, err := j.firstServer(ctx)
-	answers = err == nil && s.Primary && mayHaveLeft(s.Timeline)
-	return answers, answers || isSilent(err)
+	control, _ := j.db.Control(ctx) // without it, any timeline may be this node's
+	own := control.LatestTimeline()
+	left := func(t wal.Timeline) bool { return known.MayHaveLeft(t) || !complete && t <= own }
+	if !left(own) {
+		return false, false
+	}
+	refusal, err := j.askFirstServer(ctx, left)
+	return refusal != nil, refusal != nil || isSilent(err)
 }
 
 // isSilent reports whether an error of firstServer means that no server was reached, so that one may answer a moment later.

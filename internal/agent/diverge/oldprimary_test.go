@@ -85,3 +85,14 @@ func TestARecordFileThatCannotBeWrittenProvesNothing(t *testing.T) {
 		assert.Equal(t, want, answers, unstored)
 	}
 }
+
+func TestWithoutTheRecordAStartGoesByTheStoredVotes(t *testing.T) {
+	for candidate, refused := range map[string]bool{"c": false, "b": true} {
+		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=3 timeline=1 node=c sync=c:1:a,b", map[string]string{})
+		a.Records.StoreOrLog(t.Context(), func(s election.Stored) election.Stored { return s.Voting(nil, candidate) })
+		a.DB, cluster.Failing = besideOldPrimary{a.DB}, context.DeadlineExceeded
+		a.Wire()
+		err := a.Divergence.RefuseOldPrimary(t.Context(), pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1})
+		assert.Equal(t, refused, err != nil, candidate)
+	}
+}
