@@ -10,7 +10,6 @@ const (
 	// The primary.
 	Promoted          Event = iota // its promotion begins
 	PrimaryUnverified              // its monitor cannot query it, and so cannot score the standbys
-	PromotionFailed                // it is started again after a failed promotion, and no other node is promotable
 
 	// The old primary, when another node is promoted.
 	Demoted           // it runs on as a standby
@@ -54,8 +53,6 @@ func For(e Event, current Current) (score int, write bool) {
 	switch e {
 	case Promoted, PrimaryUnverified:
 		return election.ScorePrimary, true
-	case PromotionFailed: // any change will do: Pacemaker computes no new transition without one
-		return election.ScoreFirstStart, current.is(election.ScorePrimary)
 	case Demoted: // to Pacemaker a node whose promotion failed was promoted, too, and its ban must stay
 		return election.ScoreBest, current.atLeast(election.ScorePrimary)
 	case DemotedAndStopped: // with a positive score, Pacemaker would restart another standby to make room for it

@@ -21,7 +21,6 @@ func TestScoreForEveryEvent(t *testing.T) {
 	rows := map[Event][8]int{
 		Promoted:          always(primary),
 		PrimaryUnverified: always(primary),
-		PromotionFailed:   {keep, first, keep, keep, keep, keep, keep, keep},
 		Demoted:           {keep, best, keep, keep, keep, keep, keep, keep},
 		DemotedAndStopped: {keep, absent, keep, keep, keep, keep, keep, keep},
 		CandidateWaits:    always(waits),

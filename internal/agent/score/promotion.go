@@ -59,18 +59,19 @@ func (k *Keeper) lowerOldPrimary(ctx context.Context, self string, record *elect
 	return k.await(ctx, old, Demoted)
 }
 
-// RetryPromotion changes this node's score when it is started after a failed promotion and no other node is promotable.
-// Pacemaker starts it without promoting it, and computes a new transition only when something changes.
+// RetryPromotion changes this node's score when Pacemaker restarts the only promotable instance without promoting it, as it does
+// after a failure. Pacemaker computes a new transition only when something changes.
 func (k *Keeper) RetryPromotion(ctx context.Context) {
 	n, self := k.req.Notify, k.req.Node()
-	if !slices.Contains(n.Promoted, self) || len(n.Promote) > 0 {
+	restarted := slices.Contains(n.Promoted, self) || k.req.StoppedNext() && k.req.NoOtherPrimary()
+	if !restarted || len(n.Promote) > 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	scores, err := k.Read(ctx, n.Active)
-	if err == nil && !anyOtherPromotable(scores, self) {
-		_, err = k.apply(ctx, self, PromotionFailed, currentOf(scores, self))
+	if err == nil && currentOf(scores, self).atLeast(0) && !anyOtherPromotable(scores, self) {
+		_, err = k.Nominate(ctx, self, self, scores)
 	}
 	if err != nil {
 		k.log.Infof("Pacemaker may not try another promotion until the monitors ask for one: %v", err)
