@@ -50,7 +50,7 @@ func (r *Request) StayingPrimaries() []string {
 	if len(n.Promote) > 0 {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(n.Promoted), func(node string) bool { return slices.Contains(n.Demote, node) })
+	return Without(n.Promoted, n.Demote...)
 }
 
 // NoOtherPrimary reports whether no other node is promoted or about to be. Another primary may continue alone as soon as this
@@ -60,7 +60,7 @@ func (r *Request) NoOtherPrimary() bool {
 	return len(Without(n.Promoted, self)) == 0 && len(Without(n.Promote, self)) == 0
 }
 
-// Without returns a copy of nodes that lacks self.
-func Without(nodes []string, self string) []string {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return n == self })
+// Without returns a copy of nodes that lacks the others.
+func Without(nodes []string, others ...string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(others, n) })
 }

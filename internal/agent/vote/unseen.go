@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/wal"
@@ -29,7 +30,7 @@ func (v *Voter) allowForUnseen(
 	if err != nil { // Pacemaker's list also has the nodes without data, which then count as absent
 		nodes = v.req.Notify.Available
 	}
-	absent := slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return slices.Contains(voters, node) })
+	absent := action.Without(nodes, voters...)
 	guarded := v.conf.SyncGuard && r.Synchronous()
 	switch {
 	case guarded && r.SettledBy(absent):
