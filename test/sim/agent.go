@@ -82,7 +82,8 @@ func (c *cluster) checkAction(r pacemaker.Result) {
 			return
 		}
 	}
-	if n := c.of(r.Node); n.wasHealthy && !c.harmed(n) && (r.Code != ocf.FailedPromoted || !c.yieldsToRecord(n)) {
+	n := c.of(r.Node)
+	if n.wasHealthy && !c.harmed(n) && !n.waitsForRecordFile() && (r.Code != ocf.FailedPromoted || !c.yieldsToRecord(n)) {
 		c.violate(HealthyStopped, "the monitor on %s has ended with %d after %s: %s", n.Name, r.Code, r.Took.Round(time.Millisecond), r.Reason)
 	}
 }

@@ -208,3 +208,8 @@ func (c *cluster) hidesDivergence(n, primary *node) bool {
 		return false
 	}
 }
+
+// waitsForRecordFile reports whether the agent has to read its record from a disk that hangs, because /run had no room for the copy.
+func (n *node) waitsForRecordFile() bool {
+	return n.SystemDisk.Hung() && (n.host.RunFull || n.runWasFull > 0) && !n.host.HasRecordCopy()
+}

@@ -30,6 +30,9 @@ func (r *record) losePower() {
 	r.flushed, r.copied = r.written, ""
 }
 
+// HasRecordCopy reports whether the record can be read without the disk.
+func (h *Host) HasRecordCopy() bool { return h.record.copied != "" }
+
 func (v view) RecordFile(string) system.RecordFile { return recordFile{v} }
 
 // recordFile implements system.RecordFile.

@@ -109,8 +109,8 @@ func (c *Cluster) Split(m, other *machine.Node) Split {
 // LastCommon returns where the WAL ends that two nodes share.
 func (c *Cluster) LastCommon(m, other *machine.Node) wal.LSN {
 	r := c.on(other).data.wal.last()
-	for !c.on(m).data.wal.holds(r) {
-		r = r.prev
+	if first := c.on(m).data.wal.firstLacking(r); first != nil {
+		r = first.prev
 	}
 	return r.end
 }

@@ -68,21 +68,24 @@ func (l *walLog) lastFlushed() *record { return l.records[l.flushed-1] }
 
 func (l *walLog) holds(r *record) bool { return r.index < len(l.records) && l.records[r.index] == r }
 
-// split returns how this WAL and that which ends with r part.
-func (l *walLog) split(r *record) Split {
-	if l.holds(r) {
-		return VisibleOrNone
+// firstLacking returns the first record on the way to r that this WAL lacks, or nil if it holds r.
+func (l *walLog) firstLacking(r *record) (first *record) {
+	for ; !l.holds(r); r = r.prev {
+		first = r
 	}
-	for !l.holds(r.prev) {
-		r = r.prev
-	}
-	switch {
-	case r.index == len(l.records) || l.records[r.index].timeline != r.timeline:
+	return first
+}
+
+// split returns how this WAL and that which ends with last part.
+func (l *walLog) split(last *record) Split {
+	switch r := l.firstLacking(last); {
+	case r == nil || r.index == len(l.records) || l.records[r.index].timeline != r.timeline:
 		return VisibleOrNone
 	case r.timeline == r.prev.timeline:
 		return WithinTimeline
+	default:
+		return SameTimelineTwice
 	}
-	return SameTimelineTwice
 }
 
 // after returns the index of the first record that ends beyond an LSN.
