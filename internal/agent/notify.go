@@ -59,7 +59,9 @@ func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 // beforeStart prepares this node for the start of an instance on another one.
 func (a *agent) beforeStart(ctx context.Context) error {
 	a.Standby.BeforeStart()
-	return a.Records.BeforeStart(ctx)
+	var senders error
+	record := parallel.Beside(func() { senders = a.List.BeforeStart(ctx) }, func() error { return a.Records.BeforeStart(ctx) })
+	return errors.Join(senders, record)
 }
 
 // beforeDemote does ahead of time, while clients can still write, what the demotion and the promotion would have to wait for.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -65,6 +66,12 @@ func (v *View) WALSenders(ctx context.Context) map[int]pg.WALSender {
 		senders[sender.PID] = sender
 	}
 	return senders
+}
+
+// WALSendersTo returns the walsenders that serve the standbys of these nodes, in the order of their PIDs.
+func (v *View) WALSendersTo(ctx context.Context, nodes []string) []pg.WALSender {
+	senders := slices.SortedFunc(maps.Values(v.WALSenders(ctx)), func(a, b pg.WALSender) int { return a.PID - b.PID })
+	return slices.DeleteFunc(senders, func(s pg.WALSender) bool { return s.Logical || !slices.Contains(nodes, s.Name) })
 }
 
 // newShutdownWait returns the wait of a shutdown that begins now.

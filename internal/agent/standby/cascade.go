@@ -2,8 +2,6 @@ package standby
 
 import (
 	"context"
-	"maps"
-	"slices"
 	"time"
 
 	"pgsqlms/internal/agent/action"
@@ -61,13 +59,8 @@ func (sb *Monitor) endCascade(ctx context.Context, status pg.Status) {
 
 // endSendersTo ends the walsenders that serve these nodes. A backup or a replica outside the cluster may also stream from a standby.
 func (sb *Monitor) endSendersTo(ctx context.Context, nodes []string) {
-	senders := sb.server.WALSenders(ctx)
-	for _, pid := range slices.Sorted(maps.Keys(senders)) {
-		sender := senders[pid]
-		if !slices.Contains(nodes, sender.Name) {
-			continue
-		}
-		if err := sb.db.EndSender(pg.Worker{PID: pid}); err != nil {
+	for _, sender := range sb.server.WALSendersTo(ctx, nodes) {
+		if err := sb.db.EndSender(pg.Worker{PID: sender.PID}); err != nil {
 			sb.log.Infof("the connection that %s made during the switchover is left to PostgreSQL: %v", sender.Name, err)
 		}
 	}

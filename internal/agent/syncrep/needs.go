@@ -25,6 +25,7 @@ type Cluster interface {
 type Postgres interface {
 	Checkup(ctx context.Context) (pg.Checkup, error)
 	Connect(ctx context.Context) (system.Conn, error)
+	EndSender(w pg.Worker) error
 }
 
 // Host is what this package needs of the host, out of system.Host.
