@@ -31,7 +31,7 @@ func receiveAs(t *testing.T, primary agenttest.RealInstance, name, directory str
 }
 
 func TestRealStandbyThatIsStartedAgainCountsOnce(t *testing.T) {
-	a := agenttest.RealAgent(t, "")
+	a := agenttest.RealAgent(t, "wal_sender_timeout = 0\n")
 	a.Promoted(t)
 	ended := a.HangingCommit(t)
 	a.Configure(t, "synchronous_standby_names = 'ANY 2 (a, c)'\n")
@@ -46,9 +46,13 @@ func TestRealStandbyThatIsStartedAgainCountsOnce(t *testing.T) {
 	receiveAs(t, a, "outside", "outside")
 	await(confirming, "a,outside")
 	require.NoError(t, syscall.Kill(lost, syscall.SIGSTOP))
+	a.SQL(t, "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 8 << 20)); CHECKPOINT") // the walsender's buffer is full
+	await("SELECT count(*) FROM pg_stat_replication WHERE application_name = 'outside' AND flush_lsn - "+
+		"(SELECT flush_lsn FROM pg_stat_replication WHERE application_name = 'a') > 8 << 20", "1")
 
 	agenttest.NextAction(a.Agent, "notify", "promoted_uname=b", "start_uname=a")
 	require.NoError(t, a.List.BeforeStart(t.Context()))
+	require.Equal(t, "outside", a.SQL(t, confirming))
 	receiveAs(t, a, "a", "after")
 	agenttest.StillHangs(t, ended)
 	await(confirming, "a,outside")
