@@ -3,6 +3,7 @@ package diverge
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/reason"
@@ -54,6 +55,9 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) er
 	}
 	known, _ := j.recordOrStored(ctx)
 	promoted := action.Without(j.req.Notify.Promoted, j.req.Node())
+	if known.Record != nil && slices.Contains(promoted, known.Record.LastToldToPromote()) {
+		known.VotedFor = nil // Pacemaker has promoted the record's node, and no other candidate
+	}
 	left := func(t wal.Timeline) bool { return known.MayHaveLeft(t) || known.Record.IsLeaving(t, promoted...) }
 	wait := timing.StandbyQueryTimeout
 	switch {

@@ -87,12 +87,19 @@ func TestARecordFileThatCannotBeWrittenProvesNothing(t *testing.T) {
 }
 
 func TestWithoutTheRecordAStartGoesByTheStoredVotes(t *testing.T) {
-	for candidate, refused := range map[string]bool{"c": false, "b": true} {
+	for name, c := range map[string]struct {
+		votedFor, promoted string
+		refused            bool
+	}{
+		"a vote for the record's primary":  {"c", "b", false},
+		"a vote for its successor":         {"b", "b", true},
+		"a vote for a candidate that lost": {"b", "c", false},
+	} {
 		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=3 timeline=1 node=c sync=c:1:a,b", map[string]string{})
-		a.Records.StoreOrLog(t.Context(), func(s election.Stored) election.Stored { return s.Voting(nil, candidate) })
-		a.DB, cluster.Failing = besideOldPrimary{a.DB}, context.DeadlineExceeded
+		a.Records.StoreOrLog(t.Context(), func(s election.Stored) election.Stored { return s.Voting(nil, c.votedFor) })
+		a.DB, cluster.Failing, a.Req.Notify.Promoted = besideOldPrimary{a.DB}, context.DeadlineExceeded, []string{c.promoted}
 		a.Wire()
 		err := a.Divergence.RefuseOldPrimary(t.Context(), pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1})
-		assert.Equal(t, refused, err != nil, candidate)
+		assert.Equal(t, c.refused, err != nil, name)
 	}
 }
