@@ -63,14 +63,17 @@ func (k *Keeper) lowerOldPrimary(ctx context.Context, self string, record *elect
 // after a failure. Pacemaker computes a new transition only when something changes.
 func (k *Keeper) RetryPromotion(ctx context.Context) {
 	n, self := k.req.Notify, k.req.Node()
-	restarted := slices.Contains(n.Promoted, self) || k.req.StoppedNext() && k.req.NoOtherPrimary()
-	if !restarted || len(n.Promote) > 0 {
+	least, wasPromoted := 0, slices.Contains(n.Promoted, self)
+	if wasPromoted { // a promotion that was refused before it began would be refused again, and use up migration-threshold
+		least = election.ScorePrimary
+	}
+	if restarted := wasPromoted || k.req.StoppedNext() && k.req.NoOtherPrimary(); !restarted || len(n.Promote) > 0 {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	scores, err := k.Read(ctx, n.Active)
-	if err == nil && currentOf(scores, self).atLeast(0) && !anyOtherPromotable(scores, self) {
+	if err == nil && currentOf(scores, self).atLeast(least) && !anyOtherPromotable(scores, self) {
 		_, err = k.Nominate(ctx, self, self, scores)
 	}
 	if err != nil {
