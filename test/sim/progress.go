@@ -101,7 +101,7 @@ func (c *cluster) certainWinner(last *node) *node {
 		return nil
 	}
 	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !c.canVote(dc, n) })
-	if c.seemsToHavePrimary(dc, voters) || c.votedForAbsent(dc, voters) || !slices.Contains(voters, last) && len(voters) < len(c.nodes)-1 {
+	if c.seemsToHavePrimary(dc, voters) || c.votedForAbsent(dc, voters) || c.lacksVoters(dc, voters, last) {
 		return nil
 	}
 	asked := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !slices.Contains(voters, n) && n.heldStandby == 0 })
@@ -111,6 +111,19 @@ func (c *cluster) certainWinner(last *node) *node {
 		}
 	}
 	return nil
+}
+
+// lacksVoters reports whether more than one node cannot vote, and the last primary does not make up for them. It does not if it has
+// been stopped since, and they are enough for an election of their own.
+func (c *cluster) lacksVoters(dc *machine.Node, voters []*node, last *node) bool {
+	var absent []string
+	for _, n := range c.nodes {
+		if !slices.Contains(voters, n) {
+			absent = append(absent, n.Name)
+		}
+	}
+	r, _ := election.ParseRecord(c.pacemaker.Record(dc)) // isPlainElection has read it
+	return len(absent) > 1 && (!slices.Contains(voters, last) || last.startBegan > c.ledger.last.acknowledged && r.SettledBy(absent))
 }
 
 // isPlainElection reports whether the last primary is gone, and neither a fault nor the record makes the election harder.
