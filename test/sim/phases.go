@@ -108,12 +108,17 @@ func (c *cluster) awaitsAbsentNode() bool {
 // other nodes have diverged from that one, they may show their divergence instead.
 func (c *cluster) awaitsDamagedNode() bool {
 	damaged := func(n *node) bool {
-		return c.failsForDamage(n) || n.damagedAt != never && c.postgres.EndsBeforeConsistency(n.Node) || n.rejoinBegun && !n.rejoins()
+		return c.failsForDamage(n) || c.staysInconsistent(n) || n.rejoinBegun && !n.rejoins()
 	}
 	isOnlyCopy := func(n *node) bool {
 		return damaged(n) && !slices.ContainsFunc(c.others(n), func(other *node) bool { return !c.showsDivergence(other) })
 	}
 	return c.primary() == nil && (c.awaits(damaged) || slices.ContainsFunc(c.nodes, isOnlyCopy))
+}
+
+// staysInconsistent reports whether a node's damaged WAL ends before it could accept connections. Its monitors fail, and say so.
+func (c *cluster) staysInconsistent(n *node) bool {
+	return n.damagedAt != never && c.postgres.EndsBeforeConsistency(n.Node)
 }
 
 func (c *cluster) showsDivergence(n *node) bool {
@@ -149,6 +154,9 @@ func (c *cluster) nothingCanRun() bool {
 	}
 	blocked := c.pacemaker.StartsAwaitProbe()
 	return c.pacemaker.Idle() && !slices.ContainsFunc(c.nodes, func(n *node) bool {
+		if c.staysInconsistent(n) && c.pacemaker.FailCount(dc, n.Node) > 0 {
+			return false
+		}
 		return n.server.running() && c.pacemaker.IsUp(n.Node) || !blocked && !n.heldAway() && !c.pacemaker.ShutsDown(n.Node) &&
 			c.pacemaker.FailCount(dc, n.Node) == 0
 	})
