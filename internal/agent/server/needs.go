@@ -16,6 +16,8 @@ type Postgres interface {
 	Backlog(ctx context.Context, c pg.ControlData) (end wal.Position, bytes uint64, err error)
 	BackupLabel() (bool, error)
 	ClearStalePidFile() (bool, error)
+	ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error)
+	FlushedAt(ctx context.Context, c pg.Conninfo, system string) (wal.Position, error)
 	Connect(ctx context.Context) (system.Conn, error)
 	Control(ctx context.Context) (pg.ControlData, error)
 	EndPrograms(w pg.Worker, atOnce bool) error

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
@@ -30,6 +31,21 @@ type View struct {
 func (v *View) PostmasterRuns() bool {
 	processes, err := v.db.Processes()
 	return err == nil && processes.Postmaster != 0 && !processes.Stopped
+}
+
+// IsPrimaryOn reports whether another node's server answers as a primary of this system, whatever Pacemaker takes it for.
+func (v *View) IsPrimaryOn(ctx context.Context, node string) bool {
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	control, err := v.db.Control(ctx)
+	var conninfo pg.Conninfo
+	if err == nil {
+		conninfo, err = v.db.ConfiguredConninfo(ctx)
+	}
+	if err == nil {
+		_, err = v.db.FlushedAt(ctx, conninfo.At(node), control.SystemIdentifier)
+	}
+	return errors.Is(err, pg.ErrPrimary)
 }
 
 // StartupProcess returns the process that replays WAL, if there is one.

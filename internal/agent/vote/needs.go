@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
 
@@ -19,9 +18,6 @@ type Cluster interface {
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
-	ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error)
-	Control(ctx context.Context) (pg.ControlData, error)
-	FlushedAt(ctx context.Context, c pg.Conninfo, system string) (wal.Position, error)
 	EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error)
 	SenderIsStandby(ctx context.Context, address string) (bool, error)
 	SkipTimeline(ctx context.Context, t wal.Timeline) error

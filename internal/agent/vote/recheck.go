@@ -89,17 +89,7 @@ func (v *Voter) silentPrimary(ctx context.Context, last *election.Record, t elec
 	if node == t.Candidate || !slices.Contains(t.Voters, node) || slices.Contains(election.NodesOf(votes), node) {
 		return "", false
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
-	defer cancel()
-	control, err := v.db.Control(ctx)
-	var conninfo pg.Conninfo
-	if err == nil {
-		conninfo, err = v.db.ConfiguredConninfo(ctx)
-	}
-	if err == nil {
-		_, err = v.db.FlushedAt(ctx, conninfo.At(node), control.SystemIdentifier)
-	}
-	return node, errors.Is(err, pg.ErrPrimary)
+	return node, v.server.IsPrimaryOn(ctx, node)
 }
 
 var errVotesChanged = errors.New("another node has taken back the vote that it gave, or has given another one")
