@@ -80,12 +80,15 @@ func (rk *Keeper) detectOutsidePrimary(ctx context.Context, record *election.Rec
 // mayBeTakenForStandby reports whether timeline t may come from the record's primary, although Pacemaker shows that as a standby.
 // It does so after each reload until the next monitor's result, and after an aborted one until it has promoted the node again.
 // The node has its promotion score all the while. If it is a standby after all, that score has it promoted, and the promotion
-// looks for a primary outside the cluster, too.
+// looks for a primary outside the cluster, too. Without a score its server is asked, because attrd may have lost the score.
 func (rk *Keeper) mayBeTakenForStandby(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
 	if IsUnrecorded(record, t) {
 		return false, nil
 	}
 	node := record.LastToldToPromote()
 	scores, err := rk.crm.Scores(ctx, rk.req.Instance, []string{node})
-	return node != rk.req.Node() && scores[node] > 0, err
+	if err != nil || node == rk.req.Node() {
+		return false, err
+	}
+	return scores[node] > 0 || rk.server.IsPrimaryOn(ctx, node), nil
 }
