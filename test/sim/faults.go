@@ -310,6 +310,7 @@ func slowCall(i *injection) func() {
 	if i.call != nil && i.fault.When.Delay == 0 {
 		i.delay = i.random.Between(0, machine.Pick(i.random, time.Second, 4*time.Second, 15*time.Second))
 		i.of(i.call.Process.Node).harmEnded = i.world.Elapsed()
+		i.progress.lastSeen[SlowCall] = max(i.progress.lastSeen[SlowCall], i.world.Elapsed()+i.delay)
 		i.call.Process.Node.Notef("the call takes %s", i.delay.Round(time.Millisecond))
 	}
 	return nil

@@ -136,7 +136,7 @@ func (c *cluster) inject(f Fault, call *machine.Call) time.Duration {
 	if f.From != NextFault {
 		c.reach(NextFault)
 	}
-	c.progress.lastSeen[f.Kind] = c.world.Elapsed()
+	c.progress.lastSeen[f.Kind] = max(c.progress.lastSeen[f.Kind], c.world.Elapsed())
 	c.lastTarget, c.lastFault = i.node, c.world.Elapsed()
 	c.result.Injected++
 	at := ""
