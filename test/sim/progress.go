@@ -139,8 +139,14 @@ func (c *cluster) isPlainElection(dc *machine.Node, last *node) bool {
 
 // canVote reports whether a node has been a member since the last commit, and can say where its WAL ends.
 func (c *cluster) canVote(dc *machine.Node, n *node) bool {
-	setAside := n.heldStandby > 0 && !n.server.running() && c.pacemaker.FailCount(dc, n.Node) == 0
+	setAside := n.heldStandby > 0 && !n.server.running() && !c.hasFailed(dc, n)
 	return n.lastOutside < c.ledger.last.acknowledged && (setAside || n.server.answers()) && !c.postgres.Replays(n.Node)
+}
+
+// hasFailed reports whether Pacemaker shows a failure on a node. A failed action stays when attrd has lost the fail count.
+func (c *cluster) hasFailed(dc *machine.Node, n *node) bool {
+	return c.pacemaker.FailCount(dc, n.Node) > 0 ||
+		slices.ContainsFunc(c.pacemaker.State(dc).Failures, func(f crm.Failure) bool { return f.Node == n.Name })
 }
 
 // seemsToHavePrimary reports whether the standbys may believe that there is one. They take the score of a stopped node, or of a
