@@ -66,7 +66,7 @@ func (c *cluster) observe(n *node) {
 	c.observeReach(n)
 	member := n.Running() && c.pacemaker.IsUp(n.Node) && c.pacemaker.Quorate(n.Node)
 	present := member && n.server.answers()
-	if !present {
+	if !present || n.SystemDisk.Hung() { // a vote is stored before it is given
 		n.lastAway = now
 	}
 	if !member {
