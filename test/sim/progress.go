@@ -201,7 +201,7 @@ func (c *cluster) checkPromotion(r pacemaker.Result) {
 }
 
 // checkReceivers reports a WAL receiver that stays halted beside a primary to which nothing has happened. Commits may wait for it.
-// One slow call in the notification is no excuse, but another candidate is. A diverged standby has to stay halted.
+// One slow call in the notification is no excuse, but another candidate is.
 // Until the record has the primary's timeline, a voter cannot know that it needs no hold.
 func (c *cluster) checkReceivers(primary *node) {
 	now := c.world.Elapsed()
@@ -217,11 +217,15 @@ func (c *cluster) checkReceivers(primary *node) {
 		since := c.progress.lastFree[n]
 		before := since - noticedWithin
 		if now-since > needlessHalt && c.onlyFaults(since, SlowCIB, SlowCall, AttrdSlow, BulkWrite, SlowReplay) && primary.lastAway < before &&
-			n.slowCalls[1] < before && max(c.progress.primarySince, c.progress.lastRival) < before &&
-			!c.postgres.Diverged(n.Node, primary.Node) {
+			n.slowCalls[1] < before && max(c.progress.primarySince, c.progress.lastRival) < before && c.couldStream(n, primary) {
 			c.violate(NeedlessHalt, "on %s, for %s: %s", n.Name, (now - since).Round(time.Second), c.describe())
 		}
 	}
+}
+
+// couldStream reports whether a node has not diverged from the primary, and that one still has the WAL that it needs.
+func (c *cluster) couldStream(n, primary *node) bool {
+	return !c.postgres.Diverged(n.Node, primary.Node) && !c.postgres.LacksWAL(n.Node, primary.Node)
 }
 
 // noteCandidate sees each notification.
