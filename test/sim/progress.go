@@ -139,7 +139,7 @@ func (c *cluster) isPlainElection(dc *machine.Node, last *node) bool {
 
 // canVote reports whether a node has been a member since the last commit, and can say where its WAL ends.
 func (c *cluster) canVote(dc *machine.Node, n *node) bool {
-	setAside := n.heldStandby > 0 && !n.server.running() && !c.hasFailed(dc, n)
+	setAside := n.heldStandby > 0 && !n.server.running() && !c.hasFailed(dc, n) && !c.postgres.CrashedAsPrimary(n.Node)
 	return n.lastOutside < c.ledger.last.acknowledged && (setAside || n.server.answers()) && !c.postgres.Replays(n.Node)
 }
 

@@ -3,6 +3,7 @@ package postgres
 import (
 	"time"
 
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -130,6 +131,12 @@ func (c *Cluster) LacksWAL(m, from *machine.Node) bool {
 func (c *Cluster) EndsBeforeConsistency(m *machine.Node) bool {
 	d := c.on(m).data
 	return d.wal.readable(d.checkpoint, d.history(d.minRecovery.Timeline)).end < d.minRecovery.LSN
+}
+
+// CrashedAsPrimary reports whether a node's data are those of a primary that was not shut down, and has not been started since.
+func (c *Cluster) CrashedAsPrimary(m *machine.Node) bool {
+	n := c.on(m)
+	return n.postmaster == nil && !n.data.standbySignal && n.data.state != pg.StateShutDown
 }
 
 // Setting returns the value that is in force, or without a postmaster the one in the files.
