@@ -1,5 +1,7 @@
 package hold
 
+import "context"
+
 const (
 	MaxRenewals              = maxRenewals
 	MaxRenewalsWhilePromoted = maxRenewalsWhilePromoted
@@ -8,3 +10,5 @@ const (
 func (h *Holder) Expire(own Marker) { h.expire(own) }
 
 func (h *Holder) IsCurrent(own Marker) bool { return h.isCurrent(own) }
+
+func (h *Holder) AwaitPrimary(ctx context.Context) { h.awaitPrimary(ctx) }

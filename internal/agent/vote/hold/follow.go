@@ -80,7 +80,12 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 
 // awaitPrimary returns a channel that delivers the new primary as soon as it answers. A timeline later than this standby's is not
 // enough: a standby that lags by a promotion would take the primary that is being replaced for the new one.
-func (h *Holder) awaitPrimary(ctx context.Context) <-chan pg.Upstream {
+//
+// The questions end with the hold, but do not see its deadline. The hosts of a list share the time that is left, so the last question
+// would skip an old primary that the WAL receiver then reaches.
+func (h *Holder) awaitPrimary(hold context.Context) <-chan pg.Upstream {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(hold))
+	context.AfterFunc(hold, cancel)
 	appeared, replaced := make(chan pg.Upstream, 1), h.replacedTimeline()
 	go func() {
 		up, found, err := h.db.AwaitPrimary(ctx)

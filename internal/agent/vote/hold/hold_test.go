@@ -129,3 +129,29 @@ func TestWhoMayStreamOn(t *testing.T) {
 		require.Equal(t, c.want, hold.MayStreamOn(&record, c.candidate, vote), name)
 	}
 }
+
+// asked is an instance that hands over the context of its question to the primary.
+type asked struct {
+	system.Postgres
+	with chan context.Context
+}
+
+func (a asked) AwaitPrimary(ctx context.Context) (pg.Upstream, bool, error) {
+	a.with <- ctx
+	return pg.Upstream{}, false, nil
+}
+
+func TestTheEndOfAHoldShortensNoQuestionToAHost(t *testing.T) {
+	a, _ := agenttest.New(nil)
+	instance := asked{a.DB, make(chan context.Context)}
+	a.DB = instance
+	a.Wire()
+	held, end := context.WithTimeout(t.Context(), time.Hour)
+	a.Receiver.AwaitPrimary(held)
+	question := <-instance.with
+	_, bounded := question.Deadline()
+	require.False(t, bounded)
+	require.NoError(t, question.Err())
+	end()
+	<-question.Done()
+}
