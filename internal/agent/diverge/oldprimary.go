@@ -54,11 +54,14 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) er
 		return nil
 	}
 	known, _ := j.recordOrStored(ctx)
-	promoted := action.Without(j.req.Notify.Promoted, j.req.Node())
-	if known.Record != nil && slices.Contains(promoted, known.Record.LastToldToPromote()) {
-		known.VotedFor = nil // Pacemaker has promoted the record's node, and no other candidate
+	record, promoted := known.Record, action.Without(j.req.Notify.Promoted, j.req.Node())
+	// A refused start lasts until a cleanup, so a stored vote counts only if its candidate has been promoted.
+	votes := known.Knowledge(false)
+	elected := record != nil && slices.ContainsFunc(action.Without(promoted, record.Node), votes.HasVotedFor)
+	promoted = append(promoted, record.Successors()...) // a successor may be down by now
+	left := func(t wal.Timeline) bool {
+		return record.HasLeft(t, promoted...) || elected && t <= record.History.Timeline
 	}
-	left := func(t wal.Timeline) bool { return known.MayHaveLeft(t) || known.Record.IsLeaving(t, promoted...) }
 	wait := timing.StandbyQueryTimeout
 	switch {
 	case left(control.LatestTimeline()):

@@ -92,6 +92,7 @@ func TestWithoutTheRecordAStartGoesByTheStoredVotes(t *testing.T) {
 		refused            bool
 	}{
 		"a vote for the record's primary":  {"c", "b", false},
+		"a vote, and nobody is promoted":   {"b", "a", false},
 		"a vote for its successor":         {"b", "b", true},
 		"a vote for a candidate that lost": {"b", "c", false},
 	} {
