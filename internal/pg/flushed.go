@@ -65,6 +65,17 @@ func (i *Instance) FlushedAt(ctx context.Context, c Conninfo, system string) (wa
 	return wal.Position{Timeline: w.controlTimeline, LSN: max(w.receive, w.replay)}, nil
 }
 
+// IsPrimaryAt reports whether another server answers as a primary of that system. It does not wait for a WAL receiver.
+func (i *Instance) IsPrimaryAt(ctx context.Context, c Conninfo, system string) bool {
+	conn, err := i.ConnectRemote(ctx, c)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	r, err := conn.single(ctx, "SELECT pg_catalog.pg_is_in_recovery(), (pg_catalog.pg_control_system()).system_identifier", 2)
+	return err == nil && !r.bool(0) && r.text(1) == system
+}
+
 func (c *Conn) awaitNoReceiver(ctx context.Context, system string) error {
 	for seen := false; ; seen = true {
 		r, err := c.single(ctx, receivesSQL, 2)

@@ -81,3 +81,17 @@ func TestRealAwaitPrimary(t *testing.T) {
 	require.NoError(t, other.Promote(t.Context()))
 	require.True(t, there(time.Minute))
 }
+
+func TestRealIsPrimaryAtAnswersWhileAStandbyStreams(t *testing.T) {
+	primary := newPrimary(t).start()
+	standby := newStandby(t, primary, "b").start()
+	primary.waitStreaming("b")
+	system := primary.sql("SELECT system_identifier FROM pg_control_system()")
+	conninfo, err := standby.ConfiguredConninfo(t.Context())
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	require.False(t, standby.IsPrimaryAt(ctx, conninfo.At(standby.file("socket")), system))
+	require.True(t, standby.IsPrimaryAt(ctx, conninfo, system))
+	require.False(t, standby.IsPrimaryAt(ctx, conninfo, "1"), "another system")
+}

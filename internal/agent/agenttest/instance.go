@@ -32,9 +32,6 @@ func (f *FakeInstance) ConfiguredConninfo(ctx context.Context) (pg.Conninfo, err
 	return pg.New(pg.Config{PGData: os.DevNull, User: self}).ReadConninfo(ctx, "host=vip")
 }
 
-func (f *FakeInstance) FlushedAt(_ context.Context, c pg.Conninfo, _ string) (wal.Position, error) {
-	if c.Host() == f.PrimaryOn {
-		return wal.Position{}, pg.ErrPrimary
-	}
-	return wal.Position{}, nil
+func (f *FakeInstance) IsPrimaryAt(_ context.Context, c pg.Conninfo, _ string) bool {
+	return c.Host() == f.PrimaryOn
 }

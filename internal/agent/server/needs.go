@@ -17,7 +17,7 @@ type Postgres interface {
 	BackupLabel() (bool, error)
 	ClearStalePidFile() (bool, error)
 	ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error)
-	FlushedAt(ctx context.Context, c pg.Conninfo, system string) (wal.Position, error)
+	IsPrimaryAt(ctx context.Context, c pg.Conninfo, system string) bool
 	Connect(ctx context.Context) (system.Conn, error)
 	Control(ctx context.Context) (pg.ControlData, error)
 	EndPrograms(w pg.Worker, atOnce bool) error

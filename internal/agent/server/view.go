@@ -38,14 +38,11 @@ func (v *View) IsPrimaryOn(ctx context.Context, node string) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	control, err := v.db.Control(ctx)
-	var conninfo pg.Conninfo
-	if err == nil {
-		conninfo, err = v.db.ConfiguredConninfo(ctx)
+	if err != nil {
+		return false
 	}
-	if err == nil {
-		_, err = v.db.FlushedAt(ctx, conninfo.At(node), control.SystemIdentifier)
-	}
-	return errors.Is(err, pg.ErrPrimary)
+	conninfo, err := v.db.ConfiguredConninfo(ctx)
+	return err == nil && v.db.IsPrimaryAt(ctx, conninfo.At(node), control.SystemIdentifier)
 }
 
 // StartupProcess returns the process that replays WAL, if there is one.

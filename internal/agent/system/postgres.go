@@ -115,6 +115,7 @@ type Upstream interface {
 	AwaitPrimary(ctx context.Context) (u pg.Upstream, found bool, err error)
 	FirstServer(ctx context.Context) (pg.Server, error)
 	FlushedAt(ctx context.Context, c pg.Conninfo, system string) (wal.Position, error)
+	IsPrimaryAt(ctx context.Context, c pg.Conninfo, system string) bool
 	RecordLengthAt(ctx context.Context, c pg.Conninfo, begin wal.Position) (uint32, error)
 	SenderIsStandby(ctx context.Context, address string) (bool, error)
 }

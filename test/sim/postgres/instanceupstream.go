@@ -113,6 +113,11 @@ func (i *instance) FlushedAt(ctx context.Context, c pg.Conninfo, _ string) (wal.
 	return wal.Position{Timeline: s.data.control().LatestTimeline(), LSN: s.standing().End.LSN}, nil
 }
 
+func (i *instance) IsPrimaryAt(ctx context.Context, c pg.Conninfo, _ string) bool {
+	s, err := i.dial(ctx, "FlushedAt", c.Host()) // under this name the saved plans keep their timing
+	return err == nil && !s.inRecovery()
+}
+
 func (i *instance) RecordLengthAt(ctx context.Context, c pg.Conninfo, begin wal.Position) (uint32, error) {
 	s, err := i.dial(ctx, "RecordLengthAt", c.Host())
 	if err != nil {
