@@ -194,7 +194,7 @@ func (j *checker) settingsOf(node string) {
 	const check = "settings"
 	c, answered := j.checkup(node)
 	if !answered {
-		j.unasked(check, node, c.Err)
+		j.notQueried(check, node, c.Err)
 		return
 	}
 	before := len(j.all)
@@ -243,8 +243,8 @@ func (j *checker) archivingAndRights(check, node string, c survey.Checkup) {
 	}
 }
 
-// unasked reports a node whose instance could not be queried. err is the reason, or nil if no attempt was made.
-func (j *checker) unasked(check, node string, err error) {
+// notQueried reports a node whose instance could not be queried. err is the reason, or nil if no attempt was made.
+func (j *checker) notQueried(check, node string, err error) {
 	why := "nothing says how to connect, or it does not run"
 	if err != nil {
 		why = console.FirstLine(err)
@@ -528,13 +528,13 @@ func ReasonOfSlot(slot pg.Slot) string {
 // if that standby never comes back.
 func (j *checker) unusedSlotAdvice(node string, slot pg.Slot) (expected, todo string) {
 	drop := dropSlot(j.Resource, node, slot.Name)
-	var unasked []string
+	var notQueried []string
 	for _, other := range j.nodes() {
 		c, answered := j.checkup(other)
 		switch {
 		case other == node, slot.Logical: // no standby uses a logical slot
 		case !answered:
-			unasked = append(unasked, other)
+			notQueried = append(notQueried, other)
 		case c.Settings["primary_slot_name"] != slot.Name:
 		case node == j.Primary:
 			return other + " to stream by it", "look why " + other + " does not: pgsqlms status; only if it never comes back, " + drop
@@ -542,8 +542,8 @@ func (j *checker) unusedSlotAdvice(node string, slot pg.Slot) (expected, todo st
 			return "a slot on a standby that keeps nothing: it fills the disk", RecreateSlot(j.Resource, node, slot.Name, "")
 		}
 	}
-	if len(unasked) > 0 {
-		return "a slot in use: whether " + strings.Join(unasked, " or ") + " uses it is not known", "bring these back; only if the slot is not needed any more, " + drop
+	if len(notQueried) > 0 {
+		return "a slot in use: whether " + strings.Join(notQueried, " or ") + " uses it is not known", "bring these back; only if the slot is not needed any more, " + drop
 	}
 	return "no unused slot: it fills the disk", "only if the slot is not needed any more, " + drop
 }

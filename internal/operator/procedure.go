@@ -21,7 +21,7 @@ type procedure interface {
 	// was confirmed still holds.
 	recheck(ctx context.Context) (outcome, error)
 
-	// runAction executes the plan and prints the result.
+	// execute carries out the plan and prints the result.
 	execute(ctx context.Context) (ExitCode, error)
 
 	// end prints an outcome and returns its exit code.

@@ -83,7 +83,7 @@ func (p *rejoinProcedure) plan(ctx context.Context) (outcome, error) {
 
 func (p *rejoinProcedure) planText(s console.Style) string { return p.v.planText(s) }
 
-// recheck leaves the check to rejoiner.runAction. That makes it under the lock of the data directory, and also without a
+// recheck leaves the check to rejoiner.execute. That makes it under the lock of the data directory, and also without a
 // confirmation, because another rejoin may have run in between.
 func (p *rejoinProcedure) recheck(context.Context) (outcome, error) { return proceed, nil }
 

@@ -230,6 +230,6 @@ func RowOf(r *pg.Report, node string) (found *pg.StandbyReport) {
 
 // ByPacemaker returns a survey for a later state of the cluster. It has no answers from PostgreSQL, and no local node.
 func (s Survey) ByPacemaker(state crm.State) Survey {
-	unasked := Answer{Err: ErrNotAsked}
-	return Survey{Taken: s.Taken, State: state, CIB: s.CIB, Resource: s.Resource, Local: unasked, ByAddress: unasked}
+	notAsked := Answer{Err: ErrNotAsked}
+	return Survey{Taken: s.Taken, State: state, CIB: s.CIB, Resource: s.Resource, Local: notAsked, ByAddress: notAsked}
 }
