@@ -59,9 +59,7 @@ func (c *cluster) attend() {
 			n.PowerOff()
 			c.world.After(attendEvery, n.boot)
 		case primary != nil && n != primary && c.needsRejoin(n, primary):
-			if !n.runs(metadata.RepairProcess) || c.needsPerson(n, primary) {
-				n.Start(rejoinProcess, c.rejoinByHand)
-			}
+			c.attendDiverged(n, primary)
 		case c.rejoinBlocksElection(n):
 			// A rejoin refuses without a primary. The status then says to delete its constraint (diagnosis.Removal).
 			c.pacemaker.Unban(dc, crm.RejoinID(c.clone, n.Name))
@@ -71,6 +69,19 @@ func (c *cluster) attend() {
 			n.Notef("the administrator cleans up the failures")
 			c.pacemaker.Cleanup(dc, n.Node)
 		}
+	}
+}
+
+// attendDiverged rejoins a node, unless an automatic repair does. If the primary has outlived its fencing and a successor, the node may
+// hold acknowledged commits, and the primary is switched off instead.
+func (c *cluster) attendDiverged(n, primary *node) {
+	switch {
+	case primary.liedAt > primary.promotedAt && c.ledger.current.node != primary:
+		primary.Notef("the administrator reboots the node, which was reported as fenced")
+		primary.PowerOff()
+		c.world.After(attendEvery, primary.boot)
+	case !n.runs(metadata.RepairProcess) || c.needsPerson(n, primary):
+		n.Start(rejoinProcess, c.rejoinByHand)
 	}
 }
 
