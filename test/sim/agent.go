@@ -83,7 +83,7 @@ func (c *cluster) checkAction(r pacemaker.Result) {
 		}
 	}
 	n := c.of(r.Node)
-	if n.wasHealthy && !c.harmed(n) && !n.waitsForRecordFile() && (r.Code != ocf.FailedPromoted || !c.yieldsToRecord(n)) {
+	if n.wasHealthy && !c.harmed(n) && !c.excusesFailure(n, r) {
 		c.violate(HealthyStopped, "the monitor on %s has ended with %d after %s: %s", n.Name, r.Code, r.Took.Round(time.Millisecond), r.Reason)
 	}
 }

@@ -7,8 +7,10 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
+	"pgsqlms/test/sim/pacemaker"
 	"pgsqlms/test/sim/postgres"
 )
 
@@ -212,4 +214,9 @@ func (c *cluster) hidesDivergence(n, primary *node) bool {
 // waitsForRecordFile reports whether the agent has to read its record from a disk that hangs, because /run had no room for the copy.
 func (n *node) waitsForRecordFile() bool {
 	return n.SystemDisk.Hung() && (n.host.RunFull || n.runWasFull > 0) && !n.host.HasRecordCopy()
+}
+
+// excusesFailure reports whether the manual admits that this monitor of a healthy PostgreSQL fails.
+func (c *cluster) excusesFailure(n *node, r pacemaker.Result) bool {
+	return r.Code == ocf.FailedPromoted && c.yieldsToRecord(n) || r.Took >= timing.StandbyQueryTimeout && n.waitsForRecordFile()
 }
