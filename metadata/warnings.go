@@ -72,7 +72,7 @@ var warnings = []Warning{
 	{[]string{"the WAL receiver cannot be woken"},
 		"This standby receives nothing. Look for a `walreceiver` in state T (`ps`), and wake it with `kill -CONT`"},
 	{[]string{"it cannot be noted for how long the WAL receiver is halted"},
-		"`/run/resource-agents` is full or read-only: make room there. Until then the node votes without halting its WAL receiver, which matters only if the old primary still runs although fencing was reported"},
+		"`/run/resource-agents` is full or read-only: make room there. Until then the node votes without halting its WAL receiver, which matters only if the old primary still runs although fencing was reported. Its monitors may also have to read the record from the system disk, and fail if that hangs"},
 	{[]string{"this node has voted, and may confirm WAL to the old primary"},
 		"The WAL receiver could not be halted. It matters only if the old primary still runs although fencing was reported: look at the fence device"},
 	{[]string{"this node cannot follow the new primary, and does not connect to it"},

@@ -26,7 +26,7 @@ type process struct {
 	unbounded func(context.Context, system.System, Process, ocf.Request, *ocf.Logger) ocf.ExitCode
 }
 
-// processes returns the table of all background processes.
+// processes returns the table of all background processes of the actions.
 //
 // background.Launcher starts all of them but store-record. The launcher passes on the action's environment and does not wait,
 // whereas a vote must wait for the exit code of store-record, which gets the file's content in an environment of its own. So
