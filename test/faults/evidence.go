@@ -2,6 +2,7 @@ package faults
 
 import (
 	"fmt"
+	"strconv"
 	"time"
 
 	"pgsqlms/test/lab"
@@ -81,6 +82,12 @@ type Divergence struct {
 
 // half says that the node holds nothing that the primary lacks: it is PostgreSQL that cannot go on.
 func (d Divergence) half() bool { return halfSegment.MatchString(d.Said) }
+
+// promotable reports whether the node has a promotion score that is not negative.
+func (d Divergence) promotable() bool {
+	score, err := strconv.Atoi(d.Score)
+	return d.Score != "" && (err != nil || score >= 0)
+}
 
 func (d Divergence) what() string {
 	if d.half() {

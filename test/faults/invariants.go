@@ -5,7 +5,6 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -278,7 +277,7 @@ func divergedSeen(e Evidence, _ Allowance, f *Finding) {
 		}
 	}
 	for _, d := range e.Diverged {
-		if score, err := strconv.Atoi(d.Score); d.Score != "" && (err != nil || score >= 0) {
+		if d.promotable() {
 			f.breach("%s %s (%s), and its promotion score is %s", d.Node, d.what(), d.Said, d.Score)
 		}
 		if d.Shown == "" {

@@ -227,7 +227,8 @@ func (p *Play) settleDiverged(ctx context.Context, node, said string) error {
 // asker is how the state of the cluster is asked for.
 type asker func(context.Context) (*lab.Status, error)
 
-// awaitShown waits until the cluster shows the divergence.
+// awaitShown waits until the cluster shows the divergence. The agent withdraws a diverged node's score before it shows that. After
+// a failed start it is the primary's next monitor that does, so on half a segment that is awaited, too.
 func (d *Divergence) awaitShown(ctx context.Context, bound time.Duration, ask asker) error {
 	return lab.Await(ctx, bound, 500*time.Millisecond, func(ctx context.Context) error {
 		status, err := ask(ctx)
@@ -237,6 +238,9 @@ func (d *Divergence) awaitShown(ctx context.Context, bound time.Duration, ask as
 		d.Score, d.Shown = status.Nodes[d.Node].Score, d.shownBy(status)
 		if d.Shown == "" {
 			return errors.New("nothing shows it")
+		}
+		if d.half() && d.promotable() {
+			return errors.New("it still has a promotion score")
 		}
 		return nil
 	})

@@ -108,3 +108,22 @@ func TestADivergenceIsShown(t *testing.T) {
 		assert.Equal(t, Divergence{Node: "n3", Said: forkedSaid, Score: "1000"}, d)
 	})
 }
+
+// A node whose start has failed keeps its score until the primary's next monitor. A diverged one has withdrawn it by itself.
+func TestTheScoreIsAwaitedOnlyAfterAFailedStart(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const bound = 15 * time.Second
+		shown := map[string]string{"pgsqld-status": "diverged: left timeline 3"}
+		scored, withdrawn := lab.NodeStatus{Score: "990", Attributes: shown}, lab.NodeStatus{Score: "-1000", Attributes: shown}
+
+		half := Divergence{Node: "n3", Said: halfSaid}
+		assert.NoError(t, half.awaitShown(t.Context(), bound, looks(scored, withdrawn)))
+		assert.False(t, half.promotable())
+		assert.Error(t, half.awaitShown(t.Context(), bound, looks(scored)))
+		assert.True(t, half.promotable())
+
+		forked := Divergence{Node: "n3", Said: forkedSaid}
+		assert.NoError(t, forked.awaitShown(t.Context(), bound, looks(scored, withdrawn)))
+		assert.True(t, forked.promotable())
+	})
+}
