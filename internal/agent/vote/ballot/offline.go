@@ -12,7 +12,6 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 )
@@ -42,51 +41,84 @@ func (b *Box) NominateWithOfflineVotes(
 	awaited := slices.DeleteFunc(slices.Clone(v.Members), func(node string) bool {
 		return !slices.ContainsFunc(n.Outcome.Awaits, func(w election.Wait) bool { return w.Primary == node || slices.Contains(w.Of, node) })
 	})
-	// Nodes with equal WAL each take themselves for the leader, and a stopped node answers only one request.
-	another := slices.ContainsFunc(v.Votes, func(o election.Vote) bool {
-		return o.Node < me.Node && o.Position == me.Position && o.Serial == me.Serial && !o.Replays
-	})
-	if n.Outcome.Leader != me.Node || another || len(awaited) == 0 {
+	if !mayRequestLSNs(v, n) || len(awaited) == 0 {
 		return n, nil
 	}
 	if b.lsnRequest(me.Node) == "" {
 		return n, b.requestLSNs(ctx, v, awaited)
 	}
-	answers, err := b.OfflineVotes(ctx, me.Node, election.NodesOf(v.Votes))
+	answers, displaced, err := b.readAnswers(ctx, me.Node, election.NodesOf(v.Votes))
 	v.Votes = slices.Concat(v.Votes, answers)
 	if again := election.Nominate(v); again.Outcome.Leader == me.Node {
 		n = again
 	}
+	if n.Node == "" && len(displaced) > 0 {
+		return n, b.repeatRequest(ctx, me.Node, displaced)
+	}
 	return n, err
 }
 
-// requestLSNs sends a request to all members that are stopped on purpose, if one of them is awaited: the election may turn out to
-// need the others only when it has counted that one's answer. It sends none as long as a primary may run.
-func (b *Box) requestLSNs(ctx context.Context, v election.Vacancy, awaited []string) error {
-	self := v.Votes[0].Node
-	s, err := b.crm.State(ctx)
-	if err != nil || !s.Settled() || len(s.Promoted(b.req.Instance)) > 0 {
-		return err
+// mayRequestLSNs reports whether this node is the one that asks, because a stopped node answers only one request. That is the leader.
+// The record's node wins a tie. Other nodes with equal WAL each take themselves for the leader, and the first by name asks.
+func mayRequestLSNs(v election.Vacancy, n election.Nomination) bool {
+	me := v.Votes[0]
+	if n.Outcome.Leader != me.Node {
+		return false
 	}
-	stopped := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool {
-		return !slices.Contains(v.Members, n.Name) || !b.peers.IsStoppedOnPurpose(s, n)
+	return v.Record != nil && v.Record.Node == me.Node || !slices.ContainsFunc(v.Votes, func(o election.Vote) bool {
+		return o.Node < me.Node && o.Position == me.Position && o.Serial == me.Serial && !o.Replays
 	})
-	if !slices.ContainsFunc(stopped, func(n crm.Node) bool { return slices.Contains(awaited, n.Name) }) {
-		return nil
+}
+
+// requestLSNs sends a request to all members that are stopped on purpose, if one of them is awaited: the election may turn out to
+// need the others only when it has counted that one's answer.
+func (b *Box) requestLSNs(ctx context.Context, v election.Vacancy, awaited []string) error {
+	stopped, err := b.stoppedOnPurpose(ctx, v.Members)
+	if !slices.ContainsFunc(stopped, func(node string) bool { return slices.Contains(awaited, node) }) {
+		return err
 	}
 	// The request is remembered even after an error, since it may have gone out.
 	b.state.Save(func(m *State) {
 		m.LSNRequestedAt, m.LSNRequestValidFor = b.host.Now(), max(lsnRequestValidity, 3*b.req.Interval)
 	})
-	return parallel.Each(stopped, func(n crm.Node) error {
-		b.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", n.Name)
-		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(probeRequestTimeout, time.Until(b.req.Deadline)/2))
-		defer cancel()
-		if err := b.crm.SetPrivate(wait, n.Name, b.req.Attribute(attrLSNRequest), b.lsnRequest(self)); err != nil {
+	return parallel.Each(stopped, func(node string) error { return b.sendRequest(ctx, v.Votes[0].Node, node) })
+}
+
+// repeatRequest sends the current request again to nodes that have answered another one since. It deletes those answers first, so
+// that a node which cannot answer is not probed in every monitor.
+func (b *Box) repeatRequest(ctx context.Context, self string, displaced []string) error {
+	stopped, err := b.stoppedOnPurpose(ctx, displaced)
+	return errors.Join(err, parallel.Each(stopped, func(node string) error {
+		if err := b.crm.DeletePrivate(ctx, node, b.req.Attribute(attrOfflineLSN)); err != nil {
 			return err
 		}
-		return b.crm.Probe(wait, b.req.Instance, n.Name)
-	})
+		return b.sendRequest(ctx, self, node)
+	}))
+}
+
+// stoppedOnPurpose returns those of the nodes that may be asked for their LSN: none, as long as a primary may run.
+func (b *Box) stoppedOnPurpose(ctx context.Context, nodes []string) (stopped []string, err error) {
+	s, err := b.crm.State(ctx)
+	if err != nil || !s.Settled() || len(s.Promoted(b.req.Instance)) > 0 {
+		return nil, err
+	}
+	for _, n := range s.Nodes {
+		if slices.Contains(nodes, n.Name) && b.peers.IsStoppedOnPurpose(s, n) {
+			stopped = append(stopped, n.Name)
+		}
+	}
+	return stopped, nil
+}
+
+// sendRequest sets the current request on a node, and asks for a probe there.
+func (b *Box) sendRequest(ctx context.Context, self, node string) error {
+	b.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", node)
+	wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(probeRequestTimeout, time.Until(b.req.Deadline)/2))
+	defer cancel()
+	if err := b.crm.SetPrivate(wait, node, b.req.Attribute(attrLSNRequest), b.lsnRequest(self)); err != nil {
+		return err
+	}
+	return b.crm.Probe(wait, b.req.Instance, node)
 }
 
 // lsnRequest returns this node's current request, which answers must quote. It is empty if there is none.
@@ -99,23 +131,38 @@ func (b *Box) lsnRequest(self string) string {
 }
 
 // OfflineVotes returns the answers to this node's request, except those of nodes that run an instance by now.
-func (b *Box) OfflineVotes(ctx context.Context, self string, running []string) (votes []election.Vote, err error) {
+func (b *Box) OfflineVotes(ctx context.Context, self string, running []string) ([]election.Vote, error) {
+	votes, _, err := b.readAnswers(ctx, self, running)
+	return votes, err
+}
+
+// readAnswers is OfflineVotes. displaced are the stopped nodes that have answered another running node instead, which asked while
+// it could not see this node's vote.
+func (b *Box) readAnswers(ctx context.Context, self string, running []string) (votes []election.Vote, displaced []string, err error) {
 	request := b.lsnRequest(self)
 	if request == "" {
-		return nil, nil
+		return nil, nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	answers, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrOfflineLSN))
 	for node, answer := range answers {
 		ballot, to, _ := strings.Cut(answer, requestSeparator)
-		if v, err := election.ParseBallot(node, ballot); err == nil && v.Witness && to == request && !slices.Contains(running, node) {
+		v, err := election.ParseBallot(node, ballot)
+		switch {
+		case err != nil || !v.Witness || slices.Contains(running, node):
+		case to == request:
 			votes = append(votes, v)
+		case requester(to) != self && slices.Contains(running, requester(to)):
+			displaced = append(displaced, node)
 		}
 	}
 	slices.SortFunc(votes, func(x, y election.Vote) int { return strings.Compare(x.Node, y.Node) })
-	return votes, err
+	return votes, displaced, err
 }
+
+// requester returns the node that has made a request.
+func requester(request string) string { return request[:max(0, strings.LastIndexByte(request, '@'))] }
 
 // PublishOfflineLSN answers an LSN request in a probe that has found the instance stopped. After any failure the election goes
 // on waiting.
@@ -136,7 +183,7 @@ func (b *Box) PublishOfflineLSN(ctx context.Context) {
 		return
 	}
 	_ = b.crm.DeletePrivate(wait, self, b.req.Attribute(attrLSNRequest)) // else the next probe answers once more
-	v, err := b.offlineVote(ctx, self, request[:max(0, strings.LastIndexByte(request, '@'))])
+	v, err := b.offlineVote(ctx, self, requester(request))
 	if err == nil {
 		b.log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s", action.FormatPosition(v.Position))
 		b.state.Save(func(m *State) { m.OfflineLSNPublished = true })

@@ -117,3 +117,33 @@ func TestOnlyOneOfTwoEqualNodesRequestsLSNs(t *testing.T) {
 	require.Empty(t, nominee("d"))
 	require.Len(t, cluster.Probed, 1)
 }
+
+// The other nodes take the record's node for the leader if it has as much WAL as they have, so none of them would ask.
+func TestTheRecordsNodeRequestsLSNsInATie(t *testing.T) {
+	cluster, a, _ := waitsForC(t)
+	v := election.Vacancy{
+		Members: []string{"a", "b", "c"}, Votes: []election.Vote{{Node: "b"}, {Node: "a"}}, Record: &election.Record{Node: "b"},
+	}
+	waits := election.Outcome{Leader: "b", Awaits: []election.Wait{{Of: []string{"c"}, Short: 1}}}
+	_, err := a.Ballots.NominateWithOfflineVotes(t.Context(), v, election.Nomination{Outcome: waits})
+	require.NoError(t, err)
+	require.Len(t, cluster.Probed, 1)
+}
+
+func TestARequestThatAnotherNodeHasDisplacedIsRepeated(t *testing.T) {
+	for to, probes := range map[string]int{
+		"d@1": 2,
+		"b@1": 1, // its own earlier one: the answer is on its way
+		"e@1": 1, // a node whose vote is not seen may not see this one's either, and would ask again, too
+	} {
+		cluster, _, nominee := waitsForC(t)
+		require.Empty(t, nominee("d"))
+		request := cluster.Attributes["c summons-pgsqld"]
+		cluster.Attributes["c witness-pgsqld"] = "serial=7 timeline=1 lsn=0/1000 witness=yes summons=" + to
+		for range 2 { // c does not answer, and is asked only once more
+			require.Empty(t, nominee("d"), to)
+			require.Len(t, cluster.Probed, probes, to)
+		}
+		require.Equal(t, request, cluster.Attributes["c summons-pgsqld"], "other nodes' answers to it still count")
+	}
+}
