@@ -140,7 +140,7 @@ func Step(s State, o Observation) (State, Decision) {
 		s.PrimaryAcceptsCount = countIf(o.Answer.Err == nil && o.Answer.Upstream.LetsStream(), s.PrimaryAcceptsCount)
 		return s, Decision{Action: Remedy, Remedies: s.remedies(o.Answer, o.Interval)}
 	case RestartRequested:
-		s.Restarted = o.Answer.Upstream.Timeline
+		s.RestartWanted = o.Answer.Upstream.Timeline
 	}
 	return s, Decision{}
 }
@@ -195,7 +195,7 @@ func stepRefused(s State, o Observation) (State, Decision) {
 
 // cleared returns the state of a standby that streams again. Undecided and Restarted stay.
 func (s State) cleared() State {
-	s.NotStreaming = false
+	s.NotStreaming, s.RestartWanted = false, 0
 	s.NoPrimaryCount, s.NotStreamingCount, s.PrimaryUnreachableCount, s.PrimaryAcceptsCount = 0, 0, 0, 0
 	return s.withReplay(nil)
 }
@@ -252,7 +252,7 @@ func (s State) remedies(a diverge.Answer, interval time.Duration) Remedies {
 	}
 	r.BypassArchive = true
 
-	// The replay waits for a timeline that is not the cluster's, or for the end of a record that is lost. A restart is requested once
+	// The replay waits for a timeline that is not the cluster's, or for the end of a record that is lost. It is restarted once
 	// for each timeline of the primary: if an archive restores the history file at every start, the age of that file proves nothing.
 	stuck := (up.StaleTargetTimeline != 0 || up.AtPartialRecord) && hasSettled(s.SameReplayCount, interval)
 	r.Restart = stuck && s.Restarted != up.Timeline

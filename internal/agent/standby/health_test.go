@@ -194,7 +194,12 @@ func TestAStuckReplayIsRestartedOncePerTimeline(t *testing.T) {
 	assert.False(t, asked(&s, time.Minute, accepted, 2).Restart, "it waits for the right timeline")
 	assert.True(t, asked(&s, time.Minute, stale, 2).Restart)
 	play(&s, time.Minute, Observation{Event: RestartRequested, Answer: stale})
-	assert.False(t, asked(&s, time.Minute, stale, 2).Restart)
+	assert.True(t, asked(&s, time.Minute, stale, 2).Restart, "Pacemaker has not restarted it yet")
+	s = s.KeptByStart()
+	s.NotStreaming = true
+	for range 3 {
+		assert.False(t, asked(&s, time.Minute, stale, 2).Restart)
+	}
 	stale.Upstream.Timeline++
 	assert.True(t, asked(&s, time.Minute, stale, 2).Restart)
 }

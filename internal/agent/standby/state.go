@@ -1,6 +1,7 @@
 package standby
 
 import (
+	"cmp"
 	"time"
 
 	"pgsqlms/internal/wal"
@@ -22,9 +23,11 @@ type State struct {
 	PrimaryUnreachableCount int     `json:"silent,omitempty"`    // no server answered at the primary's address
 	PrimaryAcceptsCount     int     `json:"willing,omitempty"`   // the primary would have let the standby stream
 
-	// Restarted is the primary's timeline for which a restart of this instance has been requested.
-	Restarted wal.Timeline `json:"restarted,omitempty"`
+	// The primary's timeline for which a restart of this instance has been requested, and that for which it has taken place. The request
+	// is repeated until then, because Pacemaker forgets a monitor's failure if the next monitor succeeds before the stop is scheduled.
+	RestartWanted wal.Timeline `json:"restartWanted,omitempty"`
+	Restarted     wal.Timeline `json:"restarted,omitempty"`
 }
 
 // KeptByStart returns the part of the state that is still valid after a start, a stop or a promotion.
-func (s State) KeptByStart() State { return State{Restarted: s.Restarted} }
+func (s State) KeptByStart() State { return State{Restarted: cmp.Or(s.RestartWanted, s.Restarted)} }
