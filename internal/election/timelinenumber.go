@@ -52,6 +52,20 @@ func (r *Record) lastSkipped() wal.Timeline {
 	return r.History.Timeline
 }
 
+// TimelineReplacedBy returns a timeline number that the promotion of candidate goes beyond, and that the last primary before it has
+// not: that one may still have been promoting. It is zero if there is no such primary.
+func (r *Record) TimelineReplacedBy(candidate string) wal.Timeline {
+	switch {
+	case r == nil || r.PromotedLast(candidate):
+		return 0
+	case len(r.Next) == 0:
+		return r.History.Timeline
+	case sameName(r.LastToldToPromote(), candidate):
+		return r.lastSkipped()
+	}
+	return r.lastSkipped() + 1
+}
+
 // hasVote reports whether node has voted since its promotion began. An earlier vote says nothing about how the promotion
 // ended.
 func (r *Record) hasVote(votes []Vote, node string) bool {

@@ -48,6 +48,25 @@ func TestAPromotionGoesPastWhatAnEarlierOneSkipped(t *testing.T) {
 	assert.Zero(t, r.Promoted("n2", first.History.After(9, 500), Rule{}).Reserved)
 }
 
+func TestAPrimaryThatWasStillPromotingIsNotTakenForItsSuccessor(t *testing.T) {
+	on := func(node string) Vote {
+		return Vote{Node: node, Position: wal.Position{Timeline: 4, LSN: 500}, History: wal.History{Timeline: 4}}
+	}
+	r := (*Record)(nil).Promoted("n1", wal.History{Timeline: 4}, Rule{})
+	assert.Zero(t, r.TimelineReplacedBy("n1"))
+	assert.EqualValues(t, 4, r.TimelineReplacedBy("n2"))
+
+	begun := wal.Timeline(4)
+	for _, candidate := range []string{"n3", "n1", "n2"} {
+		last := HighestTimeline(on(candidate), nil, &r)
+		assert.Equal(t, begun, r.TimelineReplacedBy(candidate), "before %s writes", candidate)
+		r, _ = r.Promoting(on(candidate), Rule{})
+		r = r.Skipping(4, last)
+		assert.Equal(t, last, r.TimelineReplacedBy(candidate), "after %s has written", candidate)
+		begun = last + 1
+	}
+}
+
 func TestNodesInDoubtBeginDifferentTimelines(t *testing.T) {
 	for last := wal.Timeline(1); last < 10; last++ {
 		begun := map[wal.Timeline]string{last + 1: "a node in no doubt"}

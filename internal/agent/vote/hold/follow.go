@@ -107,11 +107,7 @@ func (h *Holder) awaitPrimary(hold context.Context) <-chan pg.Upstream {
 // replacedTimeline returns the timeline of the primary that this vote replaces, or zero if there is none. It goes by the record
 // on this node's disk, which a reboot does not lose.
 func (h *Holder) replacedTimeline() wal.Timeline {
-	record := h.records.Stored().Record
-	if record == nil || record.PromotedLast(h.req.Transition().Candidate) {
-		return 0
-	}
-	return record.History.Timeline
+	return h.records.Stored().Record.TimelineReplacedBy(h.req.Transition().Candidate)
 }
 
 // ResumeOnNewPrimary lets the WAL receiver connect to the new primary, unless this node has diverged from it. The receiver would
