@@ -74,7 +74,8 @@ func (v *Voter) refuseLivePrimary(
 // isClusterNode reports whether a server that answers may be on a node of the cluster: one that has voted as a primary, or a primary
 // that has outlived its fencing. The record names that one, or it is behind this node, which therefore cannot have followed it.
 func isClusterNode(server pg.Server, me election.Vote, votes []election.Vote, last *election.Record) bool {
-	former := server.Timeline < me.Position.Timeline && last.HasLeft(server.Timeline)
+	movedOn := last.HasLeft(server.Timeline) || last != nil && last.IsLeaving(last.History.Timeline, me.Node)
+	former := server.Timeline < me.Position.Timeline && movedOn
 	recorded := last.MayBeServedByNode(server.Timeline, append(election.NodesOf(votes), me.Node))
 	return server.Primary && (former || recorded) || slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary })
 }

@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
 )
 
 // A primary that is recovered in place may connect to itself while it still has the virtual IP.
@@ -17,4 +19,15 @@ func TestLastPrimaryVoted(t *testing.T) {
 	require.False(t, lastPrimaryVoted(record, voteOf("b", 7), []election.Vote{voteOf("c", 7)}))
 	require.False(t, lastPrimaryVoted(record, voteOf("b", 7), []election.Vote{voteOf("a", 5)}), "a vote from before it was promoted")
 	require.False(t, lastPrimaryVoted(nil, voteOf("a", 7), nil))
+}
+
+// The CIB has lost the promotion of the server's node, and this node has been promoted since.
+func TestAPrimaryBehindThisNodesOwnPromotionIsNotAnotherSites(t *testing.T) {
+	record := election.Record{Node: "a", History: wal.History{Timeline: 3}}
+	me := election.Vote{Node: "a", Position: wal.Position{Timeline: 3}}
+	begun, _ := record.Promoting(me, election.Rule{})
+	me.Position.Timeline = 7
+	require.True(t, isClusterNode(pg.Server{Primary: true, Timeline: 4}, me, nil, &begun))
+	require.False(t, isClusterNode(pg.Server{Primary: true, Timeline: 7}, me, nil, &begun), "this node may follow it")
+	require.False(t, isClusterNode(pg.Server{Primary: true, Timeline: 4}, me, nil, &record), "the cluster has not begun timeline 7")
 }
