@@ -10,38 +10,55 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// allowForUnseen returns the term and the timeline numbers to skip for an election that may share no voter with the one before: it does
-// not wait for votes, or the absent nodes are enough for an election of their own. If this node does not know the last primary,
-// those nodes may have gone through promotions that the CIB has lost, and may come back with their timelines and their record.
+// allowForUnseen returns the term and the timeline numbers to skip for promotions that absent nodes may have gone through, and that
+// the CIB has lost. Those nodes may come back with their timelines and their record. last is the highest timeline that is known to
+// be in use.
 //
-// It then returns how far to skip beyond last, the highest timeline that is known to be in use, and a term from the clock. With the
-// guard the term is zero, because the stored votes limit it. Otherwise it returns zero and last.
+// With the guard the term is zero, because the stored votes limit it. Without, it is from the clock if any node is absent: that node
+// may have stored a record with such a term, even if it was never promoted.
 func (v *Voter) allowForUnseen(
 	ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record, last wal.Timeline,
 ) (election.Term, wal.Timeline) {
-	voters := append(election.NodesOf(votes), me.Node)
-	if r == nil || v.knowsLastPrimary(r, voters) {
+	if r == nil {
 		return 0, last
 	}
+	voters, elected := append(election.NodesOf(votes), me.Node), v.req.Transition().Kind != election.Switchover
+	informed := v.knowsLastPrimary(r, voters)
+	if v.conf.SyncGuard && r.Synchronous() {
+		rival := elected && election.VotedForAbsent(append([]election.Vote{me}, votes...))
+		if informed && !rival {
+			return 0, last
+		}
+		if nodes := v.databaseNodes(ctx); rival || r.SettledBy(action.Without(nodes, voters...)) {
+			last = election.SkipToOwnTimeline(last, me.Node, nodes)
+		}
+		return 0, last
+	}
+	if informed {
+		return v.clockTermIf(elected && len(action.Without(v.req.Notify.Available, voters...)) > 0), last
+	}
+	if nodes := v.databaseNodes(ctx); len(action.Without(nodes, voters...)) > 0 {
+		return v.records.TermByClock(), election.SkipToOwnTimeline(last, me.Node, nodes)
+	}
+	return v.clockTermIf(!slices.Contains(voters, r.LastToldToPromote())), last
+}
+
+func (v *Voter) clockTermIf(needed bool) election.Term {
+	if needed {
+		return v.records.TermByClock()
+	}
+	return 0
+}
+
+// databaseNodes returns the nodes that may run an instance. Without the CIB it returns Pacemaker's list, which also has those without data.
+func (v *Voter) databaseNodes(ctx context.Context) []string {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	cib, err := v.crm.CIB(ctx)
-	nodes := cib.DatabaseNodes(v.req.Instance)
-	if err != nil { // Pacemaker's list also has the nodes without data, which then count as absent
-		nodes = v.req.Notify.Available
+	if err != nil {
+		return v.req.Notify.Available
 	}
-	absent := action.Without(nodes, voters...)
-	guarded := v.conf.SyncGuard && r.Synchronous()
-	switch {
-	case guarded && r.SettledBy(absent):
-		return 0, election.SkipToOwnTimeline(last, me.Node, nodes)
-	case guarded:
-	case len(absent) > 0:
-		return v.records.TermByClock(), election.SkipToOwnTimeline(last, me.Node, nodes)
-	case !slices.Contains(voters, r.LastToldToPromote()):
-		return v.records.TermByClock(), last
-	}
-	return 0, last
+	return cib.DatabaseNodes(v.req.Instance)
 }
 
 // knowsLastPrimary reports whether no promotion can have been missed. Either Pacemaker names an old primary that the record names, too,

@@ -43,6 +43,34 @@ func TestAnOldPrimaryThatTheRecordLacksMayHaveBegunATimeline(t *testing.T) {
 	}
 }
 
+// c may have skipped to a number of its own, which no estimate from the votes would reach.
+func TestAStoredVoteForAnAbsentNodeLeadsToATimelineOfOnesOwn(t *testing.T) {
+	record, err := election.ParseRecord("serial=5 timeline=2 node=a from=1@0/100 sync=a:1:b,c")
+	require.NoError(t, err)
+	for votedFor, skips := range map[string]bool{"b": false, "c": true} {
+		a, cluster := agenttest.New(nil)
+		cluster.Configuration.NodeNames = []string{"a", "b", "c"}
+		a.Req.Notify.Promoted, a.Req.Notify.Promote = []string{"a"}, []string{"b"}
+		voter := election.Vote{Node: "a", Knowledge: &election.Knowledge{VotedFor: election.CandidateTerms{votedFor: 1}}}
+		term, last := a.Voter.AllowForUnseen(t.Context(), candidate, []election.Vote{voter}, &record, 2)
+		assert.Equal(t, skips, last > 2, votedFor)
+		assert.Zero(t, term)
+	}
+}
+
+// The absent node may have stored a record with a term from the clock, and been lost before it could write that to the CIB.
+func TestWithoutTheGuardAnyAbsentNodeLeadsToATermFromTheClock(t *testing.T) {
+	record, err := election.ParseRecord("serial=5 timeline=2 node=a from=1@0/100 sync=a:0")
+	require.NoError(t, err)
+	a, _ := agenttest.New(nil)
+	a.Req.Notify.Promoted, a.Req.Notify.Promote, a.Req.Notify.Available = []string{"a"}, []string{"b"}, []string{"a", "b", "c"}
+	term, last := a.Voter.AllowForUnseen(t.Context(), candidate, []election.Vote{{Node: "c"}}, &record, 2)
+	assert.NotZero(t, term)
+	assert.EqualValues(t, 2, last)
+	term, _ = a.Voter.AllowForUnseen(t.Context(), candidate, []election.Vote{{Node: "a"}, {Node: "c"}}, &record, 2)
+	assert.Zero(t, term)
+}
+
 func TestATermFromTheClockIsLaterAfterASecond(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := agenttest.New(nil)
