@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/host"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"
@@ -36,21 +35,21 @@ type cluster struct {
 	clone     string
 	nodes     []*node
 
-	ledger          ledger
-	ongoing         []*ongoing
-	splits          []*split
-	slowCIBs        []*slowCIB
-	aborts          *machine.Rand                    // while ManyAborts lasts
-	trigger         func(machine.Call) time.Duration // of the fault that waits for a call
-	progress        progress
-	lastTarget      *node
-	lastFault       time.Duration
-	firstDamage     time.Duration // of any node's WAL; zero without one
-	leftWhileFenced []wal.LSN     // where nodes were promoted after they had been reported as fenced
-	maintenance     int           // faults that keep maintenance mode on
-	fencingEarly    time.Duration // by how much the fence device reports success before it cuts the power
-	pendingFences   int           // that have been reported so
-	commands        int           // of the administrator, that wait for their result
+	ledger              ledger
+	ongoing             []*ongoing
+	splits              []*split
+	slowCIBs            []*slowCIB
+	aborts              *machine.Rand                    // while ManyAborts lasts
+	trigger             func(machine.Call) time.Duration // of the fault that waits for a call
+	progress            progress
+	lastTarget          *node
+	lastFault           time.Duration
+	firstDamage         time.Duration // of any node's WAL; zero without one
+	promotedWhileFenced []fencedPromotion
+	maintenance         int           // faults that keep maintenance mode on
+	fencingEarly        time.Duration // by how much the fence device reports success before it cuts the power
+	pendingFences       int           // that have been reported so
+	commands            int           // of the administrator, that wait for their result
 }
 
 // node is one node in all models.

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"
@@ -106,6 +107,13 @@ func (c *cluster) streamsAsMember(n *node) bool {
 	return seen.Online
 }
 
+// noteKilled is called before a process of the agent is killed. A killed notification gives no vote.
+func (c *cluster) noteKilled(p *machine.Process) {
+	if p.Name == metadata.Notify {
+		c.of(p.Node).lastAway = c.world.Elapsed()
+	}
+}
+
 // noteAbandoned is called before Pacemaker is killed on a node.
 func (c *cluster) noteAbandoned(n *node) {
 	if n.abandonedAt == never {
@@ -176,6 +184,43 @@ func (c *cluster) excusedByLie(d commit) bool {
 	})
 }
 
+// excusedByUnfencedStandby reports whether a commit was lost to a standby that was wrongly reported as fenced before it, and was promoted
+// without it. With sync, the primary had taken that standby off its list without asking it.
+func (c *cluster) excusedByUnfencedStandby(d commit) bool {
+	return c.plan.Setup.Sync != "" && slices.ContainsFunc(c.promotedWhileFenced, func(p fencedPromotion) bool {
+		return p.uninformed && p.replaced == d.node.Name && p.liedAt < d.acknowledged && d.acknowledged < p.at && p.from < d.Position.LSN
+	})
+}
+
+// fencedPromotion is the promotion of a node that was reported as fenced, and ran on.
+type fencedPromotion struct {
+	liedAt, at time.Duration
+	from       wal.LSN
+	replaced   string // the primary, by the promoted node's record
+	uninformed bool   // that primary had changed its list, and no member of the promoted node's partition knew
+}
+
+// noteFencedPromotion is called when such a node is told to promote. r is its record.
+func (c *cluster) noteFencedPromotion(n *node, r election.Record) {
+	p := fencedPromotion{liedAt: n.liedAt, at: c.world.Elapsed(), from: c.postgres.End(n.Node).LSN, replaced: r.Node}
+	state, changed, known := c.pacemaker.State(n.Node), false, false
+	for _, other := range c.others(n) {
+		theirs := other.host.StoredRecord()
+		if theirs == nil || theirs.Node != r.Node || theirs.History.Timeline != r.History.Timeline || waitsFor(theirs, n) || !waitsFor(&r, n) {
+			continue
+		}
+		shown, _ := state.Node(other.Name)
+		changed, known = true, known || shown.Online
+	}
+	p.uninformed = changed && !known
+	c.promotedWhileFenced = append(c.promotedWhileFenced, p)
+}
+
+// waitsFor reports whether a node is on the latest list of the record's primary.
+func waitsFor(r *election.Record, n *node) bool {
+	return len(r.Sync) > 0 && r.Sync[len(r.Sync)-1].WaitsFor(n.Name)
+}
+
 // excusedByDamage reports whether a commit was lost with a primary's damaged WAL, and either PostgreSQL has restarted by itself, or
 // all nodes that hold the commit have been away since. If that primary has gone on with its timeline, its later commits are lost when
 // a node is promoted that has the earlier ones.
@@ -205,7 +250,8 @@ func (c *cluster) hidesDivergence(n, primary *node) bool {
 	case postgres.WithinTimeline:
 		return c.damagedBefore(c.world.Elapsed())
 	case postgres.SameTimelineTwice:
-		return slices.Contains(c.leftWhileFenced, c.postgres.LastCommon(n.Node, primary.Node))
+		common := c.postgres.LastCommon(n.Node, primary.Node)
+		return slices.ContainsFunc(c.promotedWhileFenced, func(p fencedPromotion) bool { return p.from == common })
 	default:
 		return false
 	}

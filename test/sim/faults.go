@@ -295,12 +295,15 @@ func loseAttributes(i *injection) func() {
 func killAgent(i *injection) func() {
 	switch running := i.node.Processes(); {
 	case i.call != nil && i.random.Chance(0.5):
+		i.noteKilled(i.call.Process)
 		i.call.Process.Kill()
 	case i.call != nil:
+		i.noteKilled(i.call.Process)
 		i.call.Process.KillAtNextCall()
 	case len(running) > 0:
 		p := machine.Pick(i.random, running...)
 		i.node.Notef("it is %s", p.Name)
+		i.noteKilled(p)
 		p.Kill()
 	}
 	return nil

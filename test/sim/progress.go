@@ -66,6 +66,9 @@ func (c *cluster) watchProgress() {
 			p.lastSeen[o.fault.Kind] = now
 		}
 	}
+	if slices.ContainsFunc(c.nodes, func(n *node) bool { return c.pacemaker.LacksAttrd(n.Node) }) {
+		p.lastSeen[AttrdCrash] = now
+	}
 	last := c.ledger.last.node
 	if last == nil {
 		return
@@ -94,23 +97,38 @@ func (c *cluster) checkElection(last *node) {
 }
 
 // certainWinner returns a standby that the manual promises to promote now, or nil: the last primary has handed over, or all other
-// nodes can vote. A node in standby mode can, and is awaited if it has more. With sync=prefer more depends on what the nodes have missed.
+// nodes can vote. A node in standby mode can. It is awaited if it has more, and so is a last primary that still replays. With
+// sync=prefer more depends on what the nodes have missed.
 func (c *cluster) certainWinner(last *node) *node {
 	dc := c.pacemaker.DC()
 	if dc == nil || !c.isPlainElection(dc, last) {
 		return nil
 	}
 	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !c.canVote(dc, n) })
-	if c.seemsToHavePrimary(dc, voters) || c.votedForAbsent(dc, voters) || c.lacksVoters(dc, voters, last) {
+	if c.seemsToHavePrimary(dc, voters) || c.lacksVoters(dc, voters, last) {
 		return nil
 	}
-	asked := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !slices.Contains(voters, n) && n.heldStandby == 0 })
+	asked := c.askedNodes(dc, voters, last)
+	if c.votedForAbsent(dc, asked, voters) {
+		return nil
+	}
 	for _, n := range voters {
 		if n.server.answers() && !n.heldAway() && !c.postgres.Diverged(n.Node, last.Node) && c.holdsAllOf(n, asked) {
 			return n
 		}
 	}
 	return nil
+}
+
+// askedNodes returns the voters, and the other nodes whose WAL and stored votes an election takes into account. An older CIB may have
+// brought back a standby mode that the administrator has ended.
+func (c *cluster) askedNodes(dc *machine.Node, voters []*node, last *node) []*node {
+	state := c.pacemaker.State(dc)
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
+		shown, _ := state.Node(n.Name)
+		replays := shown.Online && c.postgres.Replays(n.Node) && (n == last || !c.plan.Setup.synchronous())
+		return !slices.Contains(voters, n) && n.heldStandby == 0 && !shown.Standby && !replays
+	})
 }
 
 // lacksVoters reports whether more than one node cannot vote, and the last primary does not make up for them. It does not if it has
@@ -123,7 +141,8 @@ func (c *cluster) lacksVoters(dc *machine.Node, voters []*node, last *node) bool
 		}
 	}
 	r, _ := election.ParseRecord(c.pacemaker.Record(dc)) // isPlainElection has read it
-	return len(absent) > 1 && (!slices.Contains(voters, last) || last.startBegan > c.ledger.last.acknowledged && r.SettledBy(absent))
+	stopped := !last.server.running() || last.startBegan > c.ledger.last.acknowledged
+	return len(absent) > 1 && (!slices.Contains(voters, last) || stopped && r.SettledBy(absent))
 }
 
 // isPlainElection reports whether the last primary is gone, and neither a fault nor the record makes the election harder.
@@ -161,13 +180,13 @@ func (c *cluster) seemsToHavePrimary(dc *machine.Node, voters []*node) bool {
 	return slices.ContainsFunc(c.nodes, func(n *node) bool {
 		score := c.score(dc, n)
 		return n.heldAway() && score > 0 || trusted && score == election.ScorePrimary ||
-			slices.Contains(voters, n) && c.postgres.SeemsToStream(n.Node) && score <= 0
+			slices.Contains(voters, n) && c.postgres.SeemsToStream(n.Node) && (score <= 0 || !c.pacemaker.HasScore(dc, n.Node))
 	})
 }
 
-// votedForAbsent reports whether a voter has stored a vote for a node that cannot vote. That one may have been promoted.
-func (c *cluster) votedForAbsent(dc *machine.Node, voters []*node) bool {
-	return slices.ContainsFunc(voters, func(voter *node) bool {
+// votedForAbsent reports whether a node that is asked has stored a vote for one that cannot vote. That one may have been promoted.
+func (c *cluster) votedForAbsent(dc *machine.Node, asked, voters []*node) bool {
+	return slices.ContainsFunc(asked, func(voter *node) bool {
 		k, _ := election.ParseKnowledge(c.pacemaker.Private(dc, voter.Node, "stored-"+c.resource))
 		return slices.ContainsFunc(c.nodes, func(n *node) bool {
 			return k.HasVotedFor(n.Name) && !slices.Contains(voters, n) && n != c.ledger.last.node
@@ -262,7 +281,7 @@ func (c *cluster) checkCall(call machine.Call) {
 		n := c.of(call.Process.Node)
 		r, _ := election.ParseRecord(c.pacemaker.Record(n.Node))
 		if n.promotedBy, n.promotedAt = r.Serial, c.world.Elapsed(); n.liedAt != never {
-			c.leftWhileFenced = append(c.leftWhileFenced, c.postgres.End(n.Node).LSN)
+			c.noteFencedPromotion(n, r)
 		}
 		c.noteUnfenced(n)
 		clear(c.progress.voted)
@@ -336,7 +355,7 @@ func (c *cluster) noteOldPrimary(n *node) {
 // if it is listed there.
 func (c *cluster) checkUpstreams() {
 	for _, n := range c.nodes {
-		if old := n.startedBeside; old != nil && !old.server.writable() { // it may be promoted again
+		if old := n.startedBeside; old != nil && (!old.server.writable() || !c.reachesSuccessor(n)) { // it may be promoted again, or be the only one left
 			n.startedBeside = nil
 		}
 		old, from := n.startedBeside, n.server.streamsFrom()
@@ -349,4 +368,11 @@ func (c *cluster) checkUpstreams() {
 		}
 		n.startedBeside = nil
 	}
+}
+
+// reachesSuccessor reports whether a node can reach another primary than the old one that it was started beside.
+func (c *cluster) reachesSuccessor(n *node) bool {
+	return slices.ContainsFunc(c.others(n), func(other *node) bool {
+		return other != n.startedBeside && other.server.writable() && c.world.Data.Reaches(n.Node, other.Node)
+	})
 }

@@ -33,6 +33,12 @@ func (r *record) losePower() {
 // HasRecordCopy reports whether the record can be read without the disk.
 func (h *Host) HasRecordCopy() bool { return h.record.copied != "" }
 
+// StoredRecord returns the record on the node's disk, or nil.
+func (h *Host) StoredRecord() *election.Record {
+	s, _ := h.record.decode(h.record.written)
+	return s.Record
+}
+
 func (v view) RecordFile(string) system.RecordFile { return recordFile{v} }
 
 // recordFile implements system.RecordFile.

@@ -33,6 +33,9 @@ func (c *Cluster) KillAttrd(on *machine.Node) {
 	})
 }
 
+// LacksAttrd reports whether a node's attrd was killed, and has not been respawned yet.
+func (c *Cluster) LacksAttrd(on *machine.Node) bool { return c.IsUp(on) && c.attrdOf(on) == nil }
+
 // HangAttrd stops a node's attrd as SIGSTOP does, or lets it go on. If it is the writer, no attribute reaches the CIB meanwhile.
 func (c *Cluster) HangAttrd(on *machine.Node, hung bool) {
 	if a := c.attrdOf(on); a != nil {

@@ -92,6 +92,11 @@ func (c *Cluster) Status(on, of *machine.Node) string {
 	return c.cibOf(on).nodes[of.Index].attributes[crm.StatusAttribute(c.config.Resource)]
 }
 
+// HasScore reports whether the CIB has a node's promotion score.
+func (c *Cluster) HasScore(on, of *machine.Node) bool {
+	return c.cibOf(on).nodes[of.Index].attributes[crm.ScoreAttribute(c.config.Resource)] != ""
+}
+
 // FailCount returns the clone's fail count on a node.
 func (c *Cluster) FailCount(on, of *machine.Node) int { return c.cibOf(on).nodes[of.Index].failCount() }
 
