@@ -346,7 +346,7 @@ func (c *cluster) noteOldPrimary(n *node) {
 			continue
 		}
 		if primary := c.primary(); primary != nil && c.postgres.End(primary.Node).Timeline > c.postgres.End(old.Node).Timeline {
-			n.startedBeside = old
+			n.startedBeside, n.startedFor = old, primary
 		}
 	}
 }
@@ -355,7 +355,7 @@ func (c *cluster) noteOldPrimary(n *node) {
 // if it is listed there.
 func (c *cluster) checkUpstreams() {
 	for _, n := range c.nodes {
-		if old := n.startedBeside; old != nil && (!old.server.writable() || !c.reachesSuccessor(n)) { // it may be promoted again, or be the only one left
+		if old := n.startedBeside; old != nil && (!old.server.writable() || c.hasLostSuccessor(n)) { // it may be promoted again, or be the only one left
 			n.startedBeside = nil
 		}
 		old, from := n.startedBeside, n.server.streamsFrom()
@@ -370,9 +370,7 @@ func (c *cluster) checkUpstreams() {
 	}
 }
 
-// reachesSuccessor reports whether a node can reach another primary than the old one that it was started beside.
-func (c *cluster) reachesSuccessor(n *node) bool {
-	return slices.ContainsFunc(c.others(n), func(other *node) bool {
-		return other != n.startedBeside && other.server.writable() && c.world.Data.Reaches(n.Node, other.Node)
-	})
+// hasLostSuccessor reports whether the new primary is out of reach for a node that was started beside an old one.
+func (c *cluster) hasLostSuccessor(n *node) bool {
+	return n.startedFor != nil && !c.world.Data.Reaches(n.Node, n.startedFor.Node)
 }
