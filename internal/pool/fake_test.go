@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -36,22 +37,41 @@ func newBouncer() *bouncer {
 	}
 }
 
-// listen distributes the connections to an address among the processes in turn.
+// listen distributes the logins at an address among the processes in turn. Other connections take no turn: pgconn sends a
+// cancel request in the background when a connection breaks, and that races with the next login.
 func listen(t *testing.T, network, address string, processes ...*bouncer) net.Listener {
 	t.Helper()
 	l, err := net.Listen(network, address)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = l.Close() })
+	var logins atomic.Int64
 	go func() {
-		for n := 0; ; n++ {
+		for {
 			conn, err := l.Accept()
 			if err != nil {
 				return
 			}
-			go processes[n%len(processes)].serve(conn)
+			go func() {
+				defer conn.Close()
+				if backend := pgproto3.NewBackend(conn, conn); logsIn(conn, backend) {
+					turn := int(logins.Add(1) - 1)
+					processes[turn%len(processes)].serve(conn, backend)
+				}
+			}()
 		}
 	}()
 	return l
+}
+
+// logsIn reads the first messages of a connection, and reports whether they are a login to the console.
+func logsIn(conn net.Conn, backend *pgproto3.Backend) bool {
+	first, err := backend.ReceiveStartupMessage()
+	if _, tls := first.(*pgproto3.SSLRequest); tls {
+		_, _ = conn.Write([]byte("N"))
+		first, err = backend.ReceiveStartupMessage()
+	}
+	startup, ok := first.(*pgproto3.StartupMessage)
+	return err == nil && ok && startup.Parameters["database"] == "pgbouncer"
 }
 
 // poolAt returns a pool at a TCP address.
@@ -98,18 +118,7 @@ func (b *bouncer) note(conn net.Conn, there bool) {
 	}
 }
 
-func (b *bouncer) serve(conn net.Conn) {
-	defer conn.Close()
-	backend := pgproto3.NewBackend(conn, conn)
-	first, err := backend.ReceiveStartupMessage()
-	if _, tls := first.(*pgproto3.SSLRequest); tls {
-		_, _ = conn.Write([]byte("N"))
-		first, err = backend.ReceiveStartupMessage()
-	}
-	startup, ok := first.(*pgproto3.StartupMessage)
-	if err != nil || !ok || startup.Parameters["database"] != "pgbouncer" {
-		return
-	}
+func (b *bouncer) serve(conn net.Conn, backend *pgproto3.Backend) {
 	if b.config["auth_user"] != "" && b.holds() {
 		_, _ = io.Copy(io.Discard, conn) // auth_query gets no connection to PostgreSQL
 		return
