@@ -34,7 +34,10 @@ func (sb *Monitor) AfterPromote(context.Context) error {
 
 // endCascade ends the connections to the old primary after a switchover. Once this standby streams and the primary answers, the
 // address has moved, and no more of them are made.
-func (sb *Monitor) endCascade(ctx context.Context, status pg.Status) {
+//
+// It gets only the time that the monitor's other queries have left until deadline. While no node has the virtual IP, each query
+// times out, and Pacemaker's transition waits for the monitor.
+func (sb *Monitor) endCascade(ctx context.Context, status pg.Status, deadline time.Time) {
 	st := sb.state.Get()
 	if !sb.req.Recurring() || !system.Within(sb.host, st.Switched, cascadeWindow) {
 		return
@@ -45,7 +48,7 @@ func (sb *Monitor) endCascade(ctx context.Context, status pg.Status) {
 	if _, halted := sb.receiver.Current(); halted || !status.Streams() { // a WAL receiver that is halted for a vote stays halted
 		return
 	}
-	wait, cancel := context.WithTimeout(ctx, sb.state.Get().askTimeout(sb.req.Interval))
+	wait, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	up, err := sb.db.AskPrimary(wait)
 	if err != nil {

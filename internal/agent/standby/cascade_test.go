@@ -3,11 +3,15 @@ package standby_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -50,4 +54,45 @@ func TestStreamingFromAStandbyIsNoSignOfAPrimary(t *testing.T) {
 		assert.Equal(t, c.want, without, name)
 		assert.Equal(t, !c.silent, settled, "%s: the former primary may vote later", name)
 	}
+}
+
+// silentAddress is an instance whose primary_conninfo leads to an address that no node has.
+type silentAddress struct {
+	system.Postgres
+	queries *int
+}
+
+func (s silentAddress) FirstServer(ctx context.Context) (pg.Server, error) {
+	return pg.Server{}, s.wait(ctx)
+}
+
+func (s silentAddress) AskPrimary(ctx context.Context) (pg.Upstream, error) {
+	return pg.Upstream{}, s.wait(ctx)
+}
+
+func (s silentAddress) wait(ctx context.Context) error {
+	*s.queries++
+	<-ctx.Done()
+	return ctx.Err()
+}
+
+// After a cancelled switchover no node has the virtual IP, and the old primary's promotion waits for the standbys' monitors.
+func TestAMonitorWaitsOnceForASilentAddress(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a", map[string]string{})
+		a.Conf.DataDir, a.Conf.Host, a.Conf.Port = t.TempDir(), t.TempDir(), 5432
+		a.UseInstance()
+		var queries int
+		a.DB = silentAddress{a.DB, &queries}
+		a.UseRunDir(t.TempDir())
+		a.Wire()
+		require.NoError(t, a.Standby.AfterPromote(t.Context()))
+		a.Standby.BeforeStart()
+
+		began := time.Now()
+		_, err := a.Standby.Monitor(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming", Timeline: 1}})
+		require.NoError(t, err)
+		assert.Greater(t, queries, 1)
+		assert.Equal(t, timing.StandbyQueryTimeout, time.Since(began))
+	})
 }

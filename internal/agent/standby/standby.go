@@ -2,6 +2,7 @@ package standby
 
 import (
 	"context"
+	"time"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/config"
@@ -60,9 +61,10 @@ func New(
 // Monitor returns a monitor's result for an instance in recovery.
 func (sb *Monitor) Monitor(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	sb.voter.AllowPromotion(ctx)
-	sb.endCascade(ctx, status)
+	deadline := time.Now().Add(sb.state.Get().askTimeout(sb.req.Interval))
 	if err := sb.check(ctx, status); err != nil {
 		return reason.Refuse(err)
 	}
+	sb.endCascade(ctx, status, deadline)
 	return ocf.Success, nil
 }
