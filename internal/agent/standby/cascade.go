@@ -35,8 +35,9 @@ func (sb *Monitor) AfterPromote(context.Context) error {
 // endCascade ends the connections to the old primary after a switchover. Once this standby streams and the primary answers, the
 // address has moved, and no more of them are made.
 //
-// It gets only the time that the monitor's other queries have left until deadline. While no node has the virtual IP, each query
-// times out, and Pacemaker's transition waits for the monitor.
+// It gets the time that the monitor's other queries have left until deadline. While no node has the virtual IP, each query times
+// out, and Pacemaker's transition waits for the monitor. It always gets a short time, because a slow CIB may use up the rest in
+// every monitor.
 func (sb *Monitor) endCascade(ctx context.Context, status pg.Status, deadline time.Time) {
 	st := sb.state.Get()
 	if !sb.req.Recurring() || !system.Within(sb.host, st.Switched, cascadeWindow) {
@@ -48,7 +49,7 @@ func (sb *Monitor) endCascade(ctx context.Context, status pg.Status, deadline ti
 	if _, halted := sb.receiver.Current(); halted || !status.Streams() { // a WAL receiver that is halted for a vote stays halted
 		return
 	}
-	wait, cancel := context.WithDeadline(ctx, deadline)
+	wait, cancel := context.WithTimeout(ctx, max(time.Until(deadline), timing.SilentPrimaryTimeout))
 	defer cancel()
 	up, err := sb.db.AskPrimary(wait)
 	if err != nil {

@@ -93,6 +93,6 @@ func TestAMonitorWaitsOnceForASilentAddress(t *testing.T) {
 		_, err := a.Standby.Monitor(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming", Timeline: 1}})
 		require.NoError(t, err)
 		assert.Greater(t, queries, 1)
-		assert.Equal(t, timing.StandbyQueryTimeout, time.Since(began))
+		assert.Equal(t, timing.StandbyQueryTimeout+timing.SilentPrimaryTimeout, time.Since(began), "the last query gets a short time")
 	})
 }
