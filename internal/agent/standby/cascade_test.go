@@ -77,7 +77,7 @@ func (s silentAddress) wait(ctx context.Context) error {
 }
 
 // After a cancelled switchover no node has the virtual IP, and the old primary's promotion waits for the standbys' monitors.
-func TestAMonitorWaitsOnceForASilentAddress(t *testing.T) {
+func TestAMonitorsSecondQueryWaitsBrieflyForASilentAddress(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a", map[string]string{})
 		a.Conf.DataDir, a.Conf.Host, a.Conf.Port = t.TempDir(), t.TempDir(), 5432
