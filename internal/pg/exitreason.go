@@ -5,13 +5,18 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/serverlog"
 )
 
-// maxLogRead is how much of a log's end is searched for the error.
-const maxLogRead = 64 << 10
+const (
+	// maxLogRead is how much of a log's end is searched for the error.
+	maxLogRead = 64 << 10
+	// collectorWait bounds the wait for the logging collector after the postmaster's exit.
+	collectorWait = time.Second
+)
 
 // exitReasonSince returns why a server exited, from its output in LogPath after offset; empty if it finds no reason. After its
 // first steps, a server with logging_collector writes to a file of its own.
@@ -20,6 +25,7 @@ func (i *Instance) exitReasonSince(offset int64) string {
 	if fatal := serverlog.FatalIn(output); fatal != "" || !strings.Contains(output, "redirecting log output") {
 		return fatal
 	}
+	i.awaitCollector()
 	current, _ := i.readFile("current_logfiles", safefile.MaxSmall)
 	for line := range strings.Lines(string(current)) {
 		if path, found := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "stderr "); found {
@@ -31,6 +37,16 @@ func (i *Instance) exitReasonSince(offset int64) string {
 		}
 	}
 	return ""
+}
+
+// awaitCollector waits until the logging collector has exited, which it does as the last of the server's processes. The
+// postmaster does not wait for it, so its file may still lack the error, or end with that of an earlier start.
+func (i *Instance) awaitCollector() {
+	for began := time.Now(); time.Since(began) < collectorWait; time.Sleep(5 * time.Millisecond) {
+		if processes, err := i.Processes(); err != nil || len(processes.Orphans) == 0 {
+			return
+		}
+	}
 }
 
 // logEnd reads the end of a log file, from offset at the earliest, as the system user. It returns "" if the file cannot be

@@ -88,6 +88,30 @@ func TestRealLaunchedServerGivesUp(t *testing.T) {
 	t.Log(err)
 }
 
+// The error is found although the logging collector writes it after the postmaster's exit. A collector that never does is not
+// waited for without end.
+func TestRealExitReasonWaitsForTheLoggingCollector(t *testing.T) {
+	s := newPrimary(t)
+	trigger := s.file("fail")
+	s.configure("logging_collector = on", "wal_retrieve_retry_interval = 20ms",
+		"restore_command = 'test -e "+trigger+" && exit 127; exit 1'") // 127 is fatal for the startup process
+	require.NoError(t, s.SetStandby(t.Context()))
+	launched, err := s.Launch(t.Context())
+	require.NoError(t, err)
+	s.wait("it takes connections", func() bool { return s.PostmasterStatus() == StatusReady })
+	collector := s.titled("logger")
+	s.freeze(collector)
+	require.NoError(t, os.WriteFile(trigger, nil, 0o644))
+	s.wait("the postmaster exits", func() bool { ended, _ := launched.process.Exited(); return ended })
+
+	_, how := launched.Exited()
+	require.EqualError(t, how, "exited with code 1")
+
+	time.AfterFunc(collectorWait/20, func() { _ = syscall.Kill(collector, syscall.SIGCONT) })
+	_, how = launched.Exited()
+	require.ErrorContains(t, how, "could not restore file")
+}
+
 func TestRealLaunchWithoutAProgram(t *testing.T) {
 	s := newPrimary(t)
 	s.cfg.BinDir = "/nowhere"
