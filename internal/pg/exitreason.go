@@ -19,13 +19,15 @@ const (
 )
 
 // exitReasonSince returns why a server exited, from its output in LogPath after offset; empty if it finds no reason. After its
-// first steps, a server with logging_collector writes to a file of its own.
-func (i *Instance) exitReasonSince(offset int64) string {
+// first steps, a server with logging_collector writes to a file of its own, which is read if the collector ends within wait.
+func (i *Instance) exitReasonSince(offset int64, wait time.Duration) string {
 	output := i.logEnd(i.cfg.LogPath, offset)
 	if fatal := serverlog.FatalIn(output); fatal != "" || !strings.Contains(output, "redirecting log output") {
 		return fatal
 	}
-	i.awaitCollector()
+	if !i.awaitCollector(wait) {
+		return ""
+	}
 	current, _ := i.readFile("current_logfiles", safefile.MaxSmall)
 	for line := range strings.Lines(string(current)) {
 		if path, found := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "stderr "); found {
@@ -39,14 +41,15 @@ func (i *Instance) exitReasonSince(offset int64) string {
 	return ""
 }
 
-// awaitCollector waits until the logging collector has exited, which it does as the last of the server's processes. The
-// postmaster does not wait for it, so its file may still lack the error, or end with that of an earlier start.
-func (i *Instance) awaitCollector() {
-	for began := time.Now(); time.Since(began) < collectorWait; time.Sleep(5 * time.Millisecond) {
-		if processes, err := i.Processes(); err != nil || len(processes.Orphans) == 0 {
-			return
+// awaitCollector reports whether the logging collector exits within wait, which it does as the last of the server's processes.
+// The postmaster does not wait for it, so until then its file may lack the error, or end with that of an earlier start.
+func (i *Instance) awaitCollector(wait time.Duration) bool {
+	for began := time.Now(); time.Since(began) < wait; time.Sleep(5 * time.Millisecond) {
+		if processes, err := i.Processes(); err == nil && len(processes.Orphans) == 0 {
+			return true
 		}
 	}
+	return false
 }
 
 // logEnd reads the end of a log file, from offset at the earliest, as the system user. It returns "" if the file cannot be

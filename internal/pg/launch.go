@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"time"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/safefile"
@@ -16,7 +17,8 @@ import (
 type Launched struct {
 	process  *command.Process
 	instance *Instance
-	offset   int64 // where its output starts in the log file
+	offset   int64         // where its output starts in the log file
+	logWait  time.Duration // for the logging collector, after the exit
 }
 
 // StartupError is the exit of a server, with the reason from its log.
@@ -33,13 +35,13 @@ func (e *StartupError) Unwrap() error { return e.Exit }
 func (l *Launched) Pid() int { return l.process.Pid }
 
 // Exited reports whether the server has exited, and how: nil for exit code 0, a StartupError if its log gives a reason. Until
-// then, PostmasterStatus and Connect show its progress.
+// then, PostmasterStatus and Connect show its progress. After a failure it waits up to collectorWait for the log to be complete.
 func (l *Launched) Exited() (bool, error) {
 	ended, how := l.process.Exited()
 	if how == nil || l.Killed() {
 		return ended, how
 	}
-	if said := l.instance.exitReasonSince(l.offset); said != "" {
+	if said := l.instance.exitReasonSince(l.offset, l.logWait); said != "" {
 		return ended, &StartupError{said, how}
 	}
 	return ended, how
@@ -85,7 +87,7 @@ func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Launched{process: process, instance: i, offset: offset}, nil
+	return &Launched{process: process, instance: i, offset: offset, logWait: collectorWait}, nil
 }
 
 // openLog opens LogPath for appending, as the system user.

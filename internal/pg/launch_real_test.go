@@ -88,25 +88,32 @@ func TestRealLaunchedServerGivesUp(t *testing.T) {
 	t.Log(err)
 }
 
-// The error is found although the logging collector writes it after the postmaster's exit. A collector that never does is not
-// waited for without end.
+// The error is found although the logging collector writes it after the postmaster's exit. While it does not, the error of an
+// earlier start is not taken for this one's.
 func TestRealExitReasonWaitsForTheLoggingCollector(t *testing.T) {
 	s := newPrimary(t)
 	trigger := s.file("fail")
-	s.configure("logging_collector = on", "wal_retrieve_retry_interval = 20ms",
+	s.configure("logging_collector = on", "log_filename = 'server.log'", "wal_retrieve_retry_interval = 20ms",
 		"restore_command = 'test -e "+trigger+" && exit 127; exit 1'") // 127 is fatal for the startup process
 	require.NoError(t, s.SetStandby(t.Context()))
 	launched, err := s.Launch(t.Context())
 	require.NoError(t, err)
 	s.wait("it takes connections", func() bool { return s.PostmasterStatus() == StatusReady })
-	collector := s.titled("logger")
+	var collector int
+	s.wait("the collector has its title", func() bool { collector = s.titled("logger"); return collector != 0 })
 	s.freeze(collector)
+	earlier := "LOG:  starting PostgreSQL\nFATAL:  the error of an earlier start\n"
+	log, err := os.OpenFile(s.data("log/server.log"), os.O_APPEND|os.O_WRONLY, 0)
+	require.NoError(t, err)
+	_, err = log.WriteString(earlier)
+	require.NoError(t, errors.Join(err, log.Close()))
 	require.NoError(t, os.WriteFile(trigger, nil, 0o644))
 	s.wait("the postmaster exits", func() bool { ended, _ := launched.process.Exited(); return ended })
 
 	_, how := launched.Exited()
 	require.EqualError(t, how, "exited with code 1")
 
+	launched.logWait = pgtest.Patience
 	time.AfterFunc(collectorWait/20, func() { _ = syscall.Kill(collector, syscall.SIGCONT) })
 	_, how = launched.Exited()
 	require.ErrorContains(t, how, "could not restore file")
