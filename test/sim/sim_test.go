@@ -50,7 +50,9 @@ func TestASeedReplaysExactly(t *testing.T) {
 		first, second := Play(t, NewPlan(seed), Brief), Play(t, NewPlan(seed), Brief)
 		require.Equal(t, first.Report(math.MaxInt), second.Report(math.MaxInt), "seed %d", seed)
 		assert.Equal(t, first.Digest, second.Digest, "seed %d", seed)
-		assert.Equal(t, first.Digest, Play(t, NewPlan(seed), Actions).Digest, "seed %d, with the agent's log", seed)
+		logged := Play(t, NewPlan(seed), Actions)
+		assert.Equal(t, first.Digest, logged.Digest, "seed %d, with the agent's log", seed)
+		assert.Equal(t, logged.Report(math.MaxInt), Play(t, NewPlan(seed), Actions).Report(math.MaxInt), "seed %d, the log", seed)
 		digests[first.Digest] = true
 	}
 	assert.Len(t, digests, 3)

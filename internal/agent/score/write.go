@@ -2,6 +2,8 @@ package score
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/timing"
@@ -31,13 +33,13 @@ func (k *Keeper) applyAll(ctx context.Context, events map[string]Event, current 
 // write logs and writes the scores that differ. It writes them concurrently, so that Pacemaker computes fewer transitions.
 func (k *Keeper) write(ctx context.Context, have, want map[string]int) error {
 	var differ []string
-	for node, score := range want {
-		if !currentOf(have, node).is(score) {
+	for _, node := range slices.Sorted(maps.Keys(want)) {
+		if !currentOf(have, node).is(want[node]) {
+			k.log.Infof("promotion score of %s: %d", node, want[node])
 			differ = append(differ, node)
 		}
 	}
 	return parallel.Each(differ, func(node string) error {
-		k.log.Infof("promotion score of %s: %d", node, want[node])
 		err := k.crm.SetScore(ctx, node, k.req.Instance, want[node])
 		failpoint.Hit("monitor-score")
 		if have == nil {
