@@ -93,7 +93,7 @@ func (a *agent) monitorPrimary(ctx context.Context, status pg.Status) (ocf.ExitC
 		return ocf.RunningPromoted, nil
 	}
 	began := time.Now()
-	a.Primary.RefreshScores(ctx, status)
+	a.Primary.UpdateScoresRecordAndList(ctx, status)
 	if !a.Req.RolePromoted() {
 		return ocf.RunningPromoted, nil
 	}

@@ -28,8 +28,9 @@ func (pm *Monitor) DefersWork() bool {
 		system.Within(pm.host, pm.server.PromotedAt(), timing.NewPrimaryWarmup)
 }
 
-// RefreshScores updates the promotion scores of all nodes, and the record. An error is only logged: the primary is still healthy.
-func (pm *Monitor) RefreshScores(ctx context.Context, status pg.Status) {
+// UpdateScoresRecordAndList updates the promotion scores of all nodes, the record and, with the parameter sync,
+// synchronous_standby_names. An error is only logged: the primary is still healthy.
+func (pm *Monitor) UpdateScoresRecordAndList(ctx context.Context, status pg.Status) {
 	wait := timing.MonitorQueryTimeout
 	// Two cases get more time. After a probe, no monitor follows as long as maintenance mode lasts. A change of the list runs
 	// seven programs in sequence, and commits wait for it.
