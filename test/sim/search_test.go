@@ -28,7 +28,7 @@ import (
 // This file is "make sim". It is a test because synctest needs one.
 
 var (
-	searchFor = flag.Duration("for", 0, "play seeds for so long")
+	searchFor = flag.Duration("for", 0, "play seeds for so long, with a unit: 90s, 10m, 1h")
 	runs      = flag.Uint64("runs", 0, "play so many seeds")
 	firstSeed = flag.Uint64("seed", 0, "the first seed, by default from the clock; without -for and -runs, the one seed to replay")
 	workers   = flag.Int("workers", runtime.NumCPU(), "how many seeds are played at a time")
@@ -92,7 +92,14 @@ func checkFlags() error {
 	case !searches && givenAnyOf("digests", "keep-going", "workers"):
 		return errors.New("-digests, -keep-going and -workers are for a search; add FOR or RUNS")
 	}
-	return checkPaths()
+	return errors.Join(checkDetail(), checkPaths())
+}
+
+func checkDetail() error {
+	if *detail < 0 || *detail > 2 {
+		return fmt.Errorf("-detail is %d; it must be 0, 1 or 2", *detail)
+	}
+	return nil
 }
 
 func checkPaths() error {
