@@ -57,7 +57,9 @@ func TestRealRestartReceiver(t *testing.T) {
 func TestRealAwaitPrimary(t *testing.T) {
 	since(t, 13, reloadRedirects)
 	primary := newPrimary(t).start()
-	standby := newStandby(t, primary, "b").start()
+	standby := newStandby(t, primary, "b")
+	standby.configure("recovery_target_timeline = 'current'") // or it may be on the new timeline before it is asked
+	standby.start()
 	other := newStandby(t, primary, "c").start()
 	primary.waitStreaming("b")
 	primary.waitStreaming("c")
@@ -79,6 +81,7 @@ func TestRealAwaitPrimary(t *testing.T) {
 	})
 	require.False(t, there(500*time.Millisecond), "it is a standby")
 	require.NoError(t, other.Promote(t.Context()))
+	standby.waitLogged("fetching timeline history file for timeline 2")
 	require.True(t, there(time.Minute))
 }
 
