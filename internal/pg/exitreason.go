@@ -18,38 +18,56 @@ const (
 	collectorWait = time.Second
 )
 
-// exitReasonSince returns why a server exited, from its output in LogPath after offset; empty if it finds no reason. After its
-// first steps, a server with logging_collector writes to a file of its own, which is read if the collector ends within wait.
-func (i *Instance) exitReasonSince(offset int64, wait time.Duration) string {
-	output := i.logEnd(i.cfg.LogPath, offset)
+// exitReason returns why the server exited, from its output in LogPath; empty if it finds no reason. After its first steps, a
+// server with logging_collector writes to a file of its own.
+func (l *Launched) exitReason() string {
+	i := l.instance
+	output := i.logEnd(i.cfg.LogPath, l.offset)
 	if fatal := serverlog.FatalIn(output); fatal != "" || !strings.Contains(output, "redirecting log output") {
 		return fatal
 	}
-	if !i.awaitCollector(wait) {
+	complete := i.awaitCollector(l.logWait)
+	path := i.collectorFile()
+	if path == "" || !complete && !i.modifiedSince(path, l.began) { // it would end with an earlier start
 		return ""
 	}
+	output = i.logEnd(path, 0)
+	return serverlog.FatalIn(output[max(0, strings.LastIndex(output, "starting PostgreSQL")):])
+}
+
+// awaitCollector reports whether the logging collector exits within wait. The postmaster does not wait for it, so until then its
+// file may lack the error. All of the server's processes count: until the collector has set its title, it looks like a postmaster.
+func (i *Instance) awaitCollector(wait time.Duration) bool {
+	for began := time.Now(); time.Since(began) < wait; time.Sleep(5 * time.Millisecond) {
+		if processes, err := i.Processes(); err == nil && !processes.Running() {
+			return true
+		}
+	}
+	return false
+}
+
+// collectorFile returns the path of the logging collector's file in plain text, or "".
+func (i *Instance) collectorFile() string {
 	current, _ := i.readFile("current_logfiles", safefile.MaxSmall)
 	for line := range strings.Lines(string(current)) {
 		if path, found := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "stderr "); found {
-			if !filepath.IsAbs(path) {
-				path = i.path(path)
+			if filepath.IsAbs(path) {
+				return path
 			}
-			output = i.logEnd(path, 0)
-			return serverlog.FatalIn(output[max(0, strings.LastIndex(output, "starting PostgreSQL")):])
+			return i.path(path)
 		}
 	}
 	return ""
 }
 
-// awaitCollector reports whether the logging collector exits within wait, which it does as the last of the server's processes.
-// The postmaster does not wait for it, so until then its file may lack the error, or end with that of an earlier start.
-func (i *Instance) awaitCollector(wait time.Duration) bool {
-	for began := time.Now(); time.Since(began) < wait; time.Sleep(5 * time.Millisecond) {
-		if processes, err := i.Processes(); err == nil && len(processes.Orphans) == 0 {
-			return true
-		}
-	}
-	return false
+// modifiedSince reports whether a file was written to after that time. It asks as the system user.
+func (i *Instance) modifiedSince(path string, since time.Time) (modified bool) {
+	_ = i.asUser(func() error {
+		info, err := os.Stat(path)
+		modified = err == nil && info.ModTime().After(since)
+		return err
+	})
+	return modified
 }
 
 // logEnd reads the end of a log file, from offset at the earliest, as the system user. It returns "" if the file cannot be

@@ -17,7 +17,8 @@ import (
 type Launched struct {
 	process  *command.Process
 	instance *Instance
-	offset   int64         // where its output starts in the log file
+	offset   int64 // where its output starts in the log file
+	began    time.Time
 	logWait  time.Duration // for the logging collector, after the exit
 }
 
@@ -41,7 +42,7 @@ func (l *Launched) Exited() (bool, error) {
 	if how == nil || l.Killed() {
 		return ended, how
 	}
-	if said := l.instance.exitReasonSince(l.offset, l.logWait); said != "" {
+	if said := l.exitReason(); said != "" {
 		return ended, &StartupError{said, how}
 	}
 	return ended, how
@@ -80,6 +81,7 @@ func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 		defer log.Close()                   // the server has inherited it by then
 		offset, _ = log.Seek(0, io.SeekEnd) // at worst an earlier start's error is reported
 	}
+	began := time.Now()
 	process, err := command.Start(ctx, command.Cmd{
 		Path: i.cfg.Program("postgres"), Args: args, User: &i.cfg.User, Dir: i.cfg.DataDir,
 		Stdout: log, Stderr: log, Inherited: i.cfg.ServerEnvironment(),
@@ -87,7 +89,7 @@ func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Launched{process: process, instance: i, offset: offset, logWait: collectorWait}, nil
+	return &Launched{process: process, instance: i, offset: offset, began: began, logWait: collectorWait}, nil
 }
 
 // openLog opens LogPath for appending, as the system user.

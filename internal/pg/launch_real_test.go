@@ -88,8 +88,8 @@ func TestRealLaunchedServerGivesUp(t *testing.T) {
 	t.Log(err)
 }
 
-// The error is found although the logging collector writes it after the postmaster's exit. While it does not, the error of an
-// earlier start is not taken for this one's.
+// The error is found although the logging collector writes it after the postmaster's exit. If it takes too long, its file is
+// read as it is, unless it is that of an earlier start.
 func TestRealExitReasonWaitsForTheLoggingCollector(t *testing.T) {
 	s := newPrimary(t)
 	trigger := s.file("fail")
@@ -102,21 +102,31 @@ func TestRealExitReasonWaitsForTheLoggingCollector(t *testing.T) {
 	var collector int
 	s.wait("the collector has its title", func() bool { collector = s.titled("logger"); return collector != 0 })
 	s.freeze(collector)
-	earlier := "LOG:  starting PostgreSQL\nFATAL:  the error of an earlier start\n"
 	log, err := os.OpenFile(s.data("log/server.log"), os.O_APPEND|os.O_WRONLY, 0)
 	require.NoError(t, err)
-	_, err = log.WriteString(earlier)
+	_, err = log.WriteString("LOG:  starting PostgreSQL\nFATAL:  the error in the file\n")
 	require.NoError(t, errors.Join(err, log.Close()))
 	require.NoError(t, os.WriteFile(trigger, nil, 0o644))
 	s.wait("the postmaster exits", func() bool { ended, _ := launched.process.Exited(); return ended })
 
 	_, how := launched.Exited()
-	require.EqualError(t, how, "exited with code 1")
+	require.EqualError(t, how, "the error in the file", "written since the launch")
+	require.NoError(t, os.Chtimes(log.Name(), time.Time{}, launched.began.Add(-time.Minute)))
+	_, how = launched.Exited()
+	require.EqualError(t, how, "exited with code 1", "written before the launch")
 
 	launched.logWait = pgtest.Patience
 	time.AfterFunc(collectorWait/20, func() { _ = syscall.Kill(collector, syscall.SIGCONT) })
 	_, how = launched.Exited()
 	require.ErrorContains(t, how, "could not restore file")
+}
+
+// A process that looks like a postmaster may be a collector that has not set its title yet.
+func TestRealAwaitCollectorCountsEveryProcess(t *testing.T) {
+	s := newPrimary(t).start()
+	require.False(t, s.awaitCollector(collectorWait/20))
+	s.stop(Fast)
+	require.True(t, s.awaitCollector(pgtest.Patience))
 }
 
 func TestRealLaunchWithoutAProgram(t *testing.T) {
