@@ -21,25 +21,24 @@ const (
 // exitReason returns why the server exited, from its output in LogPath; empty if it finds no reason. After its first steps, a
 // server with logging_collector writes to a file of its own.
 func (l *Launched) exitReason() string {
-	i := l.instance
-	output := i.logEnd(i.cfg.LogPath, l.offset)
+	output := l.logEnd(l.instance.cfg.LogPath, l.offset)
 	if fatal := serverlog.FatalIn(output); fatal != "" || !strings.Contains(output, "redirecting log output") {
 		return fatal
 	}
-	complete := i.awaitCollector(l.logWait)
-	path := i.collectorFile()
-	if path == "" || !complete && !i.modifiedSince(path, l.began) { // it would end with an earlier start
+	complete := l.awaitCollector()
+	path := l.collectorFile()
+	if path == "" || !complete && !l.wroteTo(path) { // it would end with an earlier start
 		return ""
 	}
-	output = i.logEnd(path, 0)
+	output = l.logEnd(path, 0)
 	return serverlog.FatalIn(output[max(0, strings.LastIndex(output, "starting PostgreSQL")):])
 }
 
-// awaitCollector reports whether the logging collector exits within wait. The postmaster does not wait for it, so until then its
+// awaitCollector reports whether the logging collector exits in time. The postmaster does not wait for it, so until then its
 // file may lack the error. All of the server's processes count: until the collector has set its title, it looks like a postmaster.
-func (i *Instance) awaitCollector(wait time.Duration) bool {
-	for began := time.Now(); time.Since(began) < wait; time.Sleep(5 * time.Millisecond) {
-		if processes, err := i.Processes(); err == nil && !processes.Running() {
+func (l *Launched) awaitCollector() bool {
+	for began := time.Now(); time.Since(began) < l.logWait; time.Sleep(5 * time.Millisecond) {
+		if processes, err := l.instance.Processes(); err == nil && !processes.Running() {
 			return true
 		}
 	}
@@ -47,24 +46,24 @@ func (i *Instance) awaitCollector(wait time.Duration) bool {
 }
 
 // collectorFile returns the path of the logging collector's file in plain text, or "".
-func (i *Instance) collectorFile() string {
-	current, _ := i.readFile("current_logfiles", safefile.MaxSmall)
+func (l *Launched) collectorFile() string {
+	current, _ := l.instance.readFile("current_logfiles", safefile.MaxSmall)
 	for line := range strings.Lines(string(current)) {
 		if path, found := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "stderr "); found {
 			if filepath.IsAbs(path) {
 				return path
 			}
-			return i.path(path)
+			return l.instance.path(path)
 		}
 	}
 	return ""
 }
 
-// modifiedSince reports whether a file was written to after that time. It asks as the system user.
-func (i *Instance) modifiedSince(path string, since time.Time) (modified bool) {
-	_ = i.asUser(func() error {
+// wroteTo reports whether a file was modified since the launch. It asks as the system user.
+func (l *Launched) wroteTo(path string) (modified bool) {
+	_ = l.instance.asUser(func() error {
 		info, err := os.Stat(path)
-		modified = err == nil && info.ModTime().After(since)
+		modified = err == nil && info.ModTime().After(l.began)
 		return err
 	})
 	return modified
@@ -72,9 +71,9 @@ func (i *Instance) modifiedSince(path string, since time.Time) (modified bool) {
 
 // logEnd reads the end of a log file, from offset at the earliest, as the system user. It returns "" if the file cannot be
 // read.
-func (i *Instance) logEnd(path string, offset int64) string {
+func (l *Launched) logEnd(path string, offset int64) string {
 	var text []byte
-	_ = i.asUser(func() error {
+	_ = l.instance.asUser(func() error {
 		f, err := safefile.Open(path, os.O_RDONLY, 0)
 		if err != nil {
 			return err

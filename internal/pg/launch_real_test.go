@@ -124,9 +124,11 @@ func TestRealExitReasonWaitsForTheLoggingCollector(t *testing.T) {
 // A process that looks like a postmaster may be a collector that has not set its title yet.
 func TestRealAwaitCollectorCountsEveryProcess(t *testing.T) {
 	s := newPrimary(t).start()
-	require.False(t, s.awaitCollector(collectorWait/20))
+	launched := &Launched{instance: s.Instance, logWait: collectorWait / 20}
+	require.False(t, launched.awaitCollector())
 	s.stop(Fast)
-	require.True(t, s.awaitCollector(pgtest.Patience))
+	launched.logWait = pgtest.Patience
+	require.True(t, launched.awaitCollector())
 }
 
 func TestRealLaunchWithoutAProgram(t *testing.T) {
