@@ -97,11 +97,15 @@ func (s *Signal) Notify() {
 
 // Await waits within a method, after Call, until done returns true. It asks at once, and after each Notify.
 func (p *Process) Await(ctx context.Context, s *Signal, done func() bool) error {
+	if _, bounded := ctx.Deadline(); !bounded {
+		p.endlessWaits.Add(1)
+		defer p.endlessWaits.Add(-1)
+	}
 	for !done() {
 		key, woken := p.key("await", ""), make(chan struct{})
 		s.waiters = append(s.waiters, func() {
 			if p.Alive() {
-				p.Node.After(p.latency(Syscall, key), func() { close(woken) })
+				p.Node.After(p.latency(Syscall, key), p.closing(woken))
 			}
 		})
 		if err := p.wait(ctx, woken, key); err != nil {
@@ -121,13 +125,26 @@ func (p *Process) park(ctx context.Context, d time.Duration, key uint64, disk *D
 
 func (p *Process) wakeAfter(d time.Duration, key uint64, disk *Disk) <-chan struct{} {
 	woken := make(chan struct{})
-	p.Node.World.set(d, &Timer{order: key, node: p.Node, boot: p.Node.boots, disk: disk, run: func() { close(woken) }})
+	p.Node.World.set(d, &Timer{order: key, node: p.Node, boot: p.Node.boots, disk: disk, run: p.closing(woken)})
 	return woken
+}
+
+// closing returns the event that unblocks a goroutine.
+func (p *Process) closing(woken chan<- struct{}) func() {
+	return func() {
+		p.Node.World.wake()
+		close(woken)
+	}
 }
 
 // wait blocks until woken is closed. When ctx ends it returns in an event, too: many goroutines may share that deadline, and would
 // else go on in any order.
 func (p *Process) wait(ctx context.Context, woken <-chan struct{}, key uint64) error {
+	p.waits.Add(1)
+	defer func() {
+		p.waits.Add(-1)
+		p.lastActive.Store(int64(p.Node.World.Elapsed()))
+	}()
 	select {
 	case <-woken:
 		return nil
@@ -156,6 +173,7 @@ func (p *Process) key(name, detail string) uint64 {
 // deadline end together looks once or twice, as Go's select has it.
 func (p *Process) record(name, detail string) uint64 {
 	w, key := p.Node.World, p.key(name, detail)
+	w.mustNotLag()
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if now := w.Elapsed(); now != w.recordedAt {

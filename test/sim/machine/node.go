@@ -32,7 +32,7 @@ func (n *Node) Running() bool { return n.on && !n.frozen }
 func (n *Node) Boots() int { return n.boots }
 
 // Now returns the time of day on the node's clock.
-func (n *Node) Now() time.Time { return time.Now().Add(n.offset) }
+func (n *Node) Now() time.Time { return n.World.Now().Add(n.offset) }
 
 // Processes returns the living processes, the oldest first. The caller must not change the slice.
 func (n *Node) Processes() []*Process { return n.processes }

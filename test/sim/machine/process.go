@@ -23,6 +23,11 @@ type Process struct {
 	doomed bool // see KillAtNextCall
 	gone   chan struct{}
 	onExit []func(Exit)
+
+	begun        bool
+	waits        atomic.Int32 // goroutines that wait for an event
+	endlessWaits atomic.Int32 // those of them that await a signal without a deadline
+	lastActive   atomic.Int64 // the elapsed time at which a wait has last ended
 }
 
 // Exit is how a process has ended.
@@ -46,6 +51,8 @@ func (n *Node) Start(name string, main func(*Process) int) *Process {
 		if !p.Alive() {
 			return
 		}
+		n.World.wake()
+		p.begun = true
 		go func() {
 			code := main(p)
 			if p.Call(p.ctx, Syscall, "exit", "") == nil {
@@ -81,6 +88,7 @@ func (p *Process) end(exit Exit) {
 
 func (p *Process) die() {
 	if !p.dead.Swap(true) {
+		p.Node.World.woken.Store(true)
 		close(p.gone)
 		p.cancel()
 	}

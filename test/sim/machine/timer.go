@@ -1,9 +1,6 @@
 package machine
 
-import (
-	"container/heap"
-	"time"
-)
+import "time"
 
 // Timer is an event that has not happened yet.
 type Timer struct {
@@ -42,6 +39,7 @@ func (t *Timer) fire() {
 
 // set puts a timer into the queue. One that has no order yet comes after those that were set before.
 func (w *World) set(d time.Duration, t *Timer) *Timer {
+	w.mustNotLag()
 	now := w.Elapsed()
 	t.at = now + max(d, 0)
 	w.mu.Lock()
@@ -50,7 +48,7 @@ func (w *World) set(d time.Duration, t *Timer) *Timer {
 		w.ordinal++
 		t.order = w.ordinal
 	}
-	heap.Push(&w.queue, t)
+	w.queue.push(t)
 	if t.at < w.alarmAt {
 		w.alarmAt = t.at
 		w.alarm.Reset(t.at - now)
@@ -58,27 +56,29 @@ func (w *World) set(d time.Duration, t *Timer) *Timer {
 	return t
 }
 
-// queue is a heap of timers, the earliest first.
+func (t *Timer) before(other *Timer) bool {
+	if t.at != other.at {
+		return t.at < other.at
+	}
+	return t.order < other.order
+}
+
+// queue has the timers, the earliest last. It holds a few dozen, and a new one is mostly among the first to be due.
 type queue []*Timer
 
-func (q queue) Len() int      { return len(q) }
-func (q queue) Swap(i, j int) { q[i], q[j] = q[j], q[i] }
-
-func (q queue) Less(i, j int) bool {
-	if q[i].at != q[j].at {
-		return q[i].at < q[j].at
+func (q *queue) push(t *Timer) {
+	timers := append(*q, t)
+	i := len(timers) - 1
+	for ; i > 0 && !t.before(timers[i-1]); i-- {
+		timers[i] = timers[i-1]
 	}
-	return q[i].order < q[j].order
+	timers[i], *q = t, timers
 }
 
-func (q *queue) Push(x any) {
-	if t, ok := x.(*Timer); ok {
-		*q = append(*q, t)
-	}
-}
+func (q queue) first() *Timer { return q[len(q)-1] }
 
-func (q *queue) Pop() any {
-	last := (*q)[len(*q)-1]
+func (q *queue) pop() *Timer {
+	t := q.first()
 	*q = (*q)[:len(*q)-1]
-	return last
+	return t
 }

@@ -7,9 +7,9 @@
 package machine
 
 import (
-	"container/heap"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"testing/synctest"
 	"time"
 )
@@ -24,7 +24,8 @@ type World struct {
 	// OnCall, if set, runs before a call takes effect. It may inject any fault, and returns by how much the call is delayed.
 	OnCall func(Call) time.Duration
 
-	began    time.Time
+	clock
+	woken    atomic.Bool // a goroutine may be running
 	watchers []func(Change)
 	lastPID  int
 	instant  sync.Mutex // held during Process.Instant
@@ -42,7 +43,7 @@ type World struct {
 
 // New makes a world of nodes n1, n2 and so on, all without power. It must be called in a synctest bubble.
 func New(seed uint64, nodes int) *World {
-	w := &World{Seed: seed, began: time.Now(), alarm: time.NewTimer(time.Hour), alarmAt: -1, lastPID: 1000}
+	w := &World{Seed: seed, clock: clock{began: time.Now()}, alarm: time.NewTimer(time.Hour), alarmAt: -1, lastPID: 1000}
 	w.world = w
 	for i := range nodes {
 		n := &Node{World: w, Name: fmt.Sprintf("n%d", i+1), Index: i, Slowdown: 1}
@@ -63,9 +64,6 @@ func (w *World) Node(name string) *Node {
 	return nil
 }
 
-// Elapsed returns the simulated time since the world was made.
-func (w *World) Elapsed() time.Duration { return time.Since(w.began) }
-
 // Digest returns a hash of all calls that processes have made, with their arguments and times.
 func (w *World) Digest() uint64 { return w.digest }
 
@@ -77,42 +75,64 @@ func (w *World) Run(d time.Duration) { w.RunUntil(d, func() bool { return false 
 
 // RunUntil handles events until done, which is asked after each, returns true, but no longer than limit. It returns done's answer.
 func (w *World) RunUntil(limit time.Duration, done func() bool) bool {
+	defer w.catchUp()
 	end := w.Elapsed() + limit
 	for {
-		synctest.Wait()
+		if w.woken.Load() {
+			synctest.Wait()
+			w.woken.Store(false)
+		}
 		if done() {
 			return true
 		}
 		now := w.Elapsed()
-		switch t := w.next(now, end); {
+		switch t, next := w.takeDue(now, end); {
 		case t != nil:
 			t.fire()
 		case now >= end:
 			return false
+		case w.idle(now):
+			w.runAhead(next)
 		default:
-			<-w.alarm.C
+			w.sleepUntil(next)
 		}
 	}
 }
 
-// next removes the first timer that is due from the queue. If there is none, it sets the alarm and returns nil.
-func (w *World) next(now, end time.Duration) *Timer {
+// takeDue removes the first timer that is due from the queue. If there is none, it returns when the next one is, or end.
+func (w *World) takeDue(now, end time.Duration) (due *Timer, next time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for len(w.queue) > 0 && w.queue[0].stopped {
-		heap.Pop(&w.queue)
+	for len(w.queue) > 0 && w.queue.first().stopped {
+		w.queue.pop()
 	}
-	w.alarmAt = end
-	if len(w.queue) > 0 {
-		if t := w.queue[0]; t.at <= now {
-			w.alarmAt = -1
-			heap.Pop(&w.queue)
-			return t
-		}
-		w.alarmAt = min(end, w.queue[0].at)
+	switch {
+	case len(w.queue) == 0:
+		return nil, end
+	case w.queue.first().at <= now:
+		return w.queue.pop(), now
 	}
-	w.alarm.Reset(w.alarmAt - now)
-	return nil
+	return nil, min(end, w.queue.first().at)
+}
+
+// sleepUntil lets the bubble's time pass until then, or until an earlier timer that a process sets meanwhile.
+func (w *World) sleepUntil(then time.Duration) {
+	w.catchUp()
+	w.mu.Lock()
+	w.alarmAt = then
+	w.alarm.Reset(then - w.Elapsed())
+	w.mu.Unlock()
+	<-w.alarm.C
+	w.mu.Lock()
+	w.alarmAt = -1
+	w.mu.Unlock()
+	w.woken.Store(true)
+}
+
+// wake must be called by an event before it starts or unblocks a goroutine of a living process.
+func (w *World) wake() {
+	w.catchUp()
+	w.woken.Store(true)
 }
 
 // Close kills all processes and waits for their goroutines, as a bubble cannot end before. Watchers learn nothing of it.

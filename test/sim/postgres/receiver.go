@@ -108,7 +108,7 @@ func (w *receiver) fetchHistories(g greeting) bool {
 // started begins to stream. The first reply claims all that was replayed, on whatever timeline that is (WalReceiverMain).
 func (w *receiver) started() {
 	w.node.Debugf("the WAL receiver streams timeline %d from %s", w.from.Timeline, w.sender.node.Name)
-	w.streaming, w.lastMessage = true, time.Now()
+	w.streaming, w.lastMessage = true, w.node.World.Now()
 	w.written, w.flushed = w.recovery.replayed.end, w.recovery.replayed.end
 	w.reply(false)
 	w.reportRegularly()
@@ -117,7 +117,7 @@ func (w *receiver) started() {
 func (w *receiver) reportRegularly() {
 	timeout := w.node.cluster.config.Timeout
 	w.after(min(statusInterval, timeout/2), func() {
-		switch silence := time.Since(w.lastMessage); {
+		switch silence := w.node.World.Now().Sub(w.lastMessage); {
 		case w.writes > 0:
 		case silence >= timeout:
 			w.exit()
@@ -134,7 +134,7 @@ func (w *receiver) reply(wantsAnswer bool) {
 }
 
 func (w *receiver) keepalive(senderEnd wal.LSN, wantsAnswer bool) {
-	w.lastMessage, w.recovery.senderEnd = time.Now(), senderEnd
+	w.lastMessage, w.recovery.senderEnd = w.node.World.Now(), senderEnd
 	if wantsAnswer && w.writes == 0 {
 		w.reply(false)
 	}
@@ -143,7 +143,7 @@ func (w *receiver) keepalive(senderEnd wal.LSN, wantsAnswer bool) {
 // receive writes records and flushes them. It does not look at them: WAL that does not continue this node's is confirmed too,
 // and only the startup process finds that it cannot be replayed.
 func (w *receiver) receive(records []*record, senderEnd wal.LSN) {
-	w.lastMessage, w.recovery.senderEnd = time.Now(), senderEnd
+	w.lastMessage, w.recovery.senderEnd = w.node.World.Now(), senderEnd
 	log, last := &w.recovery.data.wal, records[len(records)-1]
 	for _, r := range records {
 		switch {

@@ -216,7 +216,7 @@ func (r *recovery) leaveStream() {
 		r.receiver.terminate()
 		return
 	}
-	pause := r.node.cluster.config.RetryInterval - time.Since(r.lastFailure)
+	pause := r.node.cluster.config.RetryInterval - r.node.World.Now().Sub(r.lastFailure)
 	if r.rescanTimelines() || r.isTriggered() {
 		r.endOfFiles()
 		return
@@ -233,7 +233,7 @@ func (r *recovery) leaveStream() {
 
 func (r *recovery) endSleep() {
 	if r.source == sleeping {
-		r.source, r.lastFailure = fromFiles, time.Now()
+		r.source, r.lastFailure = fromFiles, r.node.World.Now()
 		r.proceed()
 	}
 }

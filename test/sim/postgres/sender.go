@@ -113,7 +113,7 @@ func (w *sender) startReplication(slotName string, from wal.Position) {
 	if w.slot = slotName; slotName != "" {
 		s.data.slots[slotName].user = w
 	}
-	w.state, w.cascading, w.lastReply = senderCatchup, s.inRecovery(), time.Now()
+	w.state, w.cascading, w.lastReply = senderCatchup, s.inRecovery(), w.node.World.Now()
 	w.socket.send(w.receiver.started)
 	w.sendWAL()
 	w.checkRegularly()
@@ -185,7 +185,7 @@ func (w *sender) sendKeepalive(wantsAnswer bool) {
 // checkRegularly asks a silent standby for a reply after half of wal_sender_timeout, and gives it up after all of it.
 func (w *sender) checkRegularly() {
 	timeout := w.node.cluster.config.Timeout
-	silence := time.Since(w.lastReply)
+	silence := w.node.World.Now().Sub(w.lastReply)
 	switch {
 	case silence >= timeout:
 		w.exit()
@@ -199,7 +199,7 @@ func (w *sender) checkRegularly() {
 
 // replied is ProcessStandbyReplyMessage.
 func (w *sender) replied(written, flushed, replayed wal.LSN, wantsAnswer bool) {
-	w.written, w.flushed, w.replayed, w.lastReply = written, flushed, replayed, time.Now()
+	w.written, w.flushed, w.replayed, w.lastReply = written, flushed, replayed, w.node.World.Now()
 	if wantsAnswer {
 		w.sendKeepalive(false)
 	}
