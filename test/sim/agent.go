@@ -8,7 +8,6 @@ import (
 
 	"pgsqlms/internal/agent"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
@@ -90,9 +89,11 @@ func (c *cluster) checkAction(r pacemaker.Result) {
 
 // healthy reports whether a node's PostgreSQL is the primary, or streams from it and has no other WAL.
 func (c *cluster) healthy(n *node) bool {
+	if c.harmed(n) {
+		return false
+	}
 	primary := c.primary()
-	return primary != nil && !c.harmed(n) &&
-		(n == primary || n.server.streamsFrom() == primary.Node && !c.postgres.Diverged(n.Node, primary.Node))
+	return primary != nil && (n == primary || n.server.streamsFrom() == primary.Node && !c.postgres.Diverged(n.Node, primary.Node))
 }
 
 // yieldsToRecord reports whether a primary has acknowledged nothing with synchronous replication, and the record now names another.
@@ -101,7 +102,7 @@ func (c *cluster) yieldsToRecord(n *node) bool {
 	if !c.plan.Setup.synchronous() || c.ledger.current.node == n && c.ledger.current.timeline == c.postgres.End(n.Node).Timeline {
 		return false
 	}
-	r, err := election.ParseRecord(c.pacemaker.Record(n.Node))
+	r, err := c.recordOn(n.Node)
 	return err == nil && r.LastToldToPromote() != n.Name && r.Serial >= n.promotedBy
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/test/sim/host"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"
@@ -42,6 +43,7 @@ type cluster struct {
 	aborts              *machine.Rand                    // while ManyAborts lasts
 	trigger             func(machine.Call) time.Duration // of the fault that waits for a call
 	progress            progress
+	lastRecord          *parsedRecord
 	lastTarget          *node
 	lastFault           time.Duration
 	firstDamage         time.Duration // of any node's WAL; zero without one
@@ -225,6 +227,22 @@ func (c *cluster) lastPrimary() *node {
 		return c.ledger.current.node
 	}
 	return c.nodes[0]
+}
+
+// parsedRecord is a text of the CIB, and what election.ParseRecord makes of it.
+type parsedRecord struct {
+	text   string
+	record election.Record
+	err    error
+}
+
+// recordOn returns the record in a node's CIB, which the caller must not change. The checks ask far more often than it is written.
+func (c *cluster) recordOn(n *machine.Node) (election.Record, error) {
+	if text := c.pacemaker.Record(n); c.lastRecord == nil || c.lastRecord.text != text {
+		record, err := election.ParseRecord(text)
+		c.lastRecord = &parsedRecord{text, record, err}
+	}
+	return c.lastRecord.record, c.lastRecord.err
 }
 
 // runUntil lets time pass until done, a violation or the limit, and reports whether it was done.

@@ -152,7 +152,7 @@ func (c *cluster) noteHold(n *node, halts bool) {
 	successor := slices.ContainsFunc(c.others(n), func(other *node) bool {
 		return (other.liedAt == never || other.promotedAt > other.liedAt) && other.server.writable() && c.world.Data.Reaches(n.Node, other.Node)
 	})
-	r, err := election.ParseRecord(c.pacemaker.Record(n.Node))
+	r, err := c.recordOn(n.Node)
 	ranOut := now-since >= hold.Timeout && err == nil && !r.HasLeft(c.postgres.End(n.Node).Timeline)
 	if since != never && (successor || ranOut) {
 		c.noteOutOfReach(n, now-lastQuestion, now)

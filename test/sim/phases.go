@@ -47,22 +47,24 @@ func (c *cluster) atLeastMonitors(limit, monitors time.Duration) time.Duration {
 }
 
 func (c *cluster) recordIsSynchronous() bool {
-	r, err := election.ParseRecord(c.pacemaker.Record(c.lastPrimary().Node))
+	r, err := c.recordOn(c.lastPrimary().Node)
 	return err == nil && r.Synchronous()
 }
 
 func (c *cluster) allStream() bool {
 	primary := c.primary()
-	return primary != nil && !slices.ContainsFunc(c.others(primary), func(n *node) bool { return n.server.streamsFrom() != primary.Node })
+	return primary != nil && c.allStreamFrom(primary)
+}
+
+func (c *cluster) allStreamFrom(source *node) bool {
+	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n != source && n.server.streamsFrom() != source.Node })
 }
 
 // calm reports whether commits are acknowledged, Pacemaker is idle, and each node streams that no fault is keeping from it.
 func (c *cluster) calm() bool {
-	primary := c.primary()
-	if primary == nil || c.ledger.last.node != primary || c.ledger.last.begun < c.lastFault+time.Second || !c.pacemaker.Idle() {
-		return false
-	}
-	return c.faultsLast() || c.allStream()
+	last := c.ledger.last
+	return last.node != nil && last.begun >= c.lastFault+time.Second && c.pacemaker.Idle() &&
+		(c.faultsLast() || c.allStreamFrom(last.node)) && c.primary() == last.node
 }
 
 // faultsLast reports whether a fault goes on, other than one that is a property of the cluster.

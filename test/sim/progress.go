@@ -73,7 +73,7 @@ func (c *cluster) watchProgress() {
 	if last == nil {
 		return
 	}
-	if last.server.writable() && !slices.ContainsFunc(c.others(last), func(n *node) bool { return n.server.streamsFrom() != last.Node }) {
+	if last.server.writable() && c.allStreamFrom(last) {
 		p.lastWhole = now
 	}
 	c.checkElection(last)
@@ -140,7 +140,7 @@ func (c *cluster) lacksVoters(dc *machine.Node, voters []*node, last *node) bool
 			absent = append(absent, n.Name)
 		}
 	}
-	r, _ := election.ParseRecord(c.pacemaker.Record(dc)) // isPlainElection has read it
+	r, _ := c.recordOn(dc) // isPlainElection has read it
 	stopped := !last.server.running() || last.startBegan > c.ledger.last.acknowledged
 	return len(absent) > 1 && (!slices.Contains(voters, last) || stopped && r.SettledBy(absent))
 }
@@ -152,7 +152,7 @@ func (c *cluster) isPlainElection(dc *machine.Node, last *node) bool {
 		len(c.pacemaker.Promoted()) > 0 || c.pacemaker.State(dc).Maintenance {
 		return false
 	}
-	r, err := election.ParseRecord(c.pacemaker.Record(dc))
+	r, err := c.recordOn(dc)
 	return err == nil && r.Node == last.Name && len(r.Next) == 0 && !r.Alone()
 }
 
@@ -224,7 +224,7 @@ func (c *cluster) checkPromotion(r pacemaker.Result) {
 // Until the record has the primary's timeline, a voter cannot know that it needs no hold.
 func (c *cluster) checkReceivers(primary *node) {
 	now := c.world.Elapsed()
-	r, err := election.ParseRecord(c.pacemaker.Record(primary.Node))
+	r, err := c.recordOn(primary.Node)
 	unrecorded := err == nil && (r.Node != primary.Name || len(r.Next) > 0)
 	if !primary.server.writable() || c.progress.primary != c.ledger.current || unrecorded {
 		c.progress.primary, c.progress.primarySince = c.ledger.current, now
@@ -279,7 +279,7 @@ func (c *cluster) checkCall(call machine.Call) {
 		c.progress.lastKeptDown = c.world.Elapsed()
 	case call.Name == "Promote":
 		n := c.of(call.Process.Node)
-		r, _ := election.ParseRecord(c.pacemaker.Record(n.Node))
+		r, _ := c.recordOn(n.Node)
 		if n.promotedBy, n.promotedAt = r.Serial, c.world.Elapsed(); n.liedAt != never {
 			c.noteFencedPromotion(n, r)
 		}

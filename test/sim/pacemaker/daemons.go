@@ -13,6 +13,7 @@ import (
 type daemons struct {
 	*node
 	cib       cib
+	parsed    parsedAttributes
 	saving    *machine.Timer
 	attrd     *attrd // nil while it is being respawned
 	executors [2]*executor

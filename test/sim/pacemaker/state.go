@@ -104,23 +104,44 @@ func (c *Config) bans(in *scheduler.Input) (bans []crm.Ban) {
 	return bans
 }
 
-// queryCIB returns this node's copy, without the history. Only a parsed CIB has attributes, so those go through XML.
-func (d *daemons) queryCIB() (crm.CIB, error) {
-	c := &d.cluster.config
+// parsedAttributes is a CIB with only the nodes' attributes, and what it was made from.
+type parsedAttributes struct {
+	from []map[string]string
+	cib  crm.CIB
+}
+
+// attributesAsCIB goes through XML, since only a parsed CIB has attributes. It keeps the result until one of them changes.
+func (d *daemons) attributesAsCIB() (crm.CIB, error) {
+	same := func(attributes map[string]string, n nodeState) bool { return maps.Equal(attributes, n.attributes) }
+	if slices.EqualFunc(d.parsed.from, d.cib.nodes, same) {
+		return d.parsed.cib, nil
+	}
+	var from []map[string]string
 	var status strings.Builder
 	for i, n := range d.cluster.nodes {
+		from = append(from, maps.Clone(d.cib.nodes[i].attributes))
 		fmt.Fprintf(&status, `<node_state uname=%q><transient_attributes><instance_attributes>`, n.Name)
-		for name, text := range d.cib.nodes[i].attributes {
+		for name, text := range from[i] {
 			fmt.Fprintf(&status, `<nvpair name=%q value="%s"/>`, name, html.EscapeString(text))
 		}
 		status.WriteString(`</instance_attributes></transient_attributes></node_state>`)
 	}
 	parsed, err := crm.ParseCIB("<cib><status>" + status.String() + "</status></cib>")
+	if err == nil {
+		d.parsed = parsedAttributes{from, parsed}
+	}
+	return parsed, err
+}
+
+// queryCIB returns this node's copy, without the history.
+func (d *daemons) queryCIB() (crm.CIB, error) {
+	c := &d.cluster.config
+	parsed, err := d.attributesAsCIB()
 	if err != nil {
 		return parsed, err
 	}
 	parsed.Quorum, parsed.NodeNames = d.cib.quorum, d.cluster.names()
-	parsed.Properties[crm.NoQuorumProperty] = c.NoQuorumPolicy
+	parsed.Properties = map[string]string{crm.NoQuorumProperty: c.NoQuorumPolicy}
 	if d.cib.record != "" {
 		parsed.Properties[crm.PropertyName(c.Resource)] = d.cib.record
 	}
