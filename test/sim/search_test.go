@@ -46,7 +46,19 @@ const reportLines = 60
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(800) // the heap is small, and nearly all of it garbage
+	go holdStack(512)
 	m.Run()
+}
+
+// holdStack blocks for good with so many kB on its stack. Go gives a new goroutine the average stack of those that exist, and growing
+// a smaller one in each action takes a twentieth of a search.
+func holdStack(kB int) byte {
+	var frame [1024]byte
+	if kB == 0 {
+		select {}
+	}
+	frame[kB%len(frame)] = holdStack(kB - 1)
+	return frame[0]
 }
 
 // outcome is what a worker answers for a seed.

@@ -19,7 +19,12 @@ func (c *clock) Elapsed() time.Duration {
 	if ahead := c.ahead.Load(); ahead > 0 {
 		return time.Duration(ahead)
 	}
-	return time.Since(c.began)
+	return c.inBubble()
+}
+
+// inBubble is time.Since(c.began), which takes a slow path in a bubble.
+func (c *clock) inBubble() time.Duration {
+	return time.Duration(time.Now().UnixNano() - c.began.UnixNano())
 }
 
 // Now returns the simulated time of day, which no jump of a node's clock changes.
@@ -32,7 +37,7 @@ func (c *clock) runAhead(to time.Duration) { c.ahead.Store(int64(to)) }
 func (c *clock) catchUp() {
 	if ahead := time.Duration(c.ahead.Load()); ahead > 0 {
 		c.catchingUp.Store(true)
-		time.Sleep(ahead - time.Since(c.began))
+		time.Sleep(ahead - c.inBubble())
 		c.catchingUp.Store(false)
 		c.ahead.Store(0)
 	}
