@@ -12,6 +12,7 @@ linters:
     - bodyclose
     - copyloopvar
     - errorlint
+    - forbidigo
     - funlen
     - gocyclo
     - gosec
@@ -33,6 +34,10 @@ linters:
         - fmt.Fprint
         - fmt.Fprintf
         - fmt.Fprintln
+    forbidigo:
+      forbid:
+        - pattern: ^time\.(Now|Since|Until)$
+          msg: the bubble's time can lag; use World.Now or World.Elapsed
     funlen:
       lines: 70
       statements: 45
@@ -80,6 +85,11 @@ linters:
       # The lab is a program of the developer's machine.
       - path: ^test/
         linters: [gosec]
+      # Only the simulator's models have a time of their own.
+      - path-except: ^test/sim/
+        linters: [forbidigo]
+      - path: ^test/sim/machine/|_test\.go$
+        linters: [forbidigo]
 
 issues:
   max-issues-per-linter: 0

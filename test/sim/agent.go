@@ -28,10 +28,10 @@ func (c *cluster) runAction(p *machine.Process, action string, environ []string,
 	case metadata.Start:
 		n.startBegan = c.world.Elapsed()
 	case metadata.Notify:
-		c.noteCandidate(ocf.ParseRequest([]string{action}, environ, time.Now()).Notify)
+		c.noteCandidate(ocf.ParseRequest([]string{action}, environ, c.world.Now()).Notify)
 	}
 	return int(agent.RunOn(p.Context(), c.system(p), agent.Process{
-		Args: []string{action}, Environ: environ, Stdout: io.Discard, Stderr: agentLog{c, p, stderr}, Started: time.Now(), Version: "simulated",
+		Args: []string{action}, Environ: environ, Stdout: io.Discard, Stderr: agentLog{c, p, stderr}, Started: c.world.Now(), Version: "simulated",
 	}))
 }
 

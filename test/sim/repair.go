@@ -37,14 +37,14 @@ func (c *cluster) newRepairer(p *machine.Process) *repairer {
 
 // repairStandby follows operator's repairer.run.
 func (c *cluster) repairStandby(p *machine.Process) {
-	r, began := c.newRepairer(p), time.Now()
+	r, began := c.newRepairer(p), c.world.Elapsed()
 	lock, err := r.Host.TryLock(past.RepairLock(past.DefaultRecentDir, c.resource))
 	if err != nil {
 		return
 	}
 	defer lock.Close()
 	for pause := 5 * time.Second; ; pause = min(2*pause, 5*time.Minute) {
-		if facts, err := r.survey(); err == nil && r.attempt(repair.Facts{RejoinFacts: facts, Elapsed: time.Since(began)}) {
+		if facts, err := r.survey(); err == nil && r.attempt(repair.Facts{RejoinFacts: facts, Elapsed: c.world.Elapsed() - began}) {
 			return
 		}
 		if p.Sleep(p.Context(), pause) != nil {
@@ -160,14 +160,14 @@ func (r *repairer) setRejoining(begun bool) {
 
 // await looks now and then until done returns true, at least once.
 func (r *repairer) await(limit time.Duration, done func() bool) error {
-	for end := time.Now().Add(limit); ; {
+	for end := r.world.Elapsed() + limit; ; {
 		if err := r.process.Sleep(r.process.Context(), 250*time.Millisecond); err != nil {
 			return err
 		}
 		if done() {
 			return nil
 		}
-		if time.Now().After(end) {
+		if r.world.Elapsed() > end {
 			return context.DeadlineExceeded
 		}
 	}

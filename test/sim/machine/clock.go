@@ -7,7 +7,7 @@ import (
 
 // clock is the simulated time. That is the bubble's while a process has work to do, because the agent's own timers follow that one.
 // In between it runs ahead: each step of the bubble's time costs several switches between goroutines, and most events wake none.
-// So a model takes the time from World or Node in an event, and never from package time.
+// So a model takes the time from World or Node, and never from package time.
 type clock struct {
 	began      time.Time
 	ahead      atomic.Int64 // the elapsed time while the bubble lags, otherwise 0

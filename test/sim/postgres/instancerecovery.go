@@ -22,17 +22,17 @@ func (i *instance) HaltReceiver(ctx context.Context) (bool, error) {
 	if err := i.call(machine.Syscall, "HaltReceiver", ""); err != nil {
 		return false, err
 	}
-	for began, ended := time.Now(), false; ; {
+	for began, ended := i.node.World.Elapsed(), false; ; {
 		r := i.node.startup()
 		if r == nil || r.halt() {
 			return r != nil, nil
 		}
 		busy := r.receiver != nil
-		if busy && !ended && time.Since(began) > busyWait {
+		if busy && !ended && i.node.World.Elapsed()-began > busyWait {
 			ended = true
 			r.receiver.terminate()
 		}
-		if time.Since(began) < haltWait && i.caller.Sleep(ctx, 25*time.Millisecond) == nil {
+		if i.node.World.Elapsed()-began < haltWait && i.caller.Sleep(ctx, 25*time.Millisecond) == nil {
 			continue
 		}
 		if busy {

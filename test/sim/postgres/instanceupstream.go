@@ -42,7 +42,7 @@ func (i *instance) dial(ctx context.Context, name, host string) (*server, error)
 func (i *instance) dialShare(ctx context.Context, name, host string, left int) (*server, error) {
 	if end, bounded := ctx.Deadline(); bounded && left > 1 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, time.Until(end)/time.Duration(left))
+		ctx, cancel = context.WithTimeout(ctx, end.Sub(i.node.World.Now())/time.Duration(left))
 		defer cancel()
 	}
 	return i.dial(ctx, name, host)

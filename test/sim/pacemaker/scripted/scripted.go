@@ -4,7 +4,6 @@ package scripted
 import (
 	"fmt"
 	"io"
-	"time"
 
 	"pgsqlms/internal/ocf"
 	"pgsqlms/test/sim/machine"
@@ -41,7 +40,7 @@ func New(seed uint64, nodes int, config pacemaker.Config) *Cluster {
 }
 
 func (c *Cluster) run(p *machine.Process, action string, environ []string, stderr io.Writer) int {
-	r := ocf.ParseRequest([]string{action}, environ, time.Now())
+	r := ocf.ParseRequest([]string{action}, environ, p.Node.World.Now())
 	if p.Call(p.Context(), machine.Exec, action, "") != nil {
 		return int(ocf.ErrGeneric)
 	}
