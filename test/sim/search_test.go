@@ -50,7 +50,7 @@ func TestMain(m *testing.M) {
 	m.Run()
 }
 
-// holdStack blocks for good with so many kB on its stack. Go gives a new goroutine the average stack of those that exist, and growing
+// holdStack blocks for good with that many kB on its stack. Go gives a new goroutine the average stack of those that exist, and growing
 // a smaller one in each action takes a twentieth of a search.
 func holdStack(kB int) byte {
 	var frame [1024]byte

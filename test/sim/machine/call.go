@@ -96,6 +96,7 @@ func (s *Signal) Notify() {
 }
 
 // Await waits within a method, after Call, until done returns true. It asks at once, and after each Notify.
+// Without a deadline in ctx, the time may run ahead of the bubble's meanwhile.
 func (p *Process) Await(ctx context.Context, s *Signal, done func() bool) error {
 	if _, bounded := ctx.Deadline(); !bounded {
 		p.endlessWaits.Add(1)

@@ -46,11 +46,11 @@ func (c *clock) catchUp() {
 // mustNotLag panics if a process acts at a time that the events have passed. The run would be wrong from there on.
 func (c *clock) mustNotLag() {
 	if c.catchingUp.Load() {
-		panic("a process has slept for more than " + longestSleep.String() + " beside a wait without a deadline; raise longestSleep")
+		panic("a process has a long timer beside a wait without a deadline; give that wait a deadline, or raise longestSleep")
 	}
 }
 
-// longestSleep bounds the time between two calls of one goroutine while another of its process waits without a deadline.
+// longestSleep bounds how long after its last wait a process may have a timer, while it also waits without a deadline.
 const longestSleep = 2 * time.Second
 
 // idle reports whether only an event can give a process work to do.
@@ -65,7 +65,7 @@ func (w *World) idle(now time.Duration) bool {
 	return true
 }
 
-// mayHaveTimer is false before the process has begun, and once it only awaits signals, without a deadline.
+// mayHaveTimer is false before the process has begun, and once it has only awaited signals, without a deadline, for longestSleep.
 func (p *Process) mayHaveTimer(now time.Duration) bool {
 	endless := p.endlessWaits.Load()
 	return p.begun && (endless == 0 || p.waits.Load() > endless || now <= time.Duration(p.lastActive.Load())+longestSleep)

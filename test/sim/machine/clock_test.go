@@ -93,12 +93,13 @@ func TestAKilledProcessHasEndedBeforeTheNextEvent(t *testing.T) {
 	inWorld(t, func(w *World, n *Node) {
 		var ended atomic.Bool
 		p := n.Start("test", func(p *Process) int {
-			<-p.Context().Done()
+			assert.Error(t, p.Await(p.Context(), &Signal{}, func() bool { return false }))
 			ended.Store(true)
 			return 0
 		})
-		w.After(time.Second, p.Kill)
-		w.After(time.Second, func() { assert.True(t, ended.Load()) })
+		w.After(2*longestSleep, func() {}) // from which the time runs ahead
+		w.After(3*longestSleep, p.Kill)
+		w.After(3*longestSleep, func() { assert.True(t, ended.Load()) })
 		w.Run(time.Minute)
 	})
 }

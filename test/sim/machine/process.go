@@ -27,7 +27,7 @@ type Process struct {
 	begun        bool
 	waits        atomic.Int32 // goroutines that wait for an event
 	endlessWaits atomic.Int32 // those of them that await a signal without a deadline
-	lastActive   atomic.Int64 // the elapsed time at which a wait has last ended
+	lastActive   atomic.Int64 // the elapsed time when its last wait ended
 }
 
 // Exit is how a process has ended.
