@@ -27,7 +27,7 @@ func TestHealthyPrimaryUnderLoad(t *testing.T) {
 	ask := c.session(primary)
 	strangers := c.replicateAs(primary, "(", ".*", "n1", "n2", "n3")
 	c.monitorsMeetSlowness(primary, ask)
-	c.monitorsMeetNoConnection(primary)
+	c.monitorsMeetNoConnection(primary, ask)
 	c.monitorMeetsHangingAttrd(primary)
 	closeAll(c.ctx, strangers...)
 	c.end(outcome{})
@@ -58,10 +58,10 @@ func (c *cluster) monitorsMeetSlowness(primary string, ask *pgconn.PgConn) {
 	c.exec(ask, "alter role postgres reset statement_timeout; drop table load")
 }
 
-func (c *cluster) monitorsMeetNoConnection(primary string) {
+func (c *cluster) monitorsMeetNoConnection(primary string, ask *pgconn.PgConn) {
 	c.t.Helper()
 	const refused = "too many clients already"
-	all := c.takeEverySlot(primary)
+	all := c.takeEverySlot(primary, ask)
 	before := c.count(primary, logPostgres, refused)
 	result := c.staysPrimary(primary)
 	assert.Contains(c.t, result.Stderr, "its role is taken from pg_control")
@@ -169,8 +169,27 @@ func (c *cluster) connectAs(node, role string, parameters map[string]string) (*p
 	return pgconn.ConnectConfig(c.ctx, config)
 }
 
-// takeEverySlot connects until nobody gets a connection any more, for replication or as a superuser.
-func (c *cluster) takeEverySlot(node string) (open []*pgconn.PgConn) {
+// freeSlots counts the connection slots that are free, or will be when the agent has disconnected.
+const freeSlots = `select current_setting('max_connections')::int + current_setting('max_wal_senders')::int - count(*)
+	from pg_stat_activity where backend_type in ('client backend', 'walsender') and application_name <> 'pgsqlms'`
+
+// takeEverySlot connects until nobody gets a connection any more, for replication or as a superuser. A refusal does not show
+// that, since a recurring monitor may hold the last slot for a moment.
+func (c *cluster) takeEverySlot(node string, ask *pgconn.PgConn) (open []*pgconn.PgConn) {
+	c.t.Helper()
+	c.await("the last connection slot", func() error {
+		open = append(open, c.connectUntilRefused(node)...)
+		results, err := ask.Exec(c.ctx, freeSlots).ReadAll()
+		require.NoError(c.t, err)
+		if free := string(results[0].Rows[0][0]); free != "0" {
+			return fmt.Errorf("%s are free", free)
+		}
+		return nil
+	})
+	return open
+}
+
+func (c *cluster) connectUntilRefused(node string) (open []*pgconn.PgConn) {
 	c.t.Helper()
 	const most = 200
 	for role, parameters := range map[string]map[string]string{"replicator": {"replication": "true"}, "postgres": nil} {
