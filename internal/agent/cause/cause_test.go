@@ -40,7 +40,7 @@ func TestCauseOfAPromotion(t *testing.T) {
 		"failed": {election.Failover, crm.State{Failures: []crm.Failure{{Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "a", At: time.Now()}}},
 			crm.CIB{}, election.CauseFailed, "monitor"},
 	} {
-		a := agenttest.On(t, &agenttest.FakeCluster{ClusterState: c.state, Configuration: c.cib}, ocf.Request{Instance: "pgsqld"})
+		a := agenttest.On(t, &agenttest.FakeCluster{ClusterState: c.state, Configuration: c.cib}, beforeDemote("b", "b"))
 		found := a.Cause.CauseOf(t.Context(), election.Transition{Kind: c.kind, OldPrimary: "a", Candidate: "b"})
 		assert.Equal(t, [2]string{string(c.cause), c.subject}, [2]string{string(found.Cause), found.Subject}, name)
 
@@ -98,13 +98,13 @@ func TestCauseIsFromTheCurrentTenure(t *testing.T) {
 	assert.Empty(t, r.Past[0].Cause, "the finding is from the previous tenure")
 }
 
-// Every node notes the scores. Only one that may be promoted looks for the cause, and only before the demotion.
+// Every node notes the scores. The standbys look for the cause, and only before the demotion.
 func TestScoresAreJournaled(t *testing.T) {
 	scores := map[string]int{"a": 1001, "b": 1000, "c": 990}
 	for _, c := range []struct {
 		node, demote string
 		cause        bool
-	}{{"a", "a", false}, {"b", "a", true}, {"c", "a", false}, {"b", "", false}} {
+	}{{"a", "a", false}, {"b", "a", true}, {"c", "a", true}, {"b", "", false}} {
 		req := ocf.ParseRequest([]string{string(background.FindCause)}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + c.node, "OCF_RESKEY_CRM_meta_notify_type=pre",
 			"OCF_RESKEY_CRM_meta_notify_operation=demote", "OCF_RESKEY_CRM_meta_notify_promoted_uname=a",
@@ -150,4 +150,39 @@ func TestOldPrimaryOfAFailedDemotion(t *testing.T) {
 		assert.Equal(t, why, r.Past[0].Cause)
 		assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "c"}), "there was another primary since")
 	}
+}
+
+// Pacemaker's first candidate is not promoted. The transition that promotes c names no old primary, and c's record has it all the same.
+func TestCauseOfASecondCandidate(t *testing.T) {
+	online := []crm.Node{{Name: "a", Online: true}}
+	failure := []crm.Failure{{Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "a", At: time.Now()}}
+	for name, c := range map[string]struct {
+		first string
+		state crm.State
+		want  string
+	}{
+		"fenced":                    {"b", crm.State{Nodes: []crm.Node{{Name: "a", Unclean: true}}}, "a was fenced"},
+		"failed":                    {"b", crm.State{Nodes: online, Failures: failure}, "monitor of a failed"},
+		"failed recovery":           {"a", crm.State{Nodes: online, Failures: failure}, "monitor of a failed"},
+		"all nodes in standby mode": {"", crm.State{Nodes: []crm.Node{{Name: "a", Online: true, Standby: true}}}, "there was no primary"},
+	} {
+		a := agenttest.On(t, &agenttest.FakeCluster{ClusterState: c.state}, beforeDemote("c", c.first))
+		_, err := a.Cause.Find(t.Context())
+		require.NoError(t, err, name)
+
+		from := a.Cause.OldPrimary(election.Transition{Kind: election.Failover, Candidate: "c"}, &election.Record{Node: "a"})
+		r := election.Record{Past: []election.Promotion{{From: from, To: "c"}}}
+		a.Cause.AddTo(&r, time.Now())
+		assert.Equal(t, c.want, past.CauseText(r.Past[0].Cause, r.Past[0].Subject, r.Past[0].From), name)
+	}
+}
+
+// beforeDemote is the request that Find gets on node when the primary a is to be stopped, and candidate to be promoted.
+func beforeDemote(node, candidate string) ocf.Request {
+	return ocf.ParseRequest([]string{string(background.FindCause)}, []string{
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_notify_type=pre",
+		"OCF_RESKEY_CRM_meta_notify_operation=demote", "OCF_RESKEY_CRM_meta_notify_promoted_uname=a",
+		"OCF_RESKEY_CRM_meta_notify_unpromoted_uname=b c", "OCF_RESKEY_CRM_meta_notify_demote_uname=a",
+		"OCF_RESKEY_CRM_meta_notify_stop_uname=a", "OCF_RESKEY_CRM_meta_notify_promote_uname=" + candidate,
+	}, time.Now())
 }

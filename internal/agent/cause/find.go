@@ -27,9 +27,11 @@ func (f *Finder) FindLater(ctx context.Context) {
 	}
 }
 
-// needsCause reports whether this node is to replace the primary, or may be while Pacemaker has not chosen a successor.
+// needsCause reports whether this node may replace a primary that loses its role. Every standby may: Pacemaker's candidate can
+// yield or be refused, and the transition that then promotes another node no longer names the old primary. The old primary needs
+// the cause only if it is promoted again.
 func needsCause(n ocf.Notification, self string) bool {
-	return len(n.Demote) > 0 && (slices.Contains(n.Promote, self) || len(n.Promote) == 0 && !slices.Contains(n.Demote, self))
+	return len(n.Demote) > 0 && (slices.Contains(n.Promote, self) || !slices.Contains(n.Demote, self))
 }
 
 // Find is the body of the background process. It saves the cause if this node needs it, and writes the scores to the journal.
@@ -56,9 +58,10 @@ func (f *Finder) Find(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, writeErr
 }
 
-// causeOf asks Pacemaker why a transition takes the role from the old primary.
+// causeOf asks Pacemaker why a transition takes the role from the old primary. It answers for the case that this node is promoted,
+// whichever node the transition names: no other node reads the answer.
 func (f *Finder) causeOf(ctx context.Context, t election.Transition) finding {
-	tenure := past.Tenure{From: t.OldPrimary, To: t.Candidate}
+	tenure := past.Tenure{From: t.OldPrimary, To: f.req.Node()}
 	found := finding{From: t.OldPrimary, FoundAt: f.host.Now()}
 	if t.Kind == election.Switchover {
 		if cib, err := f.crm.CIB(ctx); err == nil {

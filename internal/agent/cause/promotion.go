@@ -13,13 +13,17 @@ import (
 // and the cause is looked for again.
 const maxAge = 15 * time.Minute
 
-// OldPrimary returns the primary that a promotion replaces. The transition does not name it if fencing succeeded only at a later
-// attempt, or if a switchover's demotion failed: Pacemaker has then begun a new transition. The saved finding still has it.
+// lasting are the causes that still explain a promotion in a later transition. A shutdown, a stop and standby mode do not: they
+// may have hit all instances, and the next promotion is then the cluster's start.
+var lasting = []election.Cause{election.CauseFenced, election.CauseFailed, election.CauseMoved, election.CauseSwitched}
+
+// OldPrimary returns the primary that a promotion replaces. The transition does not name it if Pacemaker has begun a new one since
+// the demotion: the first candidate yielded, fencing succeeded only at a later attempt, or an action failed. The saved finding
+// still has it.
 func (f *Finder) OldPrimary(t election.Transition, record *election.Record) string {
 	found := f.readFinding()
 	recent := system.Within(f.host, found.FoundAt, maxAge) && found.FoundAt.After(past.TenureBegan(record))
-	resumed := slices.Contains([]election.Cause{election.CauseFenced, election.CauseMoved, election.CauseSwitched}, found.Cause)
-	if t.OldPrimary == "" && record != nil && found.From == record.Node && resumed && recent {
+	if t.OldPrimary == "" && record != nil && found.From == record.Node && slices.Contains(lasting, found.Cause) && recent {
 		return found.From
 	}
 	return t.OldPrimary
