@@ -110,15 +110,25 @@ func (n *node) rejoins() bool {
 	return n.runs(rejoinProcess) || slices.ContainsFunc(n.host.Locks(), func(l host.Lock) bool { return l.File == rejoinLock })
 }
 
-// needsRejoin reports whether pgsqlms status would advise that command.
+// needsRejoin reports whether pgsqlms status or the manual would advise that command.
 func (c *cluster) needsRejoin(n, primary *node) bool {
 	lost := c.postgres.Diverged(n.Node, primary.Node) || c.postgres.LacksWAL(n.Node, primary.Node)
-	return lost || c.failsForDamage(n) || c.rejoinUnfinished(n)
+	return lost || c.failsForDamage(n) || c.failsForFencedTimeline(n, primary) || c.rejoinUnfinished(n)
 }
 
-// needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, or no history shows its divergence.
+// needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, no history shows its divergence,
+// or it needs a new copy although it has not diverged.
 func (c *cluster) needsPerson(n, primary *node) bool {
-	return c.rejoinUnfinished(n) || c.hidesDivergence(n, primary)
+	return c.rejoinUnfinished(n) || c.hidesDivergence(n, primary) || c.failsForFencedTimeline(n, primary)
+}
+
+// failsForFencedTimeline reports whether a standby that has not diverged cannot start, because it has fetched a history file from a
+// primary that outlived its fencing, and the cluster has gone on without that timeline. The manual says to clone it anew.
+func (c *cluster) failsForFencedTimeline(n, primary *node) bool {
+	if len(c.fencedTimelines) == 0 || n.server.running() || c.postgres.Diverged(n.Node, primary.Node) {
+		return false
+	}
+	return slices.Contains(c.fencedTimelines, c.postgres.RefusedTimeline(n.Node)) && c.pacemaker.FailCount(c.console(), n.Node) >= crm.Infinity
 }
 
 func (c *cluster) rejoinUnfinished(n *node) bool {

@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/host"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"
@@ -48,10 +49,11 @@ type cluster struct {
 	lastFault           time.Duration
 	firstDamage         time.Duration // of any node's WAL; zero without one
 	promotedWhileFenced []fencedPromotion
-	maintenance         int           // faults that keep maintenance mode on
-	fencingEarly        time.Duration // by how much the fence device reports success before it cuts the power
-	pendingFences       int           // that have been reported so
-	commands            int           // of the administrator, that wait for their result
+	fencedTimelines     []wal.Timeline // those on which a primary outlived its fencing
+	maintenance         int            // faults that keep maintenance mode on
+	fencingEarly        time.Duration  // by how much the fence device reports success before it cuts the power
+	pendingFences       int            // that have been reported so
+	commands            int            // of the administrator, that wait for their result
 }
 
 // node is one node in all models.
@@ -173,6 +175,9 @@ func (c *cluster) fence(n *node, downtime time.Duration) {
 	n.Notef("is reported as fenced, and has power for another %s", c.fencingEarly.Round(time.Millisecond))
 	if n.liedAt == never {
 		n.liedAt = c.world.Elapsed()
+	}
+	if n.server.writable() {
+		c.fencedTimelines = append(c.fencedTimelines, c.postgres.History(n.Node).Timeline)
 	}
 	c.pendingFences++
 	c.world.After(c.fencingEarly, func() {
