@@ -9,6 +9,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/host"
 	"pgsqlms/test/sim/machine"
@@ -117,7 +118,7 @@ func (c *cluster) needsRejoin(n, primary *node) bool {
 }
 
 // needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, no history shows its divergence,
-// or it needs a new copy although it has not diverged.
+// or the timeline of a wrongly fenced primary keeps it from starting.
 func (c *cluster) needsPerson(n, primary *node) bool {
 	return c.rejoinUnfinished(n) || c.hidesDivergence(n, primary) || c.failsForFencedTimeline(n, primary)
 }
@@ -128,7 +129,12 @@ func (c *cluster) failsForFencedTimeline(n, primary *node) bool {
 	if len(c.fencedTimelines) == 0 || n.server.running() || c.postgres.Diverged(n.Node, primary.Node) {
 		return false
 	}
-	return slices.Contains(c.fencedTimelines, c.postgres.RefusedTimeline(n.Node)) && c.pacemaker.FailCount(c.console(), n.Node) >= crm.Infinity
+	target, refused := c.postgres.LatestTarget(n.Node)
+	fenced := slices.ContainsFunc(c.fencedTimelines, func(h wal.History) bool {
+		return h.Timeline == target.Timeline && slices.Equal(h.Ancestors, target.Ancestors)
+	})
+	abandoned := !c.postgres.History(primary.Node).Contains(wal.Position{Timeline: target.Timeline, LSN: target.Parent().End})
+	return refused && fenced && abandoned && c.pacemaker.FailCount(c.console(), n.Node) >= crm.Infinity
 }
 
 func (c *cluster) rejoinUnfinished(n *node) bool {

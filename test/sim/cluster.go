@@ -49,11 +49,11 @@ type cluster struct {
 	lastFault           time.Duration
 	firstDamage         time.Duration // of any node's WAL; zero without one
 	promotedWhileFenced []fencedPromotion
-	fencedTimelines     []wal.Timeline // those on which a primary outlived its fencing
-	maintenance         int            // faults that keep maintenance mode on
-	fencingEarly        time.Duration  // by how much the fence device reports success before it cuts the power
-	pendingFences       int            // that have been reported so
-	commands            int            // of the administrator, that wait for their result
+	fencedTimelines     []wal.History // of the nodes that took writes when they were wrongly reported as fenced
+	maintenance         int           // faults that keep maintenance mode on
+	fencingEarly        time.Duration // by how much the fence device reports success before it cuts the power
+	pendingFences       int           // that have been reported so
+	commands            int           // of the administrator, that wait for their result
 }
 
 // node is one node in all models.
@@ -177,7 +177,7 @@ func (c *cluster) fence(n *node, downtime time.Duration) {
 		n.liedAt = c.world.Elapsed()
 	}
 	if n.server.writable() {
-		c.fencedTimelines = append(c.fencedTimelines, c.postgres.History(n.Node).Timeline)
+		c.fencedTimelines = append(c.fencedTimelines, c.postgres.History(n.Node))
 	}
 	c.pendingFences++
 	c.world.After(c.fencingEarly, func() {

@@ -133,14 +133,11 @@ func (c *Cluster) EndsBeforeConsistency(m *machine.Node) bool {
 	return d.wal.readable(d.checkpoint, d.history(d.minRecovery.Timeline)).end < d.minRecovery.LSN
 }
 
-// RefusedTimeline returns the timeline that a start as a standby would follow, if PostgreSQL would refuse it. Otherwise it returns 0.
-func (c *Cluster) RefusedTimeline(m *machine.Node) wal.Timeline {
+// LatestTarget returns the history that a start as a standby would follow, and whether PostgreSQL would refuse it.
+func (c *Cluster) LatestTarget(m *machine.Node) (target wal.History, refused bool) {
 	d := c.on(m).data
 	r := recovery{data: d, target: d.history(d.newestAfter(d.control().LatestTimeline()))}
-	if r.checkTarget() == "" {
-		return 0
-	}
-	return r.target.Timeline
+	return r.target, r.checkTarget() != ""
 }
 
 // CrashedAsPrimary reports whether a node's data are those of a primary that was not shut down, and has not been started since.
