@@ -126,15 +126,13 @@ func (c *cluster) needsPerson(n, primary *node) bool {
 // failsForFencedTimeline reports whether a standby that has not diverged cannot start, because it has fetched a history file from a
 // primary that outlived its fencing, and the cluster has gone on without that timeline. The manual says to clone it anew.
 func (c *cluster) failsForFencedTimeline(n, primary *node) bool {
-	if len(c.fencedTimelines) == 0 || n.server.running() || c.postgres.Diverged(n.Node, primary.Node) {
+	if len(c.fencedTimelines) == 0 || !c.failsToStart(n) || c.postgres.Diverged(n.Node, primary.Node) {
 		return false
 	}
 	target, refused := c.postgres.LatestTarget(n.Node)
-	fenced := slices.ContainsFunc(c.fencedTimelines, func(h wal.History) bool {
-		return h.Timeline == target.Timeline && slices.Equal(h.Ancestors, target.Ancestors)
-	})
+	fenced := slices.ContainsFunc(c.fencedTimelines, target.Equal)
 	abandoned := !c.postgres.History(primary.Node).Contains(wal.Position{Timeline: target.Timeline, LSN: target.Parent().End})
-	return refused && fenced && abandoned && c.pacemaker.FailCount(c.console(), n.Node) >= crm.Infinity
+	return refused && fenced && abandoned
 }
 
 func (c *cluster) rejoinUnfinished(n *node) bool {

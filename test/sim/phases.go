@@ -128,7 +128,12 @@ func (c *cluster) showsDivergence(n *node) bool {
 }
 
 func (c *cluster) failsForDamage(n *node) bool {
-	return n.damagedAt != never && !n.server.running() && c.pacemaker.FailCount(c.console(), n.Node) >= crm.Infinity
+	return n.damagedAt != never && c.failsToStart(n)
+}
+
+// failsToStart reports whether PostgreSQL is down on a node, and Pacemaker has given up starting it there.
+func (c *cluster) failsToStart(n *node) bool {
+	return !n.server.running() && c.pacemaker.FailCount(c.console(), n.Node) >= crm.Infinity
 }
 
 func (c *cluster) awaits(such func(*node) bool) bool {
