@@ -68,6 +68,14 @@ type ControlData struct {
 // point names it.
 func (c ControlData) LatestTimeline() wal.Timeline { return max(c.Timeline, c.MinRecovery.Timeline) }
 
+// Replayed returns how far the data files are known to have come: the checkpoint, or the minimum recovery point if that is later.
+func (c ControlData) Replayed() wal.Position {
+	if c.MinRecovery.LSN > c.Checkpoint {
+		return c.MinRecovery
+	}
+	return wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint}
+}
+
 // The labels pg_controldata prints under LC_ALL=C, the same from 10 to 18.
 const (
 	labelState       = "Database cluster state"

@@ -27,11 +27,7 @@ func (i *Instance) walPositionOf(ctx context.Context, c ControlData) (WALPositio
 	if wal.SegmentSuffix(0, c.Segment) == "" {
 		return WALPosition{}, fmt.Errorf("%s does not say how large a WAL segment is", i.path("global/pg_control"))
 	}
-	from := wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint}
-	if c.MinRecovery.LSN > from.LSN {
-		from = c.MinRecovery
-	}
-	s := WALPosition{End: from, Replayed: from}
+	s := WALPosition{End: c.Replayed(), Replayed: c.Replayed()}
 	s.End, s.Read = i.localEnd(ctx, s, c.Segment)
 	if s.End.LSN == c.Checkpoint { // nothing could be read, but the checkpoint record itself exists
 		s.End.LSN++

@@ -9,7 +9,6 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/host"
 	"pgsqlms/test/sim/machine"
@@ -111,28 +110,15 @@ func (n *node) rejoins() bool {
 	return n.runs(rejoinProcess) || slices.ContainsFunc(n.host.Locks(), func(l host.Lock) bool { return l.File == rejoinLock })
 }
 
-// needsRejoin reports whether pgsqlms status or the manual would advise that command.
+// needsRejoin reports whether pgsqlms status would advise that command.
 func (c *cluster) needsRejoin(n, primary *node) bool {
 	lost := c.postgres.Diverged(n.Node, primary.Node) || c.postgres.LacksWAL(n.Node, primary.Node)
-	return lost || c.failsForDamage(n) || c.failsForFencedTimeline(n, primary) || c.rejoinUnfinished(n)
+	return lost || c.failsForDamage(n) || c.rejoinUnfinished(n)
 }
 
-// needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, no history shows its divergence,
-// or the timeline of a wrongly fenced primary keeps it from starting.
+// needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, or no history shows its divergence.
 func (c *cluster) needsPerson(n, primary *node) bool {
-	return c.rejoinUnfinished(n) || c.hidesDivergence(n, primary) || c.failsForFencedTimeline(n, primary)
-}
-
-// failsForFencedTimeline reports whether a standby that has not diverged cannot start, because it has fetched a history file from a
-// primary that outlived its fencing, and the cluster has gone on without that timeline. The manual says to clone it anew.
-func (c *cluster) failsForFencedTimeline(n, primary *node) bool {
-	if len(c.fencedTimelines) == 0 || !c.failsToStart(n) || c.postgres.Diverged(n.Node, primary.Node) {
-		return false
-	}
-	target, refused := c.postgres.LatestTarget(n.Node)
-	fenced := slices.ContainsFunc(c.fencedTimelines, target.Equal)
-	abandoned := !c.postgres.History(primary.Node).Contains(wal.Position{Timeline: target.Timeline, LSN: target.Parent().End})
-	return refused && fenced && abandoned
+	return c.rejoinUnfinished(n) || c.hidesDivergence(n, primary)
 }
 
 func (c *cluster) rejoinUnfinished(n *node) bool {

@@ -8,7 +8,6 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/host"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"
@@ -49,7 +48,6 @@ type cluster struct {
 	lastFault           time.Duration
 	firstDamage         time.Duration // of any node's WAL; zero without one
 	promotedWhileFenced []fencedPromotion
-	fencedTimelines     []wal.History // of the nodes that took writes when they were wrongly reported as fenced
 	maintenance         int           // faults that keep maintenance mode on
 	fencingEarly        time.Duration // by how much the fence device reports success before it cuts the power
 	pendingFences       int           // that have been reported so
@@ -175,9 +173,6 @@ func (c *cluster) fence(n *node, downtime time.Duration) {
 	n.Notef("is reported as fenced, and has power for another %s", c.fencingEarly.Round(time.Millisecond))
 	if n.liedAt == never {
 		n.liedAt = c.world.Elapsed()
-	}
-	if n.server.writable() {
-		c.fencedTimelines = append(c.fencedTimelines, c.postgres.History(n.Node))
 	}
 	c.pendingFences++
 	c.world.After(c.fencingEarly, func() {

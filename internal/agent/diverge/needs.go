@@ -23,7 +23,9 @@ type Postgres interface {
 	Control(ctx context.Context) (pg.ControlData, error)
 	EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position
 	FirstServer(ctx context.Context) (pg.Server, error)
+	History(t wal.Timeline) (wal.History, error)
 	NewestTimeline() (wal.Timeline, error)
+	RemoveHistory(ctx context.Context, t wal.Timeline) error
 	ReplayedLocalWAL(ctx context.Context) (bool, error)
 	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	WALPosition(ctx context.Context) (pg.WALPosition, error)

@@ -51,6 +51,7 @@ type DataDirectory interface {
 	EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error)
 	History(t wal.Timeline) (wal.History, error)
 	NewestTimeline() (newest wal.Timeline, err error)
+	RemoveHistory(ctx context.Context, t wal.Timeline) error
 	SetStandby(ctx context.Context) error
 	ShutdownEnd(ctx context.Context, c pg.ControlData) (end wal.Position, ok bool)
 	SkipTimeline(ctx context.Context, t wal.Timeline) error

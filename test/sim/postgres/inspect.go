@@ -133,13 +133,6 @@ func (c *Cluster) EndsBeforeConsistency(m *machine.Node) bool {
 	return d.wal.readable(d.checkpoint, d.history(d.minRecovery.Timeline)).end < d.minRecovery.LSN
 }
 
-// LatestTarget returns the history that a start as a standby would follow, and whether PostgreSQL would refuse it.
-func (c *Cluster) LatestTarget(m *machine.Node) (target wal.History, refused bool) {
-	d := c.on(m).data
-	r := recovery{data: d, target: d.history(d.newestAfter(d.control().LatestTimeline()))}
-	return r.target, r.checkTarget() != ""
-}
-
 // CrashedAsPrimary reports whether a node's data are those of a primary that was not shut down, and has not been started since.
 func (c *Cluster) CrashedAsPrimary(m *machine.Node) bool {
 	n := c.on(m)

@@ -79,6 +79,19 @@ func (i *instance) SkipTimeline(ctx context.Context, t wal.Timeline) error {
 	return err
 }
 
+func (i *instance) RemoveHistory(ctx context.Context, t wal.Timeline) error {
+	err := i.caller.Call(ctx, machine.DataIO, "RemoveHistory", t.String())
+	if err == nil {
+		i.data.removeHistory(t)
+	}
+	return err
+}
+
+func (d *dataDir) removeHistory(t wal.Timeline) {
+	delete(d.histories, t)
+	delete(d.files, t.HistoryFile())
+}
+
 // removeSkipped removes the files of skipped timelines, unless they lead up to a timeline that has begun.
 func (d *dataDir) removeSkipped() {
 	var needed wal.Timeline
@@ -87,8 +100,7 @@ func (d *dataDir) removeSkipped() {
 			needed = t
 			continue
 		}
-		delete(d.histories, t)
-		delete(d.files, t.HistoryFile())
+		d.removeHistory(t)
 	}
 }
 
@@ -121,10 +133,7 @@ func (i *instance) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error
 		return pg.WALPosition{}, err
 	}
 	d := i.data
-	s := pg.WALPosition{Replayed: wal.Position{Timeline: d.checkpoint.timeline, LSN: d.checkpoint.begin}}
-	if d.minRecovery.LSN > s.Replayed.LSN {
-		s.Replayed = d.minRecovery
-	}
+	s := pg.WALPosition{Replayed: d.control().Replayed()}
 	if s.End, s.Read = d.readFrom(s.Replayed); s.End.LSN == d.checkpoint.begin {
 		s.End.LSN++
 	}

@@ -1,0 +1,61 @@
+package diverge
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"slices"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// RemoveAbandonedTimelines removes the history files that keep a stopped standby from starting although it has not diverged.
+//
+// A WAL receiver fetches a primary's history files before it finds that it cannot follow. If that primary was fenced, the cluster
+// may go on without its timeline. At the next start PostgreSQL targets the newest file, and gives up ("requested timeline is not a
+// child of this server's history"), so it never fetches the cluster's. Without the file the instance is as if it had not met that
+// primary, so this comes before all checks of a start. A failure is only logged: PostgreSQL's refusal then says what is wrong.
+func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control pg.ControlData) {
+	refused := j.refusedTimelines(control)
+	if len(refused) == 0 || j.server.MayBeBackup() {
+		return
+	}
+	local := j.readFiles(ctx)
+	if !local.isBehindAbandoned(refused[0]) {
+		return
+	}
+	for _, t := range refused {
+		if err := j.db.RemoveHistory(ctx, t); err != nil {
+			j.log.Warnf("%v", err)
+			return
+		}
+		j.log.Warnf("removed pg_wal/%s, with which PostgreSQL does not start: this node has no WAL of timeline %d, and the cluster "+
+			"has gone on to timeline %d without it", t.HistoryFile(), t, local.Record.History.Timeline)
+	}
+}
+
+// refusedTimelines returns the timelines whose history does not contain the point that the instance has replayed, from the one that
+// PostgreSQL would target down to the first that it can follow. The target is the last of an unbroken run of history files
+// (findNewestTimeLine in timeline.c).
+func (j *Judge) refusedTimelines(control pg.ControlData) (refused []wal.Timeline) {
+	for t := control.LatestTimeline() + 1; ; t++ {
+		switch h, err := j.db.History(t); {
+		case errors.Is(err, fs.ErrNotExist):
+			return refused
+		case err != nil:
+			return nil
+		case len(h.Ancestors) == 0: // a placeholder, which no start targets
+		case h.Contains(control.Replayed()):
+			refused = nil
+		default:
+			refused = slices.Insert(refused, 0, t)
+		}
+	}
+}
+
+// isBehindAbandoned reports whether all local WAL is in the cluster's history, and that has gone beyond timeline t. A record that
+// has not may be outdated, and t the primary's timeline.
+func (l Local) isBehindAbandoned(t wal.Timeline) bool {
+	return l.Known && l.Held.Read && l.Record.History.Timeline > t && l.Record.History.Contains(l.End)
+}
