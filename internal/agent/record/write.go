@@ -51,6 +51,9 @@ func (rk *Keeper) lastSerial(ctx context.Context) uint64 {
 	return last
 }
 
+// RaiseAdminEpoch makes this CIB, with its record, count as newer than any that an absent node may bring back.
+func (rk *Keeper) RaiseAdminEpoch(ctx context.Context) error { return rk.crm.RaiseAdminEpoch(ctx) }
+
 // WriteBegun writes the record of a promotion that is about to begin, to the disk and to the CIB. With a managed list it also raises
 // admin_epoch, so that no returning node's CIB replaces this one. That comes first: Pacemaker saves it only with the next change.
 func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
@@ -59,7 +62,7 @@ func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
 		func() { _, storeErr = rk.storeOrWarn(ctx, seeing(next)) },
 		func() error {
 			if rk.KeepsList() {
-				if err := rk.crm.RaiseAdminEpoch(ctx); err != nil {
+				if err := rk.RaiseAdminEpoch(ctx); err != nil {
 					return err
 				}
 			}

@@ -129,7 +129,7 @@ func (sy *Keeper) heldSince(ctx context.Context, record election.Record, have el
 // nothing. Pacemaker saves the epoch only with the next change, so the record is written once more. This must not happen before the
 // confirmations, or the CIB of a primary that is cut off would replace what the administrator has changed since.
 func (sy *Keeper) makeDurable(ctx context.Context, proposed election.Record) error {
-	if err := sy.crm.RaiseAdminEpoch(ctx); err != nil {
+	if err := sy.records.RaiseAdminEpoch(ctx); err != nil {
 		return err
 	}
 	again := proposed

@@ -53,7 +53,7 @@ func (sy *Keeper) OutrankLostPrimary(ctx context.Context, v election.Vacancy) er
 	if err != nil || !s.Settled() {
 		return err
 	}
-	err = sy.crm.RaiseAdminEpoch(ctx)
+	err = sy.records.RaiseAdminEpoch(ctx)
 	sy.state.Update(func(st *State) { st.Outranked = err == nil })
 	return err
 }

@@ -12,7 +12,6 @@ import (
 // Cluster is what this package needs of Pacemaker, out of system.Cluster.
 type Cluster interface {
 	CIB(ctx context.Context) (crm.CIB, error)
-	RaiseAdminEpoch(ctx context.Context) error
 	Private(ctx context.Context, node, name string) (value string, ok bool, err error)
 	PrivateOfAll(ctx context.Context, name string) (values map[string]string, err error)
 	Probe(ctx context.Context, resource, node string) error
