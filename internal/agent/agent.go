@@ -12,12 +12,12 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/assembly"
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"

@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"context"
 
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"

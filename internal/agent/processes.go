@@ -6,10 +6,10 @@ import (
 
 	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/assembly"
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote/hold"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
 )

@@ -4,11 +4,11 @@ import (
 	"context"
 	"slices"
 
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
 )
 

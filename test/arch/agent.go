@@ -13,7 +13,7 @@ const (
 // agentFloors are the packages of the agent, from the bottom up. Each imports only from the floors below its own.
 var agentFloors = [][]string{
 	{"system", "reason", "timing", "parallel"},
-	{"action", "config", "background"},
+	{"action", "config"},
 	{"state", "journal", "peers", "validate"},
 	{"nodestatus", "managed", "crash/claim"},
 	{"server"},
@@ -32,7 +32,7 @@ var agentFloors = [][]string{
 // belowAgent are the other packages of ours that the agent's may import.
 var belowAgent = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
-	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile",
+	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background",
 }
 
 // mayImportInAgent returns what a package of the agent may import, and whether it has a floor.

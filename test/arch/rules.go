@@ -38,6 +38,8 @@ var mayImport = map[string][]string{
 		"internal/pg/rejoin",
 	},
 
+	"internal/background": {"internal/past", "internal/command", "metadata"},
+
 	"internal/past": {"internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command"},
 
 	"internal/recordfile": {"internal/election", "internal/command"},

@@ -11,10 +11,10 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/assembly"
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"

@@ -5,11 +5,11 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/wal"
 )

@@ -6,10 +6,10 @@ import (
 	"math"
 	"slices"
 
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"

@@ -5,7 +5,6 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/archive"
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/cause"
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/crash"
@@ -31,6 +30,7 @@ import (
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/agent/vote/hold"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )

@@ -2,10 +2,10 @@ package cause
 
 import (
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
 )
 

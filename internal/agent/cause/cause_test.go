@@ -9,9 +9,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/cause"
 	"pgsqlms/internal/agent/journal"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/nodestatus"
@@ -13,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
 )
 

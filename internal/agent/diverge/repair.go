@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/background"
 	"pgsqlms/metadata"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/agent/background"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
 )
 

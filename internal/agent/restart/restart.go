@@ -4,11 +4,11 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
 )
 

@@ -2,10 +2,10 @@ package system
 
 import (
 	"context"
-	"io"
 	"io/fs"
 	"time"
 
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/past"
@@ -68,10 +68,7 @@ type FileInfo struct {
 }
 
 // Lock is a file that is locked.
-type Lock interface {
-	io.Closer
-	Chmod(mode fs.FileMode) error
-}
+type Lock = background.Lock
 
 // Processes manages the processes of this program.
 type Processes interface {

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
@@ -17,9 +18,6 @@ import (
 
 // Each node stores the newest record that it has seen, and its votes, on its own disk. A separate process writes the file: a
 // process that waits for a hung disk cannot be killed, and Pacemaker would count the action as failed.
-
-// StoreRecordAction is the argument of that process. It is not an action of Pacemaker's.
-const StoreRecordAction = "store-record"
 
 // The environment variables that pass it the file's old and new content.
 const (
@@ -59,7 +57,7 @@ type localRecordFile struct {
 
 func (d localRecordFile) Replace(ctx context.Context, before, after string) error {
 	result, err := command.Within(ctx, 0, func() (command.Result, error) {
-		return command.Run(ctx, command.Cmd{Path: d.program, Args: []string{StoreRecordAction}, Env: []string{
+		return command.Run(ctx, command.Cmd{Path: d.program, Args: []string{string(background.StoreRecord)}, Env: []string{
 			"OCF_RESOURCE_INSTANCE=" + d.resource, beforeVariable + "=" + before, afterVariable + "=" + after,
 			recordfile.DirVariable + "=" + filepath.Dir(d.Path), "HA_RSCTMP=" + filepath.Dir(d.Copy),
 		}})

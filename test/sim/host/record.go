@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/recordfile"
 	"pgsqlms/test/sim/machine"
@@ -98,7 +99,7 @@ func (f recordFile) Replace(ctx context.Context, before, after string) error {
 	}
 	var ended machine.Signal
 	result := errors.New("the process that stores the record was killed")
-	writer := f.node.Start(system.StoreRecordAction, func(p *machine.Process) int {
+	writer := f.node.Start(string(background.StoreRecord), func(p *machine.Process) int {
 		if err := (recordFile{view{f.Host, p}}).replace(before, after); !errors.Is(err, machine.ErrKilled) {
 			result = err
 		}

@@ -6,9 +6,9 @@ import (
 	"io/fs"
 	"time"
 
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/background"
 )
 
 const (

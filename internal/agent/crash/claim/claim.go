@@ -5,8 +5,8 @@ import (
 	"io/fs"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/background"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 )
 

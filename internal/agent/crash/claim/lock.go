@@ -4,8 +4,8 @@ import (
 	"context"
 	"io"
 
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/background"
 )
 
 // BecomeWatcher makes this process the watcher until it closes the result or ends. It fails if there is another watcher.

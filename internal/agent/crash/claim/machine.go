@@ -1,6 +1,6 @@
 package claim
 
-import "pgsqlms/internal/agent/background"
+import "pgsqlms/internal/background"
 
 // State says who handles the postmaster's death.
 type State int

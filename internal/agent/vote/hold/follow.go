@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"

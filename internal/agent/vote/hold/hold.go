@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/background"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 )

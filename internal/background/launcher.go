@@ -3,10 +3,11 @@ package background
 import (
 	"context"
 	"fmt"
+	"io"
+	"io/fs"
 	"slices"
 	"time"
 
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/past"
 	"pgsqlms/metadata"
 )
@@ -24,7 +25,7 @@ const (
 	RestartPrimary   Name = "restart-primary"
 	FindCause        Name = past.CauseAction
 	StoreJournal     Name = past.StoreAction
-	StoreRecord      Name = system.StoreRecordAction
+	StoreRecord      Name = "store-record"
 	RepairStandby    Name = metadata.RepairProcess
 )
 
@@ -34,10 +35,16 @@ type Limits struct {
 	Timeout time.Duration // zero for that of the action that starts it
 }
 
+// Lock is a file that is locked.
+type Lock interface {
+	io.Closer
+	Chmod(mode fs.FileMode) error
+}
+
 // launcherHost is what the launcher needs of the host.
 type launcherHost interface {
 	Start(ctx context.Context, argument string, environ []string) error
-	TryLock(path string) (system.Lock, error)
+	TryLock(path string) (Lock, error)
 }
 
 // Launcher starts the background processes.
