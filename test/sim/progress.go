@@ -205,18 +205,36 @@ func (c *cluster) holdsAllOf(n *node, others []*node) bool {
 	return !slices.ContainsFunc(others, func(other *node) bool { return c.postgres.Diverged(other.Node, n.Node) })
 }
 
-// checkPromotion reports a promotion after a crash that fails although all nodes could vote, and the candidate holds the most WAL.
+// checkPromotion reports a promotion that fails although the candidate holds the most WAL, and the nodes that are up can prove it.
 // Pacemaker then stops a healthy PostgreSQL, and the recovery begins again.
 func (c *cluster) checkPromotion(r pacemaker.Result) {
-	if r.Task != scheduler.Promote || r.Code == ocf.Success || !c.onlyFaults(c.progress.lastWhole, Crash, BulkWrite, SlowReplay, Load) {
+	if r.Task != scheduler.Promote || r.Code == ocf.Success {
 		return
 	}
 	c.observeAll()
 	n, before := c.of(r.Node), c.world.Elapsed()-r.Took-noticedWithin
-	away := slices.ContainsFunc(c.others(n), func(other *node) bool { return other.lastAway >= before })
-	if !away && n.server.answers() && c.holdsAllOf(n, c.nodes) {
+	if (c.allCanVoteAfterCrash(n, before) || c.hasHandedOver(n, before)) && n.server.answers() && c.holdsAllOf(n, c.nodes) {
 		c.violate(NeedlessRefusal, "on %s: %s", n.Name, r.Reason)
 	}
+}
+
+// allCanVoteAfterCrash reports whether only PostgreSQL has crashed, and all nodes but the candidate could vote since a moment.
+func (c *cluster) allCanVoteAfterCrash(candidate *node, since time.Duration) bool {
+	return c.onlyFaults(c.progress.lastWhole, Crash, BulkWrite, SlowReplay, Load) &&
+		!slices.ContainsFunc(c.others(candidate), func(n *node) bool { return n.lastAway >= since })
+}
+
+// hasHandedOver reports whether the last primary has been shut down for standby mode, and is still a member, like the candidate. It has
+// said where its WAL ends, so no other vote is needed, unless the absent nodes could hold an election of their own.
+func (c *cluster) hasHandedOver(candidate *node, since time.Duration) bool {
+	dc, last := c.pacemaker.DC(), c.ledger.last.node
+	if dc == nil || last == nil || last.heldStandby == 0 || last.startBegan > c.ledger.last.acknowledged || !c.canVote(dc, last) ||
+		!c.canVote(dc, candidate) || !c.onlyFaults(c.ledger.last.acknowledged, StandbyMode, StopNode, PowerLoss, BulkWrite, SlowReplay) {
+		return false
+	}
+	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n != last && n.lastAway >= since })
+	r, err := c.recordOn(dc)
+	return err == nil && r.Node == last.Name && len(r.Next) == 0 && !c.lacksVoters(dc, voters, last) && !c.votedForAbsent(dc, voters, voters)
 }
 
 // checkReceivers reports a WAL receiver that stays halted beside a primary to which nothing has happened. Commits may wait for it.
