@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// process is a background process: this program, started again for work that outlives an action. Any of them may be killed or
+// process is a background process: this program, started again for work that outlives an action or a command. Any of them may be killed or
 // absent at any time, so no action depends on one.
 type process struct {
 	name    background.Name
@@ -26,11 +26,7 @@ type process struct {
 	unbounded func(context.Context, system.System, Process, ocf.Request, *ocf.Logger) ocf.ExitCode
 }
 
-// processes returns the table of all background processes of the actions.
-//
-// background.Launcher starts all of them but store-record. The launcher passes on the action's environment and does not wait,
-// whereas a vote must wait for the exit code of store-record, which gets the file's content in an environment of its own. So
-// system.RecordFile.Replace starts that one.
+// processes returns the table of all background processes. Package background starts them.
 func processes() []process {
 	return []process{
 		{
@@ -67,12 +63,15 @@ func processes() []process {
 			unbounded: storeJournal,
 		},
 		{
-			name:      background.StoreRecord,
+			name:      background.StoreRecord, // a vote waits for its exit code
 			unbounded: storeRecord,
 		},
 		{
 			name: background.RepairStandby, // package operator runs it
 			lock: func(a *assembly.Parts) string { return past.RepairLock(a.RunDir, a.Req.Instance) },
+		},
+		{
+			name: background.KeepPools, // package operator starts and runs it
 		},
 	}
 }

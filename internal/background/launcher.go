@@ -7,26 +7,6 @@ import (
 	"io/fs"
 	"slices"
 	"time"
-
-	"pgsqlms/internal/past"
-	"pgsqlms/metadata"
-)
-
-// Name is the argument with which this program is started as a background process. None is an action of Pacemaker's. The names
-// must not change, because two releases of the agent may run on one node.
-type Name string
-
-// The background processes.
-const (
-	WatchPostmaster  Name = "watch-postmaster"
-	FollowNewPrimary Name = "follow-new-primary"
-	AwaitReplay      Name = "await-replay"
-	BackfillArchive  Name = "archive-left-wal"
-	RestartPrimary   Name = "restart-primary"
-	FindCause        Name = past.CauseAction
-	StoreJournal     Name = past.StoreAction
-	StoreRecord      Name = "store-record"
-	RepairStandby    Name = metadata.RepairProcess
 )
 
 // Limits says how a background process is started.
@@ -43,11 +23,11 @@ type Lock interface {
 
 // launcherHost is what the launcher needs of the host.
 type launcherHost interface {
-	Start(ctx context.Context, argument string, environ []string) error
+	Start(ctx context.Context, name Name, environ []string) error
 	TryLock(path string) (Lock, error)
 }
 
-// Launcher starts the background processes.
+// Launcher starts the background processes of an action, each with its limits. The host does that with Program, or simulates it.
 type Launcher struct {
 	host      launcherHost
 	environ   []string
@@ -74,5 +54,5 @@ func (l *Launcher) Start(ctx context.Context, name Name) error {
 		environ = append(environ, fmt.Sprintf("OCF_RESKEY_CRM_meta_timeout=%d", limits.Timeout.Milliseconds()))
 	}
 	l.saveState()
-	return l.host.Start(ctx, string(name), environ)
+	return l.host.Start(ctx, name, environ)
 }

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pool"
@@ -23,7 +24,7 @@ import (
 // was killed.
 
 // keepPoolsName is the internal command of that process.
-const keepPoolsName = "keep-pools"
+const keepPoolsName = string(background.KeepPools)
 
 const (
 	// pauseWait bounds the wait for running transactions. New ones wait meanwhile.

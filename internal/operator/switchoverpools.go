@@ -7,10 +7,10 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"time"
 
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
@@ -185,19 +185,12 @@ func (m *mover) checkpoint(ctx context.Context) {
 	}
 }
 
-// inOwnUnit is the prefix that starts a program in a systemd unit of its own. systemd kills all processes of a service or
-// session with it, and the process that resumes the pools must survive that.
-var inOwnUnit = []string{"/usr/bin/systemd-run", "--scope", "--quiet", "--no-ask-password"}
-
-// startKeeper starts the process, which pauses the pools at once.
+// startKeeper starts the process, which pauses the pools at once. With systemd it gets a unit of its own, so that it resumes the
+// pools even if this service or session is ended.
 func startKeeper(ctx context.Context, c *call, task poolTask) (h *keeperProcess, err error) {
-	self, err := os.Executable()
-	if err != nil {
-		return nil, fmt.Errorf("the pools are not paused: %w", err)
-	}
-	program := []string{self, keepPoolsName}
+	program := background.Self()
 	if survey.HasSystemd() {
-		if h, err = openKeeper(ctx, c, append(slices.Clone(inOwnUnit), program...)); err != nil {
+		if h, err = openKeeper(ctx, c, program.InOwnUnit()); err != nil {
 			c.warn(switchoverName, "systemd gives the process that resumes the pools no unit of its own (%s): if it ends this session or service meanwhile, the pools stay paused",
 				console.FirstLine(err))
 		}
@@ -218,7 +211,7 @@ func startKeeper(ctx context.Context, c *call, task poolTask) (h *keeperProcess,
 
 // openKeeper starts the process, and returns when it waits for its task. One that starts too late finds its pipes closed,
 // and does nothing.
-func openKeeper(ctx context.Context, c *call, program []string) (*keeperProcess, error) {
+func openKeeper(ctx context.Context, c *call, program background.Program) (*keeperProcess, error) {
 	stdin, input, inErr := os.Pipe()
 	output, stdout, outErr := os.Pipe()
 	defer func() { _, _ = stdin.Close(), stdout.Close() }()
@@ -228,8 +221,8 @@ func openKeeper(ctx context.Context, c *call, program []string) (*keeperProcess,
 	if err == nil {
 		terminal, _ := c.Stderr.(*os.File)
 		dir, _ := os.Getwd() // relative paths in --pool begin there
-		_, err = command.Start(ctx, command.Cmd{
-			Path: program[0], Args: program[1:], Inherited: c.Environ, Env: []string{"HOME=" + command.Variable(c.Environ, "HOME")},
+		err = program.Start(ctx, background.KeepPools, command.Cmd{
+			Inherited: c.Environ, Env: []string{"HOME=" + command.Variable(c.Environ, "HOME")},
 			Dir: dir, Stdin: stdin, Stdout: stdout, Stderr: terminal,
 		})
 		_ = stdout.Close() // so that its exit is seen as end of file
@@ -239,7 +232,7 @@ func openKeeper(ctx context.Context, c *call, program []string) (*keeperProcess,
 	}
 	if err != nil {
 		h.close()
-		return nil, fmt.Errorf("%s: %w", program[0], err)
+		return nil, fmt.Errorf("%s: %w", program, err)
 	}
 	return h, nil
 }

@@ -23,7 +23,7 @@ var mayImport = map[string][]string{
 	"internal/operator": {
 		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 		"internal/past", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
-		"internal/operator/repair",
+		"internal/operator/repair", "internal/background",
 		"internal/pg/rejoin",
 	},
 	"internal/operator/repair": {"internal/diagnosis", "internal/survey", "internal/past", "internal/crm", "internal/console", "metadata"},

@@ -72,8 +72,8 @@ type Lock = background.Lock
 
 // Processes manages the processes of this program.
 type Processes interface {
-	// Start runs this program with one argument, in a process that outlives the caller.
-	Start(ctx context.Context, argument string, environ []string) error
+	// Start starts a background process, which outlives the caller. Only background.Launcher calls it.
+	Start(ctx context.Context, name background.Name, environ []string) error
 	// EndLockHolder sends SIGTERM to the process that holds a lock, if it was started with that argument.
 	EndLockHolder(path, argument string) error
 	// InstalledSince reports whether this program's file has changed since a file was last changed or its mode set.

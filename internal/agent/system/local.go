@@ -2,7 +2,6 @@ package system
 
 import (
 	"context"
-	"errors"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -13,6 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
@@ -21,9 +21,8 @@ import (
 
 // Local returns this machine. environ is the process's environment, in which Pacemaker names its directories.
 func Local(environ []string) System {
-	program, _ := os.Executable()
 	return System{
-		Host:    LocalHost(program, environ),
+		Host:    LocalHost(background.Self().Path, environ),
 		Cluster: crm.New(command.Variable(environ, "HA_SBIN_DIR"), environ),
 		Open:    OpenLocal,
 	}
@@ -31,12 +30,12 @@ func Local(environ []string) System {
 
 // LocalHost returns this machine's operating system. program is the path by which this program is started again.
 func LocalHost(program string, environ []string) Host {
-	return localHost{program: program, environ: environ}
+	return localHost{program: background.Program{Path: program}, environ: environ}
 }
 
 type localHost struct {
 	localFiles
-	program string // the path of this program; empty if it is not known
+	program background.Program
 	environ []string
 }
 
@@ -62,12 +61,8 @@ func (localHost) Note(recent string, e past.Entry) error { return past.Note(rece
 func (localHost) ToStore(recent string) bool             { return past.ToStore(recent) }
 func (localHost) Store(recent, journal string) error     { return past.Store(recent, journal) }
 
-func (h localHost) Start(ctx context.Context, argument string, environ []string) error {
-	if h.program == "" {
-		return errors.New("it is not known where this program is")
-	}
-	_, err := command.Start(ctx, command.Cmd{Path: h.program, Args: []string{argument}, Env: environ})
-	return err
+func (h localHost) Start(ctx context.Context, name background.Name, environ []string) error {
+	return h.program.Start(ctx, name, command.Cmd{Env: environ})
 }
 
 func (localHost) EndLockHolder(path, argument string) error {
@@ -84,7 +79,7 @@ func (localHost) EndLockHolder(path, argument string) error {
 
 func (h localHost) InstalledSince(path string) bool {
 	var program, file unix.Stat_t
-	if unix.Stat(h.program, &program) != nil || unix.Lstat(path, &file) != nil {
+	if unix.Stat(h.program.Path, &program) != nil || unix.Lstat(path, &file) != nil {
 		return false
 	}
 	return file.Ctim.Nano() < program.Ctim.Nano() && program.Ctim.Nano() < time.Now().UnixNano()
@@ -92,10 +87,10 @@ func (h localHost) InstalledSince(path string) bool {
 
 func (h localHost) IsReplaced() bool {
 	running, err := os.Stat("/proc/self/exe")
-	if err != nil || h.program == "" {
+	if err != nil || h.program.Path == "" {
 		return false
 	}
-	installed, err := os.Stat(h.program)
+	installed, err := os.Stat(h.program.Path)
 	return err != nil || !os.SameFile(running, installed)
 }
 

@@ -52,16 +52,15 @@ func StoreRecord(environ []string, resource string, stderr io.Writer) ocf.ExitCo
 // localRecordFile writes the file through that process.
 type localRecordFile struct {
 	recordfile.File
-	program, resource string
+	program  background.Program
+	resource string
 }
 
 func (d localRecordFile) Replace(ctx context.Context, before, after string) error {
-	result, err := command.Within(ctx, 0, func() (command.Result, error) {
-		return command.Run(ctx, command.Cmd{Path: d.program, Args: []string{string(background.StoreRecord)}, Env: []string{
-			"OCF_RESOURCE_INSTANCE=" + d.resource, beforeVariable + "=" + before, afterVariable + "=" + after,
-			recordfile.DirVariable + "=" + filepath.Dir(d.Path), "HA_RSCTMP=" + filepath.Dir(d.Copy),
-		}})
-	})
+	result, err := d.program.Run(ctx, background.StoreRecord, command.Cmd{Env: []string{
+		"OCF_RESOURCE_INSTANCE=" + d.resource, beforeVariable + "=" + before, afterVariable + "=" + after,
+		recordfile.DirVariable + "=" + filepath.Dir(d.Path), "HA_RSCTMP=" + filepath.Dir(d.Copy),
+	}})
 	switch {
 	case err != nil:
 		return err

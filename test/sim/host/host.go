@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/test/sim/machine"
@@ -77,7 +78,8 @@ func (v view) IsOn(ctx context.Context, server pg.Server, name string) bool {
 	return v.p.Call(ctx, machine.Syscall, "IsOn", name) == nil && v.config.IsOn(server, name)
 }
 
-func (v view) Start(ctx context.Context, argument string, environ []string) error {
+func (v view) Start(ctx context.Context, name background.Name, environ []string) error {
+	argument := string(name)
 	if err := v.p.Call(ctx, machine.Query, "Start", argument); err != nil {
 		return err
 	}

@@ -1,0 +1,24 @@
+package background
+
+import (
+	"pgsqlms/internal/past"
+	"pgsqlms/metadata"
+)
+
+// Name is the argument with which this program is started as a background process. None is an action of Pacemaker's. The names
+// must not change, because two releases of the agent may run on one node.
+type Name string
+
+// The background processes.
+const (
+	WatchPostmaster  Name = "watch-postmaster"
+	FollowNewPrimary Name = "follow-new-primary"
+	AwaitReplay      Name = "await-replay"
+	BackfillArchive  Name = "archive-left-wal"
+	RestartPrimary   Name = "restart-primary"
+	FindCause        Name = past.CauseAction
+	StoreJournal     Name = past.StoreAction
+	StoreRecord      Name = "store-record"
+	RepairStandby    Name = metadata.RepairProcess
+	KeepPools        Name = "keep-pools"
+)
