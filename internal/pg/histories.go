@@ -46,10 +46,7 @@ func (i *Instance) HistoryFiles() (files []HistoryFile, err error) {
 
 // RemoveHistory removes the history file of timeline t from pg_wal, as the system user. The server must not run.
 func (i *Instance) RemoveHistory(_ context.Context, t wal.Timeline) error {
-	if err := i.asUser(func() error { return os.Remove(i.path(historyPath(t))) }); err != nil {
-		return fmt.Errorf("cannot remove the history file of timeline %d: %w", t, err)
-	}
-	return nil
+	return i.asUser(func() error { return os.Remove(i.path(historyPath(t))) })
 }
 
 // historyFile reads one history file; found is false if it has been removed. It runs as the system user.

@@ -27,7 +27,7 @@ func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control pg.Control
 	}
 	for _, t := range refused {
 		if err := j.db.RemoveHistory(ctx, t); err != nil {
-			j.log.Warnf("%v", err)
+			j.log.Warnf("the history file of an abandoned timeline cannot be removed: %v", err)
 			return
 		}
 		j.log.Warnf("removed pg_wal/%s, with which PostgreSQL does not start: this node has no WAL of timeline %d, and the cluster "+
