@@ -140,7 +140,7 @@ func (c *cluster) lacksVoters(dc *machine.Node, voters []*node, last *node) bool
 			absent = append(absent, n.Name)
 		}
 	}
-	r, _ := c.recordOn(dc) // isPlainElection has read it
+	r, _ := c.recordOn(dc) // the callers have read it
 	stopped := !last.server.running() || last.startBegan > c.ledger.last.acknowledged
 	return len(absent) > 1 && (!slices.Contains(voters, last) || stopped && r.SettledBy(absent))
 }

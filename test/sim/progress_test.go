@@ -76,6 +76,22 @@ func TestProgressChecksFail(t *testing.T) {
 	}
 }
 
+// One standby is off, so only the old primary's shutdown LSN proves that the candidate has every commit.
+func TestAFailedPromotionAfterAHandoverIsReported(t *testing.T) {
+	setup := DefaultSetup()
+	setup.Nodes, setup.List = 4, "ANY 1 (n1, n2, n3, n4)"
+	assert.Equal(t, NeedlessRefusal, sabotage(t, setup, func(c *cluster) {
+		old := c.primary()
+		standbys := c.others(old)
+		standbys[2].heldOff++
+		standbys[2].PowerOff()
+		c.world.Run(2 * time.Minute)
+		standbyMode(&injection{cluster: c, node: old})
+		c.runUntil(time.Minute, func() bool { return !old.server.running() })
+		c.checkAction(pacemaker.Result{Node: standbys[0].Node, Task: scheduler.Promote, Code: ocf.ErrGeneric})
+	}))
+}
+
 // timeOf returns when the timeline first has a text.
 func timeOf(t *testing.T, r Result, text string) time.Duration {
 	t.Helper()
