@@ -15,7 +15,7 @@ import (
 )
 
 // process is a background process: this program, started again for work that outlives an action or a command. Any of them may be killed or
-// absent at any time, so no action depends on one.
+// absent at any time, which their callers allow for.
 type process struct {
 	name    background.Name
 	lock    func(*assembly.Parts) string // returns the file that it locks, so that the launcher starts no second one

@@ -16,9 +16,9 @@ type Program struct {
 }
 
 // Self returns the program that runs.
-func Self() Program {
-	path, _ := os.Executable()
-	return Program{Path: path}
+func Self() (Program, error) {
+	path, err := os.Executable()
+	return Program{Path: path}, err
 }
 
 // systemdRun is the program that gives a process a systemd unit of its own.
@@ -41,9 +41,9 @@ func (p Program) String() string {
 	return p.Path
 }
 
-// Start starts a process that outlives the caller. with has its environment, directory and streams.
-func (p Program) Start(ctx context.Context, name Name, with command.Cmd) error {
-	cmd, err := p.command(name, with)
+// Start starts a process that outlives the caller. options gives its environment, directory and streams.
+func (p Program) Start(ctx context.Context, name Name, options command.Cmd) error {
+	cmd, err := p.command(name, options)
 	if err == nil {
 		_, err = command.Start(ctx, cmd)
 	}
@@ -51,8 +51,8 @@ func (p Program) Start(ctx context.Context, name Name, with command.Cmd) error {
 }
 
 // Run starts a process and waits for its exit code. It returns when ctx ends, even if a hung disk keeps the process from being killed.
-func (p Program) Run(ctx context.Context, name Name, with command.Cmd) (command.Result, error) {
-	cmd, err := p.command(name, with)
+func (p Program) Run(ctx context.Context, name Name, options command.Cmd) (command.Result, error) {
+	cmd, err := p.command(name, options)
 	if err != nil {
 		return command.Result{}, err
 	}

@@ -188,7 +188,10 @@ func (m *mover) checkpoint(ctx context.Context) {
 // startKeeper starts the process, which pauses the pools at once. With systemd it gets a unit of its own, so that it resumes the
 // pools even if this service or session is ended.
 func startKeeper(ctx context.Context, c *call, task poolTask) (h *keeperProcess, err error) {
-	program := background.Self()
+	program, err := background.Self()
+	if err != nil {
+		return nil, fmt.Errorf("the pools are not paused: %w", err)
+	}
 	if survey.HasSystemd() {
 		if h, err = openKeeper(ctx, c, program.InOwnUnit()); err != nil {
 			c.warn(switchoverName, "systemd gives the process that resumes the pools no unit of its own (%s): if it ends this session or service meanwhile, the pools stay paused",

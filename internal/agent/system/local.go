@@ -21,8 +21,9 @@ import (
 
 // Local returns this machine. environ is the process's environment, in which Pacemaker names its directories.
 func Local(environ []string) System {
+	self, _ := background.Self() // without a path, each background process fails to start
 	return System{
-		Host:    LocalHost(background.Self().Path, environ),
+		Host:    LocalHost(self.Path, environ),
 		Cluster: crm.New(command.Variable(environ, "HA_SBIN_DIR"), environ),
 		Open:    OpenLocal,
 	}
