@@ -44,9 +44,21 @@ func (i *Instance) HistoryFiles() (files []HistoryFile, err error) {
 	return files, err
 }
 
-// RemoveHistory removes the history file of timeline t from pg_wal, as the system user. The server must not run.
+// RemoveHistory removes the history file of timeline t from pg_wal, as the system user. The server must not run. It refuses
+// while pg_wal has a segment of t, which positionFromFiles could take for the WAL that the server replays.
 func (i *Instance) RemoveHistory(_ context.Context, t wal.Timeline) error {
-	return i.asUser(func() error { return os.Remove(i.path(historyPath(t))) })
+	return i.asUser(func() error {
+		names, err := safefile.ListNames(i.path("pg_wal"))
+		if err != nil {
+			return err
+		}
+		for _, name := range names {
+			if of, err := wal.TimelineOfSegment(name); err == nil && of == t {
+				return fmt.Errorf("pg_wal has the segment %s, expected none of timeline %d", name, t)
+			}
+		}
+		return os.Remove(i.path(historyPath(t)))
+	})
 }
 
 // historyFile reads one history file; found is false if it has been removed. It runs as the system user.

@@ -201,6 +201,16 @@ func TestRealPositionBeforeTheFork(t *testing.T) {
 	}
 }
 
+func TestRealAHistoryFileStaysWithItsSegments(t *testing.T) {
+	s := newPrimary(t)
+	s.plant("pg_wal/00000002.history", "1\t0/1800000\tx\n")
+	s.plant("pg_wal/00000003.history", "1\t0/1800000\tx\n")
+	s.plant("pg_wal/000000020000000000000001", "")
+	require.ErrorContains(t, s.RemoveHistory(t.Context(), 2), "000000020000000000000001")
+	require.NoError(t, s.RemoveHistory(t.Context(), 3))
+	require.Equal(t, wal.Timeline(2), must(s.NewestTimeline()))
+}
+
 // backlogged returns a standby that has received what it has not replayed. Part of it lies in files of pg_wal that were used
 // before.
 func backlogged(t *testing.T) (standby *server, want wal.Position) {

@@ -21,8 +21,11 @@ func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control pg.Control
 	if len(refused) == 0 || j.server.MayBeBackup() {
 		return
 	}
-	local := j.readFiles(ctx)
-	if !local.isBehindAbandoned(refused[0]) {
+	var f Facts
+	follows := j.decide(ctx, RefusedTimeline, &f).Outcome == Follows
+	if !follows || f.Local.Record.History.Timeline < refused[0] { // such a record may be outdated
+		j.log.Infof("PostgreSQL does not start with pg_wal/%s. The file stays: the record does not show that the cluster has "+
+			"abandoned that timeline, and that this node has not diverged", refused[0].HistoryFile())
 		return
 	}
 	for _, t := range refused {
@@ -31,7 +34,7 @@ func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control pg.Control
 			return
 		}
 		j.log.Warnf("removed pg_wal/%s, with which PostgreSQL does not start: this node has no WAL of timeline %d, and the cluster "+
-			"has gone on to timeline %d without it", t.HistoryFile(), t, local.Record.History.Timeline)
+			"has gone on to timeline %d without it", t.HistoryFile(), t, f.Local.Record.History.Timeline)
 	}
 }
 
@@ -39,6 +42,8 @@ func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control pg.Control
 // PostgreSQL would target down to the first that it can follow. The target is the last of an unbroken run of history files
 // (findNewestTimeLine in timeline.c).
 func (j *Judge) refusedTimelines(control pg.ControlData) (refused []wal.Timeline) {
+	replayed := control.Replayed()
+	replayed.LSN = max(replayed.LSN, control.Checkpoint+1) // the checkpoint record has to begin before a switch point
 	for t := control.LatestTimeline() + 1; ; t++ {
 		switch h, err := j.db.History(t); {
 		case errors.Is(err, fs.ErrNotExist):
@@ -46,16 +51,10 @@ func (j *Judge) refusedTimelines(control pg.ControlData) (refused []wal.Timeline
 		case err != nil:
 			return nil
 		case len(h.Ancestors) == 0: // a placeholder, which no start targets
-		case h.Contains(control.Replayed()):
+		case h.Contains(replayed):
 			refused = nil
 		default:
 			refused = slices.Insert(refused, 0, t)
 		}
 	}
-}
-
-// isBehindAbandoned reports whether all local WAL is in the cluster's history, and that has gone beyond timeline t. A record that
-// has not may be outdated, and t the primary's timeline.
-func (l Local) isBehindAbandoned(t wal.Timeline) bool {
-	return l.Known && l.Held.Read && l.Record.History.Timeline > t && l.Record.History.Contains(l.End)
 }

@@ -20,6 +20,7 @@ type stoppedStandby struct {
 	forks          map[wal.Timeline]wal.LSN
 	end            wal.LSN
 	unread, backup bool
+	atCheckpoint   bool // its checkpoint record begins at 0/300
 	removed        []wal.Timeline
 }
 
@@ -66,16 +67,27 @@ func TestOnlyTheHistoryOfAnAbandonedTimelineIsRemoved(t *testing.T) {
 		"PostgreSQL does not get to it":   {stoppedStandby{forks: forks{3: 0x200}}, wentOn, nil},
 		"no record":                       {stoppedStandby{forks: forks{2: 0x200}}, "", nil},
 		"the record may be outdated":      {stoppedStandby{forks: forks{2: 0x200}}, "serial=1 timeline=1 node=c", nil},
+		"the record is of an earlier one": {stoppedStandby{forks: forks{2: 0x400, 3: 0x200}}, "serial=5 timeline=2 node=c from=1@0/400", nil},
 		"it is the cluster's timeline":    {stoppedStandby{forks: forks{2: 0x200}}, "serial=5 timeline=2 node=c from=1@0/200", nil},
+		"its number was used again":       {stoppedStandby{forks: forks{2: 0x200}}, "serial=5 timeline=2 node=c from=1@0/400", []wal.Timeline{2}},
+		"it leaves at the checkpoint":     {stoppedStandby{forks: forks{2: 0x300}, atCheckpoint: true}, wentOn, []wal.Timeline{2}},
+		"it leaves at the end of the WAL": {stoppedStandby{forks: forks{2: 0x300}}, wentOn, nil},
 		"diverged":                        {stoppedStandby{forks: forks{2: 0x200}, end: 0x500}, wentOn, nil},
 		"the end of its WAL is unknown":   {stoppedStandby{forks: forks{2: 0x200}, unread: true}, wentOn, nil},
-		"a backup":                        {stoppedStandby{forks: forks{2: 0x200}, backup: true}, wentOn, nil},
+		"diverged, and a promotion is unfinished": {
+			stoppedStandby{forks: forks{2: 0x200}, end: 0x500}, wentOn + " sync=c:0 next=a:0:6@0/900,1@0/400", nil,
+		},
+		"a backup": {stoppedStandby{forks: forks{2: 0x200}, backup: true}, wentOn, nil},
 	} {
 		a, cluster := agenttest.WithoutServer(t)
 		c.db.Postgres = a.DB
 		a.DB, cluster.Record = &c.db, c.record
 		a.Wire()
-		a.Divergence.RemoveAbandonedTimelines(t.Context(), pg.ControlData{Timeline: 1, Checkpoint: 0x100, MinRecovery: replayed})
+		control := pg.ControlData{Timeline: 1, Checkpoint: 0x100, MinRecovery: replayed}
+		if c.db.atCheckpoint {
+			control.Checkpoint = replayed.LSN
+		}
+		a.Divergence.RemoveAbandonedTimelines(t.Context(), control)
 		assert.Equal(t, c.removed, c.db.removed, name)
 	}
 }

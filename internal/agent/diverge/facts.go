@@ -79,7 +79,7 @@ func (j *Judge) readRecord(ctx context.Context, deadline time.Time) RecordRead {
 // readLocal reads the local WAL position that counts on an occasion, and the record.
 func (j *Judge) readLocal(ctx context.Context, o Occasion) Local {
 	switch o {
-	case BeforeStart:
+	case BeforeStart, RefusedTimeline:
 		return j.readFilesAtStart(ctx)
 	case HoldExpired:
 		return j.readFiles(ctx)

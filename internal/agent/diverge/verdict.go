@@ -20,6 +20,7 @@ const (
 	HoldExpired                       // the WAL receiver is halted for a vote, and no new primary has answered
 	Halted                            // the monitor of a standby whose WAL receiver stays halted, because it may have diverged
 	Voting                            // the standby votes, and the candidate is the last primary
+	RefusedTimeline                   // a start, when PostgreSQL would refuse the timeline of its newest history file
 )
 
 // Outcome says whether this node has diverged.
@@ -113,7 +114,8 @@ var rules = map[Occasion]rule{
 	// A pending divergence counts, because a halted replay would never reach it.
 	Halted: {checks: []check{divergedByPrimary, followsCurrentPrimary}, ignoreUnread: true},
 
-	Voting: {checks: []check{divergedFromRecordedPrimary}},
+	Voting:          {checks: []check{divergedFromRecordedPrimary}},
+	RefusedTimeline: {checks: []check{followsRecordedHistory}},
 }
 
 // Verdict decides whether this node has diverged, or names the next fact that it needs for that.
@@ -217,6 +219,20 @@ func followsByRecord(_ rule, f Facts) (Result, bool) {
 	}
 	_, left, known := f.Local.Record.DivergedFromPrimaryAt(f.Promoted, f.Local.History, f.Local.End)
 	return Result{Outcome: Follows}, known && !left && f.Local.Held.Read
+}
+
+// followsRecordedHistory accepts local WAL that was read to its end, and that the record's timeline continues. A record on
+// the local timeline may be from before a promotion.
+func followsRecordedHistory(_ rule, f Facts) (Result, bool) {
+	if f.Local == nil {
+		return Result{Need: NeedLocal}, true
+	}
+	l := f.Local
+	if !l.Known || !l.Held.Read || l.Record == nil || l.End.Timeline == l.Record.History.Timeline {
+		return Result{}, false
+	}
+	_, left := l.Record.DivergedAt(l.History, l.End)
+	return Result{Outcome: Follows}, !left && l.Record.History.Contains(l.End)
 }
 
 // divergedFromRecordedPrimary compares the local WAL with what the record knows of the promoted node's history.

@@ -65,31 +65,43 @@ func TestVerdict(t *testing.T) {
 	noAnswer := func(w *world) { w.answer = Answer{Err: failed} }
 	oldPrimary := pg.Upstream{Timeline: 1, History: wal.History{Timeline: 1}, Compared: true}
 
-	// The columns: BeforeStart, AfterStart, NotStreaming, StillNotStreaming, NewPrimary, HoldExpired, Halted, Voting.
-	type row = [8]Outcome
+	// The columns: BeforeStart, AfterStart, NotStreaming, StillNotStreaming, NewPrimary, HoldExpired, Halted, Voting, RefusedTimeline.
+	type row = [9]Outcome
 	require.Len(t, rules, len(row{}))
 	for name, c := range map[string]struct {
 		end    wal.LSN
 		change func(*world)
 		want   row
 	}{
-		"it can follow":              {beforeSwitchPoint, func(*world) {}, row{f, u, u, u, f, u, f, u}},
-		"it can follow, no answer":   {beforeSwitchPoint, noAnswer, row{f, u, u, u, f, u, u, u}},
-		"it can follow, old primary": {beforeSwitchPoint, func(w *world) { w.answer.Upstream = oldPrimary }, row{f, u, u, u, f, u, u, u}},
-		"diverged":                   {pastSwitchPoint, func(*world) {}, row{d, d, d, u, d, d, d, d}},
-		"diverged, no answer":        {pastSwitchPoint, noAnswer, row{d, d, u, d, f, d, u, d}},
-		"diverged, files unreadable": {pastSwitchPoint, func(w *world) { w.local = Local{} }, row{u, d, d, u, d, u, d, u}},
+		"it can follow":              {beforeSwitchPoint, func(*world) {}, row{f, u, u, u, f, u, f, u, f}},
+		"it can follow, no answer":   {beforeSwitchPoint, noAnswer, row{f, u, u, u, f, u, u, u, f}},
+		"it can follow, old primary": {beforeSwitchPoint, func(w *world) { w.answer.Upstream = oldPrimary }, row{f, u, u, u, f, u, u, u, f}},
+		"it can follow, end not read in time": {
+			beforeSwitchPoint, func(w *world) { w.local.Held.Read = false }, row{f, u, u, u, f, u, f, u, u},
+		},
+		"on another timeline of the same number": {
+			pastSwitchPoint,
+			func(w *world) {
+				w.local.History, w.local.End.Timeline = wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x100}}}, 2
+				w.record.Record.History = wal.History{Timeline: 3, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x200}, {Timeline: 2, End: 0x400}}}
+				w.answer.Upstream.Timeline, w.answer.Upstream.History = 3, w.record.Record.History
+			},
+			row{d, d, d, u, d, d, d, d, u},
+		},
+		"diverged":                   {pastSwitchPoint, func(*world) {}, row{d, d, d, u, d, d, d, d, u}},
+		"diverged, no answer":        {pastSwitchPoint, noAnswer, row{d, d, u, d, f, d, u, d, u}},
+		"diverged, files unreadable": {pastSwitchPoint, func(w *world) { w.local = Local{} }, row{u, d, d, u, d, u, d, u, u}},
 		"it can follow, record unreadable": {
-			beforeSwitchPoint, func(w *world) { w.record = RecordRead{Err: failed} }, row{f, u, u, u, f, u, f, u},
+			beforeSwitchPoint, func(w *world) { w.record = RecordRead{Err: failed} }, row{f, u, u, u, f, u, f, u, f},
 		},
 		"it can follow, has stored nothing, record unreadable": {
-			beforeSwitchPoint, func(w *world) { w.stored, w.record = election.Stored{}, RecordRead{Err: failed} }, row{f, u, u, u, f, u, u, u},
+			beforeSwitchPoint, func(w *world) { w.stored, w.record = election.Stored{}, RecordRead{Err: failed} }, row{f, u, u, u, f, u, u, u, f},
 		},
 		"it can follow, and has voted for a successor in vain": {
-			beforeSwitchPoint, func(w *world) { w.stored = w.stored.Voting(nil, "c") }, row{f, u, u, u, f, u, f, u},
+			beforeSwitchPoint, func(w *world) { w.stored = w.stored.Voting(nil, "c") }, row{f, u, u, u, f, u, f, u, f},
 		},
 		"it can follow, has voted for a successor, record unreadable": {
-			beforeSwitchPoint, func(w *world) { w.stored, w.record = w.stored.Voting(nil, "c"), RecordRead{Err: failed} }, row{f, u, u, u, f, u, u, u},
+			beforeSwitchPoint, func(w *world) { w.stored, w.record = w.stored.Voting(nil, "c"), RecordRead{Err: failed} }, row{f, u, u, u, f, u, u, u, f},
 		},
 		"it can follow, but a successor of that primary was told to promote": {
 			beforeSwitchPoint,
@@ -98,24 +110,24 @@ func TestVerdict(t *testing.T) {
 				*w.record.Record, _ = w.record.Record.Promoting(election.Vote{Node: "c", Position: at, History: w.record.Record.History},
 					election.Rule{})
 			},
-			row{f, u, u, u, f, u, u, u},
+			row{f, u, u, u, f, u, u, u, f},
 		},
 		"diverged, not replayed yet": {
-			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence.Pending = true }, row{d, u, u, u, u, d, d, d},
+			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence.Pending = true }, row{d, u, u, u, u, d, d, d, u},
 		},
 		"diverged, end not read in time": {
-			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence.Unread = true }, row{d, d, d, u, d, d, u, d},
+			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence.Unread = true }, row{d, d, d, u, d, d, u, d, u},
 		},
 		"diverged, no record": {
-			pastSwitchPoint, func(w *world) { w.record, w.local.Record = RecordRead{}, nil }, row{d, d, d, u, d, u, d, u},
+			pastSwitchPoint, func(w *world) { w.record, w.local.Record = RecordRead{}, nil }, row{d, d, d, u, d, u, d, u, u},
 		},
 		"diverged, record unreadable": {
-			pastSwitchPoint, func(w *world) { w.record, w.local.Record = RecordRead{Err: failed}, nil }, row{d, u, u, u, u, u, u, u},
+			pastSwitchPoint, func(w *world) { w.record, w.local.Record = RecordRead{Err: failed}, nil }, row{d, u, u, u, u, u, u, u, u},
 		},
 		"diverged, record from before the promotion": {
 			pastSwitchPoint,
 			func(w *world) { *w.record.Record = election.Record{Serial: 1, Node: "b", History: w.local.History} },
-			row{d, u, u, u, f, u, u, u},
+			row{d, u, u, u, f, u, u, u, u},
 		},
 		"diverged, and the promoted node still replays": {
 			pastSwitchPoint,
@@ -124,10 +136,10 @@ func TestVerdict(t *testing.T) {
 				*w.record.Record, _ = before.Promoting(election.Vote{Node: "a", Position: wal.Position{Timeline: 1, LSN: 0x200}}, election.Rule{})
 				w.answer.Upstream = oldPrimary
 			},
-			row{d, u, u, u, f, u, u, d},
+			row{d, u, u, u, f, u, u, d, u},
 		},
 		"diverged only by the record": {
-			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence = nil }, row{f, u, u, u, f, d, f, d},
+			pastSwitchPoint, func(w *world) { w.answer.Upstream.Divergence = nil }, row{f, u, u, u, f, d, f, d, u},
 		},
 		"diverged only from a primary that the record lacks": {
 			beforeSwitchPoint,
@@ -135,7 +147,7 @@ func TestVerdict(t *testing.T) {
 				w.answer.Upstream = oldPrimary
 				w.answer.Upstream.Divergence = &pg.Divergence{Bytes: 1}
 			},
-			row{f, u, u, u, f, u, u, u},
+			row{f, u, u, u, f, u, u, u, f},
 		},
 	} {
 		w := newWorld(t, c.end)
@@ -153,6 +165,7 @@ func TestVerdictAsksForFewFacts(t *testing.T) {
 	for o, want := range map[Occasion][]Need{
 		BeforeStart: {NeedLocal}, AfterStart: {NeedAnswer}, NotStreaming: {NeedAnswer}, StillNotStreaming: {NeedAnswer},
 		NewPrimary: {NeedAnswer}, HoldExpired: {NeedLocal}, Halted: {NeedAnswer, NeedStored}, Voting: {NeedLocal},
+		RefusedTimeline: {NeedLocal},
 	} {
 		_, asked := newWorld(t, beforeSwitchPoint).verdict(t, o)
 		assert.Equal(t, want, asked, "occasion %d", o)
