@@ -105,7 +105,7 @@ var warnings = []Warning{
 		"Nothing to do: this standby had fetched the history file of [a timeline that the cluster has abandoned](election.md#if-fencing-reports-success-wrongly). " +
 			"PostgreSQL may fetch it again, together with the cluster's"},
 	{[]string{"the history file of an abandoned timeline cannot be removed"},
-		"The start will fail with \"requested timeline ...\". [Clone the node anew](cookbook.md#clone-a-standby-anew)"},
+		"If the start fails with \"requested timeline ...\", [clone the node anew](cookbook.md#clone-a-standby-anew)"},
 	{[]string{"parameter ...: found ..., expected ..."},
 		"Correct the parameter. `pgsqlms status` says what the agent does until then. Only a path that is wrong keeps an instance from starting"},
 	{[]string{"the instance in ... is not down after a shutdown of mode"},

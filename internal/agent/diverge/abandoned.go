@@ -23,9 +23,10 @@ func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control pg.Control
 	}
 	var f Facts
 	follows := j.decide(ctx, RefusedTimeline, &f).Outcome == Follows
-	if !follows || f.Local.Record.History.Timeline < refused[0] { // such a record may be outdated
-		j.log.Infof("PostgreSQL does not start with pg_wal/%s. The file stays: the record does not show that the cluster has "+
-			"abandoned that timeline, and that this node has not diverged", refused[0].HistoryFile())
+	// A record of an earlier timeline may be outdated. With the same number, RefuseOldPrimary could not tell the two primaries apart.
+	if !follows || f.Local.Record.History.Timeline <= refused[0] {
+		j.log.Infof("PostgreSQL refuses the timeline of pg_wal/%s. The file stays: it is not shown that the cluster is on a later "+
+			"timeline, and that this node has not diverged from it", refused[0].HistoryFile())
 		return
 	}
 	for _, t := range refused {

@@ -69,7 +69,7 @@ func TestOnlyTheHistoryOfAnAbandonedTimelineIsRemoved(t *testing.T) {
 		"the record may be outdated":      {stoppedStandby{forks: forks{2: 0x200}}, "serial=1 timeline=1 node=c", nil},
 		"the record is of an earlier one": {stoppedStandby{forks: forks{2: 0x400, 3: 0x200}}, "serial=5 timeline=2 node=c from=1@0/400", nil},
 		"it is the cluster's timeline":    {stoppedStandby{forks: forks{2: 0x200}}, "serial=5 timeline=2 node=c from=1@0/200", nil},
-		"its number was used again":       {stoppedStandby{forks: forks{2: 0x200}}, "serial=5 timeline=2 node=c from=1@0/400", []wal.Timeline{2}},
+		"its number was used again":       {stoppedStandby{forks: forks{2: 0x200}}, "serial=5 timeline=2 node=c from=1@0/400", nil},
 		"it leaves at the checkpoint":     {stoppedStandby{forks: forks{2: 0x300}, atCheckpoint: true}, wentOn, []wal.Timeline{2}},
 		"it leaves at the end of the WAL": {stoppedStandby{forks: forks{2: 0x300}}, wentOn, nil},
 		"diverged":                        {stoppedStandby{forks: forks{2: 0x200}, end: 0x500}, wentOn, nil},

@@ -80,7 +80,7 @@ func (j *Judge) readRecord(ctx context.Context, deadline time.Time) RecordRead {
 func (j *Judge) readLocal(ctx context.Context, o Occasion) Local {
 	switch o {
 	case BeforeStart, RefusedTimeline:
-		return j.readFilesAtStart(ctx)
+		return j.readFilesAtStart(ctx, o)
 	case HoldExpired:
 		return j.readFiles(ctx)
 	default:
@@ -89,7 +89,7 @@ func (j *Judge) readLocal(ctx context.Context, o Occasion) Local {
 }
 
 // readFilesAtStart reads the WAL on the disk even if there is no record, because the primary can be asked instead.
-func (j *Judge) readFilesAtStart(ctx context.Context) Local {
+func (j *Judge) readFilesAtStart(ctx context.Context, o Occasion) Local {
 	held, h, err := j.server.WALPositionOnDisk(ctx)
 	if err != nil {
 		return Local{}
@@ -97,7 +97,7 @@ func (j *Judge) readFilesAtStart(ctx context.Context) Local {
 	wait, cancel := context.WithTimeout(ctx, recordTimeoutAtStart)
 	defer cancel()
 	record, err := j.records.Read(wait)
-	if err != nil {
+	if err != nil && o == BeforeStart {
 		j.log.Warnf("the primary is asked whether this node can follow it, as the cluster's record cannot be read: %v", err)
 	}
 	return Local{Known: true, Held: held, History: h, End: j.endPastFork(ctx, record, h, held), Record: record}
