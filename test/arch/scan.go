@@ -11,25 +11,38 @@ import (
 	"strings"
 )
 
-// scan reads the imports of the agent's packages in the tree under root. Every file counts, whatever its build tags;
-// test files and the directory test do not, since tests may use everything.
+// scan reads the imports of the sources in the tree under root.
 func scan(root string) ([]imported, error) {
+	names, err := sources(root)
+	if err != nil {
+		return nil, err
+	}
 	var all []imported
-	tree := os.DirFS(root)
-	err := fs.WalkDir(tree, ".", func(name string, entry fs.DirEntry, err error) error {
+	for _, name := range names {
+		imports, err := importsOf(root, name)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, imports...)
+	}
+	return all, nil
+}
+
+// sources returns the Go files in the tree under root. Every file counts, whatever its build tags; test files and the
+// directory test do not, since tests may use everything.
+func sources(root string) (names []string, err error) {
+	err = fs.WalkDir(os.DirFS(root), ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
 		case entry.IsDir() && skipped(name):
 			return fs.SkipDir
-		case entry.IsDir() || !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go"):
-			return nil
+		case !entry.IsDir() && strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go"):
+			names = append(names, name)
 		}
-		imports, err := importsOf(root, name)
-		all = append(all, imports...)
-		return err
+		return nil
 	})
-	return all, err
+	return names, err
 }
 
 func skipped(dir string) bool {

@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"path"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -15,20 +16,17 @@ import (
 // Any mention of a method that writes scores counts: a call, a method value, an entry in an interface.
 func TestOnlyPackageScoreWritesScores(t *testing.T) {
 	writers := []string{"SetScore", "DeletePermanentScore", "RefreshAttributes"}
-	imports, err := scan("../..")
-	require.NoError(t, err)
-	seen, packages := map[string]bool{}, map[string]bool{}
-	for _, i := range imports {
-		// Package system declares the interface, and agenttest fakes it.
-		if seen[i.file] || !within(i.from, agentRoot) || i.from == agentRoot+"/system" || i.from == agentTest {
+	packages := map[string]bool{}
+	for _, source := range agentSources(t) {
+		dir := path.Dir(source)
+		if dir == agentRoot+"/system" || dir == agentTest { // one declares the interface, and the other fakes it
 			continue
 		}
-		seen[i.file] = true
-		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", i.file), nil, parser.SkipObjectResolution)
+		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", source), nil, parser.SkipObjectResolution)
 		require.NoError(t, err)
 		for node := range ast.Preorder(file) {
 			if name, ok := node.(*ast.Ident); ok && slices.Contains(writers, name.Name) {
-				packages[i.from] = true
+				packages[dir] = true
 			}
 		}
 	}

@@ -3,7 +3,9 @@ package arch
 import (
 	"bytes"
 	"os"
+	"path"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -14,20 +16,22 @@ import (
 const mostLines = 1500
 
 func TestAPackageOfTheAgentIsReadInOneSitting(t *testing.T) {
-	imports, err := scan("../..")
-	require.NoError(t, err)
-	seen, lines := map[string]bool{}, map[string]int{}
-	for _, i := range imports {
-		if seen[i.file] || !within(i.from, agentRoot) {
-			continue
-		}
-		seen[i.file] = true
-		text, err := os.ReadFile(filepath.Join("../..", i.file))
+	lines := map[string]int{}
+	for _, name := range agentSources(t) {
+		text, err := os.ReadFile(filepath.Join("../..", name))
 		require.NoError(t, err)
-		lines[i.from] += bytes.Count(text, []byte("\n"))
+		lines[path.Dir(name)] += bytes.Count(text, []byte("\n"))
 	}
 	require.NotEmpty(t, lines)
 	for name, n := range lines {
 		assert.LessOrEqual(t, n, mostLines, "the lines of %s, without tests: split it", name)
 	}
+}
+
+// agentSources returns the files of the agent's packages, without tests.
+func agentSources(t *testing.T) []string {
+	t.Helper()
+	names, err := sources("../..")
+	require.NoError(t, err)
+	return slices.DeleteFunc(names, func(name string) bool { return !within(path.Dir(name), agentRoot) })
 }
