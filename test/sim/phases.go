@@ -127,13 +127,9 @@ func (c *cluster) showsDivergence(n *node) bool {
 	return election.StatusCodeOf(c.pacemaker.Status(c.console(), n.Node)) == election.StatusDiverged
 }
 
+// failsForDamage reports whether PostgreSQL is down on a node with damaged WAL, and Pacemaker has given up starting it there.
 func (c *cluster) failsForDamage(n *node) bool {
-	return n.damagedAt != never && c.failsToStart(n)
-}
-
-// failsToStart reports whether PostgreSQL is down on a node, and Pacemaker has given up starting it there.
-func (c *cluster) failsToStart(n *node) bool {
-	return !n.server.running() && c.pacemaker.FailCount(c.console(), n.Node) >= crm.Infinity
+	return n.damagedAt != never && !n.server.running() && c.pacemaker.FailCount(c.console(), n.Node) >= crm.Infinity
 }
 
 func (c *cluster) awaits(such func(*node) bool) bool {
