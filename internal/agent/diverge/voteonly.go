@@ -14,6 +14,9 @@ import (
 // Once a diverged standby has fetched the history file of the new timeline, PostgreSQL targets that one and gives up ("requested
 // timeline is not a child of this server's history"). But while there is no primary, an election may wait for this node's vote,
 // and nothing can be rejoined. The timeline is the one on which its WAL ends, so that the vote leaves nothing out.
+//
+// Unlike refusedTimelines, this takes the newest history file for the target even behind a gap. Of the files that restore_command
+// has delivered to the failed start, PostgreSQL keeps only that of its target.
 func (j *Judge) TimelineToVoteFrom(ctx context.Context, failure error) (wal.Timeline, bool) {
 	if !errors.As(failure, new(*pg.StartupError)) || !j.conf.SyncGuard || !j.req.Notify.Present() || len(j.peers.CurrentPrimaries(ctx)) > 0 {
 		return 0, false
