@@ -54,16 +54,16 @@ func (w *idleWait) wait(ctx context.Context, found survey.Survey) bool {
 	if ctx.Err() != nil {
 		return false
 	}
-	for {
-		select {
-		case <-ctx.Done():
-			return true
-		case <-time.After(pollInterval):
+	r := runner{every: pollInterval}
+	r.pause(ctx)
+	_, _ = r.poll(ctx, func(ctx context.Context) (missing, fatal error) { // the caller looks again in any case
+		state, err := survey.Bounded(ctx, survey.PatientTool, w.cluster.State)
+		if err != nil || len(state.UnderWay(resource)) > 0 {
+			return errNotYet, nil
 		}
-		if state, err := survey.Bounded(ctx, survey.PatientTool, w.cluster.State); err == nil && len(state.UnderWay(resource)) == 0 {
-			return true
-		}
-	}
+		return nil, nil
+	})
+	return true
 }
 
 // idleBound returns how long the pending actions may take.
