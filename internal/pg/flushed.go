@@ -62,7 +62,7 @@ func (i *Instance) FlushedAt(ctx context.Context, c Conninfo, system string) (wa
 	case !w.complete:
 		return wal.Position{}, errors.New("it has not yet replayed the WAL that it was started with")
 	}
-	return wal.Position{Timeline: w.controlTimeline, LSN: max(w.receive, w.replay)}, nil
+	return wal.Position{Timeline: w.control.Timeline, LSN: max(w.receive, w.replay)}, nil
 }
 
 // IsPrimaryAt reports whether another server answers as a primary of that system. It does not wait for a WAL receiver.

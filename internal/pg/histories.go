@@ -45,7 +45,7 @@ func (i *Instance) HistoryFiles() (files []HistoryFile, err error) {
 }
 
 // RemoveHistory removes the history file of timeline t from pg_wal, as the system user. The server must not run. It refuses
-// while pg_wal has a segment of t, which positionFromFiles could take for the WAL that the server replays.
+// while pg_wal has a segment of t, which replayTimelineFromFiles would then take for the WAL that the server replays.
 func (i *Instance) RemoveHistory(_ context.Context, t wal.Timeline) error {
 	return i.asUser(func() error {
 		names, err := safefile.ListNames(i.path("pg_wal"))

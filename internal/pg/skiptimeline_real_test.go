@@ -87,7 +87,7 @@ func TestRealSkipTimeline(t *testing.T) {
 	require.NoError(t, b.SkipTimeline(t.Context(), 2))
 	require.NoError(t, b.SkipTimeline(t.Context(), 2))
 	b.waitLogged("new timeline 2 is not a child of database system timeline 1")
-	require.Equal(t, wal.Timeline(1), b.standing().End.Timeline)
+	require.Equal(t, wal.Timeline(1), b.held().End.Timeline)
 	info, err := os.Lstat(b.data("pg_wal/00000002.history"))
 	require.NoError(t, err)
 	require.Equal(t, here.User.UID, info.Sys().(*syscall.Stat_t).Uid)
@@ -107,7 +107,7 @@ func TestRealSkipTimeline(t *testing.T) {
 	// Another standby follows, also after a start.
 	c.redirect(b, "c")
 	b.waitStreaming("c")
-	require.Equal(t, wal.Timeline(3), c.standing().End.Timeline)
+	require.Equal(t, wal.Timeline(3), c.held().End.Timeline)
 	require.Equal(t, must(os.ReadFile(b.data("pg_wal/00000002.history"))), must(os.ReadFile(c.data("pg_wal/00000002.history"))))
 	c.stop(Immediate)
 	c.start()
@@ -136,7 +136,7 @@ func TestRealSkippedTimelineFetchedAlone(t *testing.T) {
 	c.follow(b, "c")
 	c.start()
 	b.waitStreaming("c")
-	require.Equal(t, wal.Timeline(3), c.standing().End.Timeline)
+	require.Equal(t, wal.Timeline(3), c.held().End.Timeline)
 }
 
 func TestRealForgetSkipped(t *testing.T) {

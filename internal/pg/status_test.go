@@ -70,13 +70,14 @@ func TestReadStatusRefuses(t *testing.T) {
 
 func TestReadWALEnds(t *testing.T) {
 	var w walEnds
-	require.NoError(t, w.readStandby(answer("t - - 0/4000000 t 0/46351A8 0/5000000 2 1 16777216 -")))
+	require.NoError(t, w.readStandby(answer("t - - 0/4000000 t 0/46351A8 0/5000000 2 1 16777216 0/4000028")))
 	require.Equal(t, walEnds{
-		receive: 0x4000000, complete: true, replay: 0x46351A8, known: 0x5000000, receiver: 2, controlTimeline: 1, segmentBytes: 16 << 20,
+		receive: 0x4000000, complete: true, replay: 0x46351A8, known: 0x5000000, receiver: 2,
+		control: wal.Position{Timeline: 1, LSN: 0x4000028}, segmentBytes: 16 << 20,
 	}, w)
 	w = walEnds{}
 	require.NoError(t, w.readStandby(answer("t - - - f - - - 1 16777216 -")))
-	require.Equal(t, walEnds{controlTimeline: 1, segmentBytes: 16 << 20}, w)
+	require.Equal(t, walEnds{control: wal.Position{Timeline: 1}, segmentBytes: 16 << 20}, w)
 	require.Error(t, w.readStandby(answer("t - - - f - - - 1 - -")))
 	require.Error(t, w.readStandby(answer("t - - x f - - - 1 1 -")))
 	require.Error(t, w.readStandby(answer("t - - - f x - - 1 1 -")))
@@ -85,15 +86,15 @@ func TestReadWALEnds(t *testing.T) {
 	require.Error(t, w.readStandby(answer("t - - - f - - 1 x 1 -")))
 }
 
-func TestNewestSegment(t *testing.T) {
+func TestTimelinesOfASegment(t *testing.T) {
 	names := []string{
-		"000000010000000000000003", "000000020000000000000003", "00000004000000000000000300", "000000050000000000000004",
+		"000000020000000000000003", "000000010000000000000003", "00000004000000000000000300", "000000050000000000000004",
 		"000000060000000000000003.partial", "00000007.history", "archive_status", "0000000a0000000000000003",
 	}
-	require.Equal(t, wal.Timeline(2), newestSegment(names, "0000000000000003"))
-	require.Equal(t, wal.Timeline(5), newestSegment(names, "0000000000000004"))
-	require.Zero(t, newestSegment(names, "0000000000000005"))
-	require.Zero(t, newestSegment(names, ""))
+	require.Equal(t, []wal.Timeline{1, 2}, timelinesOfSegment(names, "0000000000000003"))
+	require.Equal(t, []wal.Timeline{5}, timelinesOfSegment(names, "0000000000000004"))
+	require.Empty(t, timelinesOfSegment(names, "0000000000000005"))
+	require.Empty(t, timelinesOfSegment(names, ""))
 }
 
 func TestVersions(t *testing.T) {

@@ -18,7 +18,7 @@ func TestRealStaleTargetTimeline(t *testing.T) {
 	p, s := family(t, "a", "b")
 	a, b := s[0], s[1]
 	p.stop(Immediate)
-	held := a.standing().End.LSN
+	held := a.held().End.LSN
 	a.stop(Immediate)
 	a.plant("pg_wal/00000002.history", fmt.Sprintf("1\t%s\tno recovery target specified\n", held))
 	require.NoError(t, b.SkipTimeline(t.Context(), 2))
@@ -41,7 +41,7 @@ func TestRealStaleTargetTimeline(t *testing.T) {
 	startup := a.process("startup")
 	signal(t, startup, syscall.SIGSTOP)
 	a.asks(conninfo)
-	require.Equal(t, wal.Timeline(1), a.standing().Replayed.Timeline)
+	require.Equal(t, wal.Timeline(1), a.held().Replayed.Timeline)
 	require.Equal(t, b.sends(), a.askPrimary())
 	signal(t, startup, syscall.SIGCONT)
 	b.waitStreaming("a")
@@ -71,5 +71,5 @@ func TestRealDivergedStandbyStartsOnItsOwnTimeline(t *testing.T) {
 
 	a.Instance = a.WithSetting("recovery_target_timeline", "1")
 	a.start()
-	require.Equal(t, held.End, a.standing().End)
+	require.Equal(t, held.End, a.held().End)
 }

@@ -56,14 +56,25 @@ func timelineOfHistory(name string) (wal.Timeline, bool) {
 	return t, found && err == nil && len(digits) == 8
 }
 
-// positionFromFiles finds the timeline of an LSN in a standby's WAL from the files in pg_wal. It takes the newest timeline that
-// has a segment for that LSN, and looks the LSN up in that timeline's history.
-func (i *Instance) positionFromFiles(place wal.LSN, atLeast wal.Timeline, segmentBytes uint64) (wal.Position, error) {
-	stored, err := i.newestStored(place, segmentBytes)
+// replayTimelineFromFiles finds the timeline that a standby replays from pg_control and pg_wal: the newest one that has a segment
+// for the replay position, unless it has a history file whose ancestors lack the position in pg_control.
+//
+// A diverged standby can have segments of a timeline that it cannot follow, because its WAL receiver streams them all the same.
+// Until pg_control has passed the switch point, such a timeline is taken for the one that is replayed.
+func (i *Instance) replayTimelineFromFiles(w walEnds) (wal.Timeline, error) {
+	stored, err := i.storedTimelines(w.replay, w.segmentBytes)
 	if err != nil {
-		return wal.Position{}, err
+		return 0, err
 	}
-	return i.positionInHistory(max(atLeast, stored), place)
+	for _, t := range slices.Backward(stored) {
+		if t <= w.control.Timeline {
+			break
+		}
+		if h, err := i.knownHistory(t); err != nil || len(h.Ancestors) == 0 || h.Contains(w.control) {
+			return t, err
+		}
+	}
+	return w.control.Timeline, nil
 }
 
 // positionInHistory returns the position of an LSN in the history of timeline t. Without t's history file the LSN is taken to
@@ -85,11 +96,10 @@ func (i *Instance) knownHistory(t wal.Timeline) (wal.History, error) {
 	return h, err
 }
 
-// newestStored returns the newest timeline of which pg_wal has the segment that holds the last byte before end; zero when it
-// has none.
-func (i *Instance) newestStored(end wal.LSN, segmentBytes uint64) (wal.Timeline, error) {
+// storedTimelines returns the timelines of which pg_wal has the segment that holds the last byte before end, in ascending order.
+func (i *Instance) storedTimelines(end wal.LSN, segmentBytes uint64) ([]wal.Timeline, error) {
 	if end == 0 {
-		return 0, nil
+		return nil, nil
 	}
 	var names []string
 	err := i.asUser(func() (err error) {
@@ -97,18 +107,18 @@ func (i *Instance) newestStored(end wal.LSN, segmentBytes uint64) (wal.Timeline,
 		return err
 	})
 	if err != nil {
-		return 0, fmt.Errorf("cannot list the write-ahead log: %w", err)
+		return nil, fmt.Errorf("cannot list the write-ahead log: %w", err)
 	}
-	return newestSegment(names, wal.SegmentSuffix(end-1, segmentBytes)), nil
+	return timelinesOfSegment(names, wal.SegmentSuffix(end-1, segmentBytes)), nil
 }
 
-// newestSegment returns the highest timeline among the segments with that suffix.
-func newestSegment(names []string, suffix string) (newest wal.Timeline) {
+// timelinesOfSegment returns the timelines of the segments with that suffix, in ascending order.
+func timelinesOfSegment(names []string, suffix string) (timelines []wal.Timeline) {
 	for _, name := range names {
-		t, err := wal.TimelineOfSegment(name)
-		if err == nil && name[8:] == suffix {
-			newest = max(newest, t)
+		if t, err := wal.TimelineOfSegment(name); err == nil && name[8:] == suffix {
+			timelines = append(timelines, t)
 		}
 	}
-	return newest
+	slices.Sort(timelines)
+	return timelines
 }

@@ -166,7 +166,7 @@ func TestRealAskPrimaryAfterDivergence(t *testing.T) {
 	require.Greater(t, u.Divergence.Bytes, uint64(end-left.End))
 	require.Less(t, u.Divergence.Bytes, uint64(end-left.End)+200)
 	require.Contains(t, u.Refusal, fmt.Sprintf("requested starting point %s on timeline 1 is not in this server's history ("+
-		"This server's history forked from timeline 1 at %s.)", a.standing().Replayed.LSN, left.End))
+		"This server's history forked from timeline 1 at %s.)", a.held().Replayed.LSN, left.End))
 	require.Equal(t, wal.Timeline(2), u.Timeline)
 
 	// The other way round: who was promoted by hand, and asks the old primary.
@@ -229,9 +229,9 @@ func TestRealAskPrimaryWithWALItNeverHad(t *testing.T) {
 	a.promote()
 	left := must(a.History(2)).Parent().End
 	b.redirect(a, "b")
-	standing := b.standing()
-	require.LessOrEqual(t, standing.Replayed.LSN, left)
-	want := &Divergence{Left: wal.Position{Timeline: 1, LSN: left}, Bytes: uint64(standing.End.LSN - left), Pending: true}
+	held := b.held()
+	require.LessOrEqual(t, held.Replayed.LSN, left)
+	want := &Divergence{Left: wal.Position{Timeline: 1, LSN: left}, Bytes: uint64(held.End.LSN - left), Pending: true}
 	u := b.askPrimary()
 	require.Empty(t, u.Refusal)
 	require.Equal(t, want, u.Divergence)
@@ -251,13 +251,13 @@ func TestRealAskPrimaryWithHalfARecord(t *testing.T) {
 	_, err := ask(t.Context(), p.open(), "BEGIN; SELECT pg_logical_emit_message(false, 'pages', repeat('x', 20000))")
 	require.NoError(t, err) // the last page waits for the end of the transaction
 	b.wait("full pages have been received", func() bool {
-		at := b.standing().End.LSN
+		at := b.held().End.LSN
 		return at > begun && at%walfile.PageSize == 0
 	})
 	p.stop(Immediate)
 	a.promote()
 	left := must(a.History(2)).Parent().End
-	require.Less(t, left, b.standing().End.LSN, "the record was received in part")
+	require.Less(t, left, b.held().End.LSN, "the record was received in part")
 	b.redirect(a, "b")
 	u := b.askPrimary()
 	require.Empty(t, u.Refusal)
@@ -345,7 +345,7 @@ func TestRealAskPrimaryThatWasSetBack(t *testing.T) {
 	u := standby.askPrimary()
 	require.Contains(t, u.Refusal, "is ahead of the WAL flush position of this server")
 	require.Equal(t, primary.position(), u.Divergence.Left)
-	require.Equal(t, uint64(standby.standing().Replayed.LSN-primary.position().LSN), u.Divergence.Bytes)
+	require.Equal(t, uint64(standby.held().Replayed.LSN-primary.position().LSN), u.Divergence.Bytes)
 }
 
 func TestRealAskPrimaryThatRefuses(t *testing.T) {

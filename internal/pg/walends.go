@@ -16,13 +16,13 @@ type walEnds struct {
 	complete        bool         // replay has come to the end of what was there at the start
 	known           wal.LSN      // where the primary last said its WAL ends, zero if unknown
 	receiver        wal.Timeline // of a running WAL receiver, else zero
-	controlTimeline wal.Timeline // the latest pg_control names; may lag behind
+	control         wal.Position // the checkpoint or the minimum recovery point, whichever is later; may lag behind
 	segmentBytes    uint64
 }
 
 // walEndsSQL is the query for walEnds. It checks the startup process only if nothing was received. Its wait events with all WAL
 // sources exhausted are RecoveryWalStream and RecoveryWalAll in PostgreSQL 12, and RecoveryRetrieveRetryInterval and
-// RecoveryWalStream since 13.
+// RecoveryWalStream since 13. Each function for pg_control is called once, so that a timeline and its LSN belong together.
 const walEndsSQL = `
 WITH role AS (SELECT pg_catalog.pg_is_in_recovery() AS standby),
 received AS (SELECT CASE WHEN standby THEN pg_catalog.pg_last_wal_receive_lsn() END AS lsn FROM role)
@@ -36,13 +36,15 @@ SELECT role.standby,
        CASE WHEN role.standby THEN pg_catalog.pg_last_wal_replay_lsn() END,
        receiver.latest_end_lsn,
        receiver.received_tli,
-       GREATEST((pg_catalog.pg_control_checkpoint()).timeline_id,
-                (pg_catalog.pg_control_recovery()).min_recovery_end_timeline),
-       (pg_catalog.pg_control_init()).bytes_per_wal_segment
-FROM role CROSS JOIN received LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby`
+       GREATEST(checkpoint.timeline_id, recovery.min_recovery_end_timeline),
+       (pg_catalog.pg_control_init()).bytes_per_wal_segment,
+       GREATEST(checkpoint.checkpoint_lsn, recovery.min_recovery_end_lsn)
+FROM role CROSS JOIN received
+CROSS JOIN pg_catalog.pg_control_checkpoint() AS checkpoint CROSS JOIN pg_catalog.pg_control_recovery() AS recovery
+LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby`
 
 func (c *Conn) walEnds(ctx context.Context) (w walEnds, err error) {
-	r, err := c.single(ctx, walEndsSQL, 10)
+	r, err := c.single(ctx, walEndsSQL, 11)
 	if err != nil {
 		return walEnds{}, err
 	}
@@ -56,14 +58,14 @@ func (c *Conn) walEnds(ctx context.Context) (w walEnds, err error) {
 
 func (w *walEnds) readStandby(r row) error {
 	w.complete = r.bool(4)
-	for n, field := range map[int]*wal.LSN{3: &w.receive, 5: &w.replay, 6: &w.known} {
+	for n, field := range map[int]*wal.LSN{3: &w.receive, 5: &w.replay, 6: &w.known, 10: &w.control.LSN} {
 		lsn, err := r.lsn(n)
 		if err != nil {
 			return err
 		}
 		*field = orZero(lsn)
 	}
-	for n, field := range map[int]*wal.Timeline{7: &w.receiver, 8: &w.controlTimeline} {
+	for n, field := range map[int]*wal.Timeline{7: &w.receiver, 8: &w.control.Timeline} {
 		timeline, err := r.timeline(n)
 		if err != nil {
 			return err

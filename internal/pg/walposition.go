@@ -2,6 +2,7 @@ package pg
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/wal"
@@ -101,15 +102,18 @@ func (i *Instance) walEnds(ctx context.Context) (w walEnds, replaying wal.Positi
 	return w, replaying, err
 }
 
-func (i *Instance) replayedPosition(w walEnds, replaying wal.Position) (wal.Position, error) {
+func (i *Instance) replayedPosition(w walEnds, replaying wal.Position) (_ wal.Position, err error) {
 	if replaying.Timeline == 0 {
-		return i.positionFromFiles(w.replay, w.controlTimeline, w.segmentBytes)
+		if replaying.Timeline, err = i.replayTimelineFromFiles(w); err != nil {
+			return wal.Position{}, err
+		}
 	}
 	return i.positionInHistory(replaying.Timeline, w.replay)
 }
 
 // endPosition returns the end of the WAL with its timeline. IDENTIFY_SYSTEM covers WAL received on the replay timeline, but not
-// unreplayed WAL of a newer one.
+// unreplayed WAL of a newer one. A receive position beyond the replay position counts even on a timeline that the standby
+// cannot follow, because it may have confirmed commits there.
 func (i *Instance) endPosition(w walEnds, replaying, replayed wal.Position) (wal.Position, error) {
 	switch {
 	case w.receive <= w.replay:
@@ -117,5 +121,9 @@ func (i *Instance) endPosition(w walEnds, replaying, replayed wal.Position) (wal
 	case w.receive <= replaying.LSN:
 		return i.positionInHistory(replaying.Timeline, w.receive)
 	}
-	return i.positionFromFiles(w.receive, max(replaying.Timeline, w.receiver, w.controlTimeline), w.segmentBytes)
+	stored, err := i.storedTimelines(w.receive, w.segmentBytes)
+	if err != nil {
+		return wal.Position{}, err
+	}
+	return i.positionInHistory(slices.Max(append(stored, replaying.Timeline, w.receiver, w.control.Timeline)), w.receive)
 }

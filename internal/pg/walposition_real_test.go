@@ -21,24 +21,24 @@ func (i *Instance) Position(ctx context.Context) (wal.Position, error) {
 	return s.End, err
 }
 
-// standing returns the WAL position, and fails the test on an error.
-func (s *server) standing() WALPosition {
+// held returns the WAL position, and fails the test on an error.
+func (s *server) held() WALPosition {
 	s.t.Helper()
-	standing, err := s.WALPosition(s.t.Context())
+	held, err := s.WALPosition(s.t.Context())
 	require.NoError(s.t, err)
-	return standing
+	return held
 }
 
-// standingBySQL returns the WAL position as found without IDENTIFY_SYSTEM.
-func (s *server) standingBySQL() WALPosition {
+// heldBySQL returns the WAL position as found without IDENTIFY_SYSTEM.
+func (s *server) heldBySQL() WALPosition {
 	s.t.Helper()
 	c := s.open()
 	defer c.Close()
 	w, err := c.walEnds(s.t.Context())
 	require.NoError(s.t, err)
-	standing, err := s.walPosition(s.t.Context(), w, wal.Position{})
+	held, err := s.walPosition(s.t.Context(), w, wal.Position{})
 	require.NoError(s.t, err)
-	return standing
+	return held
 }
 
 // position returns the end of the WAL, and fails the test on an error.
@@ -73,7 +73,7 @@ func TestRealPosition(t *testing.T) {
 	require.Less(t, *s.Receive, want.LSN, "the trap is not there, this test proves nothing")
 	require.Zero(t, *s.Receive%0x1000000)
 	require.Equal(t, want, standby.position())
-	require.Equal(t, want, standby.standingBySQL().End)
+	require.Equal(t, want, standby.heldBySQL().End)
 }
 
 // A position must be had also where no WAL sender slot is free, and where the
@@ -172,19 +172,19 @@ func TestRealPositionOnANewerTimeline(t *testing.T) {
 	})
 	require.Equal(t, before.LSN, *last.status().Replay, "replay has gone on, this test proves nothing")
 	require.Equal(t, want, last.position())
-	require.Equal(t, want, last.standingBySQL().End)
+	require.Equal(t, want, last.heldBySQL().End)
 
 	next.stop(Immediate) // and with it the receiver's own account
 	last.wait("no receiver", func() bool { return last.status().Receiver == nil })
 	require.Equal(t, want, last.position())
-	require.Equal(t, want, last.standingBySQL().End)
+	require.Equal(t, want, last.heldBySQL().End)
 
 	last.stop(Kill) // and with it its own
 	last.configure(anHourLate)
 	last.start()
-	require.False(t, last.standing().Complete)
-	require.Equal(t, wal.Timeline(1), last.standing().Replayed.Timeline)
-	require.Equal(t, want, last.standing().End)
+	require.False(t, last.held().Complete)
+	require.Equal(t, wal.Timeline(1), last.held().Replayed.Timeline)
+	require.Equal(t, want, last.held().End)
 }
 
 // The two timelines share a segment: what lies before the fork is on the old.
@@ -195,10 +195,36 @@ func TestRealPositionBeforeTheFork(t *testing.T) {
 	s.plant("pg_wal/000000020000000000000001", "")
 	const segment = 16 << 20
 	for end, want := range map[wal.LSN]wal.Timeline{0x1700000: 1, 0x1800000: 1, 0x1800001: 2, 0x2000000: 2} {
-		p, err := s.positionFromFiles(end, 1, segment)
+		p, err := s.replayedPosition(walEnds{replay: end, control: wal.Position{Timeline: 1}, segmentBytes: segment}, wal.Position{})
 		require.NoError(t, err)
 		require.Equal(t, wal.Position{Timeline: want, LSN: end}, p)
 	}
+}
+
+// A standby that has passed the fork of a timeline can have a segment of it. A vote for that timeline would hide the commits
+// behind the fork, and let a node with less WAL win.
+func TestRealPositionBesideASegmentThatCannotBeReplayed(t *testing.T) {
+	primary := newPrimary(t).start()
+	standby := newStandby(t, primary, "b").start()
+	fork := primary.position().LSN
+	primary.write()
+	primary.sql("CHECKPOINT")
+	standby.wait("all has been replayed", func() bool { return standby.held().Replayed == primary.position() })
+	standby.sql("CHECKPOINT")
+	primary.stop(Immediate)
+	standby.again()
+	standby.wait("it has replayed all", func() bool { return standby.held().Complete })
+	want := standby.held()
+
+	standby.plant("pg_wal/00000002.history", "1\t"+fork.String()+"\tx\n")
+	standby.plant("pg_wal/00000002"+wal.SegmentSuffix(want.End.LSN-1, 16<<20), "")
+	require.Equal(t, wal.Timeline(1), want.End.Timeline)
+	require.Equal(t, want, standby.heldBySQL())
+
+	// What its WAL receiver has streamed of that timeline counts all the same: it may have confirmed those commits.
+	received := wal.Position{Timeline: 2, LSN: want.End.LSN + 8}
+	w := walEnds{inRecovery: true, complete: true, replay: want.End.LSN, receive: received.LSN, control: want.End, segmentBytes: 16 << 20}
+	require.Equal(t, WALPosition{End: received, Replayed: want.End, Complete: true}, must(standby.walPosition(t.Context(), w, want.End)))
 }
 
 func TestRealAHistoryFileStaysWithItsSegments(t *testing.T) {
@@ -233,10 +259,10 @@ func backlogged(t *testing.T) (standby *server, want wal.Position) {
 	primary.write()
 	standby.wait("all has been received", func() bool { return standby.position() == primary.position() })
 	want = standby.position()
-	require.True(t, standby.standing().Complete, "what it received since its start it knows")
-	require.Greater(t, want.LSN, standby.standing().Replayed.LSN)
-	require.Equal(t, want.LSN, standby.standing().Known)
-	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true, Primary: true}, primary.standing())
+	require.True(t, standby.held().Complete, "what it received since its start it knows")
+	require.Greater(t, want.LSN, standby.held().Replayed.LSN)
+	require.Equal(t, want.LSN, standby.held().Known)
+	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true, Primary: true}, primary.held())
 	primary.stop(Immediate)
 	return standby, want
 }
@@ -253,17 +279,17 @@ const anHourLate = "recovery_min_apply_delay = '1h'"
 
 // A restarted standby that has not replayed its WAL reports less than it holds, so PostgreSQL's own figures must not be
 // trusted.
-func TestRealStandingOfAnUnfinishedStandby(t *testing.T) {
+func TestRealWALPositionOfAnUnfinishedStandby(t *testing.T) {
 	since(t, 13, "pg_stat_activity shows that the replay is paused")
 	standby, want := backlogged(t)
 	standby.again(anHourLate)
-	s := standby.standing()
+	s := standby.held()
 	require.False(t, s.Complete)
 	require.True(t, s.Read)
 	require.Nil(t, standby.status().Receive)
 	require.Less(t, s.Replayed.LSN, want.LSN, "it has replayed all, this test proves nothing")
 	require.Equal(t, want, s.End, "the rest is read from pg_wal")
-	require.Equal(t, s, standby.standingBySQL())
+	require.Equal(t, s, standby.heldBySQL())
 
 	standby.sql("SELECT pg_wal_replay_pause()")
 	standby.configure("recovery_min_apply_delay = 0")
@@ -271,7 +297,7 @@ func TestRealStandingOfAnUnfinishedStandby(t *testing.T) {
 	standby.wait("replay is paused", func() bool {
 		return standby.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'RecoveryPause'") == "1"
 	})
-	s = standby.standing()
+	s = standby.held()
 	require.False(t, s.Complete)
 	require.Equal(t, want, s.End)
 
@@ -283,14 +309,14 @@ func TestRealStandingOfAnUnfinishedStandby(t *testing.T) {
 	require.Equal(t, s.Replayed, end)
 	suffix := wal.SegmentSuffix(s.Replayed.LSN-1, 16<<20)
 	require.NoError(t, os.Rename(standby.data("pg_wal/00000001"+suffix), standby.file("away")))
-	unread := standby.standing()
+	unread := standby.held()
 	require.False(t, unread.Read || unread.Complete)
 	require.Equal(t, s.Replayed, unread.End)
 	require.NoError(t, os.Rename(standby.file("away"), standby.data("pg_wal/00000001"+suffix)))
 
 	standby.sql("SELECT pg_wal_replay_resume()")
-	standby.wait("it has replayed all", func() bool { return standby.standing().Complete })
-	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true}, standby.standing())
+	standby.wait("it has replayed all", func() bool { return standby.held().Complete })
+	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true}, standby.held())
 }
 
 // pg_wal gives the exact end of a cleanly shut down primary's WAL, which its standbys must hold.
@@ -309,7 +335,7 @@ func TestRealShutdownEnd(t *testing.T) {
 	require.NoError(t, err)
 	end, known := primary.ShutdownEnd(t.Context(), control)
 	require.True(t, known)
-	require.Equal(t, standby.standing().End, end)
+	require.Equal(t, standby.held().End, end)
 	require.Greater(t, end.LSN, control.Checkpoint+1)
 
 	suffix := wal.SegmentSuffix(control.Checkpoint, control.Segment)
@@ -319,7 +345,7 @@ func TestRealShutdownEnd(t *testing.T) {
 }
 
 // During replay the position is right at every moment, and is marked complete only when PostgreSQL itself knows it.
-func TestRealStandingWhileReplaying(t *testing.T) {
+func TestRealWALPositionWhileReplaying(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()
 	primary.waitStreaming("b")
@@ -331,7 +357,7 @@ func TestRealStandingWhileReplaying(t *testing.T) {
 	standby.again()
 	understated, last := 0, WALPosition{}
 	standby.wait("it has replayed all", func() bool {
-		s := standby.standing()
+		s := standby.held()
 		require.Equal(t, want, s.End)
 		require.NotEqual(t, s.Complete, s.Read)
 		require.GreaterOrEqual(t, s.Replayed.LSN, last.Replayed.LSN)
@@ -348,28 +374,28 @@ func TestRealStandingWhileReplaying(t *testing.T) {
 }
 
 // The position is found without primary_conninfo, where no WAL receiver ever runs.
-func TestRealStandingWithoutAPrimary(t *testing.T) {
+func TestRealWALPositionWithoutAPrimary(t *testing.T) {
 	standby, want := backlogged(t)
 	standby.again(anHourLate, "primary_conninfo = ''")
-	require.False(t, standby.standing().Complete)
-	require.Equal(t, want, standby.standing().End)
+	require.False(t, standby.held().Complete)
+	require.Equal(t, want, standby.held().End)
 	standby.again("recovery_min_apply_delay = 0")
-	standby.wait("it has replayed all", func() bool { return standby.standing().Complete })
+	standby.wait("it has replayed all", func() bool { return standby.held().Complete })
 	require.Nil(t, standby.status().Receive, "the trap is not there, this test proves nothing")
-	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true}, standby.standing())
+	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true}, standby.held())
 }
 
 // A crashed primary that was started as a standby has replayed its own WAL.
-func TestRealStandingOfACrashedPrimary(t *testing.T) {
+func TestRealWALPositionOfACrashedPrimary(t *testing.T) {
 	s := newPrimary(t).start()
 	s.write()
-	want := s.standing()
+	want := s.held()
 	s.stop(Immediate)
 	require.NoError(t, s.SetStandby(t.Context()))
 	s.configure("primary_conninfo = 'host=/nowhere'")
 	s.start()
-	s.wait("it has replayed all", func() bool { return s.standing().Complete })
-	require.Equal(t, want.End, s.standing().End)
+	s.wait("it has replayed all", func() bool { return s.held().Complete })
+	require.Equal(t, want.End, s.held().End)
 }
 
 // A promotion goes through while replay is paused, or waits, and nothing that

@@ -34,7 +34,11 @@ func (s *server) answer(backend *pgproto3.Backend, sql string, replication bool)
 	case strings.Contains(sql, "pg_postmaster_start_time"): // what it would tell its primary
 		s.send(backend, table{{s.read("upstream"), "", strconv.Itoa(systemIdentifier), ""}})
 	case strings.Contains(sql, "pg_control_checkpoint"):
-		s.send(backend, s.walEnds())
+		answer := s.walEnds()
+		if strings.Contains(sql, "min_recovery_end_lsn") { // older releases do not ask for the position in pg_control
+			answer[0] = append(answer[0], s.read("lsn"))
+		}
+		s.send(backend, answer)
 	case strings.HasPrefix(sql, "SELECT pid FROM pg_catalog."):
 		s.send(backend, table{})
 	case strings.Contains(sql, "pg_stat_replication"):
