@@ -29,9 +29,10 @@ func (w *world) startServer(role, dir string) error {
 	if err := w.startAsUser(w.bin()+"/postgres", "postgres", "-D", dir); err != nil {
 		return err
 	}
+	ownFile := fmt.Sprintf("%d\n", w.bystander.Pid) // a killed server leaves its file, which says "ready", too
 	return waitFor("the fake server to be ready", func() bool {
 		text, err := os.ReadFile(filepath.Join(dir, pidFileName))
-		return err == nil && strings.Contains(string(text), "\nready")
+		return err == nil && strings.HasPrefix(string(text), ownFile) && strings.Contains(string(text), "\nready")
 	})
 }
 
