@@ -22,9 +22,24 @@ contents:
   - src: ../lib/ocf/resource.d/heartbeat/pgsqlms
     dst: /usr/sbin/pgsqlms
     type: symlink
-  - src: packaging/pgsqlms.bash
+  - src: ${STAGE}/completions/pgsqlms.bash
     dst: /usr/share/bash-completion/completions/pgsqlms
     file_info: {mode: 0644}
+    expand: true
+  - src: ${STAGE}/completions/pgsqlms.zsh
+    dst: /usr/share/zsh/vendor-completions/_pgsqlms
+    packager: deb
+    file_info: {mode: 0644}
+    expand: true
+  - src: ${STAGE}/completions/pgsqlms.zsh
+    dst: /usr/share/zsh/site-functions/_pgsqlms
+    packager: rpm
+    file_info: {mode: 0644}
+    expand: true
+  - src: ${STAGE}/completions/pgsqlms.fish
+    dst: /usr/share/fish/vendor_completions.d/pgsqlms.fish
+    file_info: {mode: 0644}
+    expand: true
   - src: packaging/pgsqlms.logrotate
     dst: /etc/logrotate.d/pgsqlms
     type: config|noreplace

@@ -20,6 +20,12 @@ for page in man/*.[78]; do
 	gzip -9 -n -c "$page" >"$STAGE/$page.gz"
 done
 
+# The binary may be one for another architecture, so a build for this machine prints the scripts.
+mkdir "$STAGE/completions"
+for shell in bash zsh fish; do
+	GOARCH='' "$go" run ./cmd/pgsqlms completion "$shell" >"$STAGE/completions/pgsqlms.$shell"
+done
+
 tools/doc.sh "$STAGE/doc"
 
 # The licenses of everything that is linked: ours, the modules' and, for its library, Go's.

@@ -15,7 +15,7 @@ for arch in "$@"; do
 	root=$directory/stage/$name
 	mkdir -p "$root/man"
 	tools/doc.sh "$root"
-	cp "$directory/stage/$arch/pgsqlms" packaging/pgsqlms[.-]* "$root"
+	cp "$directory/stage/$arch/pgsqlms" "$directory/stage/$arch"/completions/* packaging/pgsqlms[.-]* "$root"
 	cp "$directory/stage/$arch/copyright" "$root/LICENSE"
 	cp man/*.[78] "$root/man"
 	chmod -R u=rwX,go=rX "$root"

@@ -70,6 +70,17 @@ func (c *Cluster) Members(ctx context.Context) ([]string, error) {
 	return strings.Fields(out), err
 }
 
+// KnownNodes returns the names of all nodes that the cluster layer knows, also of those that are down.
+func (c *Cluster) KnownNodes(ctx context.Context) (nodes []string, err error) {
+	out, err := c.run(ctx, "crm_node", "-l")
+	for line := range strings.Lines(out) {
+		if fields := strings.Fields(line); len(fields) > 1 { // ID, name, state
+			nodes = append(nodes, fields[1])
+		}
+	}
+	return nodes, err
+}
+
 // ToolError is the failure of a tool that ran: its exit code and its message.
 type ToolError struct {
 	Tool string

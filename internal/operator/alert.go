@@ -2,11 +2,12 @@ package operator
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
@@ -21,7 +22,7 @@ func alertCommand() subcommand {
 		example: "pgsqlms alert --help               # Pacemaker runs this command; to set it up:\n" +
 			"pcs alert create path=/usr/sbin/pgsqlms id=pgsqlms\n" +
 			"pcs alert recipient add pgsqlms value=/usr/local/sbin/on-promotion   # docs/alerts.md\n",
-		setup: func(*flag.FlagSet) action { return runAlert },
+		setup: func(*pflag.FlagSet) action { return runAlert },
 	}
 }
 

@@ -2,11 +2,12 @@ package operator
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
@@ -20,7 +21,7 @@ func checkCommand() subcommand {
 		example: "pgsqlms check                      # on each node: some things only the node itself can tell\n" +
 			"pgsqlms check --verbose            # also what is as expected\n" +
 			"pgsqlms check --output json | jq '.findings[] | select(.level != \"ok\")'\n",
-		setup: func(f *flag.FlagSet) action {
+		setup: func(f *pflag.FlagSet) action {
 			verbose := f.Bool("verbose", false, "list also what is as expected, and what only another node can tell")
 			return func(ctx context.Context, c *call) (ExitCode, error) { return check(ctx, c, *verbose) }
 		},

@@ -1,12 +1,12 @@
 package operator
 
 import (
-	"context"
-	"flag"
-	"fmt"
-
 	"bufio"
+	"context"
+	"fmt"
 	"strings"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/diagnosis"
 )
@@ -17,7 +17,7 @@ type consent struct {
 	dryRun bool // show the plan only
 }
 
-func (a *consent) flags(f *flag.FlagSet, dryRun string) {
+func (a *consent) flags(f *pflag.FlagSet, dryRun string) {
 	f.BoolVar(&a.yes, "yes", false, "do it without asking")
 	f.BoolVar(&a.dryRun, "dry-run", false, dryRun)
 }

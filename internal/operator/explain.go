@@ -2,11 +2,12 @@ package operator
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/survey"
@@ -20,7 +21,7 @@ func explainCommand() subcommand {
 		example: "pgsqlms explain                    # the cluster, every node, the last role changes\n" +
 			"pgsqlms explain n3                 # why n3 is not promoted; exit code 0 if it could be\n" +
 			"pgsqlms explain --last 1 --output json | jq '.changes[0].spent'\n",
-		setup: func(f *flag.FlagSet) action {
+		setup: func(f *pflag.FlagSet) action {
 			last := f.Int("last", 3, "show this `number` of role changes, 0 to 100")
 			return func(ctx context.Context, c *call) (ExitCode, error) { return explain(ctx, c, *last) }
 		},

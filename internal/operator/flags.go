@@ -2,16 +2,10 @@ package operator
 
 import (
 	"errors"
-	"flag"
-	"fmt"
-	"io"
-	"os"
 	"slices"
 	"strings"
-	"time"
 
-	"pgsqlms/internal/console"
-	"pgsqlms/metadata"
+	"github.com/spf13/pflag"
 )
 
 // output is an output format.
@@ -33,8 +27,11 @@ type outputFlag struct {
 	formats []output
 }
 
-// String implements flag.Value.
+// String implements pflag.Value.
 func (o outputFlag) String() string { return "" }
+
+// Type implements pflag.Value.
+func (o outputFlag) Type() string { return "form" }
 
 // Set accepts one of the command's formats.
 func (o outputFlag) Set(s string) error {
@@ -61,88 +58,45 @@ func (o outputFlag) list() string {
 	return b.String()
 }
 
-// parse parses a command's flags, which may come before or after its other arguments.
-func parse(cmd subcommand, p Process) (*call, error) {
-	c := &call{Process: p, output: outputText, now: time.Now, uid: os.Geteuid}
-	c.flags = flag.NewFlagSet(cmd.name, flag.ContinueOnError)
-	c.flags.SetOutput(io.Discard) // call.usage prints the error
-	c.flags.Usage = func() {}
-	c.flags.StringVar(&c.resource, "resource", "", "`name` of the pgsqlms resource, if the cluster has more than one")
-	if forms := cmd.formats; forms == nil || len(forms) > 0 {
-		if forms == nil {
-			forms = defaultFormats
-		}
+// declareFlags declares all flags of a command, and returns its action.
+func (cmd subcommand) declareFlags(c *call, flags *pflag.FlagSet) action {
+	flags.StringVar(&c.resource, "resource", "", "`name` of the pgsqlms resource, if the cluster has more than one")
+	forms := cmd.formats
+	if forms == nil {
+		forms = defaultFormats
+	}
+	if len(forms) > 0 {
 		o := outputFlag{&c.output, forms}
-		c.flags.Var(o, "output", "`form` of the output, "+o.list())
+		flags.Var(o, "output", "`form` of the output, "+o.list())
 	}
-	c.run = cmd.setup(c.flags)
-	if !slices.Contains(internalCommands, cmd.name) {
-		c.run = withRights(c.run)
-	}
-	rest := p.Args[1:]
-	for {
-		if err := c.flags.Parse(rest); err != nil {
-			return c, err
-		}
-		rest = c.flags.Args()
-		if len(rest) == 0 {
-			break
-		}
-		c.args, rest = append(c.args, rest[0]), rest[1:]
-	}
-	if cmd.args == "" && len(c.args) > 0 {
-		return c, fmt.Errorf("takes no argument, found %q", c.args[0])
-	}
-	// An unset variable in a script must not mean "any node".
-	if slices.ContainsFunc(c.args, func(arg string) bool { return strings.TrimSpace(arg) == "" }) {
-		return c, fmt.Errorf("found an empty argument, expected%s", cmd.args)
-	}
-	return c, nil
+	return cmd.setup(flags)
 }
 
-// help returns the text of --help.
-func (cmd subcommand) help(flags *flag.FlagSet) string {
-	var b strings.Builder
-	fmt.Fprintf(&b, "pgsqlms %s: %s\n\n", cmd.name, cmd.purpose)
-	fmt.Fprintf(&b, "usage: pgsqlms %s [flags]%s\n\n", cmd.name, cmd.args)
-	flags.VisitAll(func(f *flag.Flag) {
-		value, text := flag.UnquoteUsage(f)
-		if value != "" {
-			value = " " + strings.ToUpper(value)
+// respell rewrites a command's words for pflag, so that they mean what they mean to Go's package flag, which scripts rely on.
+// A flag may begin with one hyphen, "--" protects only the next word, and --help ends the line.
+func respell(flags *pflag.FlagSet, words []string) []string {
+	var options, args []string
+	for n := 0; n < len(words); n++ {
+		word, more := words[n], n+1 < len(words)
+		long := "--" + strings.TrimPrefix(strings.TrimPrefix(word, "-"), "-")
+		name, _, hasValue := strings.Cut(long[2:], "=")
+		switch f := flags.Lookup(name); {
+		case word == "--":
+			if n++; more {
+				args = append(args, words[n])
+			}
+		case word == "-" || !strings.HasPrefix(word, "-"):
+			args = append(args, word)
+		case name == "help" || name == "h":
+			return append(options, "--help")
+		case f == nil || f.NoOptDefVal != "" || hasValue:
+			options = append(options, long)
+		case more:
+			n++
+			options = append(options, long+"="+words[n])
+		default:
+			return append(options, long) // pflag reports the missing value
 		}
-		fmt.Fprintf(&b, "  %-22s %s\n", "--"+f.Name+value, text)
-	})
-	fmt.Fprintf(&b, "  %-22s %s\n", "--help", "this text")
-	fmt.Fprintf(&b, "\nexample:\n%s", indent(cmd.example, "  "))
-	var codes []string
-	for _, e := range exitMeanings {
-		codes = append(codes, fmt.Sprintf("%d %s", e.Code, e.Meaning))
 	}
-	fmt.Fprintf(&b, "\n%s\n", strings.Join(console.Wrap("exit code: "+strings.Join(codes, "; "), console.LeastColumns), "\n"))
-	return b.String()
-}
-
-func indent(text, by string) string {
-	var b strings.Builder
-	for line := range strings.Lines(text) {
-		b.WriteString(by + line)
-	}
-	return b.String()
-}
-
-// Manual returns the commands and exit codes for the manual page pgsqlms(8).
-func Manual() (all []metadata.Command, exits []metadata.CommandExit, err error) {
-	for _, v := range commands() {
-		c, err := parse(v, Process{Args: []string{v.name}})
-		if err != nil {
-			return nil, nil, err
-		}
-		page := metadata.Command{Name: v.name, Args: v.args, Purpose: v.purpose, Example: v.example}
-		c.flags.VisitAll(func(f *flag.Flag) {
-			value, text := flag.UnquoteUsage(f)
-			page.Flags = append(page.Flags, metadata.Flag{Name: f.Name, Value: value, Text: text})
-		})
-		all = append(all, page)
-	}
-	return all, exitMeanings, nil
+	return slices.Concat(options, []string{"--"}, args)
 }

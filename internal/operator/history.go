@@ -3,10 +3,11 @@ package operator
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/survey"
@@ -18,7 +19,7 @@ func historyCommand() subcommand {
 		purpose: "the promotions of this cluster: when, from which node to which, why, and what was lost",
 		example: "pgsqlms history                    # the oldest first\n" +
 			"pgsqlms history --output json | jq '.promotions[-1]'\n",
-		setup: func(*flag.FlagSet) action { return showHistory },
+		setup: func(*pflag.FlagSet) action { return showHistory },
 	}
 }
 

@@ -2,10 +2,11 @@ package operator
 
 import (
 	"context"
-	"flag"
 	"net"
 	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/diagnosis"
@@ -22,7 +23,7 @@ func httpCommand() subcommand {
 			"systemctl enable --now pgsqlms-http.socket   # instead: systemd runs it when somebody asks\n" +
 			"curl -i http://n1:8008/primary               # 200 on the primary, 503 elsewhere\n",
 		formats: []output{},
-		setup: func(f *flag.FlagSet) action {
+		setup: func(f *pflag.FlagSet) action {
 			address := f.String("listen", "", "serve at this `address` and port, not at the socket of systemd or standard input")
 			return func(ctx context.Context, c *call) (ExitCode, error) { return serveHTTP(ctx, c, *address) }
 		},

@@ -2,9 +2,10 @@ package operator
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"sync"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/health"
@@ -21,7 +22,7 @@ func httpSourceCommand() subcommand {
 		name:    "http-source",
 		purpose: "looks at this node for pgsqlms http, which has no right to",
 		formats: []output{},
-		setup:   func(*flag.FlagSet) action { return serveHTTPSource },
+		setup:   func(*pflag.FlagSet) action { return serveHTTPSource },
 	}
 }
 

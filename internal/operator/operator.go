@@ -3,13 +3,14 @@ package operator
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/survey"
@@ -57,11 +58,14 @@ var exitMeanings = []metadata.CommandExit{
 // subcommand describes one command.
 type subcommand struct {
 	name    string
-	purpose string                     // one line, for the list and for the command's own help
-	args    string                     // what may follow the flags, for the usage line
-	example string                     // shell lines, each with a comment
-	formats []output                   // accepted by --output; nil for defaultFormats, empty if there is no such flag
-	setup   func(*flag.FlagSet) action // declares the command's own flags, and returns its action
+	purpose string                      // one line, for the list and for the command's own help
+	args    string                      // what may follow the flags, for the usage line
+	example string                      // shell lines, each with a comment
+	formats []output                    // accepted by --output; nil for defaultFormats, empty if there is no such flag
+	setup   func(*pflag.FlagSet) action // declares the command's own flags, and returns its action
+
+	// nested are the commands that follow this one's name, as in "config set". A command that has some has no setup.
+	nested []subcommand
 }
 
 // action runs a command.
@@ -70,7 +74,8 @@ type action func(context.Context, *call) (ExitCode, error)
 // call is one invocation of a command.
 type call struct {
 	Process
-	flags      *flag.FlagSet
+	name       string // of the command, as in "status" or "config set"
+	flags      *pflag.FlagSet
 	args       []string // the arguments that are not flags
 	resource   string   // --resource
 	output     output   // --output
@@ -84,7 +89,15 @@ type call struct {
 // commands returns the commands for users, in the order in which they are listed.
 func commands() []subcommand {
 	return []subcommand{
-		statusCommand(), historyCommand(), explainCommand(), switchoverCommand(), restartCommand(), rejoinCommand(), checkCommand(), httpCommand(), alertCommand(),
+		statusCommand(),
+		historyCommand(),
+		explainCommand(),
+		switchoverCommand(),
+		restartCommand(),
+		rejoinCommand(),
+		checkCommand(),
+		httpCommand(),
+		alertCommand(),
 	}
 }
 
@@ -100,7 +113,8 @@ func Knows(args []string) bool {
 		return false
 	}
 	_, known := find(args[0])
-	return known || slices.Contains(helpWords, args[0]) || slices.Contains(versionWords, args[0])
+	return known || slices.Contains(helpWords, args[0]) || slices.Contains(versionWords, args[0]) ||
+		slices.Contains(completionWords, args[0])
 }
 
 // Mistyped reports whether a user has given no argument, or one that is neither a command nor an action. Any caller of a
@@ -129,7 +143,7 @@ func Run(ctx context.Context, p Process) ExitCode {
 		if len(p.Args) > 0 {
 			found = fmt.Sprintf("unknown command %q", console.Clean(p.Args[0]))
 		}
-		fmt.Fprintf(p.Stderr, "pgsqlms: %s, expected one of %s; to do: pgsqlms --help\n", found, names())
+		fmt.Fprintf(p.Stderr, "pgsqlms: %s, expected one of %s; to do: pgsqlms --help\n", found, names(commands()))
 		return ExitUsage
 	}
 	if slices.Contains(helpWords, p.Args[0]) {
@@ -139,16 +153,18 @@ func Run(ctx context.Context, p Process) ExitCode {
 		fmt.Fprintf(p.Stdout, "pgsqlms %s\n", p.Version)
 		return ExitWell
 	}
+	if slices.Contains(completionWords, p.Args[0]) {
+		return complete(ctx, p)
+	}
 	cmd, _ := find(p.Args[0])
 	c, err := parse(cmd, p)
 	switch {
-	case errors.Is(err, flag.ErrHelp):
-		fmt.Fprint(p.Stdout, cmd.help(c.flags))
-		return ExitWell
 	case err != nil:
 		return c.usage(err)
+	case c.run == nil: // the help was printed
+		return ExitWell
 	}
-	return c.runAction(ctx, cmd.name, c.run)
+	return c.runAction(ctx, c.name, c.run)
 }
 
 // runAction runs a command's action until it returns, or until a second interrupt.
@@ -198,41 +214,8 @@ func (c *call) usage(err error) ExitCode {
 	if forNagios(c.Args) {
 		return c.nagiosUnknown(err)
 	}
-	fmt.Fprintf(c.Stderr, "pgsqlms %s: %s; to do: pgsqlms %[1]s --help\n", c.Args[0], console.Clean(err.Error()))
+	fmt.Fprintf(c.Stderr, "pgsqlms %s: %s; to do: pgsqlms %[1]s --help\n", c.name, console.Clean(err.Error()))
 	return ExitUsage
-}
-
-// helpWidth is the length of the longest line in the list of commands.
-const helpWidth = 115
-
-// help lists the commands, or shows the help of the one that is named.
-func help(p Process) ExitCode {
-	if len(p.Args) > 1 && p.Args[0] == "help" {
-		cmd, known := find(p.Args[1])
-		if !known {
-			fmt.Fprintf(p.Stderr, "pgsqlms help: there is no command %q, expected one of %s\n", console.Clean(p.Args[1]), names())
-			return ExitUsage
-		}
-		c, _ := parse(cmd, Process{Args: []string{cmd.name}})
-		fmt.Fprint(p.Stdout, cmd.help(c.flags))
-		return ExitWell
-	}
-	fmt.Fprintf(p.Stdout, "pgsqlms %s: PostgreSQL streaming replication under Pacemaker\n\n", p.Version)
-	for _, cmd := range commands() {
-		fmt.Fprintf(p.Stdout, "  pgsqlms %-12s %s\n", cmd.name, cmd.purpose)
-	}
-	fmt.Fprint(p.Stdout, "\nRun them as root, on any node of the cluster; each takes --help. pgsqlms --version says which one this is.\n"+
-		"Pacemaker runs the same program as resource agent ocf:heartbeat:pgsqlms, with an action for an argument.\n\n"+
-		strings.Join(console.Wrap(strings.ReplaceAll(metadata.FaultReport, "`", ""), helpWidth), "\n")+"\n")
-	return ExitWell
-}
-
-func names() string {
-	var list []string
-	for _, c := range commands() {
-		list = append(list, c.name)
-	}
-	return strings.Join(list, ", ")
 }
 
 // say prints a line before the execution begins. JSON output has no such lines.

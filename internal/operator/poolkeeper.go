@@ -5,12 +5,13 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/console"
@@ -70,7 +71,7 @@ func keepPoolsCommand() subcommand {
 		name:    keepPoolsName,
 		purpose: "holds the clients of PgBouncer during a switchover, which runs it",
 		formats: []output{},
-		setup:   func(*flag.FlagSet) action { return keepPools },
+		setup:   func(*pflag.FlagSet) action { return keepPools },
 	}
 }
 

@@ -3,9 +3,10 @@ package operator
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
@@ -19,7 +20,7 @@ func rejoinCommand() subcommand {
 		example: "pgsqlms rejoin --dry-run        # what is wrong here, what would be lost, what would be done\n" +
 			"pgsqlms rejoin                  # asks first; the old data are kept beside the new ones\n" +
 			"pgsqlms rejoin --discard-old    # if there is no room for both\n",
-		setup: func(f *flag.FlagSet) action {
+		setup: func(f *pflag.FlagSet) action {
 			var a consent
 			var o rejoinOptions
 			a.flags(f, "look, say what would be done, and do nothing")

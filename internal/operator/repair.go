@@ -4,11 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"path/filepath"
 	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
@@ -44,7 +45,7 @@ func repairCommand() subcommand {
 		name:    metadata.RepairProcess,
 		purpose: "repairs this node's diverged or lost standby; the agent runs it if the parameter repair allows it",
 		formats: []output{},
-		setup:   func(*flag.FlagSet) action { return repairStandby },
+		setup:   func(*pflag.FlagSet) action { return repairStandby },
 	}
 }
 

@@ -2,8 +2,9 @@ package operator
 
 import (
 	"context"
-	"flag"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pool"
@@ -21,7 +22,7 @@ func restartCommand() subcommand {
 			"pgsqlms restart --pending --dry-run # which ones, in which order, and why\n" +
 			"pgsqlms restart --yes               # all, without a question\n" +
 			"pgsqlms restart n3                  # only n3's\n",
-		setup: func(f *flag.FlagSet) action {
+		setup: func(f *pflag.FlagSet) action {
 			var o restartOptions
 			o.flags(f, "check, say what would be done, and do nothing")
 			f.BoolVar(&o.pending, "pending", false, "only instances with settings that wait for a restart, or with a newer PostgreSQL installed")

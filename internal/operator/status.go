@@ -5,10 +5,11 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"strconv"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
@@ -25,9 +26,9 @@ func statusCommand() subcommand {
 		example: "pgsqlms status                     # once\n" +
 			"pgsqlms status --watch 5           # again every 5 seconds, until Ctrl-C\n" +
 			"pgsqlms status --output json | jq '.nodes[] | {node, role, state, lag_bytes}'\n",
-		setup: func(f *flag.FlagSet) action {
+		setup: func(f *pflag.FlagSet) action {
 			var again watchFlag
-			f.Var(&again, "watch", "show it again every so many `seconds`, by default 2")
+			f.VarPF(&again, "watch", "", "show it again every so many `seconds`, by default 2").NoOptDefVal = "true"
 			return func(ctx context.Context, c *call) (ExitCode, error) { return status(ctx, c, again) }
 		},
 	}
@@ -41,13 +42,13 @@ type watchFlag struct {
 
 const defaultWatch = 2 * time.Second
 
-// String implements flag.Value.
+// String implements pflag.Value.
 func (w *watchFlag) String() string { return "" }
 
-// IsBoolFlag lets the flag stand without a value.
-func (w *watchFlag) IsBoolFlag() bool { return true }
+// Type implements pflag.Value.
+func (w *watchFlag) Type() string { return "seconds" }
 
-// Set accepts a number of seconds, or the "true" that package flag passes for a flag without a value.
+// Set accepts a number of seconds, or the "true" that stands for the flag without a value.
 func (w *watchFlag) Set(s string) error {
 	switch s {
 	case "true":

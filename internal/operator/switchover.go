@@ -2,8 +2,9 @@ package operator
 
 import (
 	"context"
-	"flag"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pool"
@@ -21,7 +22,7 @@ func switchoverCommand() subcommand {
 			"pgsqlms switchover n2 --dry-run    # what is checked, and what would be done\n" +
 			"pgsqlms switchover n2 --yes        # without a question\n" +
 			"pgsqlms switchover --pool 'host=pool1 user=admin'   # the clients of PgBouncer there wait\n",
-		setup: func(f *flag.FlagSet) action {
+		setup: func(f *pflag.FlagSet) action {
 			var a consent
 			var conninfos []string
 			a.flags(f, "check, say what would be done, and do nothing")

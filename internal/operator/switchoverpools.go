@@ -4,11 +4,12 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"strings"
 	"time"
+
+	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
@@ -30,7 +31,7 @@ const (
 )
 
 // poolFlag declares --pool. Its values are parsed later, because package flag would quote a wrong one, password included.
-func poolFlag(f *flag.FlagSet, conninfos *[]string, when string) {
+func poolFlag(f *pflag.FlagSet, conninfos *[]string, when string) {
 	f.Func("pool", "have the clients of the PgBouncer at `conninfo` wait "+when+"; may be repeated", func(s string) error {
 		*conninfos = append(*conninfos, s)
 		return nil

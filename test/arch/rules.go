@@ -94,6 +94,7 @@ var onlyIn = map[string][]string{
 	"regexp":                          {"internal/pattern", "internal/crm", "metadata"}, // read the output of programs, never our own words
 	"github.com/jackc/pgx":            {"internal/pg", "internal/pg/conninfo", "internal/pool", "internal/libpq"},
 	"github.com/beevik/etree":         {"internal/crm"},
+	"github.com/spf13":                {"internal/operator"},
 	"github.com/stretchr/testify":     {agentTest},
 	"github.com/rogpeppe/go-internal": nil,
 	"pgregory.net/rapid":              nil,

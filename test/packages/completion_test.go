@@ -1,103 +1,92 @@
 package packages
 
 import (
-	"bytes"
+	"context"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"pgsqlms/internal/operator"
 )
-
-// program prints the two kinds of help that the completion reads.
-const program = `#!/bin/sh
-case $* in
-help) cat <<END
-pgsqlms 1.2.3: PostgreSQL streaming replication under Pacemaker
-
-  pgsqlms status       who is who, and how well
-  pgsqlms switchover   moves the primary
-
-Run them as root.
-END
-;;
-'status --help') cat <<END
-usage: pgsqlms status [flags]
-
-  --output FORM          form of the output, text or json
-  --watch SECONDS        show it again
-  --help                 this text
-
-example:
-  pgsqlms status --watch 5
-END
-;;
-*) echo "unknown action" >&2; exit 3 ;;
-esac
-`
 
 const crmNode = "#!/bin/sh\nprintf '%s\\n' '1 n1 member' '2 n2 member' '3 n22 lost'\n"
 
-// complete is what bash offers after the words, of which the last one may be empty.
-func complete(t *testing.T, words ...string) []string {
-	t.Helper()
-	return completeWith(t, program, words...)
-}
-
-func completeWith(t *testing.T, program string, words ...string) []string {
-	t.Helper()
-	bin := t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(bin, "pgsqlms"), []byte(program), 0o755))
-	require.NoError(t, os.WriteFile(filepath.Join(bin, "crm_node"), []byte(crmNode), 0o755))
-	script := `source ../../packaging/pgsqlms.bash
-		COMP_WORDS=("$@") COMP_CWORD=$(($# - 1))
-		_pgsqlms
-		echo "${COMPREPLY[*]}"`
-	cmd := exec.Command("bash", append([]string{"-c", script, "bash"}, words...)...)
-	cmd.Env = []string{"PATH=" + bin + ":/usr/bin:/bin"}
-	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	return strings.Fields(string(out))
+// shells have scripts that print what the shell offers at the end of $LINE. zsh completes only in its line editor, so it runs on
+// a terminal of its own, where each offer is written to a file.
+var shells = map[string]string{
+	"bash": `source /usr/share/bash-completion/bash_completion
+		source <(pgsqlms completion bash)
+		COMP_LINE=$LINE COMP_POINT=${#LINE}
+		read -ra COMP_WORDS <<<"$LINE"
+		[[ $LINE == *' ' ]] && COMP_WORDS+=('')
+		COMP_CWORD=$((${#COMP_WORDS[@]} - 1))
+		__start_pgsqlms 2>/dev/null
+		echo "${COMPREPLY[*]}"`,
+	"fish": `pgsqlms completion fish | source
+		complete --do-complete "$LINE" | cut -f1`,
+	"zsh": `pgsqlms completion zsh >_pgsqlms
+		: >offers
+		cat >setup <<-'END'
+			fpath=($PWD $fpath); autoload compinit; compinit -u -D
+			compadd() {
+				if (( ${@[(I)-[ODA]]} )); then builtin compadd "$@"; return; fi
+				local -a found; builtin compadd -O found "$@"; print -l -- $found >>offers
+			}
+			finish() { zle complete-word; print FINI''SHED }
+			zle -N finish; bindkey '^I' finish; print REA''DY
+		END
+		zmodload zsh/zpty
+		zpty z zsh -f -i
+		zpty -w z 'source ./setup'; zpty -r z seen '*READY*'
+		zpty -w -n z "$LINE"$'\t'; zpty -r z seen '*FINISHED*'
+		zpty -d z
+		sort -u offers`,
 }
 
 func TestCompletion(t *testing.T) {
-	require.Equal(t, []string{"status", "switchover"}, complete(t, "pgsqlms", ""))
-	require.Equal(t, []string{"switchover"}, complete(t, "pgsqlms", "sw"))
-	require.Equal(t, []string{"--output", "--watch", "--help"}, complete(t, "pgsqlms", "status", "--"))
-	require.Equal(t, []string{"--watch"}, complete(t, "pgsqlms", "status", "--w"))
-	require.Equal(t, []string{"text", "json"}, complete(t, "pgsqlms", "status", "--output", ""))
-	require.Equal(t, []string{"n1", "n2", "n22"}, complete(t, "pgsqlms", "switchover", ""))
-	require.Equal(t, []string{"n2", "n22"}, complete(t, "pgsqlms", "switchover", "n2"))
-	require.Empty(t, complete(t, "pgsqlms", "status", ""))
-	require.Empty(t, complete(t, "pgsqlms", "nonsense", "--"))
+	bin := t.TempDir()
+	out, err := exec.Command("go", "build", "-o", bin, "../../cmd/pgsqlms").CombinedOutput()
+	require.NoError(t, err, "%s", out)
+	require.NoError(t, os.WriteFile(filepath.Join(bin, "crm_node"), []byte(crmNode), 0o755))
+	for shell, script := range shells {
+		t.Run(shell, func(t *testing.T) {
+			needShell(t, shell)
+			for line, want := range map[string]string{
+				"pgsqlms s":                "status switchover",
+				"pgsqlms status --":        "--help --output --resource --watch",
+				"pgsqlms status --output ": "text json prometheus nagios",
+				"pgsqlms check --output ":  "text json",
+				"pgsqlms switchover ":      "n1 n2 n22",
+				"pgsqlms restart n1 n2":    "n2 n22",
+				"pgsqlms explain ":         "n1 n2 n22",
+				"pgsqlms status ":          "",
+				"pgsqlms keep":             "",
+				"pgsqlms mon":              "",
+			} {
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				cmd := exec.CommandContext(ctx, shell, "-c", script)
+				cmd.Dir = t.TempDir()
+				cmd.Env = []string{"PATH=" + bin + ":/usr/bin:/bin", "HA_SBIN_DIR=" + bin, "HOME=" + cmd.Dir, "TERM=xterm", "LINE=" + line}
+				out, err := cmd.Output()
+				cancel()
+				require.NoError(t, err, line)
+				require.ElementsMatch(t, strings.Fields(want), strings.Fields(string(out)), line)
+			}
+		})
+	}
 }
 
-// What the program really prints is understood.
-func TestCompletionOfTheRealHelp(t *testing.T) {
-	said := func(args ...string) string {
-		var out bytes.Buffer
-		require.Equal(t, operator.ExitWell, operator.Run(t.Context(), operator.Process{Args: args, Stdout: &out, Stderr: &out}))
-		return out.String()
+// needShell skips the test on a machine without the shell.
+func needShell(t *testing.T, shell string) {
+	t.Helper()
+	_, err := exec.LookPath(shell)
+	if err == nil && shell == "bash" {
+		_, err = os.Stat("/usr/share/bash-completion/bash_completion")
 	}
-	commands, _, err := operator.Manual()
-	require.NoError(t, err)
-	script := "#!/bin/sh\ncase $* in\nhelp) cat <<'END'\n" + said("help") + "END\n;;\n"
-	var names []string
-	for _, c := range commands {
-		names = append(names, c.Name)
-		script += "'" + c.Name + " --help') cat <<'END'\n" + said(c.Name, "--help") + "END\n;;\n"
-	}
-	script += "esac\n"
-	require.Equal(t, names, completeWith(t, script, "pgsqlms", ""))
-	for _, c := range commands {
-		flags := []string{"--help"}
-		for _, f := range c.Flags {
-			flags = append(flags, "--"+f.Name)
-		}
-		require.ElementsMatch(t, flags, completeWith(t, script, "pgsqlms", c.Name, "--"), c.Name)
+	if err != nil {
+		t.Skip(err)
 	}
 }

@@ -21,7 +21,7 @@ func TestRelease(t *testing.T) {
 		c.write(name, string(script), 0o755)
 	}
 	for _, name := range []string{
-		"README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE", "docs/install.md", "man/pgsqlms.8", "packaging/pgsqlms.bash", "packaging/pgsqlms.logrotate", "packaging/pgsqlms-http.socket",
+		"README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE", "docs/install.md", "man/pgsqlms.8", "packaging/pgsqlms.logrotate", "packaging/pgsqlms-http.socket",
 	} {
 		c.write(name, name, 0o644)
 	}
@@ -56,7 +56,8 @@ func (c checkout) write(name, text string, mode os.FileMode) {
 func (c checkout) release() (said, dist string) {
 	c.t.Helper()
 	dist = c.t.TempDir()
-	require.NoError(c.t, os.MkdirAll(filepath.Join(dist, "stage/amd64"), 0o755))
+	require.NoError(c.t, os.MkdirAll(filepath.Join(dist, "stage/amd64/completions"), 0o755))
+	require.NoError(c.t, os.WriteFile(filepath.Join(dist, "stage/amd64/completions/pgsqlms.bash"), nil, 0o644))
 	require.NoError(c.t, os.WriteFile(filepath.Join(dist, "stage/amd64/pgsqlms"), []byte("the agent"), 0o755))
 	require.NoError(c.t, os.WriteFile(filepath.Join(dist, "stage/amd64/copyright"), []byte("all licenses"), 0o644))
 	return c.run("tools/release.sh", dist, "amd64"), dist

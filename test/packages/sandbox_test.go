@@ -278,5 +278,5 @@ func TestManualPages(t *testing.T) {
 		bash -c 'source /usr/share/bash-completion/completions/pgsqlms; complete -p pgsqlms'`)
 	require.NotContains(t, out, "mandoc:")
 	require.NotContains(t, out, "groff:")
-	require.Contains(t, out, "complete -F _pgsqlms pgsqlms\n")
+	require.Contains(t, out, "-F __start_pgsqlms pgsqlms\n")
 }

@@ -1,0 +1,71 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/survey"
+)
+
+// completionName is the command that prints a shell's completion script.
+const completionName = "completion"
+
+// completionWords are that command, and those with which the script asks what it should offer.
+var completionWords = []string{completionName, cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd}
+
+// complete prints a completion script, or answers one.
+func complete(ctx context.Context, p Process) ExitCode {
+	root := newCall(p).tree(commands()...)
+	root.SetHelpCommand(&cobra.Command{Hidden: true})
+	var err error
+	switch line := strings.Join(p.Args, " "); {
+	case p.Args[0] != completionName:
+		root.SetArgs(p.Args)
+		err = root.ExecuteContext(ctx)
+	case line == "completion bash":
+		err = root.GenBashCompletionV2(p.Stdout, false)
+	case line == "completion zsh":
+		err = root.GenZshCompletion(p.Stdout)
+	case line == "completion fish":
+		err = root.GenFishCompletion(p.Stdout, true)
+	case len(p.Args) == 2 && slices.Contains(helpWords, p.Args[1]):
+		return help(p)
+	default:
+		err = fmt.Errorf("found %q, expected bash, zsh or fish; to do: pgsqlms --help", strings.Join(p.Args[1:], " "))
+	}
+	if err != nil {
+		fmt.Fprintf(p.Stderr, "pgsqlms %s: %s\n", p.Args[0], console.Clean(err.Error()))
+		return ExitUsage
+	}
+	return ExitWell
+}
+
+// offerCompletions has the shell offer a command's output formats, and the nodes if its arguments are nodes.
+func (c *call) offerCompletions(cmd subcommand, branch *cobra.Command) {
+	if f := branch.Flags().Lookup("output"); f != nil {
+		var forms []string
+		if o, ours := f.Value.(outputFlag); ours {
+			for _, form := range o.formats {
+				forms = append(forms, string(form))
+			}
+		}
+		// This fails only for an unknown flag, or the second time.
+		_ = branch.RegisterFlagCompletionFunc(f.Name, cobra.FixedCompletions(forms, cobra.ShellCompDirectiveNoFileComp))
+	}
+	if strings.Contains(cmd.args, "NODE") {
+		branch.ValidArgsFunction = c.completeNodes
+	}
+}
+
+// completeNodes returns the cluster's nodes, or none if Pacemaker does not answer.
+func (c *call) completeNodes(branch *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+	ctx, cancel := context.WithTimeout(branch.Context(), survey.SurveyWait)
+	defer cancel()
+	nodes, _ := survey.NewSurveyor(c.Environ, c.resource).Cluster.KnownNodes(ctx)
+	return nodes, cobra.ShellCompDirectiveNoFileComp
+}

@@ -1,0 +1,105 @@
+package operator
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/metadata"
+)
+
+// helpWidth is the length of the longest line in the list of commands.
+const helpWidth = 115
+
+// helpPurpose describes the flag --help.
+const helpPurpose = "this text"
+
+// help lists the commands, or shows the help of the one that is named.
+func help(p Process) ExitCode {
+	if len(p.Args) > 1 && p.Args[0] == "help" && p.Args[1] != completionName {
+		cmd, known := find(p.Args[1])
+		if !known {
+			fmt.Fprintf(p.Stderr, "pgsqlms help: there is no command %q, expected one of %s\n", console.Clean(p.Args[1]), names(commands()))
+			return ExitUsage
+		}
+		found, _, _ := newCall(p).tree(cmd).Find(p.Args[1:]) // cannot fail, since the first word is known
+		found.HelpFunc()(found, nil)
+		return ExitWell
+	}
+	fmt.Fprintf(p.Stdout, "pgsqlms %s: PostgreSQL streaming replication under Pacemaker\n\n", p.Version)
+	for _, cmd := range commands() {
+		fmt.Fprintf(p.Stdout, "  pgsqlms %-12s %s\n", cmd.name, cmd.purpose)
+	}
+	fmt.Fprint(p.Stdout, "\nRun them as root, on any node of the cluster; each takes --help. pgsqlms --version says which one this is.\n"+
+		"pgsqlms completion SHELL prints the script that completes them in bash, zsh or fish.\n"+
+		"Pacemaker runs the same program as resource agent ocf:heartbeat:pgsqlms, with an action for an argument.\n\n"+
+		strings.Join(console.Wrap(strings.ReplaceAll(metadata.FaultReport, "`", ""), helpWidth), "\n")+"\n")
+	return ExitWell
+}
+
+// help returns the text of --help; branch is the command in cobra's tree.
+func (cmd subcommand) help(branch *cobra.Command) string {
+	var b strings.Builder
+	path := branch.CommandPath()
+	fmt.Fprintf(&b, "%s: %s\n\n", path, cmd.purpose)
+	if len(cmd.nested) > 0 {
+		fmt.Fprintf(&b, "usage: %s COMMAND [flags]\n\n", path)
+	} else {
+		fmt.Fprintf(&b, "usage: %s [flags]%s\n\n", path, cmd.args)
+	}
+	for _, nested := range cmd.nested {
+		fmt.Fprintf(&b, "  %-22s %s\n", nested.name, nested.purpose)
+	}
+	for _, f := range flagsOf(branch) {
+		fmt.Fprintf(&b, "  %-22s %s\n", strings.TrimSpace("--"+f.Name+" "+strings.ToUpper(f.Value)), f.Text)
+	}
+	fmt.Fprintf(&b, "  %-22s %s\n", "--help", helpPurpose)
+	fmt.Fprintf(&b, "\nexample:\n%s", indent(cmd.example, "  "))
+	var codes []string
+	for _, e := range exitMeanings {
+		codes = append(codes, fmt.Sprintf("%d %s", e.Code, e.Meaning))
+	}
+	fmt.Fprintf(&b, "\n%s\n", strings.Join(console.Wrap("exit code: "+strings.Join(codes, "; "), console.LeastColumns), "\n"))
+	return b.String()
+}
+
+// flagsOf describes a command's flags, apart from --help.
+func flagsOf(branch *cobra.Command) (all []metadata.Flag) {
+	branch.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Name != "help" {
+			value, text := pflag.UnquoteUsage(f)
+			all = append(all, metadata.Flag{Name: f.Name, Value: value, Text: text})
+		}
+	})
+	return all
+}
+
+func indent(text, by string) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		b.WriteString(by + line)
+	}
+	return b.String()
+}
+
+// Manual returns the commands and exit codes for the manual page pgsqlms(8). A nested command has its full name.
+func Manual() (all []metadata.Command, exits []metadata.CommandExit, err error) {
+	return manualOf("", commands()), exitMeanings, nil
+}
+
+func manualOf(prefix string, list []subcommand) (all []metadata.Command) {
+	for _, cmd := range list {
+		if len(cmd.nested) > 0 {
+			all = append(all, manualOf(prefix+cmd.name+" ", cmd.nested)...)
+			continue
+		}
+		all = append(all, metadata.Command{
+			Name: prefix + cmd.name, Args: cmd.args, Purpose: cmd.purpose, Example: cmd.example,
+			Flags: flagsOf(newCall(Process{}).branch(cmd)),
+		})
+	}
+	return all
+}

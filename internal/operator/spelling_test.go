@@ -1,0 +1,117 @@
+package operator
+
+import (
+	"bytes"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/spf13/pflag"
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+)
+
+// reading is what a command line was understood to say.
+type reading struct {
+	Help, Refused, Yes bool
+	Resource           string
+	Args               []string
+}
+
+// readNow parses the words after "switchover".
+func readNow(words []string) reading {
+	c, err := parse(switchoverCommand(), Process{Args: append([]string{"switchover"}, words...), Stdout: io.Discard})
+	if err != nil || c.run == nil {
+		return reading{Refused: err != nil, Help: err == nil}
+	}
+	return reading{Yes: c.flags.Lookup("yes").Value.String() == "true", Resource: c.resource, Args: append([]string(nil), c.args...)}
+}
+
+// readAsReleased parses them as the released commands do, with Go's package flag.
+func readAsReleased(words []string) (r reading) {
+	flags := flag.NewFlagSet("", flag.ContinueOnError)
+	flags.SetOutput(io.Discard)
+	flags.BoolVar(&r.Yes, "yes", false, "")
+	flags.StringVar(&r.Resource, "resource", "", "")
+	for {
+		if err := flags.Parse(words); err != nil {
+			return reading{Help: errors.Is(err, flag.ErrHelp), Refused: !errors.Is(err, flag.ErrHelp)}
+		}
+		if flags.NArg() == 0 {
+			return r
+		}
+		r.Args, words = append(r.Args, flags.Arg(0)), flags.Args()[1:]
+	}
+}
+
+func TestSpellings(t *testing.T) {
+	for line, want := range map[string]reading{
+		"-yes":                      {Yes: true},
+		"--yes=false":               {},
+		"-yes=1 n2":                 {Yes: true, Args: []string{"n2"}},
+		"n2 -yes -resource r":       {Yes: true, Resource: "r", Args: []string{"n2"}},
+		"-resource=r -output=json":  {Resource: "r"},
+		"-output json --resource -": {Resource: "-"},
+		"--resource -yes":           {Resource: "-yes"},
+		"--resource -- n2":          {Resource: "--", Args: []string{"n2"}},
+		"-- -yes":                   {Args: []string{"-yes"}},
+		"-- n2 --yes":               {Yes: true, Args: []string{"n2"}},
+		"n2 --":                     {Args: []string{"n2"}},
+		"help":                      {Args: []string{"help"}},
+		"-help":                     {Help: true},
+		"--h":                       {Help: true},
+		"n2 -h --nonsense":          {Help: true},
+		"--nonsense -h":             {Refused: true},
+		"-y":                        {Refused: true},
+		"---yes":                    {Refused: true},
+		"n2 --resource":             {Refused: true},
+	} {
+		require.Equal(t, want, readNow(strings.Fields(line)), line)
+	}
+}
+
+func TestEveryLineMeansWhatItMeantInTheReleases(t *testing.T) {
+	words := strings.Fields(`n1 help - -- --- -= --=x -yes --yes ---yes -yes=false --yes=x -yes= -resource --resource -resource=a=b
+		--resource= -h --h -help --help=false -y -1 -test.v`)
+	rapid.Check(t, func(t *rapid.T) {
+		line := rapid.SliceOfN(rapid.SampledFrom(words), 0, 5).Draw(t, "line")
+		require.Equal(t, readAsReleased(line), readNow(line))
+	})
+}
+
+func TestWordsOfTheProgram(t *testing.T) {
+	for _, word := range versionWords {
+		require.Equal(t, runResult{ExitWell, "pgsqlms v0\n", ""}, runCommand(t, nil, word))
+	}
+	for _, word := range helpWords {
+		require.Equal(t, runCommand(t, nil, "help"), runCommand(t, nil, word))
+	}
+	for _, line := range []string{"status --nonsense -output nagios", "status -output=nagios n1", "status --output nagios --resource"} {
+		got := runCommand(t, nil, strings.Fields(line)...)
+		require.Equal(t, ExitUnknown, got.code, line)
+		require.Contains(t, got.out, "UNKNOWN", line)
+	}
+	require.Equal(t, ExitUsage, runCommand(t, nil, "completion", "csh").code)
+}
+
+func TestNestedCommands(t *testing.T) {
+	group := subcommand{name: "group", nested: []subcommand{
+		{name: "one", purpose: "the first", args: " WORD", setup: func(*pflag.FlagSet) action { return nil }},
+	}}
+	for line, want := range map[string]string{
+		"group one a -resource r": "group one [a] r <nil>",
+		"group":                   "group []  no command, expected one of one",
+		"group two":               `group []  unknown command "two", expected one of one`,
+		"group one --x":           "group one []  unknown flag: --x",
+		"group -help":             "  one                    the first\n",
+		"group one -h":            "usage: pgsqlms group one [flags] WORD\n",
+	} {
+		var out bytes.Buffer
+		c, err := parse(group, Process{Args: strings.Fields(line), Stdout: &out})
+		fmt.Fprintln(&out, c.name, c.args, c.resource, err)
+		require.Contains(t, out.String(), want)
+	}
+}
