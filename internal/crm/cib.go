@@ -310,8 +310,11 @@ func (c CIB) WatchdogFencing() bool {
 	}
 	wait = strings.TrimSpace(wait)
 	d, ok := Duration(strings.TrimPrefix(wait, "-"))
-	return ok && d > 0 && ocf.IsTrue(c.Properties["have-watchdog"])
+	return ok && d > 0 && c.HasWatchdog()
 }
+
+// HasWatchdog reports whether sbd runs on the DC, which sets this property.
+func (c CIB) HasWatchdog() bool { return ocf.IsTrue(c.Properties["have-watchdog"]) }
 
 // Last returns the newest action of that name on a node; ok is false if the history has none. Pacemaker keeps the last
 // action of each kind, and forgets a promote when a demote, stop or start follows.

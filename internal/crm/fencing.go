@@ -12,6 +12,7 @@ import (
 // FenceDevice is a fence device as it is configured.
 type FenceDevice struct {
 	Name   string
+	Agent  string // as in fence_ipmilan
 	Params map[string]string
 }
 
@@ -32,7 +33,7 @@ func (d FenceDevice) Names(node string) bool {
 func (r reader) fenceDevices() (found []FenceDevice) {
 	eachPrimitive(r.root, func(e, template *etree.Element) {
 		if agentAttribute(e, template, "class") == "stonith" {
-			found = append(found, FenceDevice{attr(e, "id"), r.resource(e, template).Params})
+			found = append(found, FenceDevice{attr(e, "id"), agentAttribute(e, template, "type"), r.resource(e, template).Params})
 		}
 	})
 	return found

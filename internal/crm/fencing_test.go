@@ -59,7 +59,7 @@ func TestFenceDeviceNames(t *testing.T) {
 		{"pcmk_host_argument", "n2"}:              false,
 		{"pcmk_host_map", "n1:1,2,3;\nn2:4,5,6 "}: true,
 	} {
-		require.Equal(t, want, FenceDevice{"f", map[string]string{params[0]: params[1]}}.Names("n2"), params)
+		require.Equal(t, want, FenceDevice{Name: "f", Params: map[string]string{params[0]: params[1]}}.Names("n2"), params)
 	}
 }
 

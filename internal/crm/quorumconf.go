@@ -56,3 +56,14 @@ func changesVotes(name, value string, nodes int) bool {
 	}
 	return false
 }
+
+// HasQdevice reports whether corosync.conf configures a quorum device.
+func HasQdevice(path string) (bool, error) {
+	text, err := os.ReadFile(path)
+	for line := range strings.Lines(string(text)) {
+		if strings.Join(strings.Fields(line), "") == "device{" {
+			return true, nil
+		}
+	}
+	return false, err
+}

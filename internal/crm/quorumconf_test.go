@@ -30,3 +30,15 @@ func TestQuorumByFile(t *testing.T) {
 		require.Equal(t, want.Expected == 0, err != nil, text)
 	}
 }
+
+func TestHasQdevice(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "corosync.conf")
+	_, err := HasQdevice(path)
+	require.ErrorIs(t, err, os.ErrNotExist)
+	for text, want := range map[string]bool{"quorum {\n\tdevice {\n\t\tmodel: net\n\t}\n}\n": true, "quorum {\n\t# device {\n\ttwo_node: 1\n}\n": false} {
+		require.NoError(t, os.WriteFile(path, []byte(text), 0o600))
+		found, err := HasQdevice(path)
+		require.NoError(t, err)
+		require.Equal(t, want, found, text)
+	}
+}

@@ -68,24 +68,9 @@ var clusterConditions = []Condition{
 			return report(fmt.Sprintf("fencing is off (%s=%s): no failover is safe, and two primaries are possible", property, d.CIB.Properties[property]),
 				"on", "configure a fence device, then: "+fencingOn(d.CIB))
 		}},
-	{Code: NoFenceDevice, Check: "fence devices", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
-		Find: func(d *Diagnosis) []Case {
-			up, _ := d.fenceDevices()
-			running := "running: " + console.OrNone(up)
-			watchdog := d.CIB.WatchdogFencing()
-			if watchdog {
-				running += "; nodes fence themselves by their watchdog, whose timeout is set"
-			}
-			switch {
-			case !d.Live():
-				return nil
-			case len(up) > 0 || watchdog:
-				return asExpected(running)
-			}
-			return reportIf(d.CIB.Fencing(), "no fence device runs: a node that is lost is not fenced, and no other node is promoted",
-				"a fence device that runs", QuickStart+", step 4")
-		}},
-	{Code: "fence-device-down", Check: "fence devices", Level: LevelWarning, Shown: InStatus | InCheck, Blocks: warnsSwitchover,
+	{Code: NoFenceDevice, Check: fenceDevicesCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
+		Find: (*Diagnosis).workingFencing},
+	{Code: "fence-device-down", Check: fenceDevicesCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: warnsSwitchover,
 		Find: func(d *Diagnosis) []Case {
 			_, down := d.fenceDevices()
 			if len(down) == 0 || !d.CIB.Fencing() {
@@ -130,11 +115,12 @@ func (d *Diagnosis) underWay(resource string) []Case {
 	return report(strings.Join(busy, ", "), "nothing under way", "crm_resource --wait")
 }
 
-// fenceDevices returns the running fence devices, each with its node, and those that do not run.
+// fenceDevices returns the running fence devices, each with its node, and those that do not run. The watchdog is
+// not among them: it works without a resource, and its resource fences nothing without stonith-watchdog-timeout.
 func (d *Diagnosis) fenceDevices() (up, down []string) {
 	for _, i := range d.State.Instances {
 		switch {
-		case !strings.HasPrefix(i.Agent, "stonith:"):
+		case !strings.HasPrefix(i.Agent, "stonith:"), i.Agent == "stonith:"+crm.WatchdogAgent:
 		case i.Role == crm.RoleStarted && !i.Failed:
 			up = append(up, i.Resource+" on "+i.Node)
 		default:

@@ -38,6 +38,7 @@ func setup(c Code, look func(*checker)) Condition {
 var setupConditions = []Condition{
 	setup("no-quorum-policy", (*checker).quorumPolicy),
 	setup("nobody-to-fence", (*checker).fenceable),
+	setup("fence-power", (*checker).fencePower),
 	setup("two-nodes", (*checker).twoNodes),
 	setup("detection", (*checker).detection),
 	setup("clone", (*checker).clone),
@@ -114,7 +115,7 @@ func (j *checker) quorumPolicy() {
 // fenceable checks for each other node whether this one could fence it. A node's device is usually banned from that node,
 // so no node can check this for itself.
 func (j *checker) fenceable() {
-	const check = "fence devices"
+	const check = fenceDevicesCheck
 	for _, node := range j.NodesToFence() {
 		devices, err := j.Fencers[node].Get()
 		var others []string
@@ -129,11 +130,16 @@ func (j *checker) fenceable() {
 		case len(devices) == 0 && len(others) > 0:
 			j.warn("not-fenced-from-here", check, node, "it cannot be fenced from "+j.Node+", where "+console.OrNone(others)+" may not be used", "a device that any other node may use", "crm_resource --constraints -r "+shell.Word(others[0]))
 		case len(devices) == 0:
-			j.fail("no-device-of-node", check, node, "no device fences it", "a device for it: without one, no node is promoted in its place once it is lost", QuickStart+", step 4; stonith_admin --list "+shell.Word(node))
+			j.noDeviceOf(node)
 		default:
 			j.pass(check, node, "it is fenced by "+console.OrNone(devices))
 		}
 	}
+}
+
+func (j *checker) noDeviceOf(node string) {
+	j.fail("no-device-of-node", fenceDevicesCheck, node, "no device fences it", "a device for it: without one, no node is promoted in its place once it is lost",
+		QuickStart+", step 4; stonith_admin --list "+shell.Word(node))
 }
 
 // detection reports how many seconds Corosync takes to detect a lost node. If that is the primary's node, no client can

@@ -122,6 +122,7 @@ var notNeeded = map[string]string{
 	"Local.Report.Backlog":      "asked only of a primary",
 	"Others[n3].Report.Backlog": "asked only of a primary",
 	"Repair.Source.SlotsErr":    "matters to a rejoin only",
+	"Qdevice":                   "asked only of two nodes with watchdogs, see TestFencingByWatchdog",
 	"Quorum":                    "asked only of two nodes, see TestCheckOfTwoNodes",
 }
 

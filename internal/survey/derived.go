@@ -62,14 +62,14 @@ func (s *Survey) GuardOff() (value string, off bool) {
 	return s.Resource.Params[metadata.SyncGuard], !Parameters(s.Resource).SyncGuard
 }
 
-// NodesToFence returns the other nodes for which this node must have a fence device. There are none if fencing is off, or
-// if the nodes fence themselves by watchdog.
+// NodesToFence returns the other nodes for which this node must have a fence device. There are none if fencing is off. A node
+// that fences itself by its watchdog is left out.
 func (s *Survey) NodesToFence() (nodes []string) {
-	if s.StateErr != nil || !s.CIB.Fencing() || s.CIB.WatchdogFencing() {
+	if s.StateErr != nil || !s.CIB.Fencing() {
 		return nil
 	}
 	for _, node := range s.NodeNames() {
-		if node != s.Node {
+		if node != s.Node && !s.WatchdogFences(node) {
 			nodes = append(nodes, node)
 		}
 	}

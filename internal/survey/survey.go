@@ -75,6 +75,7 @@ type Survey struct {
 	Votes probe.Result[map[string]string] // the ballots of the online nodes
 
 	Corosync probe.Result[crm.Quorum]
+	Qdevice  probe.Result[bool] // whether Corosync has one; queried only if NeedsQdevice
 }
 
 // Answer is one instance's report, or the error of querying it.
@@ -153,6 +154,7 @@ func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
 func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
 	f := Survey{Taken: now, Waited: s.ToolWait(), Local: Answer{Err: ErrNotAsked}, ByAddress: Answer{Err: ErrNotAsked}, Others: map[string]Answer{}}
 	s.askPacemaker(ctx, &f)
+	s.askQdevice(&f)
 	var err error
 	if f.Resource, err = s.choose(f); err != nil {
 		return f, err

@@ -1,0 +1,141 @@
+package diagnosis
+
+import (
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/probe"
+	"pgsqlms/internal/survey"
+)
+
+// fencingPage describes the ways to fence a node.
+const fencingPage = "docs/fencing.md (/usr/share/doc/pgsqlms)"
+
+// Fencing returns the findings about a cluster's fencing that are not at LevelOK. The cluster needs no resource of this agent.
+// qdevice is the result of crm.HasQdevice, and matters only to two nodes with watchdogs.
+func Fencing(cib crm.CIB, state crm.State, qdevice probe.Result[bool]) []Case {
+	d := &Diagnosis{CheckFacts: survey.CheckFacts{Survey: survey.Survey{CIB: cib, State: state, Qdevice: qdevice}}, detailed: true}
+	conditions := slices.DeleteFunc(slices.Clone(clusterConditions), func(c Condition) bool {
+		return c.Check != "fencing" && c.Check != fenceDevicesCheck
+	})
+	d.lookFor(append(conditions, setup("nobody-to-fence", (*checker).namedByDevices), setup("fence-power", (*checker).fencePower)), 0, nil)
+	return d.Select(func(Case) bool { return true })
+}
+
+const fenceDevicesCheck = "fence devices"
+
+// workingFencing checks that a fence device runs, or that the nodes fence themselves by their watchdogs.
+func (d *Diagnosis) workingFencing() []Case {
+	const result = ": a node that is lost is not fenced, and no other node is promoted"
+	up, _ := d.fenceDevices()
+	running := "running: " + console.OrNone(up)
+	switch {
+	case !d.Live():
+		return nil
+	case slices.ContainsFunc(d.NodeNames(), d.WatchdogFences):
+		return asExpected(running + "; nodes fence themselves by their watchdog, whose timeout is set")
+	case len(up) > 0:
+		return asExpected(running)
+	case !d.CIB.Fencing():
+		return nil
+	case d.NeedsQdevice():
+		return d.watchdogsOfTwoNodes()
+	case d.CIB.HasWatchdog():
+		return report("no fence device runs, and SBD's watchdog is not used, because stonith-watchdog-timeout is unset or 0"+result,
+			"a fence device that runs, or twice SBD_WATCHDOG_TIMEOUT in stonith-watchdog-timeout", fencingPage)
+	}
+	return report("no fence device runs"+result, "a fence device that runs", QuickStart+", step 4")
+}
+
+// watchdogsOfTwoNodes reports two nodes that have only their watchdogs, and no qdevice that is known. Neither node can tell
+// a dead peer from a broken network, so sbd resets the remaining node too.
+func (d *Diagnosis) watchdogsOfTwoNodes() []Case {
+	if _, err := d.Qdevice.Get(); err != nil {
+		found := report("whether the two nodes have the qdevice that fencing by watchdog needs: "+console.FirstLine(err), "", "corosync-quorumtool -s")
+		found[0].Level = LevelUnknown
+		return found
+	}
+	return report("two nodes without a qdevice have only their watchdogs for fencing: if one node is lost, the other one may reset itself too",
+		"a qdevice, a third node, or a fence device that runs", fencingPage)
+}
+
+// devicesFor returns the configured devices that may fence a node, without the watchdog.
+func (d *Diagnosis) devicesFor(node string) (names []string) {
+	for _, device := range d.CIB.FenceDevices {
+		if device.Agent != crm.WatchdogAgent && device.MayFence(node) {
+			names = append(names, device.Name)
+		}
+	}
+	return names
+}
+
+// namedByDevices looks in the configuration for nodes that no device fences. A check asks the fencer instead, see fenceable.
+func (j *checker) namedByDevices() {
+	if j.Has(NoFenceDevice) {
+		return
+	}
+	for _, node := range j.NodesToFence() {
+		if len(j.devicesFor(node)) == 0 {
+			j.noDeviceOf(node)
+		}
+	}
+}
+
+// needPower are the prefixes of the agents that succeed only while the node has power. All but the last talk to a
+// management controller (BMC) on the node's own board; fence_kdump waits for a message from the node's crash kernel.
+var needPower = []string{
+	"fence_ipmilan", "fence_ilo", "fence_idrac", "fence_drac", "fence_imm", "fence_redfish", "fence_amt", "fence_alom", "fence_rsa",
+	"fence_rsb", "external/ipmi", "external/riloe", "external/drac5", "external/ibmrsa", "ipmilan", "fence_kdump",
+}
+
+// chassisAgent begins like an agent of needPower, but talks to the manager of an enclosure, which outlives a node's power.
+const chassisAgent = "fence_ilo_moonshot"
+
+// worksWithoutPower reports whether the named device can fence a node that has lost its power.
+func (d *Diagnosis) worksWithoutPower(name string) bool {
+	return slices.ContainsFunc(d.CIB.FenceDevices, func(device crm.FenceDevice) bool {
+		shares := slices.ContainsFunc(needPower, func(prefix string) bool { return strings.HasPrefix(device.Agent, prefix) })
+		return device.Name == name && device.Agent != crm.WatchdogAgent && (!shares || device.Agent == chassisAgent)
+	})
+}
+
+// survivesPowerLoss reports whether Pacemaker can fence a node whose management controller has lost its power too.
+//
+// Without levels, the fencer tries each device. It then waits for the watchdog only if no attempt has timed out, and all have
+// failed within 1.2 times stonith-timeout (request_peer_fencing), which a dead controller does not guarantee. With levels it
+// uses only their devices, and skips the watchdog of a lost node unless that is the last level (stonith_choose_peer).
+func (d *Diagnosis) survivesPowerLoss(node string) bool {
+	levels := d.CIB.FencingLevels(node)
+	if len(levels) == 0 {
+		return slices.ContainsFunc(d.devicesFor(node), d.worksWithoutPower)
+	}
+	if d.WatchdogFences(node) && slices.Equal(levels[len(levels)-1], []string{crm.WatchdogDevice}) {
+		return true
+	}
+	return slices.ContainsFunc(levels, func(devices []string) bool {
+		return !slices.ContainsFunc(devices, func(name string) bool { return !d.worksWithoutPower(name) })
+	})
+}
+
+// fencePower warns of nodes that cannot be fenced after a power loss, because their fence devices share their power.
+func (j *checker) fencePower() {
+	var nodes, devices []string
+	for _, node := range j.NodeNames() {
+		sharing := slices.DeleteFunc(j.devicesFor(node), j.worksWithoutPower)
+		if j.CIB.Fencing() && len(sharing) > 0 && !j.survivesPowerLoss(node) {
+			nodes, devices = append(nodes, node), append(devices, sharing...)
+		}
+	}
+	if len(nodes) == 0 {
+		return
+	}
+	slices.Sort(devices)
+	expected := "a second fencing level with power of its own, such as a switched power outlet, or SBD with a watchdog"
+	if slices.ContainsFunc(nodes, j.WatchdogFences) {
+		expected = "the device " + crm.WatchdogDevice + " as the last fencing level: otherwise Pacemaker may give up before it waits for the watchdog"
+	}
+	j.warn("fence-device-shares-power", fenceDevicesCheck, "", "the fencing of "+console.OrNone(nodes)+" depends on a device that shares the node's power ("+
+		console.OrNone(slices.Compact(devices))+"): after a power loss, fencing fails and no node is promoted", expected, fencingPage)
+}

@@ -1,0 +1,22 @@
+package survey
+
+import (
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/probe"
+)
+
+// NeedsQdevice reports whether fencing by watchdog is configured for two nodes, where it works only with a third vote.
+func (s *Survey) NeedsQdevice() bool { return s.CIB.WatchdogFencing() && s.HasTwoNodes() }
+
+// WatchdogFences reports whether a node is known to be fenced by its watchdog, while the other nodes continue.
+func (s *Survey) WatchdogFences(node string) bool {
+	qdevice, err := s.Qdevice.Get()
+	return s.CIB.WatchdogCovers(node) && (!s.NeedsQdevice() || err == nil && qdevice)
+}
+
+// askQdevice reads Corosync's file, because Corosync itself answers only root.
+func (s Surveyor) askQdevice(f *Survey) {
+	if f.NeedsQdevice() {
+		f.Qdevice = probe.Of(crm.HasQdevice(s.CorosyncFile))
+	}
+}
