@@ -57,6 +57,8 @@ var setupConditions = []Condition{
 	setup("kept-wal", (*checker).keptWAL),
 	setup("logical-slots", (*checker).logicalSlots),
 	setup("service", (*checker).service),
+	setup("unit", (*checker).postmasterUnit),
+	setup("mounts", (*checker).awaitedMounts),
 	setup("health-socket", (*checker).healthSocket),
 	setup("free-space", (*checker).freeSpace),
 	setup("kept-data", (*checker).keptData),

@@ -47,6 +47,7 @@ type CheckFacts struct {
 	Detection   probe.Result[crm.Detection]       // how long Corosync takes to detect a lost node
 
 	HealthSocket probe.Result[HealthSocket]
+	Host         Host
 }
 
 // Checkup is an instance's report of its settings, slots and clock.
@@ -89,6 +90,7 @@ func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version strin
 	asked.Go(func() { f.Space, f.SpaceErr = s.Instance.Space(ctx) })
 	asked.Go(func() { f.OldData = probe.Of(s.Instance.OldData(ctx)) })
 	asked.Go(func() { f.Units = probe.Of(enabledUnits(ctx, s.Instance)) })
+	asked.Go(func() { f.Host = askHost(ctx, s.Instance) })
 	conninfo, err := s.conninfo(ctx)
 	var there, here []string
 	if f.ConninfoErr = err; err == nil {
@@ -152,6 +154,9 @@ func enabledUnits(ctx context.Context, i Instance) (map[string]string, error) {
 			return nil, err
 		}
 	}
+	if startsManually(ctx, i, major) {
+		delete(found, allUnit)
+	}
 	return found, nil
 }
 
@@ -175,21 +180,24 @@ const allUnit = "postgresql.service"
 // /var/lib/postgresql/MAJOR/NAME.
 var debianName = pattern.New(`/postgresql/(\d+)/([\w.-]+)(?:/|$)`)
 
-// unitsOf returns the services that could start an instance. For Debian's service, the instance's name comes from the path
-// of its configuration or data, and defaults to main. A major version of 0 means unknown.
+// unitsOf returns the services that could start an instance. A major version of 0 means unknown.
 func unitsOf(major int, dataDir, startOpts string) []string {
 	units := []string{allUnit}
 	if major == 0 {
 		return units
 	}
-	name := "main"
+	return append(units, fmt.Sprintf("postgresql-%d.service", major), fmt.Sprintf("postgresql@%d-%s.service", major, debianInstance(major, dataDir, startOpts)))
+}
+
+// debianInstance returns the name that Debian's packages have for an instance. It comes from the path of the configuration or
+// the data, and defaults to main.
+func debianInstance(major int, dataDir, startOpts string) string {
 	for _, place := range []string{startOpts, dataDir} {
 		if m := debianName.FindStringSubmatch(place); m != nil && m[1] == strconv.Itoa(major) {
-			name = m[2]
-			break
+			return m[2]
 		}
 	}
-	return append(units, fmt.Sprintf("postgresql-%d.service", major), fmt.Sprintf("postgresql@%d-%s.service", major, name))
+	return "main"
 }
 
 // EnabledAtBoot returns the units that systemd starts at boot. Debian's generator marks an instance with "auto" in its start.conf

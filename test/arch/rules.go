@@ -30,12 +30,12 @@ var mayImport = map[string][]string{
 	"internal/health":          {"internal/survey", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command"},
 	"internal/diagnosis": {
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
-		"internal/pg/rejoin",
+		"internal/pg/rejoin", "internal/systemd",
 	},
 	"internal/survey": {
 		"internal/parameters", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata", "internal/pattern",
 		"internal/console",
-		"internal/pg/rejoin",
+		"internal/pg/rejoin", "internal/pg/safefile", "internal/pg/volumes", "internal/systemd",
 	},
 
 	"internal/background": {"internal/past", "internal/command", "metadata"},
@@ -57,6 +57,7 @@ var mayImport = map[string][]string{
 	"internal/pg/conninfo":   {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern"},
 	"internal/pg/process":    {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},
 	"internal/pg/walfile":    {"internal/pg/safefile", "internal/wal"},
+	"internal/pg/volumes":    {"internal/pg/safefile", "internal/command"},
 	"internal/pg/safefile":   {"internal/command"},
 	"internal/pg/serverlog":  {"internal/command"},
 	"internal/pg/shellwords": nil,
@@ -64,6 +65,8 @@ var mayImport = map[string][]string{
 	"internal/pg/pgtest":     {"internal/command"}, // for tests only
 
 	"internal/crm": {"internal/ocf", "internal/command", "internal/pattern"},
+
+	"internal/systemd": {"internal/command"},
 
 	"internal/parameters": {"internal/ocf", "metadata"},
 

@@ -1,0 +1,41 @@
+package diagnosis
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/probe"
+	"pgsqlms/internal/systemd"
+)
+
+func (f *cluster) checked(code Code) []Case {
+	return OfCheck(f.CheckFacts).Select(func(one Case) bool { return one.Code == code })
+}
+
+func TestInstanceInAnotherUnit(t *testing.T) {
+	for unit, want := range map[string]string{
+		"": "", "pacemaker.service": "", "pacemaker_remote.service": "",
+		"postgresql@15-main.service": "upgrade", "postgresql-15.service": "upgrade", "session-4.scope": "logout", "user@26.service": "logout",
+	} {
+		f := healthy(t)
+		f.Host.Unit = probe.Answered(unit)
+		found := f.checked("runs-in-other-unit")
+		if want == "" {
+			assert.Empty(t, found, unit)
+			continue
+		}
+		require.Len(t, found, 1, unit)
+		assert.Regexp(t, unit+".*"+want, found[0].Found)
+		assert.Equal(t, "pgsqlms restart n2", found[0].ToDo)
+	}
+}
+
+func TestMountThatPacemakerDoesNotWaitFor(t *testing.T) {
+	f := healthy(t)
+	f.Host.Mounts = probe.Answered([]systemd.Mount{{Point: "/data", Awaited: true}, {Point: "/wal"}})
+	found := f.checked("mount-not-awaited")
+	require.Len(t, found, 1)
+	assert.Contains(t, found[0].ToDo, "RequiresMountsFor=/wal ")
+}

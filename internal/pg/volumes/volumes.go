@@ -1,0 +1,31 @@
+// Package volumes finds the directories that an instance needs, each of which may be on a volume of its own.
+package volumes
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/safefile"
+)
+
+// Directories returns the directories of an instance's configuration, data, WAL and tablespaces, sorted. For a symbolic link it
+// adds the target, which need not exist. It reads as the instance's user.
+func Directories(user command.User, pgdata, dataDir string) (dirs []string, err error) {
+	err = command.AsUser(user, func() error {
+		links := filepath.Join(dataDir, "pg_tblspc")
+		names, err := safefile.ListNames(links)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		dirs = []string{pgdata, dataDir, safefile.Resolve(pgdata), safefile.Resolve(dataDir), safefile.Resolve(filepath.Join(dataDir, "pg_wal"))}
+		for _, name := range names {
+			dirs = append(dirs, safefile.Resolve(filepath.Join(links, name)))
+		}
+		return nil
+	})
+	slices.Sort(dirs)
+	return slices.Compact(dirs), err
+}

@@ -1,0 +1,64 @@
+package systemd
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pgsqlms/internal/command"
+)
+
+// Pacemaker is the service in which the agent, and every postmaster that it launches, runs.
+const Pacemaker = "pacemaker.service"
+
+// Systemctl is the path of the program by which systemd is asked.
+type Systemctl string
+
+// System is this machine's systemctl.
+const System Systemctl = "/usr/bin/systemctl"
+
+// Properties are a unit's properties by name, as systemctl show prints them.
+type Properties map[string]string
+
+// Show returns the named properties of each unit, in the order of units. A unit that does not exist has the defaults, and
+// LoadState=not-found.
+func (s Systemctl) Show(ctx context.Context, units []string, properties ...string) ([]Properties, error) {
+	args := slices.Concat([]string{"show", "--property=Id," + strings.Join(properties, ","), "--"}, units)
+	result, err := command.Run(ctx, command.Cmd{Path: string(s), Args: args})
+	if err != nil {
+		return nil, err
+	}
+	if result.Code != 0 {
+		return nil, fmt.Errorf("systemctl show ended with exit code %d: %s", result.Code, command.FirstLine(result.Stderr))
+	}
+	var found []Properties
+	for block := range strings.SplitSeq(result.Stdout, "\n\n") {
+		one := Properties{}
+		for line := range strings.SplitSeq(block, "\n") {
+			name, value, _ := strings.Cut(line, "=")
+			one[name] = value
+		}
+		if one["Id"] != "" {
+			found = append(found, one)
+		}
+	}
+	if len(found) != len(units) {
+		return nil, fmt.Errorf("systemctl show described %d units, expected %d", len(found), len(units))
+	}
+	return found, nil
+}
+
+// List returns the items of a property that is a list. systemctl puts an item with a space or a backslash in double quotes.
+func (p Properties) List(name string) (items []string) {
+	for rest := strings.TrimSpace(p[name]); rest != ""; rest = strings.TrimSpace(rest) {
+		item, after, _ := strings.Cut(rest, " ")
+		if quoted, err := strconv.QuotedPrefix(rest); err == nil && rest[0] == '"' {
+			item, _ = strconv.Unquote(quoted)
+			after = rest[len(quoted):]
+		}
+		items, rest = append(items, item), after
+	}
+	return items
+}
