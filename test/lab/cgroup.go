@@ -65,7 +65,7 @@ func (c cgroup) frozen() bool {
 	return err == nil && strings.TrimSpace(string(b)) == "1"
 }
 
-// pids lists the processes as the host numbers them.
+// pids lists the processes as the host numbers them, with those of the cgroups below, which a node's systemd makes.
 func (c cgroup) pids() ([]int, error) {
 	b, err := os.ReadFile(filepath.Join(string(c), "cgroup.procs"))
 	if err != nil {
@@ -78,6 +78,10 @@ func (c cgroup) pids() ([]int, error) {
 			return nil, err
 		}
 		pids = append(pids, pid)
+	}
+	for _, procs := range glob(filepath.Join(string(c), "*", "cgroup.procs")) {
+		below, _ := cgroup(filepath.Dir(procs)).pids() // it may be gone by now
+		pids = append(pids, below...)
 	}
 	return pids, nil
 }
@@ -115,6 +119,9 @@ func (c cgroup) waitEvent(ctx context.Context, want string, bound time.Duration)
 
 // remove takes away the cgroup and those below it, killing what is in them.
 func (c cgroup) remove(ctx context.Context) error {
+	if err := c.kill(ctx); err != nil { // all at once, so that none sees another die
+		return err
+	}
 	entries, err := os.ReadDir(string(c))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -128,9 +135,6 @@ func (c cgroup) remove(ctx context.Context) error {
 				return err
 			}
 		}
-	}
-	if err := c.kill(ctx); err != nil {
-		return err
 	}
 	return Await(ctx, 5*time.Second, time.Millisecond, func(context.Context) error {
 		err := os.Remove(string(c)) // busy for a moment after the last process is gone

@@ -54,6 +54,12 @@ type Config struct {
 	// Packages are Debian's, on the nodes beside what every lab has. With some the lab is in a tree of its own.
 	Packages []string
 
+	// Systemd makes the nodes hosts that boot systemd, on which the lab sets nothing up. Of the fields below only Files,
+	// FenceReboot, ReadyTimeout, Keep and Tied apply to them.
+	Systemd Hosts
+	// Files of this machine are put into /root of each such host, and of the client.
+	Files []string
+
 	// Agent is the OCF agent under test: a file on the host, or one of the
 	// packaged systems to compare with: AgentPAF (default), AgentShell, AgentPatroni.
 	Agent   string
@@ -156,6 +162,9 @@ func (c Config) withDefaults() Config {
 	def(&c.Agent, AgentPAF)
 	def(&c.Token, time.Second)
 	def(&c.DCDeadtime, 5*time.Second)
+	if c.Systemd != "" {
+		def(&c.FenceReboot, firmwareTime)
+	}
 	def(&c.FenceReboot, 3*time.Second)
 	def(&c.ReadyTimeout, HangLimit)
 	if c.Ops == nil {
@@ -184,6 +193,9 @@ func (c Config) validate() error {
 	}
 	if !suiteRule.MatchString(c.Suite) {
 		return fmt.Errorf("suite %q: expected the name of a Debian release, such as %s", c.Suite, DefaultSuite())
+	}
+	if err := c.validateHosts(); err != nil {
+		return err
 	}
 	if slices.Contains(packagedAgents, c.Agent) {
 		return nil

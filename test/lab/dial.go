@@ -43,7 +43,7 @@ func (l *Lab) resolve(hostport string) (string, error) {
 
 func (l *Lab) addressOf(host string) string {
 	if host == "vip" {
-		return vipAddr
+		return l.VIP()
 	}
 	for _, n := range l.Nodes() {
 		if n.Name == host {

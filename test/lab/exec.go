@@ -99,6 +99,9 @@ func (l *Lab) startIn(pid int, node string, cmd *exec.Cmd, user string) error {
 		if err := becomeUser(cmd, user); err != nil {
 			return err
 		}
+		if l.plan.bootsSystemd(node) {
+			confine(cmd)
+		}
 		return cmd.Start()
 	})
 }

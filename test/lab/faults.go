@@ -35,6 +35,12 @@ func (l *Lab) BootBare(ctx context.Context, node string) error {
 	return err
 }
 
+// PullCord takes the power from a host that boots systemd, and from its BMC with it: nobody can confirm that it is off.
+func (l *Lab) PullCord(ctx context.Context, node string) error { return l.powerOp(ctx, "pull", node) }
+
+// PlugCord gives both their power back. The host boots.
+func (l *Lab) PlugCord(ctx context.Context, node string) error { return l.powerOp(ctx, "plug", node) }
+
 // Cut pulls a node's cable: it loses its carrier.
 func (l *Lab) Cut(ctx context.Context, node string) error { return l.powerOp(ctx, "cut", node) }
 

@@ -46,6 +46,34 @@ func (l *Lab) WriteFile(node, path string, b []byte, mode fs.FileMode, owner str
 	})
 }
 
+// PutFiles copies files of this machine into root's home directory on all nodes, and on a client that boots systemd.
+func (l *Lab) PutFiles(files ...string) error {
+	machines := l.Nodes()
+	if l.plan.systemd() {
+		machines = l.plan.hosts()
+	}
+	return each(machines, func(n Node) error {
+		for _, file := range files {
+			if err := l.putFile(n.Name, file); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (l *Lab) putFile(node, file string) error {
+	st, err := os.Stat(file)
+	if err != nil {
+		return err
+	}
+	b, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	return l.WriteFile(node, filepath.Join("/root", filepath.Base(file)), b, st.Mode().Perm(), "")
+}
+
 func chown(path, owner string) error {
 	if owner == "" {
 		owner = "root"

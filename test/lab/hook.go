@@ -15,6 +15,7 @@ const (
 	cmdSandbox  = "lab-helper-sandbox"
 	cmdMeasure  = "lab-helper-measure"
 	cmdWatch    = "lab-helper-watch"
+	cmdChassis  = "lab-helper-chassis"
 )
 
 // Hook turns the program into one of the lab's helpers when it was started as
@@ -56,6 +57,8 @@ func runHelper(args []string) (code int, isHelper bool) {
 		code, err = sandboxMain()
 	case cmdWatch:
 		err = watchMain(args[2], args[3])
+	case cmdChassis:
+		err = chassisMain(args[2:], os.Stdout)
 	case cmdMeasure:
 		err = measureMain(args[2:], os.Stdout)
 	default:

@@ -21,6 +21,8 @@ type initSpec struct {
 	// Services are what the machine starts by itself, as after a fencing: see
 	// servicesMain. "" for nothing.
 	Services string
+	// Systemd has the init become the tree's systemd.
+	Systemd bool
 }
 
 // initMain is process 1 of a node. It builds the node's root, tells the power
@@ -34,6 +36,9 @@ func initMain() error {
 	if err := spec.Root.enter(); err != nil {
 		fmt.Fprintf(ready, "%v", err)
 		return err
+	}
+	if spec.Systemd {
+		return becomeSystemd(ready)
 	}
 	signal.Ignore(unix.SIGTERM, unix.SIGINT, unix.SIGHUP, unix.SIGPIPE)
 	children := make(chan os.Signal, 1)
@@ -107,8 +112,11 @@ func helperCommand(path string, args ...string) *exec.Cmd {
 }
 
 // servicesMain starts the node's corosync, its pacemakerd, or both ("all"), or
-// its etcd, its Patroni, or both ("peer"), as an init system would.
+// its etcd, its Patroni, or both ("peer"), or a BMC, as an init system would.
 func servicesMain(which string) error {
+	if which == "bmc" {
+		return startBMC()
+	}
 	if which == "etcd" || which == "peer" {
 		if err := startService("/var/log/etcd.log", "", nil, "/usr/bin/etcd", "--config-file", "/etc/etcd.yml"); err != nil {
 			return err

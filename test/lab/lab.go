@@ -38,7 +38,7 @@ func (l *Lab) Dir() string { return l.dir }
 func (l *Lab) Nodes() []Node { return l.plan.nodes() }
 
 // VIP is the address that follows the promoted role.
-func (l *Lab) VIP() string { return vipAddr }
+func (l *Lab) VIP() string { return l.plan.vip() }
 
 // PGData is the data directory, in every node.
 func (l *Lab) PGData() string { return l.plan.Facts.pgdata() }

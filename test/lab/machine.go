@@ -28,10 +28,17 @@ type machine struct {
 	// filter sets packet filters in the machine.
 	filter func(ctx context.Context, script string) error
 
-	mu    sync.Mutex
-	power bool
-	cut   string
-	gen   int // counts the times that the power was switched
+	// Of hosts that boot systemd, and their BMCs.
+	systemd bool
+	subnet  string // the other one, which it has a route to
+	// ended is told when the init of a generation has ended, and by which signal.
+	ended func(generation int, by syscall.Signal)
+
+	mu       sync.Mutex
+	power    bool
+	starting bool // see PowerState
+	cut      string
+	gen      int // counts the times that the power was switched
 }
 
 // sharedDir stands for a file server that all nodes have mounted.
@@ -62,6 +69,9 @@ func newMachine(labDir string, p plan, n Node) *machine {
 			return (&Lab{dir: labDir, plan: p}).nft(ctx, n.Name, script)
 		},
 	}
+	if p.systemd() {
+		m.asHost(labDir, p)
+	}
 	if p.hasVolume(n) {
 		m.root.Binds = append(m.root.Binds, Bind{Host: string(volumeOf(labDir)), Inside: volumeInNode, Write: true})
 		m.volume = volumeOf(labDir)
@@ -83,6 +93,7 @@ func (m *machine) on(ctx context.Context, services bool) error {
 		return nil
 	}
 	m.gen++
+	m.starting = false
 	if err := m.start(ctx, services); err != nil {
 		return fmt.Errorf("powering %s: %w (and cleaning up: %s)", m.node.Name, err, orOK(m.wipe(ctx)))
 	}
@@ -104,6 +115,11 @@ func (m *machine) start(ctx context.Context, services bool) error {
 	}
 	if err := m.net.plug(ctx, m.node.Name, m.node.Addr, 10+m.node.ID); err != nil {
 		return err
+	}
+	if m.subnet != "" {
+		if err := m.net.route(ctx, m.node.Name, m.subnet); err != nil {
+			return err
+		}
 	}
 	if m.cut == "silent" {
 		if err := m.net.isolate(ctx, m.node.Name); err != nil {
@@ -134,7 +150,7 @@ func (m *machine) start(ctx context.Context, services bool) error {
 // startInit starts the machine's process 1 in its network namespace, its cgroup
 // and fresh other namespaces, and waits until the root is made.
 func (m *machine) startInit(services bool) (int, error) {
-	boot := initSpec{Root: m.root}
+	boot := initSpec{Root: m.root, Systemd: m.systemd}
 	if services {
 		boot.Services = m.boots
 	}
@@ -163,46 +179,58 @@ func (m *machine) startInit(services bool) (int, error) {
 		CgroupFD:    int(cg.Fd()),
 	}
 	start := func() error { return inNetns(m.net.ns(m.node.Name), cmd.Start) }
-	if err := startAndAwaitReady(cmd, start, 20*time.Second); err != nil {
+	ended, err := startAndAwaitReady(cmd, start, 20*time.Second)
+	if err != nil {
 		return 0, err
+	}
+	if m.systemd {
+		generation := m.gen
+		go func() {
+			logf("%s, end of its init: %s", m.node.Name, orOK(<-ended))
+			m.ended(generation, cmd.ProcessState.Sys().(syscall.WaitStatus).Signal())
+		}()
 	}
 	return cmd.Process.Pid, nil
 }
 
 // startAndAwaitReady starts a helper by start and waits until it says "ok" on
-// its file 3, or an error, or dies, or the bound has passed.
-func startAndAwaitReady(cmd *exec.Cmd, start func() error, bound time.Duration) error {
+// its file 3, or an error, or dies, or the bound has passed. The channel tells of its end.
+func startAndAwaitReady(cmd *exec.Cmd, start func() error, bound time.Duration) (<-chan error, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer r.Close()
 	cmd.ExtraFiles = []*os.File{w}
 	err = start()
 	w.Close()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
 	if err := r.SetReadDeadline(time.Now().Add(bound)); err != nil {
-		return err
+		return nil, err
 	}
 	said, err := io.ReadAll(r)
 	if err == nil && string(said) == "ok" {
-		return nil
+		return ended, nil
 	}
 	_ = cmd.Process.Kill()
 	if err != nil {
-		return fmt.Errorf("%s was not ready in %v", cmd.Args[1], bound)
+		return nil, fmt.Errorf("%s was not ready in %v", cmd.Args[1], bound)
 	}
-	return fmt.Errorf("%s: %s (%s)", cmd.Args[1], strings.TrimSpace(string(said)), orOK(<-ended))
+	return nil, fmt.Errorf("%s: %s (%s)", cmd.Args[1], strings.TrimSpace(string(said)), orOK(<-ended))
 }
 
 // off is the power loss. It returns when nothing of the machine runs any more.
 func (m *machine) off(ctx context.Context, linked bool) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.starting {
+		m.starting = false
+		m.gen++ // so that it is not booted
+	}
 	if !m.power {
 		return nil
 	}
@@ -314,6 +342,15 @@ func (m *machine) setFrozen(ctx context.Context, frozen bool) error {
 	return m.cgroup.thaw()
 }
 
+// switchOn says whether the machine was off. It is starting from then on, until it is powered or switched off.
+func (m *machine) switchOn() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	wasOff := !m.power && !m.starting
+	m.starting = !m.power
+	return wasOff
+}
+
 func (m *machine) generation() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -323,5 +360,5 @@ func (m *machine) generation() int {
 func (m *machine) state() PowerState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return PowerState{Powered: m.power, Cut: m.cut, Frozen: m.power && m.cgroup.frozen()}
+	return PowerState{Powered: m.power, Starting: m.starting, Cut: m.cut, Frozen: m.power && m.cgroup.frozen()}
 }

@@ -21,18 +21,19 @@ type network struct{ lab string }
 func (n network) ns(machine string) string { return "pgsqlms-" + n.lab + "-" + machine }
 func (n network) switchNS() string         { return n.ns("switch") }
 
-// makeSwitch makes the switch and the client, which live as long as the lab.
+// makeSwitch makes the switch, which lives as long as the lab.
 func (n network) makeSwitch(ctx context.Context) error {
 	if err := addNetns(ctx, n.switchNS()); err != nil {
 		return err
 	}
-	err := ipBatch(ctx, n.switchNS(),
+	return ipBatch(ctx, n.switchNS(),
 		"link set lo up",
 		"link add br0 type bridge stp_state 0 forward_delay 0",
 		"link set br0 up")
-	if err != nil {
-		return err
-	}
+}
+
+// makeClient makes a client that is nothing but a network namespace.
+func (n network) makeClient(ctx context.Context) error {
 	if err := n.plug(ctx, Client, clientAddr, 200); err != nil {
 		return err
 	}
@@ -57,6 +58,11 @@ func (n network) plug(ctx context.Context, machine, addr string, id int) error {
 		"link set lo up",
 		fmt.Sprintf("addr add %s/%d brd + dev eth0", addr, netBits),
 		"link set eth0 up")
+}
+
+// route has a machine reach another subnet on the same switch.
+func (n network) route(ctx context.Context, machine, subnet string) error {
+	return ipBatch(ctx, n.ns(machine), "route add "+subnet+" dev eth0")
 }
 
 // unplug takes a machine's cable and namespace away, and with them every socket

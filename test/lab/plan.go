@@ -16,17 +16,39 @@ import (
 type plan struct {
 	Config Config
 	Tree   string
-	Cgroup string
-	Facts  treeFacts
+	// ClientTree is that of the client and the BMCs, beside hosts that boot systemd.
+	ClientTree string
+	Cgroup     string
+	Facts      treeFacts
 	// Made tells this lab from an earlier or later one of its name.
 	Made time.Time
 }
 
-func (p plan) nodes() []Node { return nodesOf(p.Config.Nodes) }
+func (p plan) nodes() []Node {
+	if p.systemd() {
+		return hostsOf(p.Config.Nodes)
+	}
+	return nodesOf(p.Config.Nodes)
+}
 
-// machines are all that have power: the nodes, and the host of Patroni's etcd where that is none of them.
+func (p plan) systemd() bool { return p.Config.Systemd != "" }
+
+func (p plan) vip() string {
+	if p.systemd() {
+		return hostVIP
+	}
+	return vipAddr
+}
+
+// machines are all that have power: the nodes, and what the lab has beside them.
 func (p plan) machines() []Node {
 	machines := p.nodes()
+	if p.systemd() {
+		for _, n := range p.nodes() {
+			machines = append(machines, bmcOf(n))
+		}
+		return append(machines, hostClient)
+	}
 	if p.etcdApart() {
 		machines = append(machines, etcdHost)
 	}

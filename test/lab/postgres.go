@@ -103,6 +103,9 @@ func (l *Lab) ConfigurePostgres(ctx context.Context, settings map[string]string)
 
 // DataDir is where the host has a node's data directory; it is there without power, too.
 func (l *Lab) DataDir(node string) string {
+	if l.plan.systemd() {
+		return l.LogFile(node, l.PGData())
+	}
 	rel, _ := strings.CutPrefix(l.plan.Facts.pgdata(), "/var/lib/postgresql")
 	return filepath.Join(nodeDir(l.dir, node), "data", rel)
 }

@@ -43,6 +43,9 @@ func powerdMain(dir string) error {
 	for _, n := range p.machines() {
 		d.nodes[n.Name] = newMachine(dir, p, n)
 	}
+	if err := d.wireHosts(); err != nil {
+		return err
+	}
 	if err := os.MkdirAll(powerDir(dir), 0o755); err != nil {
 		return err
 	}
@@ -126,7 +129,13 @@ func (d *powerd) handle(conn net.Conn, req powerRequest) (early bool, err error)
 func (d *powerd) switchNode(ctx context.Context, m *machine, req powerRequest) error {
 	switch req.Op {
 	case "on":
+		if d.plan.systemd() && req.By != "" {
+			d.onLater(m)
+			return nil
+		}
 		return m.on(ctx, d.starts() && !req.Bare)
+	case "pull", "plug":
+		return d.cord(ctx, m, req.Op == "plug")
 	case "off":
 		return m.off(ctx, req.Linked)
 	case "reboot":
@@ -145,6 +154,9 @@ func (d *powerd) switchNode(ctx context.Context, m *machine, req powerRequest) e
 
 // onLater powers the machine after the time that a reboot is set to take.
 func (d *powerd) onLater(m *machine) {
+	if m.systemd && !m.switchOn() {
+		return
+	}
 	d.mu.Lock()
 	after := d.fencing.Reboot
 	d.mu.Unlock()
@@ -210,7 +222,7 @@ func (d *powerd) setAutostart(on bool) {
 func (d *powerd) starts() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.autostart
+	return d.autostart || d.plan.systemd()
 }
 
 func (d *powerd) state() map[string]PowerState {

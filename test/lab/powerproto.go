@@ -12,7 +12,7 @@ import (
 // The power switch answers one JSON request per connection.
 
 type powerRequest struct {
-	Op   string // on, off, reboot, status, cut, silentcut, clustercut, part, heal, freeze, thaw, fencing, autostart
+	Op   string // on, off, reboot, status, cut, silentcut, clustercut, part, heal, freeze, thaw, pull, plug, fencing, autostart
 	Node string
 	// By is the node whose fence agent asks; empty for the lab itself. Only
 	// requests with it are fencings, and fail or are delayed as a test wishes.
@@ -36,6 +36,8 @@ type PowerState struct {
 	Powered bool
 	Cut     string // "", "cut", "silent", "corosync" where only the cluster's own network is cut, or "peers" where clients reach it
 	Frozen  bool
+	// Starting says that it is switched on, and that its firmware has yet to boot it.
+	Starting bool
 }
 
 // FencingMode makes the power switch fail or delay what the fence agent asks
@@ -54,7 +56,7 @@ type Fencing struct {
 	Asked    time.Time
 	Answered time.Time
 	Victim   string
-	By       string // the node that asked
+	By       string // the node that asked; of a host that boots systemd its BMC, ByWatchdog, or the host, which called reboot(2)
 	Action   string // off or reboot
 	Error    string // why it was refused; empty when the victim is dead
 	Early    bool   // the device said so before it was

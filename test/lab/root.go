@@ -27,6 +27,8 @@ type root struct {
 	At       string // an empty directory of the host to build it at
 	Hostname string
 	Binds    []Bind
+	// Bare leaves out the directories of Pacemaker and PostgreSQL: the tree lacks their users, or its systemd makes them.
+	Bare bool
 }
 
 // runDirs are what the packages' boot time rules would make below /run.
@@ -90,6 +92,9 @@ func (r root) enter() error {
 	}
 	if err := unix.Sethostname([]byte(r.Hostname)); err != nil {
 		return fmt.Errorf("sethostname: %w", err)
+	}
+	if r.Bare {
+		return nil
 	}
 	return makeDirs()
 }

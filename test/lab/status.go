@@ -54,9 +54,26 @@ func (l *Lab) Status(ctx context.Context) (*Status, error) {
 	}
 	s.system, s.withoutVIP = l.system(), l.plan.Config.HostList
 	s.system.look(ctx, l, s)
+	if l.plan.systemd() { // the resource has whatever name it was given
+		s.VIPNode = s.withVIP()
+	}
 	f, err := l.Fencings()
 	s.Fencings = len(f)
 	return s, err
+}
+
+// withVIP is the node that has the VIP on its interface, if only one has.
+func (s *Status) withVIP() string {
+	var found []string
+	for name, n := range s.Nodes {
+		if n.HasVIP {
+			found = append(found, name)
+		}
+	}
+	if len(found) != 1 {
+		return ""
+	}
+	return found[0]
 }
 
 // databaseStatus is the part of Status that needs no tool of the cluster.
@@ -91,7 +108,7 @@ func (l *Lab) nodeStatus(ctx context.Context, node string, p PowerState) NodeSta
 	defer cancel()
 	ns.SQL, ns.timeline = l.sqlRole(ctx, node)
 	_ = l.inNode(node, func() (err error) {
-		ns.HasVIP, err = hasAddress(vipAddr)
+		ns.HasVIP, err = hasAddress(l.VIP())
 		return err
 	})
 	return ns
@@ -335,7 +352,7 @@ func parseAttributes(cib string) (map[string]map[string]string, error) {
 }
 
 // Fencings lists what the nodes' fence agents have asked the power switch for,
-// the refused requests too.
+// the refused requests too. Of hosts that boot systemd it also has each reset: see Fencing.By.
 func (l *Lab) Fencings() ([]Fencing, error) {
 	f, err := os.Open(fencingsFile(l.dir))
 	if errors.Is(err, fs.ErrNotExist) {

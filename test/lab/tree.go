@@ -42,7 +42,12 @@ func Tree(ctx context.Context, suite string, progress func(string), more ...stri
 	if !suiteRule.MatchString(suite) {
 		return "", fmt.Errorf("suite %q: expected the name of a Debian release, such as %s", suite, DefaultSuite())
 	}
-	dir := treeDir(suite, more)
+	b := &treeBuild{suite: suite, more: more, say: quiet(progress)}
+	return b.once(ctx, treeDir(suite, more), b.run)
+}
+
+// once returns dir, and has build make it first when it is not in the cache.
+func (b *treeBuild) once(ctx context.Context, dir string, build func(context.Context) error) (string, error) {
 	if exists(dir) {
 		return dir, nil
 	}
@@ -60,13 +65,16 @@ func Tree(ctx context.Context, suite string, progress func(string), more ...stri
 	if missing := sandboxRequirements(dir); len(missing) > 0 {
 		return "", requirementsError(missing)
 	}
-	b := &treeBuild{suite: suite, dir: dir + ".tmp", more: more, say: quiet(progress)}
-	if err := b.run(ctx); err != nil {
+	b.dir = dir + ".tmp"
+	if err := os.RemoveAll(b.dir); err != nil { // left by an interrupted build
+		return "", err
+	}
+	if err := build(ctx); err != nil {
 		_ = os.RemoveAll(b.dir)
-		return "", fmt.Errorf("making the Debian tree of %s: %w", suite, err)
+		return "", fmt.Errorf("making the Debian tree of %s: %w", b.suite, err)
 	}
 	if err := os.Rename(b.dir, dir); err != nil {
-		return "", fmt.Errorf("making the Debian tree of %s: %w", suite, err)
+		return "", fmt.Errorf("making the Debian tree of %s: %w", b.suite, err)
 	}
 	return dir, nil
 }
@@ -79,9 +87,6 @@ type treeBuild struct {
 
 func (b *treeBuild) run(ctx context.Context) error {
 	start := time.Now()
-	if err := os.RemoveAll(b.dir); err != nil { // left by an interrupted build
-		return err
-	}
 	b.say(fmt.Sprintf("making the Debian tree of %s once, 0.8 GB in %s", b.suite, cacheRoot()))
 	apt := hostAPT(ctx)
 	if err := b.base(ctx, apt); err != nil {
@@ -134,10 +139,14 @@ chroot "$root" apt-get -q clean
 // the tree the host's apt settings. It returns the lent files, which may hold
 // credentials and must not stay.
 func (b *treeBuild) prepare(apt aptSettings) ([]string, error) {
-	files := map[string]string{
+	return b.lend(apt, map[string]string{
 		"usr/sbin/policy-rc.d":                     "#!/bin/sh\nexit 101\n",
 		"etc/postgresql-common/createcluster.conf": "create_main_cluster = false\n",
-	}
+	})
+}
+
+// lend writes files and the host's apt settings into the tree, and returns the paths of the latter.
+func (b *treeBuild) lend(apt aptSettings, files map[string]string) ([]string, error) {
 	lent := map[string]string{"etc/apt/apt.conf.d/99lab-host": apt.acquire}
 	for path, text := range apt.auth {
 		lent["etc/apt/auth.conf.d/"+path] = text

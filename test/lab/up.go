@@ -26,7 +26,7 @@ func Up(ctx context.Context, cfg Config, progress func(string)) (*Lab, error) {
 	if missing := Requirements(); len(missing) > 0 {
 		return nil, requirementsError(missing)
 	}
-	tree, err := treeFor(ctx, cfg, progress)
+	p, err := planFor(ctx, cfg, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -35,7 +35,7 @@ func Up(ctx context.Context, cfg Config, progress func(string)) (*Lab, error) {
 		return nil, err
 	}
 	defer lock.unlock()
-	l, err := newLab(cfg, tree, progress)
+	l, err := newLab(p, progress)
 	if err != nil {
 		return nil, err
 	}
@@ -43,6 +43,19 @@ func Up(ctx context.Context, cfg Config, progress func(string)) (*Lab, error) {
 		return nil, l.failed(err, lock)
 	}
 	return l, nil
+}
+
+// planFor makes the trees that a lab needs, and returns what of its plan follows from them.
+func planFor(ctx context.Context, cfg Config, progress func(string)) (plan, error) {
+	if cfg.Systemd != "" {
+		return planHosts(ctx, cfg, progress)
+	}
+	tree, err := treeFor(ctx, cfg, progress)
+	if err != nil {
+		return plan{}, err
+	}
+	facts, err := readFacts(tree)
+	return plan{Config: cfg, Tree: tree, Facts: facts}, err
 }
 
 func treeFor(ctx context.Context, cfg Config, progress func(string)) (string, error) {
@@ -64,20 +77,18 @@ func lockLab(ctx context.Context, name string) (*fileLock, error) {
 var ErrExists = errors.New("is there already")
 
 // newLab writes down what is going to be made, before any of it is.
-func newLab(cfg Config, tree string, progress func(string)) (*Lab, error) {
+func newLab(p plan, progress func(string)) (*Lab, error) {
+	cfg := p.Config
 	dir := stateDir(cfg.Name)
 	if exists(planFile(dir)) {
 		return nil, fmt.Errorf("a lab called %s %w (in %s): take it down first, or choose another name", cfg.Name, ErrExists, dir)
-	}
-	facts, err := readFacts(tree)
-	if err != nil {
-		return nil, err
 	}
 	cg, err := cgroupDir(cfg.Name)
 	if err != nil {
 		return nil, err
 	}
-	l := &Lab{dir: dir, plan: plan{Config: cfg, Tree: tree, Cgroup: cg, Facts: facts, Made: time.Now().UTC()}, say: quiet(progress)}
+	p.Cgroup, p.Made = cg, time.Now().UTC()
+	l := &Lab{dir: dir, plan: p, say: quiet(progress)}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, err
 	}
@@ -107,8 +118,7 @@ func (l *Lab) failed(cause error, lock *fileLock) error {
 
 // build makes the parts in the order in which they need each other.
 func (l *Lab) build(ctx context.Context) error {
-	steps := []step{{"nodes", l.startNodes}, {"PostgreSQL", l.setUpPostgres}}
-	for _, s := range append(steps, l.system().steps(l)...) {
+	for _, s := range l.steps() {
 		start := time.Now()
 		if err := s.do(ctx); err != nil {
 			return fmt.Errorf("bringing up the lab %s, step %s: %w", l.plan.Config.Name, s.name, err)
@@ -118,7 +128,15 @@ func (l *Lab) build(ctx context.Context) error {
 	return nil
 }
 
-func (l *Lab) startNodes(ctx context.Context) error {
+func (l *Lab) steps() []step {
+	if l.plan.systemd() {
+		return []step{{"boot", l.bootHosts}, {"equip", l.equipHosts}}
+	}
+	return append([]step{{"nodes", l.startNodes}, {"PostgreSQL", l.setUpPostgres}}, l.system().steps(l)...)
+}
+
+// startSwitches makes what is around the machines: the lab's directories, the network switch and the power switch.
+func (l *Lab) startSwitches(ctx context.Context) error {
 	if err := errors.Join(os.MkdirAll(filepath.Join(l.dir, "bin"), 0o755), os.MkdirAll(sharedDir(l.dir), 0o755)); err != nil {
 		return err
 	}
@@ -133,11 +151,17 @@ func (l *Lab) startNodes(ctx context.Context) error {
 			return err
 		}
 	}
-	net := network{l.plan.Config.Name}
-	if err := net.makeSwitch(ctx); err != nil {
+	if err := (network{l.plan.Config.Name}).makeSwitch(ctx); err != nil {
 		return err
 	}
-	if err := l.startPowerd(); err != nil {
+	return l.startPowerd()
+}
+
+func (l *Lab) startNodes(ctx context.Context) error {
+	if err := l.startSwitches(ctx); err != nil {
+		return err
+	}
+	if err := (network{l.plan.Config.Name}).makeClient(ctx); err != nil {
 		return err
 	}
 	return each(l.plan.machines(), func(n Node) error {
@@ -169,7 +193,8 @@ func (l *Lab) startPowerd() error {
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Dir = "/"
 	cmd.SysProcAttr.UseCgroupFD, cmd.SysProcAttr.CgroupFD = true, int(fd.Fd())
-	return startAndAwaitReady(cmd, cmd.Start, 10*time.Second)
+	_, err = startAndAwaitReady(cmd, cmd.Start, 10*time.Second)
+	return err
 }
 
 // equip writes a node's configuration.

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -33,10 +34,11 @@ var interrupted context.Context
 
 // Bounds, several times what things take on a quiet machine.
 const (
-	testBound  = time.Hour
-	stateBound = 3 * time.Minute
-	askBound   = time.Minute
-	lookEvery  = 300 * time.Millisecond
+	testBound     = time.Hour
+	stateBound    = 3 * time.Minute
+	askBound      = time.Minute
+	terminalBound = 15 * time.Minute // the installation of the packages is the longest
+	lookEvery     = 300 * time.Millisecond
 
 	// A node that is back before its fencing was reported takes itself for fenced, and leaves. Real ones take longer.
 	reboot = 12 * time.Second
@@ -67,27 +69,34 @@ type reader struct {
 	last step              // that block
 }
 
-// newReader brings up a lab of its own.
-func newReader(t *testing.T, suffix string, config lab.Config) *reader {
-	t.Setenv("PGPASSWORD", password) // for the lab's own questions to the databases
+// inLab is a reader in a lab of its own, which ends with the test.
+func inLab(t *testing.T, suffix string, config lab.Config) *reader {
 	ctx, cancel := context.WithTimeout(interrupted, testBound)
 	t.Cleanup(cancel)
-	agent, err := filepath.Abs("../../bin/pgsqlms")
-	require.NoError(t, err)
-	require.FileExists(t, agent, `the agent is not built: run "make build"`)
 	name := os.Getenv("PGSQLMS_LAB")
 	if name == "" {
 		name = fmt.Sprintf("p%d", os.Getpid()%1_000_000)
 	}
 	config.Name, config.FenceReboot = name+suffix, reboot
 	config.Tied = os.Getenv("KEEP") == ""
-	if config.Agent == "" {
-		config.Agent = agent
-	}
 	l, err := lab.Up(ctx, config, nil)
 	require.NoError(t, err)
 	r := &reader{Lab: l, t: t, ctx: ctx}
 	t.Cleanup(r.end)
+	return r
+}
+
+// newReader brings up a lab whose nodes have stand-ins.
+func newReader(t *testing.T, suffix string, config lab.Config) *reader {
+	t.Setenv("PGPASSWORD", password) // for the lab's own questions to the databases
+	agent, err := filepath.Abs("../../bin/pgsqlms")
+	require.NoError(t, err)
+	require.FileExists(t, agent, `the agent is not built: run "make build"`)
+	if config.Agent == "" {
+		config.Agent = agent
+	}
+	r := inLab(t, suffix, config)
+	l := r.Lab
 	r.pair = []string{"pgsql-ip", lab.VIPResource, "192.0.2.10", l.VIP(), "192.0.2.11", strings.Replace(l.VIP(), ".100", ".101", 1),
 		"qnetd.example.com", "n3", "backup.example.com", "n4",
 		"fence_ipmilan params ip=10.0.0.1 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab params",
@@ -221,6 +230,9 @@ func (r *reader) shows(text string) error {
 // run runs a block. A question is asked again for a while: on a busy machine Pacemaker's tools may take longer than it waits.
 func (r *reader) run(s step) error {
 	r.said, r.last = "", s
+	if s.together {
+		return r.runTogether(s)
+	}
 	for _, node := range s.words {
 		said, err := r.block(node, s)
 		for end := time.Now().Add(askBound); s.asks && err != nil && time.Now().Before(end) && r.ctx.Err() == nil; {
@@ -234,13 +246,38 @@ func (r *reader) run(s step) error {
 	return nil
 }
 
+func (r *reader) runTogether(s step) error {
+	said, errs := make([]string, len(s.words)), make([]error, len(s.words))
+	var all sync.WaitGroup
+	for i, node := range s.words {
+		all.Go(func() { said[i], errs[i] = r.block(node, s) })
+	}
+	all.Wait()
+	r.said = strings.Join(said, "")
+	return errors.Join(errs...)
+}
+
 func (r *reader) block(node string, s step) (string, error) {
 	o := lab.ExecOptions{Dir: "/root", Stdin: strings.NewReader(s.typed), Env: []string{"HOME=/root", "COLUMNS=120"}}
-	res, err := r.Exec(r.ctx, node, o, "/bin/sh", "-ec", r.here.Replace(s.script))
+	res, err := r.enter(node, o, s.answers, "/bin/sh", "-ec", r.here.Replace(s.script))
 	if err == nil && res.Code != s.code {
 		err = fmt.Errorf("on %s: exit code %d, expected %d:\n%s%s", node, res.Code, s.code, res.Stdout, res.Stderr)
 	}
 	return res.Stdout + res.Stderr, err
+}
+
+// enter runs a command, on a terminal if it has prompts to be answered. A prompt that nobody answers waits until the bound.
+func (r *reader) enter(node string, o lab.ExecOptions, answers []answer, argv ...string) (lab.Result, error) {
+	if len(answers) == 0 {
+		return r.Exec(r.ctx, node, o, argv...)
+	}
+	var typed []lab.Answer
+	for _, a := range answers {
+		typed = append(typed, lab.Answer{Prompt: a.prompt, Line: a.line})
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, terminalBound)
+	defer cancel()
+	return r.Converse(ctx, node, o, typed, argv...)
 }
 
 func (r *reader) copy(from, path string, to []string) error {
@@ -256,7 +293,8 @@ func (r *reader) copy(from, path string, to []string) error {
 // fault lets something befall a node. "busy" is none, but what a lab needs: each node takes the whole machine's load for its
 // own, and would do one thing after the other. Nor is "home": it gives the node the primary's role, for a second fault.
 func (r *reader) fault(what, node string) error {
-	faults := map[string]func(context.Context, string) error{"cut": r.cut, "heal": r.Heal, "busy": r.standsLoad, "home": r.takesRole, "lose": r.KillNode}
+	faults := map[string]func(context.Context, string) error{"cut": r.cut, "heal": r.Heal, "busy": r.standsLoad, "home": r.takesRole, "lose": r.KillNode,
+		"pull": r.PullCord, "plug": r.PlugCord, "freeze": r.Freeze}
 	do, ok := faults[what]
 	if !ok {
 		return fmt.Errorf("no fault %q", what)

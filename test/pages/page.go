@@ -19,7 +19,14 @@ type step struct {
 	code   int
 	typed  string
 	asks   bool // changes nothing, so it may be asked again
+	// answers are typed on a terminal, in which the block then runs.
+	answers []answer
+	// together says that the block runs on all its nodes at the same time.
+	together bool
 }
+
+// answer is a line that is typed when its prompt has appeared.
+type answer struct{ prompt, line string }
 
 // kinds are the comments that the test knows.
 var kinds = []string{"on", "until", "shows", "fault", "copy", "same"}
@@ -74,6 +81,12 @@ func parseStep(kind, rest string, after []string) (step, error) {
 func (s step) parseOn(rest string, after []string) (step, error) {
 	nodes, more, _ := strings.Cut(rest, ", ")
 	s.words = strings.Fields(nodes)
+	if rest, ok := strings.CutPrefix(more, "together"); ok {
+		s.together, more = true, strings.TrimPrefix(rest, ", ")
+	}
+	if list, ok := strings.CutPrefix(more, "answering "); ok {
+		s.answers, more = parseAnswers(list)
+	}
 	if typed, ok := strings.CutPrefix(more, "typing "); ok {
 		text, err := strconv.Unquote(`"` + typed + `"`)
 		if err != nil {
@@ -94,13 +107,26 @@ func (s step) parseOn(rest string, after []string) (step, error) {
 	s.script = block(after)
 	switch {
 	case more != "":
-		return s, fmt.Errorf("%q, expected typing, asking or exit", more)
+		return s, fmt.Errorf("%q, expected together, answering, typing, asking or exit", more)
 	case len(s.words) == 0:
 		return s, fmt.Errorf("no node is named")
 	case s.script == "":
 		return s, fmt.Errorf("no indented block follows")
 	}
 	return s, nil
+}
+
+var firstAnswer = regexp.MustCompile(`^"([^"]+)" ([^,]+)(?:, |$)`)
+
+// parseAnswers reads `"prompt" line, "prompt" line`, and returns what follows.
+func parseAnswers(list string) (answers []answer, rest string) {
+	for {
+		m := firstAnswer.FindStringSubmatch(list)
+		if m == nil {
+			return answers, list
+		}
+		answers, list = append(answers, answer{m[1], m[2]}), list[len(m[0]):]
+	}
 }
 
 // block is the indented text at the beginning of the lines.

@@ -41,6 +41,15 @@ func TestParse(t *testing.T) {
 	}
 }
 
+func TestParseAnswers(t *testing.T) {
+	steps, err := parse(`<!-- on n1 n2, together, answering "New password:" a b, "yes, or no:" no, exit 1 -->` + "\n    one\n")
+	require.NoError(t, err)
+	assert.Equal(t, []step{{line: 1, kind: "on", words: []string{"n1", "n2"}, script: "one\n", code: 1, together: true,
+		answers: []answer{{"New password:", "a b"}, {"yes, or no:", "no"}}}}, steps)
+	_, err = parse("<!-- on n1, answering yes -->\n    one\n")
+	assert.Error(t, err, "an answer without its prompt")
+}
+
 func TestPagesCanBeTried(t *testing.T) {
 	for _, name := range tried {
 		steps, err := parse(read(t, "docs/"+name))

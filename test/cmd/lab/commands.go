@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -41,6 +42,9 @@ func init() { // refers to functions that use it
 		"sql":       {"NODE query", 2, sql, nil},
 		"kill-node": {"NODE", 1, onNode((*lab.Lab).KillNode), nil},
 		"boot":      {"NODE", 1, onNode((*lab.Lab).Boot), nil},
+		"pull-cord": {"NODE", 1, onNode((*lab.Lab).PullCord), nil},
+		"plug-cord": {"NODE", 1, onNode((*lab.Lab).PlugCord), nil},
+		"put":       {"FILE ...", -1, put, nil},
 		"kill-pg":   {"NODE", 1, onNode((*lab.Lab).KillPostgres), nil},
 		"cut":       {"NODE", 1, cut, cutFlags},
 		"heal":      {"NODE", 1, onNode((*lab.Lab).Heal), nil},
@@ -52,7 +56,7 @@ func init() { // refers to functions that use it
 		"logs":      {"DIR", 1, logs, nil},
 		"measure":   {"NODE -- command ...", -2, measure, measureFlags},
 		"sandbox":   {"-- command ...", -1, sandbox, sandboxFlags},
-		"tree":      {"", 0, tree, suiteFlag},
+		"tree":      {"", 0, tree, treeFlags},
 		"doctor":    {"", 0, doctor, nil},
 	}
 }
@@ -61,15 +65,32 @@ func upFlags(c *call) {
 	o := &c.opts.cfg
 	c.fs.IntVar(&o.Nodes, "nodes", 3, "number of nodes")
 	c.fs.StringVar(&o.Agent, "agent", lab.AgentPAF, "agent under test: a file, or a packaged system: "+strings.Join(lab.PackagedAgents(), ", "))
+	c.fs.BoolFunc("systemd", "hosts that boot systemd, with Debian's packages installed and nothing set up", hosts(o, lab.HostsInstalled))
+	c.fs.BoolFunc("systemd-bare", "such hosts without those packages, which are in apt's cache", hosts(o, lab.HostsBare))
 	c.fs.BoolVar(&o.Sync, "sync", false, "synchronous replication")
 	c.fs.BoolVar(&o.NoSync, "no-fsync", false, "PostgreSQL with fsync off")
 	c.fs.BoolVar(&o.NoResources, "no-resources", false, "a cluster with a fence device only")
 	c.fs.BoolVar(&o.Keep, "keep", false, "leave a lab that failed to come up as it is")
 	c.fs.DurationVar(&o.Token, "token", time.Second, "corosync's token timeout")
-	c.fs.DurationVar(&o.FenceReboot, "reboot", 3*time.Second, "time without power after a fencing; negative: for ever")
+	c.fs.DurationVar(&o.FenceReboot, "reboot", 0, "time without power after a fencing; 0: 3 s, with systemd 10 s; negative: for ever")
 	c.fs.Func("param", "parameter of the PostgreSQL resource, name=value; may be repeated", pairs(&o.Params))
 	c.fs.Func("pgconf", "setting of PostgreSQL, name=value; may be repeated", pairs(&o.PGConf))
 	suiteFlag(c)
+}
+
+func hosts(cfg *lab.Config, kind lab.Hosts) func(string) error {
+	return func(value string) error {
+		on, err := strconv.ParseBool(value)
+		if on {
+			cfg.Systemd = kind
+		}
+		return err
+	}
+}
+
+func treeFlags(c *call) {
+	suiteFlag(c)
+	c.fs.BoolFunc("systemd", "the trees of the hosts that boot systemd", hosts(&c.opts.cfg, lab.HostsInstalled))
 }
 
 func suiteFlag(c *call) {
@@ -197,6 +218,8 @@ func printStatus(ctx context.Context, l *lab.Lab) error {
 
 func power(n lab.NodeStatus) string {
 	switch {
+	case n.Starting:
+		return "starting"
 	case !n.Powered:
 		return "off"
 	case n.Frozen:
@@ -299,6 +322,15 @@ func sql(ctx context.Context, c *call) error {
 	return err
 }
 
+// put copies files into root's home directory on all nodes.
+func put(_ context.Context, c *call) error {
+	l, err := lab.Open(c.name)
+	if err != nil {
+		return err
+	}
+	return l.PutFiles(c.args...)
+}
+
 func logs(_ context.Context, c *call) error {
 	l, err := lab.Open(c.name)
 	if err != nil {
@@ -337,6 +369,13 @@ func sandbox(ctx context.Context, c *call) error {
 }
 
 func tree(ctx context.Context, c *call) error {
+	if c.opts.cfg.Systemd != "" {
+		dirs, err := lab.HostTrees(ctx, c.opts.cfg.Suite, say(time.Now()))
+		if err == nil {
+			fmt.Println(strings.Join(dirs, "\n"))
+		}
+		return err
+	}
 	dir, err := lab.Tree(ctx, c.opts.cfg.Suite, say(time.Now()))
 	if err == nil {
 		fmt.Println(dir)

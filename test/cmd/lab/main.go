@@ -20,11 +20,14 @@ const usage = `lab runs a real Pacemaker cluster with PostgreSQL on this machine
   lab status                every node's power, role, replication, score and address; failed actions, fencings
   lab exec NODE -- CMD      run a command in a node (-u postgres for another user)
   lab shell NODE            a shell in a node
+  lab put FILE ...          copy files into /root on all nodes
   lab sql NODE QUERY        ask a node's database
 
   lab kill-pg NODE          kill -9 the postmaster and its children
   lab kill-node NODE        take the power away
   lab boot NODE             give the power back
+  lab pull-cord NODE        with up --systemd: take the power from the node and its BMC
+  lab plug-cord NODE        give it back to both
   lab cut NODE              pull the cable (-silent: the carrier stays; -corosync: only Corosync's network)
   lab heal NODE             put the cable back
   lab freeze NODE           stop all that runs in the node

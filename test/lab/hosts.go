@@ -1,0 +1,165 @@
+package lab
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Hosts says what is on nodes that boot systemd.
+type Hosts string
+
+const (
+	// HostsBare are servers as Debian's installer leaves them. The packages for a cluster are in apt's cache.
+	HostsBare Hosts = "bare"
+	// HostsInstalled are those after "apt-get install pacemaker pcs sbd fence-agents postgresql ipmitool": Debian's example
+	// cluster runs on each, and an instance of PostgreSQL.
+	HostsInstalled Hosts = "installed"
+)
+
+// The addresses of hosts that boot systemd are those of the documentation.
+const (
+	hostPrefix = "192.0.2."
+	hostVIP    = hostPrefix + "10"
+	bmcPrefix  = "10.0.0."
+)
+
+var hostClient = Node{Name: Client, ID: 190, Addr: hostPrefix + "200"}
+
+// firmwareTime is how long a host takes from a reset to its boot. A node that is back before its fencing was reported takes
+// itself for fenced, and leaves the cluster.
+const firmwareTime = 10 * time.Second
+
+func hostsOf(n int) []Node {
+	nodes := nodesOf(n)
+	for i := range nodes {
+		nodes[i].Addr = fmt.Sprintf("%s%d", hostPrefix, nodes[i].ID)
+	}
+	return nodes
+}
+
+// hosts are the machines that boot systemd: the nodes and the client.
+func (p plan) hosts() []Node { return append(p.nodes(), hostClient) }
+
+func (p plan) bootsSystemd(machine string) bool {
+	return p.systemd() && slices.ContainsFunc(p.hosts(), func(n Node) bool { return n.Name == machine })
+}
+
+func (c Config) validateHosts() error {
+	switch {
+	case !slices.Contains([]Hosts{"", HostsBare, HostsInstalled}, c.Systemd):
+		return fmt.Errorf("hosts %q: expected %s or %s", c.Systemd, HostsBare, HostsInstalled)
+	case c.Systemd == "" && len(c.Files) > 0:
+		return errors.New("files are put on hosts that boot systemd only")
+	case c.Systemd != "" && c.Agent != AgentPAF:
+		return fmt.Errorf("agent %s: the lab installs none on hosts that boot systemd; put the package there", c.Agent)
+	}
+	for _, file := range c.Files {
+		if _, err := os.Stat(file); err != nil {
+			return fmt.Errorf("file for the hosts: %w", err)
+		}
+	}
+	return nil
+}
+
+func planHosts(ctx context.Context, cfg Config, progress func(string)) (plan, error) {
+	if _, err := HostTrees(ctx, cfg.Suite, progress); err != nil {
+		return plan{}, err
+	}
+	p := plan{Config: cfg, Tree: installedTree.dir(cfg.Suite), ClientTree: clientTree.dir(cfg.Suite)}
+	facts, err := readFacts(p.Tree) // a bare host has the same in apt's cache
+	p.Facts = facts
+	if cfg.Systemd == HostsBare {
+		p.Tree = serverTree.dir(cfg.Suite)
+	}
+	return p, err
+}
+
+// bootHosts powers all machines for the first time.
+func (l *Lab) bootHosts(ctx context.Context) error {
+	if err := l.startSwitches(ctx); err != nil {
+		return err
+	}
+	if err := errors.Join(each(l.plan.machines(), l.name), l.Boot(ctx, Client)); err != nil {
+		return err
+	}
+	if err := l.installWatchdogs(ctx); err != nil { // before the nodes boot: sbd may start then
+		return err
+	}
+	if err := each(l.plan.machines(), func(n Node) error { return l.Boot(ctx, n.Name) }); err != nil {
+		return err
+	}
+	return each(l.plan.hosts(), func(n Node) error { return l.AwaitBoot(ctx, n.Name) })
+}
+
+// name writes a machine's own name and those of the others to its disk, as an installer does.
+func (l *Lab) name(n Node) error {
+	hosts := "127.0.0.1 localhost\n::1 localhost\n"
+	for _, other := range l.plan.hosts() {
+		hosts += other.Addr + " " + other.Name + "\n"
+	}
+	return errors.Join(l.writeToDisk(n, "/etc/hosts", []byte(hosts)), l.writeToDisk(n, "/etc/hostname", []byte(n.Name+"\n")))
+}
+
+// writeToDisk writes a file of a machine that has no power.
+func (l *Lab) writeToDisk(n Node, path string, b []byte) error {
+	path = l.LogFile(n.Name, path)
+	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+		return err
+	}
+	return os.WriteFile(path, b, 0o644)
+}
+
+// AwaitBoot waits until a host has power and its systemd has started all that it starts at boot, with success or not.
+func (l *Lab) AwaitBoot(ctx context.Context, node string) error {
+	return Await(ctx, l.plan.Config.ReadyTimeout, 200*time.Millisecond, func(ctx context.Context) error {
+		res, err := l.Exec(ctx, node, ExecOptions{}, "systemctl", "is-system-running", "--wait")
+		if state := strings.TrimSpace(res.Stdout); err == nil && state != "running" && state != "degraded" {
+			return fmt.Errorf("systemd on %s has not finished its boot: %s %s", node, state, res.Stderr)
+		}
+		return err
+	})
+}
+
+// equipHosts does what is left to do after the first boot.
+func (l *Lab) equipHosts(ctx context.Context) error {
+	if err := errors.Join(l.shareSSHKey(ctx), l.PutFiles(l.plan.Config.Files...)); err != nil {
+		return err
+	}
+	return l.eachNode(func(n Node) error {
+		if l.plan.Config.Systemd == HostsInstalled { // as the package of PostgreSQL does
+			version := fmt.Sprint(l.PGVersion())
+			if _, err := l.Run(ctx, n.Name, "pg_createcluster", "--start", version, "main"); err != nil {
+				return err
+			}
+		}
+		return l.awaitBMC(ctx, n)
+	})
+}
+
+// shareSSHKey lets root log in from each host to each other one. All have the tree's host key.
+func (l *Lab) shareSSHKey(ctx context.Context) error {
+	const script = `cd /root/.ssh
+ssh-keygen -q -N '' -t ed25519 -f id_ed25519
+cp id_ed25519.pub authorized_keys
+echo "* $(cat /etc/ssh/ssh_host_ed25519_key.pub)" >known_hosts`
+	if _, err := l.Run(ctx, Client, "sh", "-ec", "mkdir -p -m 0700 /root/.ssh\n"+script); err != nil {
+		return err
+	}
+	for _, name := range []string{"id_ed25519", "id_ed25519.pub", "authorized_keys", "known_hosts"} {
+		path := "/root/.ssh/" + name
+		text, err := l.ReadFile(Client, path)
+		if err != nil {
+			return err
+		}
+		if err := l.eachNode(func(n Node) error { return l.WriteFile(n.Name, path, text, 0o600, "") }); err != nil {
+			return err
+		}
+	}
+	return nil
+}

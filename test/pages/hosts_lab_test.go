@@ -1,0 +1,27 @@
+//go:build lab
+
+package pages
+
+import (
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
+)
+
+// packageOnPages is what the pages call the built package.
+const packageOnPages = "pgsqlms_VERSION_amd64.deb"
+
+// newHosts is a reader at three hosts that boot systemd, with the built package in root's home directory.
+func newHosts(t *testing.T, suffix string, hosts lab.Hosts) *reader {
+	packages, err := filepath.Glob(root + "/dist/pgsqlms_*_" + runtime.GOARCH + ".deb")
+	require.NoError(t, err)
+	require.Len(t, packages, 1, `expected one package in dist: run "make packages"`)
+	r := inLab(t, suffix, lab.Config{Systemd: hosts, Files: packages})
+	r.here = strings.NewReplacer(packageOnPages, filepath.Base(packages[0]))
+	return r
+}
