@@ -5,18 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pattern"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/probe"
+	"pgsqlms/internal/systemd"
 )
 
 // checkWait limits the queries that follow the survey. A healthy cluster needs a tenth of it.
@@ -125,11 +123,8 @@ func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version strin
 // ErrNoSystemd means that it is unknown which services start at boot.
 var ErrNoSystemd = errors.New("systemd does not run here")
 
-// HasSystemd reports whether systemd runs here, see sd_booted(3).
-func HasSystemd() bool {
-	_, err := os.Stat("/run/systemd/system")
-	return err == nil
-}
+// HasSystemd reports whether systemd runs here.
+func HasSystemd() bool { return systemd.Booted() }
 
 // enabledUnits asks systemd about the services under which Debian's and PostgreSQL's own
 // packages start an instance at boot.
@@ -176,28 +171,13 @@ func unitState(unit string, r command.Result) (string, error) {
 // packages use it for an unversioned instance.
 const allUnit = "postgresql.service"
 
-// debianName matches an instance's name in the two paths where Debian's packages have it: /etc/postgresql/MAJOR/NAME and
-// /var/lib/postgresql/MAJOR/NAME.
-var debianName = pattern.New(`/postgresql/(\d+)/([\w.-]+)(?:/|$)`)
-
 // unitsOf returns the services that could start an instance. A major version of 0 means unknown.
 func unitsOf(major int, dataDir, startOpts string) []string {
 	units := []string{allUnit}
 	if major == 0 {
 		return units
 	}
-	return append(units, fmt.Sprintf("postgresql-%d.service", major), fmt.Sprintf("postgresql@%d-%s.service", major, debianInstance(major, dataDir, startOpts)))
-}
-
-// debianInstance returns the name that Debian's packages have for an instance. It comes from the path of the configuration or
-// the data, and defaults to main.
-func debianInstance(major int, dataDir, startOpts string) string {
-	for _, place := range []string{startOpts, dataDir} {
-		if m := debianName.FindStringSubmatch(place); m != nil && m[1] == strconv.Itoa(major) {
-			return m[2]
-		}
-	}
-	return "main"
+	return append(units, fmt.Sprintf("postgresql-%d.service", major), fmt.Sprintf("postgresql@%d-%s.service", major, systemd.DebianInstance(major, startOpts, dataDir)))
 }
 
 // EnabledAtBoot returns the units that systemd starts at boot. Debian's generator marks an instance with "auto" in its start.conf

@@ -50,13 +50,10 @@ func instanceMounts(ctx context.Context, i Instance) ([]systemd.Mount, error) {
 	return systemd.System.MountsOf(ctx, dirs)
 }
 
-// debianConfigs is where Debian's packages keep the configuration of their instances, in MAJOR/NAME.
-const debianConfigs = "/etc/postgresql"
-
 // startsManually reports whether an instance's start.conf keeps Debian's postgresql.service from starting it. If the file
 // cannot be read, the service may start the instance.
 func startsManually(ctx context.Context, i Instance, major int) bool {
-	path := filepath.Join(debianConfigs, strconv.Itoa(major), debianInstance(major, i.DataDir, i.startOpts), "start.conf")
+	path := filepath.Join(systemd.DebianConfigs, strconv.Itoa(major), systemd.DebianInstance(major, i.startOpts, i.DataDir), "start.conf")
 	text, err := look(ctx, i, func(*pg.Instance) ([]byte, error) { return safefile.ReadAs(i.User, path, maxStartConf) })
 	return err == nil && isManual(string(text))
 }

@@ -3,6 +3,7 @@ package systemd
 import (
 	"context"
 	"fmt"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -12,6 +13,12 @@ import (
 
 // Pacemaker is the service in which the agent, and every postmaster that it launches, runs.
 const Pacemaker = "pacemaker.service"
+
+// Booted reports whether systemd runs here, see sd_booted(3).
+func Booted() bool {
+	_, err := os.Stat("/run/systemd/system")
+	return err == nil
+}
 
 // Systemctl is the path of the program by which systemd is asked.
 type Systemctl string

@@ -52,7 +52,7 @@ var mayImport = map[string][]string{
 	},
 	"internal/pg/rejoin": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords",
-		"internal/command", "internal/pattern",
+		"internal/command", "internal/pattern", "internal/pg/volumes",
 	},
 	"internal/pg/conninfo":   {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern"},
 	"internal/pg/process":    {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},
@@ -66,7 +66,7 @@ var mayImport = map[string][]string{
 
 	"internal/crm": {"internal/ocf", "internal/command", "internal/pattern"},
 
-	"internal/systemd": {"internal/command"},
+	"internal/systemd": {"internal/command", "internal/pattern"},
 
 	"internal/parameters": {"internal/ocf", "metadata"},
 

@@ -17,6 +17,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/wal"
 )
 
@@ -614,12 +615,12 @@ func TestRealDataDirStateOfMounts(t *testing.T) {
 		require.ErrorIs(t, r.Drop(), ErrMounted)
 		require.DirExists(t, s.file("data"))
 	}
-	fstab, err := os.ReadFile(fstabPath) // of a throw-away root
+	fstab, err := os.ReadFile(volumes.FstabPath) // of a throw-away root
 	if err != nil {
 		require.ErrorIs(t, err, os.ErrNotExist)
 	}
-	t.Cleanup(func() { _ = os.WriteFile(fstabPath, fstab, 0o644) })
-	require.NoError(t, os.WriteFile(fstabPath, append(fstab, "\n/dev/sdx "+s.data("pg_wal")+" xfs defaults 0 2\n"...), 0o644))
+	t.Cleanup(func() { _ = os.WriteFile(volumes.FstabPath, fstab, 0o644) })
+	require.NoError(t, os.WriteFile(volumes.FstabPath, append(fstab, "\n/dev/sdx "+s.data("pg_wal")+" xfs defaults 0 2\n"...), 0o644))
 	p, err := Of(s.Instance).State(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, []string{s.data("pg_wal")}, p.Unmounted)

@@ -16,6 +16,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/volumes"
 )
 
 // DataDirState is what a rejoin finds in and around a data directory. Sizes are in bytes.
@@ -82,7 +83,7 @@ func (d *DataDir) dataDirState(ctx context.Context, mounted []string, fstab stri
 	}
 	p.Free = s.Bavail * uint64(max(s.Bsize, 0))
 	p.Mounted, p.MountedWork = within(mounted, p.DataDir), within(mounted, p.Work)
-	p.Unmounted = unmounted(fstab, mounted, p.DataDir)
+	p.Unmounted = volumes.Unmounted(fstab, mounted, p.DataDir)
 	found, err := contentsOf(p.DataDir)
 	if err != nil {
 		p.Exists = true // though not as a readable directory
