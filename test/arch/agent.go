@@ -32,7 +32,7 @@ var agentFloors = [][]string{
 // belowAgent are the other packages of ours that the agent's may import.
 var belowAgent = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
-	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background",
+	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background", "internal/pg/volumes",
 }
 
 // mayImportInAgent returns what a package of the agent may import, and whether it has a floor.

@@ -57,7 +57,7 @@ var mayImport = map[string][]string{
 	"internal/pg/conninfo":   {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern"},
 	"internal/pg/process":    {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},
 	"internal/pg/walfile":    {"internal/pg/safefile", "internal/wal"},
-	"internal/pg/volumes":    {"internal/pg/safefile", "internal/command"},
+	"internal/pg/volumes":    {"internal/pg/safefile", "internal/command", "internal/systemd"},
 	"internal/pg/safefile":   {"internal/command"},
 	"internal/pg/serverlog":  {"internal/command"},
 	"internal/pg/shellwords": nil,

@@ -125,6 +125,12 @@ var (
 		Text: ocf.AfterCause + "the data directory cannot be used",
 		Help: "set pgdata (and datadir, when data_directory differs) to the directory that holds PG_VERSION",
 	})
+	DataNotMounted = register(ocf.Reason{
+		Name: "data-not-mounted", Code: ocf.ErrArgs,
+		Text: "nothing is mounted on %s, expected a volume there by fstab or a mount unit",
+		Help: "mount it, then crm_resource --cleanup -r RESOURCE; so that Pacemaker waits for it at boot, " +
+			"add RequiresMountsFor= with that path under [Unit] with systemctl edit pacemaker.service",
+	})
 	DataDirSetting = register(ocf.Reason{
 		Name: "data-directory-setting", Code: ocf.ErrArgs,
 		Text: "data_directory in PostgreSQL's configuration is %q, expected %q, as parameter datadir or pgdata says",

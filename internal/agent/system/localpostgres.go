@@ -2,8 +2,10 @@ package system
 
 import (
 	"context"
+	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/wal"
 )
 
@@ -31,6 +33,16 @@ func (l localPostgres) Launch(ctx context.Context) (Launched, error) {
 		return nil, err
 	}
 	return server, nil
+}
+
+// volumeWait limits the query to systemd, which only improves an exit reason.
+const volumeWait = time.Second
+
+func (l localPostgres) MissingVolume() string {
+	ctx, cancel := context.WithTimeout(context.Background(), volumeWait)
+	defer cancel()
+	c := l.Config()
+	return volumes.Missing(ctx, c.User, c.DataDir, c.PGData)
 }
 
 func (l localPostgres) Watch() (Watched, error) {

@@ -61,6 +61,7 @@ type DataDirectory interface {
 	CheckWritable() error
 	FileType(path string) (fs.FileMode, error)
 	IsDataDir(path string) (bool, error)
+	MissingVolume() (mountPoint string) // see volumes.Missing
 }
 
 // Postmaster starts, inspects and signals the server's processes.

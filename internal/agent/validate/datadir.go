@@ -28,13 +28,31 @@ func (v *Validator) checkData(context.Context) error { return v.checkDataDir() }
 
 func (v *Validator) checkDataDir() error {
 	err := v.db.CheckDataDir()
-	switch {
-	case err == nil:
+	if err == nil {
 		return nil
-	case errors.Is(err, pg.ErrDataDirAccess):
+	}
+	if refusal := v.checkMounted(err); refusal != nil {
+		return refusal
+	}
+	if errors.Is(err, pg.ErrDataDirAccess) {
 		return reason.DataDirPerm.Because(trimmedError{err, pg.ErrDataDirAccess})
 	}
 	return reason.DataDir.Because(err)
+}
+
+// checkMounted returns the refusal for a missing or empty directory whose volume is not mounted, and otherwise nil. found is
+// what is wrong with the directory. An empty mount point usually belongs to root, and changing its owner would not help.
+func (v *Validator) checkMounted(found error) error {
+	if !errors.Is(found, pg.ErrDataDirMissing) {
+		if v.exists(filepath.Join(v.conf.DataDir, "PG_VERSION")) {
+			return nil
+		}
+		found = fmt.Errorf("%w in %s", pg.ErrVersionMissing, v.conf.DataDir)
+	}
+	if point := v.db.MissingVolume(); point != "" {
+		return reason.DataNotMounted.Because(found, point)
+	}
+	return nil
 }
 
 // checkTemplate refuses a recovery.conf, with which the server would not start, and a template for one, which somebody may

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io/fs"
@@ -41,7 +42,7 @@ func (v *Validator) version() (int, error) {
 	case errors.Is(err, pg.ErrVersionUnsupported):
 		return 0, reason.Version.Because(err, v.conf.BinDir, v.conf.DataDir)
 	}
-	return 0, reason.DataDir.Because(err)
+	return 0, cmp.Or[error](v.checkMounted(err), reason.DataDir.Because(err))
 }
 
 // trimmedError is a cause without the prefix that its exit reason already states. crm_mon shows only the beginning of a reason.

@@ -21,6 +21,7 @@ type Postgres interface {
 	Control(ctx context.Context) (pg.ControlData, error)
 	FileType(path string) (fs.FileMode, error)
 	IsDataDir(path string) (bool, error)
+	MissingVolume() (mountPoint string)
 	Processes() (pg.Processes, error)
 	ReadConninfo(ctx context.Context, text string) (pg.Conninfo, error)
 	SettingOverride(name string) string

@@ -63,6 +63,7 @@ func (i *instance) WithSetting(name, value string) system.Postgres {
 func (i *instance) CheckBinaries() error      { return nil }
 func (i *instance) CheckDataDir() error       { return nil }
 func (i *instance) CheckWritable() error      { return nil }
+func (i *instance) MissingVolume() string     { return "" }
 func (i *instance) Version() (int, error)     { return majorVersion, nil }
 func (i *instance) Replaced() (string, error) { return "", nil }
 
