@@ -51,14 +51,18 @@ bin/pgsqlms:
 # replaced in one step, since Pacemaker may run it at any moment; it takes no notice of names that begin with a dot.
 AGENT_DIR   = $(DESTDIR)$(OCF_ROOT)/resource.d/heartbeat
 COMMAND_DIR = $(DESTDIR)/usr/sbin
+UNIT_DIR    = $(DESTDIR)/usr/lib/systemd/system
 
 .PHONY: install
-install: bin/pgsqlms ## install the agent below $(DESTDIR)/usr/lib/ocf, and a link to it in $(DESTDIR)/usr/sbin
+install: bin/pgsqlms ## install the agent below $(DESTDIR)/usr/lib/ocf, a link to it in $(DESTDIR)/usr/sbin, and a drop-in for Pacemaker's unit
 	install -d -m 0755 "$(AGENT_DIR)"
 	install -m 0755 bin/pgsqlms "$(AGENT_DIR)/.pgsqlms.new"
 	mv -f "$(AGENT_DIR)/.pgsqlms.new" "$(AGENT_DIR)/pgsqlms"
 	install -d -m 0755 "$(COMMAND_DIR)"
 	ln -sfn "$(OCF_ROOT)/resource.d/heartbeat/pgsqlms" "$(COMMAND_DIR)/pgsqlms"
+	install -D -m 0644 packaging/pgsqlms-pacemaker.conf "$(UNIT_DIR)/pacemaker.service.d/10-pgsqlms.conf"
+	install -D -m 0644 packaging/pgsqlms-pacemaker.conf "$(UNIT_DIR)/pacemaker_remote.service.d/10-pgsqlms.conf"
+	[ -n "$(DESTDIR)" ] || sh packaging/postinstall.sh
 
 .PHONY: packages
 packages: $(NFPM) ## make the deb and the rpm for this machine's architecture, in dist/

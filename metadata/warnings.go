@@ -99,6 +99,9 @@ var warnings = []Warning{
 		"`/run/resource-agents` is full or read-only, and pacemaker-attrd does not answer. Until that is repaired, a PostgreSQL that hangs is not noticed"},
 	{[]string{"PostgreSQL's output goes to /dev/null"},
 		"`/var/log/pgsqlms` cannot be written to. PostgreSQL runs, but what it says before its own log begins is lost"},
+	{[]string{"PostgreSQL runs without a setting of its own service"},
+		"The [OOM score or a limit](production.md#limits-of-the-operating-system) could not be read or set. A container often lacks the capability " +
+			"`CAP_SYS_RESOURCE`, which a negative score and a higher hard limit need. Otherwise repair the cause, then `pgsqlms restart NODE`"},
 	{[]string{"PostgreSQL refuses the newest timeline"},
 		"This standby has diverged, and runs only so that it can vote. When there is a primary again, it is stopped, and needs `pgsqlms rejoin`"},
 	{[]string{"removed pg_wal/..., with which PostgreSQL does not start"},

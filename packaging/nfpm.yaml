@@ -59,6 +59,12 @@ contents:
   - src: packaging/pgsqlms-http-source.service
     dst: /usr/lib/systemd/system/pgsqlms-http-source.service
     file_info: {mode: 0644}
+  - src: packaging/pgsqlms-pacemaker.conf
+    dst: /usr/lib/systemd/system/pacemaker.service.d/10-pgsqlms.conf
+    file_info: {mode: 0644}
+  - src: packaging/pgsqlms-pacemaker.conf
+    dst: /usr/lib/systemd/system/pacemaker_remote.service.d/10-pgsqlms.conf
+    file_info: {mode: 0644}
   - src: packaging/pgsqlms-grafana.json
     dst: /usr/share/doc/pgsqlms/grafana.json
     file_info: {mode: 0644}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/limits"
 	"pgsqlms/internal/pg/safefile"
 )
 
@@ -20,6 +21,8 @@ type Launched struct {
 	offset   int64 // where its output starts in the log file
 	began    time.Time
 	logWait  time.Duration // for the logging collector, after the exit
+
+	unapplied []error
 }
 
 // StartupError is the exit of a server, with the reason from its log.
@@ -34,6 +37,9 @@ func (e *StartupError) Unwrap() error { return e.Exit }
 
 // Pid returns the postmaster's process ID.
 func (l *Launched) Pid() int { return l.process.Pid }
+
+// Unapplied returns the OOM score and the limits of PostgreSQL's own service that the server runs without, each with the cause.
+func (l *Launched) Unapplied() []error { return l.unapplied }
 
 // Exited reports whether the server has exited, and how: nil for exit code 0, a StartupError if its log gives a reason. Until
 // then, PostmasterStatus and Connect show its progress. After a failure it waits up to collectorWait for the log to be complete.
@@ -64,6 +70,7 @@ func (l *Launched) Done() <-chan struct{} { return l.process.Done() }
 // input. As the parent, the caller sees at once when the server exits. Its output goes to LogPath, or nowhere: a pipe would be
 // inherited by the server and tie us to its lifetime. It starts in the data directory, where it goes anyway: so Processes finds
 // it early, and for sure once it has a PostmasterStatus. Placeholders left by SkipTimeline are removed first.
+// It gets the OOM score and the limits of PostgreSQL's own service, see package limits.
 func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 	if err := i.removeSkippedTimelines(); err != nil && !errors.Is(err, fs.ErrNotExist) { // the server itself reports a missing pg_wal
 		return nil, err
@@ -81,15 +88,28 @@ func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 		defer log.Close()                   // the server has inherited it by then
 		offset, _ = log.Seek(0, io.SeekEnd) // at worst an earlier start's error is reported
 	}
+	settings, unread := serviceSettings(ctx, i)
 	began := time.Now()
-	process, err := command.Start(ctx, command.Cmd{
+	process, unapplied, err := settings.Start(ctx, command.Cmd{
 		Path: i.cfg.Program("postgres"), Args: args, User: &i.cfg.User, Dir: i.cfg.DataDir,
 		Stdout: log, Stderr: log, Inherited: i.cfg.ServerEnvironment(),
 	})
 	if err != nil {
 		return nil, err
 	}
-	return &Launched{process: process, instance: i, offset: offset, began: began, logWait: collectorWait}, nil
+	if unread != nil {
+		unapplied = append(unapplied, unread)
+	}
+	return &Launched{process: process, instance: i, offset: offset, began: began, logWait: collectorWait, unapplied: unapplied}, nil
+}
+
+// serviceSettings returns what PostgreSQL's own service would set for the postmaster.
+func serviceSettings(ctx context.Context, i *Instance) (limits.Settings, error) {
+	major, err := i.Version()
+	if err != nil {
+		return limits.Settings{}, err
+	}
+	return limits.OfInstance(ctx, major, i.cfg.StartOpts, i.cfg.PGData, i.cfg.DataDir)
 }
 
 // openLog opens LogPath for appending, as the system user.

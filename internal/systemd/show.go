@@ -1,6 +1,7 @@
 package systemd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -68,4 +69,23 @@ func (p Properties) List(name string) (items []string) {
 		items, rest = append(items, item), after
 	}
 	return items
+}
+
+// Assigned returns the sorted names of the settings that the unit's file and its drop-ins assign. systemctl does not tell
+// these from defaults. It needs the properties FragmentPath and DropInPaths, and skips a file that it cannot read.
+func (p Properties) Assigned() (names []string, err error) {
+	for _, path := range append(p.List("DropInPaths"), p["FragmentPath"]) {
+		if path == "" {
+			continue
+		}
+		text, readErr := os.ReadFile(path)
+		err = cmp.Or(err, readErr)
+		for line := range strings.Lines(string(text)) {
+			if name, _, assigns := strings.Cut(line, "="); assigns && !strings.ContainsAny(name, "#;") {
+				names = append(names, strings.TrimSpace(name))
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names), err
 }

@@ -48,7 +48,7 @@ var mayImport = map[string][]string{
 
 	"internal/pg": {
 		"internal/pg/conninfo", "internal/pg/process", "internal/pg/walfile", "internal/pg/safefile", "internal/pg/serverlog",
-		"internal/pg/shellwords", "internal/pg/textparse", "internal/libpq", "internal/command", "internal/wal", "internal/pattern",
+		"internal/pg/limits", "internal/pg/shellwords", "internal/pg/textparse", "internal/libpq", "internal/command", "internal/wal", "internal/pattern",
 	},
 	"internal/pg/rejoin": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords",
@@ -58,6 +58,7 @@ var mayImport = map[string][]string{
 	"internal/pg/process":    {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},
 	"internal/pg/walfile":    {"internal/pg/safefile", "internal/wal"},
 	"internal/pg/volumes":    {"internal/pg/safefile", "internal/command", "internal/systemd"},
+	"internal/pg/limits":     {"internal/command", "internal/systemd"},
 	"internal/pg/safefile":   {"internal/command"},
 	"internal/pg/serverlog":  {"internal/command"},
 	"internal/pg/shellwords": nil,

@@ -175,7 +175,13 @@ type Launch struct {
 
 func (s *Server) launch(ctx context.Context) (Launch, error) {
 	postmaster, err := s.db.Launch(ctx)
-	return Launch{postmaster: postmaster, logPath: s.conf.LogPath}, err
+	if err != nil {
+		return Launch{}, err
+	}
+	for _, cause := range postmaster.Unapplied() {
+		s.log.Warnf("PostgreSQL runs without a setting of its own service: %v", cause)
+	}
+	return Launch{postmaster: postmaster, logPath: s.conf.LogPath}, nil
 }
 
 // exitError returns nil while the postmaster runs. After that it says why it has exited, and where to read more.

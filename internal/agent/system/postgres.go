@@ -160,6 +160,7 @@ type Launched interface {
 	Exited() (bool, error)
 	Killed() bool
 	Pid() int
+	Unapplied() []error
 }
 
 // Watched is a postmaster whose end can be waited for, see pg.Watched.

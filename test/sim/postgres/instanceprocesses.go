@@ -112,6 +112,8 @@ type handle struct {
 func (h handle) Pid() int { return h.postmaster.pid }
 func (h handle) Close()   {}
 
+func (h handle) Unapplied() []error { return nil }
+
 func (h handle) Exited() (exited bool, how error) {
 	if err := h.instance.caller.Instant("Exited", "", func() { exited, how = h.postmaster.exited, h.postmaster.how }); err != nil {
 		return true, err
