@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"slices"
@@ -20,7 +21,7 @@ func Missing(ctx context.Context, user command.User, dirs ...string) string {
 		}
 		return nil
 	})
-	fstab, _ := os.ReadFile(FstabPath)
+	fstab, _ := os.ReadFile(cmp.Or(os.Getenv("LIBMOUNT_FSTAB"), FstabPath)) // as mount(8) finds it
 	mountinfo, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil {
 		return ""
