@@ -28,3 +28,12 @@ func Line(words ...string) string {
 	}
 	return strings.Join(quoted, " ")
 }
+
+// Input returns the here-document that gives a command text as its standard input.
+func Input(text string) string {
+	text, end := strings.TrimSuffix(text, "\n"), "END"
+	for strings.Contains("\n"+text+"\n", "\n"+end+"\n") {
+		end += "_"
+	}
+	return "<<'" + end + "'\n" + text + "\n" + end
+}

@@ -23,3 +23,10 @@ func TestAShellReadsTheSameWords(t *testing.T) {
 		require.Equal(t, strings.Join(append(words, words[0]), "\x00")+"\x00", string(out))
 	})
 }
+
+func TestAShellReadsTheSameInput(t *testing.T) {
+	const text = "$HOME 'a'\nEND\n`b`\n"
+	out, err := exec.Command("sh", "-c", "cat "+Input(text)).Output()
+	require.NoError(t, err)
+	require.Equal(t, text, string(out))
+}
