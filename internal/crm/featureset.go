@@ -19,6 +19,9 @@ var (
 	scoreSince    = featureSet{3, 19, 5} // Pacemaker 2.1.8: cibadmin --score
 )
 
+// FeatureSet returns the feature set that Pacemaker passes to each action.
+func (c CIB) FeatureSet() string { return attr(c.root, "crm_feature_set") }
+
 func parseFeatureSet(text string) (set featureSet) {
 	for part := range strings.SplitSeq(text, ".") {
 		n, err := strconv.Atoi(part)

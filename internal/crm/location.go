@@ -27,6 +27,7 @@ type Location struct {
 	scoreFrom string // the node attribute that supplies the score
 	pattern   string // rsc-pattern
 	unprobed  bool   // resource-discovery=never
+	exclusive bool   // resource-discovery=exclusive
 }
 
 // expired reports whether the constraint has expired.
@@ -37,6 +38,7 @@ func readLocations(root *etree.Element) (found []Location) {
 		l := Location{ID: attr(e, "id"), Resource: attr(e, "rsc"), Node: attr(e, "node"), pattern: attr(e, "rsc-pattern")}
 		l.Role, l.Score = limitingRole(attr(e, "role")), scoreOf(e)
 		l.unprobed = attr(e, "resource-discovery") == "never"
+		l.exclusive = attr(e, "resource-discovery") == "exclusive"
 		rules := e.SelectElements("rule")
 		if l.Node != "" && e.SelectAttr("score") != nil || len(rules) == 0 {
 			found = append(found, l.perResource(e)...)
@@ -117,8 +119,13 @@ func simpleEnd(rule *etree.Element) time.Time {
 	return time.Time{}
 }
 
-// LocationsOf returns the location constraints of a resource, by its own name or its clone's.
-func (c CIB) LocationsOf(r Resource) (found []Location) {
+// LocationsOf returns the location constraints of a resource, by its own name or its clone's. It leaves out those by which
+// nodes have joined, which prefer no node; see AwaitsJoin.
+func (c CIB) LocationsOf(r Resource) []Location {
+	return slices.DeleteFunc(c.allLocationsOf(r), Location.isJoin)
+}
+
+func (c CIB) allLocationsOf(r Resource) (found []Location) {
 	for _, l := range c.Locations {
 		if l.Resource == "" && l.matches(r.TopLevelName()) {
 			l.Resource, l.pattern = r.TopLevelName(), ""
@@ -131,12 +138,12 @@ func (c CIB) LocationsOf(r Resource) (found []Location) {
 }
 
 // DatabaseNodes returns the nodes that may have data. It leaves out those where Pacemaker neither starts nor probes the
-// resource, such as a node that only provides quorum. A node with any other ban may still have data.
+// resource: a node that only provides quorum, or has not joined yet. A node with any other ban may still have data.
 func (c CIB) DatabaseNodes(resource string) []string {
 	r, _ := c.Resource(resource)
 	locations := c.LocationsOf(r)
 	return slices.DeleteFunc(slices.Clone(c.NodeNames), func(node string) bool {
-		return slices.ContainsFunc(locations, func(l Location) bool {
+		return c.AwaitsJoin(r, node) || slices.ContainsFunc(locations, func(l Location) bool {
 			return l.Node == node && l.unprobed && !l.Rule && l.Role == "" && l.Score <= -Infinity
 		})
 	})
