@@ -304,6 +304,10 @@ var examples = map[Code]func(*cluster){
 		f.stopped()
 		f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n3"), Resource: "pgsqld-clone", Node: "n3", Score: -crm.Infinity}}
 	},
+	"not-joined": func(f *cluster) {
+		f.stopped()
+		f.CIB.Locations = []crm.Location{{ID: "pgsqlms-join-pgsqld-clone-on-n3", Resource: "pgsqld-clone", Node: "n3", Score: -crm.Infinity}}
+	},
 	"no-record":         func(f *cluster) { delete(f.CIB.Properties, crm.PropertyName("pgsqld")) },
 	"record-unreadable": func(f *cluster) { f.CIB.Properties[crm.PropertyName("pgsqld")] = "?" },
 	"primary-alone": func(f *cluster) {

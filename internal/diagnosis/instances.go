@@ -36,6 +36,11 @@ var instanceConditions = []Condition{
 			return reportIf(d.CIB.HasRejoin(d.Resource.Clone, v.Name), "a repair of its data is under way, or was interrupted: until it is finished, PostgreSQL is kept from running there",
 				"", "pgsqlms rejoin, on "+v.Name+": it finishes an interrupted repair, and leaves a running one alone")
 		}},
+	{Code: "not-joined", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
+		OfNode: func(d *Diagnosis, v *Node) []Case {
+			awaits := d.CIB.AwaitsJoin(d.Resource, v.Name) || d.CIB.HasJoinBan(d.Resource.Clone, v.Name)
+			return reportIf(awaits, "it has not joined, and runs no PostgreSQL of this cluster", "", "pgsqlms join, on "+v.Name+", unless it is only there for the quorum")
+		}},
 	{Code: storageHangs, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksMoveFrom,
 		OfNode: func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusStorageHangs, "", "") }},
 	{Code: agentStatus, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,

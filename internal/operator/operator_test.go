@@ -118,7 +118,7 @@ func TestWhichResource(t *testing.T) {
 	}
 	got := runCommand(t, tools(t, wrap("")), "status")
 	require.Equal(t, ExitUnknown, got.code)
-	require.Equal(t, "pgsqlms status: the cluster has no resource of ocf:heartbeat:pgsqlms\n", got.errout)
+	require.Equal(t, "pgsqlms status: the cluster has no resource of ocf:heartbeat:pgsqlms; to do: create one with pgsqlms init\n", got.errout)
 	two := tools(t, wrap(primitive("a", "")+primitive("b", `<nvpair name="pgdata" value="data"/>`)))
 	got = runCommand(t, two, "status")
 	require.Equal(t, ExitUsage, got.code)

@@ -41,8 +41,11 @@ func (s *Survey) KeptOffBy(node string) (why string) {
 	if i, found := s.State.On(s.Resource.Name, node); found && i.Role != crm.RoleStopped {
 		return ""
 	}
+	if s.CIB.AwaitsJoin(s.Resource, node) {
+		return "it has not joined"
+	}
 	optIn, set := s.CIB.Properties["symmetric-cluster"]
-	if set && !ocf.IsTrue(optIn) {
+	if set && !ocf.IsTrue(optIn) && !s.CIB.NeedsJoin(s.Resource) {
 		why = "symmetric-cluster=" + optIn + ", and no constraint that lets it run there"
 	}
 	for _, l := range s.CIB.LocationsOf(s.Resource) {

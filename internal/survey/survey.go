@@ -159,6 +159,9 @@ func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
 	if f.Resource, err = s.choose(f); err != nil {
 		return f, err
 	}
+	if f.Node != "" && f.CIB.AwaitsJoin(f.Resource, f.Node) { // its PostgreSQL is not the cluster's
+		return f, fmt.Errorf("%s has not joined %s; to do: pgsqlms join, or run this on a node that has joined", f.Node, f.Resource.Name)
+	}
 	s.askParameters(ctx, &f)
 	if f.Instance, err = openInstance(ctx, f.Resource); err != nil {
 		f.Local.Err = err
@@ -249,7 +252,7 @@ func (s Surveyor) choose(f Survey) (crm.Resource, error) {
 	}
 	switch len(f.CIB.Resources) {
 	case 0:
-		return crm.Resource{}, fmt.Errorf("the cluster has no resource of ocf:heartbeat:%s", crm.AgentType)
+		return crm.Resource{}, fmt.Errorf("the cluster has no resource of ocf:heartbeat:%s; to do: create one with pgsqlms init", crm.AgentType)
 	case 1:
 		return f.CIB.Resources[0], nil
 	}
