@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -62,6 +63,8 @@ type ControlData struct {
 
 	// Segment is the WAL segment size in bytes; zero if unknown.
 	Segment uint64
+
+	Checksums bool // data checksums are on
 }
 
 // LatestTimeline returns the newest timeline in pg_control. Until the first checkpoint on a timeline, only the minimum recovery
@@ -86,6 +89,7 @@ const (
 	labelRecoveryTLI = "Min recovery ending loc's timeline"
 	labelSystem      = "Database system identifier"
 	labelSegment     = "Bytes per WAL segment"
+	labelChecksums   = "Data page checksum version"
 )
 
 // crcWarning is part of the warning that pg_controldata prints, on standard output or since 17 on standard error, while still
@@ -158,6 +162,7 @@ func ParseControlData(output string) (ControlData, error) {
 	c.MinRecovery.LSN = walfile.BeforePageHeader(c.MinRecovery.LSN, c.Segment)
 	c.Redo = optionalLSN(r.values, labelRedo)
 	c.SystemIdentifier = optional.text(labelSystem)
+	c.Checksums = slices.ContainsFunc(r.values[labelChecksums], func(version string) bool { return version != "0" })
 	return c, nil
 }
 

@@ -186,11 +186,21 @@ func (d *DataDir) restoreArgs(ctx context.Context, major int) []string {
 // BaseBackup creates the new data with pg_basebackup, including the WAL written during the copy. fast requests an immediate
 // checkpoint instead of a spread one.
 func (r *Rejoin) BaseBackup(ctx context.Context, c pg.Conninfo, fast bool, stall time.Duration, told Progress) error {
-	major, err := r.programMajor(ctx)
+	return r.data.baseBackup(ctx, filepath.Join(r.work, newData), c, fast, stall, told, r.unmarkComplete)
+}
+
+// Clone fills the data directory itself, which must be empty, with pg_basebackup. It requests an immediate checkpoint.
+func (d *DataDir) Clone(ctx context.Context, c pg.Conninfo, stall time.Duration, told Progress) error {
+	return d.baseBackup(ctx, d.cfg.DataDir, c, true, stall, told, func() error { return nil })
+}
+
+// baseBackup runs pg_basebackup into dir. It calls before as the system user, once nothing else can keep the program from starting.
+func (d *DataDir) baseBackup(ctx context.Context, dir string, c pg.Conninfo, fast bool, stall time.Duration, told Progress, before func() error) error {
+	major, err := d.db.ProgramVersion(ctx)
 	if err != nil {
 		return err
 	}
-	dsn, env, err := r.data.db.Client().ForProgram(ctx, c, "", major)
+	dsn, env, err := d.db.Client().ForProgram(ctx, c, "", major)
 	if err != nil {
 		return err
 	}
@@ -198,11 +208,11 @@ func (r *Rejoin) BaseBackup(ctx context.Context, c pg.Conninfo, fast bool, stall
 	if fast {
 		checkpoint = "--checkpoint=fast"
 	}
-	if err := r.data.asUser(r.unmarkComplete); err != nil {
+	if err := d.asUser(before); err != nil {
 		return err
 	}
-	_, err = r.data.runTool(ctx, "pg_basebackup", []string{
-		"--pgdata=" + filepath.Join(r.work, newData), "--dbname=" + dsn, "--wal-method=stream", "--no-password", "--progress", checkpoint,
+	_, err = d.runTool(ctx, "pg_basebackup", []string{
+		"--pgdata=" + dir, "--dbname=" + dsn, "--wal-method=stream", "--no-password", "--progress", checkpoint,
 	}, env, stall, told)
 	return err
 }

@@ -1,0 +1,96 @@
+package pg
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/pbkdf2"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"strconv"
+	"strings"
+)
+
+// ReplicationRole is the role that `pgsqlms init` creates: standbys, pg_rewind and the commands connect as it.
+const ReplicationRole = "pgsqlms_replicator"
+
+// ReplicationRoleSQL creates that role with the least rights that it needs, or completes it. It leaves the password alone.
+// The role may read the configuration files through one function, and no other file outside the data directory.
+const ReplicationRoleSQL = `DO $$ BEGIN CREATE ROLE ` + ReplicationRole + `; EXCEPTION WHEN duplicate_object THEN NULL; END $$;
+ALTER ROLE ` + ReplicationRole + ` LOGIN REPLICATION;
+GRANT pg_monitor TO ` + ReplicationRole + `;
+GRANT CONNECT ON DATABASE postgres TO ` + ReplicationRole + `;
+GRANT EXECUTE ON FUNCTION pg_ls_dir(text, boolean, boolean), pg_stat_file(text, boolean), pg_read_binary_file(text),
+  pg_read_binary_file(text, bigint, bigint, boolean), pg_hba_file_rules(), pg_show_all_file_settings() TO ` + ReplicationRole + `;
+GRANT SELECT ON pg_hba_file_rules, pg_file_settings TO ` + ReplicationRole + `;
+CREATE SCHEMA IF NOT EXISTS pgsqlms;
+ALTER SCHEMA pgsqlms OWNER TO CURRENT_USER;
+DROP FUNCTION IF EXISTS ` + configurationFilesFunction + `;
+CREATE FUNCTION ` + configurationFilesFunction + ` RETURNS TABLE (path text, content bytea)
+  LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
+` + configurationFilesSQL + ` $$;
+REVOKE ALL ON FUNCTION ` + configurationFilesFunction + ` FROM PUBLIC;
+GRANT USAGE ON SCHEMA pgsqlms TO ` + ReplicationRole + `;
+GRANT EXECUTE ON FUNCTION ` + configurationFilesFunction + ` TO ` + ReplicationRole + `;
+`
+
+// unloggedSQL keeps the session's statements out of the log and of pg_stat_statements. Its commits wait for no standby,
+// since none can stream before the role exists.
+const unloggedSQL = `SET log_statement = none; SET log_min_duration_statement = -1; SET log_min_error_statement = panic;
+SET log_transaction_sample_rate = 0; SET pg_stat_statements.track_utility = off; SET pgaudit.log = none; SET synchronous_commit = local;
+SELECT set_config(name, '-1', false) FROM pg_settings WHERE name = 'log_min_duration_sample'`
+
+// CreateReplicationRole runs ReplicationRoleSQL and sets the password, in one transaction. The server gets only the SCRAM secret.
+func (c *Conn) CreateReplicationRole(ctx context.Context, password string) error {
+	salt := make([]byte, 16)
+	_, _ = rand.Read(salt) // it never fails
+	secret, err := scramSecret(password, salt, scramIterations)
+	if err != nil {
+		return err
+	}
+	if _, err := c.query(ctx, unloggedSQL); err != nil {
+		return err
+	}
+	_, err = c.query(ctx, ReplicationRoleSQL+"ALTER ROLE "+ReplicationRole+" PASSWORD "+literal(secret))
+	return err
+}
+
+// HasReplicationRole reports whether CreateReplicationRole has run with this password.
+func (c *Conn) HasReplicationRole(ctx context.Context, password string) (bool, error) {
+	r, err := c.single(ctx, "SELECT (SELECT rolpassword FROM pg_catalog.pg_authid WHERE rolname = '"+ReplicationRole+"'), "+hasFilesFunctionSQL, 2)
+	if err != nil || !r.bool(1) {
+		return false, err
+	}
+	return isSecretOf(r.text(0), password), nil
+}
+
+// scramIterations is PostgreSQL's default.
+const scramIterations = 4096
+
+// scramSecret returns a password as pg_authid stores it (RFC 5802). The password must be ASCII, which SASLprep leaves as it is.
+func scramSecret(password string, salt []byte, iterations int) (string, error) {
+	salted, err := pbkdf2.Key(sha256.New, password, salt, iterations, sha256.Size)
+	if err != nil {
+		return "", err
+	}
+	key := func(name string) []byte {
+		mac := hmac.New(sha256.New, salted)
+		mac.Write([]byte(name))
+		return mac.Sum(nil)
+	}
+	stored, text := sha256.Sum256(key("Client Key")), base64.StdEncoding.EncodeToString
+	return fmt.Sprintf("SCRAM-SHA-256$%d:%s$%s:%s", iterations, text(salt), text(stored[:]), text(key("Server Key"))), nil
+}
+
+// isSecretOf reports whether a value of pg_authid.rolpassword is the SCRAM secret of a password.
+func isSecretOf(secret, password string) bool {
+	fields := strings.FieldsFunc(secret, func(r rune) bool { return r == '$' || r == ':' })
+	if len(fields) != 5 {
+		return false
+	}
+	iterations, _ := strconv.Atoi(fields[1])
+	salt, _ := base64.StdEncoding.DecodeString(fields[2])
+	again, err := scramSecret(password, salt, iterations)
+	return err == nil && again == secret
+}
