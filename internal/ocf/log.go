@@ -30,7 +30,7 @@ type Logger struct {
 	debug    bool
 }
 
-const reasonPrefix = "ocf-exit-reason:"
+const ReasonPrefix = "ocf-exit-reason:"
 
 // logWait limits the wait for a syslog daemon that does not read its socket, for a full pipe to the file's writer, and for
 // that writer's exit.
@@ -97,13 +97,13 @@ func (l *Logger) Debugf(format string, args ...any) {
 func (l *Logger) ExitReason(reason string) {
 	reason = oneLine(reason)
 	l.Errorf("%s", reason)
-	fmt.Fprintln(l.stderr, reasonPrefix+reason)
+	fmt.Fprintln(l.stderr, ReasonPrefix+reason)
 }
 
 // Degraded tells Pacemaker what is wrong with an instance that still runs. Each monitor repeats that, so it is not logged
 // here.
 func (l *Logger) Degraded(reason string) {
-	fmt.Fprintln(l.stderr, reasonPrefix+oneLine(reason))
+	fmt.Fprintln(l.stderr, ReasonPrefix+oneLine(reason))
 }
 
 func (l *Logger) write(severity int, level, format string, args []any) {

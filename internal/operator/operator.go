@@ -96,6 +96,8 @@ func commands() []subcommand {
 		restartCommand(),
 		rejoinCommand(),
 		checkCommand(),
+		initCommand(),
+		joinCommand(),
 		httpCommand(),
 		alertCommand(),
 	}

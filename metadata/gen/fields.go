@@ -15,8 +15,11 @@ import (
 
 // viewOf names the type that a command prints as JSON.
 func viewOf(command string) string {
-	if command == "http" {
+	switch command {
+	case "http":
 		return "document" // of package health
+	case "init", "join":
+		return "setupView"
 	}
 	return command + "View"
 }

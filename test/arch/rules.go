@@ -23,11 +23,17 @@ var mayImport = map[string][]string{
 	"internal/operator": {
 		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 		"internal/past", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
-		"internal/operator/repair", "internal/background",
+		"internal/operator/repair", "internal/background", "internal/setup",
 		"internal/pg/rejoin",
 	},
 	"internal/operator/repair": {"internal/diagnosis", "internal/survey", "internal/past", "internal/crm", "internal/console", "metadata"},
 	"internal/health":          {"internal/survey", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command"},
+	"internal/setup": {
+		"internal/setup/conftext", "internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/systemd", "internal/crm", "internal/ocf",
+		"internal/pg", "internal/pg/conninfo", "internal/pg/process", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/volumes",
+		"internal/command", "internal/console", "metadata",
+	},
+	"internal/setup/conftext": nil,
 	"internal/diagnosis": {
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
 		"internal/pg/rejoin", "internal/systemd",

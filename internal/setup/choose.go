@@ -1,0 +1,143 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/parameters"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/shell"
+)
+
+const checkInstance = "instance"
+
+// systemUser looks up the owner of the data. It reports whether there is one.
+func (p *planner) systemUser(ctx context.Context, name string) (command.User, bool) {
+	user, err := command.LookupUser(ctx, name)
+	if err == nil && user.UID == 0 && p.Root == "" {
+		err = fmt.Errorf("%q is root", name)
+	}
+	if err != nil {
+		p.refuse(checkInstance, "no owner for the data: "+console.FirstLine(err), "the system user "+name, "install PostgreSQL's server package")
+	}
+	return user, err == nil
+}
+
+// chooseInstance finds the instance that init takes, or the place for a new one. dataDir and binDir are what the
+// administrator has named; either may be empty.
+func (p *planner) chooseInstance(ctx context.Context, user command.User, dataDir, binDir string) {
+	known := p.instances(ctx, user)
+	matching := slices.DeleteFunc(slices.Clone(known), func(l layout) bool {
+		named := func(dir string) bool { return safefile.Resolve(dir) == safefile.Resolve(dataDir) }
+		return dataDir != "" && !named(l.DataDir) && !named(filepath.Dir(l.ConfigFile))
+	})
+	switch len(matching) {
+	case 0:
+		p.chooseUnknown(ctx, user, dataDir, binDir)
+	case 1:
+		p.layout = matching[0]
+		p.layout.BinDir = cmp.Or(binDir, p.layout.BinDir)
+	default:
+		var dirs []string
+		for _, l := range matching {
+			dirs = append(dirs, l.DataDir)
+		}
+		p.refuse(checkInstance, "this node has instances in "+strings.Join(dirs, " and "), "one of them to be named", "add --pgdata DIRECTORY")
+	}
+}
+
+// chooseUnknown is chooseInstance for a directory that no package knows of, or for a node without an instance.
+func (p *planner) chooseUnknown(ctx context.Context, user command.User, dataDir, binDir string) {
+	major, err := pg.New(pg.Config{User: user, PGData: dataDir}).Version()
+	hasData := dataDir != "" && err == nil
+	if binDir == "" {
+		dirs := slices.DeleteFunc(p.binDirs(), func(dir string) bool { return hasData && majorIn(dir) != 0 && majorIn(dir) != major })
+		if len(dirs) == 0 {
+			p.refuse(checkInstance, "no suitable server of PostgreSQL is installed", "the packages of Debian or of the PGDG",
+				"install the server package, or add --bindir DIRECTORY")
+			return
+		}
+		binDir = dirs[0]
+	}
+	if hasData {
+		p.layout = plainLayout(user, binDir, dataDir)
+		return
+	}
+	p.layout = p.usualLayout(ctx, user, binDir)
+	if !p.isDebian() {
+		p.layout = plainLayout(user, binDir, cmp.Or(dataDir, p.layout.DataDir))
+		return
+	}
+	p.layout = debianLayout(user, binDir, cmp.Or(dataDir, p.layout.DataDir), filepath.Dir(p.layout.ConfigFile))
+	if exists(user, p.layout.ConfigFile) {
+		p.refuseOtherInstance()
+	}
+}
+
+// refuseOtherInstance refuses a configuration that belongs to an instance with another data directory.
+func (p *planner) refuseOtherInstance() {
+	todo := "move that file away"
+	if major, name := p.debianName(p.layout); major != "" {
+		todo = "if you do not need that instance: pg_dropcluster --stop " + shell.Line(major, name)
+	}
+	p.refuse(checkInstance, p.layout.ConfigFile+" belongs to an instance whose data are not in "+p.layout.DataDir, "no such instance", todo)
+}
+
+// takeResourcesInstance takes the layout from the resource's parameters.
+func (p *planner) takeResourcesInstance(ctx context.Context) error {
+	params := parameters.Read(func(name string) string { return p.resource.Params[name] })
+	for _, w := range params.Wrong {
+		p.refuse("resource", fmt.Sprintf("parameter %s is %q", w.Name, w.Value), parameters.Expected(w.Name), "pgsqlms check, on the primary")
+	}
+	if len(p.resource.Undecided) > 0 || !p.resource.Promotable() {
+		p.refuse("resource", p.Resource+" is not a promotable clone, or a rule leaves its parameters open", "a working resource", "pgsqlms check, on the primary")
+	}
+	if user, found := p.systemUser(ctx, params.SystemUser); found {
+		p.layout = layoutOf(user, params)
+	}
+	return nil
+}
+
+// checkPrograms checks that the layout's programs are installed, and finds their version.
+func (p *planner) checkPrograms(ctx context.Context) error {
+	p.db = pg.New(p.layout.Config)
+	err := p.db.CheckBinaries()
+	if err == nil {
+		p.layout.Major, err = p.db.ProgramVersion(ctx)
+	}
+	if err != nil {
+		p.refuse(checkInstance, console.FirstLine(err), "PostgreSQL 12 or newer in "+p.layout.BinDir, "install the server package of that version")
+	}
+	return nil
+}
+
+// readPlaces completes the layout from the instance's configuration. It reports whether that can be read.
+func (p *planner) readPlaces(ctx context.Context) bool {
+	s, err := p.db.Settings(ctx, "config_file", "hba_file", "port", "unix_socket_directories")
+	if err != nil {
+		p.refuse(checkInstance, "its configuration cannot be read: "+console.FirstLine(err), "one with which PostgreSQL starts", "correct it")
+		return false
+	}
+	l := &p.layout
+	l.ConfigFile, l.HBAFile = s["config_file"], s["hba_file"]
+	if l.Port == 0 {
+		l.Port, _ = strconv.Atoi(s["port"])
+		first, _, _ := strings.Cut(s["unix_socket_directories"], ",")
+		l.Host = strings.Trim(first, `" `)
+	}
+	if l.Host == "" || l.Host[0] == '@' {
+		p.refuse(checkInstance, fmt.Sprintf("unix_socket_directories is %q", s["unix_socket_directories"]), "a directory first",
+			"set it to /var/run/postgresql, and restart PostgreSQL")
+		return false
+	}
+	p.db = pg.New(l.Config)
+	return true
+}

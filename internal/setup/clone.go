@@ -1,0 +1,220 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/setup/conftext"
+	"pgsqlms/internal/shell"
+)
+
+// checkDisposable checks that what the data directory holds may be removed.
+func (p *joinPlanner) checkDisposable(context.Context) error {
+	dir := p.layout.DataDir
+	const expected, todo = "an empty directory, or an instance without user data", "move the data away; or, to delete them, add --discard-data"
+	switch d := p.data; {
+	case d.contents == nothing:
+		p.pass(checkData, dir+" is empty")
+	case d.contents == unfinished:
+		p.pass(checkData, dir+" has what an interrupted run has left, which is removed")
+	case d.contents == unused:
+		p.pass(checkData, dir+" has an instance without user data, which is removed")
+	case d.contents == foreign && !exists(p.layout.User, filepath.Join(dir, "PG_VERSION")):
+		p.refuse(checkData, dir+" has files, and is no data directory", "an empty directory, or an instance", "move those files away")
+	case p.o.DiscardData:
+		p.warn(checkData, "everything in "+dir+" is deleted, as --discard-data asks", "that you do not need those data", "")
+	case d.contents == foreign:
+		p.refuse(checkData, dir+" has data that cannot be read: "+d.why, expected, todo)
+	case d.contents == undecided:
+		p.refuse(checkData, dir+" has an instance that may have user data: it is a standby, or was not shut down cleanly", expected, todo)
+	default:
+		p.refuse(checkData, dir+" has an instance with user data", expected, todo)
+	}
+	return nil
+}
+
+// checkPlaces checks that this node has room for the primary's data and configuration, and the files that it names.
+func (p *joinPlanner) checkPlaces(ctx context.Context) error {
+	l, s := p.layout, p.source
+	dirs := slices.Concat([]string{l.DataDir, l.User.Home}, s.tablespaces)
+	for _, f := range s.files {
+		dirs = append(dirs, filepath.Dir(f.Path))
+	}
+	for _, dir := range s.tablespaces {
+		if names, err := p.list(dir); err != nil || len(names) > 0 && !p.isMarked() && !(p.o.DiscardData && p.isOwnTablespace(dir)) {
+			p.refuse(checkData, dir+" is not empty, or cannot be read", "an empty directory for that tablespace of "+s.node, "move its files away")
+		}
+	}
+	if own, err := p.db.Settings(ctx, "data_directory"); err == nil && filepath.Clean(own["data_directory"]) != filepath.Clean(l.DataDir) {
+		p.refuseOtherInstance()
+	}
+	for _, name := range []string{"ssl_cert_file", "ssl_key_file", "ssl_ca_file"} {
+		if file := s.settings[name]; s.settings["ssl"] == "on" && filepath.IsAbs(file) && !isBelow(file, l.DataDir) && !exists(l.User, file) {
+			p.refuse("files", fmt.Sprintf("%s does not find %s, the %s of %s", l.User.Name, file, name, s.node), "that file on every node", "install this node's own")
+		}
+	}
+	if err := p.checkWritable(ctx, slices.Compact(slices.Sorted(slices.Values(dirs)))...); err != nil {
+		return err
+	}
+	return p.checkRoom(ctx)
+}
+
+// isOwnTablespace reports whether a directory is a tablespace of the instance that is removed.
+func (p *joinPlanner) isOwnTablespace(dir string) (own bool) {
+	links := filepath.Join(p.layout.DataDir, "pg_tblspc")
+	names, _ := p.list(links)
+	_ = p.asUser(func() error {
+		own = slices.ContainsFunc(names, func(name string) bool { target, _ := os.Readlink(filepath.Join(links, name)); return target == dir })
+		return nil
+	})
+	return own
+}
+
+// checkRoom compares the primary's size with the free space. Too little is an error only if that is certain.
+func (p *joinPlanner) checkRoom(ctx context.Context) error {
+	s := p.source
+	size, err := p.db.AskSize(ctx, s.at)
+	if err != nil {
+		return fmt.Errorf("the size of the data on %s: %w", s.node, err)
+	}
+	p.pass(checkPrimary, fmt.Sprintf("%s, with PostgreSQL %d and %s of data", s.node, p.layout.Major, console.Bytes(size)))
+	free, err := p.freeSpace(p.layout.DataDir)
+	if err != nil || free > size {
+		return err
+	}
+	report := p.refuse
+	if len(s.tablespaces) > 0 || p.data.contents != nothing && p.data.contents != unused {
+		report = p.warn
+	}
+	report("free space", console.Bytes(free)+" for "+p.layout.DataDir, "more than "+console.Bytes(size), "make room")
+	return nil
+}
+
+// clone appends the steps that replace the node's instance by a copy of the primary.
+func (p *joinPlanner) clone(ctx context.Context) error {
+	p.keepPacemakerOff()
+	if err := p.run(ctx, p.prepareNode, p.takeFromService); err != nil {
+		return err
+	}
+	if p.isDebian() && (p.data.contents == nothing || p.data.contents == unfinished) {
+		p.addEdit(p.manualStartEdit())
+	}
+	p.addConfigurationCopy()
+	p.addBaseBackup()
+	for _, e := range p.ownEdits() {
+		p.addLateEdit(e)
+	}
+	return nil
+}
+
+// keptSuffix is appended to the name of a configuration file of this node that a copy replaces.
+const keptSuffix = ".before-pgsqlms"
+
+// addConfigurationCopy appends the step that copies the configuration files which a base backup lacks.
+func (p *joinPlanner) addConfigurationCopy() {
+	if len(p.source.files) == 0 {
+		return
+	}
+	var paths, script []string
+	for _, f := range p.source.files {
+		paths = append(paths, f.Path)
+		script = append(script, "# copy "+f.Path+" from "+p.source.node+", and keep this node's own as "+filepath.Base(f.Path)+keptSuffix)
+	}
+	p.add("copy from "+p.source.node+": "+strings.Join(paths, ", "), strings.Join(script, "\n"), func(context.Context) error {
+		for _, f := range p.source.files {
+			if err := p.copyConfiguration(f); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// copyConfiguration writes one of the primary's files, and creates what that includes. The primary has sent every included file
+// that has a setting in it.
+func (p *joinPlanner) copyConfiguration(f pg.ConfigurationFile) error {
+	write := func(path, content string) error {
+		return p.apply(edit{path: path, mode: 0o640, change: func(string) (string, error) { return content, nil }})
+	}
+	old, err := p.read(edit{path: f.Path})
+	if kept := f.Path + keptSuffix; err == nil && old != f.Content && !exists(p.layout.User, kept) {
+		err = write(kept, old)
+	}
+	if err != nil {
+		return err
+	}
+	files, dirs := conftext.Includes(f.Content)
+	inPlace := func(path string) string {
+		if filepath.IsAbs(path) {
+			return path
+		}
+		return filepath.Join(filepath.Dir(f.Path), path)
+	}
+	for _, dir := range dirs {
+		if !isBelow(inPlace(dir), p.layout.DataDir) {
+			err = errors.Join(err, p.asUser(func() error { return os.MkdirAll(inPlace(dir), 0o755) })) //nolint:gosec // as the packages make it
+		}
+	}
+	for _, file := range files {
+		if !isBelow(inPlace(file), p.layout.DataDir) && !exists(p.layout.User, inPlace(file)) {
+			err = errors.Join(err, write(inPlace(file), "\n"))
+		}
+	}
+	return errors.Join(err, write(f.Path, f.Content))
+}
+
+// addBaseBackup appends the step that removes the old contents and copies the primary's data.
+func (p *joinPlanner) addBaseBackup() {
+	l, s := p.layout, p.source
+	reset := p.resetEdit(conninfoSetting, "primary_slot_name") // they are the primary's
+	backup := command.Cmd{Path: l.Program("pg_basebackup"), User: &l.User, Args: []string{
+		"-D", l.DataDir, "-h", s.node, "-p", l.port(), "-U", p.login.user, "--wal-method=stream", "--checkpoint=fast", "--progress",
+	}}
+	var script []string
+	for _, dir := range append([]string{l.DataDir}, s.tablespaces...) {
+		script = append(script, p.emptyByHand(dir))
+	}
+	signal := command.Cmd{Path: "touch", Args: []string{filepath.Join(l.DataDir, pg.StandbySignalFile)}, User: &l.User}
+	p.Steps = append(p.Steps, Step{
+		Text:   "clone " + s.node + " into " + l.DataDir + " with pg_basebackup",
+		ByHand: strings.Join(append(script, byHand(backup), byHand(signal), reset.shown), "\n"),
+		Do: func(ctx context.Context, progress rejoin.Progress) error {
+			if err := p.checkStillDisposable(ctx); err != nil {
+				return err
+			}
+			return p.refill(s.tablespaces, func() error {
+				if err := rejoin.Of(p.db).Clone(ctx, s.at, stallWait, progress); err != nil {
+					return err
+				}
+				return errors.Join(p.db.SetStandby(ctx), p.apply(reset))
+			})
+		},
+	})
+}
+
+// checkStillDisposable looks at the data again just before they are removed, since a client may have written until the stop.
+func (p *joinPlanner) checkStillDisposable(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, stepWait)
+	defer cancel()
+	processes, err := p.db.Processes()
+	if err == nil && processes.Running() {
+		err = errStillRuns
+	}
+	if err != nil {
+		return err
+	}
+	now, err := p.readData(ctx)
+	if err == nil && !p.o.DiscardData && !slices.Contains([]contents{nothing, unfinished, unused}, now.contents) {
+		err = fmt.Errorf("%s may have got user data since the plan was made, and was not removed", shell.Word(p.layout.DataDir))
+	}
+	return err
+}

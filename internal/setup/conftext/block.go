@@ -1,0 +1,90 @@
+// Package conftext changes the text of PostgreSQL's configuration files, and keeps every line that it is not asked to change.
+// It does no I/O.
+package conftext
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// Block is a run of lines between two comments that mark it.
+type Block string
+
+// The blocks that init and join write.
+const (
+	Cluster Block = "pgsqlms"         // what the cluster needs
+	Clients Block = "pgsqlms clients" // in pg_hba.conf, the rules of --clients
+)
+
+// Place is where a block is put in a file.
+type Place int
+
+// PostgreSQL takes the first matching line of pg_hba.conf and .pgpass, and the last line of postgresql.conf for a setting.
+const (
+	Top Place = iota
+	Bottom
+)
+
+func (b Block) begin() string { return "# BEGIN " + string(b) }
+func (b Block) end() string   { return "# END " + string(b) }
+
+// Text returns the block with these lines in it.
+func (b Block) Text(lines []string) string {
+	return strings.Join(slices.Concat([]string{b.begin()}, lines, []string{b.end()}), "\n") + "\n"
+}
+
+// Found is a file's text, split at a block.
+type Found struct {
+	Exists bool
+	Lines  []string // between the marks
+
+	block         Block
+	before, after string
+}
+
+// Find splits a text at the block. Marks that do not form one pair are an error, because it is then unknown which lines are
+// the administrator's.
+func (b Block) Find(text string) (Found, error) {
+	lines := slices.Collect(strings.Lines(text))
+	var begins, ends []int
+	for n, line := range lines {
+		switch strings.TrimSpace(line) {
+		case b.begin():
+			begins = append(begins, n)
+		case b.end():
+			ends = append(ends, n)
+		}
+	}
+	if len(begins)+len(ends) == 0 {
+		return Found{block: b, before: text}, nil
+	}
+	if len(begins) != 1 || len(ends) != 1 || ends[0] < begins[0] {
+		return Found{}, fmt.Errorf("found %d of the line %q and %d of %q, expected one of each, in that order", len(begins), b.begin(), len(ends), b.end())
+	}
+	f := Found{Exists: true, block: b, before: strings.Join(lines[:begins[0]], ""), after: strings.Join(lines[ends[0]+1:], "")}
+	for _, line := range lines[begins[0]+1 : ends[0]] {
+		f.Lines = append(f.Lines, strings.TrimRight(line, "\r\n"))
+	}
+	return f, nil
+}
+
+// Replace returns the text with other lines in the block, which stays where it is. A missing block is added at place.
+func (f Found) Replace(lines []string, place Place) string {
+	if !f.Exists {
+		return f.Move(lines, place)
+	}
+	return f.before + f.block.Text(lines) + f.after
+}
+
+// Move returns the text with these lines in the block, and the block at place.
+func (f Found) Move(lines []string, place Place) string {
+	rest := f.before + f.after
+	if place == Top {
+		return f.block.Text(lines) + rest
+	}
+	if rest != "" && !strings.HasSuffix(rest, "\n") {
+		rest += "\n"
+	}
+	return rest + f.block.Text(lines)
+}

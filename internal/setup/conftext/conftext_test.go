@@ -1,0 +1,68 @@
+package conftext
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+)
+
+func find(t require.TestingT, b Block, text string) Found {
+	found, err := b.Find(text)
+	require.NoError(t, err)
+	return found
+}
+
+func TestABlockStaysOrMoves(t *testing.T) {
+	const text = "a\n# BEGIN pgsqlms\nold\n# END pgsqlms\nb"
+	found := find(t, Cluster, text)
+	assert.Equal(t, []string{"old"}, found.Lines)
+	assert.Equal(t, "a\n# BEGIN pgsqlms\nnew\n# END pgsqlms\nb", found.Replace([]string{"new"}, Bottom))
+	assert.Equal(t, "a\nb\n# BEGIN pgsqlms\nnew\n# END pgsqlms\n", found.Move([]string{"new"}, Bottom))
+	assert.Equal(t, "# BEGIN pgsqlms\nnew\n# END pgsqlms\na\nb", found.Move([]string{"new"}, Top))
+	assert.False(t, find(t, Clients, text).Exists)
+}
+
+func TestBrokenMarksAreRefused(t *testing.T) {
+	for _, text := range []string{"# BEGIN pgsqlms\nmine\n", "# END pgsqlms\n", "# END pgsqlms\n# BEGIN pgsqlms\n", Cluster.Text(nil) + Cluster.Text(nil)} {
+		_, err := Cluster.Find(text)
+		assert.ErrorContains(t, err, "expected one of each", text)
+	}
+}
+
+func TestASecondEditChangesNothingAndNoLineIsLost(t *testing.T) {
+	line := rapid.SampledFrom([]string{"", "# BEGIN other", "port = 5432\r", "  # note", "include_dir 'conf.d'"})
+	rapid.Check(t, func(t *rapid.T) {
+		text := strings.Join(rapid.SliceOf(line).Draw(t, "lines"), "\n")
+		place := rapid.SampledFrom([]Place{Top, Bottom}).Draw(t, "place")
+		ours := []string{"a = 'b'"}
+		once := find(t, Cluster, text).Replace(ours, place)
+		require.Equal(t, once, find(t, Cluster, once).Replace(ours, place))
+		require.Equal(t, once, find(t, Cluster, once).Move(ours, place))
+		require.Contains(t, []string{text, text + "\n"}, strings.Replace(once, Cluster.Text(ours), "", 1))
+	})
+}
+
+func TestMergeKeepsOtherSettings(t *testing.T) {
+	lines := Merge([]string{"a = 1", "# b = 0", "B=2", "c = 3", "b 4"}, []Setting{{Name: "b", Value: `it's \`, Why: "why"}, {Name: "d", Value: "5"}})
+	assert.Equal(t, []string{"a = 1", "# b = 0", `b = 'it''s \\'  # why`, "c = 3", "d = '5'"}, lines)
+	_, value := split(lines[2])
+	assert.Equal(t, `it's \`, value)
+}
+
+func TestWithoutRemovesOnlyThoseNames(t *testing.T) {
+	assert.Equal(t, "# wal_level\nwal_level_x = 1\n", Without("# wal_level\nwal_level = 'minimal'\nwal_level_x = 1\n", "wal_level"))
+}
+
+func TestIncludesThatMustExist(t *testing.T) {
+	files, dirs := Includes("include 'a b.conf'\n#include 'no'\ninclude_if_exists 'maybe'\ninclude_dir = 'conf.d'\t# why\nINCLUDE=c.conf # why\n")
+	assert.Equal(t, []string{"a b.conf", "c.conf"}, files)
+	assert.Equal(t, []string{"conf.d"}, dirs)
+}
+
+func TestRejectInsteadChangesOnlyRejections(t *testing.T) {
+	const others = "host replication all n1 trust\nhost replication all n10 reject\n"
+	assert.Equal(t, "host  replication  all  n3  reject\n"+others, RejectInstead("host replication all n1 reject\n"+others, "n1", "n3"))
+}

@@ -1,0 +1,103 @@
+package conftext
+
+import (
+	"slices"
+	"strings"
+)
+
+// Setting is one line of postgresql.conf.
+type Setting struct {
+	Name, Value string
+	Why         string // becomes the line's comment; may be empty
+}
+
+// Line returns the setting as postgresql.conf spells it.
+func (s Setting) Line() string {
+	line := s.Name + " = '" + strings.NewReplacer(`\`, `\\`, "'", "''").Replace(s.Value) + "'"
+	if s.Why != "" {
+		line += "  # " + s.Why
+	}
+	return line
+}
+
+// Merge returns lines with these settings in them. Each takes the place of the line that has its name, or is appended.
+func Merge(lines []string, settings []Setting) []string {
+	lines = slices.Clone(lines)
+	for _, s := range settings {
+		isIt := func(line string) bool { name, _ := split(line); return name == s.Name }
+		n := slices.IndexFunc(lines, isIt)
+		if n < 0 {
+			n = len(lines)
+		}
+		lines = slices.Insert(slices.DeleteFunc(lines, isIt), n, s.Line())
+	}
+	return lines
+}
+
+// Without returns a text without the lines that set one of the names.
+func Without(text string, names ...string) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		if name, _ := split(line); !slices.Contains(names, name) {
+			b.WriteString(line)
+		}
+	}
+	return b.String()
+}
+
+// Includes returns the files and directories that a text includes, and without which the server does not start.
+func Includes(text string) (files, directories []string) {
+	for line := range strings.Lines(text) {
+		switch name, value := split(line); name {
+		case "include":
+			files = append(files, value)
+		case "include_dir":
+			directories = append(directories, value)
+		}
+	}
+	return files, directories
+}
+
+// split returns the name, in lower case, and the value of a line; both are empty for a comment. As in guc-file.l, the equals
+// sign and the quotation marks are optional.
+func split(line string) (name, value string) {
+	line = strings.TrimSpace(line)
+	end := strings.IndexAny(line, " \t='#")
+	if end <= 0 {
+		return "", ""
+	}
+	name, rest := strings.ToLower(line[:end]), strings.TrimLeft(line[end:], " \t=")
+	if quoted, is := strings.CutPrefix(rest, "'"); is {
+		return name, unquote(quoted)
+	}
+	rest, _, _ = strings.Cut(rest, "#")
+	return name, strings.TrimSpace(rest)
+}
+
+// unquote returns a string up to its closing quotation mark.
+func unquote(text string) string {
+	var b strings.Builder
+	for n := 0; n < len(text); n++ {
+		switch {
+		case strings.HasPrefix(text[n:], "''"), text[n] == '\\' && n+1 < len(text):
+			n++
+		case text[n] == '\'':
+			return b.String()
+		}
+		b.WriteByte(text[n])
+	}
+	return b.String()
+}
+
+// RejectInstead returns a pg_hba.conf in which each rule that rejects the host from rejects the host to instead.
+func RejectInstead(text, from, to string) string {
+	var b strings.Builder
+	for line := range strings.Lines(text) {
+		if f := strings.Fields(line); len(f) >= 5 && strings.HasPrefix(f[0], "host") && f[3] == from && f[4] == "reject" {
+			f[3] = to
+			line = strings.Join(f, "  ") + "\n"
+		}
+		b.WriteString(line)
+	}
+	return b.String()
+}

@@ -1,0 +1,273 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"syscall"
+
+	"golang.org/x/sys/unix"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/shell"
+)
+
+// contents is what a data directory holds.
+type contents int
+
+const (
+	nothing    contents = iota // the directory is empty or missing
+	unfinished                 // what an interrupted init or join was creating or removing
+	foreign                    // files, but no instance whose pg_control can be read
+	unused                     // an instance without a database, table or large object of a user
+	undecided                  // the same, but it has WAL to replay, which may create some
+	used                       // an instance with user data
+)
+
+// data is the state of the data directory.
+type data struct {
+	contents   contents
+	why        string // for foreign contents
+	postmaster int    // zero if none runs
+	control    pg.ControlData
+	standby    bool // it has standby.signal
+}
+
+const checkData = "data"
+
+// startedMark is written by every start of a postmaster. Neither initdb nor pg_basebackup leaves it.
+const startedMark = "postmaster.opts"
+
+// lookAtData finds out what the data directory holds.
+func (p *planner) lookAtData(ctx context.Context) (err error) {
+	p.data, err = p.readData(ctx)
+	if err != nil {
+		p.refuse(checkData, console.FirstLine(err), "a directory that "+p.layout.User.Name+" can read", "correct its owner and mode")
+	}
+	return nil
+}
+
+func (p *planner) readData(ctx context.Context) (d data, err error) {
+	names, err := p.list(p.layout.DataDir)
+	if err != nil || len(names) == 0 {
+		return d, err
+	}
+	processes, err := p.db.Processes()
+	if err != nil {
+		return d, err
+	}
+	if d.postmaster = processes.Postmaster; p.isMarked() && !slices.Contains(names, startedMark) && !processes.Running() {
+		d.contents = unfinished
+		return d, nil
+	}
+	if err = p.db.CheckVersion(ctx); err == nil {
+		d.control, err = p.db.Control(ctx)
+	}
+	if err != nil {
+		d.contents, d.why = foreign, console.FirstLine(err)
+		return d, nil
+	}
+	d.contents, d.standby = used, slices.Contains(names, pg.StandbySignalFile)
+	if found, err := p.hasUserFiles(); err != nil || found {
+		return d, err
+	}
+	// WAL that is not replayed yet may create any number of tables.
+	replayed := d.control.State == pg.StateShutDown || d.control.State == pg.StateInProduction && d.postmaster != 0
+	if d.contents = undecided; replayed && !d.standby {
+		d.contents = unused
+	}
+	return d, nil
+}
+
+const (
+	firstUserOID     = 16384  // FirstNormalObjectId in transam.h; initdb's objects have lower numbers
+	largeObjectsFile = "2613" // of pg_largeobject, unless VACUUM FULL has given it a number of the users' range
+)
+
+// hasUserFiles reports whether the instance has a database, tablespace, table, sequence or large object that initdb has not
+// made. Each of them has a file from its creation on, so this holds for a running instance too.
+func (p *planner) hasUserFiles() (bool, error) {
+	isUsers := func(name string) bool {
+		number, _, _ := strings.Cut(strings.ReplaceAll(name, "_", "."), ".") // as in 16384_fsm and 16384.1
+		oid, _ := strconv.Atoi(number)
+		return oid >= firstUserOID
+	}
+	base := filepath.Join(p.layout.DataDir, "base")
+	databases, err := p.list(base)
+	tablespaces, spacesErr := p.list(filepath.Join(p.layout.DataDir, "pg_tblspc"))
+	if err = errors.Join(err, spacesErr); err != nil || len(tablespaces) > 0 || slices.ContainsFunc(databases, isUsers) {
+		return true, err
+	}
+	for _, database := range databases {
+		files, err := p.list(filepath.Join(base, database))
+		if err != nil || slices.ContainsFunc(files, isUsers) || p.size(filepath.Join(base, database, largeObjectsFile)) > 0 {
+			return true, err
+		}
+	}
+	return false, nil
+}
+
+// size returns the size of a file; zero if there is none.
+func (p *planner) size(path string) (bytes int64) {
+	_ = p.asUser(func() error {
+		info, err := os.Stat(path)
+		if err == nil {
+			bytes = info.Size()
+		}
+		return err
+	})
+	return bytes
+}
+
+// list returns the names in a directory; none if it is missing.
+func (p *planner) list(dir string) (names []string, err error) {
+	err = p.asUser(func() error {
+		names, err = safefile.ListNames(dir)
+		return err
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	return names, err
+}
+
+func (p *planner) asUser(do func() error) error { return command.AsUser(p.layout.User, do) }
+
+// markFile exists while the data directory is being emptied or filled, and has its path.
+func (p *planner) markFile() string {
+	return filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".unfinished-data")
+}
+
+func (p *planner) isMarked() bool {
+	text, err := safefile.Read(p.markFile(), safefile.MaxSmall)
+	return err == nil && string(text) == p.layout.DataDir+"\n"
+}
+
+// refill empties the data directory and the other given directories, and calls fill. Until that has succeeded, the contents
+// count as unfinished, also after a power loss.
+func (p *planner) refill(others []string, fill func() error) error {
+	if err := os.MkdirAll(filepath.Dir(p.markFile()), 0o755); err != nil { //nolint:gosec // as the agent makes it
+		return err
+	}
+	if err := replaceFile(p.markFile(), p.layout.DataDir+"\n", 0o600); err != nil {
+		return err
+	}
+	err := p.asUser(func() error {
+		// The two files go first, so that half an instance can neither be started nor count as user data.
+		for _, name := range []string{startedMark, "global/pg_control"} {
+			if err := removeDurably(filepath.Join(p.layout.DataDir, name)); err != nil {
+				return err
+			}
+		}
+		for _, dir := range append([]string{p.layout.DataDir}, others...) {
+			if err := makeEmpty(dir); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err == nil {
+		err = fill()
+	}
+	if err != nil {
+		return err
+	}
+	return removeDurably(p.markFile())
+}
+
+// emptyByHand returns the commands that leave an empty directory.
+func (p *planner) emptyByHand(dir string) string {
+	user := &p.layout.User
+	return byHand(command.Cmd{Path: "install", Args: []string{"-d", "-m", "0700", dir}, User: user}) + "\n" +
+		byHand(command.Cmd{Path: "find", Args: []string{dir + "/", "-mindepth", "1", "-delete"}, User: user})
+}
+
+func removeDurably(path string) error {
+	if err := os.Remove(path); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return safefile.SyncDirectory(filepath.Dir(path))
+}
+
+// makeEmpty leaves an empty directory with a mode that PostgreSQL accepts. It keeps the directory, which may be a mount point.
+func makeEmpty(dir string) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	names, err := safefile.ListNames(dir)
+	for _, name := range names {
+		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
+	}
+	return errors.Join(err, os.Chmod(dir, 0o700)) //nolint:gosec // a directory
+}
+
+// nearest returns a directory, or its nearest parent that exists.
+func nearest(dir string) string {
+	for ; dir != "/"; dir = filepath.Dir(dir) {
+		if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
+			break
+		}
+	}
+	return dir
+}
+
+// checkWritable checks that the system user can write to each directory, or create it, and that its volume is mounted.
+func (p *planner) checkWritable(ctx context.Context, dirs ...string) error {
+	user := p.layout.User.Name
+	for _, dir := range dirs {
+		err := p.asUser(func() error {
+			return syscall.Faccessat(unix.AT_FDCWD, nearest(dir), unix.W_OK|unix.X_OK, unix.AT_EACCESS)
+		})
+		if err != nil {
+			p.refuse(checkData, fmt.Sprintf("%s cannot write to %s: %v", user, dir, err), "a directory of "+user,
+				shell.Line("install", "-d", "-o", user, "-g", user, dir))
+		}
+	}
+	if !p.hasSystemd() {
+		return nil
+	}
+	mounts, err := p.systemctl().MountsOf(ctx, dirs)
+	for _, m := range mounts {
+		if !m.Mounted {
+			p.refuse(checkData, m.Point+" is not mounted", "the instance's volumes to be mounted", "mount "+shell.Word(m.Point))
+		}
+	}
+	return err
+}
+
+// freeSpace returns the bytes that are free for a directory.
+func (p *planner) freeSpace(dir string) (uint64, error) {
+	var s syscall.Statfs_t
+	err := p.asUser(func() error { return syscall.Statfs(nearest(dir), &s) })
+	return s.Bavail * uint64(max(s.Bsize, 0)), err
+}
+
+// checkPort checks that no other server has the port of an instance that does not run.
+func (p *planner) checkPort(ctx context.Context) error {
+	if p.data.postmaster != 0 {
+		return nil
+	}
+	port := p.layout.port()
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", ":"+port)
+	if errors.Is(err, syscall.EADDRINUSE) {
+		p.refuse("port", "another program listens at port "+port, "a free port", "find it with ss -ltnp, then stop and disable it")
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return listener.Close()
+}

@@ -1,0 +1,124 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/setup/conftext"
+	"pgsqlms/internal/shell"
+)
+
+// edit is a change to one file.
+type edit struct {
+	text   string // what it is for, as a step says it
+	path   string
+	root   bool        // the file is root's, and not the system user's
+	mode   fs.FileMode // of a new file
+	shown  string      // the change for a person to make
+	change func(old string) (string, error)
+}
+
+// blockEdit returns the edit that puts lines into a block, which stays where it is if the file has it.
+func blockEdit(text, path string, block conftext.Block, place conftext.Place, lines []string) edit {
+	return edit{text: text, path: path, mode: 0o600, shown: showBlock(path, block, place, lines), change: func(old string) (string, error) {
+		found, err := block.Find(old)
+		return found.Replace(lines, place), err
+	}}
+}
+
+func showBlock(path string, block conftext.Block, place conftext.Place, lines []string) string {
+	where := map[conftext.Place]string{conftext.Top: "top", conftext.Bottom: "end"}[place]
+	return "# at the " + where + " of " + path + ":\n" + block.Text(lines)
+}
+
+// fileEdit returns the edit that writes a whole file of root's.
+func fileEdit(text, path, content string) edit {
+	shown := "mkdir -p " + shell.Word(filepath.Dir(path)) + "\ncat > " + shell.Word(path) + " " + shell.Input(content)
+	return edit{text: text, path: path, root: true, mode: 0o644, shown: shown, change: func(string) (string, error) { return content, nil }}
+}
+
+// addEdit appends the step for an edit, unless the file has it already. It reports whether it has added one.
+func (p *planner) addEdit(e edit) bool {
+	old, err := p.read(e)
+	changed := old
+	if err == nil {
+		changed, err = e.change(old)
+	}
+	if err != nil {
+		p.refuse("files", e.path+": "+console.FirstLine(err), "a file that can be changed", "correct that file")
+	}
+	if err != nil || changed == old {
+		return false
+	}
+	p.addLateEdit(e)
+	return true
+}
+
+// addLateEdit appends the step for an edit of a file that an earlier step creates.
+func (p *planner) addLateEdit(e edit) {
+	p.add(e.text+": "+e.path, e.shown, func(context.Context) error { return p.apply(e) })
+}
+
+func (p *planner) asOwner(e edit, do func() error) error {
+	if e.root {
+		return do()
+	}
+	return command.AsUser(p.layout.User, do)
+}
+
+// read returns the text of an edit's file; empty if it is missing.
+func (p *planner) read(e edit) (text string, err error) {
+	err = p.asOwner(e, func() error {
+		content, err := safefile.Read(safefile.Resolve(e.path), safefile.MaxLarge)
+		text = string(content)
+		return err
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	return text, err
+}
+
+// apply makes an edit to the file as it is now.
+func (p *planner) apply(e edit) error {
+	old, err := p.read(e)
+	if err != nil {
+		return err
+	}
+	changed, err := e.change(old)
+	if err != nil || changed == old {
+		return err
+	}
+	return p.asOwner(e, func() error {
+		if err := os.MkdirAll(filepath.Dir(e.path), 0o755); err != nil { //nolint:gosec // as the packages make such directories
+			return err
+		}
+		return replaceFile(safefile.Resolve(e.path), changed, e.mode)
+	})
+}
+
+// replaceFile replaces a file in one step that survives a power loss. An existing file keeps its mode.
+func replaceFile(path, text string, mode fs.FileMode) error {
+	if info, err := os.Stat(path); err == nil {
+		mode = info.Mode().Perm()
+	}
+	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(f.Name())
+	_, err = f.WriteString(text)
+	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), path); err != nil {
+		return err
+	}
+	return safefile.SyncDirectory(filepath.Dir(path))
+}

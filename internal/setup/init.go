@@ -1,0 +1,231 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/shell"
+	"pgsqlms/metadata"
+)
+
+// InitOptions are the choices of `pgsqlms init`.
+type InitOptions struct {
+	Resource        string // empty for the only one, or DefaultResource
+	DataDir, BinDir string // empty to find them
+	VirtualIP       netip.Addr
+	Clients         []netip.Prefix
+	Password        string // of the replication role; empty to derive one
+	Sync            string // a value of the parameter sync; empty for none
+	Repair          string // a value of the parameter repair
+	Slots           bool
+	Checksums       bool
+}
+
+// DefaultResource is the name of a new resource.
+const DefaultResource = "pgsqld"
+
+// initPlanner plans `pgsqlms init`.
+type initPlanner struct {
+	planner
+	o InitOptions
+
+	have    values // the instance's settings
+	created crm.NewResource
+}
+
+// Init plans what makes this node's PostgreSQL the primary of a new resource.
+func Init(ctx context.Context, m Machine, o InitOptions) (Plan, error) {
+	ctx, cancel := context.WithTimeout(ctx, planWait)
+	defer cancel()
+	p := &initPlanner{planner: planner{Machine: m}, o: o}
+	p.Resource = cmp.Or(o.Resource, DefaultResource)
+	return p.result(p.run(ctx, p.lookAtCluster, p.lookAtNetwork, func(ctx context.Context) error {
+		if p.findResource(o.Resource) {
+			return p.run(ctx, p.checkOwnResource, p.takeResourcesInstance, p.checkPrograms, p.finish)
+		}
+		return p.run(ctx, p.findInstance, p.checkPrograms, p.lookAtData, p.lookAtInstance, p.checkPort, p.describeResource,
+			p.prepareInstance, p.handOver)
+	}))
+}
+
+// chosenParameters returns the parameters that the options decide. One that is turned off is empty.
+func (p *initPlanner) chosenParameters() map[string]string {
+	all := map[string]string{metadata.Sync: p.o.Sync, metadata.Repair: p.o.Repair, metadata.Slots: ""}
+	if p.o.Repair == metadata.RepairOff {
+		all[metadata.Repair] = ""
+	}
+	if p.o.Slots && p.layout.Major >= slotLimitMajor {
+		all[metadata.Slots] = "true"
+	}
+	return all
+}
+
+// describeResource describes the resource that is to be created, and checks that it can be.
+func (p *initPlanner) describeResource(ctx context.Context) error {
+	r := crm.NewResource{Name: p.Resource, Node: p.Node, Params: p.layout.parameters(), Ops: recommendedOperations()}
+	maps.Copy(r.Params, p.chosenParameters())
+	maps.DeleteFunc(r.Params, func(_, value string) bool { return value == "" })
+	if p.o.VirtualIP.IsValid() {
+		r.VirtualIP = p.checkVirtualIP(ctx, p.o.VirtualIP)
+	}
+	for _, id := range []string{r.Name, r.Clone(), r.Address()} {
+		if p.cib.HasID(id) {
+			p.refuse("resource", "the cluster has something else that is called "+id, "a free name", "add --resource NAME")
+		}
+	}
+	if record := crm.PropertyName(r.Name); p.cib.Record(r.Name) != "" {
+		p.refuse("resource", "the cluster has the record "+record+" of an earlier resource of that name", "none: the record names that resource's last primary",
+			"only if this node has the data that count: crm_attribute --delete --name "+shell.Word(record))
+	}
+	for _, other := range p.cib.Resources {
+		if other.Params[metadata.PGData] == p.layout.DataDir || other.Params[metadata.DataDir] == p.layout.DataDir {
+			p.refuse("resource", p.layout.DataDir+" belongs to the resource "+other.Name, "another instance", "add --pgdata DIRECTORY")
+		}
+	}
+	if optIn, set := p.cib.Properties["symmetric-cluster"]; set && !ocf.IsTrue(optIn) && r.VirtualIP.IsValid() {
+		p.refuse(checkAddress, "symmetric-cluster="+optIn+", so a new virtual IP could run nowhere", "true", "leave out --virtual-ip, and add the address yourself")
+	}
+	p.created = r
+	return nil
+}
+
+// recommendedOperations returns the operations that the agent's meta-data suggest, and Pacemaker calls.
+func recommendedOperations() (ops []crm.Op) {
+	for _, a := range metadata.Actions() {
+		if !slices.Contains([]string{metadata.MetaData, metadata.ValidateAll, metadata.Methods}, a.Name) {
+			ops = append(ops, crm.Op{Name: a.Name, Role: crm.Role(a.Role), Timeout: seconds(a.Timeout.Seconds()), Interval: seconds(a.Interval.Seconds())})
+		}
+	}
+	return ops
+}
+
+func seconds(n float64) string { return fmt.Sprintf("%.0fs", n) }
+
+// handOver appends the steps of the one restart: the service stops the instance, and Pacemaker starts it.
+func (p *initPlanner) handOver(ctx context.Context) error {
+	r := p.created
+	p.addValidation(r.Params)
+	if p.data.postmaster != 0 {
+		p.Steps = append(p.Steps, Step{
+			Text: "make a checkpoint, so that the shutdown is short", ByHand: p.sqlByHand("CHECKPOINT"),
+			Timeout: shutdownWait, Do: withoutProgress(func(ctx context.Context) error {
+				return p.withConn(ctx, func(conn *pg.Conn) error { return conn.Checkpoint(ctx) })
+			}),
+		})
+		p.Downtime = "PostgreSQL is restarted once. Clients are disconnected, and cannot write for about 10 s, plus the time that its shutdown takes."
+	}
+	firstDown := len(p.Steps)
+	if err := p.takeFromService(ctx); err != nil {
+		return err
+	}
+	if p.enablesChecksums() {
+		p.addProgram("turn on data checksums", &p.layout.User, p.layout.Program("pg_checksums"), "--enable", "-D", p.layout.DataDir)
+	}
+	var followers []string
+	text := "create the resource " + r.Name + " with " + describe(p.chosenParameters())
+	if r.VirtualIP.IsValid() {
+		followers, text = []string{r.Address()}, text+", and the virtual IP "+r.VirtualIP.Addr().String()
+	}
+	p.addChange(text, p.cib.Create(r))
+	p.addWaitForPrimary(r.Params, followers)
+	for n := firstDown; n < len(p.Steps) && p.data.postmaster != 0; n++ {
+		p.Steps[n].Down = true
+	}
+	p.addRole()
+	p.adviseJoin(p.others())
+	return nil
+}
+
+// describe lists parameters as in "repair=rewind, sync off".
+func describe(params map[string]string) string {
+	var all []string
+	for _, name := range slices.Sorted(maps.Keys(params)) {
+		all = append(all, name+"="+cmp.Or(params[name], "off"))
+	}
+	return strings.Join(all, ", ")
+}
+
+func (p *initPlanner) adviseJoin(nodes []string) {
+	if len(nodes) > 0 {
+		p.Next = append(p.Next, "pgsqlms join, on "+strings.Join(nodes, " and "))
+	}
+}
+
+// addRole appends the step that creates the replication role.
+func (p *initPlanner) addRole() {
+	p.add("create the role "+pg.ReplicationRole+" with the password "+p.login.from,
+		p.sqlByHand("SET synchronous_commit = local;\n"+pg.ReplicationRoleSQL)+"\n# then, in psql: \\password "+pg.ReplicationRole,
+		func(ctx context.Context) error {
+			return p.withConn(ctx, func(conn *pg.Conn) error {
+				if standby, err := conn.InRecovery(ctx); err != nil || standby { // another node could join, so the role exists
+					return err
+				}
+				return conn.CreateReplicationRole(ctx, p.login.password)
+			})
+		})
+}
+
+// checkOwnResource checks that an existing resource is one that init has made, and that this node has joined it.
+func (p *initPlanner) checkOwnResource(context.Context) error {
+	if !p.cib.NeedsJoin(p.resource) || !p.isAdmitted() {
+		p.refuse("resource", "the cluster has the resource "+p.Resource+" already", "none",
+			"to add this node to it: pgsqlms join; for a second instance: add --resource NAME and --pgdata DIRECTORY")
+	}
+	return nil
+}
+
+// finish plans what may be left once the resource exists.
+func (p *initPlanner) finish(ctx context.Context) error {
+	followers := p.cib.MandatoryFollowers(p.resource)
+	p.compareOptions(followers)
+	if err := p.refresh(ctx, p.o.Password, p.o.Clients); err != nil || p.Refused() {
+		return err
+	}
+	p.adviseJoin(slices.DeleteFunc(p.others(), func(node string) bool { return !p.cib.AwaitsJoin(p.resource, node) }))
+	primary := p.primary()
+	if primary == "" || slices.ContainsFunc(followers, func(name string) bool { _, runs := p.state.On(name, primary); return !runs }) {
+		p.addCleanup(append([]string{p.Resource}, followers...)...)
+		p.addWaitForPrimary(p.resource.Params, followers)
+	}
+	if primary == "" {
+		p.addRole()
+	}
+	if primary != p.Node {
+		return nil
+	}
+	return p.withConn(ctx, func(conn *pg.Conn) error {
+		has, err := conn.HasReplicationRole(ctx, p.login.password)
+		if !has {
+			p.addRole()
+		}
+		return err
+	})
+}
+
+// compareOptions warns of options that an existing resource does not have, since init leaves that as it is.
+func (p *initPlanner) compareOptions(followers []string) {
+	chosen := p.chosenParameters()
+	for _, name := range slices.Sorted(maps.Keys(chosen)) {
+		if has := p.resource.Params[name]; has != chosen[name] {
+			todo := shell.Line("crm_resource", "-r", p.Resource, "--set-parameter", name, "--parameter-value", chosen[name])
+			if chosen[name] == "" {
+				todo = shell.Line("crm_resource", "-r", p.Resource, "--delete-parameter", name)
+			}
+			p.warn("resource", fmt.Sprintf("it has %s=%s, and keeps that", name, cmp.Or(has, "off")), cmp.Or(chosen[name], "off")+", as the flags say", "to change it: "+todo)
+		}
+	}
+	if a := p.o.VirtualIP; a.IsValid() && !slices.Contains(p.cib.Addresses(followers), a.String()) {
+		p.warn(checkAddress, "the resource exists without "+a.String()+", and keeps its addresses", "that address, as the flags say", "add or change the address with pcs")
+	}
+	if dir := p.o.DataDir; dir != "" && dir != p.layout.DataDir && !strings.Contains(p.layout.StartOpts, dir+"/") {
+		p.refuse("resource", "the cluster has the resource "+p.Resource+" already, with the data in "+p.layout.DataDir, dir, "for a second instance: add --resource NAME")
+	}
+}

@@ -1,0 +1,229 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/volumes"
+	"pgsqlms/internal/setup/conftext"
+	"pgsqlms/metadata"
+)
+
+// systemUserName is the owner of the data in every distribution's packages.
+const systemUserName = "postgres"
+
+func (p *initPlanner) findInstance(ctx context.Context) error {
+	if user, found := p.systemUser(ctx, systemUserName); found {
+		p.chooseInstance(ctx, user, p.o.DataDir, p.o.BinDir)
+	}
+	if !p.Refused() && exists(p.layout.User, p.layout.ConfigFile) && !p.isMarked() {
+		p.db = pg.New(p.layout.Config)
+		p.readPlaces(ctx)
+	}
+	return nil
+}
+
+// isNew reports whether init creates the instance.
+func (p *initPlanner) isNew() bool {
+	return p.data.contents == nothing || p.data.contents == unfinished
+}
+
+// enablesChecksums reports whether init turns checksums on in an existing instance. It does not if there are user data,
+// because that rewrites them all while PostgreSQL is down.
+func (p *initPlanner) enablesChecksums() bool {
+	return p.o.Checksums && p.data.contents == unused && !p.data.control.Checksums
+}
+
+// lookAtInstance checks that the instance can be created, or can become the primary, and reads its settings.
+func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
+	l := &p.layout
+	switch d := p.data; {
+	case p.isNew():
+		p.placeNew()
+	case d.contents == foreign:
+		p.refuse(checkData, l.DataDir+" is not empty: "+d.why, "an instance, or an empty directory", "add --pgdata DIRECTORY; below a mount point, name a directory in it")
+	case d.standby || d.control.State == pg.StateShutDownRecovery || d.control.State == pg.StateArchiveRecovery:
+		p.refuse(checkData, "the instance in "+l.DataDir+" is a standby", "the primary", "pgsqlms init, on the primary's node; then pgsqlms join here")
+	case p.readPlaces(ctx):
+		if p.have, err = p.currentValues(ctx); err != nil {
+			return err
+		}
+		p.describeExisting(ctx)
+	}
+	if p.Refused() {
+		return nil
+	}
+	p.checkPassFile()
+	return p.checkWritable(ctx, slices.Compact([]string{l.DataDir, filepath.Dir(l.ConfigFile), filepath.Dir(l.HBAFile), l.User.Home})...)
+}
+
+// placeNew completes the layout of an instance that init creates.
+func (p *initPlanner) placeNew() {
+	l := &p.layout
+	if p.data.contents == nothing && exists(l.User, l.ConfigFile) && !p.isMarked() {
+		major, name := p.debianName(*l)
+		p.refuse(checkData, l.ConfigFile+" exists, and "+l.DataDir+" is empty or missing", "the instance's data",
+			fmt.Sprintf("mount or restore the data; for a new instance: pg_dropcluster %s %s", major, name))
+		return
+	}
+	l.Port, l.Host = defaultPort, "/var/run/postgresql"
+	if _, err := os.Stat(p.Root + l.Host); err != nil {
+		l.Host = "/tmp"
+	}
+	p.db, p.have = pg.New(l.Config), defaultValues(l.Major)
+	p.pass(checkInstance, fmt.Sprintf("none yet: PostgreSQL %d gets a new one in %s", l.Major, l.DataDir))
+}
+
+// describeExisting adds the findings about an instance that init takes.
+func (p *initPlanner) describeExisting(ctx context.Context) {
+	l, d := p.layout, p.data
+	state := map[bool]string{true: "running", false: "stopped"}[d.postmaster != 0]
+	holds := map[contents]string{unused: "without user data", undecided: "not shut down cleanly", used: "with user data, which stay as they are"}[d.contents]
+	p.pass(checkInstance, fmt.Sprintf("PostgreSQL %d in %s, port %d, %s, %s", l.Major, l.DataDir, l.Port, state, holds))
+	if p.o.Checksums && d.contents != unused && !d.control.Checksums {
+		p.warn("checksums", "off, and they stay off: turning them on rewrites all data while PostgreSQL is down", "on, so that a broken disk is noticed",
+			"if you want them, stop PostgreSQL and run pg_checksums --enable before pgsqlms init")
+	}
+	if list := p.have["synchronous_standby_names"]; list != "" && p.o.Sync != "" {
+		p.refuse("synchronous", fmt.Sprintf("synchronous_standby_names is %q, which the agent would replace", list), "an empty list",
+			"empty that setting, or keep it with --sync off")
+	}
+	if p.o.Sync == metadata.SyncStrict && d.contents == used {
+		p.warn("synchronous", "with --sync strict, no commit is acknowledged until a node has joined", "--sync prefer for a database that is in use",
+			"change the parameter sync to strict once the other nodes have joined")
+	}
+	if d.postmaster != 0 {
+		p.askRunning(ctx)
+	}
+}
+
+// askRunning checks that the agent could connect to a running instance, and that it would start again.
+func (p *initPlanner) askRunning(ctx context.Context) {
+	user := p.layout.User.Name
+	err := p.withConn(ctx, func(conn *pg.Conn) error {
+		places, err := conn.ConfigurationErrors(ctx)
+		if err != nil {
+			return err
+		}
+		if len(places) > 0 {
+			p.refuse(checkInstance, "PostgreSQL would not start again: there is an error in "+strings.Join(places, ", "), "none",
+				"select * from pg_hba_file_rules where error is not null")
+		}
+		slots, err := conn.SlotNames(ctx)
+		if len(slots) > 0 {
+			p.warn("slots", "the instance has the replication slots "+strings.Join(slots, ", ")+", which a failover loses and max_slot_wal_keep_size limits",
+				"none, or consumers that can bear that", "docs/cookbook.md, Replication slots")
+		}
+		return err
+	})
+	if err != nil {
+		p.refuse(checkInstance, "the agent cannot ask it: "+console.FirstLine(err), "the system user "+user+" to connect as a superuser of that name",
+			"put the line \"local all "+user+" peer\" first in "+p.layout.HBAFile+", and reload")
+	}
+}
+
+// prepareInstance appends the steps that create the instance if necessary, and write its files. None disturbs a running server.
+func (p *initPlanner) prepareInstance(ctx context.Context) error {
+	p.chooseLogin(p.o.Password, false)
+	settings, err := p.settings()
+	if err != nil {
+		return err
+	}
+	l := p.layout
+	edits := append([]edit{p.settingsEdit(settings, true)}, p.accessEdits(p.o.Clients)...)
+	dirs := []string{l.DataDir}
+	if p.isNew() {
+		p.addCreation()
+		for _, e := range edits {
+			p.addLateEdit(e)
+		}
+	} else {
+		for _, s := range settings {
+			edits = append(edits, p.resetEdit(s.Name))
+		}
+		for _, e := range edits {
+			p.addEdit(e)
+		}
+		if dirs, err = volumes.Directories(l.User, l.PGData, l.DataDir); err != nil {
+			return err
+		}
+	}
+	p.addEdit(p.passwordEdit())
+	return p.prepareHost(ctx, dirs)
+}
+
+// settings returns what init writes to postgresql.conf.
+func (p *initPlanner) settings() ([]conftext.Setting, error) {
+	n := needs{nodes: len(p.cib.NodeNames), checksums: p.data.control.Checksums || p.enablesChecksums() || p.isNew() && p.o.Checksums}
+	if p.created.Params[metadata.Slots] != "" {
+		free, err := p.freeSpace(filepath.Join(p.layout.DataDir, "pg_wal"))
+		if err != nil {
+			return nil, err
+		}
+		n.slotLimit = slotLimit(free)
+	}
+	if major, name := p.debianName(p.layout); major != "" {
+		n.logFile = fmt.Sprintf("/var/log/postgresql/postgresql-%s-%s.log", major, name)
+	}
+	address := ""
+	if p.o.VirtualIP.IsValid() {
+		address = p.o.VirtualIP.String()
+	}
+	settings := append(missingSettings(p.have, n), p.conninfo(address, pg.Conninfo{}))
+	if p.isNew() && !p.isDebian() { // the default depends on the build
+		settings = append(settings, conftext.Setting{Name: "unix_socket_directories", Value: strings.Join(slices.Compact([]string{p.layout.Host, "/tmp"}), ", ")})
+	}
+	return settings, nil
+}
+
+// checksumsByDefaultMajor is the first version whose initdb turns checksums on.
+const checksumsByDefaultMajor = 18
+
+// addCreation appends the step that creates the instance: by Debian's tool where that keeps the configuration.
+func (p *initPlanner) addCreation() {
+	l := p.layout
+	options := []string{"--auth-local=peer", "--auth-host=scram-sha-256"}
+	if p.o.Checksums {
+		options = append(options, "--data-checksums")
+	} else if l.Major >= checksumsByDefaultMajor {
+		options = append(options, "--no-data-checksums")
+	}
+	locale := "--locale=" + utf8Locale(p.Environ)
+	create := command.Cmd{Path: l.Program("initdb"), Args: append([]string{"-D", l.DataDir, locale}, options...), User: &l.User}
+	var configDirs []string
+	if major, name := p.debianName(l); major != "" {
+		create.Path, configDirs = p.Root+"/usr/bin/pg_createcluster", []string{filepath.Dir(l.ConfigFile)}
+		create.Args = append([]string{"--datadir", l.DataDir, "--port", l.port(), "--start-conf", "manual", locale, major, name, "--"}, options...)
+	}
+	script := byHand(create)
+	if p.data.contents == unfinished {
+		script = p.emptyByHand(l.DataDir) + "\n" + script
+	}
+	p.add("create an instance in "+l.DataDir, script, func(ctx context.Context) error {
+		return p.refill(nil, func() error {
+			for _, dir := range configDirs { // only an interrupted creation can have left one
+				if err := p.asUser(func() error { return os.RemoveAll(dir) }); err != nil {
+					return err
+				}
+			}
+			return runProgram(ctx, create)
+		})
+	})
+}
+
+// utf8Locale returns the administrator's locale if its encoding is UTF-8, and otherwise one that every system has.
+func utf8Locale(environ []string) string {
+	locale := cmp.Or(command.Variable(environ, "LC_ALL"), command.Variable(environ, "LANG"))
+	if strings.HasSuffix(strings.ReplaceAll(strings.ToLower(locale), "-", ""), ".utf8") {
+		return locale
+	}
+	return "C.UTF-8"
+}

@@ -1,0 +1,163 @@
+package setup
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/setup/conftext"
+)
+
+// JoinOptions are the choices of `pgsqlms join`.
+type JoinOptions struct {
+	Resource    string // empty for the only one
+	User        string // the role that replicates; empty for the usual one
+	Password    string // empty to derive it, or to leave it to .pgpass
+	Clients     []netip.Prefix
+	DiscardData bool // remove what the data directory holds, also user data
+}
+
+// joinPlanner plans `pgsqlms join`.
+type joinPlanner struct {
+	planner
+	o JoinOptions
+
+	source source
+}
+
+// Join plans what makes this node a standby of the cluster's primary.
+func Join(ctx context.Context, m Machine, o JoinOptions) (Plan, error) {
+	ctx, cancel := context.WithTimeout(ctx, planWait)
+	defer cancel()
+	p := &joinPlanner{planner: planner{Machine: m}, o: o}
+	p.Resource = o.Resource
+	return p.result(p.run(ctx, p.lookAtCluster, p.lookAtNetwork, p.chooseResource, p.takeResourcesInstance, p.checkPrograms, p.chooseWay))
+}
+
+func (p *joinPlanner) chooseResource(context.Context) error {
+	if !p.findResource(p.o.Resource) && !p.Refused() {
+		p.refuse("resource", strings.TrimSpace("the cluster has no resource "+p.o.Resource)+" of ocf:heartbeat:"+crm.AgentType, "one to join", "pgsqlms init, on the first node")
+	}
+	return nil
+}
+
+// chooseWay plans by what the node has. It never replaces data of this cluster that may hold WAL which no other node has.
+func (p *joinPlanner) chooseWay(ctx context.Context) error {
+	if p.isActive() {
+		return p.keepMember(ctx)
+	}
+	if err := p.run(ctx, p.askPrimary, p.lookAtData); err != nil || p.Refused() {
+		return err
+	}
+	ours := p.data.control.SystemIdentifier == p.source.report.System
+	switch {
+	case ours && p.isAdmitted():
+		return p.keepMember(ctx)
+	case ours && p.data.standby && !p.o.DiscardData:
+		p.pass(checkData, p.layout.DataDir+" has a standby of this cluster, which is kept")
+		return p.run(ctx, p.checkPort, p.adopt, p.admit)
+	}
+	return p.run(ctx, p.checkDisposable, p.checkPlaces, p.checkPort, p.clone, p.admit)
+}
+
+// keepMember plans for a node that has joined.
+func (p *joinPlanner) keepMember(ctx context.Context) error {
+	if err := p.refresh(ctx, p.o.Password, p.o.Clients); err != nil || p.Refused() {
+		return err
+	}
+	if p.o.DiscardData {
+		p.warn(checkData, "they are kept in spite of --discard-data, because they are the cluster's", "a new node", "for a new copy: pgsqlms rejoin --clone")
+	}
+	if !p.isActive() || p.withStatus(ctx, doesNotStream) != nil {
+		p.addCleanup(p.Resource)
+		p.addWaitForStreaming()
+	}
+	return nil
+}
+
+// keepPacemakerOff appends the step after which Pacemaker starts nothing here, if it could so far.
+func (p *joinPlanner) keepPacemakerOff() {
+	if p.isAdmitted() {
+		p.addChange("keep Pacemaker from starting PostgreSQL on "+p.Node, crm.BanForJoin(p.resource.Clone, p.Node))
+	}
+}
+
+// adopt plans for a standby of the primary that Pacemaker does not run yet.
+func (p *joinPlanner) adopt(ctx context.Context) error {
+	if !p.readPlaces(ctx) {
+		return nil
+	}
+	for _, e := range append(p.ownEdits(), p.resetEdit(conninfoSetting)) {
+		p.addEdit(e)
+	}
+	return p.run(ctx, p.prepareNode, p.takeFromService)
+}
+
+// prepareNode appends the steps that do not depend on the data.
+func (p *joinPlanner) prepareNode(ctx context.Context) error {
+	if p.login.password != "" {
+		p.checkPassFile()
+		p.addEdit(p.passwordEdit())
+	}
+	return p.prepareHost(ctx, append([]string{p.layout.DataDir}, p.source.tablespaces...))
+}
+
+// ownEdits returns the edits that turn the primary's configuration into this node's.
+func (p *joinPlanner) ownEdits() []edit {
+	earlier := p.source.conninfo
+	edits := []edit{p.settingsEdit([]conftext.Setting{p.conninfo(p.addressIn(earlier), earlier)}, true)}
+	if p.usesOwnRole() {
+		return append(edits, p.accessEdits(p.o.Clients)...)
+	}
+	from, path := p.source.node, p.layout.HBAFile
+	edits = append(edits, edit{
+		text: "reject replication from " + p.Node + " where the primary rejects it from " + from, path: path,
+		shown:  "# in " + path + ", write " + p.Node + " for " + from + " in any line that ends with reject",
+		change: func(old string) (string, error) { return conftext.RejectInstead(old, from, p.Node), nil },
+	})
+	return append(edits, p.accessEdits(p.o.Clients)[1:]...)
+}
+
+// admit appends the last steps, which let Pacemaker start the standby.
+func (p *joinPlanner) admit(context.Context) error {
+	clone := p.resource.Clone
+	p.addValidation(p.resource.Params)
+	p.addCleanup(p.Resource)
+	text := "let Pacemaker start PostgreSQL on " + p.Node
+	if p.cib.AwaitsJoin(p.resource, p.Node) {
+		p.addChange(text, crm.Join(clone, p.Node))
+	}
+	if p.isAdmitted() || p.cib.HasJoinBan(clone, p.Node) {
+		p.addChange(text+" again", crm.UnbanAfterJoin(clone, p.Node))
+	}
+	p.addWaitForStreaming()
+	p.adviseOthers()
+	return nil
+}
+
+// adviseOthers names the nodes that have yet to join, and those whose files do not know this node.
+func (p *joinPlanner) adviseOthers() {
+	var waiting, joined []string
+	for _, node := range p.others() {
+		if p.cib.AwaitsJoin(p.resource, node) {
+			waiting = append(waiting, node)
+		} else {
+			joined = append(joined, node)
+		}
+	}
+	hosts := p.source.conninfo.Host()
+	switch listed := p.addressIn(p.source.conninfo) != "" || slices.Contains(strings.Split(hosts, ","), p.Node); {
+	case !p.cib.NeedsJoin(p.resource) && !listed:
+		p.Next = append(p.Next, "add "+p.Node+" to the hosts in primary_conninfo, on "+console.OrNone(joined))
+	case p.cib.NeedsJoin(p.resource) && (!listed || !slices.Contains(p.network.nodeAddresses(), "samenet")):
+		p.Next = append(p.Next, "pgsqlms join, again on "+strings.Join(joined, " and ")+", so that their files name "+p.Node)
+	}
+	if len(waiting) > 0 {
+		p.Next = append(p.Next, "pgsqlms join, on "+strings.Join(waiting, " and "))
+	} else {
+		p.Next = append(p.Next, "pgsqlms check, on every node")
+	}
+}

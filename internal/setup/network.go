@@ -1,0 +1,110 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"syscall"
+	"time"
+
+	"pgsqlms/internal/console"
+)
+
+// network is what this node knows of the addresses in the cluster.
+type network struct {
+	own   []netip.Prefix // this node's addresses, each with the length of its network's prefix
+	nodes []netip.Addr   // what the names of all nodes resolve to, sorted
+}
+
+// lookAtNetwork resolves the names of the nodes, by which the commands and the standbys reach them.
+func (p *planner) lookAtNetwork(ctx context.Context) error {
+	addresses, err := net.InterfaceAddrs()
+	if err != nil {
+		return err
+	}
+	for _, a := range addresses {
+		if own, err := netip.ParsePrefix(a.String()); err == nil && !own.Addr().IsLoopback() {
+			p.network.own = append(p.network.own, own)
+		}
+	}
+	for _, node := range p.cib.NodeNames {
+		found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", node)
+		for _, a := range found {
+			if a = a.Unmap(); a.IsGlobalUnicast() {
+				p.network.nodes = append(p.network.nodes, a)
+			}
+		}
+		if err != nil {
+			p.refuse("names", "the name "+node+" does not resolve: "+console.FirstLine(err), "an address for each node", "add it to DNS or /etc/hosts")
+		}
+	}
+	slices.SortFunc(p.network.nodes, netip.Addr.Compare)
+	p.network.nodes = slices.Compact(p.network.nodes)
+	return nil
+}
+
+// subnetOf returns this node's network that has an address. It reports whether there is one.
+func (n network) subnetOf(a netip.Addr) (netip.Prefix, bool) {
+	at := slices.IndexFunc(n.own, func(own netip.Prefix) bool { return own.Contains(a) })
+	if at < 0 {
+		return netip.Prefix{}, false
+	}
+	return n.own[at].Masked(), true
+}
+
+// nodeAddresses returns the address fields of pg_hba.conf that cover all nodes. samenet also covers nodes that are added later.
+func (n network) nodeAddresses() (fields []string) {
+	if !slices.ContainsFunc(n.nodes, func(a netip.Addr) bool { _, near := n.subnetOf(a); return !near }) {
+		return []string{"samenet"}
+	}
+	for _, a := range n.nodes {
+		fields = append(fields, netip.PrefixFrom(a, a.BitLen()).String())
+	}
+	return fields
+}
+
+const checkAddress = "virtual IP"
+
+// place returns a virtual IP with the prefix length of its network, or what is wrong with it.
+func (n network) place(a netip.Addr) (netip.Prefix, error) {
+	subnet, near := n.subnetOf(a)
+	switch {
+	case !near:
+		return netip.Prefix{}, fmt.Errorf("%s is in none of this node's networks", a)
+	case slices.Contains(n.nodes, a), slices.ContainsFunc(n.own, func(own netip.Prefix) bool { return own.Addr() == a }):
+		return netip.Prefix{}, fmt.Errorf("%s is an address of a node", a)
+	case a == subnet.Addr(), a.Is4() && !subnet.Contains(a.Next()):
+		return netip.Prefix{}, fmt.Errorf("%s is the first or last address of %s", a, subnet)
+	}
+	return netip.PrefixFrom(a, subnet.Bits()), nil
+}
+
+// answerWait is how long a machine in the same network gets to answer.
+const answerWait = 500 * time.Millisecond
+
+// checkVirtualIP checks that an address is unused and can be added here, and returns it with its prefix length.
+func (p *planner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Prefix {
+	p.checkAgent("IPaddr2", "install the package resource-agents")
+	placed, err := p.network.place(a)
+	if err == nil && answers(ctx, net.JoinHostPort(a.String(), p.layout.port())) {
+		err = fmt.Errorf("another machine answers at %s", a)
+	}
+	if err != nil {
+		p.refuse(checkAddress, err.Error(), "an unused address in a network that all nodes are on", "choose another one, or leave out --virtual-ip")
+		return placed
+	}
+	p.pass(checkAddress, "nothing answers at "+placed.String())
+	return placed
+}
+
+// answers reports whether a machine accepts or refuses a TCP connection.
+func answers(ctx context.Context, address string) bool {
+	conn, err := (&net.Dialer{Timeout: answerWait}).DialContext(ctx, "tcp", address)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil || errors.Is(err, syscall.ECONNREFUSED)
+}

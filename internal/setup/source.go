@@ -1,0 +1,140 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"syscall"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conninfo"
+)
+
+// source is what a joining node knows of the primary.
+type source struct {
+	node        string
+	at          pg.Conninfo // how to connect to it
+	report      pg.Report
+	settings    values
+	conninfo    pg.Conninfo            // its own primary_conninfo
+	files       []pg.ConfigurationFile // those outside the data directory, which a base backup lacks
+	tablespaces []string
+}
+
+const checkPrimary = "primary"
+
+// askPrimary connects to the primary, and asks for all that the join needs.
+func (p *joinPlanner) askPrimary(ctx context.Context) error {
+	s := &p.source
+	if s.node = p.primary(); s.node == "" || s.node == p.Node {
+		p.refuse(checkPrimary, "no other node is the only primary", "a primary to clone", "pgsqlms status, on a node that has joined")
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectWait)
+	defer cancel()
+	conn, err := p.connectToPrimary(ctx)
+	if p.Refused() {
+		return nil
+	}
+	if err == nil {
+		defer conn.Close()
+		err = p.readSource(ctx, conn)
+	}
+	if err != nil {
+		p.refuse(checkPrimary, fmt.Sprintf("%s cannot be asked as %s: %s", s.node, p.login.user, console.FirstLine(err)), "an answer", p.connectionToDo(err))
+		return nil
+	}
+	if major := pg.Major(s.report.Version); major != p.layout.Major {
+		p.refuse(checkPrimary, fmt.Sprintf("%s runs PostgreSQL %d, and %s has %d", s.node, major, p.layout.BinDir, p.layout.Major), "the same major version",
+			"install that version here")
+	}
+	if dir := s.settings["data_directory"]; filepath.Clean(dir) != filepath.Clean(p.layout.DataDir) {
+		p.refuse(checkPrimary, s.node+" has its data in "+dir, p.layout.DataDir+" as on this node, since its configuration is copied", "add this node by hand")
+	}
+	p.layout.ConfigFile, p.layout.HBAFile = s.settings["config_file"], s.settings["hba_file"]
+	return nil
+}
+
+// connectToPrimary chooses the login, and connects. If the primary rejects a stored password, it tries the derived one.
+func (p *joinPlanner) connectToPrimary(ctx context.Context) (*pg.Conn, error) {
+	connect := func() (*pg.Conn, error) {
+		keywords := map[string]string{"host": p.source.node, "port": p.layout.port(), "user": p.login.user}
+		if p.login.password != "" {
+			keywords["password"] = p.login.password
+		}
+		p.source.at = conninfo.New(keywords).At(p.source.node)
+		return p.db.ConnectRemote(ctx, p.source.at)
+	}
+	if !p.usesOwnRole() {
+		p.login = login{user: p.o.User, password: p.o.Password}
+		if p.login.user == "" {
+			p.login.user = p.layout.User.Name
+		}
+		return connect()
+	}
+	if p.chooseLogin(p.o.Password, true); p.Refused() {
+		return nil, errors.New("no password")
+	}
+	conn, err := connect()
+	if derived, missing := p.derivedLogin(); pg.IsAuth(err) && missing == nil && p.o.Password == "" && derived.password != p.login.password {
+		p.login = derived
+		return connect()
+	}
+	return conn, err
+}
+
+// usesOwnRole reports whether the nodes replicate as the role that init creates.
+func (p *joinPlanner) usesOwnRole() bool {
+	return p.o.User == pg.ReplicationRole || p.o.User == "" && p.cib.NeedsJoin(p.resource)
+}
+
+func (p *joinPlanner) readSource(ctx context.Context, conn *pg.Conn) (err error) {
+	s := &p.source
+	if s.report, err = conn.Report(ctx); err != nil {
+		return err
+	}
+	if s.report.InRecovery {
+		return errors.New("it is a standby")
+	}
+	s.settings = values{}
+	for _, name := range []string{"data_directory", "config_file", "hba_file", "ssl", "ssl_cert_file", "ssl_key_file", "ssl_ca_file", conninfoSetting} {
+		if s.settings[name], err = conn.CurrentSetting(ctx, name); err != nil {
+			return err
+		}
+	}
+	if s.conninfo, err = p.db.Client().Read(ctx, s.settings[conninfoSetting], p.layout.Major); err != nil {
+		return fmt.Errorf("its %s cannot be read here: %w", conninfoSetting, err)
+	}
+	if s.tablespaces, err = conn.Tablespaces(ctx); err != nil {
+		return err
+	}
+	dataDir := s.settings["data_directory"]
+	files, err := conn.ConfigurationFiles(ctx)
+	if pg.IsNoPrivilege(err) && isBelow(s.settings["config_file"], dataDir) && isBelow(s.settings["hba_file"], dataDir) {
+		return nil
+	}
+	for _, f := range files {
+		if !isBelow(f.Path, dataDir) {
+			s.files = append(s.files, f)
+		}
+	}
+	return err
+}
+
+// connectionToDo returns the remedy for a primary that cannot be asked.
+func (p *joinPlanner) connectionToDo(err error) string {
+	node := p.source.node
+	switch {
+	case pg.IsNoPrivilege(err):
+		return "add --user with a superuser, who may read the configuration files"
+	case pg.IsAuth(err) && p.usesOwnRole():
+		return "pgsqlms init, on " + node + ", which completes the role and pg_hba.conf there; if that had --password-file, add the same here"
+	case pg.IsAuth(err):
+		return "add --user and --password-file for a role that pg_hba.conf on " + node + " lets replicate and connect to the database postgres"
+	case pg.IsRefused(err), pg.IsTimeout(err), errors.Is(err, syscall.EHOSTUNREACH):
+		return "open port " + p.layout.port() + " in the firewall of every node"
+	}
+	return "pgsqlms status, on " + node
+}

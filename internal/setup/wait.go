@@ -1,0 +1,123 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/parameters"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/shell"
+	"pgsqlms/metadata"
+)
+
+// addCleanup appends the step that lets Pacemaker try again, if a resource has failed on this node and does not run.
+func (p *planner) addCleanup(resources ...string) {
+	for _, name := range resources {
+		i, found := p.state.On(name, p.Node)
+		if p.cib.FailCount(p.Node, name) == 0 || found && i.Role != crm.RoleStopped {
+			continue
+		}
+		p.add("have Pacemaker forget the failures of "+name+" on "+p.Node, shell.Line("crm_resource", "--cleanup", "-r", name, "-N", p.Node),
+			func(ctx context.Context) error { return p.Cluster.Cleanup(ctx, name, p.Node) })
+	}
+}
+
+// newFailure returns a failure of one of the resources on this node that the plan has not seen.
+func (p *planner) newFailure(now crm.State, resources ...string) error {
+	for _, f := range now.Failures {
+		if f.Node == p.Node && slices.Contains(resources, f.Resource()) && !slices.Contains(p.state.Failures, f) {
+			return fmt.Errorf("%s of %s failed: %s", f.Task, f.Resource(), cmp.Or(f.Reason, f.Text))
+		}
+	}
+	return nil
+}
+
+// addWaitForPrimary appends the step that waits until clients can write. followers are the resources that run with the primary.
+func (p *planner) addWaitForPrimary(params map[string]string, followers []string) {
+	goesOnAlone := parameters.Read(func(name string) string { return params[name] }).Sync == metadata.SyncPrefer
+	until := func(ctx context.Context) (missing, fatal error) {
+		now, err := p.Cluster.State(ctx)
+		if err != nil {
+			return err, nil
+		}
+		if err := p.newFailure(now, append([]string{p.Resource}, followers...)...); err != nil {
+			return nil, err
+		}
+		primaries := now.Promoted(p.Resource)
+		if len(primaries) == 0 {
+			return errors.New("no node is promoted"), nil
+		}
+		for _, name := range followers {
+			if i, found := now.On(name, primaries[0]); !found || i.Role != crm.RoleStarted {
+				return fmt.Errorf("%s is not started", name), nil
+			}
+		}
+		if goesOnAlone && primaries[0] == p.Node {
+			return p.commitsMayWait(ctx), nil
+		}
+		return nil, nil
+	}
+	p.Steps = append(p.Steps, Step{Text: "wait until Pacemaker has started and promoted PostgreSQL", ByHand: "crm_resource --wait", Until: until, Timeout: startWait})
+}
+
+// commitsMayWait returns an error until a new primary's commits go through. Its first monitor makes them wait for the other
+// nodes, and a later one lets it go on alone.
+func (p *planner) commitsMayWait(ctx context.Context) error {
+	cib, err := p.Cluster.CIB(ctx)
+	if err != nil {
+		return err
+	}
+	if !slices.ContainsFunc(cib.Operations(), func(o crm.Operation) bool {
+		return o.Resource == p.Resource && o.Node == p.Node && o.Task == metadata.Monitor && o.Interval > 0 && o.Code == int(ocf.RunningPromoted)
+	}) {
+		return errors.New("the primary has not been monitored yet")
+	}
+	return p.withStatus(ctx, commitsWait)
+}
+
+// commitsWait returns an error while a primary's commits wait for a standby that is not there.
+func commitsWait(s pg.Status) error {
+	if s.SynchronousStandbyNames != "" && !slices.ContainsFunc(s.Standbys, func(s pg.Standby) bool { return s.SyncState != "async" }) {
+		return errors.New("commits wait for a standby")
+	}
+	return nil
+}
+
+// addWaitForStreaming appends the step that waits until this node's instance streams from the primary.
+func (p *planner) addWaitForStreaming() {
+	until := func(ctx context.Context) (missing, fatal error) {
+		now, err := p.Cluster.State(ctx)
+		if err != nil {
+			return err, nil
+		}
+		if i, found := now.On(p.Resource, p.Node); !found || i.Role == crm.RoleStopped || i.Failed {
+			return errors.New("Pacemaker has not started PostgreSQL here"), p.newFailure(now, p.Resource) //nolint:staticcheck // a name
+		}
+		return p.withStatus(ctx, doesNotStream), nil
+	}
+	p.Steps = append(p.Steps, Step{Text: "wait until Pacemaker has started the standby, and it streams", ByHand: "pgsqlms status", Until: until, Timeout: startWait})
+}
+
+// doesNotStream returns an error for a standby that does not stream.
+func doesNotStream(s pg.Status) error {
+	if s.InRecovery && !s.Streams() {
+		return errors.New("the standby does not stream; PostgreSQL's log says why")
+	}
+	return nil
+}
+
+// withStatus returns what judge finds in the local instance's status, or why there is none.
+func (p *planner) withStatus(ctx context.Context, judge func(pg.Status) error) error {
+	return p.withConn(ctx, func(conn *pg.Conn) error {
+		s, err := conn.Status(ctx)
+		if err != nil {
+			return err
+		}
+		return judge(s)
+	})
+}
