@@ -82,7 +82,7 @@ func (p *joinPlanner) isOwnTablespace(dir string) (own bool) {
 // checkRoom compares the primary's size with the free space. Too little is an error only if that is certain.
 func (p *joinPlanner) checkRoom(ctx context.Context) error {
 	s := p.source
-	size, err := p.db.AskSize(ctx, s.at)
+	size, err := p.db.AskSize(ctx, s.sql)
 	if err != nil {
 		return fmt.Errorf("the size of the data on %s: %w", s.node, err)
 	}

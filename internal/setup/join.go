@@ -14,7 +14,7 @@ import (
 // JoinOptions are the choices of `pgsqlms join`.
 type JoinOptions struct {
 	Resource    string // empty for the only one
-	User        string // the role that replicates; empty for the usual one
+	User        string // in a cluster that was set up by hand, the role that reads the configuration; empty for the system user
 	Password    string // empty to derive it, or to leave it to .pgpass
 	Clients     []netip.Prefix
 	DiscardData bool // remove what the data directory holds, also user data
@@ -115,8 +115,10 @@ func (p *joinPlanner) ownEdits() []edit {
 	from, path := p.source.node, p.layout.HBAFile
 	edits = append(edits, edit{
 		text: "reject replication from " + p.Node + " where the primary rejects it from " + from, path: path,
-		shown:  "# in " + path + ", write " + p.Node + " for " + from + " in any line that ends with reject",
-		change: func(old string) (string, error) { return conftext.RejectInstead(old, from, p.Node), nil },
+		shown: "# in " + path + ", write " + p.Node + " for the name or address of " + from + " in any line that ends with reject",
+		change: func(old string) (string, error) {
+			return conftext.RejectInstead(old, p.network.fieldsOf(from), p.Node), nil
+		},
 	})
 	return append(edits, p.accessEdits(p.o.Clients)[1:]...)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
 	"slices"
@@ -15,8 +16,8 @@ import (
 
 // network is what this node knows of the addresses in the cluster.
 type network struct {
-	own   []netip.Prefix // this node's addresses, each with the length of its network's prefix
-	nodes []netip.Addr   // what the names of all nodes resolve to, sorted
+	own []netip.Prefix          // this node's addresses, each with the length of its network's prefix
+	of  map[string][]netip.Addr // what the name of each node resolves to
 }
 
 // lookAtNetwork resolves the names of the nodes, by which the commands and the standbys reach them.
@@ -30,20 +31,34 @@ func (p *planner) lookAtNetwork(ctx context.Context) error {
 			p.network.own = append(p.network.own, own)
 		}
 	}
+	p.network.of = map[string][]netip.Addr{}
 	for _, node := range p.cib.NodeNames {
 		found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", node)
 		for _, a := range found {
 			if a = a.Unmap(); a.IsGlobalUnicast() {
-				p.network.nodes = append(p.network.nodes, a)
+				p.network.of[node] = append(p.network.of[node], a)
 			}
 		}
 		if err != nil {
 			p.refuse("names", "the name "+node+" does not resolve: "+console.FirstLine(err), "an address for each node", "add it to DNS or /etc/hosts")
 		}
 	}
-	slices.SortFunc(p.network.nodes, netip.Addr.Compare)
-	p.network.nodes = slices.Compact(p.network.nodes)
 	return nil
+}
+
+// nodes returns the addresses of all nodes, sorted.
+func (n network) nodes() []netip.Addr {
+	return slices.Compact(slices.SortedFunc(slices.Values(slices.Concat(slices.Collect(maps.Values(n.of))...)), netip.Addr.Compare))
+}
+
+// fieldsOf returns the address fields by which pg_hba.conf can name a node.
+func (n network) fieldsOf(node string) []string { return append(hostFields(n.of[node]), node) }
+
+func hostFields(addresses []netip.Addr) (fields []string) {
+	for _, a := range addresses {
+		fields = append(fields, netip.PrefixFrom(a, a.BitLen()).String())
+	}
+	return fields
 }
 
 // subnetOf returns this node's network that has an address. It reports whether there is one.
@@ -56,14 +71,11 @@ func (n network) subnetOf(a netip.Addr) (netip.Prefix, bool) {
 }
 
 // nodeAddresses returns the address fields of pg_hba.conf that cover all nodes. samenet also covers nodes that are added later.
-func (n network) nodeAddresses() (fields []string) {
-	if !slices.ContainsFunc(n.nodes, func(a netip.Addr) bool { _, near := n.subnetOf(a); return !near }) {
+func (n network) nodeAddresses() []string {
+	if !slices.ContainsFunc(n.nodes(), func(a netip.Addr) bool { _, near := n.subnetOf(a); return !near }) {
 		return []string{"samenet"}
 	}
-	for _, a := range n.nodes {
-		fields = append(fields, netip.PrefixFrom(a, a.BitLen()).String())
-	}
-	return fields
+	return hostFields(n.nodes())
 }
 
 const checkAddress = "virtual IP"
@@ -74,7 +86,7 @@ func (n network) place(a netip.Addr) (netip.Prefix, error) {
 	switch {
 	case !near:
 		return netip.Prefix{}, fmt.Errorf("%s is in none of this node's networks", a)
-	case slices.Contains(n.nodes, a), slices.ContainsFunc(n.own, func(own netip.Prefix) bool { return own.Addr() == a }):
+	case slices.Contains(n.nodes(), a), slices.ContainsFunc(n.own, func(own netip.Prefix) bool { return own.Addr() == a }):
 		return netip.Prefix{}, fmt.Errorf("%s is an address of a node", a)
 	case a == subnet.Addr(), a.Is4() && !subnet.Contains(a.Next()):
 		return netip.Prefix{}, fmt.Errorf("%s is the first or last address of %s", a, subnet)

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,7 +16,7 @@ import (
 // source is what a joining node knows of the primary.
 type source struct {
 	node        string
-	at          pg.Conninfo // how to connect to it
+	sql, at     pg.Conninfo // how to connect to it for SQL, and for replication
 	report      pg.Report
 	settings    values
 	conninfo    pg.Conninfo            // its own primary_conninfo
@@ -54,24 +55,42 @@ func (p *joinPlanner) askPrimary(ctx context.Context) error {
 		p.refuse(checkPrimary, s.node+" has its data in "+dir, p.layout.DataDir+" as on this node, since its configuration is copied", "add this node by hand")
 	}
 	p.layout.ConfigFile, p.layout.HBAFile = s.settings["config_file"], s.settings["hba_file"]
+	p.checkReplication(ctx)
 	return nil
+}
+
+// checkReplication checks that this node can replicate as the role that the other nodes use. In a cluster that was set up by
+// hand, that need not be the role that has read the configuration.
+func (p *joinPlanner) checkReplication(ctx context.Context) {
+	s := &p.source
+	theirs := login{user: cmp.Or(s.conninfo.Value("user"), p.layout.User.Name), password: s.conninfo.Value("password")}
+	if theirs.user != p.login.user {
+		p.login = theirs
+	}
+	s.at = p.loginAt(s.node)
+	if err := p.db.TryBackup(ctx, s.at); err != nil {
+		p.refuse(checkPrimary, fmt.Sprintf("%s does not let %s replicate: %s", s.node, p.login.user, console.FirstLine(err)), "two connections and a slot",
+			"look at pg_hba.conf, max_wal_senders and max_replication_slots there, and at that role's password in "+p.passFile()+" here")
+	}
+}
+
+// loginAt returns the settings for a connection to a node.
+func (p *joinPlanner) loginAt(node string) pg.Conninfo {
+	keywords := map[string]string{"port": p.layout.port(), "user": p.login.user}
+	if p.login.password != "" {
+		keywords["password"] = p.login.password
+	}
+	return conninfo.New(keywords).At(node)
 }
 
 // connectToPrimary chooses the login, and connects. If the primary rejects a stored password, it tries the derived one.
 func (p *joinPlanner) connectToPrimary(ctx context.Context) (*pg.Conn, error) {
 	connect := func() (*pg.Conn, error) {
-		keywords := map[string]string{"host": p.source.node, "port": p.layout.port(), "user": p.login.user}
-		if p.login.password != "" {
-			keywords["password"] = p.login.password
-		}
-		p.source.at = conninfo.New(keywords).At(p.source.node)
-		return p.db.ConnectRemote(ctx, p.source.at)
+		p.source.sql = p.loginAt(p.source.node)
+		return p.db.ConnectRemote(ctx, p.source.sql)
 	}
 	if !p.usesOwnRole() {
-		p.login = login{user: p.o.User, password: p.o.Password}
-		if p.login.user == "" {
-			p.login.user = p.layout.User.Name
-		}
+		p.login = login{user: cmp.Or(p.o.User, p.layout.User.Name), password: p.o.Password}
 		return connect()
 	}
 	if p.chooseLogin(p.o.Password, true); p.Refused() {
@@ -87,7 +106,7 @@ func (p *joinPlanner) connectToPrimary(ctx context.Context) (*pg.Conn, error) {
 
 // usesOwnRole reports whether the nodes replicate as the role that init creates.
 func (p *joinPlanner) usesOwnRole() bool {
-	return p.o.User == pg.ReplicationRole || p.o.User == "" && p.cib.NeedsJoin(p.resource)
+	return p.cib.NeedsJoin(p.resource)
 }
 
 func (p *joinPlanner) readSource(ctx context.Context, conn *pg.Conn) (err error) {
@@ -132,7 +151,7 @@ func (p *joinPlanner) connectionToDo(err error) string {
 	case pg.IsAuth(err) && p.usesOwnRole():
 		return "pgsqlms init, on " + node + ", which completes the role and pg_hba.conf there; if that had --password-file, add the same here"
 	case pg.IsAuth(err):
-		return "add --user and --password-file for a role that pg_hba.conf on " + node + " lets replicate and connect to the database postgres"
+		return "add --user and --password-file for a superuser that pg_hba.conf on " + node + " lets connect to the database postgres"
 	case pg.IsRefused(err), pg.IsTimeout(err), errors.Is(err, syscall.EHOSTUNREACH):
 		return "open port " + p.layout.port() + " in the firewall of every node"
 	}

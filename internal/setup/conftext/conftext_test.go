@@ -64,5 +64,5 @@ func TestIncludesThatMustExist(t *testing.T) {
 
 func TestRejectInsteadChangesOnlyRejections(t *testing.T) {
 	const others = "host replication all n1 trust\nhost replication all n10 reject\n"
-	assert.Equal(t, "host  replication  all  n3  reject\n"+others, RejectInstead("host replication all n1 reject\n"+others, "n1", "n3"))
+	assert.Equal(t, "host  replication  all  n3  reject\n"+others, RejectInstead("host replication all n1 reject\n"+others, []string{"n1"}, "n3"))
 }

@@ -89,11 +89,11 @@ func unquote(text string) string {
 	return b.String()
 }
 
-// RejectInstead returns a pg_hba.conf in which each rule that rejects the host from rejects the host to instead.
-func RejectInstead(text, from, to string) string {
+// RejectInstead returns a pg_hba.conf in which each rule that rejects one of the addresses from rejects the host to instead.
+func RejectInstead(text string, from []string, to string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
-		if f := strings.Fields(line); len(f) >= 5 && strings.HasPrefix(f[0], "host") && f[3] == from && f[4] == "reject" {
+		if f := strings.Fields(line); len(f) >= 5 && strings.HasPrefix(f[0], "host") && slices.Contains(from, f[3]) && f[4] == "reject" {
 			f[3] = to
 			line = strings.Join(f, "  ") + "\n"
 		}

@@ -1,0 +1,129 @@
+//go:build realpg
+
+package setup
+
+import (
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/pgtest"
+)
+
+var here pgtest.Machine
+
+func TestMain(m *testing.M) { os.Exit(here.Run(m)) }
+
+// instance is a joining node with an instance that is fresh from initdb.
+type instance struct {
+	joinPlanner
+	t *testing.T
+}
+
+func newInstance(t *testing.T) *instance {
+	dir, err := os.MkdirTemp("", "setup-")
+	require.NoError(t, err)
+	require.NoError(t, os.Chown(dir, int(here.User.UID), int(here.User.GID)))
+	i := &instance{t: t}
+	i.Root, i.Resource, i.layout = dir, "pgsqld", plainLayout(here.User, here.Bin, dir+"/data")
+	i.layout.Host, i.layout.Port = dir, defaultPort
+	i.db = pg.New(i.layout.Config)
+	require.NoError(t, exec.Command("cp", "-a", here.Template, i.layout.DataDir).Run())
+	require.NoError(t, here.Configure(i.layout.ConfigFile, pgtest.Basics(dir)...))
+	t.Cleanup(func() {
+		_ = here.Tool("pg_ctl", "stop", "-m", "immediate", "-D", i.layout.DataDir)
+		_ = os.RemoveAll(dir)
+	})
+	return i
+}
+
+func (i *instance) ctl(args ...string) {
+	require.NoError(i.t, here.Tool("pg_ctl", append(args, "-D", i.layout.DataDir, "-l", i.Root+"/log")...))
+}
+
+func (i *instance) sql(database, statement string) {
+	require.NoError(i.t, here.Tool("psql", "-h", i.Root, "-c", statement, database))
+}
+
+func (i *instance) holds(want contents) {
+	i.t.Helper()
+	d, err := i.readData(i.t.Context())
+	require.NoError(i.t, err)
+	require.Equal(i.t, want, d.contents)
+}
+
+func TestRealEveryKindOfUserDataIsSeen(t *testing.T) {
+	for _, c := range [][2]string{
+		{"postgres", "create table t ()"}, {"template1", "create sequence s"}, {"postgres", "create database d"}, {"postgres", "select lo_from_bytea(0, 'a')"},
+	} {
+		i := newInstance(t)
+		i.ctl("start")
+		i.sql("postgres", "analyze") // as autovacuum does in any new instance
+		i.holds(unused)
+		i.sql(c[0], c[1])
+		i.holds(used)
+		require.ErrorIs(t, i.checkStillDisposable(t.Context()), errStillRuns)
+		i.ctl("stop")
+		require.ErrorContains(t, i.checkStillDisposable(t.Context()), "was not removed", c[1])
+	}
+}
+
+func TestRealWALThatIsNotReplayedMayBeUserData(t *testing.T) {
+	i := newInstance(t)
+	i.holds(unused)
+	require.NoError(t, i.db.SetStandby(t.Context()))
+	i.holds(undecided)
+	require.NoError(t, os.Remove(filepath.Join(i.layout.DataDir, pg.StandbySignalFile)))
+	i.ctl("start")
+	i.ctl("stop", "-m", "immediate")
+	i.holds(undecided)
+}
+
+func TestRealOnlyDataThatWereNeverStartedAreUnfinished(t *testing.T) {
+	i := newInstance(t)
+	interrupted := errors.New("interrupted")
+	require.ErrorIs(t, i.refill(nil, func() error {
+		i.holds(nothing)
+		require.NoError(t, exec.Command("cp", "-aT", here.Template, i.layout.DataDir).Run())
+		return interrupted
+	}), interrupted)
+	i.holds(unfinished)
+
+	require.NoError(t, here.Configure(i.layout.ConfigFile, pgtest.Basics(i.Root)...))
+	i.ctl("start")
+	i.sql("postgres", "create table t ()")
+	i.ctl("stop")
+	i.holds(used)
+}
+
+func TestRealReplicationRoleHasItsPasswordAndTheFiles(t *testing.T) {
+	i := newInstance(t)
+	i.ctl("start")
+	i.sql("postgres", "create role stranger")
+	require.NoError(t, i.withConn(t.Context(), func(conn *pg.Conn) error {
+		has := func(password string) bool {
+			found, err := conn.HasReplicationRole(t.Context(), password)
+			require.NoError(t, err)
+			return found
+		}
+		require.False(t, has("a"))
+		for _, password := range []string{"a", "b"} {
+			require.NoError(t, conn.CreateReplicationRole(t.Context(), password))
+		}
+		require.True(t, has("b"))
+		require.False(t, has("a"))
+		i.sql("postgres", "set password_encryption = 'scram-sha-256'; alter role "+pg.ReplicationRole+" password 'by the server'")
+		require.True(t, has("by the server"))
+		files, err := conn.ConfigurationFiles(t.Context())
+		require.Len(t, files, 3)
+		return err
+	}))
+	const read = "; select * from pgsqlms.configuration_files()"
+	i.sql("postgres", "set role "+pg.ReplicationRole+read)
+	require.ErrorContains(t, here.Tool("psql", "-h", i.Root, "-c", "set role stranger"+read, "postgres"), "permission denied")
+}

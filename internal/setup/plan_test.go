@@ -1,0 +1,164 @@
+package setup
+
+import (
+	"net/netip"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conninfo"
+)
+
+// newPlanner returns a planner of n1, on a machine that is an empty directory, with the test's user as the system user.
+func newPlanner(t *testing.T) *planner {
+	root := t.TempDir()
+	user := command.User{Name: "postgres", UID: uint32(os.Geteuid()), GID: uint32(os.Getegid()), Home: root}
+	p := &planner{Machine: Machine{Root: root}, cib: crm.CIB{NodeNames: []string{"n1", "n2", "n3"}}, layout: plainLayout(user, root, root+"/data")}
+	p.Resource, p.Node, p.layout.Port, p.login.user = "pgsqld", "n1", 5432, pg.ReplicationRole
+	return p
+}
+
+func write(t *testing.T, path, text string) {
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o640))
+}
+
+func changes(have values, n needs) values {
+	found := values{}
+	for _, s := range missingSettings(have, n) {
+		found[s.Name] = s.Value
+	}
+	return found
+}
+
+func TestOnlyMissingSettingsAreWritten(t *testing.T) {
+	n := needs{nodes: 3, checksums: true, slotLimit: slotLimit(100 << 30)}
+	assert.Equal(t, values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_size": "1GB", "max_slot_wal_keep_size": "25600MB"},
+		changes(defaultValues(15), n))
+	assert.Equal(t, values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_segments": "64"}, changes(defaultValues(12), n))
+
+	tuned := defaultValues(15)
+	tuned["listen_addresses"], tuned["wal_level"], tuned["wal_retrieve_retry_interval"] = "localhost, *", "logical", "1000"
+	tuned["wal_keep_size"], tuned["max_slot_wal_keep_size"], tuned["log_destination"] = "64", "500", "syslog"
+	n.logFile = "/var/log/postgresql/a.log"
+	assert.Empty(t, changes(tuned, n))
+
+	tuned["wal_level"], tuned["max_wal_senders"], n.checksums = "minimal", "0", false
+	assert.Equal(t, values{"wal_level": "replica", "max_wal_senders": "10", "wal_log_hints": "on"}, changes(tuned, n))
+}
+
+func TestTheSlotLimitHasBounds(t *testing.T) {
+	assert.EqualValues(t, 1<<30, slotLimit(0))
+	assert.EqualValues(t, 64<<30, slotLimit(1<<50))
+}
+
+func TestConninfoKeepsAddressAndEncryption(t *testing.T) {
+	p := newPlanner(t)
+	earlier := conninfo.New(map[string]string{"host": "db.example.com", "application_name": "n2", "password": "x", "sslrootcert": "/a b"})
+	assert.Equal(t, "host=db.example.com port=5432 user=pgsqlms_replicator application_name=n1 keepalives_idle=10 sslrootcert='/a b'",
+		p.conninfo(p.addressIn(earlier), earlier).Value)
+	for _, hosts := range []string{"n2", "n1,n3"} {
+		earlier = conninfo.New(map[string]string{"host": hosts})
+		assert.Regexp(t, "^host=n2,n3 .* target_session_attrs=read-write", p.conninfo(p.addressIn(earlier), earlier).Value)
+	}
+}
+
+func TestAVirtualIPMustBeFreeAndNear(t *testing.T) {
+	n := network{
+		own: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")},
+		of:  map[string][]netip.Addr{"n2": {netip.MustParseAddr("192.0.2.2")}},
+	}
+	for address, problem := range map[string]string{
+		"198.51.100.1": "none of this node's networks", "192.0.2.1": "of a node", "192.0.2.2": "of a node", "192.0.2.0": "first or last", "192.0.2.255": "first or last",
+	} {
+		_, err := n.place(netip.MustParseAddr(address))
+		assert.ErrorContains(t, err, problem, address)
+	}
+	placed, err := n.place(netip.MustParseAddr("192.0.2.10"))
+	require.NoError(t, err)
+	assert.Equal(t, "192.0.2.10/24", placed.String())
+
+	assert.Equal(t, []string{"samenet"}, n.nodeAddresses())
+	n.of["n3"] = []netip.Addr{netip.MustParseAddr("2001:db8::3")}
+	assert.Equal(t, []string{"192.0.2.2/32", "2001:db8::3/128"}, n.nodeAddresses())
+}
+
+func TestThePasswordIsStoredAndNeverShown(t *testing.T) {
+	p := newPlanner(t)
+	write(t, p.Root+authKey, "0123456789abcdef")
+	write(t, p.passFile(), "own:*:*:me:mine\n")
+	p.chooseLogin("", true)
+	derived := p.login.password
+	require.Len(t, derived, 64)
+
+	p.chooseLogin(`a:b\c`, true)
+	e := p.passwordEdit()
+	require.NoError(t, p.apply(e))
+	assert.NotContains(t, e.shown+e.text, "a:b")
+	text, err := p.read(e)
+	require.NoError(t, err)
+	assert.Equal(t, "# BEGIN pgsqlms\n*:5432:*:pgsqlms_replicator:a\\:b\\\\c\n# END pgsqlms\nown:*:*:me:mine\n", text)
+
+	p.chooseLogin("", true)
+	assert.Equal(t, `a:b\c`, p.login.password)
+	p.chooseLogin("", false)
+	assert.Equal(t, derived, p.login.password)
+	write(t, p.Root+authKey, "0123456789abcdeX")
+	p.chooseLogin("", false)
+	assert.NotEqual(t, derived, p.login.password)
+
+	assert.False(t, p.Refused())
+	write(t, p.Root+authKey, "")
+	p.chooseLogin("", false)
+	assert.True(t, p.Refused(), "everybody could derive a password from an empty key")
+}
+
+func TestAnEditKeepsLinkAndMode(t *testing.T) {
+	p := newPlanner(t)
+	target := p.Root + "/elsewhere/pg_hba.conf"
+	write(t, target, "local all all peer\n")
+	p.layout.HBAFile = p.Root + "/link"
+	require.NoError(t, os.Symlink(target, p.layout.HBAFile))
+	e := p.accessEdits(nil)[0]
+	require.True(t, p.addEdit(e))
+	require.NoError(t, p.Steps[0].Do(t.Context(), nil))
+	assert.False(t, p.addEdit(e))
+	info, err := os.Lstat(target)
+	require.NoError(t, err)
+	assert.EqualValues(t, 0o640, info.Mode())
+	assert.Greater(t, info.Size(), int64(100))
+
+	write(t, target, "# BEGIN pgsqlms\nlocal all all peer\n")
+	assert.False(t, p.addEdit(e))
+	assert.True(t, p.Refused())
+}
+
+func TestTheNewestPackagesAndTheirLayout(t *testing.T) {
+	p := newPlanner(t)
+	for _, dir := range []string{"/usr/bin", "/usr/pgsql-9/bin", "/usr/lib/postgresql/15/bin", "/usr/pgsql-17/bin"} {
+		write(t, p.Root+dir+"/initdb", "")
+	}
+	user := p.layout.User
+	p.chooseInstance(t.Context(), user, "", "")
+	assert.Equal(t, plainLayout(user, p.Root+"/usr/pgsql-17/bin", p.Root+"/var/lib/pgsql/17/data"), p.layout)
+
+	write(t, p.Root+"/srv/pg/PG_VERSION", "15\n")
+	p.chooseInstance(t.Context(), user, p.Root+"/srv/pg", "")
+	assert.Equal(t, plainLayout(user, p.Root+"/usr/lib/postgresql/15/bin", p.Root+"/srv/pg"), p.layout)
+
+	write(t, p.Root+"/etc/postgresql/15/shop/postgresql.conf", "")
+	p.chooseInstance(t.Context(), user, "", "")
+	assert.Equal(t, p.Root+"/var/lib/postgresql/15/shop", p.layout.DataDir)
+	assert.Equal(t, []string{"postgresql@15-shop.service"}, p.bootUnits(t.Context()))
+
+	assert.False(t, p.Refused())
+	write(t, p.Root+"/var/lib/pgsql/17/data/PG_VERSION", "17\n")
+	p.chooseInstance(t.Context(), user, "", "")
+	assert.True(t, p.Refused(), "two instances")
+}
