@@ -1,0 +1,106 @@
+//go:build lab
+
+package setup
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
+)
+
+const initDebian = "pgsqlms init --yes --virtual-ip $VIP"
+
+// A database that is in use becomes a cluster, on nodes where Debian's package has left a running instance each.
+func TestDebianWithADatabaseInUse(t *testing.T) {
+	c := newCluster(t, lab.Config{NoResources: true})
+	for _, n := range c.Nodes() {
+		c.run(n.Name, `rm -rf /etc/postgresql/$V /var/lib/postgresql/$V; echo 0123456789abcdefghij >/etc/corosync/authkey
+			install -d -o postgres /srv/space; pg_createcluster --locale C.UTF-8 $V main --start -- --no-sync`)
+	}
+	c.run("n1", `cd /etc/postgresql/$V/main; mkdir own.d none.d; echo 'max_connections = 150' >own.d/a.conf; touch empty.conf
+		printf "include 'empty.conf'\ninclude_dir 'own.d'\ninclude_dir 'none.d'\n" >>postgresql.conf
+		sql "create tablespace space location '/srv/space'"; sql "create table orders tablespace space as select 7 n"
+		sql "alter system set primary_conninfo = 'host=long-gone'"; sql "alter system set log_statement = 'all'"; sql "select pg_reload_conf()"`)
+	c.refusesInit()
+
+	said := c.run("n1", initDebian)
+	t.Log(said[strings.LastIndex(said, "done in"):])
+	assert.Contains(t, said, "restarted once")
+	assert.Contains(t, said, "off, and they stay off")
+	assert.Equal(t, "1", c.run("n1", "grep -c 'database system is shut down' /var/log/postgresql/postgresql-$V-main.log"))
+	assert.Equal(t, "on", c.run("n1", `sql "show synchronous_standby_names"; sql "insert into orders values (8)"; sql "show wal_log_hints"`), "commits wait for no standby")
+	c.requireIdempotent("n1", initDebian)
+	c.refused("n2", initDebian, "pgsqlms join")
+	c.continuesAfterTheCIBUpdate()
+
+	c.joinsOnlyIfToldToDiscard("n2")
+	c.joinsAfterAKill("n3")
+	c.requireIdempotent("n2", "pgsqlms join --yes --discard-data")
+	c.moveTo("n3")
+	assert.Equal(t, "15|150", c.run("n3", `sql "select sum(n), current_setting('max_connections') from orders"`))
+	c.requireIdempotent("n1", initDebian)
+	c.keepsItsSecrets()
+}
+
+func (c *cluster) refusesInit() {
+	before := c.fingerprint("n1")
+	assert.Contains(c.t, c.run("n1", "pgsqlms init --dry-run"), "# BEGIN pgsqlms listen_addresses")
+	require.Equal(c.t, before, c.fingerprint("n1"))
+	c.refused("n2", "pgsqlms join --yes", "pgsqlms init")
+	c.refused("n1", "pgsqlms init --yes --virtual-ip 10.77.0.200", "another machine answers")
+	c.refused("n1", "pgsqlms init --yes --pgdata /srv/other", "pg_dropcluster")
+
+	c.run("n1", "crm_attribute --name stonith-enabled --update false")
+	c.refused("n1", initDebian, "fencing is off")
+	c.run("n1", "crm_attribute --name stonith-enabled --update true; echo 'host mistake' >>/etc/postgresql/$V/main/pg_hba.conf")
+	c.refused("n1", initDebian, "would not start again")
+	c.run("n1", `sed -i /mistake/d /etc/postgresql/$V/main/pg_hba.conf; sql "alter system set synchronous_standby_names = 'other'"`)
+	c.refused("n1", initDebian, "--sync off")
+	c.run("n1", `sql "alter system reset synchronous_standby_names"`)
+}
+
+// continuesAfterTheCIBUpdate leaves the role as an init does that ends before its last step.
+func (c *cluster) continuesAfterTheCIBUpdate() {
+	c.run("n1", `sql "drop owned by pgsqlms_replicator; drop role pgsqlms_replicator; drop schema pgsqlms cascade"`)
+	c.refused("n3", "pgsqlms join --yes", "pgsqlms init, on n1")
+	assert.Contains(c.t, c.run("n1", initDebian+" --output json"), `"steps_done": 1,`)
+}
+
+func (c *cluster) joinsOnlyIfToldToDiscard(node string) {
+	c.run(node, `sql "create table own as select 1"`)
+	c.refused(node, "pgsqlms join --yes", "an instance with user data")
+	c.run(node, "touch /srv/space/own")
+	c.refused(node, "pgsqlms join --yes --discard-data", "/srv/space is not empty")
+	c.run(node, "rm /srv/space/own; pgsqlms join --yes --discard-data")
+	assert.Equal(c.t, "streaming", c.run(node, `sql "select status from pg_stat_wal_receiver"`))
+}
+
+// joinsAfterAKill kills a join when pg_basebackup has written everything, and the data look like a primary's.
+func (c *cluster) joinsAfterAKill(node string) {
+	c.run(node, `cd /usr/lib/postgresql/$V/bin; mv pg_basebackup real
+		printf '#!/bin/sh\n%s/real "$@" && touch /tmp/cloned && exec sleep 300\n' $PWD >pg_basebackup; chmod +x pg_basebackup
+		pgsqlms join --yes >/tmp/join.out 2>&1 & echo $! >/tmp/join.pid`)
+	c.await(node, "test -e /tmp/cloned")
+	said, _ := c.try(node, "pgsqlms join --yes")
+	assert.Contains(c.t, said, "another pgsqlms init or join runs")
+	c.run(node, "kill -9 $(cat /tmp/join.pid); cd /usr/lib/postgresql/$V/bin; mv real pg_basebackup")
+	c.await(node, "flock -n /run/pgsqlms-setup.lock true")
+	assert.Contains(c.t, c.run("n1", "pgsqlms status || true"), node+": it has not joined")
+	assert.Contains(c.t, c.run(node, "pgsqlms join --yes"), "what an interrupted run has left")
+}
+
+func (c *cluster) keepsItsSecrets() {
+	password := c.run("n1", "sed -n 's/.*:pgsqlms_replicator://p' /var/lib/postgresql/.pgpass")
+	require.Len(c.t, password, 64)
+	for _, n := range c.Nodes() {
+		assert.Empty(c.t, c.run(n.Name, "grep -rlF -e "+password+" -e 'SCRAM-SHA-256$' /var/log /var/lib/pacemaker /var/lib/pgsqlms /etc/postgresql /tmp/join.out -s || true"))
+	}
+	asRole := `runuser -u postgres -- psql -qAt -h n3 -U pgsqlms_replicator postgres -c `
+	assert.Equal(c.t, "off", c.run("n1", asRole+`"show is_superuser"`))
+	said, code := c.try("n1", asRole+`"select pg_read_binary_file('/var/lib/postgresql/.pgpass')"`)
+	assert.NotZero(c.t, code, said)
+}

@@ -1,0 +1,43 @@
+//go:build lab
+
+package setup
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/test/lab"
+)
+
+// A new instance at the paths of the PGDG's packages, behind which are Debian's programs. There is no virtual IP and no key of
+// Corosync, and one node has a standby already.
+func TestPGDGWithoutAnInstance(t *testing.T) {
+	c := newCluster(t, lab.Config{NoResources: true})
+	for _, n := range c.Nodes() {
+		c.run(n.Name, `rm -rf /var/lib/postgresql/* /etc/postgresql; mkdir -p /usr/pgsql-$V/bin; ln -s /usr/lib/postgresql/$V/bin/* /usr/pgsql-$V/bin/
+			cd /usr/lib/postgresql/$V/bin; mv initdb initdb.real; ln -sf $PWD/initdb.real /usr/pgsql-$V/bin/initdb
+			install -d -o postgres -g postgres /var/lib/pgsql; sed -i 's,:/var/lib/postgresql:,:/var/lib/pgsql:,' /etc/passwd
+			printf '%s\n' 'a:b\c d' >/root/password`)
+	}
+	const password = " --yes --password-file /root/password"
+	c.refused("n1", "pgsqlms init --yes", "add --password-file")
+	c.run("n1", "pgsqlms init --dry-run --password-file /root/password --resource second | sed -n '/^cibadmin/,/^END/p' >/srv/shared/first.sh")
+	c.run("n2", "pgsqlms init --dry-run --password-file /root/password --resource second | sed -n '/^cibadmin/,/^END/p' >/srv/shared/second.sh")
+	said, code := c.try("n2", "cibadmin --query >/tmp/cib.xml; export CIB_file=/tmp/cib.xml; sh /srv/shared/first.sh; echo first; sh /srv/shared/second.sh >/dev/null")
+	assert.NotZero(t, code, "of two nodes that run init at once, the second is refused")
+	assert.Regexp(t, "^first .*schema", said)
+
+	c.run("n1", "pgsqlms init --sync strict --no-slots --repair off --clients 10.77.0.200/32"+password)
+	assert.Equal(t, "on|UTF8|/var/lib/pgsql/"+c.run("n1", "echo $V")+"/data",
+		c.run("n1", `sql "select current_setting('data_checksums'), current_setting('server_encoding'), current_setting('data_directory')"`))
+	assert.NotRegexp(t, `"(slots|repair)"`, c.run("n1", "cibadmin --query --scope resources"))
+
+	c.refused("n2", "echo wrong >/root/wrong; pgsqlms join --yes --password-file /root/wrong", "password authentication failed")
+	c.run("n2", "pgsqlms join"+password)
+	c.run("n3", `PGPASSWORD=$(cat /root/password) runuser -u postgres -- pg_basebackup -R -c fast -h n1 -U pgsqlms_replicator -D /var/lib/pgsql/$V/data`)
+	assert.NotContains(t, c.run("n3", "pgsqlms join"+password), "pg_basebackup")
+	c.moveTo("n3")
+	assert.Equal(t, "1", c.run("n3", `sql "select count(*) from pg_hba_file_rules where address = '10.77.0.200'"`))
+	c.requireIdempotent("n1", "pgsqlms join --yes")
+}
