@@ -19,20 +19,22 @@ func (j *checker) postmasterUnit() {
 	if unit == "" {
 		return
 	}
-	found, stopper := "PostgreSQL runs in "+unit, "stopping that unit, as the next upgrade of its package does,"
-	if strings.HasSuffix(unit, ".scope") || strings.HasPrefix(unit, "user@") {
-		stopper = "a logout, or the end of that session at a shutdown,"
-	}
+	found := "PostgreSQL runs in " + unit
 	if unit == systemd.Pacemaker || unit == remoteUnit {
 		j.pass(check, j.Node, found)
 		return
 	}
-	todo := restartOn(j.Node)
+	// A restart does not suffice for a service. When the old postmaster exits, systemd runs the unit's ExecStop, which stops the
+	// new one if that has started by then, as it has in a demotion.
+	standby := "crm_standby -N " + shell.Word(j.Node)
+	result, todo := "the next upgrade of PostgreSQL's package may stop it, and a switchover from it may fail", standby+" -v on; crm_resource --wait; "+standby+" -D"
+	if strings.HasSuffix(unit, ".scope") || strings.HasPrefix(unit, "user@") {
+		result, todo = "a logout may stop it, and a shutdown stops it without waiting for Pacemaker", restartOn(j.Node)
+	}
 	if j.InMaintenanceMode() {
 		todo = "end the maintenance mode, then " + todo
 	}
-	j.warn("runs-in-other-unit", check, j.Node, found+": "+stopper+" can stop the instance without Pacemaker's knowledge",
-		systemd.Pacemaker+", where the instance runs if Pacemaker has started it", todo)
+	j.warn("runs-in-other-unit", check, j.Node, found+": "+result, systemd.Pacemaker+", where it runs if Pacemaker has started it", todo)
 }
 
 // awaitedMounts warns of volumes that may be mounted only after Pacemaker has tried to start the instance.

@@ -17,7 +17,8 @@ func (f *cluster) checked(code Code) []Case {
 func TestInstanceInAnotherUnit(t *testing.T) {
 	for unit, want := range map[string]string{
 		"": "", "pacemaker.service": "", "pacemaker_remote.service": "",
-		"postgresql@15-main.service": "upgrade", "postgresql-15.service": "upgrade", "session-4.scope": "logout", "user@26.service": "logout",
+		"postgresql@15-main.service": "upgrade.*crm_standby -N n2 -v on", "postgresql-15.service": "upgrade.*crm_standby -N n2 -v on",
+		"session-4.scope": "logout.*pgsqlms restart n2", "user@26.service": "logout.*pgsqlms restart n2",
 	} {
 		f := healthy(t)
 		f.Host.Unit = probe.Answered(unit)
@@ -27,8 +28,7 @@ func TestInstanceInAnotherUnit(t *testing.T) {
 			continue
 		}
 		require.Len(t, found, 1, unit)
-		assert.Regexp(t, unit+".*"+want, found[0].Found)
-		assert.Equal(t, "pgsqlms restart n2", found[0].ToDo)
+		assert.Regexp(t, unit+".*"+want, found[0].Found+found[0].ToDo)
 	}
 }
 
