@@ -3,17 +3,141 @@
 package pages
 
 import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
 	"testing"
+	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/test/lab"
 )
 
+const fencingPage = "fencing.md"
+
+// fencing.md on hosts that boot systemd, and the table at its beginning. Each part goes on with the cluster of the one before.
 func TestFencing(t *testing.T) {
 	r := newHosts(t, "f", lab.HostsInstalled)
-	require.NoError(t, r.run(step{words: []string{"n1", "n2", "n3"}, together: true,
-		script:  "apt-get install ./" + packageOnPages + "\npasswd hacluster\n",
-		answers: []answer{{"New password:", password}, {"Retype new password:", password}}}))
-	require.Contains(t, r.said, "password updated successfully")
+	r.setUpCorosync()
+	r.tryTask(fencingPage, "SBD with a watchdog")
+	require.NoError(t, r.fault("busy", "n1"))
+	r.setUpPostgres()
+	c := r.startClients()
+
+	t.Log("the watchdog alone")
+	frozen := c.failOver("freeze")
+	r.assertResetBeforePromotion(frozen, lab.ByWatchdog)
+	r.awaitWhole()
+	cutOff := c.failOver("cut")
+	r.assertResetBeforePromotion(cutOff, lab.ByWatchdog, cutOff) // sbd calls reboot(2) when the watchdog is due
+	require.NoError(t, r.Heal(r.ctx, cutOff))
+	r.awaitWhole()
+
+	t.Log("IPMI, then the watchdog")
+	r.tryTask(fencingPage, "IPMI")
+	r.tryTask(fencingPage, "The watchdog as the second level")
+	assert.NotContains(t, r.output("n1", "cibadmin --query"), lab.BMCPassword)
+	r.tryTask(fencingPage, "Try it")
+	assert.Equal(t, lab.BMC("n3"), r.lastReset("n3").By)
+	r.awaitWhole()
+	unplugged := c.failOver("pull")
+	require.NoError(t, r.PlugCord(r.ctx, unplugged))
+	r.awaitWhole()
+	r.as("n1", "pgsqlms status; pgsqlms explain; pgsqlms check")
+
+	t.Log("IPMI alone")
+	r.as("n1", "pcs stonith level clear; pcs stonith delete watchdog; pcs property set stonith-watchdog-timeout=0")
+	r.awaitWhole()
+	c.waitForConfirmation()
+}
+
+// setUpCorosync leaves a cluster that was never started, and has the agent.
+func (r *reader) setUpCorosync() {
+	require.NoError(r.t, r.run(step{words: []string{"n1", "n2", "n3"}, together: true, script: `
+		dpkg --install ` + packageOnPages + `
+		echo hacluster:` + password + ` | chpasswd
+		pcs cluster destroy`}))
+	r.as("n1", "pcs host auth n1 n2 n3 -u hacluster -p "+password+"; pcs cluster setup pg n1 n2 n3 --enable")
+}
+
+func (r *reader) setUpPostgres() {
+	for _, n := range r.Nodes() {
+		r.as(n.Name, "systemctl disable --now postgresql; echo manual >/etc/postgresql/15/main/start.conf; systemctl daemon-reload")
+	}
+	r.tryTask("quickstart-debian.md", "2. PostgreSQL")
+	r.as("n1", "cd\n"+blockUnder(read(r.t, "docs/quickstart-debian.md"), "With pcs"))
+	r.as("n1", "crm_resource -r pgsqld --set-parameter repair --parameter-value rewind")
+	r.awaitWhole()
+}
+
+// awaitWhole waits until all nodes have power, and the cluster is ready.
+func (r *reader) awaitWhole() {
+	r.t.Helper()
+	began := time.Now()
+	require.NoError(r.t, r.await([]string{"powered n1 n2 n3", "ready"}))
+	r.t.Logf("whole after %.1f s", time.Since(began).Seconds())
+}
+
+// output is that of a script that has to succeed.
+func (r *reader) output(node, script string) string {
+	r.t.Helper()
+	out, err := r.Run(r.ctx, node, "sh", "-ec", script)
+	require.NoError(r.t, err)
+	return out
+}
+
+// lastReset is the last time that any node's power was cut, which must be this node's.
+func (r *reader) lastReset(node string) lab.Fencing {
+	r.t.Helper()
+	all, err := r.Fencings()
+	require.NoError(r.t, err)
+	require.NotEmpty(r.t, all, "%s was not reset", node)
+	last := all[len(all)-1]
+	require.Equal(r.t, node, last.Victim, "the resets: %+v", all)
+	require.Empty(r.t, last.Error)
+	return last
+}
+
+// assertResetBeforePromotion wants the old primary's node to have been off when its successor began a timeline.
+func (r *reader) assertResetBeforePromotion(old string, by ...string) {
+	r.t.Helper()
+	reset := r.lastReset(old)
+	assert.Contains(r.t, by, reset.By)
+	primary, err := r.Primary(r.ctx)
+	require.NoError(r.t, err)
+	written, err := strconv.ParseFloat(strings.TrimSpace(r.output(primary,
+		`stat --format %.3Y "$(ls `+r.PGData()+`/pg_wal/*.history | tail -n 1)"`)), 64)
+	require.NoError(r.t, err)
+	margin := time.UnixMilli(int64(written * 1000)).Sub(reset.Answered)
+	r.t.Logf("%s was reset by %s %.1f s before %s was promoted", old, reset.By, margin.Seconds(), primary)
+	assert.Positive(r.t, margin)
+}
+
+// waitForConfirmation pulls the primary's cord in a cluster that has only IPMI. No node is promoted until a person confirms that it is off.
+func (c *clients) waitForConfirmation() {
+	r := c.r
+	old := c.write()
+	other := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[old]
+	require.NoError(r.t, r.PullCord(r.ctx, old))
+	pulled := time.Now()
+	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) error {
+		history, err := r.Run(ctx, other, "stonith_admin", "--history", old, "--output-as=xml")
+		if err == nil && !strings.Contains(history, `status="failed"`) {
+			err = fmt.Errorf("no fencing of %s has failed: %s", old, history)
+		}
+		return err
+	}))
+	r.t.Logf("pull %s: its fencing has failed after %.1f s", old, time.Since(pulled).Seconds())
+	require.NoError(r.t, lab.Pause(r.ctx, 15*time.Second)) // longer than the wait for a watchdog, and a promotion
+	_, err := r.Primary(r.ctx)
+	require.ErrorContains(r.t, err, "found: none")
+	require.NoError(r.t, r.run(step{words: []string{other}, script: "pgsqlms status", code: 1}))
+	assert.Contains(r.t, r.said, "stonith_admin --confirm "+old)
+
+	r.as(other, "stonith_admin --confirm "+old)
+	assert.NotEqual(r.t, old, c.write())
+	c.assertAllKept()
 }

@@ -1,0 +1,84 @@
+//go:build lab
+
+package pages
+
+import (
+	"context"
+	"net"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
+	"pgsqlms/test/writer"
+)
+
+// clients write to the virtual address of hosts that boot systemd.
+type clients struct {
+	*writer.Writer
+	r      *reader
+	config writer.Config
+}
+
+// startClients lets an application into a cluster that is ready, as an administrator would, and returns when it writes. Its role is a
+// superuser, to read the name of the node that answers.
+func (r *reader) startClients() *clients {
+	primary, err := r.Primary(r.ctx)
+	require.NoError(r.t, err)
+	_, err = r.SQL(r.ctx, primary, "create role app superuser login password '"+password+"'")
+	require.NoError(r.t, err)
+	for _, n := range r.Nodes() {
+		r.as(n.Name, "echo 'host postgres app client scram-sha-256' >>"+r.PGConf()+"/pg_hba.conf")
+		_, err = r.SQL(r.ctx, n.Name, "select pg_reload_conf()")
+		require.NoError(r.t, err)
+	}
+	c := &clients{r: r, config: writer.Config{
+		Address: net.JoinHostPort(r.VIP(), "5432"), Dial: r.Dialer(lab.Client), User: "app", Password: password,
+		NodeSQL: `rtrim(pg_read_file('/etc/hostname'), E'\n')`,
+		Every:   20 * time.Millisecond, Retry: 100 * time.Millisecond, Stagger: 200 * time.Millisecond,
+		ConnectTimeout: 2 * time.Second, StatementTimeout: 2 * time.Second,
+	}}
+	c.Writer, err = writer.Start(c.config)
+	require.NoError(r.t, err)
+	r.t.Cleanup(func() { c.Stop() })
+	c.write()
+	return c
+}
+
+// write waits for a commit that is sent from now on, and returns the node that has acknowledged it.
+func (c *clients) write() string {
+	c.r.t.Helper()
+	ctx, cancel := context.WithTimeout(c.r.ctx, stateBound)
+	defer cancel()
+	ack, err := c.AwaitAck(ctx, time.Now())
+	require.NoError(c.r.t, err)
+	return ack.Node
+}
+
+// failOver lets a fault befall the primary's node, and waits until clients write on another one. It returns the old primary.
+func (c *clients) failOver(fault string) string {
+	c.r.t.Helper()
+	old := c.write()
+	require.NoError(c.r.t, c.r.fault(fault, old))
+	began := time.Now()
+	successor := c.write()
+	require.NotEqual(c.r.t, old, successor, "%s %s: it still acknowledges commits", fault, old)
+	c.r.t.Logf("%s %s: clients write on %s after %.1f s", fault, old, successor, time.Since(began).Seconds())
+	c.assertAllKept()
+	return old
+}
+
+// assertAllKept wants every commit that was acknowledged so far to be on the primary, and no two nodes to have acknowledged at once.
+func (c *clients) assertAllKept() {
+	c.r.t.Helper()
+	history := c.History()
+	patient := c.config
+	patient.ConnectTimeout, patient.StatementTimeout = askBound, askBound
+	stored, err := writer.Stored(c.r.ctx, patient, 0)
+	require.NoError(c.r.t, err)
+	verdict := writer.Judge(history, stored)
+	assert.Positive(c.r.t, verdict.Acknowledged)
+	assert.Empty(c.r.t, verdict.Lost, "acknowledged commits that are lost, of %d", verdict.Acknowledged)
+	assert.Empty(c.r.t, writer.Overlaps(history))
+}
