@@ -19,10 +19,12 @@ quick() {
 	done <test/tiers/quick.txt
 }
 
-# The end-to-end tests take as long as all others together, so they are two runs, each with a cluster of its own.
+# The end-to-end tests take as long as all others together, so they are two runs, each with a cluster of its own. Each page
+# that is typed on hosts with systemd is a run, too. The long runs come first.
 full() {
 	awk '$1 == "./test/e2e" { print $0, ($2 < "TestR" ? "first" : "second") }' <<<"$all"
-	grep -v '^./test/e2e ' <<<"$all"
+	awk '$2 ~ /OnHosts$/ { print $0, $2 }' <<<"$all"
+	awk '$1 != "./test/e2e" && $2 !~ /OnHosts$/' <<<"$all"
 }
 
 # run PACKAGE TESTS prints what it has to say in one piece, at its end.

@@ -26,7 +26,7 @@
 //	err = l.WaitReady(ctx)
 //
 // Up returns when the cluster is ready in the sense of WaitReady, unless
-// Config.NoResources is set. Open finds a lab that is already up by its name,
+// Config.NoResources or Config.Systemd is set. Open finds a lab that is already up by its name,
 // so that the command line and a program can look at the same one.
 //
 // # Finding one's way
@@ -40,6 +40,8 @@
 //   - system.go: what differs between the systems that keep PostgreSQL up;
 //     pacemaker.go, shellagent.go, patroni.go, vip.go: each of them
 //   - tree.go, sandbox.go: the Debian tree, and one throw-away root of it
+//   - hosts.go, host*.go, bmc.go, watchdog.go: nodes that boot systemd (Config.Systemd);
+//     terminal.go: a command on a terminal, with answers to its prompts
 //   - powerd*.go, init.go, fenceagent.go, measure.go: the helpers that Hook runs
 //
 // # How it is made
@@ -65,6 +67,10 @@
 // constraints in one replacement of the CIB, so that the first transition knows
 // all of them. n1 was a primary and the others standbys when they were last shut
 // down; the agent has to find that out.
+//
+// With Config.Systemd, process 1 makes the same root and then becomes systemd, in
+// a cgroup namespace and without the capabilities that reach the shared kernel.
+// The client is such a host too, and each BMC a machine with the lab's own init.
 //
 // Down goes by the lab's name alone: it kills what is in the lab's cgroups, which
 // no other process can be in. It remembers no pid, so it cannot kill the wrong one.

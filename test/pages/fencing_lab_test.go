@@ -19,7 +19,7 @@ import (
 const fencingPage = "fencing.md"
 
 // fencing.md on hosts that boot systemd, and the table at its beginning. Each part goes on with the cluster of the one before.
-func TestFencing(t *testing.T) {
+func TestFencingOnHosts(t *testing.T) {
 	r := newHosts(t, "f", lab.HostsInstalled)
 	r.setUpCorosync()
 	r.tryTask(fencingPage, "SBD with a watchdog")

@@ -16,7 +16,8 @@ import (
 // packageOnPages is what the pages call the built package.
 const packageOnPages = "pgsqlms_VERSION_amd64.deb"
 
-// newHosts is a reader at three hosts that boot systemd, with the built package in root's home directory.
+// newHosts is a reader at three hosts that boot systemd, with the built package in root's home directory. The name of a
+// test that uses it ends in OnHosts: tools/lab-test.sh gives it a run of its own, and "make cookbook" leaves it out.
 func newHosts(t *testing.T, suffix string, hosts lab.Hosts) *reader {
 	packages, err := filepath.Glob(root + "/dist/pgsqlms_*_" + runtime.GOARCH + ".deb")
 	require.NoError(t, err)

@@ -47,6 +47,7 @@ int open(const char *path, int flags, ...)
 
 int open64(const char *path, int flags, ...) __attribute__((alias("open")));
 
+/* is_device goes by the end of the path that the socket has outside of the host. */
 static int is_device(int fd)
 {
 	struct sockaddr_un peer = {0};
