@@ -32,8 +32,8 @@ const (
 var hostClient = Node{Name: Client, ID: 190, Addr: hostPrefix + "200"}
 
 // firmwareTime is how long a host takes from a reset to its boot. A node that is back before its fencing was reported takes
-// itself for fenced, and leaves the cluster.
-const firmwareTime = 10 * time.Second
+// itself for fenced, and leaves the cluster. With a watchdog, that report comes up to 15 s after the reset.
+const firmwareTime = 20 * time.Second
 
 func hostsOf(n int) []Node {
 	nodes := nodesOf(n)

@@ -45,11 +45,11 @@ func TestFencingOnHosts(t *testing.T) {
 	r.awaitWhole()
 	unplugged := c.failOver("pull")
 	require.NoError(t, r.PlugCord(r.ctx, unplugged))
+	r.tryTask(fencingPage, "After a power loss")
 	r.awaitWhole()
-	r.as("n1", "pgsqlms status; pgsqlms explain; pgsqlms check")
 
 	t.Log("IPMI alone")
-	r.as("n1", "pcs stonith level clear; pcs stonith delete watchdog; pcs property set stonith-watchdog-timeout=0")
+	r.as("n1", "pcs stonith level clear; pcs stonith delete watchdog; pcs property set stonith-watchdog-timeout=0 --force")
 	r.awaitWhole()
 	c.waitForConfirmation()
 }
@@ -64,12 +64,9 @@ func (r *reader) setUpCorosync() {
 }
 
 func (r *reader) setUpPostgres() {
-	for _, n := range r.Nodes() {
-		r.as(n.Name, "systemctl disable --now postgresql; echo manual >/etc/postgresql/15/main/start.conf; systemctl daemon-reload")
-	}
-	r.tryTask("quickstart-debian.md", "2. PostgreSQL")
-	r.as("n1", "cd\n"+blockUnder(read(r.t, "docs/quickstart-debian.md"), "With pcs"))
-	r.as("n1", "crm_resource -r pgsqld --set-parameter repair --parameter-value rewind")
+	r.as("n1", "pgsqlms init --yes --virtual-ip "+r.VIP())
+	r.as("n2", "pgsqlms join --yes")
+	r.as("n3", "pgsqlms join --yes")
 	r.awaitWhole()
 }
 

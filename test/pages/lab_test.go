@@ -77,7 +77,7 @@ func inLab(t *testing.T, suffix string, config lab.Config) *reader {
 	if name == "" {
 		name = fmt.Sprintf("p%d", os.Getpid()%1_000_000)
 	}
-	config.Name, config.FenceReboot = name+suffix, reboot
+	config.Name = name + suffix
 	config.Tied = os.Getenv("KEEP") == ""
 	l, err := lab.Up(ctx, config, nil)
 	require.NoError(t, err)
@@ -95,6 +95,7 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	if config.Agent == "" {
 		config.Agent = agent
 	}
+	config.FenceReboot = reboot
 	r := inLab(t, suffix, config)
 	l := r.Lab
 	r.pair = []string{"pgsql-ip", lab.VIPResource, "192.0.2.10", l.VIP(), "192.0.2.11", strings.Replace(l.VIP(), ".100", ".101", 1),

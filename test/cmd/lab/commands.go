@@ -72,7 +72,7 @@ func upFlags(c *call) {
 	c.fs.BoolVar(&o.NoResources, "no-resources", false, "a cluster with a fence device only")
 	c.fs.BoolVar(&o.Keep, "keep", false, "leave a lab that failed to come up as it is")
 	c.fs.DurationVar(&o.Token, "token", time.Second, "corosync's token timeout")
-	c.fs.DurationVar(&o.FenceReboot, "reboot", 0, "time without power after a fencing; 0: 3 s, with systemd 10 s; negative: for ever")
+	c.fs.DurationVar(&o.FenceReboot, "reboot", 0, "time without power after a fencing; 0: 3 s, with systemd 20 s; negative: for ever")
 	c.fs.Func("param", "parameter of the PostgreSQL resource, name=value; may be repeated", pairs(&o.Params))
 	c.fs.Func("pgconf", "setting of PostgreSQL, name=value; may be repeated", pairs(&o.PGConf))
 	suiteFlag(c)
