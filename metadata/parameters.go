@@ -21,6 +21,7 @@ const (
 	RepairAttempts   = "repair_attempts"
 	RepairKeep       = "repair_keep"
 	Slots            = "slots"
+	Settings         = "settings"
 )
 
 // The values of after_crash.
@@ -50,7 +51,7 @@ const RepairProcess = "repair-standby"
 // Parameters returns the agent's parameters in the order in which they are shown.
 func Parameters() []Parameter { return slices.Clone(parameters) }
 
-// Names, types and defaults are those of PAF, so that an existing resource keeps its meaning; those from sync_guard to slots are new.
+// Names, types and defaults are those of PAF, so that an existing resource keeps its meaning; those from sync_guard to settings are new.
 var parameters = []Parameter{
 	{
 		Name: SystemUser, Type: TypeString, Default: "postgres",
@@ -178,6 +179,13 @@ var parameters = []Parameter{
 			`max_slot_wal_keep_size limits the WAL that is kept; without it, and before PostgreSQL 13, no slot is made. ` +
 			`The agent sets primary_slot_name on each node by ALTER SYSTEM, unless you have set it. ` +
 			`The slots of a node that has left the cluster are dropped.`,
+	},
+	{
+		Name: Settings, Type: TypeString,
+		Short: "PostgreSQL settings for all nodes",
+		Long: `Change it with "pgsqlms config set" and "pgsqlms config unset", which validate first. It has words of the form ` +
+			`name=value, quoted as for a shell. The agent keeps them in postgresql.auto.conf on every node, and reloads. ` +
+			`It leaves out a setting with which PostgreSQL would not start; "pgsqlms status" shows that.`,
 	},
 	{
 		Name: RecoveryTemplate, Type: TypeString, DefaultFrom: "`recovery.conf.pcmk` in the directory `pgdata`",

@@ -12,6 +12,10 @@ type Warning struct {
 func Warnings() []Warning { return slices.Clone(warnings) }
 
 var warnings = []Warning{
+	{[]string{"the cluster's settings are not applied here", "setting ... is left as it is here"},
+		"PostgreSQL goes on with its earlier values, and each monitor tries again. Repair the cause, or [take the setting back](configuration.md)"},
+	{[]string{"somebody else has changed ... on this node"},
+		"The agent has restored the value of all nodes. Change it with [`pgsqlms config`](configuration.md)"},
 	{[]string{"the CIB has an older record of the cluster's timelines (...) than this node has seen"},
 		"A node that was cut off returned with an older configuration, and Pacemaker copied it to all nodes. The record is right again. " +
 			"Look whether constraints, parameters and properties were put back, too: `/var/lib/pacemaker/cib/cib-*.raw` are the earlier configurations"},

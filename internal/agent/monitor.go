@@ -68,6 +68,9 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 	code, err := a.monitorRole(ctx, status)
 	if err == nil && a.Req.Recurring() {
 		a.removeStaleBans(ctx)
+		if !a.Storage.IsStalled() {
+			a.Settings.Monitor(ctx)
+		}
 	}
 	return code, err
 }

@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// reload makes PostgreSQL read its configuration files again.
+// reload writes the cluster's settings, and makes PostgreSQL read its configuration files again.
 func (a *agent) reload(ctx context.Context) (ocf.ExitCode, error) {
 	processes, err := a.DB.Processes()
 	if err != nil {
@@ -16,6 +16,7 @@ func (a *agent) reload(ctx context.Context) (ocf.ExitCode, error) {
 	if processes.Postmaster == 0 {
 		return reason.Refuse(reason.NotRunning.With(a.Conf.DataDir, "reload"))
 	}
+	a.Settings.Write(ctx)
 	if err := a.DB.Reload(ctx); err != nil {
 		return reason.Refuse(reason.Reload.Because(err, a.Conf.DataDir))
 	}

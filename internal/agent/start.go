@@ -45,6 +45,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	wasPrimary := a.Server.WasPrimary(control.State)
 	a.Records.StoreOrLog(ctx, func(s election.Stored) election.Stored { return s.ForSystem(control.SystemIdentifier) })
 	a.Receiver.Drop()
+	a.Settings.BeforeStart(ctx)
 	a.Divergence.RemoveAbandonedTimelines(ctx, control)
 	if err := a.Divergence.RefuseBeforeStart(ctx); err != nil {
 		return reason.Refuse(err)
@@ -63,6 +64,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	failpoint.Hit("start-up")
 	a.Forget()
+	a.Settings.AfterStart(ctx)
 	if replaying {
 		a.leaveReplaying(ctx, wasPrimary)
 		return ocf.Success, nil

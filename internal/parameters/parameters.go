@@ -29,6 +29,7 @@ type Parameters struct {
 	RepairAttempts int
 	RepairKeep     int
 	Slots          bool
+	Settings       string // as settings.Parse reads it
 	Wrong          []Wrong
 }
 
@@ -48,6 +49,7 @@ func Read(values func(name string) string) Parameters {
 		Template:     get(metadata.RecoveryTemplate),
 		SyncStandbys: get(metadata.SyncStandbys),
 		StartOpts:    get(metadata.StartOpts),
+		Settings:     get(metadata.Settings),
 	}
 	if p.DataDir == "" {
 		p.DataDir = p.PGData

@@ -3,6 +3,7 @@ package pg
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"pgsqlms/internal/wal"
 )
@@ -67,6 +68,22 @@ func (c *Conn) single(ctx context.Context, sql string, columns int) (row, error)
 		return nil, fmt.Errorf("the server gave %d results, expected 1", len(tables))
 	}
 	return only(tables[0], columns)
+}
+
+// Rows runs one query, and returns that many columns of its rows as text. NULL is the empty text.
+func (c *Conn) Rows(ctx context.Context, sql string, columns int) (rows [][]string, err error) {
+	tables, err := c.query(ctx, sql)
+	for _, r := range slices.Concat(tables...) {
+		if len(r) < columns {
+			return nil, fmt.Errorf("the server gave a row of %d columns, expected %d", len(r), columns)
+		}
+		texts := make([]string, columns)
+		for n := range texts {
+			texts[n] = r.text(n)
+		}
+		rows = append(rows, texts)
+	}
+	return rows, err
 }
 
 func only(rows []row, columns int) (row, error) {

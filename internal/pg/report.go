@@ -42,6 +42,9 @@ type Report struct {
 	// PendingRestart are the settings that were changed and wait for a restart.
 	PendingRestart []string
 
+	// The custom settings in which the agent notes what it has made of the cluster's settings; see package settings.
+	SettingsApplied, SettingsRefused string
+
 	SynchronousStandbyNames string          // set on a standby too, without effect there
 	Standbys                []StandbyReport // who streams from this instance
 
@@ -116,7 +119,9 @@ SELECT role.standby,
         WHERE name IN (` + sizeNames + `)),
        (SELECT extract(epoch FROM pg_catalog.clock_timestamp() - last_archived_time) FROM pg_catalog.pg_stat_archiver
         WHERE pg_catalog.current_setting('archive_mode') = 'always' OR NOT role.standby AND pg_catalog.current_setting('archive_mode') = 'on'),
-       pg_catalog.current_setting('max_slot_wal_keep_size', true)
+       pg_catalog.current_setting('max_slot_wal_keep_size', true),
+       pg_catalog.current_setting('pgsqlms.settings', true),
+       pg_catalog.current_setting('pgsqlms.settings_refused', true)
 FROM role LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn,
        pg_catalog.host(client_addr),
@@ -169,6 +174,7 @@ func readReport(self, standbys []row) (Report, error) {
 		InRecovery: r.bool(0), System: r.text(8), Version: r.text(9), Started: unixTime(r, 10),
 		SynchronousStandbyNames: r.text(11), PendingRestart: list(r.text(12)),
 		Sizes: sizes(r.text(23)), Archived: duration(r, 24), SlotLimit: r.text(25),
+		SettingsApplied: r.text(26), SettingsRefused: r.text(27),
 	}
 	if !r.bool(19) {
 		p.UnprivilegedRole = r.text(20)

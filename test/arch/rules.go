@@ -24,7 +24,7 @@ var mayImport = map[string][]string{
 		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 		"internal/past", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
 		"internal/operator/repair", "internal/background", "internal/setup",
-		"internal/pg/rejoin",
+		"internal/pg/rejoin", "internal/pg/settings",
 	},
 	"internal/operator/repair": {"internal/diagnosis", "internal/survey", "internal/past", "internal/crm", "internal/console", "metadata"},
 	"internal/health":          {"internal/survey", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command"},
@@ -36,12 +36,12 @@ var mayImport = map[string][]string{
 	"internal/setup/conftext": nil,
 	"internal/diagnosis": {
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
-		"internal/pg/rejoin", "internal/systemd",
+		"internal/pg/rejoin", "internal/pg/settings", "internal/systemd",
 	},
 	"internal/survey": {
 		"internal/parameters", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata", "internal/pattern",
 		"internal/console",
-		"internal/pg/rejoin", "internal/pg/safefile", "internal/pg/volumes", "internal/systemd",
+		"internal/pg/rejoin", "internal/pg/settings", "internal/pg/safefile", "internal/pg/volumes", "internal/systemd",
 	},
 
 	"internal/background": {"internal/past", "internal/command", "metadata"},
@@ -59,6 +59,9 @@ var mayImport = map[string][]string{
 	"internal/pg/rejoin": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords",
 		"internal/command", "internal/pattern", "internal/pg/volumes",
+	},
+	"internal/pg/settings": {
+		"internal/pg", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/command", "internal/console",
 	},
 	"internal/pg/conninfo":   {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern"},
 	"internal/pg/process":    {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},

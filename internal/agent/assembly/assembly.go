@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/cause"
 	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/configure"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/diverge"
@@ -82,6 +83,7 @@ type Parts struct {
 	Voter      *vote.Voter
 	Crashes    *crash.Handler
 	Restarts   *restart.Planner
+	Settings   *configure.Keeper
 	Standby    *standby.Monitor
 	Primary    *primary.Monitor
 }
@@ -104,6 +106,7 @@ func (a *Parts) Wire() {
 	a.Server = server.New(a.Req, &a.Conf, a.Log, a.DB, a.Open, a.Host, state.Field(all, serverPart), a.Dir, a.Claim)
 	view := a.Server.View
 	a.Validator = validate.New(a.Req, &a.Conf, a.CRM, a.DB)
+	a.Settings = configure.New(a.Req, a.Conf.Settings, a.Log, a.DB)
 	a.Scores = score.New(a.Req, &a.Conf, a.Log, a.CRM, a.Host, state.Field(all, scorePart), view)
 	a.Cause = cause.New(a.Req, a.Log, a.CRM, a.Host, a.Journal, a.Launcher, a.Dir, a.Scores)
 	a.Records = record.New(

@@ -4,7 +4,9 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/wal"
 )
@@ -17,6 +19,14 @@ type localPostgres struct{ *pg.Instance }
 
 func (l localPostgres) WithSetting(name, value string) Postgres {
 	return localPostgres{l.Instance.WithSetting(name, value)}
+}
+
+func (l localPostgres) ApplySettings(ctx context.Context, wanted settings.List, beforeStart bool) (settings.Change, error) {
+	apply := settings.Apply
+	if beforeStart {
+		apply = settings.ApplyBeforeStart
+	}
+	return command.Within(ctx, time.Second, func() (settings.Change, error) { return apply(ctx, l.Config(), wanted) })
 }
 
 func (l localPostgres) Connect(ctx context.Context) (Conn, error) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/wal"
 )
 
@@ -17,6 +18,9 @@ type Postgres interface {
 	Recovery
 	Upstream
 	WALArchive
+
+	// ApplySettings is settings.Apply, or settings.ApplyBeforeStart. It returns soon after ctx has ended, even if the storage hangs.
+	ApplySettings(ctx context.Context, wanted settings.List, beforeStart bool) (settings.Change, error)
 
 	Connect(ctx context.Context) (Conn, error)
 	WithSetting(name, value string) Postgres

@@ -14,6 +14,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
+	pgsettings "pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -90,6 +91,11 @@ func (i *instance) Checkup(ctx context.Context) (pg.Checkup, error) {
 func sizes(s settings) map[string]int {
 	n, _ := strconv.Atoi(s[maxConnections])
 	return map[string]int{maxConnections: n}
+}
+
+// ApplySettings changes nothing: no simulated cluster has the parameter settings.
+func (*instance) ApplySettings(context.Context, pgsettings.List, bool) (pgsettings.Change, error) {
+	return pgsettings.Change{}, nil
 }
 
 func (i *instance) NextSizes(ctx context.Context) (map[string]int, error) {

@@ -1,0 +1,87 @@
+// Package configure keeps the settings of the resource's parameter settings in this node's configuration. It has no state, and no
+// failure here fails an action: PostgreSQL goes on with the values that it has, and `pgsqlms status` shows what is missing.
+package configure
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/metadata"
+)
+
+// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
+type Postgres interface {
+	ApplySettings(ctx context.Context, wanted settings.List, beforeStart bool) (settings.Change, error)
+	Reload(ctx context.Context) error
+}
+
+// share is the part of an action's remaining time that applying the settings may take.
+const share = 3
+
+// Keeper applies the settings.
+type Keeper struct {
+	req    *action.Request
+	wanted string
+	log    *ocf.Logger
+	db     Postgres
+}
+
+// New returns the Keeper of one action. wanted is the parameter's value.
+func New(req *action.Request, wanted string, log *ocf.Logger, db Postgres) *Keeper {
+	return &Keeper{req: req, wanted: wanted, log: log, db: db}
+}
+
+// BeforeStart writes the settings with which a standby can start. AfterStart has to follow.
+func (k *Keeper) BeforeStart(ctx context.Context) { k.apply(ctx, true) }
+
+// AfterStart writes the values that were too low for the start.
+func (k *Keeper) AfterStart(ctx context.Context) { k.applyAndReload(ctx) }
+
+// Write writes the settings for a caller that reloads in any case.
+func (k *Keeper) Write(ctx context.Context) { k.apply(ctx, false) }
+
+// Monitor makes up for what the other actions have missed, as before an upgrade of the agent or the installation of a library. It
+// does nothing without the parameter, and reads one file if all is applied.
+func (k *Keeper) Monitor(ctx context.Context) {
+	if k.wanted != "" {
+		k.applyAndReload(ctx)
+	}
+}
+
+func (k *Keeper) applyAndReload(ctx context.Context) {
+	if !k.apply(ctx, false) {
+		return
+	}
+	if err := k.db.Reload(ctx); err != nil {
+		k.log.Warnf("the cluster's settings are not applied here: %v", err)
+	}
+}
+
+// apply writes the settings, and reports whether the file has changed.
+func (k *Keeper) apply(ctx context.Context, beforeStart bool) bool {
+	wanted, err := settings.Parse(k.wanted)
+	if err != nil {
+		k.log.Warnf("the cluster's settings are not applied here: parameter %s: %v", metadata.Settings, err)
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Until(k.req.Deadline)/share)
+	defer cancel()
+	change, err := k.db.ApplySettings(ctx, wanted, beforeStart)
+	if err != nil {
+		k.log.Warnf("the cluster's settings are not applied here: %v", err)
+	}
+	if len(change.Restored) > 0 {
+		k.log.Warnf("somebody else has changed %s on this node: the value for all nodes is restored", strings.Join(change.Restored, ", "))
+	}
+	if len(change.Changed) > 0 {
+		k.log.Infof("changed in postgresql.auto.conf: %s", strings.Join(change.Changed, ", "))
+	}
+	for _, name := range settings.Names(change.Refused) {
+		k.log.Warnf("setting %s is left as it is here: %s", name, change.Refused[name])
+	}
+	return change.Written
+}

@@ -1,0 +1,125 @@
+package settings
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"pgsqlms/internal/pg"
+)
+
+// Change is what Apply has done.
+type Change struct {
+	Written  bool     // the file has changed, so a running server has to reload it
+	Changed  []string // the settings that were set or removed
+	Restored []string // those of them that somebody else had changed on this node
+	Refused  List     // the reasons, by name; only if they are new
+}
+
+// Apply makes the instance's postgresql.auto.conf have the wanted settings, and removes those that are no longer wanted. It needs no
+// running server, and reloads none. If the file is up to date, it only reads it.
+//
+// A setting with which PostgreSQL would not start is left as it is, and is tried again by the next call. The others are written
+// nevertheless: a standby that lacks a library still needs the primary's max_connections.
+func Apply(ctx context.Context, c pg.Config, wanted List) (Change, error) {
+	before, err := readAutoConf(c)
+	if err != nil {
+		return Change{}, err
+	}
+	after, change, err := revise(before, wanted, func(file autoConf, names []string) error { return try(ctx, c, file, names) })
+	if err != nil || !change.Written {
+		return Change{}, err
+	}
+	if err := replaceAutoConf(ctx, c, before, after); err != nil {
+		return Change{}, err
+	}
+	return change, nil
+}
+
+// Validate returns the reasons, by name, for which Apply would refuse wanted settings on this node. It changes nothing.
+func Validate(ctx context.Context, c pg.Config, wanted List) (List, error) {
+	before, err := readAutoConf(c)
+	if err != nil {
+		return nil, err
+	}
+	after, _, err := revise(before, wanted, func(file autoConf, names []string) error { return try(ctx, c, file, names) })
+	refused, _ := after.notes().Missing(wanted)
+	return refused, err
+}
+
+func (f autoConf) notes() Notes {
+	values := f.values()
+	return parseNotes(values[appliedNote], values[refusedNote])
+}
+
+// trial tries a file in which the named settings have changed.
+type trial func(file autoConf, names []string) error
+
+// revise returns the file with as many of the wanted changes as the rules and the trial allow, and with its notes.
+func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
+	found, old := file.values(), file.notes()
+	notes := Notes{Applied: List{}, refused: List{}}
+	var change Change
+	var open []string
+	reasons := List{}
+	differing := wanted.Differing(found)
+	for _, name := range Names(wanted, old.Applied) {
+		if err := refusalError(name, wanted[name]); err != nil {
+			reasons[name] = err.Error()
+		} else if slices.Contains(differing, name) {
+			open = append(open, name)
+		}
+	}
+	file, err := applyAccepted(file, wanted, open, reasons, try)
+	if err != nil {
+		return file, change, err
+	}
+	for _, name := range Names(wanted, old.Applied) {
+		source := wanted
+		if why, refused := reasons[name]; refused {
+			source, notes.refused[name] = old.Applied, request(wanted, name)+why
+		} else if slices.Contains(open, name) {
+			change.Changed = append(change.Changed, name)
+			if !slices.Contains(wanted.Differing(old.Applied), name) {
+				change.Restored = append(change.Restored, name)
+			}
+		}
+		if value, set := source[name]; set {
+			notes.Applied[name] = value
+		}
+	}
+	if len(notes.refused.Differing(old.refused)) > 0 {
+		change.Refused = reasons
+	}
+	change.Written = len(change.Changed) > 0 || len(notes.list().Differing(old.list())) > 0
+	return file.with(notes.list(), appliedNote, refusedNote), change, nil
+}
+
+// applyAccepted makes the open changes that the trial accepts, and adds the others to reasons. It tries them all together, and
+// then one by one. One may need another, as ssl needs ssl_cert_file, so it goes on while any is accepted.
+func applyAccepted(file autoConf, wanted List, open []string, reasons List, try trial) (autoConf, error) {
+	var rejection *RejectedError
+	if len(open) > 1 {
+		if err := try(file.with(wanted, open...), open); !errors.As(err, &rejection) {
+			return file.with(wanted, open...), err
+		}
+	}
+	var left []string
+	for _, name := range open {
+		switch err := try(file.with(wanted, name), []string{name}); {
+		case errors.As(err, &rejection):
+			left, reasons[name] = append(left, name), rejection.Reason
+		case err != nil:
+			return file, err
+		default:
+			file = file.with(wanted, name)
+		}
+	}
+	if len(left) == 0 || len(left) == len(open) {
+		return file, nil
+	}
+	for _, name := range left {
+		delete(reasons, name)
+	}
+	return applyAccepted(file, wanted, left, reasons, try)
+}

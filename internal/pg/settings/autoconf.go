@@ -1,0 +1,126 @@
+package settings
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/safefile"
+)
+
+// autoConfName is the file that ALTER SYSTEM writes. PostgreSQL reads it last, so it overrides all other files.
+const autoConfName = "postgresql.auto.conf"
+
+// autoConf is the text of that file.
+type autoConf string
+
+// splitLine returns the name and the value in a line of a configuration file. The name is empty for a comment.
+func splitLine(line string) (name, value string) {
+	line = strings.TrimSpace(line)
+	end := strings.IndexAny(line, "= \t'#")
+	if end <= 0 {
+		return "", ""
+	}
+	name, rest := strings.ToLower(line[:end]), strings.TrimLeft(line[end:], "= \t")
+	rest, quoted := strings.CutPrefix(rest, "'")
+	if !quoted {
+		rest, _, _ = strings.Cut(rest, "#")
+		return name, strings.TrimSpace(rest)
+	}
+	var b strings.Builder
+	for n := 0; n < len(rest); n++ {
+		if n+1 < len(rest) && (rest[n] == '\\' || rest[n:n+2] == "''") {
+			n++
+		} else if rest[n] == '\'' {
+			break
+		}
+		b.WriteByte(rest[n])
+	}
+	return name, b.String()
+}
+
+// values returns the file's settings. The last line for a name counts.
+func (f autoConf) values() List {
+	list := List{}
+	for line := range strings.Lines(string(f)) {
+		if name, value := splitLine(line); name != "" {
+			list[name] = value
+		}
+	}
+	return list
+}
+
+// with returns the file in which the named settings are as in from: set to its value, or removed if it has none. All other lines
+// stay as they are.
+func (f autoConf) with(from List, names ...string) autoConf {
+	for _, name := range names {
+		var b strings.Builder
+		for line := range strings.Lines(string(f)) {
+			if found, _ := splitLine(line); found != name {
+				b.WriteString(strings.TrimSuffix(line, "\n") + "\n")
+			}
+		}
+		if value, set := from[name]; set {
+			fmt.Fprintf(&b, "%s = '%s'\n", name, strings.ReplaceAll(strings.ReplaceAll(value, `\`, `\\`), "'", "''"))
+		}
+		f = autoConf(b.String())
+	}
+	return f
+}
+
+// readAutoConf reads the file as the system user. A missing file is an empty one.
+func readAutoConf(c pg.Config) (autoConf, error) {
+	text, err := safefile.ReadAs(c.User, filepath.Join(c.DataDir, autoConfName), safefile.MaxLarge)
+	if errors.Is(err, fs.ErrNotExist) {
+		err = nil
+	}
+	return autoConf(text), err
+}
+
+// errChanged means that ALTER SYSTEM has written the file since it was read.
+var errChanged = errors.New(autoConfName + " was changed meanwhile")
+
+// replaceAutoConf replaces the file atomically and durably, as the system user, if it still has the text before.
+func replaceAutoConf(ctx context.Context, c pg.Config, before, after autoConf) error {
+	path := filepath.Join(c.DataDir, autoConfName)
+	next := filepath.Join(c.DataDir, "pgsql_tmp.pgsqlms") // base backups and pg_rewind skip this prefix
+	return command.AsUser(c.User, func() error {
+		defer os.Remove(next)
+		if err := writeSynced(next, after); err != nil {
+			return err
+		}
+		switch now, err := safefile.Read(path, safefile.MaxLarge); {
+		case err != nil && !errors.Is(err, fs.ErrNotExist):
+			return err
+		case !bytes.Equal(now, []byte(before)):
+			return errChanged
+		case ctx.Err() != nil: // the caller has gone on
+			return ctx.Err()
+		}
+		if err := os.Rename(next, path); err != nil {
+			return err
+		}
+		return safefile.SyncDirectory(c.DataDir)
+	})
+}
+
+// writeSynced writes a new file, which the group may read if it may read the directory, as PostgreSQL's own files.
+func writeSynced(path string, text autoConf) error {
+	dir, err := os.Stat(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	f, err := safefile.Open(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = f.WriteString(string(text))
+	return errors.Join(err, f.Chmod(dir.Mode().Perm()&0o640), f.Sync(), f.Close())
+}

@@ -1,0 +1,7 @@
+// Package settings keeps PostgreSQL's configuration the same on all nodes. It has the rules for what may be set for the whole
+// cluster, writes such settings on one node, and compares the configurations of running instances.
+//
+// The wanted settings are a parameter of the resource. Each node writes them into its postgresql.auto.conf, as ALTER SYSTEM would,
+// after a trial start. Two custom settings in the same file list what the node has written and what it has refused. They change
+// together with the settings, survive ALTER SYSTEM, and other nodes can read them with SQL.
+package settings

@@ -1,0 +1,68 @@
+package settings
+
+import (
+	"strings"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/shell"
+)
+
+// The custom settings in which a node notes what it has done. pg.Report reads them.
+const (
+	notePrefix  = "pgsqlms."
+	appliedNote = notePrefix + "settings"
+	refusedNote = notePrefix + "settings_refused"
+)
+
+// Notes say what a node has made of the wanted settings.
+type Notes struct {
+	Applied List
+	refused List // by name: the request, as request formats it, and the reason
+}
+
+// NotesOf returns the notes that a running instance has loaded.
+func NotesOf(r *pg.Report) Notes { return parseNotes(r.SettingsApplied, r.SettingsRefused) }
+
+// parseNotes reads the two notes. One that somebody has damaged counts as empty, so it is written again.
+func parseNotes(applied, refused string) (n Notes) {
+	n.Applied, _ = Parse(applied)
+	n.refused, _ = Parse(refused)
+	return n
+}
+
+// list returns the notes as settings, without an empty one.
+func (n Notes) list() List {
+	list := List{}
+	for name, note := range map[string]List{appliedNote: n.Applied, refusedNote: n.refused} {
+		if len(note) > 0 {
+			list[name] = note.String()
+		}
+	}
+	return list
+}
+
+// request identifies what is wanted of a setting, so that the refusal of one value is not taken for that of the next. A value that
+// the rules refuse may be a secret, and is left out.
+func request(wanted List, name string) string {
+	if value, set := wanted[name]; set && Refuse(name, value) == nil {
+		return shell.Word(value) + ": "
+	}
+	return ": "
+}
+
+// Missing returns the wanted changes that the node has not made: those that it has refused, with their reasons, and the names of
+// the others.
+func (n Notes) Missing(wanted List) (refused List, waiting []string) {
+	refused = List{}
+	for _, name := range Names(wanted, n.Applied) {
+		if why, found := strings.CutPrefix(n.refused[name], request(wanted, name)); found {
+			refused[name] = why
+		}
+	}
+	for _, name := range wanted.Differing(n.Applied) {
+		if _, found := refused[name]; !found {
+			waiting = append(waiting, name)
+		}
+	}
+	return refused, waiting
+}

@@ -1,0 +1,112 @@
+package settings
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/secret"
+)
+
+// ofAgent are the settings that the agent manages or relies on, each with what to do instead.
+var ofAgent = map[string]string{
+	"synchronous_standby_names": "set the resource's parameters sync and sync_standbys",
+	"primary_slot_name":         "set the resource's parameter slots",
+	"hot_standby":               "leave it on",
+	"promote_trigger_file":      "promote with pgsqlms switchover",
+	"port":                      "change it on each node, together with the resource's parameter pgport",
+	"unix_socket_directories":   "change it on each node, together with the resource's parameter pghost",
+}
+
+// ofNode are the settings that must or may differ between nodes.
+var ofNode = []string{
+	"primary_conninfo", "listen_addresses", "cluster_name", "recovery_min_apply_delay",
+	"data_directory", "config_file", "hba_file", "ident_file", "external_pid_file",
+}
+
+// ofEverySession are the settings with which a missing library refuses every connection, the agent's too. A trial start opens no
+// session, so it cannot tell.
+var ofEverySession = []string{"session_preload_libraries", "local_preload_libraries"}
+
+// directives look like settings in a configuration file, and are none.
+var directives = []string{"include", "include_if_exists", "include_dir"}
+
+// Refusal says why a setting cannot be set for all nodes. It never quotes the value.
+type Refusal struct{ Found, Expected, ToDo string }
+
+// Refuse returns why a setting cannot be set for all nodes, or nil if the rules allow it. PostgreSQL may still reject it.
+func Refuse(name, value string) *Refusal {
+	const byHand = "set it in postgresql.conf on each node"
+	const other = "a setting that the agent leaves to you"
+	switch {
+	case ofAgent[name] != "":
+		return &Refusal{"the agent manages " + name + ", or relies on it", other, ofAgent[name]}
+	case strings.HasPrefix(name, "recovery_target"), strings.HasPrefix(name, notePrefix):
+		return &Refusal{"the agent manages " + name + ", or relies on it", other, "leave it as it is"}
+	case slices.Contains(ofNode, name):
+		return &Refusal{name + " belongs to one node", "a setting that is the same on all nodes", byHand}
+	case slices.Contains(directives, name):
+		return &Refusal{name + " is a directive of the configuration file", "a setting", byHand}
+	case slices.Contains(ofEverySession, name):
+		return &Refusal{"a missing library in " + name + " would refuse every connection", "a setting that can be tried first",
+			"use shared_preload_libraries, or ALTER ROLE ... SET"}
+	case holdsSecret(name, value):
+		return &Refusal{name + " seems to hold a secret, which would be in the CIB and in Pacemaker's log", "a value without a secret",
+			"keep the secret in a file that only PostgreSQL's user can read; or " + byHand}
+	case strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r > '~' }):
+		return &Refusal{"the value of " + name + " has a character that Pacemaker may not pass on unchanged", "printable ASCII", byHand}
+	}
+	return nil
+}
+
+// refusalError returns the result of Refuse as an error.
+func refusalError(name, value string) error {
+	if r := Refuse(name, value); r != nil {
+		return errors.New(r.Found)
+	}
+	return nil
+}
+
+// secretWords mark a secret in a value, or in the name of an extension's setting.
+var secretWords = []string{"password", "passwd", "passphrase", "secret", "token", "sshpass", "key=", "pass="}
+
+// holdsSecret guesses whether a setting's value has a secret in it. The path of a file is none.
+func holdsSecret(name, value string) bool {
+	if value == "" || strings.HasSuffix(name, "_file") {
+		return secret.In(value)
+	}
+	text := strings.ToLower(value)
+	if strings.Contains(name, ".") {
+		text = name + "=" + text
+	}
+	return name == "ssl_passphrase_command" || secret.In(value) ||
+		slices.ContainsFunc(secretWords, func(word string) bool { return strings.Contains(text, word) })
+}
+
+// mayHoldSecret reports whether a value that was found on a node must not be shown. A command can hold a secret in any form.
+func mayHoldSecret(name, value string) bool {
+	return value != "" && (strings.HasSuffix(name, "_command") || strings.HasSuffix(name, "conninfo") || holdsSecret(name, value))
+}
+
+// Caution returns a warning about a value that is allowed and endangers commits; empty for any other.
+func Caution(name, value string) string {
+	switch value = plainBool(strings.ToLower(value)); {
+	case (name == "fsync" || name == "full_page_writes") && value == "off":
+		return fmt.Sprintf("with %s=off, a power loss can damage the data", name)
+	case name == "synchronous_commit" && (value == "off" || value == "local"):
+		return fmt.Sprintf("with %s=%s, a failover can lose acknowledged commits", name, value)
+	case name == "max_wal_senders" && value == "0":
+		return "with max_wal_senders=0, no standby can stream"
+	}
+	return ""
+}
+
+// ofSession are the settings whose value describes the session that asks.
+var ofSession = []string{"application_name", "client_encoding", "transaction_read_only", "transaction_isolation", "transaction_deferrable"}
+
+// isCompared reports whether a setting should be the same on all nodes. The agent's lists have checks of their own.
+func isCompared(name string) bool {
+	return !slices.Contains(ofNode, name) && !slices.Contains(ofSession, name) && !strings.HasPrefix(name, notePrefix) &&
+		name != "synchronous_standby_names" && name != "primary_slot_name"
+}

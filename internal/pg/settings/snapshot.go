@@ -1,0 +1,132 @@
+package settings
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/probe"
+	"pgsqlms/internal/secret"
+)
+
+// Snapshot is the configuration of a running instance. Its values may hold secrets: show them with Shown.
+type Snapshot struct {
+	Role     string // that has asked
+	Settings map[string]Setting
+	FilesErr error // why pg_file_settings could not be read, which has the values that wait for a restart
+	Rules    probe.Result[[]Rule]
+}
+
+// Setting is one setting of an instance. Its values are normalized.
+type Setting struct {
+	Value   string // for a new session; if Pending, after the next start
+	Running string // the value until then
+	Pending bool   // Value waits for a restart
+	Unknown bool   // Value would have to be read from the files; see Snapshot.FilesErr
+
+	Default       bool // nothing sets it
+	Defined       bool // by the server or a loaded library
+	NeedsRestart  bool // a change does
+	OnCommandLine bool // the server's command line sets it, which overrides the files
+
+	kind, unit string
+}
+
+// Is reports whether text is a spelling of the setting's value.
+func (s Setting) Is(text string) bool {
+	return !s.Unknown && s.Value == normalize(text, s.kind, s.unit)
+}
+
+// Shown returns a setting's value for a person, without a secret.
+func Shown(name, value string) string {
+	switch {
+	case mayHoldSecret(name, value):
+		return secret.Mask
+	case value == "":
+		return "''"
+	}
+	return value
+}
+
+// Describe returns what an instance has of a setting, for a person and without a secret.
+func (s Snapshot) Describe(name string) string {
+	one, found := s.Settings[name]
+	switch {
+	case !found:
+		return "no value"
+	case one.Unknown && one.Pending:
+		return "a new value after a restart (" + Shown(name, one.Running) + " until then)"
+	case one.Unknown:
+		return "an unknown value"
+	case one.Pending:
+		return Shown(name, one.Value) + " after a restart (" + Shown(name, one.Running) + " until then)"
+	}
+	return Shown(name, one.Value)
+}
+
+const (
+	roleSQL     = `SELECT current_user, pg_catalog.pg_has_role('pg_read_all_settings', 'usage')`
+	filesSQL    = `SELECT pg_catalog.lower(name), setting FROM pg_catalog.pg_file_settings WHERE name IS NOT NULL ORDER BY seqno`
+	settingsSQL = `
+SELECT pg_catalog.lower(name), setting, boot_val, vartype, unit, context, source, pending_restart
+FROM pg_catalog.pg_settings WHERE context <> 'internal'`
+)
+
+// ErrHidden means that the role sees only a part of the settings.
+var ErrHidden = errors.New("the role may not read all settings")
+
+// sessionSources are the sources of a value that only this session has.
+var sessionSources = []string{"global", "database", "user", "database user", "client", "session"}
+
+// Read queries an instance's configuration.
+func Read(ctx context.Context, conn *pg.Conn) (Snapshot, error) {
+	role, err := conn.Rows(ctx, roleSQL, 2)
+	if err != nil {
+		return Snapshot{}, err
+	}
+	if len(role) != 1 || role[0][1] != "t" {
+		return Snapshot{}, ErrHidden
+	}
+	// Reading the files comes first: it sets pending_restart in this session, also for a change that was not reloaded.
+	files, filesErr := conn.Rows(ctx, filesSQL, 2)
+	rows, err := conn.Rows(ctx, settingsSQL, 8)
+	if err != nil {
+		return Snapshot{}, err
+	}
+	inFiles := List{}
+	for _, r := range files {
+		inFiles[r[0]] = r[1]
+	}
+	return Snapshot{
+		Role: role[0][0], Settings: readSettings(rows, inFiles, filesErr == nil), FilesErr: filesErr, Rules: probe.Of(readRules(ctx, conn)),
+	}, nil
+}
+
+// readSettings combines the rows of settingsSQL with the values in the files.
+func readSettings(rows [][]string, inFiles List, filesKnown bool) map[string]Setting {
+	all := map[string]Setting{}
+	for name, value := range inFiles {
+		if strings.Contains(name, ".") { // pg_settings has it only while its library is loaded
+			all[name] = Setting{Value: value}
+		}
+	}
+	for _, r := range rows {
+		name, value, boot, source := r[0], r[1], r[2], r[6]
+		s := Setting{
+			kind: r[3], unit: r[4], Defined: true, NeedsRestart: r[5] == "postmaster", Pending: r[7] == "t",
+			Default: source == "default", OnCommandLine: source == "command line",
+		}
+		s.Running = normalize(value, s.kind, s.unit)
+		if s.Pending || slices.Contains(sessionSources, source) {
+			inFile, set := inFiles[name]
+			if value, s.Unknown, s.Default = inFile, !filesKnown, !set; !set {
+				value = boot
+			}
+		}
+		s.Value = normalize(value, s.kind, s.unit)
+		all[name] = s
+	}
+	return all
+}
