@@ -53,7 +53,7 @@ func check(ctx context.Context, c *call, verbose bool) (ExitCode, error) {
 	if err != nil {
 		return ExitUnknown, err
 	}
-	found.Waits = found.AskWaits(ctx)
+	found.Waits, found.Configurations = found.AskWaits(ctx), found.AskConfigurations(ctx)
 	f := survey.ForCheck(ctx, s.Cluster, found, c.Version)
 	if ctx.Err() != nil {
 		return ExitUnknown, errInterrupted

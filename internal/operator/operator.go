@@ -94,6 +94,7 @@ func commands() []subcommand {
 		explainCommand(),
 		switchoverCommand(),
 		restartCommand(),
+		configCommand(),
 		rejoinCommand(),
 		checkCommand(),
 		initCommand(),

@@ -100,7 +100,7 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (survey.RestartFacts, res
 		if err != nil {
 			return survey.RestartFacts{Survey: found}, restartPlan{}, err
 		}
-		found.Waits = found.AskWaits(ctx)
+		found.Waits, found.Configurations = found.AskWaits(ctx), found.AskConfigurations(ctx)
 		f := r.s.ForRestart(ctx, found, r.c.Version)
 		if len(f.NodesWithUnknownSizes()) > 0 && r.c.now().Sub(began) < newValuesWait && ctx.Err() == nil {
 			r.pause(ctx)

@@ -82,6 +82,7 @@ func planRestart(f survey.RestartFacts, o restartOptions) restartPlan {
 		p.plan.along = move.Along
 	}
 	in.conditions()
+	p.checkOtherTargets()
 	p.plan.Checks = append(in.Checks.InOrder(switchoverChecks), p.plan.Checks...)
 	p.plan.Refused = p.plan.Checks.Count(diagnosis.LevelError) > 0
 	p.plan.Done = !p.plan.Refused && len(p.plan.Instances) == 0
@@ -113,6 +114,20 @@ func (p *restartPlan) withPools(ctx context.Context, pools []*pool.Pool, cib crm
 // needsSwitchover reports whether the plan includes a switchover.
 func (p *restartPlanner) needsSwitchover() bool {
 	return slices.ContainsFunc(p.plan.Instances, func(i instanceRestart) bool { return i.Primary && !i.InPlace })
+}
+
+// checkOtherTargets warns of what the other standbys would lack as the primary. The restarts may give any of them the best score.
+func (p *restartPlanner) checkOtherTargets() {
+	for _, v := range p.Nodes {
+		if p.plan.Target == "" || v.Name == p.plan.Target || v.Role != diagnosis.RoleStandby {
+			continue
+		}
+		for _, one := range p.WouldLack(p.plan.From, v.Name) {
+			if one.About == v.Name {
+				p.addFinding(one.Check, diagnosis.LevelWarning, v.Name, one.Found, one.Expected, one.ToDo)
+			}
+		}
+	}
 }
 
 // addFinding adds a failed check to the plan.

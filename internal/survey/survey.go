@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 )
 
@@ -62,6 +63,8 @@ type Survey struct {
 	Others    map[string]Answer                 // by node
 	Waits     map[string]probe.Result[pg.Waits] // by node
 	ByAddress Answer                            // from the address in primary_conninfo, whose node is not known
+
+	Configurations map[string]probe.Result[settings.Snapshot] // by node; see AskConfigurations
 
 	Next probe.Result[map[string]pg.NextStart] // by node: what its agent publishes about the next start
 

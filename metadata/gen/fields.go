@@ -20,6 +20,10 @@ func viewOf(command string) string {
 		return "document" // of package health
 	case "init", "join":
 		return "setupView"
+	case "config show":
+		return "configShowView"
+	case "config set": // and config unset
+		return "configView"
 	}
 	return command + "View"
 }

@@ -71,7 +71,9 @@ func (k *Keeper) apply(ctx context.Context, beforeStart bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Until(k.req.Deadline)/share)
 	defer cancel()
 	change, err := k.db.ApplySettings(ctx, wanted, beforeStart)
-	if err != nil {
+	if err != nil && len(wanted) == 0 { // probably nothing was ever set
+		k.log.Infof("it is not known whether settings of the cluster are left here: %v", err)
+	} else if err != nil {
 		k.log.Warnf("the cluster's settings are not applied here: %v", err)
 	}
 	if len(change.Restored) > 0 {

@@ -3,6 +3,7 @@ package settings
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"pgsqlms/internal/pg"
@@ -57,56 +58,43 @@ type trial func(file autoConf, names []string) error
 
 // revise returns the file with as many of the wanted changes as the rules and the trial allow, and with its notes.
 func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
-	found, old := file.values(), file.notes()
-	notes := Notes{Applied: List{}, refused: List{}}
-	var change Change
+	old, differing := file.notes(), wanted.Differing(file.values())
 	var open []string
 	reasons := List{}
-	differing := wanted.Differing(found)
 	for _, name := range Names(wanted, old.Applied) {
-		if err := refusalError(name, wanted[name]); err != nil {
-			reasons[name] = err.Error()
+		if r := Refuse(name, wanted[name]); r != nil {
+			reasons[name] = r.Found
 		} else if slices.Contains(differing, name) {
 			open = append(open, name)
 		}
 	}
-	file, err := applyAccepted(file, wanted, open, reasons, try)
+	file, err := applyAccepted(file, wanted, open, reasons, func(file autoConf) error { return try(file, open) })
 	if err != nil {
-		return file, change, err
+		return file, Change{}, err
 	}
-	for _, name := range Names(wanted, old.Applied) {
-		source := wanted
-		if why, refused := reasons[name]; refused {
-			source, notes.refused[name] = old.Applied, request(wanted, name)+why
-		} else if slices.Contains(open, name) {
-			change.Changed = append(change.Changed, name)
-			if !slices.Contains(wanted.Differing(old.Applied), name) {
-				change.Restored = append(change.Restored, name)
-			}
-		}
-		if value, set := source[name]; set {
-			notes.Applied[name] = value
-		}
-	}
-	if len(notes.refused.Differing(old.refused)) > 0 {
+	notes := old.after(wanted, reasons)
+	change := Change{Changed: slices.DeleteFunc(open, func(name string) bool { return reasons[name] != "" })}
+	requested := wanted.Differing(old.Applied)
+	change.Restored = slices.DeleteFunc(slices.Clone(change.Changed), func(name string) bool { return slices.Contains(requested, name) })
+	if !maps.Equal(notes.refused, old.refused) {
 		change.Refused = reasons
 	}
-	change.Written = len(change.Changed) > 0 || len(notes.list().Differing(old.list())) > 0
+	change.Written = len(change.Changed) > 0 || !maps.Equal(notes.list(), old.list())
 	return file.with(notes.list(), appliedNote, refusedNote), change, nil
 }
 
 // applyAccepted makes the open changes that the trial accepts, and adds the others to reasons. It tries them all together, and
 // then one by one. One may need another, as ssl needs ssl_cert_file, so it goes on while any is accepted.
-func applyAccepted(file autoConf, wanted List, open []string, reasons List, try trial) (autoConf, error) {
+func applyAccepted(file autoConf, wanted List, open []string, reasons List, try func(autoConf) error) (autoConf, error) {
 	var rejection *RejectedError
 	if len(open) > 1 {
-		if err := try(file.with(wanted, open...), open); !errors.As(err, &rejection) {
+		if err := try(file.with(wanted, open...)); !errors.As(err, &rejection) {
 			return file.with(wanted, open...), err
 		}
 	}
 	var left []string
 	for _, name := range open {
-		switch err := try(file.with(wanted, name), []string{name}); {
+		switch err := try(file.with(wanted, name)); {
 		case errors.As(err, &rejection):
 			left, reasons[name] = append(left, name), rejection.Reason
 		case err != nil:

@@ -19,6 +19,16 @@ func (all Snapshots) Differing() (names []string) {
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return !isCompared(name) || !all.differIn(name) })
 }
 
+// Have reports whether any node has a setting of that name.
+func (all Snapshots) Have(name string) bool {
+	for _, s := range all {
+		if _, found := s.Settings[name]; found {
+			return true
+		}
+	}
+	return false
+}
+
 func (all Snapshots) differIn(name string) bool {
 	for one := range all {
 		for other := range all {

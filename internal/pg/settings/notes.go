@@ -41,6 +41,18 @@ func (n Notes) list() List {
 	return list
 }
 
+// after returns the notes once the wanted settings are written, apart from those that were refused for these reasons.
+func (n Notes) after(wanted, reasons List) Notes {
+	next := Notes{Applied: wanted.With(nil, Names(reasons)...), refused: List{}}
+	for name, why := range reasons {
+		next.refused[name] = request(wanted, name) + why
+		if value, set := n.Applied[name]; set {
+			next.Applied[name] = value
+		}
+	}
+	return next
+}
+
 // request identifies what is wanted of a setting, so that the refusal of one value is not taken for that of the next. A value that
 // the rules refuse may be a secret, and is left out.
 func request(wanted List, name string) string {

@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -56,14 +55,6 @@ func Refuse(name, value string) *Refusal {
 			"keep the secret in a file that only PostgreSQL's user can read; or " + byHand}
 	case strings.ContainsFunc(value, func(r rune) bool { return r < ' ' || r > '~' }):
 		return &Refusal{"the value of " + name + " has a character that Pacemaker may not pass on unchanged", "printable ASCII", byHand}
-	}
-	return nil
-}
-
-// refusalError returns the result of Refuse as an error.
-func refusalError(name, value string) error {
-	if r := Refuse(name, value); r != nil {
-		return errors.New(r.Found)
 	}
 	return nil
 }

@@ -39,13 +39,18 @@ func (s Setting) Is(text string) bool {
 	return !s.Unknown && s.Value == normalize(text, s.kind, s.unit)
 }
 
-// Shown returns a setting's value for a person, without a secret.
+// Shown returns a setting's value, or a mask if it may hold a secret.
 func Shown(name, value string) string {
-	switch {
-	case mayHoldSecret(name, value):
+	if mayHoldSecret(name, value) {
 		return secret.Mask
-	case value == "":
-		return "''"
+	}
+	return value
+}
+
+// Quoted returns a value in quotes if a person could not see where it ends.
+func Quoted(value string) string {
+	if value == "" || strings.ContainsAny(value, " ,") {
+		return "'" + value + "'"
 	}
 	return value
 }
@@ -53,24 +58,28 @@ func Shown(name, value string) string {
 // Describe returns what an instance has of a setting, for a person and without a secret.
 func (s Snapshot) Describe(name string) string {
 	one, found := s.Settings[name]
+	value, running := Quoted(Shown(name, one.Value)), Quoted(Shown(name, one.Running))
 	switch {
 	case !found:
 		return "no value"
 	case one.Unknown && one.Pending:
-		return "a new value after a restart (" + Shown(name, one.Running) + " until then)"
+		return "a new value after a restart (" + running + " until then)"
 	case one.Unknown:
 		return "an unknown value"
 	case one.Pending:
-		return Shown(name, one.Value) + " after a restart (" + Shown(name, one.Running) + " until then)"
+		return value + " after a restart (" + running + " until then)"
 	}
-	return Shown(name, one.Value)
+	return value
 }
 
 const (
 	roleSQL     = `SELECT current_user, pg_catalog.pg_has_role('pg_read_all_settings', 'usage')`
 	filesSQL    = `SELECT pg_catalog.lower(name), setting FROM pg_catalog.pg_file_settings WHERE name IS NOT NULL ORDER BY seqno`
+
+	// For tcp_keepalives_idle and its like, the column setting describes this session's socket.
 	settingsSQL = `
-SELECT pg_catalog.lower(name), setting, boot_val, vartype, unit, context, source, pending_restart
+SELECT pg_catalog.lower(name), CASE WHEN name ~ '^tcp_' THEN reset_val ELSE setting END,
+       boot_val, vartype, unit, context, source, pending_restart
 FROM pg_catalog.pg_settings WHERE context <> 'internal'`
 )
 

@@ -111,7 +111,7 @@ func judgeTrial(output string, changed []string, memory uint64) error {
 			return nil
 		case text == socketMessage:
 			return nil
-		case level == "DEBUG", strings.HasSuffix(text, "contains errors"):
+		case level == "DEBUG", strings.HasSuffix(text, "contains errors"), text == "database system is shut down":
 		case text == "":
 			said = append(said, level)
 		default:

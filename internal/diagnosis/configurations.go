@@ -1,0 +1,171 @@
+package diagnosis
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/secret"
+	"pgsqlms/internal/shell"
+)
+
+const (
+	sameEverywhere = "the same on all nodes: a promoted node uses its own"
+	rulesToDo      = "make pg_hba.conf the same on all nodes, then reload"
+)
+
+// compareConfigurations compares all settings and the rules of pg_hba.conf between the nodes.
+func (j *checker) compareConfigurations() {
+	all := j.Snapshots(j.nodes()...)
+	nodes := slices.Sorted(maps.Keys(all))
+	for _, node := range j.nodes() {
+		j.all = append(j.all, j.notCompared(node)...)
+	}
+	if len(nodes) < 2 {
+		return
+	}
+	for _, name := range all.Differing() {
+		if !j.Has(Code("nodes-differ-in-" + name)) { // which says why it matters
+			j.warn("setting-differs", configCheck, "", name+": "+describeAll(all, name), sameEverywhere, sameToDo(name))
+		}
+	}
+	nodes = slices.DeleteFunc(nodes, func(node string) bool { return all[node].Rules.Failure() != nil })
+	if n := slices.Index(nodes, j.Primary); n > 0 {
+		nodes[0], nodes[n] = nodes[n], nodes[0]
+	}
+	for n := 1; n < len(nodes); n++ {
+		if text := j.ruleDifference(nodes[0], nodes[n]); text != "" {
+			j.warn("hba-differs", configCheck, nodes[n], text, sameEverywhere, rulesToDo)
+		}
+	}
+	if len(j.all) == 0 {
+		j.pass(configCheck, "", whoHas(slices.Sorted(maps.Keys(all)))+" the same settings and the same rules in pg_hba.conf")
+	}
+}
+
+// WouldLack returns what clients would miss if target became the primary in place of from, and what could not be compared.
+func (d *Diagnosis) WouldLack(from, target string) (found []Case) {
+	if from == "" || target == "" {
+		return nil
+	}
+	both := d.Snapshots(from, target)
+	for _, name := range both.Differing() {
+		found = append(found, report("as the primary it would have another "+name+": "+describeAll(both, name), sameEverywhere, sameToDo(name))...)
+	}
+	if text := d.ruleDifference(from, target); text != "" {
+		found = append(found, report(text, sameEverywhere, rulesToDo)...)
+	}
+	for n := range found {
+		found[n].Check = configCheck
+	}
+	return slices.Concat(reportOn(target, found), d.notCompared(from), d.notCompared(target))
+}
+
+// describeAll returns text such as "n1 has 64MB, n2 and n3 have 4MB".
+func describeAll(all settings.Snapshots, name string) string {
+	var values []string
+	nodes := map[string][]string{}
+	for _, node := range slices.Sorted(maps.Keys(all)) {
+		value := all[node].Describe(name)
+		if strings.Contains(value, secret.Mask) { // equal masks do not mean equal values
+			value += "\x00" + all[node].Settings[name].Value
+		}
+		if nodes[value] = append(nodes[value], node); len(nodes[value]) == 1 {
+			values = append(values, value)
+		}
+	}
+	for n, value := range values {
+		shown, _, _ := strings.Cut(value, "\x00")
+		values[n] = whoHas(nodes[value]) + " " + shown
+	}
+	return strings.Join(values, ", ")
+}
+
+// sameToDo returns how to give a setting the same value on all nodes.
+func sameToDo(name string) string {
+	if r := settings.Refuse(name, "VALUE"); r != nil {
+		return r.ToDo
+	}
+	return "pgsqlms config set " + shell.Word(name) + "=VALUE"
+}
+
+// ruleDifference describes how a node's pg_hba.conf differs from that of base. It is empty if they agree, or one was not read.
+func (d *Diagnosis) ruleDifference(base, node string) string {
+	both := d.Snapshots(base, node)
+	ours, err := both[base].Rules.Get()
+	theirs, otherErr := both[node].Rules.Get()
+	if err != nil || otherErr != nil {
+		return ""
+	}
+	role := both[node].Role // this node is not asked as the replication role
+	if node == d.Node {
+		role = both[base].Role
+	}
+	difference := settings.CompareRules(ours, theirs, role)
+	var parts []string
+	if len(difference.Lacks) > 0 {
+		parts = append(parts, "lacks what "+base+" has: "+listRules(difference.Lacks))
+	}
+	if len(difference.Adds) > 0 {
+		parts = append(parts, "has what "+base+" lacks: "+listRules(difference.Adds))
+	}
+	if difference.Reordered {
+		parts = append(parts, "has the rules of "+base+" in another order")
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return "pg_hba.conf " + strings.Join(parts, "; and ")
+}
+
+// mostRules is how many rules a finding quotes.
+const mostRules = 5
+
+func listRules(rules []settings.Rule) string {
+	var lines []string
+	for _, r := range rules[:min(len(rules), mostRules)] {
+		lines = append(lines, `"`+r.String()+`"`)
+	}
+	if len(rules) > mostRules {
+		lines = append(lines, "and "+console.Plural(len(rules)-mostRules, "other rule"))
+	}
+	return strings.Join(lines, ", ")
+}
+
+// The grants with which a role that is no superuser can read the configuration files' views.
+const (
+	grantFiles = "grant select on pg_file_settings, pg_hba_file_rules to "
+	grantCalls = "grant execute on function pg_show_all_file_settings(), pg_hba_file_rules() to "
+)
+
+// notCompared reports the parts of a node's configuration that could not be read. Missing rights are a warning, as they last until
+// somebody grants them. An instance that was not asked has not answered the survey, which other findings say.
+func (d *Diagnosis) notCompared(node string) []Case {
+	snapshot, err := d.Configurations[node].Get()
+	what, todo := "its settings and pg_hba.conf are", "run the command again"
+	switch rulesErr := snapshot.Rules.Failure(); {
+	case d.Configurations[node].Failure() != nil:
+	case snapshot.FilesErr != nil && rulesErr != nil:
+		what, err = "its pg_hba.conf and the values that wait for a restart are", rulesErr
+	case snapshot.FilesErr != nil:
+		what, err = "its values that wait for a restart are", snapshot.FilesErr
+	case rulesErr != nil:
+		what, err = "its pg_hba.conf is", rulesErr
+	default:
+		return nil
+	}
+	level := LevelUnknown
+	if r := d.ReportOf(node); errors.Is(err, settings.ErrHidden) && r != nil {
+		level, todo = LevelWarning, grantMonitor(d.Resource, d.Primary, r.UnprivilegedRole)
+	} else if pg.IsNoPrivilege(err) {
+		role := pg.RoleInSQL(snapshot.Role)
+		level, todo = LevelWarning, psql(d.Resource, d.Primary, grantFiles+role+"; "+grantCalls+role)
+	}
+	return []Case{{Code: "not-compared", About: node, Finding: Finding{
+		Check: configCheck, Level: level, Node: node, Found: what + " not compared: " + console.FirstLine(err), Expected: "an answer", ToDo: todo,
+	}}}
+}

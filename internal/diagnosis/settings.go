@@ -1,0 +1,74 @@
+package diagnosis
+
+import (
+	"strings"
+
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/shell"
+	"pgsqlms/metadata"
+)
+
+const configCheck = "configuration"
+
+// settingConditions concern the settings that `pgsqlms config` has set for all nodes, and differences in all others.
+var settingConditions = []Condition{
+	{Code: "settings-unreadable", Check: configCheck, Level: LevelError, Shown: InStatus | InCheck,
+		Find: func(d *Diagnosis) []Case {
+			if _, err := d.Wanted(); err != nil {
+				return report("no node applies the parameter "+metadata.Settings+": "+err.Error(), "what pgsqlms config set writes",
+					setParameter(d.Resource, metadata.Settings, "VALUE")+", where VALUE is like 'work_mem=64MB max_connections=200'")
+			}
+			return nil
+		}},
+	{Code: "setting-refused", Check: configCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: warnsSwitchover,
+		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
+			refused, _ := d.missingSettings(v)
+			for _, name := range settings.Names(refused) {
+				found = append(found, report("the cluster's setting "+name+" is not applied: "+refused[name], "the same value on all nodes",
+					"repair that on "+v.Name+", where each monitor tries again; or pgsqlms config unset "+shell.Word(name))...)
+			}
+			return found
+		}},
+	{Code: "setting-not-applied", Check: configCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: warnsSwitchover,
+		OfNode: func(d *Diagnosis, v *Node) []Case {
+			_, waiting := d.missingSettings(v)
+			return reportIf(len(waiting) > 0, "the cluster's change of "+strings.Join(waiting, ", ")+" is not applied", "within seconds of the change",
+				NotAppliedToDo(v.Name))
+		}},
+	{Code: "next-primary-differs", Check: configCheck, Level: LevelWarning, Blocks: warnsSwitchover,
+		Find: ofMove(func(d *Diagnosis, s *Switchover) []Case { return d.WouldLack(s.From, s.Target) })},
+	setup("configurations-differ", (*checker).compareConfigurations),
+}
+
+// NotAppliedToDo is the remedy for a running node that neither has nor refuses a setting.
+func NotAppliedToDo(node string) string {
+	return "upgrade the agent on " + node + " if it is older; otherwise read the warnings of pgsqlms in Pacemaker's log there"
+}
+
+// missingSettings returns the changes of the cluster's settings that a running instance has refused, and those that it lacks
+// otherwise.
+func (d *Diagnosis) missingSettings(v *Node) (refused settings.List, waiting []string) {
+	wanted, err := d.Wanted()
+	if err != nil || v.report == nil || d.FromDisk { // a copy on disk may be older than what the nodes have
+		return nil, nil
+	}
+	return settings.NotesOf(v.report).Missing(wanted)
+}
+
+// OfSettings returns what `pgsqlms config show` says below its table: what a node has not applied, and what could not be read.
+func (d *Diagnosis) OfSettings() (all Findings) {
+	for _, one := range d.Select(func(one Case) bool {
+		return one.Check == configCheck || one.Code == "pacemaker-silent" || one.Code == "cib-unknown"
+	}) {
+		all = append(all, one.Finding)
+	}
+	for _, v := range d.Nodes {
+		for _, one := range d.notCompared(v.Name) {
+			all = append(all, one.Finding)
+		}
+		if v.report == nil && v.Role != RoleNone {
+			all.Add(configCheck, v.Name, false, LevelUnknown, "PostgreSQL has not answered", "an answer", "pgsqlms config show, on "+v.Name)
+		}
+	}
+	return all
+}

@@ -1,0 +1,80 @@
+package survey
+
+import (
+	"context"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/probe"
+)
+
+// Wanted returns the settings that all nodes should have.
+func (s *Survey) Wanted() (settings.List, error) {
+	return settings.Parse(Parameters(s.Resource).Settings)
+}
+
+// AskConfigurations reads the settings and the pg_hba.conf rules of each instance that has answered.
+func (s *Survey) AskConfigurations(ctx context.Context) map[string]probe.Result[settings.Snapshot] {
+	if s.Instance.Instance == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, checkWait)
+	defer cancel()
+	var nodes []string
+	for _, node := range s.NodeNames() {
+		if s.ReportOf(node) != nil {
+			nodes = append(nodes, node)
+		}
+	}
+	conninfo, err := s.conninfo(ctx)
+	return ofEach(nodes, func(node string) probe.Result[settings.Snapshot] {
+		return probe.Of(ask(ctx, s.Instance, func(of *pg.Instance) (settings.Snapshot, error) {
+			switch {
+			case node == s.Node:
+				return readConfiguration(ctx, of.Connect)
+			case err != nil:
+				return settings.Snapshot{}, err
+			}
+			return readConfiguration(ctx, func(ctx context.Context) (*pg.Conn, error) { return of.ConnectRemote(ctx, conninfo.At(node)) })
+		}))
+	})
+}
+
+func readConfiguration(ctx context.Context, connect func(context.Context) (*pg.Conn, error)) (settings.Snapshot, error) {
+	conn, err := connect(ctx)
+	if err != nil {
+		return settings.Snapshot{}, err
+	}
+	defer conn.Close()
+	return settings.Read(ctx, conn)
+}
+
+// Snapshots returns those of Configurations that were read: of the given nodes, or of all.
+func (s *Survey) Snapshots(nodes ...string) settings.Snapshots {
+	if len(nodes) == 0 {
+		nodes = s.NodeNames()
+	}
+	all := settings.Snapshots{}
+	for _, node := range nodes {
+		if snapshot, err := s.Configurations[node].Get(); err == nil {
+			all[node] = snapshot
+		}
+	}
+	return all
+}
+
+// validationWait limits the trial starts for one change of the settings. Each takes some 20 ms.
+const validationWait = patientSurvey
+
+// ValidateSettings returns the reasons, by name, for which this node would refuse wanted settings.
+func (i Instance) ValidateSettings(ctx context.Context, wanted settings.List) (settings.List, error) {
+	ctx, cancel := context.WithTimeout(ctx, validationWait)
+	defer cancel()
+	return ask(ctx, i, func(of *pg.Instance) (settings.List, error) { return settings.Validate(ctx, of.Config(), wanted) })
+}
+
+// AskVersions returns this program's version on the nodes that have published one.
+func (s Surveyor) AskVersions(ctx context.Context, f Survey) probe.Result[map[string]string] {
+	return probe.Of(s.privateAttribute(ctx, crm.VersionAttribute(f.Resource.Name)))
+}
