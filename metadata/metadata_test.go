@@ -39,6 +39,7 @@ func TestParametersAreThoseOfPAF(t *testing.T) {
 		{"repair_attempts", "3", TypeInteger, false},
 		{"repair_keep", "2", TypeInteger, false},
 		{"slots", "false", TypeBoolean, false},
+		{"settings", "", TypeString, false},
 	}, got)
 }
 

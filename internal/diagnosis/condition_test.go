@@ -128,9 +128,16 @@ var errSilent = errors.New("no answer")
 
 // examples make each condition true, except for those of check, which package operator tests.
 var examples = map[Code]func(*cluster){
-	"not-one-primary": (*cluster).demoted,
-	"no-target":       func(f *cluster) { f.Others["n1"] = leads() },
-	"unknown-target":  func(f *cluster) { f.target = "n9" },
+	"not-one-primary":     (*cluster).demoted,
+	"settings-unreadable": func(f *cluster) { f.Resource.Params["settings"] = "work_mem" },
+	"setting-not-applied": func(f *cluster) { f.Resource.Params["settings"] = "work_mem=8MB" },
+	"setting-refused": func(f *cluster) {
+		f.Resource.Params["settings"] = "ssl=on"
+		f.report("n3", func(r *pg.Report) { r.SettingsRefused = "ssl='on: no certificate'" })
+	},
+	"next-primary-differs": func(f *cluster) { f.configured("work_mem", "8MB", "4MB", "4MB") },
+	"no-target":            func(f *cluster) { f.Others["n1"] = leads() },
+	"unknown-target":       func(f *cluster) { f.target = "n9" },
 	"shrinks": func(f *cluster) {
 		f.report("n1", func(r *pg.Report) {
 			r.Sizes, r.PendingRestart = map[string]int{"max_connections": 100}, []string{"max_connections"}

@@ -59,6 +59,11 @@ func (d *Diagnosis) WouldLack(from, target string) (found []Case) {
 	if text := d.ruleDifference(from, target); text != "" {
 		found = append(found, report(text, sameEverywhere, rulesToDo)...)
 	}
+	for _, node := range []string{from, target} {
+		if _, asked := d.Configurations[node]; !asked && d.Configurations != nil && slices.Contains(d.NodeNames(), node) {
+			found = append(found, report("the configurations are not compared: PostgreSQL on "+node+" has not answered", "an answer", "pgsqlms check")...)
+		}
+	}
 	for n := range found {
 		found[n].Check = configCheck
 	}

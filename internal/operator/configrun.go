@@ -16,7 +16,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// applyWait is how long the running nodes get to apply a change. It is Pacemaker's time for a reload, and some more to schedule it.
+// applyWait is how long the running nodes get to apply a change. Pacemaker reloads them, or starts their monitors anew, at once.
 const applyWait = 30 * time.Second
 
 // configurer is the procedure of config set and config unset.

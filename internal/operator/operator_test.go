@@ -52,6 +52,15 @@ func TestHelp(t *testing.T) {
 	for _, c := range commands() {
 		require.Contains(t, list.out, "pgsqlms "+c.name)
 		require.Contains(t, list.out, c.purpose)
+		for _, nested := range c.nested {
+			require.Contains(t, runCommand(t, nil, c.name, "--help").out, nested.purpose)
+			long := runCommand(t, nil, c.name, nested.name, "--help")
+			require.Equal(t, long, runCommand(t, nil, "help", c.name, nested.name))
+			require.Contains(t, long.out, "example:\n  pgsqlms "+c.name+" "+nested.name)
+		}
+		if len(c.nested) > 0 {
+			continue
+		}
 		long := runCommand(t, nil, c.name, "--help")
 		require.Equal(t, ExitWell, long.code)
 		require.Equal(t, long, runCommand(t, nil, c.name, "-h"))

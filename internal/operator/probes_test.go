@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -100,7 +101,9 @@ func withEachProbeFailed[F any](t *testing.T, well func(*testing.T) F) map[strin
 
 func withWaits(f *survey.Survey) {
 	f.Waits = map[string]probe.Result[pg.Waits]{}
+	f.Configurations = map[string]probe.Result[settings.Snapshot]{}
 	for _, node := range f.NodeNames() {
+		f.Configurations[node] = probe.Answered(settings.Snapshot{Rules: probe.Answered([]settings.Rule{})})
 		f.Waits[node] = probe.Answered(pg.Waits{KeepsFrom: probe.Answered("")})
 	}
 }
@@ -156,7 +159,7 @@ func TestEveryProbe(t *testing.T) {
 // No output format of status says that all is well if one of its probes has failed.
 func TestEveryProbeOfStatus(t *testing.T) {
 	for path, f := range withEachProbeFailed(t, func(t *testing.T) survey.Survey { return everythingAnswered(t).Survey }) {
-		if notNeeded[path] != "" || path == "Next" || strings.HasPrefix(path, "Waits") { // these two are not asked by status
+		if notNeeded[path] != "" || path == "Next" || strings.HasPrefix(path, "Waits") || strings.HasPrefix(path, "Configurations") { // these are not asked by status
 			continue
 		}
 		d := diagnosis.Of(f)
@@ -181,7 +184,7 @@ func TestEveryProbeOfAGuard(t *testing.T) {
 			continue
 		}
 		move, restart := planSwitchover(f.Survey, "n3"), planRestart(f, restartOptions{})
-		if !strings.HasPrefix(path, "Waits[n2]") { // which has no part in it
+		if !strings.HasPrefix(path, "Waits[n2]") && !strings.HasPrefix(path, "Configurations[n2]") { // which has no part in it
 			assert.NotEmpty(t, notOK(move.Checks), path)
 		}
 		assert.Equal(t, slices.Contains(refuses, path), move.Refused, path)

@@ -22,7 +22,7 @@ func viewOf(command string) string {
 		return "setupView"
 	case "config show":
 		return "configShowView"
-	case "config set": // and config unset
+	case "config set", "config unset":
 		return "configView"
 	}
 	return command + "View"

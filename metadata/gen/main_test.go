@@ -52,7 +52,7 @@ func TestOutcomesOfTheCommands(t *testing.T) {
 	require.NoError(t, err)
 	listed := map[string][]string{}
 	var all []string
-	for _, command := range []string{"switchover", "restart", "rejoin"} {
+	for _, command := range []string{"switchover", "restart", "rejoin", "config set"} {
 		for _, f := range s.fields(viewOf(command), "") {
 			if f.Path == "outcome" {
 				listed[command] = strings.Split(strings.ReplaceAll(f.Meaning, "`", ""), ", ")

@@ -16,7 +16,7 @@ import (
 const root = "../.."
 
 // tried are the pages whose blocks are run in the lab.
-var tried = []string{"quickstart-debian.md", "quickstart-el.md", "production.md", "cookbook.md", "migration.md", "fencing.md"}
+var tried = []string{"quickstart-debian.md", "quickstart-el.md", "production.md", "cookbook.md", "migration.md", "fencing.md", "configuration.md"}
 
 func read(t *testing.T, name string) string {
 	t.Helper()

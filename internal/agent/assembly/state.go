@@ -2,6 +2,7 @@ package assembly
 
 import (
 	"pgsqlms/internal/agent/archive"
+	"pgsqlms/internal/agent/configure"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/judge"
@@ -40,6 +41,7 @@ type ActionState struct {
 	ArchiveState
 	SyncrepState
 	SlotsState
+	ConfigureState
 }
 
 // The parts of the state file. The aliases give the embedded fields their names.
@@ -60,6 +62,7 @@ type (
 	ArchiveState    = archive.State
 	SyncrepState    = syncrep.State
 	SlotsState      = slots.State
+	ConfigureState  = configure.State
 )
 
 // The selectors of those parts, for state.Field.
@@ -79,6 +82,7 @@ func ballotPart(m *ActionState) *ballot.State         { return &m.BallotState }
 func votePart(m *ActionState) *vote.State             { return &m.VoteState }
 func crashPart(m *ActionState) *crash.State           { return &m.CrashState }
 func restartPart(m *ActionState) *restart.State       { return &m.RestartState }
+func configurePart(m *ActionState) *configure.State   { return &m.ConfigureState }
 func standbyPart(m *ActionState) *standby.State       { return &m.StandbyState }
 
 // keptByStart returns the part of the state that survives a start, a stop or a change of role.
@@ -90,6 +94,7 @@ func (m ActionState) keptByStart() ActionState {
 		RestartState:    m.RestartState.KeptByStart(),
 		ArchiveState:    m.ArchiveState.KeptByStart(),
 		SyncrepState:    m.SyncrepState.KeptByStart(),
+		ConfigureState:  m.ConfigureState,
 	}
 }
 

@@ -1,4 +1,4 @@
-// Package configure keeps the settings of the resource's parameter settings in this node's configuration. It has no state, and no
+// Package configure keeps the settings of the resource's parameter settings in this node's configuration. It owns State. No
 // failure here fails an action: PostgreSQL goes on with the values that it has, and `pgsqlms status` shows what is missing.
 package configure
 
@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/metadata"
@@ -28,11 +29,18 @@ type Keeper struct {
 	wanted string
 	log    *ocf.Logger
 	db     Postgres
+	state  state.Section[State]
+}
+
+// State is the package's part of the state file. It survives a start and a change of role.
+type State struct {
+	// The configuration has settings of the cluster. So a monitor knows without reading it whether there is anything to remove.
+	HasSettings bool `json:"hasSettings,omitempty"`
 }
 
 // New returns the Keeper of one action. wanted is the parameter's value.
-func New(req *action.Request, wanted string, log *ocf.Logger, db Postgres) *Keeper {
-	return &Keeper{req: req, wanted: wanted, log: log, db: db}
+func New(req *action.Request, wanted string, log *ocf.Logger, db Postgres, state state.Section[State]) *Keeper {
+	return &Keeper{req: req, wanted: wanted, log: log, db: db, state: state}
 }
 
 // BeforeStart writes the settings with which a standby can start. AfterStart has to follow.
@@ -44,10 +52,11 @@ func (k *Keeper) AfterStart(ctx context.Context) { k.applyAndReload(ctx) }
 // Write writes the settings for a caller that reloads in any case.
 func (k *Keeper) Write(ctx context.Context) { k.apply(ctx, false) }
 
-// Monitor makes up for what the other actions have missed, as before an upgrade of the agent or the installation of a library. It
-// does nothing without the parameter, and reads one file if all is applied.
+// Monitor makes up for what the other actions have missed, as before an upgrade of the agent or the installation of a library. And
+// Pacemaker sends no reload to an instance whose last action was a demotion. Monitor does nothing while nothing is set, and reads
+// one file if all is applied.
 func (k *Keeper) Monitor(ctx context.Context) {
-	if k.wanted != "" {
+	if k.wanted != "" || k.state.Get().HasSettings {
 		k.applyAndReload(ctx)
 	}
 }
@@ -71,7 +80,8 @@ func (k *Keeper) apply(ctx context.Context, beforeStart bool) bool {
 	ctx, cancel := context.WithTimeout(ctx, time.Until(k.req.Deadline)/share)
 	defer cancel()
 	change, err := k.db.ApplySettings(ctx, wanted, beforeStart)
-	if err != nil && len(wanted) == 0 { // probably nothing was ever set
+	k.state.Update(func(s *State) { s.HasSettings = len(wanted) > 0 || change.Managed || err != nil && s.HasSettings })
+	if err != nil && !k.state.Get().HasSettings { // probably nothing was ever set
 		k.log.Infof("it is not known whether settings of the cluster are left here: %v", err)
 	} else if err != nil {
 		k.log.Warnf("the cluster's settings are not applied here: %v", err)

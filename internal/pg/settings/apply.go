@@ -12,6 +12,7 @@ import (
 // Change is what Apply has done.
 type Change struct {
 	Written  bool     // the file has changed, so a running server has to reload it
+	Managed  bool     // the file has notes, so a later Apply may have something to remove
 	Changed  []string // the settings that were set or removed
 	Restored []string // those of them that somebody else had changed on this node
 	Refused  List     // the reasons, by name; only if they are new
@@ -29,7 +30,7 @@ func Apply(ctx context.Context, c pg.Config, wanted List) (Change, error) {
 	}
 	after, change, err := revise(before, wanted, func(file autoConf, names []string) error { return try(ctx, c, file, names) })
 	if err != nil || !change.Written {
-		return Change{}, err
+		return change, err
 	}
 	if err := replaceAutoConf(ctx, c, before, after); err != nil {
 		return Change{}, err
@@ -79,6 +80,7 @@ func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
 	if !maps.Equal(notes.refused, old.refused) {
 		change.Refused = reasons
 	}
+	change.Managed = len(notes.list()) > 0
 	change.Written = len(change.Changed) > 0 || !maps.Equal(notes.list(), old.list())
 	return file.with(notes.list(), appliedNote, refusedNote), change, nil
 }

@@ -73,8 +73,8 @@ func (s Snapshot) Describe(name string) string {
 }
 
 const (
-	roleSQL     = `SELECT current_user, pg_catalog.pg_has_role('pg_read_all_settings', 'usage')`
-	filesSQL    = `SELECT pg_catalog.lower(name), setting FROM pg_catalog.pg_file_settings WHERE name IS NOT NULL ORDER BY seqno`
+	roleSQL  = `SELECT current_user, pg_catalog.pg_has_role('pg_read_all_settings', 'usage')`
+	filesSQL = `SELECT pg_catalog.lower(name), setting FROM pg_catalog.pg_file_settings WHERE name IS NOT NULL ORDER BY seqno`
 
 	// For tcp_keepalives_idle and its like, the column setting describes this session's socket.
 	settingsSQL = `

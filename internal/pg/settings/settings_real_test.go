@@ -1,0 +1,181 @@
+//go:build realpg
+
+package settings
+
+import (
+	"context"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/pgtest"
+)
+
+var machine pgtest.Machine
+
+func TestMain(m *testing.M) { os.Exit(machine.Run(m)) }
+
+// server is an instance of a test's own.
+type server struct {
+	pg.Config
+	t *testing.T
+}
+
+func newServer(t *testing.T) server {
+	t.Helper()
+	dir := filepath.Join(filepath.Dir(machine.Template), t.Name())
+	require.NoError(t, exec.Command("cp", "-a", machine.Template, dir).Run())
+	require.NoError(t, machine.Configure(filepath.Join(dir, "postgresql.conf"), pgtest.Basics(dir)...))
+	s := server{pg.Config{BinDir: machine.Bin, PGData: dir, DataDir: dir, Host: dir, Port: 5432, User: machine.User}, t}
+	t.Cleanup(func() { _ = machine.Tool("pg_ctl", "stop", "-D", dir, "-m", "immediate") })
+	return s
+}
+
+func (s server) control(action string) error {
+	return machine.Tool("pg_ctl", action, "-D", s.DataDir, "-l", filepath.Join(s.DataDir, "log"))
+}
+
+func (s server) sql(statement string) string {
+	s.t.Helper()
+	conn, err := pg.New(s.Config).Connect(s.t.Context())
+	require.NoError(s.t, err)
+	defer conn.Close()
+	rows, err := conn.Rows(s.t.Context(), statement, 1)
+	require.NoError(s.t, err)
+	if len(rows) == 0 {
+		return ""
+	}
+	return rows[0][0]
+}
+
+func (s server) snapshot(as string) (Snapshot, error) {
+	conn, err := pg.New(s.Config).Connect(s.t.Context())
+	require.NoError(s.t, err)
+	defer conn.Close()
+	_, err = conn.Rows(s.t.Context(), "SET ROLE "+as, 0)
+	require.NoError(s.t, err)
+	return Read(s.t.Context(), conn)
+}
+
+func (s server) apply(how func(context.Context, pg.Config, List) (Change, error), wanted List) {
+	s.t.Helper()
+	change, err := how(s.t.Context(), s.Config, wanted)
+	require.NoError(s.t, err)
+	require.Empty(s.t, change.Refused)
+}
+
+func TestRealTrialRejectsWhatWouldNotStart(t *testing.T) {
+	s := newServer(t)
+	require.NoError(t, s.control("start"))
+	started := s.sql("SELECT pg_postmaster_start_time()")
+	for words, want := range map[string]string{
+		"work_mem=64MB shared_preload_libraries=pg_stat_statements huge_pages=off": "",
+		"wrok_mem=1MB":                     "unrecognized",
+		"work_mem=lots":                    "invalid value",
+		"work_mem=1":                       "outside the valid range",
+		"wal_level=much":                   "replica, logical",
+		"log_min_messages=much":            "invalid value",
+		"block_size=1024":                  "cannot be changed",
+		"wal_level=minimal":                "max_wal_senders",
+		"max_connections=2":                "must be less than max_connections",
+		"shared_preload_libraries=missing": "missing",
+		"ssl=on":                           "server.crt",
+		"shared_preload_libraries=pg_stat_statements pg_stat_statements.max=3": "outside the valid range",
+	} {
+		wanted, err := Parse(words)
+		require.NoError(t, err)
+		refused, err := Validate(t.Context(), s.Config, wanted)
+		require.NoError(t, err, words)
+		assert.Equal(t, want == "", len(refused) == 0, "%s: %v", words, refused)
+		assert.Contains(t, refused.String(), want, words)
+	}
+	if machine.Major >= 13 {
+		refused, err := Validate(t.Context(), s.Config, List{"shared_buffers": "7TB"})
+		require.NoError(t, err)
+		assert.Contains(t, refused.String(), "of shared memory")
+	}
+	assert.Equal(t, started, s.sql("SELECT pg_postmaster_start_time()"))
+}
+
+func TestRealSettingsSurviveAlterSystem(t *testing.T) {
+	s := newServer(t)
+	require.NoError(t, s.control("start"))
+	s.sql("ALTER SYSTEM SET work_mem = '1MB'")
+	wanted := List{"work_mem": "8MB", "log_line_prefix": `it's \ #`, "search_path": `"a b", c`}
+	s.apply(Apply, wanted)
+	info, err := os.Stat(filepath.Join(s.DataDir, autoConfName))
+	require.NoError(t, err)
+	assert.Equal(t, machine.User.UID, info.Sys().(*syscall.Stat_t).Uid)
+	assert.Equal(t, os.FileMode(0o600), info.Mode())
+
+	s.sql("ALTER SYSTEM SET jit = off")
+	change, err := Apply(t.Context(), s.Config, wanted)
+	require.NoError(t, err)
+	assert.False(t, change.Written)
+	require.NoError(t, s.control("restart"))
+	report, err := pg.New(s.Config).Report(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, wanted, NotesOf(&report).Applied)
+	snapshot, err := s.snapshot("NONE")
+	require.NoError(t, err)
+	for name, value := range wanted {
+		assert.Equal(t, value, snapshot.Settings[name].Value)
+	}
+
+	s.apply(Apply, nil)
+	require.NoError(t, s.control("restart"))
+	assert.Equal(t, "4MB off", s.sql("SELECT current_setting('work_mem') || ' ' || current_setting('jit')"))
+}
+
+// A standby was down while max_connections was lowered, or unset.
+func TestRealStandbyStartsAfterALowering(t *testing.T) {
+	for value, wanted := range map[string]List{"50": {"max_connections": "50"}, "100": nil} {
+		t.Run(value, func(t *testing.T) {
+			require.NoError(t, os.MkdirAll(filepath.Join(filepath.Dir(machine.Template), filepath.Dir(t.Name())), 0o755))
+			s := newServer(t)
+			s.apply(Apply, List{"max_connections": "120"})
+			require.NoError(t, s.control("start"))
+			require.NoError(t, s.control("stop"))
+			require.NoError(t, pg.New(s.Config).SetStandby(t.Context()))
+
+			s.apply(ApplyBeforeStart, wanted)
+			require.NoError(t, s.control("start"))
+			s.apply(Apply, wanted)
+			require.NoError(t, s.control("reload"))
+			pgtest.WaitFor(t, "the lower value waits for a restart", func() bool {
+				snapshot, err := s.snapshot("NONE")
+				return err == nil && snapshot.Describe("max_connections") == value+" after a restart (120 until then)"
+			})
+		})
+	}
+}
+
+func TestRealSnapshotWithLeastRights(t *testing.T) {
+	s := newServer(t)
+	require.NoError(t, s.control("start"))
+	s.sql("CREATE ROLE replicator")
+	_, err := s.snapshot("replicator")
+	require.ErrorIs(t, err, ErrHidden)
+
+	s.sql("GRANT pg_monitor TO replicator")
+	s.sql("ALTER SYSTEM SET shared_buffers = '8192kB'")
+	snapshot, err := s.snapshot("replicator")
+	require.NoError(t, err)
+	assert.True(t, pg.IsNoPrivilege(snapshot.FilesErr) && pg.IsNoPrivilege(snapshot.Rules.Failure()))
+
+	s.sql(`GRANT SELECT ON pg_file_settings, pg_hba_file_rules TO replicator;
+		GRANT EXECUTE ON FUNCTION pg_show_all_file_settings(), pg_hba_file_rules() TO replicator`)
+	snapshot, err = s.snapshot("replicator")
+	require.NoError(t, err)
+	assert.Equal(t, "8MB after a restart (4MB until then)", snapshot.Describe("shared_buffers"), "also without a reload")
+	rules, err := snapshot.Rules.Get()
+	require.NoError(t, err)
+	assert.True(t, strings.HasPrefix(rules[0].String(), "local all all peer"), rules)
+}

@@ -1,0 +1,152 @@
+package settings
+
+import (
+	"errors"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+)
+
+func accept(autoConf, []string) error { return nil }
+
+func TestAnyValueSurvivesTheParameterAndTheFile(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		wanted := List(rapid.MapOf(rapid.SampledFrom([]string{"a", "b.c"}), rapid.StringMatching(`[a '"\\#=$~;]{0,8}`)).Draw(t, "wanted"))
+		parsed, err := Parse(wanted.String())
+		require.NoError(t, err)
+		require.True(t, maps.Equal(wanted, parsed))
+
+		const before = "# a comment\nprimary_conninfo = 'host=a'\n"
+		file, _, err := revise(before, wanted, accept)
+		require.NoError(t, err)
+		require.True(t, maps.Equal(wanted, file.values().With(nil, "primary_conninfo", appliedNote)), file)
+		_, again, _ := revise(file, wanted, func(autoConf, []string) error { return errors.New("tried again") })
+		require.False(t, again.Written)
+		file, _, _ = revise(file, nil, accept)
+		require.Equal(t, autoConf(before), file)
+	})
+}
+
+func TestRules(t *testing.T) {
+	for _, word := range []string{
+		"synchronous_standby_names=", "primary_slot_name=a", "primary_conninfo=host=a", "hot_standby=off", "recovery_target_time=now",
+		"port=1", "data_directory=/a", "include=a", "pgsqlms.settings=", "session_preload_libraries=a", "work_mem=1\nfsync=off",
+		"archive_command=AWS_SECRET_ACCESS_KEY=hunter2 put", "restore_command=get postgres://a:hunter2@b/", "a.api_key=hunter2",
+		"ssl_passphrase_command=echo hunter2", "archive_command=put --password hunter2",
+	} {
+		name, value, _ := strings.Cut(word, "=")
+		require.NotNil(t, Refuse(name, value), word)
+
+		// The agent keeps to the rules, too, if somebody sets the parameter by hand.
+		file, change, err := revise("", List{name: value}, accept)
+		require.NoError(t, err)
+		assert.Equal(t, []string{refusedNote}, Names(file.values()), word)
+		assert.NotContains(t, string(file)+change.Refused.String(), "hunter2")
+	}
+	for _, word := range []string{"password_encryption=scram-sha-256", "ssl_key_file=/run/secrets/a.key", "archive_command=cp %p /a/%f"} {
+		name, value, _ := strings.Cut(word, "=")
+		assert.Nil(t, Refuse(name, value), word)
+	}
+}
+
+func TestARejectedSettingLeavesTheOthersAlone(t *testing.T) {
+	try := func(file autoConf, _ []string) error {
+		values := file.values()
+		if values["library"] == "missing" || values["a_ssl"] == "on" && values["z_certificate"] == "" {
+			return &RejectedError{"no such file"}
+		}
+		return nil
+	}
+	file, _, _ := revise("", List{"library": "old"}, try)
+	wanted := List{"library": "missing", "a_ssl": "on", "z_certificate": "a.crt"}
+	file, change, err := revise(file, wanted, try)
+	require.NoError(t, err)
+	assert.Equal(t, wanted.With(List{"library": "old"}), file.values().With(nil, appliedNote, refusedNote))
+	assert.Equal(t, List{"library": "no such file"}, change.Refused)
+	refused, waiting := file.notes().Missing(wanted)
+	assert.Equal(t, change.Refused, refused)
+	assert.Empty(t, waiting)
+
+	refused, waiting = file.notes().Missing(wanted.With(List{"library": "another"}))
+	assert.Empty(t, refused, "the refusal was of another value")
+	assert.Equal(t, []string{"library"}, waiting)
+
+	_, change, _ = revise(file, wanted, try)
+	assert.False(t, change.Written, "a monitor repeats neither the write nor the warning")
+	assert.Empty(t, change.Refused)
+
+	_, _, err = revise(file, wanted, func(autoConf, []string) error { return os.ErrDeadlineExceeded })
+	require.Error(t, err, "a trial without a result accepts nothing")
+}
+
+func TestAChangeOnOneNodeIsUndone(t *testing.T) {
+	wanted := List{"work_mem": "8MB"}
+	file, change, _ := revise("Work_Mem 1MB\nwork_mem='2MB' # twice", wanted, accept)
+	assert.Empty(t, change.Restored)
+	assert.NotContains(t, string(file), "1MB")
+	file, change, _ = revise(file+"work_mem = '3MB'\n", wanted, accept)
+	assert.Equal(t, []string{"work_mem"}, change.Restored)
+	assert.Equal(t, "8MB", file.values()["work_mem"])
+}
+
+func TestAConcurrentAlterSystemIsKept(t *testing.T) {
+	c := pg.Config{DataDir: t.TempDir(), User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}}
+	const theirs = "synchronous_standby_names = 'n2'\n"
+	require.NoError(t, os.WriteFile(filepath.Join(c.DataDir, autoConfName), []byte(theirs), 0o600))
+	require.ErrorIs(t, replaceAutoConf(t.Context(), c, "", "a = 1\n"), errChanged)
+	file, err := readAutoConf(c)
+	require.NoError(t, err)
+	assert.Equal(t, autoConf(theirs), file)
+}
+
+func TestNormalize(t *testing.T) {
+	for _, c := range [][4]string{
+		{"16384", "integer", "8kB", "128MB"}, {"131072 kB", "integer", "8kB", "128MB"}, {"0.5GB", "integer", "kB", "512MB"},
+		{"-1", "integer", "ms", "-1"}, {"0", "integer", "s", "0"}, {"90s", "integer", "ms", "90s"}, {"60", "integer", "min", "1h"},
+		{"0600", "integer", "", "384"}, {"0.90", "real", "", "0.9"}, {"500us", "real", "ms", "500us"}, {"lots", "integer", "kB", "lots"},
+		{"TRUE", "bool", "", "on"}, {"Logical", "enum", "", "logical"}, {"1", "string", "", "1"},
+	} {
+		assert.Equal(t, c[3], normalize(c[0], c[1], c[2]), c)
+	}
+}
+
+func TestDiffering(t *testing.T) {
+	for _, c := range []struct {
+		name     string
+		one, two Setting
+		differs  bool
+	}{
+		{"work_mem", Setting{Value: "4MB"}, Setting{Value: "8MB"}, true},
+		{"cluster_name", Setting{Value: "a"}, Setting{Value: "b"}, false},
+		{"ssl_cert_file", Setting{Value: "/etc/n1.crt"}, Setting{Value: "/etc/n2.crt"}, false},
+		{"shared_buffers", Setting{Value: "1GB", Running: "2GB", Pending: true}, Setting{Value: "2GB", Running: "2GB"}, true},
+		{"shared_buffers", Setting{Value: "1GB", Running: "2GB", Pending: true}, Setting{Value: "1GB", Running: "1GB"}, false},
+		{"shared_buffers", Setting{Unknown: true, Running: "2GB", Pending: true}, Setting{Value: "2GB", Running: "2GB"}, true},
+		{"statement_timeout", Setting{Unknown: true}, Setting{Value: "1h"}, false},
+	} {
+		all := Snapshots{"n1": {Settings: map[string]Setting{c.name: c.one}}, "n2": {Settings: map[string]Setting{c.name: c.two}}}
+		assert.Equal(t, c.differs, len(all.Differing()) > 0, "%+v", c)
+	}
+}
+
+func TestCompareRules(t *testing.T) {
+	host := func(databases, users, address, method string) Rule {
+		return Rule{Type: "host", Databases: databases, Users: users, Address: address, Netmask: "255.255.255.255", Method: method}
+	}
+	app, deny, backup := host("app", "app", "10.0.0.9", "md5"), host("all", "all", "10.0.0.9", "reject"), host("replication", "barman", "10.0.0.8", "md5")
+	ofNode := func(address string) []Rule {
+		return []Rule{host("replication", "all", address, "reject"), host("postgres,replication", "replicator", address, "md5")}
+	}
+	assert.True(t, CompareRules(append(ofNode("10.0.0.1"), app), append(ofNode("10.0.0.2"), app, app), "replicator").None())
+	assert.Equal(t, []Rule{backup}, CompareRules([]Rule{app, backup}, []Rule{app}, "replicator").Lacks)
+	assert.True(t, CompareRules([]Rule{app, deny}, []Rule{deny, app}, "replicator").Reordered)
+}
