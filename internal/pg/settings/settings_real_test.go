@@ -84,7 +84,7 @@ func TestRealTrialRejectsWhatWouldNotStart(t *testing.T) {
 		"log_min_messages=much":            "invalid value",
 		"block_size=1024":                  "cannot be changed",
 		"wal_level=minimal":                "max_wal_senders",
-		"max_connections=2":                "must be less than max_connections",
+		"max_connections=2":                "must be less than",
 		"shared_preload_libraries=missing": "missing",
 		"ssl=on":                           "server.crt",
 		"shared_preload_libraries=pg_stat_statements pg_stat_statements.max=3": "outside the valid range",

@@ -150,3 +150,8 @@ func TestCompareRules(t *testing.T) {
 	assert.Equal(t, []Rule{backup}, CompareRules([]Rule{app, backup}, []Rule{app}, "replicator").Lacks)
 	assert.True(t, CompareRules([]Rule{app, deny}, []Rule{deny, app}, "replicator").Reordered)
 }
+
+func TestATrialsReasonHasNoEnvironment(t *testing.T) {
+	const output = "DEBUG:  postgres: PostmasterMain: initial environment dump:\n\tKEY=hunter2\nFATAL:  no such file\n"
+	require.EqualError(t, judgeTrial(output, nil, 0), "no such file")
+}

@@ -102,6 +102,7 @@ func judgeTrial(output string, changed []string, memory uint64) error {
 		level, text, _ := strings.Cut(strings.TrimSpace(line), ":  ")
 		size, allocates := strings.CutPrefix(text, memoryMessage)
 		switch {
+		case strings.HasPrefix(line, "\t"): // continues a message, such as the debug message with the environment
 		case (allocates || text == socketMessage) && warned:
 			return rejected(said)
 		case allocates:
