@@ -82,7 +82,8 @@ func (r *configurer) end(o outcome) (ExitCode, error) {
 }
 
 func (r *configurer) execute(ctx context.Context) (ExitCode, error) {
-	defer r.begin()()
+	stop := r.begin()
+	defer stop()
 	o := r.change(ctx)
 	r.v.Seconds = r.seconds()
 	return r.end(o)

@@ -77,7 +77,7 @@ func TestRealTrialRejectsWhatWouldNotStart(t *testing.T) {
 	started := s.sql("SELECT pg_postmaster_start_time()")
 	for words, want := range map[string]string{
 		"work_mem=64MB shared_preload_libraries=pg_stat_statements huge_pages=off": "",
-		"wrok_mem=1MB":                     "unrecognized",
+		"no_such_mem=1MB":                  "unrecognized",
 		"work_mem=lots":                    "invalid value",
 		"work_mem=1":                       "outside the valid range",
 		"wal_level=much":                   "replica, logical",
