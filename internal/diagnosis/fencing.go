@@ -11,7 +11,7 @@ import (
 )
 
 // fencingPage describes the ways to fence a node.
-const fencingPage = "docs/cookbook.md (/usr/share/doc/pgsqlms)"
+const fencingPage = "docs/fencing.md (/usr/share/doc/pgsqlms)"
 
 // Fencing returns the findings about a cluster's fencing that are not at LevelOK. The cluster needs no resource of this agent.
 // qdevice is the result of crm.HasQdevice, and matters only to two nodes with watchdogs.

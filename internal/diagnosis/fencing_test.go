@@ -71,7 +71,7 @@ func TestFencingByWatchdog(t *testing.T) {
 	}{
 		"three nodes":               {fenced{timeout: "10s"}, `^$`},
 		"no sbd":                    {fenced{}, `^error no-fence-device: no fence device runs: .*$`},
-		"no timeout":                {fenced{timeout: "unset"}, `^error no-fence-device: .*stonith-watchdog-timeout is unset or 0.*docs/cookbook.md.*$`},
+		"no timeout":                {fenced{timeout: "unset"}, `^error no-fence-device: .*stonith-watchdog-timeout is unset or 0.*docs/fencing.md.*$`},
 		"timeout 0":                 {fenced{timeout: "0"}, `^error no-fence-device: .*stonith-watchdog-timeout is unset or 0.*$`},
 		"a resource and no timeout": {fenced{timeout: "0", devices: []string{"watchdog fence_watchdog"}}, `^error no-fence-device: .*$`},
 		"not for all nodes":         {fenced{timeout: "10s", devices: []string{"watchdog fence_watchdog n1 n2"}}, `^error no-device-of-node: n3: .*$`},
@@ -98,7 +98,7 @@ func TestFenceDeviceThatSharesThePower(t *testing.T) {
 		fenced
 		want string // empty for no warning
 	}{
-		"a BMC":                  {fenced{devices: []string{bmc}}, all + `.*\(bmc\).*docs/cookbook.md`},
+		"a BMC":                  {fenced{devices: []string{bmc}}, all + `.*\(bmc\).*docs/fencing.md`},
 		"a BMC by two protocols": {fenced{devices: []string{"a fence_ilo4", "b fence_redfish"}}, all},
 		"a BMC and kdump":        {fenced{devices: []string{bmc, "kdump fence_kdump"}, levels: levels("kdump", "bmc")}, all},
 		"a hypervisor":           {fenced{devices: []string{"vm fence_virsh"}}, ""},

@@ -258,7 +258,7 @@ func TestSwitchoverFencing(t *testing.T) {
 		"watchdogs that nobody waits for": {func(f *survey.Survey) {
 			noDevice(f)
 			f.CIB.Properties["stonith-watchdog-timeout"], f.CIB.Properties["have-watchdog"] = "0", "true"
-		}, "docs/cookbook.md"},
+		}, "docs/fencing.md"},
 		"no watchdog": {func(f *survey.Survey) {
 			noDevice(f)
 			f.CIB.Properties["stonith-watchdog-timeout"], f.CIB.Properties["have-watchdog"] = "10s", "false"
