@@ -121,7 +121,7 @@ func (c *clients) waitForConfirmation() {
 	require.NoError(r.t, r.PullCord(r.ctx, old))
 	pulled := time.Now()
 	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) error {
-		history, err := r.Run(ctx, other, "stonith_admin", "--history", old, "--output-as=xml")
+		history, err := r.Run(ctx, other, "stonith_admin", "--history", old, "--verbose", "--output-as=xml")
 		if err == nil && !strings.Contains(history, `status="failed"`) {
 			err = fmt.Errorf("no fencing of %s has failed: %s", old, history)
 		}
