@@ -18,7 +18,7 @@ import (
 
 // PostgreSQL among systemd's units: its limits, its volume, the distribution's service and its packages. Each part goes on
 // with the cluster of the one before.
-func TestPostgreSQLAmongSystemdsUnits(t *testing.T) {
+func TestPostgreSQLAmongUnitsOnHosts(t *testing.T) {
 	h := serviceHosts{newHosts(t, "s", lab.HostsInstalled)}
 	h.setUp()
 	for _, part := range []func(){h.lateVolume, h.limits, h.packageUpgrade, h.reload, h.startedByHand} {
