@@ -93,7 +93,7 @@ func (p *planner) refuseOtherInstance() {
 
 // takeResourcesInstance takes the layout from the resource's parameters.
 func (p *planner) takeResourcesInstance(ctx context.Context) error {
-	params := parameters.Read(func(name string) string { return p.resource.Params[name] })
+	params := parametersOf(p.resource.Params)
 	for _, w := range params.Wrong {
 		p.refuse("resource", fmt.Sprintf("parameter %s is %q", w.Name, w.Value), parameters.Expected(w.Name), "pgsqlms check, on the primary")
 	}

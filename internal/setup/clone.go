@@ -13,6 +13,9 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/volumes"
+	"pgsqlms/internal/secret"
 	"pgsqlms/internal/setup/conftext"
 	"pgsqlms/internal/shell"
 )
@@ -27,7 +30,7 @@ func (p *joinPlanner) checkDisposable(context.Context) error {
 	case d.contents == unfinished:
 		p.pass(checkData, dir+" has what an interrupted run has left, which is removed")
 	case d.contents == unused:
-		p.pass(checkData, dir+" has an instance without user data, which is removed")
+		p.pass(checkData, dir+" has an instance without user data, which is removed with all files in that directory")
 	case d.contents == foreign && !exists(p.layout.User, filepath.Join(dir, "PG_VERSION")):
 		p.refuse(checkData, dir+" has files, and is no data directory", "an empty directory, or an instance", "move those files away")
 	case p.o.DiscardData:
@@ -37,7 +40,7 @@ func (p *joinPlanner) checkDisposable(context.Context) error {
 	case d.contents == undecided:
 		p.refuse(checkData, dir+" has an instance that may have user data: it is a standby, or was not shut down cleanly", expected, todo)
 	default:
-		p.refuse(checkData, dir+" has an instance with user data", expected, todo)
+		p.refuse(checkData, dir+" has an instance with user data, or files that are not PostgreSQL's", expected, todo)
 	}
 	return nil
 }
@@ -49,10 +52,9 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 	for _, f := range s.files {
 		dirs = append(dirs, filepath.Dir(f.Path))
 	}
-	for _, dir := range s.tablespaces {
-		if names, err := p.list(dir); err != nil || len(names) > 0 && !p.isMarked() && !(p.o.DiscardData && p.isOwnTablespace(dir)) {
-			p.refuse(checkData, dir+" is not empty, or cannot be read", "an empty directory for that tablespace of "+s.node, "move its files away")
-		}
+	p.checkTablespaces()
+	if err := p.checkVolumes(); err != nil {
+		return err
 	}
 	if own, err := p.db.Settings(ctx, "data_directory"); err == nil && filepath.Clean(own["data_directory"]) != filepath.Clean(l.DataDir) {
 		p.refuseOtherInstance()
@@ -66,6 +68,41 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 		return err
 	}
 	return p.checkRoom(ctx)
+}
+
+// checkTablespaces checks that the directories of the primary's tablespaces hold nothing that has to stay.
+func (p *joinPlanner) checkTablespaces() {
+	left, _ := p.interruptedFilling()
+	for _, dir := range p.source.tablespaces {
+		names, err := p.list(dir)
+		if slices.Contains(left.Tablespaces, dir) || p.o.DiscardData && p.isOwnTablespace(dir) {
+			names = slices.DeleteFunc(names, p.isTablespaceEntry)
+		}
+		if err != nil || len(names) > 0 {
+			p.refuse(checkData, dir+" is not empty, or cannot be read", "an empty directory for that tablespace of "+p.source.node, "move its files away")
+		}
+	}
+}
+
+// checkVolumes looks for parts of the data directory that are on other volumes, which a base backup does not keep.
+func (p *joinPlanner) checkVolumes() error {
+	var dir, walDir string
+	_ = p.asUser(func() error {
+		dir = safefile.Resolve(p.layout.DataDir)
+		walDir, _ = os.Readlink(filepath.Join(dir, "pg_wal"))
+		return nil
+	})
+	if walDir != "" {
+		p.warn(checkData, "pg_wal is a link to "+walDir+", and the clone has its WAL in the data directory", "room for the WAL there",
+			"to keep the link: clone by hand with pg_basebackup --waldir, create standby.signal, and run pgsqlms join then")
+	}
+	mounts, err := os.ReadFile("/proc/self/mountinfo")
+	for _, point := range volumes.ParseMounts(string(mounts)) {
+		if isBelow(point, dir) {
+			p.refuse(checkData, point+" is a mount point inside the data directory", "none: pg_basebackup needs an empty directory", "mount that volume elsewhere")
+		}
+	}
+	return err
 }
 
 // isOwnTablespace reports whether a directory is a tablespace of the instance that is removed.
@@ -169,6 +206,9 @@ func (p *joinPlanner) copyConfiguration(f pg.ConfigurationFile) error {
 			err = errors.Join(err, write(inPlace(file), "\n"))
 		}
 	}
+	if secret.In(f.Content) && exists(p.layout.User, f.Path) { // the package's file can be read by everybody
+		err = errors.Join(err, p.asUser(func() error { return os.Chmod(f.Path, 0o600) }))
+	}
 	return errors.Join(err, write(f.Path, f.Content))
 }
 
@@ -179,19 +219,16 @@ func (p *joinPlanner) addBaseBackup() {
 	backup := command.Cmd{Path: l.Program("pg_basebackup"), User: &l.User, Args: []string{
 		"-D", l.DataDir, "-h", s.node, "-p", l.port(), "-U", p.login.user, "--wal-method=stream", "--checkpoint=fast", "--progress",
 	}}
-	var script []string
-	for _, dir := range append([]string{l.DataDir}, s.tablespaces...) {
-		script = append(script, p.emptyByHand(dir))
-	}
+	f := filling{DataDir: l.DataDir, System: s.report.System, Tablespaces: s.tablespaces}
 	signal := command.Cmd{Path: "touch", Args: []string{filepath.Join(l.DataDir, pg.StandbySignalFile)}, User: &l.User}
 	p.Steps = append(p.Steps, Step{
 		Text:   "clone " + s.node + " into " + l.DataDir + " with pg_basebackup",
-		ByHand: strings.Join(append(script, byHand(backup), byHand(signal), reset.shown), "\n"),
+		ByHand: strings.Join([]string{p.emptyByHand(f), byHand(backup), byHand(signal), reset.shown}, "\n"),
 		Do: func(ctx context.Context, progress rejoin.Progress) error {
 			if err := p.checkStillDisposable(ctx); err != nil {
 				return err
 			}
-			return p.refill(s.tablespaces, func() error {
+			return p.refill(f, func() error {
 				if err := rejoin.Of(p.db).Clone(ctx, s.at, stallWait, progress); err != nil {
 					return err
 				}

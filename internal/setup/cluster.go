@@ -119,9 +119,11 @@ func (p *planner) isAdmitted() bool {
 	return !p.cib.AwaitsJoin(p.resource, p.Node) && !p.cib.HasJoinBan(p.resource.Clone, p.Node)
 }
 
-// isActive reports whether Pacemaker runs the instance on this node, or is acting on it.
-func (p *planner) isActive() bool {
-	i, found := p.state.On(p.Resource, p.Node)
+func (p *planner) isActive() bool { return runsOn(p.state, p.Resource, p.Node) }
+
+// runsOn reports whether Pacemaker runs a resource on a node, or is acting on it.
+func runsOn(s crm.State, resource, node string) bool {
+	i, found := s.On(resource, node)
 	return found && (i.Role != crm.RoleStopped || i.UnderWay())
 }
 

@@ -19,7 +19,6 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/recordfile"
 	"pgsqlms/internal/shell"
 )
 
@@ -46,9 +45,6 @@ type data struct {
 
 const checkData = "data"
 
-// startedMark is written by every start of a postmaster. Neither initdb nor pg_basebackup leaves it.
-const startedMark = "postmaster.opts"
-
 // lookAtData finds out what the data directory holds.
 func (p *planner) lookAtData(ctx context.Context) (err error) {
 	p.data, err = p.readData(ctx)
@@ -67,19 +63,19 @@ func (p *planner) readData(ctx context.Context) (d data, err error) {
 	if err != nil {
 		return d, err
 	}
-	if d.postmaster = processes.Postmaster; p.isMarked() && !slices.Contains(names, startedMark) && !processes.Running() {
-		d.contents = unfinished
-		return d, nil
-	}
+	d.postmaster = processes.Postmaster
 	if err = p.db.CheckVersion(ctx); err == nil {
 		d.control, err = p.db.Control(ctx)
+	}
+	if !processes.Running() && p.isUnfinished(names, d.control) {
+		return data{contents: unfinished}, nil
 	}
 	if err != nil {
 		d.contents, d.why = foreign, console.FirstLine(err)
 		return d, nil
 	}
 	d.contents, d.standby = used, slices.Contains(names, pg.StandbySignalFile)
-	if found, err := p.hasUserFiles(); err != nil || found {
+	if found, err := p.hasUserFiles(); err != nil || found || slices.ContainsFunc(names, isUsersEntry) {
 		return d, err
 	}
 	// WAL that is not replayed yet may create any number of tables.
@@ -94,6 +90,12 @@ const (
 	firstUserOID     = 16384  // FirstNormalObjectId in transam.h; initdb's objects have lower numbers
 	largeObjectsFile = "2613" // of pg_largeobject, unless VACUUM FULL has given it a number of the users' range
 )
+
+// isUsersEntry reports whether an entry of the data directory is not PostgreSQL's, as a dump or a key is.
+func isUsersEntry(name string) bool {
+	own := []string{"PG_VERSION", "base", "global", "log", "current_logfiles", configName, autoConfigName, startedMark, "postmaster.pid", pg.StandbySignalFile}
+	return !slices.Contains(own, name) && (!strings.HasPrefix(name, "pg_") || strings.Contains(strings.TrimSuffix(name, ".conf"), "."))
+}
 
 // hasUserFiles reports whether the instance has a database, tablespace, table, sequence or large object that initdb has not
 // made. Each of them has a file from its creation on, so this holds for a running instance too.
@@ -143,76 +145,6 @@ func (p *planner) list(dir string) (names []string, err error) {
 }
 
 func (p *planner) asUser(do func() error) error { return command.AsUser(p.layout.User, do) }
-
-// markFile exists while the data directory is being emptied or filled, and has its path.
-func (p *planner) markFile() string {
-	return filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".unfinished-data")
-}
-
-func (p *planner) isMarked() bool {
-	text, err := safefile.Read(p.markFile(), safefile.MaxSmall)
-	return err == nil && string(text) == p.layout.DataDir+"\n"
-}
-
-// refill empties the data directory and the other given directories, and calls fill. Until that has succeeded, the contents
-// count as unfinished, also after a power loss.
-func (p *planner) refill(others []string, fill func() error) error {
-	if err := os.MkdirAll(filepath.Dir(p.markFile()), 0o755); err != nil { //nolint:gosec // as the agent makes it
-		return err
-	}
-	if err := replaceFile(p.markFile(), p.layout.DataDir+"\n", 0o600); err != nil {
-		return err
-	}
-	err := p.asUser(func() error {
-		// The two files go first, so that half an instance can neither be started nor count as user data.
-		for _, name := range []string{startedMark, "global/pg_control"} {
-			if err := removeDurably(filepath.Join(p.layout.DataDir, name)); err != nil {
-				return err
-			}
-		}
-		for _, dir := range append([]string{p.layout.DataDir}, others...) {
-			if err := makeEmpty(dir); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err == nil {
-		err = fill()
-	}
-	if err != nil {
-		return err
-	}
-	return removeDurably(p.markFile())
-}
-
-// emptyByHand returns the commands that leave an empty directory.
-func (p *planner) emptyByHand(dir string) string {
-	user := &p.layout.User
-	return byHand(command.Cmd{Path: "install", Args: []string{"-d", "-m", "0700", dir}, User: user}) + "\n" +
-		byHand(command.Cmd{Path: "find", Args: []string{dir + "/", "-mindepth", "1", "-delete"}, User: user})
-}
-
-func removeDurably(path string) error {
-	if err := os.Remove(path); errors.Is(err, fs.ErrNotExist) {
-		return nil
-	} else if err != nil {
-		return err
-	}
-	return safefile.SyncDirectory(filepath.Dir(path))
-}
-
-// makeEmpty leaves an empty directory with a mode that PostgreSQL accepts. It keeps the directory, which may be a mount point.
-func makeEmpty(dir string) error {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	names, err := safefile.ListNames(dir)
-	for _, name := range names {
-		err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
-	}
-	return errors.Join(err, os.Chmod(dir, 0o700)) //nolint:gosec // a directory
-}
 
 // nearest returns a directory, or its nearest parent that exists.
 func nearest(dir string) string {

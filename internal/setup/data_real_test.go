@@ -84,20 +84,51 @@ func TestRealWALThatIsNotReplayedMayBeUserData(t *testing.T) {
 	i.holds(undecided)
 }
 
-func TestRealOnlyDataThatWereNeverStartedAreUnfinished(t *testing.T) {
-	i := newInstance(t)
-	interrupted := errors.New("interrupted")
-	require.ErrorIs(t, i.refill(nil, func() error {
+// killedWhileFilling leaves the mark and the data of a run that was killed.
+func (i *instance) killedWhileFilling(system string) {
+	var mark []byte
+	require.NoError(i.t, i.refill(filling{DataDir: i.layout.DataDir, System: system}, func() (err error) {
 		i.holds(nothing)
-		require.NoError(t, exec.Command("cp", "-aT", here.Template, i.layout.DataDir).Run())
-		return interrupted
-	}), interrupted)
-	i.holds(unfinished)
+		require.NoError(i.t, exec.Command("cp", "-aT", here.Template, i.layout.DataDir).Run())
+		mark, err = os.ReadFile(i.fillingFile())
+		return err
+	}))
+	i.holds(unused)
+	require.NoError(i.t, os.WriteFile(i.fillingFile(), mark, 0o600))
+	require.NoError(i.t, here.Configure(i.layout.ConfigFile, pgtest.Basics(i.Root)...))
+}
 
-	require.NoError(t, here.Configure(i.layout.ConfigFile, pgtest.Basics(i.Root)...))
-	i.ctl("start")
-	i.sql("postgres", "create table t ()")
-	i.ctl("stop")
+func TestRealOnlyWhatAKilledRunHasLeftIsUnfinished(t *testing.T) {
+	i := newInstance(t)
+	control, err := i.db.Control(t.Context())
+	require.NoError(t, err)
+	for system, asBaseBackup := range map[string]contents{"": used, "1": used, control.SystemIdentifier: unfinished} {
+		i.killedWhileFilling(system)
+		if system != "1" {
+			i.holds(unfinished)
+		}
+		i.ctl("start")
+		i.sql("postgres", "create table t ()")
+		i.ctl("stop")
+		i.holds(used)
+		require.NoError(t, os.Remove(filepath.Join(i.layout.DataDir, startedMark)))
+		i.holds(asBaseBackup)
+	}
+}
+
+func TestRealAFailedFillingLeavesNothing(t *testing.T) {
+	i := newInstance(t)
+	failed := errors.New("failed")
+	require.ErrorIs(t, i.refill(filling{DataDir: i.layout.DataDir}, func() error {
+		return errors.Join(failed, exec.Command("cp", "-aT", here.Template, i.layout.DataDir).Run())
+	}), failed)
+	i.holds(nothing)
+	require.NoFileExists(t, i.fillingFile())
+}
+
+func TestRealADumpInTheDataDirectoryIsUserData(t *testing.T) {
+	i := newInstance(t)
+	require.NoError(t, os.WriteFile(filepath.Join(i.layout.DataDir, "pg_dump.sql"), nil, 0o600))
 	i.holds(used)
 }
 

@@ -9,9 +9,11 @@ import (
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
 )
@@ -129,6 +131,7 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	if p.enablesChecksums() {
 		p.addProgram("turn on data checksums", &p.layout.User, p.layout.Program("pg_checksums"), "--enable", "-D", p.layout.DataDir)
 	}
+	p.addSingleUserRun()
 	var followers []string
 	text := "create the resource " + r.Name + " with " + describe(p.chosenParameters())
 	if r.VirtualIP.IsValid() {
@@ -142,6 +145,17 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	p.addRole()
 	p.adviseJoin(p.others())
 	return nil
+}
+
+// addSingleUserRun appends the step that writes the new settings to pg_control. The agent starts the instance as a standby,
+// and a standby refuses a pg_control that has wal_level=minimal, or a higher max_connections than its own.
+func (p *initPlanner) addSingleUserRun() {
+	l := p.layout
+	single := command.Cmd{Path: l.Program("postgres"), Args: []string{"--single", "-D", l.DataDir, "-c", "config_file=" + l.ConfigFile, "postgres"}, User: &l.User}
+	p.Steps = append(p.Steps, Step{
+		Text: "record the settings in pg_control, in single-user mode", ByHand: byHand(single) + " </dev/null", Timeout: shutdownWait,
+		Do: withoutProgress(rejoin.Of(p.db).RunSingleUser),
+	})
 }
 
 // describe lists parameters as in "repair=rewind, sync off".
@@ -193,6 +207,7 @@ func (p *initPlanner) finish(ctx context.Context) error {
 	primary := p.primary()
 	if primary == "" || slices.ContainsFunc(followers, func(name string) bool { _, runs := p.state.On(name, primary); return !runs }) {
 		p.addCleanup(append([]string{p.Resource}, followers...)...)
+		p.addFirstScore()
 		p.addWaitForPrimary(p.resource.Params, followers)
 	}
 	if primary == "" {

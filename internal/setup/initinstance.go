@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/setup/conftext"
+	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
 )
 
@@ -23,10 +24,6 @@ const systemUserName = "postgres"
 func (p *initPlanner) findInstance(ctx context.Context) error {
 	if user, found := p.systemUser(ctx, systemUserName); found {
 		p.chooseInstance(ctx, user, p.o.DataDir, p.o.BinDir)
-	}
-	if !p.Refused() && exists(p.layout.User, p.layout.ConfigFile) && !p.isMarked() {
-		p.db = pg.New(p.layout.Config)
-		p.readPlaces(ctx)
 	}
 	return nil
 }
@@ -68,7 +65,7 @@ func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
 // placeNew completes the layout of an instance that init creates.
 func (p *initPlanner) placeNew() {
 	l := &p.layout
-	if p.data.contents == nothing && exists(l.User, l.ConfigFile) && !p.isMarked() {
+	if _, interrupted := p.interruptedFilling(); exists(l.User, l.ConfigFile) && !interrupted {
 		major, name := p.debianName(*l)
 		p.refuse(checkData, l.ConfigFile+" exists, and "+l.DataDir+" is empty or missing", "the instance's data",
 			fmt.Sprintf("mount or restore the data; for a new instance: pg_dropcluster %s %s", major, name))
@@ -94,7 +91,7 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 	}
 	if list := p.have["synchronous_standby_names"]; list != "" && p.o.Sync != "" {
 		p.refuse("synchronous", fmt.Sprintf("synchronous_standby_names is %q, which the agent would replace", list), "an empty list",
-			"empty that setting, or keep it with --sync off")
+			"alter system reset synchronous_standby_names, or empty it where it is set; for standbys of your own, add --sync off")
 	}
 	if p.o.Sync == metadata.SyncStrict && d.contents == used {
 		p.warn("synchronous", "with --sync strict, no commit is acknowledged until a node has joined", "--sync prefer for a database that is in use",
@@ -141,7 +138,7 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 	edits := append([]edit{p.settingsEdit(settings, true)}, p.accessEdits(p.o.Clients)...)
 	dirs := []string{l.DataDir}
 	if p.isNew() {
-		p.addCreation()
+		p.addCreation(ctx)
 		for _, e := range edits {
 			p.addLateEdit(e)
 		}
@@ -162,16 +159,9 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 
 // settings returns what init writes to postgresql.conf.
 func (p *initPlanner) settings() ([]conftext.Setting, error) {
-	n := needs{nodes: len(p.cib.NodeNames), checksums: p.data.control.Checksums || p.enablesChecksums() || p.isNew() && p.o.Checksums}
-	if p.created.Params[metadata.Slots] != "" {
-		free, err := p.freeSpace(filepath.Join(p.layout.DataDir, "pg_wal"))
-		if err != nil {
-			return nil, err
-		}
-		n.slotLimit = slotLimit(free)
-	}
-	if major, name := p.debianName(p.layout); major != "" {
-		n.logFile = fmt.Sprintf("/var/log/postgresql/postgresql-%s-%s.log", major, name)
+	n, err := p.needs(p.created.Params, p.data.control.Checksums || p.enablesChecksums() || p.isNew() && p.o.Checksums)
+	if err != nil {
+		return nil, err
 	}
 	address := ""
 	if p.o.VirtualIP.IsValid() {
@@ -188,7 +178,7 @@ func (p *initPlanner) settings() ([]conftext.Setting, error) {
 const checksumsByDefaultMajor = 18
 
 // addCreation appends the step that creates the instance: by Debian's tool where that keeps the configuration.
-func (p *initPlanner) addCreation() {
+func (p *initPlanner) addCreation(ctx context.Context) {
 	l := p.layout
 	options := []string{"--auth-local=peer", "--auth-host=scram-sha-256"}
 	if p.o.Checksums {
@@ -196,21 +186,25 @@ func (p *initPlanner) addCreation() {
 	} else if l.Major >= checksumsByDefaultMajor {
 		options = append(options, "--no-data-checksums")
 	}
-	locale := "--locale=" + utf8Locale(p.Environ)
+	locale := "--locale=" + p.utf8Locale(ctx)
 	create := command.Cmd{Path: l.Program("initdb"), Args: append([]string{"-D", l.DataDir, locale}, options...), User: &l.User}
 	var configDirs []string
 	if major, name := p.debianName(l); major != "" {
 		create.Path, configDirs = p.Root+"/usr/bin/pg_createcluster", []string{filepath.Dir(l.ConfigFile)}
 		create.Args = append([]string{"--datadir", l.DataDir, "--port", l.port(), "--start-conf", "manual", locale, major, name, "--"}, options...)
 	}
-	script := byHand(create)
-	if p.data.contents == unfinished {
-		script = p.emptyByHand(l.DataDir) + "\n" + script
+	f := filling{DataDir: l.DataDir}
+	script := []string{p.emptyByHand(f), byHand(create)}
+	for _, dir := range configDirs {
+		script = slices.Insert(script, 0, shell.Line("rm", "-rf", dir))
 	}
-	p.add("create an instance in "+l.DataDir, script, func(ctx context.Context) error {
-		return p.refill(nil, func() error {
-			for _, dir := range configDirs { // only an interrupted creation can have left one
-				if err := p.asUser(func() error { return os.RemoveAll(dir) }); err != nil {
+	if _, interrupted := p.interruptedFilling(); !interrupted { // there is nothing to remove
+		script = script[len(script)-1:]
+	}
+	p.add("create an instance in "+l.DataDir, strings.Join(script, "\n"), func(ctx context.Context) error {
+		return p.refill(f, func() error {
+			for _, dir := range configDirs { // only an interrupted creation can have left files there
+				if err := p.asUser(func() error { return removeLeftConfiguration(dir) }); err != nil {
 					return err
 				}
 			}
@@ -219,11 +213,21 @@ func (p *initPlanner) addCreation() {
 	})
 }
 
-// utf8Locale returns the administrator's locale if its encoding is UTF-8, and otherwise one that every system has.
-func utf8Locale(environ []string) string {
-	locale := cmp.Or(command.Variable(environ, "LC_ALL"), command.Variable(environ, "LANG"))
-	if strings.HasSuffix(strings.ReplaceAll(strings.ToLower(locale), "-", ""), ".utf8") {
-		return locale
+// removeLeftConfiguration removes a directory of Debian's configuration if pg_createcluster would refuse it.
+func removeLeftConfiguration(dir string) error {
+	if _, err := os.Lstat(filepath.Join(dir, configName)); err != nil {
+		return nil //nolint:nilerr // it accepts a directory without that file
 	}
-	return "C.UTF-8"
+	return os.RemoveAll(dir)
+}
+
+// utf8Locale returns the administrator's locale if it is installed and its encoding is UTF-8, and otherwise one that every
+// system has. ssh forwards the name of a locale that this machine may lack.
+func (p *initPlanner) utf8Locale(ctx context.Context) string {
+	locale := cmp.Or(command.Variable(p.Environ, "LC_ALL"), command.Variable(p.Environ, "LANG"))
+	out, err := command.Run(ctx, command.Cmd{Path: "/usr/bin/locale", Args: []string{"charmap"}, Env: []string{"LC_ALL=" + locale}})
+	if err != nil || strings.TrimSpace(out.Stdout) != "UTF-8" {
+		return "C.UTF-8"
+	}
+	return locale
 }

@@ -2,12 +2,16 @@ package setup
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/setup/conftext"
 )
 
@@ -46,7 +50,8 @@ func (p *joinPlanner) chooseResource(context.Context) error {
 
 // chooseWay plans by what the node has. It never replaces data of this cluster that may hold WAL which no other node has.
 func (p *joinPlanner) chooseWay(ctx context.Context) error {
-	if p.isActive() {
+	// An instance that Pacemaker has merely found running, as after a reinstallation, need not be the cluster's.
+	if primary := p.primary(); p.isActive() && (primary == p.Node || primary != "" && p.withStatus(ctx, isNoStreamingStandby) == nil) {
 		return p.keepMember(ctx)
 	}
 	if err := p.run(ctx, p.askPrimary, p.lookAtData); err != nil || p.Refused() {
@@ -83,6 +88,9 @@ func (p *joinPlanner) keepPacemakerOff() {
 	if p.isAdmitted() {
 		p.addChange("keep Pacemaker from starting PostgreSQL on "+p.Node, crm.BanForJoin(p.resource.Clone, p.Node))
 	}
+	if !p.cib.AwaitsJoin(p.resource, p.Node) {
+		p.addWaitForStop()
+	}
 }
 
 // adopt plans for a standby of the primary that Pacemaker does not run yet.
@@ -90,10 +98,38 @@ func (p *joinPlanner) adopt(ctx context.Context) error {
 	if !p.readPlaces(ctx) {
 		return nil
 	}
-	for _, e := range append(p.ownEdits(), p.resetEdit(conninfoSetting)) {
+	settings, err := p.lackingSettings(ctx)
+	if err != nil {
+		return err
+	}
+	edits := append(p.ownEdits(settings...), p.resetEdit(conninfoSetting))
+	for _, s := range settings {
+		edits = append(edits, p.resetEdit(s.Name))
+	}
+	for _, e := range edits {
 		p.addEdit(e)
 	}
 	return p.run(ctx, p.prepareNode, p.takeFromService)
+}
+
+// lackingSettings returns what a standby with a configuration of its own lacks to follow the primary, and to replace it.
+func (p *joinPlanner) lackingSettings(ctx context.Context) ([]conftext.Setting, error) {
+	have, err := p.currentValues(ctx)
+	theirs := p.source.report.Sizes
+	own, sizesErr := p.db.Settings(ctx, slices.Collect(maps.Keys(theirs))...)
+	n, needsErr := p.needs(p.resource.Params, p.data.control.Checksums)
+	if err := errors.Join(err, sizesErr, needsErr); err != nil {
+		return nil, err
+	}
+	settings, sizes := missingSettings(have, n), map[string]int{}
+	for name := range own {
+		sizes[name] = values(own).number(name)
+	}
+	for _, name := range pg.SmallerSettings(sizes, theirs) {
+		settings = slices.DeleteFunc(settings, func(s conftext.Setting) bool { return s.Name == name })
+		settings = append(settings, conftext.Setting{Name: name, Value: strconv.Itoa(theirs[name]), Why: "a standby needs as much as its primary"})
+	}
+	return settings, nil
 }
 
 // prepareNode appends the steps that do not depend on the data.
@@ -105,10 +141,10 @@ func (p *joinPlanner) prepareNode(ctx context.Context) error {
 	return p.prepareHost(ctx, append([]string{p.layout.DataDir}, p.source.tablespaces...))
 }
 
-// ownEdits returns the edits that turn the primary's configuration into this node's.
-func (p *joinPlanner) ownEdits() []edit {
+// ownEdits returns the edits that turn the primary's configuration into this node's, and add more settings.
+func (p *joinPlanner) ownEdits(more ...conftext.Setting) []edit {
 	earlier := p.source.conninfo
-	edits := []edit{p.settingsEdit([]conftext.Setting{p.conninfo(p.addressIn(earlier), earlier)}, true)}
+	edits := []edit{p.settingsEdit(append(more, p.conninfo(p.addressIn(earlier), earlier)), true)}
 	if p.usesOwnRole() {
 		return append(edits, p.accessEdits(p.o.Clients)...)
 	}

@@ -71,6 +71,10 @@ func debianLayout(user command.User, binDir, dataDir, configDir string) layout {
 	return l
 }
 
+func parametersOf(params map[string]string) parameters.Parameters {
+	return parameters.Read(func(name string) string { return params[name] })
+}
+
 // layoutOf returns the layout that a resource's parameters describe. The paths of the configuration files are still missing.
 func layoutOf(user command.User, p parameters.Parameters) layout {
 	return layout{Config: pg.Config{

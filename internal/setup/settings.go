@@ -57,6 +57,20 @@ type needs struct {
 	logFile   string // where the distribution's service has the server's output written; empty if nowhere
 }
 
+// needs returns the needs of this node's instance under a resource with these parameters.
+func (p *planner) needs(params map[string]string, checksums bool) (needs, error) {
+	n := needs{nodes: len(p.cib.NodeNames), checksums: checksums}
+	if major, name := p.debianName(p.layout); major != "" {
+		n.logFile = fmt.Sprintf("/var/log/postgresql/postgresql-%s-%s.log", major, name)
+	}
+	if !parametersOf(params).Slots {
+		return n, nil
+	}
+	free, err := p.freeSpace(filepath.Join(p.layout.DataDir, "pg_wal"))
+	n.slotLimit = slotLimit(free)
+	return n, err
+}
+
 // missingSettings returns the settings that a cluster needs and an instance lacks. A value that is good enough stays.
 func missingSettings(have values, n needs) (missing []conftext.Setting) {
 	set := func(lacking bool, name, value, why string) {

@@ -6,10 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
@@ -37,9 +38,53 @@ func (p *planner) newFailure(now crm.State, resources ...string) error {
 	return nil
 }
 
+// addFirstScore appends the steps that make this node promotable, if it is the only one with data and was never promoted. The
+// agent does that itself, unless a failed start or a reboot has removed the sign that the instance was a primary.
+func (p *planner) addFirstScore() {
+	isFirst := func(cib crm.CIB) bool {
+		return cib.Record(p.Resource) == "" && slices.Equal(cib.DatabaseNodes(p.Resource), []string{p.Node})
+	}
+	if !isFirst(p.cib) {
+		return
+	}
+	p.Steps = append(p.Steps, Step{Text: "wait until Pacemaker has started PostgreSQL", ByHand: "crm_resource --wait", Until: p.notStarted, Timeout: startWait})
+	set := shell.Line("attrd_updater", "--name", crm.ScoreAttribute(p.Resource), "--update", strconv.Itoa(election.ScoreFirstStart))
+	p.add("give "+p.Node+" a promotion score, unless it has one", set, func(ctx context.Context) error {
+		cib, err := p.Cluster.CIB(ctx)
+		if score, _ := cib.Score(p.Node, p.Resource); err != nil || score > 0 || !isFirst(cib) {
+			return err
+		}
+		return p.Cluster.SetScore(ctx, p.Node, p.Resource, election.ScoreFirstStart)
+	})
+}
+
+// notStarted is the condition that Pacemaker has started the instance on this node.
+func (p *planner) notStarted(ctx context.Context) (missing, fatal error) {
+	now, err := p.Cluster.State(ctx)
+	if err != nil {
+		return err, nil
+	}
+	if i, found := now.On(p.Resource, p.Node); !found || i.Role == crm.RoleStopped || i.Failed {
+		return errors.New("Pacemaker has not started PostgreSQL here"), p.newFailure(now, p.Resource) //nolint:staticcheck // a name
+	}
+	return nil, nil
+}
+
+// addWaitForStop appends the step that waits until Pacemaker runs no instance on this node.
+func (p *planner) addWaitForStop() {
+	until := func(ctx context.Context) (missing, fatal error) {
+		now, err := p.Cluster.State(ctx)
+		if err == nil && runsOn(now, p.Resource, p.Node) {
+			err = errStillRuns
+		}
+		return err, nil
+	}
+	p.Steps = append(p.Steps, Step{Text: "wait until Pacemaker runs nothing here", ByHand: "crm_resource --wait", Until: until, Timeout: startWait})
+}
+
 // addWaitForPrimary appends the step that waits until clients can write. followers are the resources that run with the primary.
 func (p *planner) addWaitForPrimary(params map[string]string, followers []string) {
-	goesOnAlone := parameters.Read(func(name string) string { return params[name] }).Sync == metadata.SyncPrefer
+	goesOnAlone := parametersOf(params).Sync == metadata.SyncPrefer
 	until := func(ctx context.Context) (missing, fatal error) {
 		now, err := p.Cluster.State(ctx)
 		if err != nil {
@@ -91,12 +136,8 @@ func commitsWait(s pg.Status) error {
 // addWaitForStreaming appends the step that waits until this node's instance streams from the primary.
 func (p *planner) addWaitForStreaming() {
 	until := func(ctx context.Context) (missing, fatal error) {
-		now, err := p.Cluster.State(ctx)
-		if err != nil {
-			return err, nil
-		}
-		if i, found := now.On(p.Resource, p.Node); !found || i.Role == crm.RoleStopped || i.Failed {
-			return errors.New("Pacemaker has not started PostgreSQL here"), p.newFailure(now, p.Resource) //nolint:staticcheck // a name
+		if missing, fatal := p.notStarted(ctx); missing != nil {
+			return missing, fatal
 		}
 		return p.withStatus(ctx, doesNotStream), nil
 	}
@@ -109,6 +150,13 @@ func doesNotStream(s pg.Status) error {
 		return errors.New("the standby does not stream; PostgreSQL's log says why")
 	}
 	return nil
+}
+
+func isNoStreamingStandby(s pg.Status) error {
+	if !s.InRecovery {
+		return errors.New("it is a primary")
+	}
+	return doesNotStream(s)
 }
 
 // withStatus returns what judge finds in the local instance's status, or why there is none.

@@ -19,7 +19,7 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 	c := newCluster(t, lab.Config{NoResources: true})
 	for _, n := range c.Nodes() {
 		c.run(n.Name, `rm -rf /etc/postgresql/$V /var/lib/postgresql/$V; echo 0123456789abcdefghij >/etc/corosync/authkey
-			install -d -o postgres /srv/space; pg_createcluster --locale C.UTF-8 $V main --start -- --no-sync`)
+			install -d -o postgres /srv/space; pg_createcluster --locale C.UTF-8 $V main --start -o wal_level=minimal -o max_wal_senders=0 -- --no-sync`)
 	}
 	c.run("n1", `cd /etc/postgresql/$V/main; mkdir own.d none.d; echo 'max_connections = 150' >own.d/a.conf; touch empty.conf
 		printf "include 'empty.conf'\ninclude_dir 'own.d'\ninclude_dir 'none.d'\n" >>postgresql.conf
@@ -44,6 +44,21 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 	assert.Equal(t, "15|150", c.run("n3", `sql "select sum(n), current_setting('max_connections') from orders"`))
 	c.requireIdempotent("n1", initDebian)
 	c.keepsItsSecrets()
+	c.joinsAfterAReinstallation("n2")
+}
+
+// joinsAfterAReinstallation has Pacemaker find another instance on a node that has joined, and keep it as a standby.
+func (c *cluster) joinsAfterAReinstallation(node string) {
+	c.run(node, "crm_standby --update on")
+	c.await(node, "crm_resource --wait; ! pgrep -x postgres")
+	c.run(node, `rm -rf /etc/postgresql/$V /var/lib/postgresql/$V /srv/space/*; pg_createcluster --locale C.UTF-8 $V main -- --no-sync
+		runuser -u postgres -- touch /var/lib/postgresql/$V/main/standby.signal; crm_attribute --name maintenance-mode --update true
+		pg_ctlcluster $V main start; crm_standby --update off; crm_resource --refresh --resource pgsqld --node `+node+`
+		crm_resource --wait; crm_attribute --name maintenance-mode --update false`)
+	c.await(node, "crm_resource --locate --resource pgsqld-clone | grep "+node)
+	c.refused(node, "pgsqlms join --yes", "--discard-data")
+	assert.Contains(c.t, c.run(node, "pgsqlms join --yes --discard-data"), "keep Pacemaker from starting")
+	assert.Equal(c.t, "15", c.run(node, `sql "select sum(n) from orders"`))
 }
 
 func (c *cluster) refusesInit() {

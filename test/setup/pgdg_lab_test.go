@@ -28,16 +28,33 @@ func TestPGDGWithoutAnInstance(t *testing.T) {
 	assert.NotZero(t, code, "of two nodes that run init at once, the second is refused")
 	assert.Regexp(t, "^first .*schema", said)
 
-	c.run("n1", "pgsqlms init --sync strict --no-slots --repair off --clients 10.77.0.200/32"+password)
+	c.continuesAfterAFailedStart("LANG=xx_XX.UTF-8 pgsqlms init --sync strict --no-slots --repair off --clients 10.77.0.200/32" + password)
 	assert.Equal(t, "on|UTF8|/var/lib/pgsql/"+c.run("n1", "echo $V")+"/data",
 		c.run("n1", `sql "select current_setting('data_checksums'), current_setting('server_encoding'), current_setting('data_directory')"`))
 	assert.NotRegexp(t, `"(slots|repair)"`, c.run("n1", "cibadmin --query --scope resources"))
 
 	c.refused("n2", "echo wrong >/root/wrong; pgsqlms join --yes --password-file /root/wrong", "password authentication failed")
 	c.run("n2", "pgsqlms join"+password)
-	c.run("n3", `PGPASSWORD=$(cat /root/password) runuser -u postgres -- pg_basebackup -R -c fast -h n1 -U pgsqlms_replicator -D /var/lib/pgsql/$V/data`)
+	c.run("n3", `PGPASSWORD=$(cat /root/password) runuser -u postgres -- pg_basebackup -R -c fast -h n1 -U pgsqlms_replicator -D /var/lib/pgsql/$V/data
+		sed -i '/^listen_addresses/d; s/^max_connections.*/max_connections = 20/' /var/lib/pgsql/$V/data/postgresql.conf`)
 	assert.NotContains(t, c.run("n3", "pgsqlms join"+password), "pg_basebackup")
 	c.moveTo("n3")
 	assert.Equal(t, "1", c.run("n3", `sql "select count(*) from pg_hba_file_rules where address = '10.77.0.200'"`))
 	c.requireIdempotent("n1", "pgsqlms join --yes")
+}
+
+// continuesAfterAFailedStart has Pacemaker's first start of the instance leave it shut down as a standby, and fail.
+func (c *cluster) continuesAfterAFailedStart(init string) {
+	c.run("n1", `cd /usr/lib/ocf/resource.d/heartbeat; mv pgsqlms /usr/sbin/pgsqlms.real; cat >pgsqlms <<END
+#!/bin/sh
+[ "\$1" = start ] || exec /usr/sbin/pgsqlms.real "\$@"
+cd /; runuser -u postgres -- sh -c 'cd /var/lib/pgsql/$V/data; touch standby.signal; for a in start stop; do /usr/pgsql-$V/bin/pg_ctl \$a -D . -l /tmp/log; done'
+exit 1
+END
+		chmod +x pgsqlms`)
+	said, code := c.try("n1", init)
+	assert.Equal(c.t, 3, code, said)
+	assert.Contains(c.t, said, "start of pgsqld failed")
+	c.run("n1", "crm_resource --wait; mv /usr/sbin/pgsqlms.real /usr/lib/ocf/resource.d/heartbeat/pgsqlms")
+	assert.Contains(c.t, c.run("n1", init), "a promotion score")
 }

@@ -76,6 +76,9 @@ func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) erro
 	return err
 }
 
+// RunSingleUser starts a stopped primary without accepting connections, and shuts it down again.
+func (d *DataDir) RunSingleUser(ctx context.Context) error { return d.singleUser(ctx, true) }
+
 // singleUser runs PostgreSQL in single-user mode without input. fsync is off unless lasting is set.
 func (d *DataDir) singleUser(ctx context.Context, lasting bool) error {
 	options, err := pg.SplitOptions(d.cfg.StartOpts)

@@ -1,0 +1,144 @@
+package setup
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/recordfile"
+)
+
+// filling describes the data that init or join puts into the data directory. It is on disk while that goes on, so that the
+// next run can tell what an interrupted one has left from data that somebody has put there since.
+type filling struct {
+	DataDir     string   `json:"data_directory"`
+	System      string   `json:"system,omitempty"` // the system identifier of a clone; empty for a new instance
+	Tablespaces []string `json:"tablespaces,omitempty"`
+}
+
+const (
+	// startedMark is written by every start of a postmaster. Neither initdb nor pg_basebackup leaves it.
+	startedMark = "postmaster.opts"
+
+	controlFile = "global/pg_control"
+)
+
+func (p *planner) fillingFile() string {
+	return filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".unfinished-data")
+}
+
+// interruptedFilling returns what an interrupted run was putting into this data directory. It reports whether there was one.
+func (p *planner) interruptedFilling() (f filling, found bool) {
+	text, err := safefile.Read(p.fillingFile(), safefile.MaxLarge)
+	if err != nil || json.Unmarshal(text, &f) != nil || f.DataDir != p.layout.DataDir {
+		return filling{}, false
+	}
+	return f, true
+}
+
+// isUnfinished reports whether a data directory with these entries and this pg_control is what an interrupted run has left.
+func (p *planner) isUnfinished(names []string, control pg.ControlData) bool {
+	f, interrupted := p.interruptedFilling()
+	switch {
+	case !interrupted || slices.Contains(names, startedMark):
+		return false
+	case f.System != "": // pg_basebackup writes pg_control last
+		return control.SystemIdentifier == f.System || !exists(p.layout.User, filepath.Join(f.DataDir, controlFile))
+	}
+	found, err := p.hasUserFiles()
+	return err == nil && !found && !slices.ContainsFunc(names, isUsersEntry)
+}
+
+// refill empties the directories and calls fill. If that fails, it empties them again.
+func (p *planner) refill(f filling, fill func() error) error {
+	text, err := json.Marshal(f)
+	if err == nil {
+		err = os.MkdirAll(filepath.Dir(p.fillingFile()), 0o755) //nolint:gosec // as the agent makes it
+	}
+	if err == nil {
+		err = replaceFile(p.fillingFile(), string(text)+"\n", 0o600)
+	}
+	if err == nil {
+		err = p.empty(f)
+	}
+	if err != nil {
+		return err
+	}
+	if err = fill(); err != nil {
+		if left := p.empty(f); left != nil {
+			return errors.Join(err, left)
+		}
+	}
+	return errors.Join(err, removeDurably(p.fillingFile()))
+}
+
+// empty leaves an empty data directory, and nothing of this version of PostgreSQL in the tablespaces' directories.
+func (p *planner) empty(f filling) error {
+	return p.asUser(func() error {
+		// These two go first, so that half an instance can neither be started nor count as user data.
+		for _, name := range []string{startedMark, controlFile} {
+			if err := removeDurably(filepath.Join(f.DataDir, name)); err != nil {
+				return err
+			}
+		}
+		err := removeEntries(f.DataDir, func(string) bool { return true })
+		for _, dir := range f.Tablespaces {
+			err = errors.Join(err, removeEntries(dir, p.isTablespaceEntry))
+		}
+		return err
+	})
+}
+
+// tablespacePrefix begins the name of the one entry that an instance has in a tablespace's directory.
+func (p *planner) tablespacePrefix() string { return fmt.Sprintf("PG_%d_", p.layout.Major) }
+
+func (p *planner) isTablespaceEntry(name string) bool {
+	return strings.HasPrefix(name, p.tablespacePrefix())
+}
+
+// emptyByHand returns the commands that do what empty does.
+func (p *planner) emptyByHand(f filling) string {
+	var lines []string
+	add := func(dir string, tests ...string) {
+		find := slices.Concat([]string{dir + "/", "-mindepth", "1"}, tests, []string{"-delete"})
+		lines = append(lines, byHand(command.Cmd{Path: "install", Args: []string{"-d", "-m", "0700", dir}, User: &p.layout.User}),
+			byHand(command.Cmd{Path: "find", Args: find, User: &p.layout.User}))
+	}
+	add(f.DataDir)
+	for _, dir := range f.Tablespaces {
+		add(dir, "-path", filepath.Join(dir, p.tablespacePrefix()+"*"))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func removeDurably(path string) error {
+	if err := os.Remove(path); errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return safefile.SyncDirectory(filepath.Dir(path))
+}
+
+// removeEntries leaves a directory without the entries that match, and with a mode that PostgreSQL accepts. It keeps the
+// directory, which may be a mount point.
+func removeEntries(dir string, matches func(name string) bool) error {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	names, err := safefile.ListNames(dir)
+	for _, name := range names {
+		if matches(name) {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
+		}
+	}
+	return errors.Join(err, os.Chmod(dir, 0o700)) //nolint:gosec // a directory
+}
