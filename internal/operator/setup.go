@@ -147,9 +147,20 @@ func (p *setupProcedure) runStep(ctx context.Context, step setup.Step) error {
 	if step.Until == nil {
 		return nil
 	}
-	missing, err := p.poll(ctx, step.Until)
+	return p.awaitStep(ctx, step)
+}
+
+// awaitStep waits for a step's condition. It reports the last check that the end of ctx has not cut short.
+func (p *setupProcedure) awaitStep(ctx context.Context, step setup.Step) error {
+	last := errNotYet
+	missing, err := p.poll(ctx, func(ctx context.Context) (missing, fatal error) {
+		if missing, fatal = step.Until(ctx); ctx.Err() == nil {
+			last = missing
+		}
+		return missing, fatal
+	})
 	if missing != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
-		return fmt.Errorf("not within %s: %w", console.Duration(step.Timeout), missing)
+		return fmt.Errorf("not within %s: %w", console.Duration(step.Timeout), last)
 	}
 	return errors.Join(missing, err)
 }

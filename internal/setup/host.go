@@ -17,8 +17,12 @@ import (
 
 // prepareHost appends the steps that make the operating system fit for an instance with files in these directories.
 func (p *planner) prepareHost(ctx context.Context, dirs []string) error {
-	if p.hasSystemd() && p.addEdit(p.mountsEdit(dirs)) {
-		p.addProgram("have systemd read that file", nil, string(p.systemctl()), "daemon-reload")
+	if p.hasSystemd() {
+		p.addEdit(p.mountsEdit(dirs))
+		if p.isDebian() {
+			p.addEdit(p.reloadEdit())
+		}
+		p.addProgram("have systemd read its units again", nil, string(p.systemctl()), "daemon-reload")
 	}
 	const needrestart = "/etc/needrestart/conf.d"
 	if _, err := os.Stat(p.Root + needrestart); err == nil {
@@ -37,8 +41,20 @@ func (p *planner) mountsEdit(dirs []string) edit {
 		}
 		text += "RequiresMountsFor=" + dir + "\n"
 	}
-	path := filepath.Join(p.Root, "/etc/systemd/system", systemd.Pacemaker+".d", "pgsqlms-"+p.Resource+".conf")
-	return fileEdit("have Pacemaker wait for the instance's volumes at boot", path, text)
+	return fileEdit("have Pacemaker wait for the instance's volumes at boot", p.dropIn(systemd.Pacemaker), text)
+}
+
+// reloadEdit returns the edit by which Debian's postgresql.service reloads this instance. By itself it reloads only those that
+// run in a unit of their own, and reports success.
+func (p *planner) reloadEdit() edit {
+	major, name := p.debianName(p.layout)
+	text := "[Service]\nExecReload=/usr/bin/pg_ctlcluster --skip-systemctl-redirect " + major + "-" + name + " reload\n"
+	return fileEdit("have \"service postgresql reload\" reach the instance", p.dropIn("postgresql.service"), text)
+}
+
+// dropIn returns the path of this resource's additions to a unit.
+func (p *planner) dropIn(unit string) string {
+	return filepath.Join(p.Root, "/etc/systemd/system", unit+".d", "pgsqlms-"+p.Resource+".conf")
 }
 
 // holdPackages appends the step that keeps unattended upgrades from replacing programs that run.
