@@ -20,7 +20,7 @@ func joinCommand() subcommand {
 			var o setup.JoinOptions
 			s.declare(f)
 			f.BoolVar(&o.DiscardData, "discard-data", false, "delete this node's instance even if it has user data")
-			f.Func("user", "in a cluster that was set up by hand: the `superuser` that reads the primary's configuration; postgres by default", func(text string) error {
+			f.Func("user", "`superuser` that reads the configuration of a cluster made by hand; postgres by default", func(text string) error {
 				if o.User = text; text == "" || !isPrintable(text) {
 					return expected("the name of a role")
 				}

@@ -77,7 +77,7 @@ func (p *setupProcedure) planText(s console.Style) string { return p.v.planText(
 
 // recheck lets the execution begin only if the same steps are planned again.
 func (p *setupProcedure) recheck(ctx context.Context) (outcome, error) {
-	confirmed := p.v.Steps
+	shown := p.v.Steps
 	o, err := p.plan(ctx)
 	if err != nil || o == outcomeNothing {
 		return o, err
@@ -86,7 +86,7 @@ func (p *setupProcedure) recheck(ctx context.Context) (outcome, error) {
 		p.v.Reason = errorsSincePrompt(p.v.Checks)
 		return o, nil
 	}
-	if !slices.EqualFunc(confirmed, p.v.Steps, func(a, b setupStep) bool { return a.Text == b.Text }) {
+	if !slices.EqualFunc(shown, p.v.Steps, func(a, b setupStep) bool { return a.Text == b.Text }) {
 		p.v.Reason = "since you were asked, other steps have become necessary; run it again to see them"
 		return outcomeRefused, nil
 	}

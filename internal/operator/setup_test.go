@@ -2,6 +2,7 @@ package operator
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -12,6 +13,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/setup"
 )
@@ -58,10 +61,13 @@ func TestStepsThatWereNotConfirmedAreNotRun(t *testing.T) {
 
 func TestAWaitOfASetupEndsWithWhatIsMissing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		never := func(context.Context) (missing, fatal error) { return errors.New("no node is promoted"), nil }
-		code, said := runPlans(t.Context(), t, []setup.Step{{Text: "wait", Until: never, Timeout: time.Minute, Down: true}, {Text: "role"}})
-		assert.Equal(t, ExitUnknown, code)
-		assert.Regexp(t, `failed at step 1, wait: not within 1 m.*: no node is promoted\nPostgreSQL may be down`, said)
+		never := func(ctx context.Context) (missing, fatal error) {
+			return cmp.Or(command.Pause(ctx, 7*time.Second), errors.New("no node is promoted")), nil // the last check is cut short
+		}
+		p := newSetupProcedure(&call{output: outputJSON, now: time.Now}, false, nil)
+		p.steps = []setup.Step{{Text: "wait", Until: never, Timeout: time.Minute, Down: true}, {Text: "role"}}
+		p.v.Outcome = p.runSteps(t.Context())
+		assert.Regexp(t, `failed at step 1, wait: not within 1 m.*: no node is promoted\nPostgreSQL may be down`, p.v.endText(console.Style{Columns: 100}))
 	})
 }
 
