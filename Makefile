@@ -198,7 +198,7 @@ matrix: root host-tools build failpoint-agent ## the tests on other releases of 
 
 # TASKS names some of the cookbook's tasks by a pattern; only these are done then.
 .PHONY: cookbook
-cookbook: root host-tools build ## do what the cookbook says, and the quick start for EL and the migration, in the lab (root, 20 min)
+cookbook: root host-tools build ## do what the cookbook says, and the manual setup for EL and the migration, in the lab (root, 20 min)
 	$(GO) test -tags lab,cookbook -count=1 -v -timeout $(TEST_TIMEOUT) -run '$(if $(TASKS),^TestCookbook$$,.)' -skip 'OnHosts$$' ./test/pages
 
 # For tests alone: it can be told to die at a named step.

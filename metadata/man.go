@@ -155,7 +155,7 @@ func CommandManual(commands []Command, exits []CommandExit) string {
 	p.item("/var/lib/pacemaker/pgsqlms", "Which hook was run for which promotion, if pgsqlms is an alert agent.")
 	p.item("DATADIR.pgsqlms-rejoin", "The work directory of a `rejoin`. While it is there, the agent does not start PostgreSQL.")
 	p.item("DATADIR.before-rejoin-TIME", "The old data that a `rejoin` has kept.")
-	p.item("/usr/share/doc/pgsqlms", "The pages: quick starts, cookbook, troubleshooting, commands.")
+	p.item("/usr/share/doc/pgsqlms", "The pages: quick start, cookbook, troubleshooting, commands.")
 	writeFaultReport(p)
 	p.section("SEE ALSO")
 	p.line("`ocf_heartbeat_pgsqlms`(7), `crm_mon`(8), `crm_resource`(8)")

@@ -28,7 +28,7 @@ play() {
 	postgresql-minor) tests lab,matrix ./test/pages '^TestMinorUpgradeOfPostgreSQL$' ;;
 	postgresql-upgrade) tests lab,matrix ./test/pages '^TestMajorUpgradeOfPostgreSQL$' ;;
 	postgresql-*) GO="$go" tools/postgresql.sh "${1#postgresql-}" tools/realpg.sh ;;
-	*-quickstart) PGSQLMS_SUITE=${1%-quickstart} tests lab ./test/pages '^TestQuickStartDebian$' ;;
+	*-quickstart) PGSQLMS_SUITE=${1%-quickstart} tests lab ./test/pages '^TestManualSetupDebian$' ;;
 	*-create) PGSQLMS_SUITE=${1%-create} tests lab ./test/e2e '^TestResourcesCreatedAsInTheQuickStart$' ;;
 	*-e2e) PGSQLMS_SUITE=${1%-e2e} tests lab ./test/e2e . ;;
 	*-demo) bin/demo -suite "${1%-demo}" ;;

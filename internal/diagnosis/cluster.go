@@ -162,7 +162,7 @@ var primaryConditions = []Condition{
 			if d.Resource.Promotable() {
 				return asExpected(d.Resource.Name + " in " + d.Resource.Clone)
 			}
-			return report("the resource is no promotable clone", "a promotable clone", QuickStart+", step 5")
+			return report("the resource is no promotable clone", "a promotable clone", manualSetup+", step 5")
 		}},
 	{Code: "target-role", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {

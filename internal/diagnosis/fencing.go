@@ -46,7 +46,7 @@ func (d *Diagnosis) workingFencing() []Case {
 		return report("no fence device runs, and SBD's watchdog is not used, because stonith-watchdog-timeout is unset or 0"+result,
 			"a fence device that runs, or twice SBD_WATCHDOG_TIMEOUT in stonith-watchdog-timeout", fencingPage)
 	}
-	return report("no fence device runs"+result, "a fence device that runs", QuickStart+", step 4")
+	return report("no fence device runs"+result, "a fence device that runs", fencingPage)
 }
 
 // watchdogsOfTwoNodes reports two nodes that have only their watchdogs, and no qdevice that is known. Neither node can tell

@@ -81,7 +81,10 @@ func consistsOf(name, letters string) bool {
 }
 
 // QuickStart is where the package installs the page on setting up a cluster.
-const QuickStart = "docs/quickstart-debian.md (/usr/share/doc/pgsqlms)"
+const QuickStart = "docs/quickstart.md (/usr/share/doc/pgsqlms)"
+
+// manualSetup is where it installs the page that shows each part of a setup.
+const manualSetup = "docs/manual-setup.md (/usr/share/doc/pgsqlms)"
 
 // keepOff returns the command that permanently keeps the resource, and its probes, off a node.
 func keepOff(r crm.Resource, node string) string {

@@ -141,7 +141,7 @@ func (j *checker) fenceable() {
 
 func (j *checker) noDeviceOf(node string) {
 	j.fail("no-device-of-node", fenceDevicesCheck, node, "no device fences it", "a device for it: without one, no node is promoted in its place once it is lost",
-		QuickStart+", step 4; stonith_admin --list "+shell.Word(node))
+		fencingPage+"; stonith_admin --list "+shell.Word(node))
 }
 
 // detection reports how many seconds Corosync takes to detect a lost node. If that is the primary's node, no client can
@@ -202,7 +202,7 @@ func (j *checker) needsTwoNode() bool {
 // clone checks the clone's meta attributes, under their old and new names.
 func (j *checker) clone() {
 	r := j.Resource
-	j.add("clone-not-promotable", "promotable", "", r.Promotable(), LevelError, "promotable="+console.OrUnset(r.Meta["promotable"]), "a promotable clone", QuickStart)
+	j.add("clone-not-promotable", "promotable", "", r.Promotable(), LevelError, "promotable="+console.OrUnset(r.Meta["promotable"]), "a promotable clone", manualSetup)
 	meta := func(name string) string {
 		return fmt.Sprintf("crm_resource --meta -r %s -p %s -v ", shell.Word(r.TopLevelName()), shell.Word(name))
 	}

@@ -253,7 +253,7 @@ func (j *checker) notQueried(check, node string, err error) {
 	if test, tried := j.Replication[node]; err != nil && tried && test.Err == nil {
 		// It accepts this node's replication connection, so it is running.
 		j.warn("sql-refused", check, node, "it accepts replication from "+console.OrUnknown(j.Node, false)+", but no SQL: "+why,
-			"both: pg_rewind needs SQL, and so do the commands on every node but the primary's", "pg_hba.conf on "+node+": the line for the database postgres in "+QuickStart+"; then reload")
+			"both: pg_rewind needs SQL, and so do the commands on every node but the primary's", "pg_hba.conf on "+node+": the line for the database postgres in "+manualSetup+"; then reload")
 	}
 }
 
@@ -348,7 +348,7 @@ func (j *checker) mayBeAlone(check, mode string) {
 		return
 	}
 	if !j.CIB.Fencing() {
-		j.warn("alone-without-fencing", check, "", "fencing is off, and "+metadata.Sync+"="+mode, "fencing: without it the primary never goes on alone, and commits wait for a lost standby", QuickStart+", step 4")
+		j.warn("alone-without-fencing", check, "", "fencing is off, and "+metadata.Sync+"="+mode, "fencing: without it the primary never goes on alone, and commits wait for a lost standby", fencingPage)
 	}
 	if q, err := j.Quorum.Get(); err == nil && j.HasTwoNodes() && !q.Has(crm.FlagWaitForAll) {
 		j.warn("alone-without-wait-for-all", check, "", "two nodes, flags "+console.OrNone(q.Flags)+", and "+metadata.Sync+"="+mode,

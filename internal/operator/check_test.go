@@ -24,7 +24,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// goodSettings returns the settings of a node that follows the quick starts.
+// goodSettings returns the settings of a node that follows the manual setup.
 func goodSettings() map[string]string {
 	return map[string]string{
 		"wal_level": "replica", "hot_standby": "on", "fsync": "on", "full_page_writes": "on", "max_wal_senders": "10",

@@ -262,7 +262,7 @@ func TestSwitchoverFencing(t *testing.T) {
 		"no watchdog": {func(f *survey.Survey) {
 			noDevice(f)
 			f.CIB.Properties["stonith-watchdog-timeout"], f.CIB.Properties["have-watchdog"] = "10s", "false"
-		}, diagnosis.QuickStart + ", step 4"},
+		}, "docs/fencing.md (/usr/share/doc/pgsqlms)"},
 	} {
 		f := situation(t, "healthy")
 		c.change(&f)

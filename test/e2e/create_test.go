@@ -16,7 +16,7 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// The commands of the quick start for Debian, word for word.
+// The commands of the manual setup for Debian, word for word.
 const (
 	withPcs = `
     pcs cluster cib pg.xml
@@ -51,10 +51,10 @@ const (
 `
 )
 
-// The resources that the quick start's commands create with pcs and with crmsh become ready, in a cluster that has a fence
+// The resources that the manual setup's commands create with pcs and with crmsh become ready, in a cluster that has a fence
 // device and databases and nothing else.
 func TestResourcesCreatedAsInTheQuickStart(t *testing.T) {
-	page, err := os.ReadFile("../../docs/quickstart-debian.md")
+	page, err := os.ReadFile("../../docs/manual-setup.md")
 	require.NoError(t, err)
 	c := beginBare(t, 3)
 	t.Run("pcs", func(t *testing.T) {
@@ -97,7 +97,7 @@ func (c *cluster) shell(t *testing.T, script string) {
 	require.NotRegexp(t, `(?i)\b(warning|deprecated)\b`, said)
 }
 
-// assertAsInTheQuickStart wants what the quick start says that crm_mon shows.
+// assertAsInTheQuickStart wants what the manual setup says that crm_mon shows.
 func (c *cluster) assertAsInTheQuickStart(t *testing.T) {
 	t.Helper()
 	require.NoError(t, c.WaitWhole(c.ctx))

@@ -80,7 +80,7 @@ func (c cib) fenceDevice() string {
 		`</primitive>`
 }
 
-// cloneStickiness is that of the quick starts, above any promotion score.
+// cloneStickiness is that of the manual setup, above any promotion score.
 const cloneStickiness = "2000"
 
 // cloneMeta is what the clone has beyond that of any promotable one. Other agents are set up as their own documentation says.

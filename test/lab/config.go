@@ -74,7 +74,7 @@ type Config struct {
 
 	Params    map[string]string // of the PostgreSQL resource; added to or replacing the defaults
 	Ops       []Op              // default: RecommendedOps
-	CloneMeta map[string]string // added to notify=true, promotable=true, promoted-max=1, and for pgsqlms the quick starts' stickiness
+	CloneMeta map[string]string // added to notify=true, promotable=true, promoted-max=1, and for pgsqlms the manual setup's stickiness
 	RscMeta   map[string]string // resource defaults; default: stickiness 10, migration-threshold 5
 	Props     map[string]string // cluster properties, added to the lab's
 	// NoResources leaves the cluster with a fence device only, so that a test can
@@ -91,7 +91,7 @@ type Config struct {
 	WALVolume bool
 	// OtherSite adds the machine OtherSite, for a PostgreSQL that is not the cluster's.
 	OtherSite bool
-	// Patient leaves PostgreSQL the time-outs of its connections that it has by itself, but for what the quick starts set.
+	// Patient leaves PostgreSQL the time-outs of its connections that it has by itself, but for what the manual setup sets.
 	Patient bool
 
 	// FenceReboot is the time from a fencing "reboot" until the node is powered

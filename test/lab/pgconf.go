@@ -14,7 +14,7 @@ const (
 	pgLogInNode = "/var/log/postgresql/postgresql.log"
 	// conninfoPatience makes a standby notice soon that its connection is broken.
 	conninfoPatience = "connect_timeout=3 keepalives_idle=2 keepalives_interval=1 keepalives_count=3"
-	// quickStartPatience is what the quick starts have in its place.
+	// quickStartPatience is what the manual setup has in its place.
 	quickStartPatience = "keepalives_idle=10"
 )
 

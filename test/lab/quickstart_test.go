@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// The published figures are measured in a patient lab. A new user gets them only as long as the quick starts set the same.
+// The published figures are measured in a patient lab. A new user gets them only as long as the manual setup sets the same.
 func TestQuickStartsSetWhatIsMeasured(t *testing.T) {
 	c := Config{Agent: "/pgsqlms", Patient: true}.withDefaults()
 	nodes := nodesOf(3)
@@ -21,7 +21,7 @@ func TestQuickStartsSetWhatIsMeasured(t *testing.T) {
 			measured += fmt.Sprintf("op monitor interval=%s timeout=%s role=%s\n", op.Interval, op.Timeout, op.Role)
 		}
 	}
-	for _, name := range []string{"quickstart-debian.md", "quickstart-el.md"} {
+	for _, name := range []string{"manual-setup.md", "manual-setup-el.md"} {
 		page, err := os.ReadFile("../../docs/" + name)
 		require.NoError(t, err)
 		assert.Equal(t, timings(measured), timings(string(page)), name)

@@ -16,7 +16,7 @@ import (
 // ofTwo are the cookbook's tasks for a cluster of two nodes.
 var ofTwo = []string{"Two nodes", "A third vote: qdevice"}
 
-// The cookbook, in the cluster that the quick start for Debian makes. TASKS is for whoever writes a task: only those are tried whose heading it matches.
+// The cookbook, in the cluster that the manual setup for Debian makes. TASKS is for whoever writes a task: only those are tried whose heading it matches.
 func TestCookbook(t *testing.T) {
 	about := regexp.MustCompile(os.Getenv("TASKS"))
 	newDebian(t, "c").tryAbout("cookbook.md", func(task string) bool { return about.MatchString(task) && !slices.Contains(ofTwo, task) })
@@ -34,11 +34,11 @@ func TestCookbookOfTwo(t *testing.T) {
 	r.tryTask("cookbook.md", ofTwo[1])
 }
 
-// The quick start for Enterprise Linux from its second step on: its paths, with Debian's programs.
-func TestQuickStartEL(t *testing.T) {
+// The manual setup for Enterprise Linux from its second step on: its paths, with Debian's programs.
+func TestManualSetupEL(t *testing.T) {
 	r := newReader(t, "e", lab.Config{NoResources: true})
 	r.enterpriseLinux()
-	r.try("quickstart-el.md")
+	r.try("manual-setup-el.md")
 	r.as("n1", "su postgres -c '/usr/pgsql-15/bin/pg_controldata /var/lib/pgsql/15/data' | grep -x 'Data page checksum version: *1'")
 }
 

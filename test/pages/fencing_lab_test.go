@@ -24,13 +24,15 @@ func TestFencingOnHosts(t *testing.T) {
 	r.setUpCorosync()
 	r.tryTask(fencingPage, "SBD with a watchdog")
 	require.NoError(t, r.fault("busy", "n1"))
-	r.setUpPostgres()
+	r.runPlaybook(1)
+	r.awaitWhole()
 	c := r.startClients()
 
 	t.Log("the watchdog alone")
 	frozen := c.failOver("freeze")
 	r.assertResetBeforePromotion(frozen, lab.ByWatchdog)
 	r.awaitWhole()
+	r.runPlaybook(0)
 	cutOff := c.failOver("cut")
 	r.assertResetBeforePromotion(cutOff, lab.ByWatchdog, cutOff) // sbd calls reboot(2) when the watchdog is due
 	require.NoError(t, r.Heal(r.ctx, cutOff))
@@ -61,13 +63,6 @@ func (r *reader) setUpCorosync() {
 		echo hacluster:` + password + ` | chpasswd
 		pcs cluster destroy`}))
 	r.as("n1", "pcs host auth n1 n2 n3 -u hacluster -p "+password+"; pcs cluster setup pg n1 n2 n3 --enable")
-}
-
-func (r *reader) setUpPostgres() {
-	r.as("n1", "pgsqlms init --yes --virtual-ip "+r.VIP())
-	r.as("n2", "pgsqlms join --yes")
-	r.as("n3", "pgsqlms join --yes")
-	r.awaitWhole()
 }
 
 // awaitWhole waits until all nodes have power, and the cluster is ready.

@@ -47,14 +47,14 @@ const (
 // password is what the pages' reader chooses.
 const password = "secret"
 
-// The quick start for Debian from its second step on, and what a person does before the users come.
-func TestQuickStartDebian(t *testing.T) { newDebian(t, "d").try("production.md") }
+// The manual setup for Debian from its second step on, and what a person does before the users come.
+func TestManualSetupDebian(t *testing.T) { newDebian(t, "d").try("production.md") }
 
-// newDebian is a reader who has gone through the quick start for Debian.
+// newDebian is a reader who has gone through the manual setup for Debian.
 func newDebian(t *testing.T, suffix string, packages ...string) *reader {
 	r := newReader(t, suffix, lab.Config{NoResources: true, Packages: packages})
 	r.debian()
-	r.try("quickstart-debian.md")
+	r.try("manual-setup.md")
 	return r
 }
 
@@ -109,7 +109,7 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	for _, name := range []string{"postgresql/15", "postgresql-15", "postgresql@15", "pgsql-15", "pgsql/15", "15/main", "15/new", "15 main", "15 new"} {
 		r.pair = append(r.pair, name, strings.Replace(name, "15", r.major(), 1))
 	}
-	if l.Config().Suite == "bullseye" { // as the quick start says for Debian 11
+	if l.Config().Suite == "bullseye" { // as the manual setup says for Debian 11
 		r.pair = append(r.pair, "role=Unpromoted", "role=Slave", "role=Promoted", "role=Master", "-clone:Promoted", "-clone:Master")
 	}
 	r.here = strings.NewReplacer(r.pair...)

@@ -16,7 +16,7 @@ import (
 func TestMajorUpgradeOfPostgreSQL(t *testing.T) {
 	r := newReader(t, "u", lab.Config{NoResources: true, Suite: "bookworm", UpgradedTo: "trixie"})
 	r.debian()
-	r.try("quickstart-debian.md")
+	r.try("manual-setup.md")
 	r.as("n1", "su postgres -c 'psql -c \"create table kept as select generate_series(1, 1000) as n\"'")
 	// The page has a new cluster of the same version in its commands, and says what to write in its place.
 	r.here = strings.NewReplacer(slices.Concat([]string{

@@ -16,7 +16,7 @@ import (
 const root = "../.."
 
 // tried are the pages whose blocks are run in the lab.
-var tried = []string{"quickstart-debian.md", "quickstart-el.md", "production.md", "cookbook.md", "migration.md", "fencing.md", "configuration.md"}
+var tried = []string{"quickstart.md", "manual-setup.md", "manual-setup-el.md", "production.md", "cookbook.md", "migration.md", "fencing.md", "configuration.md"}
 
 func read(t *testing.T, name string) string {
 	t.Helper()
@@ -98,7 +98,7 @@ func pagesOfAPackage(t *testing.T) string {
 // tests are no help.
 func TestPagesOfAPackageCanBeCopiedFrom(t *testing.T) {
 	doc := pagesOfAPackage(t)
-	text, err := os.ReadFile(filepath.Join(doc, "docs/quickstart-debian.md"))
+	text, err := os.ReadFile(filepath.Join(doc, "docs/manual-setup.md"))
 	require.NoError(t, err)
 	assert.Contains(t, string(text), "\nEND\n```\n")
 	for _, page := range pages(t, doc) {

@@ -105,7 +105,7 @@ func (h serviceHosts) packageUpgrade() {
 
 func (h serviceHosts) reload() {
 	h.t.Log("a reload by the distribution's service")
-	h.as("n2", blockUnder(read(h.t, "docs/cookbook.md"), "Reload the configuration")+"\n"+postmasterOfHost+`before=$pid
+	h.as("n2", postmasterOfHost+`before=$pid
 		systemctl restart postgresql
 		`+postmasterOfHost+`[ $pid = $before ]
 		echo 'work_mem = 7MB' >>/etc/postgresql/15/main/postgresql.conf; service postgresql reload`)

@@ -28,7 +28,7 @@ type Setup struct {
 	CommitEvery time.Duration
 }
 
-// DefaultSetup returns the cluster of the quick start, with ANY 1 of three nodes.
+// DefaultSetup returns the cluster of the manual setup, with ANY 1 of three nodes.
 func DefaultSetup() Setup {
 	return Setup{
 		Nodes: 3, List: "ANY 1 (n1, n2, n3)",

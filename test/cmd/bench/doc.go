@@ -80,8 +80,8 @@
 // whoever wrote its configuration. Where clusters differ, as with the heavy ones' shared_buffers, all values are.
 //
 //   - This agent: its meta-data's operations, monitors every second on the primary and every two on standbys. PAF:
-//     those of its documentation, monitors every 15 and 16 s. Corosync's token is 1 s, as in the quick starts, for all
-//     that run under Pacemaker. With this agent, PostgreSQL's connections have the quick starts' time-outs, too.
+//     those of its documentation, monitors every 15 and 16 s. Corosync's token is 1 s, as in the manual setup, for all
+//     that run under Pacemaker. With this agent, PostgreSQL's connections have the manual setup's time-outs, too.
 //   - ocf:heartbeat:pgsql: monitors every 3 and 4 s, the first failure moves the primary. restart_on_promote, which
 //     the wiki page sets, is left at its default: the meta-data says that it makes a failover slower.
 //   - Patroni: ttl 20, loop_wait 1, retry_timeout 3, the least that its documentation has. With synchronous

@@ -55,7 +55,7 @@ type Result struct {
 	Took     time.Duration
 }
 
-// QuickStart returns the configuration of docs/quickstart-debian.md, without parameters.
+// QuickStart returns the configuration of docs/manual-setup.md, without parameters.
 func QuickStart() Config {
 	return Config{
 		Options: scheduler.Options{

@@ -158,7 +158,7 @@ func (n *node) reach(host string) *node {
 // errRejected is the answer to a replication connection that rejectsItself.
 var errRejected = errors.New("pg_hba.conf rejects replication connection")
 
-// rejectsItself reports whether a host is the node itself. The pg_hba.conf of the quick start rejects such a replication
+// rejectsItself reports whether a host is the node itself. The pg_hba.conf of the manual setup rejects such a replication
 // connection, and pgsqlms check warns of one that does not.
 func (n *node) rejectsItself(host string) bool { return n.reach(host) == n }
 

@@ -59,7 +59,7 @@ func (c *cib) set(element, id string, pairs ...string) {
 	c.printf(`</%s>`, element)
 }
 
-// resources writes those of the quick start. The fence device is there so that Pacemaker fences; it need not run for that.
+// resources writes those of the manual setup. The fence device is there so that Pacemaker fences; it need not run for that.
 func (c *cib) resources() {
 	c.printf(`<resources><primitive id="fence" class="stonith" type="fence_ipmilan">`)
 	c.set("meta_attributes", "fence-meta", "target-role", "Stopped")

@@ -1,0 +1,47 @@
+//go:build lab
+
+package pages
+
+import (
+	"regexp"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
+)
+
+// The quick start on bare hosts, from the built package. Then the primary's cord is pulled together with its BMC, and put back.
+func TestQuickStartOnHosts(t *testing.T) {
+	r := newHosts(t, "q", lab.HostsBare)
+	began := time.Now()
+	r.try("quickstart.md")
+	t.Logf("the page took %.0f s", time.Since(began).Seconds())
+	for _, n := range r.Nodes() {
+		r.as(n.Name, "pgsqlms check")
+	}
+
+	c := r.startClients()
+	require.Equal(t, "n1", c.failOver("pull"))
+	r.as("n2", "PGPASSWORD="+password+" psql -h "+r.VIP()+" -U shop -c 'insert into orders values (1)'")
+	require.NoError(t, r.PlugCord(r.ctx, "n1"))
+	r.awaitWhole()
+	c.assertAllKept()
+}
+
+var recapChanged = regexp.MustCompile(`(?m)^n\d +: ok=1 +changed=(\d) +unreachable=0 +failed=0`)
+
+// runPlaybook runs the playbook of setup.md from the client, and wants it to change so many things on each node.
+func (r *reader) runPlaybook(changes int) {
+	r.t.Helper()
+	playbook := blockUnder(read(r.t, "docs/setup.md"), "Ansible")
+	said := r.output(lab.Client, "cd; export HOME=/root LC_ALL=C.UTF-8; cat >pgsqlms.yml <<'END'\n"+playbook+"END\nansible-playbook -i n1,n2,n3 pgsqlms.yml")
+	recap := recapChanged.FindAllStringSubmatch(said, -1)
+	require.Len(r.t, recap, len(r.Nodes()), said)
+	for _, node := range recap {
+		assert.Equal(r.t, strconv.Itoa(changes), node[1], said)
+	}
+}

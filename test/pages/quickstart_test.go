@@ -1,0 +1,25 @@
+package pages
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// Each command counts once for each node on which it is typed.
+func TestTheQuickStartHasAsManyCommandsAsItSays(t *testing.T) {
+	page := read(t, "docs/quickstart.md")
+	steps, err := parse(page)
+	require.NoError(t, err)
+	commands := 0
+	for _, s := range steps {
+		if s.kind == "on" && s.task != "Try it" {
+			assert.NotRegexp(t, `[;&|<>]`, s.script, "one command in a line, and no file is written")
+			commands += len(s.words) * strings.Count(s.script, "\n")
+		}
+	}
+	assert.Equal(t, 15, commands)
+	assert.Contains(t, page, "15 commands")
+}
