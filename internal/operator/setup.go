@@ -94,7 +94,8 @@ func (p *setupProcedure) recheck(ctx context.Context) (outcome, error) {
 }
 
 func (p *setupProcedure) execute(ctx context.Context) (ExitCode, error) {
-	defer p.begin()()
+	stop := p.begin()
+	defer stop()
 	p.c.say("")
 	o := p.runSteps(ctx)
 	p.v.Seconds = p.seconds()

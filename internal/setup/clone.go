@@ -198,7 +198,7 @@ func (p *joinPlanner) copyConfiguration(f pg.ConfigurationFile) error {
 	}
 	for _, dir := range dirs {
 		if !isBelow(inPlace(dir), p.layout.DataDir) {
-			err = errors.Join(err, p.asUser(func() error { return os.MkdirAll(inPlace(dir), 0o755) })) //nolint:gosec // as the packages make it
+			err = errors.Join(err, p.asUser(func() error { return os.MkdirAll(inPlace(dir), 0o755) }))
 		}
 	}
 	for _, file := range files {

@@ -96,7 +96,7 @@ func (p *planner) apply(e edit) error {
 		return err
 	}
 	return p.asOwner(e, func() error {
-		if err := os.MkdirAll(filepath.Dir(e.path), 0o755); err != nil { //nolint:gosec // as the packages make such directories
+		if err := os.MkdirAll(filepath.Dir(e.path), 0o755); err != nil {
 			return err
 		}
 		return replaceFile(safefile.Resolve(e.path), changed, e.mode)

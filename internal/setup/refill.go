@@ -61,7 +61,7 @@ func (p *planner) isUnfinished(names []string, control pg.ControlData) bool {
 func (p *planner) refill(f filling, fill func() error) error {
 	text, err := json.Marshal(f)
 	if err == nil {
-		err = os.MkdirAll(filepath.Dir(p.fillingFile()), 0o755) //nolint:gosec // as the agent makes it
+		err = os.MkdirAll(filepath.Dir(p.fillingFile()), 0o755)
 	}
 	if err == nil {
 		err = replaceFile(p.fillingFile(), string(text)+"\n", 0o600)

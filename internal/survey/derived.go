@@ -44,6 +44,11 @@ func (s *Survey) KeptOffBy(node string) (why string) {
 	if s.CIB.AwaitsJoin(s.Resource, node) {
 		return "it has not joined"
 	}
+	return s.constraintAgainst(node)
+}
+
+// constraintAgainst returns the permanent ban from a node, or the lack of a constraint that an opt-in cluster needs.
+func (s *Survey) constraintAgainst(node string) (why string) {
 	optIn, set := s.CIB.Properties["symmetric-cluster"]
 	if set && !ocf.IsTrue(optIn) && !s.CIB.NeedsJoin(s.Resource) {
 		why = "symmetric-cluster=" + optIn + ", and no constraint that lets it run there"
