@@ -24,7 +24,7 @@ type setupView struct {
 	Reason      string             `json:"reason,omitempty"`
 	StepsDone   int                `json:"steps_done"`
 	Seconds     float64            `json:"seconds,omitempty"`      // from the first step to the end
-	DownSeconds float64            `json:"down_seconds,omitempty"` // from the shutdown until clients could write again
+	DownSeconds float64            `json:"down_seconds,omitempty"` // from the shutdown until the primary was ready again
 	Next        []string           `json:"next,omitempty"`         // what to do after a success
 
 	command string
@@ -102,7 +102,7 @@ func (v *setupView) writeSuccess(e *console.Ending) {
 	case v.Outcome == outcomeNothing:
 		e.Line("nothing to do")
 	case v.DownSeconds > 0:
-		e.Line("done in %s; clients could not write for %s", seconds(v.Seconds), seconds(v.DownSeconds))
+		e.Line("done in %s; PostgreSQL was unavailable for %s", seconds(v.Seconds), seconds(v.DownSeconds))
 	default:
 		e.Line("done in %s", seconds(v.Seconds))
 	}

@@ -16,7 +16,7 @@ import (
 const ReplicationRole = "pgsqlms_replicator"
 
 // ReplicationRoleSQL creates that role with the least rights that it needs, or completes it. It leaves the password alone.
-// The role may read the configuration files through one function, and no other file outside the data directory.
+// Outside the data directory and log_directory, the role may read only the configuration files, through one function.
 const ReplicationRoleSQL = `DO $$ BEGIN CREATE ROLE ` + ReplicationRole + `; EXCEPTION WHEN duplicate_object THEN NULL; END $$;
 ALTER ROLE ` + ReplicationRole + ` LOGIN REPLICATION;
 GRANT pg_monitor TO ` + ReplicationRole + `;

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"maps"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/secret"
 	"pgsqlms/internal/setup/conftext"
@@ -90,6 +92,16 @@ func (p *planner) chooseLogin(given string, keep bool) {
 	}
 }
 
+// loginAt returns the settings for a connection to a node, with the encryption of an existing primary_conninfo.
+func (p *planner) loginAt(node string, like pg.Conninfo) pg.Conninfo {
+	keywords := map[string]string{"port": p.layout.port(), "user": p.login.user, "password": p.login.password}
+	for _, keyword := range keptKeywords {
+		keywords[keyword] = like.Value(keyword)
+	}
+	maps.DeleteFunc(keywords, func(_, value string) bool { return value == "" })
+	return conninfo.New(keywords).At(node)
+}
+
 func (p *planner) passFile() string { return filepath.Join(p.layout.User.Home, ".pgpass") }
 
 func (p *planner) passPrefix(user string) string {
@@ -103,7 +115,8 @@ func (p *planner) passwordEdit() edit {
 	path, prefix := p.passFile(), p.passPrefix(p.login.user)
 	return edit{
 		text: "store the password of " + p.login.user, path: path, mode: 0o600,
-		shown: showBlock(path+", with mode 0600", conftext.Cluster, conftext.Top, []string{prefix + secret.Mask}),
+		shown: showBlock(path+", with mode 0600", conftext.Cluster, conftext.Top, []string{prefix + secret.Mask}) +
+			"# by hand, choose a password, and give it to pgsqlms with --password-file from then on",
 		change: func(old string) (string, error) {
 			found, err := conftext.Cluster.Find(old)
 			return found.Replace(replacePrefixed(found.Lines, prefix, prefix+escapeField(p.login.password)), conftext.Top), err

@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
@@ -85,7 +86,10 @@ func (p *planner) chooseUnknown(ctx context.Context, user command.User, dataDir,
 // refuseOtherInstance refuses a configuration that belongs to an instance with another data directory.
 func (p *planner) refuseOtherInstance() {
 	todo := "move that file away"
-	if major, name := p.debianName(p.layout); major != "" {
+	inUse := slices.ContainsFunc(p.cib.Resources, func(r crm.Resource) bool { return r.Name != p.Resource })
+	if major, name := p.debianName(p.layout); inUse {
+		todo = "create the instance with pg_createcluster and a name of its own first"
+	} else if major != "" {
 		todo = "if you do not need that instance: pg_dropcluster --stop " + shell.Line(major, name)
 	}
 	p.refuse(checkInstance, p.layout.ConfigFile+" belongs to an instance whose data are not in "+p.layout.DataDir, "no such instance", todo)

@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
@@ -140,7 +141,7 @@ func (p *planner) others() []string {
 	return slices.DeleteFunc(slices.Clone(p.cib.NodeNames), func(node string) bool { return node == p.Node })
 }
 
-// addValidation appends the step in which the agent checks the instance, so that a start does not fail for a known reason.
+// addValidation appends the step that checks the instance, so that a start does not fail for a known reason.
 func (p *planner) addValidation(params map[string]string) {
 	c := command.Cmd{Path: p.Root + agentDir + crm.AgentType, Args: []string{metadata.ValidateAll}}
 	c.Env = []string{"OCF_ROOT=/usr/lib/ocf", "OCF_RESOURCE_INSTANCE=" + p.Resource, "OCF_RESKEY_crm_feature_set=" + p.cib.FeatureSet()}
@@ -149,10 +150,13 @@ func (p *planner) addValidation(params map[string]string) {
 			c.Env = append(c.Env, "OCF_RESKEY_"+parameter.Name+"="+value)
 		}
 	}
-	p.add("have the resource agent check the configuration", byHand(c), func(ctx context.Context) error {
+	p.add("check that PostgreSQL and the resource agent accept the configuration", byHand(c), func(ctx context.Context) error {
 		out, err := command.Run(ctx, c)
-		if err != nil || out.Code == 0 {
+		if err != nil {
 			return err
+		}
+		if out.Code == 0 { // the agent loads neither libraries nor certificates
+			return settings.TryStart(ctx, p.db.Config())
 		}
 		log, reason, _ := strings.Cut(out.Stderr, ocf.ReasonPrefix)
 		return errors.New(strings.TrimSpace(cmp.Or(reason, log)))

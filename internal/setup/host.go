@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,11 +19,15 @@ import (
 // prepareHost appends the steps that make the operating system fit for an instance with files in these directories.
 func (p *planner) prepareHost(ctx context.Context, dirs []string) error {
 	if p.hasSystemd() {
-		p.addEdit(p.mountsEdit(dirs))
-		if p.isDebian() {
-			p.addEdit(p.reloadEdit())
+		changed := p.addEdit(p.mountsEdit(dirs))
+		changed = p.isDebian() && p.addEdit(p.reloadEdit()) || changed
+		shown, err := p.systemctl().Show(ctx, []string{systemd.Pacemaker}, "NeedDaemonReload") // after an interruption
+		if err != nil {
+			return err
 		}
-		p.addProgram("have systemd read its units again", nil, string(p.systemctl()), "daemon-reload")
+		if changed || shown[0]["NeedDaemonReload"] == "yes" {
+			p.addProgram("have systemd read its units again", nil, string(p.systemctl()), "daemon-reload")
+		}
 	}
 	const needrestart = "/etc/needrestart/conf.d"
 	if _, err := os.Stat(p.Root + needrestart); err == nil {
@@ -32,16 +37,24 @@ func (p *planner) prepareHost(ctx context.Context, dirs []string) error {
 	return p.holdPackages(ctx)
 }
 
-// mountsEdit returns the edit that makes Pacemaker wait for the instance's volumes at boot.
+// mountsEdit returns the edit that makes Pacemaker wait for the instance's volumes at boot. It only adds lines.
 func (p *planner) mountsEdit(dirs []string) edit {
-	text := "[Unit]\n"
-	for _, dir := range slices.Compact(slices.Sorted(slices.Values(dirs))) {
-		if dir = strings.ReplaceAll(dir, "%", "%%"); strings.ContainsAny(dir, " \t\"'\\") {
-			dir = strconv.Quote(dir)
+	add := func(text string) (string, error) {
+		text = cmp.Or(text, "[Unit]\n")
+		for _, dir := range dirs {
+			if dir = strings.ReplaceAll(dir, "%", "%%"); strings.ContainsAny(dir, " \t\"'\\") {
+				dir = strconv.Quote(dir)
+			}
+			if line := "RequiresMountsFor=" + dir + "\n"; !strings.Contains(text, line) {
+				text += line
+			}
 		}
-		text += "RequiresMountsFor=" + dir + "\n"
+		return text, nil
 	}
-	return fileEdit("have Pacemaker wait for the instance's volumes at boot", p.dropIn(systemd.Pacemaker), text)
+	whole, _ := add("")
+	e := fileEdit("have Pacemaker wait for the instance's volumes at boot", p.dropIn(systemd.Pacemaker), whole)
+	e.change = add
+	return e
 }
 
 // reloadEdit returns the edit by which Debian's postgresql.service reloads this instance. By itself it reloads only those that

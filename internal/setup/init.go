@@ -47,7 +47,7 @@ type initPlanner struct {
 func Init(ctx context.Context, m Machine, o InitOptions) (Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, planWait)
 	defer cancel()
-	p := &initPlanner{planner: planner{Machine: m}, o: o}
+	p := &initPlanner{planner: planner{Machine: m, setsPassword: true}, o: o}
 	p.Resource = cmp.Or(o.Resource, DefaultResource)
 	return p.result(p.run(ctx, p.lookAtCluster, p.lookAtNetwork, func(ctx context.Context) error {
 		if p.findResource(o.Resource) {
@@ -123,6 +123,9 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 			}),
 		})
 		p.Downtime = "PostgreSQL is restarted once. Clients are disconnected, and cannot write for about 10 s, plus the time that its shutdown takes."
+		if p.o.Sync == metadata.SyncStrict {
+			p.Downtime += " After that, commits wait until another node has joined."
+		}
 	}
 	firstDown := len(p.Steps)
 	if err := p.takeFromService(ctx); err != nil {
@@ -191,7 +194,7 @@ func (p *initPlanner) addRole() {
 func (p *initPlanner) checkOwnResource(context.Context) error {
 	if !p.cib.NeedsJoin(p.resource) || !p.isAdmitted() {
 		p.refuse("resource", "the cluster has the resource "+p.Resource+" already", "none",
-			"to add this node to it: pgsqlms join; for a second instance: add --resource NAME and --pgdata DIRECTORY")
+			"to add this node to it: pgsqlms join; for a second instance: create it with a port of its own, then add --resource NAME and --pgdata DIRECTORY")
 	}
 	return nil
 }

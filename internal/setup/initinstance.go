@@ -149,9 +149,11 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 		for _, e := range edits {
 			p.addEdit(e)
 		}
-		if dirs, err = volumes.Directories(l.User, l.PGData, l.DataDir); err != nil {
+		linked, err := volumes.Directories(l.User, l.PGData, l.DataDir)
+		if err != nil {
 			return err
 		}
+		dirs = append(dirs, linked...)
 	}
 	p.addEdit(p.passwordEdit())
 	return p.prepareHost(ctx, dirs)

@@ -162,6 +162,12 @@ func (p *joinPlanner) ownEdits(more ...conftext.Setting) []edit {
 // admit appends the last steps, which let Pacemaker start the standby.
 func (p *joinPlanner) admit(context.Context) error {
 	clone := p.resource.Clone
+	for _, text := range p.cib.Addresses(p.cib.MandatoryFollowers(p.resource)) {
+		a, err := netip.ParseAddr(text)
+		if _, near := p.network.subnetOf(a); err == nil && !near {
+			p.warn(checkAddress, text+" is in none of this node's networks, so clients may not reach a primary here", "a node in that network", "")
+		}
+	}
 	p.addValidation(p.resource.Params)
 	p.addCleanup(p.Resource)
 	text := "let Pacemaker start PostgreSQL on " + p.Node

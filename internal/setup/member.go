@@ -1,11 +1,13 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"net/netip"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/setup/conftext"
 )
 
@@ -17,6 +19,9 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 	}
 	p.pass(checkInstance, p.Node+" has joined "+p.Resource+" with the data in "+p.layout.DataDir)
 	if !p.cib.NeedsJoin(p.resource) { // the administrator has written the files
+		if password != "" || len(clients) > 0 {
+			p.warn("files", "this node was set up by hand, so --clients and --password-file change nothing", "a new node", "edit pg_hba.conf and .pgpass")
+		}
 		return nil
 	}
 	earlier, err := p.db.ConfiguredConninfo(ctx)
@@ -26,13 +31,35 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 	}
 	p.chooseLogin(password, true)
 	changed := p.addEdit(p.settingsEdit([]conftext.Setting{p.conninfo(p.addressIn(earlier), earlier)}, false))
-	for _, e := range p.accessEdits(clients) {
-		changed = p.addEdit(e) || changed
+	edits := p.accessEdits(clients)
+	changed = p.addEdit(edits[0]) || changed
+	if len(clients) > 0 && p.addEdit(edits[1]) {
+		changed, p.Next = true, append(p.Next, "pgsqlms join with the same --clients, on each other node: a node has only its own pg_hba.conf")
 	}
 	if changed {
 		reload := command.Cmd{Path: p.layout.Program("pg_ctl"), Args: []string{"reload", "-D", p.layout.DataDir}, User: &p.layout.User}
 		p.add("have PostgreSQL read its configuration again, if it runs", byHand(reload), p.db.Reload)
 	}
-	p.addEdit(p.passwordEdit())
-	return nil
+	if p.addEdit(p.passwordEdit()) {
+		p.checkPassword(ctx, earlier)
+	}
+	return p.prepareHost(ctx, []string{p.layout.DataDir})
+}
+
+// checkPassword tries a password that is about to be stored, unless this run gives it to the role. With a wrong one, a standby
+// would stream until the next failover, and no longer.
+func (p *planner) checkPassword(ctx context.Context, own pg.Conninfo) {
+	primary := p.primary()
+	if p.setsPassword && (primary == "" || primary == p.Node) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectWait)
+	defer cancel()
+	conn, err := p.db.ConnectRemote(ctx, p.loginAt(cmp.Or(primary, p.Node), own))
+	if err != nil {
+		p.refuse("password", "the primary does not accept the one "+p.login.from+": "+console.FirstLine(err), "the password of "+p.login.user,
+			"to change it, first run pgsqlms init --password-file FILE on the primary's node")
+		return
+	}
+	conn.Close()
 }

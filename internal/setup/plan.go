@@ -74,6 +74,8 @@ type planner struct {
 	data     data
 	login    login
 	network  network
+
+	setsPassword bool // the plan can give the role its password, as that of init can
 }
 
 // stage is one part of the planning. It adds checks and steps; its error means that something could not be found out.

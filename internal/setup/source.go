@@ -10,7 +10,6 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/conninfo"
 )
 
 // source is what a joining node knows of the primary.
@@ -67,26 +66,17 @@ func (p *joinPlanner) checkReplication(ctx context.Context) {
 	if theirs.user != p.login.user {
 		p.login = theirs
 	}
-	s.at = p.loginAt(s.node)
+	s.at = p.loginAt(s.node, pg.Conninfo{})
 	if err := p.db.TryBackup(ctx, s.at); err != nil {
 		p.refuse(checkPrimary, fmt.Sprintf("%s does not let %s replicate: %s", s.node, p.login.user, console.FirstLine(err)), "two connections and a slot",
 			"look at pg_hba.conf, max_wal_senders and max_replication_slots there, and at that role's password in "+p.passFile()+" here")
 	}
 }
 
-// loginAt returns the settings for a connection to a node.
-func (p *joinPlanner) loginAt(node string) pg.Conninfo {
-	keywords := map[string]string{"port": p.layout.port(), "user": p.login.user}
-	if p.login.password != "" {
-		keywords["password"] = p.login.password
-	}
-	return conninfo.New(keywords).At(node)
-}
-
 // connectToPrimary chooses the login, and connects. If the primary rejects a stored password, it tries the derived one.
 func (p *joinPlanner) connectToPrimary(ctx context.Context) (*pg.Conn, error) {
 	connect := func() (*pg.Conn, error) {
-		p.source.sql = p.loginAt(p.source.node)
+		p.source.sql = p.loginAt(p.source.node, pg.Conninfo{})
 		return p.db.ConnectRemote(ctx, p.source.sql)
 	}
 	if !p.usesOwnRole() {

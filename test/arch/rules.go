@@ -30,7 +30,7 @@ var mayImport = map[string][]string{
 	"internal/health":          {"internal/survey", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command"},
 	"internal/setup": {
 		"internal/setup/conftext", "internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/systemd", "internal/crm", "internal/ocf", "internal/election",
-		"internal/pg", "internal/pg/conninfo", "internal/pg/process", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/volumes",
+		"internal/pg", "internal/pg/conninfo", "internal/pg/process", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
 		"internal/command", "internal/console", "metadata",
 	},
 	"internal/setup/conftext": nil,

@@ -40,6 +40,7 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 	c.joinsOnlyIfToldToDiscard("n2")
 	c.joinsAfterAKill("n3")
 	c.requireIdempotent("n2", "pgsqlms join --yes --discard-data")
+	c.refused("n2", "echo wrong >/root/wrong; pgsqlms join --yes --password-file /root/wrong", "does not accept")
 	c.moveTo("n3")
 	assert.Equal(t, "15|150", c.run("n3", `sql "select sum(n), current_setting('max_connections') from orders"`))
 	c.requireIdempotent("n1", initDebian)
@@ -75,7 +76,10 @@ func (c *cluster) refusesInit() {
 	c.refused("n1", initDebian, "would not start again")
 	c.run("n1", `sed -i /mistake/d /etc/postgresql/$V/main/pg_hba.conf; sql "alter system set synchronous_standby_names = 'other'"`)
 	c.refused("n1", initDebian, "--sync off")
-	c.run("n1", `sql "alter system reset synchronous_standby_names"`)
+	c.run("n1", `sql "alter system reset synchronous_standby_names"; sql "alter system set shared_preload_libraries = missing"`)
+	said, _ := c.try("n1", initDebian)
+	assert.Regexp(c.t, `failed at step \d+, check that .*"missing"`, said)
+	c.run("n1", `sql "alter system reset shared_preload_libraries"`) // so it still runs
 }
 
 // continuesAfterTheCIBUpdate leaves the role as an init does that ends before its last step.
