@@ -98,7 +98,7 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	config.FenceReboot = reboot
 	r := inLab(t, suffix, config)
 	l := r.Lab
-	r.pair = []string{"pgsql-ip", lab.VIPResource, "192.0.2.10", l.VIP(), "192.0.2.11", strings.Replace(l.VIP(), ".100", ".101", 1),
+	r.pair = []string{"pgsqlms_replicator", "postgres", "pgsql-ip", lab.VIPResource, "192.0.2.10", l.VIP(), "192.0.2.11", strings.Replace(l.VIP(), ".100", ".101", 1),
 		"qnetd.example.com", "n3", "backup.example.com", "n4",
 		"fence_ipmilan params ip=10.0.0.1 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab params",
 		"fence_ipmilan params ip=10.0.0.2 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab params",
