@@ -51,7 +51,13 @@ func Validate(ctx context.Context, c pg.Config, wanted List) (List, error) {
 
 func (f autoConf) notes() Notes {
 	values := f.values()
-	return parseNotes(values[appliedNote], values[refusedNote])
+	n := parseNotes(values[appliedNote], values[refusedNote])
+	n.unset, _ = Parse(values[unsetNote])
+	return n
+}
+
+func (f autoConf) withNotes(n Notes) autoConf {
+	return f.with(n.list(), appliedNote, refusedNote, unsetNote)
 }
 
 // trial tries a file in which the named settings have changed.
@@ -63,7 +69,8 @@ func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
 	var open []string
 	reasons := List{}
 	for _, name := range Names(wanted, old.Applied) {
-		if r := Refuse(name, wanted[name]); r != nil {
+		value, set := wanted[name]
+		if r := Refuse(name, value); set && r != nil { // what an older agent has written can still be removed
 			reasons[name] = r.Found
 		} else if slices.Contains(differing, name) {
 			open = append(open, name)
@@ -82,7 +89,7 @@ func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
 	}
 	change.Managed = len(notes.list()) > 0
 	change.Written = len(change.Changed) > 0 || !maps.Equal(notes.list(), old.list())
-	return file.with(notes.list(), appliedNote, refusedNote), change, nil
+	return file.withNotes(notes), change, nil
 }
 
 // applyAccepted makes the open changes that the trial accepts, and adds the others to reasons. It tries them all together, and

@@ -2,6 +2,6 @@
 // cluster, writes such settings on one node, and compares the configurations of running instances.
 //
 // The wanted settings are a parameter of the resource. Each node writes them into its postgresql.auto.conf, as ALTER SYSTEM would,
-// after a trial start. Two custom settings in the same file list what the node has written and what it has refused. They change
+// after a trial start. Custom settings in the same file list what the node has written, refused and removed. They change
 // together with the settings, survive ALTER SYSTEM, and other nodes can read them with SQL.
 package settings

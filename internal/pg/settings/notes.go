@@ -1,23 +1,26 @@
 package settings
 
 import (
+	"maps"
 	"strings"
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/shell"
 )
 
-// The custom settings in which a node notes what it has done. pg.Report reads them.
+// The custom settings in which a node notes what it has done. pg.Report reads the first two.
 const (
 	notePrefix  = "pgsqlms."
 	appliedNote = notePrefix + "settings"
 	refusedNote = notePrefix + "settings_refused"
+	unsetNote   = notePrefix + "settings_unset"
 )
 
 // Notes say what a node has made of the wanted settings.
 type Notes struct {
 	Applied List
 	refused List // by name: the request, as request formats it, and the reason
+	unset   List // those of controlLabels that were removed, until a standby starts without them; see ApplyBeforeStart
 }
 
 // NotesOf returns the notes that a running instance has loaded.
@@ -33,7 +36,7 @@ func parseNotes(applied, refused string) (n Notes) {
 // list returns the notes as settings, without an empty one.
 func (n Notes) list() List {
 	list := List{}
-	for name, note := range map[string]List{appliedNote: n.Applied, refusedNote: n.refused} {
+	for name, note := range map[string]List{appliedNote: n.Applied, refusedNote: n.refused, unsetNote: n.unset} {
 		if len(note) > 0 {
 			list[name] = note.String()
 		}
@@ -50,6 +53,8 @@ func (n Notes) after(wanted, reasons List) Notes {
 			next.Applied[name] = value
 		}
 	}
+	next.unset = n.unset.With(n.Applied, Names(next.Applied)...)
+	maps.DeleteFunc(next.unset, func(name, _ string) bool { return controlLabels[name] == "" })
 	return next
 }
 

@@ -16,6 +16,8 @@ var ofAgent = map[string]string{
 	"promote_trigger_file":      "promote with pgsqlms switchover",
 	"port":                      "change it on each node, together with the resource's parameter pgport",
 	"unix_socket_directories":   "change it on each node, together with the resource's parameter pghost",
+	"unix_socket_group":         "change it on each node, and see that the agent can still connect",
+	"unix_socket_permissions":   "change it on each node, and see that the agent can still connect",
 }
 
 // ofNode are the settings that must or may differ between nodes.
@@ -27,6 +29,9 @@ var ofNode = []string{
 // ofEverySession are the settings with which a missing library refuses every connection, the agent's too. A trial start opens no
 // session, so it cannot tell.
 var ofEverySession = []string{"session_preload_libraries", "local_preload_libraries"}
+
+// lockOut are the settings that refuse or delay every connection, the agent's too.
+var lockOut = []string{"db_user_namespace", "pre_auth_delay", "post_auth_delay"}
 
 // directives look like settings in a configuration file, and are none.
 var directives = []string{"include", "include_if_exists", "include_dir"}
@@ -50,6 +55,21 @@ func Refuse(name, value string) *Refusal {
 	case slices.Contains(ofEverySession, name):
 		return &Refusal{"a missing library in " + name + " would refuse every connection", "a setting that can be tried first",
 			"use shared_preload_libraries, or ALTER ROLE ... SET"}
+	case slices.Contains(lockOut, name):
+		return &Refusal{name + " can lock out every connection, the agent's too", other, "leave it as it is"}
+	}
+	return refuseValue(name, value, byHand)
+}
+
+// refuseValue is Refuse for a setting that may have other values. Without WAL senders, PostgreSQL acknowledges commits at once,
+// whatever synchronous_standby_names says (SyncRepRequested in syncrep.h).
+func refuseValue(name, value, byHand string) *Refusal {
+	const alone = "no standby could stream, and commits would wait for none"
+	switch {
+	case name == "wal_level" && strings.EqualFold(value, "minimal"):
+		return &Refusal{"with wal_level=minimal, " + alone, "replica or logical", "set one of these"}
+	case name == "max_wal_senders" && !AtLeast(value, 1):
+		return &Refusal{"max_wal_senders is not a number above 0: " + alone, "at least the number of nodes", "set a higher number"}
 	case holdsSecret(name, value):
 		return &Refusal{name + " seems to hold a secret, which would be in the CIB and in Pacemaker's log", "a value without a secret",
 			"keep the secret in a file that only PostgreSQL's user can read; or " + byHand}
@@ -87,8 +107,8 @@ func Caution(name, value string) string {
 		return fmt.Sprintf("with %s=off, a power loss can damage the data", name)
 	case name == "synchronous_commit" && (value == "off" || value == "local"):
 		return fmt.Sprintf("with %s=%s, a failover can lose acknowledged commits", name, value)
-	case name == "max_wal_senders" && value == "0":
-		return "with max_wal_senders=0, no standby can stream"
+	case name == "synchronous_commit" && value == "remote_write":
+		return "with synchronous_commit=remote_write, a power loss on a standby can lose acknowledged commits"
 	}
 	return ""
 }

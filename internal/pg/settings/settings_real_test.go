@@ -179,3 +179,68 @@ func TestRealSnapshotWithLeastRights(t *testing.T) {
 	require.NoError(t, err)
 	assert.True(t, strings.HasPrefix(rules[0].String(), "local all all peer"), rules)
 }
+
+// Each verdict is compared with a real start.
+func TestRealTrialCoversTheLogAndTheSlots(t *testing.T) {
+	s := newServer(t)
+	base := List{"wal_level": "logical"}
+	s.apply(Apply, base)
+	require.NoError(t, s.control("start"))
+	s.sql("SELECT pg_create_physical_replication_slot('a')::text")
+	refused, err := Validate(t.Context(), s.Config, List{"wal_level": "replica"})
+	require.NoError(t, err)
+	assert.Empty(t, refused, "a physical slot")
+	s.sql("SELECT pg_create_logical_replication_slot('b', 'pgoutput')::text")
+	require.NoError(t, s.control("stop"))
+	before, err := readAutoConf(s.Config)
+	require.NoError(t, err)
+	for words, want := range map[string]string{
+		"logging_collector=on log_directory=/usr":       "permission denied",
+		"logging_collector=on log_directory=/usr/new":   "permission denied",
+		"logging_collector=on log_directory=new/deeper": "no such file",
+		"logging_collector=on log_directory=other":      "",
+		"logging_collector=off log_directory=/usr":      "",
+		"max_replication_slots=1":                       "max_replication_slots=2 or more",
+		"max_replication_slots=2":                       "",
+		"wal_level=replica":                             "needs wal_level=logical",
+	} {
+		wanted, err := Parse(words)
+		require.NoError(t, err)
+		file := before.with(wanted, Names(wanted)...)
+		if err := try(t.Context(), s.Config, file, Names(wanted)); want == "" {
+			assert.NoError(t, err, words)
+		} else {
+			assert.ErrorContains(t, err, want, words)
+		}
+		require.NoError(t, replaceAutoConf(t.Context(), s.Config, before, file))
+		assert.Equal(t, want == "", s.control("start") == nil, words)
+		_ = s.control("stop")
+		require.NoError(t, replaceAutoConf(t.Context(), s.Config, file, before))
+	}
+}
+
+// The node has applied the change while it ran, and starts again before the primary does.
+func TestRealStandbyStartsWithAPendingLowering(t *testing.T) {
+	s := newServer(t)
+	s.apply(Apply, List{"max_connections": "120"})
+	require.NoError(t, s.control("start"))
+	require.NoError(t, s.control("stop"))
+	require.NoError(t, pg.New(s.Config).SetStandby(t.Context()))
+	noTrial := s.Config
+	noTrial.BinDir = s.DataDir + "-bin"
+	require.NoError(t, os.Mkdir(noTrial.BinDir, 0o755))
+	require.NoError(t, os.Symlink(s.Program("pg_controldata"), noTrial.Program("pg_controldata")))
+
+	wanted := List{"max_connections": "50"}
+	s.apply(Apply, wanted)
+	_, err := ApplyBeforeStart(t.Context(), noTrial, wanted.With(List{"work_mem": "8MB"}))
+	require.Error(t, err)
+	if assert.NoError(t, s.control("start"), "although no trial could run") {
+		assert.Equal(t, "4MB", s.sql("SHOW work_mem"))
+		require.NoError(t, s.control("stop"))
+	}
+
+	s.apply(Apply, nil)
+	s.apply(ApplyBeforeStart, nil)
+	require.NoError(t, s.control("start"), "after an unset")
+}

@@ -42,6 +42,8 @@ func TestRules(t *testing.T) {
 		"port=1", "data_directory=/a", "include=a", "pgsqlms.settings=", "session_preload_libraries=a", "work_mem=1\nfsync=off",
 		"archive_command=AWS_SECRET_ACCESS_KEY=hunter2 put", "restore_command=get postgres://a:hunter2@b/", "a.api_key=hunter2",
 		"ssl_passphrase_command=echo hunter2", "archive_command=put --password hunter2",
+		"wal_level=Minimal", "max_wal_senders=0", "max_wal_senders=00", "max_wal_senders=0x0", "max_wal_senders= 0.5", "max_wal_senders=0x0.1",
+		"unix_socket_group=a", "unix_socket_permissions=0", "db_user_namespace=on", "pre_auth_delay=60", "post_auth_delay=60",
 	} {
 		name, value, _ := strings.Cut(word, "=")
 		require.NotNil(t, Refuse(name, value), word)
@@ -52,7 +54,9 @@ func TestRules(t *testing.T) {
 		assert.Equal(t, []string{refusedNote}, Names(file.values()), word)
 		assert.NotContains(t, string(file)+change.Refused.String(), "hunter2")
 	}
-	for _, word := range []string{"password_encryption=scram-sha-256", "ssl_key_file=/run/secrets/a.key", "archive_command=cp %p /a/%f"} {
+	for _, word := range []string{
+		"password_encryption=scram-sha-256", "ssl_key_file=/run/secrets/a.key", "archive_command=cp %p /a/%f", "max_wal_senders=0xd",
+	} {
 		name, value, _ := strings.Cut(word, "=")
 		assert.Nil(t, Refuse(name, value), word)
 	}
@@ -154,4 +158,22 @@ func TestCompareRules(t *testing.T) {
 func TestATrialsReasonHasNoEnvironment(t *testing.T) {
 	const output = "DEBUG:  postgres: PostmasterMain: initial environment dump:\n\tKEY=hunter2\nFATAL:  no such file\n"
 	require.EqualError(t, judgeTrial(output, nil, 0), "no such file")
+}
+
+func TestARefusedSettingCanBeRemoved(t *testing.T) {
+	old := List{"max_wal_senders": "0", "pre_auth_delay": "60"}
+	file, change, err := revise(autoConf("").with(old, Names(old)...).withNotes(Notes{Applied: old}), nil, accept)
+	require.NoError(t, err)
+	assert.Equal(t, Names(old), change.Changed)
+	assert.Equal(t, []string{unsetNote}, Names(file.values()))
+}
+
+func TestCaution(t *testing.T) {
+	for word, warns := range map[string]bool{
+		"fsync=of": true, "fsync=FAL": true, "full_page_writes=n": true, "synchronous_commit=remote_write": true,
+		"fsync=tr": false, "fsync=": false, "synchronous_commit=remote_apply": false,
+	} {
+		name, value, _ := strings.Cut(word, "=")
+		assert.Equal(t, warns, Caution(name, value) != "", word)
+	}
 }

@@ -1,11 +1,14 @@
 package settings
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
@@ -24,37 +27,67 @@ var controlLabels = List{
 // ApplyBeforeStart is Apply for an instance that is about to start as a standby. PostgreSQL refuses that with less than the primary
 // had where its WAL ends (CheckRequiredParameterValues in xlogrecovery.c). So a setting such as max_connections gets at least that
 // value, and Apply has to follow once the server runs. The lower value then waits for a restart.
+//
+// The file is written once, so it never has too low a value. The raise needs no trial, and is made also if the trial cannot run.
 func ApplyBeforeStart(ctx context.Context, c pg.Config, wanted List) (Change, error) {
 	before, err := readAutoConf(c)
 	if err != nil {
 		return Change{}, err
 	}
-	limited := slices.DeleteFunc(Names(wanted, before.notes().Applied), func(name string) bool { return controlLabels[name] == "" })
-	if len(limited) == 0 {
-		return Apply(ctx, c, wanted)
+	// A trial that hangs must leave time for the raise.
+	trying, cancel := halfOf(ctx)
+	defer cancel()
+	after, change, trialErr := revise(before, wanted, func(file autoConf, names []string) error { return try(trying, c, file, names) })
+	if trialErr != nil || !change.Written {
+		after = before
 	}
-	least, err := primaryValues(ctx, c, limited)
+	if after, err = raise(ctx, c, after); err == nil && after != before {
+		err = replaceAutoConf(ctx, c, before, after)
+	}
 	if err != nil {
 		return Change{}, err
 	}
-	change, err := Apply(ctx, c, wanted)
-	if err != nil {
-		return change, err
+	change.Written, change.Managed = after != before, len(after.notes().list()) > 0
+	return change, trialErr
+}
+
+// halfOf returns a context with half of the remaining time.
+func halfOf(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, set := ctx.Deadline(); set {
+		return context.WithTimeout(ctx, time.Until(deadline)/2)
 	}
-	values, err := pg.New(c).Settings(ctx, limited...)
+	return context.WithCancel(ctx)
+}
+
+// raise returns the file in which no setting that is or was set for all nodes is too low for a standby.
+func raise(ctx context.Context, c pg.Config, file autoConf) (autoConf, error) {
+	notes, values := file.notes(), file.values()
+	limited := slices.DeleteFunc(Names(notes.Applied, notes.unset), func(name string) bool { return controlLabels[name] == "" })
+	if len(limited) == 0 {
+		return file, nil
+	}
+	least, err := primaryValues(ctx, c, limited)
 	if err != nil {
-		return change, err
+		return file, err
+	}
+	// The directory global has no postgresql.auto.conf, so these are the values of the other files.
+	others, err := valuesWith(ctx, c, filepath.Join(c.DataDir, "global"),
+		slices.DeleteFunc(slices.Clone(limited), func(name string) bool { return values[name] != "" })...)
+	if err != nil {
+		return file, err
 	}
 	raised := List{}
-	for name, value := range values {
-		if n, _ := strconv.Atoi(value); n < least[name] {
+	for _, name := range limited {
+		foreign := values[name] != "" && notes.Applied[name] == "" // of ALTER SYSTEM, and would be lost
+		if !foreign && !AtLeast(cmp.Or(values[name], others[name]), least[name]) {
 			raised[name] = strconv.Itoa(least[name])
 		}
 	}
-	if len(raised) > 0 {
-		_, err = Apply(ctx, c, wanted.With(raised))
+	if len(raised)+len(notes.unset) == 0 {
+		return file, nil
 	}
-	return change, err
+	notes.Applied, notes.unset = notes.Applied.With(raised), nil
+	return file.with(raised, Names(raised)...).withNotes(notes), nil
 }
 
 // primaryValues returns the values that pg_control has of the primary's settings.

@@ -69,7 +69,10 @@ func try(ctx context.Context, c pg.Config, file autoConf, changed []string) erro
 	if err != nil {
 		return fmt.Errorf("trial start: %w", err)
 	}
-	return judgeTrial(strings.ReplaceAll(out.Stderr, dir, c.DataDir), changed, physicalMemory())
+	if err := judgeTrial(strings.ReplaceAll(out.Stderr, dir, c.DataDir), changed, physicalMemory()); err != nil {
+		return err
+	}
+	return checkLateSteps(ctx, c, dir, changed)
 }
 
 // fillTrialDir makes a data directory without data. It links to the administrator's files, such as server.crt, because settings

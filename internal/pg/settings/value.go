@@ -30,14 +30,27 @@ func normalize(value, kind, base string) string {
 	return value
 }
 
+// plainBool returns on or off for a Boolean in lower case, of which PostgreSQL accepts any unique prefix (parse_bool in bool.c).
 func plainBool(value string) string {
-	switch value {
-	case "true", "yes", "1", "t", "y":
+	switch {
+	case value == "":
+	case value == "1", strings.HasPrefix("true", value), strings.HasPrefix("yes", value):
 		return "on"
-	case "false", "no", "0", "f", "n":
+	case value == "0", value == "of", strings.HasPrefix("false", value), strings.HasPrefix("no", value):
 		return "off"
 	}
 	return value
+}
+
+// AtLeast reports whether PostgreSQL reads the value of an integer setting without a unit as least or more. It may be octal,
+// hexadecimal or a fraction (parse_int in guc.c).
+func AtLeast(value string, least int) bool {
+	value = strings.TrimSpace(value)
+	if n, err := strconv.ParseInt(value, 0, 64); err == nil {
+		return n >= int64(least)
+	}
+	n, err := strconv.ParseFloat(value, 64)
+	return err == nil && math.RoundToEven(n) >= float64(least)
 }
 
 func normalizeNumber(value string, whole bool, base string) string {
