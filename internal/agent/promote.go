@@ -29,6 +29,11 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 		return a.promoteAgain(ctx, status)
 	}
 
+	if status.NoWALSenders { // start refuses that, but a demotion and an administrator do not
+		a.Crashes.CorrectCount(ctx)
+		return reason.Refuse(reason.NoWALSenders.With())
+	}
+
 	// Halt the WAL receiver, count the votes, write the record, and check that no WAL has arrived since.
 	if err := a.Voter.Prepare(ctx, status); err != nil {
 		a.Crashes.CorrectCount(ctx) // or this failure and one that is counted twice could reach migration-threshold

@@ -20,12 +20,18 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	config.LogProblems(a.Log, a.Conf.Ignored)
-	if err := a.Validator.CheckAll(ctx); err != nil {
+	if err := a.Validator.CheckNode(ctx); err != nil {
 		return reason.Refuse(err)
 	}
 	processes, _, err := a.Server.FindProcesses(ctx)
 	if err != nil {
 		return a.stateUnknown(err)
+	}
+	if processes.Postmaster == 0 {
+		a.Settings.BeforeStart(ctx) // which may repair what the next check refuses
+	}
+	if err := a.Validator.CheckSettings(ctx); err != nil {
+		return reason.Refuse(err)
 	}
 	if processes.Postmaster != 0 {
 		return a.startRunning(ctx)
@@ -45,7 +51,6 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	wasPrimary := a.Server.WasPrimary(control.State)
 	a.Records.StoreOrLog(ctx, func(s election.Stored) election.Stored { return s.ForSystem(control.SystemIdentifier) })
 	a.Receiver.Drop()
-	a.Settings.BeforeStart(ctx)
 	a.Divergence.RemoveAbandonedTimelines(ctx, control)
 	if err := a.Divergence.RefuseBeforeStart(ctx); err != nil {
 		return reason.Refuse(err)
@@ -64,7 +69,6 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	failpoint.Hit("start-up")
 	a.Forget()
-	a.Settings.AfterStart(ctx)
 	if replaying {
 		a.leaveReplaying(ctx, wasPrimary)
 		return ocf.Success, nil

@@ -52,6 +52,8 @@ func TestConfigPlan(t *testing.T) {
 		"the agent's": {func(_ *configFacts, o *configOptions) { o.set["synchronous_standby_names"] = "" }, true, "the agent manages"},
 		"a secret":    {func(_ *configFacts, o *configOptions) { o.set["archive_command"] = "PGPASSWORD=hunter2 put" }, true, "a secret"},
 		"risky":       {func(_ *configFacts, o *configOptions) { o.set["synchronous_commit"] = "local" }, false, "can lose acknowledged commits"},
+		"few senders": {func(_ *configFacts, o *configOptions) { o.set["max_wal_senders"] = "0x2" }, true, "3 or more"},
+		"3 senders":   {func(_ *configFacts, o *configOptions) { o.set["max_wal_senders"] = "3" }, false, "max_wal_senders"},
 		"rejected": {func(f *configFacts, _ *configOptions) {
 			f.validate = func(settings.List) (settings.List, error) { return settings.List{"work_mem": "too much"}, nil }
 		}, true, "too much"},

@@ -106,9 +106,12 @@ func (p *configPlanner) checkCluster() {
 
 // checkRules refuses the settings that cannot be set for all nodes.
 func (p *configPlanner) checkRules() {
+	nodes := len(slices.DeleteFunc(p.NodeNames(), func(node string) bool { return p.KeptOffBy(node) != "" && node != p.Node }))
 	for _, name := range settings.Names(p.o.set) {
 		if r := settings.Refuse(name, p.o.set[name]); r != nil {
 			p.fail("setting", "", r.Found, r.Expected, r.ToDo)
+		} else if name == "max_wal_senders" && !settings.AtLeast(p.o.set[name], nodes) {
+			p.fail("setting", "", name+"="+p.o.set[name], fmt.Sprintf("%d or more: one for each standby, and one for pgsqlms", nodes), "set a higher number")
 		} else if caution := settings.Caution(name, p.o.set[name]); caution != "" {
 			p.warn("setting", "", caution, "", "")
 		}

@@ -87,6 +87,7 @@ func TestRestartPlans(t *testing.T) {
 		"one of each":               {each(map[string]int{connections: 50, workers: 16}, connections, workers), restartOptions{pending: true}, nil, false, "one needs the primary restarted first"},
 		"a value that nobody tells": {each(nil, connections), restartOptions{pending: true}, nil, false, "the new value of max_connections is not known"},
 		"any other setting":         {each(nil, "shared_buffers"), restartOptions{pending: true}, []string{"n3", "n2", "n1"}, false, ""},
+		"no WAL senders":            {each(map[string]int{"max_wal_senders": 0}, "max_wal_senders"), restartOptions{pending: true}, nil, false, "max_wal_senders would be 0"},
 		"smaller on a standby alone": {func(f *survey.RestartFacts) { pendingOn(f, "n3", map[string]int{connections: 50}, connections) }, restartOptions{pending: true}, nil, false,
 			"max_connections would be 50, less than the 100 of the primary"},
 		"smaller where the primary has it already": {func(f *survey.RestartFacts) {

@@ -27,6 +27,11 @@ func (p *restartPlanner) checkSizes() {
 				"an agent of this version, which tells it within "+console.Duration(newValuesWait), "pgsqlms check")
 			return
 		}
+		if senders, known := sizes["max_wal_senders"]; known && senders == 0 { // the agent refuses that, too
+			p.addFinding(sizesCheck, diagnosis.LevelError, i.Node, "max_wal_senders would be 0: no standby could stream, and commits would wait for none",
+				"at least the number of nodes", "raise it, and have the node read it: select pg_reload_conf()")
+			return
+		}
 		next[i.Node] = sizes
 	}
 	after := next[p.plan.From]

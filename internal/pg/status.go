@@ -14,6 +14,7 @@ type Status struct {
 	// Primary only.
 	Current                 wal.Position // how far it has written; zero on a standby
 	SynchronousStandbyNames string       // set on a standby too, without effect there
+	NoWALSenders            bool         // max_wal_senders is 0, so commits wait for no standby
 	Waiters                 []Waiter     // its processes that wait for storage
 
 	// Standby only. An LSN is nil if the server returns NULL.
@@ -76,13 +77,14 @@ SELECT role.standby,
        receiver.status,
        receiver.received_tli,
        receiver.latest_end_lsn,
-       CASE WHEN NOT role.standby THEN ` + waitersSQL + ` END
+       CASE WHEN NOT role.standby THEN ` + waitersSQL + ` END,
+       pg_catalog.current_setting('max_wal_senders') = '0'
 FROM role LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
 FROM pg_catalog.pg_stat_replication
 ORDER BY application_name, pid`
 
-const statusColumns = 12
+const statusColumns = 13
 
 // Status queries the server's Status in one round trip.
 func (c *Conn) Status(ctx context.Context) (Status, error) {
@@ -108,6 +110,7 @@ func readStatusTables(self, standbys []row) (s Status, err error) {
 	}
 	s.InRecovery = r.bool(0)
 	s.SynchronousStandbyNames = r.text(3)
+	s.NoWALSenders = r.bool(12)
 	if s.InRecovery {
 		err = s.readStandbySide(r)
 	} else {

@@ -26,7 +26,7 @@ func lsn(l wal.LSN) *wal.LSN { return &l }
 
 func TestReadStatus(t *testing.T) {
 	s, err := readStatusTables(
-		[]row{answer("f 0/5000060 000000030000000000000005 n1,n2 - - - - - - - -")},
+		[]row{answer("f 0/5000060 000000030000000000000005 n1,n2 - - - - - - - - f")},
 		[]row{answer("n1 streaming sync 0/5000060 0/5000060 0/5000000 0/4000000"), answer("n2 - - - - - -")},
 	)
 	require.NoError(t, err)
@@ -37,29 +37,29 @@ func TestReadStatus(t *testing.T) {
 			{ApplicationName: "n2"},
 		},
 	}, s)
-	s, err = readStatusTables([]row{answer("t - - x - 0/46351A8 t 4711 streaming 2 0/46351A0 -")}, nil)
+	s, err = readStatusTables([]row{answer("t - - x - 0/46351A8 t 4711 streaming 2 0/46351A0 - f")}, nil)
 	require.NoError(t, err)
 	require.Equal(t, Status{
 		InRecovery: true, SynchronousStandbyNames: "x", Replay: lsn(0x46351A8), ReplayPaused: true,
 		Receiver: &Receiver{Status: "streaming", Timeline: 2, End: lsn(0x46351A0)},
 	}, s)
-	s, err = readStatusTables([]row{answer("t - - x - - f - - - - -")}, nil)
+	s, err = readStatusTables([]row{answer("t - - x - - f - - - - - f")}, nil)
 	require.NoError(t, err)
 	require.Nil(t, s.Receiver)
-	s, err = readStatusTables([]row{answer("t - - x - - f 4711 - - - -")}, nil)
+	s, err = readStatusTables([]row{answer("t - - x - - f 4711 - - - - f")}, nil)
 	require.NoError(t, err)
 	require.Equal(t, &Receiver{}, s.Receiver, "the role may not see more")
 }
 
 func TestReadStatusRefuses(t *testing.T) {
-	good := answer("f 0/5000060 000000030000000000000005 x - - - - - - - -")
+	good := answer("f 0/5000060 000000030000000000000005 x - - - - - - - - f")
 	for what, self := range map[string][]row{
 		"no row": nil, "two rows": {good, good}, "too few columns": {good[:10]},
-		"no LSN":          {answer("f - 000000030000000000000005 x - - - - - - - -")},
-		"no file":         {answer("f 0/5000060 - x - - - - - - - -")},
-		"a broken LSN":    {answer("t - - x 0/ - f - - - - -")},
-		"another one":     {answer("t - - x - 0/ f - - - - -")},
-		"a broken number": {answer("t - - x - - f 1 streaming x - -")},
+		"no LSN":          {answer("f - 000000030000000000000005 x - - - - - - - - f")},
+		"no file":         {answer("f 0/5000060 - x - - - - - - - - f")},
+		"a broken LSN":    {answer("t - - x 0/ - f - - - - - f")},
+		"another one":     {answer("t - - x - 0/ f - - - - - f")},
+		"a broken number": {answer("t - - x - - f 1 streaming x - - f")},
 	} {
 		_, err := readStatusTables(self, nil)
 		require.Error(t, err, what)

@@ -77,9 +77,9 @@ func (s *server) status() table {
 		if status := s.read("receiver"); status != "" {
 			receiver = []string{"4711", status, strconv.Itoa(s.control.Timeline), received}
 		}
-		return table{append([]string{"t", "", "", s.read("synchronous"), received, s.read("lsn"), "f"}, append(receiver, "")...)}
+		return table{append([]string{"t", "", "", s.read("synchronous"), received, s.read("lsn"), "f"}, append(receiver, "", "f")...)}
 	}
-	return table{{"f", s.read("lsn"), s.segment(), s.read("synchronous"), "", "", "", "", "", "", "", s.read("waiters")}}
+	return table{{"f", s.read("lsn"), s.segment(), s.read("synchronous"), "", "", "", "", "", "", "", s.read("waiters"), "f"}}
 }
 
 // standbys are pg_stat_replication: lines of name, state, sync_state and how far it has written.

@@ -103,10 +103,10 @@ func (a *Parts) Wire() {
 	a.Peers = peers.New(a.Req, a.Log, a.CRM)
 	a.Status = nodestatus.New(a.Req, a.Log, a.CRM, a.Host, a.Program, state.Field(all, nodestatusPart))
 	a.Claim = claim.New(a.Req, a.Log, a.DB, a.Host, a.Launcher, a.Dir)
-	a.Server = server.New(a.Req, &a.Conf, a.Log, a.DB, a.Open, a.Host, state.Field(all, serverPart), a.Dir, a.Claim)
+	a.Settings = configure.New(a.Req, a.Conf.Settings, a.Log, a.DB, state.Field(all, configurePart))
+	a.Server = server.New(a.Req, &a.Conf, a.Log, a.DB, a.Open, a.Host, state.Field(all, serverPart), a.Dir, a.Claim, a.Settings)
 	view := a.Server.View
 	a.Validator = validate.New(a.Req, &a.Conf, a.CRM, a.DB)
-	a.Settings = configure.New(a.Req, a.Conf.Settings, a.Log, a.DB, state.Field(all, configurePart))
 	a.Scores = score.New(a.Req, &a.Conf, a.Log, a.CRM, a.Host, state.Field(all, scorePart), view)
 	a.Cause = cause.New(a.Req, a.Log, a.CRM, a.Host, a.Journal, a.Launcher, a.Dir, a.Scores)
 	a.Records = record.New(

@@ -186,6 +186,11 @@ var (
 		Text: "wal_level is %q, expected replica or logical",
 		Help: "set wal_level to replica: minimal cannot be streamed",
 	})
+	NoWALSenders = register(ocf.Reason{
+		Name: "wal-senders", Code: ocf.ErrArgs,
+		Text: "max_wal_senders is 0, expected at least the number of nodes",
+		Help: "raise max_wal_senders: with 0 no standby can stream, and commits wait for none",
+	})
 	CheckTimedOut = register(ocf.Reason{
 		Name: "late", Code: ocf.ErrGeneric,
 		Text: "the configuration could not be checked within %s",

@@ -34,6 +34,9 @@ func (p *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	if err := p.server.CheckpointBeforeRestart(ctx); err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
+	if err := p.server.CheckInPlace(ctx); err != nil {
+		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
+	}
 	advice := p.fallbackAdvice(ctx)
 	if err := p.claim.ClaimRestart(); err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))

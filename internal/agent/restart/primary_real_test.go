@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
 )
 
 // actingCluster begins an action as soon as it has answered that none is under way.
@@ -87,4 +88,23 @@ func TestRealAFailedRestartShowsWhatToDo(t *testing.T) {
 	require.Error(t, a.Server.StartStandby(t.Context()))
 	a.Configure(t, "max_connections = 50\n")
 	require.NoError(t, a.Server.StartStandby(t.Context()))
+}
+
+// With max_wal_senders=0, commits would wait for no standby.
+func TestRealNoRestartInPlaceWithoutWALSenders(t *testing.T) {
+	a := agenttest.RealAgent(t, "")
+	a.Promoted(t)
+	a.CRM.(*agenttest.FakeCluster).ClusterState = agenttest.PromotedOn("b")
+	before := a.SQL(t, "select pg_postmaster_start_time()")
+	a.SQL(t, "ALTER SYSTEM SET max_wal_senders = 0") // without a reload
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err := a.Restarts.RestartPrimary(ctx)
+	require.ErrorContains(t, err, "max_wal_senders is 0")
+	require.Equal(t, before, a.SQL(t, "select pg_postmaster_start_time()"))
+
+	a.Down(t, pg.Immediate)
+	_, err = a.Server.LaunchInPlace(ctx) // as the watcher does after a crash
+	require.ErrorContains(t, err, "max_wal_senders is 0")
+	require.False(t, a.Server.PostmasterRuns())
 }

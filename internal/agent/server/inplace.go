@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
@@ -19,6 +20,20 @@ func (s *Server) RestartInPlace(ctx context.Context) error {
 	return s.AwaitInPlace(ctx, launch)
 }
 
+// CheckInPlace returns an error unless the next start is known to have WAL senders. Without them, PostgreSQL acknowledges commits
+// at once, whatever synchronous_standby_names says (SyncRepRequested in syncrep.h). A restart in place passes neither the checks
+// of a start nor those of a promotion.
+func (s *Server) CheckInPlace(ctx context.Context) error {
+	next, err := s.db.Settings(ctx, "max_wal_senders")
+	switch {
+	case err != nil:
+		return reason.Settings.Because(err, s.conf.PGData)
+	case next["max_wal_senders"] == "0":
+		return reason.NoWALSenders.With()
+	}
+	return nil
+}
+
 // LaunchInPlace starts a primary again, and returns as soon as the actions can find it. The caller holds the claim
 // (ClaimRestart).
 func (s *Server) LaunchInPlace(ctx context.Context) (Launch, error) {
@@ -27,6 +42,9 @@ func (s *Server) LaunchInPlace(ctx context.Context) (Launch, error) {
 		return Launch{}, err
 	}
 	if err := s.EndOrphans(ctx); err != nil {
+		return Launch{}, err
+	}
+	if err := s.CheckInPlace(ctx); err != nil {
 		return Launch{}, err
 	}
 	s.clearStalePidFile()

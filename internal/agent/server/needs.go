@@ -34,6 +34,7 @@ type Postgres interface {
 	RestoreHangs(patience time.Duration) string
 	RunningAs(uid uint32) ([]int, error)
 	SetStandby(ctx context.Context) error
+	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	Shutdown(ctx context.Context, mode pg.ShutdownMode) error
 	IsStandbyByFiles(ctx context.Context) (bool, error)
 	WALPosition(ctx context.Context) (pg.WALPosition, error)
@@ -49,4 +50,10 @@ type Host interface {
 	PrepareLog(path string, user command.User) error
 	Stat(path string) (system.FileInfo, error)
 	WriteFile(path string, content []byte) error
+}
+
+// Settings keeps the settings for all nodes, as configure.Keeper does.
+type Settings interface {
+	BeforeStart(ctx context.Context)
+	AfterStart(ctx context.Context)
 }

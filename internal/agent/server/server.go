@@ -13,8 +13,9 @@ import (
 // Server starts and stops this node's PostgreSQL.
 type Server struct {
 	*View
-	open  func(pg.Config) system.Postgres
-	claim *claim.Claim
+	open     func(pg.Config) system.Postgres
+	claim    *claim.Claim
+	settings Settings
 
 	override *setting // what this copy's starts set in place of the configuration, if anything
 }
@@ -24,12 +25,12 @@ type setting struct{ name, value string }
 // New returns the Server of one action.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, db Postgres, open func(pg.Config) system.Postgres,
-	host Host, state state.Section[State], dir *state.Dir, claim *claim.Claim,
+	host Host, state state.Section[State], dir *state.Dir, claim *claim.Claim, settings Settings,
 ) *Server {
 	restarted := restartMark{host: host, dir: dir}
 	replay := &Replay{log: log, db: db, host: host, state: state, restarted: restarted}
 	view := &View{Replay: replay, req: req, conf: conf, log: log, db: db, host: host, state: state, restarted: restarted}
-	return &Server{View: view, open: open, claim: claim}
+	return &Server{View: view, open: open, claim: claim, settings: settings}
 }
 
 // withInstance returns a copy of the Server that acts on db.

@@ -45,6 +45,7 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 		return false, err
 	}
 	failpoint.Hit("start-signal")
+	s.settings.BeforeStart(ctx)
 	starter := s.withOutput()
 	replaying, killed, err := starter.launchStandby(ctx, wait)
 	if errors.Is(err, errArchiveHangs) {
@@ -65,6 +66,7 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 		return false, reason.Start.Because(err, s.conf.DataDir)
 	}
 	s.claim.EnsureWatcher(ctx)
+	s.settings.AfterStart(ctx)
 	return replaying, nil
 }
 

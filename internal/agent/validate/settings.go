@@ -13,11 +13,18 @@ var recoveryTargets = []string{
 	"recovery_target", "recovery_target_lsn", "recovery_target_name", "recovery_target_time", "recovery_target_xid",
 }
 
-// checkSettings checks the settings that a standby needs to follow any promotion. They are read as the server will read them,
+// CheckSettings checks the settings that a standby needs to follow any promotion. They are read as the server will read them,
 // with start_opts.
+func (v *Validator) CheckSettings(ctx context.Context) error {
+	if err := v.checkSettings(ctx); err != nil {
+		return v.req.SoftenIfLate(err)
+	}
+	return nil
+}
+
 func (v *Validator) checkSettings(ctx context.Context) error {
 	names := append([]string{
-		"data_directory", "primary_conninfo", "recovery_target_timeline", "hot_standby", "wal_level",
+		"data_directory", "primary_conninfo", "recovery_target_timeline", "hot_standby", "wal_level", "max_wal_senders",
 	}, recoveryTargets...)
 	settings, err := v.db.Settings(ctx, names...)
 	if err != nil {
@@ -43,6 +50,9 @@ func (v *Validator) checkSettingValues(ctx context.Context, settings map[string]
 	}
 	if value := settings["wal_level"]; value != "replica" && value != "logical" {
 		return v.withOverride("wal_level", reason.WALLevel.With(value))
+	}
+	if settings["max_wal_senders"] == "0" {
+		return v.withOverride("max_wal_senders", reason.NoWALSenders.With())
 	}
 	return v.checkApplicationName(ctx, settings["primary_conninfo"])
 }

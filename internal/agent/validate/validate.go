@@ -25,12 +25,20 @@ func New(req *action.Request, conf *config.Config, crm Cluster, db Postgres) *Va
 
 // CheckAll runs the checks that validate-all and start share, and returns the first refusal.
 func (v *Validator) CheckAll(ctx context.Context) error {
+	if err := v.CheckNode(ctx); err != nil {
+		return err
+	}
+	return v.CheckSettings(ctx)
+}
+
+// CheckNode is CheckAll without CheckSettings. Once it has passed, the agent may write to the data directory.
+func (v *Validator) CheckNode(ctx context.Context) error {
 	for _, problem := range v.conf.Problems {
 		return v.req.SoftenIfLate(problem)
 	}
 	for _, check := range []func(context.Context) error{
 		v.checkMeta, v.checkFeatureSet, v.checkTools, v.checkRejoin, v.checkData, v.checkInstalled, v.checkTemplate,
-		v.checkPidFile, v.checkStandby, v.checkSettings,
+		v.checkPidFile, v.checkStandby,
 	} {
 		if err := check(ctx); err != nil {
 			return v.req.SoftenIfLate(err)

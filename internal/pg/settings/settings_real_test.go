@@ -83,7 +83,7 @@ func TestRealTrialRejectsWhatWouldNotStart(t *testing.T) {
 		"wal_level=much":                   "replica, logical",
 		"log_min_messages=much":            "invalid value",
 		"block_size=1024":                  "cannot be changed",
-		"wal_level=minimal":                "max_wal_senders",
+		"wal_level=minimal":                "no standby could stream",
 		"max_connections=2":                "must be less than",
 		"shared_preload_libraries=missing": "missing",
 		"ssl=on":                           "server.crt",
