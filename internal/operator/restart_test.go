@@ -27,7 +27,7 @@ func restartable(t *testing.T) survey.RestartFacts {
 	f.Next = probe.Answered(map[string]pg.NextStart{})
 	for _, node := range []string{"n1", "n2", "n3"} {
 		changeReport(&f, node, func(r *pg.Report) {
-			r.Version, r.Sizes = "15.6", map[string]int{"max_connections": 100, "max_worker_processes": 8}
+			r.Version, r.Sizes = "15.6", map[string]int{"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10}
 		})
 	}
 	return f
