@@ -37,6 +37,11 @@ func (p *planner) lookAtCluster(ctx context.Context) (err error) {
 			"pcs cluster start --all --wait; a cluster is created as in "+diagnosis.QuickStart)
 		return nil
 	}
+	if p.cib.Properties["cluster-name"] == "debian" && slices.Equal(p.cib.NodeNames, []string{"node1"}) {
+		p.refuse(check, "this node runs the example cluster of Debian's packages", "a node of your cluster",
+			"create the cluster as in "+diagnosis.QuickStart+", or add this node to it as in docs/setup.md")
+		return nil
+	}
 	node, known := p.state.Node(p.Node)
 	switch {
 	case !known || !node.Online || p.state.DC == "":

@@ -241,7 +241,8 @@ func (p *initPlanner) compareOptions(followers []string) {
 		}
 	}
 	if a := p.o.VirtualIP; a.IsValid() && !slices.Contains(p.cib.Addresses(followers), a.String()) {
-		p.warn(checkAddress, "the resource exists without "+a.String()+", and keeps its addresses", "that address, as the flags say", "add or change the address with pcs")
+		p.warn(checkAddress, "the resource exists without "+a.String()+", and keeps its addresses", "that address, as the flags say",
+			"to change it: ip= of the address with pcs resource update, and host= in primary_conninfo on every node")
 	}
 	if dir := p.o.DataDir; dir != "" && dir != p.layout.DataDir && !strings.Contains(p.layout.StartOpts, dir+"/") {
 		p.refuse("resource", "the cluster has the resource "+p.Resource+" already, with the data in "+p.layout.DataDir, dir, "for a second instance: add --resource NAME")

@@ -200,7 +200,7 @@ func (p *joinPlanner) adviseOthers() {
 		p.Next = append(p.Next, "pgsqlms join, again on "+strings.Join(joined, " and ")+", so that their files name "+p.Node)
 	}
 	if len(waiting) > 0 {
-		p.Next = append(p.Next, "pgsqlms join, on "+strings.Join(waiting, " and "))
+		p.Next = append(p.Next, "pgsqlms join, on "+strings.Join(waiting, " and ")+", unless that is done by now")
 	} else {
 		p.Next = append(p.Next, "pgsqlms check, on every node")
 	}
