@@ -29,6 +29,8 @@ const (
 func TestPrimarysPostmasterCrashes(t *testing.T) {
 	c := begin(t)
 	primary := c.before.primary
+	// A restart in place by an earlier test would make this crash the second within five minutes.
+	c.run(primary, "rm", "-f", "/run/resource-agents/pgsqlms-"+lab.Resource+".restarted")
 	c.play(scenario.KillPostgres())
 	assert.Equal(t, 1, c.count(primary, logPostgres, logCrashed), "starts after a crash")
 	assert.Equal(t, 1, c.count(primary, logPostgres, logRedo), "crash recoveries")
