@@ -96,7 +96,7 @@ test: root host-tools build ## check, most tests with a real PostgreSQL, and a c
 
 .PHONY: test-full
 test-full: export PGSQLMS_FULL = 1
-test-full: root host-tools build ## test, with fuzzing and all tests with a cluster (root, 30 min)
+test-full: root host-tools build ## test, with fuzzing and all tests with a cluster (root, 55 min)
 	@$(call beside-tree,check fuzz)
 	@$(MAKE) --no-print-directory realpg lab-test
 
