@@ -15,10 +15,10 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/secret"
-	"pgsqlms/internal/setup/conftext"
 )
 
 // login is how a node connects to the others.

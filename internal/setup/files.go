@@ -9,8 +9,8 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/setup/conftext"
 	"pgsqlms/internal/shell"
 )
 

@@ -12,8 +12,8 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/volumes"
-	"pgsqlms/internal/setup/conftext"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
 )

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/setup/conftext"
+	"pgsqlms/internal/pg/conftext"
 )
 
 // JoinOptions are the choices of `pgsqlms join`.

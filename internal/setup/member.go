@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/setup/conftext"
+	"pgsqlms/internal/pg/conftext"
 )
 
 // refresh appends the steps that bring the blocks of a node that has joined up to date with the cluster's nodes, and with the

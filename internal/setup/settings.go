@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/setup/conftext"
+	"pgsqlms/internal/pg/conftext"
 )
 
 const (

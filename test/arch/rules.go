@@ -29,11 +29,10 @@ var mayImport = map[string][]string{
 	"internal/operator/repair": {"internal/diagnosis", "internal/survey", "internal/past", "internal/crm", "internal/console", "metadata"},
 	"internal/health":          {"internal/survey", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command"},
 	"internal/setup": {
-		"internal/setup/conftext", "internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/systemd", "internal/crm", "internal/ocf", "internal/election",
-		"internal/pg", "internal/pg/conninfo", "internal/pg/process", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
+		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/systemd", "internal/crm", "internal/ocf", "internal/election",
+		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/process", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
 		"internal/command", "internal/console", "metadata",
 	},
-	"internal/setup/conftext": nil,
 	"internal/diagnosis": {
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
 		"internal/pg/rejoin", "internal/pg/settings", "internal/systemd",
@@ -70,6 +69,7 @@ var mayImport = map[string][]string{
 	"internal/pg/limits":     {"internal/command", "internal/systemd"},
 	"internal/pg/safefile":   {"internal/command"},
 	"internal/pg/serverlog":  {"internal/command"},
+	"internal/pg/conftext":   nil,
 	"internal/pg/shellwords": nil,
 	"internal/pg/textparse":  nil,
 	"internal/pg/pgtest":     {"internal/command"}, // for tests only
