@@ -60,7 +60,7 @@ var mayImport = map[string][]string{
 		"internal/command", "internal/pattern", "internal/pg/volumes",
 	},
 	"internal/pg/settings": {
-		"internal/pg", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/command", "internal/console",
+		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/command", "internal/console",
 	},
 	"internal/pg/conninfo":   {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern"},
 	"internal/pg/process":    {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},

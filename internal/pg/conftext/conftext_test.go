@@ -48,7 +48,7 @@ func TestASecondEditChangesNothingAndNoLineIsLost(t *testing.T) {
 func TestMergeKeepsOtherSettings(t *testing.T) {
 	lines := Merge([]string{"a = 1", "# b = 0", "B=2", "c = 3", "b 4"}, []Setting{{Name: "b", Value: `it's \`, Why: "why"}, {Name: "d", Value: "5"}})
 	assert.Equal(t, []string{"a = 1", "# b = 0", `b = 'it''s \\'  # why`, "c = 3", "d = '5'"}, lines)
-	_, value := split(lines[2])
+	_, value := Split(lines[2])
 	assert.Equal(t, `it's \`, value)
 }
 

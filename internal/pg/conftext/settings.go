@@ -24,7 +24,7 @@ func (s Setting) Line() string {
 func Merge(lines []string, settings []Setting) []string {
 	lines = slices.Clone(lines)
 	for _, s := range settings {
-		isIt := func(line string) bool { name, _ := split(line); return name == s.Name }
+		isIt := func(line string) bool { name, _ := Split(line); return name == s.Name }
 		n := slices.IndexFunc(lines, isIt)
 		if n < 0 {
 			n = len(lines)
@@ -38,7 +38,7 @@ func Merge(lines []string, settings []Setting) []string {
 func Without(text string, names ...string) string {
 	var b strings.Builder
 	for line := range strings.Lines(text) {
-		if name, _ := split(line); !slices.Contains(names, name) {
+		if name, _ := Split(line); !slices.Contains(names, name) {
 			b.WriteString(line)
 		}
 	}
@@ -48,7 +48,7 @@ func Without(text string, names ...string) string {
 // Includes returns the files and directories that a text includes, and without which the server does not start.
 func Includes(text string) (files, directories []string) {
 	for line := range strings.Lines(text) {
-		switch name, value := split(line); name {
+		switch name, value := Split(line); name {
 		case "include":
 			files = append(files, value)
 		case "include_dir":
@@ -58,9 +58,9 @@ func Includes(text string) (files, directories []string) {
 	return files, directories
 }
 
-// split returns the name, in lower case, and the value of a line; both are empty for a comment. As in guc-file.l, the equals
+// Split returns the name, in lower case, and the value of a line; both are empty for a comment. As in guc-file.l, the equals
 // sign and the quotation marks are optional.
-func split(line string) (name, value string) {
+func Split(line string) (name, value string) {
 	line = strings.TrimSpace(line)
 	end := strings.IndexAny(line, " \t='#")
 	if end <= 0 {

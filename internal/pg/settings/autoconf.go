@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,6 +11,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/safefile"
 )
 
@@ -21,36 +21,11 @@ const autoConfName = "postgresql.auto.conf"
 // autoConf is the text of that file.
 type autoConf string
 
-// splitLine returns the name and the value in a line of a configuration file. The name is empty for a comment.
-func splitLine(line string) (name, value string) {
-	line = strings.TrimSpace(line)
-	end := strings.IndexAny(line, "= \t'#")
-	if end <= 0 {
-		return "", ""
-	}
-	name, rest := strings.ToLower(line[:end]), strings.TrimLeft(line[end:], "= \t")
-	rest, quoted := strings.CutPrefix(rest, "'")
-	if !quoted {
-		rest, _, _ = strings.Cut(rest, "#")
-		return name, strings.TrimSpace(rest)
-	}
-	var b strings.Builder
-	for n := 0; n < len(rest); n++ {
-		if n+1 < len(rest) && (rest[n] == '\\' || rest[n:n+2] == "''") {
-			n++
-		} else if rest[n] == '\'' {
-			break
-		}
-		b.WriteByte(rest[n])
-	}
-	return name, b.String()
-}
-
 // values returns the file's settings. The last line for a name counts.
 func (f autoConf) values() List {
 	list := List{}
 	for line := range strings.Lines(string(f)) {
-		if name, value := splitLine(line); name != "" {
+		if name, value := conftext.Split(line); name != "" {
 			list[name] = value
 		}
 	}
@@ -61,16 +36,14 @@ func (f autoConf) values() List {
 // stay as they are.
 func (f autoConf) with(from List, names ...string) autoConf {
 	for _, name := range names {
-		var b strings.Builder
-		for line := range strings.Lines(string(f)) {
-			if found, _ := splitLine(line); found != name {
-				b.WriteString(strings.TrimSuffix(line, "\n") + "\n")
-			}
+		text := conftext.Without(string(f), name)
+		if text != "" && !strings.HasSuffix(text, "\n") {
+			text += "\n"
 		}
 		if value, set := from[name]; set {
-			fmt.Fprintf(&b, "%s = '%s'\n", name, strings.ReplaceAll(strings.ReplaceAll(value, `\`, `\\`), "'", "''"))
+			text += conftext.Setting{Name: name, Value: value}.Line() + "\n"
 		}
-		f = autoConf(b.String())
+		f = autoConf(text)
 	}
 	return f
 }
