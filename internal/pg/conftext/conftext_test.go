@@ -52,6 +52,30 @@ func TestMergeKeepsOtherSettings(t *testing.T) {
 	assert.Equal(t, `it's \`, value)
 }
 
+func TestSplitReadsAsPostgreSQL(t *testing.T) {
+	for line, want := range map[string][2]string{
+		"  # a = 1":                {"", ""},
+		"Work_Mem 1MB # why\r\n":   {"work_mem", "1MB"},
+		`a'b # c' # 'd'`:           {"a", "b # c"},
+		`a = 'it''s \'b\' \\n \q'`: {"a", `it's 'b' \n q`},
+		`a = '\b\f\n\r\t'`:         {"a", "\b\f\n\r\t"},
+		`a = '\1011 \11 \18 \8'`:   {"a", "A1 \t \x018 8"},
+	} {
+		name, value := Split(line)
+		assert.Equal(t, want, [2]string{name, value}, line)
+	}
+}
+
+func TestAnyValueSurvivesItsLine(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		want := rapid.StringMatching(`[n1 '\\#=\n\t]{0,8}`).Draw(t, "value")
+		line := Setting{Name: "a", Value: want, Why: "it's needed"}.Line()
+		require.NotContains(t, line, "\n")
+		_, value := Split(line)
+		require.Equal(t, want, value)
+	})
+}
+
 func TestWithoutRemovesOnlyThoseNames(t *testing.T) {
 	assert.Equal(t, "# wal_level\nwal_level_x = 1\n", Without("# wal_level\nwal_level = 'minimal'\nwal_level_x = 1\n", "wal_level"))
 }

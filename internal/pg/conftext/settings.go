@@ -13,7 +13,7 @@ type Setting struct {
 
 // Line returns the setting as postgresql.conf spells it.
 func (s Setting) Line() string {
-	line := s.Name + " = '" + strings.NewReplacer(`\`, `\\`, "'", "''").Replace(s.Value) + "'"
+	line := s.Name + " = '" + strings.NewReplacer(`\`, `\\`, "'", "''", "\n", `\n`).Replace(s.Value) + "'"
 	if s.Why != "" {
 		line += "  # " + s.Why
 	}
@@ -74,19 +74,38 @@ func Split(line string) (name, value string) {
 	return name, strings.TrimSpace(rest)
 }
 
-// unquote returns a string up to its closing quotation mark.
+// unquote returns a string up to its closing quotation mark, with its escapes decoded.
 func unquote(text string) string {
 	var b strings.Builder
-	for n := 0; n < len(text); n++ {
+	for text != "" {
+		c, length := text[0], 1
 		switch {
-		case strings.HasPrefix(text[n:], "''"), text[n] == '\\' && n+1 < len(text):
-			n++
-		case text[n] == '\'':
+		case strings.HasPrefix(text, "''"):
+			length = 2
+		case c == '\'':
 			return b.String()
+		case c == '\\' && len(text) > 1:
+			c, length = unescape(text)
 		}
-		b.WriteByte(text[n])
+		b.WriteByte(c)
+		text = text[length:]
 	}
 	return b.String()
+}
+
+// unescape returns the byte for the escape with which a text begins, and the escape's length. As in guc-file.l, a backslash is
+// followed by up to three octal digits, by the letter of a control character, or by a byte that stands for itself.
+func unescape(text string) (c byte, length int) {
+	for length = 1; length < min(len(text), 4) && text[length] >= '0' && text[length] <= '7'; length++ {
+		c = c<<3 | (text[length] - '0')
+	}
+	if length > 1 {
+		return c, length
+	}
+	if n := strings.IndexByte("bfnrt", text[1]); n >= 0 {
+		return "\b\f\n\r\t"[n], 2
+	}
+	return text[1], 2
 }
 
 // RejectInstead returns a pg_hba.conf in which each rule that rejects one of the addresses from rejects the host to instead.
