@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"slices"
 )
 
 // ConfigurationFile is one of a server's configuration files.
@@ -76,13 +77,7 @@ func (c *Conn) CurrentSetting(ctx context.Context, name string) (string, error) 
 }
 
 // column returns the first column of a query's rows.
-func (c *Conn) column(ctx context.Context, sql string) (values []string, err error) {
-	tables, err := c.query(ctx, sql)
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range tables[0] {
-		values = append(values, r.text(0))
-	}
-	return values, nil
+func (c *Conn) column(ctx context.Context, sql string) ([]string, error) {
+	rows, err := c.Rows(ctx, sql, 1)
+	return slices.Concat(rows...), err
 }
