@@ -52,7 +52,7 @@ func (o outcome) exitCode() ExitCode {
 }
 
 // printOutcome prints the view of a procedure that has ended, and returns the exit code.
-func printOutcome[V switchoverView | restartView | rejoinView | configView](c *call, o outcome, v *V, text func(console.Style) string) (ExitCode, error) {
+func printOutcome[V switchoverView | restartView | rejoinView | configView | setupView](c *call, o outcome, v *V, text func(console.Style) string) (ExitCode, error) {
 	if err := c.print(v, text); err != nil {
 		return ExitUnknown, err
 	}

@@ -168,8 +168,5 @@ func (p *setupProcedure) awaitStep(ctx context.Context, step setup.Step) error {
 
 func (p *setupProcedure) end(o outcome) (ExitCode, error) {
 	p.v.Outcome = o
-	if err := p.c.print(&p.v, p.v.endText); err != nil {
-		return ExitUnknown, err
-	}
-	return o.exitCode(), nil
+	return printOutcome(p.c, o, &p.v, p.v.endText)
 }
