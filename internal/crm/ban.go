@@ -25,11 +25,14 @@ func (k banKind) id(clone, node string) string { return string(k) + clone + "-on
 
 func (k banKind) matches(id string) bool { return strings.HasPrefix(id, string(k)) }
 
+// location returns the constraint of a ban that lasts until it is removed.
+func (k banKind) location(clone, node string) *etree.Element {
+	return addElement(&etree.Element{}, "rsc_location", "id", k.id(clone, node), "rsc", clone, "node", node, "score", "-INFINITY")
+}
+
 // ban creates a ban that lasts until it is removed. It fails if the ban exists already.
 func (c *Cluster) ban(ctx context.Context, kind banKind, clone, node string) error {
-	doc := etree.NewDocument()
-	addElement(&doc.Element, "rsc_location", "id", kind.id(clone, node), "rsc", clone, "node", node, "score", "-INFINITY")
-	return c.writeConstraint(ctx, doc, "--create")
+	return c.writeConstraint(ctx, etree.NewDocumentWithRoot(kind.location(clone, node)), "--create")
 }
 
 // banUntil creates or renews a ban that expires at until, by the DC's clock.

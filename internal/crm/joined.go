@@ -74,16 +74,12 @@ func Join(clone, node string) Change {
 	return changeOf(joinedLocation(clone, node), "--create", "--scope", "constraints")
 }
 
-func joinBanLocation(clone, node string) *etree.Element {
-	return addElement(&etree.Element{}, "rsc_location", "id", joinBan.id(clone, node), "rsc", clone, "node", node, "score", "-INFINITY")
-}
-
 // BanForJoin returns the change that keeps a clone off a node while its data are cloned.
 func BanForJoin(clone, node string) Change {
-	return changeOf(joinBanLocation(clone, node), "--create", "--scope", "constraints")
+	return changeOf(joinBan.location(clone, node), "--create", "--scope", "constraints")
 }
 
 // UnbanAfterJoin returns the change that removes the constraint of BanForJoin.
 func UnbanAfterJoin(clone, node string) Change {
-	return changeOf(joinBanLocation(clone, node), "--delete", "--scope", "constraints")
+	return changeOf(joinBan.location(clone, node), "--delete", "--scope", "constraints")
 }
