@@ -29,7 +29,6 @@ const (
 	configName = "postgresql.conf"
 	hbaName    = "pg_hba.conf"
 
-	debianConfigs  = "/etc/postgresql"     // has MAJOR/NAME/postgresql.conf
 	debianData     = "/var/lib/postgresql" // has MAJOR/NAME
 	debianPrograms = "/usr/lib/postgresql" // has MAJOR/bin
 	pgdgPrograms   = "/usr/pgsql-"         // followed by MAJOR/bin
@@ -43,7 +42,7 @@ func (l layout) port() string { return strconv.Itoa(l.Port) }
 
 // debianName returns the name by which Debian's tools know the instance, as in 15 and main; both are empty for any other.
 func (m Machine) debianName(l layout) (major, name string) {
-	rest, below := strings.CutPrefix(l.ConfigFile, m.Root+debianConfigs+"/")
+	rest, below := strings.CutPrefix(l.ConfigFile, m.Root+systemd.DebianConfigs+"/")
 	if parts := strings.Split(rest, "/"); below && len(parts) == 3 {
 		return parts[0], parts[1]
 	}
@@ -113,7 +112,7 @@ func majorIn(binDir string) int {
 func (m Machine) usualLayout(ctx context.Context, user command.User, binDir string) layout {
 	major := strconv.Itoa(majorIn(binDir))
 	if strings.HasPrefix(binDir, m.Root+debianPrograms+"/") {
-		return debianLayout(user, binDir, filepath.Join(m.Root, debianData, major, "main"), filepath.Join(m.Root, debianConfigs, major, "main"))
+		return debianLayout(user, binDir, filepath.Join(m.Root, debianData, major, "main"), filepath.Join(m.Root, systemd.DebianConfigs, major, "main"))
 	}
 	dataDir := filepath.Join(m.Root, pgdgData, "data")
 	if major != "0" {
@@ -145,16 +144,13 @@ func (m Machine) dataDirOfUnit(ctx context.Context, unit string) string {
 	return ""
 }
 
-func (m Machine) hasSystemd() bool {
-	_, err := os.Stat(m.Root + "/run/systemd/system")
-	return err == nil
-}
+func (m Machine) hasSystemd() bool { return systemd.BootedBelow(m.Root) }
 
 func (m Machine) systemctl() systemd.Systemctl { return systemd.Systemctl(m.Root) + systemd.System }
 
 // instances returns the instances that the installed packages know of.
 func (m Machine) instances(ctx context.Context, user command.User) (found []layout) {
-	configs, _ := filepath.Glob(filepath.Join(m.Root, debianConfigs, "*", "*", configName))
+	configs, _ := filepath.Glob(filepath.Join(m.Root, systemd.DebianConfigs, "*", "*", configName))
 	for _, file := range configs {
 		dir := filepath.Dir(file)
 		major := filepath.Base(filepath.Dir(dir))

@@ -16,8 +16,11 @@ import (
 const Pacemaker = "pacemaker.service"
 
 // Booted reports whether systemd runs here, see sd_booted(3).
-func Booted() bool {
-	_, err := os.Stat("/run/systemd/system")
+func Booted() bool { return BootedBelow("") }
+
+// BootedBelow is Booted for a machine whose files are below the directory root.
+func BootedBelow(root string) bool {
+	_, err := os.Stat(root + "/run/systemd/system")
 	return err == nil
 }
 
