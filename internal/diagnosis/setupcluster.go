@@ -266,7 +266,7 @@ func (j *checker) operations() {
 			if want.Name == metadata.Monitor {
 				l = LevelError
 			}
-			j.operation("operation-missing", l, opCommand(j.Resource.Name, want.Name, options(recommended(want))), opName(want)+" is not configured", "timeout "+want.Timeout.String())
+			j.operation("operation-missing", l, opCommand(j.Resource.Name, want.Name, options(RecommendedOp(want))), opName(want)+" is not configured", "timeout "+want.Timeout.String())
 			continue
 		}
 		j.commonOptions(want, op)
@@ -287,7 +287,7 @@ func (j *checker) slowMonitor() string {
 		}
 		op, _ := operationOf(j.Resource, want.Name, string(want.Role))
 		if d, ok := crm.Interval(op.Interval); ok && d > want.Interval {
-			return fmt.Sprintf("; a PostgreSQL that hangs in the role %s is noticed up to %s later, interval=%s is recommended", want.Role, d, recommended(want).Interval)
+			return fmt.Sprintf("; a PostgreSQL that hangs in the role %s is noticed up to %s later, interval=%s is recommended", want.Role, d, RecommendedOp(want).Interval)
 		}
 	}
 	return "; intervals as recommended"
@@ -319,7 +319,7 @@ func opName(a metadata.Action) string { return strings.TrimSpace(a.Name + " " + 
 // commonOptions checks the options that every operation has.
 func (j *checker) commonOptions(want metadata.Action, op crm.Op) {
 	if d, ok := crm.Duration(op.Timeout); !ok || d < want.Timeout {
-		fix := j.updateOpCommand(op, map[string]string{"timeout": recommended(want).Timeout})
+		fix := j.updateOpCommand(op, map[string]string{"timeout": RecommendedOp(want).Timeout})
 		j.operation("operation-timeout", LevelWarning, fix, opName(want)+": timeout "+console.OrUnset(op.Timeout), want.Timeout.String()+" or more")
 	}
 	if op.OnFail == "ignore" || op.OnFail == "block" {
@@ -338,16 +338,16 @@ func (j *checker) monitor(want metadata.Action, op crm.Op, intervals map[string]
 	}
 	d, ok := crm.Interval(op.Interval)
 	if !ok || d == 0 || d > maxMonitorInterval(want.Role) {
-		j.operation("monitor-interval", LevelWarning, j.updateOpCommand(op, map[string]string{"interval": recommended(want).Interval}), opName(want)+": interval "+console.OrUnset(op.Interval), want.Interval.String()+" or less")
+		j.operation("monitor-interval", LevelWarning, j.updateOpCommand(op, map[string]string{"interval": RecommendedOp(want).Interval}), opName(want)+": interval "+console.OrUnset(op.Interval), want.Interval.String()+" or less")
 	}
 	if intervals[d.String()] {
-		j.operation("monitors-alike", LevelError, j.updateOpCommand(op, map[string]string{"interval": recommended(want).Interval}), opName(want)+": interval "+op.Interval+", as the other role's", "two different intervals: Pacemaker tells the monitors apart by them")
+		j.operation("monitors-alike", LevelError, j.updateOpCommand(op, map[string]string{"interval": RecommendedOp(want).Interval}), opName(want)+": interval "+op.Interval+", as the other role's", "two different intervals: Pacemaker tells the monitors apart by them")
 	}
 	intervals[d.String()] = true
 }
 
-// recommended returns an operation as the meta-data recommend it.
-func recommended(a metadata.Action) crm.Op {
+// RecommendedOp returns an operation as the meta-data recommend it.
+func RecommendedOp(a metadata.Action) crm.Op {
 	seconds := func(d time.Duration) string {
 		if d == 0 {
 			return ""

@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/rejoin"
@@ -103,13 +104,11 @@ func (p *initPlanner) describeResource(ctx context.Context) error {
 func recommendedOperations() (ops []crm.Op) {
 	for _, a := range metadata.Actions() {
 		if !slices.Contains([]string{metadata.MetaData, metadata.ValidateAll, metadata.Methods}, a.Name) {
-			ops = append(ops, crm.Op{Name: a.Name, Role: crm.Role(a.Role), Timeout: seconds(a.Timeout.Seconds()), Interval: seconds(a.Interval.Seconds())})
+			ops = append(ops, diagnosis.RecommendedOp(a))
 		}
 	}
 	return ops
 }
-
-func seconds(n float64) string { return fmt.Sprintf("%.0fs", n) }
 
 // handOver appends the steps of the one restart: the service stops the instance, and Pacemaker starts it.
 func (p *initPlanner) handOver(ctx context.Context) error {
