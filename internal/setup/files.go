@@ -99,26 +99,6 @@ func (p *planner) apply(e edit) error {
 		if err := os.MkdirAll(filepath.Dir(e.path), 0o755); err != nil {
 			return err
 		}
-		return replaceFile(safefile.Resolve(e.path), changed, e.mode)
+		return safefile.Replace(safefile.Resolve(e.path), changed, e.mode)
 	})
-}
-
-// replaceFile replaces a file in one step that survives a power loss. An existing file keeps its mode.
-func replaceFile(path, text string, mode fs.FileMode) error {
-	if info, err := os.Stat(path); err == nil {
-		mode = info.Mode().Perm()
-	}
-	f, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(f.Name())
-	_, err = f.WriteString(text)
-	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err != nil {
-		return err
-	}
-	if err := os.Rename(f.Name(), path); err != nil {
-		return err
-	}
-	return safefile.SyncDirectory(filepath.Dir(path))
 }

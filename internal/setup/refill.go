@@ -64,7 +64,7 @@ func (p *planner) refill(f filling, fill func() error) error {
 		err = os.MkdirAll(filepath.Dir(p.fillingFile()), 0o755)
 	}
 	if err == nil {
-		err = replaceFile(p.fillingFile(), string(text)+"\n", 0o600)
+		err = safefile.Replace(p.fillingFile(), string(text)+"\n", 0o600)
 	}
 	if err == nil {
 		err = p.empty(f)
