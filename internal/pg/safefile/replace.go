@@ -16,9 +16,28 @@ func Replace(path, text string, mode fs.FileMode) error {
 	if err != nil {
 		return err
 	}
+	return replaceWith(f, path, text, mode, func() error { return nil })
+}
+
+// ReplaceIf replaces a file as Replace does, but by way of the file next in the same directory, and always with that mode. It calls
+// check when only the rename is left to do; an error of check leaves the file as it is.
+func ReplaceIf(path, next, text string, mode fs.FileMode, check func() error) error {
+	f, err := Open(next, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		_ = os.Remove(next) // what is in the way must not fail the next call too
+		return err
+	}
+	return replaceWith(f, path, text, mode, check)
+}
+
+// replaceWith fills and closes an empty file, and renames it to path if check allows that. Otherwise it removes it.
+func replaceWith(f *os.File, path, text string, mode fs.FileMode, check func() error) error {
 	defer os.Remove(f.Name())
-	_, err = f.WriteString(text)
+	_, err := f.WriteString(text)
 	if err = errors.Join(err, f.Chmod(mode), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := check(); err != nil {
 		return err
 	}
 	if err := os.Rename(f.Name(), path); err != nil {

@@ -64,36 +64,21 @@ var errChanged = errors.New(autoConfName + " was changed meanwhile")
 func replaceAutoConf(ctx context.Context, c pg.Config, before, after autoConf) error {
 	path := filepath.Join(c.DataDir, autoConfName)
 	next := filepath.Join(c.DataDir, "pgsql_tmp.pgsqlms") // base backups and pg_rewind skip this prefix
-	return command.AsUser(c.User, func() error {
-		defer os.Remove(next)
-		if err := writeSynced(next, after); err != nil {
-			return err
-		}
+	unchanged := func() error {
 		switch now, err := safefile.Read(path, safefile.MaxLarge); {
 		case err != nil && !errors.Is(err, fs.ErrNotExist):
 			return err
 		case !bytes.Equal(now, []byte(before)):
 			return errChanged
-		case ctx.Err() != nil: // the caller has gone on
-			return ctx.Err()
 		}
-		if err := os.Rename(next, path); err != nil {
+		return ctx.Err() // the caller may have gone on
+	}
+	return command.AsUser(c.User, func() error {
+		dir, err := os.Stat(c.DataDir)
+		if err != nil {
 			return err
 		}
-		return safefile.SyncDirectory(c.DataDir)
+		// The group may read the file if it may read the directory, as with PostgreSQL's own files.
+		return safefile.ReplaceIf(path, next, string(after), dir.Mode().Perm()&0o640, unchanged)
 	})
-}
-
-// writeSynced writes a new file, which the group may read if it may read the directory, as PostgreSQL's own files.
-func writeSynced(path string, text autoConf) error {
-	dir, err := os.Stat(filepath.Dir(path))
-	if err != nil {
-		return err
-	}
-	f, err := safefile.Open(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = f.WriteString(string(text))
-	return errors.Join(err, f.Chmod(dir.Mode().Perm()&0o640), f.Sync(), f.Close())
 }
