@@ -96,8 +96,8 @@ func (p *joinPlanner) checkVolumes() error {
 		p.warn(checkData, "pg_wal is a link to "+walDir+", and the clone has its WAL in the data directory", "room for the WAL there",
 			"to keep the link: clone by hand with pg_basebackup --waldir, create standby.signal, and run pgsqlms join then")
 	}
-	mounts, err := os.ReadFile("/proc/self/mountinfo")
-	for _, point := range volumes.ParseMounts(string(mounts)) {
+	mounts, err := volumes.Mounted("/proc")
+	for _, point := range mounts {
 		if isBelow(point, dir) {
 			p.refuse(checkData, point+" is a mount point inside the data directory", "none: pg_basebackup needs an empty directory", "mount that volume elsewhere")
 		}

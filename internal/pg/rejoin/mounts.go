@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -23,11 +22,11 @@ var ErrMounted = errors.New("a file system is mounted there")
 
 // mounts returns the mount points that this process sees, without links.
 func (d *DataDir) mounts() ([]string, error) {
-	text, err := os.ReadFile(filepath.Join(d.proc, "self", "mountinfo"))
+	points, err := volumes.Mounted(d.proc)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %s", ErrMountsUnknown, err.Error())
 	}
-	return volumes.ParseMounts(string(text)), nil
+	return points, nil
 }
 
 // within returns the paths that lie in a directory, or are that directory.

@@ -22,7 +22,7 @@ func Missing(ctx context.Context, user command.User, dirs ...string) string {
 		return nil
 	})
 	fstab, _ := os.ReadFile(cmp.Or(os.Getenv("LIBMOUNT_FSTAB"), FstabPath)) // as mount(8) finds it
-	mountinfo, err := os.ReadFile("/proc/self/mountinfo")
+	mounted, err := Mounted("/proc")
 	if err != nil {
 		return ""
 	}
@@ -30,7 +30,7 @@ func Missing(ctx context.Context, user command.User, dirs ...string) string {
 	if systemd.Booted() {
 		units, _ = systemd.System.MountsOf(ctx, resolved)
 	}
-	return firstMissing(string(fstab), ParseMounts(string(mountinfo)), units, resolved)
+	return firstMissing(string(fstab), mounted, units, resolved)
 }
 
 func firstMissing(fstab string, mounted []string, units []systemd.Mount, dirs []string) string {

@@ -1,6 +1,7 @@
 package volumes
 
 import (
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -11,8 +12,14 @@ import (
 // FstabPath lists the file systems mounted at boot; see fstab(5).
 const FstabPath = "/etc/fstab"
 
-// ParseMounts parses mountinfo, see proc_pid_mountinfo(5).
-func ParseMounts(text string) []string { return columns(text, 4) }
+// Mounted returns the mount points that this process sees, without links; see proc_pid_mountinfo(5). proc is /proc, except in tests.
+func Mounted(proc string) ([]string, error) {
+	text, err := os.ReadFile(filepath.Join(proc, "self", "mountinfo"))
+	if err != nil {
+		return nil, err
+	}
+	return columns(string(text), 4), nil
+}
 
 // columns returns the n-th column of each line that has so many, with escapes such as \040 decoded.
 func columns(text string, n int) (found []string) {
