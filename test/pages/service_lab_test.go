@@ -6,6 +6,7 @@ import (
 	"context"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -39,8 +40,18 @@ const (
 			>/etc/systemd/system/postgresql@15-main.service.d/override.conf`
 )
 
-// setUp makes a cluster whose only fencing is the watchdog. Nothing is to be fenced, so the timeouts are long.
+// setUp makes a cluster. Nothing is to be fenced, so the timeouts are long.
 func (h serviceHosts) setUp() {
+	h.startPacemaker(60, dropInOfPostgres)
+	h.as("n1", "pgsqlms init --yes --virtual-ip 192.0.2.10")
+	h.as("n2", "pgsqlms join --yes")
+	h.as("n3", "pgsqlms join --yes")
+	h.until("ready", "idle")
+	assert.Empty(h.t, h.remedies("n1", "fence devices", "service", "mounts"))
+}
+
+// startPacemaker installs the package, runs a script on each node, and starts a cluster whose only fencing is the watchdog.
+func (h serviceHosts) startPacemaker(watchdogSeconds int, script string) {
 	h.as("n1", "corosync-keygen")
 	require.NoError(h.t, h.copy("n1", "/etc/corosync/authkey", []string{"n2", "n3"}))
 	require.NoError(h.t, h.run(step{words: []string{"n1", "n2", "n3"}, together: true, script: `
@@ -52,17 +63,13 @@ func (h serviceHosts) setUp() {
 			for n in 1 2 3; do printf 'node {\nname: n%s\nring0_addr: n%s\nnodeid: %s\n}\n' $n $n $n; done
 			echo }
 		} >/etc/corosync/corosync.conf
-		sed -i 's/^SBD_WATCHDOG_TIMEOUT=.*/SBD_WATCHDOG_TIMEOUT=60/' /etc/default/sbd
-		` + dropInOfPostgres + `
+		sed -i 's/^SBD_WATCHDOG_TIMEOUT=.*/SBD_WATCHDOG_TIMEOUT=` + strconv.Itoa(watchdogSeconds) + `/' /etc/default/sbd
+		` + script + `
 		systemctl enable corosync pacemaker sbd
 		systemctl start corosync pacemaker`}))
 	h.until("online n1 n2 n3")
 	require.NoError(h.t, h.fault("busy", "n1"))
-	h.as("n1", "crm_attribute --name stonith-watchdog-timeout --update 120; pgsqlms init --yes --virtual-ip 192.0.2.10")
-	h.as("n2", "pgsqlms join --yes")
-	h.as("n3", "pgsqlms join --yes")
-	h.until("ready", "idle")
-	assert.Empty(h.t, h.remedies("n1", "fence devices", "service", "mounts"))
+	h.as("n1", "crm_attribute --name stonith-watchdog-timeout --update "+strconv.Itoa(2*watchdogSeconds))
 }
 
 // lateVolume moves n3's data to a volume that nothing mounts but the dependency which join has given Pacemaker.
