@@ -112,7 +112,7 @@ var versionWords = []string{"version", "--version", "-version", "-V"}
 
 // Knows reports whether the arguments name a command of this package rather than an action of the resource agent.
 func Knows(args []string) bool {
-	if len(args) == 0 {
+	if len(args) == 0 || slices.Contains(metadata.MethodNames(), args[0]) { // so that no monitor builds the table of commands
 		return false
 	}
 	_, known := find(args[0])
