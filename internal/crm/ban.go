@@ -118,6 +118,9 @@ func (c *Cluster) UnbanAfterRestart(ctx context.Context, clone, node string) err
 // Promotion scores are useless then, because they go through attrd.
 func PromotionBanID(clone, node string) string { return promotionBan.id(clone, node) }
 
+// IsPromotionBan reports whether id is one that PromotionBanID returns.
+func IsPromotionBan(id string) bool { return promotionBan.matches(id) }
+
 // BanPromotion creates the constraint named by PromotionBanID, which expires at until. It returns once the CIB has the constraint.
 func (c *Cluster) BanPromotion(ctx context.Context, clone, node string, until time.Time) error {
 	return c.banUntil(ctx, promotionBan, clone, node, until)

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/topology"
 	"pgsqlms/metadata"
 )
 
@@ -187,6 +188,9 @@ func (s *Survey) Constraints() []crm.Location {
 	}
 	return s.CIB.InEffect(s.State, s.Resource)
 }
+
+// Topology returns the description of the nodes. If Pacemaker does not answer, it lacks the bans that come from a rule.
+func (s *Survey) Topology() topology.Topology { return topology.Read(s.CIB, s.State, s.Resource.Name) }
 
 // FollowerConstraints returns the location constraints of the resources that must run with the promoted instance. Such a
 // constraint either pulls the role along, or leaves that resource stopped.

@@ -23,11 +23,11 @@ var mayImport = map[string][]string{
 	"internal/operator": {
 		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 		"internal/past", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
-		"internal/operator/repair", "internal/background", "internal/setup",
+		"internal/operator/repair", "internal/background", "internal/setup", "internal/topology",
 		"internal/pg/rejoin", "internal/pg/settings",
 	},
 	"internal/operator/repair": {"internal/diagnosis", "internal/survey", "internal/past", "internal/crm", "internal/console", "metadata"},
-	"internal/health":          {"internal/survey", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command"},
+	"internal/health":          {"internal/survey", "internal/topology", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command"},
 	"internal/setup": {
 		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/systemd", "internal/crm", "internal/ocf", "internal/election",
 		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/process", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
@@ -35,12 +35,12 @@ var mayImport = map[string][]string{
 	},
 	"internal/diagnosis": {
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
-		"internal/pg/rejoin", "internal/pg/settings", "internal/systemd",
+		"internal/pg/rejoin", "internal/pg/settings", "internal/systemd", "internal/topology",
 	},
 	"internal/survey": {
 		"internal/parameters", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata", "internal/pattern",
 		"internal/console",
-		"internal/pg/rejoin", "internal/pg/settings", "internal/pg/safefile", "internal/pg/volumes", "internal/systemd",
+		"internal/pg/rejoin", "internal/pg/settings", "internal/pg/safefile", "internal/pg/volumes", "internal/systemd", "internal/topology",
 	},
 
 	"internal/background": {"internal/past", "internal/command", "metadata"},
@@ -77,6 +77,8 @@ var mayImport = map[string][]string{
 	"internal/crm": {"internal/ocf", "internal/command", "internal/pattern"},
 
 	"internal/systemd": {"internal/command", "internal/pattern"},
+
+	"internal/topology": {"internal/crm", "internal/ocf"},
 
 	"internal/parameters": {"internal/ocf", "metadata"},
 

@@ -1,0 +1,56 @@
+// Package topology describes what each node of a cluster is for: whether it may be the primary, confirm commits or serve reads,
+// and where it streams from. The agent and the commands all go by this description, which is read from Pacemaker's location
+// constraints and node attributes. The package does no I/O.
+package topology
+
+import (
+	"slices"
+	"time"
+)
+
+// Node describes one node. The zero value of each field is that of an ordinary node.
+type Node struct {
+	Name string `json:"name"`
+
+	// OnlyVotes means that the node has no PostgreSQL, and only counts for Corosync's quorum.
+	OnlyVotes bool `json:"onlyVotes,omitempty"`
+
+	// BannedBy is the id of an administrator's constraint that keeps the promoted role off the node.
+	BannedBy string `json:"bannedBy,omitempty"`
+
+	// Delay is the standby's recovery_min_apply_delay, as its agent has last published it.
+	Delay time.Duration `json:"delay,omitempty"`
+
+	// Priority ranks the standbys for a promotion: the highest comes first.
+	Priority int `json:"priority,omitempty"`
+
+	NoSync        bool `json:"noSync,omitempty"`        // the administrator keeps it out of the synchronous list
+	NoLoadBalance bool `json:"noLoadBalance,omitempty"` // the administrator keeps it out of the health check /replica
+
+	// Upstream is the node from which a cascading standby streams.
+	Upstream string `json:"upstream,omitempty"`
+
+	// Mistakes are the attributes whose values cannot be used. Each counts as unset.
+	Mistakes []Mistake `json:"mistakes,omitempty"`
+}
+
+// Mistake is a node attribute with a wrong value.
+type Mistake struct {
+	Attribute string `json:"attribute"`
+	Found     string `json:"found"`
+	Expected  string `json:"expected"`
+}
+
+// MayBePrimary reports whether the node may be promoted.
+func (n Node) MayBePrimary() bool { return !n.OnlyVotes && n.BannedBy == "" && n.Delay == 0 }
+
+// Topology has the description of each node, in the order of the CIB.
+type Topology []Node
+
+// Node returns a node's description. A node that it lacks is an ordinary one.
+func (t Topology) Node(name string) Node {
+	if i := slices.IndexFunc(t, func(n Node) bool { return n.Name == name }); i >= 0 {
+		return t[i]
+	}
+	return Node{Name: name}
+}
