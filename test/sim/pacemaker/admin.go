@@ -52,6 +52,11 @@ func (c *Cluster) configure(on *machine.Node, what string, apply change) bool {
 	return c.command(on, what, func(d *daemons) { d.broadcast(func(to *daemons) { to.configure(apply) }) })
 }
 
+// SetPermanent sets a permanent node attribute, or deletes it if value is empty.
+func (c *Cluster) SetPermanent(on, target *machine.Node, name, value string) bool {
+	return c.configure(on, name+" of "+target.Name, setPermanent(permanentAttribute{target.Name, name, value}))
+}
+
 // SetStandby puts a node into standby mode, or takes it out.
 func (c *Cluster) SetStandby(on, target *machine.Node, standby bool) bool {
 	return c.configure(on, "standby mode of "+target.Name, func(conf *configuration) bool {

@@ -27,7 +27,11 @@ type configuration struct {
 	maintenance       bool
 	standby           []bool // by node
 	locations         []scheduler.Location
+	attributes        []permanentAttribute
 }
+
+// permanentAttribute is a node attribute in the configuration.
+type permanentAttribute struct{ node, name, value string }
 
 // nodeState is a node's part of the status section.
 type nodeState struct {
@@ -72,6 +76,22 @@ func deleteLocation(id string) change {
 		before := len(c.locations)
 		c.locations = slices.DeleteFunc(slices.Clone(c.locations), func(l scheduler.Location) bool { return l.ID == id })
 		return len(c.locations) != before
+	}
+}
+
+// setPermanent sets a node attribute, or deletes it if its value is empty.
+func setPermanent(a permanentAttribute) change {
+	return func(c *configuration) bool {
+		if slices.Contains(c.attributes, a) {
+			return false
+		}
+		before := len(c.attributes)
+		c.attributes = slices.DeleteFunc(slices.Clone(c.attributes), func(b permanentAttribute) bool { return b.node == a.node && b.name == a.name })
+		if a.value == "" {
+			return len(c.attributes) != before
+		}
+		c.attributes = append(c.attributes, a)
+		return true
 	}
 }
 

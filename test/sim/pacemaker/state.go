@@ -106,19 +106,27 @@ func (c *Config) bans(in *scheduler.Input) (bans []crm.Ban) {
 
 // parsedAttributes is a CIB with only the nodes' attributes, and what it was made from.
 type parsedAttributes struct {
-	from []map[string]string
-	cib  crm.CIB
+	from      []map[string]string
+	permanent []permanentAttribute
+	cib       crm.CIB
 }
 
 // attributesAsCIB goes through XML, since only a parsed CIB has attributes. It keeps the result until one of them changes.
 func (d *daemons) attributesAsCIB() (crm.CIB, error) {
 	same := func(attributes map[string]string, n nodeState) bool { return maps.Equal(attributes, n.attributes) }
-	if slices.EqualFunc(d.parsed.from, d.cib.nodes, same) {
+	if slices.EqualFunc(d.parsed.from, d.cib.nodes, same) && slices.Equal(d.parsed.permanent, d.cib.attributes) {
 		return d.parsed.cib, nil
 	}
 	var from []map[string]string
-	var status strings.Builder
+	var nodes, status strings.Builder
 	for i, n := range d.cluster.nodes {
+		fmt.Fprintf(&nodes, `<node uname=%q><instance_attributes>`, n.Name)
+		for _, a := range d.cib.attributes {
+			if a.node == n.Name {
+				fmt.Fprintf(&nodes, `<nvpair name=%q value="%s"/>`, a.name, html.EscapeString(a.value))
+			}
+		}
+		nodes.WriteString(`</instance_attributes></node>`)
 		from = append(from, maps.Clone(d.cib.nodes[i].attributes))
 		fmt.Fprintf(&status, `<node_state uname=%q><transient_attributes><instance_attributes>`, n.Name)
 		for name, text := range from[i] {
@@ -126,9 +134,9 @@ func (d *daemons) attributesAsCIB() (crm.CIB, error) {
 		}
 		status.WriteString(`</instance_attributes></transient_attributes></node_state>`)
 	}
-	parsed, err := crm.ParseCIB("<cib><status>" + status.String() + "</status></cib>")
+	parsed, err := crm.ParseCIB("<cib><configuration><nodes>" + nodes.String() + "</nodes></configuration><status>" + status.String() + "</status></cib>")
 	if err == nil {
-		d.parsed = parsedAttributes{from, parsed}
+		d.parsed = parsedAttributes{from, d.cib.attributes, parsed}
 	}
 	return parsed, err
 }
