@@ -15,7 +15,7 @@ var agentFloors = [][]string{
 	{"system", "reason", "timing", "parallel"},
 	{"action", "config"},
 	{"state", "journal", "peers", "validate"},
-	{"nodestatus", "managed", "configure", "crash/claim"},
+	{"nodes", "nodestatus", "managed", "configure", "crash/claim"},
 	{"server"},
 	{"score", "judge", "promotion", "restart"},
 	{"cause", "archive", "slots"},
@@ -33,7 +33,7 @@ var agentFloors = [][]string{
 var belowAgent = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background", "internal/pg/volumes",
-	"internal/pg/settings",
+	"internal/pg/settings", "internal/topology",
 }
 
 // mayImportInAgent returns what a package of the agent may import, and whether it has a floor.

@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/judge"
+	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/primary"
@@ -64,6 +65,7 @@ type Parts struct {
 
 	Dir        *state.Dir
 	Peers      *peers.View
+	Nodes      *nodes.Reader
 	Status     *nodestatus.Reporter
 	Claim      *claim.Claim
 	Server     *server.Server
@@ -101,6 +103,7 @@ func (a *Parts) Wire() {
 	a.Launcher = background.New(a.Host, a.Environ, limitsOf, a.SaveState)
 	all := a.State.All()
 	a.Peers = peers.New(a.Req, a.Log, a.CRM)
+	a.Nodes = nodes.New(a.Req, a.CRM, a.Host, state.Field(all, nodesPart))
 	a.Status = nodestatus.New(a.Req, a.Log, a.CRM, a.Host, a.Program, state.Field(all, nodestatusPart))
 	a.Claim = claim.New(a.Req, a.Log, a.DB, a.Host, a.Launcher, a.Dir)
 	a.Settings = configure.New(a.Req, a.Conf.Settings, a.Log, a.DB, state.Field(all, configurePart))

@@ -6,6 +6,7 @@ import (
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/judge"
+	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/record"
@@ -42,6 +43,7 @@ type ActionState struct {
 	SyncrepState
 	SlotsState
 	ConfigureState
+	NodesState
 }
 
 // The parts of the state file. The aliases give the embedded fields their names.
@@ -63,6 +65,7 @@ type (
 	SyncrepState    = syncrep.State
 	SlotsState      = slots.State
 	ConfigureState  = configure.State
+	NodesState      = nodes.State
 )
 
 // The selectors of those parts, for state.Field.
@@ -83,6 +86,7 @@ func votePart(m *ActionState) *vote.State             { return &m.VoteState }
 func crashPart(m *ActionState) *crash.State           { return &m.CrashState }
 func restartPart(m *ActionState) *restart.State       { return &m.RestartState }
 func configurePart(m *ActionState) *configure.State   { return &m.ConfigureState }
+func nodesPart(m *ActionState) *nodes.State           { return &m.NodesState }
 func standbyPart(m *ActionState) *standby.State       { return &m.StandbyState }
 
 // keptByStart returns the part of the state that survives a start, a stop or a change of role.
@@ -95,6 +99,7 @@ func (m ActionState) keptByStart() ActionState {
 		ArchiveState:    m.ArchiveState.KeptByStart(),
 		SyncrepState:    m.SyncrepState.KeptByStart(),
 		ConfigureState:  m.ConfigureState,
+		NodesState:      m.NodesState,
 	}
 }
 

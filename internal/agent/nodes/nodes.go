@@ -1,0 +1,78 @@
+// Package nodes reads the cluster's topology for the agent, and remembers it between monitors.
+package nodes
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/topology"
+)
+
+// Cluster is what this package needs of Pacemaker, out of system.Cluster.
+type Cluster interface {
+	CIB(ctx context.Context) (crm.CIB, error)
+	State(ctx context.Context) (crm.State, error)
+}
+
+// Host is what this package needs of the machine, out of system.Host.
+type Host interface {
+	system.Clock
+	CIBSaved() (time.Time, error)
+}
+
+// State is this package's part of the state file.
+type State struct {
+	Topology         topology.Topology `json:"topology,omitempty"`
+	TopologyReadAt   time.Time         `json:"topologyRead,omitzero"`
+	TopologyCIBSaved time.Time         `json:"topologyCIBSaved,omitzero"` // the time of the CIB's file before that read
+}
+
+// Reader reads the topology.
+type Reader struct {
+	req   *action.Request
+	crm   Cluster
+	host  Host
+	state state.Section[State]
+}
+
+// New returns the Reader of one action.
+func New(req *action.Request, crm Cluster, host Host, state state.Section[State]) *Reader {
+	return &Reader{req: req, crm: crm, host: host, state: state}
+}
+
+// Last returns the topology that was read last, which is empty if there is none.
+func (r *Reader) Last() topology.Topology { return r.state.Get().Topology }
+
+// Recent is Read for a monitor. It starts no process unless the configuration has changed, or the last read is a minute old: a
+// rule may depend on the time, or on an attribute that is not saved.
+func (r *Reader) Recent(ctx context.Context) (topology.Topology, error) {
+	saved, _ := r.host.CIBSaved() // without that file only the age counts
+	if st := r.state.Get(); st.TopologyCIBSaved.Equal(saved) && system.Within(r.host, st.TopologyReadAt, timing.VerifyInterval) {
+		return st.Topology, nil
+	}
+	return r.Read(ctx)
+}
+
+// Read asks Pacemaker for the topology. With an error it returns Last.
+func (r *Reader) Read(ctx context.Context) (topology.Topology, error) {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	saved, _ := r.host.CIBSaved()
+	var s crm.State
+	cib, err := r.crm.CIB(ctx)
+	if err == nil && topology.NeedsState(cib, r.req.Instance) {
+		s, err = r.crm.State(ctx)
+	}
+	if err != nil {
+		return r.Last(), fmt.Errorf("the constraints and attributes of the nodes cannot be read: %w", err)
+	}
+	t := topology.Read(cib, s, r.req.Instance)
+	r.state.Update(func(st *State) { *st = State{Topology: t, TopologyReadAt: r.host.Now(), TopologyCIBSaved: saved} })
+	return t, nil
+}

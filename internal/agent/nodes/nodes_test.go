@@ -1,0 +1,56 @@
+package nodes_test
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+)
+
+type host struct {
+	system.Host
+	now, saved time.Time
+}
+
+func (h *host) Now() time.Time               { return h.now }
+func (h *host) CIBSaved() (time.Time, error) { return h.saved, nil }
+
+func TestAMonitorReadsAgainAfterAChangeOrAMinute(t *testing.T) {
+	a, cluster := agenttest.New(nil)
+	h := &host{Host: a.Host, now: time.Now()}
+	a.Host = h
+	a.Wire()
+	priorityAfter := func(value string) (int, error) {
+		var err error
+		cluster.Configuration, err = crm.ParseCIB(`<cib><configuration><nodes><node uname="b"><instance_attributes>
+			<nvpair name="pgsqld-priority" value="` + value + `"/></instance_attributes></node></nodes></configuration></cib>`)
+		require.NoError(t, err)
+		found, err := a.Nodes.Recent(t.Context())
+		return found.Node("b").Priority, err
+	}
+	expect := func(value string, want int, why string) {
+		got, err := priorityAfter(value)
+		require.NoError(t, err)
+		assert.Equal(t, want, got, why)
+	}
+	expect("1", 1, "the first read")
+	expect("2", 1, "nothing shows a change")
+	h.saved = h.now
+	expect("3", 3, "the CIB was saved")
+	h.now = h.now.Add(timing.VerifyInterval)
+	expect("4", 4, "a minute has passed")
+
+	h.saved, cluster.Failing = h.now, errors.New("no answer")
+	got, err := priorityAfter("5")
+	require.ErrorIs(t, err, cluster.Failing)
+	assert.Equal(t, 4, got, "what was read last")
+	cluster.Failing = nil
+	expect("6", 6, "a failed read is repeated")
+}
