@@ -10,6 +10,7 @@ import (
 // Types of the packages below pg that appear in the methods of Instance.
 type (
 	Conninfo = conninfo.Conninfo
+	Route    = conninfo.Route
 
 	MovedAwayError   = process.MovedAwayError
 	PostmasterStatus = process.PostmasterStatus

@@ -14,6 +14,7 @@ import (
 type Server struct {
 	Address  string
 	Timeline wal.Timeline
+	End      wal.LSN // of its WAL
 	Primary  bool
 }
 
@@ -60,5 +61,5 @@ func (i *Instance) FirstServer(ctx context.Context) (Server, error) {
 		return Server{Address: up.Address}, err
 	}
 	standby, err := conn.isStandby(ctx)
-	return Server{Address: up.Address, Timeline: end.Timeline, Primary: err == nil && !standby}, err
+	return Server{Address: up.Address, Timeline: end.Timeline, End: end.LSN, Primary: err == nil && !standby}, err
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// reloadsConninfoMajor is the first version in which a reload changes primary_conninfo.
-const reloadsConninfoMajor = 13
+// ReloadsConninfoMajor is the first version in which a reload changes primary_conninfo.
+const ReloadsConninfoMajor = 13
 
 // Conninfo returns the primary_conninfo in effect. It falls back to the configuration if the instance does not answer within
 // half the time, or if the value in effect is invalid and only a restart can replace it. Its errors never quote the value.
@@ -18,7 +18,7 @@ func (i *Instance) Conninfo(ctx context.Context) (Conninfo, error) {
 		if !IsConninfoRefused(err) {
 			return c, err
 		}
-		if major, _ := i.Version(); major >= reloadsConninfoMajor {
+		if major, _ := i.Version(); major >= ReloadsConninfoMajor {
 			return c, err
 		}
 	}

@@ -3,6 +3,8 @@ package pg
 import (
 	"context"
 	"fmt"
+
+	"pgsqlms/internal/pg/conninfo"
 )
 
 // SenderIsStandby reports whether the server at address, one of those in primary_conninfo, is itself a standby.
@@ -11,7 +13,7 @@ func (i *Instance) SenderIsStandby(ctx context.Context, address string) (bool, e
 	if err != nil {
 		return false, err
 	}
-	configs, err := i.configsOf(ctx, settings["primary_conninfo"])
+	configs, err := i.configsOf(ctx, conninfo.OfReceiver(settings["primary_conninfo"]))
 	if err != nil {
 		return false, err
 	}

@@ -56,8 +56,8 @@ func (i *Instance) replication(ctx context.Context, c Conninfo) (*Conn, error) {
 }
 
 // AskSource describes a server, and checks whether an instance with these replay and end positions could stream from it. A zero
-// end is not compared. The slot in primary_slot_name is not checked; see RewindSource.
-func (i *Instance) AskSource(ctx context.Context, c Conninfo, replayed, end wal.Position) (s Source, err error) {
+// end is not compared. slot may be empty; another one is acquired briefly.
+func (i *Instance) AskSource(ctx context.Context, c Conninfo, slot string, replayed, end wal.Position) (s Source, err error) {
 	conn, err := i.replication(ctx, c)
 	if err != nil {
 		return s, err
@@ -86,7 +86,7 @@ func (i *Instance) AskSource(ctx context.Context, c Conninfo, replayed, end wal.
 	if s.Divergence, s.Compared, err = i.divergence(ctx, conn, standbyState{replayed: replayed, end: end}, s.History, s.End.LSN); err != nil || s.Divergence != nil {
 		return s, err
 	}
-	err = conn.startReplication(ctx, "", s.History.Onward(end), s.End)
+	err = conn.startReplication(ctx, slot, s.History.Onward(end), s.End)
 	var said *pgconn.PgError
 	if errors.As(err, &said) {
 		s.Refusal, s.Cause, err = serverMessage(said), causeOf(err), nil

@@ -96,7 +96,7 @@ func (s *server) compared() (RejoinControl, Source) {
 	control, err := s.RejoinControl(s.t.Context())
 	require.NoError(s.t, err)
 	replayed, end := s.StoppedEnd(s.t.Context(), control)
-	source, err := s.AskSource(s.t.Context(), s.conninfo(), replayed, end)
+	source, err := s.AskSource(s.t.Context(), s.conninfo(), "", replayed, end)
 	require.NoError(s.t, err)
 	require.Equal(s.t, control.System, source.System)
 	require.Equal(s.t, 5*time.Minute, source.CheckpointTimeout)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/wal"
 )
 
@@ -25,6 +26,9 @@ type Status struct {
 
 	// The clients that stream from this instance, which may itself be a standby.
 	Standbys []Standby
+
+	// Route is the one in effect; zero if the role may not read primary_conninfo.
+	Route Route
 
 	// ActualAddress is the address at which it was reached, if not the configured one.
 	ActualAddress *ActualAddress
@@ -62,7 +66,7 @@ type Standby struct {
 	Replay          *wal.LSN
 }
 
-// statusSQL sends two queries in one message. It determines the role once, in the first line, because a primary's functions
+// statusSQL sends three queries in one message. It determines the role once, in the first line, because a primary's functions
 // fail on a standby and vice versa; the branch not taken is not evaluated.
 const statusSQL = `
 WITH role AS (SELECT pg_catalog.pg_is_in_recovery() AS standby)
@@ -82,7 +86,8 @@ SELECT role.standby,
 FROM role LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
 FROM pg_catalog.pg_stat_replication
-ORDER BY application_name, pid`
+ORDER BY application_name, pid;
+SELECT CASE WHEN pg_catalog.pg_has_role('pg_read_all_settings', 'usage') THEN pg_catalog.current_setting('primary_conninfo') END`
 
 const statusColumns = 13
 
@@ -95,11 +100,11 @@ func (c *Conn) Status(ctx context.Context) (Status, error) {
 	if err != nil {
 		return Status{}, err
 	}
-	if len(tables) != 2 {
-		return Status{}, fmt.Errorf("the server gave %d results to a status query, expected 2", len(tables))
+	if len(tables) != 3 || len(tables[2]) != 1 {
+		return Status{}, fmt.Errorf("the server gave %d results to a status query, expected 3", len(tables))
 	}
 	s, err := readStatusTables(tables[0], tables[1])
-	s.ActualAddress = c.actualAddress
+	s.ActualAddress, s.Route = c.actualAddress, conninfo.RouteOf(tables[2][0].text(0))
 	return s, err
 }
 

@@ -197,7 +197,7 @@ func (i Instance) CheckBinaries(ctx context.Context) error {
 }
 
 func (i Instance) AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (pg.Source, error) {
-	return ask(ctx, i, func(of *pg.Instance) (pg.Source, error) { return of.AskSource(ctx, c, replayed, end) })
+	return ask(ctx, i, func(of *pg.Instance) (pg.Source, error) { return of.AskSource(ctx, c, "", replayed, end) })
 }
 
 func (i Instance) CheckpointAt(ctx context.Context, c pg.Conninfo) error {

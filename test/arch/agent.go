@@ -33,7 +33,7 @@ var agentFloors = [][]string{
 var belowAgent = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background", "internal/pg/volumes",
-	"internal/pg/settings", "internal/topology",
+	"internal/pg/settings", "internal/pg/route", "internal/topology",
 }
 
 // mayImportInAgent returns what a package of the agent may import, and whether it has a floor.

@@ -59,10 +59,11 @@ var mayImport = map[string][]string{
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords",
 		"internal/command", "internal/pattern", "internal/pg/volumes",
 	},
+	"internal/pg/route": {"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/settings", "internal/wal"},
 	"internal/pg/settings": {
 		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/command", "internal/console",
 	},
-	"internal/pg/conninfo":   {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern"},
+	"internal/pg/conninfo":   {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern", "internal/secret"},
 	"internal/pg/process":    {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},
 	"internal/pg/walfile":    {"internal/pg/safefile", "internal/wal"},
 	"internal/pg/volumes":    {"internal/pg/safefile", "internal/command", "internal/systemd"},

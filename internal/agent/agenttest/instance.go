@@ -25,6 +25,8 @@ func (f *FakeInstance) EndsWithShutdown(ctx context.Context, end wal.Position) (
 
 func (f *FakeInstance) StandbySignal() (bool, error) { return !f.IsPrimary, nil }
 
+func (f *FakeInstance) Route(context.Context) (pg.Route, error) { return pg.Route{}, nil }
+
 func (f *FakeInstance) Control(context.Context) (pg.ControlData, error) { return pg.ControlData{}, nil }
 
 func (f *FakeInstance) ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error) {

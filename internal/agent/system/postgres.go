@@ -124,6 +124,11 @@ type Upstream interface {
 	IsPrimaryAt(ctx context.Context, c pg.Conninfo, system string) bool
 	RecordLengthAt(ctx context.Context, c pg.Conninfo, begin wal.Position) (uint32, error)
 	SenderIsStandby(ctx context.Context, address string) (bool, error)
+
+	// These are route.Read, route.Set and route.Ask. They return soon after ctx has ended, even if the storage hangs.
+	Route(ctx context.Context) (pg.Route, error)
+	SetRoute(ctx context.Context, r pg.Route) error
+	AskUpstream(ctx context.Context, r pg.Route, end wal.Position) (pg.Source, error)
 }
 
 // WALArchive covers the archiver and the files in archive_status.

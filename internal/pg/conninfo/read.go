@@ -19,7 +19,10 @@ import (
 //
 // libpq is at least as new as the server. Debian has one libpq for all versions, which may be newer and accept more. So Read
 // looks up the actual version if a libpq of the server's version would reject the string.
+//
+// The result leads to the primary, also while the WAL receiver is led to a standby; see Route.
 func (cl Client) Read(ctx context.Context, text string, major int) (Conninfo, error) {
+	text = ofPrimary(text)
 	client := cl.libpqClient(ctx)
 	client.Version = major
 	values, err := client.Read(text)

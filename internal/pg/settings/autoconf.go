@@ -57,6 +57,17 @@ func readAutoConf(c pg.Config) (autoConf, error) {
 	return autoConf(text), err
 }
 
+// ReadAutoConf returns the text of postgresql.auto.conf, which may hold a password.
+func ReadAutoConf(c pg.Config) (string, error) {
+	text, err := readAutoConf(c)
+	return string(text), err
+}
+
+// ReplaceAutoConf replaces that text, unless it has changed since it was read.
+func ReplaceAutoConf(ctx context.Context, c pg.Config, before, after string) error {
+	return replaceAutoConf(ctx, c, autoConf(before), autoConf(after))
+}
+
 // errChanged means that ALTER SYSTEM has written the file since it was read.
 var errChanged = errors.New(autoConfName + " was changed meanwhile")
 

@@ -181,6 +181,7 @@ func (c *conn) Status(ctx context.Context) (pg.Status, error) {
 	}
 	s := c.server
 	status := pg.Status{InRecovery: s.inRecovery(), SynchronousStandbyNames: s.postmaster.settings[standbyNames], Standbys: s.standbys()}
+	status.Route = s.node.route()
 	if r := s.recovery; r != nil {
 		status.Receive, status.Replay = orNull(r.received.LSN), orNull(r.replayed.end)
 		if r.isConnected() {

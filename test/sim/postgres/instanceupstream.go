@@ -51,8 +51,9 @@ func (i *instance) dialShare(ctx context.Context, name, host string, left int) (
 // dialPrimary connects to the first server that primary_conninfo accepts.
 func (i *instance) dialPrimary(ctx context.Context, name string) (s *server, address string, err error) {
 	var errs []error
-	for n, host := range i.node.hosts {
-		s, err := i.dialShare(ctx, name, host, len(i.node.hosts)-n)
+	hosts := i.node.primaryHosts()
+	for n, host := range hosts {
+		s, err := i.dialShare(ctx, name, host, len(hosts)-n)
 		if err == nil && i.node.rejectsItself(host) {
 			return nil, addressOf(host), errRejected
 		}
@@ -79,12 +80,13 @@ func (i *instance) FirstServer(ctx context.Context) (pg.Server, error) {
 	if err != nil {
 		return pg.Server{Address: address}, err
 	}
-	return pg.Server{Address: address, Timeline: s.timeline, Primary: !s.inRecovery()}, nil
+	return pg.Server{Address: address, Timeline: s.timeline, End: s.sendable(), Primary: !s.inRecovery()}, nil
 }
 
 func (i *instance) SenderIsStandby(ctx context.Context, address string) (bool, error) {
-	for n, host := range i.node.hosts {
-		if s, err := i.dialShare(ctx, "SenderIsStandby", host, len(i.node.hosts)-n); err == nil && addressOf(host) == address {
+	hosts, _ := i.node.receiverHosts()
+	for n, host := range hosts {
+		if s, err := i.dialShare(ctx, "SenderIsStandby", host, len(hosts)-n); err == nil && addressOf(host) == address {
 			if i.node.rejectsItself(host) {
 				return false, errRejected
 			}
@@ -96,7 +98,7 @@ func (i *instance) SenderIsStandby(ctx context.Context, address string) (bool, e
 
 func (i *instance) FlushedAt(ctx context.Context, c pg.Conninfo, _ string) (wal.Position, error) {
 	s, err := i.dial(ctx, "FlushedAt", c.Host())
-	for err == nil && s.inRecovery() && s.recovery.isConnected() {
+	for err == nil && s.inRecovery() && s.recovery.isConnected() && s.node.route().Upstream == "" {
 		if err = i.caller.Sleep(ctx, 25*time.Millisecond); err != nil {
 			return wal.Position{}, fmt.Errorf("its WAL receiver is still connected: %w", err)
 		}
@@ -212,7 +214,7 @@ func (i *instance) AwaitPrimary(ctx context.Context) (pg.Upstream, bool, error) 
 }
 
 func (i *instance) anyListens() bool {
-	for _, host := range i.node.hosts {
+	for _, host := range i.node.primaryHosts() {
 		if other := i.node.reach(host); other != nil && other.postmaster.listens() {
 			return true
 		}

@@ -18,6 +18,9 @@ type receiver struct {
 	from     wal.Position
 	slot     string
 
+	hosts       []string
+	onlyPrimary bool // target_session_attrs
+
 	socket *socket
 	sender *sender // nil until the server has accepted it
 
@@ -39,6 +42,7 @@ type greeting struct {
 func newReceiver(r *recovery, from wal.Position) *receiver {
 	p := r.server.postmaster
 	w := &receiver{process: r.node.fork(), recovery: r, from: from, slot: p.settings[slotName]}
+	w.hosts, w.onlyPrimary = r.node.receiverHosts()
 	p.run(func() { w.after(2*time.Millisecond, func() { w.tryHost(0) }) })
 	return w
 }
@@ -49,7 +53,7 @@ func (w *receiver) tryHost(i int) {
 	w.socket.close()
 	w.socket = nil
 	switch {
-	case i == len(w.node.hosts):
+	case i == len(w.hosts):
 		w.exit()
 	case w.node.cluster.usesHostList():
 		w.dial(i, 0, userTimeout)
@@ -59,7 +63,7 @@ func (w *receiver) tryHost(i int) {
 }
 
 func (w *receiver) dial(i int, waited, patience time.Duration) {
-	host := w.node.hosts[i]
+	host := w.hosts[i]
 	switch server := w.node.reach(host); {
 	case waited >= patience, server != nil && !server.postmaster.listens():
 		w.tryHost(i + 1)
@@ -77,7 +81,7 @@ func (w *receiver) dial(i int, waited, patience time.Duration) {
 
 // greeted checks the server, and asks for WAL.
 func (w *receiver) greeted(g greeting) {
-	if g.standby && w.node.cluster.usesHostList() { // target_session_attrs
+	if g.standby && w.onlyPrimary {
 		w.socket.onClose()
 		return
 	}

@@ -250,9 +250,9 @@ func (r *recovery) rescanTimelines() bool {
 }
 
 // reload ends a sleep, and replaces a WAL receiver whose settings have changed (StartupRereadConfig in startup.c).
-func (r *recovery) reload(slotChanged bool) {
+func (r *recovery) reload(sourceChanged bool) {
 	r.run(func() {
-		if slotChanged && r.receiver != nil {
+		if sourceChanged && r.receiver != nil {
 			r.lastFailure = time.Time{}
 			r.receiver.terminate()
 		}

@@ -87,7 +87,8 @@ func (s *server) becomePrimary() {
 func (s *server) reload(before settings) {
 	s.loadStandbyNames()
 	if s.recovery != nil {
-		s.recovery.reload(before[slotName] != s.postmaster.settings[slotName])
+		now := s.postmaster.settings
+		s.recovery.reload(before[slotName] != now[slotName] || before[primaryConninfo] != now[primaryConninfo])
 	}
 }
 

@@ -1,0 +1,82 @@
+package postgres
+
+import (
+	"context"
+	"strings"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/wal"
+	"pgsqlms/test/sim/machine"
+)
+
+const primaryConninfo = "primary_conninfo"
+
+// route returns the route that is in force, or without a postmaster the one in the files.
+func (n *node) route() pg.Route {
+	if n.postmaster != nil {
+		return conninfo.RouteOf(n.postmaster.settings[primaryConninfo])
+	}
+	return conninfo.RouteOf(n.data.autoConf[primaryConninfo])
+}
+
+// primaryHosts returns the hosts at which the node looks for the primary.
+func (n *node) primaryHosts() []string {
+	if hosts := n.route().Primary; hosts != "" {
+		return strings.Split(hosts, ",")
+	}
+	return n.hosts
+}
+
+// receiverHosts returns the hosts that a WAL receiver tries, and whether it passes over a standby.
+func (n *node) receiverHosts() (hosts []string, onlyPrimary bool) {
+	if upstream := n.route().Upstream; upstream != "" {
+		return []string{upstream}, false
+	}
+	return n.primaryHosts(), n.cluster.usesHostList()
+}
+
+func (i *instance) Route(context.Context) (pg.Route, error) {
+	return look(i, "Route", func() pg.Route { return conninfo.RouteOf(i.data.autoConf[primaryConninfo]) })
+}
+
+func (i *instance) SetRoute(ctx context.Context, r pg.Route) error {
+	value, err := r.Apply(i.data.conf[primaryConninfo], port)
+	if err != nil {
+		return err
+	}
+	if conninfo.RouteOf(i.data.autoConf[primaryConninfo]) != r {
+		if err := i.caller.Call(ctx, machine.DataIO, "WriteRoute", r.Primary+" "+r.Upstream); err != nil {
+			return err
+		}
+		if i.data.autoConf[primaryConninfo] = value; r == (pg.Route{}) {
+			delete(i.data.autoConf, primaryConninfo)
+		}
+	}
+	if err := i.caller.Call(ctx, machine.Syscall, "ReloadRoute", ""); err != nil || i.node.postmaster == nil {
+		return err
+	}
+	i.node.postmaster.reload()
+	_, _ = i.connect(ctx, "RouteInEffect")
+	return nil
+}
+
+func (i *instance) AskUpstream(ctx context.Context, r pg.Route, end wal.Position) (pg.Source, error) {
+	values, err := i.Settings(ctx, primaryConninfo, slotName)
+	if err != nil {
+		return pg.Source{}, err
+	}
+	s, err := i.dial(ctx, "AskUpstream", r.Upstream)
+	if err != nil {
+		return pg.Source{}, err
+	}
+	found := pg.Source{
+		System: systemIdentifier, Major: majorVersion, Standby: s.inRecovery(),
+		End: wal.Position{Timeline: s.timeline, LSN: s.sendable()}, History: s.data.history(s.timeline),
+	}
+	found.Divergence, found.Compared = i.data.divergence(offline(pg.WALPosition{End: end}), found.History)
+	if found.Divergence == nil {
+		found.Refusal, found.Cause = s.refuseStreaming(values[slotName], found.History.Onward(end))
+	}
+	return found, nil
+}
