@@ -35,10 +35,12 @@ func TestParametersAreThoseOfPAF(t *testing.T) {
 		{"after_crash", "auto", TypeString, false}, // nor is this
 		{"sync", "", TypeString, false},            // nor is this
 		{"sync_standbys", "", TypeString, false},
+		{"sync_outsiders", "", TypeString, false},
 		{"repair", "off", TypeString, false},
 		{"repair_attempts", "3", TypeInteger, false},
 		{"repair_keep", "2", TypeInteger, false},
 		{"slots", "false", TypeBoolean, false},
+		{"permanent_slots", "", TypeString, false},
 		{"settings", "", TypeString, false},
 	}, got)
 }

@@ -21,6 +21,8 @@ const (
 	RepairAttempts   = "repair_attempts"
 	RepairKeep       = "repair_keep"
 	Slots            = "slots"
+	PermanentSlots   = "permanent_slots"
+	SyncOutsiders    = "sync_outsiders"
 	Settings         = "settings"
 )
 
@@ -149,6 +151,16 @@ var parameters = []Parameter{
 			`the primary is alone.`,
 	},
 	{
+		Name: SyncOutsiders, Type: TypeString,
+		Short: "Standbys outside the cluster whose WAL restore_command reaches",
+		Long: `Values of application_name, separated by commas, such as barman_receive_wal. With it you declare that restore_command, ` +
+			`on every node, reaches all WAL that this standby has flushed, and exits with 1 only for a file that does not exist. ` +
+			`The last segment may have the suffix .partial: the agent asks for that name, too. ` +
+			`If an election needs the vote of such a standby, the candidate fetches that WAL instead. If it cannot, the promotion waits. ` +
+			`Name the standby in synchronous_standby_names, or in sync_standbys, too. ` +
+			`If the declaration is not true, acknowledged commits may be lost; pgsqlms check tries it.`,
+	},
+	{
 		Name: Repair, Type: TypeString, Default: RepairOff,
 		Short: "Repair a diverged or lost standby without a person: off, rewind or copy",
 		Long: `A standby that holds WAL which the primary does not have, or lacks WAL that the primary has removed, can never follow ` +
@@ -179,6 +191,14 @@ var parameters = []Parameter{
 			`max_slot_wal_keep_size limits the WAL that is kept; without it, and before PostgreSQL 13, no slot is made. ` +
 			`The agent sets primary_slot_name on each node by ALTER SYSTEM, unless you have set it. ` +
 			`The slots of a node that has left the cluster are dropped.`,
+	},
+	{
+		Name: PermanentSlots, Type: TypeString,
+		Short: "Replication slots of servers outside the cluster, kept on every node",
+		Long: `Names of slots, separated by commas, such as that of Barman. Each node has them. On the primary only their consumer ` +
+			`moves them; the standbys follow once a minute. So the consumer finds its WAL after a failover, and an old primary ` +
+			`releases WAL like any standby. It works without the parameter slots. Set max_slot_wal_keep_size, or a consumer that stays ` +
+			`away fills the disks of all nodes. If you remove a name, the standbys drop that slot, and the primary keeps it.`,
 	},
 	{
 		Name: Settings, Type: TypeString,

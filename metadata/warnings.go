@@ -48,6 +48,8 @@ var warnings = []Warning{
 		"`slots=true` needs a limit: set `max_slot_wal_keep_size` on that node, then reload. [Replication slots](cookbook.md#replication-slots)"},
 	{[]string{"the replication slots of the cluster's nodes could not be brought up to date"},
 		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. The next monitors try again"},
+	{[]string{"the permanent replication slots could not be brought up to date"},
+		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. `already exists`: a logical slot has that name"},
 	{[]string{"a standby streams by a replication slot that was invalidated, and keeps no WAL"},
 		"The standby was away beyond `max_slot_wal_keep_size`, and has caught up from the archive. Nothing to do: it has a new slot within three minutes"},
 	{[]string{"the primary refuses the slot of this standby, and primary_slot_name cannot be changed"},

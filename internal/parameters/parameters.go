@@ -29,7 +29,9 @@ type Parameters struct {
 	RepairAttempts int
 	RepairKeep     int
 	Slots          bool
-	Settings       string // as settings.Parse reads it
+	PermanentSlots []string
+	SyncOutsiders  []string // application names
+	Settings       string   // as settings.Parse reads it
 	Wrong          []Wrong
 }
 
@@ -70,6 +72,8 @@ func Read(values func(name string) string) Parameters {
 	p.RepairAttempts = p.count(metadata.RepairAttempts, get(metadata.RepairAttempts))
 	p.RepairKeep = p.count(metadata.RepairKeep, get(metadata.RepairKeep))
 	p.Slots = p.flag(metadata.Slots, get(metadata.Slots))
+	p.PermanentSlots = p.names(metadata.PermanentSlots, get(metadata.PermanentSlots), isPermanentSlot)
+	p.SyncOutsiders = p.names(metadata.SyncOutsiders, get(metadata.SyncOutsiders), isOutsider)
 	return p
 }
 

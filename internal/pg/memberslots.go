@@ -52,6 +52,7 @@ type MemberSlots struct {
 	Redo   wal.LSN // from where the instance would replay after a crash: a new slot keeps WAL from there
 	Used   string  // primary_slot_name
 	ByName map[string]MemberSlotState
+	Others map[string]MemberSlotState // the physical slots that are not those of members
 }
 
 // MemberSlotState is the state of one of the agent's slots.
@@ -107,9 +108,11 @@ func (c *Conn) MemberSlots(ctx context.Context) (m MemberSlots, err error) {
 		return m, fmt.Errorf("the next transaction ID: %w", err)
 	}
 	m = MemberSlots{Limit: r.text(0), Redo: orZero(redo), Used: r.text(2), ByName: map[string]MemberSlotState{}}
+	m.Others = map[string]MemberSlotState{}
 	for _, r := range tables[1] {
-		if !IsMemberSlot(r.text(0)) {
-			continue
+		into := m.Others
+		if IsMemberSlot(r.text(0)) {
+			into = m.ByName
 		}
 		restart, err := r.lsn(3)
 		if err != nil {
@@ -119,7 +122,7 @@ func (c *Conn) MemberSlots(ctx context.Context) (m MemberSlots, err error) {
 		if err != nil {
 			return m, fmt.Errorf("catalog_xmin: %w", err)
 		}
-		m.ByName[r.text(0)] = MemberSlotState{
+		into[r.text(0)] = MemberSlotState{
 			Active: r.bool(1), Lost: r.bool(2), Restart: orZero(restart), Rows: r.bool(4), CatalogXmin: withEpoch(catalog, next),
 		}
 	}

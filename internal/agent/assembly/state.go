@@ -98,6 +98,7 @@ func (m ActionState) keptByStart() ActionState {
 		RestartState:    m.RestartState.KeptByStart(),
 		ArchiveState:    m.ArchiveState.KeptByStart(),
 		SyncrepState:    m.SyncrepState.KeptByStart(),
+		SlotsState:      m.SlotsState.KeptByStart(),
 		ConfigureState:  m.ConfigureState,
 		NodesState:      m.NodesState,
 	}

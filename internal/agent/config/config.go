@@ -72,6 +72,8 @@ var wrongParameters = map[string]ocf.Reason{
 	metadata.Repair:         reason.Repair,
 	metadata.RepairAttempts: reason.RepairAttempts,
 	metadata.RepairKeep:     reason.RepairKeep,
+	metadata.PermanentSlots: reason.PermanentSlots,
+	metadata.SyncOutsiders:  reason.SyncOutsiders,
 	metadata.Slots:          reason.Slots,
 }
 

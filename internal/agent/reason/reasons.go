@@ -69,6 +69,16 @@ var (
 		Text: wrongValue(metadata.Slots),
 		Help: "set slots to true, or leave it out",
 	})
+	PermanentSlots = register(ocf.Reason{
+		Name: "permanent-slots", Code: ocf.ErrConfigured,
+		Text: wrongValue(metadata.PermanentSlots),
+		Help: "set permanent_slots to names such as barman, or leave it out",
+	})
+	SyncOutsiders = register(ocf.Reason{
+		Name: "sync-outsiders", Code: ocf.ErrConfigured,
+		Text: wrongValue(metadata.SyncOutsiders),
+		Help: "set sync_outsiders to names such as barman_receive_wal, or leave it out",
+	})
 	Path = register(ocf.Reason{
 		Name: "path", Code: ocf.ErrArgs,
 		Text: "parameter %s: found %q, expected an absolute path",

@@ -2,6 +2,7 @@ package slots
 
 import (
 	"context"
+	"time"
 
 	"pgsqlms/internal/pg"
 )
@@ -12,4 +13,9 @@ func (sl *Manager) CheckNow(ctx context.Context, status pg.Status) error {
 		return sl.withSlots(ctx, sl.standbyTask)
 	}
 	return sl.withSlots(ctx, sl.primaryTask(status))
+}
+
+// MakeDue has the next monitor check the permanent slots.
+func (sl *Manager) MakeDue() {
+	sl.state.Update(func(st *State) { st.Permanent.CheckedAt = time.Time{} })
 }

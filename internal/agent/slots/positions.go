@@ -31,7 +31,8 @@ func (p positions) String() string {
 	return strings.Join(words, " ")
 }
 
-func parsePositions(text string) (p positions, err error) {
+// parsePositions parses what String returns. valid says which names may occur.
+func parsePositions(text string, valid func(name string) bool) (p positions, err error) {
 	first, rest, _ := strings.Cut(text, " ")
 	if p.timeline, err = wal.ParseTimeline(first); err != nil {
 		return p, err
@@ -39,8 +40,8 @@ func parsePositions(text string) (p positions, err error) {
 	p.from = map[string]wal.LSN{}
 	for _, word := range strings.Fields(rest) {
 		name, at, _ := strings.Cut(word, "=")
-		if !pg.IsMemberSlot(name) {
-			return p, fmt.Errorf("%q is no slot of a member", name)
+		if !valid(name) {
+			return p, fmt.Errorf("%q is no such slot", name)
 		}
 		if p.from[name], err = wal.ParseLSN(at); err != nil {
 			return p, err
@@ -62,11 +63,16 @@ func (sl *Manager) publish(ctx context.Context, self string, p positions) error 
 	return nil
 }
 
-// readPositions returns the positions of the primary with the highest timeline.
-func (sl *Manager) readPositions(ctx context.Context) (last positions, err error) {
-	values, err := sl.crm.PrivateOfAll(ctx, sl.req.Attribute(attrSlots))
+// readPositions returns the positions of the members' slots.
+func (sl *Manager) readPositions(ctx context.Context) (positions, error) {
+	return sl.readLatest(ctx, attrSlots, pg.IsMemberSlot)
+}
+
+// readLatest returns the positions that the primary with the highest timeline has published in an attribute.
+func (sl *Manager) readLatest(ctx context.Context, attribute string, valid func(name string) bool) (last positions, err error) {
+	values, err := sl.crm.PrivateOfAll(ctx, sl.req.Attribute(attribute))
 	for node, text := range values {
-		p, err := parsePositions(text)
+		p, err := parsePositions(text, valid)
 		if err != nil {
 			return last, fmt.Errorf("the slots of %s: %w", node, err)
 		}

@@ -12,11 +12,11 @@ import (
 func TestPositions(t *testing.T) {
 	p := positions{timeline: 3, from: map[string]wal.LSN{"pgsqlms_n2": 0x5000060, "pgsqlms_n1": 0x5000028}}
 	require.Equal(t, "3 pgsqlms_n1=0/5000028 pgsqlms_n2=0/5000060", p.String())
-	read, err := parsePositions(p.String())
+	read, err := parsePositions(p.String(), pg.IsMemberSlot)
 	require.NoError(t, err)
 	require.Equal(t, p, read)
 	for _, text := range []string{"", "x", "3 mine=0/1", "3 pgsqlms_n1", "3 pgsqlms_n1=x"} {
-		_, err := parsePositions(text)
+		_, err := parsePositions(text, pg.IsMemberSlot)
 		require.Error(t, err, text)
 	}
 }

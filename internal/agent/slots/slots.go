@@ -59,15 +59,21 @@ type State struct {
 	SlotsRefusedLimit string    `json:"slotsRefused,omitempty"` // the max_slot_wal_keep_size because of which no slot was created
 
 	SlotManaged managed.Value `json:"slotManaged,omitzero"` // the primary_slot_name that the agent has set
+
+	Permanent PermanentState `json:"permanentSlots,omitzero"`
 }
 
 // MonitorPrimary maintains a primary's slots and publishes their positions, if a check is due.
 func (sl *Manager) MonitorPrimary(ctx context.Context, status pg.Status) {
 	sl.monitor(ctx, sl.primaryTask(status))
+	sl.monitorPermanent(ctx, sl.permanentOnPrimary(status.Current.Timeline))
 }
 
 // MonitorStandby makes a streaming standby's slots follow the primary's, if a check is due.
-func (sl *Manager) MonitorStandby(ctx context.Context) { sl.monitor(ctx, sl.standbyTask) }
+func (sl *Manager) MonitorStandby(ctx context.Context) {
+	sl.monitor(ctx, sl.standbyTask)
+	sl.monitorPermanent(ctx, sl.permanentOnStandby)
+}
 
 // monitor runs a task if a check is due. An error is only logged.
 func (sl *Manager) monitor(ctx context.Context, run task) {
@@ -100,8 +106,16 @@ func (sl *Manager) isDue() bool {
 // task is work on the slots of this node's instance.
 type task = func(context.Context, *session) error
 
-// withSlots connects to the instance, reads its slots, and runs a task.
+// withSlots runs a task on the members' slots.
 func (sl *Manager) withSlots(ctx context.Context, run task) error {
+	return sl.withSession(ctx, func(ctx context.Context, ss *session) error {
+		ss.noteLimit()
+		return run(ctx, ss)
+	})
+}
+
+// withSession connects to the instance, reads its slots, and runs a task.
+func (sl *Manager) withSession(ctx context.Context, run task) error {
 	self, err := sl.req.NodeName(ctx)
 	if err != nil {
 		return err
@@ -115,6 +129,5 @@ func (sl *Manager) withSlots(ctx context.Context, run task) error {
 	if ss.slots, err = conn.MemberSlots(ctx); err != nil {
 		return err
 	}
-	ss.noteLimit()
 	return run(ctx, ss)
 }

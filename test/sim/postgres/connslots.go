@@ -21,10 +21,14 @@ func (c *conn) MemberSlots(ctx context.Context) (pg.MemberSlots, error) {
 	s := c.server
 	found := pg.MemberSlots{
 		Limit: fmt.Sprintf("%dMB", s.node.cluster.config.SlotLimit>>20), Redo: s.data.checkpoint.begin,
-		Used: s.postmaster.settings[slotName], ByName: map[string]pg.MemberSlotState{},
+		Used: s.postmaster.settings[slotName], ByName: map[string]pg.MemberSlotState{}, Others: map[string]pg.MemberSlotState{},
 	}
 	for name, slot := range s.data.slots {
-		found.ByName[name] = pg.MemberSlotState{Active: slot.active(), Lost: slot.restart == 0, Restart: slot.restart}
+		into := found.Others
+		if pg.IsMemberSlot(name) {
+			into = found.ByName
+		}
+		into[name] = pg.MemberSlotState{Active: slot.active(), Lost: slot.restart == 0, Restart: slot.restart}
 	}
 	return found, nil
 }

@@ -1,0 +1,125 @@
+package slots
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
+)
+
+// A permanent slot belongs to a consumer outside the cluster, such as Barman. On the primary only that consumer moves it. The
+// standbys advance their copies to where the primary's was, so the next primary still has all WAL that the consumer lacks.
+
+// attrPermanent is the private attribute with the positions of the primary's permanent slots. An older agent would refuse
+// them in attrSlots.
+const attrPermanent = "permanent-slots"
+
+// PermanentState is what the last check of the permanent slots found.
+type PermanentState struct {
+	CheckedAt time.Time `json:"checkedAt,omitzero"`
+	CheckSoon bool      `json:"checkSoon,omitempty"` // the primary had published no position for a slot, or the check failed
+
+	// Names are the slots that the parameter names or has named. A standby drops those that it no longer names.
+	Names []string `json:"names,omitempty"`
+}
+
+// KeptByStart returns what still holds after the instance was stopped, started or promoted.
+func (s State) KeptByStart() State { return State{Permanent: PermanentState{Names: s.Permanent.Names}} }
+
+// monitorPermanent runs a task on the permanent slots if a check is due. An error is only logged.
+func (sl *Manager) monitorPermanent(ctx context.Context, run task) {
+	last, pause := sl.state.Get().Permanent, checkInterval
+	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(last.Names, sl.conf.PermanentSlots))))
+	if last.CheckSoon {
+		pause = retryInterval
+	}
+	if len(names) == 0 || !sl.req.Recurring() || slices.Equal(names, last.Names) && system.Within(sl.host, last.CheckedAt, pause) {
+		return
+	}
+	sl.state.Update(func(st *State) { st.Permanent = PermanentState{CheckedAt: sl.host.Now(), Names: names} })
+	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
+	defer cancel()
+	if err := sl.withPermanentSlots(ctx, run); err != nil {
+		sl.state.Update(func(st *State) { st.Permanent.CheckSoon = true })
+		sl.log.Warnf("the permanent replication slots could not be brought up to date: %v", err)
+	}
+}
+
+// withPermanentSlots is withSlots for a session that sees only the permanent slots.
+func (sl *Manager) withPermanentSlots(ctx context.Context, run task) error {
+	return sl.withSession(ctx, func(ctx context.Context, ss *session) error {
+		ss.slots.ByName = map[string]pg.MemberSlotState{}
+		for _, name := range sl.state.Get().Permanent.Names {
+			if slot, exists := ss.slots.Others[name]; exists {
+				slot.Lost = slot.Lost || slot.Restart == 0 // it was never used: it keeps nothing, and cannot be advanced
+				ss.slots.ByName[name] = slot
+			}
+		}
+		return run(ctx, ss)
+	})
+}
+
+// permanentOnPrimary creates the slots that are missing or lost, and publishes the positions. It advances none.
+func (sl *Manager) permanentOnPrimary(timeline wal.Timeline) task {
+	return func(ctx context.Context, ss *session) (err error) {
+		p := positions{timeline: timeline, from: map[string]wal.LSN{}}
+		for _, name := range sl.conf.PermanentSlots {
+			if failed := ss.keepOne(ctx, name, 0); failed != nil {
+				err = errors.Join(err, fmt.Errorf("%s: %w", name, failed))
+			}
+		}
+		now, failed := ss.conn.MemberSlots(ctx)
+		if failed != nil {
+			return errors.Join(err, failed)
+		}
+		for _, name := range sl.conf.PermanentSlots {
+			if slot := now.Others[name]; !slot.Lost && slot.Restart != 0 {
+				p.from[name] = slot.Restart
+			}
+		}
+		return errors.Join(err, sl.crm.SetPrivate(ctx, ss.self, sl.req.Attribute(attrPermanent), p.String()))
+	}
+}
+
+// permanentOnStandby creates the slots, advances them to the primary's positions, and drops those that are no longer wanted.
+func (sl *Manager) permanentOnStandby(ctx context.Context, ss *session) error {
+	latest, err := sl.readLatest(ctx, attrPermanent, pg.IsSlotName)
+	ss.releaseXmin(ctx, func(string) bool { return false }) // left from this node's time as the primary
+	for _, name := range sl.conf.PermanentSlots {
+		if latest.from[name] == 0 {
+			sl.state.Update(func(st *State) { st.Permanent.CheckSoon = true })
+		}
+		if failed := ss.keepOne(ctx, name, latest.from[name]); failed != nil {
+			err = errors.Join(err, fmt.Errorf("%s: %w", name, failed))
+		}
+	}
+	if sl.conf.IsWrong(metadata.PermanentSlots) { // a name may be misspelled
+		return err
+	}
+	return errors.Join(err, ss.dropUnnamed(ctx))
+}
+
+// dropUnnamed drops the copies of slots that have left the parameter, because nothing would advance them.
+func (ss *session) dropUnnamed(ctx context.Context) error {
+	sl := ss.sl
+	for _, name := range action.Without(sl.state.Get().Permanent.Names, sl.conf.PermanentSlots...) {
+		if slot, exists := ss.slots.ByName[name]; slot.Active {
+			continue
+		} else if exists {
+			sl.log.Infof("replication slot %s is dropped: %s no longer names it", name, metadata.PermanentSlots)
+			if err := ss.conn.DropSlot(ctx, name); err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+		}
+		sl.state.Update(func(st *State) { st.Permanent.Names = action.Without(st.Permanent.Names, name) })
+	}
+	return nil
+}
