@@ -27,7 +27,7 @@ type Condition struct {
 // groups returns all conditions, in the order in which status shows them.
 func groups() [][]Condition {
 	return [][]Condition{endpointConditions, clusterConditions, primaryConditions, renamedConditions, nodeConditions, followerConditions, pastConditions, constraintConditions,
-		moveConditions, rejoinConditions, parameterConditions, slotConditions, listConditions, conninfoConditions, settingConditions, unansweredConditions, setupConditions}
+		moveConditions, rejoinConditions, parameterConditions, slotConditions, logicalConditions, listConditions, conninfoConditions, settingConditions, unansweredConditions, setupConditions}
 }
 
 // Codes returns the codes of all conditions that the given commands list, in order.

@@ -329,7 +329,9 @@ var examples = map[Code]func(*cluster){
 	DrawsPrimary: func(f *cluster) {
 		f.CIB.Locations = []crm.Location{{ID: "x", Resource: "pgsql-vip", Node: "n3", Score: crm.Infinity}}
 	},
-	"slots-refused": func(f *cluster) { f.Resource.Params["slots"] = "true" },
+	"logical-slot-will-be-lost": func(f *cluster) { f.hasSlots("n1", pg.Slot{Name: "cdc", Logical: true}) },
+	slotLeftBehind:              func(f *cluster) { f.hasSlots("n3", pg.Slot{Name: "cdc", Logical: true}) },
+	"slots-refused":             func(f *cluster) { f.Resource.Params["slots"] = "true" },
 	listFixed: func(f *cluster) {
 		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "strict", "-c synchronous_standby_names=n1"
 	},

@@ -28,6 +28,8 @@ type restartPlan struct {
 	Instances []instanceRestart  `json:"instances"` // in the order of their restarts
 	Steps     []string           `json:"steps"`
 
+	LostSlots diagnosis.LostSlots `json:"lost_logical_slots,omitempty"` // by the switchover, for each standby that may be its target
+
 	along []string // the resources that are colocated with the primary
 }
 
@@ -83,6 +85,7 @@ func planRestart(f survey.RestartFacts, o restartOptions) restartPlan {
 	}
 	in.conditions()
 	p.checkOtherTargets()
+	p.findLostSlots()
 	p.plan.Checks = append(in.Checks.InOrder(switchoverChecks), p.plan.Checks...)
 	p.plan.Refused = p.plan.Checks.Count(diagnosis.LevelError) > 0
 	p.plan.Done = !p.plan.Refused && len(p.plan.Instances) == 0
@@ -286,5 +289,5 @@ func (p restartPlan) changedFrom(agreed restartPlan) string {
 	case !slices.Equal(slices.Sorted(slices.Values(nodes(p))), slices.Sorted(slices.Values(nodes(agreed)))):
 		return fmt.Sprintf("when you were asked, a restart of %s was needed, and now of %s", console.OrNone(nodes(agreed)), console.OrNone(nodes(p)))
 	}
-	return ""
+	return slotsLostSincePrompt(p.LostSlots, agreed.LostSlots)
 }

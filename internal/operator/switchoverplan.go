@@ -19,15 +19,16 @@ import (
 
 // switchoverPlan says what a switchover would do, and whether the checks allow it.
 type switchoverPlan struct {
-	From      string             `json:"from,omitempty"`
-	Target    string             `json:"target,omitempty"`
-	Checks    diagnosis.Findings `json:"checks"`
-	Refused   bool               `json:"refused"`
-	Done      bool               `json:"nothing_to_do"` // the target is the primary already
-	Followers []string           `json:"followers"`     // what moves along, such as a virtual IP
-	Steps     []string           `json:"steps"`
-	Command   string             `json:"command"`
-	Bound     time.Duration      `json:"-"`
+	From      string              `json:"from,omitempty"`
+	Target    string              `json:"target,omitempty"`
+	Checks    diagnosis.Findings  `json:"checks"`
+	Refused   bool                `json:"refused"`
+	Done      bool                `json:"nothing_to_do"`                // the target is the primary already
+	Followers []string            `json:"followers"`                    // what moves along, such as a virtual IP
+	LostSlots diagnosis.LostSlots `json:"lost_logical_slots,omitempty"` // whose consumers cannot go on at the target
+	Steps     []string            `json:"steps"`
+	Command   string              `json:"command"`
+	Bound     time.Duration       `json:"-"`
 
 	lifetime time.Duration // of the constraint, by this node's clock
 	pools    []*pool.Pool  // to be paused during the switchover
@@ -50,6 +51,7 @@ func planSwitchover(f survey.Survey, target string) switchoverPlan {
 	if p.Live() && !slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool { return f.Check == "constraints" }) {
 		p.Checks.Add("constraints", "", true, "", "none in the way", "", "")
 	}
+	p.LostSlots = d.SlotsLostBy(p.From, p.Target)
 	p.Checks = p.Checks.InOrder(switchoverChecks)
 	if p.Refused = p.Checks.Count(diagnosis.LevelError) > 0; p.Refused {
 		return p.switchoverPlan
@@ -202,5 +204,5 @@ func (p switchoverPlan) changedFrom(agreed switchoverPlan) string {
 	if p.From != agreed.From {
 		return fmt.Sprintf("the primary was %s when you were asked, and is %s now", agreed.From, console.OrUnknown(p.From, true))
 	}
-	return errorsSincePrompt(p.Checks)
+	return cmp.Or(errorsSincePrompt(p.Checks), slotsLostSincePrompt(p.LostSlots, agreed.LostSlots))
 }

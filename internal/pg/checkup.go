@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"pgsqlms/internal/wal"
 )
 
 // Checkup is the part of an instance's configuration and state that decides whether replication and failover work.
@@ -43,7 +45,8 @@ type Slot struct {
 	Status   string // see slotStatusSQL: reserved, extended, unreserved, lost; empty before PostgreSQL 13, and where it keeps none
 	Reason   string // invalidation_reason; empty before PostgreSQL 17, and where it is valid
 
-	Temporary bool // it ends with its session
+	Temporary bool    // it ends with its session; a Synced one is not ready for use yet
+	Confirmed wal.LSN // how far the consumer of a logical slot has read
 }
 
 // SlotRemoved is the Reason of a slot that was invalidated because the server has removed its WAL.
@@ -68,7 +71,7 @@ SELECT slot_name, active, pg_catalog.pg_wal_lsn_diff(
     CASE WHEN pg_catalog.pg_is_in_recovery() THEN pg_catalog.pg_last_wal_replay_lsn() ELSE pg_catalog.pg_current_wal_lsn() END, restart_lsn),
   ` + slotStatusSQL + `, slot_type = 'logical', (pg_catalog.to_jsonb(s) ->> 'synced')::pg_catalog.bool,
   pg_catalog.to_jsonb(s) ->> 'invalidation_reason',
-  (pg_catalog.to_jsonb(s) ->> 'failover')::pg_catalog.bool, temporary
+  (pg_catalog.to_jsonb(s) ->> 'failover')::pg_catalog.bool, temporary, confirmed_flush_lsn
 FROM pg_catalog.pg_replication_slots s ORDER BY slot_name`
 
 const checkupSQL = `
@@ -129,6 +132,7 @@ func readSlots(rows []row) (all []Slot) {
 		if n, err := strconv.ParseInt(r.text(2), 10, 64); err == nil && n > 0 {
 			s.Retained = uint64(n)
 		}
+		s.Confirmed, _ = wal.ParseLSN(r.text(9)) // NULL for a physical slot
 		all = append(all, s)
 	}
 	return all

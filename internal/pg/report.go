@@ -49,6 +49,7 @@ type Report struct {
 	Standbys                []StandbyReport // who streams from this instance
 
 	SlotLimit string // max_slot_wal_keep_size, as in 10GB; -1 for none, empty before PostgreSQL 13
+	Slots     []Slot
 
 	Archived *time.Duration        // time since it last archived a WAL file; nil if it does not archive or has not yet
 	Backlog  probe.Result[Backlog] // of a primary's archiver
@@ -127,7 +128,7 @@ SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, repl
        pg_catalog.host(client_addr),
        extract(epoch FROM write_lag), extract(epoch FROM flush_lag), extract(epoch FROM replay_lag)
 FROM pg_catalog.pg_stat_replication
-ORDER BY application_name, pid`
+ORDER BY application_name, pid;` + slotsSQL
 
 const (
 	reportColumns        = 26
@@ -143,10 +144,11 @@ func (c *Conn) Report(ctx context.Context) (Report, error) {
 	if err != nil {
 		return Report{}, err
 	}
-	if len(tables) != 2 {
-		return Report{}, fmt.Errorf("the server gave %d results to a report query, expected 2", len(tables))
+	if len(tables) != 3 {
+		return Report{}, fmt.Errorf("the server gave %d results to a report query, expected 3", len(tables))
 	}
 	p, err := readReport(tables[0], tables[1])
+	p.Slots = readSlots(tables[2])
 	if err == nil && !p.InRecovery {
 		p.Backlog = probe.Of(c.backlog(ctx))
 	}

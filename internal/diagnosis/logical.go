@@ -1,0 +1,159 @@
+package diagnosis
+
+import (
+	"slices"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/past"
+	"pgsqlms/internal/pg"
+)
+
+const (
+	logicalCheck = "logical slots"
+
+	slotLeftBehind Code = "logical-slot-left-behind"
+)
+
+// logicalConditions concern the logical slots that a change of the primary loses, before and after it.
+var logicalConditions = []Condition{
+	{Code: "logical-slot-will-be-lost", Check: logicalCheck, Level: LevelWarning, Blocks: warnsSwitchover,
+		Find: ofMove(func(d *Diagnosis, s *Switchover) (found []Case) {
+			for _, lost := range d.SlotsLostBy(s.From, s.Target) {
+				found = append(found, Case{Finding: lost.Finding()})
+			}
+			return found
+		})},
+	{Code: slotLeftBehind, Check: logicalCheck, Level: LevelWarning, Shown: InStatus, OfNode: (*Diagnosis).slotsLeftBehind},
+}
+
+// LostSlot is a logical slot of the primary by which its consumer cannot go on after a switchover.
+type LostSlot struct {
+	Slot   string   `json:"slot"`
+	Target string   `json:"target"` // the standby that lacks it
+	Reason SlotLoss `json:"reason"` // `version`, `no failover`, `no copy`, `not ready`, `unknown`
+}
+
+// LostSlots is a list of such slots.
+type LostSlots []LostSlot
+
+// Has reports whether the list names a slot.
+func (l LostSlots) Has(slot string) bool {
+	return slices.ContainsFunc(l, func(lost LostSlot) bool { return lost.Slot == slot })
+}
+
+// SlotLoss says why a standby lacks a logical slot.
+type SlotLoss string
+
+const (
+	lossVersion    SlotLoss = "version"
+	lossNoFailover SlotLoss = "no failover"
+	lossNoCopy     SlotLoss = "no copy"
+	lossNotReady   SlotLoss = "not ready"
+	lossUnknown    SlotLoss = "unknown"
+)
+
+// lossTexts has the explanation and the remedy of each loss.
+var lossTexts = map[SlotLoss]struct{ why, todo string }{
+	lossVersion:    {"PostgreSQL before 17 copies no slots", "stop the writes and let its consumer catch up first; afterwards make the slot anew on the new primary"},
+	lossNoFailover: {"it was made without failover=true", "on the subscriber, while the subscription is disabled: alter subscription NAME set (failover = true)"},
+	lossNoCopy:     {"that node has no valid copy of it", "pgsqlms check, which says what the standby lacks"},
+	lossNotReady:   {"the copy on that node is not ready yet", "run the command again when the consumer has read some more"},
+	lossUnknown:    {"that node has not said whether it has a copy", "pgsqlms status"},
+}
+
+// Finding returns the warning that a plan shows.
+func (l LostSlot) Finding() Finding {
+	verb, text := " is lost", lossTexts[l.Reason]
+	if l.Reason == lossUnknown {
+		verb = " may be lost"
+	}
+	return Finding{
+		Check: logicalCheck, Level: LevelWarning, Found: "logical slot " + l.Slot + verb + " when " + l.Target + " becomes the primary: " + text.why,
+		Expected: "a synchronized copy: without one, its consumer receives nothing more", ToDo: text.todo,
+	}
+}
+
+// SlotsLostBy returns the logical slots that a switchover between two nodes loses. It leaves out those that are invalid already,
+// and temporary ones, which end with their sessions anyway.
+func (d *Diagnosis) SlotsLostBy(from, target string) (lost LostSlots) {
+	primary := d.ReportOf(from)
+	if primary == nil || target == "" {
+		return nil
+	}
+	for _, slot := range primary.Slots {
+		if !slot.Logical || slot.Temporary || slot.Lost() {
+			continue
+		}
+		if why := lossOf(slot, pg.Major(primary.Version), d.ReportOf(target)); why != "" {
+			lost = append(lost, LostSlot{Slot: slot.Name, Target: target, Reason: why})
+		}
+	}
+	return lost
+}
+
+// lossOf returns why a standby lacks a slot of the primary, or "" if it has a copy that is ready (PostgreSQL, "Logical
+// Replication Failover").
+func lossOf(slot pg.Slot, major int, standby *pg.Report) SlotLoss {
+	switch {
+	case major < pg.SlotSyncMajor:
+		return lossVersion
+	case !slot.Failover:
+		return lossNoFailover
+	case standby == nil:
+		return lossUnknown
+	}
+	switch n := slices.IndexFunc(standby.Slots, func(s pg.Slot) bool { return s.Name == slot.Name && s.Synced && !s.Lost() }); {
+	case n < 0:
+		return lossNoCopy
+	case standby.Slots[n].Temporary:
+		return lossNotReady
+	}
+	return ""
+}
+
+// standbyDecodingMajor is the first version in which a logical slot can be made and read on a standby.
+const standbyDecodingMajor = 16
+
+// slotsLeftBehind reports the logical slots that a standby still has from its time as the primary. Without a primary it
+// reports none, because this node may be promoted again.
+func (d *Diagnosis) slotsLeftBehind(v *Node) (found []Case) {
+	if !v.hasAnswered() || !v.report.InRecovery || d.Primary == "" || d.Primary == v.Name {
+		return nil
+	}
+	for _, slot := range v.report.Slots {
+		if d.isLeftBehind(v, slot) {
+			found = append(found, report("logical slot "+slot.Name+" is left from when this node was the primary: "+d.costOf(slot, v.report.SlotLimit),
+				"no slot that nobody reads", dropSlot(d.Resource, v.Name, slot.Name))...)
+		}
+	}
+	return found
+}
+
+// isLeftBehind tells such a slot from a synchronized copy, and from one that was made on the standby. The latter cannot have
+// failover=true (ReplicationSlotCreate in slot.c), and is past the place where the node gave up the role.
+func (d *Diagnosis) isLeftBehind(v *Node, slot pg.Slot) bool {
+	switch {
+	case !slot.Logical || slot.Synced || slot.Active || slot.Temporary:
+		return false
+	case slot.Failover || pg.Major(v.report.Version) < standbyDecodingMajor:
+		return true
+	}
+	return slices.ContainsFunc(d.ClusterSources().Promotions(), func(p past.Promotion) bool {
+		return p.From == v.Name && p.To != v.Name && slot.Confirmed <= p.Parent.End
+	})
+}
+
+// costOf describes the harm of a slot that was left behind. limit is the node's max_slot_wal_keep_size.
+func (d *Diagnosis) costOf(slot pg.Slot, limit string) string {
+	cost := "it keeps " + console.Bytes(slot.Retained) + " of WAL, and more until the disk is full"
+	switch {
+	case slot.Lost():
+		cost = "it is invalid, and takes up one of max_replication_slots"
+	case pg.SlotsBounded(limit):
+		cost = "it keeps " + console.Bytes(slot.Retained) + " of WAL, and more up to " + limit
+	}
+	if d.upstream != nil && slices.ContainsFunc(d.upstream.Slots, func(s pg.Slot) bool { return s.Name == slot.Name && s.Failover }) {
+		cost += "; this node cannot copy the primary's slot of that name"
+	}
+	return cost
+}

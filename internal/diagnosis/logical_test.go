@@ -1,0 +1,92 @@
+package diagnosis
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/survey"
+	"pgsqlms/internal/wal"
+)
+
+// hasSlots gives the instance of n1 or n3 these slots.
+func (f *cluster) hasSlots(node string, slots ...pg.Slot) {
+	answer := f.Others[node]
+	answer.Report.Slots = slots
+	f.Others[node] = answer
+}
+
+// runs gives the instances of n1 and n3 a version.
+func (f *cluster) runs(version string) {
+	for node, answer := range f.Others {
+		answer.Report.Version = version
+		f.Others[node] = answer
+	}
+}
+
+func TestSlotsLostByASwitchover(t *testing.T) {
+	slot := pg.Slot{Name: "cdc", Logical: true, Failover: true}
+	for name, c := range map[string]struct {
+		version          string
+		primary, standby pg.Slot
+		want             SlotLoss
+	}{
+		"before 17":           {"16.4", pg.Slot{Name: "cdc", Logical: true}, pg.Slot{}, lossVersion},
+		"without failover":    {"17.2", pg.Slot{Name: "cdc", Logical: true}, pg.Slot{}, lossNoFailover},
+		"another slot's copy": {"17.2", slot, pg.Slot{Name: "other", Synced: true}, lossNoCopy},
+		"a slot in the way":   {"17.2", slot, slot, lossNoCopy},
+		"an invalid copy":     {"17.2", slot, pg.Slot{Name: "cdc", Synced: true, Status: pg.SlotLost}, lossNoCopy},
+		"a temporary copy":    {"17.2", slot, pg.Slot{Name: "cdc", Synced: true, Temporary: true}, lossNotReady},
+		"a copy":              {"17.2", slot, pg.Slot{Name: "cdc", Synced: true}, ""},
+		"a physical slot":     {"15.6", pg.Slot{Name: "cdc"}, pg.Slot{}, ""},
+		"a temporary slot":    {"15.6", pg.Slot{Name: "cdc", Logical: true, Temporary: true}, pg.Slot{}, ""},
+		"an invalid slot":     {"15.6", pg.Slot{Name: "cdc", Logical: true, Status: pg.SlotLost}, pg.Slot{}, ""},
+	} {
+		f := healthy(t)
+		f.runs(c.version)
+		f.hasSlots("n1", c.primary)
+		f.hasSlots("n3", c.standby)
+		var want LostSlots
+		if c.want != "" {
+			want = LostSlots{{"cdc", "n3", c.want}}
+		}
+		assert.Equal(t, want, Of(f.Survey).SlotsLostBy("n1", "n3"), name)
+	}
+
+	f := healthy(t)
+	f.runs("17.2")
+	f.hasSlots("n1", slot)
+	f.Others["n3"] = survey.Answer{Err: survey.ErrNotAsked}
+	assert.Equal(t, LostSlots{{"cdc", "n3", lossUnknown}}, Of(f.Survey).SlotsLostBy("n1", "n3"))
+}
+
+func TestSlotLeftBehind(t *testing.T) {
+	const fork = 0x1000000
+	for name, c := range map[string]struct {
+		version, former string
+		slot            pg.Slot
+		want            bool
+	}{
+		"before 16":                 {"15.6", "n2", pg.Slot{Logical: true, Confirmed: fork}, true},
+		"a physical slot":           {"15.6", "n3", pg.Slot{}, false},
+		"on the former primary":     {"16.4", "n3", pg.Slot{Logical: true, Confirmed: fork}, true},
+		"made or read there since":  {"16.4", "n3", pg.Slot{Logical: true, Confirmed: fork + 1}, false},
+		"in use":                    {"16.4", "n3", pg.Slot{Logical: true, Confirmed: fork, Active: true}, false},
+		"on another standby":        {"16.4", "n2", pg.Slot{Logical: true, Confirmed: fork}, false},
+		"only a primary makes such": {"17.2", "n2", pg.Slot{Logical: true, Failover: true}, true},
+		"a copy":                    {"17.2", "n3", pg.Slot{Logical: true, Failover: true, Synced: true}, false},
+	} {
+		f := healthy(t)
+		record := election.Record{
+			Serial: 2, Node: "n1", History: wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: fork}}},
+			Past: []election.Promotion{{Timeline: 2, From: c.former, To: "n1"}},
+		}
+		f.CIB.Properties[crm.PropertyName(f.Resource.Name)] = record.String()
+		f.runs(c.version)
+		f.hasSlots("n3", c.slot)
+		assert.Equal(t, c.want, Of(f.Survey).Has(slotLeftBehind), name)
+	}
+}

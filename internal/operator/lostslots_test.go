@@ -1,0 +1,39 @@
+package operator
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/pg"
+)
+
+func TestPlansNameLostSlots(t *testing.T) {
+	f := restartable(t)
+	before, restartBefore := planSwitchover(f.Survey, "n3"), planRestart(f, restartOptions{})
+	copied := restartBefore.Target
+	other := map[string]string{"n2": "n3", "n3": "n2"}[copied]
+	changeReport(&f, "n1", func(r *pg.Report) {
+		r.Version, r.Slots = "17.2", []pg.Slot{{Name: "cdc", Logical: true, Failover: true}}
+	})
+	changeReport(&f, copied, func(r *pg.Report) { r.Slots = []pg.Slot{{Name: "cdc", Logical: true, Synced: true}} })
+	lost, warning := diagnosis.LostSlots{{Slot: "cdc", Target: other, Reason: "no copy"}}, "logical slot cdc is lost when "+other
+
+	assert.Empty(t, planSwitchover(f.Survey, copied).LostSlots)
+	move := planSwitchover(f.Survey, other)
+	require.False(t, move.Refused)
+	assert.Equal(t, lost, move.LostSlots)
+	assert.Contains(t, switchoverView{switchoverPlan: move}.planText(console.Style{Width: 200}), warning)
+	assert.Contains(t, move.changedFrom(before), "more logical slots would be lost: cdc")
+	assert.Empty(t, move.changedFrom(move))
+
+	restart := planRestart(f, restartOptions{}) // either standby may be its target in the end
+	assert.Equal(t, lost, restart.LostSlots)
+	assert.True(t, slices.Contains(restart.Checks, lost[0].Finding()))
+	assert.Contains(t, restart.changedFrom(restartBefore), "more logical slots would be lost: cdc")
+	assert.Empty(t, planRestart(f, restartOptions{nodes: []string{other}}).LostSlots, "the primary stays")
+}
