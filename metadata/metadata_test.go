@@ -41,6 +41,7 @@ func TestParametersAreThoseOfPAF(t *testing.T) {
 		{"repair_keep", "2", TypeInteger, false},
 		{"slots", "false", TypeBoolean, false},
 		{"permanent_slots", "", TypeString, false},
+		{"logical_failover", "false", TypeBoolean, false},
 		{"settings", "", TypeString, false},
 	}, got)
 }

@@ -23,6 +23,7 @@ const (
 	Slots            = "slots"
 	PermanentSlots   = "permanent_slots"
 	SyncOutsiders    = "sync_outsiders"
+	LogicalFailover  = "logical_failover"
 	Settings         = "settings"
 )
 
@@ -199,6 +200,14 @@ var parameters = []Parameter{
 			`moves them; the standbys follow once a minute. So the consumer finds its WAL after a failover, and an old primary ` +
 			`releases WAL like any standby. It works without the parameter slots. Set max_slot_wal_keep_size, or a consumer that stays ` +
 			`away fills the disks of all nodes. If you remove a name, the standbys drop that slot, and the primary keeps it.`,
+	},
+	{
+		Name: LogicalFailover, Type: TypeBoolean, Default: "false",
+		Short: "Let the consumers of logical slots go on after a failover",
+		Long: `With true, the agent sets synchronized_standby_slots on each node by ALTER SYSTEM. A slot with failover=true then ` +
+			`delivers only what is as safe as an acknowledged commit, and does not wait for a lost standby that commits do not need. ` +
+			`A former primary drops such a slot if the new primary has it, so that PostgreSQL can copy it from there. ` +
+			`It needs PostgreSQL 17 or newer, and slots=true. "pgsqlms check" names the settings that PostgreSQL needs to copy slots.`,
 	},
 	{
 		Name: Settings, Type: TypeString,

@@ -50,6 +50,8 @@ var warnings = []Warning{
 		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. The next monitors try again"},
 	{[]string{"the permanent replication slots could not be brought up to date"},
 		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. `already exists`: a logical slot has that name"},
+	{[]string{"the logical slots could not be prepared for a failover"},
+		"The cause is at the end of the line. The next monitors try again; `pgsqlms check` says what is missing. [Logical slots](cookbook.md#logical-slots)"},
 	{[]string{"a standby streams by a replication slot that was invalidated, and keeps no WAL"},
 		"The standby was away beyond `max_slot_wal_keep_size`, and has caught up from the archive. Nothing to do: it has a new slot within three minutes"},
 	{[]string{"the primary refuses the slot of this standby, and primary_slot_name cannot be changed"},

@@ -15,7 +15,7 @@ slices() {
 	for release in $releases; do
 		echo "$release-create $release-quickstart $release-e2e $release-demo $release-faults"
 	done
-	echo 'paf older pacemaker postgresql-minor postgresql-upgrade arm64 release'
+	echo 'logical paf older pacemaker postgresql-minor postgresql-upgrade arm64 release'
 }
 
 # tests TAGS PACKAGE PATTERN: in the cluster's lab, to their end or their own bounds
@@ -33,6 +33,7 @@ play() {
 	*-e2e) PGSQLMS_SUITE=${1%-e2e} tests lab ./test/e2e . ;;
 	*-demo) bin/demo -suite "${1%-demo}" ;;
 	*-faults) bin/faults -suite "${1%-faults}" -name "${1%-faults}" -mode sync -brief ${FAULTSFLAGS:-} ;;
+	logical) tests lab,matrix ./test/topology/logical . ;;
 	paf) tests lab,matrix ./test/mixed '^TestFromPAFAndBack$' ;;
 	older) tests lab,matrix ./test/mixed '^TestUpgradeAndDowngrade$' ;;
 	pacemaker) tests lab,matrix ./test/mixed '^TestPacemakerIsUpgradedNodeByNode$' ;;

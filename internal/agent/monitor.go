@@ -83,7 +83,11 @@ func (a *agent) monitorRole(ctx context.Context, status pg.Status) (ocf.ExitCode
 	if promoting, err := a.Promoter.StillPromoting(ctx); promoting || err != nil {
 		return a.Promoter.MonitorResult(err)
 	}
-	return a.Standby.Monitor(ctx, status)
+	code, err := a.Standby.Monitor(ctx, status)
+	if err == nil {
+		a.Consumers.MonitorStandby(ctx, status)
+	}
+	return code, err
 }
 
 // monitorPrimary checks that the primary has not been replaced, and then does its upkeep, the most urgent first.
@@ -94,6 +98,9 @@ func (a *agent) monitorPrimary(ctx context.Context, status pg.Status) (ocf.ExitC
 	a.Promoter.SwitchSegmentLate(ctx)
 	if a.Primary.DefersWork() {
 		return ocf.RunningPromoted, nil
+	}
+	if a.Req.RolePromoted() && !a.Storage.IsStalled() {
+		a.Consumers.MonitorPrimary(ctx, status)
 	}
 	began := time.Now()
 	a.Primary.UpdateScoresRecordAndList(ctx, status)

@@ -34,6 +34,8 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(reason.NoWALSenders.With())
 	}
 
+	a.Consumers.BeforePromotion(ctx)
+
 	// Halt the WAL receiver, count the votes, write the record, and check that no WAL has arrived since.
 	if err := a.Voter.Prepare(ctx, status); err != nil {
 		a.Crashes.CorrectCount(ctx) // or this failure and one that is counted twice could reach migration-threshold

@@ -331,6 +331,7 @@ var examples = map[Code]func(*cluster){
 	},
 	"logical-slot-will-be-lost": func(f *cluster) { f.hasSlots("n1", pg.Slot{Name: "cdc", Logical: true}) },
 	slotLeftBehind:              func(f *cluster) { f.hasSlots("n3", pg.Slot{Name: "cdc", Logical: true}) },
+	"logical-failover-unused":   func(f *cluster) { f.Resource.Params["logical_failover"] = "true" },
 	"slots-refused":             func(f *cluster) { f.Resource.Params["slots"] = "true" },
 	listFixed: func(f *cluster) {
 		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "strict", "-c synchronous_standby_names=n1"

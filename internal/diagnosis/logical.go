@@ -2,10 +2,14 @@ package diagnosis
 
 import (
 	"slices"
+	"strings"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
 )
 
 const (
@@ -24,6 +28,37 @@ var logicalConditions = []Condition{
 			return found
 		})},
 	{Code: slotLeftBehind, Check: logicalCheck, Level: LevelWarning, Shown: InStatus, OfNode: (*Diagnosis).slotsLeftBehind},
+	{Code: "logical-failover-unused", Check: logicalCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Find: func(d *Diagnosis) []Case {
+			why, todo := d.whyNoLogicalFailover()
+			return reportIf(survey.Parameters(d.Resource).LogicalFailover && why != "",
+				"the parameter "+metadata.LogicalFailover+" is true, and the agent does not keep "+standbySlots+": "+why,
+				"that setting kept by the agent: otherwise the consumers of logical slots may get ahead of the next primary, or wait for a lost node", todo)
+		}},
+}
+
+// whyNoLogicalFailover returns what keeps the parameter logical_failover from having its effect, and the remedy; empty if nothing does.
+func (d *Diagnosis) whyNoLogicalFailover() (why, todo string) {
+	p := survey.Parameters(d.Resource)
+	forAll, _ := settings.Parse(p.Settings) // another condition reports a value that cannot be parsed
+	_, isSet := forAll[standbySlots]
+	switch {
+	case d.upstream != nil && pg.Major(d.upstream.Version) < pg.SlotSyncMajor:
+		return "this version of PostgreSQL copies no logical slots", "upgrade to PostgreSQL 17 or newer, or " + setParameter(d.Resource, metadata.LogicalFailover, "false")
+	case !p.Slots:
+		return "the parameter " + metadata.Slots + " is not true", setParameter(d.Resource, metadata.Slots, "true")
+	case isSet:
+		return "it is one of the cluster's settings", "pgsqlms config unset " + standbySlots
+	case strings.Contains(strings.ReplaceAll(p.StartOpts, "-", "_"), standbySlots):
+		return metadata.StartOpts + " sets it", "take it out of the parameter " + metadata.StartOpts
+	}
+	return "", ""
+}
+
+// keepsStandbySlots reports whether the agent keeps synchronized_standby_slots.
+func (d *Diagnosis) keepsStandbySlots() bool {
+	why, _ := d.whyNoLogicalFailover()
+	return survey.Parameters(d.Resource).LogicalFailover && why == ""
 }
 
 // LostSlot is a logical slot of the primary by which its consumer cannot go on after a switchover.

@@ -84,7 +84,7 @@ func (j *checker) applicationNames() {
 		return
 	}
 	for _, row := range primary.Standbys {
-		if row.State == "streaming" && !slices.Contains(j.nodes(), row.ApplicationName) {
+		if row.State == "streaming" && !row.Logical && !slices.Contains(j.nodes(), row.ApplicationName) {
 			j.warn("standby-outside", check, "", "a standby has the application_name "+strconv.Quote(row.ApplicationName), "a node's name, unless that server is outside the cluster", "correct application_name in primary_conninfo, on that standby")
 		}
 	}

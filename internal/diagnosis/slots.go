@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
+	"pgsqlms/internal/topology"
 	"pgsqlms/metadata"
 )
 
@@ -50,7 +51,7 @@ func (j *checker) lostInUse(check, node string, slot pg.Slot) {
 
 // logicalSlots checks that the consumers of logical slots can continue after a failover.
 func (j *checker) logicalSlots() {
-	const check = "logical slots"
+	const check = logicalCheck
 	primary, answered := j.checkup(j.Primary)
 	if !answered {
 		return
@@ -77,7 +78,7 @@ func (j *checker) logicalSlots() {
 	}
 	before := len(j.all)
 	for _, node := range j.nodes() {
-		if c, answered := j.checkup(node); answered {
+		if c, answered := j.checkup(node); answered && (node == j.Primary || j.Topology().Node(node).MayBePrimary()) {
 			j.copiesSlots(check, node, c, copied)
 		}
 	}
@@ -104,6 +105,10 @@ func (j *checker) copiesSlots(check, node string, c survey.Checkup, copied []str
 		}
 		j.fail("logical-slots-without-physical", check, node, SlotSetting+" is not set", "a physical slot: without one, a standby does not copy "+slotsText(copied), todo)
 	}
+	if upstream := j.Topology().Node(node).Upstream; upstream != "" && node != j.Primary {
+		j.warn("logical-slots-cascading", check, node, "it streams from "+upstream+", and a cascading standby does not copy "+slotsText(copied),
+			"a node that is never promoted, or one that streams from the primary", "ban the promoted role from "+node+", or delete its attribute "+topology.Upstream.Of(j.Resource.Name))
+	}
 	j.holdsBackConsumers(check, node, c)
 	for _, slot := range c.Slots {
 		if node != j.Primary && slot.Logical && !slot.Synced && slices.Contains(copied, slot.Name) {
@@ -124,23 +129,29 @@ func (j *checker) holdsBackConsumers(check, node string, c survey.Checkup) {
 	idle := func(name string) bool {
 		return node == j.Primary && !slices.ContainsFunc(c.Slots, func(s pg.Slot) bool { return s.Name == name && s.Active && !s.Logical && !s.Lost() })
 	}
+	meanwhile := "; or, until it is back, " + j.settingToDo(node, standbySlots)
+	toList := j.settingToDo(node, standbySlots) + "; or " + setParameter(j.Resource, metadata.LogicalFailover, "true")
+	if j.keepsStandbySlots() {
+		meanwhile = "; the agent takes it out of the setting as soon as that is safe"
+		toList = "run the command again in a minute: the agent lists a standby once it streams by its slot; otherwise see the agent's log on " + node
+	}
 	if awaited := slices.DeleteFunc(slices.Clone(named), func(name string) bool { return !idle(name) }); len(awaited) > 0 {
 		j.fail("logical-slots-held-up", check, node, "the consumers of logical slots receive nothing: "+standbySlots+" waits for "+strings.Join(awaited, ", "),
-			"only valid slots by which a standby streams", "bring that standby back; or, until it is back, "+j.settingToDo(node, standbySlots))
+			"only valid slots by which a standby streams", "bring that standby back"+meanwhile)
 	} else if own := j.slotFor(node); slices.Contains(named, own) && !j.isSlotOfAnother(node, own) {
 		j.warn("logical-slots-wait-for-own", check, node, setting+" has this node's own slot",
 			"the slots of the other nodes only: otherwise the consumers of logical slots receive nothing when this node is the primary", j.settingToDo(node, standbySlots))
 	}
 	var missing []string
 	for _, other := range j.nodes() {
-		if slot := j.slotFor(other); other != node && !slices.Contains(named, slot) && !idle(slot) {
+		if slot := j.slotFor(other); other != node && !slices.Contains(named, slot) && !idle(slot) && j.Topology().Node(other).MayBePrimary() {
 			missing = append(missing, slot)
 		}
 	}
 	if len(missing) > 0 {
 		j.warn("logical-slots-ahead", check, node, setting+" lacks "+strings.Join(missing, ", "),
 			"the physical slots of the other nodes: otherwise a consumer may receive what the next primary does not have; with them, consumers wait while one of these nodes is away",
-			j.settingToDo(node, standbySlots))
+			toList)
 	}
 }
 

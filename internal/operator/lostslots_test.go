@@ -2,6 +2,7 @@ package operator
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -27,7 +28,7 @@ func TestPlansNameLostSlots(t *testing.T) {
 	move := planSwitchover(f.Survey, other)
 	require.False(t, move.Refused)
 	assert.Equal(t, lost, move.LostSlots)
-	assert.Contains(t, switchoverView{switchoverPlan: move}.planText(console.Style{Width: 200}), warning)
+	assert.Contains(t, strings.Join(strings.Fields(switchoverView{switchoverPlan: move}.planText(console.Style{})), " "), warning)
 	assert.Contains(t, move.changedFrom(before), "more logical slots would be lost: cdc")
 	assert.Empty(t, move.changedFrom(move))
 

@@ -33,6 +33,8 @@ type Parameters struct {
 	SyncOutsiders  []string // application names
 	Settings       string   // as settings.Parse reads it
 	Wrong          []Wrong
+
+	LogicalFailover bool
 }
 
 // SyncUnknown stands for an invalid value of the parameter sync. That differs from "not set", because it may have been
@@ -74,6 +76,7 @@ func Read(values func(name string) string) Parameters {
 	p.Slots = p.flag(metadata.Slots, get(metadata.Slots))
 	p.PermanentSlots = p.names(metadata.PermanentSlots, get(metadata.PermanentSlots), isPermanentSlot)
 	p.SyncOutsiders = p.names(metadata.SyncOutsiders, get(metadata.SyncOutsiders), isOutsider)
+	p.LogicalFailover = p.flag(metadata.LogicalFailover, get(metadata.LogicalFailover))
 	return p
 }
 

@@ -36,6 +36,8 @@ var tuning = map[string]struct{ expected, meanwhile string }{
 	metadata.PermanentSlots: {"names of a to z, 0 to 9 and _, not beginning with pgsqlms_", "only the valid names count, and no slot is dropped"},
 	metadata.SyncOutsiders:  {"application names without quotes, separated by commas", "only the valid names count"},
 	metadata.Slots:          {"true or false", "the agent neither makes nor advances replication slots"},
+
+	metadata.LogicalFailover: {"true or false", "synchronized_standby_slots stays as it is, also if a standby is lost"},
 }
 
 // genericNames are the parameter names that Pacemaker and the tools of resource-agents define for every resource.

@@ -83,6 +83,7 @@ func (p *Report) Streams() (yes, again bool) {
 type StandbyReport struct {
 	Standby
 	Address   string // where it comes from; empty for a Unix socket
+	Logical   bool   // a subscription or another consumer of a logical slot
 	WriteLag  *time.Duration
 	FlushLag  *time.Duration
 	ReplayLag *time.Duration // nil while the standby is idle and caught up
@@ -126,7 +127,8 @@ SELECT role.standby,
 FROM role LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn,
        pg_catalog.host(client_addr),
-       extract(epoch FROM write_lag), extract(epoch FROM flush_lag), extract(epoch FROM replay_lag)
+       extract(epoch FROM write_lag), extract(epoch FROM flush_lag), extract(epoch FROM replay_lag),
+       pid IN (SELECT active_pid FROM pg_catalog.pg_replication_slots WHERE slot_type = 'logical')
 FROM pg_catalog.pg_stat_replication
 ORDER BY application_name, pid;` + slotsSQL
 
@@ -238,7 +240,7 @@ func readStandbyReport(r row) (StandbyReport, error) {
 	}
 	standby, err := readStandby(r)
 	return StandbyReport{
-		Standby: standby, Address: r.text(7),
+		Standby: standby, Address: r.text(7), Logical: r.bool(11),
 		WriteLag: duration(r, 8), FlushLag: duration(r, 9), ReplayLag: duration(r, 10),
 	}, err
 }

@@ -18,7 +18,7 @@ var agentFloors = [][]string{
 	{"nodes", "nodestatus", "managed", "configure", "crash/claim"},
 	{"server"},
 	{"score", "judge", "promotion", "restart"},
-	{"cause", "archive", "slots"},
+	{"cause", "archive", "consumers", "slots"},
 	{"record"},
 	{"storage", "syncrep", "crash"},
 	{"diverge", "vote/ballot"},
@@ -33,7 +33,7 @@ var agentFloors = [][]string{
 var belowAgent = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background", "internal/pg/volumes",
-	"internal/pg/settings", "internal/pg/route", "internal/topology",
+	"internal/pg/logical", "internal/pg/settings", "internal/pg/route", "internal/topology",
 }
 
 // mayImportInAgent returns what a package of the agent may import, and whether it has a floor.

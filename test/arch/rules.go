@@ -55,6 +55,7 @@ var mayImport = map[string][]string{
 		"internal/pg/conninfo", "internal/pg/process", "internal/pg/walfile", "internal/pg/safefile", "internal/pg/serverlog",
 		"internal/pg/limits", "internal/pg/shellwords", "internal/pg/textparse", "internal/libpq", "internal/command", "internal/wal", "internal/pattern",
 	},
+	"internal/pg/logical": {"internal/pg"},
 	"internal/pg/rejoin": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords",
 		"internal/command", "internal/pattern", "internal/pg/volumes",

@@ -91,7 +91,7 @@ func Play(t *testing.T, plan Plan, detail Detail) (result Result) {
 	synctest.Test(t, func(*testing.T) {
 		c := newCluster(plan, detail)
 		defer c.world.Close()
-		for _, phase := range []func(){c.start, c.injectAll, c.expectPrimary, c.expectRecovery} {
+		for _, phase := range []func(){c.start, c.injectAll, c.expectPrimary, c.expectConsumer, c.expectRecovery} {
 			if c.result.Violation == nil {
 				phase()
 			}

@@ -14,10 +14,15 @@ type commit struct {
 	*postgres.Commit
 	node                *node
 	begun, acknowledged time.Duration
+	decoded             bool // it is WAL that was sent to the consumer of a logical slot
 }
 
 func (d commit) String() string {
-	return fmt.Sprintf("%s on timeline %d, acknowledged by %s at %.3f", d.Position.LSN, d.Position.Timeline, d.node.Name,
+	how := "acknowledged"
+	if d.decoded {
+		how = "sent to a consumer"
+	}
+	return fmt.Sprintf("%s on timeline %d, %s by %s at %.3f", d.Position.LSN, d.Position.Timeline, how, d.node.Name,
 		d.acknowledged.Seconds())
 }
 
@@ -35,6 +40,8 @@ type ledger struct {
 	current    term
 	ended      map[term]time.Duration // when the next one acknowledged its first commit
 	last       commit
+
+	lastDecoded commit
 }
 
 // violate ends the run. Only the first violation counts.

@@ -38,6 +38,7 @@ func (c *cluster) start() {
 	}
 	c.runUntil(2*c.plan.Setup.StandbyMonitor, func() bool { return false })
 	c.startClients()
+	c.startConsumers()
 	c.watchProgress()
 }
 

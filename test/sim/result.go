@@ -26,6 +26,7 @@ const (
 	NeedlessRejoin  Check = "after a mere crash, commits wait for a diverged node"
 	DivergedStarted Check = "a diverged standby is started"
 	LeftTimeline    Check = "a standby that is started streams from a replaced primary"
+	ConsumerWaits   Check = "the consumer of a logical slot receives nothing although commits go on"
 	Panicked        Check = "the agent panics"
 )
 

@@ -22,6 +22,8 @@ type Setup struct {
 	Archive bool
 	// NoQuorumFreeze says that no-quorum-policy is freeze instead of stop: a minority runs on until it is fenced.
 	NoQuorumFreeze bool `json:",omitempty"`
+	// LogicalFailover says that the parameters slots and logical_failover are true, and that a consumer reads a logical slot.
+	LogicalFailover bool `json:",omitempty"`
 	// The intervals of the monitors.
 	PrimaryMonitor, StandbyMonitor time.Duration
 	// CommitEvery is the longest pause between two commits of a client.
@@ -62,6 +64,7 @@ func randomSetup(r *machine.Rand) Setup {
 		}
 	}
 	s.NoQuorumFreeze = r.Chance(0.4)
+	s.LogicalFailover = r.Chance(0.2)
 	if r.Chance(0.2) {
 		s.PrimaryMonitor, s.StandbyMonitor = time.Minute, time.Minute+time.Second
 	}
@@ -86,6 +89,9 @@ func (s Setup) parameters() (set [][2]string) {
 		if p[1] != "" {
 			set = append(set, p)
 		}
+	}
+	if s.LogicalFailover {
+		set = append(set, [2]string{metadata.Slots, "true"}, [2]string{metadata.LogicalFailover, "true"})
 	}
 	return set
 }

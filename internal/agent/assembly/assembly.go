@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/cause"
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/configure"
+	"pgsqlms/internal/agent/consumers"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/diverge"
@@ -78,6 +79,7 @@ type Parts struct {
 	Promoter   *promotion.Promoter
 	Archive    *archive.Keeper
 	Slots      *slots.Manager
+	Consumers  *consumers.Keeper
 	List       *syncrep.Keeper
 	Divergence *diverge.Judge
 	Ballots    *ballot.Box
@@ -131,6 +133,7 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, archivePart), a.Launcher, a.Dir, view, a.Scores,
 	)
 	a.Slots = slots.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, slotsPart), view, a.Scores)
+	a.Consumers = consumers.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, consumersPart), a.Nodes)
 	a.List = syncrep.New(
 		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, syncrepPart), a.Peers, view, a.Scores, a.Records,
 	)

@@ -3,6 +3,7 @@ package assembly
 import (
 	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/configure"
+	"pgsqlms/internal/agent/consumers"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/judge"
@@ -42,6 +43,7 @@ type ActionState struct {
 	ArchiveState
 	SyncrepState
 	SlotsState
+	ConsumersState
 	ConfigureState
 	NodesState
 }
@@ -64,6 +66,7 @@ type (
 	ArchiveState    = archive.State
 	SyncrepState    = syncrep.State
 	SlotsState      = slots.State
+	ConsumersState  = consumers.State
 	ConfigureState  = configure.State
 	NodesState      = nodes.State
 )
@@ -79,6 +82,7 @@ func judgePart(m *ActionState) *judge.State           { return &m.JudgeState }
 func promotionPart(m *ActionState) *promotion.State   { return &m.PromotionState }
 func archivePart(m *ActionState) *archive.State       { return &m.ArchiveState }
 func slotsPart(m *ActionState) *slots.State           { return &m.SlotsState }
+func consumersPart(m *ActionState) *consumers.State   { return &m.ConsumersState }
 func syncrepPart(m *ActionState) *syncrep.State       { return &m.SyncrepState }
 func divergePart(m *ActionState) *diverge.State       { return &m.DivergeState }
 func ballotPart(m *ActionState) *ballot.State         { return &m.BallotState }

@@ -75,6 +75,8 @@ var wrongParameters = map[string]ocf.Reason{
 	metadata.PermanentSlots: reason.PermanentSlots,
 	metadata.SyncOutsiders:  reason.SyncOutsiders,
 	metadata.Slots:          reason.Slots,
+
+	metadata.LogicalFailover: reason.LogicalFailover,
 }
 
 func (c *Config) addProblem(e *ocf.Error) { c.Problems = append(c.Problems, e) }

@@ -79,6 +79,11 @@ var (
 		Text: wrongValue(metadata.SyncOutsiders),
 		Help: "set sync_outsiders to names such as barman_receive_wal, or leave it out",
 	})
+	LogicalFailover = register(ocf.Reason{
+		Name: "logical-failover", Code: ocf.ErrConfigured,
+		Text: wrongValue(metadata.LogicalFailover),
+		Help: "set logical_failover to true, or leave it out",
+	})
 	Path = register(ocf.Reason{
 		Name: "path", Code: ocf.ErrArgs,
 		Text: "parameter %s: found %q, expected an absolute path",

@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/wal"
@@ -45,6 +46,10 @@ func (l localPostgres) Launch(ctx context.Context) (Launched, error) {
 	return server, nil
 }
 
+func (l localPostgres) PrimarySlots(ctx context.Context) (logical.State, error) {
+	return logical.ReadPrimary(ctx, l.Instance)
+}
+
 // volumeWait limits the query to systemd, which only improves an exit reason.
 const volumeWait = time.Second
 
@@ -70,6 +75,10 @@ func (w localWatched) Pid() int { return w.PID }
 type localConn struct {
 	*pg.Conn
 	instance *pg.Instance
+}
+
+func (c localConn) LogicalSlots(ctx context.Context) (logical.State, error) {
+	return logical.Read(ctx, c.Conn)
 }
 
 func (c localConn) CommitsWaitFrom(ctx context.Context) (wal.LSN, error) {

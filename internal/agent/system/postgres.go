@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/wal"
 )
@@ -122,6 +123,7 @@ type Upstream interface {
 	FirstServer(ctx context.Context) (pg.Server, error)
 	FlushedAt(ctx context.Context, c pg.Conninfo, system string) (wal.Position, error)
 	IsPrimaryAt(ctx context.Context, c pg.Conninfo, system string) bool
+	PrimarySlots(ctx context.Context) (logical.State, error) // see logical.ReadPrimary
 	RecordLengthAt(ctx context.Context, c pg.Conninfo, begin wal.Position) (uint32, error)
 	SenderIsStandby(ctx context.Context, address string) (bool, error)
 
@@ -156,6 +158,7 @@ type Conn interface {
 	EndFirstSegment(ctx context.Context, began wal.LSN) error
 	EndSlotSyncSessions(ctx context.Context) (bool, error)
 	InRecovery(ctx context.Context) (bool, error)
+	LogicalSlots(ctx context.Context) (logical.State, error) // see logical.Read
 	MakeSlot(ctx context.Context, name string) error
 	MemberSlots(ctx context.Context) (m pg.MemberSlots, err error)
 	Status(ctx context.Context) (pg.Status, error)

@@ -4,7 +4,7 @@
 // runs a server: the shared memory and the processes that are replaced after the crash of a backend. The files named instance*.go
 // and conn.go answer the agent as package pg does; the others are PostgreSQL. Comments name the upstream functions.
 //
-// Not modelled: torn records, restore_command, recovery conflicts, logical slots, and wrong installations. A node's WAL is one
+// Not modelled: torn records, restore_command, recovery conflicts, the copying of logical slots, and wrong installations. A node's WAL is one
 // sequence of records, not a set of files, and a damaged page is noticed only by those who read the WAL from the last checkpoint.
 package postgres
 

@@ -1,0 +1,142 @@
+package consumers
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/managed"
+	"pgsqlms/internal/agent/nodes"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/metadata"
+)
+
+// Cluster is what this package needs of Pacemaker, out of system.Cluster.
+type Cluster interface {
+	State(ctx context.Context) (crm.State, error)
+}
+
+// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
+type Postgres interface {
+	Connect(ctx context.Context) (system.Conn, error)
+	PrimarySlots(ctx context.Context) (logical.State, error)
+}
+
+// State is this package's part of the state file.
+type State struct {
+	ConsumersCheckedAt time.Time        `json:"consumersChecked,omitzero"` // on a standby
+	ConsumersBehind    map[string]flush `json:"consumersBehind,omitempty"` // on a primary: the standbys that lack WAL, by name
+	ConsumersManaged   managed.Value    `json:"consumersManaged,omitzero"` // the value that the agent has set
+}
+
+// Keeper keeps the setting. None of its failures fails an action.
+type Keeper struct {
+	req   *action.Request
+	conf  *config.Config
+	log   *ocf.Logger
+	crm   Cluster
+	db    Postgres
+	host  system.Clock
+	state state.Section[State]
+	nodes *nodes.Reader
+}
+
+// New returns the Keeper of one action.
+func New(
+	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host system.Clock,
+	state state.Section[State], nodes *nodes.Reader,
+) *Keeper {
+	return &Keeper{req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, nodes: nodes}
+}
+
+// session is a connection to this node's instance, and what was found there.
+type session struct {
+	*Keeper
+	conn   system.Conn
+	self   string
+	others []standby // the other nodes that have PostgreSQL
+	found  logical.State
+}
+
+// run does a task, if the parameters ask for it and PostgreSQL can copy slots.
+func (k *Keeper) run(ctx context.Context, task func(context.Context, *session) error) {
+	if !k.conf.LogicalFailover || !k.conf.Slots {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
+	defer cancel()
+	if err := k.inSession(ctx, task); err != nil {
+		k.log.Warnf("the logical slots could not be prepared for a failover: %v", err)
+	}
+}
+
+func (k *Keeper) inSession(ctx context.Context, task func(context.Context, *session) error) (err error) {
+	s := &session{Keeper: k}
+	if s.self, err = k.req.NodeName(ctx); err != nil {
+		return err
+	}
+	if s.others, err = k.otherNodes(ctx, s.self); err != nil {
+		return err
+	}
+	if s.conn, err = k.db.Connect(ctx); err != nil {
+		return err
+	}
+	defer s.conn.Close()
+	if s.found, err = s.conn.LogicalSlots(ctx); err != nil || !s.found.Supported() {
+		return err
+	}
+	return task(ctx, s)
+}
+
+// otherNodes returns the other nodes that have PostgreSQL. If Pacemaker does not answer, the last topology will do.
+func (k *Keeper) otherNodes(ctx context.Context, self string) (others []standby, err error) {
+	all := k.nodes.Last()
+	if len(all) == 0 || k.req.Recurring() { // a promotion does not wait for the CIB
+		part, cancel := timing.Part(ctx, pacemakerShare)
+		defer cancel()
+		if all, err = k.nodes.Recent(part); len(all) == 0 {
+			return nil, err
+		}
+	}
+	for _, n := range all {
+		if n.Name != self && !n.OnlyVotes {
+			others = append(others, standby{name: n.Name, slot: pg.MemberSlot(n.Name), candidate: n.MayBePrimary()})
+		}
+	}
+	return others, nil
+}
+
+// pacemakerShare is the most that one query to Pacemaker gets of a task's remaining time.
+const pacemakerShare = 0.6
+
+// await sets the slots for which consumers wait, unless the administrator has set them in a place that the agent must not fight.
+func (s *session) await(ctx context.Context, slots []string) error {
+	forAll, _ := settings.Parse(s.conf.Settings) // a value that cannot be parsed sets nothing
+	if _, set := forAll[logical.Setting]; set || s.found.Fixed {
+		return nil
+	}
+	last := state.Field(s.state, func(st *State) *managed.Value { return &st.ConsumersManaged })
+	setting := managed.Setting{Name: logical.Setting, Parameter: metadata.LogicalFailover, Log: s.log, Last: last}
+	setting.CheckOverwritten(s.found.Setting)
+	if s.found.RefusesMissing() && len(slots) > 0 {
+		slots = slices.DeleteFunc(slots, func(name string) bool { _, exists := s.found.Slot(name); return !exists })
+		if len(slots) == 0 {
+			return nil
+		}
+	}
+	value := settingOf(slots)
+	if value == s.found.Setting {
+		return nil
+	}
+	s.log.Infof("%s is set to '%s'", logical.Setting, value)
+	return setting.Change(ctx, s.conn, value)
+}

@@ -1,0 +1,101 @@
+// Package logical reads what decides whether the consumers of logical slots can go on after a failover: an instance's slots, and
+// its setting synchronized_standby_slots.
+package logical
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"pgsqlms/internal/pg"
+)
+
+// Setting names the physical slots whose standbys must have flushed WAL before a slot with failover=true decodes it.
+const Setting = "synchronized_standby_slots"
+
+// State is what an instance says of its slots.
+type State struct {
+	Version int    // server_version_num
+	Setting string // its value
+	Fixed   bool   // it is on the server's command line, which overrides ALTER SYSTEM
+	Slots   []Slot // without temporary ones
+}
+
+// Slot is a replication slot.
+type Slot struct {
+	Name     string
+	Physical bool
+	Valid    bool
+	Active   bool
+	Client   string // the application_name of the receiver that streams by it
+	Failover bool
+	Synced   bool // it began as a copy of a primary's slot
+}
+
+// Supported reports whether the version copies logical slots to standbys. If not, the other fields are empty.
+func (s State) Supported() bool { return s.Version >= pg.SlotSyncMajor*10000 }
+
+// RefusesMissing reports whether the setting may name only slots that exist, as before 17.7 and 18.1.
+func (s State) RefusesMissing() bool { return s.Version < 170007 || s.Version == 180000 }
+
+// Slot returns the slot of that name.
+func (s State) Slot(name string) (slot Slot, found bool) {
+	if n := slices.IndexFunc(s.Slots, func(s Slot) bool { return s.Name == name }); n >= 0 {
+		return s.Slots[n], true
+	}
+	return slot, false
+}
+
+const settingSQL = `
+SELECT pg_catalog.current_setting('server_version_num'), pg_catalog.current_setting('` + Setting + `', true),
+       EXISTS (SELECT FROM pg_catalog.pg_settings WHERE name = '` + Setting + `' AND source = 'command line')`
+
+const slotsSQL = `
+SELECT s.slot_name, s.slot_type = 'physical', s.invalidation_reason IS NULL, s.active, r.application_name, s.failover, s.synced
+FROM pg_catalog.pg_replication_slots AS s LEFT JOIN pg_catalog.pg_stat_replication AS r ON r.pid = s.active_pid
+WHERE NOT s.temporary ORDER BY s.slot_name`
+
+// Read asks a server.
+func Read(ctx context.Context, conn *pg.Conn) (s State, err error) {
+	rows, err := conn.Rows(ctx, settingSQL, 3)
+	if err != nil {
+		return s, err
+	}
+	if len(rows) != 1 {
+		return s, fmt.Errorf("the server gave %d rows, expected one", len(rows))
+	}
+	if s.Version, err = strconv.Atoi(rows[0][0]); err != nil || !s.Supported() {
+		return s, err
+	}
+	s.Setting, s.Fixed = rows[0][1], rows[0][2] == "t"
+	rows, err = conn.Rows(ctx, slotsSQL, 7)
+	for _, r := range rows {
+		s.Slots = append(s.Slots, Slot{
+			Name: r[0], Physical: r[1] == "t", Valid: r[2] == "t", Active: r[3] == "t", Client: r[4], Failover: r[5] == "t", Synced: r[6] == "t",
+		})
+	}
+	return s, err
+}
+
+// ReadPrimary asks the server that a standby's primary_conninfo leads to. It fails if that is no primary: the virtual IP may be on
+// the standby itself.
+func ReadPrimary(ctx context.Context, standby *pg.Instance) (State, error) {
+	conninfo, err := standby.Conninfo(ctx)
+	if err != nil {
+		return State{}, err
+	}
+	conn, err := standby.ConnectRemote(ctx, conninfo)
+	if err != nil {
+		return State{}, err
+	}
+	defer conn.Close()
+	switch inRecovery, err := conn.InRecovery(ctx); {
+	case err != nil:
+		return State{}, err
+	case inRecovery:
+		return State{}, errors.New("primary_conninfo leads to a standby")
+	}
+	return Read(ctx, conn)
+}

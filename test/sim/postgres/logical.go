@@ -1,0 +1,51 @@
+package postgres
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/pg/logical"
+	"pgsqlms/test/sim/machine"
+)
+
+// Of logical replication the model has only what a consumer may receive. For that it behaves like this version.
+const logicalVersion = 170007
+
+func (c *conn) LogicalSlots(ctx context.Context) (logical.State, error) {
+	if err := c.query(ctx, "LogicalSlots", ""); err != nil {
+		return logical.State{}, err
+	}
+	s := c.server
+	found := logical.State{Version: logicalVersion, Setting: s.postmaster.settings[logical.Setting]}
+	for _, name := range slices.Sorted(maps.Keys(s.data.slots)) {
+		slot := s.data.slots[name]
+		row := logical.Slot{Name: name, Physical: true, Valid: slot.restart != 0, Active: slot.active()}
+		if row.Active {
+			row.Client = slot.user.name()
+		}
+		found.Slots = append(found.Slots, row)
+	}
+	return found, nil
+}
+
+// PrimarySlots is never needed, because no node has a logical slot.
+func (*instance) PrimarySlots(context.Context) (logical.State, error) { return logical.State{}, nil }
+
+// LastFlushed returns the end of a node's flushed WAL, for Decodes and Holds.
+func (c *Cluster) LastFlushed(m *machine.Node) *Commit {
+	r := c.on(m).data.wal.lastFlushed()
+	return &Commit{Position: r.position(), record: r}
+}
+
+// Decodes reports whether a running primary would send its WAL up to there by a slot with failover=true (StandbySlotsHaveCaughtup
+// in slot.c).
+func (c *Cluster) Decodes(m *machine.Node, upTo *Commit) bool {
+	for name := range strings.SplitSeq(c.Setting(m, logical.Setting), ", ") {
+		if slot := c.on(m).data.slots[name]; name != "" && (slot == nil || slot.restart < upTo.record.end) {
+			return false
+		}
+	}
+	return true
+}
