@@ -21,6 +21,7 @@ func (a *agent) recallConstraints(ctx context.Context) {
 	if err != nil {
 		return // removeStaleBans finds it later
 	}
+	a.Delay.Note(cib)
 	resource, _ := cib.Resource(a.Req.Instance)
 	for _, l := range cib.Locations {
 		switch l.ID {
@@ -49,6 +50,7 @@ func (a *agent) removeStaleBans(ctx context.Context) {
 		if err != nil || !cib.Quorum { // a write in a minority could make its CIB replace the majority's
 			return err
 		}
+		a.Delay.Note(cib)
 		resource, _ := cib.Resource(a.Req.Instance)
 		for _, l := range cib.Locations {
 			switch l.ID {

@@ -34,6 +34,9 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(reason.NoWALSenders.With())
 	}
 
+	if status.ApplyDelay > 0 {
+		return reason.Refuse(a.refuseDelayed(ctx, status))
+	}
 	a.Consumers.BeforePromotion(ctx)
 
 	// Halt the WAL receiver, count the votes, write the record, and check that no WAL has arrived since.

@@ -76,6 +76,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.Divergence.RefuseAfterStart(ctx); err != nil {
 		return reason.Refuse(err)
 	}
+	a.publishDelay(ctx)
 	if handover && a.Conf.AfterCrash == metadata.AfterCrashFailover {
 		a.Standby.NoteNotStreaming()
 		a.Voter.YieldAfterCrash(ctx)

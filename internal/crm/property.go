@@ -53,6 +53,19 @@ func (c *Cluster) DeletePermanentScore(ctx context.Context, node, resource strin
 	return err
 }
 
+// SetNodeAttribute sets a permanent node attribute, or deletes it if value is empty. Pacemaker then computes a new transition.
+func (c *Cluster) SetNodeAttribute(ctx context.Context, node, name, value string) error {
+	action := "--update=" + value
+	if value == "" {
+		action = "-D"
+	}
+	_, err := c.run(ctx, "crm_attribute", "-t", "nodes", "-N", node, "-n", name, action)
+	if value == "" && isAbsent(err) {
+		return nil
+	}
+	return err
+}
+
 // StatusAttribute returns the name of the node attribute in which crm_mon -A shows a problem with the node's instance.
 func StatusAttribute(resource string) string { return resource + "-status" }
 

@@ -89,6 +89,10 @@ type StandbySet struct {
 	Streams []string // nodes whose standby streams, and has flushed nearly everything
 	Away    []string // nodes whose standby does not run, according to Pacemaker
 
+	// Excluded are the nodes for which commits should not wait. If too few others are left, they count as away with Prefer, and
+	// as ordinary standbys without it.
+	Excluded []string
+
 	Spec              SyncSpec
 	Prefer            bool // continue alone rather than wait for a standby
 	IsAlone           bool // according to the record
@@ -99,6 +103,10 @@ type StandbySet struct {
 // away. If too few are left, the last list stays and commits wait, unless Prefer lets the primary continue with fewer or
 // alone.
 func (c StandbySet) Rule() Rule {
+	c.Others = c.Spec.Eligible(c.Others, c.Excluded)
+	if c.Prefer {
+		c.Away, c.Streams = union(c.Away, c.Excluded), except(c.Streams, c.Excluded...)
+	}
 	all := c.Spec.Rule(c.Primary, c.Others)
 	if c.Prefer && len(c.available(all.Of)) < all.Need { // a standby outside sync_standbys is better than none
 		all.Of = c.Others

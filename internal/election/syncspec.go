@@ -19,6 +19,18 @@ func ParseSyncSpec(text string) (SyncSpec, error) {
 // IsSet reports whether the list differs from the zero value.
 func (w SyncSpec) IsSet() bool { return w.Need > 0 }
 
+// HasName reports whether the list has a node's name. The entry * is none.
+func (w SyncSpec) HasName(node string) bool { return containsName(w.Names, node) }
+
+// Eligible returns others without the excluded nodes. If too few are left, it returns all of others: to exclude a node must not
+// put a commit on fewer nodes.
+func (w SyncSpec) Eligible(others, excluded []string) []string {
+	if left := except(others, excluded...); len(left) >= max(w.Need, 1) {
+		return left
+	}
+	return others
+}
+
 // index returns the index at which the list matches node, by name or by *. A node that does not match comes last.
 func (w SyncSpec) index(node string) int {
 	if at := slices.IndexFunc(w.Names, func(name string) bool { return isWildcard(name) || sameName(name, node) }); at >= 0 {

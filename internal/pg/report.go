@@ -36,6 +36,9 @@ type Report struct {
 	Behind       *time.Duration // since the last replayed transaction's commit, 0 when all is replayed; nil if unknown
 	Receiver     *ReceiverReport
 
+	// ApplyDelay is recovery_min_apply_delay. It is set on a primary too, without effect there.
+	ApplyDelay time.Duration
+
 	// Sizes are the settings that must be at least as high on a standby as on its primary.
 	Sizes map[string]int
 
@@ -123,7 +126,8 @@ SELECT role.standby,
         WHERE pg_catalog.current_setting('archive_mode') = 'always' OR NOT role.standby AND pg_catalog.current_setting('archive_mode') = 'on'),
        pg_catalog.current_setting('max_slot_wal_keep_size', true),
        pg_catalog.current_setting('pgsqlms.settings', true),
-       pg_catalog.current_setting('pgsqlms.settings_refused', true)
+       pg_catalog.current_setting('pgsqlms.settings_refused', true),
+       ` + applyDelaySQL + `
 FROM role LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn,
        pg_catalog.host(client_addr),
@@ -178,7 +182,7 @@ func readReport(self, standbys []row) (Report, error) {
 		InRecovery: r.bool(0), System: r.text(8), Version: r.text(9), Started: unixTime(r, 10),
 		SynchronousStandbyNames: r.text(11), PendingRestart: list(r.text(12)),
 		Sizes: sizes(r.text(23)), Archived: duration(r, 24), SlotLimit: r.text(25),
-		SettingsApplied: r.text(26), SettingsRefused: r.text(27),
+		SettingsApplied: r.text(26), SettingsRefused: r.text(27), ApplyDelay: applyDelay(r, 28),
 	}
 	if !r.bool(19) {
 		p.UnprivilegedRole = r.text(20)

@@ -3,6 +3,7 @@ package pg
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/wal"
@@ -23,6 +24,7 @@ type Status struct {
 	Replay       *wal.LSN  // the last replayed
 	Receiver     *Receiver // nil while no WAL receiver runs
 	ReplayPaused bool
+	ApplyDelay   time.Duration // recovery_min_apply_delay
 
 	// The clients that stream from this instance, which may itself be a standby.
 	Standbys []Standby
@@ -82,7 +84,8 @@ SELECT role.standby,
        receiver.received_tli,
        receiver.latest_end_lsn,
        CASE WHEN NOT role.standby THEN ` + waitersSQL + ` END,
-       pg_catalog.current_setting('max_wal_senders') = '0'
+       pg_catalog.current_setting('max_wal_senders') = '0',
+       ` + applyDelaySQL + `
 FROM role LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
 FROM pg_catalog.pg_stat_replication
@@ -151,7 +154,7 @@ func (s *Status) readStandbySide(r row) (err error) {
 	if s.Replay, err = r.lsn(5); err != nil {
 		return err
 	}
-	s.ReplayPaused = r.bool(6)
+	s.ReplayPaused, s.ApplyDelay = r.bool(6), applyDelay(r, 13)
 	if r.null(7) {
 		return nil
 	}

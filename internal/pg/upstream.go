@@ -48,6 +48,10 @@ type Upstream struct {
 	// streaming only after that.
 	Replaying bool
 
+	// Delayed is set if recovery_min_apply_delay keeps it from requesting streaming yet. The server was then not asked for WAL:
+	// it need not have what this standby has received, and not replayed.
+	Delayed bool
+
 	// StaleTargetTimeline is a timeline that the standby waits for although it has no WAL of it and it is not in the primary's history; a
 	// restart would fix that. 0 is none.
 	StaleTargetTimeline wal.Timeline
@@ -154,13 +158,15 @@ type standbyState struct {
 	received         wal.LSN // since it was started, zero if nothing
 	complete         bool    // replay has come to the end of what was there at the start
 	segment          uint64
+	delayed          bool // see Upstream.Delayed
 	offline          bool // it does not run
 	hurried          bool // its WAL receiver connects right after the question, and must not find the slot in use
 }
 
 const standbyStateSQL = `
 SELECT pg_catalog.current_setting('primary_conninfo'), pg_catalog.current_setting('primary_slot_name'),
-       (pg_catalog.pg_control_system()).system_identifier, extract(epoch FROM pg_catalog.pg_postmaster_start_time())`
+       (pg_catalog.pg_control_system()).system_identifier, extract(epoch FROM pg_catalog.pg_postmaster_start_time()),
+       ` + delayedSQL
 
 func (i *Instance) queryStandbyState(ctx context.Context) (f standbyState, err error) {
 	w, replaying, err := i.walEnds(ctx)
@@ -182,11 +188,12 @@ func (i *Instance) queryStandbyState(ctx context.Context) (f standbyState, err e
 		return standbyState{}, err
 	}
 	defer c.Close()
-	r, err := c.single(ctx, standbyStateSQL, 4)
+	r, err := c.single(ctx, standbyStateSQL, 5)
 	if err != nil {
 		return standbyState{}, fmt.Errorf("cannot ask the instance for its primary: %w", err)
 	}
 	f.conninfo, f.slot, f.systemIdentifier, f.started = r.text(0), r.text(1), r.text(2), unixTime(r, 3)
+	f.delayed = r.bool(4)
 	return f, nil
 }
 
@@ -220,6 +227,14 @@ func (i *Instance) ask(ctx context.Context, c *Conn, f standbyState, u *Upstream
 	if end.Timeline < f.replayed.Timeline {
 		u.Refusal = fmt.Sprintf("highest timeline %d of the primary is behind recovery timeline %d", end.Timeline, f.replayed.Timeline)
 		u.Behind = true
+		return nil
+	}
+	return i.askForWAL(ctx, c, f, u, end)
+}
+
+// askForWAL is the last step of ask, for a running standby that may follow a server whose WAL ends at end.
+func (i *Instance) askForWAL(ctx context.Context, c *Conn, f standbyState, u *Upstream, end wal.Position) (err error) {
+	if u.Delayed = f.delayed; u.Delayed {
 		return nil
 	}
 	if u.StaleTargetTimeline, err = i.staleTargetTimeline(f, u.History); err != nil {

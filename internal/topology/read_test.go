@@ -78,3 +78,12 @@ func TestConstraints(t *testing.T) {
 		})
 	}
 }
+
+func TestWhoIsLeftOut(t *testing.T) {
+	nodes := Topology{
+		{Name: "n1"}, {Name: "banned", BannedBy: "c"}, {Name: "late", Delay: time.Hour}, {Name: "nosync", NoSync: true}, {Name: "votes", OnlyVotes: true},
+	}
+	assert.Equal(t, []string{"nosync"}, nodes.Successors("n1"))
+	assert.Equal(t, []string{"late", "nosync", "votes"}, nodes.Unsynchronized(func(string) bool { return false }))
+	assert.Equal(t, []string{"nosync", "votes"}, nodes.Unsynchronized(func(string) bool { return true }))
+}

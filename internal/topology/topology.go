@@ -54,3 +54,24 @@ func (t Topology) Node(name string) Node {
 	}
 	return Node{Name: name}
 }
+
+// Successors returns the other nodes that may take a primary's place.
+func (t Topology) Successors(primary string) (names []string) {
+	for _, n := range t {
+		if n.Name != primary && n.MayBePrimary() {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
+// Unsynchronized returns the nodes for which commits should not wait. A delayed standby is not among them if it is named, that is,
+// if the administrator's list has its name.
+func (t Topology) Unsynchronized(named func(node string) bool) (names []string) {
+	for _, n := range t {
+		if n.OnlyVotes || n.NoSync || n.Delay > 0 && !named(n.Name) {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}

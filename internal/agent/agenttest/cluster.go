@@ -189,6 +189,10 @@ func (f *FakeCluster) DeletePermanentScore(_ context.Context, node, _ string) er
 	return f.Failing
 }
 
+func (f *FakeCluster) SetNodeAttribute(ctx context.Context, node, name, value string) error {
+	return f.SetPrivate(ctx, node, name, value)
+}
+
 func (f *FakeCluster) Property(context.Context, string) (string, bool, error) {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/consumers"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/crash/claim"
+	"pgsqlms/internal/agent/delay"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/judge"
@@ -67,6 +68,7 @@ type Parts struct {
 	Dir        *state.Dir
 	Peers      *peers.View
 	Nodes      *nodes.Reader
+	Delay      *delay.Publisher
 	Status     *nodestatus.Reporter
 	Claim      *claim.Claim
 	Server     *server.Server
@@ -106,6 +108,7 @@ func (a *Parts) Wire() {
 	all := a.State.All()
 	a.Peers = peers.New(a.Req, a.Log, a.CRM)
 	a.Nodes = nodes.New(a.Req, a.CRM, a.Host, state.Field(all, nodesPart))
+	a.Delay = delay.New(a.Req, a.Log, a.CRM, state.Field(all, delayPart))
 	a.Status = nodestatus.New(a.Req, a.Log, a.CRM, a.Host, a.Program, state.Field(all, nodestatusPart))
 	a.Claim = claim.New(a.Req, a.Log, a.DB, a.Host, a.Launcher, a.Dir)
 	a.Settings = configure.New(a.Req, a.Conf.Settings, a.Log, a.DB, state.Field(all, configurePart))
@@ -135,7 +138,7 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 	a.Slots = slots.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, slotsPart), view, a.Scores)
 	a.Consumers = consumers.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, consumersPart), a.Nodes)
 	a.List = syncrep.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, syncrepPart), a.Peers, view, a.Scores, a.Records,
+		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, syncrepPart), a.Peers, view, a.Scores, a.Records, a.Nodes,
 	)
 	a.Divergence = diverge.New(
 		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, divergePart), a.Journal, a.Launcher, a.Peers, a.Status,
@@ -157,7 +160,7 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 		a.readLastMonitor,
 	)
 	a.Restarts = restart.New(
-		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, restartPart), a.Launcher, a.Status, a.Claim, a.Server,
+		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, restartPart), a.Launcher, a.Status, a.Claim, a.Server, a.Nodes,
 	)
 	a.Standby = standby.New(
 		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, standbyPart), a.Peers, a.Status, a.Server, a.Scores, a.Records,

@@ -5,6 +5,7 @@ import (
 	"pgsqlms/internal/agent/configure"
 	"pgsqlms/internal/agent/consumers"
 	"pgsqlms/internal/agent/crash"
+	"pgsqlms/internal/agent/delay"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/nodes"
@@ -46,6 +47,7 @@ type ActionState struct {
 	ConsumersState
 	ConfigureState
 	NodesState
+	DelayState
 }
 
 // The parts of the state file. The aliases give the embedded fields their names.
@@ -69,6 +71,7 @@ type (
 	ConsumersState  = consumers.State
 	ConfigureState  = configure.State
 	NodesState      = nodes.State
+	DelayState      = delay.State
 )
 
 // The selectors of those parts, for state.Field.
@@ -91,6 +94,7 @@ func crashPart(m *ActionState) *crash.State           { return &m.CrashState }
 func restartPart(m *ActionState) *restart.State       { return &m.RestartState }
 func configurePart(m *ActionState) *configure.State   { return &m.ConfigureState }
 func nodesPart(m *ActionState) *nodes.State           { return &m.NodesState }
+func delayPart(m *ActionState) *delay.State           { return &m.DelayState }
 func standbyPart(m *ActionState) *standby.State       { return &m.StandbyState }
 
 // keptByStart returns the part of the state that survives a start, a stop or a change of role.
@@ -105,6 +109,7 @@ func (m ActionState) keptByStart() ActionState {
 		SlotsState:      m.SlotsState.KeptByStart(),
 		ConfigureState:  m.ConfigureState,
 		NodesState:      m.NodesState,
+		DelayState:      m.DelayState,
 	}
 }
 

@@ -471,6 +471,11 @@ var (
 		Text: "not promoted: synchronous_standby_names of %s is not understood: a later election would not know whose vote it needs",
 		Help: "write the setting in a simpler form on every node and reload; or crm_resource -r RESOURCE -p sync_guard -v false, and back to true as soon as there is a primary",
 	})
+	Delayed = register(ocf.Reason{
+		Name: "delayed", Code: ocf.ErrGeneric,
+		Text: "this standby has a recovery_min_apply_delay of %s, expected 0: a delayed standby is never promoted",
+		Help: "promote another node; or set recovery_min_apply_delay = 0 here, and reload",
+	})
 	Promote = register(ocf.Reason{
 		Name: "promote", Code: ocf.ErrGeneric,
 		Text: "the instance in %s was told to promote and does not accept writes yet",

@@ -27,12 +27,18 @@ func (p *Planner) Monitor(ctx context.Context) {
 	if err == nil && next.String() != m.NextStart {
 		err = p.publishNextStart(ctx, next.String())
 	}
-	if err == nil && len(next.Sizes) > 0 && p.req.RolePromoted() {
+	if err == nil && p.req.RolePromoted() && (len(next.Sizes) > 0 || p.lacksSuccessor(ctx)) {
 		err = p.restartIfRequested(ctx)
 	}
 	if err != nil {
 		p.log.Debugf("the other nodes could not be told what a restart of PostgreSQL would change: %v", err)
 	}
+}
+
+// lacksSuccessor reports whether no other node may be the primary, so that no switchover can restart this one.
+func (p *Planner) lacksSuccessor(ctx context.Context) bool {
+	t, err := p.nodes.Recent(ctx)
+	return err == nil && len(t.Successors(p.req.Node())) == 0
 }
 
 // nextStart returns the settings and the version that the next start would change.

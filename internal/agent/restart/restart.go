@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/crash/claim"
+	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
@@ -24,16 +25,18 @@ type Planner struct {
 	status   *nodestatus.Reporter
 	claim    *claim.Claim
 	server   *server.Server
+	nodes    *nodes.Reader
 }
 
 // New returns the Planner of one action.
 func New(
 	req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], launcher *background.Launcher, status *nodestatus.Reporter, claim *claim.Claim, server *server.Server,
+	nodes *nodes.Reader,
 ) *Planner {
 	return &Planner{
 		req: req, log: log, crm: crm, db: db, host: host, state: state, launcher: launcher, status: status, claim: claim,
-		server: server,
+		server: server, nodes: nodes,
 	}
 }
 

@@ -275,6 +275,7 @@ func (s State) notice(a diverge.Answer, interval time.Duration) (why nodestatus.
 		why = nodestatus.Notice{Subject: string(up.Cause), Text: "does not stream: " + up.Refusal}
 	case up.Divergence != nil && up.Divergence.Unread:
 		why.Text = "does not stream: its last WAL was not read in time, and may not be the primary's; run pgsqlms rejoin here"
+	case up.Delayed: // by design
 	case up.Replaying:
 		why.Text = "does not stream yet: it replays the WAL that it was started with"
 	default:

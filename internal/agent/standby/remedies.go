@@ -27,7 +27,17 @@ func (sb *Monitor) remedy(ctx context.Context, a diverge.Answer, r Remedies) err
 	if r.Notice.Text != "" {
 		sb.status.Show(ctx, r.Notice)
 	}
+	if a.Err == nil && a.Upstream.Delayed && a.Upstream.LetsStream() {
+		sb.awaitDelay(ctx)
+	}
 	return nil
+}
+
+// awaitDelay does the upkeep of a healthy standby for one that streams only after its delay, which may be hours.
+func (sb *Monitor) awaitDelay(ctx context.Context) {
+	sb.status.ShowText(ctx, "")
+	sb.status.PublishVersion(ctx)
+	sb.restarts.Monitor(ctx)
 }
 
 // showOldPrimary reports whether the answer came from a primary that has been replaced, and shows that in the node's status.

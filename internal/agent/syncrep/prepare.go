@@ -3,6 +3,7 @@ package syncrep
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
@@ -14,23 +15,27 @@ import (
 const attrKeepsList = "keeps-list"
 
 // PrepareStandby sets the list of a streaming standby to the other nodes, so that commits wait for them right after a promotion.
-// The new primary may shorten it then. Only the first monitor has work to do.
+// The new primary may shorten it then. Only the first monitor has work to do, and one after a change of the nodes.
 func (sy *Keeper) PrepareStandby(ctx context.Context, status pg.Status) {
-	st := sy.state.Get()
-	if !sy.records.KeepsList() || !sy.req.Recurring() || st.ListReady && st.ListReadyFor == sy.conf.WantedList() {
+	if !sy.records.KeepsList() || !sy.req.Recurring() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	if err := sy.prepareList(ctx, status); err != nil {
+	excluded := sy.excluded(ctx)
+	inputs := sy.conf.WantedList() + strings.Join(excluded, " ")
+	if st := sy.state.Get(); st.ListReady && st.ListReadyFor == inputs {
+		return
+	}
+	if err := sy.prepareList(ctx, status, excluded); err != nil {
 		sy.log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
 		return
 	}
-	sy.state.Update(func(st *State) { st.ListReady, st.ListReadyFor = true, sy.conf.WantedList() })
+	sy.state.Update(func(st *State) { st.ListReady, st.ListReadyFor = true, inputs })
 }
 
 // prepareList sets a standby's list and publishes keeps-list.
-func (sy *Keeper) prepareList(ctx context.Context, status pg.Status) error {
+func (sy *Keeper) prepareList(ctx context.Context, status pg.Status, excluded []string) error {
 	self, err := sy.req.NodeName(ctx)
 	if err != nil {
 		return err
@@ -43,7 +48,7 @@ func (sy *Keeper) prepareList(ctx context.Context, status pg.Status) error {
 	for _, node := range sy.standbyNodes(s, self) {
 		others = append(others, node.Name)
 	}
-	want := sy.conf.SyncSpec.Rule(self, others)
+	want := sy.conf.SyncSpec.Rule(self, sy.conf.SyncSpec.Eligible(others, excluded))
 	have, err := election.RuleFor(status.SynchronousStandbyNames, self, nil, nil)
 	if !sy.conf.ListUnknown() && len(want.Of) > 0 && (err != nil || !have.Same(want)) {
 		if err := sy.setList(ctx, want); err != nil && !sy.isListFixed(ctx) {
@@ -60,7 +65,7 @@ func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, b
 	if !sy.records.KeepsList() || !rule.IsAlone() || len(others) == 0 {
 		return nil
 	}
-	err := sy.setList(ctx, sy.conf.SyncSpec.Rule(rule.Primary, others))
+	err := sy.setList(ctx, sy.conf.SyncSpec.Rule(rule.Primary, sy.conf.SyncSpec.Eligible(others, sy.excluded(ctx))))
 	if err == nil {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/score"
@@ -52,15 +53,17 @@ type Keeper struct {
 	server  *server.View
 	scores  *score.Keeper
 	records *record.Keeper
+	nodes   *nodes.Reader
 }
 
 // New returns the Keeper of one action.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], peers *peers.View, server *server.View, scores *score.Keeper, records *record.Keeper,
+	nodes *nodes.Reader,
 ) *Keeper {
 	return &Keeper{
 		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, peers: peers, server: server,
-		scores: scores, records: records,
+		scores: scores, records: records, nodes: nodes,
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
@@ -18,10 +19,10 @@ func (sy *Keeper) wantedRule(
 	ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string,
 ) (election.Rule, error) {
 	st := sy.state.Get()
-	ready := caughtUp(status)
-	seen := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") + sy.conf.SyncStandbys
+	ready, excluded := caughtUp(status), sy.excluded(ctx)
+	seen := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") + sy.conf.SyncStandbys + strings.Join(excluded, " ")
 	listed, pause := have.Listed(), changedInterval
-	specified := sy.conf.SyncSpec.Rule(self, ready).Of
+	specified := sy.conf.SyncSpec.Rule(self, action.Without(ready, excluded...)).Of
 	if len(specified) == len(listed) && !slices.ContainsFunc(specified, func(n string) bool { return !slices.Contains(listed, n) }) {
 		pause = steadyInterval
 	}
@@ -37,7 +38,7 @@ func (sy *Keeper) wantedRule(
 	if err != nil || !known {
 		return have, err
 	}
-	c.IsAlone = have.IsAlone() && record.Alone()
+	c.IsAlone, c.Excluded = have.IsAlone() && record.Alone(), excluded
 	want := c.Rule()
 	if !have.Same(want) { // if this action is interrupted, the next one must not revert the record
 		sy.state.Update(func(st *State) { st.ListInputs = "" })

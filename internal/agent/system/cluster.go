@@ -26,6 +26,7 @@ type Cluster interface {
 	LetCrashedStart(ctx context.Context, clone, node string) error
 	MayHavePermanentScores(ctx context.Context, resource string) bool
 	DeletePermanentScore(ctx context.Context, node, resource string) error
+	SetNodeAttribute(ctx context.Context, node, name, value string) error
 	Property(ctx context.Context, resource string) (value string, ok bool, err error)
 	PropertyAt(ctx context.Context, node, resource string) (value string, err error)
 	RaiseAdminEpoch(ctx context.Context) error

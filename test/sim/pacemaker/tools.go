@@ -162,6 +162,10 @@ func (t tools) DeletePermanentScore(ctx context.Context, node, _ string) error {
 	return err
 }
 
+func (t tools) SetNodeAttribute(ctx context.Context, node, name, value string) error {
+	return t.configure(ctx, "SetNodeAttribute", node+" "+name+"="+value, setPermanent(permanentAttribute{node, name, value}))
+}
+
 func (t tools) Property(ctx context.Context, _ string) (value string, ok bool, err error) {
 	d, err := t.connect(ctx, "crm_attribute", "Property", "")
 	if err != nil {

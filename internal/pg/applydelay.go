@@ -1,0 +1,29 @@
+package pg
+
+import "time"
+
+// The startup process starts a WAL receiver only when it has replayed all the WAL that it holds, and with
+// recovery_min_apply_delay it sleeps before each commit (recoveryApplyDelay in xlogrecovery.c). So after a start, and after a lost
+// connection, a delayed standby does not stream for up to its whole delay.
+
+// applyDelaySQL returns recovery_min_apply_delay in seconds. Each unit in which PostgreSQL shows it is one of an interval, too.
+const applyDelaySQL = `extract(epoch FROM pg_catalog.current_setting('recovery_min_apply_delay')::pg_catalog.interval)`
+
+// delayedSQL tells whether a delayed standby has WAL left to replay before it can ask for more. It tests for the wait events of a
+// startup process that has run out of WAL (see walEndsSQL), because one that is busy does not sleep at every moment.
+const delayedSQL = `pg_catalog.current_setting('recovery_min_apply_delay') <> '0' AND NOT EXISTS (
+           SELECT FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup'
+           AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryWalAll'))`
+
+// applyDelay parses column n, the result of applyDelaySQL.
+func applyDelay(r row, n int) time.Duration {
+	if d := duration(r, n); d != nil {
+		return d.Round(time.Millisecond)
+	}
+	return 0
+}
+
+// AwaitsDelay reports whether a delayed standby has no WAL receiver yet, because it still holds WAL that it has not replayed.
+func (p *Report) AwaitsDelay() bool {
+	return p.InRecovery && p.ApplyDelay > 0 && p.Receiver == nil && !p.ReplayPaused && (p.Receive == 0 || p.Receive > p.Replay)
+}
