@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/probe"
@@ -121,4 +122,18 @@ func TestRealPromotionGoesOnWithoutSQL(t *testing.T) {
 	code, err := actionsOn(a.Parts).monitor(ctx)
 	require.NoError(t, err)
 	require.Equal(t, ocf.RunningPromoted, code)
+}
+
+// No monitor has published the delay, so Pacemaker asks for the promotion.
+func TestRealDelayedStandbyRefusesItsPromotion(t *testing.T) {
+	a := agenttest.RealAgent(t, "recovery_min_apply_delay = '1h'\n")
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.Configuration.Quorum = true
+	a.Req.Request = agenttest.RecurringMonitor() // for a node's name
+	code, err := actionsOn(a.Parts).promote(t.Context())
+	require.Equal(t, ocf.ErrGeneric, code)
+	require.ErrorContains(t, err, "recovery_min_apply_delay of 1h0m0s")
+	require.Equal(t, "1h0m0s", cluster.Attributes[a.Req.Node()+" pgsqld-apply-delay"])
+	require.Equal(t, election.ScoreBanned, cluster.ScoreOf[a.Req.Node()])
+	require.Equal(t, "t", a.SQL(t, "select pg_is_in_recovery()"))
 }

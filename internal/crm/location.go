@@ -141,12 +141,24 @@ func (c CIB) allLocationsOf(r Resource) (found []Location) {
 // resource: a node that only provides quorum, or has not joined yet. A node with any other ban may still have data.
 func (c CIB) DatabaseNodes(resource string) []string {
 	r, _ := c.Resource(resource)
-	locations := c.LocationsOf(r)
-	return slices.DeleteFunc(slices.Clone(c.NodeNames), func(node string) bool {
-		return c.AwaitsJoin(r, node) || slices.ContainsFunc(locations, func(l Location) bool {
-			return l.Node == node && l.unprobed && !l.Rule && l.Role == "" && l.Score <= -Infinity
-		})
-	})
+	return slices.DeleteFunc(slices.Clone(c.NodeNames), func(node string) bool { return c.IsLeftOut(r, node) || c.VoterConstraint(r, node) != "" })
+}
+
+// VoterConstraint returns the id of the constraint by which an administrator has declared that a node has no PostgreSQL, or "".
+func (c CIB) VoterConstraint(r Resource, node string) string {
+	for _, l := range c.LocationsOf(r) {
+		if l.Node == node && l.unprobed && !l.Rule && l.Role == "" && l.Score <= -Infinity {
+			return l.ID
+		}
+	}
+	return ""
+}
+
+// IsLeftOut reports whether resource-discovery=exclusive names other nodes only. It is false if such a constraint has a rule or a
+// role, because the nodes cannot be named for certain then.
+func (c CIB) IsLeftOut(r Resource, node string) bool {
+	exclusive := slices.DeleteFunc(c.allLocationsOf(r), func(l Location) bool { return !l.exclusive })
+	return len(exclusive) > 0 && !slices.ContainsFunc(exclusive, func(l Location) bool { return l.Node == node || l.Rule || l.Role != "" })
 }
 
 // matches reports whether the constraint's rsc-pattern matches name. The pattern is an extended regular expression, which

@@ -217,6 +217,9 @@ func (d *Diagnosis) twoPrimariesToDo() string {
 
 // hangingCommits reports commits that wait for standbys which are not connected.
 func (d *Diagnosis) hangingCommits() []Case {
+	if d.NoInstance {
+		return d.hangingByRecord()
+	}
 	if d.upstream == nil || d.upstream.UnprivilegedRole != "" || d.Primary == "" {
 		return nil
 	}
@@ -347,7 +350,7 @@ const DrawsPrimary Code = "draws-primary"
 // it, the rest.
 func (d *Diagnosis) constraints(strong bool) (found []Case) {
 	for _, l := range d.AllConstraints() {
-		if l.Score >= 0 && !crm.IsMove(l.ID) || strong != (crm.IsMove(l.ID) || l.Score <= -crm.Infinity && (!l.Rule || d.Live())) {
+		if l.Score >= 0 && !crm.IsMove(l.ID) || strong != (crm.IsMove(l.ID) || l.Score <= -crm.Infinity && (!l.Rule || d.Live())) || d.isDescribed(l) {
 			continue
 		}
 		name, of := NameOf(&d.Survey, l)

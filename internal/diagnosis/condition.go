@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
+	"pgsqlms/internal/topology"
 )
 
 // Code identifies a condition. Programs look for the code, never for the text.
@@ -26,8 +27,8 @@ type Condition struct {
 
 // groups returns all conditions, in the order in which status shows them.
 func groups() [][]Condition {
-	return [][]Condition{endpointConditions, clusterConditions, primaryConditions, renamedConditions, nodeConditions, followerConditions, pastConditions, constraintConditions,
-		moveConditions, rejoinConditions, parameterConditions, slotConditions, logicalConditions, listConditions, conninfoConditions, settingConditions, unansweredConditions, setupConditions}
+	return [][]Condition{endpointConditions, clusterConditions, primaryConditions, renamedConditions, nodeConditions, topologyConditions, followerConditions, pastConditions, constraintConditions,
+		moveConditions, rejoinConditions, parameterConditions, slotConditions, logicalConditions, listConditions, conninfoConditions, settingConditions, unansweredConditions, setupConditions, voterConditions}
 }
 
 // Codes returns the codes of all conditions that the given commands list, in order.
@@ -114,6 +115,8 @@ type Diagnosis struct {
 	Primary   string     // the primary's node, according to PostgreSQL or Pacemaker; empty if none
 	upstream  *pg.Report // the primary's own report; nil if none
 	primaries []string   // the nodes whose instance says that it is a primary
+
+	topology topology.Topology
 
 	Nodes []Node
 	Found []Case

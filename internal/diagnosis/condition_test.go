@@ -336,8 +336,24 @@ var examples = map[Code]func(*cluster){
 	listFixed: func(f *cluster) {
 		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "strict", "-c synchronous_standby_names=n1"
 	},
-	badSyncStandbys: func(f *cluster) { f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY two" },
-	"guard-off":     func(f *cluster) { f.Resource.Params["sync_guard"] = "false" },
+	badSyncStandbys:        func(f *cluster) { f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY two" },
+	"never-primary":        func(f *cluster) { f.attribute("n3", "apply-delay", "1h0m0s") },
+	"awaits-delay":         (*cluster).awaitsDelay,
+	"delay-on-primary":     func(f *cluster) { f.report("n1", func(r *pg.Report) { r.ApplyDelay = time.Hour }) },
+	"wrong-node-attribute": func(f *cluster) { f.attribute("n3", "nosync", "ture") },
+	"no-successor":         func(f *cluster) { f.neverPrimary("n2"); f.onlyVotes("n3") },
+	"too-few-may-confirm": func(f *cluster) {
+		f.attribute("n3", "nosync", "true")
+		f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY 2 (*)"
+	},
+	"unfit-standby-listed": func(f *cluster) { f.attribute("n3", "nosync", "true"); f.lists("ANY 1 (n1, n2, n3)") },
+	"no-instance-here":     (*cluster).onVoter,
+	"instances-unasked":    (*cluster).onVoter,
+	"voter-undeclared": func(f *cluster) {
+		f.stopped()
+		f.CIB.Properties["symmetric-cluster"], f.Resource.Params["sync"] = "false", "strict"
+	},
+	"guard-off": func(f *cluster) { f.Resource.Params["sync_guard"] = "false" },
 }
 
 // behind gives n3 received WAL that it has not replayed.
@@ -415,6 +431,9 @@ func TestEachCondition(t *testing.T) {
 		f := healthy(t)
 		example(f)
 		judged, _ := OfSwitchover(f.Survey, f.target)
+		if f.Checkups != nil {
+			judged = OfCheck(f.CheckFacts)
+		}
 		found := judged.Select(is)
 		if !assert.NotEmpty(t, found, c.Code) {
 			continue

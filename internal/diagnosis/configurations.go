@@ -20,9 +20,9 @@ const (
 
 // compareConfigurations compares all settings and the rules of pg_hba.conf between the nodes.
 func (j *checker) compareConfigurations() {
-	all := j.Snapshots(j.nodes()...)
+	all := j.Snapshots(j.possiblePrimaries()...)
 	nodes := slices.Sorted(maps.Keys(all))
-	for _, node := range j.nodes() {
+	for _, node := range j.possiblePrimaries() {
 		j.all = append(j.all, j.notCompared(node)...)
 	}
 	if len(nodes) < 2 {

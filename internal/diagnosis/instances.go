@@ -38,8 +38,8 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "not-joined", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			awaits := d.CIB.AwaitsJoin(d.Resource, v.Name) || d.CIB.HasJoinBan(d.Resource.Clone, v.Name)
-			return reportIf(awaits, "it has not joined, and runs no PostgreSQL of this cluster", "", "pgsqlms join, on "+v.Name+", unless it is only there for the quorum")
+			awaits := d.HasNotJoined(v.Name) || d.CIB.HasJoinBan(d.Resource.Clone, v.Name)
+			return reportIf(awaits, "it has not joined, and runs no PostgreSQL of this cluster", "", "pgsqlms join, on "+v.Name+"; or, if it is only there for the quorum: "+keepOff(d.Resource, v.Name))
 		}},
 	{Code: storageHangs, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksMoveFrom,
 		OfNode: func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusStorageHangs, "", "") }},
@@ -66,7 +66,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "not-started", Level: LevelWarning, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.Live() && v.withoutStatus() && !v.runs && !v.member.Standby && (v.State != StateStopped || d.meantToStop(v)),
+			return reportIf(d.Live() && v.withoutStatus() && !v.runs && !v.member.Standby && !v.Description.OnlyVotes && (v.State != StateStopped || d.meantToStop(v)),
 				"Pacemaker says that PostgreSQL does not run there", "", "pgsqlms status, on "+v.Name)
 		}},
 	{Code: "crashed", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
@@ -76,7 +76,7 @@ var instanceConditions = []Condition{
 	{Code: "just-started", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			age, young := d.startedAgo(v)
-			return reportIf(v.withoutStatus() && v.State == StateNotStreaming && young, fmt.Sprintf("the standby was started %.0f s ago, and does not stream yet", age.Seconds()), "", "")
+			return reportIf(v.withoutStatus() && v.State == StateNotStreaming && young && !v.AwaitsDelay, fmt.Sprintf("the standby was started %.0f s ago, and does not stream yet", age.Seconds()), "", "")
 		}},
 	{Code: "nobody-to-stream-from", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -200,7 +200,7 @@ var instanceConditions = []Condition{
 		OfNode: func(d *Diagnosis, v *Node) []Case { return d.restartedAfterCrash(v) }},
 	{Code: "not-asked", Level: LevelUnknown, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			if !v.present || v.report != nil || v.Here || v.State == StateSilent || v.Role == RoleNone && v.State != StateUnknown {
+			if !v.present || v.report != nil || v.Here || d.NoInstance || v.State == StateSilent || v.Role == RoleNone && v.State != StateUnknown {
 				return nil
 			}
 			why := survey.ErrNotAsked
@@ -222,7 +222,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "target-replays", Check: "replay", Level: LevelError, Blocks: BlocksMoveTo,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			if v.ToReplayBytes == nil {
+			if v.ToReplayBytes == nil || v.Description.DelaySeconds > 0 { // never-primary refuses a delayed standby
 				return nil
 			}
 			text := console.Bytes(*v.ToReplayBytes) + " to replay"
@@ -244,7 +244,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "much-to-replay", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			if !v.hasAnswered() || v.ToReplayBytes == nil || *v.ToReplayBytes < muchToReplay {
+			if !v.hasAnswered() || v.ToReplayBytes == nil || *v.ToReplayBytes < muchToReplay || v.Description.DelaySeconds > 0 {
 				return nil
 			}
 			return report(console.Bytes(*v.ToReplayBytes)+" of WAL are received and not replayed yet: its promotion would wait for that", "", "")
@@ -301,7 +301,7 @@ func (v *Node) hasAnswered() bool { return v.present && v.report != nil }
 // doesNotStream reports whether the instance is a standby that does not stream, and was not just started.
 func (d *Diagnosis) doesNotStream(v *Node) bool {
 	_, young := d.startedAgo(v)
-	return v.withoutStatus() && v.State == StateNotStreaming && !young
+	return v.withoutStatus() && v.State == StateNotStreaming && !young && !v.AwaitsDelay
 }
 
 // canBeCompared reports whether Pacemaker's view of an instance can be compared with PostgreSQL's: both have answered, and
@@ -430,14 +430,14 @@ var scoreConditions = []Condition{
 	}, "it did not stream when the primary last looked; its next monitor looks again", ""),
 	{Code: "score", Level: LevelWarning, Blocks: BlocksPromotion, // status shows the cause instead
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.withoutStatus() && v.ScoreKnown && v.State == StateNotStreaming && v.score() < 0,
+			return reportIf(v.withoutStatus() && v.ScoreKnown && v.State == StateNotStreaming && v.score() < 0 && v.Description.MayBePrimary,
 				"promotion score "+v.scoreText()+": the primary did not find it streaming", "", "")
 		}},
 }
 
 func ofScore(c Code, l Level, is func(*Diagnosis, *Node) bool, meaning, todo string) Condition {
 	return Condition{Code: c, Level: l, Shown: InStatus, OfNode: func(d *Diagnosis, v *Node) []Case {
-		return v.explainScore(is(d, v), meaning, todo)
+		return v.explainScore(is(d, v) && (v.Description.MayBePrimary || v.Role == RolePrimary), meaning, todo)
 	}}
 }
 

@@ -25,6 +25,9 @@ type Node struct {
 	PendingRestart  []string     `json:"pending_restart"`       // names of settings; null if not known
 	ArchivedSeconds *float64     `json:"archived_seconds"`      // time since it last archived a WAL file; null if it does not archive, or has not yet
 	Asked           bool         `json:"asked"`                 // the instance itself has answered
+	AwaitsDelay     bool         `json:"awaits_delay"`          // a delayed standby that streams only when it has replayed the WAL that it holds
+
+	Description Description `json:"description"` // what the node is for
 
 	member      crm.Node          // zero without Pacemaker
 	instance    crm.Instance      // likewise

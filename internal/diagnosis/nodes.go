@@ -38,7 +38,7 @@ var machineConditions = []Condition{
 		}},
 	{Code: "node-in-standby", Check: "node", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.member.Standby, "the node is in standby mode: it runs nothing", "online", "crm_standby -N "+v.Name+" -D")
+			return reportIf(v.present && v.member.Standby && !v.Description.OnlyVotes, "the node is in standby mode: it runs nothing", "online", "crm_standby -N "+v.Name+" -D")
 		}},
 	{Code: "node-in-maintenance", Check: "node", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {

@@ -70,7 +70,7 @@ func (j *rejoinChecker) risk() {
 func (j *rejoinChecker) possiblyDiverged() (nodes []string) {
 	for n := range j.Nodes {
 		v := &j.Nodes[n]
-		known := v.Name == j.Node || v.Name == j.Source || v.State == StateStreaming || v.State == StateCatchingUp || v.IsDiverged()
+		known := v.Name == j.Node || v.Name == j.Source || v.Follows() || v.State == StateCatchingUp || v.IsDiverged()
 		if !known && !j.meantToStop(v) {
 			nodes = append(nodes, v.Name)
 		}

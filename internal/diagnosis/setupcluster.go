@@ -26,7 +26,7 @@ type checker struct {
 // finding sets its own level and, unless all is well, its own code.
 func setup(c Code, look func(*checker)) Condition {
 	return Condition{Code: c, Shown: InCheck, Find: func(d *Diagnosis) []Case {
-		if !d.detailed {
+		if !d.detailed || d.NoInstance && !slices.Contains(withoutInstance, c) {
 			return nil
 		}
 		j := checker{Diagnosis: d}
@@ -93,7 +93,7 @@ func (j *checker) unknown(c Code, check, node, found, todo string) {
 // nodes returns the nodes that may run an instance. It leaves out those with a permanent ban, such as a third node that
 // only provides quorum.
 func (j *checker) nodes() []string {
-	return slices.DeleteFunc(j.NodeNames(), func(node string) bool { return j.KeptOffBy(node) != "" && node != j.Node })
+	return slices.DeleteFunc(j.NodeNames(), func(node string) bool { return j.KeptOffBy(node) != "" && (node != j.Node || j.NoInstance) })
 }
 
 // others returns nodes without this one.
@@ -227,7 +227,7 @@ func (j *checker) clone() {
 			meta("migration-threshold")+"5")
 	}
 	for _, node := range j.NodeNames() {
-		if why := j.KeptOffBy(node); why != "" && node != j.Node {
+		if why := j.KeptOffBy(node); why != "" && (node != j.Node || j.NoInstance) {
 			j.pass("nodes", node, "runs no PostgreSQL, and is not looked at: "+why)
 		}
 	}

@@ -126,6 +126,9 @@ func (j *checker) compare(one sharedSetting) {
 		of, todo = func(c pg.Checkup) string { return c.Settings[one.name] }, j.settingToDo("", one.name)
 	}
 	values := j.byValue(of)
+	if one.level == LevelWarning || one.why == tooSmall { // these matter only after a promotion
+		values = j.withoutNeverPrimary(values)
+	}
 	if len(values) < 2 || one.why == tooSmall && j.noneAbovePrimary(one.name) {
 		return
 	}

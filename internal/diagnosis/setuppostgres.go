@@ -99,7 +99,7 @@ func (j *checker) conninfoHosts() {
 	hosts := strings.Split(j.Hosts, ",")
 	var left []string
 	for _, node := range j.others() {
-		if !slices.Contains(hosts, node) {
+		if !slices.Contains(hosts, node) && !j.staysStandby(node) {
 			left = append(left, node)
 		}
 	}
@@ -324,7 +324,7 @@ func (j *checker) synchronous() {
 		return
 	}
 	values := map[string][]string{}
-	for _, node := range j.nodes() {
+	for _, node := range j.possiblePrimaries() {
 		if c, answered := j.checkup(node); answered {
 			value := c.Settings[name]
 			values[value] = append(values[value], node)
@@ -357,7 +357,7 @@ func (j *checker) mayBeAlone(check, mode string) {
 }
 
 func (j *checker) synchronousNames(check, text, value string) {
-	todo := "synchronous_standby_names = 'ANY 1 (" + strings.Join(quoted(j.nodes()), ", ") + ")' in postgresql.conf on every node, then on each " + psql(j.Resource, "", "select pg_reload_conf()")
+	todo := "synchronous_standby_names = 'ANY 1 (" + strings.Join(quoted(j.nodesToList()), ", ") + ")' in postgresql.conf on every node, then on each " + psql(j.Resource, "", "select pg_reload_conf()")
 	names, err := election.ParseSynchronousStandbyNames(value)
 	switch {
 	case err != nil:
@@ -386,6 +386,7 @@ func (j *checker) enoughStandbys(check, text, value, todo string) {
 		rule, err := election.RuleFor(value, node, j.nodes(), nil)
 		switch {
 		case err != nil: // the caller has already parsed it
+		case j.staysStandby(node):
 		case len(rule.Of) < rule.Need:
 			none = append(none, node)
 		case len(rule.Of) == rule.Need:

@@ -22,6 +22,7 @@ func (d *Diagnosis) lookAtNodes() {
 			names = append(names, node.Name)
 		}
 	}
+	d.topology = d.Topology()
 	for _, name := range names {
 		d.Nodes = append(d.Nodes, d.lookAt(name))
 	}
@@ -58,6 +59,7 @@ func (d *Diagnosis) lookAt(name string) Node {
 		}
 	}
 	d.score(&v)
+	d.describe(&v)
 	return v
 }
 
@@ -238,7 +240,7 @@ func (d *Diagnosis) stateOf(v *Node) State {
 		return streamingState(v.report, v.replication)
 	case v.replication != nil && v.replication.State != "":
 		return connectionState(v.replication.State)
-	case v.Here && d.Local.Err != nil:
+	case v.Here && d.Local.Err != nil && !d.NoInstance:
 		return d.localState(v)
 	case !d.Live():
 		return StateUnknown
@@ -268,6 +270,8 @@ func (d *Diagnosis) pacemakerState(v *Node) State {
 		return StateRunning
 	case d.upstream != nil && d.upstream.UnprivilegedRole == "":
 		return StateNotStreaming // the primary does not know it
+	case d.NoInstance:
+		return d.stateByScore(v)
 	}
 	return StateUnknown
 }

@@ -41,11 +41,15 @@ func (d *Diagnosis) planMove(s *Switchover) {
 	s.Target = cmp.Or(s.Target, d.bestStandby())
 }
 
-// bestStandby returns the streaming standby with the highest score, or "" if there is none.
+// bestStandby returns the streaming standby that may be promoted and has the highest priority, and then score. It returns "" if
+// there is none.
 func (d *Diagnosis) bestStandby() string {
 	best := Node{}
 	for _, n := range d.Nodes {
-		if n.Role == RoleStandby && n.State == StateStreaming && n.Score != nil && *n.Score > 0 && (best.Score == nil || *n.Score > *best.Score) {
+		if n.Role != RoleStandby || n.State != StateStreaming || n.score() <= 0 || !n.Description.MayBePrimary {
+			continue
+		}
+		if best.Name == "" || cmp.Or(cmp.Compare(n.Description.Priority, best.Description.Priority), cmp.Compare(n.score(), best.score())) > 0 {
 			best = n
 		}
 	}
@@ -74,6 +78,9 @@ var endpointConditions = []Condition{
 		})},
 	{Code: "no-target", Check: "target", Level: LevelError, Blocks: BlocksSwitchover,
 		Find: ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
+			if s.Target == "" && s.From != "" && len(d.NodeNames()) > 1 && !d.HasSuccessor(s.From) {
+				return report("no other node may be the primary: "+d.whyNoSuccessor(s.From), "a standby that can be promoted", "pgsqlms status")
+			}
 			return reportIf(s.Target == "", "no standby that streams and has a positive promotion score", "a standby that can be promoted", d.RemedyOnPrimary("pgsqlms status"))
 		})},
 	{Code: "unknown-target", Check: "target", Level: LevelError, Blocks: BlocksSwitchover,

@@ -16,7 +16,7 @@ func (d *Diagnosis) isUnopened() bool { return errors.As(d.Local.Err, &survey.Op
 // unopened reports the parameter because of which nothing is known about this node's instance.
 func (d *Diagnosis) unopened(v *Node) []Case {
 	var why survey.OpenError
-	if !v.Here || !errors.As(d.Local.Err, &why) {
+	if !v.Here || d.NoInstance || !errors.As(d.Local.Err, &why) {
 		return nil
 	}
 	found := "nothing is known of its instance: " + console.FirstLine(why)

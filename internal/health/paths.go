@@ -12,9 +12,12 @@ type check func(Snapshot, conditions) bool
 
 func primary(l Snapshot, q conditions) bool { return l.IsPrimary() && q.metBy(l) }
 
-func replica(l Snapshot, q conditions) bool { return l.IsReplica() && q.metBy(l) }
+// replica leaves out a delayed standby, whose data are old on purpose, unless the request says how far it may lag.
+func replica(l Snapshot, q conditions) bool {
+	return l.IsReplica() && !l.Cluster.NoLoadBalance && (!l.Cluster.Delayed || q.lag != nil) && q.metBy(l)
+}
 
-func syncReplica(l Snapshot, q conditions) bool { return l.IsSync() && q.metBy(l) }
+func syncReplica(l Snapshot, q conditions) bool { return replica(l, q) && l.IsSync() }
 
 func asyncReplica(l Snapshot, q conditions) bool { return replica(l, q) && !l.IsSync() }
 

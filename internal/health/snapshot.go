@@ -37,6 +37,9 @@ type Cluster struct {
 	Quorum      bool              `json:"quorum"`     // also true with no-quorum-policy=ignore
 	Maintenance bool              `json:"maintenance"`
 	Leaving     bool              `json:"leaving"` // the instance is being demoted or stopped
+
+	NoLoadBalance bool `json:"noloadbalance,omitempty"` // the administrator keeps readers away
+	Delayed       bool `json:"delayed,omitempty"`       // it has a recovery_min_apply_delay
 }
 
 // Database is the state of the instance, limited to what load balancers may know.
@@ -174,7 +177,9 @@ func (d *Database) noteFollowers(c Cluster, last Database) {
 func clusterOf(f survey.Survey, named time.Time) Cluster {
 	r, text := f.Resource, f.CIB.Record(f.Resource.Name)
 	record, err := election.ParseRecord(text)
+	self := f.Topology().Node(f.Node)
 	return Cluster{
+		NoLoadBalance: self.NoLoadBalance, Delayed: self.Delay > 0,
 		Asked: f.Taken, Named: named, Node: f.Node, Nodes: f.CIB.NodeNames, Resource: r.Name, Clone: r.Clone, Parameters: r.Params,
 		Record:      text,
 		Confirms:    err == nil && record.WaitsFor(f.Node),

@@ -55,6 +55,10 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 			r.say("%s", strings.TrimSuffix("it streams; "+doubt, "; "))
 			return nil, nil
 		}
+		if r.awaitsOnlyDelay(ctx) {
+			r.say("it is delayed, and streams when it has replayed the WAL that it holds")
+			return nil, nil
+		}
 		if state, err := r.state(ctx); err == nil && r.c.now().Sub(cleaned) > settleWait {
 			if f, failed := newFailure(crm.State{}, state, resource.Name, r.v.Node); failed {
 				return nil, fmt.Errorf("%s failed: %s", f.Operation, cmp.Or(f.Reason, f.Text))
@@ -66,6 +70,15 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 		return fmt.Errorf("not within %s: %w%s", console.Duration(wait), missing, r.primaryRefusal(ctx))
 	}
 	return err
+}
+
+// awaitsOnlyDelay reports whether nothing but its delay keeps the standby from streaming.
+func (r *rejoiner) awaitsOnlyDelay(ctx context.Context) bool {
+	if !r.last.OK() || !r.last.Report.AwaitsDelay() {
+		return false
+	}
+	asked, err := survey.Bounded(ctx, survey.SourceWait, r.askUpstream)
+	return err == nil && asked.Delayed && asked.LetsStream()
 }
 
 // primaryRefusal returns the primary's reason for refusing a standby that runs and does not stream; empty if there is none.

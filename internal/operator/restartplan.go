@@ -37,13 +37,15 @@ type restartPlan struct {
 type instanceRestart struct {
 	Node       string   `json:"node"`
 	Primary    bool     `json:"primary"`               // the switchover restarts it, unless that is done in place
-	InPlace    bool     `json:"in_place"`              // it is restarted as a primary, before the standbys: a setting such as max_connections gets smaller
+	InPlace    bool     `json:"in_place"`              // it is restarted as a primary: first if a setting such as max_connections gets smaller, last if no other node may be the primary
 	Settings   []string `json:"settings"`              // that wait for it
 	Version    string   `json:"version,omitempty"`     // of the server that runs
 	NewVersion string   `json:"new_version,omitempty"` // of the program that is installed, if it is another one
 	WritesWait bool     `json:"writes_wait"`           // no commit is confirmed while it is away
 	Restarted  bool     `json:"restarted"`
-	Seconds    float64  `json:"away_seconds,omitempty"` // until it streamed again
+	Seconds    float64  `json:"away_seconds,omitempty"` // until it streamed again, or until a delayed standby ran again
+
+	delay time.Duration // of a delayed standby
 }
 
 // why describes why the instance needs a restart.
@@ -75,6 +77,7 @@ func planRestart(f survey.RestartFacts, o restartOptions) restartPlan {
 	}
 	p.choose()
 	p.checkUnanswered()
+	p.checkDelayed()
 	p.checkSizes()
 	in := switchoverPlanner{Diagnosis: p.Diagnosis}
 	if p.needsSwitchover() {
@@ -122,7 +125,7 @@ func (p *restartPlanner) needsSwitchover() bool {
 // checkOtherTargets warns of what the other standbys would lack as the primary. The restarts may give any of them the best score.
 func (p *restartPlanner) checkOtherTargets() {
 	for _, v := range p.Nodes {
-		if p.plan.Target == "" || v.Name == p.plan.Target || v.Role != diagnosis.RoleStandby {
+		if p.plan.Target == "" || v.Name == p.plan.Target || v.Role != diagnosis.RoleStandby || !v.Description.MayBePrimary {
 			continue
 		}
 		for _, one := range p.WouldLack(p.plan.From, v.Name) {
@@ -160,7 +163,8 @@ func (p *restartPlanner) choose() {
 		if p.o.pending && !p.isPending(v, i) {
 			continue
 		}
-		i.WritesWait = !i.Primary && p.blocksCommits(v.Name)
+		i.WritesWait, i.InPlace = !i.Primary && p.blocksCommits(v.Name), i.Primary && p.lacksSuccessor()
+		i.delay = v.Description.Delay()
 		p.plan.Instances = append(p.plan.Instances, i)
 	}
 }
@@ -250,11 +254,15 @@ func (p *restartPlanner) steps() {
 			why = " (" + text + ")"
 		}
 		switch {
+		case i.InPlace && p.lacksSuccessor():
+			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted as a primary%s: no other node may take its place; clients lose their connections, and cannot write for some seconds", i.Node, why))
+		case i.delay > 0 && !i.WritesWait:
+			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted%s; clients can write meanwhile; it is delayed, and streams again within %s, which is not waited for", i.Node, why, console.Duration(i.delay)))
 		case i.InPlace:
 			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted first, as a primary%s: a standby does not start with less than its primary had; clients lose their connections, and cannot write for some seconds", i.Node, why))
 		case i.Primary:
 			p.plan.Steps = append(p.plan.Steps,
-				fmt.Sprintf("the role moves from %s to %s, or to the standby with the best promotion score by then: clients lose their connections, and cannot write for about a second", i.Node, p.plan.Target),
+				fmt.Sprintf("the role moves from %s to %s, or to the best standby by then: clients lose their connections, and cannot write for about a second", i.Node, p.plan.Target),
 				fmt.Sprintf("that restarts %s%s, which becomes a standby", i.Node, why))
 		case i.WritesWait && survey.Parameters(p.Resource).Sync == metadata.SyncPrefer:
 			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted%s: commits wait for a moment, and then go on without it; if the primary is alone then, there is no failover until %[1]s has caught up", i.Node, why))

@@ -83,12 +83,17 @@ func (r *restarter) restartStandby(ctx context.Context, i *instanceRestart) erro
 		return err
 	}
 	i.Restarted, i.Seconds = true, r.c.now().Sub(halted).Seconds()
+	if i.delay > 0 {
+		r.say("%s runs again, and streams when it has replayed the WAL that it holds", i.Node)
+		return nil
+	}
 	r.say("%s streams again", i.Node)
 	return nil
 }
 
 // awaitReady waits until an instance can be restarted. A standby must first replay what the primary had written when the
-// wait began: a decreased setting is in the WAL, and takes effect when it is replayed.
+// wait began: a decreased setting is in the WAL, and takes effect when it is replayed. For a delayed standby
+// the plan has seen to that.
 func (r *restarter) awaitReady(ctx context.Context, i *instanceRestart) (found survey.Survey, err error) {
 	var written wal.LSN
 	missing, _ := r.await(ctx, readyWait, func(ctx context.Context) (missing, fatal error) {
@@ -96,7 +101,7 @@ func (r *restarter) awaitReady(ctx context.Context, i *instanceRestart) (found s
 			missing = r.obstacle(found, i)
 		}
 		primary, own := found.ReportOf(r.v.From), found.ReportOf(i.Node)
-		if missing != nil || primary == nil || own == nil || !own.InRecovery || own.ReplayPaused {
+		if missing != nil || primary == nil || own == nil || !own.InRecovery || own.ReplayPaused || i.delay > 0 {
 			return missing, nil
 		}
 		if written = cmp.Or(written, primary.End.LSN); own.Replay < written {
@@ -127,7 +132,7 @@ func (r *restarter) obstacle(found survey.Survey, i *instanceRestart) error {
 		return fmt.Errorf("the primary on %s does not answer", r.v.From)
 	}
 	for _, v := range d.Nodes {
-		if v.Name == i.Node || v.Role != diagnosis.RoleStandby || v.State == diagnosis.StateStreaming {
+		if v.Name == i.Node || v.Role != diagnosis.RoleStandby || v.Follows() {
 			continue
 		}
 		return fmt.Errorf("%s does not stream from the primary: %s", v.Name, v.State)
@@ -224,21 +229,23 @@ func (r *restarter) awaitBack(ctx context.Context, was survey.Survey, i *instanc
 
 var errFewerStandbys = errors.New("fewer standbys confirm commits than before")
 
-// stateUnlessStreaming returns the state of a restarted instance; empty if it is a standby that streams.
+// stateUnlessStreaming returns the state of a restarted instance; empty if it is a standby that streams, or awaits its delay.
 func stateUnlessStreaming(found survey.Survey, node string) string {
 	for _, v := range diagnosis.Of(found).Nodes {
-		if v.Name == node && (v.Role != diagnosis.RoleStandby || v.State != diagnosis.StateStreaming) {
+		if v.Name == node && (v.Role != diagnosis.RoleStandby || !v.Follows()) {
 			return string(v.State)
 		}
 	}
 	return ""
 }
 
-// synchronousStandbys returns the number of streaming standbys that confirm commits, or could.
+// synchronousStandbys returns the number of streaming standbys that confirm commits, or could. It leaves out delayed ones, which
+// come back too late to be waited for.
 func synchronousStandbys(found survey.Survey) (n int) {
+	nodes := found.Topology()
 	if primary := found.ReportOf(found.PromotedNode()); primary != nil {
 		for _, row := range primary.Standbys {
-			if row.State == "streaming" && isSynchronous(row.SyncState) {
+			if row.State == "streaming" && isSynchronous(row.SyncState) && nodes.Node(row.ApplicationName).Delay == 0 {
 				n++
 			}
 		}

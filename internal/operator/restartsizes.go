@@ -39,16 +39,37 @@ func (p *restartPlanner) checkSizes() {
 		p.planDecrease(smaller, after, next)
 		return
 	}
-	most := maps.Clone(primary.Sizes)
+	p.checkStandbysFirst(primary.Sizes, next)
+}
+
+// checkStandbysFirst checks the usual order, in which the primary is restarted last. has are its present values.
+func (p *restartPlanner) checkStandbysFirst(has map[string]int, next map[string]map[string]int) {
+	most, nodes := maps.Clone(has), p.Topology()
 	for _, i := range p.plan.Instances {
-		if i.Primary {
+		switch {
+		case i.InPlace:
+			p.checkFollowers(next)
+		case i.Primary:
 			p.checkEnough(i.Node, next[i.Node], most, "a standby that may be the next primary")
-			continue
+		default:
+			p.checkEnough(i.Node, next[i.Node], has, "the primary")
 		}
-		p.checkEnough(i.Node, next[i.Node], primary.Sizes, "the primary")
-		for name, size := range next[i.Node] {
-			most[name] = max(most[name], size)
+		if nodes.Node(i.Node).MayBePrimary() {
+			for name, size := range next[i.Node] {
+				most[name] = max(most[name], size)
+			}
 		}
+	}
+}
+
+// checkFollowers adds an error for each standby that would have less than the primary after its restart in place.
+func (p *restartPlanner) checkFollowers(next map[string]map[string]int) {
+	for _, v := range p.Nodes {
+		sizes, restarted := next[v.Name]
+		if report := p.ReportOf(v.Name); !restarted && report != nil {
+			sizes = report.Sizes
+		}
+		p.checkEnough(v.Name, sizes, next[p.plan.From], "the restarted primary")
 	}
 }
 

@@ -84,6 +84,9 @@ func nagiosVerdict(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
 	case !v.Well:
 		code = nagiosUnknown
 	}
+	if d.NoInstance && code == nagiosOK {
+		said[0] += ", as far as Pacemaker and the agents know"
+	}
 	if writes && !ready && !quorumRemains(d) { // no problem or notice says it
 		said = append(said, "without "+d.Primary+" the other nodes have no quorum: corosync-quorumtool")
 	}

@@ -64,6 +64,11 @@ const (
 	columnRestart  = 10
 )
 
+const (
+	columnState = 3
+	columnScore = 9
+)
+
 // maxStateWidth is the length of the longest diagnosis.State.
 const maxStateWidth = 13
 
@@ -83,6 +88,7 @@ func nodeRow(n diagnosis.Node) []console.Cell {
 		here, {Text: console.Clean(n.Name)}, {Text: shownRole(n)}, {Text: console.Clip(console.Clean(string(n.State)), maxStateWidth), Color: stateColor(n.State)},
 		{Text: place}, {Text: place}, {Text: silent}, {Text: silent}, {Text: console.None}, scoreCell(n), restartCell(n),
 	}
+	markByDesign(n, cells)
 	if n.Timeline != 0 {
 		cells[4].Text = n.Timeline.String()
 	}
@@ -99,6 +105,19 @@ func nodeRow(n diagnosis.Node) []console.Cell {
 		cells[8].Text = console.Clean(n.Upstream)
 	}
 	return cells
+}
+
+// markByDesign changes the cells that would look like a problem, where the node's description explains them.
+func markByDesign(n diagnosis.Node, cells []console.Cell) {
+	switch {
+	case n.AwaitsDelay:
+		cells[columnState] = console.Cell{Text: "delayed"}
+	case n.Description.OnlyVotes && n.State == diagnosis.StateStopped:
+		cells[columnState] = console.Cell{Text: "only votes"}
+	}
+	if !n.Description.MayBePrimary && n.Role != diagnosis.RolePrimary {
+		cells[columnScore] = console.Cell{Text: "never"}
+	}
 }
 
 func shownRole(n diagnosis.Node) string {
@@ -159,6 +178,11 @@ func (v statusView) summaryLines() (lines []fact) {
 	}
 	add("Cluster", "quorum %s, fencing %s, maintenance mode %s, coordinator %s",
 		console.YesNo(p.Quorum, "yes", "NO"), console.YesNo(p.Fencing, "on", "OFF"), console.YesNo(p.Maintenance, "ON", "off"), console.OrUnknown(p.DC, p.Source == sourceLive))
+	for _, n := range v.Nodes {
+		if text := n.Description.String(); text != "" {
+			add("Node", "%s: %s", n.Name, text)
+		}
+	}
 	for _, f := range v.Followers {
 		add("Follows", "%s on %s", f.Name, console.OrUnknown(strings.Join(f.Nodes, ", "), true))
 	}

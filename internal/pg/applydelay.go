@@ -23,7 +23,8 @@ func applyDelay(r row, n int) time.Duration {
 	return 0
 }
 
-// AwaitsDelay reports whether a delayed standby has no WAL receiver yet, because it still holds WAL that it has not replayed.
+// AwaitsDelay reports whether a delayed standby does not stream yet, because it still holds WAL that it has not replayed.
 func (p *Report) AwaitsDelay() bool {
-	return p.InRecovery && p.ApplyDelay > 0 && p.Receiver == nil && !p.ReplayPaused && (p.Receive == 0 || p.Receive > p.Replay)
+	streams := p.Receiver != nil && p.Receiver.Status == "streaming"
+	return p.InRecovery && p.ApplyDelay > 0 && !streams && !p.ReplayPaused && (p.Receive == 0 || p.Receive > p.Replay)
 }

@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/shell"
 )
 
 // JoinOptions are the choices of `pgsqlms join`.
@@ -44,6 +45,10 @@ func Join(ctx context.Context, m Machine, o JoinOptions) (Plan, error) {
 func (p *joinPlanner) chooseResource(context.Context) error {
 	if !p.findResource(p.o.Resource) && !p.Refused() {
 		p.refuse("resource", strings.TrimSpace("the cluster has no resource "+p.o.Resource)+" of ocf:heartbeat:"+crm.AgentType, "one to join", "pgsqlms init, on the first node")
+	}
+	if id := p.cib.VoterConstraint(p.resource, p.Node); id != "" {
+		p.refuse("resource", "constraint "+id+" declares that this node only votes", "no such constraint",
+			"cibadmin --delete --xml-text "+shell.Word(`<rsc_location id="`+id+`"/>`))
 	}
 	return nil
 }
@@ -186,9 +191,11 @@ func (p *joinPlanner) admit(context.Context) error {
 func (p *joinPlanner) adviseOthers() {
 	var waiting, joined []string
 	for _, node := range p.others() {
-		if p.cib.AwaitsJoin(p.resource, node) {
+		switch {
+		case p.cib.VoterConstraint(p.resource, node) != "":
+		case p.cib.AwaitsJoin(p.resource, node):
 			waiting = append(waiting, node)
-		} else {
+		default:
 			joined = append(joined, node)
 		}
 	}

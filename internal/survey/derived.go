@@ -42,10 +42,13 @@ func (s *Survey) KeptOffBy(node string) (why string) {
 	if i, found := s.State.On(s.Resource.Name, node); found && i.Role != crm.RoleStopped {
 		return ""
 	}
-	if s.CIB.AwaitsJoin(s.Resource, node) {
+	if s.HasNotJoined(node) {
 		return "it has not joined"
 	}
-	return s.constraintAgainst(node)
+	if why = s.constraintAgainst(node); why == "" && s.CIB.IsLeftOut(s.Resource, node) {
+		return "resource-discovery=exclusive, for other nodes"
+	}
+	return why
 }
 
 // constraintAgainst returns the permanent ban from a node, or the lack of a constraint that an opt-in cluster needs.

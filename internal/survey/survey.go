@@ -53,6 +53,7 @@ type Survey struct {
 
 	Resource     crm.Resource
 	Instance     Instance
+	NoInstance   bool // this node has no PostgreSQL, so only Pacemaker was asked
 	Local        Answer
 	Processes    pg.Processes // set if the local instance did not answer
 	ProcessesErr error
@@ -133,7 +134,7 @@ func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.surveyWait())
 	defer cancel()
 	f, err := s.Begin(ctx, now)
-	if err != nil || !errors.Is(f.Local.Err, ErrNotAsked) {
+	if err != nil || !f.NoInstance && !errors.Is(f.Local.Err, ErrNotAsked) {
 		return f, err
 	}
 	var asked sync.WaitGroup
@@ -142,6 +143,10 @@ func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
 	}
 	if f.StateErr == nil && len(f.ClusterSources().DivergedNow()) > 0 {
 		asked.Go(func() { f.Diverged, f.DivergedErr = s.askDiverged(ctx, f.Resource.Name) })
+	}
+	if f.NoInstance {
+		asked.Wait()
+		return f, nil
 	}
 	f.askLocal(ctx)
 	if f.Local.OK() {
@@ -162,7 +167,7 @@ func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
 	if f.Resource, err = s.choose(f); err != nil {
 		return f, err
 	}
-	if f.Node != "" && f.CIB.AwaitsJoin(f.Resource, f.Node) { // its PostgreSQL is not the cluster's
+	if f.Node != "" && f.HasNotJoined(f.Node) { // its PostgreSQL is not the cluster's
 		return f, fmt.Errorf("%s has not joined %s; to do: pgsqlms join, or run this on a node that has joined", f.Node, f.Resource.Name)
 	}
 	s.askParameters(ctx, &f)
@@ -170,6 +175,9 @@ func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
 		f.Local.Err = err
 	}
 	f.Instance.Hanging = s.Hanging
+	if f.NoInstance = f.lacksInstance(ctx); f.NoInstance {
+		f.Instance, f.Local.Err = Instance{Hanging: s.Hanging}, OpenError{Err: ErrNoInstance}
+	}
 	return f, nil
 }
 

@@ -1,0 +1,146 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/shell"
+	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
+)
+
+const topologyCheck = "topology"
+
+// topologyConditions concern nodes that are not equal.
+var topologyConditions = []Condition{
+	{Code: "never-primary", Check: "target", Level: LevelWarning, Blocks: BlocksPromotion, OfNode: (*Diagnosis).neverPrimary},
+	{Code: "awaits-delay", Level: LevelWarning, Shown: InStatus,
+		OfNode: func(_ *Diagnosis, v *Node) []Case {
+			return reportIf(v.AwaitsDelay, "the delayed standby streams when it has replayed the WAL that it holds, within "+console.Duration(v.Description.Delay()), "", "")
+		}},
+	{Code: "delay-on-primary", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		OfNode: func(_ *Diagnosis, v *Node) []Case {
+			return reportIf(v.hasAnswered() && !v.report.InRecovery && v.report.ApplyDelay > 0,
+				"the primary has a recovery_min_apply_delay: after its next start it is a delayed standby, and is not promoted again",
+				"0 on a node that may be the primary", "set recovery_min_apply_delay = 0 on "+v.Name+", then reload")
+		}},
+	{Code: "wrong-node-attribute", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
+			for _, m := range d.topology.Node(v.Name).Mistakes {
+				attribute := shell.Line("crm_attribute", "-t", "nodes", "-N", v.Name, "-n", m.Attribute)
+				found = append(found, report(fmt.Sprintf("node attribute %s is %q, and counts as not set", m.Attribute, m.Found), m.Expected,
+					attribute+" -v VALUE, where VALUE is "+m.Expected+"; or "+attribute+" -D")...)
+			}
+			return found
+		}},
+	{Code: "no-successor", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).noSuccessor},
+	{Code: "too-few-may-confirm", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).tooFewMayConfirm},
+	{Code: "unfit-standby-listed", Check: "synchronous", Level: LevelWarning, Shown: InCheck, OfNode: (*Diagnosis).unfitStandbyListed},
+}
+
+// neverPrimary reports a node that the topology keeps from being promoted. A ban that may pass has the condition constraint.
+func (d *Diagnosis) neverPrimary(v *Node) []Case {
+	n, todo := v.Description, "choose another node"
+	switch {
+	case n.OnlyVotes:
+	case n.DelaySeconds > 0:
+		todo += "; or set recovery_min_apply_delay = 0 on " + v.Name + ", then reload"
+	case n.BannedBy != "" && d.isDescribed(crm.Location{ID: n.BannedBy, Node: v.Name}):
+		todo += "; or " + Deletion(n.BannedBy)
+	default:
+		return nil
+	}
+	return report("it is never the primary: "+n.whyNeverPrimary(), "a node that may be the primary", todo)
+}
+
+// noSuccessor reports a cluster without any failover. A node that has yet to join has a notice of its own.
+func (d *Diagnosis) noSuccessor() []Case {
+	if len(d.Nodes) < 2 || d.HasSuccessor(d.Primary) || slices.ContainsFunc(d.NodeNames(), d.HasNotJoined) {
+		return nil
+	}
+	found := "no other node may be the primary, so there is no failover: "
+	if d.Primary == "" {
+		found = "no node may be the primary: "
+	}
+	return report(found+d.whyNoSuccessor(d.Primary), "two nodes that may be the primary", "remove a ban or a delay, or add a node")
+}
+
+// tooFewMayConfirm reports that nosync or a delay leaves the managed list fewer standbys than it needs, see election.StandbySet.
+func (d *Diagnosis) tooFewMayConfirm() []Case {
+	mode := survey.Parameters(d.Resource).Sync
+	spec, err := election.ParseSyncSpec(d.Resource.Params[metadata.SyncStandbys])
+	if mode == "" || err != nil {
+		return nil
+	}
+	servers := slices.DeleteFunc(d.NodeNames(), func(node string) bool { return d.KeptOffBy(node) != "" })
+	excluded := slices.DeleteFunc(d.topology.Unsynchronized(spec.HasName), func(node string) bool { return !slices.Contains(servers, node) })
+	var primaries []string
+	for _, primary := range servers {
+		left := slices.DeleteFunc(slices.Clone(servers), func(node string) bool { return node == primary || slices.Contains(excluded, node) })
+		if d.topology.Node(primary).MayBePrimary() && len(left) < min(max(spec.Need, 1), len(servers)-1) {
+			primaries = append(primaries, primary)
+		}
+	}
+	result := "commits wait for those all the same"
+	if mode == metadata.SyncPrefer {
+		result = "commits wait for fewer standbys, or for none"
+	}
+	return reportIf(len(primaries) > 0,
+		fmt.Sprintf("with the primary on %s, too few standbys are left without %s (nosync or delayed): %s", strings.Join(primaries, " or "), strings.Join(excluded, ", "), result),
+		"enough standbys that may confirm commits", "remove a nosync or a delay, or add a node")
+}
+
+// unfitStandbyListed reports a nosync or delayed node in a list that the administrator has written. The agent itself leaves a nosync
+// node out of sync_standbys, and does not let * match a delayed one there.
+func (d *Diagnosis) unfitStandbyListed(v *Node) []Case {
+	n := v.Description
+	if !n.NoSync && n.DelaySeconds == 0 {
+		return nil
+	}
+	where, listed := d.listedIn(v.Name, n.NoSync)
+	why := "it is nosync"
+	if !n.NoSync {
+		why = "it is delayed: after a restart or a change of the primary it confirms nothing for up to " + console.Duration(n.Delay())
+	}
+	return reportIf(listed, where+" lets commits wait for it, though "+why, "a list of the other nodes, by name", "take "+v.Name+" out of "+where)
+}
+
+// listedIn returns the list that the administrator has written, and whether commits may wait for a node by it.
+func (d *Diagnosis) listedIn(node string, noSync bool) (where string, listed bool) {
+	const setting = "synchronous_standby_names"
+	if survey.Parameters(d.Resource).Sync != "" {
+		spec, _ := election.ParseSyncSpec(d.Resource.Params[metadata.SyncStandbys]) // another condition reports an error
+		return metadata.SyncStandbys, spec.HasName(node) && !noSync
+	}
+	for name, c := range d.Checkups {
+		spec, _ := election.ParseSyncSpec(c.Settings[setting])
+		listed = listed || name != node && d.topology.Node(name).MayBePrimary() && (spec.HasName(node) || spec.HasName("*"))
+	}
+	return setting, listed
+}
+
+// nodesToList returns the nodes that a list written by hand should name.
+func (j *checker) nodesToList() []string {
+	return election.SyncSpec{Need: 2}.Eligible(j.nodes(), j.topology.Unsynchronized(func(string) bool { return false }))
+}
+
+// possiblePrimaries returns the nodes whose settings clients may get. A standby for reports may well have others.
+func (j *checker) possiblePrimaries() []string { return slices.DeleteFunc(j.nodes(), j.staysStandby) }
+
+func (j *checker) staysStandby(node string) bool {
+	return node != j.Primary && !j.topology.Node(node).MayBePrimary()
+}
+
+// withoutNeverPrimary removes the nodes that stay standbys from a result of byValue.
+func (j *checker) withoutNeverPrimary(values map[string][]string) map[string][]string {
+	for value, nodes := range values {
+		if values[value] = slices.DeleteFunc(nodes, j.staysStandby); len(values[value]) == 0 {
+			delete(values, value)
+		}
+	}
+	return values
+}

@@ -1,0 +1,70 @@
+package operator
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/survey"
+)
+
+func TestRestartPlansOfUnequalNodes(t *testing.T) {
+	const connections = "max_connections"
+	ban := func(f *survey.RestartFacts, nodes ...string) {
+		for _, node := range nodes {
+			f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "never-" + node, Resource: f.Resource.Clone, Node: node, Role: crm.RolePromoted, Score: -crm.Infinity})
+		}
+	}
+	resize := func(f *survey.RestartFacts, size int, nodes ...string) {
+		for _, node := range nodes {
+			pendingOn(f, node, map[string]int{connections: size}, connections)
+		}
+	}
+	delay := func(f *survey.RestartFacts) { changeReport(f, "n3", func(r *pg.Report) { r.ApplyDelay = time.Hour }) }
+	decreased := func(ago time.Duration) func(*survey.RestartFacts) {
+		return func(f *survey.RestartFacts) {
+			delay(f)
+			changeReport(f, "n1", func(r *pg.Report) { r.Sizes[connections], r.Started = 50, f.Taken.Add(-ago) })
+			changeReport(f, "n2", func(r *pg.Report) { r.Sizes[connections] = 50 })
+			resize(f, 50, "n3")
+			ban(f, "n3")
+		}
+	}
+	all := []string{"n3", "n2", "n1"}
+	for name, c := range map[string]struct {
+		change  func(*survey.RestartFacts)
+		want    []string
+		target  string
+		refusal string // the check that refuses
+	}{
+		"the best one is banned":      {func(f *survey.RestartFacts) { ban(f, "n2") }, all, "n3", ""},
+		"a banned one is bigger":      {func(f *survey.RestartFacts) { ban(f, "n3"); resize(f, 200, "n3") }, all, "n2", ""},
+		"all are banned":              {func(f *survey.RestartFacts) { ban(f, "n2", "n3") }, all, "", ""},
+		"all are banned, all grow":    {func(f *survey.RestartFacts) { ban(f, "n2", "n3"); resize(f, 200, all...) }, all, "", ""},
+		"all are banned, one lags":    {func(f *survey.RestartFacts) { ban(f, "n2", "n3"); resize(f, 200, "n1", "n2") }, all, "", sizesCheck},
+		"delayed":                     {delay, all, "n2", ""},
+		"delayed, all shrink":         {func(f *survey.RestartFacts) { delay(f); resize(f, 50, all...) }, []string{"n1", "n2"}, "", ""},
+		"delayed, change is recent":   {decreased(time.Hour), []string{"n2", "n1"}, "n2", ""},
+		"delayed, change is replayed": {decreased(2 * time.Hour), all, "n2", ""},
+		"delayed, commits need it": {func(f *survey.RestartFacts) {
+			delay(f)
+			changeReport(f, "n1", func(r *pg.Report) { r.SynchronousStandbyNames = "ANY 2 (n1, n2, n3)" })
+		}, all, "n2", "synchronous"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := restartable(t)
+			c.change(&f)
+			p := planRestart(f, restartOptions{})
+			require.Equal(t, c.refusal != "", p.Refused, p.Checks)
+			require.Equal(t, c.refusal != "", slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool { return f.Check == c.refusal && f.Level == diagnosis.LevelError }))
+			require.Equal(t, c.want, order(p))
+			require.Equal(t, c.target, p.Target)
+			require.Equal(t, c.target == "", slices.ContainsFunc(p.Instances, func(i instanceRestart) bool { return i.InPlace }))
+		})
+	}
+}
