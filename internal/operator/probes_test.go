@@ -256,7 +256,7 @@ func TestNoFailoverByARecordThatCannotBeRead(t *testing.T) {
 
 // plainFacts are the fields that are no probes, or that have their error beside them under another name.
 var plainFacts = map[reflect.Type]string{
-	reflect.TypeFor[survey.Survey]():       "Taken Waited CIB FromDisk Resource Instance",
+	reflect.TypeFor[survey.Survey]():       "Taken Waited CIB FromDisk Resource Instance NoInstance",
 	reflect.TypeFor[survey.CheckFacts]():   "Version AppName Hosts Sessions Database SelfTried",
 	reflect.TypeFor[survey.RestartFacts](): "Version",
 	reflect.TypeFor[survey.RepairNeeds]():  "Allowed Source",
