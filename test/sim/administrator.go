@@ -58,7 +58,7 @@ func (c *cluster) attend() {
 			n.Notef("the administrator reboots the node, whose shutdown hangs")
 			n.PowerOff()
 			c.world.After(attendEvery, n.boot)
-		case primary != nil && n != primary && c.needsRejoin(n, primary):
+		case primary != nil && n != primary && !c.onlyVotes(n) && c.needsRejoin(n, primary):
 			c.attendDiverged(n, primary)
 		case c.rejoinBlocksElection(n):
 			// A rejoin refuses without a primary. The status then says to delete its constraint (diagnosis.Removal).
@@ -188,7 +188,7 @@ func switchover(i *injection) func() {
 		return nil
 	}
 	to := machine.Pick(i.random, i.others(from)...)
-	if to.server.streamsFrom() != from.Node || !i.pacemaker.Move(i.console(), to.Node, 0) {
+	if to.server.streamsFrom() != from.Node || i.isDelayed(to) || !i.pacemaker.Move(i.console(), to.Node, 0) {
 		return nil
 	}
 	from.askedToHandOver = true

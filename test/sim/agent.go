@@ -93,7 +93,11 @@ func (c *cluster) healthy(n *node) bool {
 		return false
 	}
 	primary := c.primary()
-	return primary != nil && (n == primary || n.server.streamsFrom() == primary.Node && !c.postgres.Diverged(n.Node, primary.Node))
+	if primary == nil || n == primary {
+		return primary != nil
+	}
+	follows := n.server.streamsFrom() == primary.Node || c.postgres.AwaitsDelay(n.Node) && n.server.answers()
+	return follows && !c.postgres.Diverged(n.Node, primary.Node)
 }
 
 // yieldsToRecord reports whether a primary has acknowledged nothing with synchronous replication, and the record now names another.

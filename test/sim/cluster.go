@@ -118,6 +118,7 @@ func newCluster(plan Plan, detail Detail) *cluster {
 	for i, n := range w.Nodes {
 		c.nodes = append(c.nodes, &node{Node: n, host: hosts[i], server: server{c.postgres, n}, exposure: newExposure(len(w.Nodes))})
 	}
+	c.declareUnequal()
 	w.Watch(c.watchExposure)
 	return c
 }

@@ -58,7 +58,7 @@ func (c *cluster) allStream() bool {
 }
 
 func (c *cluster) allStreamFrom(source *node) bool {
-	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n != source && n.server.streamsFrom() != source.Node })
+	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n != source && !c.onlyVotes(n) && n.server.streamsFrom() != source.Node })
 }
 
 // calm reports whether commits are acknowledged, Pacemaker is idle, and each node streams that no fault is keeping from it.
@@ -103,7 +103,7 @@ const noticedWithin = 5 * time.Second
 
 // awaitsAbsentNode reports whether a status says that the election waits, and names a node that indeed cannot vote.
 func (c *cluster) awaitsAbsentNode() bool {
-	return c.awaits(func(n *node) bool { return !n.server.answers() })
+	return c.awaits(func(n *node) bool { return !n.server.answers() && !c.onlyVotes(n) })
 }
 
 // awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting, or from becoming
@@ -114,7 +114,7 @@ func (c *cluster) awaitsDamagedNode() bool {
 		return c.failsForDamage(n) || c.staysInconsistent(n) || n.rejoinBegun && !n.rejoins()
 	}
 	isOnlyCopy := func(n *node) bool {
-		return damaged(n) && !slices.ContainsFunc(c.others(n), func(other *node) bool { return !c.showsDivergence(other) })
+		return damaged(n) && !slices.ContainsFunc(c.others(n), func(other *node) bool { return !c.showsDivergence(other) && !c.onlyVotes(other) })
 	}
 	return c.primary() == nil && (c.awaits(damaged) || slices.ContainsFunc(c.nodes, isOnlyCopy))
 }
@@ -158,7 +158,7 @@ func (c *cluster) nothingCanRun() bool {
 	}
 	blocked := c.pacemaker.StartsAwaitProbe()
 	return c.pacemaker.Idle() && !slices.ContainsFunc(c.nodes, func(n *node) bool {
-		if c.staysInconsistent(n) && c.pacemaker.FailCount(dc, n.Node) > 0 {
+		if c.onlyVotes(n) || c.staysInconsistent(n) && c.pacemaker.FailCount(dc, n.Node) > 0 {
 			return false
 		}
 		return n.server.running() && c.pacemaker.IsUp(n.Node) || !blocked && !n.heldAway() && !c.pacemaker.ShutsDown(n.Node) &&
@@ -171,6 +171,7 @@ func (c *cluster) expectRecovery() {
 	c.endFaults(func(Fault) bool { return true })
 	c.lastFault = c.world.Elapsed()
 	if c.attendUntil(recoveryWait, func() bool { return c.calm() && c.held() == "" || c.awaitsDamagedNode() }) {
+		c.checkExcluded()
 		return
 	}
 	if held := c.held(); held != "" {

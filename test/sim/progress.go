@@ -80,6 +80,7 @@ func (c *cluster) watchProgress() {
 	c.checkReceivers(last)
 	c.checkRejoins()
 	c.checkUpstreams()
+	c.checkDelayedStatus()
 }
 
 // needlessWait returns how long an election may take that lacks no vote. It waits half a minute for the last primary in any case.
@@ -113,7 +114,7 @@ func (c *cluster) certainWinner(last *node) *node {
 		return nil
 	}
 	for _, n := range voters {
-		if n.server.answers() && !n.heldAway() && !c.postgres.Diverged(n.Node, last.Node) && c.holdsAllOf(n, asked) {
+		if n.server.answers() && !n.heldAway() && !c.isDelayed(n) && !c.postgres.Diverged(n.Node, last.Node) && c.holdsAllOf(n, asked) {
 			return n
 		}
 	}
@@ -136,7 +137,7 @@ func (c *cluster) askedNodes(dc *machine.Node, voters []*node, last *node) []*no
 func (c *cluster) lacksVoters(dc *machine.Node, voters []*node, last *node) bool {
 	var absent []string
 	for _, n := range c.nodes {
-		if !slices.Contains(voters, n) {
+		if !slices.Contains(voters, n) && !c.onlyVotes(n) {
 			absent = append(absent, n.Name)
 		}
 	}
@@ -158,8 +159,8 @@ func (c *cluster) isPlainElection(dc *machine.Node, last *node) bool {
 
 // canVote reports whether a node has been a member since the last commit, and can say where its WAL ends.
 func (c *cluster) canVote(dc *machine.Node, n *node) bool {
-	setAside := n.heldStandby > 0 && !n.server.running() && !c.hasFailed(dc, n) && !c.postgres.CrashedAsPrimary(n.Node)
-	return n.lastOutside < c.ledger.last.acknowledged && (setAside || n.server.answers()) && !c.postgres.Replays(n.Node)
+	setAside := n.heldStandby > 0 && !c.onlyVotes(n) && !n.server.running() && !c.hasFailed(dc, n) && !c.postgres.CrashedAsPrimary(n.Node)
+	return n.lastOutside < c.ledger.last.acknowledged && (setAside || n.server.answers()) && (!c.postgres.Replays(n.Node) || c.isDelayed(n))
 }
 
 // hasFailed reports whether Pacemaker shows a failure on a node. A failed action stays when attrd has lost the fail count.
@@ -213,7 +214,7 @@ func (c *cluster) checkPromotion(r pacemaker.Result) {
 	}
 	c.observeAll()
 	n, before := c.of(r.Node), c.world.Elapsed()-r.Took-noticedWithin
-	if (c.allCanVoteAfterCrash(n, before) || c.hasHandedOver(n, before)) && n.server.answers() && c.holdsAllOf(n, c.nodes) {
+	if (c.allCanVoteAfterCrash(n, before) || c.hasHandedOver(n, before)) && n.server.answers() && c.holdsAllOf(n, c.nodes) && !c.isDelayed(n) {
 		c.violate(NeedlessRefusal, "on %s: %s", n.Name, r.Reason)
 	}
 }
@@ -221,7 +222,7 @@ func (c *cluster) checkPromotion(r pacemaker.Result) {
 // allCanVoteAfterCrash reports whether only PostgreSQL has crashed, and all nodes but the candidate could vote since a moment.
 func (c *cluster) allCanVoteAfterCrash(candidate *node, since time.Duration) bool {
 	return c.onlyFaults(c.progress.lastWhole, Crash, BulkWrite, SlowReplay, Load) &&
-		!slices.ContainsFunc(c.others(candidate), func(n *node) bool { return n.lastAway >= since })
+		!slices.ContainsFunc(c.others(candidate), func(n *node) bool { return n.lastAway >= since && !c.onlyVotes(n) })
 }
 
 // hasHandedOver reports whether the last primary has been shut down for standby mode, and is still a member, like the candidate. It has
@@ -283,7 +284,7 @@ func (c *cluster) checkRejoins() {
 	if primary == nil {
 		return
 	}
-	followers := slices.DeleteFunc(c.others(primary), func(n *node) bool { return c.postgres.Diverged(n.Node, primary.Node) })
+	followers := slices.DeleteFunc(c.others(primary), func(n *node) bool { return c.postgres.Diverged(n.Node, primary.Node) || c.onlyVotes(n) })
 	list, err := election.ParseSyncSpec(c.postgres.Setting(primary.Node, "synchronous_standby_names"))
 	if err == nil && len(followers) < list.Need {
 		c.violate(NeedlessRejoin, "%s needs %d standbys, and %d can follow it: %s", primary.Name, list.Need, len(followers), c.describe())
@@ -297,6 +298,9 @@ func (c *cluster) checkCall(call machine.Call) {
 		c.progress.lastKeptDown = c.world.Elapsed()
 	case call.Name == "Promote":
 		n := c.of(call.Process.Node)
+		if c.isDelayed(n) {
+			c.violate(DelayedPromoted, "%s", n.Name)
+		}
 		r, _ := c.recordOn(n.Node)
 		if n.promotedBy, n.promotedAt = r.Serial, c.world.Elapsed(); n.liedAt != never {
 			c.noteFencedPromotion(n, r)

@@ -27,6 +27,8 @@ const (
 	DivergedStarted Check = "a diverged standby is started"
 	LeftTimeline    Check = "a standby that is started streams from a replaced primary"
 	ConsumerWaits   Check = "the consumer of a logical slot receives nothing although commits go on"
+	DelayedPromoted Check = "a delayed standby is promoted"
+	NotLeftAlone    Check = "a delayed, nosync or voting node is taken for an ordinary one"
 	Panicked        Check = "the agent panics"
 )
 

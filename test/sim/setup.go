@@ -24,6 +24,8 @@ type Setup struct {
 	NoQuorumFreeze bool `json:",omitempty"`
 	// LogicalFailover says that the parameters slots and logical_failover are true, and that a consumer reads a logical slot.
 	LogicalFailover bool `json:",omitempty"`
+	// Unequal are the nodes of other kinds.
+	Unequal Unequal `json:",omitzero"`
 	// The intervals of the monitors.
 	PrimaryMonitor, StandbyMonitor time.Duration
 	// CommitEvery is the longest pause between two commits of a client.
@@ -107,6 +109,7 @@ func (s Setup) String() string {
 	for _, p := range s.parameters() {
 		parts = append(parts, p[0]+"="+p[1])
 	}
+	parts = append(parts, s.Unequal.describe()...)
 	if s.Archive {
 		parts = append(parts, "archive")
 	}

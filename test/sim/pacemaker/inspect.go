@@ -81,7 +81,7 @@ func (c *Cluster) cibOf(on *machine.Node) *cib {
 
 // Constraints returns the location constraints, also those that have expired.
 func (c *Cluster) Constraints(on *machine.Node) []scheduler.Location {
-	return slices.Clone(c.cibOf(on).locations)
+	return slices.DeleteFunc(slices.Clone(c.cibOf(on).locations), func(l scheduler.Location) bool { return l.Unprobed })
 }
 
 // Record returns the agent's record.

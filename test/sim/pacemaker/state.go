@@ -134,7 +134,8 @@ func (d *daemons) attributesAsCIB() (crm.CIB, error) {
 		}
 		status.WriteString(`</instance_attributes></transient_attributes></node_state>`)
 	}
-	parsed, err := crm.ParseCIB("<cib><configuration><nodes>" + nodes.String() + "</nodes></configuration><status>" + status.String() + "</status></cib>")
+	parsed, err := crm.ParseCIB("<cib><configuration><nodes>" + nodes.String() + "</nodes>" + d.voterConstraints() + "</configuration><status>" +
+		status.String() + "</status></cib>")
 	if err == nil {
 		d.parsed = parsedAttributes{from, d.cib.attributes, parsed}
 	}
@@ -157,7 +158,11 @@ func (d *daemons) queryCIB() (crm.CIB, error) {
 		Name: c.Resource, Clone: c.Clone, Params: maps.Clone(c.Params), Meta: map[string]string{"promotable": "true", "notify": "true"},
 		Ops: []crm.Op{monitorOp(crm.RolePromoted, c.PromotedInterval), monitorOp(crm.RoleUnpromoted, c.UnpromotedInterval)},
 	}}
+	parsed.Locations = slices.Clip(parsed.Locations)
 	for _, l := range d.cib.locations {
+		if l.Unprobed {
+			continue
+		}
 		location := crm.Location{ID: l.ID, Resource: c.Clone, Node: l.Node, Score: l.Score, Rule: !l.Until.IsZero(), Until: l.Until}
 		if l.Promoted {
 			location.Role = crm.RolePromoted

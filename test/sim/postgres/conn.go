@@ -183,6 +183,7 @@ func (c *conn) Status(ctx context.Context) (pg.Status, error) {
 	status := pg.Status{InRecovery: s.inRecovery(), SynchronousStandbyNames: s.postmaster.settings[standbyNames], Standbys: s.standbys()}
 	status.Route = s.node.route()
 	if r := s.recovery; r != nil {
+		status.ApplyDelay = r.delay()
 		status.Receive, status.Replay = orNull(r.received.LSN), orNull(r.replayed.end)
 		if r.isConnected() {
 			status.Receiver = &pg.Receiver{Status: "streaming", Timeline: r.received.Timeline, End: orNull(r.senderEnd)}

@@ -138,6 +138,7 @@ type follower struct {
 	slot    string
 	started time.Time // zero for one that is known by its files only
 	hurried bool
+	delayed bool
 }
 
 func (i *instance) follower(ctx context.Context) (follower, error) {
@@ -150,7 +151,7 @@ func (i *instance) follower(ctx context.Context) (follower, error) {
 	case !s.inRecovery():
 		return follower{}, errors.New("this instance is a primary and has no primary to ask")
 	}
-	return follower{WALPosition: s.standing(), slot: s.postmaster.settings[slotName], started: s.postmaster.started}, nil
+	return follower{WALPosition: s.standing(), slot: s.postmaster.settings[slotName], started: s.postmaster.started, delayed: s.recovery.awaitsDelay()}, nil
 }
 
 // offline returns a follower that will have replayed all its WAL before it connects.
@@ -243,6 +244,8 @@ func (i *instance) ask(ctx context.Context, f follower) (pg.Upstream, error) {
 	case f.started.IsZero():
 	case u.Behind:
 		u.Refusal = fmt.Sprintf("highest timeline %d of the primary is behind recovery timeline %d", s.timeline, f.Replayed.Timeline)
+	case f.delayed:
+		u.Delayed = true
 	default:
 		u.StaleTargetTimeline = i.data.staleTarget(f, u.History)
 		from := f.Replayed

@@ -33,6 +33,7 @@ type recovery struct {
 	replayed        *record // nil until pg_control has been read
 	lastCheckpoint  *record // that was replayed
 	replaying       bool
+	awaited         *record // the commit for whose delay a timer is set
 
 	source      source
 	sleeps      int // counts the sleeps, to tell their timers apart
@@ -145,6 +146,9 @@ func (r *recovery) replay() (done bool) {
 	r.checkConsistency()
 	for r.replayed.index+1 < log.flushed {
 		records := log.chunk(r.replayed.index+1, log.flushed)
+		if records = r.due(records); len(records) == 0 {
+			return false
+		}
 		takes := timeFor(records[len(records)-1].volume-r.replayed.volume, r.node.replayRate)
 		if takes < time.Millisecond {
 			r.apply(records)

@@ -30,6 +30,7 @@ func (c *Cluster) Commit(m *machine.Node, done func(*Commit)) *Commit {
 	}
 	s := c.on(m).server()
 	r := s.log(s.backend, dataRecord, commitSize, nil)
+	r.committed = m.World.Now()
 	commit := &Commit{Node: m, Position: r.position(), record: r, done: done}
 	s.commits = append(s.commits, commit)
 	return commit

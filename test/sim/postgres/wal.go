@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sort"
+	"time"
 
 	"pgsqlms/internal/wal"
 )
@@ -34,7 +35,8 @@ type record struct {
 	kind       recordKind
 	timeline   wal.Timeline
 	begin, end wal.LSN
-	volume     uint64 // bytes of this and all earlier records, without the empty rest of segments that were switched
+	volume     uint64    // bytes of this and all earlier records, without the empty rest of segments that were switched
+	committed  time.Time // zero unless it is a client's commit
 }
 
 func firstRecord() *record {

@@ -90,6 +90,9 @@ func (c *cib) constraints() {
 		if l.Promoted {
 			role = ` role="Promoted"`
 		}
+		if l.Unprobed {
+			role += ` resource-discovery="never"`
+		}
 		if l.Until.IsZero() {
 			c.printf(`<rsc_location id=%q rsc=%q node=%q score="%d"%s/>`, l.ID, config.Clone, l.Node, l.Score, role)
 			continue

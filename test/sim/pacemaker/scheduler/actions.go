@@ -66,6 +66,7 @@ func (b *builder) addProbes() {
 		for _, r := range b.resources() {
 			switch {
 			case !n.Online || n.Unclean || n.Resources[r].Role != Unknown:
+			case r == Database && slices.ContainsFunc(b.Locations, func(l Location) bool { return l.Unprobed && l.Node == n.Name }):
 			case n.Pending:
 				b.unprobed[r] = b.unprobed[r] || r == Address && len(b.addresses) == 0 || r == Database && b.probedInstance(n).from == nil
 			default:

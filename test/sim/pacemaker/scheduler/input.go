@@ -75,6 +75,7 @@ type Location struct {
 	Score    int
 	Promoted bool      // it is for the promoted role only
 	Until    time.Time // zero for a constraint without a rule
+	Unprobed bool      // resource-discovery=never
 }
 
 // InEffect reports whether the constraint has not expired.
