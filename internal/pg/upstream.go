@@ -183,6 +183,7 @@ func (i *Instance) queryStandbyState(ctx context.Context) (f standbyState, err e
 	if f.end, err = i.endPosition(w, replaying, f.replayed); err != nil {
 		return standbyState{}, err
 	}
+	f.end, _ = withCopied(ctx, i, f.replayed, f.end, w.segmentBytes)
 	c, err := i.Connect(ctx)
 	if err != nil {
 		return standbyState{}, err

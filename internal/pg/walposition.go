@@ -24,6 +24,9 @@ type WALPosition struct {
 	// Read is set if End was read from pg_wal instead, up to the end of what is there. Only an archive could hold more.
 	Read bool
 
+	// Unreplayed is set if package walcopy has added WAL that is not replayed yet. End includes it, but a promotion might not.
+	Unreplayed bool
+
 	// Primary is set if the instance is not in recovery.
 	Primary bool
 
@@ -63,6 +66,7 @@ func (i *Instance) walPosition(ctx context.Context, w walEnds, replaying wal.Pos
 	if s.End, err = i.endPosition(w, replaying, s.Replayed); err != nil {
 		return WALPosition{}, err
 	}
+	s.End, s.Unreplayed = withCopied(ctx, i, s.Replayed, s.End, w.segmentBytes)
 	if !s.Complete {
 		s.End, s.Read = i.localEnd(ctx, s, w.segmentBytes)
 	}

@@ -23,6 +23,7 @@ var agentFloors = [][]string{
 	{"storage", "syncrep", "crash"},
 	{"diverge", "vote/ballot"},
 	{"vote/hold", "primary"},
+	{"vote/catchup"},
 	{"vote"},
 	{"standby"},
 	{"assembly"},
@@ -33,7 +34,7 @@ var agentFloors = [][]string{
 var belowAgent = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background", "internal/pg/volumes",
-	"internal/pg/logical", "internal/pg/settings", "internal/pg/route", "internal/topology",
+	"internal/pg/logical", "internal/pg/settings", "internal/pg/route", "internal/topology", "internal/pg/walcopy",
 }
 
 // mayImportInAgent returns what a package of the agent may import, and whether it has a floor.

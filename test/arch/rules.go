@@ -64,6 +64,9 @@ var mayImport = map[string][]string{
 	"internal/pg/settings": {
 		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/command", "internal/console",
 	},
+	"internal/pg/walcopy": {
+		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/textparse", "internal/pg/walfile", "internal/command", "internal/wal",
+	},
 	"internal/pg/conninfo":   {"internal/pg/safefile", "internal/libpq", "internal/command", "internal/pattern", "internal/secret"},
 	"internal/pg/process":    {"internal/pg/safefile", "internal/pg/textparse", "internal/command", "internal/wal"},
 	"internal/pg/walfile":    {"internal/pg/safefile", "internal/wal"},
@@ -109,7 +112,7 @@ var forAll = []string{"internal/probe", "internal/secret", "internal/shell"}
 var onlyIn = map[string][]string{
 	"os/exec":                         {"internal/command", agentTest},
 	"regexp":                          {"internal/pattern", "internal/crm", "metadata"}, // read the output of programs, never our own words
-	"github.com/jackc/pgx":            {"internal/pg", "internal/pg/conninfo", "internal/pool", "internal/libpq"},
+	"github.com/jackc/pgx":            {"internal/pg", "internal/pg/conninfo", "internal/pg/walcopy", "internal/pool", "internal/libpq"},
 	"github.com/beevik/etree":         {"internal/crm"},
 	"github.com/spf13":                {"internal/operator"},
 	"github.com/stretchr/testify":     {agentTest},

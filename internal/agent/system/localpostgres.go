@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/volumes"
+	"pgsqlms/internal/pg/walcopy"
 	"pgsqlms/internal/wal"
 )
 
@@ -28,6 +29,12 @@ func (l localPostgres) ApplySettings(ctx context.Context, wanted settings.List, 
 		apply = settings.ApplyBeforeStart
 	}
 	return command.Within(ctx, time.Second, func() (settings.Change, error) { return apply(ctx, l.Config(), wanted) })
+}
+
+// FetchWAL returns soon after ctx has ended, even if the storage hangs.
+func (l localPostgres) FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error {
+	_, err := command.Within(ctx, time.Second, func() (struct{}, error) { return struct{}{}, walcopy.FromStandby(ctx, l.Instance, from, until) })
+	return err
 }
 
 func (l localPostgres) Connect(ctx context.Context) (Conn, error) {

@@ -120,6 +120,7 @@ type Upstream interface {
 	AskPrimaryOrUseFiles(ctx context.Context) (pg.Upstream, error)
 	AskPrimaryOffline(ctx context.Context, held pg.WALPosition) (pg.Upstream, error)
 	AwaitPrimary(ctx context.Context) (u pg.Upstream, found bool, err error)
+	FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error // see walcopy.FromStandby
 	FirstServer(ctx context.Context) (pg.Server, error)
 	FlushedAt(ctx context.Context, c pg.Conninfo, system string) (wal.Position, error)
 	IsPrimaryAt(ctx context.Context, c pg.Conninfo, system string) bool

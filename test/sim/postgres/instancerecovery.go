@@ -194,7 +194,7 @@ func (s *server) standing() pg.WALPosition {
 	if r.isConnected() {
 		standing.Known = r.senderEnd
 	}
-	return standing
+	return r.withCopied(standing)
 }
 
 // isConnected reports whether pg_stat_wal_receiver has a row.

@@ -50,6 +50,7 @@ func (r *recovery) promote() {
 		return
 	}
 	s, d := r.server, r.data
+	d.wal.truncate(r.replayed.index + 1) // copied WAL that it has missed
 	step := func(f func()) { r.write(r.node.random.Between(2*time.Millisecond, 25*time.Millisecond), f) }
 	history := d.history(r.replayed.timeline).After(d.newestAfter(r.target.Timeline)+1, r.replayed.end)
 	step(func() {

@@ -41,6 +41,9 @@ type recovery struct {
 
 	promoteSignaled, promoteTriggered bool
 
+	copied *record    // the last one that the agent has put into pg_wal
+	unseen *copiedWAL // nil once the startup process has found all of those
+
 	// The WAL receiver and its part of the shared memory (WalRcvData).
 	receiver  *receiver
 	received  wal.Position // flushed; zero until streaming is first requested
@@ -144,8 +147,8 @@ func (r *recovery) proceed() {
 func (r *recovery) replay() (done bool) {
 	log := &r.data.wal
 	r.checkConsistency()
-	for r.replayed.index+1 < log.flushed {
-		records := log.chunk(r.replayed.index+1, log.flushed)
+	for r.replayed.index+1 < r.visible() {
+		records := log.chunk(r.replayed.index+1, r.visible())
 		if records = r.due(records); len(records) == 0 {
 			return false
 		}
@@ -222,7 +225,9 @@ func (r *recovery) leaveStream() {
 	}
 	pause := r.node.cluster.config.RetryInterval - r.node.World.Now().Sub(r.lastFailure)
 	if r.rescanTimelines() || r.isTriggered() {
-		r.endOfFiles()
+		if r.source = fromFiles; r.replay() {
+			r.endOfFiles()
+		}
 		return
 	}
 	r.source = sleeping

@@ -1,0 +1,183 @@
+package walcopy
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strconv"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/textparse"
+	"pgsqlms/internal/wal"
+)
+
+const (
+	// xLogDataHeader is the size of what precedes WAL in a message: 'w', the start LSN, the server's end of WAL, its clock.
+	xLogDataHeader = 25
+
+	// readSize is how many bytes one query reads of a file. It divides every segment size.
+	readSize = 1 << 20
+
+	codeNoPrivilege = "42501"
+)
+
+// source is the standby from which WAL is copied.
+type source struct {
+	client   conninfo.Client
+	conninfo conninfo.Conninfo
+
+	conn     *pgconn.PgConn // for replication commands
+	sendable wal.Position   // how far its WAL senders go
+}
+
+func (s *source) connect(ctx context.Context, forSQL bool) (*pgconn.PgConn, error) {
+	configs, err := s.client.Configs(ctx, s.conninfo)
+	if err != nil {
+		return nil, err
+	}
+	if len(configs) != 1 {
+		return nil, fmt.Errorf("found %d servers to copy WAL from, expected one", len(configs))
+	}
+	if forSQL {
+		if err := s.client.ForSQL(ctx, configs[0], s.conninfo); err != nil {
+			return nil, err
+		}
+	}
+	return pgconn.ConnectConfig(ctx, configs[0])
+}
+
+func (s *source) close(ctx context.Context) {
+	if s.conn != nil {
+		_ = s.conn.Close(ctx)
+		s.conn = nil
+	}
+}
+
+// command runs a replication command that returns one row, of at least so many columns.
+func (s *source) command(ctx context.Context, text string, columns int) ([][]byte, error) {
+	results, err := s.conn.Exec(ctx, text).ReadAll()
+	if err != nil {
+		return nil, err
+	}
+	if len(results) != 1 || len(results[0].Rows) != 1 || len(results[0].Rows[0]) < columns {
+		return nil, fmt.Errorf("%s: expected one row of %d columns", text, columns)
+	}
+	return results[0].Rows[0], nil
+}
+
+// identify connects, and checks that the server has that system identifier.
+func (s *source) identify(ctx context.Context, system string) (err error) {
+	if s.conn, err = s.connect(ctx, false); err != nil {
+		return err
+	}
+	row, err := s.command(ctx, "IDENTIFY_SYSTEM", 3)
+	if err != nil {
+		return err
+	}
+	if found := string(row[0]); found != system {
+		return fmt.Errorf("found the system identifier %s, expected %s", textparse.Clip(found), system)
+	}
+	if s.sendable.Timeline, err = wal.ParseTimeline(string(row[1])); err != nil {
+		return err
+	}
+	s.sendable.LSN, err = wal.ParseLSN(string(row[2]))
+	return err
+}
+
+// history returns the text of a history file.
+func (s *source) history(ctx context.Context, t wal.Timeline) (string, error) {
+	row, err := s.command(ctx, fmt.Sprintf("TIMELINE_HISTORY %d", t), 2)
+	if err != nil {
+		return "", err
+	}
+	return string(row[1]), nil
+}
+
+// sends reports whether the replication protocol reaches all of a part. A standby sends what it has replayed, and what it has received
+// since its start on the timeline that it replays (GetStandbyFlushRecPtr in walsender.c). A delayed one that was restarted has more.
+func (s *source) sends(p part) bool {
+	return p.from.Timeline <= s.sendable.Timeline && p.until <= s.sendable.LSN
+}
+
+// stream delivers a part by the replication protocol. Each part has its own connection, which ends with it.
+func (s *source) stream(ctx context.Context, p part, deliver func([]byte) error) (err error) {
+	if s.conn == nil {
+		if s.conn, err = s.connect(ctx, false); err != nil {
+			return err
+		}
+	}
+	defer s.close(ctx)
+	s.conn.Frontend().SendQuery(&pgproto3.Query{String: fmt.Sprintf("START_REPLICATION PHYSICAL %s TIMELINE %d", p.from.LSN, p.from.Timeline)})
+	if err := s.conn.Frontend().Flush(); err != nil {
+		return err
+	}
+	for at := p.from.LSN; at < p.until; {
+		data, err := s.receive(ctx, at)
+		if err != nil {
+			return err
+		}
+		data = data[:min(uint64(len(data)), uint64(p.until-at))]
+		if err := deliver(data); err != nil {
+			return err
+		}
+		at += wal.LSN(len(data))
+	}
+	return nil
+}
+
+// receive returns the WAL of the next message that has any, which must begin at an LSN.
+func (s *source) receive(ctx context.Context, at wal.LSN) ([]byte, error) {
+	for {
+		message, err := s.conn.ReceiveMessage(ctx)
+		if err != nil {
+			return nil, err
+		}
+		switch m := message.(type) {
+		case *pgproto3.ErrorResponse:
+			return nil, pgconn.ErrorResponseToPgError(m)
+		case *pgproto3.CopyDone, *pgproto3.ReadyForQuery:
+			return nil, fmt.Errorf("it has stopped sending at %s", at)
+		case *pgproto3.CopyData:
+			if len(m.Data) < xLogDataHeader || m.Data[0] != 'w' {
+				continue
+			}
+			if found := wal.LSN(binary.BigEndian.Uint64(m.Data[1:])); found != at {
+				return nil, fmt.Errorf("it has sent WAL from %s on, expected %s", found, at)
+			}
+			return m.Data[xLogDataHeader:], nil
+		}
+	}
+}
+
+// readFiles delivers a part by SQL, with a function that pg_rewind needs, too.
+func (s *source) readFiles(ctx context.Context, p part, w *Writer, deliver func([]byte) error) error {
+	const query, binaryFormat = "SELECT pg_catalog.pg_read_binary_file($1, $2, $3, false)", 1
+	conn, err := s.connect(ctx, true)
+	if err != nil {
+		return fmt.Errorf("it cannot stream WAL that it has not replayed since its start, and its files cannot be read: %w", err)
+	}
+	defer conn.Close(ctx)
+	for at := p.from; at.LSN < p.until; {
+		size := int64(min(readSize-at.LSN%readSize, p.until-at.LSN))
+		args := [][]byte{[]byte("pg_wal/" + w.name(at)), strconv.AppendInt(nil, w.offset(at.LSN), 10), strconv.AppendInt(nil, size, 10)}
+		result := conn.ExecParams(ctx, query, args, nil, nil, []int16{binaryFormat}).Read()
+		if said := new(pgconn.PgError); errors.As(result.Err, &said) && said.Code == codeNoPrivilege {
+			return fmt.Errorf("%w; the role in primary_conninfo needs EXECUTE on pg_read_binary_file(text, bigint, bigint, boolean)", result.Err)
+		}
+		if result.Err != nil {
+			return result.Err
+		}
+		if len(result.Rows) != 1 || len(result.Rows[0]) != 1 || int64(len(result.Rows[0][0])) != size {
+			return fmt.Errorf("its file %s ends before %s", w.name(at), at.LSN+wal.LSN(size))
+		}
+		if err := deliver(result.Rows[0][0]); err != nil {
+			return err
+		}
+		at.LSN += wal.LSN(size)
+	}
+	return nil
+}

@@ -1,0 +1,173 @@
+// Package walcopy adds WAL to the pg_wal of a running standby, from another standby or from files, as a WAL receiver would. It is
+// for the time before a promotion, when there is no primary to stream from.
+//
+// WAL that the standby has is compared and never written, and a new file gets its name only when it is flushed. So a power loss at
+// any step leaves at least the WAL that was there. pg.Instance.WALPosition includes what was added.
+package walcopy
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/walfile"
+	"pgsqlms/internal/wal"
+)
+
+// temporaryFile is the name of a file that is not complete. PostgreSQL removes such files after a crash (RemoveTempXlogFiles in xlog.c).
+const temporaryFile = "xlogtemp.pgsqlms"
+
+// Writer adds WAL to one standby.
+type Writer struct {
+	End     wal.Position // of the standby's WAL, including what was written so far
+	Segment uint64       // the size of a segment in bytes
+
+	system     string
+	dir        string
+	user       command.User
+	postmaster int
+}
+
+// Copy has fill add WAL to a running standby. What fill has written stays, also if it fails.
+func Copy(ctx context.Context, i *pg.Instance, fill func(*Writer) error) error {
+	held, err := i.WALPosition(ctx)
+	switch {
+	case err != nil:
+		return err
+	case held.Primary:
+		return pg.ErrPrimary
+	case !held.EndKnown():
+		return errors.New("the end of this node's WAL is not known yet")
+	}
+	control, err := i.Control(ctx)
+	if err != nil {
+		return err
+	}
+	if wal.SegmentSuffix(0, control.Segment) == "" {
+		return errors.New("pg_control does not say how large a WAL segment is")
+	}
+	pid, err := i.ReadPidFile()
+	if err != nil {
+		return err
+	}
+	c := i.Config()
+	return fill(&Writer{
+		End: held.End, Segment: control.Segment, system: control.SystemIdentifier,
+		dir: filepath.Join(c.DataDir, "pg_wal"), user: c.User, postmaster: pid.PID,
+	})
+}
+
+// WriteHistory adds the history file of a timeline, unless there is one.
+func (w *Writer) WriteHistory(t wal.Timeline, text string) error {
+	if _, err := wal.ParseHistory(t, text); err != nil {
+		return err
+	}
+	return command.AsUser(w.user, func() error {
+		path := filepath.Join(w.dir, t.HistoryFile())
+		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+			return err
+		}
+		return w.create(path, []byte(text), int64(len(text)))
+	})
+}
+
+// WriteSegment adds the content of the segment file that begins at start. A partial one is filled up with zeros, or short. One that
+// has no more than the standby is only compared.
+func (w *Writer) WriteSegment(start wal.Position, data []byte) error {
+	if uint64(start.LSN)%w.Segment != 0 || uint64(len(data)) > w.Segment {
+		return fmt.Errorf("found %d bytes at %s, expected at most a segment of %d bytes, from its beginning", len(data), start.LSN, w.Segment)
+	}
+	if used := bytes.TrimRight(data, "\x00"); start.LSN+wal.LSN(len(used)) <= w.End.LSN {
+		data = used
+	}
+	return w.write(start, data)
+}
+
+// write adds WAL within one segment. A file that the standby lacks must be written from its beginning.
+func (w *Writer) write(at wal.Position, data []byte) error {
+	if at.LSN > w.segmentStart(w.End.LSN+wal.LSN(w.Segment)-1) || at.LSN > w.End.LSN && w.offset(at.LSN) != 0 {
+		return fmt.Errorf("found WAL from %s on, expected it to continue this node's, which ends at %s", at.LSN, w.End.LSN)
+	}
+	end := wal.Position{Timeline: at.Timeline, LSN: at.LSN + wal.LSN(len(data))}
+	return command.AsUser(w.user, func() error {
+		if err := w.compare(at.LSN, data); err != nil || end.LSN <= w.End.LSN {
+			return err
+		}
+		note := walfile.Copied{Postmaster: w.postmaster, Until: end.LSN, Flushed: w.End}
+		if err := note.Write(w.dir); err != nil { // first, so that no vote misses WAL that the standby will replay
+			return err
+		}
+		if err := w.store(at, data); err != nil {
+			return err
+		}
+		w.End, note.Flushed = end, end
+		return note.Write(w.dir)
+	})
+}
+
+// compare fails unless data are the standby's own WAL, as far as that goes. Two timelines may have one number and one beginning.
+func (w *Writer) compare(at wal.LSN, data []byte) error {
+	if at >= w.End.LSN {
+		return nil
+	}
+	f, err := safefile.Open(w.path(wal.Position{Timeline: w.End.Timeline, LSN: at}), os.O_RDONLY, 0)
+	if errors.Is(err, fs.ErrNotExist) { // it is in the file of another timeline; the links between the records are checked anyway
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	own := make([]byte, min(uint64(len(data)), uint64(w.End.LSN-at)))
+	if _, err := f.ReadAt(own, w.offset(at)); err != nil {
+		return err
+	}
+	if !bytes.Equal(own, data[:len(own)]) {
+		return fmt.Errorf("found other WAL than this node has between %s and %s, expected the same", at, at+wal.LSN(len(own)))
+	}
+	return nil
+}
+
+// store writes and flushes what the standby lacks of data.
+func (w *Writer) store(at wal.Position, data []byte) error {
+	f, err := safefile.Open(w.path(at), os.O_WRONLY, 0)
+	if errors.Is(err, fs.ErrNotExist) && w.offset(at.LSN) == 0 {
+		return w.create(w.path(at), data, int64(w.Segment))
+	}
+	if err != nil {
+		return err
+	}
+	if at.Timeline == w.End.Timeline && at.LSN < w.End.LSN {
+		at.LSN, data = w.End.LSN, data[w.End.LSN-at.LSN:]
+	}
+	_, err = f.WriteAt(data, w.offset(at.LSN))
+	return errors.Join(err, f.Sync(), f.Close())
+}
+
+// create makes a file in one step. It writes the zeros after data, as PostgreSQL does: a sparse file could find the disk full later.
+func (w *Writer) create(path string, data []byte, size int64) error {
+	dir, err := os.Stat(w.dir)
+	if err != nil {
+		return err
+	}
+	text := string(data) + string(make([]byte, size-int64(len(data))))
+	return safefile.ReplaceIf(path, filepath.Join(w.dir, temporaryFile), text, 0o600|dir.Mode().Perm()&0o040, func() error { return nil })
+}
+
+func (w *Writer) path(at wal.Position) string { return filepath.Join(w.dir, w.name(at)) }
+
+// name returns that of the segment file with the byte at a position.
+func (w *Writer) name(at wal.Position) string {
+	return fmt.Sprintf("%08X%s", uint32(at.Timeline), wal.SegmentSuffix(at.LSN, w.Segment))
+}
+
+func (w *Writer) offset(at wal.LSN) int64 { return int64(uint64(at) % w.Segment) }
+
+func (w *Writer) segmentStart(at wal.LSN) wal.LSN { return at - wal.LSN(w.offset(at)) }
