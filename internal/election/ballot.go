@@ -36,6 +36,9 @@ type Vote struct {
 	// Replays marks a node whose server is still replaying its WAL. It can be promoted once the replay has finished.
 	Replays bool
 
+	// Unreplayed marks a node that has fetched WAL, and must replay it before its promotion. It is not published.
+	Unreplayed bool
+
 	// Knowledge describes what the node has stored on its disk. It is nil in a vote from an older agent, and where nothing
 	// depends on it.
 	Knowledge *Knowledge

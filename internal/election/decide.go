@@ -49,6 +49,8 @@ type Outcome struct {
 	WithoutHistory []string // nodes whose vote has no history: the timeline that it names is trusted
 	Ahead          []string // nodes with more WAL of the lineage than any promotable node
 
+	NeverPrimary []string // nodes that have the cluster's data, and may not be the primary
+
 	Replaying []string // nodes whose replay is awaited
 	Outside   []string // nodes that follow a primary outside the cluster: nobody wins
 
@@ -69,10 +71,11 @@ type Outcome struct {
 	// Term is the term that the promotion must begin, or zero to stay in the record's term. Confirm sets it.
 	Term Term
 
-	doubt   doubt
-	line    lineage
-	guarded bool
-	votes   []string // the nodes whose votes were counted
+	furthest Vote // of the running node with the most WAL of the lineage
+	doubt    doubt
+	line     lineage
+	guarded  bool
+	votes    []string // the nodes whose votes were counted
 }
 
 // Wait names the votes that an election lacks: either that of Primary alone, if it is set, or those of Short nodes out of
@@ -99,7 +102,7 @@ type Fork struct {
 // extend). A node that has any other WAL has diverged: it never wins, whatever its timeline or LSN.
 //
 // Second, the node with the most WAL of the lineage leads. The candidate wins a tie, so that a tie costs no second
-// transition; among other nodes the first one named wins it.
+// transition; among other nodes the one with the highest priority, and then the first one named.
 //
 // Third, the guard. The leader wins if every commit that may have been acknowledged, under any of the record's rules, is
 // on a voter (R + W > N), and no voter has more of the lineage than the leader: a voter that has diverged, or cannot be
@@ -116,6 +119,7 @@ func decide(q Question) Outcome {
 	o := Outcome{Stale: c.stale, Conflict: c.conflict, line: c.line, guarded: c.guarded}
 	leader := c.leader()
 	c.classifyVoters(&o, leader)
+	o.furthest = c.furthest(leader)
 	if c.guarded {
 		c.awaitVotes(&o)
 	}
@@ -141,20 +145,24 @@ func (q Question) runningPrimary() (Outcome, bool) {
 	return Outcome{}, false
 }
 
-// leader returns the promotable voter that is furthest along the lineage. The candidate comes first, so it wins a tie.
+// leader returns the promotable voter that is furthest along the lineage. The candidate comes first, so it wins a tie. Among
+// the others, the priority decides a tie.
 func (c *tally) leader() *voter {
 	var best *voter
 	for i := range c.voters {
 		v := &c.voters[i]
-		if v.forked || v.Witness || v.Replays {
+		if !c.promotable(*v) {
 			continue
 		}
-		if best == nil || c.line.ahead(v.held, best.held) {
+		if best == nil || c.line.ahead(v.held, best.held) ||
+			v.held == best.held && best.Node != c.q.Candidate.Node && c.q.Setup.Priority[v.Node] > c.q.Setup.Priority[best.Node] {
 			best = v
 		}
 	}
 	return best
 }
+
+func (c *tally) promotable(v voter) bool { return v.serves() && c.q.Setup.mayBePrimary(v.Node) }
 
 // classifyVoters adds each voter to the lists of o that apply to it.
 func (c *tally) classifyVoters(o *Outcome, leader *voter) {
@@ -169,7 +177,10 @@ func (c *tally) classifyVoters(o *Outcome, leader *voter) {
 		if c.doubted(v) {
 			o.Doubted = append(o.Doubted, v.Node)
 		}
-		if (v.forked || v.Witness || v.Replays) && (leader == nil || c.line.ahead(v.held, leader.held)) {
+		if !v.forked && !c.q.Setup.mayBePrimary(v.Node) {
+			o.NeverPrimary = append(o.NeverPrimary, v.Node)
+		}
+		if !c.promotable(v) && (leader == nil || c.line.ahead(v.held, leader.held)) {
 			o.Ahead = append(o.Ahead, v.Node)
 		}
 	}

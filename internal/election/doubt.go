@@ -32,6 +32,10 @@ func SyncModeOf(sync string) SyncMode {
 type Setup struct {
 	SyncMode SyncMode
 	Nodes    []string // all configured nodes; needed only if NeedsNodes says so
+
+	// Neither makes a promotion less safe. NeverPrimary are nodes whose votes count, and that cannot win.
+	NeverPrimary []string
+	Priority     map[string]int // of the nodes that have one other than zero
 }
 
 // NeedsNodes reports whether an election with these votes may need Setup.Nodes to tell which nodes are absent.

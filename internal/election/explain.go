@@ -24,6 +24,8 @@ func (o Outcome) String() string {
 		said = append(said, o.loss(), o.unknownLoss())
 	case len(o.Awaits) > 0:
 		said = append(said, StatusWaits.Text(waits(o.Awaits)), o.whyNoWinner())
+	case o.Leader == "" && len(o.NeverPrimary) > 0:
+		said = append(said, StatusWaits.Text("a node that may be the primary"), o.whyNoWinner())
 	default:
 		said = append(said, "no node can be promoted without an administrator", o.whyNoWinner())
 	}
@@ -84,6 +86,8 @@ func (o Outcome) whyNoWinner() string {
 		said = append(said, fmt.Sprintf("%s cannot be promoted, but held more WAL than %s", list(o.Ahead), o.Leader))
 	case o.Leader != "":
 		said = append(said, fmt.Sprintf("%s has the most WAL, up to %s", o.Leader, positionText(o.Position)))
+	case len(o.NeverPrimary) > 0:
+		said = append(said, list(o.NeverPrimary)+" may not be promoted, because of a constraint or of recovery_min_apply_delay")
 	default:
 		said = append(said, "no node that voted has the cluster's data")
 	}

@@ -354,7 +354,7 @@ func (w *lossyWorld) holdElection() {
 	if w.primary != nil || candidate == nil || on*2 <= len(w.nodes) && len(w.nodes) > 2 {
 		return
 	}
-	q := Question{Guard: true, Setup: Setup{w.keeping, w.nodes}}
+	q := Question{Guard: true, Setup: Setup{SyncMode: w.keeping, Nodes: w.nodes}}
 	for _, m := range w.machines {
 		switch {
 		case m == candidate, !w.hosts[m].on, w.oneIn(5), !m.up && w.oneIn(2):

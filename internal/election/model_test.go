@@ -429,6 +429,7 @@ func (w *world) elect(t *rapid.T) {
 			byHand++
 		}
 	}
+	w.catchesUpSafely(t, q)
 	o := Decide(q)
 	w.elections++
 	if o.Winner == "" {
@@ -438,6 +439,28 @@ func (w *world) elect(t *rapid.T) {
 	}
 	w.holdsWhatItMust(t, q, o)
 	w.promote(t, w.node(o.Winner))
+}
+
+// catchesUpSafely holds the same election with each other voter banned in turn. A candidate that is told to fetch must only add to its
+// WAL by that, and then have every acknowledged byte. It draws nothing, so that the worlds of known seeds stay as they are.
+func (w *world) catchesUpSafely(t *rapid.T, q Question) {
+	for _, banned := range NodesOf(q.Others) {
+		q.Setup.NeverPrimary = []string{banned}
+		c, o := q.catchUp()
+		require.NotEqual(t, banned, Decide(q).Winner, w.picture(q))
+		if c.Node == "" || w.paf || o.Conflict != "" {
+			continue
+		}
+		from := w.node(c.From.Node).disk
+		require.True(t, startsWith(from, w.node(c.Node).disk), "%v: that is other WAL\n%s", c, w.picture(q))
+		for id := range w.acked {
+			held := false
+			for _, b := range from {
+				held = held || b.id == id
+			}
+			require.True(t, held, "%v: that lacks byte %d, which was acknowledged\n%s", c, id, w.picture(q))
+		}
+	}
 }
 
 func (w *world) holdsWhatItMust(t *rapid.T, q Question, o Outcome) {

@@ -31,6 +31,9 @@ type Nomination struct {
 	Awaits  []Wait  // all must be met before a node is nominated
 	Outcome Outcome // the result of the votes, if they were counted
 	Reason  string  // one line
+
+	// CatchUp is what Node has to fetch first. Outcome is then the result after that.
+	CatchUp CatchUp
 }
 
 // Subject returns a key that changes when the reason names other nodes, but not when only positions or byte counts change.
@@ -92,7 +95,11 @@ func (v Vacancy) byVotes() Nomination {
 			return rank(!sameName(a.Node, v.Record.Node)) - rank(!sameName(b.Node, v.Record.Node))
 		})
 	}
-	o := Decide(Question{Candidate: votes[0], Others: votes[1:], Record: v.Record, Guard: v.Guard, Waiting: v.Waiting, Setup: v.Setup})
+	q := Question{Candidate: votes[0], Others: votes[1:], Record: v.Record, Guard: v.Guard, Waiting: v.Waiting, Setup: v.Setup}
+	o := Decide(q)
+	if n, found := q.ranked(o); found {
+		return n
+	}
 	return Nomination{Node: o.Winner, Awaits: o.Awaits, Outcome: o, Reason: o.String()}
 }
 
@@ -116,6 +123,9 @@ func (v Vacancy) firstStart() Nomination {
 		return Nomination{Reason: fmt.Sprintf(
 			"no node is promoted: there is no record of a primary, and none of %s was one; promote the node with the right data by hand", list(v.Members))}
 	case 1:
+		if !v.Setup.mayBePrimary(primaries[0]) { // another node takes over once it has that one's WAL
+			break
+		}
 		return Nomination{Node: primaries[0], Reason: fmt.Sprintf("%s was the primary, and there is no record of another", primaries[0])}
 	}
 	var silent []string

@@ -50,6 +50,7 @@ type scenario struct {
 	asked   int
 	outcome Outcome
 	reason  string
+	fetch   CatchUp
 }
 
 func newScenario(t *testing.T) *scenario {
@@ -67,34 +68,54 @@ func (s *scenario) play(line string) {
 		return
 	}
 	do, known := map[string]func(string){
-		"nodes":       func(v string) { s.nodes = strings.Fields(v) },
-		"record":      s.setRecord,
-		"sync":        func(v string) { s.record.Sync = append(s.record.Sync, s.rule(v)) },
-		"promoting":   s.promoting,
-		"promoted":    s.promoted,
-		"setting":     s.setting,
-		"confirmed":   s.confirmed,
-		"silent":      func(v string) { s.silent(strings.Fields(v)) },
-		"guard":       func(v string) { s.vacancy.Guard = v == "on" },
-		"patient":     func(v string) { s.vacancy.Patient = v == "yes" },
-		"waiting for": s.waitingFor,
-		"members":     func(v string) { s.vacancy.Members = strings.Fields(v) },
-		"was primary": func(v string) { s.vacancy.WerePrimary = strings.Fields(v) },
-		"end":         func(v string) { s.end = s.position(strings.Fields(v)) },
-		"decision":    s.decision,
-		"nomination":  s.nomination,
-		"forked":      s.forked,
-		"may be lost": func(v string) { assert.Equal(s.t, v, strconv.FormatUint(s.outcome.MayBeLost, 10), s.where) },
-		"settled":     func(v string) { assert.Equal(s.t, v == "yes", s.outcome.Settled, s.where) },
-		"ahead":       func(v string) { assert.Equal(s.t, strings.Fields(v), s.outcome.Ahead, s.where) },
-		"stale":       func(v string) { assert.Equal(s.t, strings.Fields(v), s.outcome.Stale, s.where) },
-		"conflict":    func(v string) { assert.Equal(s.t, v == "yes", s.outcome.Conflict != "", s.where) },
-		"end unknown": func(v string) { assert.Equal(s.t, v, cmp.Or(s.outcome.EndUnknownOf, "nobody"), s.where) },
-		"says":        func(v string) { assert.Contains(s.t, s.reason, v, s.where) },
-		"keeps":       func(v string) { assert.Equal(s.t, v, rulesText(s.record.Sync), s.where) },
+		"nodes":         func(v string) { s.nodes = strings.Fields(v) },
+		"record":        s.setRecord,
+		"sync":          func(v string) { s.record.Sync = append(s.record.Sync, s.rule(v)) },
+		"promoting":     s.promoting,
+		"promoted":      s.promoted,
+		"setting":       s.setting,
+		"confirmed":     s.confirmed,
+		"silent":        func(v string) { s.silent(strings.Fields(v)) },
+		"guard":         func(v string) { s.vacancy.Guard = v == "on" },
+		"patient":       func(v string) { s.vacancy.Patient = v == "yes" },
+		"waiting for":   s.waitingFor,
+		"members":       func(v string) { s.vacancy.Members = strings.Fields(v) },
+		"was primary":   func(v string) { s.vacancy.WerePrimary = strings.Fields(v) },
+		"end":           func(v string) { s.end = s.position(strings.Fields(v)) },
+		"decision":      s.decision,
+		"never primary": func(v string) { s.vacancy.Setup.NeverPrimary = strings.Fields(v) },
+		"priority":      s.priority,
+		"catch-up":      s.catchUp,
+		"nomination":    s.nomination,
+		"forked":        s.forked,
+		"may be lost":   func(v string) { assert.Equal(s.t, v, strconv.FormatUint(s.outcome.MayBeLost, 10), s.where) },
+		"settled":       func(v string) { assert.Equal(s.t, v == "yes", s.outcome.Settled, s.where) },
+		"ahead":         func(v string) { assert.Equal(s.t, strings.Fields(v), s.outcome.Ahead, s.where) },
+		"stale":         func(v string) { assert.Equal(s.t, strings.Fields(v), s.outcome.Stale, s.where) },
+		"conflict":      func(v string) { assert.Equal(s.t, v == "yes", s.outcome.Conflict != "", s.where) },
+		"end unknown":   func(v string) { assert.Equal(s.t, v, cmp.Or(s.outcome.EndUnknownOf, "nobody"), s.where) },
+		"says":          func(v string) { assert.Contains(s.t, s.reason, v, s.where) },
+		"keeps":         func(v string) { assert.Equal(s.t, v, rulesText(s.record.Sync), s.where) },
 	}[head]
 	require.True(s.t, known, "%s: not known", s.where)
 	do(rest)
+}
+
+// priority reads "n2 n3": the nodes that have one, the highest first.
+func (s *scenario) priority(v string) {
+	s.vacancy.Setup.Priority = map[string]int{}
+	for i, node := range strings.Fields(v) {
+		s.vacancy.Setup.Priority[node] = 100 - i
+	}
+}
+
+// catchUp reads "n2 from n3", perhaps followed by "optional", or "none".
+func (s *scenario) catchUp(want string) {
+	got := "none"
+	if c := s.fetch; c.Node != "" {
+		got = c.Node + " from " + c.From.Node + map[bool]string{true: " optional"}[c.Optional]
+	}
+	assert.Equal(s.t, want, got, s.where)
 }
 
 // waitingFor reads when a replaying node is waited for.
@@ -246,7 +267,8 @@ func (s *scenario) decision(want string) {
 	for _, node := range order[1:] {
 		q.Others = append(q.Others, s.votes[node])
 	}
-	s.outcome = Decide(q)
+	q.Setup = s.vacancy.Setup
+	s.outcome, s.fetch = Decide(q), q.CatchUp()
 	s.reason = s.outcome.String()
 	s.check(want, s.outcome.Winner, s.outcome.Awaits)
 }
@@ -259,7 +281,7 @@ func (s *scenario) nomination(want string) {
 		v.Votes = append(v.Votes, s.votes[node])
 	}
 	n := Nominate(v)
-	s.outcome, s.reason = n.Outcome, n.Reason
+	s.outcome, s.reason, s.fetch = n.Outcome, n.Reason, n.CatchUp
 	s.check(want, n.Node, n.Awaits)
 }
 

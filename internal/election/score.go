@@ -26,6 +26,9 @@ const (
 	// ScoreBannedHeld equals ScoreBanned for Pacemaker, which knows nothing below -INFINITY. It tells the agent that the
 	// node has enough WAL to be promoted, and that the election only waits for a vote.
 	ScoreBannedHeld = ScoreBanned - 1
+
+	// ScoreNever is -INFINITY, too. It is for a standby that would have a positive score, but may not be the primary.
+	ScoreNever = ScoreBanned - 2
 )
 
 // Standby is one connection in the primary's pg_stat_replication.
@@ -45,6 +48,9 @@ type ScoreInput struct {
 	Nodes    []string       // the cluster's nodes; only they get a score
 	Previous map[string]int // the current scores
 	Kept     []string       // nodes that voted and have not had time to connect yet
+
+	NeverPrimary []string       // nodes that may not be promoted
+	Priority     map[string]int // comes before the amount of WAL
 }
 
 // rankTolerance is how many bytes further ahead a standby must be to overtake another in the ranking. Under load the order
@@ -67,8 +73,13 @@ func Scores(s ScoreInput) map[string]int {
 			scores[standby.Node] = s.atMost(standby.Node, ScoreNotReady)
 			continue
 		}
+		if slices.Contains(s.NeverPrimary, standby.Node) {
+			scores[standby.Node] = ScoreNever
+			continue
+		}
 		ranked = append(ranked, standby.Node)
 	}
+	sort.SliceStable(ranked, func(i, j int) bool { return s.Priority[ranked[i]] > s.Priority[ranked[j]] })
 	for i, node := range append(ranked, kept(s)...) {
 		scores[node] = max(ScoreBest-i*ScoreStep, ScoreFirstStart)
 	}
@@ -77,7 +88,7 @@ func Scores(s ScoreInput) map[string]int {
 
 // atMost returns score for a node that may not be promoted, unless the node is banned: a ban stays.
 func (s ScoreInput) atMost(node string, score int) int {
-	if s.Previous[node] <= ScoreBanned {
+	if s.Previous[node] <= ScoreBanned && s.Previous[node] != ScoreNever {
 		return ScoreBanned
 	}
 	return score
@@ -89,7 +100,8 @@ func kept(s ScoreInput) []string {
 	var nodes []string
 	for _, node := range s.Kept {
 		ready := slices.ContainsFunc(s.Standbys, func(b Standby) bool { return b.Node == node && b.Ready })
-		if node != s.Primary && slices.Contains(s.Nodes, node) && !ready && (s.Previous[node] >= 0 || s.Previous[node] == ScoreHeld) {
+		promotable := (s.Previous[node] >= 0 || s.Previous[node] == ScoreHeld) && !slices.Contains(s.NeverPrimary, node)
+		if node != s.Primary && slices.Contains(s.Nodes, node) && !ready && promotable {
 			nodes = append(nodes, node)
 		}
 	}

@@ -80,7 +80,7 @@ func TestAnElectionDoubtsItsRecord(t *testing.T) {
 	} {
 		q := Question{
 			Record: recordOf(t, "serial=5 timeline=1 node=n1 revision=1 sync=n1:1:n2,n3"), Guard: true,
-			Setup: Setup{c.keeping, names("n1", "n2", "n3")},
+			Setup: Setup{SyncMode: c.keeping, Nodes: names("n1", "n2", "n3")},
 		}
 		for node, knowledge := range c.votes {
 			v, err := ParseBallot(node, "serial=5 timeline=1 lsn=0/100"+knowledge)

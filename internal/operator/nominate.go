@@ -8,7 +8,7 @@ import (
 )
 
 // nominate evaluates the current votes. It returns an empty nomination if they have a winner, a node has a promotion score,
-// or no node has voted.
+// or no node has voted. A winner that has to fetch WAL first is returned as long as no node is promoted.
 func nominate(s *survey.Survey) election.Nomination {
 	ballots, err := s.Votes.Get()
 	if err != nil {
@@ -16,10 +16,11 @@ func nominate(s *survey.Survey) election.Nomination {
 	}
 	_, off := s.GuardOff()
 	v := election.Vacancy{Guard: !off, Setup: election.Setup{SyncMode: election.SyncModeOf(survey.Parameters(s.Resource).Sync), Nodes: s.CIB.DatabaseNodes(s.Resource.Name)}}
+	nodes, scored := s.Topology(), false
+	v.Setup.NeverPrimary, v.Setup.Priority = nodes.NeverPrimary(), nodes.Priorities()
 	for _, node := range s.State.Nodes {
-		if score, found := s.CIB.Score(node.Name, s.Resource.Name); found && score >= 0 {
-			return election.Nomination{}
-		}
+		score, found := s.CIB.Score(node.Name, s.Resource.Name)
+		scored = scored || found && (score >= election.ScorePrimary || score >= 0 && nodes.Node(node.Name).MayBePrimary())
 		if node.Online && !node.Remote {
 			v.Members = append(v.Members, node.Name)
 		}
@@ -34,7 +35,8 @@ func nominate(s *survey.Survey) election.Nomination {
 		return election.Nomination{}
 	}
 	n := election.Nominate(v)
-	if n.Node != "" {
+	fetches := n.CatchUp.Node != "" && !n.CatchUp.Optional && len(s.State.Promoted(s.Resource.Name)) == 0
+	if !fetches && (scored || n.Node != "") {
 		return election.Nomination{}
 	}
 	return n

@@ -47,6 +47,27 @@ func (n Node) MayBePrimary() bool { return !n.OnlyVotes && n.BannedBy == "" && n
 // Topology has the description of each node, in the order of the CIB.
 type Topology []Node
 
+// NeverPrimary returns the nodes that have PostgreSQL, and may not be promoted.
+func (t Topology) NeverPrimary() (nodes []string) {
+	for _, n := range t {
+		if !n.OnlyVotes && !n.MayBePrimary() {
+			nodes = append(nodes, n.Name)
+		}
+	}
+	return nodes
+}
+
+// Priorities returns the priorities other than zero.
+func (t Topology) Priorities() map[string]int {
+	found := map[string]int{}
+	for _, n := range t {
+		if n.Priority != 0 {
+			found[n.Name] = n.Priority
+		}
+	}
+	return found
+}
+
 // Node returns a node's description. A node that it lacks is an ordinary one.
 func (t Topology) Node(name string) Node {
 	if i := slices.IndexFunc(t, func(n Node) bool { return n.Name == name }); i >= 0 {

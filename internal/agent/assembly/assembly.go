@@ -33,6 +33,7 @@ import (
 	"pgsqlms/internal/agent/validate"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/agent/vote/catchup"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
@@ -86,6 +87,7 @@ type Parts struct {
 	Divergence *diverge.Judge
 	Ballots    *ballot.Box
 	Receiver   *hold.Holder
+	CatchUp    *catchup.Runner
 	Voter      *vote.Voter
 	Crashes    *crash.Handler
 	Restarts   *restart.Planner
@@ -115,7 +117,7 @@ func (a *Parts) Wire() {
 	a.Server = server.New(a.Req, &a.Conf, a.Log, a.DB, a.Open, a.Host, state.Field(all, serverPart), a.Dir, a.Claim, a.Settings)
 	view := a.Server.View
 	a.Validator = validate.New(a.Req, &a.Conf, a.CRM, a.DB)
-	a.Scores = score.New(a.Req, &a.Conf, a.Log, a.CRM, a.Host, state.Field(all, scorePart), view)
+	a.Scores = score.New(a.Req, &a.Conf, a.Log, a.CRM, a.Host, state.Field(all, scorePart), view, a.Nodes)
 	a.Cause = cause.New(a.Req, a.Log, a.CRM, a.Host, a.Journal, a.Launcher, a.Dir, a.Scores)
 	a.Records = record.New(
 		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, a.Disk, a.Program, state.Field(all, recordPart), a.Journal, a.Peers, view,
@@ -151,9 +153,10 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 	a.Receiver = hold.New(
 		a.Req, a.Log, a.CRM, a.DB, a.Host, a.Launcher, a.Dir, view.Replay, a.Records, a.Divergence, a.Ballots,
 	)
+	a.CatchUp = catchup.New(a.Req, a.Log, a.DB, a.Host, state.Field(all, catchupPart), a.Server, a.Ballots, a.Receiver)
 	a.Voter = vote.New(
 		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, votePart), a.Journal, &a.Background, a.Dir, a.Peers,
-		a.Status, view, a.Scores, a.Cause, a.Records, a.List, a.Ballots, a.Receiver,
+		a.Status, view, a.Scores, a.Cause, a.Records, a.List, a.Ballots, a.Receiver, a.Nodes, a.CatchUp,
 	)
 	a.Crashes = crash.New(
 		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, crashPart), a.Dir, a.Claim, a.Server, a.Scores, a.Records,

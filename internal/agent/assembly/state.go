@@ -22,6 +22,7 @@ import (
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/agent/vote/catchup"
 )
 
 // ActionState is the content of the state file, which one action leaves for the next on this node. Each package owns one part. It
@@ -37,6 +38,7 @@ type ActionState struct {
 	StandbyState
 	BallotState
 	VoteState
+	CatchupState
 	NodestatusState
 	DivergeState
 	CrashState
@@ -61,6 +63,7 @@ type (
 	StandbyState    = standby.State
 	BallotState     = ballot.State
 	VoteState       = vote.State
+	CatchupState    = catchup.State
 	NodestatusState = nodestatus.State
 	DivergeState    = diverge.State
 	CrashState      = crash.State
@@ -90,6 +93,7 @@ func syncrepPart(m *ActionState) *syncrep.State       { return &m.SyncrepState }
 func divergePart(m *ActionState) *diverge.State       { return &m.DivergeState }
 func ballotPart(m *ActionState) *ballot.State         { return &m.BallotState }
 func votePart(m *ActionState) *vote.State             { return &m.VoteState }
+func catchupPart(m *ActionState) *catchup.State       { return &m.CatchupState }
 func crashPart(m *ActionState) *crash.State           { return &m.CrashState }
 func restartPart(m *ActionState) *restart.State       { return &m.RestartState }
 func configurePart(m *ActionState) *configure.State   { return &m.ConfigureState }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
@@ -66,12 +67,12 @@ func (h *Handler) hasSuccessor(ctx context.Context) bool {
 	}
 	scores, err := h.scores.Read(ctx, action.Without(members, h.req.Node()))
 	var ready []string
-	for node, score := range scores {
-		if score >= 0 {
+	for node, s := range scores {
+		if score.Ready(s) {
 			ready = append(ready, node)
 		}
 	}
-	return err == nil && record.SettledBy(ready)
+	return err == nil && record.SettledBy(ready) && score.AnyPromotable(scores)
 }
 
 // mayRestart reports whether the watcher may restart the server: not twice within restartInterval, and not if the parameters for
@@ -88,15 +89,17 @@ func (h *Handler) standbysSuffice(ctx context.Context, m LastMonitor, s crm.Stat
 		return false
 	}
 	var voters []string
-	for node, score := range m.Scores.Scores {
+	for node, points := range m.Scores.Scores {
 		i, _ := s.On(h.req.Instance, node)
-		if score >= 0 && i.Role == crm.RoleUnpromoted && i.Managed && !i.Failed && !i.UnderWay() {
+		if score.Ready(points) && i.Role == crm.RoleUnpromoted && i.Managed && !i.Failed && !i.UnderWay() {
 			voters = append(voters, node)
 		}
 	}
-	return record.SettledBy(voters) &&
-		!slices.ContainsFunc(record.Sync, func(r election.Rule) bool { return r.Need >= len(voters) }) &&
-		slices.ContainsFunc(voters, func(node string) bool { return h.isUnbanned(s, node) }) &&
+	promotable := func(node string) bool { return m.Scores.Scores[node] >= 0 && h.isUnbanned(s, node) }
+	tooFew := func(r election.Rule) bool { // one that is neither a candidate nor listed, as a delayed standby, confirms nothing
+		return r.Need >= len(slices.DeleteFunc(slices.Clone(voters), func(n string) bool { return m.Scores.Scores[n] < 0 && !r.WaitsFor(n) }))
+	}
+	return record.SettledBy(voters) && !slices.ContainsFunc(record.Sync, tooFew) && slices.ContainsFunc(voters, promotable) &&
 		h.allRunThisAgent(ctx, voters)
 }
 

@@ -416,6 +416,16 @@ var (
 		Help: "start that node, the promotion then goes on by itself; if it is lost for good, and what only it held may be lost: " +
 			"crm_resource -r RESOURCE -p sync_guard -v false, and back to true as soon as there is a primary",
 	})
+	CatchUpFailed = register(ocf.Reason{
+		Name: "catch-up-failed", Code: ocf.ErrGeneric,
+		Text: "not promoted: this node has to fetch and replay WAL first",
+		Help: "it is tried again by itself; the user of primary_conninfo must be able to connect to the other standbys by their node names",
+	})
+	NeverPrimary = register(ocf.Reason{
+		Name: "never-primary", Code: ocf.ErrGeneric,
+		Text: "not promoted: %s is a delayed standby, or is banned from the promoted role",
+		Help: "promote another node, or remove recovery_min_apply_delay or the constraint",
+	})
 	AwaitsReplay = register(ocf.Reason{
 		Name: "awaits-replay", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",

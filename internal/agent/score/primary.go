@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
@@ -23,7 +24,10 @@ const connectGrace = 10 * time.Second
 // may have left attributes to clean up.
 func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
 	m := k.Last()
-	if leftovers, err = k.refresh(ctx, &m, status); err != nil {
+	err = parallel.Beside(
+		func() { k.refreshNodes(ctx) },
+		func() (err error) { leftovers, err = k.refresh(ctx, &m, status); return err })
+	if err != nil {
 		return false, err // a partial read is not remembered
 	}
 	failpoint.Hit("monitor-scores")
@@ -60,6 +64,15 @@ func (k *Keeper) KeepOwn(ctx context.Context) {
 	}
 	m.Verified, m.Scores[self] = k.host.Now(), election.ScorePrimary
 	k.state.Update(func(r *State) { *r = m })
+}
+
+// refreshNodes reads the topology if it may have changed. It leaves time for the scores, which then go by the last one.
+func (k *Keeper) refreshNodes(ctx context.Context) {
+	ctx, cancel := timing.Part(ctx, 0.5)
+	defer cancel()
+	if _, err := k.nodes.Recent(ctx); err != nil {
+		k.log.Infof("the promotion scores go by what was read last: %v", err)
+	}
 }
 
 // refresh reads the cluster's nodes and their scores into m, if the remembered ones may be out of date.
@@ -114,7 +127,7 @@ func readyNames(status pg.Status) []string {
 func (k *Keeper) input(self string, status pg.Status, m State, h wal.History) election.ScoreInput {
 	s := election.ScoreInput{
 		Primary: self, Current: status.Current.LSN, MaxLag: k.conf.MaxLag,
-		Nodes: m.Nodes, Previous: m.Scores,
+		Nodes: m.Nodes, Previous: m.Scores, NeverPrimary: k.nodes.Last().NeverPrimary(), Priority: k.nodes.Last().Priorities(),
 	}
 	if system.Within(k.host, k.server.PromotedAt(), connectGrace) {
 		s.Kept = k.server.PromotedBy()

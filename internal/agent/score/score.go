@@ -7,9 +7,11 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 )
 
@@ -22,14 +24,15 @@ type Keeper struct {
 	host   Host
 	state  state.Section[State]
 	server *server.View
+	nodes  *nodes.Reader
 }
 
 // New returns the Keeper of one action.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, host Host, state state.Section[State],
-	server *server.View,
+	server *server.View, nodes *nodes.Reader,
 ) *Keeper {
-	return &Keeper{req: req, conf: conf, log: log, crm: crm, host: host, state: state, server: server}
+	return &Keeper{req: req, conf: conf, log: log, crm: crm, host: host, state: state, server: server, nodes: nodes}
 }
 
 // State is what a primary's monitors remember of the promotion scores.
@@ -66,6 +69,9 @@ func AnyPromotable(scores map[string]int) bool {
 	}
 	return false
 }
+
+// Ready reports whether a score is that of a standby which streams, whether or not it may be the primary.
+func Ready(score int) bool { return score >= 0 || score == election.ScoreNever }
 
 // anyOtherPromotable reports whether a node other than self is promotable.
 func anyOtherPromotable(scores map[string]int, self string) bool {

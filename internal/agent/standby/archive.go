@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 )
 
@@ -54,8 +55,8 @@ func (sb *Monitor) writesWaitForThisNode(ctx context.Context) bool {
 		sb.log.Infof("it is not known whether writes wait for this standby: %v", err)
 		return false
 	}
-	for _, score := range scores {
-		if score >= 0 {
+	for _, s := range scores {
+		if score.Ready(s) {
 			rule.Need--
 		}
 	}

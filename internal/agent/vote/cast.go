@@ -7,9 +7,11 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/ocf"
 )
 
 // BeforePromote handles the notification before a promotion: this node votes. A switchover has no election, and needs only the
@@ -48,6 +50,9 @@ func (v *Voter) castVote(ctx context.Context) error {
 		if err := halt(); err != nil {
 			return err
 		}
+	}
+	if self == t.Candidate && !v.nodes.MayBePrimary(ctx, self) {
+		return v.stepBack(ctx, self, ocf.Explain(reason.NeverPrimary.With(self)))
 	}
 	if self == t.Candidate {
 		return v.yieldToBetterCandidate(ctx, self, t)

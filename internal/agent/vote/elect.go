@@ -2,6 +2,7 @@ package vote
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -26,13 +27,17 @@ func (v *Voter) elect(
 	if err != nil {
 		return approval{}, reason.VotesUnavailable.Because(err)
 	}
-	o := election.Confirm(q)
+	q, failure, err := v.catchUpFor(ctx, q)
+	o, me := election.Confirm(q), q.Candidate
+	if err != nil || o.Winner == "" && (failure != nil || q.CatchUp().Node != "") {
+		return approval{}, reason.CatchUpFailed.Because(errors.Join(failure, err, v.scores.SuspendOwn(ctx, v.req.CachedNodeName())))
+	}
 	v.log.Infof("%s", o)
 	v.journal.NoteOutcome(o)
 	switch {
 	case o.Winner == me.Node:
 		lost := election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
-		return approval{votes: q.Others, term: o.Term, lost: lost}, nil
+		return approval{me: me, votes: q.Others, term: o.Term, lost: lost}, nil
 	case o.Winner != "":
 		err := v.scores.Concede(ctx, o.Winner, me.Node)
 		if o.AlreadyPrimary {

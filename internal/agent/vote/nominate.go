@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/score"
@@ -14,6 +15,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/topology"
 	"pgsqlms/metadata"
 )
 
@@ -45,7 +47,8 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 	if err != nil {
 		return result, err
 	}
-	if score.AnyPromotable(scores) && (o.Abandoned == nil || !o.Abandoned()) {
+	scored := v.scores.AnyCandidate(ctx, scores)
+	if scored && (o.Abandoned == nil || !o.Abandoned()) {
 		if o.VerifyScores {
 			v.scores.RewriteLost(ctx, scores)
 		}
@@ -55,7 +58,7 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 	var me election.Vote
 	var record *election.Record
 	err = parallel.Beside(
-		func() { promoted = !score.AnyPromotable(scores) && v.peers.IsOtherNodePromoted(ctx, self) },
+		func() { promoted = !scored && v.peers.IsOtherNodePromoted(ctx, self) },
 		func() (err error) { me, record, err = v.ballots.OwnVote(ctx, self); return err })
 	if err != nil || promoted {
 		return result, err
@@ -105,14 +108,23 @@ func (v *Voter) NominateAfterStart(ctx context.Context, wasPrimary bool) {
 func (v *Voter) nominateAmong(
 	ctx context.Context, vacancy election.Vacancy, scores map[string]int,
 ) (result Nomination, err error) {
-	votes, err := v.ballots.PresentVotes(ctx, action.Without(vacancy.Members, vacancy.Votes[0].Node))
-	if err != nil {
+	var votes []election.Vote
+	var described topology.Topology
+	var unread error
+	err = parallel.Beside(
+		func() { described, unread = v.nodes.Recent(ctx) },
+		func() (err error) {
+			votes, err = v.ballots.PresentVotes(ctx, action.Without(vacancy.Members, vacancy.Votes[0].Node))
+			return err
+		})
+	if err = errors.Join(err, unread); err != nil {
 		return result, err
 	}
 	vacancy.Votes = append(vacancy.Votes, votes...)
 	if vacancy.Setup, err = v.Setup(ctx, vacancy.Record, vacancy.Votes); err != nil {
 		return result, err
 	}
+	vacancy.Setup = nodes.Ranked(vacancy.Setup, score.HealthyRanks(described, scores))
 	n := election.Nominate(vacancy)
 	if n.Node == "" && len(n.Awaits) > 0 {
 		vacancy.Votes = v.withStoppedPrimary(ctx, vacancy)
@@ -125,6 +137,13 @@ func (v *Voter) nominateAmong(
 		err = errors.Join(err, v.list.OutrankLostPrimary(ctx, vacancy))
 		return Nomination{Waiting: waitingNotice(ctx, v.crm, vacancy, n)}, err
 	}
+	return v.giveFirstScore(ctx, vacancy, n, scores)
+}
+
+// giveFirstScore carries out a nomination.
+func (v *Voter) giveFirstScore(
+	ctx context.Context, vacancy election.Vacancy, n election.Nomination, scores map[string]int,
+) (result Nomination, err error) {
 	// With maxlag set, a standby that lagged is nominated only if it is proved to lack nothing. Without, the best one will do.
 	lagged := v.conf.MaxLag > 0 && score.Lagged(scores[n.Node])
 	if lagged && !n.Outcome.Settled && !v.ballots.ReachesShutdownLSN(ctx, vacancy, n.Node) {

@@ -33,6 +33,9 @@ func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 	if err != nil {
 		return err
 	}
+	if !v.nodes.MayBePrimary(ctx, self) {
+		return v.scores.BanSelf(ctx, self, reason.NeverPrimary.With(self))
+	}
 	t := v.req.Transition()
 	var me election.Vote
 	var record *election.Record
@@ -50,7 +53,10 @@ func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 	if err != nil {
 		return err
 	}
-	return v.begin(ctx, me, a, record, e.known, status)
+	if a.me.Unreplayed {
+		return reason.CatchUpFailed.Because(v.scores.SuspendOwn(ctx, self))
+	}
+	return v.begin(ctx, a.me, a, record, e.known, status)
 }
 
 // isInFrozenMinority reports whether this partition has no quorum, and no-quorum-policy is freeze. Pacemaker still recovers a failed
@@ -130,13 +136,14 @@ func (v *Voter) decide(
 		v.banPromotion(ctx)
 	}
 	if t.Kind == election.Switchover {
-		return approval{votes: e.votes}, cmp.Or(v.checkSwitchover(ctx, me, record, t.OldPrimary, e), e.votesErr)
+		return approval{me: me, votes: e.votes}, cmp.Or(v.checkSwitchover(ctx, me, record, t.OldPrimary, e), e.votesErr)
 	}
 	return v.elect(ctx, me, record, t, e)
 }
 
-// approval is the result of decide for a promotion that may begin. A switchover has only votes.
+// approval is the result of decide for a promotion that may begin. A switchover has only the votes.
 type approval struct {
+	me    election.Vote   // this node's, after any catch-up
 	votes []election.Vote // those of the other nodes
 	term  election.Term   // that the promotion begins; zero if it begins none
 	lost  election.Loss   // what the election says that this node lacks

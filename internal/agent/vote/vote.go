@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/cause"
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/journal"
+	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/record"
@@ -16,6 +17,7 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/agent/vote/catchup"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/ocf"
 )
@@ -41,6 +43,8 @@ type Voter struct {
 	list       *syncrep.Keeper
 	ballots    *ballot.Box
 	receiver   *hold.Holder
+	nodes      *nodes.Reader
+	catchUp    *catchup.Runner
 
 	stopsInDoubt bool // more nodes may be stopped than this action's lists say; see CompleteStops
 }
@@ -50,12 +54,12 @@ func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
 	state state.Section[State], journal *journal.Journal, background *sync.WaitGroup, dir *state.Dir, peers *peers.View,
 	status *nodestatus.Reporter, server *server.View, scores *score.Keeper, cause *cause.Finder, records *record.Keeper,
-	list *syncrep.Keeper, ballots *ballot.Box, receiver *hold.Holder,
+	list *syncrep.Keeper, ballots *ballot.Box, receiver *hold.Holder, nodes *nodes.Reader, catchUp *catchup.Runner,
 ) *Voter {
 	return &Voter{
 		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, journal: journal,
 		background: background, dir: dir, peers: peers, status: status, server: server, scores: scores, cause: cause,
-		records: records, list: list, ballots: ballots, receiver: receiver,
+		records: records, list: list, ballots: ballots, receiver: receiver, nodes: nodes, catchUp: catchUp,
 	}
 }
 

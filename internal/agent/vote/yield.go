@@ -9,10 +9,12 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/metadata"
 )
 
@@ -45,7 +47,18 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 	if err != nil {
 		return err
 	}
-	o := election.Decide(q)
+	return v.catchUpOrYield(ctx, q)
+}
+
+// catchUpOrYield acts on the complete votes. If the candidate has to catch up and cannot, it yields like any other that is behind.
+func (v *Voter) catchUpOrYield(ctx context.Context, q election.Question) error {
+	self := q.Candidate.Node
+	q, failure, err := v.catchUpFor(ctx, q)
+	o, me := election.Decide(q), q.Candidate
+	if err != nil || failure != nil && o.Winner == "" {
+		waits := election.StatusWaits.Text(self + " to catch up: " + cmp.Or(failure, err).Error())
+		return v.stepBack(ctx, self, waits+ocf.HelpMark+reason.CatchUpFailed.Help)
+	}
 	if len(o.Replaying) > 0 && !slices.Contains(o.Replaying, self) {
 		v.status.ShowText(ctx, o.String())
 		return errors.Join(v.scores.Suspend(ctx, self), v.scores.AwaitSuspended(ctx, self))
@@ -61,6 +74,12 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 	}
 	failpoint.Hit("notify-aside")
 	return v.scores.Yield(ctx, o.Winner, self)
+}
+
+// stepBack makes Pacemaker choose among the other nodes before this one's promotion begins, and shows why.
+func (v *Voter) stepBack(ctx context.Context, self, why string) error {
+	v.status.ShowText(ctx, why)
+	return errors.Join(v.scores.SuspendOwn(ctx, self), v.scores.AwaitSuspended(ctx, self))
 }
 
 // yieldDuration is how long after a crash this node still lets another one win the election.

@@ -1,6 +1,7 @@
 package ballot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,7 +49,7 @@ func (b *Box) NominateWithOfflineVotes(
 		return n, b.requestLSNs(ctx, v, awaited)
 	}
 	answers, displaced, err := b.readAnswers(ctx, me.Node, election.NodesOf(v.Votes))
-	v.Votes = slices.Concat(v.Votes, answers)
+	v.Votes, v.Setup.Priority = slices.Concat(v.Votes, answers), nil // no other node could win by these answers
 	if again := election.Nominate(v); again.Outcome.Leader == me.Node {
 		n = again
 	}
@@ -59,14 +60,15 @@ func (b *Box) NominateWithOfflineVotes(
 }
 
 // mayRequestLSNs reports whether this node is the one that asks, because a stopped node answers only one request. That is the leader.
-// The record's node wins a tie. Other nodes with equal WAL each take themselves for the leader, and the first by name asks.
+// The record's node wins a tie. Other nodes with equal WAL each take themselves for the leader, and the first by priority and name asks.
 func mayRequestLSNs(v election.Vacancy, n election.Nomination) bool {
 	me := v.Votes[0]
 	if n.Outcome.Leader != me.Node {
 		return false
 	}
 	return v.Record != nil && v.Record.Node == me.Node || !slices.ContainsFunc(v.Votes, func(o election.Vote) bool {
-		return o.Node < me.Node && o.Position == me.Position && o.Serial == me.Serial && !o.Replays
+		first := cmp.Or(cmp.Compare(v.Setup.Priority[me.Node], v.Setup.Priority[o.Node]), cmp.Compare(o.Node, me.Node)) < 0
+		return first && o.Position == me.Position && o.Serial == me.Serial && !o.Replays && !slices.Contains(v.Setup.NeverPrimary, o.Node)
 	})
 }
 

@@ -62,7 +62,7 @@ func (b *Box) voteOf(self string, s pg.WALPosition) (election.Vote, error) {
 	if err != nil {
 		return election.Vote{}, err
 	}
-	return election.Vote{Node: self, Position: s.End, History: history, Known: s.Known, IsPrimary: s.Primary}, nil
+	return election.Vote{Node: self, Position: s.End, History: history, Known: s.Known, IsPrimary: s.Primary, Unreplayed: s.Unreplayed}, nil
 }
 
 // replayingVote returns the vote of a node whose server accepts no connections yet, from its WAL files. If they cannot be read

@@ -1,0 +1,23 @@
+package nodes
+
+import (
+	"context"
+
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/topology"
+)
+
+// Ranked returns s with the nodes that may not be the primary, and with the priorities.
+func Ranked(s election.Setup, t topology.Topology) election.Setup {
+	s.NeverPrimary, s.Priority = t.NeverPrimary(), t.Priorities()
+	return s
+}
+
+// MayBePrimary reports whether this node may be promoted. Pacemaker is asked only if the last monitors have found otherwise.
+func (r *Reader) MayBePrimary(ctx context.Context, self string) bool {
+	if r.Last().Node(self).MayBePrimary() {
+		return true
+	}
+	t, _ := r.Read(ctx) // after an error, what was read last
+	return t.Node(self).MayBePrimary()
+}

@@ -1,0 +1,32 @@
+package score
+
+import (
+	"context"
+	"maps"
+
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/topology"
+)
+
+// AnyCandidate reports whether Pacemaker can promote a node by these scores. One that may not be the primary can have a score from
+// before that was so.
+func (k *Keeper) AnyCandidate(ctx context.Context, scores map[string]int) bool {
+	if !AnyPromotable(scores) {
+		return false
+	}
+	t, _ := k.nodes.Recent(ctx) // after an error, what was read last
+	scores = maps.Clone(scores)
+	maps.DeleteFunc(scores, func(node string, s int) bool { return s < election.ScorePrimary && !t.Node(node).MayBePrimary() })
+	return AnyPromotable(scores)
+}
+
+// HealthyRanks returns the topology without the priorities of nodes that lagged, did not stream, or were refused.
+func HealthyRanks(t topology.Topology, scores map[string]int) (kept topology.Topology) {
+	for _, n := range t {
+		if Lagged(scores[n.Name]) {
+			n.Priority = min(n.Priority, 0)
+		}
+		kept = append(kept, n)
+	}
+	return kept
+}

@@ -1,0 +1,150 @@
+// Package catchup has the candidate of a promotion fetch WAL that it lacks, and replay it. Package election decides whether it
+// should. Afterwards the candidate votes again, and has to win like any other.
+//
+// A promotion does not reliably replay WAL that was put into pg_wal: the startup process may be about to take the old end for the
+// end, it reads a later timeline only after a failed attempt to stream, and it prefers restore_command's file
+// (WaitForWALToBecomeAvailable in xlogrecovery.c). So the replay comes first, and no node is promoted before it has ended.
+package catchup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/agent/vote/hold"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
+)
+
+const (
+	// Timeout bounds one attempt, so that the votes of the other nodes still stand after it. The next one goes on where it has ended.
+	Timeout = hold.Timeout * 6 / 10
+
+	// fetchShare is the share of an attempt that fetching may take.
+	fetchShare = 0.7
+)
+
+// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
+type Postgres interface {
+	ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error)
+	FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error
+	Reload(ctx context.Context) error
+	RestartReceiver(ctx context.Context) (bool, error)
+	WALPosition(ctx context.Context) (pg.WALPosition, error)
+}
+
+// State is this package's part of the state file.
+type State struct {
+	CatchUpFailedAt time.Time `json:"catchUpFailed,omitzero"`
+}
+
+// Runner carries out this node's catch-up.
+type Runner struct {
+	req      *action.Request
+	log      *ocf.Logger
+	db       Postgres
+	clock    system.Clock
+	state    state.Section[State]
+	server   *server.Server
+	ballots  *ballot.Box
+	receiver *hold.Holder
+}
+
+// New returns the Runner of one action.
+func New(
+	req *action.Request, log *ocf.Logger, db Postgres, clock system.Clock, state state.Section[State], server *server.Server,
+	ballots *ballot.Box, receiver *hold.Holder,
+) *Runner {
+	return &Runner{req: req, log: log, db: db, clock: clock, state: state, server: server, ballots: ballots, receiver: receiver}
+}
+
+// Job is one catch-up.
+type Job struct {
+	// Fetch puts WAL into pg_wal, by package walcopy. It is nil if that is done.
+	Fetch func(context.Context) error
+
+	// MayRestart allows a restart of the standby if it does not replay that WAL. It is for when no other node can be promoted instead.
+	MayRestart bool
+}
+
+// Before does what the candidate has to do before an election, and reports whether there was anything. Its vote is then out of date,
+// also after an error. A promotion does not repeat a fetch that has just failed in its notification.
+func (r *Runner) Before(ctx context.Context, q election.Question) (tried bool, err error) {
+	c := q.CatchUp()
+	repeated := r.req.Action == metadata.Promote && system.Within(r.clock, r.state.Get().CatchUpFailedAt, hold.Timeout)
+	job := Job{MayRestart: !c.Optional}
+	switch {
+	case c.Node != "" && !repeated:
+		r.log.Infof("the promotion %s", c)
+		job.Fetch = func(ctx context.Context) error { return r.fetch(ctx, c.From) }
+	case !q.Candidate.Unreplayed || election.Decide(q).Winner != q.Candidate.Node:
+		return false, nil
+	}
+	if err = r.Run(ctx, job); err != nil {
+		r.state.Update(func(s *State) { s.CatchUpFailedAt = r.clock.Now() })
+		r.log.Warnf("this node has not caught up: %v", err)
+	}
+	return true, err
+}
+
+// fetch copies the WAL of a vote from its node, with the user and the password of primary_conninfo.
+func (r *Runner) fetch(ctx context.Context, from election.Vote) error {
+	conninfo, err := r.db.ConfiguredConninfo(ctx)
+	if err == nil {
+		err = r.db.FetchWAL(ctx, conninfo.At(from.Node), from.Position)
+	}
+	if err != nil {
+		return fmt.Errorf("fetching WAL from %s has failed: %w", from.Node, err)
+	}
+	return nil
+}
+
+// Run fetches WAL and has it replayed, within Timeout unless it restarts the standby. What was fetched before an error is replayed,
+// too. The WAL receiver is halted afterwards, unless the replay has to go on.
+func (r *Runner) Run(ctx context.Context, job Job) error {
+	err := r.attempt(ctx, job)
+	if !errors.Is(err, errStuck) || !job.MayRestart || r.req.Action == metadata.Promote { // Pacemaker restarts it after that failure
+		return err
+	}
+	r.log.Warnf("%v: the standby is started again, without restore_command", err)
+	if err := r.server.RestartStandbyWithoutArchive(ctx); err != nil {
+		return err
+	}
+	if err := r.receiver.HaltForVote(ctx); err != nil {
+		return err
+	}
+	return r.attempt(ctx, job)
+}
+
+func (r *Runner) attempt(ctx context.Context, job Job) (fetchErr error) {
+	wait, cancel := context.WithTimeout(ctx, Timeout)
+	defer cancel()
+	if job.Fetch != nil {
+		fetching, cancel := timing.Part(wait, fetchShare)
+		defer cancel()
+		fetchErr = job.Fetch(fetching)
+	}
+	held, err := r.db.WALPosition(wait)
+	if err != nil || !held.Unreplayed {
+		return errors.Join(fetchErr, err)
+	}
+	// The hold may have stopped the startup process. Without it the node may confirm more WAL, so no earlier vote may stand.
+	if !r.ballots.Withdraw(wait) {
+		return errors.Join(fetchErr, ballot.ErrNoAnswer)
+	}
+	r.receiver.Release()
+	if err := r.awaitReplay(wait, held); err != nil {
+		return errors.Join(fetchErr, err)
+	}
+	return errors.Join(fetchErr, r.receiver.HaltForVote(ctx))
+}
