@@ -110,6 +110,7 @@ func newCluster(plan Plan, detail Detail) *cluster {
 	c.postgres = postgres.New(w, c.postgresConfig())
 	config := c.pacemakerConfig()
 	c.pacemaker, c.resource, c.clone = pacemaker.New(w, config), config.Resource, config.Clone
+	c.declareRanks()
 	hosts := host.New(w, host.Config{
 		Run:      c.runBackground,
 		CIBSaved: func(n *machine.Node) (time.Time, error) { return c.pacemaker.CIBSaved(n), nil },

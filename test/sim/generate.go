@@ -17,6 +17,7 @@ func NewPlan(seed uint64) Plan {
 	g := &generator{Rand: r, plan: Plan{Seed: seed, Setup: randomSetup(r)}}
 	g.chooseHabits()
 	g.chooseKinds()
+	g.plan.Setup.drawRanks(machine.NewRand(seed, "ranks"))
 	for range 6 + r.IntN(10) {
 		g.addEpisode()
 	}

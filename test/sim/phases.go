@@ -91,7 +91,7 @@ func (c *cluster) expectPrimary() {
 		if c.world.Elapsed() < c.lastFault+noticedWithin {
 			return false
 		}
-		return c.primary() != nil && c.pacemaker.Idle() || c.awaitsAbsentNode() || c.nothingCanRun()
+		return c.primary() != nil && c.pacemaker.Idle() || c.awaitsAbsentNode() || c.awaitsEligibleNode() || c.nothingCanRun()
 	})
 	if !settled {
 		c.violate(NoPrimary, "%s after the faults: %s", limit, c.describe())
@@ -194,7 +194,9 @@ func (c *cluster) held() string {
 	}
 	if dc := c.pacemaker.DC(); dc != nil {
 		for _, l := range c.pacemaker.Constraints(dc) {
-			return "the constraint " + l.ID
+			if !strings.HasPrefix(l.ID, neverPrimaryID) {
+				return "the constraint " + l.ID
+			}
 		}
 	}
 	return ""

@@ -114,7 +114,7 @@ func (c *cluster) certainWinner(last *node) *node {
 		return nil
 	}
 	for _, n := range voters {
-		if n.server.answers() && !n.heldAway() && !c.isDelayed(n) && !c.postgres.Diverged(n.Node, last.Node) && c.holdsAllOf(n, asked) {
+		if n.server.answers() && !n.heldAway() && !c.postgres.Diverged(n.Node, last.Node) && c.mayBePrimary(n) && c.canGetAllOf(n, voters, asked) {
 			return n
 		}
 	}
@@ -306,6 +306,9 @@ func (c *cluster) checkCall(call machine.Call) {
 			c.noteFencedPromotion(n, r)
 		}
 		c.noteUnfenced(n)
+		if c.isBanned(n) {
+			c.violate(BannedPromoted, "%s", n.Name)
+		}
 		clear(c.progress.voted)
 	case call.Name == "SetPrivate", call.Name == "DeletePrivate":
 		c.checkVote(call)

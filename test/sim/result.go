@@ -29,6 +29,7 @@ const (
 	ConsumerWaits   Check = "the consumer of a logical slot receives nothing although commits go on"
 	DelayedPromoted Check = "a delayed standby is promoted"
 	NotLeftAlone    Check = "a delayed, nosync or voting node is taken for an ordinary one"
+	BannedPromoted  Check = "a node that is banned from the promoted role is promoted"
 	Panicked        Check = "the agent panics"
 )
 

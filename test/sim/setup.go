@@ -26,6 +26,8 @@ type Setup struct {
 	LogicalFailover bool `json:",omitempty"`
 	// Unequal are the nodes of other kinds.
 	Unequal Unequal `json:",omitzero"`
+	// Ranks are the bans of the promoted role, and the priorities.
+	Ranks Ranks `json:",omitzero"`
 	// The intervals of the monitors.
 	PrimaryMonitor, StandbyMonitor time.Duration
 	// CommitEvery is the longest pause between two commits of a client.
@@ -110,6 +112,7 @@ func (s Setup) String() string {
 		parts = append(parts, p[0]+"="+p[1])
 	}
 	parts = append(parts, s.Unequal.describe()...)
+	parts = append(parts, s.Ranks.describe()...)
 	if s.Archive {
 		parts = append(parts, "archive")
 	}
