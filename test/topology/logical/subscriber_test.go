@@ -4,6 +4,7 @@ package logical
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -35,12 +36,15 @@ func TestSubscriberGoesOn(t *testing.T) {
 	stopWrites := c.write()
 	defer stopWrites()
 
-	for _, target := range []string{"n2", "n1"} { // n1 has to give up its own slot, and to copy n2's
-		c.awaitCopy(target)
-		plan := c.run(target, "pgsqlms", "switchover", target, "--yes")
-		require.NotContains(t, plan, "logical slot")
-		c.awaitNewRows(target, "the switchover to "+target)
-	}
+	c.sql("n1", "select pg_create_logical_replication_slot('plain', 'pgoutput')")
+	c.sql("n3", "select pg_create_logical_replication_slot('on_standby', 'pgoutput')")
+	require.Equal(t, []lostSlot{{"plain", "no failover"}}, c.switchover("n2"))
+	status := c.run("n3", "pgsqlms", "status")
+	require.Contains(t, status, "n1: logical slot plain is left")
+	require.NotContains(t, status, "on_standby")
+	c.sql("n1", "select pg_drop_replication_slot('plain')")
+	c.sql("n3", "select pg_drop_replication_slot('on_standby')")
+	require.Empty(t, c.switchover("n1")) // n1 has to give up its own slot, and to copy n2's
 
 	c.awaitCopy("n2")
 	c.awaitCopy("n3")
@@ -99,7 +103,8 @@ func newCluster(t *testing.T) *cluster {
 	return c
 }
 
-// subscribe starts a database at the other site. Its table has no key, so that it would take a row twice.
+// subscribe starts a database at the other site. Its table has no key, so that it would take a row twice. Only keepalives
+// end a connection that is being set up at the moment when the virtual IP moves.
 func (c *cluster) subscribe() {
 	const dir = "/var/lib/postgresql/subscriber"
 	c.run(subscriber, "runuser", "-u", "postgres", "--", "sh", "-ec", fmt.Sprintf(
@@ -108,7 +113,7 @@ func (c *cluster) subscribe() {
 		c.PGBin(), dir))
 	c.sql("n1", "create table orders (id int); create publication orders for table orders")
 	c.sql(subscriber, "create table orders (id int)")
-	c.sql(subscriber, "create subscription warehouse connection 'host="+c.VIP()+" user=postgres dbname=postgres connect_timeout=2' "+
+	c.sql(subscriber, "create subscription warehouse connection 'host="+c.VIP()+" user=postgres dbname=postgres keepalives_idle=2' "+
 		"publication orders with (failover = true, copy_data = false)")
 }
 
@@ -126,6 +131,20 @@ func (c *cluster) write() (stop func()) {
 		}
 	})
 	return func() { cancel(); writer.Wait() }
+}
+
+type lostSlot struct{ Slot, Reason string }
+
+// switchover moves the role once the target has the subscriber's slot, and returns the slots whose loss the plan has named.
+func (c *cluster) switchover(target string) []lostSlot {
+	c.t.Helper()
+	c.awaitCopy(target)
+	var plan struct {
+		Lost []lostSlot `json:"lost_logical_slots"`
+	}
+	require.NoError(c.t, json.Unmarshal([]byte(c.run(target, "pgsqlms", "switchover", target, "--yes", "--output", "json")), &plan))
+	c.awaitNewRows(target, "the switchover to "+target)
+	return plan.Lost
 }
 
 func (c *cluster) awaitCopy(node string) {
