@@ -48,6 +48,7 @@ func TestSubscriberGoesOn(t *testing.T) {
 
 	c.awaitCopy("n2")
 	c.awaitCopy("n3")
+	c.await("n1", "show synchronized_standby_slots", func() string { return "pgsqlms_n2, pgsqlms_n3" })
 	checked, err := c.Exec(c.ctx, "n2", lab.ExecOptions{}, "pgsqlms", "check", "--verbose")
 	require.NoError(t, err)
 	require.Contains(t, checked.Stdout, "the standbys copy logical slot warehouse")
