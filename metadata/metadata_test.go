@@ -43,6 +43,7 @@ func TestParametersAreThoseOfPAF(t *testing.T) {
 		{"permanent_slots", "", TypeString, false},
 		{"logical_failover", "false", TypeBoolean, false},
 		{"settings", "", TypeString, false},
+		{"remote_primary", "", TypeString, false},
 	}, got)
 }
 

@@ -25,6 +25,7 @@ const (
 	SyncOutsiders    = "sync_outsiders"
 	LogicalFailover  = "logical_failover"
 	Settings         = "settings"
+	RemotePrimary    = "remote_primary"
 )
 
 // The values of after_crash.
@@ -215,6 +216,12 @@ var parameters = []Parameter{
 		Long: `Change it with "pgsqlms config set" and "pgsqlms config unset", which validate first. It has words of the form ` +
 			`name=value, quoted as for a shell. The agent keeps them in postgresql.auto.conf on every node, and reloads. ` +
 			`It leaves out a setting with which PostgreSQL would not start; "pgsqlms status" shows that.`,
+	},
+	{
+		Name: RemotePrimary, Type: TypeString,
+		Short: "Address of the primary at another site",
+		Long: `"pgsqlms site follow" sets it, and "pgsqlms site promote" removes it; do not change it by hand. ` +
+			`While it is set, the standbys stream from this host, or from the primary among several with commas between them, and hold no election.`,
 	},
 	{
 		Name: RecoveryTemplate, Type: TypeString, DefaultFrom: "`recovery.conf.pcmk` in the directory `pgdata`",

@@ -14,6 +14,8 @@ func Warnings() []Warning { return slices.Clone(warnings) }
 var warnings = []Warning{
 	{[]string{"the cluster's settings are not applied here", "setting ... is left as it is here"},
 		"PostgreSQL goes on with its earlier values, and each monitor tries again. Repair the cause, or [take the setting back](configuration.md)"},
+	{[]string{"primary_conninfo cannot be changed for a change of sites"},
+		"The standby streams from the wrong site, or from none. Repair the cause; each monitor tries again. See [what both sites need](second-site.md#what-both-sites-need)"},
 	{[]string{"somebody else has changed ... on this node"},
 		"The agent has restored the value of all nodes. Change it with [`pgsqlms config`](configuration.md)"},
 	{[]string{"the CIB has an older record of the cluster's timelines (...) than this node has seen"},

@@ -59,6 +59,7 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 		a.storeJournalLater(ctx)
 		a.Crashes.CorrectDoubleCount(ctx) // of a crash that both the watcher and a monitor have reported
 		a.List.CheckOverwritten(status)
+		a.Site.Monitor(ctx, status)
 	}
 	if status.ActualAddress != nil {
 		return a.monitorAtActualAddress(ctx, status)

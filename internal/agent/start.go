@@ -51,6 +51,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	wasPrimary := a.Server.WasPrimary(control.State)
 	a.Records.StoreOrLog(ctx, func(s election.Stored) election.Stored { return s.ForSystem(control.SystemIdentifier) })
 	a.Receiver.Drop()
+	a.Site.BeforeStart(ctx)
 	a.Divergence.RemoveAbandonedTimelines(ctx, control)
 	if err := a.Divergence.RefuseBeforeStart(ctx); err != nil {
 		return reason.Refuse(err)

@@ -41,11 +41,7 @@ func (c *Cluster) banUntil(ctx context.Context, kind banKind, clone, node string
 	location := addElement(&doc.Element, "rsc_location", "id", id, "rsc", clone)
 	rule := addElement(location, "rule", "id", id+"-rule", "score", "-INFINITY", "boolean-op", "and")
 	if kind == promotionBan {
-		role := "Master" // deprecated, and the only one that Pacemaker 2.0 knows
-		if c.features.atLeast(promotedSince) {
-			role = string(RolePromoted)
-		}
-		rule.CreateAttr("role", role)
+		rule.CreateAttr("role", c.features.promotedRole())
 	}
 	addElement(rule, "expression", "id", id+"-node", "attribute", "#uname", "operation", "eq", "value", node)
 	addElement(rule, "date_expression", "id", id+"-end", "operation", "lt", "end", until.UTC().Format("2006-01-02 15:04:05Z"))

@@ -35,6 +35,14 @@ func parseFeatureSet(text string) (set featureSet) {
 
 func (s featureSet) atLeast(first featureSet) bool { return slices.Compare(s, first) >= 0 }
 
+// promotedRole returns the name of the promoted role in a constraint.
+func (s featureSet) promotedRole() string {
+	if s.atLeast(promotedSince) {
+		return string(RolePromoted)
+	}
+	return "Master" // deprecated, and the only one that Pacemaker 2.0 knows
+}
+
 // exitUsage is the exit code of a tool that does not know an option (CRM_EX_USAGE).
 const exitUsage = 64
 

@@ -120,9 +120,9 @@ func simpleEnd(rule *etree.Element) time.Time {
 }
 
 // LocationsOf returns the location constraints of a resource, by its own name or its clone's. It leaves out those by which
-// nodes have joined, which prefer no node; see AwaitsJoin.
+// nodes have joined, which prefer no node; see AwaitsJoin. So it does with that of a standby site; see FollowedSite.
 func (c CIB) LocationsOf(r Resource) []Location {
-	return slices.DeleteFunc(c.allLocationsOf(r), Location.isJoin)
+	return slices.DeleteFunc(c.allLocationsOf(r), func(l Location) bool { return l.isJoin() || isSiteBan(l.ID) })
 }
 
 func (c CIB) allLocationsOf(r Resource) (found []Location) {
@@ -185,7 +185,7 @@ func (c CIB) InEffect(s State, r Resource) (found []Location) {
 		}
 	}
 	for _, b := range s.Bans {
-		if b.Resource != r.Name && b.Resource != r.Clone {
+		if b.Resource != r.Name && b.Resource != r.Clone || isSiteBan(b.ID) {
 			continue
 		}
 		l := c.constraintOfBan(b)

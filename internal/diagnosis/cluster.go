@@ -147,7 +147,7 @@ var primaryConditions = []Condition{
 		}},
 	{Code: "no-primary", Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
-			return reportIf(d.Live() && d.Primary == "", d.whyNobodyWrites(), "one promoted node", "pgsqlms explain; if an election waits, bring back the nodes that it names")
+			return reportIf(d.Live() && d.Primary == "" && !d.IsStandbySite(), d.whyNobodyWrites(), "one promoted node", d.noPrimaryToDo())
 		}},
 	{Code: "primary-unplaced", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {

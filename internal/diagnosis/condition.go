@@ -27,7 +27,7 @@ type Condition struct {
 
 // groups returns all conditions, in the order in which status shows them.
 func groups() [][]Condition {
-	return [][]Condition{endpointConditions, clusterConditions, primaryConditions, renamedConditions, nodeConditions, topologyConditions, followerConditions, pastConditions, constraintConditions,
+	return [][]Condition{endpointConditions, clusterConditions, siteConditions, primaryConditions, renamedConditions, nodeConditions, topologyConditions, followerConditions, pastConditions, constraintConditions,
 		moveConditions, rejoinConditions, parameterConditions, slotConditions, logicalConditions, listConditions, conninfoConditions, settingConditions, unansweredConditions, setupConditions, voterConditions}
 }
 

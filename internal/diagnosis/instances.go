@@ -80,11 +80,11 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "nobody-to-stream-from", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.doesNotStream(v) && d.Live() && d.Primary == "", "the standby does not stream: there is no primary", "", "")
+			return reportIf(d.doesNotStream(v) && d.lacksPrimary(), "the standby does not stream: there is no primary", "", "")
 		}},
 	{Code: "receiver-hangs", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			if !d.doesNotStream(v) || d.Live() && d.Primary == "" || v.report == nil || !receiverHangs(v.report) {
+			if !d.doesNotStream(v) || d.lacksPrimary() || v.report == nil || !receiverHangs(v.report) {
 				return nil
 			}
 			return report(fmt.Sprintf("the standby does not stream: its WAL receiver got nothing from %s for %s, so it hangs or its connection is dead",
@@ -93,7 +93,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "not-streaming", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.doesNotStream(v) && (!d.Live() || d.Primary != "") && (v.report == nil || !receiverHangs(v.report)), "the standby does not stream", "", "read PostgreSQL's log on "+v.Name)
+			return reportIf(d.doesNotStream(v) && !d.lacksPrimary() && (v.report == nil || !receiverHangs(v.report)), "the standby does not stream", "", "read PostgreSQL's log on "+v.Name)
 		}},
 	{Code: "follows-another", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -437,7 +437,7 @@ var scoreConditions = []Condition{
 
 func ofScore(c Code, l Level, is func(*Diagnosis, *Node) bool, meaning, todo string) Condition {
 	return Condition{Code: c, Level: l, Shown: InStatus, OfNode: func(d *Diagnosis, v *Node) []Case {
-		return v.explainScore(is(d, v) && (v.Description.MayBePrimary || v.Role == RolePrimary), meaning, todo)
+		return v.explainScore(is(d, v) && !d.IsStandbySite() && (v.Description.MayBePrimary || v.Role == RolePrimary), meaning, todo)
 	}}
 }
 

@@ -155,6 +155,9 @@ func (j *rejoinChecker) source() {
 // WhoIsPromoted names the promoted node and, if it cannot supply data, the reason.
 func (d *Diagnosis) WhoIsPromoted() string {
 	promoted := d.State.Promoted(d.Resource.Name)
+	if len(promoted) == 0 && d.Site.Host != "" {
+		return "the other site, at " + d.Site.Host
+	}
 	if len(promoted) != 1 {
 		return console.OrNone(promoted)
 	}

@@ -25,6 +25,9 @@ func (d *Diagnosis) riskOf(v *Node) past.Risk {
 	if election.StatusCodeOf(v.status) != election.StatusDiverged {
 		return ""
 	}
+	if d.IsStandbySite() {
+		return siteRisk
+	}
 	return d.ClusterSources().RiskOf(v.Name)
 }
 
@@ -56,7 +59,10 @@ func (j *rejoinChecker) risk() {
 		return
 	}
 	sources, d := j.Diagnosis.ClusterSources(), past.Divergence{Left: j.diverged.Left, Bytes: j.diverged.Bytes, Alone: j.Alone}
-	if j.Risk = sources.Risk(j.Node, d); j.Risk != "" {
+	if j.Risk = sources.Risk(j.Node, d); j.IsStandbySite() {
+		j.Risk = siteRisk
+	}
+	if j.Risk != "" {
 		j.warn(commitsAtRisk, "commits", j.Node, RiskText(j.Risk), "only WAL that no client was told of", SaveFirst(j.Node))
 		return
 	}

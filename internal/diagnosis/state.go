@@ -153,7 +153,7 @@ func (d *Diagnosis) position(v *Node) {
 	if replayed != 0 {
 		v.ToReplayBytes = lagOf(at.LSN, replayed)
 	}
-	if d.upstream != nil && v.State != stateDiverged && v.State != StateFollowsAnother {
+	if d.upstream != nil && v.State != stateDiverged && v.State != StateFollowsAnother && !d.IsPastSite(v.Name) {
 		v.LagBytes = lagOf(d.upstream.End.LSN, at.LSN)
 	}
 	v.BehindSeconds = d.behindSeconds(v)
@@ -296,6 +296,9 @@ func (d *Diagnosis) findPrimary() {
 	}
 	if d.upstream = d.ReportOf(d.Primary); d.Primary == "" && !d.Live() && byAddress {
 		d.upstream = &d.ByAddress.Report
+	}
+	if d.Primary == "" && d.Site.IsPrimary() {
+		d.upstream = &d.Site.Report
 	}
 }
 

@@ -59,7 +59,7 @@ func (d *Diagnosis) bestStandby() string {
 // ofSwitchover wraps a check so that it runs only if a switchover is planned and Pacemaker answers.
 func ofSwitchover(look func(*Diagnosis, *Switchover) []Case) func(*Diagnosis) []Case {
 	return func(d *Diagnosis) []Case {
-		if d.move == nil || !d.Live() {
+		if d.move == nil || !d.Live() || d.IsStandbySite() {
 			return nil
 		}
 		return look(d, d.move)

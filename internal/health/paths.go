@@ -5,6 +5,8 @@ import (
 	"math"
 	"strconv"
 	"strings"
+
+	"pgsqlms/metadata"
 )
 
 // check reports whether a node matches a path. The answer is 200 if it does, and 503 if not.
@@ -44,15 +46,17 @@ var checks = map[string]check{
 	"/read-only-sync": orPrimary(syncReplica), "/read-only-synchronous": orPrimary(syncReplica), "/read-only-quorum": orPrimary(syncReplica),
 	"/async": asyncReplica, "/asynchronous": asyncReplica,
 
-	// There are no standby clusters.
-	"/standby-leader": never, "/standby_leader": never,
+	"/standby-leader": followsSite, "/standby_leader": followsSite,
 
 	"/health":    func(l Snapshot, q conditions) bool { return l.Database.Running && q.metBy(l) },
 	"/liveness":  func(l Snapshot, q conditions) bool { return l.pacemakerAlive && q.metBy(l) },
 	"/readiness": ready,
 }
 
-func never(Snapshot, conditions) bool { return false }
+// followsSite passes each node of a standby site that streams: Patroni has one leader there, and here all nodes are alike.
+func followsSite(l Snapshot, q conditions) bool {
+	return l.Cluster.Parameters[metadata.RemotePrimary] != "" && l.Database.Streams && replica(l, q)
+}
 
 // units are the memory units of PostgreSQL's settings.
 var units = []struct {

@@ -121,6 +121,8 @@ func (e *explainer) causes() []remark {
 		return slices.ContainsFunc(found, func(one diagnosis.Case) bool { return one.Code == c })
 	}
 	switch {
+	case e.IsStandbySite(): // no election is wanted
+		return causes
 	case has(diagnosis.RecordOfOtherNodes): // this finding has the remedy; ElectionWaits would repeat it
 		return remarks(slices.DeleteFunc(found, func(one diagnosis.Case) bool { return one.Code == diagnosis.ElectionWaits }))
 	case has(diagnosis.NoneWithinLimit):

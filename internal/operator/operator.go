@@ -96,6 +96,7 @@ func commands() []subcommand {
 		restartCommand(),
 		configCommand(),
 		rejoinCommand(),
+		siteCommand(),
 		checkCommand(),
 		initCommand(),
 		joinCommand(),

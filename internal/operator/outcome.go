@@ -18,7 +18,7 @@ const (
 	outcomeStopped outcome = "stopped" // at the first error; some instances may have been restarted
 )
 
-// The outcome that only a change of settings has.
+// The outcome that only a change of settings or of sites has.
 const (
 	outcomeIncomplete outcome = "incomplete" // the change is in the CIB, and a running node has not applied it
 )
@@ -52,7 +52,7 @@ func (o outcome) exitCode() ExitCode {
 }
 
 // printOutcome prints the view of a procedure that has ended, and returns the exit code.
-func printOutcome[V switchoverView | restartView | rejoinView | configView | setupView](c *call, o outcome, v *V, text func(console.Style) string) (ExitCode, error) {
+func printOutcome[V switchoverView | restartView | rejoinView | configView | setupView | siteView](c *call, o outcome, v *V, text func(console.Style) string) (ExitCode, error) {
 	if err := c.print(v, text); err != nil {
 		return ExitUnknown, err
 	}

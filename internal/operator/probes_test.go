@@ -118,6 +118,8 @@ func everythingAnswered(t *testing.T) survey.CheckFacts {
 
 // notNeeded are the probes that are not asked in that cluster, or whose answer nothing there depends on.
 var notNeeded = map[string]string{
+	"Site.Err":                  "only a standby site asks it; see TestTroubleOfAStandbySite",
+	"Site.Report.Backlog":       "the other site reports its own archiving",
 	"ProcessesErr":              "asked only after Local has failed",
 	"ControlErr":                "asked only after Local has failed",
 	"ByAddress.Err":             "stands in for the primary's entry of Others",

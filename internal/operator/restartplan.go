@@ -72,7 +72,7 @@ type restartPlanner struct {
 func planRestart(f survey.RestartFacts, o restartOptions) restartPlan {
 	p := restartPlanner{Diagnosis: diagnosis.Of(f.Survey), facts: f, o: o}
 	p.plan = restartPlan{From: p.PromotedNode(), Steps: []string{}, Instances: []instanceRestart{}}
-	if p.Live() && p.plan.From == "" {
+	if p.Live() && p.plan.From == "" && !p.IsStandbySite() {
 		p.addFinding("primary", diagnosis.LevelError, "", "no node is promoted", "one node", "pgsqlms status")
 	}
 	p.choose()
@@ -202,6 +202,9 @@ func (p *restartPlanner) isPending(v diagnosis.Node, i instanceRestart) bool {
 func (p *restartPlanner) checkUnanswered() {
 	primary := p.ReportOf(p.plan.From)
 	switch {
+	case len(p.plan.Instances) > 0 && p.IsStandbySite() && !p.Site.IsPrimary():
+		p.addFinding("primary", diagnosis.LevelError, "", "the other site's primary has not answered, so it is not known whether a standby starts and streams again", "an answer", "pgsqlms status")
+		return
 	case len(p.plan.Instances) == 0 || p.plan.From == "":
 		return
 	case primary == nil:
@@ -264,6 +267,8 @@ func (p *restartPlanner) steps() {
 			p.plan.Steps = append(p.plan.Steps,
 				fmt.Sprintf("the role moves from %s to %s, or to the best standby by then: clients lose their connections, and cannot write for about a second", i.Node, p.plan.Target),
 				fmt.Sprintf("that restarts %s%s, which becomes a standby", i.Node, why))
+		case p.IsStandbySite():
+			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted%s", i.Node, why))
 		case i.WritesWait && survey.Parameters(p.Resource).Sync == metadata.SyncPrefer:
 			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is restarted%s: commits wait for a moment, and then go on without it; if the primary is alone then, there is no failover until %[1]s has caught up", i.Node, why))
 		case i.WritesWait:

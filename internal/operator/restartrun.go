@@ -100,7 +100,7 @@ func (r *restarter) awaitReady(ctx context.Context, i *instanceRestart) (found s
 		if found, missing = r.s.Look(ctx, r.c.now()); missing == nil {
 			missing = r.obstacle(found, i)
 		}
-		primary, own := found.ReportOf(r.v.From), found.ReportOf(i.Node)
+		primary, own := found.PrimaryReport(r.v.From), found.ReportOf(i.Node)
 		if missing != nil || primary == nil || own == nil || !own.InRecovery || own.ReplayPaused || i.delay > 0 {
 			return missing, nil
 		}
@@ -128,8 +128,8 @@ func (r *restarter) obstacle(found survey.Survey, i *instanceRestart) error {
 		return errors.New(wrong[0].Sentence())
 	case d.PromotedNode() != r.v.From:
 		return fmt.Errorf("the primary is %s, and it was %s", console.OrUnknown(d.PromotedNode(), true), r.v.From)
-	case d.ReportOf(r.v.From) == nil:
-		return fmt.Errorf("the primary on %s does not answer", r.v.From)
+	case d.PrimaryReport(r.v.From) == nil:
+		return fmt.Errorf("the primary on %s does not answer", cmp.Or(r.v.From, d.FollowedSite()))
 	}
 	for _, v := range d.Nodes {
 		if v.Name == i.Node || v.Role != diagnosis.RoleStandby || v.Follows() {

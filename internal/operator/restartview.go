@@ -74,6 +74,8 @@ func (v restartView) endText(s console.Style) string {
 		e.Line("nothing waits for a restart")
 	case v.Outcome == outcomeNothing:
 		e.Line("no PostgreSQL runs: nothing to restart")
+	case v.Outcome == outcomeDone && v.From == "" && v.Primary == "": // at a standby site
+		e.Line("restarted: %s, after %.1f s", strings.Join(done, ", "), v.Seconds)
 	case v.Outcome == outcomeDone:
 		e.Line("restarted: %s, after %.1f s; the primary is %s", strings.Join(done, ", "), v.Seconds, console.OrUnknown(v.Primary, true))
 	default:

@@ -15,7 +15,7 @@ func assess(f survey.Survey) statusView { return viewStatus(diagnosis.Of(f)) }
 func viewStatus(d *diagnosis.Diagnosis) statusView {
 	v := statusView{
 		Taken: d.Taken, Cluster: d.CIB.Properties["cluster-name"], AskedOn: d.Node, Resource: d.Resource.Name, Clone: d.Resource.Clone,
-		Nodes: append([]diagnosis.Node{}, d.Nodes...), Pacemaker: pacemakerOf(d), Record: recordOf(d),
+		Nodes: append([]diagnosis.Node{}, d.Nodes...), Pacemaker: pacemakerOf(d), Record: recordOf(d), Site: followedSiteOf(d),
 		Followers: d.FollowersOfPrimary(), Failures: []failureView{}, Constraints: constraintsOf(d),
 		Problems: []remark{}, Notices: []remark{}, Unknown: []remark{},
 	}

@@ -67,6 +67,9 @@ func (c *call) nagiosLine(code ExitCode, said, figures string) {
 // nagiosVerdict returns the plugin's code and text. It is critical if clients cannot write, or could not after the loss of
 // one more node. Everything else can wait until the morning.
 func nagiosVerdict(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
+	if d.IsStandbySite() {
+		return nagiosOfStandbySite(d, v)
+	}
 	writes, ready := writable(d), failoverReady(d) || !d.Live()
 	code, said := nagiosOK, []string{d.Primary + " is the primary"}
 	remarks := v.Problems
@@ -91,6 +94,22 @@ func nagiosVerdict(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
 		said = append(said, "without "+d.Primary+" the other nodes have no quorum: corosync-quorumtool")
 	}
 	return code, strings.Join(append(said, nagiosRemarks(v, remarks)...), "; ")
+}
+
+// nagiosOfStandbySite is nagiosVerdict for a standby site. It is critical if no WAL arrives there.
+func nagiosOfStandbySite(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
+	code := nagiosOK
+	switch {
+	case !d.Live():
+		code = nagiosUnknown
+	case len(v.Problems) > 0 && !d.NoInstance && len(d.StreamingFromOutside()) == 0:
+		code = nagiosCritical
+	case len(v.Problems) > 0:
+		code = nagiosWarning
+	case !v.Well:
+		code = nagiosUnknown
+	}
+	return code, strings.Join(append([]string{v.Site.text()}, nagiosRemarks(v, v.Problems)...), "; ")
 }
 
 // nagiosRemarks returns the end of the line. Unknowns are listed only if there is no problem.

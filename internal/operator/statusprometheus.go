@@ -22,6 +22,7 @@ var metrics = []metadata.Metric{
 	{Name: "pgsqlms_unknown", Labels: "code, node", Help: "What could not be asked, by the code of pgsqlms status: how often it was found."},
 	{Name: "pgsqlms_writable", Help: "1 if there is one primary, and commits do not wait for standbys that are not there."},
 	{Name: "pgsqlms_failover_ready", Help: "1 if another node would be promoted by itself after the loss of the primary's node."},
+	{Name: "pgsqlms_standby_site", Help: "1 if the cluster is the standby of another site. It is then neither writable nor ready for a failover."},
 	{Name: "pgsqlms_primary", Labels: "node", Help: "1 for the node that the cluster's record names as the primary."},
 	{Name: "pgsqlms_timeline", Help: "The primary's timeline by the cluster's record. It rises with each promotion."},
 	{Name: "pgsqlms_diverged", Labels: "node", Help: "1 if the node has WAL that the primary has not: pgsqlms rejoin repairs it."},
@@ -75,6 +76,7 @@ func samplesOf(d *diagnosis.Diagnosis, v statusView, version string) map[string]
 	waits := nominate(&d.Survey)
 	add("pgsqlms_info", 1, "version", version, "node", v.AskedOn)
 	add("pgsqlms_well", boolValue(v.Well))
+	add("pgsqlms_standby_site", boolValue(d.IsStandbySite()))
 	if writes, known := writableIfKnown(d); known {
 		add("pgsqlms_writable", boolValue(writes))
 	}

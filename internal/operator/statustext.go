@@ -178,6 +178,9 @@ func (v statusView) summaryLines() (lines []fact) {
 	}
 	add("Cluster", "quorum %s, fencing %s, maintenance mode %s, coordinator %s",
 		console.YesNo(p.Quorum, "yes", "NO"), console.YesNo(p.Fencing, "on", "OFF"), console.YesNo(p.Maintenance, "ON", "off"), console.OrUnknown(p.DC, p.Source == sourceLive))
+	if v.Site != nil {
+		add("Site", "%s", v.Site.text())
+	}
 	for _, n := range v.Nodes {
 		if text := n.Description.String(); text != "" {
 			add("Node", "%s: %s", n.Name, text)

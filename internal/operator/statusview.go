@@ -19,6 +19,7 @@ type statusView struct {
 
 	Nodes     []diagnosis.Node `json:"nodes"`
 	Pacemaker pacemakerView    `json:"pacemaker"`
+	Site      *followedSite    `json:"standby_of,omitempty"` // the other site, if this cluster is its standby
 	Record    *recordView      `json:"record"`
 	Promotion *eventView       `json:"last_promotion"`
 	Fencing   *fencingView     `json:"last_fencing"`

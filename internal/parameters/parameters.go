@@ -32,6 +32,7 @@ type Parameters struct {
 	PermanentSlots []string
 	SyncOutsiders  []string // application names
 	Settings       string   // as settings.Parse reads it
+	RemotePrimary  string   // the hosts of the site that this cluster follows; empty if there is none
 	Wrong          []Wrong
 
 	LogicalFailover bool
@@ -55,6 +56,7 @@ func Read(values func(name string) string) Parameters {
 		StartOpts:    get(metadata.StartOpts),
 		Settings:     get(metadata.Settings),
 	}
+	p.RemotePrimary = get(metadata.RemotePrimary)
 	if p.DataDir == "" {
 		p.DataDir = p.PGData
 	}

@@ -85,8 +85,12 @@ func ForRejoin(ctx context.Context, found Survey) RejoinFacts {
 
 // SourceNode returns the one promoted node, from which the data come, or "" if there is none. It excludes a node that
 // PromotedNode excludes, and one on which Pacemaker does not act: that instance may leave the cluster at any moment.
+// At a standby site it returns the other site's host.
 func (s *Survey) SourceNode() string {
 	promoted := s.State.Promoted(s.Resource.Name)
+	if len(promoted) == 0 {
+		return s.Site.Host
+	}
 	if len(promoted) != 1 || s.PromotedNode() == "" {
 		return ""
 	}
@@ -190,6 +194,9 @@ func (f *RejoinFacts) sentTo(from string) (yes bool, doubt string) {
 	there, asked := f.Others[f.Source]
 	if !asked {
 		there.Err = ErrNotAsked
+	}
+	if !asked && f.Site.IsPrimary() {
+		there = f.Site.Answer
 	}
 	if !there.OK() && f.ByAddress.OK() && !f.ByAddress.Report.InRecovery {
 		there = f.ByAddress

@@ -16,6 +16,11 @@ func (s *Survey) Wanted() (settings.List, error) {
 
 // AskConfigurations reads the settings and the pg_hba.conf rules of each instance that has answered.
 func (s *Survey) AskConfigurations(ctx context.Context) map[string]probe.Result[settings.Snapshot] {
+	return askEachInstance(ctx, s, settings.Read)
+}
+
+// askEachInstance connects to each instance that has answered, and returns what read finds there, by node.
+func askEachInstance[T any](ctx context.Context, s *Survey, read func(context.Context, *pg.Conn) (T, error)) map[string]probe.Result[T] {
 	if s.Instance.Instance == nil {
 		return nil
 	}
@@ -28,26 +33,25 @@ func (s *Survey) AskConfigurations(ctx context.Context) map[string]probe.Result[
 		}
 	}
 	conninfo, err := s.conninfo(ctx)
-	return ofEach(nodes, func(node string) probe.Result[settings.Snapshot] {
-		return probe.Of(ask(ctx, s.Instance, func(of *pg.Instance) (settings.Snapshot, error) {
-			switch {
-			case node == s.Node:
-				return readConfiguration(ctx, of.Connect)
-			case err != nil:
-				return settings.Snapshot{}, err
+	connect := func(of *pg.Instance, node string) (*pg.Conn, error) {
+		switch {
+		case node == s.Node:
+			return of.Connect(ctx)
+		case err != nil:
+			return nil, err
+		}
+		return of.ConnectRemote(ctx, conninfo.At(node))
+	}
+	return ofEach(nodes, func(node string) probe.Result[T] {
+		return probe.Of(ask(ctx, s.Instance, func(of *pg.Instance) (nothing T, _ error) {
+			conn, err := connect(of, node)
+			if err != nil {
+				return nothing, err
 			}
-			return readConfiguration(ctx, func(ctx context.Context) (*pg.Conn, error) { return of.ConnectRemote(ctx, conninfo.At(node)) })
+			defer conn.Close()
+			return read(ctx, conn)
 		}))
 	})
-}
-
-func readConfiguration(ctx context.Context, connect func(context.Context) (*pg.Conn, error)) (settings.Snapshot, error) {
-	conn, err := connect(ctx)
-	if err != nil {
-		return settings.Snapshot{}, err
-	}
-	defer conn.Close()
-	return settings.Read(ctx, conn)
 }
 
 // Snapshots returns those of Configurations that were read: of the given nodes, or of all.

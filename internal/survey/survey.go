@@ -64,6 +64,7 @@ type Survey struct {
 	Others    map[string]Answer                 // by node
 	Waits     map[string]probe.Result[pg.Waits] // by node
 	ByAddress Answer                            // from the address in primary_conninfo, whose node is not known
+	Site      SiteAnswer                        // from the site that this cluster follows, if it does
 
 	Configurations map[string]probe.Result[settings.Snapshot] // by node; see AskConfigurations
 
@@ -151,6 +152,13 @@ func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
 	f.askLocal(ctx)
 	if f.Local.OK() {
 		asked.Go(func() { f.Start = probe.Of(Bounded(ctx, trialWait, f.Instance.TryStart)) })
+	}
+	if address := f.FollowedSite(); address != "" {
+		asked.Go(func() {
+			ctx, cancel := context.WithTimeout(ctx, SiteWait)
+			defer cancel()
+			f.Site = f.AskSite(ctx, address)
+		})
 	}
 	f.askOtherNodes(ctx)
 	asked.Wait()

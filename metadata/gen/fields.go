@@ -24,6 +24,8 @@ func viewOf(command string) string {
 		return "configShowView"
 	case "config set", "config unset":
 		return "configView"
+	case "site follow", "site promote":
+		return "siteView"
 	}
 	return command + "View"
 }

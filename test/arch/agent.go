@@ -15,7 +15,7 @@ var agentFloors = [][]string{
 	{"system", "reason", "timing", "parallel"},
 	{"action", "config"},
 	{"state", "journal", "peers", "validate"},
-	{"nodes", "delay", "nodestatus", "managed", "configure", "crash/claim"},
+	{"nodes", "delay", "nodestatus", "managed", "configure", "site", "crash/claim"},
 	{"server"},
 	{"score", "judge", "promotion", "restart"},
 	{"cause", "archive", "consumers", "slots"},

@@ -8,7 +8,10 @@ import (
 // OtherSite is the machine of Config.OtherSite. It has PostgreSQL, configured as on a node, and is no member of the cluster.
 const OtherSite = "site2"
 
-var otherSite = Node{Name: OtherSite, ID: 88, Addr: netPrefix + "98"}
+// OtherSiteAddr is its address.
+const OtherSiteAddr = netPrefix + "98"
+
+var otherSite = Node{Name: OtherSite, ID: 88, Addr: OtherSiteAddr}
 
 // StartOtherSite starts a copy of the primary at the other site, as a standby of the cluster.
 func (l *Lab) StartOtherSite(ctx context.Context, primary string) error {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -67,6 +68,8 @@ type reader struct {
 	pair []string          // of which it is made: a name on a page, and what it is here
 	said string            // the output of the last block
 	last step              // that block
+
+	faults map[string]func(context.Context, string) error // those of one page alone
 }
 
 // inLab is a reader in a lab of its own, which ends with the test.
@@ -296,6 +299,7 @@ func (r *reader) copy(from, path string, to []string) error {
 func (r *reader) fault(what, node string) error {
 	faults := map[string]func(context.Context, string) error{"cut": r.cut, "heal": r.Heal, "busy": r.standsLoad, "home": r.takesRole, "lose": r.KillNode,
 		"pull": r.PullCord, "plug": r.PlugCord, "freeze": r.Freeze}
+	maps.Copy(faults, r.faults)
 	do, ok := faults[what]
 	if !ok {
 		return fmt.Errorf("no fault %q", what)

@@ -24,6 +24,7 @@ import (
 	"pgsqlms/internal/agent/restart"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/site"
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/state"
@@ -92,6 +93,7 @@ type Parts struct {
 	Crashes    *crash.Handler
 	Restarts   *restart.Planner
 	Settings   *configure.Keeper
+	Site       *site.Follower
 	Standby    *standby.Monitor
 	Primary    *primary.Monitor
 }
@@ -114,6 +116,7 @@ func (a *Parts) Wire() {
 	a.Status = nodestatus.New(a.Req, a.Log, a.CRM, a.Host, a.Program, state.Field(all, nodestatusPart))
 	a.Claim = claim.New(a.Req, a.Log, a.DB, a.Host, a.Launcher, a.Dir)
 	a.Settings = configure.New(a.Req, a.Conf.Settings, a.Log, a.DB, state.Field(all, configurePart))
+	a.Site = site.New(a.Conf.RemotePrimary, a.Log, a.DB)
 	a.Server = server.New(a.Req, &a.Conf, a.Log, a.DB, a.Open, a.Host, state.Field(all, serverPart), a.Dir, a.Claim, a.Settings)
 	view := a.Server.View
 	a.Validator = validate.New(a.Req, &a.Conf, a.CRM, a.DB)

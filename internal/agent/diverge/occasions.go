@@ -13,7 +13,7 @@ import (
 // and the primary takes that for an acknowledgement. The WAL on the disk includes what a crashed server has yet to replay.
 func (j *Judge) RefuseBeforeStart(ctx context.Context) error {
 	f := Facts{Promoted: j.peers.CurrentPrimaries(ctx)}
-	if len(f.Promoted) == 0 {
+	if !j.hasPrimary(f) {
 		return nil
 	}
 	v := j.decide(ctx, BeforeStart, &f)
@@ -26,12 +26,15 @@ func (j *Judge) RefuseBeforeStart(ctx context.Context) error {
 // RefuseAfterStart returns an error if the cluster has a primary, and the running standby has diverged from it.
 func (j *Judge) RefuseAfterStart(ctx context.Context) error {
 	f := Facts{Promoted: j.req.StayingPrimaries()}
-	if len(f.Promoted) == 0 {
+	if !j.hasPrimary(f) {
 		return nil
 	}
 	j.awaitLocalWAL(ctx)
 	return j.refuse(ctx, j.decide(ctx, AfterStart, &f))
 }
+
+// hasPrimary reports whether there is a primary to compare with, in the cluster or at the site that it follows.
+func (j *Judge) hasPrimary(f Facts) bool { return len(f.Promoted) > 0 || j.conf.RemotePrimary != "" }
 
 // awaitLocalWAL waits briefly until the standby has replayed the WAL that it was started with: a divergence does not show
 // before. An instance that died before the first checkpoint after its promotion accepts connections much earlier, because

@@ -376,14 +376,12 @@ var (
 	PrimaryAnswers = register(ocf.Reason{
 		Name: "primary-answers", Code: ocf.ErrGeneric,
 		Text: "not promoted: a primary, or its standby, answers at %s, where primary_conninfo leads; expected none",
-		Help: "if the cluster is to follow another site, set the clone's target-role to Unpromoted. " +
-			"To take over, stop that primary, and delete the record: crm_attribute --type crm_config --name pgsqlms-RESOURCE --delete",
+		Help: "if the cluster is to follow another site: pgsqlms site follow HOST. To take over, stop that primary, and then: pgsqlms site promote",
 	})
 	FollowsOutside = register(ocf.Reason{
 		Name: "follows-outside", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",
-		Help: "if that primary is stopped for good, delete the record: crm_attribute --type crm_config --name pgsqlms-RESOURCE --delete; " +
-			"then name the node with the most WAL: attrd_updater -n master-RESOURCE -N NODE -U 1",
+		Help: "declare that site: pgsqlms site follow HOST; then, if its primary is stopped for good: pgsqlms site promote",
 	})
 	NoQuorum = register(ocf.Reason{
 		Name: "no-quorum", Code: ocf.ErrGeneric,

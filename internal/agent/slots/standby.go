@@ -2,6 +2,8 @@ package slots
 
 import (
 	"context"
+	"maps"
+	"slices"
 
 	"pgsqlms/internal/agent/managed"
 	"pgsqlms/internal/agent/state"
@@ -12,6 +14,9 @@ import (
 
 // standbyTask keeps the same slots as the primary, no further than its positions, and makes this standby stream through its own.
 func (sl *Manager) standbyTask(ctx context.Context, ss *session) error {
+	if sl.conf.RemotePrimary != "" {
+		return ss.leaveMemberSlots(ctx)
+	}
 	latest, err := sl.readPositions(ctx)
 	if err != nil {
 		return err
@@ -28,6 +33,22 @@ func (sl *Manager) standbyTask(ctx context.Context, ss *session) error {
 		return err
 	}
 	return ss.useSlot(ctx, own, exists)
+}
+
+// leaveMemberSlots drops the slots of the cluster's nodes at a standby site. No primary publishes positions there, so they would only
+// keep WAL.
+func (ss *session) leaveMemberSlots(ctx context.Context) error {
+	ss.sl.state.Update(func(st *State) { st.SlotsCheckSoon = false })
+	for _, name := range slices.Sorted(maps.Keys(ss.slots.ByName)) {
+		if !pg.IsMemberSlot(name) || ss.slots.ByName[name].Active {
+			continue
+		}
+		ss.sl.log.Infof("replication slot %s is dropped: the cluster follows another site", name)
+		if err := ss.conn.DropSlot(ctx, name); err != nil {
+			return err
+		}
+	}
+	return ss.useSlot(ctx, "", false)
 }
 
 // useSlot sets primary_slot_name to own if the primary has that slot, and clears it otherwise. A name set by the administrator stays.

@@ -33,8 +33,11 @@ type Nomination struct {
 }
 
 // Nominate votes, and gives the best node a first score. It does so only if no node is promotable, or if o.Abandoned reports
-// that the scores prove no primary.
+// that the scores prove no primary. A standby site has its primary elsewhere.
 func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nomination, err error) {
+	if v.conf.RemotePrimary != "" {
+		return result, nil
+	}
 	self, err := v.req.NodeName(ctx)
 	if err != nil {
 		return result, err

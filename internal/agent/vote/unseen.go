@@ -20,7 +20,7 @@ func (v *Voter) allowForUnseen(
 	ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record, last wal.Timeline,
 ) (election.Term, wal.Timeline) {
 	if r == nil {
-		return 0, last
+		return 0, v.skipForTakeover(ctx, me.Node, last)
 	}
 	voters, elected := append(election.NodesOf(votes), me.Node), v.req.Transition().Kind != election.Switchover
 	informed := v.knowsLastPrimary(r, voters)

@@ -76,3 +76,9 @@ func ofPrimary(text string) string {
 	text, _, _ = strings.Cut(text, UpstreamMark)
 	return text
 }
+
+// WithoutRoute returns the administrator's part of a primary_conninfo.
+func WithoutRoute(text string) string {
+	text, _, _ = strings.Cut(ofPrimary(text), primaryMark)
+	return text
+}

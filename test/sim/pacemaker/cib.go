@@ -24,6 +24,7 @@ type configuration struct {
 	adminEpoch, epoch int
 	record            string
 	parameters        int // how often one of the clone was changed
+	remotePrimary     string
 	maintenance       bool
 	standby           []bool // by node
 	locations         []scheduler.Location

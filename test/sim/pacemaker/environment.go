@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/ocf"
+	"pgsqlms/metadata"
 	"pgsqlms/test/sim/pacemaker/scheduler"
 )
 
@@ -50,6 +51,9 @@ func (n *node) environment(a *scheduler.Action) []string {
 	}
 	for _, name := range slices.Sorted(maps.Keys(config.Params)) {
 		env = append(env, "OCF_RESKEY_"+name+"="+config.Params[name])
+	}
+	if d := n.daemons; d != nil && d.cib.remotePrimary != "" {
+		env = append(env, "OCF_RESKEY_"+metadata.RemotePrimary+"="+d.cib.remotePrimary)
 	}
 	if a.Interval > 0 {
 		role := "Unpromoted"

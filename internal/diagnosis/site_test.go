@@ -1,0 +1,93 @@
+package diagnosis
+
+import (
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
+)
+
+func init() {
+	at := func(change func(*cluster)) func(*cluster) { return func(f *cluster) { f.standbySite(); change(f) } }
+	examples["standby-site"] = (*cluster).standbySite
+	examples["switchover-at-standby-site"] = (*cluster).standbySite
+	examples["site-change-unfinished"] = at(func(f *cluster) { delete(f.Resource.Params, metadata.RemotePrimary) })
+	examples[SiteNoPrimary] = at(func(f *cluster) { f.Site.Answer = follows() })
+	examples[SiteUnreachable] = at(func(f *cluster) { f.Site.Err = errSilent })
+	examples["site-not-followed"] = at(func(f *cluster) { f.Site.Report.Standbys = f.Site.Report.Standbys[1:] })
+	examples["site-behind"] = at(func(f *cluster) { f.Site.Report.End.Timeline = 1 })
+	examples["site-confirms-commits"] = at(func(f *cluster) { f.Site.Answer = leads("n1", "n2", "n3") })
+}
+
+// standbySite has all nodes stream from a primary at "far", which is 100 bytes ahead. They have no promotion scores.
+func (f *cluster) standbySite() {
+	id := crm.SiteBanID("pgsqld-clone")
+	f.cib = strings.ReplaceAll(f.cib, `name="master-pgsqld"`, `name="other"`)
+	f.write("</constraints>", `<rsc_location id="`+id+`" rsc="pgsqld-clone"><rule id="`+id+`-rule" role="Promoted" score="-INFINITY">
+		<expression attribute="#uname" operation="ne" value="far"/></rule></rsc_location>`)
+	for _, node := range f.NodeNames() {
+		f.State.Bans = append(f.State.Bans, crm.Ban{ID: id + "-rule", Resource: "pgsqld-clone", Node: node, Score: -crm.Infinity, Promoted: true})
+	}
+	f.demoted()
+	f.Resource.Params[metadata.RemotePrimary] = "far"
+	f.Site = survey.SiteAnswer{Host: "far", Answer: leads("n1", "n2", "n3")}
+	f.Site.Report.End.LSN += 100
+	for n := range f.Site.Report.Standbys {
+		f.Site.Report.Standbys[n].SyncState = "async"
+	}
+}
+
+func (f *cluster) shownCodes() map[Code]Level {
+	found := map[Code]Level{}
+	for _, one := range Of(f.Survey).Select(func(one Case) bool { return one.Shown&InStatus != 0 }) {
+		found[one.Code] = one.Level
+	}
+	return found
+}
+
+func TestAStandbySiteIsHealthy(t *testing.T) {
+	f := healthy(t)
+	f.standbySite()
+	assert.Empty(t, f.shownCodes())
+	for _, v := range Of(f.Survey).Nodes {
+		assert.Equal(t, uint64(100), *v.LagBytes, v.Name)
+		assert.True(t, f.Topology().Node(v.Name).MayBePrimary(), v.Name)
+	}
+	f.Site.Report.UnprivilegedRole, f.Site.Report.Standbys = "replicator", nil
+	assert.Empty(t, f.shownCodes(), "the other site does not say who streams from it")
+}
+
+func TestTroubleOfAStandbySite(t *testing.T) {
+	f := healthy(t)
+	f.standbySite()
+	f.Site.Report.Standbys = f.Site.Report.Standbys[:2]
+	f.report("n3", func(r *pg.Report) { r.Receiver = nil })
+	assert.Equal(t, map[Code]Level{"not-streaming": LevelError}, f.shownCodes())
+
+	f.report("n3", func(r *pg.Report) { r.End.LSN += 101 })
+	assert.Contains(t, f.shownCodes(), Code("site-behind"))
+	assert.Nil(t, Of(f.Survey).Nodes[2].LagBytes)
+
+	f.Site.Err = syscall.ETIMEDOUT
+	assert.Equal(t, LevelUnknown, f.shownCodes()[SiteUnreachable], "two nodes still stream")
+	f.report("n1", func(r *pg.Report) { r.Receiver = nil })
+	f.Local.Report.Receiver = nil
+	assert.Equal(t, LevelError, f.shownCodes()[SiteUnreachable])
+
+	f.tells("diverged: left timeline 2")
+	assert.Contains(t, f.shownCodes(), commitsAtRisk)
+}
+
+func TestAnUndeclaredStandbySiteIsToldTheCommand(t *testing.T) {
+	f := healthy(t)
+	f.demoted()
+	f.ByAddress = leads("n1", "n2", "n3")
+	found := Of(f.Survey).Select(func(one Case) bool { return one.Code == "no-primary" })
+	assert.Contains(t, found[0].ToDo, "pgsqlms site follow HOST")
+}

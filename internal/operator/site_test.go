@@ -1,0 +1,151 @@
+package operator
+
+import (
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/probe"
+	"pgsqlms/internal/survey"
+	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
+)
+
+func siteReport(standby bool, end wal.LSN) survey.Answer {
+	return survey.Answer{Report: pg.Report{Version: "15.6", InRecovery: standby, End: wal.Position{Timeline: 2, LSN: end}}}
+}
+
+func (f *siteFacts) change(node string, change func(*pg.Report)) {
+	if node == f.Node {
+		change(&f.Local.Report)
+		return
+	}
+	other := f.Others[node]
+	change(&other.Report)
+	f.Others[node] = other
+}
+
+// lostSite is a standby site whose other site does not answer. n2 has the most WAL, and then n3.
+func lostSite(t *testing.T, constraints string) siteFacts {
+	text, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
+	require.NoError(t, err)
+	f := siteFacts{Survey: healthyCluster(t), following: map[string]probe.Result[survey.Following]{}}
+	f.CIB, err = crm.ParseCIB(strings.Replace(string(text), "</constraints>", constraints+`<rsc_location id="`+crm.SiteBanID("pgsqld-clone")+
+		`" rsc="pgsqld-clone"><rule><expression value="far"/></rule></rsc_location></constraints>`, 1))
+	require.NoError(t, err)
+	f.Resource.Params[metadata.RemotePrimary] = "far"
+	eachInstance(&f.Survey, "pgsqld", func(i *crm.Instance) { i.Role = crm.RoleUnpromoted })
+	f.Node, f.Local = "n1", siteReport(true, 0x100)
+	f.Others = map[string]survey.Answer{"n2": siteReport(true, 0x300), "n3": siteReport(true, 0x200)}
+	f.Site = survey.SiteAnswer{Host: "far", Answer: survey.Answer{Err: syscall.ECONNREFUSED}}
+	f.ByAddress = f.Site.Answer
+	return f
+}
+
+func siteSays(plan sitePlan) string {
+	return strings.Join(strings.Fields((&siteView{sitePlan: plan}).planText(console.Style{})), " ")
+}
+
+func TestSitePromoteRefusesWhileTheOtherSiteMayHaveAPrimary(t *testing.T) {
+	streams := func(r *pg.Report) { r.Receiver = &pg.ReceiverReport{Status: "streaming", Host: "far"} }
+	for name, change := range map[string]func(*siteFacts){
+		"it answers":            func(f *siteFacts) { f.Site.Answer = siteReport(false, 0x400) },
+		"it refuses the login":  func(f *siteFacts) { f.Site.Err = errPgHba },
+		"it cannot be asked":    func(f *siteFacts) { f.Site.Err = survey.ErrNoConninfo },
+		"a node streams":        func(f *siteFacts) { f.change("n3", streams) },
+		"its standby has a WAL": func(f *siteFacts) { f.Site.Answer = siteReport(true, 0x400); streams(&f.Site.Report) },
+	} {
+		f := lostSite(t, "")
+		require.False(t, planSite(f, siteOptions{}).Refused, siteSays(planSite(f, siteOptions{})))
+		change(&f)
+		assert.True(t, planSite(f, siteOptions{}).Refused, name)
+		assert.False(t, planSite(f, siteOptions{force: true}).Refused, name)
+	}
+}
+
+func TestSitePromoteChoosesAndSaysWhatMayBeLost(t *testing.T) {
+	f := lostSite(t, "")
+	assert.Equal(t, "n2", planSite(f, siteOptions{}).Target)
+	assert.Equal(t, []string{"what the other site has written after 0/300"}, planSite(f, siteOptions{}).Lost)
+	assert.Empty(t, planSite(f, siteOptions{lsn: 0x300}).Lost)
+	assert.True(t, planSite(f, siteOptions{lsn: 0x301, force: true}).Refused)
+
+	f.Others["n2"] = noAnswer(syscall.ECONNREFUSED)
+	assert.Contains(t, siteSays(planSite(f, siteOptions{})), "what only n2 has received")
+	f.State.Quorum = false
+	assert.True(t, planSite(f, siteOptions{force: true}).Refused)
+
+	f = lostSite(t, `<rsc_location id="never" rsc="pgsqld-clone" node="n2" role="Promoted" score="-INFINITY"/>`)
+	assert.Equal(t, "n3", planSite(f, siteOptions{}).Target)
+}
+
+func TestSiteFollowPlan(t *testing.T) {
+	at := wal.LSN(1)
+	outsider := func(replay *wal.LSN) func(*siteFacts) {
+		return func(f *siteFacts) {
+			f.change("n1", func(r *pg.Report) {
+				r.Standbys = append(r.Standbys, pg.StandbyReport{Standby: pg.Standby{ApplicationName: "b1", State: "streaming", Replay: replay}})
+			})
+		}
+	}
+	for says, c := range map[string]struct {
+		address string
+		change  func(*siteFacts)
+		refused bool
+	}{
+		"stream from n1: b1":          {"far", outsider(&at), false},
+		"no standby outside":          {"far", outsider(nil), true},
+		"both sites have a primary":   {"far", func(f *siteFacts) { f.Site.Answer = siteReport(false, 1) }, false},
+		"is not of this cluster":      {"far", func(f *siteFacts) { outsider(&at)(f); f.Site.Err = survey.ErrOtherCluster }, true},
+		"N2 belongs to this cluster":  {"far,N2", outsider(&at), true},
+		".100 belongs to this cluste": {"10.77.0.100", outsider(&at), true},
+		"found a password": {"far", func(f *siteFacts) {
+			outsider(&at)(f)
+			f.following = map[string]probe.Result[survey.Following]{"n2": probe.Answered(survey.Following{Obstacle: conninfo.ErrInlineSecret})}
+		}, true},
+	} {
+		f := siteFacts{Survey: healthyCluster(t)}
+		f.Site = survey.SiteAnswer{Host: "far", Answer: survey.Answer{Err: syscall.ECONNREFUSED}}
+		c.change(&f)
+		plan := planSite(f, siteOptions{address: c.address})
+		assert.Equal(t, c.refused, plan.Refused, says)
+		assert.Contains(t, siteSays(plan), says)
+	}
+}
+
+func TestAnInterruptedChangeOfSitesGoesOn(t *testing.T) {
+	f := lostSite(t, "")
+	assert.True(t, planSite(f, siteOptions{address: "far"}).Done)
+	delete(f.Resource.Params, metadata.RemotePrimary)
+	assert.NotEmpty(t, planSite(f, siteOptions{address: "far"}).Steps)
+	assert.NotEmpty(t, planSite(f, siteOptions{}).Steps)
+	f.Site.Answer = siteReport(false, 0x400)
+	assert.True(t, planSite(f, siteOptions{}).Refused, "the other site is asked again")
+	assert.True(t, planSite(siteFacts{Survey: healthyCluster(t)}, siteOptions{}).Done)
+}
+
+func TestABrokenLinkIsCritical(t *testing.T) {
+	d := diagnosis.Of(lostSite(t, "").Survey)
+	code, said := nagiosVerdict(d, viewStatus(d))
+	assert.Equal(t, nagiosCritical, code)
+	assert.Contains(t, said, "standby of the site at far, lag not known")
+	assert.Contains(t, prometheusText(d, viewStatus(d), "v1"), `pgsqlms_standby_site{resource="pgsqld"} 1`)
+}
+
+func TestSiteAddress(t *testing.T) {
+	for _, address := range []string{"b1", "B1.example.com,b2", "198.51.100.10", "2001:db8::1"} {
+		assert.True(t, isSiteAddress(address), address)
+	}
+	for _, address := range []string{"b1,", "b1:5433", "host=b1 password=x", "postgres://u:x@b1", "/tmp", "-b", "b 1", "fe80::1%x'y"} {
+		assert.False(t, isSiteAddress(address), address)
+	}
+}

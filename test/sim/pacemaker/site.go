@@ -1,0 +1,45 @@
+package pacemaker
+
+import (
+	"strconv"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/test/sim/machine"
+	"pgsqlms/test/sim/pacemaker/scheduler"
+)
+
+// BanSite creates or removes the constraint of a standby site. The model has one for each node in place of a rule.
+func (c *Cluster) BanSite(on *machine.Node, banned bool) bool {
+	return c.configure(on, "the constraint of a standby site", func(conf *configuration) bool {
+		for _, n := range c.nodes {
+			l := scheduler.Location{ID: crm.SiteBanID(c.config.Clone) + "-" + n.Name, Node: n.Name, Score: -crm.Infinity, Promoted: true}
+			if deleteLocation(l.ID)(conf); banned {
+				setLocation(l)(conf)
+			}
+		}
+		return true
+	})
+}
+
+// SetRemotePrimary sets the parameter remote_primary, or deletes it if address is empty.
+func (c *Cluster) SetRemotePrimary(on *machine.Node, address string) bool {
+	return c.configure(on, "change remote_primary", func(conf *configuration) bool {
+		conf.parameters++
+		conf.remotePrimary = address
+		return true
+	})
+}
+
+// DeleteRecord deletes the cluster's record.
+func (c *Cluster) DeleteRecord(on *machine.Node) bool {
+	return c.configure(on, "delete the record", setRecord(""))
+}
+
+// SetScore sets a node's promotion score, or deletes it if score is zero.
+func (c *Cluster) SetScore(on, target *machine.Node, score int) bool {
+	u := update{node: c.nodes[target.Index], name: crm.ScoreAttribute(c.config.Resource)}
+	if score != 0 {
+		u.text = strconv.Itoa(score)
+	}
+	return c.setAttribute(on, u)
+}
