@@ -115,6 +115,7 @@ func (a *agent) monitorPrimary(ctx context.Context, status pg.Status) (ocf.ExitC
 		a.Status.ShowText(ctx, "")
 		a.Status.PublishVersion(ctx)
 		a.Restarts.Monitor(ctx)
+		a.Upstream.Monitor(ctx, status)
 		a.Archive.Monitor(ctx, status.Current.Timeline)
 		a.Slots.MonitorPrimary(ctx, status)
 	}

@@ -51,6 +51,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	wasPrimary := a.Server.WasPrimary(control.State)
 	a.Records.StoreOrLog(ctx, func(s election.Stored) election.Stored { return s.ForSystem(control.SystemIdentifier) })
 	a.Receiver.Drop()
+	a.Upstream.Leave(ctx, "this standby is started")
 	a.Site.BeforeStart(ctx)
 	a.Divergence.RemoveAbandonedTimelines(ctx, control)
 	if err := a.Divergence.RefuseBeforeStart(ctx); err != nil {

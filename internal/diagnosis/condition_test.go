@@ -248,8 +248,10 @@ var examples = map[Code]func(*cluster){
 		f.scored("-1000")
 		f.Others["n1"], f.Local.Report.Standbys = leads("n2"), leads("n3").Report.Standbys
 	},
-	"score-outdated": func(f *cluster) { f.scored("-1000") },
-	"score":          func(f *cluster) { f.scored("-1000"); f.idle() },
+	"target-cascades": func(f *cluster) { f.cascade() },
+	"upstream-unused": func(f *cluster) { f.attribute("n3", "upstream", "n2") },
+	"score-outdated":  func(f *cluster) { f.scored("-1000") },
+	"score":           func(f *cluster) { f.scored("-1000"); f.idle() },
 
 	"primary-not-running":  (*cluster).demoted,
 	"target-not-streaming": (*cluster).idle,

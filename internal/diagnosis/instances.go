@@ -452,8 +452,11 @@ func (v *Node) explainScore(is bool, meaning, todo string) []Case {
 	return found
 }
 
-// unseenByPrimary reports whether the node's score shows that the primary did not see it streaming.
+// unseenByPrimary reports whether the node's score shows that the primary did not see it streaming, although it should have.
 func (v *Node) unseenByPrimary() bool {
+	if v.cascades() || v.wantedUpstream != "" && v.State == StateUnknown {
+		return false
+	}
 	return v.Score != nil && *v.Score < 0 && *v.Score > election.ScoreBanned && *v.Score != election.ScoreHeld && *v.Score != election.ScoreNotReady
 }
 

@@ -36,6 +36,8 @@ type Node struct {
 	status      string            // the status that its agent publishes
 	report      *pg.Report        // the instance's own report; nil if none
 	replication *pg.StandbyReport // its row in its upstream's pg_stat_replication; nil if none
+
+	wantedUpstream string // see Diagnosis.wantedUpstream
 }
 
 // IsDiverged reports whether the node has WAL that the primary lacks.

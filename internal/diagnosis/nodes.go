@@ -11,7 +11,7 @@ import (
 
 // nodeConditions are checked for each node. Those about the machine come first, because nothing more is reported about the
 // instance on an absent machine.
-var nodeConditions = slices.Concat(machineConditions, instanceConditions, scoreConditions, targetConditions, outsiderConditions)
+var nodeConditions = slices.Concat(machineConditions, instanceConditions, scoreConditions, cascadeConditions, targetConditions, outsiderConditions)
 
 var machineConditions = []Condition{
 	{Code: NodeLost, Check: "node", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion | BlocksFailover,

@@ -34,6 +34,7 @@ func (d *Diagnosis) lookAt(name string) Node {
 	v.member, _ = d.State.Node(name)
 	v.instance, v.runs = d.State.On(d.Resource.Name, name)
 	v.runs = v.runs && v.instance.Role != crm.RoleStopped
+	v.wantedUpstream = d.wantedUpstream(name)
 	upstream := ""
 	if !d.IsGone(name) {
 		v.replication, upstream = d.replicationOf(name)
@@ -186,7 +187,7 @@ func (d *Diagnosis) behindSeconds(v *Node) *float64 {
 	switch {
 	case v.replication != nil && v.replication.Replay != nil && d.upstream != nil && *v.replication.Replay >= d.upstream.End.LSN:
 		return seconds(0)
-	case v.replication != nil && v.replication.ReplayLag != nil:
+	case v.replication != nil && v.replication.ReplayLag != nil && !v.cascades(): // an upstream measures from its own receipt
 		return seconds(*v.replication.ReplayLag)
 	case v.report == nil || v.report.Behind == nil:
 		return nil
@@ -268,7 +269,7 @@ func (d *Diagnosis) pacemakerState(v *Node) State {
 		return StateSilent
 	case v.instance.Role == crm.RolePromoted:
 		return StateRunning
-	case d.upstream != nil && d.upstream.UnprivilegedRole == "":
+	case d.upstream != nil && d.upstream.UnprivilegedRole == "" && !d.mayCascadeUnseen(v):
 		return StateNotStreaming // the primary does not know it
 	case d.NoInstance:
 		return d.stateByScore(v)

@@ -51,6 +51,7 @@ type ScoreInput struct {
 
 	NeverPrimary []string       // nodes that may not be promoted
 	Priority     map[string]int // comes before the amount of WAL
+	Cascading    []string       // meant to stream from another standby: last among those of their priority
 }
 
 // rankTolerance is how many bytes further ahead a standby must be to overtake another in the ranking. Under load the order
@@ -79,6 +80,9 @@ func Scores(s ScoreInput) map[string]int {
 		}
 		ranked = append(ranked, standby.Node)
 	}
+	sort.SliceStable(ranked, func(i, j int) bool {
+		return !slices.Contains(s.Cascading, ranked[i]) && slices.Contains(s.Cascading, ranked[j])
+	})
 	sort.SliceStable(ranked, func(i, j int) bool { return s.Priority[ranked[i]] > s.Priority[ranked[j]] })
 	for i, node := range append(ranked, kept(s)...) {
 		scores[node] = max(ScoreBest-i*ScoreStep, ScoreFirstStart)

@@ -48,7 +48,9 @@ func (l Snapshot) IsPrimary() bool {
 func (l Snapshot) IsReplica() bool { return l.Database.Running && l.Database.Standby }
 
 // IsSync reports whether commits may wait for this standby, with any form of synchronous_standby_names.
-func (l Snapshot) IsSync() bool { return l.IsReplica() && l.Database.Streams && l.Cluster.Confirms }
+func (l Snapshot) IsSync() bool {
+	return l.IsReplica() && l.Database.Streams && !l.Database.Cascades && l.Cluster.Confirms
+}
 
 // lag returns how far this standby's received or replayed LSN is behind the primary. It is unknown without a valid LSN of
 // the primary.

@@ -51,7 +51,8 @@ type Database struct {
 	End             wal.Position `json:"end"`  // of a primary
 
 	Streams    bool    `json:"streams"`
-	PrimaryLSN wal.LSN `json:"head"` // the primary's last known LSN; zero if it is unknown or has expired
+	Cascades   bool    `json:"cascades,omitempty"` // it streams from another standby
+	PrimaryLSN wal.LSN `json:"head"`               // the primary's last known LSN; zero if it is unknown or has expired
 	Receive    wal.LSN `json:"receive"`
 	Replay     wal.LSN `json:"replay"`
 	Paused     bool    `json:"paused"`
@@ -220,6 +221,9 @@ func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, e
 		if d.Streams && s.Receiver.End != nil {
 			d.PrimaryLSN = max(*s.Receiver.End, d.Receive)
 		}
+	}
+	if s.Route.Upstream != "" {
+		d.Cascades, d.PrimaryLSN = true, askPrimaryLSN(ctx, i, d)
 	}
 	return d, nil
 }

@@ -240,12 +240,14 @@ func stateUnlessStreaming(found survey.Survey, node string) string {
 }
 
 // synchronousStandbys returns the number of streaming standbys that confirm commits, or could. It leaves out delayed ones, which
-// come back too late to be waited for.
+// come back too late to be waited for, and cascading ones, which come and go by themselves.
 func synchronousStandbys(found survey.Survey) (n int) {
 	nodes := found.Topology()
 	if primary := found.ReportOf(found.PromotedNode()); primary != nil {
 		for _, row := range primary.Standbys {
-			if row.State == "streaming" && isSynchronous(row.SyncState) && nodes.Node(row.ApplicationName).Delay == 0 {
+			node := nodes.Node(row.ApplicationName)
+			stays := node.Delay == 0 && (node.Upstream == "" || node.Upstream == found.PromotedNode())
+			if row.State == "streaming" && isSynchronous(row.SyncState) && stays {
 				n++
 			}
 		}

@@ -37,6 +37,7 @@ func Read(cib crm.CIB, s crm.State, resource string) (t Topology) {
 		n.readAttributes(cib, resource, databases)
 		t = append(t, n)
 	}
+	t.breakCycles(resource)
 	return t
 }
 

@@ -57,6 +57,16 @@ func (t Topology) NeverPrimary() (nodes []string) {
 	return nodes
 }
 
+// Cascading returns the nodes whose upstream is another node than the primary.
+func (t Topology) Cascading(primary string) (nodes []string) {
+	for _, n := range t {
+		if n.Upstream != "" && n.Upstream != primary {
+			nodes = append(nodes, n.Name)
+		}
+	}
+	return nodes
+}
+
 // Priorities returns the priorities other than zero.
 func (t Topology) Priorities() map[string]int {
 	found := map[string]int{}

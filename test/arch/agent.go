@@ -20,7 +20,7 @@ var agentFloors = [][]string{
 	{"score", "judge", "promotion", "restart"},
 	{"cause", "archive", "consumers", "slots"},
 	{"record"},
-	{"storage", "syncrep", "crash"},
+	{"storage", "syncrep", "upstream", "crash"},
 	{"diverge", "vote/ballot"},
 	{"vote/hold", "primary"},
 	{"vote/catchup"},

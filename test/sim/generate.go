@@ -18,6 +18,7 @@ func NewPlan(seed uint64) Plan {
 	g.chooseHabits()
 	g.chooseKinds()
 	g.plan.Setup.drawRanks(machine.NewRand(seed, "ranks"))
+	g.plan.Setup.Upstreams = randomUpstreams(machine.NewRand(seed, "upstreams"), g.plan.Setup)
 	for range 6 + r.IntN(10) {
 		g.addEpisode()
 	}

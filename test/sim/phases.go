@@ -36,6 +36,7 @@ func (c *cluster) start() {
 	if limit := c.atLeastMonitors(startWait, 6); !c.pollUntil(limit, ready) {
 		c.violate(NotRecovered, "it has not started within %s: %s", limit, c.describe())
 	}
+	c.startCascades()
 	c.runUntil(2*c.plan.Setup.StandbyMonitor, func() bool { return false })
 	c.startClients()
 	c.startConsumers()
@@ -58,7 +59,7 @@ func (c *cluster) allStream() bool {
 }
 
 func (c *cluster) allStreamFrom(source *node) bool {
-	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n != source && !c.onlyVotes(n) && n.server.streamsFrom() != source.Node })
+	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n != source && !c.onlyVotes(n) && !c.streamsFrom(n, source) })
 }
 
 // calm reports whether commits are acknowledged, Pacemaker is idle, and each node streams that no fault is keeping from it.
@@ -170,7 +171,7 @@ func (c *cluster) nothingCanRun() bool {
 func (c *cluster) expectRecovery() {
 	c.endFaults(func(Fault) bool { return true })
 	c.lastFault = c.world.Elapsed()
-	if c.attendUntil(recoveryWait, func() bool { return c.calm() && c.held() == "" || c.awaitsDamagedNode() }) {
+	if c.attendUntil(recoveryWait, func() bool { return c.calm() && c.held() == "" && c.allCascade() || c.awaitsDamagedNode() }) {
 		c.checkExcluded()
 		return
 	}

@@ -18,6 +18,8 @@ type Setup struct {
 	Sync, SyncStandbys, SyncGuard, AfterCrash, Repair string
 	// HostList says that primary_conninfo names all nodes instead of the virtual IP.
 	HostList bool
+	// Upstreams has the node attribute upstream for each node, if any has one.
+	Upstreams []string `json:",omitempty"`
 	// Archive says that archive_mode is on.
 	Archive bool
 	// NoQuorumFreeze says that no-quorum-policy is freeze instead of stop: a minority runs on until it is fenced.
@@ -113,6 +115,9 @@ func (s Setup) String() string {
 	}
 	parts = append(parts, s.Unequal.describe()...)
 	parts = append(parts, s.Ranks.describe()...)
+	if len(s.Upstreams) > 0 {
+		parts = append(parts, fmt.Sprintf("upstreams %q", s.Upstreams))
+	}
 	if s.Archive {
 		parts = append(parts, "archive")
 	}

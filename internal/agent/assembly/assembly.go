@@ -31,6 +31,7 @@ import (
 	"pgsqlms/internal/agent/storage"
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/validate"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/ballot"
@@ -85,6 +86,7 @@ type Parts struct {
 	Slots      *slots.Manager
 	Consumers  *consumers.Keeper
 	List       *syncrep.Keeper
+	Upstream   *upstream.Router
 	Divergence *diverge.Judge
 	Ballots    *ballot.Box
 	Receiver   *hold.Holder
@@ -145,6 +147,7 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 	a.List = syncrep.New(
 		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, syncrepPart), a.Peers, view, a.Scores, a.Records, a.Nodes,
 	)
+	a.Upstream = upstream.New(a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, upstreamPart), a.Peers, a.Nodes, a.Scores, a.Records)
 	a.Divergence = diverge.New(
 		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, divergePart), a.Journal, a.Launcher, a.Peers, a.Status,
 		view, a.Scores, a.Records,
@@ -154,7 +157,7 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 		a.Archive,
 	)
 	a.Receiver = hold.New(
-		a.Req, a.Log, a.CRM, a.DB, a.Host, a.Launcher, a.Dir, view.Replay, a.Records, a.Divergence, a.Ballots,
+		a.Req, a.Log, a.CRM, a.DB, a.Host, a.Launcher, a.Dir, view.Replay, a.Records, a.Divergence, a.Ballots, a.Upstream,
 	)
 	a.CatchUp = catchup.New(a.Req, a.Log, a.DB, a.Host, state.Field(all, catchupPart), a.Server, a.Ballots, a.Receiver)
 	a.Voter = vote.New(
@@ -170,7 +173,7 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 	)
 	a.Standby = standby.New(
 		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, standbyPart), a.Peers, a.Status, a.Server, a.Scores, a.Records,
-		a.Slots, a.List, a.Divergence, a.Receiver, a.Voter, a.Restarts,
+		a.Slots, a.List, a.Upstream, a.Divergence, a.Receiver, a.Voter, a.Restarts,
 	)
 	a.Primary = primary.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, view, a.Scores, a.Records, a.List, a.Ballots)
 }

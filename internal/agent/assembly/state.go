@@ -20,6 +20,7 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/storage"
 	"pgsqlms/internal/agent/syncrep"
+	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/agent/vote/catchup"
@@ -47,6 +48,7 @@ type ActionState struct {
 	SyncrepState
 	SlotsState
 	ConsumersState
+	UpstreamState
 	ConfigureState
 	NodesState
 	DelayState
@@ -72,6 +74,7 @@ type (
 	SyncrepState    = syncrep.State
 	SlotsState      = slots.State
 	ConsumersState  = consumers.State
+	UpstreamState   = upstream.State
 	ConfigureState  = configure.State
 	NodesState      = nodes.State
 	DelayState      = delay.State
@@ -89,6 +92,7 @@ func promotionPart(m *ActionState) *promotion.State   { return &m.PromotionState
 func archivePart(m *ActionState) *archive.State       { return &m.ArchiveState }
 func slotsPart(m *ActionState) *slots.State           { return &m.SlotsState }
 func consumersPart(m *ActionState) *consumers.State   { return &m.ConsumersState }
+func upstreamPart(m *ActionState) *upstream.State     { return &m.UpstreamState }
 func syncrepPart(m *ActionState) *syncrep.State       { return &m.SyncrepState }
 func divergePart(m *ActionState) *diverge.State       { return &m.DivergeState }
 func ballotPart(m *ActionState) *ballot.State         { return &m.BallotState }

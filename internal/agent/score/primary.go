@@ -128,6 +128,7 @@ func (k *Keeper) input(self string, status pg.Status, m State, h wal.History) el
 	s := election.ScoreInput{
 		Primary: self, Current: status.Current.LSN, MaxLag: k.conf.MaxLag,
 		Nodes: m.Nodes, Previous: m.Scores, NeverPrimary: k.nodes.Last().NeverPrimary(), Priority: k.nodes.Last().Priorities(),
+		Cascading: k.nodes.Last().Cascading(self),
 	}
 	if system.Within(k.host, k.server.PromotedAt(), connectGrace) {
 		s.Kept = k.server.PromotedBy()

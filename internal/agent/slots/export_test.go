@@ -10,7 +10,7 @@ import (
 // CheckNow does what a monitor does when a check is due, and returns the error that the monitor would log.
 func (sl *Manager) CheckNow(ctx context.Context, status pg.Status) error {
 	if status.InRecovery {
-		return sl.withSlots(ctx, sl.standbyTask)
+		return sl.withSlots(ctx, sl.cascadeTask(status, sl.standbyTask))
 	}
 	return sl.withSlots(ctx, sl.primaryTask(status))
 }

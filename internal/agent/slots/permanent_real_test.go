@@ -20,7 +20,7 @@ func TestRealPermanentSlots(t *testing.T) {
 			status, err := i.Server.Status(t.Context())
 			require.NoError(t, err)
 			if status.InRecovery {
-				i.Slots.MonitorStandby(t.Context())
+				i.Slots.MonitorStandby(t.Context(), pg.Status{})
 			} else {
 				i.Slots.MonitorPrimary(t.Context(), status)
 			}

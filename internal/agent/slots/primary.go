@@ -18,6 +18,9 @@ func (sl *Manager) primaryTask(status pg.Status) task {
 			return err
 		}
 		streaming := neededFrom(status.Standbys, sl.scores.Last().Nodes, h.Parent().End)
+		if err := ss.addCascading(ctx, status.Current.Timeline, streaming); err != nil {
+			return err
+		}
 		ss.releaseXmin(ctx, func(name string) bool { _, streams := streaming[name]; return !streams })
 		if err := ss.keep(ctx, streaming); err != nil {
 			return err

@@ -70,8 +70,8 @@ func (sl *Manager) MonitorPrimary(ctx context.Context, status pg.Status) {
 }
 
 // MonitorStandby makes a streaming standby's slots follow the primary's, if a check is due.
-func (sl *Manager) MonitorStandby(ctx context.Context) {
-	sl.monitor(ctx, sl.standbyTask)
+func (sl *Manager) MonitorStandby(ctx context.Context, status pg.Status) {
+	sl.monitor(ctx, sl.cascadeTask(status, sl.standbyTask))
 	sl.monitorPermanent(ctx, sl.permanentOnStandby)
 }
 

@@ -27,8 +27,16 @@ func MayCascade(r ocf.Request) bool {
 }
 
 // AfterPromote notes a switchover for the next monitors. It does no more, because the start of the virtual IP waits for it.
+// A cascading standby keeps its connection, unless that is to the old primary: it has then come by way of the address, too.
 func (sb *Monitor) AfterPromote(context.Context) error {
-	sb.state.Update(func(st *State) { st.Switched, st.Peers = sb.host.Now(), sb.req.Transition().Voters })
+	t := sb.req.Transition()
+	peers := t.Voters
+	if t.OldPrimary != sb.req.Node() {
+		for _, node := range sb.upstream.Downstream() {
+			peers = action.Without(peers, node)
+		}
+	}
+	sb.state.Update(func(st *State) { st.Switched, st.Peers = sb.host.Now(), peers })
 	return nil
 }
 
@@ -47,6 +55,9 @@ func (sb *Monitor) endCascade(ctx context.Context, status pg.Status, deadline ti
 		sb.endSendersTo(ctx, st.Peers)
 	}
 	if _, halted := sb.receiver.Current(); halted || !status.Streams() { // a WAL receiver that is halted for a vote stays halted
+		return
+	}
+	if status.Route.Upstream != "" { // it does not use the address
 		return
 	}
 	wait, cancel := context.WithTimeout(ctx, max(time.Until(deadline), timing.SilentPrimaryTimeout))

@@ -35,12 +35,13 @@ func (sb *Monitor) check(ctx context.Context, status pg.Status) error {
 	sb.list.PrepareStandby(ctx, status)
 	sb.list.NoteContact()
 	sb.restarts.Monitor(ctx)
-	sb.slots.MonitorStandby(ctx)
+	sb.slots.MonitorStandby(ctx, status)
 	return nil
 }
 
 // MonitorRefused monitors a standby that refuses the agent's connection. It votes if no node has a promotion score.
 func (sb *Monitor) MonitorRefused(ctx context.Context) {
+	sb.upstream.Leave(ctx, "PostgreSQL refuses the agent")
 	_ = sb.run(ctx, Observation{Event: DoesNotStream, AgentRefused: true}) // only remedies fail, and none is tried
 }
 

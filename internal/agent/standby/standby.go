@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/syncrep"
+	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/ocf"
@@ -38,6 +39,7 @@ type Monitor struct {
 	records    *record.Keeper
 	slots      *slots.Manager
 	list       *syncrep.Keeper
+	upstream   *upstream.Router
 	divergence *diverge.Judge
 	receiver   *hold.Holder
 	voter      *vote.Voter
@@ -48,12 +50,12 @@ type Monitor struct {
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, db Postgres, host Host, state state.Section[State],
 	peers *peers.View, status *nodestatus.Reporter, server *server.Server, scores *score.Keeper, records *record.Keeper,
-	slots *slots.Manager, list *syncrep.Keeper, divergence *diverge.Judge, receiver *hold.Holder, voter *vote.Voter,
-	restarts *restart.Planner,
+	slots *slots.Manager, list *syncrep.Keeper, upstream *upstream.Router, divergence *diverge.Judge, receiver *hold.Holder,
+	voter *vote.Voter, restarts *restart.Planner,
 ) *Monitor {
 	return &Monitor{
 		req: req, conf: conf, log: log, db: db, host: host, state: state, peers: peers, status: status, server: server,
-		scores: scores, records: records, slots: slots, list: list, divergence: divergence, receiver: receiver,
+		scores: scores, records: records, slots: slots, list: list, upstream: upstream, divergence: divergence, receiver: receiver,
 		voter: voter, restarts: restarts,
 	}
 }
@@ -66,5 +68,8 @@ func (sb *Monitor) Monitor(ctx context.Context, status pg.Status) (ocf.ExitCode,
 		return reason.Refuse(err)
 	}
 	sb.endCascade(ctx, status, deadline)
+	if _, halted := sb.receiver.Current(); !halted {
+		sb.upstream.Monitor(ctx, status)
+	}
 	return ocf.Success, nil
 }

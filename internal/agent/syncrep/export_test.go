@@ -38,6 +38,10 @@ func (sy *Keeper) WantedRule(ctx context.Context, self string, status pg.Status,
 	return sy.wantedRule(ctx, self, status, record, have, stopped)
 }
 
+func (sy *Keeper) Cascading(ctx context.Context, have election.Rule, streams ...string) []string {
+	return sy.cascading(ctx, have, streams)
+}
+
 func (sy *Keeper) NeedsReorder(setting string, want election.Rule) bool {
 	return sy.needsReorder(setting, want)
 }

@@ -45,7 +45,7 @@ func (v *Voter) castVote(ctx context.Context) error {
 		}
 		return nil
 	}
-	skipHalt := v.receiver.CandidateWasLast() // by the remembered record, which may be out of date
+	skipHalt := v.receiver.MayVoteUnhalted(ctx) // by the remembered record, which may be out of date
 	if !skipHalt {
 		if err := halt(); err != nil {
 			return err

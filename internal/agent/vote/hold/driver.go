@@ -61,7 +61,7 @@ func (h *Holder) perform(ctx context.Context, s step, m Marker) (r result) {
 	case extend:
 		r.stored = h.extend(ctx, m)
 	case resume:
-		h.resume()
+		h.resume(ctx)
 		r.released = true
 	case removeMarker:
 		h.File().Remove()
@@ -118,8 +118,10 @@ func (h *Holder) extend(ctx context.Context, m Marker) bool {
 	return true
 }
 
-// resume lets the receiver go on. If that fails the marker stays, so that a monitor tries again.
-func (h *Holder) resume() {
+// resume lets the receiver go on. If that fails the marker stays, so that a monitor tries again. A cascading standby goes on
+// with the primary, because only that has been compared: its upstream may have diverged.
+func (h *Holder) resume(ctx context.Context) {
+	h.upstream.Leave(context.WithoutCancel(ctx), "this standby has voted")
 	if err := h.db.ResumeReceiver(); err != nil {
 		h.log.Warnf("the WAL receiver cannot be woken: %v", err)
 		return

@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/election"
@@ -29,16 +30,18 @@ type Holder struct {
 	records    *record.Keeper
 	divergence *diverge.Judge
 	ballots    *ballot.Box
+	upstream   *upstream.Router
 }
 
 // New returns the Holder of one action.
 func New(
 	req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, host Host, launcher *background.Launcher,
 	dir *state.Dir, replay *server.Replay, records *record.Keeper, divergence *diverge.Judge, ballots *ballot.Box,
+	upstream *upstream.Router,
 ) *Holder {
 	return &Holder{
 		req: req, log: log, crm: crm, db: db, host: host, launcher: launcher, dir: dir, replay: replay, records: records,
-		divergence: divergence, ballots: ballots,
+		divergence: divergence, ballots: ballots, upstream: upstream,
 	}
 }
 
@@ -86,6 +89,12 @@ func (h *Holder) Renew(ctx context.Context) error {
 func (h *Holder) CandidateWasLast() bool {
 	record, err := election.ParseRecord(h.records.LastSeen().Record)
 	return err == nil && record.PromotedLast(h.req.Transition().Candidate)
+}
+
+// MayVoteUnhalted reports whether a vote may need no hold. That of a cascading standby does: its upstream may go on sending WAL that
+// the candidate lacks.
+func (h *Holder) MayVoteUnhalted(ctx context.Context) bool {
+	return h.CandidateWasLast() && !h.upstream.Cascades(ctx)
 }
 
 // MayStreamOn reports whether a voter needs no hold: the candidate is the last primary, and the voter has not diverged from it.

@@ -1,0 +1,76 @@
+package upstream
+
+import (
+	"context"
+	"slices"
+
+	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/topology"
+	"pgsqlms/internal/wal"
+)
+
+const isPrimary = "that node is the primary"
+
+// whyDirect returns why a standby that receives timeline t belongs on the primary, however well its upstream works; empty if it does not.
+func (r *Router) whyDirect(ctx context.Context, upstream string, t wal.Timeline) string {
+	record := r.records.Stored().Record
+	if record == nil {
+		return ""
+	}
+	if record.Node == upstream && record.History.Timeline == t {
+		return isPrimary
+	}
+	if !record.Synchronous() || r.followsOutside() {
+		return ""
+	}
+	rule := latestRule(record)
+	all, self := r.nodes.Last(), r.req.Node()
+	if r.records.KeepsList() && !all.Node(self).NoSync { // it would be listed when it streams from the primary
+		rule.Need = max(rule.Need, r.conf.SyncSpec.Need)
+	} else if !rule.WaitsFor(self) {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	scores, err := r.scores.Read(ctx, standIns(rule, all, self))
+	if err != nil {
+		return "it is not known whether commits need this standby"
+	}
+	for _, s := range scores {
+		if !score.Lagged(s) {
+			rule.Need--
+		}
+	}
+	if rule.Need > 0 {
+		return "commits need this standby"
+	}
+	return ""
+}
+
+// isBanned reports whether this node has the score of a refused promotion, which only the primary takes back.
+func (r *Router) isBanned(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	scores, _ := r.scores.Read(ctx, []string{r.req.Node()})
+	return scores[r.req.Node()] == election.ScoreBanned || scores[r.req.Node()] == election.ScoreBannedHeld
+}
+
+// latestRule returns the rule by which commits wait, or will after the promotion that has begun.
+func latestRule(record *election.Record) election.Rule {
+	if n := len(record.Next); n > 0 {
+		return record.Next[n-1].Rule
+	}
+	return record.Sync[0]
+}
+
+// standIns returns the listed standbys that self may leave the commits to. Another cascading standby is none, or both would leave the
+// primary at once. But its own upstream is one, which in turn does not count on self.
+func standIns(rule election.Rule, all topology.Topology, self string) []string {
+	return slices.DeleteFunc(slices.Clone(rule.Listed()), func(name string) bool {
+		theirs := all.Node(name).Upstream
+		stays := theirs == "" || theirs == rule.Primary || name == all.Node(self).Upstream
+		return name == self || name == rule.Primary || !stays
+	})
+}

@@ -1,0 +1,43 @@
+package diagnosis
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/survey"
+)
+
+// cascade makes n3 a cascading standby of n2.
+func (f *cluster) cascade() {
+	f.attribute("n3", "upstream", "n2")
+	f.scored("-1000")
+	f.Others["n1"], f.Local.Report.Standbys = leads("n2"), leads("n3").Report.Standbys
+}
+
+func TestACascadingStandbyIsHealthy(t *testing.T) {
+	f := healthy(t)
+	f.cascade()
+	f.report("n1", func(r *pg.Report) { r.End.LSN += 100 })
+	d := Of(f.Survey)
+	assert.Empty(t, d.Select(func(one Case) bool { return one.Shown != 0 }))
+	require.Equal(t, "n3", d.Nodes[2].Name)
+	assert.Equal(t, uint64(100), *d.Nodes[2].LagBytes, "behind the primary, not the upstream")
+}
+
+func TestAnUpstreamThatIsThePrimaryIsUsed(t *testing.T) {
+	f := healthy(t)
+	f.attribute("n3", "upstream", "n1")
+	assert.Empty(t, Of(f.Survey).Select(func(one Case) bool { return one.Shown != 0 }))
+}
+
+func TestACascadeThatCannotBeSeenIsUnknown(t *testing.T) {
+	f := healthy(t)
+	f.cascade()
+	f.Node, f.Local, f.Others = "n1", leads("n2"), map[string]survey.Answer{}
+	d := Of(f.Survey)
+	assert.Equal(t, StateUnknown, d.Nodes[2].State)
+	assert.Empty(t, d.Select(func(one Case) bool { return one.Shown != 0 && one.Level == LevelError }))
+}

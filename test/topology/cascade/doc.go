@@ -1,0 +1,2 @@
+// Package cascade tests cascading standbys in the lab.
+package cascade
