@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -80,6 +81,10 @@ func TestWhatIsShownOfUnequalNodes(t *testing.T) {
 			f.stopped()
 		}, nil},
 		"on the voter": {(*cluster).onVoter, []Code{"no-instance-here", "instances-unasked"}},
+		"on the voter, a standby does not stream": {func(f *cluster) {
+			f.cib = strings.Replace(f.cib, `name="master-pgsqld" value="1000"`, `name="master-pgsqld" value="-1000"`, 1)
+			f.onVoter()
+		}, []Code{CommitsHang, "not-streaming", "no-instance-here", "instances-unasked"}},
 		"on the voter, no standby": {func(f *cluster) {
 			f.onVoter()
 			f.instance("pgsqld", "n2", func(i *crm.Instance) { i.Role = crm.RoleStopped })

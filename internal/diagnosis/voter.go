@@ -40,15 +40,14 @@ var withoutInstance = []Code{
 }
 
 // stateByScore returns a standby's state by its promotion score, which the primary's monitors set from pg_stat_replication. The score
-// of a node that is never the primary, or streams from a standby, does not tell. Its agent's status shows a problem there.
+// of a cascading standby does not tell. Its agent's status shows a problem there.
 func (d *Diagnosis) stateByScore(v *Node) State {
 	score, found := d.CIB.Score(v.Name, d.Resource.Name)
-	n := d.topology.Node(v.Name)
 	switch {
 	case !found || d.FromDisk || d.InMaintenanceMode() || d.Primary == "":
-	case score > 0:
+	case score > 0, score == election.ScoreNever:
 		return StateStreaming
-	case score == election.ScoreNotConnected && n.MayBePrimary() && n.Upstream == "":
+	case score == election.ScoreNotConnected && d.topology.Node(v.Name).Upstream == "":
 		return StateNotStreaming
 	}
 	return StateUnknown
