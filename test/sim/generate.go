@@ -15,6 +15,7 @@ import (
 func NewPlan(seed uint64) Plan {
 	r := machine.NewRand(seed, "plan")
 	g := &generator{Rand: r, plan: Plan{Seed: seed, Setup: randomSetup(r)}}
+	g.plan.Setup.drawUnequal(machine.NewRand(seed, "unequal nodes"))
 	g.chooseHabits()
 	g.chooseKinds()
 	g.plan.Setup.drawRanks(machine.NewRand(seed, "ranks"))

@@ -24,6 +24,7 @@ type progress struct {
 	lastSeen      map[Kind]time.Duration  // when a fault of that kind last went on
 	lastWhole     time.Duration           // when all standbys last streamed
 	lastUnsolved  time.Duration           // when the cluster last had a primary, or too few nodes for an election
+	lastUndelayed time.Duration           // when the delayed standby last streamed, or had replayed all
 	winnerCertain bool                    // at the last look
 	lastKeptDown  time.Duration           // when the agent last kept a crashed primary from starting
 	lastRival     time.Duration           // when Pacemaker last set out to promote another node than the last primary

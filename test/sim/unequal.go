@@ -102,9 +102,13 @@ func (c *cluster) checkDelayedStatus() {
 		return
 	}
 	n := c.world.Node(name)
+	if !c.postgres.AwaitsDelay(n) || c.postgres.SeemsToStream(n) {
+		c.progress.lastUndelayed = c.world.Elapsed()
+	}
+	monitored := c.world.Elapsed()-c.progress.lastUndelayed > c.atLeastMonitors(20*time.Second, 3) // an earlier status may have been right
 	status := c.pacemaker.Status(dc, n)
 	blamed := strings.HasPrefix(status, "does not stream, though") || strings.HasPrefix(status, "does not stream yet")
-	if blamed && c.postgres.AwaitsDelay(n) && c.onlyFaults(c.progress.lastWhole, Crash, PowerLoss, StandbyMode, Switchover, Restart) {
+	if blamed && monitored && c.onlyFaults(c.progress.lastWhole, Crash, PowerLoss, StandbyMode, Switchover, Restart) {
 		c.violate(NotLeftAlone, "%s", c.describe())
 	}
 }
