@@ -34,6 +34,10 @@ func (d *Diagnosis) recordOfOtherNodes() []Case {
 // electionWaits reports an agent's status that an election waits. It advises starting an awaited node, unless the cluster
 // has no such node.
 func (d *Diagnosis) electionWaits(v *Node) []Case {
+	if election.IsCatchUpFailure(v.status) {
+		return v.statusOf(election.StatusWaits, "the election ", "let this node connect to the other standbys by their names, as the user of "+
+			"its primary_conninfo; the agent's log there has the whole error, and it tries again by itself")
+	}
 	if len(d.unknownRecordNodes()) > 0 {
 		return v.statusOf(election.StatusWaits, "the election ", "pgsqlms explain")
 	}

@@ -20,6 +20,15 @@ const (
 // Text returns a status that consists of this code and rest.
 func (c StatusCode) Text(rest string) string { return string(c) + rest }
 
+// catchUpStatus begins the status of a candidate whose catch-up has failed. Its code is StatusWaits.
+const catchUpStatus = string(StatusWaits) + "WAL: "
+
+// CatchUpFailed returns the status of a candidate that could not fetch or replay WAL.
+func CatchUpFailed(why string) string { return catchUpStatus + why }
+
+// IsCatchUpFailure reports whether a status is from CatchUpFailed.
+func IsCatchUpFailure(status string) bool { return strings.HasPrefix(status, catchUpStatus) }
+
 // StatusCodeOf returns the code with which a status begins.
 func StatusCodeOf(status string) StatusCode {
 	for _, code := range []StatusCode{StatusDiverged, StatusWaits, StatusNoneWithinLimit, StatusRepair, StatusStorageHangs} {

@@ -130,6 +130,9 @@ func (e *explainer) causes() []remark {
 	case has(diagnosis.ElectionWaits):
 		return append(causes, e.lastResort("only if these nodes are lost for good, and you accept to lose what only they held", metadata.SyncGuard, "false")...)
 	}
+	if n := nominate(&e.Diagnosis.Survey); n.CatchUp.Node != "" {
+		return append(causes, remark{Text: "the promotion " + n.Reason, ToDo: "wait some seconds; then pgsqlms explain"})
+	}
 	if reason := e.nomination(); reason != "" {
 		causes = append(causes, remark{Text: reason, ToDo: "bring back the node that is named; without a record of a primary, give the node with the right data a score: attrd_updater -n " +
 			shell.Word(crm.ScoreAttribute(e.Resource.Name)) + " -N NODE -U 1"})

@@ -3,6 +3,7 @@ package score
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
@@ -29,6 +30,15 @@ func (k *Keeper) Nominate(ctx context.Context, node, self string, scores map[str
 // promotion that can only be refused. It covers all members, because a stopped instance has a score, too, and would pass for a
 // candidate. This node stays banned until it streams or is nominated.
 func (k *Keeper) Suspend(ctx context.Context, self string) error {
+	return k.suspendAllBut(ctx, self, nil)
+}
+
+// StepBack is Suspend for this candidate and the stopped instances. Pacemaker chooses among the others, or else the monitors nominate.
+func (k *Keeper) StepBack(ctx context.Context, self string) error {
+	return k.suspendAllBut(ctx, self, k.req.Transition().Voters)
+}
+
+func (k *Keeper) suspendAllBut(ctx context.Context, self string, spared []string) error {
 	members, err := k.crm.Members(ctx)
 	if err != nil {
 		return err
@@ -36,7 +46,9 @@ func (k *Keeper) Suspend(ctx context.Context, self string) error {
 	scores, err := k.Read(ctx, members)
 	events := map[string]Event{}
 	for node := range scores {
-		events[node] = ElectionWaits
+		if !slices.Contains(spared, node) {
+			events[node] = ElectionWaits
+		}
 	}
 	events[self] = CandidateWaits
 	failpoint.Hit("promote-hold")

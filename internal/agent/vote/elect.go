@@ -30,7 +30,7 @@ func (v *Voter) elect(
 	q, failure, err := v.catchUpFor(ctx, q)
 	o, me := election.Confirm(q), q.Candidate
 	if err != nil || o.Winner == "" && (failure != nil || q.CatchUp().Node != "") {
-		return approval{}, reason.CatchUpFailed.Because(errors.Join(failure, err, v.scores.SuspendOwn(ctx, v.req.CachedNodeName())))
+		return approval{}, reason.CatchUpFailed.Because(errors.Join(failure, err, v.scores.StepBack(ctx, v.req.CachedNodeName())))
 	}
 	v.log.Infof("%s", o)
 	v.journal.NoteOutcome(o)

@@ -54,7 +54,7 @@ func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 		return err
 	}
 	if a.me.Unreplayed {
-		return reason.CatchUpFailed.Because(v.scores.SuspendOwn(ctx, self))
+		return reason.CatchUpFailed.Because(v.scores.StepBack(ctx, self))
 	}
 	return v.begin(ctx, a.me, a, record, e.known, status)
 }

@@ -9,12 +9,10 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
-	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/metadata"
 )
 
@@ -56,8 +54,7 @@ func (v *Voter) catchUpOrYield(ctx context.Context, q election.Question) error {
 	q, failure, err := v.catchUpFor(ctx, q)
 	o, me := election.Decide(q), q.Candidate
 	if err != nil || failure != nil && o.Winner == "" {
-		waits := election.StatusWaits.Text(self + " to catch up: " + cmp.Or(failure, err).Error())
-		return v.stepBack(ctx, self, waits+ocf.HelpMark+reason.CatchUpFailed.Help)
+		return v.stepBack(ctx, self, election.CatchUpFailed(cmp.Or(failure, err).Error()))
 	}
 	if len(o.Replaying) > 0 && !slices.Contains(o.Replaying, self) {
 		v.status.ShowText(ctx, o.String())
@@ -79,7 +76,7 @@ func (v *Voter) catchUpOrYield(ctx context.Context, q election.Question) error {
 // stepBack makes Pacemaker choose among the other nodes before this one's promotion begins, and shows why.
 func (v *Voter) stepBack(ctx context.Context, self, why string) error {
 	v.status.ShowText(ctx, why)
-	return errors.Join(v.scores.SuspendOwn(ctx, self), v.scores.AwaitSuspended(ctx, self))
+	return errors.Join(v.scores.StepBack(ctx, self), v.scores.AwaitSuspended(ctx, self))
 }
 
 // yieldDuration is how long after a crash this node still lets another one win the election.
