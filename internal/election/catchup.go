@@ -97,3 +97,9 @@ func (q Question) ranked(plain Outcome) (Nomination, bool) {
 	}
 	return Nomination{}, false
 }
+
+// WithoutSources returns q without the votes of the nodes that have more WAL than the leader, and may not be the primary. They then count
+// as absent. If there is a winner all the same, no commit was acknowledged for that WAL, and a failed catch-up need not be repeated.
+func (q Question) WithoutSources() Question {
+	return q.without(slices.DeleteFunc(Decide(q).Ahead, q.Setup.mayBePrimary))
+}

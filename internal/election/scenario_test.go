@@ -39,18 +39,19 @@ func TestScenarios(t *testing.T) {
 }
 
 type scenario struct {
-	t       *testing.T
-	where   string
-	nodes   []string
-	record  *Record
-	votes   map[string]Vote
-	order   []string
-	vacancy Vacancy
-	end     wal.Position
-	asked   int
-	outcome Outcome
-	reason  string
-	fetch   CatchUp
+	t        *testing.T
+	where    string
+	nodes    []string
+	record   *Record
+	votes    map[string]Vote
+	order    []string
+	vacancy  Vacancy
+	end      wal.Position
+	asked    int
+	outcome  Outcome
+	reason   string
+	question Question
+	fetch    CatchUp
 }
 
 func newScenario(t *testing.T) *scenario {
@@ -85,17 +86,20 @@ func (s *scenario) play(line string) {
 		"decision":      s.decision,
 		"never primary": func(v string) { s.vacancy.Setup.NeverPrimary = strings.Fields(v) },
 		"priority":      s.priority,
-		"catch-up":      s.catchUp,
-		"nomination":    s.nomination,
-		"forked":        s.forked,
-		"may be lost":   func(v string) { assert.Equal(s.t, v, strconv.FormatUint(s.outcome.MayBeLost, 10), s.where) },
-		"settled":       func(v string) { assert.Equal(s.t, v == "yes", s.outcome.Settled, s.where) },
-		"ahead":         func(v string) { assert.Equal(s.t, strings.Fields(v), s.outcome.Ahead, s.where) },
-		"stale":         func(v string) { assert.Equal(s.t, strings.Fields(v), s.outcome.Stale, s.where) },
-		"conflict":      func(v string) { assert.Equal(s.t, v == "yes", s.outcome.Conflict != "", s.where) },
-		"end unknown":   func(v string) { assert.Equal(s.t, v, cmp.Or(s.outcome.EndUnknownOf, "nobody"), s.where) },
-		"says":          func(v string) { assert.Contains(s.t, s.reason, v, s.where) },
-		"keeps":         func(v string) { assert.Equal(s.t, v, rulesText(s.record.Sync), s.where) },
+		"after a failed catch-up": func(v string) {
+			assert.Equal(s.t, v, cmp.Or(Decide(s.question.WithoutSources()).Winner, "nobody"), s.where)
+		},
+		"catch-up":    s.catchUp,
+		"nomination":  s.nomination,
+		"forked":      s.forked,
+		"may be lost": func(v string) { assert.Equal(s.t, v, strconv.FormatUint(s.outcome.MayBeLost, 10), s.where) },
+		"settled":     func(v string) { assert.Equal(s.t, v == "yes", s.outcome.Settled, s.where) },
+		"ahead":       func(v string) { assert.Equal(s.t, strings.Fields(v), s.outcome.Ahead, s.where) },
+		"stale":       func(v string) { assert.Equal(s.t, strings.Fields(v), s.outcome.Stale, s.where) },
+		"conflict":    func(v string) { assert.Equal(s.t, v == "yes", s.outcome.Conflict != "", s.where) },
+		"end unknown": func(v string) { assert.Equal(s.t, v, cmp.Or(s.outcome.EndUnknownOf, "nobody"), s.where) },
+		"says":        func(v string) { assert.Contains(s.t, s.reason, v, s.where) },
+		"keeps":       func(v string) { assert.Equal(s.t, v, rulesText(s.record.Sync), s.where) },
 	}[head]
 	require.True(s.t, known, "%s: not known", s.where)
 	do(rest)
@@ -268,7 +272,7 @@ func (s *scenario) decision(want string) {
 		q.Others = append(q.Others, s.votes[node])
 	}
 	q.Setup = s.vacancy.Setup
-	s.outcome, s.fetch = Decide(q), q.CatchUp()
+	s.question, s.outcome, s.fetch = q, Decide(q), q.CatchUp()
 	s.reason = s.outcome.String()
 	s.check(want, s.outcome.Winner, s.outcome.Awaits)
 }

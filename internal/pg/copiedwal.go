@@ -13,13 +13,8 @@ import (
 func withCopied(ctx context.Context, i *Instance, replayed, known wal.Position, segment uint64) (end wal.Position, unreplayed bool) {
 	ctx, cancel := context.WithTimeout(ctx, localEndWait)
 	defer cancel()
-	var note walfile.Copied
-	var found bool
-	_ = i.asUser(func() error { note, found = walfile.ReadCopied(i.path("pg_wal")); return nil })
-	if !found || note.Until <= known.LSN {
-		return known, false
-	}
-	if pid, err := i.ReadPidFile(); err == nil && pid.PID != note.Postmaster {
+	note, found := copiedBeyond(i, known.LSN)
+	if !found {
 		return known, false
 	}
 	var whole wal.LSN
@@ -31,4 +26,14 @@ func withCopied(ctx context.Context, i *Instance, replayed, known wal.Position, 
 		end = known
 	}
 	return end, whole > replayed.LSN || !errors.Is(err, walfile.ErrEnd)
+}
+
+// copiedBeyond returns the note of package walcopy, if WAL beyond an LSN may have been added since the server's start.
+func copiedBeyond(i *Instance, at wal.LSN) (note walfile.Copied, found bool) {
+	_ = i.asUser(func() error { note, found = walfile.ReadCopied(i.path("pg_wal")); return nil })
+	if !found || note.Until <= at {
+		return note, false
+	}
+	pid, err := i.ReadPidFile()
+	return note, err != nil || pid.PID == note.Postmaster
 }

@@ -3,7 +3,9 @@ package nodes
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/agent/action"
@@ -31,6 +33,7 @@ type State struct {
 	Topology         topology.Topology `json:"topology,omitempty"`
 	TopologyReadAt   time.Time         `json:"topologyRead,omitzero"`
 	TopologyCIBSaved time.Time         `json:"topologyCIBSaved,omitzero"` // the time of the CIB's file before that read
+	TopologyFailedAt time.Time         `json:"topologyFailed,omitzero"`   // when a later read has failed
 }
 
 // Reader reads the topology.
@@ -49,12 +52,25 @@ func New(req *action.Request, crm Cluster, host Host, state state.Section[State]
 // Last returns the topology that was read last, which is empty if there is none.
 func (r *Reader) Last() topology.Topology { return r.state.Get().Topology }
 
+// retryInterval is how long Recent waits after a failed read, and how long it trusts a ban. A ban by a rule, as for a ping resource,
+// ends without a change of the configuration.
+const retryInterval = 10 * time.Second
+
+var errFailedLately = errors.New("the constraints and attributes of the nodes could not be read a moment ago")
+
 // Recent is Read for a monitor. It starts no process unless the configuration has changed, or the last read is a minute old: a
 // rule may depend on the time, or on an attribute that is not saved.
 func (r *Reader) Recent(ctx context.Context) (topology.Topology, error) {
 	saved, _ := r.host.CIBSaved() // without that file only the age counts
-	if st := r.state.Get(); st.TopologyCIBSaved.Equal(saved) && system.Within(r.host, st.TopologyReadAt, timing.VerifyInterval) {
+	st, valid := r.state.Get(), timing.VerifyInterval
+	if slices.ContainsFunc(st.Topology, func(n topology.Node) bool { return n.BannedBy != "" }) {
+		valid = retryInterval
+	}
+	switch {
+	case st.TopologyCIBSaved.Equal(saved) && system.Within(r.host, st.TopologyReadAt, valid):
 		return st.Topology, nil
+	case system.Within(r.host, st.TopologyFailedAt, retryInterval):
+		return st.Topology, errFailedLately
 	}
 	return r.Read(ctx)
 }
@@ -70,6 +86,7 @@ func (r *Reader) Read(ctx context.Context) (topology.Topology, error) {
 		s, err = r.crm.State(ctx)
 	}
 	if err != nil {
+		r.state.Update(func(st *State) { st.TopologyFailedAt = r.host.Now() })
 		return r.Last(), fmt.Errorf("the constraints and attributes of the nodes cannot be read: %w", err)
 	}
 	t := topology.Read(cib, s, r.req.Instance)

@@ -52,5 +52,8 @@ func TestAMonitorReadsAgainAfterAChangeOrAMinute(t *testing.T) {
 	require.ErrorIs(t, err, cluster.Failing)
 	assert.Equal(t, 4, got, "what was read last")
 	cluster.Failing = nil
+	_, err = priorityAfter("6")
+	require.Error(t, err, "a slow CIB does not slow every monitor")
+	h.now = h.now.Add(10 * time.Second)
 	expect("6", 6, "a failed read is repeated")
 }

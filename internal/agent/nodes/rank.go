@@ -3,6 +3,7 @@ package nodes
 import (
 	"context"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/topology"
 )
@@ -20,4 +21,14 @@ func (r *Reader) MayBePrimary(ctx context.Context, self string) bool {
 	}
 	t, _ := r.Read(ctx) // after an error, what was read last
 	return t.Node(self).MayBePrimary()
+}
+
+// ForElection is Recent within a third of the time that is left. It reads anew if a node may not be the primary, since that may be over.
+func (r *Reader) ForElection(ctx context.Context) (topology.Topology, error) {
+	ctx, cancel := timing.Part(ctx, 1.0/3)
+	defer cancel()
+	if len(r.Last().NeverPrimary()) > 0 {
+		return r.Read(ctx)
+	}
+	return r.Recent(ctx)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/topology"
 )
@@ -14,6 +15,8 @@ func (k *Keeper) AnyCandidate(ctx context.Context, scores map[string]int) bool {
 	if !AnyPromotable(scores) {
 		return false
 	}
+	ctx, cancel := timing.Part(ctx, 1.0/3)
+	defer cancel()
 	t, _ := k.nodes.Recent(ctx) // after an error, what was read last
 	scores = maps.Clone(scores)
 	maps.DeleteFunc(scores, func(node string, s int) bool { return s < election.ScorePrimary && !t.Node(node).MayBePrimary() })

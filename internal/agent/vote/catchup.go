@@ -13,20 +13,22 @@ func (v *Voter) catchUpFor(ctx context.Context, q election.Question) (_ election
 	if election.Decide(q).Winner == q.Candidate.Node && !q.Candidate.Unreplayed {
 		return q, nil, nil
 	}
-	t, err := v.nodes.Read(ctx)
-	if err != nil {
-		v.log.Warnf("the election goes by what was read last: %v", err)
+	t, unread := v.nodes.Read(ctx)
+	if unread != nil {
+		v.log.Warnf("the election goes by what was read last: %v", unread)
 	}
 	q.Setup = nodes.Ranked(q.Setup, t)
 	tried, failure := v.catchUp.Before(ctx, q)
-	if !tried {
-		return q, nil, nil
+	if tried {
+		q.Candidate, err = v.catchUp.VoteAfter(ctx, q.Candidate, failure != nil)
 	}
-	me, _, err := v.ballots.OwnVote(ctx, q.Candidate.Node)
-	if err == nil && me.Serial != q.Candidate.Serial {
-		err = errVotesChanged
+	if err != nil || q.CatchUp().Node == "" || election.Decide(q).Winner != "" {
+		return q, failure, err
 	}
-	me.Replays = me.Replays || me.Unreplayed // another node with as much WAL need not wait for that
-	q.Candidate = me
-	return q, failure, err
+	rest := q.WithoutSources()
+	setup, unread := v.Setup(ctx, q.Record, append([]election.Vote{rest.Candidate}, rest.Others...))
+	if rest.Setup.Nodes = setup.Nodes; unread == nil && election.Decide(rest).Winner != "" {
+		return rest, failure, nil
+	}
+	return q, failure, nil
 }

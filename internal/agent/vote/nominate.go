@@ -115,13 +115,16 @@ func (v *Voter) nominateAmong(
 	var described topology.Topology
 	var unread error
 	err = parallel.Beside(
-		func() { described, unread = v.nodes.Recent(ctx) },
+		func() { described, unread = v.nodes.ForElection(ctx) },
 		func() (err error) {
 			votes, err = v.ballots.PresentVotes(ctx, action.Without(vacancy.Members, vacancy.Votes[0].Node))
 			return err
 		})
-	if err = errors.Join(err, unread); err != nil {
+	if err != nil {
 		return result, err
+	}
+	if unread != nil {
+		v.log.Infof("the nomination goes by what was read last: %v", unread)
 	}
 	vacancy.Votes = append(vacancy.Votes, votes...)
 	if vacancy.Setup, err = v.Setup(ctx, vacancy.Record, vacancy.Votes); err != nil {

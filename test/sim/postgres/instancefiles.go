@@ -137,6 +137,8 @@ func (i *instance) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error
 	if s.End, s.Read = d.readFrom(s.Replayed); s.End.LSN == d.checkpoint.begin {
 		s.End.LSN++
 	}
+	r := i.node.startup()
+	s.Unreplayed = r != nil && r.copied != nil && r.copied.end > s.Replayed.LSN
 	return s, nil
 }
 

@@ -131,6 +131,9 @@ func TestUpToTheMiddleOfARecord(t *testing.T) {
 
 	require.NoError(t, fetch(behind, source, until)(t.Context()))
 	assert.Equal(t, until, position(t, behind).End)
+	onDisk, err := behind.DB.WALPositionOnDisk(t.Context())
+	require.NoError(t, err)
+	assert.True(t, onDisk.Unreplayed, "a vote by the files must not pass for replayed")
 }
 
 // The archive has the last segment as it was earlier, and PostgreSQL prefers it to pg_wal's.
