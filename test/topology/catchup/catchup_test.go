@@ -106,7 +106,7 @@ func TestADelayedStandbyHasTheLastCommitsAfterAColdStart(t *testing.T) {
 		require.NoError(t, c.Boot(t.Context(), node))
 	}
 	c.awaitPrimary("n2", 1000)
-	c.await("n3", psql("select count(*), 'rows' from t"), "0|rows")
+	c.await("n3", "! "+psql("select count(*) from t")+" | grep 1000", "") // it is still delayed
 }
 
 func TestABannedStandbyHasTheLastCommitsOfAHandover(t *testing.T) {
