@@ -2,11 +2,12 @@ package syncrep
 
 import "context"
 
-// excluded returns the nodes that the topology keeps out of the list. Only a monitor may ask Pacemaker, since clients wait for the
-// other actions. An outdated answer costs no commit: an election allows for any list of the cluster's nodes.
+// excluded returns the nodes that the topology keeps out of the list. Only a standby's monitor may ask Pacemaker: clients wait for a
+// primary's change of the list, and its monitors read the topology for the scores anyway. An outdated answer costs no commit, because
+// an election allows for any list of the cluster's nodes.
 func (sy *Keeper) excluded(ctx context.Context) []string {
 	t := sy.nodes.Last()
-	if sy.req.Recurring() {
+	if sy.req.Recurring() && !sy.req.RolePromoted() {
 		var err error
 		if t, err = sy.nodes.Recent(ctx); err != nil {
 			sy.log.Infof("the list of synchronous standbys goes by what was last known of the nodes: %v", err)
