@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/pg"
 )
 
 // A permanent slot is on every node without the parameter slots, and goes as far as on the primary. Only the standbys drop it.
