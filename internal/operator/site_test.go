@@ -97,6 +97,9 @@ func TestSiteFollowPlan(t *testing.T) {
 			})
 		}
 	}
+	listing := func(list string) func(*siteFacts) {
+		return func(f *siteFacts) { f.Site.Answer = siteReport(false, 1); f.Site.Report.SynchronousStandbyNames = list }
+	}
 	for says, c := range map[string]struct {
 		address string
 		change  func(*siteFacts)
@@ -105,6 +108,9 @@ func TestSiteFollowPlan(t *testing.T) {
 		"stream from n1: b1":          {"far", outsider(&at), false},
 		"no standby outside":          {"far", outsider(nil), true},
 		"both sites have a primary":   {"far", func(f *siteFacts) { f.Site.Answer = siteReport(false, 1) }, false},
+		"matches n2: a failover":      {"far", listing("ANY 1 (b2, N2)"), true},
+		"matches n1, n2, n3":          {"far", listing("*"), true},
+		"a primary answers at far":    {"far", listing("ANY 1 (b2, b3)"), false},
 		"is not of this cluster":      {"far", func(f *siteFacts) { outsider(&at)(f); f.Site.Err = survey.ErrOtherCluster }, true},
 		"N2 belongs to this cluster":  {"far,N2", outsider(&at), true},
 		".100 belongs to this cluste": {"10.77.0.100", outsider(&at), true},
@@ -119,6 +125,22 @@ func TestSiteFollowPlan(t *testing.T) {
 		plan := planSite(f, siteOptions{address: c.address})
 		assert.Equal(t, c.refused, plan.Refused, says)
 		assert.Contains(t, siteSays(plan), says)
+	}
+}
+
+func TestSiteFollowNamesTheEndOfWALOnlyIfNoNodeMayHaveMore(t *testing.T) {
+	f := lostSite(t, "")
+	after := func(demoted string) *siteView {
+		v := &siteView{sitePlan: sitePlan{From: demoted}}
+		v.note(diagnosis.Of(f.Survey))
+		return v
+	}
+	assert.Equal(t, "0/300", after("").End)
+	f.Others["n3"] = noAnswer(syscall.ECONNREFUSED)
+	assert.Equal(t, "0/300", after("n2").End, "the demoted primary has everything")
+	for _, demoted := range []string{"", "n3"} {
+		assert.Empty(t, after(demoted).End)
+		assert.Contains(t, after(demoted).ToDo, "start PostgreSQL on n3")
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -141,6 +142,7 @@ func (p *sitePlanner) checkSiteToFollow() {
 			"correct the address; or --force, and then replace the data on each node here")
 	case site.IsPrimary():
 		p.pass("other site", fmt.Sprintf("a primary answers at %s, on timeline %s", site.Host, site.Report.End.Timeline))
+		p.checkSiteList()
 		if p.Primary != "" {
 			p.mayLose("both sites have a primary: what only this one has committed stays here until pgsqlms rejoin removes it")
 		}
@@ -148,6 +150,17 @@ func (p *sitePlanner) checkSiteToFollow() {
 		p.add(diagnosis.LevelWarning, "other site", "", siteText(site), "a primary", "")
 	default:
 		p.checkHandover()
+	}
+}
+
+// checkSiteList checks that no node would confirm the other site's commits. An election there would not ask for its vote, or take
+// that of its own node of the same name.
+func (p *sitePlanner) checkSiteList() {
+	list := p.Site.Report.SynchronousStandbyNames
+	rule, _ := election.RuleFor(list, "", p.CIB.NodeNames, nil) // a primary does not run with a list that cannot be parsed
+	if listed := slices.DeleteFunc(rule.Of, func(name string) bool { return !slices.Contains(p.CIB.NodeNames, name) }); len(listed) > 0 {
+		p.failUnlessForced(fmt.Sprintf("its synchronous_standby_names, %s, matches %s: a failover there could lose the commits that this site confirms",
+			list, strings.Join(listed, ", ")), "no node of this cluster", "give the nodes of the two sites different names, and list only that site's own there")
 	}
 }
 

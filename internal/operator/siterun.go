@@ -333,12 +333,19 @@ func notFollowing(d *diagnosis.Diagnosis) (nodes []string) {
 	return nodes
 }
 
-// endOfWAL returns how far the WAL of the nodes goes.
-func endOfWAL(d *diagnosis.Diagnosis) (end wal.LSN) {
+// endOfWAL returns where the WAL of the nodes that answer ends, and the silent nodes that may have more. None has if the primary
+// that was demoted answers.
+func endOfWAL(d *diagnosis.Diagnosis, demoted string) (end wal.LSN, silent []string) {
+	nodes := d.Topology()
 	for _, node := range d.NodeNames() {
 		if report := d.ReportOf(node); report != nil {
 			end = max(end, report.End.LSN)
+		} else if !nodes.Node(node).OnlyVotes {
+			silent = append(silent, node)
 		}
 	}
-	return end
+	if demoted != "" && d.ReportOf(demoted) != nil {
+		return end, nil
+	}
+	return end, silent
 }

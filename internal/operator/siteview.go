@@ -34,10 +34,14 @@ func (v *siteView) note(d *diagnosis.Diagnosis) {
 			v.Diverged = append(v.Diverged, n.Name)
 		}
 	}
-	switch end := endOfWAL(d); {
+	switch end, silent := endOfWAL(d, v.From); {
 	case len(v.Diverged) > 0:
 		v.ToDo = "pgsqlms rejoin, on " + strings.Join(v.Diverged, ", ") + "; it says what would be lost"
-	case d.IsStandbySite() && !d.Site.IsPrimary() && end != 0:
+	case !d.IsStandbySite() || d.Site.IsPrimary():
+	case len(silent) > 0:
+		v.ToDo = "start PostgreSQL on " + strings.Join(silent, ", ") + ", which may have the last commits, and run this command again; " +
+			"pgsqlms site promote at the other site may lose those"
+	case end != 0:
 		v.End = end.String()
 		v.ToDo = "unless the other site is active, run there: pgsqlms site promote --lsn " + shell.Word(v.End)
 	}
