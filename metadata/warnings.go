@@ -50,6 +50,8 @@ var warnings = []Warning{
 		"`slots=true` needs a limit: set `max_slot_wal_keep_size` on that node, then reload. [Replication slots](cookbook.md#replication-slots)"},
 	{[]string{"the replication slots of the cluster's nodes could not be brought up to date"},
 		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. The next monitors try again"},
+	{[]string{"a synchronous standby outside the cluster does not flush each commit, and is disconnected so that it starts anew"},
+		"Barman started its receiver while the list lacked it, and starts it again within a minute. `pg_receivewal` needs `--synchronous`"},
 	{[]string{"the permanent replication slots could not be brought up to date"},
 		"The cause is at the end of the line. `max_replication_slots`: raise it on every node. `already exists`: a logical slot has that name"},
 	{[]string{"the logical slots could not be prepared for a failover"},

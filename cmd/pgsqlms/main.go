@@ -19,6 +19,9 @@ func main() {
 }
 
 func run(args, environ []string, stdout, stderr io.Writer) int {
+	if code, asked := agent.FilterRestore(args, stderr); asked {
+		return code
+	}
 	if operator.IsAlert(args, environ) {
 		args = operator.AlertArguments()
 	}

@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/outsider"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote/hold"
@@ -53,6 +54,12 @@ func processes() []process {
 			lock:    func(a *assembly.Parts) string { return a.Dir.Path(archive.LockSuffix) },
 			timeout: archive.BackfillTimeout,
 			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Archive.Backfill(ctx) },
+		},
+		{
+			name:    background.TryOutsiders,
+			lock:    func(a *assembly.Parts) string { return a.Dir.Path(outsider.LockSuffix) },
+			timeout: outsider.TrialTimeout,
+			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Outsiders.RunTrial(ctx) },
 		},
 		{
 			name: background.FindCause,

@@ -15,6 +15,7 @@ const (
 	FollowNewPrimary Name = "follow-new-primary"
 	AwaitReplay      Name = "await-replay"
 	BackfillArchive  Name = "archive-left-wal"
+	TryOutsiders     Name = "try-outsider-wal"
 	RestartPrimary   Name = "restart-primary"
 	FindCause        Name = past.CauseAction
 	StoreJournal     Name = past.StoreAction

@@ -135,6 +135,8 @@ var examples = map[Code]func(*cluster){
 		f.Resource.Params["settings"] = "ssl=on"
 		f.report("n3", func(r *pg.Report) { r.SettingsRefused = "ssl='on: no certificate'" })
 	},
+	"outsider-is-node":     func(f *cluster) { f.Resource.Params["sync_outsiders"] = "n3" },
+	"outsider-unready":     func(f *cluster) { f.Resource.Params["sync_outsiders"] = "barman_receive_wal" },
 	"next-primary-differs": func(f *cluster) { f.configured("work_mem", "8MB", "4MB", "4MB") },
 	"no-target":            func(f *cluster) { f.Others["n1"] = leads() },
 	"unknown-target":       func(f *cluster) { f.target = "n9" },

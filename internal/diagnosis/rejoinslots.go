@@ -118,7 +118,7 @@ func (j *rejoinChecker) ownSlots() {
 	}
 	kinds := map[rejoin.SlotKind][]string{}
 	for _, slot := range j.DataDirState.Slots {
-		if j.isManagedSlot(slot.Name) {
+		if j.isManagedSlot(slot.Name) || j.isPermanentSlot(slot.Name) {
 			continue
 		}
 		j.LostSlots = append(j.LostSlots, slot.Name)

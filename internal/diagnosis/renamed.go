@@ -1,6 +1,8 @@
 package diagnosis
 
 import (
+	"strings"
+
 	"pgsqlms/internal/election"
 	"pgsqlms/metadata"
 )
@@ -19,7 +21,7 @@ func (d *Diagnosis) unknownRecordNodes() []string {
 	if _, off := d.GuardOff(); err != nil || off || !d.unpromoted() {
 		return nil
 	}
-	return record.UnknownNodes(d.CIB.NodeNames)
+	return record.UnknownNodes(append(d.Outsiders(), d.CIB.NodeNames...))
 }
 
 // recordOfOtherNodes reports such a record. It does not advise deleting it: without the guard, its timeline and the votes
@@ -28,7 +30,7 @@ func (d *Diagnosis) recordOfOtherNodes() []Case {
 	names := d.unknownRecordNodes()
 	return reportIf(len(names) > 0, "the election "+election.AwaitsUnknownNodes(names), "",
 		"start PostgreSQL on all nodes, because what only an absent one holds is lost; then "+setParameter(d.Resource, metadata.SyncGuard, "false")+
-			"; as soon as there is a primary: "+setParameter(d.Resource, metadata.SyncGuard, "true"))
+			"; as soon as there is a primary: "+setParameter(d.Resource, metadata.SyncGuard, "true")+"; or, "+d.declareOutsiders(names))
 }
 
 // electionWaits reports an agent's status that an election waits. It advises starting an awaited node, unless the cluster
@@ -41,5 +43,9 @@ func (d *Diagnosis) electionWaits(v *Node) []Case {
 	if len(d.unknownRecordNodes()) > 0 {
 		return v.statusOf(election.StatusWaits, "the election ", "pgsqlms explain")
 	}
-	return v.statusOf(election.StatusWaits, "the election ", "start PostgreSQL on a node that it waits for, with the data it had; the promotion then goes on by itself")
+	todo := "start PostgreSQL on a node that it waits for, with the data it had"
+	if outsiders := d.Outsiders(); len(outsiders) > 0 {
+		todo += ", or see that restore_command reaches the WAL of " + strings.Join(outsiders, ", ")
+	}
+	return v.statusOf(election.StatusWaits, "the election ", todo+"; the promotion then goes on by itself")
 }

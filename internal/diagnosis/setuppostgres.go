@@ -84,7 +84,7 @@ func (j *checker) applicationNames() {
 		return
 	}
 	for _, row := range primary.Standbys {
-		if row.State == "streaming" && !row.Logical && !slices.Contains(j.nodes(), row.ApplicationName) {
+		if row.State == "streaming" && !row.Logical && !slices.Contains(append(j.nodes(), j.Outsiders()...), row.ApplicationName) {
 			j.warn("standby-outside", check, "", "a standby has the application_name "+strconv.Quote(row.ApplicationName), "a node's name, unless that server is outside the cluster", "correct application_name in primary_conninfo, on that standby")
 		}
 	}
@@ -367,13 +367,13 @@ func (j *checker) synchronousNames(check, text, value string) {
 		j.pass(check, "", "off: a failover may lose the last commits")
 		return
 	}
-	strangers := nonNodeNames(names.Names, j.nodes())
+	strangers := nonNodeNames(names.Names, append(j.nodes(), j.Outsiders()...))
 	const nodesOnly = "nodes of the cluster by name: only these can vote before a promotion"
 	switch {
 	case slices.Contains(names.Names, "*"):
 		j.warn("synchronous-anybody", check, "", text, nodesOnly, todo)
 	case len(strangers) > 0:
-		j.warn("synchronous-stranger", check, "", text+": "+strings.Join(strangers, ", ")+" is no node", nodesOnly, "docs/election.md, What is not")
+		j.warn("synchronous-stranger", check, "", text+": "+strings.Join(strangers, ", ")+" is no node", nodesOnly, j.declareOutsiders(strangers)+"; otherwise take it out of the list")
 	default:
 		j.enoughStandbys(check, text, value, todo)
 	}
@@ -472,6 +472,7 @@ func (j *checker) slots(check, node string, c survey.Checkup) {
 	for _, slot := range c.Slots {
 		switch {
 		case slot.Synced && node != j.Primary:
+		case j.isPermanentSlot(slot.Name) && node != j.Primary: // it follows the primary's
 		case j.isManagedSlot(slot.Name) && !slot.Active && isFine(slot, node == j.Primary, most):
 		case slot.Lost():
 			j.lostSlot(check, node, slot)

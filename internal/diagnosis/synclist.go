@@ -45,7 +45,7 @@ var listConditions = []Condition{
 const badSyncStandbys Code = "sync-standbys"
 
 func (d *Diagnosis) syncStandbysProblem() []Case {
-	text, nodes := d.Resource.Params[metadata.SyncStandbys], d.NodeNames()
+	text, nodes := d.Resource.Params[metadata.SyncStandbys], append(d.NodeNames(), d.Outsiders()...)
 	found, todo := metadata.SyncStandbys+"='"+text+"'", setParameter(d.Resource, metadata.SyncStandbys, "ANY 1 (*)")+", or your own list"
 	spec, err := election.ParseSyncSpec(text)
 	switch strangers := nonNodeNames(spec.Names, nodes); {
@@ -56,9 +56,9 @@ func (d *Diagnosis) syncStandbysProblem() []Case {
 	case err != nil:
 		return invalidSyncStandbys(found+" cannot be read: the list of standbys may stay as it is, also if one is lost", "a list such as ANY 2 (*) or FIRST 1 (n1, n2)", todo)
 	case len(strangers) > 0:
-		return invalidSyncStandbys(found+": "+strings.Join(strangers, ", ")+" is no node", "some of "+strings.Join(nodes, ", "), todo)
+		return invalidSyncStandbys(found+": "+strings.Join(strangers, ", ")+" is no node", "some of "+strings.Join(nodes, ", "), todo+"; or, "+d.declareOutsiders(strangers))
 	}
-	servers := slices.DeleteFunc(nodes, func(node string) bool { return d.KeptOffBy(node) != "" })
+	servers := slices.DeleteFunc(nodes, func(node string) bool { return !slices.Contains(d.Outsiders(), node) && d.KeptOffBy(node) != "" })
 	return reportIf(spec.Need >= len(servers), found+" asks for more standbys than there are", "a number below that of the nodes that run PostgreSQL", todo)
 }
 

@@ -42,8 +42,8 @@ func (r Rule) MayChange(want Rule, unaware []string) bool {
 
 // BlockingNodes returns the nodes that block the promotion of candidate: nodes that have not stored a vote for it and could
 // hold another election by this record without it, or a node that has stored a later record. known is what the nodes
-// publish.
-func (r *Record) BlockingNodes(candidate string, known map[string]Knowledge) (nodes []string) {
+// publish. Those nodes could count the outsiders, too.
+func (r *Record) BlockingNodes(candidate string, known map[string]Knowledge, outsiders ...string) (nodes []string) {
 	for _, node := range slices.Sorted(maps.Keys(known)) {
 		k := known[node]
 		if r.Version().Before(k.Version) {
@@ -53,7 +53,7 @@ func (r *Record) BlockingNodes(candidate string, known map[string]Knowledge) (no
 			nodes = append(nodes, node)
 		}
 	}
-	if slices.ContainsFunc(r.rules(), func(rule Rule) bool { return rule.Need > 0 && rule.settledBy(nodes) }) {
+	if slices.ContainsFunc(r.rules(), func(rule Rule) bool { return rule.Need > 0 && rule.settledBy(union(nodes, outsiders)) }) {
 		return nodes
 	}
 	return nil

@@ -71,6 +71,9 @@ type Outcome struct {
 	// Term is the term that the promotion must begin, or zero to stay in the record's term. Confirm sets it.
 	Term Term
 
+	// Fetch is set if outsiders are needed as voters. Winner may then be promoted only after it has fetched their WAL.
+	Fetch Fetch
+
 	furthest Vote // of the running node with the most WAL of the lineage
 	doubt    doubt
 	line     lineage
@@ -121,7 +124,7 @@ func decide(q Question) Outcome {
 	c.classifyVoters(&o, leader)
 	o.furthest = c.furthest(leader)
 	if c.guarded {
-		c.awaitVotes(&o)
+		c.awaitVotesOrWAL(&o)
 	}
 	if leader == nil {
 		return o
@@ -208,12 +211,12 @@ func (r *Record) synchronous() bool {
 }
 
 // awaitVotes adds the missing votes to o: those needed to tell which timeline is the cluster's, and those that the
-// record's rules require.
-func (c *tally) awaitVotes(o *Outcome) {
+// record's rules require. outsiders count as voters.
+func (c *tally) awaitVotes(o *Outcome, outsiders []string) {
 	for _, node := range c.awaited {
 		o.Awaits = append(o.Awaits, Wait{Primary: node})
 	}
-	counted := slices.DeleteFunc(slices.Clone(o.votes), func(n string) bool { return slices.Contains(o.Doubted, n) })
+	counted := slices.DeleteFunc(slices.Concat(o.votes, outsiders), func(n string) bool { return slices.Contains(o.Doubted, n) })
 	for _, r := range c.q.Record.rules() {
 		if !r.settledBy(counted) {
 			o.Awaits = append(o.Awaits, Wait{Rule: r, Primary: c.absent(r.Primary), Of: r.missing(counted), Short: r.votesShort(counted)})

@@ -33,6 +33,9 @@ type Setup struct {
 	SyncMode SyncMode
 	Nodes    []string // all configured nodes; needed only if NeedsNodes says so
 
+	Outsiders   []string // see outsiders.go
+	Unfetchable bool     // their WAL is not known to be in reach, so they do not count
+
 	// Neither makes a promotion less safe. NeverPrimary are nodes whose votes count, and that cannot win.
 	NeverPrimary []string
 	Priority     map[string]int // of the nodes that have one other than zero
@@ -68,20 +71,22 @@ type doubt struct {
 	nodes    []string // all that may be a primary, or confirm its commits
 	absent   []string // those of nodes that have not voted
 	unbroken []string
+
+	outsiders []string // among nodes, and never absent
 }
 
 func (c *tally) doubt(trusting bool) doubt {
-	d := doubt{record: c.q.Record, syncMode: c.q.Setup.SyncMode}
+	d := doubt{record: c.q.Record, syncMode: c.q.Setup.SyncMode, outsiders: c.q.Setup.Outsiders}
 	for _, v := range c.voters {
 		d.votes = append(d.votes, v.Vote)
 	}
 	if d.syncMode != Fixed {
-		d.nodes = c.q.Setup.Nodes
+		d.nodes = union(c.q.Setup.Nodes, d.outsiders)
 	}
 	for _, rule := range d.record.rules() {
 		d.nodes = union(d.nodes, []string{rule.Primary}, rule.Of)
 	}
-	d.absent, d.unbroken = except(d.nodes, NodesOf(d.votes)...), unbroken(d.votes, trusting)
+	d.absent, d.unbroken = except(d.nodes, union(NodesOf(d.votes), d.outsiders)...), unbroken(d.votes, trusting)
 	return d
 }
 
@@ -103,7 +108,7 @@ func (d doubt) suspects() (found []string) {
 	if d.record.SettledBy(d.unbroken) {
 		return found
 	}
-	couldElect := d.record.SettledBy(d.absent)
+	couldElect := d.record.SettledBy(union(d.absent, d.outsiders))
 	for _, node := range d.absent {
 		promoted := sameName(node, d.record.Node) ||
 			slices.ContainsFunc(d.record.Next, func(a Attempt) bool { return sameName(a.Rule.Primary, node) })

@@ -18,7 +18,9 @@ func (o Outcome) String() string {
 		return "a primary outside the cluster has sent WAL to " + list(o.Outside) + ": only an administrator can have a node promoted"
 	case o.Winner != "":
 		said = append(said, o.winnerText())
-		if o.Settled && !o.Unproved {
+		if o.Fetch.Needed() {
+			said = append(said, o.Fetch.Subject()+" is fetched in place of a vote")
+		} else if o.Settled && !o.Unproved {
 			said = append(said, "every acknowledged commit is there")
 		}
 		said = append(said, o.loss(), o.unknownLoss())

@@ -88,6 +88,7 @@ type StandbySet struct {
 	Listed  []string // the standbys that commits wait for now; none while the primary is alone
 	Streams []string // nodes whose standby streams, and has flushed nearly everything
 	Away    []string // nodes whose standby does not run, according to Pacemaker
+	Beside  []string // outsiders that any list names, also while they confirm nothing
 
 	// Excluded are the nodes for which commits should not wait. If too few others are left, they count as away with Prefer, and
 	// as ordinary standbys without it.
@@ -103,6 +104,15 @@ type StandbySet struct {
 // away. If too few are left, the last list stays and commits wait, unless Prefer lets the primary continue with fewer or
 // alone.
 func (c StandbySet) Rule() Rule {
+	r := c.confirmingRule()
+	if !r.IsAlone() {
+		r.Of = union(r.Of, c.Beside)
+	}
+	return r
+}
+
+// confirmingRule is Rule without Beside.
+func (c StandbySet) confirmingRule() Rule {
 	c.Others = c.Spec.Eligible(c.Others, c.Excluded)
 	if c.Prefer {
 		c.Away, c.Streams = union(c.Away, c.Excluded), except(c.Streams, c.Excluded...)

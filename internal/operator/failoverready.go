@@ -34,7 +34,7 @@ func votesSuffice(d *diagnosis.Diagnosis, voters []string) bool {
 	text := d.CIB.Record(d.Resource.Name)
 	record, err := election.ParseRecord(text)
 	_, unguarded := d.GuardOff()
-	return text == "" || unguarded || err == nil && (!record.Synchronous() || record.SettledBy(voters))
+	return text == "" || unguarded || err == nil && (!record.Synchronous() || record.SettledBy(append(d.Outsiders(), voters...)))
 }
 
 // failoverReadyIfKnown returns failoverReady, and whether that is certain. True is not certain without the promotion scores,

@@ -18,6 +18,7 @@ func nominate(s *survey.Survey) election.Nomination {
 	v := election.Vacancy{Guard: !off, Setup: election.Setup{SyncMode: election.SyncModeOf(survey.Parameters(s.Resource).Sync), Nodes: s.CIB.DatabaseNodes(s.Resource.Name)}}
 	nodes, scored := s.Topology(), false
 	v.Setup.NeverPrimary, v.Setup.Priority = nodes.NeverPrimary(), nodes.Priorities()
+	v.Setup.Outsiders = s.Outsiders()
 	for _, node := range s.State.Nodes {
 		score, found := s.CIB.Score(node.Name, s.Resource.Name)
 		scored = scored || found && (score >= election.ScorePrimary || score >= 0 && nodes.Node(node.Name).MayBePrimary())

@@ -68,6 +68,12 @@ type Standby struct {
 	Replay          *wal.LSN
 }
 
+// LeavesUnflushed reports whether a standby streams, and has written WAL that it has not flushed. pg_receivewal does so until the end of
+// a segment, unless it runs with --synchronous.
+func (s Standby) LeavesUnflushed() bool {
+	return s.State == "streaming" && s.Write != nil && (s.Flush == nil || *s.Flush < *s.Write)
+}
+
 // statusSQL sends three queries in one message. It determines the role once, in the first line, because a primary's functions
 // fail on a standby and vice versa; the branch not taken is not evaluated.
 const statusSQL = `

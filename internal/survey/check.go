@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/systemd"
 )
@@ -44,6 +45,8 @@ type CheckFacts struct {
 	OwnCopy     probe.Result[string]              // the record in this node's own copy of the CIB; queried only with the parameter sync
 	Detection   probe.Result[crm.Detection]       // how long Corosync takes to detect a lost node
 
+	OutsiderWAL map[string]probe.Result[restored.Segment] // by outsider: the segment that it has last confirmed
+
 	HealthSocket probe.Result[HealthSocket]
 	Host         Host
 }
@@ -63,6 +66,8 @@ type ReplicationTest struct {
 // ForCheck concurrently queries what a check needs beyond the survey.
 func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version string) CheckFacts {
 	f := CheckFacts{Survey: s, Version: version}
+	longer, cancelLonger := context.WithTimeout(ctx, outsiderWait)
+	defer cancelLonger()
 	ctx, cancel := context.WithTimeout(ctx, checkWait)
 	defer cancel()
 	var asked sync.WaitGroup
@@ -88,6 +93,7 @@ func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version strin
 	asked.Go(func() { f.Space, f.SpaceErr = s.Instance.Space(ctx) })
 	asked.Go(func() { f.OldData = probe.Of(s.Instance.OldData(ctx)) })
 	asked.Go(func() { f.Units = probe.Of(enabledUnits(ctx, s.Instance)) })
+	asked.Go(func() { f.OutsiderWAL = s.tryOutsiders(longer) })
 	asked.Go(func() { f.Host = askHost(ctx, s.Instance) })
 	conninfo, err := s.conninfo(ctx)
 	var there, here []string

@@ -18,7 +18,7 @@ var agentFloors = [][]string{
 	{"nodes", "delay", "nodestatus", "managed", "configure", "site", "crash/claim"},
 	{"server"},
 	{"score", "judge", "promotion", "restart"},
-	{"cause", "archive", "consumers", "slots"},
+	{"cause", "archive", "consumers", "slots", "outsider"},
 	{"record"},
 	{"storage", "syncrep", "upstream", "crash"},
 	{"diverge", "vote/ballot"},
@@ -34,7 +34,7 @@ var agentFloors = [][]string{
 var belowAgent = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background", "internal/pg/volumes",
-	"internal/pg/logical", "internal/pg/settings", "internal/pg/route", "internal/topology", "internal/pg/walcopy",
+	"internal/pg/logical", "internal/pg/settings", "internal/pg/restored", "internal/pg/route", "internal/topology", "internal/pg/walcopy",
 }
 
 // mayImportInAgent returns what a package of the agent may import, and whether it has a floor.

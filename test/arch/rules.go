@@ -35,12 +35,12 @@ var mayImport = map[string][]string{
 	},
 	"internal/diagnosis": {
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
-		"internal/pg/rejoin", "internal/pg/settings", "internal/systemd", "internal/topology",
+		"internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/systemd", "internal/topology",
 	},
 	"internal/survey": {
 		"internal/parameters", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata", "internal/pattern",
 		"internal/console", "internal/libpq", "internal/pg/conninfo",
-		"internal/pg/rejoin", "internal/pg/settings", "internal/pg/safefile", "internal/pg/volumes", "internal/systemd", "internal/topology",
+		"internal/election", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/pg/safefile", "internal/pg/volumes", "internal/systemd", "internal/topology",
 	},
 
 	"internal/background": {"internal/past", "internal/command", "metadata"},
@@ -60,7 +60,8 @@ var mayImport = map[string][]string{
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords",
 		"internal/command", "internal/pattern", "internal/pg/volumes",
 	},
-	"internal/pg/route": {"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/settings", "internal/wal"},
+	"internal/pg/route":    {"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/settings", "internal/wal"},
+	"internal/pg/restored": {"internal/pg", "internal/pg/safefile", "internal/pg/walfile", "internal/command", "internal/wal"},
 	"internal/pg/settings": {
 		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/command", "internal/console",
 	},

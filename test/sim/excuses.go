@@ -178,6 +178,9 @@ func (c *cluster) excusedByLie(d commit) bool {
 		return c.plan.Setup.Sync == metadata.SyncPrefer && len(c.nodes) == 2 && !d.Synchronous && c.others(old)[0].liedAt != never
 	}
 	return !d.Synchronous || slices.ContainsFunc(d.ConfirmedBy, func(by *machine.Node) bool {
+		if by == nil { // "a standby that it needs is outside the cluster"
+			return true
+		}
 		standby := c.of(by)
 		unwritable := standby.host.RunFull || standby.runWasFull > old.liedAt
 		return standby.liedAt != never || unwritable || standby.wentOnBlind[old.Index] > old.liedAt

@@ -107,6 +107,8 @@ var kinds = []kind{
 	{kind: CorosyncCrash, inject: crashCorosync, share: 0.1, lasts: true, movesPrimary: true},
 	{kind: InterfaceDown, inject: takeInterfaceDown, share: 0.05, lasts: true, movesPrimary: true},
 	{kind: SlowCIB, inject: slowDownCIB, share: 0.12, lasts: true, standing: true},
+	{kind: OutsiderStops, inject: stopOutsider, lasts: true}, // only seeds with an outsider use these two
+	{kind: ArchiveCut, inject: cutArchive, lasts: true},
 	{kind: AbortTransition, inject: abortTransition, share: 0.25},
 	{kind: ManyAborts, inject: abortOften, share: 0.55, lasts: true, standing: true},
 	{kind: FencingSlow, inject: spoilFencing, share: 0.2, lasts: true, standing: true},

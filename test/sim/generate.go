@@ -20,6 +20,9 @@ func NewPlan(seed uint64) Plan {
 	g.chooseKinds()
 	g.plan.Setup.drawRanks(machine.NewRand(seed, "ranks"))
 	g.plan.Setup.Upstreams = randomUpstreams(machine.NewRand(seed, "upstreams"), g.plan.Setup)
+	if g.plan.Setup = g.plan.Setup.withOutsider(machine.NewRand(seed, "outsider")); g.plan.Setup.Outsider {
+		g.others = append(g.others, OutsiderStops, ArchiveCut)
+	}
 	for range 6 + r.IntN(10) {
 		g.addEpisode()
 	}

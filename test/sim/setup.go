@@ -22,6 +22,8 @@ type Setup struct {
 	Upstreams []string `json:",omitempty"`
 	// Archive says that archive_mode is on.
 	Archive bool
+	// Outsider says that a receiver outside the cluster streams, and that sync_outsiders and permanent_slots name it.
+	Outsider bool `json:",omitempty"`
 	// NoQuorumFreeze says that no-quorum-policy is freeze instead of stop: a minority runs on until it is fenced.
 	NoQuorumFreeze bool `json:",omitempty"`
 	// LogicalFailover says that the parameters slots and logical_failover are true, and that a consumer reads a logical slot.
@@ -91,6 +93,7 @@ func (s Setup) parameters() (set [][2]string) {
 	for _, p := range [][2]string{
 		{metadata.Sync, s.Sync}, {metadata.SyncStandbys, s.SyncStandbys}, {metadata.SyncGuard, s.SyncGuard},
 		{metadata.AfterCrash, s.AfterCrash}, {metadata.Repair, s.Repair},
+		{metadata.SyncOutsiders, s.outsider()}, {metadata.PermanentSlots, s.outsider()},
 	} {
 		if p[1] != "" {
 			set = append(set, p)

@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/outsider"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/primary"
 	"pgsqlms/internal/agent/promotion"
@@ -83,6 +84,7 @@ type Parts struct {
 	Judge      *judge.Judge
 	Promoter   *promotion.Promoter
 	Archive    *archive.Keeper
+	Outsiders  *outsider.Fetcher
 	Slots      *slots.Manager
 	Consumers  *consumers.Keeper
 	List       *syncrep.Keeper
@@ -142,6 +144,7 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 	a.Archive = archive.New(
 		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, archivePart), a.Launcher, a.Dir, view, a.Scores,
 	)
+	a.Outsiders = outsider.New(&a.Conf, a.Log, a.DB, a.Host, state.Field(all, outsiderPart), a.Launcher, a.Dir, a.Nodes)
 	a.Slots = slots.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, slotsPart), view, a.Scores)
 	a.Consumers = consumers.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, consumersPart), a.Nodes)
 	a.List = syncrep.New(
@@ -162,7 +165,7 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 	a.CatchUp = catchup.New(a.Req, a.Log, a.DB, a.Host, state.Field(all, catchupPart), a.Server, a.Ballots, a.Receiver)
 	a.Voter = vote.New(
 		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, votePart), a.Journal, &a.Background, a.Dir, a.Peers,
-		a.Status, view, a.Scores, a.Cause, a.Records, a.List, a.Ballots, a.Receiver, a.Nodes, a.CatchUp,
+		a.Status, view, a.Scores, a.Cause, a.Records, a.List, a.Ballots, a.Receiver, a.Nodes, a.CatchUp, a.Outsiders,
 	)
 	a.Crashes = crash.New(
 		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, crashPart), a.Dir, a.Claim, a.Server, a.Scores, a.Records,

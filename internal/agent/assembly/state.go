@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/outsider"
 	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/restart"
@@ -49,6 +50,7 @@ type ActionState struct {
 	SlotsState
 	ConsumersState
 	UpstreamState
+	OutsiderState
 	ConfigureState
 	NodesState
 	DelayState
@@ -72,6 +74,7 @@ type (
 	RestartState    = restart.State
 	ArchiveState    = archive.State
 	SyncrepState    = syncrep.State
+	OutsiderState   = outsider.State
 	SlotsState      = slots.State
 	ConsumersState  = consumers.State
 	UpstreamState   = upstream.State
@@ -90,6 +93,7 @@ func storagePart(m *ActionState) *storage.State       { return &m.StorageState }
 func judgePart(m *ActionState) *judge.State           { return &m.JudgeState }
 func promotionPart(m *ActionState) *promotion.State   { return &m.PromotionState }
 func archivePart(m *ActionState) *archive.State       { return &m.ArchiveState }
+func outsiderPart(m *ActionState) *outsider.State     { return &m.OutsiderState }
 func slotsPart(m *ActionState) *slots.State           { return &m.SlotsState }
 func consumersPart(m *ActionState) *consumers.State   { return &m.ConsumersState }
 func upstreamPart(m *ActionState) *upstream.State     { return &m.UpstreamState }

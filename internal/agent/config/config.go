@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
@@ -114,7 +115,7 @@ func (c *Config) WantedList() string {
 	if c.SyncUnknown() {
 		return parameters.SyncUnknown
 	}
-	return c.SyncStandbys
+	return c.SyncStandbys + strings.Join(c.SyncOutsiders, " ")
 }
 
 // ListUnknown reports whether invalid parameters leave it unknown which synchronous standbys are wanted.

@@ -408,6 +408,12 @@ var (
 		Text: "not promoted: this node voted with WAL up to %s, and has received WAL up to %s since: a primary still sends it",
 		Help: "make sure that the old primary's node is off; Pacemaker tries the promotion again",
 	})
+	OutsiderUnfetched = register(ocf.Reason{
+		Name: "outsider-unfetched", Code: ocf.ErrGeneric,
+		Text: "not promoted: %s cannot be fetched",
+		Help: "repair restore_command or the server behind it, or bring the last primary back; the promotion then goes on by itself; " +
+			"if it is only slow, raise the timeout of promote",
+	})
 	AwaitsVotes = register(ocf.Reason{
 		Name: "awaits-votes", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",

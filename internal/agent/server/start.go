@@ -176,7 +176,11 @@ type Launch struct {
 }
 
 func (s *Server) launch(ctx context.Context) (Launch, error) {
-	postmaster, err := s.db.Launch(ctx)
+	db, err := s.launcher()
+	if err != nil {
+		return Launch{}, err
+	}
+	postmaster, err := db.Launch(ctx)
 	if err != nil {
 		return Launch{}, err
 	}

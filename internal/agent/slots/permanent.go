@@ -93,9 +93,14 @@ func (sl *Manager) permanentOnPrimary(timeline wal.Timeline) task {
 func (sl *Manager) permanentOnStandby(ctx context.Context, ss *session) error {
 	latest, err := sl.readLatest(ctx, attrPermanent, pg.IsSlotName)
 	ss.releaseXmin(ctx, func(string) bool { return false }) // left from this node's time as the primary
-	for _, name := range sl.conf.PermanentSlots {
-		if latest.from[name] == 0 {
+	wanted := sl.conf.PermanentSlots
+	if sl.conf.RemotePrimary != "" { // no node of a standby site publishes positions
+		wanted = nil
+	}
+	for _, name := range wanted {
+		if latest.from[name] == 0 { // the primary may have an older agent, and then nothing would advance the slot
 			sl.state.Update(func(st *State) { st.Permanent.CheckSoon = true })
+			continue
 		}
 		if failed := ss.keepOne(ctx, name, latest.from[name]); failed != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", name, failed))
@@ -104,22 +109,24 @@ func (sl *Manager) permanentOnStandby(ctx context.Context, ss *session) error {
 	if sl.conf.IsWrong(metadata.PermanentSlots) { // a name may be misspelled
 		return err
 	}
-	return errors.Join(err, ss.dropUnnamed(ctx))
+	return errors.Join(err, ss.dropUnwanted(ctx, wanted))
 }
 
-// dropUnnamed drops the copies of slots that have left the parameter, because nothing would advance them.
-func (ss *session) dropUnnamed(ctx context.Context) error {
+// dropUnwanted drops the copies of other slots than those that are wanted, because nothing would advance them.
+func (ss *session) dropUnwanted(ctx context.Context, wanted []string) error {
 	sl := ss.sl
-	for _, name := range action.Without(sl.state.Get().Permanent.Names, sl.conf.PermanentSlots...) {
+	for _, name := range action.Without(sl.state.Get().Permanent.Names, wanted...) {
 		if slot, exists := ss.slots.ByName[name]; slot.Active {
 			continue
 		} else if exists {
-			sl.log.Infof("replication slot %s is dropped: %s no longer names it", name, metadata.PermanentSlots)
+			sl.log.Infof("replication slot %s is dropped: it follows no slot of the primary any more", name)
 			if err := ss.conn.DropSlot(ctx, name); err != nil {
 				return fmt.Errorf("%s: %w", name, err)
 			}
 		}
-		sl.state.Update(func(st *State) { st.Permanent.Names = action.Without(st.Permanent.Names, name) })
+		if !slices.Contains(sl.conf.PermanentSlots, name) {
+			sl.state.Update(func(st *State) { st.Permanent.Names = action.Without(st.Permanent.Names, name) })
+		}
 	}
 	return nil
 }

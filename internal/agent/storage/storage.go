@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/agent/action"
@@ -106,7 +107,7 @@ func (c *Checker) isReplaceable() bool {
 		return false
 	}
 	record, err := election.ParseRecord(c.records.LastSeen().Record)
-	return err != nil || !c.conf.SyncGuard || !record.Synchronous() || record.SettledBy(scores.Ready)
+	return err != nil || !c.conf.SyncGuard || !record.Synchronous() || record.SettledBy(slices.Concat(scores.Ready, c.conf.SyncOutsiders))
 }
 
 // IsStalled reports whether at least two consecutive monitors have found no progress.

@@ -48,6 +48,7 @@ func (sy *Keeper) prepareList(ctx context.Context, status pg.Status, excluded []
 	for _, node := range sy.standbyNodes(s, self) {
 		others = append(others, node.Name)
 	}
+	others = sy.withOutsiders(self, others)
 	want := sy.conf.SyncSpec.Rule(self, sy.conf.SyncSpec.Eligible(others, excluded))
 	have, err := election.RuleFor(status.SynchronousStandbyNames, self, nil, nil)
 	if !sy.conf.ListUnknown() && len(want.Of) > 0 && (err != nil || !have.Same(want)) {
@@ -61,7 +62,7 @@ func (sy *Keeper) prepareList(ctx context.Context, status pg.Status, excluded []
 // PrepareForPromotion makes sure that a new primary does not begin alone; its first monitor decides whether it may be. If the setting
 // cannot be changed, only a primary that was alone before may stay so.
 func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
-	others := action.Without(sy.req.Notify.Available, rule.Primary)
+	others := sy.withOutsiders(rule.Primary, action.Without(sy.req.Notify.Available, rule.Primary))
 	if !sy.records.KeepsList() || !rule.IsAlone() || len(others) == 0 {
 		return nil
 	}

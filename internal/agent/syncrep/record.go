@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
@@ -82,7 +83,7 @@ func (sy *Keeper) staysAsynchronous(ctx context.Context, status pg.Status, recor
 	if status.SynchronousStandbyNames != "" || record.Synchronous() {
 		return false
 	}
-	known, err := sy.allSupportSync(ctx, caughtUp(status))
+	known, err := sy.allSupportSync(ctx, action.Without(caughtUp(status), sy.conf.SyncOutsiders...))
 	return err != nil || !known
 }
 

@@ -18,6 +18,8 @@ type State struct {
 	ListInputs       string               `json:"listSeen,omitempty"`
 	ListStoppedSince map[string]time.Time `json:"listStopped,omitempty"`
 
+	ListOutsiders map[string]Outsider `json:"listOutsiders,omitempty"` // on a primary, by name
+
 	// ListChanging means that an action began to change the setting, and may have been interrupted.
 	ListChanging bool `json:"listChanging,omitempty"`
 

@@ -19,7 +19,7 @@ func (sy *Keeper) wantedRule(
 	ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string,
 ) (election.Rule, error) {
 	st := sy.state.Get()
-	ready, excluded := caughtUp(status), sy.excluded(ctx)
+	ready, excluded := sy.confirming(status), sy.excluded(ctx)
 	seen := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") + sy.conf.SyncStandbys + strings.Join(excluded, " ")
 	listed, pause := have.Listed(), changedInterval
 	specified := sy.conf.SyncSpec.Rule(self, action.Without(ready, excluded...)).Of
@@ -38,6 +38,7 @@ func (sy *Keeper) wantedRule(
 	if err != nil || !known {
 		return have, err
 	}
+	sy.addOutsiders(ctx, &c, status, ready)
 	c.IsAlone, c.Excluded = have.IsAlone() && record.Alone(), excluded
 	want := c.Rule()
 	if !have.Same(want) { // if this action is interrupted, the next one must not revert the record

@@ -24,6 +24,7 @@ type Postgres interface {
 	ApplySettings(ctx context.Context, wanted settings.List, beforeStart bool) (settings.Change, error)
 
 	Connect(ctx context.Context) (Conn, error)
+	OpenRestorer(ctx context.Context) (Restorer, error)
 	WithSetting(name, value string) Postgres
 	WALSenders(ctx context.Context) ([]pg.WALSender, error)
 	Checkup(ctx context.Context) (pg.Checkup, error)

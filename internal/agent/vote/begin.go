@@ -78,7 +78,7 @@ func (v *Voter) checkConsent(
 			known[other.Node] = *other.Knowledge
 		}
 	}
-	if nodes := record.BlockingNodes(self, known); len(nodes) > 0 {
+	if nodes := record.BlockingNodes(self, known, v.conf.SyncOutsiders...); len(nodes) > 0 {
 		return reason.VoteNotStored.Because(v.scores.Suspend(ctx, self), strings.Join(nodes, ", "))
 	}
 	return nil

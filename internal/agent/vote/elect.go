@@ -37,7 +37,7 @@ func (v *Voter) elect(
 	switch {
 	case o.Winner == me.Node:
 		lost := election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
-		return approval{me: me, votes: q.Others, term: o.Term, lost: lost}, nil
+		return approval{me: me, votes: q.Others, term: o.Term, lost: lost, fetch: o.Fetch}, nil
 	case o.Winner != "":
 		err := v.scores.Concede(ctx, o.Winner, me.Node)
 		if o.AlreadyPrimary {
@@ -75,8 +75,9 @@ func (v *Voter) question(
 // nodes.
 func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []election.Vote) (election.Setup, error) {
 	s := election.Setup{SyncMode: election.SyncModeOf(v.conf.Sync)}
-	if s.SyncMode == election.Fixed || !v.conf.SyncGuard || !record.NeedsNodes(votes) {
-		return s, nil
+	var err error
+	if s.Outsiders, err = v.outsiders.Declared(ctx); err != nil || s.SyncMode == election.Fixed || !v.conf.SyncGuard || !record.NeedsNodes(votes) {
+		return s, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()

@@ -131,6 +131,7 @@ func (v *Voter) nominateAmong(
 		return result, err
 	}
 	vacancy.Setup = nodes.Ranked(vacancy.Setup, score.HealthyRanks(described, scores))
+	vacancy.Setup.Unfetchable = !v.outsiders.Fetchable()
 	n := election.Nominate(vacancy)
 	if n.Node == "" && len(n.Awaits) > 0 {
 		vacancy.Votes = v.withStoppedPrimary(ctx, vacancy)
@@ -140,8 +141,8 @@ func (v *Voter) nominateAmong(
 		n, err = v.ballots.NominateWithOfflineVotes(ctx, vacancy, n)
 	}
 	if n.Node == "" {
-		err = errors.Join(err, v.list.OutrankLostPrimary(ctx, vacancy))
-		return Nomination{Waiting: waitingNotice(ctx, v.crm, vacancy, n)}, err
+		notice, untried := v.outsiders.Try(ctx, vacancy.Votes, n.Outcome, waitingNotice(ctx, v.crm, vacancy, n))
+		return Nomination{Waiting: notice}, errors.Join(err, untried, v.list.OutrankLostPrimary(ctx, vacancy))
 	}
 	return v.giveFirstScore(ctx, vacancy, n, scores)
 }
@@ -184,7 +185,7 @@ func (v *Voter) withStoppedPrimary(ctx context.Context, vacancy election.Vacancy
 // names them, since no vote can make up for those. It reads the CIB only if the record has nodes that are not members.
 func waitingNotice(ctx context.Context, cluster Cluster, vacancy election.Vacancy, n election.Nomination) nodestatus.Notice {
 	usual := nodestatus.Notice{Subject: n.Subject(), Text: n.Reason}
-	if len(n.Outcome.Awaits) == 0 || len(vacancy.Record.UnknownNodes(vacancy.Members)) == 0 {
+	if len(n.Outcome.Awaits) == 0 || len(vacancy.Record.UnknownNodes(slices.Concat(vacancy.Members, vacancy.Setup.Outsiders))) == 0 {
 		return usual
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
@@ -193,7 +194,7 @@ func waitingNotice(ctx context.Context, cluster Cluster, vacancy election.Vacanc
 	if err != nil {
 		return usual
 	}
-	names := vacancy.Record.UnknownNodes(cib.NodeNames)
+	names := vacancy.Record.UnknownNodes(slices.Concat(cib.NodeNames, vacancy.Setup.Outsiders))
 	if len(names) == 0 {
 		return usual
 	}

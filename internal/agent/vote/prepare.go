@@ -49,7 +49,7 @@ func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 	if err != nil {
 		return reason.OwnPositionUnknown.Because(errors.Join(err, v.scores.Suspend(ctx, self)))
 	}
-	a, err := v.decide(ctx, me, record, t, e)
+	a, err := v.decideAndFetch(ctx, me, record, t, e)
 	if err != nil {
 		return err
 	}
@@ -147,4 +147,5 @@ type approval struct {
 	votes []election.Vote // those of the other nodes
 	term  election.Term   // that the promotion begins; zero if it begins none
 	lost  election.Loss   // what the election says that this node lacks
+	fetch election.Fetch  // what this node must fetch first
 }

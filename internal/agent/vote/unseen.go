@@ -29,7 +29,7 @@ func (v *Voter) allowForUnseen(
 		if informed && !rival {
 			return 0, last
 		}
-		if nodes := v.databaseNodes(ctx); rival || r.SettledBy(action.Without(nodes, voters...)) {
+		if nodes := v.databaseNodes(ctx); rival || r.SettledBy(append(action.Without(nodes, voters...), v.conf.SyncOutsiders...)) {
 			last = election.SkipToOwnTimeline(last, me.Node, nodes)
 		}
 		return 0, last

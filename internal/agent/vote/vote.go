@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/outsider"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/score"
@@ -43,6 +44,7 @@ type Voter struct {
 	list       *syncrep.Keeper
 	ballots    *ballot.Box
 	receiver   *hold.Holder
+	outsiders  *outsider.Fetcher
 	nodes      *nodes.Reader
 	catchUp    *catchup.Runner
 
@@ -55,11 +57,12 @@ func New(
 	state state.Section[State], journal *journal.Journal, background *sync.WaitGroup, dir *state.Dir, peers *peers.View,
 	status *nodestatus.Reporter, server *server.View, scores *score.Keeper, cause *cause.Finder, records *record.Keeper,
 	list *syncrep.Keeper, ballots *ballot.Box, receiver *hold.Holder, nodes *nodes.Reader, catchUp *catchup.Runner,
+	outsiders *outsider.Fetcher,
 ) *Voter {
 	return &Voter{
 		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, journal: journal,
 		background: background, dir: dir, peers: peers, status: status, server: server, scores: scores, cause: cause,
-		records: records, list: list, ballots: ballots, receiver: receiver, nodes: nodes, catchUp: catchUp,
+		records: records, list: list, ballots: ballots, receiver: receiver, nodes: nodes, catchUp: catchUp, outsiders: outsiders,
 	}
 }
 

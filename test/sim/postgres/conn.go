@@ -200,12 +200,12 @@ func (c *conn) Status(ctx context.Context) (pg.Status, error) {
 // standbys returns pg_stat_replication.
 func (s *server) standbys() (rows []pg.Standby) {
 	synchronous := s.synchronousSenders()
-	for _, w := range s.senders {
+	for _, w := range s.allSenders() {
 		row := pg.Standby{
 			ApplicationName: w.name(), State: string(w.state), SyncState: "potential",
 			Sent: orNull(w.sent), Write: orNull(w.written), Flush: orNull(w.flushed), Replay: orNull(w.replayed),
 		}
-		switch counts := slices.Contains(synchronous, w); {
+		switch counts := slices.ContainsFunc(synchronous, func(other *sender) bool { return other.pid == w.pid }); {
 		case w.priority() == 0 || w.flushed == 0:
 			row.SyncState = "async"
 		case counts && s.list.quorum:

@@ -4,7 +4,7 @@
 // runs a server: the shared memory and the processes that are replaced after the crash of a backend. The files named instance*.go
 // and conn.go answer the agent as package pg does; the others are PostgreSQL. Comments name the upstream functions.
 //
-// Not modelled: torn records, restore_command, recovery conflicts, the copying of logical slots, and wrong installations. A node's WAL is one
+// Not modelled: torn records, PostgreSQL's own restore_command, recovery conflicts, the copying of logical slots, and wrong installations. A node's WAL is one
 // sequence of records, not a set of files, and a damaged page is noticed only by those who read the WAL from the last checkpoint.
 package postgres
 
@@ -25,6 +25,8 @@ type Config struct {
 	SynchronousStandbyNames func(*machine.Node) string
 	// VIP returns the node that another one reaches at the virtual IP, or nil. Without it primary_conninfo lists all other nodes.
 	VIP func(from *machine.Node) *machine.Node
+
+	Outsider bool // a receiver outside the cluster streams, too
 
 	Archive              bool // archive_mode is on
 	ArchiveRefusesCopies bool // archive_command fails for a file that the archive has
@@ -60,6 +62,7 @@ type Cluster struct {
 	nodes       []*node
 	archive     map[string]bool
 	archiveDown bool
+	outsider    *outsider // nil without one
 }
 
 // node is PostgreSQL on one machine.
@@ -89,6 +92,9 @@ func New(w *machine.World, config Config) *Cluster {
 		n := &node{Node: m, cluster: c, random: w.Rand("postgres " + m.Name), hosts: c.hostsFor(m), replayRate: defaultReplayRate}
 		n.data = newDataDir(first, m.Index > 0, n.initialSettings())
 		c.nodes = append(c.nodes, n)
+	}
+	if config.Outsider {
+		c.outsider = newOutsider(c)
 	}
 	w.Watch(func(change machine.Change) {
 		if change.Kind == machine.PoweredOff {

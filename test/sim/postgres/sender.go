@@ -64,7 +64,12 @@ func (w *sender) greeting() greeting {
 	return greeting{sender: w, standby: s.inRecovery(), timeline: s.timeline, histories: maps.Clone(s.data.histories)}
 }
 
-func (w *sender) name() string { return w.receiver.node.Name }
+func (w *sender) name() string {
+	if w.receiver == nil {
+		return OutsiderName
+	}
+	return w.receiver.node.Name
+}
 
 func (w *sender) priority() int {
 	if w.cascading || w.state == senderStartup {

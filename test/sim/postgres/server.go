@@ -139,6 +139,7 @@ func (s *server) sendable() wal.LSN {
 }
 
 func (s *server) wakeSenders() {
+	s.node.cluster.outsider.wake(s)
 	for _, w := range s.senders {
 		w.sendWAL()
 	}

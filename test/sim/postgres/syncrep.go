@@ -16,7 +16,7 @@ type Commit struct {
 	Position     wal.Position // of the end of its record
 	Acknowledged bool
 	Synchronous  bool            // it was acknowledged because standbys had confirmed it
-	ConfirmedBy  []*machine.Node // those standbys
+	ConfirmedBy  []*machine.Node // those standbys; nil for the outsider
 
 	record *record
 	done   func(*Commit)
@@ -107,7 +107,7 @@ func (s *server) updateStandbysDefined() {
 // synchronousSenders returns those whose confirmations count (SyncRepGetCandidateStandbys).
 func (s *server) synchronousSenders() []*sender {
 	found := make([]*sender, 0, len(s.senders))
-	for _, w := range s.senders {
+	for _, w := range s.allSenders() {
 		if w.priority() > 0 && w.state == senderStreaming && w.flushed != 0 {
 			found = append(found, w)
 		}
@@ -131,7 +131,11 @@ func (s *server) confirm() {
 	}
 	s.confirmed, s.confirmedBy = senders[s.list.need-1].flushed, nil
 	for _, w := range senders[:s.list.need] {
-		s.confirmedBy = append(s.confirmedBy, w.receiver.node.Node)
+		var by *machine.Node
+		if w.receiver != nil {
+			by = w.receiver.node.Node
+		}
+		s.confirmedBy = append(s.confirmedBy, by)
 	}
 	s.releaseCommits()
 }

@@ -1,0 +1,97 @@
+package outsider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg/restored"
+	"pgsqlms/internal/wal"
+)
+
+const size = 1000
+
+// archive has WAL of timeline 1 by the ends of its segments. fault may replace the answer to the nth request for a segment, from 1 on.
+type archive struct {
+	ends    []wal.LSN
+	history wal.Timeline
+	fault   func(a *archive, n int) error
+	asked   int
+}
+
+func (*archive) SegmentSize() uint64 { return size }
+
+func (a *archive) Segment(_ context.Context, start wal.Position, _ bool) (restored.Segment, error) {
+	if a.asked++; a.fault != nil {
+		if err := a.fault(a, a.asked); err != nil {
+			return restored.Segment{}, err
+		}
+	}
+	for _, end := range a.ends {
+		if start.Timeline == 1 && end > start.LSN && end <= start.LSN+size {
+			return restored.Segment{Name: fmt.Sprint(uint64(start.LSN)), End: end, Complete: end%size == 0}, nil
+		}
+	}
+	return restored.Segment{}, restored.ErrAbsent
+}
+
+func (a *archive) History(_ context.Context, t wal.Timeline, _ bool) (wal.History, error) {
+	if t != a.history {
+		return wal.History{}, restored.ErrAbsent
+	}
+	return wal.History{Timeline: 1}.After(t, 5800), nil
+}
+
+func failing(from, to int, err error) func(*archive, int) error {
+	return func(_ *archive, n int) error {
+		if n >= from && n <= to {
+			return err
+		}
+		return nil
+	}
+}
+
+// This node's WAL ends at 5500.
+func TestScan(t *testing.T) {
+	ahead := []wal.LSN{6000, 7000, 7300}
+	grows := func(a *archive, n int) error { a.ends[0] += wal.LSN(n); return nil }
+	for name, c := range map[string]struct {
+		archive    archive
+		lineage    wal.Timeline
+		unrecorded []wal.Timeline
+		end        wal.LSN
+		refusal    string
+	}{
+		"ahead":                      {archive: archive{ends: ahead}, end: 7300},
+		"ends with a segment":        {archive: archive{ends: []wal.LSN{6000}}, end: 6000},
+		"behind in the segment":      {archive: archive{ends: []wal.LSN{5100}}, end: 5100},
+		"some segments behind":       {archive: archive{ends: []wal.LSN{2000, 2100}}},
+		"out of reach":               {refusal: "neither the segment"},
+		"lost after the first file":  {archive: archive{ends: ahead, fault: failing(2, 99, restored.ErrAbsent)}, refusal: "a moment ago"},
+		"out of reach for a moment":  {archive: archive{ends: ahead, fault: failing(2, 3, restored.ErrAbsent)}, refusal: "expected nothing after"},
+		"another exit code":          {archive: archive{ends: []wal.LSN{5600}, fault: failing(2, 2, errors.New("code 2"))}, refusal: "code 2"},
+		"a stale partial segment":    {archive: archive{ends: []wal.LSN{5600, 6200}}, refusal: "WAL is missing"},
+		"still receives":             {archive: archive{ends: []wal.LSN{5600}, fault: grows}, refusal: "still sends"},
+		"on an unrecorded timeline":  {archive: archive{ends: ahead, history: 3}, unrecorded: []wal.Timeline{2, 3}, refusal: "00000003.history"},
+		"lacks the record's history": {archive: archive{ends: ahead}, lineage: 2, refusal: "00000002.history"},
+		"lacks the record's WAL":     {archive: archive{ends: ahead, history: 2}, lineage: 2, refusal: "no WAL of timeline 2"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			job := election.Fetch{Lineage: wal.History{Timeline: 1}, Unrecorded: c.unrecorded}
+			if c.lineage != 0 {
+				job.Lineage = job.Lineage.After(c.lineage, 5800)
+			}
+			s := scan{archive: &c.archive, job: job, own: wal.Position{Timeline: 1, LSN: 5500}, keep: true}
+			if err := s.run(t.Context()); c.refusal != "" {
+				require.ErrorContains(t, err, c.refusal)
+			} else {
+				require.NoError(t, err)
+				require.Equal(t, c.end, s.end)
+			}
+		})
+	}
+}

@@ -1,0 +1,107 @@
+package outsider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/nodes"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/background"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/wal"
+)
+
+// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
+type Postgres interface {
+	OpenRestorer(ctx context.Context) (system.Restorer, error)
+	SkipTimeline(ctx context.Context, t wal.Timeline) error
+}
+
+// Host is what this package needs of the host, out of system.Host.
+type Host interface {
+	Now() time.Time
+	TryLock(path string) (system.Lock, error)
+}
+
+// Fetcher reaches the outsiders' WAL for this node.
+type Fetcher struct {
+	conf     *config.Config
+	log      *ocf.Logger
+	db       Postgres
+	host     Host
+	state    state.Section[State]
+	launcher *background.Launcher
+	dir      *state.Dir
+	nodes    *nodes.Reader
+}
+
+// New returns the Fetcher of one action.
+func New(
+	conf *config.Config, log *ocf.Logger, db Postgres, host Host, state state.Section[State], launcher *background.Launcher,
+	dir *state.Dir, nodes *nodes.Reader,
+) *Fetcher {
+	return &Fetcher{conf: conf, log: log, db: db, host: host, state: state, launcher: launcher, dir: dir, nodes: nodes}
+}
+
+// Declared returns the parameter sync_outsiders without the names of nodes, whose votes nothing stands in for.
+func (f *Fetcher) Declared(ctx context.Context) ([]string, error) {
+	if len(f.conf.SyncOutsiders) == 0 || !f.conf.SyncGuard {
+		return nil, nil
+	}
+	t, err := f.nodes.Recent(ctx)
+	if len(t) == 0 {
+		return nil, err
+	}
+	var names []string
+	for _, n := range t {
+		names = append(names, n.Name)
+	}
+	return election.OutsidersOf(f.conf.SyncOutsiders, names), nil
+}
+
+// fetchShare is the share of a promotion's remaining time in which the outsiders' WAL is fetched.
+const fetchShare = 0.5
+
+// Fetch adds to pg_wal all that the outsiders have beyond this node's vote. replay has that replayed, and returns the new vote, which
+// Fetch checks and returns. What was fetched before an error stays.
+func (f *Fetcher) Fetch(ctx context.Context, job election.Fetch, before election.Vote, replay func() (election.Vote, error)) (election.Vote, error) {
+	ctx, cancel := timing.Part(ctx, fetchShare)
+	defer cancel()
+	for t := before.Position.Timeline + 1; t < job.Lineage.Timeline; t++ { // PostgreSQL finds no timeline beyond a gap in the numbers
+		if job.Lineage.IsAncestor(t) {
+			continue
+		}
+		if err := f.db.SkipTimeline(ctx, t); err != nil {
+			return before, err
+		}
+	}
+	end, err := f.scan(ctx, &scan{job: job, own: before.Position, keep: true})
+	if err != nil {
+		return before, err
+	}
+	after, err := replay()
+	switch {
+	case err != nil:
+		return before, err
+	case after.Serial != before.Serial:
+		return before, errors.New("the cluster's record has changed meanwhile")
+	case after.Position.LSN < end:
+		return before, fmt.Errorf("found the end of this node's WAL at %s, expected %s", after.Position.LSN, end)
+	}
+	f.log.Infof("this node holds all of %s: up to %s", job.Subject(), action.FormatPosition(after.Position))
+	return after, nil
+}
+
+func (f *Fetcher) scan(ctx context.Context, s *scan) (end wal.LSN, err error) {
+	if s.archive, err = f.db.OpenRestorer(ctx); err == nil {
+		err = s.run(ctx)
+	}
+	return s.end, err
+}

@@ -1,0 +1,104 @@
+package outsider
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/background"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/wal"
+)
+
+const (
+	// LockSuffix ends the name of the file that a trial locks.
+	LockSuffix = ".outsider"
+
+	// TrialTimeout bounds a trial.
+	TrialTimeout = 2 * time.Minute
+
+	// besideVotersTimeout bounds it if other standbys vote, too. They take their votes back after 10 s without a promotion.
+	besideVotersTimeout = 7 * time.Second
+
+	// trialPause is the least time between two trials.
+	trialPause = 5 * time.Second
+
+	// trialValidity is how long a successful trial counts. It exceeds any usual interval of a monitor.
+	trialValidity = 3 * time.Minute
+)
+
+// State is this package's part of the state file. It decides only whether a promotion is attempted.
+type State struct {
+	Trial       Trial       `json:"outsiderTrial,omitzero"`
+	TrialResult TrialResult `json:"outsiderTried,omitzero"`
+}
+
+// Trial is what the next trial is to try.
+type Trial struct {
+	Job election.Fetch `json:"job"`
+	Own wal.Position   `json:"own"`
+
+	BesideVoters bool `json:"besideVoters,omitempty"`
+}
+
+// TrialResult is what the last trial has found.
+type TrialResult struct {
+	At      time.Time `json:"at"`
+	From    wal.LSN   `json:"from"` // the end of this node's WAL then
+	Failure string    `json:"failure,omitempty"`
+}
+
+// Fetchable reports whether a recent trial has succeeded.
+func (f *Fetcher) Fetchable() bool {
+	last := f.state.Get().TrialResult
+	return last.Failure == "" && system.Within(f.host, last.At, trialValidity)
+}
+
+// Try has the leader of a waiting election start a trial, if one is due. It returns the notice to show: why the last one has failed, or
+// else the usual one. The first of votes is this node's.
+func (f *Fetcher) Try(ctx context.Context, votes []election.Vote, o election.Outcome, usual nodestatus.Notice) (_ nodestatus.Notice, err error) {
+	me, holds := votes[0], slices.ContainsFunc(votes[1:], func(v election.Vote) bool { return !v.Witness && !v.Replays })
+	if !o.Fetch.Needed() || o.Leader != me.Node || f.Fetchable() {
+		return usual, nil
+	}
+	last := f.state.Get().TrialResult
+	if !system.Within(f.host, last.At, trialPause) {
+		f.state.Update(func(s *State) { s.Trial = Trial{o.Fetch, me.Position, holds} })
+		err = f.launcher.Start(ctx, background.TryOutsiders)
+	}
+	if last.Failure == "" {
+		return usual, err
+	}
+	return nodestatus.Notice{Text: o.Unfetched(last.Failure)}, err
+}
+
+// RunTrial is the body of the background process. A long backlog is left to PostgreSQL's own restore_command as long as that makes
+// progress, because a promotion has little time.
+func (f *Fetcher) RunTrial(ctx context.Context) (ocf.ExitCode, error) {
+	lock, err := f.host.TryLock(f.dir.Path(LockSuffix))
+	if err != nil {
+		return ocf.Success, nil //nolint:nilerr // another trial is running
+	}
+	defer lock.Close()
+	before := f.state.Get()
+	if !before.Trial.Job.Needed() { // the state was reset meanwhile
+		return ocf.Success, nil
+	}
+	result := TrialResult{From: before.Trial.Own.LSN}
+	began := time.Now()
+	_, err = f.scan(ctx, &scan{job: before.Trial.Job, own: before.Trial.Own})
+	if err == nil && before.Trial.BesideVoters && time.Since(began) > besideVotersTimeout {
+		err = fmt.Errorf("restore_command is too slow, expected all calls within %s: the other standbys' votes stand no longer", besideVotersTimeout)
+	}
+	if stalled := errors.Is(err, errFarAhead) && before.TrialResult.From == result.From; err != nil && !stalled {
+		result.Failure = err.Error()
+	}
+	result.At = f.host.Now()
+	f.state.Save(func(s *State) { s.TrialResult = result })
+	return ocf.Success, nil
+}

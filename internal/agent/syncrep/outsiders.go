@@ -1,0 +1,111 @@
+package syncrep
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+)
+
+// Pacemaker knows nothing of an outsider (the parameter sync_outsiders), so its connection decides whether commits wait for it.
+// Barman makes its receiver flush each commit only if it finds its name in the list when it starts that receiver. So an outsider
+// is listed beside other standbys even while it confirms nothing.
+
+const (
+	// outsiderWait is how long an outsider stays in the list without a connection. Barman's cron job starts the receiver every minute.
+	outsiderWait = 3 * time.Minute
+
+	// unflushedWait is how long a listed outsider may leave WAL unflushed before it is disconnected, and reconnectPause is the time
+	// before that is done again.
+	unflushedWait  = 20 * time.Second
+	reconnectPause = 10 * time.Minute
+)
+
+// Outsider is what the primary has seen of one. The times are zero while all is well.
+type Outsider struct {
+	UnreadySince   time.Time `json:"unready,omitzero"`
+	AbsentSince    time.Time `json:"absent,omitzero"`
+	UnflushedSince time.Time `json:"unflushed,omitzero"` // while it was listed
+	DisconnectedAt time.Time `json:"disconnected,omitzero"`
+}
+
+// withOutsiders returns the other nodes, and the outsiders that sync_standbys names.
+func (sy *Keeper) withOutsiders(self string, nodes []string) []string {
+	return sy.conf.SyncSpec.WithOutsiders(nodes, election.OutsidersOf(sy.conf.SyncOutsiders, []string{self}))
+}
+
+// confirming returns the standbys that are ready to confirm commits.
+func (sy *Keeper) confirming(status pg.Status) []string {
+	return slices.DeleteFunc(caughtUp(status), func(name string) bool {
+		row, _ := rowOf(status, name)
+		return row.LeavesUnflushed() && slices.ContainsFunc(sy.conf.SyncOutsiders, isName(name))
+	})
+}
+
+func isName(name string) func(string) bool {
+	return func(other string) bool { return strings.EqualFold(name, other) }
+}
+
+func rowOf(status pg.Status, name string) (row pg.Standby, connected bool) {
+	for _, row := range status.Standbys {
+		if strings.EqualFold(row.ApplicationName, name) && row.State != "backup" {
+			return row, true
+		}
+	}
+	return row, false
+}
+
+// addOutsiders adds the outsiders to what is known of the nodes.
+func (sy *Keeper) addOutsiders(ctx context.Context, c *election.StandbySet, status pg.Status, ready []string) {
+	var seen map[string]Outsider
+	for _, name := range sy.withOutsiders(c.Primary, c.Others)[len(c.Others):] {
+		row, connected := rowOf(status, name)
+		confirms, o := slices.ContainsFunc(ready, isName(name)), sy.state.Get().ListOutsiders[name]
+		o.UnreadySince, o.AbsentSince = sy.since(o.UnreadySince, !confirms), sy.since(o.AbsentSince, !connected)
+		o.UnflushedSince = sy.since(o.UnflushedSince, row.LeavesUnflushed() && slices.ContainsFunc(c.Listed, isName(name)))
+		c.Others = append(c.Others, name)
+		if confirms {
+			c.Streams = append(c.Streams, name)
+		} else if !system.Within(sy.host, o.UnreadySince, stoppedWait) {
+			c.Away = append(c.Away, name)
+		}
+		if connected || system.Within(sy.host, o.AbsentSince, outsiderWait) {
+			c.Beside = append(c.Beside, name)
+		}
+		if seen == nil {
+			seen = map[string]Outsider{}
+		}
+		seen[name] = sy.reconnectIfUnflushed(ctx, name, o)
+	}
+	sy.state.Update(func(st *State) { st.ListOutsiders = seen })
+}
+
+// since returns when a condition began, or zero if it does not hold. before is the last result.
+func (sy *Keeper) since(before time.Time, holds bool) time.Time {
+	switch {
+	case !holds:
+		return time.Time{}
+	case before.IsZero():
+		return sy.host.Now()
+	}
+	return before
+}
+
+// reconnectIfUnflushed ends the connection of an outsider that was started while the list lacked it, so that it is started anew.
+func (sy *Keeper) reconnectIfUnflushed(ctx context.Context, name string, o Outsider) Outsider {
+	if o.UnflushedSince.IsZero() || system.Within(sy.host, o.UnflushedSince, unflushedWait) || system.Within(sy.host, o.DisconnectedAt, reconnectPause) {
+		return o
+	}
+	sy.log.Warnf("a synchronous standby outside the cluster does not flush each commit, and is disconnected so that it starts anew: %s", name)
+	for _, sender := range sy.server.WALSendersTo(ctx, []string{name}) {
+		if err := sy.db.EndSender(pg.Worker{PID: sender.PID}); err != nil {
+			sy.log.Infof("the walsender of %s is left: %v", name, err)
+		}
+	}
+	o.DisconnectedAt = sy.host.Now()
+	return o
+}

@@ -1,0 +1,36 @@
+package vote
+
+import (
+	"context"
+	"errors"
+
+	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/vote/catchup"
+	"pgsqlms/internal/election"
+)
+
+// decideAndFetch is decide, for a candidate that may have to fetch the WAL of outsiders. It is then elected once more, with its
+// vote after that.
+func (v *Voter) decideAndFetch(
+	ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence,
+) (approval, error) {
+	first, err := v.decide(ctx, me, record, t, e)
+	if err != nil || !first.fetch.Needed() {
+		return first, err
+	}
+	me, err = v.outsiders.Fetch(ctx, first.fetch, first.me, func() (after election.Vote, err error) {
+		if err = v.catchUp.Run(ctx, catchup.Job{MayRestart: true}); err == nil {
+			after, _, err = v.awaitOwnVote(ctx, first.me.Node)
+		}
+		return after, err
+	})
+	if err != nil {
+		v.status.ShowText(ctx, election.StatusWaits.Text(first.fetch.Subject()+": "+err.Error()))
+		return approval{}, reason.OutsiderUnfetched.Because(errors.Join(err, v.scores.Suspend(ctx, first.me.Node)), first.fetch.Subject())
+	}
+	second, err := v.decide(ctx, me, record, t, e)
+	if err == nil && second.fetch.Needed() && !second.fetch.Lineage.Same(first.fetch.Lineage) {
+		err = reason.VotesUnavailable.Because(errVotesChanged)
+	}
+	return second, err
+}

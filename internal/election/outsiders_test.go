@@ -1,0 +1,38 @@
+package election
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/wal"
+)
+
+func TestAnOutsiderCountsByItsWAL(t *testing.T) {
+	record, err := ParseRecord("serial=1 timeline=1 node=n1 sync=n1:1:n2,barman")
+	require.NoError(t, err)
+	ask := func(node string, unbroken bool, s Setup) Outcome {
+		v := Vote{
+			Node: node, Serial: 1, Position: wal.Position{Timeline: 1, LSN: 100}, History: wal.History{Timeline: 1},
+			Knowledge: &Knowledge{Version: record.Version(), Unbroken: unbroken},
+		}
+		s.Nodes = []string{"n1", "n2"}
+		return Decide(Question{Candidate: v, Record: &record, Guard: true, Setup: s})
+	}
+	barman := []string{"barman"}
+	require.Empty(t, ask("n2", true, Setup{}).Winner, "not declared")
+	require.Empty(t, ask("n2", true, Setup{Outsiders: barman, Unfetchable: true}).Winner)
+	require.Empty(t, ask("n2", false, Setup{Outsiders: barman, SyncMode: Prefer}).Winner, "n1 may have been alone")
+
+	o := ask("n2", true, Setup{Outsiders: barman, SyncMode: Prefer})
+	require.Equal(t, "n2", o.Winner)
+	require.Equal(t, Fetch{Outsiders: barman, Lineage: wal.History{Timeline: 1}}, o.Fetch)
+
+	for _, node := range []string{"n1", "n2"} { // the other one may have been promoted with the outsider's help
+		o = ask(node, false, Setup{Outsiders: barman, SyncMode: Strict})
+		require.Equal(t, node, o.Winner)
+		require.Equal(t, []wal.Timeline{2, 3, 4, 5}, o.Fetch.Unrecorded)
+	}
+	unaware := map[string]Knowledge{"n2": {Version: record.Version(), Unbroken: true}}
+	require.Equal(t, []string{"n2"}, record.BlockingNodes("n1", unaware, "barman"))
+}

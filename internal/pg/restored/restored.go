@@ -1,0 +1,153 @@
+// Package restored runs restore_command outside PostgreSQL, to reach the WAL of a receiver such as Barman's, and keeps partial
+// segments from PostgreSQL itself (filter.go).
+package restored
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/walfile"
+	"pgsqlms/internal/wal"
+)
+
+const (
+	setting = "restore_command"
+
+	// partialSuffix marks the segment that pg_receivewal is writing.
+	partialSuffix = ".partial"
+
+	// codeAbsent is the exit code for a missing file, of cp, barman-wal-restore and pgBackRest. The last two have others for a
+	// server that they cannot reach.
+	codeAbsent = 1
+
+	maxSegmentSize = 1 << 30
+)
+
+// ErrAbsent means that restore_command has failed as it does for a file that does not exist. Some commands do the same when
+// they cannot reach the archive.
+var ErrAbsent = errors.New("restore_command finds no such file")
+
+// Segment is a segment file that restore_command has delivered.
+type Segment struct {
+	Name     string  // under which it was delivered
+	End      wal.LSN // of the last record that lies wholly in it; zero if there is none
+	Complete bool    // the WAL goes on in the next segment
+}
+
+// Reaches reports whether the segment has all whole records up to a receiver's flush position in it. A position at the end of a page
+// may lie within a record.
+func (s Segment) Reaches(flushed wal.LSN) bool {
+	return s.Complete || s.End >= flushed || flushed%walfile.PageSize == 0
+}
+
+// PassesForComplete reports whether PostgreSQL would get this partial segment, too, because it comes under the plain name.
+func (s Segment) PassesForComplete() bool {
+	return !s.Complete && !strings.HasSuffix(s.Name, partialSuffix)
+}
+
+// Archive is what an instance's restore_command reaches.
+type Archive struct {
+	config  pg.Config
+	line    string
+	control pg.ControlData
+
+	partial string // the last segment that was delivered only with partialSuffix
+}
+
+// Open reads restore_command from the configuration files. The server may run with another value.
+func Open(ctx context.Context, i *pg.Instance) (*Archive, error) {
+	values, err := i.Settings(ctx, setting)
+	if err != nil {
+		return nil, err
+	}
+	if values[setting] == "" {
+		return nil, errors.New("restore_command is not set")
+	}
+	control, err := i.Control(ctx)
+	if err == nil && wal.SegmentSuffix(0, control.Segment) == "" {
+		err = errors.New("pg_control does not say how large a WAL segment is")
+	}
+	return &Archive{config: i.Config(), line: values[setting], control: control}, err
+}
+
+// SegmentSize returns the size of a segment in bytes.
+func (a *Archive) SegmentSize() uint64 { return a.control.Segment }
+
+// Segment fetches the segment that has the byte at a position, or else the partial one. If that is asked for again, its name is tried
+// first, because each call may log in to another machine.
+func (a *Archive) Segment(ctx context.Context, at wal.Position) (Segment, []byte, error) {
+	name := fmt.Sprintf("%08X%s", uint32(at.Timeline), wal.SegmentSuffix(at.LSN, a.control.Segment))
+	other := name + partialSuffix
+	if other == a.partial {
+		name, other = other, name
+	}
+	data, err := a.file(ctx, name)
+	if errors.Is(err, ErrAbsent) {
+		name = other
+		data, err = a.file(ctx, name)
+	}
+	if err != nil {
+		return Segment{}, nil, err
+	}
+	if strings.HasSuffix(name, partialSuffix) {
+		a.partial = name
+	}
+	c, err := walfile.ReadSegment(data)
+	start, system := at.LSN-at.LSN%wal.LSN(a.control.Segment), strconv.FormatUint(c.System, 10)
+	if err == nil && c.Start != 0 && (c.Start != start || system != a.control.SystemIdentifier) {
+		err = fmt.Errorf("found WAL of system %s from %s on, expected that of %s from %s on", system, c.Start, a.control.SystemIdentifier, start)
+	}
+	if err != nil {
+		return Segment{}, nil, fmt.Errorf("%s from restore_command: %w", name, err)
+	}
+	return Segment{Name: name, End: c.End, Complete: c.Complete}, data, nil
+}
+
+// History fetches the text of a history file.
+func (a *Archive) History(ctx context.Context, t wal.Timeline) (string, error) {
+	data, err := a.file(ctx, t.HistoryFile())
+	return string(data), err
+}
+
+// file runs restore_command for one name. PostgreSQL removes a temporary file that is left after a crash (RemoveTempXlogFiles).
+func (a *Archive) file(ctx context.Context, name string) ([]byte, error) {
+	c, temporary := a.config, "pg_wal/xlogtemp."+rand.Text()
+	path := filepath.Join(c.DataDir, temporary)
+	defer command.AsUser(c.User, func() error { return os.Remove(path) }) //nolint:errcheck // as a rule there is none after a failure
+	result, err := command.Run(ctx, command.Cmd{
+		Path: shellPath, Args: []string{"-c", expand(a.line, name, temporary)}, Dir: c.DataDir, User: &c.User, Inherited: c.ServerEnvironment(),
+	})
+	switch {
+	case pg.IsTimeout(err):
+		return nil, fmt.Errorf("restore_command has not delivered %s in time: %w", name, context.DeadlineExceeded)
+	case err != nil:
+		return nil, fmt.Errorf("restore_command, for %s: %w", name, err)
+	case result.Code == codeAbsent:
+		return nil, ErrAbsent
+	case result.Code != 0:
+		return nil, fmt.Errorf("restore_command has ended with exit code %d for %s: %s", result.Code, name,
+			cmp.Or(command.FirstLine(result.Stderr), "it says nothing"))
+	}
+	data, err := safefile.ReadAs(c.User, path, maxSegmentSize)
+	if err != nil {
+		return nil, fmt.Errorf("restore_command has succeeded for %s: %w", name, err)
+	}
+	return data, nil
+}
+
+const shellPath = "/bin/sh"
+
+// expand replaces the placeholders of restore_command. %r, the oldest file still needed, is set so that nothing can be removed.
+func expand(line, name, path string) string {
+	return strings.NewReplacer("%%", "%", "%p", path, "%f", name, "%r", strings.Repeat("0", 24)).Replace(line)
+}
