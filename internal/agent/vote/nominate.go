@@ -12,11 +12,10 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/topology"
-	"pgsqlms/metadata"
 )
 
 // NominateOptions are the options of Nominate.
@@ -141,7 +140,7 @@ func (v *Voter) nominateAmong(
 		n, err = v.ballots.NominateWithOfflineVotes(ctx, vacancy, n)
 	}
 	if n.Node == "" {
-		notice, untried := v.outsiders.Try(ctx, vacancy.Votes, n.Outcome, waitingNotice(ctx, v.crm, vacancy, n))
+		notice, untried := v.outsiders.Try(ctx, vacancy.Votes, n.Outcome, ballot.WaitingNotice(ctx, v.crm, vacancy, n))
 		return Nomination{Waiting: notice}, errors.Join(err, untried, v.list.OutrankLostPrimary(ctx, vacancy))
 	}
 	return v.giveFirstScore(ctx, vacancy, n, scores)
@@ -179,27 +178,6 @@ func (v *Voter) withStoppedPrimary(ctx context.Context, vacancy election.Vacancy
 		return append(vacancy.Votes, old)
 	}
 	return vacancy.Votes
-}
-
-// waitingNotice returns the status text for an election without a winner. If the record has nodes that the cluster lacks, it
-// names them, since no vote can make up for those. It reads the CIB only if the record has nodes that are not members.
-func waitingNotice(ctx context.Context, cluster Cluster, vacancy election.Vacancy, n election.Nomination) nodestatus.Notice {
-	usual := nodestatus.Notice{Subject: n.Subject(), Text: n.Reason}
-	if len(n.Outcome.Awaits) == 0 || len(vacancy.Record.UnknownNodes(slices.Concat(vacancy.Members, vacancy.Setup.Outsiders))) == 0 {
-		return usual
-	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
-	defer cancel()
-	cib, err := cluster.CIB(ctx)
-	if err != nil {
-		return usual
-	}
-	names := vacancy.Record.UnknownNodes(slices.Concat(cib.NodeNames, vacancy.Setup.Outsiders))
-	if len(names) == 0 {
-		return usual
-	}
-	help := "start PostgreSQL on all nodes, then set " + metadata.SyncGuard + "=false until one is promoted: pgsqlms explain"
-	return nodestatus.Notice{Text: election.AwaitsUnknownNodes(names) + ocf.HelpMark + help}
 }
 
 // NoteWasPrimary records whether the instance was a primary before it was started.
