@@ -30,6 +30,9 @@ func (v *Voter) elect(
 	q, failure, err := v.catchUpFor(ctx, q)
 	o, me := election.Confirm(q), q.Candidate
 	if err != nil || o.Winner == "" && (failure != nil || q.CatchUp().Node != "") {
+		if why := errors.Join(failure, err); why != nil {
+			v.status.ShowText(ctx, election.CatchUpFailed(why.Error()))
+		}
 		return approval{}, reason.CatchUpFailed.Because(errors.Join(failure, err, v.scores.StepBack(ctx, v.req.CachedNodeName())))
 	}
 	v.log.Infof("%s", o)
