@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
+	fetched "pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -112,6 +113,7 @@ func everythingAnswered(t *testing.T) survey.CheckFacts {
 	f := wellSetUp(t)
 	withWaits(&f.Survey)
 	f.Repair = survey.RepairNeeds{Allowed: metadata.RepairCopy, Source: pg.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1)}
+	f.OutsiderWAL = map[string]probe.Result[fetched.Segment]{"barman": probe.Answered(fetched.Segment{})}
 	f.HealthSocket = probe.Answered(survey.HealthSocket{Enabled: true, Ports: []survey.HealthPort{{Address: "[::]:8008", Code: 200}}})
 	return f
 }
@@ -127,6 +129,7 @@ var notNeeded = map[string]string{
 	"Local.Report.Backlog":      "asked only of a primary",
 	"Others[n3].Report.Backlog": "asked only of a primary",
 	"Repair.Source.SlotsErr":    "matters to a rejoin only",
+	"OutsiderWAL[barman]":       "asked only with sync_outsiders, see TestTheDeclarationOfAnOutsiderIsTried",
 	"Qdevice":                   "asked only of two nodes with watchdogs, see TestFencingByWatchdog",
 	"Quorum":                    "asked only of two nodes, see TestCheckOfTwoNodes",
 }

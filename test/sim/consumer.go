@@ -46,9 +46,10 @@ func (co *consumer) tick() {
 	}
 }
 
-// expectConsumer checks, after the faults, that the consumer goes on if commits do, although nodes may still be away.
+// expectConsumer checks, after the faults, that the consumer goes on if commits do, although nodes may still be away. It does not
+// while an outsider stands in for a node.
 func (c *cluster) expectConsumer() {
-	if !c.plan.Setup.LogicalFailover {
+	if !c.plan.Setup.LogicalFailover || c.plan.Setup.Outsider && !c.allStream() {
 		return
 	}
 	const idle = 10 * time.Second

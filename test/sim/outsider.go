@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 
 	"pgsqlms/test/sim/machine"
@@ -24,7 +25,8 @@ func (s Setup) withOutsider(r *machine.Rand) Setup {
 		list = &s.SyncStandbys
 	}
 	if *list == "" {
-		*list = machine.Pick(r, "FIRST", "ANY") + " 1 (" + strings.Join(s.nodeNames(), ", ") + ")"
+		names := slices.DeleteFunc(s.nodeNames(), func(n string) bool { return n == s.Unequal.Delayed || n == s.Unequal.Voter })
+		*list = machine.Pick(r, "FIRST", "ANY") + " 1 (" + strings.Join(names, ", ") + ")"
 	}
 	*list = strings.TrimSuffix(*list, ")") + ", " + postgres.OutsiderName + ")"
 	return s
