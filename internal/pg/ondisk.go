@@ -30,7 +30,7 @@ func (i *Instance) walPositionOf(ctx context.Context, c ControlData) (WALPositio
 	s := WALPosition{End: c.Replayed(), Replayed: c.Replayed()}
 	s.End, s.Read = i.localEnd(ctx, s, c.Segment)
 	_, s.Unreplayed = copiedBeyond(i, s.Replayed.LSN) // only SQL could show that it is replayed
-	if s.End.LSN == c.Checkpoint { // nothing could be read, but the checkpoint record itself exists
+	if s.End.LSN == c.Checkpoint {                    // nothing could be read, but the checkpoint record itself exists
 		s.End.LSN++
 	}
 	return s, nil
