@@ -56,16 +56,7 @@ func (j *checker) logicalSlots() {
 	if !answered {
 		return
 	}
-	var copied, left []string
-	for _, slot := range primary.Slots {
-		switch {
-		case !slot.Logical || slot.Temporary || slot.Lost():
-		case slot.Failover:
-			copied = append(copied, slot.Name)
-		default:
-			left = append(left, slot.Name)
-		}
-	}
+	copied, left := logicalSlotNames(primary.Slots)
 	if len(left) > 0 {
 		expected, todo := "a consumer that can begin anew after a failover", "upgrade to PostgreSQL 17 or newer, which copies logical slots to the standbys"
 		if pg.Major(primary.Settings["server_version"]) >= pg.SlotSyncMajor {
@@ -89,6 +80,20 @@ func (j *checker) logicalSlots() {
 	if len(j.all) == before {
 		j.pass(check, "", "the standbys copy "+slotsText(copied))
 	}
+}
+
+// logicalSlotNames returns the logical slots that the standbys are to copy, and those that a failover leaves behind.
+func logicalSlotNames(slots []pg.Slot) (copied, left []string) {
+	for _, slot := range slots {
+		switch {
+		case !slot.Logical || slot.Temporary || slot.Lost():
+		case slot.Failover:
+			copied = append(copied, slot.Name)
+		default:
+			left = append(left, slot.Name)
+		}
+	}
+	return copied, left
 }
 
 // copiesSlots checks what a node needs to synchronize slots as a standby (PostgreSQL, "Replication Slot Synchronization").
@@ -121,10 +126,15 @@ func (j *checker) copiesSlots(check, node string, c survey.Checkup, copied []str
 // standbySlots is the setting that names the physical slots for which a primary's logical slots wait.
 const standbySlots = "synchronized_standby_slots"
 
+// slotsIn returns the names in a value of that setting.
+func slotsIn(setting string) []string {
+	return strings.FieldsFunc(strings.ToLower(setting), func(r rune) bool { return r == ',' || r == '"' || unicode.IsSpace(r) })
+}
+
 // holdsBackConsumers checks whether a node, as the primary, would let a logical consumer get ahead of its standbys, or
 // would send it nothing: PostgreSQL waits for each named slot, even an unused one.
 func (j *checker) holdsBackConsumers(check, node string, c survey.Checkup) {
-	named := strings.FieldsFunc(strings.ToLower(c.Settings[standbySlots]), func(r rune) bool { return r == ',' || r == '"' || unicode.IsSpace(r) })
+	named := slotsIn(c.Settings[standbySlots])
 	setting := fmt.Sprintf("%s='%s'", standbySlots, c.Settings[standbySlots])
 	idle := func(name string) bool {
 		return node == j.Primary && !slices.ContainsFunc(c.Slots, func(s pg.Slot) bool { return s.Name == name && s.Active && !s.Logical && !s.Lost() })

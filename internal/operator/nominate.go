@@ -16,12 +16,10 @@ func nominate(s *survey.Survey) election.Nomination {
 	}
 	_, off := s.GuardOff()
 	v := election.Vacancy{Guard: !off, Setup: election.Setup{SyncMode: election.SyncModeOf(survey.Parameters(s.Resource).Sync), Nodes: s.CIB.DatabaseNodes(s.Resource.Name)}}
-	nodes, scored := s.Topology(), false
+	nodes := s.Topology()
 	v.Setup.NeverPrimary, v.Setup.Priority = nodes.NeverPrimary(), nodes.Priorities()
 	v.Setup.Outsiders = s.Outsiders()
 	for _, node := range s.State.Nodes {
-		score, found := s.CIB.Score(node.Name, s.Resource.Name)
-		scored = scored || found && (score >= election.ScorePrimary || score >= 0 && nodes.Node(node.Name).MayBePrimary())
 		if node.Online && !node.Remote {
 			v.Members = append(v.Members, node.Name)
 		}
@@ -37,10 +35,21 @@ func nominate(s *survey.Survey) election.Nomination {
 	}
 	n := election.Nominate(v)
 	fetches := n.CatchUp.Node != "" && !n.CatchUp.Optional && len(s.State.Promoted(s.Resource.Name)) == 0
-	if !fetches && (scored || n.Node != "") {
+	if !fetches && (hasCandidate(s) || n.Node != "") {
 		return election.Nomination{}
 	}
 	return n
+}
+
+// hasCandidate reports whether a node has the primary's score, or one by which it may be promoted.
+func hasCandidate(s *survey.Survey) bool {
+	nodes := s.Topology()
+	for _, node := range s.State.Nodes {
+		if score, found := s.CIB.Score(node.Name, s.Resource.Name); found && (score >= election.ScorePrimary || score >= 0 && nodes.Node(node.Name).MayBePrimary()) {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitedNodes returns the nodes whose votes an election waits for, sorted.

@@ -70,6 +70,11 @@ func nagiosVerdict(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
 	if d.IsStandbySite() {
 		return nagiosOfStandbySite(d, v)
 	}
+	return nagiosOfActiveSite(d, v)
+}
+
+// nagiosOfActiveSite is nagiosVerdict for a cluster that should have a primary.
+func nagiosOfActiveSite(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
 	writes, ready := writable(d), failoverReady(d) || !d.Live()
 	code, said := nagiosOK, []string{d.Primary + " is the primary"}
 	remarks := v.Problems

@@ -46,8 +46,8 @@ func nameOf(e ast.Expr) string {
 
 // A survey keeps the error of each probe, and no condition or command takes an answer without it.
 func TestNoErrorOfAProbeIsDropped(t *testing.T) {
-	noErrors := []string{"Cut", "Deadline", "Node", "On", "Streams"} // their last result says something else
-	noErrors = append(noErrors, "ask")                               // in StoppedEnd, whose zero position is not compared
+	noErrors := []string{"Cut", "Deadline", "Node", "On", "OutsiderRow", "Streams"} // their last result says something else
+	noErrors = append(noErrors, "ask")                                              // in StoppedEnd, whose zero position is not compared
 	for place, call := range droppedLast(t, ".") {
 		if strings.HasPrefix(place, "healthsocket.go:") && (call == "SetDeadline" || call == "ReadAll") {
 			continue // the status code is the answer, and its error is kept

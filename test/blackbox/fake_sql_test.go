@@ -32,7 +32,11 @@ func (s *server) answer(backend *pgproto3.Backend, sql string, replication bool)
 		}
 		s.send(backend, table{{"f"}})
 	case strings.Contains(sql, "pg_postmaster_start_time"): // what it would tell its primary
-		s.send(backend, table{{s.read("upstream"), "", strconv.Itoa(systemIdentifier), ""}})
+		answer := table{{s.read("upstream"), "", strconv.Itoa(systemIdentifier), ""}}
+		if strings.Contains(sql, "recovery_min_apply_delay") { // older releases do not ask for the delay
+			answer[0] = append(answer[0], "f")
+		}
+		s.send(backend, answer)
 	case strings.Contains(sql, "pg_control_checkpoint"):
 		answer := s.walEnds()
 		if strings.Contains(sql, "min_recovery_end_lsn") { // older releases do not ask for the position in pg_control

@@ -55,7 +55,7 @@ func TestCompletion(t *testing.T) {
 		t.Run(shell, func(t *testing.T) {
 			needShell(t, shell)
 			for line, want := range map[string]string{
-				"pgsqlms s":                "status switchover",
+				"pgsqlms s":                "site status switchover",
 				"pgsqlms status --":        "--help --output --resource --watch",
 				"pgsqlms status --output ": "text json prometheus nagios",
 				"pgsqlms check --output ":  "text json",

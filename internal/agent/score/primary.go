@@ -71,7 +71,7 @@ func (k *Keeper) refreshNodes(ctx context.Context) {
 	ctx, cancel := timing.Part(ctx, 0.5)
 	defer cancel()
 	if _, err := k.nodes.Recent(ctx); err != nil {
-		k.log.Infof("the promotion scores go by what was read last: %v", err)
+		k.log.Debugf("the promotion scores go by what was read last: %v", err)
 	}
 }
 

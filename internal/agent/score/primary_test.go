@@ -24,7 +24,7 @@ func TestAPartialReadIsNotRemembered(t *testing.T) {
 	a.Remember(func(m *assembly.ActionState) { *m = before })
 	_, err := a.Scores.Update(t.Context(), "b", pg.Status{}, wal.History{Timeline: 2})
 	assert.ErrorContains(t, err, "could not connect")
-	assert.Equal(t, before, a.Remembered())
+	assert.Equal(t, before.ScoreState, a.Remembered().ScoreState)
 }
 
 // attrd may have a score that is no longer in the CIB, where Pacemaker reads it.

@@ -87,7 +87,7 @@ func (s *servers) name(ofC, ofD string) {
 func (s *servers) monitors(n int) string {
 	for range n {
 		s.status.Route = s.route
-		s.Parts.Upstream.Monitor(s.t.Context(), s.status)
+		s.Upstream.Monitor(s.t.Context(), s.status)
 	}
 	return s.route.Upstream
 }

@@ -27,8 +27,7 @@ func (v *Voter) BeforePromote(ctx context.Context) error {
 	return errors.Join(noted, parallel.Beside(func() { v.cause.FindLater(ctx) }, func() error { return v.castVote(ctx) }))
 }
 
-// castVote halts the WAL receiver and publishes where this node's WAL ends. The candidate instead checks whether it should
-// yield.
+// castVote halts the WAL receiver and publishes where this node's WAL ends. The candidate checks its candidacy instead.
 func (v *Voter) castVote(ctx context.Context) error {
 	self, t := v.req.Node(), v.req.Transition()
 	if !slices.Contains(t.Voters, self) {
@@ -51,11 +50,8 @@ func (v *Voter) castVote(ctx context.Context) error {
 			return err
 		}
 	}
-	if self == t.Candidate && !v.nodes.MayBePrimary(ctx, self) {
-		return v.stepBack(ctx, self, ocf.Explain(reason.NeverPrimary.With(self)))
-	}
 	if self == t.Candidate {
-		return v.yieldToBetterCandidate(ctx, self, t)
+		return v.checkCandidacy(ctx, self, t)
 	}
 	own, mayStream, err := v.voteFor(ctx, t.Candidate)
 	if skipHalt && !mayStream {
@@ -80,6 +76,14 @@ func (v *Voter) castVote(ctx context.Context) error {
 	v.ballots.NoteRequestedVote()
 	failpoint.Hit("notify-voted")
 	return v.ballots.AwaitPublished(ctx, own)
+}
+
+// checkCandidacy gives up a promotion that this node must not get, or that another node would win.
+func (v *Voter) checkCandidacy(ctx context.Context, self string, t election.Transition) error {
+	if !v.nodes.MayBePrimary(ctx, self) {
+		return v.stepBack(ctx, self, ocf.Explain(reason.NeverPrimary.With(self)))
+	}
+	return v.yieldToBetterCandidate(ctx, self, t)
 }
 
 // voteFor returns this node's vote, and whether its WAL receiver may go on streaming meanwhile.
