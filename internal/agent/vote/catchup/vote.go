@@ -9,7 +9,8 @@ import (
 
 var errRecordChanged = errors.New("another promotion has begun meanwhile")
 
-// VoteAfter returns the candidate's new vote. A failed catch-up may have left the WAL receiver running, and no vote wins like that.
+// VoteAfter returns the candidate's new vote, or with an error the one before. A failed catch-up may have left the WAL receiver
+// running, and no vote wins like that.
 func (r *Runner) VoteAfter(ctx context.Context, before election.Vote, failed bool) (election.Vote, error) {
 	me, _, err := r.ballots.OwnVote(ctx, before.Node)
 	if err == nil && failed && !me.Unreplayed {
@@ -20,6 +21,9 @@ func (r *Runner) VoteAfter(ctx context.Context, before election.Vote, failed boo
 	if err == nil && me.Serial != before.Serial {
 		err = errRecordChanged
 	}
+	if err != nil {
+		return before, err
+	}
 	me.Replays = me.Replays || me.Unreplayed // another node with as much WAL need not wait for that
-	return me, err
+	return me, nil
 }
