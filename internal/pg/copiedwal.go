@@ -30,8 +30,10 @@ func withCopied(ctx context.Context, i *Instance, replayed, known wal.Position, 
 
 // copiedBeyond returns the note of package walcopy, if WAL beyond an LSN may have been added since the server's start.
 func copiedBeyond(i *Instance, at wal.LSN) (note walfile.Copied, found bool) {
-	_ = i.asUser(func() error { note, found = walfile.ReadCopied(i.path("pg_wal")); return nil })
-	if !found || note.Until <= at {
+	if err := i.asUser(func() (err error) { note, err = walfile.ReadCopied(i.path("pg_wal")); return err }); err != nil {
+		return walfile.Copied{}, true // an unreadable note may say anything
+	}
+	if note.Until <= at {
 		return note, false
 	}
 	pid, err := i.ReadPidFile()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io/fs"
 	"path/filepath"
 
 	"pgsqlms/internal/pg/safefile"
@@ -21,10 +22,16 @@ type Copied struct {
 	Flushed    wal.Position `json:"flushed"`    // all before it is on the disk
 }
 
-// ReadCopied returns the note in a pg_wal directory, and whether there is one.
-func ReadCopied(dir string) (c Copied, found bool) {
+// ReadCopied returns the note in a pg_wal directory. It is zero if there is none.
+func ReadCopied(dir string) (c Copied, err error) {
 	text, err := safefile.Read(filepath.Join(dir, copiedFile), safefile.MaxSmall)
-	return c, err == nil && json.Unmarshal(text, &c) == nil
+	if errors.Is(err, fs.ErrNotExist) {
+		return c, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(text, &c)
+	}
+	return c, err
 }
 
 // Write replaces the note in a pg_wal directory.
