@@ -86,6 +86,7 @@ func TestSitePromoteChoosesAndSaysWhatMayBeLost(t *testing.T) {
 
 	f = lostSite(t, `<rsc_location id="never" rsc="pgsqld-clone" node="n2" role="Promoted" score="-INFINITY"/>`)
 	assert.Equal(t, "n3", planSite(f, siteOptions{}).Target)
+	assert.True(t, planSite(f, siteOptions{lsn: 0x300}).Refused, "only n2 has it all")
 }
 
 func TestSiteFollowPlan(t *testing.T) {

@@ -303,13 +303,17 @@ func (p *sitePlanner) chooseTarget() {
 		return
 	}
 	p.plan.Target = holders[n]
-	p.checkEnd(holders[0])
+	if p.o.lsn == 0 {
+		p.checkEnd(holders[0])
+		return
+	}
+	p.checkEnd(p.plan.Target) // without a record, it is promoted even if it cannot fetch what another node has
 }
 
-// checkEnd compares the end of this site's WAL, which node has, with what is known of the other site's.
+// checkEnd compares the end of a node's WAL with what is known of the other site's.
 func (p *sitePlanner) checkEnd(node string) {
 	end := p.ReportOf(node).End.LSN
-	found := fmt.Sprintf("%s has the most WAL, up to %s", node, end)
+	found := fmt.Sprintf("%s has WAL up to %s", node, end)
 	if end < p.o.lsn {
 		p.add(diagnosis.LevelError, "WAL", "", found, "up to "+p.o.lsn.String(),
 			"fetch the rest: pgsqlms site follow NODE, with the other site's last primary; without --lsn it is lost")
