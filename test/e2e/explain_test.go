@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -165,7 +166,12 @@ func TestExplainBan(t *testing.T) {
 	require.NotEmpty(t, s.Nodes[0].Because)
 	assert.Contains(t, s.Nodes[0].Because[0].Text, "keeps the role Promoted from "+banned)
 	c.run(other, strings.Fields(s.Nodes[0].Because[0].ToDo)...)
-	c.explained(c.before.primary, 0, banned)
+	c.await("the primary gives "+banned+" its score back", func() error {
+		if result := c.try(c.before.primary, c.Agent(), "explain", banned); result.Code != 0 {
+			return errors.New(result.Stdout)
+		}
+		return nil
+	})
 	c.end(outcome{})
 }
 
