@@ -181,6 +181,9 @@ func (r restorer) Segment(ctx context.Context, start wal.Position, keep bool) (r
 		return restored.Segment{}, restored.ErrAbsent
 	}
 	records, own := theirs.records[:theirs.after(limit)], &r.data.wal
+	if len(records) == 0 { // the segment lies before the first record
+		return restored.Segment{}, restored.ErrAbsent
+	}
 	last := records[len(records)-1]
 	found.End, found.Complete = last.end, theirs.last().end >= limit
 	switch {
