@@ -111,6 +111,7 @@ func TestFaults(t *testing.T) {
 	t.Log("the upstream is lost")
 	require.NoError(t, c.KillNode(t.Context(), "n2"))
 	c.once("n1", write)
+	c.await("n1", `crm_mon --output-as=xml | grep 'node name="n2".* online="false".* unclean="false"'`) // or the fencing hits it after its boot
 	require.NoError(t, c.Boot(t.Context(), "n2"))
 	c.streams("n3", "n2")
 	c.await("n1", "pgsqlms status", "all is well", "-1000")
