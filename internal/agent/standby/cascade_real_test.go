@@ -35,12 +35,16 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	sender := func(of agenttest.RealInstance, name string) string {
 		return of.SQL(t, "SELECT pid FROM pg_stat_replication WHERE state = 'streaming' AND application_name = '"+name+"'")
 	}
+	// A walsender keeps its PID, but not its state, while it changes to a new timeline.
+	connected := func() string {
+		return primary.SQL(t, "SELECT pid FROM pg_stat_replication WHERE application_name = 'c'")
+	}
 	await := func(what string, is func() bool) {
 		require.Eventually(t, is, time.Minute, timing.ConnectInterval, what)
 	}
 	stays := func(why, pid string) {
 		for began := time.Now(); time.Since(began) < 500*time.Millisecond; {
-			require.Equal(t, pid, sender(primary, "c"), why)
+			require.Equal(t, pid, connected(), why)
 		}
 	}
 	monitor := func(i agenttest.RealInstance, afterSwitchover bool) {
@@ -78,7 +82,8 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 		s, err := standby.Server.Status(t.Context())
 		return err == nil && s.Streams() && s.Receiver.Timeline == 2
 	})
-	toStandby = sender(primary, "c")
+	toStandby = connected()
+	require.NotEmpty(t, toStandby)
 	monitor(standby, true)
 	stays("who follows is left alone", toStandby)
 }
