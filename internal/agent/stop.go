@@ -6,8 +6,11 @@ import (
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
 )
 
 // stop shuts the instance down and verifies that. It uses only the parameters that locate the instance, because a failed stop gets
@@ -22,12 +25,44 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	if a.Storage.HasHung() {
 		return a.stopHung(ctx)
 	}
+	undemoted := a.isUndemotedPrimary()
 	if err := a.Server.Stop(ctx); err != nil {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("stop-down")
+	if undemoted {
+		a.handOver(ctx)
+	}
 	a.withdraw(ctx)
 	return ocf.Success, nil
+}
+
+// isUndemotedPrimary reports whether a primary runs here that is to stay down, while Pacemaker knows of no primary. After a reload it
+// takes the primary for a standby until the next monitor, and stops it without a demotion.
+func (a *agent) isUndemotedPrimary() bool {
+	if n := a.Req.Notify; !n.Present() || len(n.Promoted) > 0 || slices.Contains(n.Start, a.Req.Node()) {
+		return false
+	}
+	if processes, err := a.DB.Processes(); err != nil || processes.Postmaster == 0 {
+		return false
+	}
+	standby, err := a.DB.StandbySignal()
+	return err == nil && !standby
+}
+
+// handOver has such a primary vote with the end of its WAL, as its demotion would have. If that fails, the election reads its files.
+func (a *agent) handOver(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, 2*timing.AttrdTimeout)
+	defer cancel()
+	control, err := a.DB.Control(ctx)
+	if err == nil && control.State == pg.StateShutDown {
+		err = parallel.Beside(
+			func() { a.Ballots.PublishShutdownLSN(ctx, ballot.ShutdownLSNOf(control)) },
+			func() error { return a.Records.ConsentTo(ctx, a.Req.Transition().Voters) })
+	}
+	if err != nil {
+		a.Log.Infof("the promotion of another node may wait for this one's vote: %v", err)
+	}
 }
 
 // withdraw is the last step of every stop. It takes back what other nodes could rely on: the vote, and the unbroken streaming.

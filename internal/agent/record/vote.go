@@ -47,6 +47,11 @@ func (rk *Keeper) ConsentToMove(ctx context.Context) error {
 	case t.Kind == election.Handover && t.OldPrimary == self:
 		candidates = t.Voters
 	}
+	return rk.ConsentTo(ctx, candidates)
+}
+
+// ConsentTo stores a vote for each of the candidates, unless there is one already.
+func (rk *Keeper) ConsentTo(ctx context.Context, candidates []string) error {
 	s := rk.Stored()
 	if len(s.Voting(nil, candidates...).VotedFor) == len(s.VotedFor) || !s.Record.Synchronous() {
 		return nil
