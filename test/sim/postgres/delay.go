@@ -53,3 +53,18 @@ func (r *recovery) due(records []*record) []*record {
 	}
 	return records
 }
+
+// replaceReceiverIfDue carries out a reload that has changed the source. The startup process does that only when it asks for more WAL
+// than it has seen, and then starts the next WAL receiver at once (pendingWalRcvRestart in WaitForWALToBecomeAvailable).
+func (r *recovery) replaceReceiverIfDue() {
+	if r.replaceAfter == nil || r.replayed.index < r.replaceAfter.index {
+		return
+	}
+	if r.replaceAfter = nil; r.receiver == nil || r.source != fromStream {
+		return
+	}
+	if r.receiver.terminate(); r.receiver == nil {
+		r.rescanTimelines()
+		r.requestStreaming()
+	}
+}

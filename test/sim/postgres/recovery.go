@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -34,6 +35,7 @@ type recovery struct {
 	lastCheckpoint  *record // that was replayed
 	replaying       bool
 	awaited         *record // the commit for whose delay a timer is set
+	replaceAfter    *record // when that is replayed, a delayed standby's WAL receiver gets the changed settings
 
 	source      source
 	sleeps      int // counts the sleeps, to tell their timers apart
@@ -180,6 +182,7 @@ func (r *recovery) apply(records []*record) {
 	r.server.timeline = r.replayed.timeline
 	r.checkConsistency()
 	r.server.wakeSenders()
+	r.replaceReceiverIfDue()
 }
 
 // checkConsistency lets clients in once the minimum recovery point is reached (CheckRecoveryConsistency).
@@ -213,7 +216,7 @@ func (r *recovery) requestStreaming() {
 	if r.received.Timeline != from.Timeline {
 		r.received = from
 	}
-	r.receiver = newReceiver(r, from)
+	r.receiver, r.replaceAfter = newReceiver(r, from), nil
 }
 
 // leaveStream waits for the WAL receiver to exit, and tries again: at once if there is a new timeline, else after a pause.
@@ -261,7 +264,11 @@ func (r *recovery) rescanTimelines() bool {
 // reload ends a sleep, and replaces a WAL receiver whose settings have changed (StartupRereadConfig in startup.c).
 func (r *recovery) reload(sourceChanged bool) {
 	r.run(func() {
-		if sourceChanged && r.receiver != nil {
+		switch {
+		case !sourceChanged || r.receiver == nil:
+		case r.awaitsDelay():
+			r.replaceAfter = cmp.Or(r.replaceAfter, r.data.wal.lastFlushed())
+		default:
 			r.lastFailure = time.Time{}
 			r.receiver.terminate()
 		}
