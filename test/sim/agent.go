@@ -87,10 +87,13 @@ func (c *cluster) checkAction(r pacemaker.Result) {
 	}
 }
 
-// healthy reports whether a node's PostgreSQL is the primary, or streams from it and has no other WAL.
+// healthy reports whether a node's PostgreSQL is the primary, or streams from it and has no other WAL. At a standby site it answers.
 func (c *cluster) healthy(n *node) bool {
 	if c.harmed(n) {
 		return false
+	}
+	if c.site == standbySite {
+		return n.server.answers()
 	}
 	primary := c.primary()
 	if primary == nil || n == primary {

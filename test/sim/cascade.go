@@ -8,10 +8,9 @@ import (
 	"pgsqlms/test/sim/machine"
 )
 
-// randomUpstreams gives some nodes of some clusters an upstream. That makes chains, and now and then a cycle. It leaves out
-// clusters with unequal nodes, in which it is harder to say whether an upstream should be used.
+// randomUpstreams gives some nodes of some clusters an upstream. That makes chains, and now and then a cycle.
 func randomUpstreams(r *machine.Rand, s Setup) (upstreams []string) {
-	if s.Nodes < 3 || len(s.Unequal.describe()) > 0 || !r.Chance(0.3) {
+	if s.Nodes < 3 || !r.Chance(0.3) {
 		return nil
 	}
 	names, sure := s.nodeNames(), r.IntN(s.Nodes)
@@ -69,6 +68,20 @@ func (c *cluster) allCascade() bool {
 	}
 	return !slices.ContainsFunc(c.nodes, func(n *node) bool {
 		upstream := c.upstreamOf(n)
-		return n != primary && upstream != nil && n.server.streamsFrom() != upstream
+		return n != primary && upstream != nil && n.server.streamsFrom() != upstream && c.mustCascade(n, c.of(upstream), primary)
+	})
+}
+
+// mustCascade reports whether a standby's upstream has data, and commits can do without the standby: an ordinary one stands in, which
+// is that upstream or has none.
+func (c *cluster) mustCascade(n, upstream, primary *node) bool {
+	s := c.plan.Setup
+	if c.onlyVotes(n) || c.onlyVotes(upstream) {
+		return false
+	}
+	return !s.synchronous() || upstream == primary || s.Unequal == Unequal{} || slices.ContainsFunc(c.others(n), func(other *node) bool {
+		theirs := c.upstreamOf(other)
+		return other != primary && !c.onlyVotes(other) && !c.isDelayed(other) && other.Name != s.Unequal.NoSync &&
+			(other == upstream || theirs == nil || theirs == primary.Node)
 	})
 }

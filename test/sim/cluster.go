@@ -37,6 +37,7 @@ type cluster struct {
 	nodes     []*node
 
 	ledger              ledger
+	site                siteRole
 	ongoing             []*ongoing
 	splits              []*split
 	slowCIBs            []*slowCIB
@@ -91,7 +92,7 @@ func Play(t *testing.T, plan Plan, detail Detail) (result Result) {
 	synctest.Test(t, func(*testing.T) {
 		c := newCluster(plan, detail)
 		defer c.world.Close()
-		for _, phase := range []func(){c.start, c.injectAll, c.expectPrimary, c.expectConsumer, c.expectRecovery} {
+		for _, phase := range []func(){c.start, c.injectAll, c.promoteSite, c.expectPrimary, c.expectConsumer, c.expectRecovery} {
 			if c.result.Violation == nil {
 				phase()
 			}

@@ -121,15 +121,34 @@ func (c *cluster) noteAbandoned(n *node) {
 	}
 }
 
-// noteUnfenced treats a primary like one that was wrongly reported as fenced, if Pacemaker was killed there and promotes another node
-// without any fencing. It does so when the other nodes have restarted since, and have seen only Corosync there.
+// noteUnfenced treats a primary like one that was wrongly reported as fenced, if Pacemaker promotes another node without any fencing.
+// It does so if it was killed there, and the other nodes have restarted since, and have seen only Corosync there.
 func (c *cluster) noteUnfenced(promoted *node) {
 	for _, n := range c.others(promoted) {
-		if n.abandonedAt != never && promoted.lastDown >= n.abandonedAt && n.liedAt == never && n.server.writable() {
+		abandoned := n.abandonedAt != never && promoted.lastDown >= n.abandonedAt && n.server.writable()
+		if n.liedAt == never && (abandoned || c.isUnknownToDC(n)) {
 			n.Notef("is not fenced")
 			n.liedAt = c.world.Elapsed()
 		}
 	}
+}
+
+// isUnknownToDC reports whether the DC was wrongly reported as fenced before a primary's promotion, and takes that node for one that is down.
+func (c *cluster) isUnknownToDC(primary *node) bool {
+	dc := c.pacemaker.DC()
+	if dc == nil || c.of(dc).liedAt == never || c.of(dc).liedAt > primary.promotedAt || !c.postgres.IsPrimary(primary.Node) {
+		return false
+	}
+	shown, _ := c.pacemaker.State(dc).Node(primary.Name)
+	return !shown.Online && !shown.Unclean
+}
+
+// giveUpAbsentWAL forgets the commits of which site promote says that they may be lost: only nodes that do not answer hold them.
+func (c *cluster) giveUpAbsentWAL() {
+	l, holders := &c.ledger, c.siteHolders()
+	l.verified, l.guaranteed = 0, slices.DeleteFunc(l.guaranteed, func(d commit) bool {
+		return !slices.ContainsFunc(holders, func(n *node) bool { return n.server.holds(d.Commit) })
+	})
 }
 
 // rejoinedAfter is when a node that was wrongly reported as fenced counts as a member again, if it looks like one.

@@ -109,6 +109,8 @@ var kinds = []kind{
 	{kind: SlowCIB, inject: slowDownCIB, share: 0.12, lasts: true, standing: true},
 	{kind: OutsiderStops, inject: stopOutsider, lasts: true}, // only seeds with an outsider use these two
 	{kind: ArchiveCut, inject: cutArchive, lasts: true},
+	{kind: SiteFollow}, // injectAll carries out these two
+	{kind: SitePromote},
 	{kind: AbortTransition, inject: abortTransition, share: 0.25},
 	{kind: ManyAborts, inject: abortOften, share: 0.55, lasts: true, standing: true},
 	{kind: FencingSlow, inject: spoilFencing, share: 0.2, lasts: true, standing: true},

@@ -23,7 +23,12 @@ func NewPlan(seed uint64) Plan {
 	if g.plan.Setup = g.plan.Setup.withOutsider(machine.NewRand(seed, "outsider")); g.plan.Setup.Outsider {
 		g.others = append(g.others, OutsiderStops, ArchiveCut)
 	}
-	for range 6 + r.IntN(10) {
+	episodes := 6 + r.IntN(10)
+	siteAt := machine.NewRand(seed, "site").IntN(8 * episodes) // so one seed in eight has it
+	for episode := range episodes {
+		if episode == siteAt {
+			g.addSiteEpisodes()
+		}
 		g.addEpisode()
 	}
 	if last := &g.plan.Faults[len(g.plan.Faults)-1]; last.For > 0 && r.Chance(0.5) {

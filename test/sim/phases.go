@@ -62,8 +62,12 @@ func (c *cluster) allStreamFrom(source *node) bool {
 	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n != source && !c.onlyVotes(n) && !c.streamsFrom(n, source) })
 }
 
-// calm reports whether commits are acknowledged, Pacemaker is idle, and each node streams that no fault is keeping from it.
+// calm reports whether commits are acknowledged, Pacemaker is idle, and each node streams that no fault is keeping from it. At a
+// standby site, Pacemaker is idle.
 func (c *cluster) calm() bool {
+	if c.site != activeSite {
+		return c.pacemaker.Idle() && c.world.Elapsed() > c.lastFault+noticedWithin
+	}
 	last := c.ledger.last
 	return last.node != nil && last.begun >= c.lastFault+time.Second && c.pacemaker.Idle() &&
 		(c.faultsLast() || c.allStreamFrom(last.node)) && c.primary() == last.node

@@ -77,6 +77,7 @@ func (c *cluster) watchProgress() {
 	if last.server.writable() && c.allStreamFrom(last) {
 		p.lastWhole = now
 	}
+	c.checkStandbySite()
 	c.checkElection(last)
 	c.checkReceivers(last)
 	c.checkRejoins()
@@ -301,6 +302,9 @@ func (c *cluster) checkCall(call machine.Call) {
 		n := c.of(call.Process.Node)
 		if c.isDelayed(n) {
 			c.violate(DelayedPromoted, "%s", n.Name)
+		}
+		if c.site == standbySite {
+			c.violate(SitePromoted, "%s", n.Name)
 		}
 		r, _ := c.recordOn(n.Node)
 		if n.promotedBy, n.promotedAt = r.Serial, c.world.Elapsed(); n.liedAt != never {

@@ -30,6 +30,8 @@ const (
 	DelayedPromoted Check = "a delayed standby is promoted"
 	NotLeftAlone    Check = "a delayed, nosync or voting node is taken for an ordinary one"
 	BannedPromoted  Check = "a node that is banned from the promoted role is promoted"
+	SitePromoted    Check = "a node of a standby site is promoted"
+	NoTakeover      Check = "a standby site cannot take over"
 	Panicked        Check = "the agent panics"
 )
 
@@ -57,6 +59,7 @@ type Result struct {
 type Counts struct {
 	Failovers   int // another node has become the primary, and no administrator had asked for it
 	Switchovers int // one had
+	Takeovers   int // a standby site has become the active one
 	Faults      int
 	Commits     int // acknowledged
 	Excused     int // of those, lost in a way that the manual allows
@@ -67,6 +70,7 @@ type Counts struct {
 func (c *Counts) Add(other Counts) {
 	c.Failovers += other.Failovers
 	c.Switchovers += other.Switchovers
+	c.Takeovers += other.Takeovers
 	c.Faults += other.Faults
 	c.Commits += other.Commits
 	c.Excused += other.Excused

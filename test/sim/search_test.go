@@ -8,6 +8,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"os"
 	"os/exec"
@@ -16,6 +17,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -38,6 +40,7 @@ var (
 	detail    = flag.Int("detail", 0, "of a replay: 1 adds each action and the agent's log, 2 each call")
 	planFile  = flag.String("plan", "", "play the plan in this file instead of a seed's; -seed and -runs then vary only its timing")
 	saveDir   = flag.String("save", "", "write the plan of each violation to this directory")
+	with      = flag.String("with", "", "play only the seeds that have one of these features, such as delayed,site")
 	isWorker  = flag.Bool("worker", false, "play the seeds on standard input; for the search itself")
 )
 
@@ -101,10 +104,28 @@ func checkFlags() error {
 		return errors.New("-for, -runs, -seed and -workers must be greater than zero")
 	case searches && givenAnyOf("detail"):
 		return errors.New("-detail is for the replay of one seed or plan; leave out FOR and RUNS")
-	case !searches && givenAnyOf("digests", "keep-going", "workers"):
-		return errors.New("-digests, -keep-going and -workers are for a search; add FOR or RUNS")
+	case !searches && givenAnyOf("digests", "keep-going", "with", "workers"):
+		return errors.New("-digests, -keep-going, -with and -workers are for a search; add FOR or RUNS")
 	}
-	return errors.Join(checkDetail(), checkPaths())
+	return errors.Join(checkDetail(), checkFeatures(), checkPaths())
+}
+
+func wantedFeatures() []string {
+	return strings.FieldsFunc(*with, func(r rune) bool { return r == ',' })
+}
+
+func checkFeatures() error {
+	for _, name := range wantedFeatures() {
+		if features[name] == nil {
+			return fmt.Errorf("-with has %q; it takes %s", name, strings.Join(slices.Sorted(maps.Keys(features)), ", "))
+		}
+	}
+	return nil
+}
+
+// isWanted reports whether -with lets a seed be played.
+func isWanted(seed uint64) bool {
+	return *with == "" || slices.ContainsFunc(wantedFeatures(), func(name string) bool { return features[name](NewPlan(seed)) })
 }
 
 func checkDetail() error {
@@ -202,8 +223,8 @@ func search(t *testing.T) {
 	}
 	running.Wait()
 	took, c := time.Since(s.began), s.counts
-	fmt.Printf("%d seeds from %d: %d faults, %d failovers, %d switchovers, %d commits, %s of simulated time\n",
-		s.played, s.first, c.Faults, c.Failovers, c.Switchovers, c.Commits, c.Simulated.Round(time.Minute))
+	fmt.Printf("%d seeds from %d: %d faults, %d failovers, %d switchovers, %d takeovers, %d commits, %s of simulated time\n",
+		s.played, s.first, c.Faults, c.Failovers, c.Switchovers, c.Takeovers, c.Commits, c.Simulated.Round(time.Minute))
 	fmt.Printf("%.0f failovers a minute with %d workers, %s of CPU time each; %d violations in %s\n", float64(c.Failovers)/took.Minutes(),
 		*workers, (s.cpu / time.Duration(max(1, c.Failovers))).Round(time.Millisecond), s.failed, took.Round(time.Second))
 	if s.failed > 0 {
@@ -262,6 +283,9 @@ func (s *searcher) feed(seeds io.Writer, answers *os.File) (uint64, error) {
 			break
 		}
 		seed := s.first + index
+		if !isWanted(seed) {
+			continue
+		}
 		fmt.Fprintln(seeds, seed)
 		_ = answers.SetReadDeadline(time.Now().Add(seedLimit))
 		var o outcome

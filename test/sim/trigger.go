@@ -29,6 +29,12 @@ func (c *cluster) injectAll() {
 			c.awaitNextPrimary()
 			c.attendUntil(calmWait, c.calm)
 		}
+		if command := siteCommands[f.Kind]; command != nil {
+			c.result.Injected++
+			c.world.Notef("COMMAND %s", f.Kind)
+			command(c)
+			continue
+		}
 		injected := false
 		inject := func(call *machine.Call) time.Duration {
 			injected = true

@@ -43,3 +43,16 @@ func (c *Cluster) SetScore(on, target *machine.Node, score int) bool {
 	}
 	return c.setAttribute(on, u)
 }
+
+// RaiseAdminEpoch keeps the CIB of a node that returns from replacing this one.
+func (c *Cluster) RaiseAdminEpoch(on *machine.Node) bool {
+	return c.command(on, "raise admin_epoch", func(d *daemons) { d.broadcast((*daemons).raiseAdminEpoch) })
+}
+
+// SavedRemotePrimary returns the parameter remote_primary in the CIB on a node's disk.
+func (c *Cluster) SavedRemotePrimary(on *machine.Node) string {
+	return c.nodes[on.Index].saved.remotePrimary
+}
+
+// HasSavedRecord reports whether the CIB on a node's disk has a record.
+func (c *Cluster) HasSavedRecord(on *machine.Node) bool { return c.nodes[on.Index].saved.record != "" }
