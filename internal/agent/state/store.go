@@ -23,7 +23,7 @@ type Store[T any] struct {
 	now    T
 }
 
-// Open returns the Store of a file, without reading it. T is a struct that package json can encode.
+// Open returns the Store of a file, without reading it. T is a struct that type fields can encode.
 func Open[T any](f File, log *ocf.Logger, reconcile func(merged *T, onDisk, own T)) *Store[T] {
 	return &Store[T]{file: f, log: log, reconcile: reconcile}
 }
@@ -31,7 +31,7 @@ func Open[T any](f File, log *ocf.Logger, reconcile func(merged *T, onDisk, own 
 // OnDisk reads the file again. It returns an empty state if the file is missing or unreadable.
 func (s *Store[T]) OnDisk() T {
 	var found, empty T
-	if s.file.Read(&found) != nil {
+	if s.file.Read(fieldsOf(&found)) != nil {
 		return empty
 	}
 	return found
@@ -72,7 +72,7 @@ func (s *Store[T]) Flush() error {
 	if s.reconcile != nil {
 		s.reconcile(&merged, latest, s.now)
 	}
-	if err := s.file.Replace(merged); err != nil && s.file.Overwrite(merged) != nil {
+	if err := s.file.Replace(fieldsOf(&merged)); err != nil && s.file.Overwrite(fieldsOf(&merged)) != nil {
 		return fmt.Errorf("cannot write %s: %w", s.file.Path, err)
 	}
 	s.before, s.now = merged, merged
