@@ -33,6 +33,7 @@ type State struct {
 	Topology         topology.Topology `json:"topology,omitempty"`
 	TopologyReadAt   time.Time         `json:"topologyRead,omitzero"`
 	TopologyCIBSaved time.Time         `json:"topologyCIBSaved,omitzero"` // the time of the CIB's file before that read
+	TopologyByRule   bool              `json:"topologyByRule,omitempty"`  // a rule may keep the promoted role off a node
 	TopologyFailedAt time.Time         `json:"topologyFailed,omitzero"`   // when a later read has failed
 }
 
@@ -58,16 +59,27 @@ const retryInterval = 10 * time.Second
 
 var errFailedLately = errors.New("the constraints and attributes of the nodes could not be read a moment ago")
 
-// Recent is Read for a monitor. It starts no process unless the configuration has changed, or the last read is a minute old: a
-// rule may depend on the time, or on an attribute that is not saved.
+// unsavedInterval is how long a change stays unknown if Pacemaker cannot save the CIB, as on a full disk.
+const unsavedInterval = 10 * time.Minute
+
+// validity returns how long the topology holds while the CIB's file is unchanged. A rule may depend on the time, or on an attribute
+// that is not saved.
+func (st State) validity() time.Duration {
+	switch {
+	case st.TopologyByRule && slices.ContainsFunc(st.Topology, func(n topology.Node) bool { return n.BannedBy != "" }):
+		return retryInterval
+	case st.TopologyByRule || st.TopologyCIBSaved.IsZero():
+		return timing.VerifyInterval
+	}
+	return unsavedInterval
+}
+
+// Recent is Read for a monitor. It starts no process unless the configuration has changed, or the last read is no longer valid.
 func (r *Reader) Recent(ctx context.Context) (topology.Topology, error) {
 	saved, _ := r.host.CIBSaved() // without that file only the age counts
-	st, valid := r.state.Get(), timing.VerifyInterval
-	if slices.ContainsFunc(st.Topology, func(n topology.Node) bool { return n.BannedBy != "" }) {
-		valid = retryInterval
-	}
+	st := r.state.Get()
 	switch {
-	case st.TopologyCIBSaved.Equal(saved) && system.Within(r.host, st.TopologyReadAt, valid):
+	case st.TopologyCIBSaved.Equal(saved) && system.Within(r.host, st.TopologyReadAt, st.validity()):
 		return st.Topology, nil
 	case system.Within(r.host, st.TopologyFailedAt, retryInterval):
 		return st.Topology, errFailedLately
@@ -82,7 +94,8 @@ func (r *Reader) Read(ctx context.Context) (topology.Topology, error) {
 	saved, _ := r.host.CIBSaved()
 	var s crm.State
 	cib, err := r.crm.CIB(ctx)
-	if err == nil && topology.NeedsState(cib, r.req.Instance) {
+	byRule := err == nil && topology.NeedsState(cib, r.req.Instance)
+	if byRule {
 		s, err = r.crm.State(ctx)
 	}
 	if err != nil {
@@ -90,6 +103,8 @@ func (r *Reader) Read(ctx context.Context) (topology.Topology, error) {
 		return r.Last(), fmt.Errorf("the constraints and attributes of the nodes cannot be read: %w", err)
 	}
 	t := topology.Read(cib, s, r.req.Instance)
-	r.state.Update(func(st *State) { *st = State{Topology: t, TopologyReadAt: r.host.Now(), TopologyCIBSaved: saved} })
+	r.state.Update(func(st *State) {
+		*st = State{Topology: t, TopologyReadAt: r.host.Now(), TopologyCIBSaved: saved, TopologyByRule: byRule}
+	})
 	return t, nil
 }
