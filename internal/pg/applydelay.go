@@ -1,13 +1,17 @@
 package pg
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // The startup process starts a WAL receiver only when it has replayed all the WAL that it holds, and with
 // recovery_min_apply_delay it sleeps before each commit (recoveryApplyDelay in xlogrecovery.c). So after a start, and after a lost
 // connection, a delayed standby does not stream for up to its whole delay.
 
-// applyDelaySQL returns recovery_min_apply_delay in seconds. Each unit in which PostgreSQL shows it is one of an interval, too.
-const applyDelaySQL = `extract(epoch FROM pg_catalog.current_setting('recovery_min_apply_delay')::pg_catalog.interval)`
+// applyDelaySQL returns recovery_min_apply_delay as a whole number with a unit. A cast or pg_settings would slow each monitor's new
+// backend, whose catalog caches are empty.
+const applyDelaySQL = `pg_catalog.current_setting('recovery_min_apply_delay')`
 
 // delayedSQL tells whether a delayed standby has WAL left to replay before it can ask for more. It tests for the wait events of a
 // startup process that has run out of WAL (see walEndsSQL), because one that is busy does not sleep at every moment.
@@ -17,10 +21,12 @@ const delayedSQL = `pg_catalog.current_setting('recovery_min_apply_delay') <> '0
 
 // applyDelay parses column n, the result of applyDelaySQL.
 func applyDelay(r row, n int) time.Duration {
-	if d := duration(r, n); d != nil {
-		return d.Round(time.Millisecond)
+	text, factor := strings.Replace(r.text(n), "min", "m", 1), time.Duration(1)
+	if days, found := strings.CutSuffix(text, "d"); found {
+		text, factor = days+"h", 24
 	}
-	return 0
+	delay, _ := time.ParseDuration(text)
+	return delay * factor
 }
 
 // AwaitsDelay reports whether a delayed standby does not stream yet, because it still holds WAL that it has not replayed.
