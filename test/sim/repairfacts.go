@@ -29,6 +29,9 @@ func (r *repairer) survey() (survey.RejoinFacts, error) {
 	}
 	f.Source, f.Local.Report.System = f.SourceNode(), system
 	up, err := db.AskPrimaryOrUseFiles(ctx)
+	if err != nil && f.Source != "" && !f.Local.OK() {
+		up, err = r.postgres.AskByName(ctx, r.process, f.Source)
+	}
 	f.FromErr, f.Upstream = err, pg.Source{
 		System: system, Major: version, End: wal.Position{Timeline: up.Timeline, LSN: up.End}, History: up.History,
 		Divergence: up.Divergence, Compared: up.Compared, Refusal: up.Refusal, Cause: up.Cause,

@@ -55,9 +55,11 @@ func (c *cluster) awaitSiteStep(done func() bool) bool {
 	return c.attendUntil(c.atLeastMonitors(siteWait, 6), done)
 }
 
-// mayChangeSite reports whether the commands would go ahead. The administrator also waits until each fenced node has lost its power.
+// mayChangeSite reports whether the commands would go ahead. The administrator also waits until each fenced node has lost its power, and
+// for a majority: otherwise the nodes that miss the change could have a quorum.
 func (c *cluster) mayChangeSite() bool {
-	return c.pacemaker.Idle() && !c.inMaintenance() && c.commands == 0 && c.pendingFences == 0 && c.world.Elapsed() > c.lastFault+noticedWithin &&
+	return c.pacemaker.Idle() && !c.inMaintenance() && c.commands == 0 && c.pendingFences == 0 &&
+		c.world.Elapsed() > c.lastFault+noticedWithin && 2*len(c.members()) > len(c.nodes) &&
 		!slices.ContainsFunc(c.pacemaker.State(c.console()).Nodes, func(n crm.Node) bool { return n.Unclean })
 }
 
