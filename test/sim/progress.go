@@ -104,7 +104,7 @@ func (c *cluster) checkElection(last *node) {
 // sync=prefer more depends on what the nodes have missed.
 func (c *cluster) certainWinner(last *node) *node {
 	dc := c.pacemaker.DC()
-	if dc == nil || !c.isPlainElection(dc, last) {
+	if dc == nil || !c.isPlainElection(dc, last) || c.recoversInPlace(last) {
 		return nil
 	}
 	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !c.canVote(dc, n) })
@@ -121,6 +121,11 @@ func (c *cluster) certainWinner(last *node) *node {
 		}
 	}
 	return nil
+}
+
+// recoversInPlace reports whether after_crash has the election wait for the last primary's replay, whatever the others hold.
+func (c *cluster) recoversInPlace(last *node) bool {
+	return c.plan.Setup.AfterCrash == metadata.AfterCrashRecover && c.postgres.Replays(last.Node) && !last.server.answers()
 }
 
 // askedNodes returns the voters, and the other nodes whose WAL and stored votes an election takes into account. An older CIB may have
