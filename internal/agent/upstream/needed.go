@@ -66,11 +66,15 @@ func latestRule(record *election.Record) election.Rule {
 }
 
 // standIns returns the listed standbys that self may leave the commits to. Another cascading standby is none, or both would leave the
-// primary at once. But its own upstream is one, which in turn does not count on self.
+// primary at once. But each node above self in its chain is one, which in turn does not count on self.
 func standIns(rule election.Rule, all topology.Topology, self string) []string {
+	var above []string
+	for next := all.Node(self).Upstream; next != "" && !slices.Contains(above, next); next = all.Node(next).Upstream {
+		above = append(above, next)
+	}
 	return slices.DeleteFunc(slices.Clone(rule.Listed()), func(name string) bool {
 		theirs := all.Node(name).Upstream
-		stays := theirs == "" || theirs == rule.Primary || name == all.Node(self).Upstream
+		stays := theirs == "" || theirs == rule.Primary || slices.Contains(above, name)
 		return name == self || name == rule.Primary || !stays
 	})
 }
