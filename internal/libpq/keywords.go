@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"pgsqlms/internal/secret"
+
+	"pgsqlms/internal/spelling"
 )
 
 // Newest is the latest major version whose keywords are known here. For a later version, unknown keywords are accepted.
@@ -110,7 +112,7 @@ func (c Client) checkKeywords(values Values) error {
 			continue
 		}
 		k, listed := keywords[name]
-		switch similar := similarKeyword(name); {
+		switch similar := spelling.Closest(name, slices.Sorted(maps.Keys(keywords))); {
 		case listed && k.until != 0:
 			return refusef("keyword %s is gone since libpq %d, and this is libpq %d", name, k.until, c.Version)
 		case listed:
@@ -123,34 +125,4 @@ func (c Client) checkKeywords(values Values) error {
 		return refusef("keyword %q is unknown", name)
 	}
 	return nil
-}
-
-// similarKeyword returns the keyword closest to name, if the difference could be a typo.
-func similarKeyword(name string) (similar string) {
-	least := min(3, len(name)/2)
-	for _, known := range slices.Sorted(maps.Keys(keywords)) {
-		if d := edits(name, known); d < least {
-			similar, least = known, d
-		}
-	}
-	return similar
-}
-
-// edits returns the edit distance between two words.
-func edits(a, b string) int {
-	row := make([]int, len(b)+1)
-	for n := range row {
-		row[n] = n
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for n := range len(b) {
-			if a[i] != b[n] {
-				diagonal++
-			}
-			diagonal, row[n+1] = row[n+1], min(diagonal, row[n]+1, row[n+1]+1)
-		}
-	}
-	return row[len(b)]
 }

@@ -99,6 +99,7 @@ var mayImport = map[string][]string{
 	"internal/secret":    nil,
 	"internal/shell":     nil,
 	"internal/probe":     nil,
+	"internal/spelling":  nil,
 	"metadata":           nil,
 
 	// Writes the reference page, for which it collects the tables of other packages. It is no part of the agent.
@@ -106,7 +107,7 @@ var mayImport = map[string][]string{
 }
 
 // forAll names the packages that every other may import. They work on text alone.
-var forAll = []string{"internal/probe", "internal/secret", "internal/shell"}
+var forAll = []string{"internal/probe", "internal/secret", "internal/shell", "internal/spelling"}
 
 // onlyIn names the imports that have one home among the packages of the agent, or none (their home is the tests).
 // An import is meant with everything below it.
