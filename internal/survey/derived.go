@@ -36,38 +36,8 @@ func (s *Survey) ToldToStop() bool {
 	return s.TargetRole() == crm.RoleStopped || ocf.IsTrue(s.CIB.Properties["stop-all-resources"])
 }
 
-// KeptOffBy returns what permanently keeps instances off a node, or "" if nothing does. Bans from crm_resource or a rejoin
-// are temporary, and do not count.
-func (s *Survey) KeptOffBy(node string) (why string) {
-	if i, found := s.State.On(s.Resource.Name, node); found && i.Role != crm.RoleStopped {
-		return ""
-	}
-	if s.HasNotJoined(node) {
-		return "it has not joined"
-	}
-	if why = s.constraintAgainst(node); why == "" && s.CIB.IsLeftOut(s.Resource, node) {
-		return "resource-discovery=exclusive, for other nodes"
-	}
-	return why
-}
-
-// constraintAgainst returns the permanent ban from a node, or the lack of a constraint that an opt-in cluster needs.
-func (s *Survey) constraintAgainst(node string) (why string) {
-	optIn, set := s.CIB.Properties["symmetric-cluster"]
-	if set && !ocf.IsTrue(optIn) && !s.CIB.NeedsJoin(s.Resource) {
-		why = "symmetric-cluster=" + optIn + ", and no constraint that lets it run there"
-	}
-	for _, l := range s.CIB.LocationsOf(s.Resource) {
-		switch {
-		case l.Node != node || l.Rule || crm.IsMove(l.ID) || crm.IsRejoin(l.ID) || l.Role == crm.RolePromoted || l.Role == crm.RoleUnpromoted:
-		case l.Score <= -crm.Infinity:
-			return "constraint " + l.ID
-		case l.Score >= 0:
-			why = ""
-		}
-	}
-	return why
-}
+// KeptOffBy returns what permanently keeps instances off a node, or "" if nothing does.
+func (s *Survey) KeptOffBy(node string) string { return s.CIB.KeptOffBy(s.State, s.Resource, node) }
 
 // GuardOff returns the value of sync_guard, and whether it is off.
 func (s *Survey) GuardOff() (value string, off bool) {

@@ -12,9 +12,7 @@ import (
 var ErrNoInstance = errors.New("this node has no PostgreSQL")
 
 // HasNotJoined reports whether a node has yet to join, and is not declared to be without PostgreSQL.
-func (s *Survey) HasNotJoined(node string) bool {
-	return s.CIB.AwaitsJoin(s.Resource, node) && s.CIB.VoterConstraint(s.Resource, node) == ""
-}
+func (s *Survey) HasNotJoined(node string) bool { return s.CIB.HasNotJoined(s.Resource, node) }
 
 // lacksInstance reports whether this node has no PostgreSQL of the cluster. Either the topology says so, or Pacemaker starts none
 // here and the owner or the directory of the data is missing.
