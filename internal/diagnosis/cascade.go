@@ -23,7 +23,7 @@ var cascadeConditions = []Condition{
 
 // wantedUpstream returns the standby that a node is meant to stream from; empty if it is meant to stream from the primary.
 func (d *Diagnosis) wantedUpstream(node string) string {
-	if upstream := d.topology.Node(node).Upstream; upstream != d.Primary {
+	if upstream := d.Topology.Node(node).Upstream; upstream != d.Primary {
 		return upstream
 	}
 	return ""

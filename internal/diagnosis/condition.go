@@ -116,7 +116,7 @@ type Diagnosis struct {
 	upstream  *pg.Report // the primary's own report; nil if none
 	primaries []string   // the nodes whose instance says that it is a primary
 
-	topology topology.Topology
+	Topology topology.Topology // what each node is for
 
 	Nodes []Node
 	Found []Case

@@ -25,7 +25,7 @@ type Description struct {
 
 // describe fills in what a node is for. A standby's own answer has a delay that its agent has not published yet.
 func (d *Diagnosis) describe(v *Node) {
-	n := d.topology.Node(v.Name)
+	n := d.Topology.Node(v.Name)
 	if v.report != nil && v.report.InRecovery {
 		n.Delay = cmp.Or(v.report.ApplyDelay, n.Delay)
 	}
@@ -75,11 +75,6 @@ func (n Description) whyNeverPrimary() string {
 	return strings.Join(causes, ", ")
 }
 
-// HasSuccessor reports whether the configuration lets another node take a primary's place, whatever state that node is in.
-func (d *Diagnosis) HasSuccessor(primary string) bool {
-	return slices.ContainsFunc(d.Nodes, func(v Node) bool { return v.Name != primary && v.Description.MayBePrimary && d.KeptOffBy(v.Name) == "" })
-}
-
 // whyNoSuccessor names each other node with what keeps it from being the primary.
 func (d *Diagnosis) whyNoSuccessor(primary string) string {
 	var all []string
@@ -97,6 +92,6 @@ func (d *Diagnosis) isDescribed(l crm.Location) bool {
 	if l.ID == d.CIB.VoterConstraint(d.Resource, l.Node) {
 		return true
 	}
-	return l.ID == d.topology.Node(l.Node).BannedBy && !crm.IsMove(l.ID) &&
+	return l.ID == d.Topology.Node(l.Node).BannedBy && !crm.IsMove(l.ID) &&
 		slices.ContainsFunc(d.CIB.LocationsOf(d.Resource), func(c crm.Location) bool { return c.ID == l.ID && c.Node == l.Node && c.Until.IsZero() })
 }

@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -32,7 +33,7 @@ var logicalConditions = []Condition{
 		Find: func(d *Diagnosis) []Case {
 			why, todo := d.whyNoLogicalFailover()
 			return reportIf(survey.Parameters(d.Resource).LogicalFailover && why != "",
-				"the parameter "+metadata.LogicalFailover+" is true, and the agent does not keep "+standbySlots+": "+why,
+				"the parameter "+metadata.LogicalFailover+" is true, and the agent does not keep "+logical.Setting+": "+why,
 				"that setting kept by the agent: otherwise the consumers of logical slots may get ahead of the next primary, or wait for a lost node", todo)
 		}},
 }
@@ -41,15 +42,15 @@ var logicalConditions = []Condition{
 func (d *Diagnosis) whyNoLogicalFailover() (why, todo string) {
 	p := survey.Parameters(d.Resource)
 	forAll, _ := settings.Parse(p.Settings) // another condition reports a value that cannot be parsed
-	_, isSet := forAll[standbySlots]
+	_, isSet := forAll[logical.Setting]
 	switch {
 	case d.upstream != nil && pg.Major(d.upstream.Version) < pg.SlotSyncMajor:
 		return "this version of PostgreSQL copies no logical slots", "upgrade to PostgreSQL 17 or newer, or " + setParameter(d.Resource, metadata.LogicalFailover, "false")
 	case !p.Slots:
 		return "the parameter " + metadata.Slots + " is not true", setParameter(d.Resource, metadata.Slots, "true")
 	case isSet:
-		return "it is one of the cluster's settings", "pgsqlms config unset " + standbySlots
-	case strings.Contains(strings.ReplaceAll(p.StartOpts, "-", "_"), standbySlots):
+		return "it is one of the cluster's settings", "pgsqlms config unset " + logical.Setting
+	case strings.Contains(strings.ReplaceAll(p.StartOpts, "-", "_"), logical.Setting):
 		return metadata.StartOpts + " sets it", "take it out of the parameter " + metadata.StartOpts
 	}
 	return "", ""

@@ -105,7 +105,7 @@ func (d *Diagnosis) IsPastSite(node string) bool {
 // isUnknownToSite reports whether a node is known to have no connection to the other site's primary, nor to another node.
 func (d *Diagnosis) isUnknownToSite(node string) bool {
 	row, _ := d.replicationOf(node)
-	upstream := d.Topology().Node(node).Upstream
+	upstream := d.Topology.Node(node).Upstream
 	return row == nil && d.Site.IsPrimary() && d.Site.Report.UnprivilegedRole == "" && (upstream == "" || d.ReportOf(upstream) != nil)
 }
 

@@ -57,7 +57,7 @@ func TestAStandbySiteIsHealthy(t *testing.T) {
 	assert.Empty(t, f.shownCodes())
 	for _, v := range Of(f.Survey).Nodes {
 		assert.Equal(t, uint64(100), *v.LagBytes, v.Name)
-		assert.True(t, f.Topology().Node(v.Name).MayBePrimary(), v.Name)
+		assert.True(t, f.ReadTopology().Node(v.Name).MayBePrimary(), v.Name)
 	}
 	f.Site.Report.UnprivilegedRole, f.Site.Report.Standbys = "replicator", nil
 	assert.Empty(t, f.shownCodes(), "the other site does not say who streams from it")

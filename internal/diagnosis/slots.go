@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/topology"
@@ -69,7 +70,7 @@ func (j *checker) logicalSlots() {
 	}
 	before := len(j.all)
 	for _, node := range j.nodes() {
-		if c, answered := j.checkup(node); answered && (node == j.Primary || j.Topology().Node(node).MayBePrimary()) {
+		if c, answered := j.checkup(node); answered && (node == j.Primary || j.Topology.Node(node).MayBePrimary()) {
 			j.copiesSlots(check, node, c, copied)
 		}
 	}
@@ -110,7 +111,7 @@ func (j *checker) copiesSlots(check, node string, c survey.Checkup, copied []str
 		}
 		j.fail("logical-slots-without-physical", check, node, SlotSetting+" is not set", "a physical slot: without one, a standby does not copy "+slotsText(copied), todo)
 	}
-	if upstream := j.Topology().Node(node).Upstream; upstream != "" && node != j.Primary {
+	if upstream := j.Topology.Node(node).Upstream; upstream != "" && node != j.Primary {
 		j.warn("logical-slots-cascading", check, node, "it streams from "+upstream+", and a cascading standby does not copy "+slotsText(copied),
 			"a node that is never promoted, or one that streams from the primary", "ban the promoted role from "+node+", or delete its attribute "+topology.Upstream.Of(j.Resource.Name))
 	}
@@ -123,10 +124,7 @@ func (j *checker) copiesSlots(check, node string, c survey.Checkup, copied []str
 	}
 }
 
-// standbySlots is the setting that names the physical slots for which a primary's logical slots wait.
-const standbySlots = "synchronized_standby_slots"
-
-// slotsIn returns the names in a value of that setting.
+// slotsIn returns the names in a value of logical.Setting.
 func slotsIn(setting string) []string {
 	return strings.FieldsFunc(strings.ToLower(setting), func(r rune) bool { return r == ',' || r == '"' || unicode.IsSpace(r) })
 }
@@ -134,27 +132,27 @@ func slotsIn(setting string) []string {
 // holdsBackConsumers checks whether a node, as the primary, would let a logical consumer get ahead of its standbys, or
 // would send it nothing: PostgreSQL waits for each named slot, even an unused one.
 func (j *checker) holdsBackConsumers(check, node string, c survey.Checkup) {
-	named := slotsIn(c.Settings[standbySlots])
-	setting := fmt.Sprintf("%s='%s'", standbySlots, c.Settings[standbySlots])
+	named := slotsIn(c.Settings[logical.Setting])
+	setting := fmt.Sprintf("%s='%s'", logical.Setting, c.Settings[logical.Setting])
 	idle := func(name string) bool {
 		return node == j.Primary && !slices.ContainsFunc(c.Slots, func(s pg.Slot) bool { return s.Name == name && s.Active && !s.Logical && !s.Lost() })
 	}
-	meanwhile := "; or, until it is back, " + j.settingToDo(node, standbySlots)
-	toList := j.settingToDo(node, standbySlots) + "; or " + setParameter(j.Resource, metadata.LogicalFailover, "true")
+	meanwhile := "; or, until it is back, " + j.settingToDo(node, logical.Setting)
+	toList := j.settingToDo(node, logical.Setting) + "; or " + setParameter(j.Resource, metadata.LogicalFailover, "true")
 	if j.keepsStandbySlots() {
 		meanwhile = "; the agent takes it out of the setting as soon as that is safe"
 		toList = "run the command again in a minute: the agent lists a standby once it streams by its slot; otherwise see the agent's log on " + node
 	}
 	if awaited := slices.DeleteFunc(slices.Clone(named), func(name string) bool { return !idle(name) }); len(awaited) > 0 {
-		j.fail("logical-slots-held-up", check, node, "the consumers of logical slots receive nothing: "+standbySlots+" waits for "+strings.Join(awaited, ", "),
+		j.fail("logical-slots-held-up", check, node, "the consumers of logical slots receive nothing: "+logical.Setting+" waits for "+strings.Join(awaited, ", "),
 			"only valid slots by which a standby streams", "bring that standby back"+meanwhile)
 	} else if own := j.slotFor(node); slices.Contains(named, own) && !j.isSlotOfAnother(node, own) {
 		j.warn("logical-slots-wait-for-own", check, node, setting+" has this node's own slot",
-			"the slots of the other nodes only: otherwise the consumers of logical slots receive nothing when this node is the primary", j.settingToDo(node, standbySlots))
+			"the slots of the other nodes only: otherwise the consumers of logical slots receive nothing when this node is the primary", j.settingToDo(node, logical.Setting))
 	}
 	var missing []string
 	for _, other := range j.nodes() {
-		if slot := j.slotFor(other); other != node && !slices.Contains(named, slot) && !idle(slot) && j.Topology().Node(other).MayBePrimary() {
+		if slot := j.slotFor(other); other != node && !slices.Contains(named, slot) && !idle(slot) && j.Topology.Node(other).MayBePrimary() {
 			missing = append(missing, slot)
 		}
 	}

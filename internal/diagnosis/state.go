@@ -22,7 +22,7 @@ func (d *Diagnosis) lookAtNodes() {
 			names = append(names, node.Name)
 		}
 	}
-	d.topology = d.Topology()
+	d.Topology = d.ReadTopology()
 	for _, name := range names {
 		d.Nodes = append(d.Nodes, d.lookAt(name))
 	}

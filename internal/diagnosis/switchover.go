@@ -78,7 +78,7 @@ var endpointConditions = []Condition{
 		})},
 	{Code: "no-target", Check: "target", Level: LevelError, Blocks: BlocksSwitchover,
 		Find: ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
-			if s.Target == "" && s.From != "" && len(d.NodeNames()) > 1 && !d.HasSuccessor(s.From) {
+			if s.Target == "" && s.From != "" && len(d.NodeNames()) > 1 && len(d.Topology.Successors(s.From)) == 0 {
 				return report("no other node may be the primary: "+d.whyNoSuccessor(s.From), "a standby that can be promoted", "pgsqlms status")
 			}
 			return reportIf(s.Target == "", "no standby that streams and has a positive promotion score", "a standby that can be promoted", d.RemedyOnPrimary("pgsqlms status"))

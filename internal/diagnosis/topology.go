@@ -30,7 +30,7 @@ var topologyConditions = []Condition{
 		}},
 	{Code: "wrong-node-attribute", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
-			for _, m := range d.topology.Node(v.Name).Mistakes {
+			for _, m := range d.Topology.Node(v.Name).Mistakes {
 				attribute := shell.Line("crm_attribute", "-t", "nodes", "-N", v.Name, "-n", m.Attribute)
 				found = append(found, report(fmt.Sprintf("node attribute %s is %q, and counts as not set", m.Attribute, m.Found), m.Expected,
 					attribute+" -v VALUE, where VALUE is "+m.Expected+"; or "+attribute+" -D")...)
@@ -59,7 +59,7 @@ func (d *Diagnosis) neverPrimary(v *Node) []Case {
 
 // noSuccessor reports a cluster without any failover. A node that has yet to join has a notice of its own.
 func (d *Diagnosis) noSuccessor() []Case {
-	if len(d.Nodes) < 2 || d.HasSuccessor(d.Primary) || slices.ContainsFunc(d.NodeNames(), d.HasNotJoined) {
+	if len(d.Nodes) < 2 || len(d.Topology.Successors(d.Primary)) > 0 || slices.ContainsFunc(d.NodeNames(), d.HasNotJoined) {
 		return nil
 	}
 	found := "no other node may be the primary, so there is no failover: "
@@ -77,11 +77,11 @@ func (d *Diagnosis) tooFewMayConfirm() []Case {
 		return nil
 	}
 	servers := slices.DeleteFunc(d.NodeNames(), func(node string) bool { return d.KeptOffBy(node) != "" })
-	excluded := slices.DeleteFunc(d.topology.Unsynchronized(spec.HasName), func(node string) bool { return !slices.Contains(servers, node) })
+	excluded := slices.DeleteFunc(d.Topology.Unsynchronized(spec.HasName), func(node string) bool { return !slices.Contains(servers, node) })
 	var primaries []string
 	for _, primary := range servers {
 		left := slices.DeleteFunc(slices.Clone(servers), func(node string) bool { return node == primary || slices.Contains(excluded, node) })
-		if d.topology.Node(primary).MayBePrimary() && len(left) < min(max(spec.Need, 1), len(servers)-1) {
+		if d.Topology.Node(primary).MayBePrimary() && len(left) < min(max(spec.Need, 1), len(servers)-1) {
 			primaries = append(primaries, primary)
 		}
 	}
@@ -118,21 +118,21 @@ func (d *Diagnosis) listedIn(node string, noSync bool) (where string, listed boo
 	}
 	for name, c := range d.Checkups {
 		spec, _ := election.ParseSyncSpec(c.Settings[setting])
-		listed = listed || name != node && d.topology.Node(name).MayBePrimary() && (spec.HasName(node) || spec.HasName("*"))
+		listed = listed || name != node && d.Topology.Node(name).MayBePrimary() && (spec.HasName(node) || spec.HasName("*"))
 	}
 	return setting, listed
 }
 
 // nodesToList returns the nodes that a list written by hand should name.
 func (j *checker) nodesToList() []string {
-	return election.SyncSpec{Need: 2}.Eligible(j.nodes(), j.topology.Unsynchronized(func(string) bool { return false }))
+	return election.SyncSpec{Need: 2}.Eligible(j.nodes(), j.Topology.Unsynchronized(func(string) bool { return false }))
 }
 
 // possiblePrimaries returns the nodes whose settings clients may get. A standby for reports may well have others.
 func (j *checker) possiblePrimaries() []string { return slices.DeleteFunc(j.nodes(), j.staysStandby) }
 
 func (j *checker) staysStandby(node string) bool {
-	return node != j.Primary && !j.topology.Node(node).MayBePrimary()
+	return node != j.Primary && !j.Topology.Node(node).MayBePrimary()
 }
 
 // withoutNeverPrimary removes the nodes that stay standbys from a result of byValue.

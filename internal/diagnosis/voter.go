@@ -47,7 +47,7 @@ func (d *Diagnosis) stateByScore(v *Node) State {
 	case !found || d.FromDisk || d.InMaintenanceMode() || d.Primary == "":
 	case score > 0, score == election.ScoreNever:
 		return StateStreaming
-	case score == election.ScoreNotConnected && d.topology.Node(v.Name).Upstream == "":
+	case score == election.ScoreNotConnected && d.Topology.Node(v.Name).Upstream == "":
 		return StateNotStreaming
 	}
 	return StateUnknown

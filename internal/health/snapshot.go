@@ -178,7 +178,7 @@ func (d *Database) noteFollowers(c Cluster, last Database) {
 func clusterOf(f survey.Survey, named time.Time) Cluster {
 	r, text := f.Resource, f.CIB.Record(f.Resource.Name)
 	record, err := election.ParseRecord(text)
-	self := f.Topology().Node(f.Node)
+	self := f.ReadTopology().Node(f.Node)
 	return Cluster{
 		NoLoadBalance: self.NoLoadBalance, Delayed: self.Delay > 0,
 		Asked: f.Taken, Named: named, Node: f.Node, Nodes: f.CIB.NodeNames, Resource: r.Name, Clone: r.Clone, Parameters: r.Params,

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"pgsqlms/internal/secret"
-
 	"pgsqlms/internal/spelling"
 )
 

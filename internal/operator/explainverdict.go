@@ -130,7 +130,7 @@ func (e *explainer) causes() []remark {
 	case has(diagnosis.ElectionWaits):
 		return append(causes, e.lastResort("only if these nodes are lost for good, and you accept to lose what only they held", metadata.SyncGuard, "false")...)
 	}
-	if n := nominate(&e.Diagnosis.Survey); n.CatchUp.Node != "" {
+	if n := nominate(e.Diagnosis); n.CatchUp.Node != "" {
 		return append(causes, remark{Text: "the promotion " + n.Reason, ToDo: "wait some seconds; then pgsqlms explain"})
 	}
 	if reason := e.nomination(); reason != "" {
@@ -171,7 +171,7 @@ func (e *explainer) lastResort(when, parameter, off string) []remark {
 // nomination describes the result of the current votes. It is empty if they have a winner, a node has a promotion score, or
 // no node has voted.
 func (e *explainer) nomination() string {
-	n := nominate(&e.Diagnosis.Survey)
+	n := nominate(e.Diagnosis)
 	if n.Reason == "" {
 		return ""
 	}

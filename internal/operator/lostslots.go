@@ -15,9 +15,8 @@ func (p *restartPlanner) findLostSlots() {
 	}
 	planned := p.SlotsLostBy(p.plan.From, p.plan.Target)
 	p.plan.LostSlots = planned
-	nodes := p.Topology()
 	for _, v := range p.Nodes {
-		if v.Name == p.plan.Target || v.Role != diagnosis.RoleStandby || !nodes.Node(v.Name).MayBePrimary() {
+		if v.Name == p.plan.Target || v.Role != diagnosis.RoleStandby || !p.Topology.Node(v.Name).MayBePrimary() {
 			continue
 		}
 		for _, lost := range p.SlotsLostBy(p.plan.From, v.Name) {

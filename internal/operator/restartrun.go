@@ -242,7 +242,7 @@ func stateUnlessStreaming(found survey.Survey, node string) string {
 // synchronousStandbys returns the number of streaming standbys that confirm commits, or could. It leaves out delayed ones, which
 // come back too late to be waited for, and cascading ones, which come and go by themselves.
 func synchronousStandbys(found survey.Survey) (n int) {
-	nodes := found.Topology()
+	nodes := found.ReadTopology()
 	if primary := found.ReportOf(found.PromotedNode()); primary != nil {
 		for _, row := range primary.Standbys {
 			node := nodes.Node(row.ApplicationName)

@@ -44,7 +44,7 @@ func (p *restartPlanner) checkSizes() {
 
 // checkStandbysFirst checks the usual order, in which the primary is restarted last. has are its present values.
 func (p *restartPlanner) checkStandbysFirst(has map[string]int, next map[string]map[string]int) {
-	most, nodes := maps.Clone(has), p.Topology()
+	most, nodes := maps.Clone(has), p.Topology
 	for _, i := range p.plan.Instances {
 		switch {
 		case i.InPlace:

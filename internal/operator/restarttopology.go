@@ -13,7 +13,7 @@ import (
 
 // lacksSuccessor reports whether no switchover can restart the primary. It goes by the topology alone, as the agent does that is
 // asked for a restart in place.
-func (p *restartPlanner) lacksSuccessor() bool { return len(p.Topology().Successors(p.plan.From)) == 0 }
+func (p *restartPlanner) lacksSuccessor() bool { return len(p.Topology.Successors(p.plan.From)) == 0 }
 
 // checkDelayed refuses to restart a delayed standby that commits need, and leaves out one that would not start again.
 func (p *restartPlanner) checkDelayed() {

@@ -20,6 +20,12 @@ func TestRestartPlansOfUnequalNodes(t *testing.T) {
 			f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "never-" + node, Resource: f.Resource.Clone, Node: node, Role: crm.RolePromoted, Score: -crm.Infinity})
 		}
 	}
+	keepOff := func(f *survey.RestartFacts, node string) {
+		f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "off", Resource: f.Resource.Clone, Node: node, Score: -crm.Infinity})
+		f.State.Instances = slices.DeleteFunc(f.State.Instances, func(i crm.Instance) bool { return i.Resource == f.Resource.Name && i.Node == node })
+		f.Others[node] = noAnswer(errConnRefused)
+		changeReport(f, "n1", func(r *pg.Report) { r.Standbys = r.Standbys[:1] })
+	}
 	resize := func(f *survey.RestartFacts, size int, nodes ...string) {
 		for _, node := range nodes {
 			pendingOn(f, node, map[string]int{connections: size}, connections)
@@ -47,6 +53,7 @@ func TestRestartPlansOfUnequalNodes(t *testing.T) {
 		"all are banned":              {func(f *survey.RestartFacts) { ban(f, "n2", "n3") }, all, "", ""},
 		"all are banned, all grow":    {func(f *survey.RestartFacts) { ban(f, "n2", "n3"); resize(f, 200, all...) }, all, "", ""},
 		"all are banned, one lags":    {func(f *survey.RestartFacts) { ban(f, "n2", "n3"); resize(f, 200, "n1", "n2") }, all, "", sizesCheck},
+		"the others run none":         {func(f *survey.RestartFacts) { ban(f, "n2"); keepOff(f, "n3") }, all[1:], "", ""},
 		"delayed":                     {delay, all, "n2", ""},
 		"delayed, all shrink":         {func(f *survey.RestartFacts) { delay(f); resize(f, 50, all...) }, []string{"n1", "n2"}, "", ""},
 		"delayed, change is recent":   {decreased(time.Hour), []string{"n2", "n1"}, "n2", ""},

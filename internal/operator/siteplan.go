@@ -283,7 +283,7 @@ func (p *sitePlanner) isOwnHost(r *pg.ReceiverReport) bool {
 
 // chooseTarget chooses the standby with the most WAL that may be the primary, and says what may be lost.
 func (p *sitePlanner) chooseTarget() {
-	nodes := p.Topology()
+	nodes := p.Topology
 	var holders []string
 	for _, v := range p.Nodes {
 		switch {

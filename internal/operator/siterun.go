@@ -326,7 +326,7 @@ func (r *siteChanger) awaitStandbys(ctx context.Context) error {
 func notFollowing(d *diagnosis.Diagnosis) (nodes []string) {
 	for _, v := range d.Nodes {
 		seen := v.State == diagnosis.StateStreaming || v.State == diagnosis.StateCatchingUp
-		if (!seen || v.LagBytes == nil) && v.Role == diagnosis.RoleStandby && !v.IsDiverged() && !d.IsPastSite(v.Name) && d.Topology().Node(v.Name).Delay == 0 {
+		if (!seen || v.LagBytes == nil) && v.Role == diagnosis.RoleStandby && !v.IsDiverged() && !d.IsPastSite(v.Name) && d.Topology.Node(v.Name).Delay == 0 {
 			nodes = append(nodes, v.Name)
 		}
 	}
@@ -336,11 +336,10 @@ func notFollowing(d *diagnosis.Diagnosis) (nodes []string) {
 // endOfWAL returns where the WAL of the nodes that answer ends, and the silent nodes that may have more. None has if the primary
 // that was demoted answers.
 func endOfWAL(d *diagnosis.Diagnosis, demoted string) (end wal.LSN, silent []string) {
-	nodes := d.Topology()
 	for _, node := range d.NodeNames() {
 		if report := d.ReportOf(node); report != nil {
 			end = max(end, report.End.LSN)
-		} else if !nodes.Node(node).OnlyVotes {
+		} else if !d.Topology.Node(node).OnlyVotes {
 			silent = append(silent, node)
 		}
 	}

@@ -73,7 +73,7 @@ func samplesOf(d *diagnosis.Diagnosis, v statusView, version string) map[string]
 	add := func(name string, value float64, labels ...string) {
 		all[name] = append(all[name], sample{labels, value})
 	}
-	waits := nominate(&d.Survey)
+	waits := nominate(d)
 	add("pgsqlms_info", 1, "version", version, "node", v.AskedOn)
 	add("pgsqlms_well", boolValue(v.Well))
 	add("pgsqlms_standby_site", boolValue(d.IsStandbySite()))

@@ -162,8 +162,11 @@ func (s *Survey) Constraints() []crm.Location {
 	return s.CIB.InEffect(s.State, s.Resource)
 }
 
-// Topology returns the description of the nodes. If Pacemaker does not answer, it lacks the bans that come from a rule.
-func (s *Survey) Topology() topology.Topology { return topology.Read(s.CIB, s.State, s.Resource.Name) }
+// ReadTopology reads the description of the nodes from the CIB; a diagnosis keeps the result. If Pacemaker does not answer, it
+// lacks the bans that come from a rule.
+func (s *Survey) ReadTopology() topology.Topology {
+	return topology.Read(s.CIB, s.State, s.Resource.Name)
+}
 
 // FollowerConstraints returns the location constraints of the resources that must run with the promoted instance. Such a
 // constraint either pulls the role along, or leaves that resource stopped.

@@ -21,7 +21,7 @@ func (s *Survey) lacksInstance(ctx context.Context) bool {
 	switch {
 	case s.Node == "" || s.KeptOffBy(s.Node) == "":
 		return false
-	case s.Topology().Node(s.Node).OnlyVotes:
+	case s.ReadTopology().Node(s.Node).OnlyVotes:
 		return true
 	case errors.As(s.Local.Err, &unopened):
 		return unopened.Parameter == metadata.SystemUser

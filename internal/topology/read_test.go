@@ -60,7 +60,8 @@ func TestConstraints(t *testing.T) {
 	}{
 		"a ban of the role":         {constraint: `<rsc_location id="c" rsc="db-clone" node="n3" role="Master" score="-INFINITY"/>`, want: Node{BannedBy: "c"}},
 		"a preference":              {constraint: `<rsc_location id="c" rsc="db-clone" node="n3" role="Promoted" score="-100"/>`},
-		"a ban of the instance":     {constraint: `<rsc_location id="c" rsc="db-clone" node="n3" score="-INFINITY"/>`},
+		"a ban of the instance":     {constraint: `<rsc_location id="c" rsc="db-clone" node="n3" score="-INFINITY"/>`, want: Node{KeptOff: true}},
+		"a ban by crm_resource":     {constraint: `<rsc_location id="cli-ban-db-clone-on-n3" rsc="db-clone" node="n3" score="-INFINITY"/>`},
 		"a rule that holds":         {constraint: rule("c"), state: holds, needsState: true, want: Node{BannedBy: "c"}},
 		"a rule that does not hold": {constraint: rule("c"), needsState: true},
 		"the agent's own ban":       {constraint: rule(crm.PromotionBanID("db-clone", "n3")), state: holds},
@@ -83,7 +84,10 @@ func TestWhoIsLeftOut(t *testing.T) {
 	nodes := Topology{
 		{Name: "n1"}, {Name: "banned", BannedBy: "c"}, {Name: "late", Delay: time.Hour}, {Name: "nosync", NoSync: true}, {Name: "votes", OnlyVotes: true},
 	}
-	assert.Equal(t, []string{"nosync"}, nodes.Successors("n1"))
+	assert.Equal(t, []string{"nosync"}, append(nodes, Node{Name: "off", KeptOff: true}).Successors("n1"))
+	assert.False(t, nodes.AnyCandidate(map[string]int{"n1": -1, "banned": 1000, "late": 0}))
+	assert.True(t, nodes.AnyCandidate(map[string]int{"n1": 0}))
+	assert.True(t, nodes.AnyCandidate(map[string]int{"banned": 1001}), "it is the primary")
 	assert.Equal(t, []string{"late", "nosync", "votes"}, nodes.Unsynchronized(func(string) bool { return false }))
 	assert.Equal(t, []string{"nosync", "votes"}, nodes.Unsynchronized(func(string) bool { return true }))
 }

@@ -6,6 +6,8 @@ package topology
 import (
 	"slices"
 	"time"
+
+	"pgsqlms/internal/election"
 )
 
 // Node describes one node. The zero value of each field is that of an ordinary node.
@@ -14,6 +16,9 @@ type Node struct {
 
 	// OnlyVotes means that the node has no PostgreSQL, and only counts for Corosync's quorum.
 	OnlyVotes bool `json:"onlyVotes,omitempty"`
+
+	// KeptOff means that the configuration permanently keeps instances off a node that may have data.
+	KeptOff bool `json:"keptOff,omitempty"`
 
 	// BannedBy is the id of an administrator's constraint that keeps the promoted role off the node.
 	BannedBy string `json:"bannedBy,omitempty"`
@@ -86,10 +91,21 @@ func (t Topology) Node(name string) Node {
 	return Node{Name: name}
 }
 
-// Successors returns the other nodes that may take a primary's place.
+// AnyCandidate reports whether a node has the primary's score, or one by which Pacemaker can promote it. A node that may not be the
+// primary can have a score from before that was so.
+func (t Topology) AnyCandidate(scores map[string]int) bool {
+	for node, score := range scores {
+		if score >= election.ScorePrimary || score >= 0 && t.Node(node).MayBePrimary() {
+			return true
+		}
+	}
+	return false
+}
+
+// Successors returns the other nodes that the configuration lets take a primary's place, whatever state they are in.
 func (t Topology) Successors(primary string) (names []string) {
 	for _, n := range t {
-		if n.Name != primary && n.MayBePrimary() {
+		if n.Name != primary && n.MayBePrimary() && !n.KeptOff {
 			names = append(names, n.Name)
 		}
 	}

@@ -35,7 +35,7 @@ var mayImport = map[string][]string{
 	},
 	"internal/diagnosis": {
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
-		"internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/systemd", "internal/topology",
+		"internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/systemd", "internal/topology",
 	},
 	"internal/survey": {
 		"internal/parameters", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata", "internal/pattern",
@@ -84,7 +84,7 @@ var mayImport = map[string][]string{
 
 	"internal/systemd": {"internal/command", "internal/pattern"},
 
-	"internal/topology": {"internal/crm", "internal/ocf"},
+	"internal/topology": {"internal/crm", "internal/ocf", "internal/election"},
 
 	"internal/parameters": {"internal/ocf", "metadata"},
 

@@ -2,15 +2,12 @@ package score
 
 import (
 	"context"
-	"maps"
 
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/topology"
 )
 
-// AnyCandidate reports whether Pacemaker can promote a node by these scores. One that may not be the primary can have a score from
-// before that was so.
+// AnyCandidate reports whether Pacemaker can promote a node by these scores. It reads the topology only if a score allows that.
 func (k *Keeper) AnyCandidate(ctx context.Context, scores map[string]int) bool {
 	if !AnyPromotable(scores) {
 		return false
@@ -18,9 +15,7 @@ func (k *Keeper) AnyCandidate(ctx context.Context, scores map[string]int) bool {
 	ctx, cancel := timing.Part(ctx, 1.0/3)
 	defer cancel()
 	t, _ := k.nodes.Recent(ctx) // after an error, what was read last
-	scores = maps.Clone(scores)
-	maps.DeleteFunc(scores, func(node string, s int) bool { return s < election.ScorePrimary && !t.Node(node).MayBePrimary() })
-	return AnyPromotable(scores)
+	return t.AnyCandidate(scores)
 }
 
 // HealthyRanks returns the topology without the priorities of nodes that lagged, did not stream, or were refused.
