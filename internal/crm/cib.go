@@ -237,6 +237,18 @@ func (c CIB) Attribute(node, name string) (string, bool) {
 	return v, found
 }
 
+// PermanentAttributes returns the sorted names of a node's permanent attributes.
+func (c CIB) PermanentAttributes(node string) []string {
+	return slices.Sorted(maps.Keys(c.nodeAttributes[node]))
+}
+
+// UsesAttribute reports whether a rule, a colocation or a fencing level refers to a node attribute.
+func (c CIB) UsesAttribute(name string) bool {
+	return c.root != nil && slices.ContainsFunc(c.root.FindElements("./configuration//*"), func(e *etree.Element) bool {
+		return slices.Contains([]string{attr(e, "attribute"), attr(e, "score-attribute"), attr(e, "node-attribute"), attr(e, "target-attribute")}, name)
+	})
+}
+
 // Score returns a node's promotion score; ok is false if it has none.
 func (c CIB) Score(node, resource string) (score int, ok bool) {
 	text, found := c.Attribute(node, ScoreAttribute(resource))

@@ -1,6 +1,11 @@
 package diagnosis
 
 import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/topology"
 )
@@ -15,10 +20,39 @@ var cascadeConditions = []Condition{
 		}},
 	{Code: "upstream-unused", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.wantedUpstream != "" && v.State == StateStreaming && v.Upstream == d.Primary,
-				"it streams from the primary instead of its upstream "+v.wantedUpstream, "",
-				"nothing, if "+v.wantedUpstream+" is away or commits need this standby; else read why in the agent's log on "+v.Name)
+			if v.wantedUpstream == "" || v.State != StateStreaming || v.Upstream != d.Primary {
+				return nil
+			}
+			why, todo := whyUpstreamUnused(d, v)
+			return report("it streams from the primary instead of its upstream "+v.wantedUpstream+": "+why+"; its agent tries again every 15 s", "", todo)
 		}},
+}
+
+// whyUpstreamUnused returns the reason as far as a survey shows it, and the remedy. Only the node's agent knows the others.
+func whyUpstreamUnused(d *Diagnosis, v *Node) (why, todo string) {
+	n := slices.IndexFunc(d.Nodes, func(other Node) bool { return other.Name == v.wantedUpstream })
+	switch {
+	case n >= 0 && d.Nodes[n].State != StateStreaming && d.Nodes[n].State != StateUnknown:
+		return fmt.Sprintf("%s is in state %q", v.wantedUpstream, d.Nodes[n].State), ""
+	case commitsNeed(d, v):
+		return "commits need this standby", ""
+	}
+	return "a start or a change was too recent, or " + v.wantedUpstream + " cannot serve it", "if it stays, read why in the agent's log on " + v.Name
+}
+
+// commitsNeed reports whether the primary's other synchronous standbys are too few.
+func commitsNeed(d *Diagnosis, v *Node) bool {
+	if d.upstream == nil {
+		return false
+	}
+	spec, err := election.ParseSyncSpec(d.upstream.SynchronousStandbyNames)
+	others := 0
+	for _, row := range d.upstream.Standbys {
+		if row.SyncState != "async" && row.State == "streaming" && !strings.EqualFold(row.ApplicationName, v.Name) {
+			others++
+		}
+	}
+	return err == nil && v.Sync != "async" && others < spec.Need
 }
 
 // wantedUpstream returns the standby that a node is meant to stream from; empty if it is meant to stream from the primary.

@@ -41,3 +41,21 @@ func TestACascadeThatCannotBeSeenIsUnknown(t *testing.T) {
 	assert.Equal(t, StateUnknown, d.Nodes[2].State)
 	assert.Empty(t, d.Select(func(one Case) bool { return one.Shown != 0 && one.Level == LevelError }))
 }
+
+func TestWhyAnUpstreamIsUnused(t *testing.T) {
+	for want, change := range map[string]func(*cluster){
+		"was too recent":                 func(*cluster) {},
+		`n2 is in state "not streaming"`: func(f *cluster) { f.Others["n1"], f.Local.Report.Receiver = leads("n3"), nil },
+		"commits need this standby": func(f *cluster) {
+			f.report("n1", func(r *pg.Report) { r.SynchronousStandbyNames = "ANY 2 (n1, n2, n3)" })
+		},
+	} {
+		f := healthy(t)
+		f.attribute("n3", "upstream", "n2")
+		change(f)
+		found := Of(f.Survey).Select(func(one Case) bool { return one.Code == "upstream-unused" })
+		require.Len(t, found, 1, want)
+		assert.Contains(t, found[0].Found, want)
+		assert.Contains(t, found[0].Found, "tries again")
+	}
+}

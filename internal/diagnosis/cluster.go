@@ -350,7 +350,7 @@ const DrawsPrimary Code = "draws-primary"
 // it, the rest.
 func (d *Diagnosis) constraints(strong bool) (found []Case) {
 	for _, l := range d.AllConstraints() {
-		if l.Score >= 0 && !crm.IsMove(l.ID) || strong != (crm.IsMove(l.ID) || l.Score <= -crm.Infinity && (!l.Rule || d.Live())) || d.isDescribed(l) {
+		if !IsBanOrMove(l) || strong != (crm.IsMove(l.ID) || l.Score <= -crm.Infinity && (!l.Rule || d.Live())) || d.isDescribed(l) {
 			continue
 		}
 		name, of := NameOf(&d.Survey, l)
@@ -369,6 +369,9 @@ func (d *Diagnosis) constraints(strong bool) (found []Case) {
 	}
 	return found
 }
+
+// IsBanOrMove reports whether a constraint that is in effect has a notice, or is part of a node's description.
+func IsBanOrMove(l crm.Location) bool { return l.Score < 0 || crm.IsMove(l.ID) }
 
 // blockedBy returns what a constraint on the resource itself blocks.
 func (d *Diagnosis) blockedBy(l crm.Location) (b Blocks) {

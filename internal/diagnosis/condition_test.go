@@ -207,7 +207,7 @@ var examples = map[Code]func(*cluster){
 		f.Others["n1"], f.Others["n3"].Report.Receiver.Silent = leads("n2"), &hours
 	},
 	"not-streaming":   (*cluster).idle,
-	"follows-another": func(f *cluster) { f.Others["n1"] = leads("n2") },
+	"follows-another": func(f *cluster) { f.Others["n1"], f.Others["n3"].Report.Receiver.Host = leads("n2"), "198.51.100.10" },
 	"catching-up":     func(f *cluster) { f.Others["n1"].Report.Standbys[1].State = "catchup" },
 	"silent": func(f *cluster) {
 		f.Others["n1"], f.Others["n3"] = leads("n2"), survey.Answer{Err: os.ErrDeadlineExceeded}
@@ -340,12 +340,13 @@ var examples = map[Code]func(*cluster){
 	listFixed: func(f *cluster) {
 		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "strict", "-c synchronous_standby_names=n1"
 	},
-	badSyncStandbys:        func(f *cluster) { f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY two" },
-	"never-primary":        func(f *cluster) { f.attribute("n3", "apply-delay", "1h0m0s") },
-	"awaits-delay":         (*cluster).awaitsDelay,
-	"delay-on-primary":     func(f *cluster) { f.report("n1", func(r *pg.Report) { r.ApplyDelay = time.Hour }) },
-	"wrong-node-attribute": func(f *cluster) { f.attribute("n3", "nosync", "ture") },
-	"no-successor":         func(f *cluster) { f.neverPrimary("n2"); f.onlyVotes("n3") },
+	badSyncStandbys:          func(f *cluster) { f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY two" },
+	"never-primary":          func(f *cluster) { f.attribute("n3", "apply-delay", "1h0m0s") },
+	"awaits-delay":           (*cluster).awaitsDelay,
+	"delay-on-primary":       func(f *cluster) { f.report("n1", func(r *pg.Report) { r.ApplyDelay = time.Hour }) },
+	"wrong-node-attribute":   func(f *cluster) { f.attribute("n3", "nosync", "ture") },
+	"unknown-node-attribute": func(f *cluster) { f.attribute("n3", "priorty", "1") },
+	"no-successor":           func(f *cluster) { f.neverPrimary("n2"); f.onlyVotes("n3") },
 	"too-few-may-confirm": func(f *cluster) {
 		f.attribute("n3", "nosync", "true")
 		f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY 2 (*)"

@@ -93,7 +93,14 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "not-streaming", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.doesNotStream(v) && !d.lacksPrimary() && (v.report == nil || !receiverHangs(v.report)), "the standby does not stream", "", "read PostgreSQL's log on "+v.Name)
+			switch {
+			case !d.doesNotStream(v) || d.lacksPrimary() || v.report != nil && receiverHangs(v.report):
+				return nil
+			case v.report != nil && d.streamsUnseen(v):
+				return report("the standby has a connection to "+v.report.Receiver.Host+", which "+d.Primary+" does not show: it is left from an earlier primary, very new, or under another name", "",
+					"pgsqlms status again; if it stays, check host and application_name in primary_conninfo on "+v.Name)
+			}
+			return report("the standby does not stream", "", "read PostgreSQL's log on "+v.Name)
 		}},
 	{Code: "follows-another", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -407,12 +414,14 @@ func countText(n int) string {
 	return fmt.Sprint(n)
 }
 
+const wasRefused = "a promotion or a switchover of it was refused, and it has not streamed since"
+
 // scoreConditions explain a promotion score with which a node cannot be promoted.
 var scoreConditions = []Condition{
 	ofScore("no-score", LevelError, func(_ *Diagnosis, v *Node) bool { return v.Score == nil },
 		"it cannot be promoted, and a primary without one is demoted", "wait for the primary's next monitors"),
 	ofScore("score-banned", LevelError, func(_ *Diagnosis, v *Node) bool { return v.score() <= election.ScoreBanned },
-		"a promotion or a switchover of it was refused, and it has not streamed since", "repair its streaming: pgsqlms status, on the node"),
+		wasRefused, "repair its streaming: pgsqlms status, on the node"),
 	ofScore("score-held", LevelError, func(_ *Diagnosis, v *Node) bool { return v.score() == election.ScoreHeld },
 		"an election waits for another node's vote", "bring that node back: pgsqlms explain names it"),
 	ofScore("score-not-ready", LevelError, func(_ *Diagnosis, v *Node) bool { return v.score() == election.ScoreNotReady },
@@ -430,9 +439,18 @@ var scoreConditions = []Condition{
 	}, "it did not stream when the primary last looked; its next monitor looks again", ""),
 	{Code: "score", Level: LevelWarning, Blocks: BlocksPromotion, // status shows the cause instead
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
+			meaning := "the primary did not find it streaming"
+			if v.score() == election.ScoreBanned || v.score() == election.ScoreBannedHeld {
+				meaning = wasRefused
+			}
 			return reportIf(v.withoutStatus() && v.ScoreKnown && v.State == StateNotStreaming && v.score() < 0 && v.Description.MayBePrimary,
-				"promotion score "+v.scoreText()+": the primary did not find it streaming", "", "")
+				"promotion score "+v.scoreText()+": "+meaning, "", "")
 		}},
+}
+
+// NamesScore reports whether the findings of a condition begin with the node's promotion score.
+func NamesScore(code Code) bool {
+	return slices.ContainsFunc(scoreConditions, func(c Condition) bool { return c.Code == code })
 }
 
 func ofScore(c Code, l Level, is func(*Diagnosis, *Node) bool, meaning, todo string) Condition {

@@ -72,9 +72,9 @@ func (d *Diagnosis) InMaintenanceMode() bool {
 	return d.State.Maintenance || ocf.IsTrue(d.CIB.Properties["maintenance-mode"])
 }
 
-// followsAnother reports whether a standby streams from a server outside the cluster: neither the primary nor any standby
-// has a connection from it. It is false if one of them could not be queried, since that one may be the upstream.
-func (d *Diagnosis) followsAnother(v *Node) bool {
+// streamsUnseen reports whether a standby says that it streams, and neither the primary nor any standby has a connection from it.
+// It is false if one of them could not be queried, since that one may be the upstream.
+func (d *Diagnosis) streamsUnseen(v *Node) bool {
 	if d.upstream == nil || d.upstream.UnprivilegedRole != "" || d.Primary == "" || v.replication != nil || v.report.Receiver == nil || v.report.Receiver.Status != "streaming" || receiverHangs(v.report) {
 		return false
 	}
@@ -235,7 +235,10 @@ func (d *Diagnosis) stateOf(v *Node) State {
 		return StateRunning
 	case election.StatusCodeOf(v.status) == election.StatusDiverged:
 		return stateDiverged
-	case v.report != nil && d.followsAnother(v):
+	case v.report != nil && d.streamsUnseen(v):
+		if d.IsOwnHost(v.report.Receiver.Host) { // its connection leads to a lost primary, or is newer than the primary's answer
+			return StateNotStreaming
+		}
 		return StateFollowsAnother
 	case v.report != nil:
 		return streamingState(v.report, v.replication)

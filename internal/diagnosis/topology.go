@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
+	"pgsqlms/internal/topology"
 	"pgsqlms/metadata"
 )
 
@@ -37,9 +38,30 @@ var topologyConditions = []Condition{
 			}
 			return found
 		}},
+	{Code: "unknown-node-attribute", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck, OfNode: unknownAttributes},
 	{Code: "no-successor", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).noSuccessor},
 	{Code: "too-few-may-confirm", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).tooFewMayConfirm},
 	{Code: "unfit-standby-listed", Check: "synchronous", Level: LevelWarning, Shown: InCheck, OfNode: (*Diagnosis).unfitStandbyListed},
+}
+
+// unknownAttributes reports the node attributes that are probably misspelled.
+func unknownAttributes(d *Diagnosis, v *Node) (found []Case) {
+	var known []string
+	for _, a := range topology.Settable() {
+		known = append(known, a.Of(d.Resource.Name))
+	}
+	attribute := func(args ...string) string {
+		return shell.Line(append([]string{"crm_attribute", "-t", "nodes", "-N", v.Name, "-n"}, args...)...)
+	}
+	for _, one := range topology.UnknownAttributes(d.CIB, d.Resource, v.Name) {
+		text, todo := fmt.Sprintf("node attribute %q is unknown, and has no effect", one.Name), attribute(one.Name, "-D")
+		if one.Likely != "" {
+			value, _ := d.CIB.Attribute(v.Name, one.Name)
+			text, todo = text+"; it is probably meant to be "+one.Likely, todo+"; "+attribute(one.Likely, "-v", value)
+		}
+		found = append(found, report(text, "one of "+strings.Join(known, ", "), todo)...)
+	}
+	return found
 }
 
 // neverPrimary reports a node that the topology keeps from being promoted. A ban that may pass has the condition constraint.

@@ -134,3 +134,12 @@ func TestAListByHandThatNamesAnUnfitStandby(t *testing.T) {
 		assert.Equal(t, want, OfCheck(f.CheckFacts).Has("unfit-standby-listed"), setting)
 	}
 }
+
+func TestAMisspelledAttributeIsNamedWithItsRemedy(t *testing.T) {
+	f := healthy(t)
+	f.attribute("n3", "priorty", "10")
+	found := Of(f.Survey).Select(func(one Case) bool { return one.Shown == InStatus|InCheck })
+	require.Len(t, found, 1)
+	assert.Contains(t, found[0].Found, "meant to be pgsqld-priority")
+	assert.Equal(t, "crm_attribute -t nodes -N n3 -n pgsqld-priorty -D; crm_attribute -t nodes -N n3 -n pgsqld-priority -v 10", found[0].ToDo)
+}

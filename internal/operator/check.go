@@ -41,6 +41,7 @@ type checkView struct {
 
 	unanswered diagnosis.Findings // the unknown findings whose probe has failed
 	verbose    bool
+	noInstance bool // this node has no PostgreSQL
 }
 
 func check(ctx context.Context, c *call, verbose bool) (ExitCode, error) {
@@ -81,7 +82,7 @@ var checkOrder = []string{
 // viewCheck makes the view. It does no I/O.
 func viewCheck(f survey.CheckFacts) checkView {
 	d := diagnosis.OfCheck(f)
-	v := checkView{Taken: f.Taken, AskedOn: f.Node, Resource: f.Resource.Name, Findings: diagnosis.Findings{}}
+	v := checkView{Taken: f.Taken, AskedOn: f.Node, Resource: f.Resource.Name, Findings: diagnosis.Findings{}, noInstance: f.NoInstance}
 	for _, one := range append(slices.Clone(d.Found), statusInCheck(assess(f.Survey))) {
 		if one.Shown&diagnosis.InCheck == 0 {
 			continue
@@ -133,7 +134,8 @@ func (v checkView) list(b *strings.Builder, s console.Style) {
 		return
 	}
 	attention := slices.DeleteFunc(slices.Clone(v.Findings), func(f diagnosis.Finding) bool {
-		return f.Level == diagnosis.LevelOK || f.Level == diagnosis.LevelUnknown && !slices.Contains(v.unanswered, f)
+		// Without PostgreSQL here, what cannot be told is too much to be left out.
+		return f.Level == diagnosis.LevelOK || f.Level == diagnosis.LevelUnknown && !slices.Contains(v.unanswered, f) && !v.noInstance
 	})
 	writeFindings(s, b, attention)
 	if len(attention) > 0 {

@@ -23,3 +23,9 @@ func TestCheckShowsWhatNeedsAttention(t *testing.T) {
 	require.Equal(t, v.Errors, strings.Count(badly, "\nerror "))
 	require.Equal(t, v.Warnings, strings.Count(badly, "\nwarning "))
 }
+
+func TestCheckOnAVoterSaysThatNoInstanceIsChecked(t *testing.T) {
+	f := wellSetUp(t)
+	f.NoInstance = true
+	require.Contains(t, viewCheck(f).text(console.Style{Columns: 200}), "no instance is checked")
+}

@@ -225,7 +225,8 @@ func (e *explainer) verdict(n diagnosis.Node, all *explainView) nodeVerdict {
 	default:
 		v.Verdict = "is not promoted, and could be: " + primary + " has the role"
 	}
-	if n.Score != nil {
+	// The score of a node that is never the primary has no effect, and may be left from an election.
+	if n.Score != nil && n.Description.MayBePrimary && !slices.ContainsFunc(v.Because, func(r remark) bool { return diagnosis.NamesScore(diagnosis.Code(r.Code)) }) {
 		v.Verdict += "; promotion score " + diagnosis.ScoreText(*n.Score)
 	}
 	if v.Vote != "" {

@@ -17,15 +17,19 @@ func failoverReady(d *diagnosis.Diagnosis) bool {
 		return false
 	}
 	var voters []string
-	able := false
 	for _, n := range d.Nodes {
-		if n.Name == d.Primary || n.Role != diagnosis.RoleStandby {
-			continue
+		if n.Name != d.Primary && n.Role == diagnosis.RoleStandby {
+			voters = append(voters, n.Name)
 		}
-		voters = append(voters, n.Name)
-		able = able || len(d.PromotionBlockers(n.Name)) == 0
 	}
-	return able && votesSuffice(d, voters)
+	return hasPromotableStandby(d) && votesSuffice(d, voters)
+}
+
+// hasPromotableStandby reports whether nothing prevents the promotion of at least one standby.
+func hasPromotableStandby(d *diagnosis.Diagnosis) bool {
+	return slices.ContainsFunc(d.Nodes, func(n diagnosis.Node) bool {
+		return n.Name != d.Primary && n.Role == diagnosis.RoleStandby && len(d.PromotionBlockers(n.Name)) == 0
+	})
 }
 
 // votesSuffice reports whether an election among these nodes would have a winner. It would not if the record cannot be

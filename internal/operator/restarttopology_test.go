@@ -15,11 +15,7 @@ import (
 
 func TestRestartPlansOfUnequalNodes(t *testing.T) {
 	const connections = "max_connections"
-	ban := func(f *survey.RestartFacts, nodes ...string) {
-		for _, node := range nodes {
-			f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "never-" + node, Resource: f.Resource.Clone, Node: node, Role: crm.RolePromoted, Score: -crm.Infinity})
-		}
-	}
+	ban := func(f *survey.RestartFacts, nodes ...string) { banRole(&f.Survey, nodes...) }
 	keepOff := func(f *survey.RestartFacts, node string) {
 		f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "off", Resource: f.Resource.Clone, Node: node, Score: -crm.Infinity})
 		f.State.Instances = slices.DeleteFunc(f.State.Instances, func(i crm.Instance) bool { return i.Resource == f.Resource.Name && i.Node == node })

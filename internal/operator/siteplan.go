@@ -108,9 +108,8 @@ func (p *sitePlanner) mayLose(format string, args ...any) {
 // planFollow plans to make this cluster a standby site.
 func (p *sitePlanner) planFollow() {
 	address := p.plan.Address
-	own := slices.Concat(p.CIB.NodeNames, p.CIB.Addresses(p.CIB.Followers(p.Resource)))
 	for _, host := range survey.SiteHosts(address) {
-		if slices.ContainsFunc(own, func(name string) bool { return strings.EqualFold(name, host) }) {
+		if p.IsOwnHost(host) {
 			p.add(diagnosis.LevelError, "other site", "", host+" belongs to this cluster", "the other site's virtual IP, or its nodes", "")
 			return
 		}
@@ -259,7 +258,7 @@ func (p *sitePlanner) checkSiteIsDown() {
 	switch {
 	case site.IsPrimary():
 		p.failUnlessForced(siteText(site), expected, todo)
-	case site.OK() && (site.Report.Receiver != nil && site.Report.Receiver.Status == "streaming" && !p.isOwnHost(site.Report.Receiver) || site.Report.UnprivilegedRole != ""):
+	case site.OK() && (p.streamsFromElsewhere(site.Report.Receiver) || site.Report.UnprivilegedRole != ""):
 		p.failUnlessForced(siteText(site)+", which may stream from a primary", expected, todo)
 	case site.OK():
 		p.pass("other site", siteText(site))
@@ -276,9 +275,9 @@ func (p *sitePlanner) checkSiteIsDown() {
 	}
 }
 
-// isOwnHost reports whether a WAL receiver streams from a node of this cluster.
-func (p *sitePlanner) isOwnHost(r *pg.ReceiverReport) bool {
-	return slices.Contains(p.CIB.NodeNames, r.Host)
+// streamsFromElsewhere reports whether a WAL receiver streams, and not from a node of this cluster.
+func (p *sitePlanner) streamsFromElsewhere(r *pg.ReceiverReport) bool {
+	return r != nil && r.Status == "streaming" && !slices.Contains(p.CIB.NodeNames, r.Host)
 }
 
 // chooseTarget chooses the standby with the most WAL that may be the primary, and says what may be lost.

@@ -284,6 +284,7 @@ func TestStatusOfWhoFollowsAnother(t *testing.T) {
 		}, ""},
 	} {
 		f := situation(t, "healthy")
+		f.Others["n3"].Report.Receiver.Host = "198.51.100.10"
 		c.change(&f)
 		var found []string
 		for _, p := range assess(f).Problems {

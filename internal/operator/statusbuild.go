@@ -33,6 +33,7 @@ func viewStatus(d *diagnosis.Diagnosis) statusView {
 		}
 	}
 	v.Well = len(v.Problems) == 0 && len(v.Unknown) == 0
+	v.noFailover = d.Primary != "" && len(d.Nodes) > 1 && !hasPromotableStandby(d)
 	for _, f := range d.State.Failures {
 		reason := f.Reason
 		if f.Task == crm.ReportedTask { // Pacemaker labels every reported failure as simulated
@@ -90,7 +91,9 @@ func recordOf(d *diagnosis.Diagnosis) *recordView {
 func constraintsOf(d *diagnosis.Diagnosis) []constraintView {
 	views, inEffect := []constraintView{}, map[string]bool{}
 	for _, l := range d.AllConstraints() {
-		views, inEffect[l.ID] = append(views, viewConstraint(l)), true
+		v := viewConstraint(l)
+		v.shownElsewhere = diagnosis.IsBanOrMove(l)
+		views, inEffect[l.ID] = append(views, v), true
 	}
 	for _, l := range d.CIB.LocationsOf(d.Resource) {
 		if !inEffect[l.ID] {

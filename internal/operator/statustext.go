@@ -43,6 +43,8 @@ func (v statusView) title(s console.Style) string {
 		verdict = s.Paint(console.Plural(len(v.Problems), "problem"), console.Red)
 	case !v.Well:
 		verdict = s.Paint(v.unknownText(), console.Yellow)
+	case v.noFailover: // on purpose, so the exit code stays 0
+		verdict = s.Paint("no other node could be promoted", console.Yellow)
 	}
 	return fmt.Sprintf("%s, %s: %s\n\n", s.Paint(console.Clean(name), console.Bold), console.Time(v.Taken), verdict)
 }
@@ -70,7 +72,7 @@ const (
 )
 
 // maxStateWidth is the length of the longest diagnosis.State.
-const maxStateWidth = 13
+const maxStateWidth = len(diagnosis.StateFollowsAnother)
 
 func nodeRow(n diagnosis.Node) []console.Cell {
 	here := console.Cell{Text: " "}
@@ -207,7 +209,9 @@ func (v statusView) summaryLines() (lines []fact) {
 		add("Fenced", "%s (%s, asked for by %s): %s, %s", f.Target, f.Action, f.By, f.Status, at)
 	}
 	for _, c := range v.Constraints {
-		add("Rule", "%s %s", c.ID, c.Text)
+		if !c.shownElsewhere {
+			add("Rule", "%s %s", c.ID, c.Text)
+		}
 	}
 	return lines
 }

@@ -250,7 +250,23 @@ func TestStatusOfAReceiverThatHangs(t *testing.T) {
 		return v.Nodes[2]
 	}
 	require.Equal(t, diagnosis.StateNotStreaming, of(70*time.Second).State)
-	require.Equal(t, diagnosis.StateFollowsAnother, of(time.Second).State)
+}
+
+// After a failover a standby may still show its connection to the lost primary.
+func TestStatusTakesNoOwnAddressForAnOutsideServer(t *testing.T) {
+	for host, want := range map[string]diagnosis.State{
+		"10.77.0.100": diagnosis.StateNotStreaming, "N1": diagnosis.StateNotStreaming, "198.51.100.10": diagnosis.StateFollowsAnother,
+	} {
+		f := situation(t, "healthy")
+		f.Others["n1"] = primaryAt(at(2, 0x1742228), streamingAt("n2", 0x1742228))
+		f.Others["n3"].Report.Receiver.Host = host
+		v := assess(f)
+		require.Equal(t, want, v.Nodes[2].State, host)
+		require.Len(t, v.Problems, 1, host)
+		require.Contains(t, v.Problems[0].Text, host)
+		require.Equal(t, want == diagnosis.StateFollowsAnother, strings.Contains(v.Problems[0].Text, "outside"), host)
+		require.Contains(t, v.text(console.Style{Columns: 120}), " "+string(want)+" ", "the state is not cut")
+	}
 }
 
 // Pacemaker starts an instance on a remote node, too, unless it is kept off.

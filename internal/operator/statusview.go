@@ -31,6 +31,8 @@ type statusView struct {
 	Problems []remark `json:"problems"` // what is wrong
 	Notices  []remark `json:"notices"`  // what is so on purpose, or passes by itself
 	Unknown  []remark `json:"unknown"`  // what cannot be known from here, and where it can
+
+	noFailover bool // there are other nodes, and none could take the primary's place
 }
 
 // The values of pacemakerView.Source.
@@ -89,6 +91,8 @@ type constraintView struct {
 	Role     string `json:"role,omitempty"`
 	Score    int    `json:"score"`
 	Text     string `json:"text"`
+
+	shownElsewhere bool // by a notice, or by a node's description
 }
 
 // remark is a message about a node, or about the whole cluster if Node is empty.

@@ -51,11 +51,14 @@ func (v *switchoverView) measure(bySQL time.Duration, p progress) {
 // planText returns the plan as it is shown before the confirmation prompt.
 func (v switchoverView) planText(s console.Style) string {
 	var b strings.Builder
-	title := "no target"
-	if v.Target != "" {
-		title = fmt.Sprintf("from %s to %s", console.OrUnknown(v.From, true), v.Target)
+	title := "switchover"
+	switch {
+	case v.Target != "":
+		title += fmt.Sprintf(" from %s to %s", console.OrUnknown(v.From, true), v.Target)
+	case v.From != "":
+		title += " from " + v.From
 	}
-	writePlanHead(s, &b, v.Resource, "switchover "+title, v.Checks)
+	writePlanHead(s, &b, v.Resource, title, v.Checks)
 	if len(v.Steps) == 0 {
 		return b.String()
 	}
