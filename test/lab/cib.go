@@ -109,7 +109,7 @@ func (c cib) agentType() string { return filepath.Base(agentPathOf(c.cfg.Agent))
 
 func (c cib) vip() string {
 	return `<primitive id="` + VIPResource + `" class="ocf" provider="heartbeat" type="IPaddr2">` +
-		nvset("instance_attributes", VIPResource+"-params", map[string]string{"ip": vipAddr, "cidr_netmask": fmt.Sprint(netBits)}) +
+		nvset("instance_attributes", VIPResource+"-params", map[string]string{"ip": c.cfg.vip(), "cidr_netmask": fmt.Sprint(netBits)}) +
 		`<operations>` +
 		operation(VIPResource, Op{Name: "start", Timeout: 20 * time.Second}) +
 		operation(VIPResource, Op{Name: "stop", Timeout: 20 * time.Second}) +

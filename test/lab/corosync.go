@@ -55,12 +55,12 @@ func idleRounds(c Config) string {
 }
 
 // hostsFile renders /etc/hosts of a node.
-func hostsFile(nodes []Node) string {
+func hostsFile(nodes []Node, vip string) string {
 	var b strings.Builder
 	b.WriteString("127.0.0.1 localhost\n::1 localhost\n")
 	for _, n := range nodes {
 		fmt.Fprintf(&b, "%s %s\n", n.Addr, n.Name)
 	}
-	fmt.Fprintf(&b, "%s vip\n%s %s\n", vipAddr, clientAddr, Client)
+	fmt.Fprintf(&b, "%s vip\n%s %s\n", vip, clientAddr, Client)
 	return b.String()
 }

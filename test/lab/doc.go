@@ -26,7 +26,7 @@
 //	err = l.WaitReady(ctx)
 //
 // Up returns when the cluster is ready in the sense of WaitReady, unless
-// Config.NoResources or Config.Systemd is set. Open finds a lab that is already up by its name,
+// Config.NoResources, Config.StandbyOf or Config.Systemd is set. Open finds a lab that is already up by its name,
 // so that the command line and a program can look at the same one.
 //
 // # Finding one's way

@@ -3,6 +3,7 @@ package lab
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -58,6 +59,17 @@ func (n network) plug(ctx context.Context, machine, addr string, id int) error {
 		"link set lo up",
 		fmt.Sprintf("addr add %s/%d brd + dev eth0", addr, netBits),
 		"link set eth0 up")
+}
+
+// siteLink is the port of the cable between two labs, in each one's switch.
+const siteLink = "sitelink"
+
+// link connects the switch to another lab's. The cable goes with either switch.
+func (n network) link(ctx context.Context, other network) error {
+	if err := ipBatch(ctx, n.switchNS(), "link add "+siteLink+" type veth peer name "+siteLink+" netns "+other.switchNS()); err != nil {
+		return err
+	}
+	return errors.Join(n.join(ctx, siteLink), n.portUp(ctx, siteLink), other.join(ctx, siteLink), other.portUp(ctx, siteLink))
 }
 
 // route has a machine reach another subnet on the same switch.

@@ -36,8 +36,5 @@ func (l *Lab) FollowOtherSite(ctx context.Context, node string) error {
 	if err := l.WriteFile(node, path, text, 0o644, "postgres"); err != nil {
 		return err
 	}
-	if err := l.PgCtl(ctx, node, "start"); err != nil {
-		return err
-	}
-	return l.PgCtl(ctx, node, "stop")
+	return l.runOnce(ctx, node)
 }

@@ -241,7 +241,7 @@ func (l *Lab) loadResources(ctx context.Context) error {
 	if res.Code != 0 {
 		return fmt.Errorf("loading the cluster's configuration: %s", res.Stderr)
 	}
-	if l.plan.Config.NoResources {
+	if l.plan.Config.NoResources || l.plan.Config.StandbyOf != "" {
 		return l.awaitCluster(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.plan.Config.ReadyTimeout)

@@ -22,7 +22,7 @@ const (
 // node's own name, as PAF's documentation asks for, and short time-outs, so
 // that a broken connection is noticed soon.
 func pgConf(c Config, f treeFacts, nodes []Node, n Node) string {
-	upstream := vipAddr
+	upstream := c.vip()
 	if c.HostList {
 		others := slices.DeleteFunc(namesOf(nodes), func(name string) bool { return name == n.Name })
 		upstream = strings.Join(others, ",") + " target_session_attrs=read-write tcp_user_timeout=3000"
@@ -117,5 +117,5 @@ host  replication all        %s/32 reject
 host  replication all        %s/32 reject
 host  replication %s %s0/%d trust
 host  all         all        %s0/%d trust
-`, vipAddr, n.Addr, replUser, netPrefix, netBits, netPrefix, netBits)
+`, c.vip(), n.Addr, replUser, netPrefix, netBits, netPrefix, netBits)
 }

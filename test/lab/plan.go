@@ -28,6 +28,9 @@ func (p plan) nodes() []Node {
 	if p.systemd() {
 		return hostsOf(p.Config.Nodes)
 	}
+	if p.Config.StandbyOf != "" {
+		return secondSiteNodes(p.Config.Nodes)
+	}
 	return nodesOf(p.Config.Nodes)
 }
 
@@ -37,7 +40,7 @@ func (p plan) vip() string {
 	if p.systemd() {
 		return hostVIP
 	}
-	return vipAddr
+	return p.Config.vip()
 }
 
 // machines are all that have power: the nodes, and what the lab has beside them.

@@ -11,6 +11,9 @@ import (
 // resource is created: a primary on the first node and its standbys, all
 // cleanly shut down, so that the agent has to find out who the primary is.
 func (l *Lab) setUpPostgres(ctx context.Context) error {
+	if l.plan.Config.StandbyOf != "" {
+		return l.copyFirstSite(ctx)
+	}
 	nodes := l.Nodes()
 	if err := l.makePrimary(ctx, nodes[0].Name); err != nil {
 		return err
@@ -61,6 +64,11 @@ func (l *Lab) makeStandby(ctx context.Context, primary, node string) error {
 	if err := l.WriteFile(node, f.pgdata()+"/standby.signal", nil, 0o600, "postgres"); err != nil {
 		return err
 	}
+	return l.runOnce(ctx, node)
+}
+
+// runOnce starts a node's instance, and shuts it down.
+func (l *Lab) runOnce(ctx context.Context, node string) error {
 	for _, action := range []string{"start", "stop"} {
 		if err := l.PgCtl(ctx, node, action); err != nil {
 			return err

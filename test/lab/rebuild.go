@@ -25,17 +25,21 @@ func (l *Lab) Rebuild(ctx context.Context, node string) error {
 }
 
 func (l *Lab) baseBackup(ctx context.Context, primary, node string) error {
-	f := l.plan.Facts
-	if _, err := l.runAs(ctx, node, "postgres", "rm", "-rf", f.pgdata()); err != nil {
-		return err
-	}
 	// From the primary's own address: the VIP may be on its way.
 	p, err := l.node(primary)
 	if err != nil {
 		return err
 	}
-	if _, err = l.runAs(ctx, node, "postgres", f.bindir()+"/pg_basebackup", "--pgdata", f.pgdata(), "--checkpoint", "fast",
-		"--no-sync", "--wal-method", "stream", "--host", p.Addr, "--port", pgPort, "--username", replUser); err != nil {
+	return l.baseBackupFrom(ctx, p.Addr, node)
+}
+
+func (l *Lab) baseBackupFrom(ctx context.Context, address, node string) error {
+	f := l.plan.Facts
+	if _, err := l.runAs(ctx, node, "postgres", "rm", "-rf", f.pgdata()); err != nil {
+		return err
+	}
+	if _, err := l.runAs(ctx, node, "postgres", f.bindir()+"/pg_basebackup", "--pgdata", f.pgdata(), "--checkpoint", "fast",
+		"--no-sync", "--wal-method", "stream", "--host", address, "--port", pgPort, "--username", replUser); err != nil {
 		return err
 	}
 	return l.WriteFile(node, f.pgdata()+"/standby.signal", nil, 0o600, "postgres")

@@ -161,7 +161,7 @@ func (l *Lab) startNodes(ctx context.Context) error {
 	if err := l.startSwitches(ctx); err != nil {
 		return err
 	}
-	if err := (network{l.plan.Config.Name}).makeClient(ctx); err != nil {
+	if err := l.connect(ctx); err != nil {
 		return err
 	}
 	return each(l.plan.machines(), func(n Node) error {
@@ -170,6 +170,15 @@ func (l *Lab) startNodes(ctx context.Context) error {
 		}
 		return l.equip(n)
 	})
+}
+
+// connect plugs the client into the switch. A second site gets a cable to the first one instead, and shares its client.
+func (l *Lab) connect(ctx context.Context) error {
+	own := network{l.plan.Config.Name}
+	if first := l.plan.Config.StandbyOf; first != "" {
+		return own.link(ctx, network{first})
+	}
+	return own.makeClient(ctx)
 }
 
 func (l *Lab) helper() string { return filepath.Join(l.dir, "bin", "lab") }
@@ -204,7 +213,7 @@ func (l *Lab) equip(n Node) error {
 		path, text, owner string
 		mode              os.FileMode
 	}{
-		{"/etc/hosts", hostsFile(l.Nodes()), "", 0o644},
+		{"/etc/hosts", hostsFile(l.Nodes(), l.VIP()), "", 0o644},
 		{"/etc/hostname", n.Name + "\n", "", 0o644},
 		{f.pgconf() + "/postgresql.conf", pgConf(c, f, l.Nodes(), n), "postgres", 0o644},
 		{f.pgconf() + "/pg_hba.conf", pgHBA(c, n), "postgres", 0o640},
