@@ -1,6 +1,10 @@
 package crm
 
-import "pgsqlms/internal/ocf"
+import (
+	"slices"
+
+	"pgsqlms/internal/ocf"
+)
 
 // HasNotJoined reports whether a node has yet to join, and is not declared to be without PostgreSQL.
 func (c CIB) HasNotJoined(r Resource, node string) bool {
@@ -24,9 +28,8 @@ func (c CIB) KeptOffBy(s State, r Resource, node string) (why string) {
 
 // constraintAgainst returns the permanent ban from a node, or the lack of a constraint that an opt-in cluster needs.
 func (c CIB) constraintAgainst(r Resource, node string) (why string) {
-	optIn, set := c.Properties["symmetric-cluster"]
-	if set && !ocf.IsTrue(optIn) && !c.NeedsJoin(r) {
-		why = "symmetric-cluster=" + optIn + ", and no constraint that lets it run there"
+	if c.isOptIn() && !c.NeedsJoin(r) {
+		why = "symmetric-cluster=" + c.Properties["symmetric-cluster"] + ", and no constraint that lets it run there"
 	}
 	for _, l := range c.LocationsOf(r) {
 		switch {
@@ -38,4 +41,14 @@ func (c CIB) constraintAgainst(r Resource, node string) (why string) {
 		}
 	}
 	return why
+}
+
+func (c CIB) isOptIn() bool {
+	symmetric, set := c.Properties["symmetric-cluster"]
+	return set && !ocf.IsTrue(symmetric)
+}
+
+// AdmitsByRule reports whether a rule says where a resource may run in an opt-in cluster. The CIB alone does not name those nodes.
+func (c CIB) AdmitsByRule(r Resource) bool {
+	return c.isOptIn() && slices.ContainsFunc(c.LocationsOf(r), func(l Location) bool { return l.Rule && l.Score >= 0 && !IsMove(l.ID) })
 }

@@ -25,14 +25,13 @@ const (
 // Of returns the attribute's name for a resource, as in pgsqld-priority.
 func (a Attribute) Of(resource string) string { return resource + "-" + string(a) }
 
-// Read returns the description of a resource's nodes. Of s it needs the bans, and only if NeedsState says so. Without s, a node
-// that only a rule lets into an opt-in cluster counts as KeptOff.
+// Read returns the description of a resource's nodes. Of s it needs the bans, and only if NeedsState says so.
 func Read(cib crm.CIB, s crm.State, resource string) (t Topology) {
 	r, _ := cib.Resource(resource)
 	databases, constraints := cib.DatabaseNodes(resource), cib.InEffect(s, r)
 	for _, name := range cib.NodeNames {
 		n := Node{Name: name, OnlyVotes: !slices.Contains(databases, name)}
-		n.KeptOff = !n.OnlyVotes && cib.KeptOffBy(s, r, name) != ""
+		n.KeptOff = !n.OnlyVotes && !cib.AdmitsByRule(r) && cib.KeptOffBy(s, r, name) != ""
 		if i := slices.IndexFunc(constraints, func(l crm.Location) bool { return l.Node == name && bansPromotion(l) }); i >= 0 {
 			n.BannedBy = constraints[i].ID
 		}

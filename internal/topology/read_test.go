@@ -91,3 +91,14 @@ func TestWhoIsLeftOut(t *testing.T) {
 	assert.Equal(t, []string{"late", "nosync", "votes"}, nodes.Unsynchronized(func(string) bool { return false }))
 	assert.Equal(t, []string{"nosync", "votes"}, nodes.Unsynchronized(func(string) bool { return true }))
 }
+
+func TestSuccessorsInAnOptInCluster(t *testing.T) {
+	for constraint, want := range map[string][]string{
+		`<rsc_location id="c" rsc="db-clone" node="n2" score="0"/>`:                                                                         {"n2"},
+		`<rsc_location id="c" rsc="db-clone"><rule id="r" score="0"><expression attribute="db" operation="defined"/></rule></rsc_location>`: {"n2", "n3"},
+	} {
+		cib := cibWith(t, nil, constraint)
+		cib.Properties = map[string]string{"symmetric-cluster": "false"}
+		assert.Equal(t, want, Read(cib, crm.State{}, "db").Successors("n1"), constraint)
+	}
+}

@@ -17,7 +17,8 @@ type Node struct {
 	// OnlyVotes means that the node has no PostgreSQL, and only counts for Corosync's quorum.
 	OnlyVotes bool `json:"onlyVotes,omitempty"`
 
-	// KeptOff means that the configuration permanently keeps instances off a node that may have data.
+	// KeptOff means that the configuration permanently keeps instances off a node that may have data. It is false if that
+	// cannot be told without Pacemaker, so that the agent and the commands agree.
 	KeptOff bool `json:"keptOff,omitempty"`
 
 	// BannedBy is the id of an administrator's constraint that keeps the promoted role off the node.
