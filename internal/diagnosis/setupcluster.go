@@ -118,6 +118,10 @@ func (j *checker) quorumPolicy() {
 // so no node can check this for itself.
 func (j *checker) fenceable() {
 	const check = fenceDevicesCheck
+	if j.NoInstance { // a promotion needs a node with PostgreSQL, which can fence in this one's place
+		j.namedByDevices()
+		return
+	}
 	for _, node := range j.NodesToFence() {
 		devices, err := j.Fencers[node].Get()
 		var others []string

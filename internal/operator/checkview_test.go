@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/probe"
 )
 
 // Without --verbose, check lists what needs attention and counts the rest.
@@ -28,4 +29,16 @@ func TestCheckOnAVoterSaysThatNoInstanceIsChecked(t *testing.T) {
 	f := wellSetUp(t)
 	f.NoInstance = true
 	require.Contains(t, viewCheck(f).text(console.Style{Columns: 200}), "no instance is checked")
+}
+
+// In an opt-in cluster the fence devices may be allowed only on the nodes with PostgreSQL.
+func TestAVoterNeedsNoFenceDevice(t *testing.T) {
+	f := wellSetUp(t)
+	for node := range f.Fencers {
+		f.Fencers[node] = probe.Of([]string{}, nil)
+	}
+	text := func() string { return viewCheck(f).text(console.Style{Columns: 200}) }
+	require.Contains(t, text(), "fence devices")
+	f.NoInstance = true
+	require.NotContains(t, text(), "fence devices")
 }
