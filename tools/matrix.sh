@@ -35,7 +35,7 @@ play() {
 	*-faults) bin/faults -suite "${1%-faults}" -name "${1%-faults}" -mode sync -brief ${FAULTSFLAGS:-} ;;
 	logical) tests lab,matrix ./test/topology/logical . ;;
 	paf) tests lab,matrix ./test/mixed '^TestFromPAFAndBack$' ;;
-	older) tests lab,matrix ./test/mixed '^TestUpgradeAndDowngrade$' ;;
+	older) tests lab,matrix ./test/mixed '^(TestUpgradeAndDowngrade|TestUnequalNodesBesideAnOlderAgent)$' ;;
 	pacemaker) tests lab,matrix ./test/mixed '^TestPacemakerIsUpgradedNodeByNode$' ;;
 	release) GO="$go" tools/release-twice.sh ;;
 	arm64) GO="$go" tools/arm64.sh ;;

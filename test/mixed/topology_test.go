@@ -1,0 +1,117 @@
+//go:build lab && matrix
+
+package mixed
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
+	"pgsqlms/test/released"
+)
+
+// n3 may not be the primary, and alone has the last commits when n1 is lost. One of the standbys has an agent that knows nothing
+// of such nodes. No commit is lost, and at worst the promotion waits until that agent is upgraded.
+func TestUnequalNodesBesideAnOlderAgent(t *testing.T) {
+	if _, err := released.Versions(t.Context()); errors.Is(err, released.ErrNoHistory) {
+		t.Skip(err)
+	}
+	file := filepath.Join(t.TempDir(), "pgsqlms")
+	require.NoError(t, released.Build(t.Context(), released.Second, file))
+	for _, one := range []struct {
+		name, older, promoted string
+		kind, meanwhile       func(*cluster)
+	}{
+		{"banned, and an older candidate", "n2", "n2", (*cluster).banN3, (*cluster).upgradeN2AfterItsRefusal},
+		{"banned, and older", "n3", "n2", (*cluster).banN3, func(*cluster) {}},
+		{"delayed, and an older candidate", "n2", "n2", (*cluster).delayN3, (*cluster).upgradeN2WhenN3HasGivenUp},
+		{"delayed, and older", "n3", "n3", (*cluster).delayN3, func(*cluster) {}}, // only its own agent would tell of the delay
+	} {
+		t.Run(one.name, func(t *testing.T) {
+			c := newCluster(t, "the agent of "+released.Second, lab.Config{Agent: file, FenceReboot: -1}, 1)
+			for _, n := range c.Nodes() {
+				if n.Name != one.older {
+					require.NoError(t, c.InstallAgentOn(n.Name, c.files[newest]))
+				}
+			}
+			c.sql("n1", "create table t (x int)")
+			c.awaitSQL("n2", "select count(*) from t", "0")
+			one.kind(c)
+			c.losePrimaryWithN3Ahead()
+			one.meanwhile(c)
+			c.awaitSQL(one.promoted, "select pg_is_in_recovery()", "f")
+			require.Equal(t, "1000", c.sql(one.promoted, "select count(*) from t"))
+		})
+	}
+}
+
+func (c *cluster) sql(node, statement string) string {
+	c.t.Helper()
+	out, err := c.SQL(c.ctx, node, statement)
+	require.NoError(c.t, err)
+	return out
+}
+
+func (c *cluster) run(node string, argv ...string) {
+	c.t.Helper()
+	_, err := c.Run(c.ctx, node, argv...)
+	require.NoError(c.t, err)
+}
+
+func (c *cluster) awaitSQL(node, query, want string) {
+	c.t.Helper()
+	require.NoError(c.t, lab.Await(c.ctx, lab.HangLimit, 200*time.Millisecond, func(ctx context.Context) error {
+		found, err := c.SQL(ctx, node, query)
+		if err == nil && found != want {
+			err = fmt.Errorf("on %s, %s: found %q, expected %q", node, query, found, want)
+		}
+		return err
+	}))
+}
+
+func (c *cluster) banN3() {
+	c.run("n1", "cibadmin", "--create", "--scope", "constraints", "--xml-text",
+		`<rsc_location id="never" rsc="pgsqld-clone" role="Promoted" node="n3" score="-INFINITY"/>`)
+	require.NoError(c.t, c.await(c.ctx, "n3 has a negative score", func(s *lab.Status) bool { return strings.HasPrefix(s.Nodes["n3"].Score, "-") }))
+}
+
+func (c *cluster) delayN3() {
+	c.sql("n3", "alter system set recovery_min_apply_delay = '1h'")
+	c.sql("n3", "select pg_reload_conf()")
+	c.awaitSQL("n3", "show recovery_min_apply_delay", "1h")
+}
+
+// losePrimaryWithN3Ahead has n3 alone confirm 1000 rows.
+func (c *cluster) losePrimaryWithN3Ahead() {
+	require.NoError(c.t, c.BlockPort(c.ctx, "n1", "n2", 5432))
+	c.sql("n1", "insert into t select generate_series(1, 1000)")
+	require.Equal(c.t, "0", c.sql("n2", "select count(*) from t"))
+	require.NoError(c.t, c.KillNode(c.ctx, "n1"))
+}
+
+// upgradeN2AfterItsRefusal waits until the older agent has given way to n3, which Pacemaker does not promote.
+func (c *cluster) upgradeN2AfterItsRefusal() {
+	require.NoError(c.t, c.await(c.ctx, "n2 gives way", func(s *lab.Status) bool { return s.Nodes["n3"].Score == "1000" || s.Nodes["n3"].Score == "1" }))
+	c.upgradeN2()
+}
+
+// upgradeN2WhenN3HasGivenUp waits until n3 has reached migration-threshold: the older agent nominates it again and again.
+func (c *cluster) upgradeN2WhenN3HasGivenUp() {
+	require.NoError(c.t, c.await(c.ctx, "n2 waits for the vote of n3, which is stopped", func(s *lab.Status) bool {
+		return s.Nodes["n3"].Role == "" && s.DCState == "S_IDLE" && s.Nodes["n2"].Attributes[lab.Resource+"-status"] != ""
+	}))
+	c.upgradeN2()
+	c.run("n2", "crm_resource", "--cleanup", "-r", lab.Resource, "--node", "n3")
+}
+
+func (c *cluster) upgradeN2() {
+	c.awaitSQL("n2", "select pg_is_in_recovery(), count(*) from t", "t|0")
+	require.NoError(c.t, c.InstallAgentOn("n2", c.files[newest]))
+}
