@@ -137,6 +137,68 @@ func TestNoSyncAndAVotingNode(t *testing.T) {
 	c.run("n3", "pgsqlms switchover --yes", 1)
 
 	c.run("n1", fmt.Sprintf(constraint, `id="never" node="n2" role="Promoted"`), 0)
-	c.await("n1", "pgsqlms status", "no other node may be the primary")
+	c.await("n1", "pgsqlms status", ": no other node could be promoted\n", "no other node may be the primary")
 	assert.Contains(t, c.run("n2", "pgsqlms restart --yes", 0), "n1 is a primary again")
+}
+
+// n3 has neither the agent nor PostgreSQL. Its vote keeps the quorum, and no election waits for it.
+func TestAVoterWithoutAnySoftware(t *testing.T) {
+	const voter = `<rsc_location id="no-pgsql-n3" rsc="pgsqld-clone" node="n3" score="-INFINITY" resource-discovery="never"/>`
+	for name, optIn := range map[string]bool{"opt-out": false, "opt-in": true} {
+		t.Run(name, func(t *testing.T) {
+			c := up(t)
+			c.run("n1", create(voter)+" && crm_resource --wait", 0)
+			if optIn {
+				c.optIn()
+			}
+			c.run("n3", "rm -r "+c.Agent()+" /usr/sbin/pgsqlms /usr/lib/postgresql /etc/postgresql /var/lib/postgresql/* /var/lib/pgsqlms /run/resource-agents/pgsqlms-* && "+
+				"sed -i /^postgres:/d /etc/passwd && sync", 0)
+			c.rejoinsCluster("n3")
+			c.await("n1", list, `ANY 1 ("n2")`)
+			c.await("n1", psql("create table t as select 1 x"))
+			c.await("n1", "pgsqlms status", "all is well", "only votes")
+			c.await("n1", "pgsqlms status --output nagios", "OK - n1 is the primary")
+			c.await("n1", "pgsqlms check")
+			c.run("n1", "pgsqlms switchover --yes", 0)
+			c.await("n2", "pgsqlms status --output nagios", "OK - n2 is the primary")
+
+			c.installCommand("n3")
+			c.await("n3", "pgsqlms status", "all is well", "only votes", "this node has no PostgreSQL")
+			c.await("n3", "pgsqlms status --output nagios", "OK - n2 is the primary, as far as Pacemaker and the agents know")
+			c.await("n3", "pgsqlms check", "no instance is checked")
+
+			require.NoError(t, c.KillNode(t.Context(), "n2"))
+			c.await("n1", psql("insert into t select x + 1 from t"), "INSERT 0 1")
+			c.await("n3", "pgsqlms status --output nagios; test $? = 2", "CRITICAL - n1 is the primary, and no other node could take its place")
+			assert.NotContains(t, c.run("n3", "pgsqlms status", 1), "Failed actions")
+		})
+	}
+}
+
+// create returns the command line that adds a constraint.
+func create(constraint string) string {
+	return "cibadmin --create --scope constraints --xml-text '" + constraint + "'"
+}
+
+// optIn lets the resources run on n1 and n2, and then nowhere else.
+func (c cluster) optIn() {
+	for _, resource := range []string{lab.CloneResource, lab.VIPResource, lab.FenceResource} {
+		for _, node := range []string{"n1", "n2"} {
+			c.run("n1", create(fmt.Sprintf(`<rsc_location id="%[1]s-on-%[2]s" rsc="%[1]s" node="%[2]s" score="0"/>`, resource, node)), 0)
+		}
+	}
+	c.run("n1", "crm_attribute -n symmetric-cluster -v false && crm_resource --wait", 0)
+}
+
+// rejoinsCluster restarts Corosync and Pacemaker on a node, so that the cluster has to probe it anew.
+func (c cluster) rejoinsCluster(node string) {
+	require.NoError(c.t, c.StopCluster(c.t.Context(), node))
+	require.NoError(c.t, c.StartCluster(c.t.Context(), node))
+}
+
+// installCommand gives a node the program, and no resource agent.
+func (c cluster) installCommand(node string) {
+	program, err := os.ReadFile(c.Config().Agent)
+	require.NoError(c.t, err)
+	require.NoError(c.t, c.WriteFile(node, "/usr/sbin/pgsqlms", program, 0o755, ""))
 }
