@@ -68,3 +68,5 @@ func (h *Handler) ChooseIfProved(ctx context.Context, control pg.ControlData, m 
 }
 
 func RestartProofOf(self string) restartProof { return restartProof{self: self} }
+
+func (h *Handler) HasSuccessor(ctx context.Context) bool { return h.hasSuccessor(ctx) }

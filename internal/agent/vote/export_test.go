@@ -39,3 +39,7 @@ func (v *Voter) AllowForUnseen(
 ) (election.Term, wal.Timeline) {
 	return v.allowForUnseen(ctx, me, votes, r, last)
 }
+
+func (v *Voter) CheckConsent(ctx context.Context, r *election.Record, self string, known map[string]election.Knowledge) error {
+	return v.checkConsent(ctx, r, self, nil, known)
+}
