@@ -3,7 +3,6 @@ package operator
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"time"
 
 	"pgsqlms/internal/console"
@@ -85,5 +84,5 @@ func lastWALFile(end wal.Position, control pg.ControlData) string {
 	if end.IsZero() || control.Segment == 0 {
 		return ""
 	}
-	return fmt.Sprintf("pg_wal/%08X%s", uint32(end.Timeline), wal.SegmentSuffix(end.LSN, control.Segment))
+	return "pg_wal/" + end.SegmentFile(control.Segment)
 }

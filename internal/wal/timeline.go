@@ -55,6 +55,11 @@ func SegmentSuffix(l LSN, segmentBytes uint64) string {
 	return fmt.Sprintf("%08X%08X", number/perFile, number%perFile)
 }
 
+// SegmentFile returns the name of the segment file with the byte at p.
+func (p Position) SegmentFile(segmentBytes uint64) string {
+	return fmt.Sprintf("%08X%s", uint32(p.Timeline), SegmentSuffix(p.LSN, segmentBytes))
+}
+
 // NextSegment returns the name of the following segment on the same timeline; empty if name is not a segment's.
 func NextSegment(name string, segmentBytes uint64) string {
 	if _, err := TimelineOfSegment(name); err != nil || SegmentSuffix(0, segmentBytes) == "" {

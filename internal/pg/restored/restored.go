@@ -86,7 +86,7 @@ func (a *Archive) SegmentSize() uint64 { return a.control.Segment }
 // Segment fetches the segment that has the byte at a position, or else the partial one. If that is asked for again, its name is tried
 // first, because each call may log in to another machine.
 func (a *Archive) Segment(ctx context.Context, at wal.Position) (Segment, []byte, error) {
-	name := fmt.Sprintf("%08X%s", uint32(at.Timeline), wal.SegmentSuffix(at.LSN, a.control.Segment))
+	name := at.SegmentFile(a.control.Segment)
 	other := name + partialSuffix
 	if other == a.partial {
 		name, other = other, name

@@ -163,7 +163,7 @@ func (s *source) readFiles(ctx context.Context, p part, w *Writer, deliver func(
 	defer conn.Close(ctx)
 	for at := p.from; at.LSN < p.until; {
 		size := int64(min(readSize-at.LSN%readSize, p.until-at.LSN))
-		args := [][]byte{[]byte("pg_wal/" + w.name(at)), strconv.AppendInt(nil, w.offset(at.LSN), 10), strconv.AppendInt(nil, size, 10)}
+		args := [][]byte{[]byte("pg_wal/" + at.SegmentFile(w.Segment)), strconv.AppendInt(nil, w.offset(at.LSN), 10), strconv.AppendInt(nil, size, 10)}
 		result := conn.ExecParams(ctx, query, args, nil, nil, []int16{binaryFormat}).Read()
 		if said := new(pgconn.PgError); errors.As(result.Err, &said) && said.Code == codeNoPrivilege {
 			return fmt.Errorf("%w; the role in primary_conninfo needs EXECUTE on pg_read_binary_file(text, bigint, bigint, boolean)", result.Err)
@@ -172,7 +172,7 @@ func (s *source) readFiles(ctx context.Context, p part, w *Writer, deliver func(
 			return result.Err
 		}
 		if len(result.Rows) != 1 || len(result.Rows[0]) != 1 || int64(len(result.Rows[0][0])) != size {
-			return fmt.Errorf("its file %s ends before %s", w.name(at), at.LSN+wal.LSN(size))
+			return fmt.Errorf("its file %s ends before %s", at.SegmentFile(w.Segment), at.LSN+wal.LSN(size))
 		}
 		if err := deliver(result.Rows[0][0]); err != nil {
 			return err

@@ -161,12 +161,7 @@ func (w *Writer) create(path string, data []byte, size int64) error {
 	return safefile.ReplaceIf(path, filepath.Join(w.dir, temporaryFile), text, 0o600|dir.Mode().Perm()&0o040, func() error { return nil })
 }
 
-func (w *Writer) path(at wal.Position) string { return filepath.Join(w.dir, w.name(at)) }
-
-// name returns that of the segment file with the byte at a position.
-func (w *Writer) name(at wal.Position) string {
-	return fmt.Sprintf("%08X%s", uint32(at.Timeline), wal.SegmentSuffix(at.LSN, w.Segment))
-}
+func (w *Writer) path(at wal.Position) string { return filepath.Join(w.dir, at.SegmentFile(w.Segment)) }
 
 func (w *Writer) offset(at wal.LSN) int64 { return int64(uint64(at) % w.Segment) }
 

@@ -79,7 +79,7 @@ func (f *segmentFiles) open(start wal.LSN) error {
 		if t < oldest {
 			break
 		}
-		name := fmt.Sprintf("%08X%s", uint32(t), wal.SegmentSuffix(start, f.segment))
+		name := wal.Position{Timeline: t, LSN: start}.SegmentFile(f.segment)
 		file, err := safefile.Open(filepath.Join(f.dir, name), os.O_RDONLY, 0)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
