@@ -70,12 +70,22 @@ func (i *Instance) archiveFile(ctx context.Context, line, name string) (taken bo
 	return taken, nil
 }
 
-// runWALCommand runs archive_command or restore_command through a shell, as PostgreSQL does (shell_archive.c). %r, the oldest
-// file still needed, is set so that nothing can be removed.
-func (i *Instance) runWALCommand(ctx context.Context, line, name, path string) (done bool, err error) {
+// WALCommand returns archive_command or restore_command for one file, to be run through a shell as PostgreSQL does (shell_archive.c).
+// %r, the oldest file still needed, is set so that nothing can be removed.
+func WALCommand(line, name, path string) command.Cmd {
 	line = strings.NewReplacer("%%", "%", "%p", path, "%f", name, "%r", strings.Repeat("0", 24)).Replace(line)
-	result, err := command.Run(ctx, command.Cmd{
-		Path: "/bin/sh", Args: []string{"-c", line}, Dir: i.cfg.DataDir, User: &i.cfg.User, Inherited: i.cfg.ServerEnvironment(),
-	})
+	return command.Cmd{Path: "/bin/sh", Args: []string{"-c", line}}
+}
+
+// RunWALCommand runs a WALCommand with the server's directory, user and environment.
+func (c Config) RunWALCommand(ctx context.Context, line, name, path string) (command.Result, error) {
+	cmd := WALCommand(line, name, path)
+	cmd.Dir, cmd.User, cmd.Inherited = c.DataDir, &c.User, c.ServerEnvironment()
+	return command.Run(ctx, cmd)
+}
+
+// runWALCommand reports whether such a command has succeeded.
+func (i *Instance) runWALCommand(ctx context.Context, line, name, path string) (done bool, err error) {
+	result, err := i.cfg.RunWALCommand(ctx, line, name, path)
 	return err == nil && result.Code == 0, err
 }

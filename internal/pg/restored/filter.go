@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
@@ -43,9 +44,9 @@ func Filter(ctx context.Context, name, path string) (code int, err error) {
 	if err != nil || line == "" {
 		return codeAbsent, err
 	}
-	result, err := command.Run(ctx, command.Cmd{
-		Path: shellPath, Args: []string{"-c", expand(line, name, path)}, Dir: ".", Inherited: os.Environ(), Stdout: os.Stdout, Stderr: os.Stderr,
-	})
+	cmd := pg.WALCommand(line, name, path)
+	cmd.Dir, cmd.Inherited, cmd.Stdout, cmd.Stderr = ".", os.Environ(), os.Stdout, os.Stderr
+	result, err := command.Run(ctx, cmd)
 	if err != nil {
 		return codeAbsent, err
 	}

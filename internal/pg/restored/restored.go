@@ -124,9 +124,7 @@ func (a *Archive) file(ctx context.Context, name string) ([]byte, error) {
 	c, temporary := a.config, "pg_wal/xlogtemp."+rand.Text()
 	path := filepath.Join(c.DataDir, temporary)
 	defer command.AsUser(c.User, func() error { return os.Remove(path) }) //nolint:errcheck // as a rule there is none after a failure
-	result, err := command.Run(ctx, command.Cmd{
-		Path: shellPath, Args: []string{"-c", expand(a.line, name, temporary)}, Dir: c.DataDir, User: &c.User, Inherited: c.ServerEnvironment(),
-	})
+	result, err := c.RunWALCommand(ctx, a.line, name, temporary)
 	switch {
 	case pg.IsTimeout(err):
 		return nil, fmt.Errorf("restore_command has not delivered %s in time: %w", name, context.DeadlineExceeded)
@@ -143,11 +141,4 @@ func (a *Archive) file(ctx context.Context, name string) ([]byte, error) {
 		return nil, fmt.Errorf("restore_command has succeeded for %s: %w", name, err)
 	}
 	return data, nil
-}
-
-const shellPath = "/bin/sh"
-
-// expand replaces the placeholders of restore_command. %r, the oldest file still needed, is set so that nothing can be removed.
-func expand(line, name, path string) string {
-	return strings.NewReplacer("%%", "%", "%p", path, "%f", name, "%r", strings.Repeat("0", 24)).Replace(line)
 }
