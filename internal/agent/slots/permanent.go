@@ -115,16 +115,12 @@ func (sl *Manager) permanentOnStandby(ctx context.Context, ss *session) error {
 // dropUnwanted drops the copies of other slots than those that are wanted, because nothing would advance them.
 func (ss *session) dropUnwanted(ctx context.Context, wanted []string) error {
 	sl := ss.sl
-	for _, name := range action.Without(sl.state.Get().Permanent.Names, wanted...) {
-		if slot, exists := ss.slots.ByName[name]; slot.Active {
-			continue
-		} else if exists {
-			sl.log.Infof("replication slot %s is dropped: it follows no slot of the primary any more", name)
-			if err := ss.conn.DropSlot(ctx, name); err != nil {
-				return fmt.Errorf("%s: %w", name, err)
-			}
-		}
-		if !slices.Contains(sl.conf.PermanentSlots, name) {
+	unwanted := action.Without(sl.state.Get().Permanent.Names, wanted...)
+	if err := ss.dropInactive(ctx, unwanted, "it follows no slot of the primary any more"); err != nil {
+		return err
+	}
+	for _, name := range unwanted {
+		if !ss.slots.ByName[name].Active && !slices.Contains(sl.conf.PermanentSlots, name) {
 			sl.state.Update(func(st *State) { st.Permanent.Names = action.Without(st.Permanent.Names, name) })
 		}
 	}

@@ -89,12 +89,16 @@ func (ss *session) keepOne(ctx context.Context, name string, from wal.LSN) error
 
 // dropUnused drops all inactive slots of a server whose limit has been removed: each would keep WAL until the disk is full.
 func (ss *session) dropUnused(ctx context.Context) error {
-	for _, name := range slices.Sorted(maps.Keys(ss.slots.ByName)) {
-		slot := ss.slots.ByName[name]
-		if slot.Active {
+	return ss.dropInactive(ctx, slices.Sorted(maps.Keys(ss.slots.ByName)), "max_slot_wal_keep_size does not limit the WAL that it keeps")
+}
+
+// dropInactive drops those of the named slots that exist and are not in use.
+func (ss *session) dropInactive(ctx context.Context, names []string, why string) error {
+	for _, name := range names {
+		if slot, exists := ss.slots.ByName[name]; !exists || slot.Active {
 			continue
 		}
-		ss.sl.log.Infof("replication slot %s is dropped: max_slot_wal_keep_size does not limit the WAL that it keeps", name)
+		ss.sl.log.Infof("replication slot %s is dropped: %s", name, why)
 		if err := ss.conn.DropSlot(ctx, name); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -121,11 +125,5 @@ func (ss *session) dropLeft(ctx context.Context, known map[string]wal.LSN) error
 	for _, node := range action.Without(cib.NodeNames, ss.self) {
 		unknown = action.Without(unknown, pg.MemberSlot(node))
 	}
-	for _, name := range unknown {
-		ss.sl.log.Infof("replication slot %s is dropped: its node has left the cluster", name)
-		if err := ss.conn.DropSlot(ctx, name); err != nil {
-			return fmt.Errorf("%s: %w", name, err)
-		}
-	}
-	return nil
+	return ss.dropInactive(ctx, unknown, "its node has left the cluster")
 }

@@ -39,14 +39,9 @@ func (sl *Manager) standbyTask(ctx context.Context, ss *session) error {
 // keep WAL.
 func (ss *session) leaveMemberSlots(ctx context.Context) error {
 	ss.sl.state.Update(func(st *State) { st.SlotsCheckSoon = false })
-	for _, name := range slices.Sorted(maps.Keys(ss.slots.ByName)) {
-		if !pg.IsMemberSlot(name) || ss.slots.ByName[name].Active {
-			continue
-		}
-		ss.sl.log.Infof("replication slot %s is dropped: the cluster follows another site", name)
-		if err := ss.conn.DropSlot(ctx, name); err != nil {
-			return err
-		}
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(ss.slots.ByName)), func(name string) bool { return !pg.IsMemberSlot(name) })
+	if err := ss.dropInactive(ctx, names, "the cluster follows another site"); err != nil {
+		return err
 	}
 	return ss.useSlot(ctx, "", false)
 }
