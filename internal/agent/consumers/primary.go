@@ -48,16 +48,11 @@ func (k *Keeper) MonitorPrimary(ctx context.Context, status pg.Status) {
 
 // commitRule returns the rule by which commits wait now.
 func (s *session) commitRule(status pg.Status) (election.Rule, error) {
-	var names, connected []string
+	var names []string
 	for _, other := range s.others {
 		names = append(names, other.name)
 	}
-	for _, row := range status.Standbys {
-		if row.SyncState != "async" {
-			connected = append(connected, row.ApplicationName)
-		}
-	}
-	rule, err := election.RuleFor(status.SynchronousStandbyNames, s.self, names, connected)
+	rule, err := election.RuleFor(status.SynchronousStandbyNames, s.self, names, status.Synchronous())
 	if err != nil {
 		return rule, fmt.Errorf("synchronous_standby_names: %w", err)
 	}

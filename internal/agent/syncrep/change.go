@@ -25,7 +25,7 @@ type plan struct {
 func (sy *Keeper) keepList(
 	ctx context.Context, self string, status pg.Status, h wal.History, present *election.Record, stopped []string,
 ) error {
-	have, err := sy.RuleOf(status.SynchronousStandbyNames, self, sy.scores.Last().Nodes, synchronous(status.Standbys))
+	have, err := sy.RuleOf(status.SynchronousStandbyNames, self, sy.scores.Last().Nodes, status.Synchronous())
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}

@@ -28,7 +28,7 @@ func (sy *Keeper) KeepRecord(ctx context.Context, self string, status pg.Status,
 	if sy.records.KeepsList() && !sy.staysAsynchronous(ctx, status, present) {
 		return sy.keepList(ctx, self, status, h, present, nil)
 	}
-	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, sy.scores.Last().Nodes, synchronous(status.Standbys))
+	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, sy.scores.Last().Nodes, status.Synchronous())
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
@@ -93,17 +93,6 @@ func (sy *Keeper) RuleOf(setting, primary string, nodes, connected []string) (el
 		return election.KeptRule(setting, primary, nodes, connected)
 	}
 	return election.RuleFor(setting, primary, nodes, connected)
-}
-
-// synchronous returns the names of the standbys that a commit may wait for.
-func synchronous(standbys []pg.Standby) []string {
-	var all []string
-	for _, s := range standbys {
-		if s.SyncState != "async" && !slices.Contains(all, s.ApplicationName) {
-			all = append(all, s.ApplicationName)
-		}
-	}
-	return all
 }
 
 // flushed returns how much of this primary's WAL each standby has flushed. It leaves out a standby that has been sent nothing past
