@@ -83,8 +83,5 @@ func (f Found) Move(lines []string, place Place) string {
 	if place == Top {
 		return f.block.Text(lines) + rest
 	}
-	if rest != "" && !strings.HasSuffix(rest, "\n") {
-		rest += "\n"
-	}
-	return rest + f.block.Text(lines)
+	return WithLineEnd(rest) + f.block.Text(lines)
 }

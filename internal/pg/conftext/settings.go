@@ -45,6 +45,14 @@ func Without(text string, names ...string) string {
 	return b.String()
 }
 
+// WithLineEnd returns a text to which a line can be added: its last line is ended.
+func WithLineEnd(text string) string {
+	if text == "" || strings.HasSuffix(text, "\n") {
+		return text
+	}
+	return text + "\n"
+}
+
 // Includes returns the files and directories that a text includes, and without which the server does not start.
 func Includes(text string) (files, directories []string) {
 	for line := range strings.Lines(text) {

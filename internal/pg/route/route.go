@@ -57,10 +57,7 @@ func Write(ctx context.Context, i *pg.Instance, r pg.Route) (changed bool, err e
 		if err != nil {
 			return false, err
 		}
-		if after != "" && !strings.HasSuffix(after, "\n") {
-			after += "\n"
-		}
-		after += conftext.Setting{Name: setting, Value: value}.Line() + "\n"
+		after = conftext.WithLineEnd(after) + conftext.Setting{Name: setting, Value: value}.Line() + "\n"
 	}
 	if after == before {
 		return false, nil

@@ -36,10 +36,7 @@ func (f autoConf) values() List {
 // stay as they are.
 func (f autoConf) with(from List, names ...string) autoConf {
 	for _, name := range names {
-		text := conftext.Without(string(f), name)
-		if text != "" && !strings.HasSuffix(text, "\n") {
-			text += "\n"
-		}
+		text := conftext.WithLineEnd(conftext.Without(string(f), name))
 		if value, set := from[name]; set {
 			text += conftext.Setting{Name: name, Value: value}.Line() + "\n"
 		}
