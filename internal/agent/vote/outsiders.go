@@ -19,7 +19,7 @@ func (v *Voter) decideAndFetch(
 		return first, err
 	}
 	me, err = v.outsiders.Fetch(ctx, first.fetch, first.me, func() (after election.Vote, err error) {
-		if err = v.catchUp.Run(ctx, catchup.Job{MayRestart: true}); err == nil {
+		if err = v.catchUp.Run(ctx, catchup.Job{}); err == nil {
 			after, _, err = v.awaitOwnVote(ctx, first.me.Node)
 		}
 		return after, err
