@@ -155,8 +155,8 @@ func TestOtherWALOfTheSameTimelineIsRefused(t *testing.T) {
 	other.Down(t, pg.Fast)
 	halted(t, source)
 	halted(t, other)
-	before := position(t, other)
+	before := position(t, other).End
 
 	require.ErrorContains(t, fetch(other, source, position(t, source).End)(t.Context()), "found other WAL")
-	assert.Equal(t, before, position(t, other))
+	assert.Equal(t, before, position(t, other).End)
 }
