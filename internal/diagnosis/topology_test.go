@@ -59,7 +59,10 @@ func TestWhatIsShownOfUnequalNodes(t *testing.T) {
 		change func(*cluster)
 		want   []Code
 	}{
-		"never the primary":   {func(f *cluster) { f.neverPrimary("n3"); f.scored("-1000002") }, nil},
+		"never the primary": {func(f *cluster) { f.neverPrimary("n3"); f.scored("-1000002") }, nil},
+		"banned by crm_resource": {func(f *cluster) {
+			f.write("</constraints>", `<rsc_location id="cli-ban-pgsqld-clone-on-n3" rsc="pgsqld-clone" node="n3" role="Promoted" score="-INFINITY"/>`)
+		}, []Code{"constraint"}},
 		"only votes":          {func(f *cluster) { f.onlyVotes("n3") }, nil},
 		"only votes, standby": {func(f *cluster) { f.onlyVotes("n3"); f.member("n3", func(n *crm.Node) { n.Standby = true }) }, nil},
 		"only votes, lost":    {func(f *cluster) { f.onlyVotes("n3"); f.gone(func(n *crm.Node) { n.Online = false }) }, []Code{"node-offline"}},

@@ -36,3 +36,25 @@ func TestAnOutsiderCountsByItsWAL(t *testing.T) {
 	unaware := map[string]Knowledge{"n2": {Version: record.Version(), Unbroken: true}}
 	require.Equal(t, []string{"n2"}, record.BlockingNodes("n1", unaware, "barman"))
 }
+
+func TestAnOutsiderMayBeOnTheTimelineOfAPromotionThatHasBegun(t *testing.T) {
+	settled, err := ParseRecord("serial=1 timeline=1 node=n1 sync=n1:1:n2,barman")
+	require.NoError(t, err)
+	vote := func(node string) Vote {
+		return Vote{Node: node, Serial: 1, Position: wal.Position{Timeline: 1, LSN: 100}, History: wal.History{Timeline: 1}}
+	}
+	unrecorded := func(r Record, votedFor CandidateTerms) []wal.Timeline {
+		v := vote("n2")
+		v.Serial, v.Knowledge = r.Serial, &Knowledge{Version: r.Version(), Unbroken: true, VotedFor: votedFor}
+		s := Setup{Nodes: names("n1", "n2"), Outsiders: names("barman"), SyncMode: Strict}
+		return Decide(Question{Candidate: v, Record: &r, Guard: true, Setup: s}).Fetch.Unrecorded
+	}
+	begun, _ := settled.Promoting(vote("n1"), settled.Sync[0])
+	require.Empty(t, unrecorded(settled, nil))
+	require.NotEmpty(t, unrecorded(begun, nil))
+	require.NotEmpty(t, unrecorded(settled, CandidateTerms{"n1": 1}))
+}
+
+func TestANodeIsNeverAnOutsider(t *testing.T) {
+	require.Equal(t, names("barman"), OutsidersOf(names("N2", "barman"), names("n1", "n2")))
+}

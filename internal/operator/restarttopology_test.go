@@ -71,3 +71,13 @@ func TestRestartPlansOfUnequalNodes(t *testing.T) {
 		})
 	}
 }
+
+func TestARestartOfUnequalNodesWaitsForNoDelayedStandbyToConfirm(t *testing.T) {
+	f := restartable(t)
+	require.Equal(t, 2, synchronousStandbys(f.Survey))
+	var err error
+	f.CIB, err = crm.ParseCIB(`<cib><configuration><nodes><node uname="n3"><instance_attributes>
+		<nvpair name="pgsqld-apply-delay" value="1h0m0s"/></instance_attributes></node></nodes></configuration></cib>`)
+	require.NoError(t, err)
+	require.Equal(t, 1, synchronousStandbys(f.Survey))
+}

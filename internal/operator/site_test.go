@@ -62,6 +62,7 @@ func TestSitePromoteRefusesWhileTheOtherSiteMayHaveAPrimary(t *testing.T) {
 		"it refuses the login":  func(f *siteFacts) { f.Site.Err = errPgHba },
 		"it cannot be asked":    func(f *siteFacts) { f.Site.Err = survey.ErrNoConninfo },
 		"a node streams":        func(f *siteFacts) { f.change("n3", streams) },
+		"its standby is mute":   func(f *siteFacts) { f.Site.Answer = siteReport(true, 0x400); f.Site.Report.UnprivilegedRole = "r" },
 		"its standby has a WAL": func(f *siteFacts) { f.Site.Answer = siteReport(true, 0x400); streams(&f.Site.Report) },
 	} {
 		f := lostSite(t, "")
@@ -106,8 +107,12 @@ func TestSiteFollowPlan(t *testing.T) {
 		change  func(*siteFacts)
 		refused bool
 	}{
-		"stream from n1: b1":          {"far", outsider(&at), false},
-		"no standby outside":          {"far", outsider(nil), true},
+		"stream from n1: b1": {"far", outsider(&at), false},
+		"no standby outside": {"far", outsider(nil), true},
+		"is known to stream from n1": {"far", func(f *siteFacts) {
+			outsider(&at)(f)
+			f.change("n1", func(r *pg.Report) { r.Standbys[len(r.Standbys)-1].Logical = true })
+		}, true},
 		"both sites have a primary":   {"far", func(f *siteFacts) { f.Site.Answer = siteReport(false, 1) }, false},
 		"matches n2: a failover":      {"far", listing("ANY 1 (b2, N2)"), true},
 		"matches n1, n2, n3":          {"far", listing("*"), true},

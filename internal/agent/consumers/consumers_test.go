@@ -12,6 +12,8 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/topology"
@@ -131,4 +133,14 @@ func TestAStalledStandbyLeavesAndRejoins(t *testing.T) {
 		assert.Equal(t, []string{both, both, "pgsqlms_a"}, []string{monitor(20, 10), monitor(30, 10), monitor(40, 10)})
 		assert.Equal(t, both, monitor(50, 45))
 	})
+}
+
+// A node that is lost and not fenced yet may still be promoted.
+func TestConsumersWaitForANodeWhoseStateIsUnknown(t *testing.T) {
+	a, db := newAgent()
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.Failing, cluster.ClusterState.Nodes = nil, []crm.Node{{Name: "a", Unclean: true}, {Name: "c"}}
+	a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld"}, time.Now()))
+	a.Consumers.MonitorPrimary(t.Context(), pg.Status{})
+	assert.Equal(t, "pgsqlms_a", db.found.Setting)
 }

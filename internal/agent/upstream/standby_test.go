@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/election"
 )
 
 // No monitor could tell any more whether the upstream still sends WAL.
@@ -26,4 +27,15 @@ func TestASwitchoverEndsNoConnectionToAnUpstream(t *testing.T) {
 		require.NoError(t, s.Standby.AfterPromote(t.Context()))
 		assert.Equal(t, ended, slices.Contains(s.Remembered().Peers, "c"), "the old primary is %s", old)
 	}
+}
+
+// The WAL goes on, so only the record shows it.
+func TestAnUpstreamThatWasPromotedIsLeft(t *testing.T) {
+	s := newServers(t, "a:1:b")
+	require.Equal(t, "b", s.monitors(1))
+	promoted, err := election.ParseRecord("serial=4 timeline=3 node=b from=2@0/5000,1@0/1000 sync=b:0")
+	require.NoError(t, err)
+	s.Records.StoreOrLog(t.Context(), func(stored election.Stored) election.Stored { return stored.AfterSeeing(promoted) })
+	s.status.Receiver.Timeline = 3
+	assert.Empty(t, s.monitors(1))
 }

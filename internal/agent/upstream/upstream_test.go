@@ -104,6 +104,8 @@ func TestWhatKeepsAStandbyOnThePrimary(t *testing.T) {
 		"the upstream is a primary":    func(s *servers) { s.upstream.Standby = false },
 		"all have left its timeline":   func(s *servers) { s.upstream.End.Timeline, s.primary.Timeline = 3, 3 },
 		"the upstream has diverged":    func(s *servers) { s.upstream.Divergence = &pg.Divergence{} },
+		"it could not be compared":     func(s *servers) { s.upstream.Compared = false },
+		"the sites are being changed":  func(s *servers) { s.Conf.RemotePrimary = "far" },
 		"the upstream is behind":       func(s *servers) { s.upstream.End.LSN-- },
 		"the upstream is ahead of all": func(s *servers) { s.upstream.End.LSN++ },
 		"the upstream refuses":         func(s *servers) { s.upstream.Refusal = "no such slot" },

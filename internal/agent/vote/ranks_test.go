@@ -57,11 +57,11 @@ func (f *fetcher) ResumeReceiver() error {
 	return nil
 }
 
-func (*fetcher) ConfiguredConninfo(context.Context) (pg.Conninfo, error) { return pg.Conninfo{}, nil }
-func (*fetcher) RestartReceiver(context.Context) (bool, error)           { return false, nil }
-func (*fetcher) History(t wal.Timeline) (wal.History, error)             { return wal.History{Timeline: t}, nil }
-func (*fetcher) UnreadSender() (string, error)                           { return "", nil }
-func (*fetcher) SkipTimeline(context.Context, wal.Timeline) error        { return nil }
+func (*fetcher) HaltReceiver(context.Context) (bool, error)       { return false, nil }
+func (*fetcher) RestartReceiver(context.Context) (bool, error)    { return false, nil }
+func (*fetcher) History(t wal.Timeline) (wal.History, error)      { return wal.History{Timeline: t}, nil }
+func (*fetcher) UnreadSender() (string, error)                    { return "", nil }
+func (*fetcher) SkipTimeline(context.Context, wal.Timeline) error { return nil }
 
 func (*fetcher) EndsWithShutdown(context.Context, wal.Position) (bool, error) { return true, nil }
 
@@ -71,7 +71,7 @@ func newFetcher(t *testing.T, rule, voteOfC, delayed string) *fetcher {
 	f.Agent, f.cluster = agenttest.New(map[string]string{"c lsn_location-pgsqld": voteOfC})
 	f.cluster.Record = "serial=1 timeline=1 node=a sync=" + rule
 	f.Postgres, f.DB = f.DB, f
-	f.Wire()
+	f.UseRunDir(t.TempDir())
 	agenttest.NextAction(f.Agent, "promote", "promote_uname=b", "master_uname=a", "slave_uname=b c", "stop_uname=a")
 	f.cluster.Configuration = delaying(t, delayed)
 	_, err := f.Nodes.Read(t.Context())
