@@ -4,12 +4,26 @@ package slots_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 )
+
+// monitorUntilChecked runs monitors until one has checked the permanent slots to the end. A slow machine may need more than one.
+func monitorUntilChecked(t *testing.T, i agenttest.RealInstance, status pg.Status) {
+	require.Eventually(t, func() bool {
+		if i.Slots.MakeDue(); status.InRecovery {
+			i.Slots.MonitorStandby(t.Context(), pg.Status{})
+		} else {
+			i.Slots.MonitorPrimary(t.Context(), status)
+		}
+		return !i.Remembered().Permanent.CheckSoon
+	}, time.Minute, timing.ConnectInterval)
+}
 
 // A permanent slot is on every node without the parameter slots, and goes as far as on the primary. Only the standbys drop it.
 func TestRealPermanentSlots(t *testing.T) {
@@ -17,14 +31,9 @@ func TestRealPermanentSlots(t *testing.T) {
 	monitor := func(names ...string) {
 		for _, i := range []agenttest.RealInstance{s.a, s.b, s.c} {
 			i.Conf.Slots, i.Conf.PermanentSlots = false, names
-			i.Slots.MakeDue()
 			status, err := i.Server.Status(t.Context())
 			require.NoError(t, err)
-			if status.InRecovery {
-				i.Slots.MonitorStandby(t.Context(), pg.Status{})
-			} else {
-				i.Slots.MonitorPrimary(t.Context(), status)
-			}
+			monitorUntilChecked(t, i, status)
 		}
 	}
 	at := func(i agenttest.RealInstance) string {

@@ -34,5 +34,6 @@ func TestRealAStandbySiteDropsTheAgentsSlots(t *testing.T) {
 
 	a.Conf = right
 	a.Conf.RemotePrimary = "far"
+	monitorUntilChecked(t, a, pg.Status{InRecovery: true})
 	require.Equal(t, "by_hand", slotsAfterAMonitor())
 }

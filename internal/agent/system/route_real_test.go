@@ -3,6 +3,7 @@
 package system_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"testing"
@@ -63,7 +64,9 @@ func TestRealRoute(t *testing.T) {
 	require.True(t, server.Primary, "questions still go to the primary")
 	c, err := standby.DB.ConfiguredConninfo(ctx)
 	require.NoError(t, err)
-	_, err = primary.DB.FlushedAt(ctx, c.At(standby.Conf.Host), source.System)
+	bounded, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	_, err = primary.DB.FlushedAt(bounded, c.At(standby.Conf.Host), source.System)
 	require.NoError(t, err, "a restart in place does not wait for its WAL receiver")
 
 	configure("application_name=y")
