@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -21,4 +22,18 @@ func TestAFailoverBesideADelayedStandby(t *testing.T) {
 	require.Nil(t, r.Violation, r.Report(reportLines))
 	assert.Equal(t, 1, r.Failovers)
 	assert.Less(t, r.LongestGap, 20*time.Second)
+}
+
+// A list that has too few nodes is filled up with a nosync node, and never with one that only votes.
+func TestNoRecordWaitsForAVotingNode(t *testing.T) {
+	for _, nosync := range []string{"", "n2"} {
+		for seed := range uint64(3) {
+			setup := DefaultSetup()
+			setup.List, setup.Sync, setup.Unequal = "", metadata.SyncStrict, Unequal{NoSync: nosync, Voter: "n3"}
+			r := Play(t, Plan{Seed: seed, Setup: setup}, Actions)
+			require.Nil(t, r.Violation, r.Report(reportLines))
+			assert.Contains(t, r.Report(math.MaxInt), "sync=n1:1:n2")
+			assert.NotContains(t, r.Report(math.MaxInt), "sync=n1:1:n2,n3")
+		}
+	}
 }

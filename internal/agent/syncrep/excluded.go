@@ -15,3 +15,7 @@ func (sy *Keeper) excluded(ctx context.Context) []string {
 	}
 	return t.Unsynchronized(sy.conf.SyncSpec.HasName)
 }
+
+// onlyVotes reports whether a node is known to have no data. It is not listed even if too few others are left: an election would
+// wait for its vote.
+func (sy *Keeper) onlyVotes(node string) bool { return sy.nodes.Last().Node(node).OnlyVotes }

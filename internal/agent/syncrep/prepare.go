@@ -3,6 +3,7 @@ package syncrep
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"pgsqlms/internal/agent/action"
@@ -62,7 +63,7 @@ func (sy *Keeper) prepareList(ctx context.Context, status pg.Status, excluded []
 // PrepareForPromotion makes sure that a new primary does not begin alone; its first monitor decides whether it may be. If the setting
 // cannot be changed, only a primary that was alone before may stay so.
 func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
-	others := sy.withOutsiders(rule.Primary, action.Without(sy.req.Notify.Available, rule.Primary))
+	others := sy.withOutsiders(rule.Primary, slices.DeleteFunc(action.Without(sy.req.Notify.Available, rule.Primary), sy.onlyVotes))
 	if !sy.records.KeepsList() || !rule.IsAlone() || len(others) == 0 {
 		return nil
 	}

@@ -99,7 +99,7 @@ func (sy *Keeper) standbySet(
 // standbyNodes returns the other nodes that may run an instance, without those that exist only for the quorum. A listed node counts
 // even while a constraint bans PostgreSQL from it, as during a rejoin.
 func (sy *Keeper) standbyNodes(s crm.State, self string, listed ...string) []crm.Node {
-	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return n.Name == self || n.Remote })
+	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return n.Name == self || n.Remote || sy.onlyVotes(n.Name) })
 	allowed := slices.DeleteFunc(slices.Clone(others), func(n crm.Node) bool {
 		_, runs := s.On(sy.req.Instance, n.Name)
 		return sy.peers.IsBanned(s, n.Name) && !runs && !slices.Contains(listed, n.Name)
