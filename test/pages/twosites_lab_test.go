@@ -85,6 +85,9 @@ func (r *reader) followsWith(active *reader, rows string) {
 func (r *reader) returnsTo(active *reader) {
 	r.t.Helper()
 	r.typed(r.Nodes()[0].Name, 1, "pgsqlms rejoin, on ", "pgsqlms site follow "+active.VIP()+" --yes")
+	for _, n := range r.Nodes() { // a rejoin refuses while the agent stops the instance
+		require.NoError(r.t, r.await([]string{"diverged " + n.Name, "stopped " + n.Name, "idle"}))
+	}
 	for _, n := range r.Nodes() {
 		r.typed(n.Name, 0, "streams from", "pgsqlms rejoin --yes --checkpoint")
 	}
