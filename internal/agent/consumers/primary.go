@@ -92,7 +92,7 @@ func withFollowers(nodes []standby, slots []logical.Slot, streaming []string) []
 		if n := slices.IndexFunc(all, func(s standby) bool { return strings.EqualFold(s.name, slot.Client) }); n >= 0 {
 			all[n].slot, all[n].follows = slot.Name, true
 		} else {
-			all = append(all, standby{name: slot.Client, slot: slot.Name, follows: true})
+			all = append(all, standby{name: slot.Client, slot: slot.Name, outsider: true, follows: true})
 		}
 	}
 	return all

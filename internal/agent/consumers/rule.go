@@ -10,6 +10,7 @@ import (
 // standby is another node with PostgreSQL, or an outsider that streams by a physical slot.
 type standby struct {
 	name, slot string
+	outsider   bool
 	candidate  bool // it may become the primary
 	follows    bool // it streams from this primary by a valid slot, has caught up, and has not stalled
 	away       bool // Pacemaker has stopped its instance, or its node is down
@@ -44,6 +45,7 @@ func awaited(rule election.Rule, all []standby) (slots []string, stuck bool) {
 	stuck = !enough()
 	add(enough, func(s standby) bool { return confirms(s) && !s.away })
 	add(enough, confirms)
+	add(enough, func(s standby) bool { return !s.outsider }) // the rule needs an outsider whose slot is not known: all nodes are as safe
 	return slotsOf(listed), stuck
 }
 

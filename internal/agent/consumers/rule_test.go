@@ -36,6 +36,7 @@ func TestAwaited(t *testing.T) {
 		"never promoted, and confirms alone": {"ANY 1 (b, c)", []standby{isAway("b"), other("c")}, "c"},
 		"an outsider confirms":               {"FIRST 1 (b, barman)", []standby{isAway("b"), other("barman")}, "barman"},
 		"an outsider does not confirm":       {"b", []standby{isAway("b"), other("barman")}, "b"},
+		"the outsider does not stream":       {"barman", []standby{runs("b"), other("c"), {name: "x", slot: "x", outsider: true, follows: true}}, "b, c"},
 		"asynchronous":                       {"", []standby{runs("b"), follows("c")}, "c"},
 		"asynchronous, and none follows":     {"", []standby{runs("b"), runs("c"), other("d")}, "b, c"},
 		"alone":                              {"", []standby{isAway("b"), other("c")}, ""},
