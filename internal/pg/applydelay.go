@@ -1,10 +1,5 @@
 package pg
 
-import (
-	"strings"
-	"time"
-)
-
 // The startup process starts a WAL receiver only when it has replayed all the WAL that it holds, and with
 // recovery_min_apply_delay it sleeps before each commit (recoveryApplyDelay in xlogrecovery.c). So after a start, and after a lost
 // connection, a delayed standby does not stream for up to its whole delay.
@@ -18,16 +13,6 @@ const applyDelaySQL = `pg_catalog.current_setting('recovery_min_apply_delay')`
 const delayedSQL = `pg_catalog.current_setting('recovery_min_apply_delay') <> '0' AND NOT EXISTS (
            SELECT FROM pg_catalog.pg_stat_activity WHERE backend_type = 'startup'
            AND wait_event IN ('RecoveryRetrieveRetryInterval', 'RecoveryWalStream', 'RecoveryWalAll'))`
-
-// applyDelay parses column n, the result of applyDelaySQL.
-func applyDelay(r row, n int) time.Duration {
-	text, factor := strings.Replace(r.text(n), "min", "m", 1), time.Duration(1)
-	if days, found := strings.CutSuffix(text, "d"); found {
-		text, factor = days+"h", 24
-	}
-	delay, _ := time.ParseDuration(text)
-	return delay * factor
-}
 
 // AwaitsDelay reports whether a delayed standby does not stream yet, because it still holds WAL that it has not replayed.
 func (p *Report) AwaitsDelay() bool {

@@ -182,7 +182,7 @@ func readReport(self, standbys []row) (Report, error) {
 		InRecovery: r.bool(0), System: r.text(8), Version: r.text(9), Started: unixTime(r, 10),
 		SynchronousStandbyNames: r.text(11), PendingRestart: list(r.text(12)),
 		Sizes: sizes(r.text(23)), Archived: duration(r, 24), SlotLimit: r.text(25),
-		SettingsApplied: r.text(26), SettingsRefused: r.text(27), ApplyDelay: applyDelay(r, 28),
+		SettingsApplied: r.text(26), SettingsRefused: r.text(27), ApplyDelay: parseTime(r.text(28)),
 	}
 	if !r.bool(19) {
 		p.UnprivilegedRole = r.text(20)

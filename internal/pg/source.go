@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"strconv"
 	"strings"
 	"syscall"
@@ -94,25 +95,25 @@ func (i *Instance) AskSource(ctx context.Context, c Conninfo, slot string, repla
 	return s, err
 }
 
-// timeUnits are the units in which PostgreSQL shows a setting in seconds; it picks the largest that gives a whole number
-// (time_unit_conversion_table in guc.c).
-var timeUnits = map[string]time.Duration{"s": time.Second, "min": time.Minute, "h": time.Hour, "d": 24 * time.Hour}
-
 // checkpointTimeout queries checkpoint_timeout over a replication connection.
 func (c *Conn) checkpointTimeout(ctx context.Context) (time.Duration, error) {
 	r, err := c.single(ctx, "SHOW checkpoint_timeout", 1)
-	return parseSeconds(r.text(0)), err
+	return min(parseTime(r.text(0)), longestCheckpoint), err
 }
 
 // longestCheckpoint is the maximum of checkpoint_timeout.
 const longestCheckpoint = 24 * time.Hour
 
-// parseSeconds parses a value such as "5min"; 0 for anything else.
-func parseSeconds(text string) time.Duration {
-	unit := strings.TrimLeft(text, "0123456789")
-	n, _ := strconv.ParseInt(strings.TrimSuffix(text, unit), 10, 64)
-	n = min(n, int64(longestCheckpoint/time.Second))
-	return min(time.Duration(n)*timeUnits[unit], longestCheckpoint)
+// timeUnits are the units in which PostgreSQL shows a setting; it picks the largest that gives a whole number
+// (time_unit_conversion_table in guc.c).
+var timeUnits = map[string]time.Duration{"ms": time.Millisecond, "s": time.Second, "min": time.Minute, "h": time.Hour, "d": 24 * time.Hour}
+
+// parseTime parses a value such as "5min"; 0 for anything else.
+func parseTime(text string) time.Duration {
+	name := strings.TrimLeft(text, "0123456789")
+	n, _ := strconv.ParseInt(strings.TrimSuffix(text, name), 10, 64)
+	unit := timeUnits[name]
+	return min(time.Duration(n), math.MaxInt64/max(unit, 1)) * unit
 }
 
 // majorOf returns the major version in text such as "15.6 (Debian ...)" or "17devel".

@@ -160,7 +160,7 @@ func (s *Status) readStandbySide(r row) (err error) {
 	if s.Replay, err = r.lsn(5); err != nil {
 		return err
 	}
-	s.ReplayPaused, s.ApplyDelay = r.bool(6), applyDelay(r, 13)
+	s.ReplayPaused, s.ApplyDelay = r.bool(6), parseTime(r.text(13))
 	if r.null(7) {
 		return nil
 	}
