@@ -2,6 +2,7 @@ package pg
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -131,9 +132,10 @@ type RewindSource struct {
 	Allowed        bool // the role may read the server's files, as pg_rewind does
 	MayCheckpoint  bool
 	FullPageWrites bool
-	Timeline       wal.Timeline // the current one
-	Checkpoint     wal.Timeline // of its last checkpoint
-	Tablespaces    int          // other than the two that every server has
+	Timeline       wal.Timeline      // the current one
+	Checkpoint     wal.Timeline      // of its last checkpoint
+	Tablespaces    int               // other than the two that every server has
+	Locations      map[string]string // the directories of those outside the data directory, by OID
 	Slots          []Slot
 	SlotsErr       error // why Slots is unknown
 }
@@ -155,7 +157,9 @@ SELECT (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = current_user)
        pg_catalog.current_setting('full_page_writes') = 'on',
        pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_lsn()),
        (pg_catalog.pg_control_checkpoint()).timeline_id,
-       (SELECT count(*) FROM pg_catalog.pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global'))`
+       (SELECT count(*) FROM pg_catalog.pg_tablespace WHERE spcname NOT IN ('pg_default', 'pg_global')),
+       (SELECT coalesce(pg_catalog.json_object_agg(oid, location), '{}')
+        FROM pg_catalog.pg_tablespace, pg_catalog.pg_tablespace_location(oid) AS location WHERE location LIKE '/%')`
 
 // AskRewindSource queries a primary's RewindSource over SQL.
 func (i *Instance) AskRewindSource(ctx context.Context, c Conninfo) (s RewindSource, err error) {
@@ -164,7 +168,7 @@ func (i *Instance) AskRewindSource(ctx context.Context, c Conninfo) (s RewindSou
 		return s, err
 	}
 	defer conn.Close()
-	r, err := conn.single(ctx, rewindSourceSQL, 6)
+	r, err := conn.single(ctx, rewindSourceSQL, 7)
 	if err != nil {
 		return s, err
 	}
@@ -177,7 +181,7 @@ func (i *Instance) AskRewindSource(ctx context.Context, c Conninfo) (s RewindSou
 		return s, err
 	}
 	s.Tablespaces, err = strconv.Atoi(r.text(5))
-	return s, err
+	return s, errors.Join(err, json.Unmarshal([]byte(r.text(6)), &s.Locations))
 }
 
 // slots queries the replication slots. It is a separate query because a role may lack only this privilege.

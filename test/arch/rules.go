@@ -58,7 +58,7 @@ var mayImport = map[string][]string{
 	"internal/pg/logical": {"internal/pg"},
 	"internal/pg/rejoin": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords",
-		"internal/command", "internal/pattern", "internal/pg/volumes",
+		"internal/command", "internal/pattern", "internal/pg/volumes", "internal/pg/walfile", "internal/shell", "internal/wal",
 	},
 	"internal/pg/route":    {"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/settings", "internal/wal"},
 	"internal/pg/restored": {"internal/pg", "internal/pg/safefile", "internal/pg/walfile", "internal/command", "internal/wal"},

@@ -97,9 +97,17 @@ func errContested(dir, work string) error {
 	return fmt.Errorf("whole data are in %s, and %s, where they belong, is there and has none: it was not touched; to do: move %[2]s away, and run it again", filepath.Join(work, newData), dir)
 }
 
-// removeWork removes the work directory. The markers go first, so that after an interruption partial data or own files are not
-// taken for complete.
+// removeWork removes the work directory.
 func (r *Rejoin) removeWork() error {
+	if err := r.emptyWork(); err != nil {
+		return err
+	}
+	return ignoreNotExist(os.Remove(r.work))
+}
+
+// emptyWork removes all in the work directory, or a file of its name. The markers go first, so that after an interruption partial
+// data or own files are not taken for complete.
+func (r *Rejoin) emptyWork() error {
 	info, err := os.Lstat(r.work)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -117,7 +125,7 @@ func (r *Rejoin) removeWork() error {
 			return err
 		}
 	}
-	return errors.Join(safefile.SyncDirectory(r.work), os.RemoveAll(r.work))
+	return errors.Join(safefile.SyncDirectory(r.work), removeEntries(r.work, anyName))
 }
 
 // restoreStandbySignal recreates standby.signal if an in-place crash recovery removed it and was killed, so that a manual start

@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/shell"
 )
 
 // DataDir is the data directory of one instance, with what rejoins have left beside it.
@@ -39,9 +40,10 @@ var ErrConfigurationGone = errors.New("this node's configuration is gone")
 // Conninfo returns the instance's primary_conninfo, falling back to DataDir.Settings.
 func (d *DataDir) Conninfo(ctx context.Context) (pg.Conninfo, error) {
 	const name = "primary_conninfo"
-	c, err := d.db.Conninfo(ctx)
-	if err == nil {
-		return c, nil
+	if d.changedInPlace() == "" {
+		if c, err := d.db.Conninfo(ctx); err == nil {
+			return c, nil
+		}
 	}
 	settings, err := d.Settings(ctx, name)
 	if err != nil {
@@ -50,10 +52,24 @@ func (d *DataDir) Conninfo(ctx context.Context) (pg.Conninfo, error) {
 	return d.db.UsableConninfo(ctx, settings[name])
 }
 
-// Settings returns settings like pg.Instance.Settings. If an interrupted rejoin has removed the data directory with the
-// configuration in it, they come from the saved copies. If there is no configuration at all, the error wraps
-// ErrConfigurationGone.
+// changedInPlace returns the work directory of a rejoin that has changed the data in place, and is not done; usually empty.
+func (d *DataDir) changedInPlace() string {
+	work, _ := d.db.UnfinishedRejoin()
+	changed := false
+	if work == "" || d.asUser(func() error { _, changed = readNote(work); return nil }) != nil || !changed {
+		return ""
+	}
+	return work
+}
+
+// Settings returns settings like pg.Instance.Settings. If an interrupted rejoin has removed or replaced the configuration in the
+// data directory, they come from the saved copies. If there is no configuration at all, the error wraps ErrConfigurationGone.
 func (d *DataDir) Settings(ctx context.Context, names ...string) (map[string]string, error) {
+	if work := d.changedInPlace(); work != "" {
+		saved := d.db.WithDataDir(filepath.Join(work, ownFiles)).Config()
+		saved.StartOpts += " -c " + shell.Word("data_directory="+saved.DataDir) // for postgresql.auto.conf
+		return pg.New(saved).Settings(ctx, names...)
+	}
 	settings, err := d.db.Settings(ctx, names...)
 	if err == nil || d.cfg.PGData != d.cfg.DataDir {
 		return settings, err

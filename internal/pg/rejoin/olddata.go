@@ -24,7 +24,7 @@ func (d *DataDir) RemoveOldData(path string) error {
 	if found := within(mounted, path); len(found) > 0 {
 		return fmt.Errorf("%w: %s; nothing was removed", ErrMounted, strings.Join(found, ", "))
 	}
-	return d.asUser(func() error { return os.RemoveAll(path) })
+	return d.removeBeside(path[:strings.LastIndex(path, keptSuffix)], path)
 }
 
 // OldData returns the directories beside the data directory in which rejoins have kept old data, oldest first.

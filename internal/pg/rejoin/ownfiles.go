@@ -35,7 +35,7 @@ func isStartupFile(name string) bool {
 
 // isOwn reports whether a top-level entry of the data directory belongs to the node and not to the data.
 func isOwn(name string) bool {
-	return !isData(name) && !isStartupFile(name) && name != "backup_label" && name != "tablespace_map"
+	return !isData(name) && !isStartupFile(name) && name != "backup_label" && name != "tablespace_map" && name != stagingDir
 }
 
 // removeEntries removes the entries of a directory whose names match.
@@ -54,7 +54,7 @@ func removeEntries(dir string, fits func(string) bool) error {
 	return nil
 }
 
-// copyEntries copies the entries whose names match from one directory to another.
+// copyEntries durably copies the entries whose names match from one directory to another.
 func copyEntries(ctx context.Context, from, to string, fits func(string) bool) error {
 	c := copier{ctx: ctx, sync: true}
 	names, err := safefile.ListNames(from)
@@ -68,7 +68,7 @@ func copyEntries(ctx context.Context, from, to string, fits func(string) bool) e
 			}
 		}
 	}
-	return nil
+	return safefile.SyncDirectory(to)
 }
 
 // copier copies trees: plain files with their modes and times, directories, and links as
@@ -117,7 +117,10 @@ func (c *copier) directory(from, to string, info fs.FileInfo) error {
 			return err
 		}
 	}
-	return os.Chmod(to, info.Mode().Perm()|0o700)
+	if err := os.Chmod(to, info.Mode().Perm()|0o700); err != nil || !c.sync {
+		return err
+	}
+	return safefile.SyncDirectory(to)
 }
 
 func (c *copier) file(from, to string, info fs.FileInfo) error {

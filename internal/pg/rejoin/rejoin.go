@@ -112,6 +112,9 @@ func (r *Rejoin) checkMovable() error {
 	if err := r.checkNotRunning(); err != nil {
 		return err
 	}
+	if r.data.changedInPlace() != "" {
+		return errHalfChanged(r.dir)
+	}
 	return r.checkNotMounted()
 }
 
@@ -122,38 +125,41 @@ func (r *Rejoin) Begin(ctx context.Context) error {
 	if err := r.checkMovable(); err != nil {
 		return err
 	}
-	return r.data.asUser(func() error {
-		if err := r.takeBack(); err != nil {
+	return r.data.asUser(func() error { return r.saveOwn(ctx) })
+}
+
+// saveOwn does the work of Begin. It runs as the system user.
+func (r *Rejoin) saveOwn(ctx context.Context) error {
+	if err := r.takeBack(); err != nil {
+		return err
+	}
+	found, err := contentsOf(r.dir)
+	if err == nil && found == contentsForeign {
+		err = fmt.Errorf("%s %s; nothing was changed", r.dir, notADataDir)
+	}
+	if err != nil {
+		return err
+	}
+	own, again := filepath.Join(r.work, ownFiles), needsOwn(r.work, found)
+	if !again {
+		if err := r.emptyWork(); err != nil {
 			return err
 		}
-		found, err := contentsOf(r.dir)
-		if err == nil && found == contentsForeign {
-			err = fmt.Errorf("%s %s; nothing was changed", r.dir, notADataDir)
-		}
-		if err != nil {
-			return err
-		}
-		own, again := filepath.Join(r.work, ownFiles), needsOwn(r.work, found)
-		if !again {
-			if err := r.removeWork(); err != nil {
-				return err
-			}
-		}
-		if err := os.Mkdir(r.work, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-			return err
-		}
-		if again {
-			return r.keepOwn(own)
-		}
-		if err := os.Mkdir(own, 0o700); err != nil {
-			return err
-		}
-		if err := copyEntries(ctx, r.dir, own, isOwn); err != nil {
-			return fmt.Errorf("this node's own files of %s cannot be put aside: %w", r.dir, err)
-		}
-		r.untouched = true
-		return safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, ownComplete), "")
-	})
+	}
+	if err := os.Mkdir(r.work, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
+		return err
+	}
+	if again {
+		return r.keepOwn(own)
+	}
+	if err := os.Mkdir(own, 0o700); err != nil {
+		return err
+	}
+	if err := copyEntries(ctx, r.dir, own, isOwn); err != nil {
+		return fmt.Errorf("this node's own files of %s cannot be put aside: %w", r.dir, err)
+	}
+	r.untouched = true
+	return safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.work, ownComplete), "")
 }
 
 // keepOwn is Begin for a missing or incomplete data directory: it keeps only the own files saved earlier. Everything else in
@@ -277,19 +283,25 @@ func (r *Rejoin) Abandon() (unfinished bool, err error) {
 		}
 		return true, err
 	}
-	err = r.data.asUser(func() error {
-		unfinished = true
-		if err := r.takeBack(); err != nil {
+	err = r.data.asUser(func() (err error) {
+		if unfinished, err = r.needsWork(); unfinished {
 			return err
 		}
-		found, err := contentsOf(r.dir)
-		if err != nil || found == contentsNone || needsOwn(r.work, found) && !r.untouched {
-			return err
-		}
-		unfinished = false
 		return r.removeWork()
 	})
 	return unfinished, err
+}
+
+// needsWork moves complete data back, and reports whether the data directory still depends on the work directory.
+func (r *Rejoin) needsWork() (bool, error) {
+	if _, changed := readNote(r.work); changed {
+		return true, nil
+	}
+	if err := r.takeBack(); err != nil {
+		return true, err
+	}
+	found, err := contentsOf(r.dir)
+	return err != nil || found == contentsNone || needsOwn(r.work, found) && !r.untouched, err
 }
 
 // Discard removes failed new data, for another attempt. Data unchanged since Take are moved back instead.
@@ -318,22 +330,30 @@ func (r *Rejoin) Finish(keep bool, now time.Time) (kept string, err error) {
 	if err := r.checkMovable(); err != nil {
 		return "", err
 	}
-	fresh := r.new()
 	err = r.data.asUser(func() error {
-		own := filepath.Join(r.work, ownFiles)
-		if err := removeEntries(fresh.cfg.DataDir, func(name string) bool { return isOwn(name) || isStartupFile(name) }); err != nil {
-			return err
-		}
-		if err := copyEntries(context.Background(), own, fresh.cfg.DataDir, func(string) bool { return true }); err != nil {
-			return err
-		}
-		if err := fresh.createSignal(); err != nil {
+		if err := r.putOwnInto(r.new()); err != nil {
 			return err
 		}
 		kept, err = r.exchange(keep, now)
 		return err
 	})
 	return kept, err
+}
+
+// putOwnInto replaces the primary's own files in new data by this node's, and creates standby.signal.
+func (r *Rejoin) putOwnInto(fresh *DataDir) error {
+	if err := removeEntries(fresh.cfg.DataDir, func(name string) bool { return isOwn(name) || isStartupFile(name) }); err != nil {
+		return err
+	}
+	if err := copyEntries(context.Background(), filepath.Join(r.work, ownFiles), fresh.cfg.DataDir, anyName); err != nil {
+		return err
+	}
+	return fresh.createSignal()
+}
+
+// keptPath returns the path beside the data directory for what is kept of the old data.
+func (r *Rejoin) keptPath(now time.Time) string {
+	return r.dir + keptSuffix + now.UTC().Format("20060102T150405Z")
 }
 
 // Placed reports whether Finish has moved the new data into place.
@@ -355,7 +375,7 @@ func (r *Rejoin) exchange(keep bool, now time.Time) (kept string, err error) {
 	}
 	r.ready = true
 	old := filepath.Join(r.work, oldData)
-	beside := r.dir + keptSuffix + now.UTC().Format("20060102T150405Z")
+	beside := r.keptPath(now)
 	switch {
 	case found == contentsNone, found == contentsEmpty: // which takeBack removes
 		r.untouched = false

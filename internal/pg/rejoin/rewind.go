@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -65,7 +66,7 @@ func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) erro
 		return nil
 	})
 	if err == nil {
-		err = fresh.singleUser(ctx, inPlace)
+		err = fresh.recoverKeepingWAL(ctx, inPlace)
 	}
 	if standby { // so that a manual start does not give a primary
 		err = errors.Join(err, r.data.asUser(fresh.createSignal))
@@ -76,11 +77,28 @@ func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) erro
 	return err
 }
 
+// walKeepSizeMajor is the first version that has wal_keep_size in place of wal_keep_segments.
+const walKeepSizeMajor = 13
+
+// recoverKeepingWAL runs crash recovery. Its checkpoints would remove the WAL that pg_rewind reads, from the last checkpoint before
+// the fork on.
+func (d *DataDir) recoverKeepingWAL(ctx context.Context, lasting bool) error {
+	const most = "2000000" // within the range of both settings, also on 32 bits
+	major, err := d.db.ProgramVersion(ctx)
+	if err != nil {
+		return err
+	}
+	if major < walKeepSizeMajor {
+		return d.singleUser(ctx, lasting, "-c", "wal_keep_segments="+most)
+	}
+	return d.singleUser(ctx, lasting, "-c", "wal_keep_size="+most)
+}
+
 // RunSingleUser starts a stopped primary without accepting connections, and shuts it down again.
 func (d *DataDir) RunSingleUser(ctx context.Context) error { return d.singleUser(ctx, true) }
 
 // singleUser runs PostgreSQL in single-user mode without input. fsync is off unless lasting is set.
-func (d *DataDir) singleUser(ctx context.Context, lasting bool) error {
+func (d *DataDir) singleUser(ctx context.Context, lasting bool, more ...string) error {
 	options, err := pg.SplitOptions(d.cfg.StartOpts)
 	if err != nil {
 		return err
@@ -89,7 +107,7 @@ func (d *DataDir) singleUser(ctx context.Context, lasting bool) error {
 	if !lasting {
 		args = append(args, "-F")
 	}
-	args = append(args, options...)
+	args = slices.Concat(args, options, more)
 	args = append(args, "-c", "data_directory="+d.cfg.DataDir, "-c", "logging_collector=off", "-c", serverlog.EnglishOnly, conninfo.Database)
 	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("postgres"), Args: args, User: &d.cfg.User, Dir: d.cfg.DataDir})
 	if err == nil && out.Code != 0 {
@@ -198,7 +216,7 @@ func (d *DataDir) Clone(ctx context.Context, c pg.Conninfo, stall time.Duration,
 }
 
 // baseBackup runs pg_basebackup into dir. It calls before as the system user, once nothing else can keep the program from starting.
-func (d *DataDir) baseBackup(ctx context.Context, dir string, c pg.Conninfo, fast bool, stall time.Duration, told Progress, before func() error) error {
+func (d *DataDir) baseBackup(ctx context.Context, dir string, c pg.Conninfo, fast bool, stall time.Duration, told Progress, before func() error, more ...string) error {
 	major, err := d.db.ProgramVersion(ctx)
 	if err != nil {
 		return err
@@ -214,9 +232,9 @@ func (d *DataDir) baseBackup(ctx context.Context, dir string, c pg.Conninfo, fas
 	if err := d.asUser(before); err != nil {
 		return err
 	}
-	_, err = d.runTool(ctx, "pg_basebackup", []string{
+	_, err = d.runTool(ctx, "pg_basebackup", append([]string{
 		"--pgdata=" + dir, "--dbname=" + dsn, "--wal-method=stream", "--no-password", "--progress", checkpoint,
-	}, env, stall, told)
+	}, more...), env, stall, told)
 	return err
 }
 

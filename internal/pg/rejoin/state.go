@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"
+	"pgsqlms/internal/pg/walfile"
 )
 
 // DataDirState is what a rejoin finds in and around a data directory. Sizes are in bytes.
@@ -29,6 +30,8 @@ type DataDirState struct {
 	Contested  string // complete data of an interrupted rejoin whose place is taken by something else; usually empty
 	Work       string // the work directory
 	Unfinished bool   // a rejoin was interrupted or is running
+	Changed    bool   // that rejoin has begun to change the data in place
+	Filled     bool   // and they only lack the node's own files
 	OwnApart   string // the saved own files, if they count instead of those in the data directory; usually empty
 	Size       uint64 // of the files in the data directory, not following links
 	Sized      bool   // Size, Own and Left are complete; false after a timeout or an unreadable directory
@@ -36,6 +39,7 @@ type DataDirState struct {
 	OwnErr     error  // why the system user cannot read one of those
 	Left       uint64 // of the leftovers in Work that are removed before new data are made
 	Free       uint64 // on the file system of Work, for users other than root
+	FreeInside uint64 // the same for the data directory
 	Writable   bool   // the system user can write to its parent directory
 
 	Mounted     []string  // mount points at or in the data directory
@@ -46,6 +50,9 @@ type DataDirState struct {
 	Slots       []OwnSlot // the instance's own slots, which neither pg_rewind nor a copy preserves
 	Unarchived  []string  // WAL files that still wait to be archived
 	Segment     uint64    // segment size, from those files; 0 without one
+	WAL         []Segment // the segments in pg_wal
+	NestedLink  string    // a link of pg_wal or of a tablespace that leads into the data directory; usually empty
+	SharedSpace string    // a tablespace's directory that has other entries, too; usually empty
 	Elsewhere
 }
 
@@ -58,17 +65,24 @@ type Elsewhere struct {
 
 // State inspects the data directory as the system user. It adds up the size of every file, which takes a while with very many;
 // ctx limits that, and its end is not an error.
-func (d *DataDir) State(ctx context.Context) (p DataDirState, err error) {
+func (d *DataDir) State(ctx context.Context) (DataDirState, error) {
+	return d.inspect(func(p *DataDirState, dir string, leftovers []string) error { return p.measure(ctx, dir, leftovers) })
+}
+
+// measureFunc completes a state, given the place of the data and the leftovers that would be removed.
+type measureFunc func(p *DataDirState, dir string, leftovers []string) error
+
+func (d *DataDir) inspect(measure measureFunc) (p DataDirState, err error) {
 	mounted, mountsErr := d.mounts() // these two are read as root
 	fstab, fstabErr := readFstab()
 	err = d.asUser(func() error {
-		p, err = d.dataDirState(ctx, mounted, fstab)
+		p, err = d.dataDirState(mounted, fstab, measure)
 		return err
 	})
 	return p, errors.Join(mountsErr, fstabErr, err)
 }
 
-func (d *DataDir) dataDirState(ctx context.Context, mounted []string, fstab string) (p DataDirState, err error) {
+func (d *DataDir) dataDirState(mounted []string, fstab string, measure measureFunc) (p DataDirState, err error) {
 	if p.DataDir, err = d.cfg.RealDataDir(); err != nil {
 		return p, err
 	}
@@ -77,11 +91,12 @@ func (d *DataDir) dataDirState(ctx context.Context, mounted []string, fstab stri
 	_, err = os.Lstat(p.Work)
 	p.Unfinished = err == nil
 	p.Writable = syscall.Faccessat(unix.AT_FDCWD, parent, unix.W_OK|unix.X_OK, unix.AT_EACCESS) == nil
-	var s syscall.Statfs_t
-	if err := syscall.Statfs(parent, &s); err != nil {
-		return p, &fs.PathError{Op: "statfs", Path: parent, Err: err}
+	if p.Free, err = freeSpace(parent); err != nil {
+		return p, err
 	}
-	p.Free = s.Bavail * uint64(max(s.Bsize, 0))
+	if p.FreeInside, err = freeSpace(p.DataDir); err != nil { // it may be missing
+		p.FreeInside = p.Free
+	}
 	p.Mounted, p.MountedWork = within(mounted, p.DataDir), within(mounted, p.Work)
 	p.Unmounted = volumes.Unmounted(fstab, mounted, p.DataDir)
 	found, err := contentsOf(p.DataDir)
@@ -96,14 +111,31 @@ func (d *DataDir) dataDirState(ctx context.Context, mounted []string, fstab stri
 		} else if other && len(p.Mounted) == 0 {
 			p.Mounted = []string{dir}
 		}
-		p.Elsewhere, p.Slots, p.Unarchived = elsewhere(dir), slotsOf(dir), pg.Unarchived(dir)
+		p.Elsewhere, p.NestedLink = elsewhere(dir), nestedLink(dir)
+	}
+	if p.Exists && !p.Changed { // otherwise these may be the primary's
+		p.Slots, p.Unarchived, p.SharedSpace = slotsOf(dir), pg.Unarchived(dir), sharedTablespace(dir)
 		p.Segment = pg.SegmentSize(dir, p.Unarchived)
 	}
-	return p, p.measure(ctx, dir, leftovers)
+	err = measure(&p, dir, leftovers)
+	return p, err
+}
+
+// freeSpace returns the bytes that are free on a directory's file system, for users other than root.
+func freeSpace(dir string) (uint64, error) {
+	var s syscall.Statfs_t
+	if err := syscall.Statfs(dir, &s); err != nil {
+		return 0, &fs.PathError{Op: "statfs", Path: dir, Err: err}
+	}
+	return s.Bavail * uint64(max(s.Bsize, 0)), nil
 }
 
 // place returns where the data are, and which leftovers in Work are removed before new data are made.
 func (p *DataDirState) place(found contents) (dir string, leftovers []string) {
+	if note, changed := readNote(p.Work); changed {
+		p.Exists, p.Changed, p.Filled, p.OwnApart = found != contentsNone, true, note.Filled && found == contentsComplete, filepath.Join(p.Work, ownFiles)
+		return p.DataDir, nil
+	}
 	whole := isMarkedComplete(p.Work)
 	switch {
 	case found == contentsNone, found == contentsEmpty && (whole || hasOwn(p.Work)): // see takeBack
@@ -140,6 +172,7 @@ func (p *DataDirState) measure(ctx context.Context, dir string, leftovers []stri
 		}
 		size, stuck, err := sizeOf(ctx, dir)
 		p.Size, p.Unremovable = size, stuck
+		p.WAL, _ = walfile.ListWritten(ctx, filepath.Join(dir, walDir)) // only for an estimate
 		errs = append(errs, err)
 	}
 	for _, left := range leftovers {

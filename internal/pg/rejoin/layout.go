@@ -1,0 +1,41 @@
+package rejoin
+
+import (
+	"slices"
+	"strings"
+)
+
+// Layout is how a data directory is spread over volumes, which decides how it can be repaired. DataDirState describes the fields.
+type Layout struct {
+	DataDir     string
+	Writable    bool
+	Mounted     []string
+	NestedLink  string
+	SharedSpace string
+	Elsewhere
+}
+
+// Layout returns that part of the state.
+func (p DataDirState) Layout() Layout {
+	return Layout{DataDir: p.DataDir, Writable: p.Writable, Mounted: p.Mounted, NestedLink: p.NestedLink, SharedSpace: p.SharedSpace, Elsewhere: p.Elsewhere}
+}
+
+// Layout returns the data directory's layout. Unlike State, it does not look at every file.
+func (d *DataDir) Layout() (Layout, error) {
+	p, err := d.inspect(func(*DataDirState, string, []string) error { return nil })
+	return p.Layout(), err
+}
+
+// MountsInOwnFiles returns the mount points in the data directory that are no part of the data. pg_rewind would empty them.
+func (p Layout) MountsInOwnFiles() []string {
+	return slices.DeleteFunc(slices.Clone(p.Mounted), func(point string) bool {
+		below, inside := strings.CutPrefix(point, p.DataDir+"/")
+		top, _, _ := strings.Cut(below, "/")
+		return !inside || !isOwn(top)
+	})
+}
+
+// MountsAgainstClone returns the mount points in the data directory that pg_basebackup cannot fill.
+func (p Layout) MountsAgainstClone() []string {
+	return slices.DeleteFunc(slices.Clone(p.Mounted), func(point string) bool { return point == p.DataDir || point == p.DataDir+"/"+walDir })
+}

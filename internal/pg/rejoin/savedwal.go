@@ -1,0 +1,63 @@
+package rejoin
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/walfile"
+	"pgsqlms/internal/wal"
+)
+
+// WALSelection says which WAL a rejoin in place saves. The zero value saves none.
+type WALSelection struct {
+	Diverged bool     // the segments that end after From
+	From     wal.LSN  // the fork; zero if it is not known
+	Also     []string // further files, such as those that the archive lacks
+}
+
+// Segment is a file in pg_wal that holds WAL.
+type Segment = walfile.Written
+
+func (s WALSelection) has(one Segment) bool {
+	return s.Diverged && one.End() > s.From || slices.Contains(s.Also, one.Name)
+}
+
+// Bytes returns the size of the selected segments.
+func (s WALSelection) Bytes(of []Segment) (bytes uint64) {
+	for _, one := range of {
+		if s.has(one) {
+			bytes += one.Size
+		}
+	}
+	return bytes
+}
+
+// save copies the selected segments of a data directory to a new directory, with the history files. Without such segments it creates
+// nothing. It runs as the system user.
+func (s WALSelection) save(ctx context.Context, dir, to string) error {
+	from := filepath.Join(dir, walDir)
+	all, err := walfile.ListWritten(ctx, from)
+	if err := ignoreNotExist(err); err != nil {
+		return err
+	}
+	names := map[string]bool{}
+	for _, one := range all {
+		if s.has(one) {
+			names[one.Name] = true
+		}
+	}
+	if err := os.RemoveAll(to); err != nil || len(names) == 0 {
+		return err
+	}
+	if err := os.Mkdir(to, 0o700); err != nil {
+		return err
+	}
+	if err := copyEntries(ctx, from, to, func(name string) bool { return names[name] || strings.HasSuffix(name, ".history") }); err != nil {
+		return err
+	}
+	return safefile.SyncDirectory(filepath.Dir(to))
+}

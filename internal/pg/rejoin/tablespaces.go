@@ -1,0 +1,88 @@
+package rejoin
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/volumes"
+)
+
+// Tablespaces maps the OID of each tablespace, as pg_tblspc names it, to its directory.
+type Tablespaces = map[string]string
+
+// linkedTablespaces returns where the links in pg_tblspc lead.
+func linkedTablespaces(dir string) Tablespaces {
+	found, links := Tablespaces{}, filepath.Join(dir, tablespaceDir)
+	names, _ := safefile.ListNames(links)
+	for _, name := range names {
+		link := filepath.Join(links, name)
+		if target, err := os.Readlink(link); err == nil && filepath.IsAbs(target) {
+			found[name] = target
+		} else if err == nil {
+			found[name] = safefile.Resolve(link)
+		}
+	}
+	return found
+}
+
+// nestedLink returns a link of pg_wal or of a tablespace that leads into the data directory; empty if there is none. What it leads
+// to would count among the node's own files.
+func nestedLink(dir string) string {
+	links := []string{filepath.Join(dir, walDir)}
+	for _, oid := range slices.Sorted(maps.Keys(linkedTablespaces(dir))) {
+		links = append(links, filepath.Join(dir, tablespaceDir, oid))
+	}
+	for _, link := range links {
+		if target := safefile.Resolve(link); target != link && volumes.IsWithin(target, dir) {
+			return link
+		}
+	}
+	return ""
+}
+
+// sharedTablespace returns a tablespace's directory that has more than one instance's entry; empty if there is none. pg_rewind would
+// remove the others, such as those of another major version.
+func sharedTablespace(dir string) string {
+	for _, space := range slices.Sorted(maps.Values(linkedTablespaces(dir))) {
+		names, _ := safefile.ListNames(space)
+		if len(slices.DeleteFunc(names, func(name string) bool { return name == lostAndFound || name == stagingDir })) > 1 {
+			return space
+		}
+	}
+	return ""
+}
+
+// tablespacePrefix begins the name of the one entry that an instance has in a tablespace's directory.
+func (p *InPlace) tablespacePrefix(ctx context.Context) (string, error) {
+	major, err := p.r.programMajor(ctx)
+	return fmt.Sprintf("PG_%d_", major), err
+}
+
+// placeTablespaces returns this node's directories, and the primary's for the tablespaces that this node lacks. It refuses one that
+// cannot be written to, or that another instance uses. It runs as the system user.
+func placeTablespaces(own, primary Tablespaces, prefix string) (Tablespaces, error) {
+	all := Tablespaces{}
+	maps.Copy(all, own)
+	for oid, dir := range primary {
+		if _, has := own[oid]; !has {
+			all[oid] = dir
+		}
+		dir = all[oid]
+		_ = os.Mkdir(dir, 0o700) // the next line tells
+		names, err := safefile.ListNames(dir)
+		if err != nil || !isWritable(dir) {
+			return nil, fmt.Errorf("the directory %s of a tablespace is missing or cannot be written to; to do: mount or create it", dir)
+		}
+		isOwn := slices.Contains(slices.Collect(maps.Values(own)), dir)
+		if !isOwn && slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) }) {
+			return nil, fmt.Errorf("%s has a tablespace that is not this instance's, expected room for the primary's; to do: move it away", dir)
+		}
+	}
+	return all, nil
+}
