@@ -39,6 +39,7 @@ func TestParametersAreThoseOfPAF(t *testing.T) {
 		{"repair", "off", TypeString, false},
 		{"repair_attempts", "3", TypeInteger, false},
 		{"repair_keep", "2", TypeInteger, false},
+		{"repair_in_place", "false", TypeBoolean, false},
 		{"slots", "false", TypeBoolean, false},
 		{"permanent_slots", "", TypeString, false},
 		{"logical_failover", "false", TypeBoolean, false},

@@ -20,6 +20,7 @@ const (
 	Repair           = "repair"
 	RepairAttempts   = "repair_attempts"
 	RepairKeep       = "repair_keep"
+	RepairInPlace    = "repair_in_place"
 	Slots            = "slots"
 	PermanentSlots   = "permanent_slots"
 	SyncOutsiders    = "sync_outsiders"
@@ -168,7 +169,7 @@ var parameters = []Parameter{
 		Long: `A standby that holds WAL which the primary does not have, or lacks WAL that the primary has removed, can never follow ` +
 			`again. With off, it waits for pgsqlms rejoin. rewind: the agent runs pg_rewind as that command does. copy: also pg_basebackup, ` +
 			`if pg_rewind cannot help. It repairs one node of the cluster at a time, and only if there is room for the old data beside the ` +
-			`new ones. It never repairs a node that may hold acknowledged commits, such as a primary that ran without a standby: pgsqlms ` +
+			`new ones, unless repair_in_place is set. It never repairs a node that may hold acknowledged commits, such as a primary that ran without a standby: pgsqlms ` +
 			`status reports that as an error. repair_attempts limits how often it tries, and repair_keep how many old data directories stay. ` +
 			`true means rewind, and false means off.`,
 	},
@@ -184,6 +185,14 @@ var parameters = []Parameter{
 		Long: `At least 1: the old data of the last repair always stay. After a repair the agent removes those beyond this number, with ` +
 			`what only that node had. It removes first those without WAL of their own, then the oldest. Data that pgsqlms rejoin has kept ` +
 			`for a person stay, and do not count. If the value cannot be read, nothing is removed.`,
+	},
+	{
+		Name: RepairInPlace, Type: TypeBoolean, Default: "false",
+		Short: "With repair: work in the data directory, and keep only the diverged WAL",
+		Long: `With true, a repair does what pgsqlms rejoin --in-place does. It makes no copy of the data, and it works with a data ` +
+			`directory that is a mount point, with tablespaces, and with a linked pg_wal. Of the old data only the diverged WAL is kept; ` +
+			`with a base backup it gives the lost rows back. If pg_rewind is interrupted, the data are unusable: the next repair then runs ` +
+			`pg_basebackup, also with repair=rewind.`,
 	},
 	{
 		Name: Slots, Type: TypeBoolean, Default: "false",

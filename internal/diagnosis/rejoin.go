@@ -21,6 +21,7 @@ import (
 func OfRejoin(f survey.RejoinFacts, w RejoinOptions) (*Diagnosis, Rejoin) {
 	d := &Diagnosis{CheckFacts: survey.CheckFacts{Survey: f.Survey}, rejoin: &rejoinChecker{RejoinFacts: &f, Rejoin: &Rejoin{options: w}}}
 	d.rejoin.streaming, d.rejoin.doubt = f.Streams()
+	d.rejoin.diverged = cmp.Or(f.Upstream.Divergence, f.Asked.Divergence)
 	d.look()
 	return d, *d.rejoin.Rejoin
 }
@@ -98,6 +99,7 @@ func (j *rejoinChecker) newData() {
 		j.tools()
 		j.commits()
 		j.room()
+		j.estimate()
 	}
 }
 
@@ -251,7 +253,7 @@ func (j *rejoinChecker) readable() {
 			"correct pgdata and datadir of "+j.Resource.Name+", or move that directory away")
 		return
 	}
-	if j.DataDirState.DataDir != "" && j.DataDirStateErr == nil && !j.DataDirState.Exists {
+	if d := j.DataDirState; d.DataDir != "" && j.DataDirStateErr == nil && !d.Exists || d.Changed {
 		return // nothing is there to be read
 	}
 	for _, err := range []error{j.DataErr, j.DiskErr} {

@@ -32,11 +32,18 @@ type Rejoin struct {
 	LostSlots []string `json:"would_be_lost_slots,omitempty"`    // this node's own replication slots
 	Way       Way      `json:"way,omitempty"`                    // `rewind`, `clone`, or `sweep`: only clean up after a killed rejoin
 	WhyClone  string   `json:"why_not_rewind,omitempty"`         // why pg_rewind cannot be used
-	InPlace   bool     `json:"in_place"`                         // the data directory itself is rewound
+	InPlace   bool     `json:"in_place"`                         // the data directory itself is changed
 	Backup    string   `json:"backup,omitempty"`                 // the program that makes a new copy, if not pg_basebackup
 	DropFirst bool     `json:"removes_old_data_first"`           // to make room
 	Keep      bool     `json:"keeps_old_data"`                   //
 	Bytes     uint64   `json:"bytes_to_copy_or_fetch,omitempty"` // an estimate
+
+	Seconds   uint64   `json:"estimated_seconds,omitempty"` // for copying these bytes at 200 MB a second
+	ExtraDisk uint64   `json:"extra_disk_bytes,omitempty"`  // an estimate
+	Cost      []string `json:"-"`                           // both in words, and a cheaper way
+
+	Inside   bool                `json:"-"` // the data directory is repaired where it is, and not moved
+	SavedWAL rejoin.WALSelection `json:"-"` // what is kept of the old data then
 
 	Risk   past.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be among what would be lost
 	Unseen []string  `json:"-"`                         // nodes that do not stream: if they have diverged too, most nodes have
@@ -57,6 +64,7 @@ type Rejoin struct {
 type RejoinOptions struct {
 	Discard bool // do not keep the old data
 	Clone   bool // make a new copy even if pg_rewind would do
+	InPlace bool // repair the data directory where it is
 	Backup  bool // take a new copy from a backup, not from the primary
 }
 
@@ -64,6 +72,7 @@ type RejoinOptions struct {
 // slot the new data would stream from.
 func (j *rejoinChecker) repair() {
 	j.findProblem()
+	j.Inside = j.worksInside()
 	j.risk()
 	j.upstreamSlot()
 	j.ownSlots()
@@ -74,11 +83,13 @@ func (j *rejoinChecker) findProblem() {
 	s := j.Upstream
 	refusal := cmp.Or(s.Refusal, j.Asked.Refusal)
 	removed := s.Cause.Removed() || j.Asked.Cause.Removed()
-	j.diverged = s.Divergence
-	if j.diverged == nil {
-		j.diverged = j.Asked.Divergence
-	}
 	switch {
+	case j.DataDirState.Filled:
+		j.Problem, j.Way, j.Lost = "repaired, but not started: a rejoin was killed before it had put this node's own files back", BySweep, "nothing"
+		return
+	case j.DataDirState.Changed:
+		j.Problem, j.Lost = "half-done: a rejoin in place was interrupted, and its data cannot be used", "nothing more"
+		j.WhyClone = "pg_rewind cannot go on with half-changed data"
 	case j.Damaged():
 		j.Problem = j.damage()
 		j.WhyClone = "there is nothing to rewind"

@@ -46,14 +46,23 @@ func (j *rejoinChecker) leftovers() {
 
 // room checks that there is space for the new data, and for the old data that are kept.
 func (j *rejoinChecker) room() {
-	d := j.DataDirState
-	const check = "directory"
 	if !j.directoryKnown() {
-		j.fail("directory-unseen", check, "", console.FirstLine(j.DataDirStateErr), "a data directory that can be looked at", "repair that, and try again; what is mounted: findmnt")
+		j.fail("directory-unseen", "directory", "", console.FirstLine(j.DataDirStateErr), "a data directory that can be looked at", "repair that, and try again; what is mounted: findmnt")
 		return
 	}
+	if j.Inside {
+		j.roomInPlace()
+		return
+	}
+	j.roomBeside()
+}
+
+// roomBeside is room for new data that are made beside the data directory.
+func (j *rejoinChecker) roomBeside() {
+	d := j.DataDirState
+	const check = "directory"
 	j.must("directory-unwritable", check, d.Writable, parentOf(d.DataDir)+" "+map[bool]string{true: "can", false: "cannot"}[d.Writable]+" be written to by "+j.Instance.User.Name,
-		"the right to write: the new data are made in "+d.Work, "give "+parentOf(d.DataDir)+" to "+j.Instance.User.Name+", or rejoin by hand (docs/cookbook.md)")
+		"the right to write: the new data are made in "+d.Work, inPlaceCommand+"; or give "+parentOf(d.DataDir)+" to "+j.Instance.User.Name)
 	j.mounted()
 	j.ownFiles()
 	j.volume()
@@ -67,10 +76,10 @@ func (j *rejoinChecker) room() {
 		if d.Relative != "" {
 			j.fail("directory-link-relative", check, "", d.DataDir+"/"+d.Relative+" is a relative link", "an absolute one: the data directory is moved for the rewind", "ln -sfn TARGET "+shell.Word(d.DataDir)+"/"+shell.Word(d.Relative))
 		}
-	case j.Way == ByRewind && j.dataOutside() != "":
-		j.fail("data-elsewhere", check, "", j.dataOutside(), "all data in the data directory", "pgsqlms rejoin --discard-old: pg_rewind then works in place")
+	case j.Way == ByRewind && dataOutside(d.Elsewhere) != "":
+		j.fail("data-elsewhere", check, "", dataOutside(d.Elsewhere), "all data in the data directory", inPlaceCommand)
 	case j.Way == ByClone && j.NoClone != "":
-		j.fail("copy-impossible", check, "", j.NoClone, "all data in the data directory", "rejoin by hand (docs/cookbook.md)")
+		j.fail("copy-impossible", check, "", j.NoClone, "all data in the data directory", inPlaceCommand)
 	case !j.DeltaRestore:
 		j.space()
 	}
@@ -90,7 +99,7 @@ func (j *rejoinChecker) ownFiles() {
 	if d.OwnErr != nil {
 		j.fail("own-files-unreadable", "own files", "", console.FirstLine(d.OwnErr), "this node's own files in the data directory, which "+j.Instance.User.Name+" can read", "give them to "+j.Instance.User.Name+", or move them away")
 	}
-	if j.options.Discard && d.Unremovable != "" {
+	if (j.options.Discard || j.Inside) && d.Unremovable != "" {
 		j.fail("own-files-stuck", "own files", "", d.Unremovable+" cannot be emptied by "+j.Instance.User.Name, "directories that can be emptied, since the old data are not kept", "chown -R "+shell.Word(j.Instance.User.Name)+" "+shell.Word(d.Unremovable))
 	}
 }
@@ -109,7 +118,7 @@ func (j *rejoinChecker) mounted() {
 		if point == d.DataDir {
 			expected = "a directory below the mount point: a mount point cannot be renamed"
 		}
-		j.fail("directory-mounted", check, "", point+" is a file system of its own", expected, "rejoin by hand (docs/cookbook.md)")
+		j.fail("directory-mounted", check, "", point+" is a file system of its own", expected, inPlaceCommand)
 	}
 }
 
@@ -141,16 +150,16 @@ func (j *rejoinChecker) cloneObstacle() string {
 	if j.SQLErr == nil && j.UpstreamSQL.Tablespaces > 0 {
 		return fmt.Sprintf("the primary has %s, for which pg_basebackup would need empty directories here", console.Plural(j.UpstreamSQL.Tablespaces, "tablespace"))
 	}
-	return j.dataOutside()
+	return dataOutside(j.DataDirState.Elsewhere)
 }
 
 // dataOutside describes the part of the data that is outside the data directory, or returns "".
-func (j *rejoinChecker) dataOutside() string {
+func dataOutside(d rejoin.Elsewhere) string {
 	switch {
-	case j.DataDirState.WALLink != "":
-		return "pg_wal is a link to " + j.DataDirState.WALLink
-	case j.DataDirState.Tablespaces > 0:
-		return console.Plural(j.DataDirState.Tablespaces, "tablespace") + " outside of the data directory"
+	case d.WALLink != "":
+		return "pg_wal is a link to " + d.WALLink
+	case d.Tablespaces > 0:
+		return console.Plural(d.Tablespaces, "tablespace") + " outside of the data directory"
 	}
 	return ""
 }
@@ -194,7 +203,7 @@ func (j *rejoinChecker) space() {
 		todo += ", but leave " + d.Work + "/own, this node's own files"
 	}
 	if !j.options.Discard && d.Exists {
-		todo += ", or: pgsqlms rejoin --discard-old"
+		todo += ", or: " + inPlaceCommand
 	}
 	need, free := j.Bytes+2*d.Own+slack, d.Free+d.Left // this node's own files are saved, and copied back from there
 	if !sized {

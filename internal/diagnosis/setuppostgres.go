@@ -655,7 +655,7 @@ func (j *checker) service() {
 	}
 }
 
-// keptData warns of old data that a rejoin has kept: each copy is as large as the database.
+// keptData warns of old data that a rejoin has kept: a copy is as large as the database.
 func (j *checker) keptData() {
 	paths, err := j.OldData.Get()
 	if j.SpaceErr == nil { // SpaceErr would have the same cause

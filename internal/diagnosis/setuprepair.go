@@ -4,6 +4,8 @@ import (
 	"fmt"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
 )
 
@@ -16,12 +18,16 @@ func (j *checker) repairNeeds() {
 		return
 	}
 	setting := metadata.Repair + "=" + n.Allowed
+	j.repairLayout(setting)
 	if n.Err != nil {
 		j.warn("repair-unasked", check, j.Node, "the primary accepts no SQL from this node: "+console.FirstLine(n.Err), "an answer: "+setting+" needs pg_rewind, which asks by SQL", "pgsqlms check; pg_hba.conf on the primary")
 		return
 	}
 	j.add("repair-role", check, j.Node, n.Source.Allowed, LevelWarning, "the role in primary_conninfo "+map[bool]string{true: "may", false: "may not"}[n.Source.Allowed]+" run pg_rewind",
 		"the right to call four functions, for "+setting, `docs/production.md, "The replication role"`)
+	if n.InPlace {
+		return
+	}
 	size, err := n.Size.Get()
 	j.unanswered("repair-room-unasked", check, "whether there is room for a repair", err, "pgsqlms rejoin --clone --dry-run, on a standby, which waits longer for the primary's size")
 	if err != nil || len(j.Space) == 0 {
@@ -29,5 +35,42 @@ func (j *checker) repairNeeds() {
 	}
 	free := j.Space[0].Free // on the data directory's file system
 	j.add("repair-room", check, j.Node, free > size+slack, LevelWarning, console.Bytes(free)+" are free for a repair",
-		fmt.Sprintf("about %s, for old and new data: without them %s does nothing", console.Bytes(size+slack), setting), "make room, or remove old data: pgsqlms check")
+		fmt.Sprintf("about %s, for old and new data: without them %s does nothing", console.Bytes(size+slack), setting), "make room, or remove old data: pgsqlms check; or "+j.setInPlace())
+}
+
+// setInPlace returns the command that has repairs work in place.
+func (j *checker) setInPlace() string {
+	return shell.Line("crm_resource", "-r", j.Resource.Name, "--set-parameter", metadata.RepairInPlace, "--parameter-value", "true")
+}
+
+// repairLayout checks that mount points and links allow the kind of repair that is set.
+func (j *checker) repairLayout(setting string) {
+	const check = "repair"
+	d, err := j.Repair.Layout.Get()
+	j.unanswered("repair-layout-unasked", check, "whether the data directory can be repaired", err, "pgsqlms rejoin --clone --dry-run, on a standby")
+	if err != nil {
+		return
+	}
+	why, todo := besideObstacle(d, j.Instance.User.Name), j.setInPlace()
+	if j.Repair.InPlace {
+		why, todo = inPlaceObstacle(d)
+	}
+	if points := d.MountsAgainstClone(); why == "" && len(points) > 0 {
+		j.warn("repair-layout", check, j.Node, points[0]+" is a mount point, which pg_basebackup cannot fill",
+			"none but the data directory and pg_wal: otherwise an interrupted repair must be finished by hand", "mount that volume elsewhere")
+	}
+	if why != "" {
+		j.warn("repair-layout", check, j.Node, why, "a data directory that can be repaired: "+setting+" does nothing on this node", todo)
+	}
+}
+
+// besideObstacle returns why new data cannot be made beside the data directory; "" if they can.
+func besideObstacle(d rejoin.Layout, user string) string {
+	switch {
+	case len(d.Mounted) > 0:
+		return d.Mounted[0] + " is a mount point"
+	case !d.Writable:
+		return parentOf(d.DataDir) + " cannot be written to by " + user
+	}
+	return dataOutside(d.Elsewhere)
 }

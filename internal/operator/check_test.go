@@ -19,6 +19,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -259,7 +260,10 @@ func TestCheckFindsEach(t *testing.T) {
 		"old data": {"free space", diagnosis.LevelWarning, func(f *survey.CheckFacts) {
 			f.OldData = probe.Answered([]string{"/data.before-rejoin-20261121T175230Z"})
 		}},
-		"no right to repair": {"repair", diagnosis.LevelWarning, func(f *survey.CheckFacts) { f.Repair = survey.RepairNeeds{Allowed: metadata.RepairRewind} }},
+		"a repair beside a mount point":            {"repair", diagnosis.LevelWarning, repairOf(false, pgrejoin.Layout{DataDir: "/data", Writable: true, Mounted: []string{"/data"}})},
+		"a repair with a linked pg_wal":            {"repair", diagnosis.LevelWarning, repairOf(false, pgrejoin.Layout{Writable: true, Elsewhere: pgrejoin.Elsewhere{WALLink: "/wal"}})},
+		"a repair in place, with logs on a volume": {"repair", diagnosis.LevelWarning, repairOf(true, pgrejoin.Layout{DataDir: "/data", Mounted: []string{"/data/log"}})},
+		"no right to repair":                       {"repair", diagnosis.LevelWarning, func(f *survey.CheckFacts) { f.Repair = survey.RepairNeeds{Allowed: metadata.RepairRewind} }},
 		"no room to repair": {"repair", diagnosis.LevelWarning, func(f *survey.CheckFacts) {
 			f.Repair = survey.RepairNeeds{Allowed: metadata.RepairCopy, Source: pg.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1 << 50)}
 		}},
@@ -601,5 +605,14 @@ func version(text string) func(*survey.CheckFacts) {
 		other := f.Others["n3"]
 		other.Report.Version = text
 		f.Others["n3"] = other
+	}
+}
+
+// repairOf sets the facts of a node on which only the layout could keep a repair from working.
+func repairOf(inPlace bool, layout pgrejoin.Layout) func(*survey.CheckFacts) {
+	return func(f *survey.CheckFacts) {
+		f.Repair = survey.RepairNeeds{
+			Allowed: metadata.RepairCopy, InPlace: inPlace, Layout: probe.Answered(layout), Source: pg.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1),
+		}
 	}
 }

@@ -38,10 +38,12 @@ func initCommand() subcommand {
 			f.Func("repair", "`way` to repair a diverged standby automatically: rewind (the default), copy or off",
 				choiceFlag(&o.Repair, metadata.RepairRewind, metadata.RepairCopy, metadata.RepairOff))
 			noSlots := f.Bool("no-slots", false, "keep no replication slots for standbys that are away")
+			noInPlace := f.Bool("no-repair-in-place", false, "have an automatic repair work on a copy, and keep the old data")
 			noChecksums := f.Bool("no-checksums", false, "do not turn on data checksums in an instance without user data")
 			return func(ctx context.Context, c *call) (ExitCode, error) {
 				return runSetup(ctx, c, &s, func(ctx context.Context, m setup.Machine) (setup.Plan, error) {
 					o.Resource, o.Clients, o.Password, o.Slots, o.Checksums = c.resource, s.clients, s.password, !*noSlots, !*noChecksums
+					o.RepairInPlace = !*noInPlace
 					if o.Sync == off {
 						o.Sync = ""
 					}

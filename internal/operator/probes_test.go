@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 	fetched "pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
@@ -113,6 +114,7 @@ func everythingAnswered(t *testing.T) survey.CheckFacts {
 	f := wellSetUp(t)
 	withWaits(&f.Survey)
 	f.Repair = survey.RepairNeeds{Allowed: metadata.RepairCopy, Source: pg.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1)}
+	f.Repair.Layout = probe.Answered(pgrejoin.Layout{Writable: true})
 	f.OutsiderWAL = map[string]probe.Result[fetched.Segment]{"barman": probe.Answered(fetched.Segment{})}
 	f.HealthSocket = probe.Answered(survey.HealthSocket{Enabled: true, Ports: []survey.HealthPort{{Address: "[::]:8008", Code: 200}}})
 	return f
@@ -264,7 +266,7 @@ var plainFacts = map[reflect.Type]string{
 	reflect.TypeFor[survey.Survey]():       "Taken Waited CIB FromDisk Resource Instance NoInstance",
 	reflect.TypeFor[survey.CheckFacts]():   "Version AppName Hosts Sessions Database SelfTried",
 	reflect.TypeFor[survey.RestartFacts](): "Version",
-	reflect.TypeFor[survey.RepairNeeds]():  "Allowed Source",
+	reflect.TypeFor[survey.RepairNeeds]():  "Allowed InPlace Source",
 }
 
 // A plain field would read as a healthy zero when its probe fails, and the tests above would not find it.

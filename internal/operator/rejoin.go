@@ -19,12 +19,13 @@ func rejoinCommand() subcommand {
 		purpose: "repair this node's diverged or lost standby, with pg_rewind or a new copy of the primary",
 		example: "pgsqlms rejoin --dry-run        # what is wrong here, what would be lost, what would be done\n" +
 			"pgsqlms rejoin                  # asks first; the old data are kept beside the new ones\n" +
-			"pgsqlms rejoin --discard-old    # if there is no room for both\n",
+			"pgsqlms rejoin --in-place       # makes no copy, and keeps only the diverged WAL\n",
 		setup: func(f *pflag.FlagSet) action {
 			var a consent
 			var o rejoinOptions
 			a.flags(f, "look, say what would be done, and do nothing")
 			f.BoolVar(&o.discard, "discard-old", false, "do not keep the old data: pg_rewind works in place, and pg_basebackup may remove them first")
+			f.BoolVar(&o.inPlace, "in-place", false, "make no copy, and keep only the diverged WAL; works with mount points and tablespaces, too")
 			f.BoolVar(&o.clone, "clone", false, "make a new copy with pg_basebackup, also if pg_rewind would be enough or the standby streams")
 			f.BoolVar(&o.fromBackup, "from-backup", false, "take a new copy from the last backup of pgBackRest or Barman, not from the primary")
 			f.BoolVar(&o.checkpoint, "checkpoint", false, "have the primary make a checkpoint at once, instead of waiting for its next one")
@@ -147,6 +148,8 @@ func surveyForRejoin(ctx context.Context, s survey.Surveyor, now time.Time) (sur
 type rejoinOptions struct {
 	discard    bool // do not keep the old data
 	clone      bool // make a new copy even if pg_rewind would do
+	inPlace    bool // repair the data directory where it is
+	automatic  bool // the parameter repair_in_place decides that
 	checkpoint bool // request an immediate checkpoint
 	fromBackup bool // restore the new copy from a backup
 	onlyRewind bool // do not fall back to a new copy if pg_rewind fails

@@ -12,10 +12,17 @@ import (
 
 // rebuild makes the new data and moves them into place. A failure leaves either the old data unchanged, or a work directory
 // that prevents a start.
-func (r *rejoiner) rebuild(ctx context.Context) (err error) {
+func (r *rejoiner) rebuild(ctx context.Context) error {
 	if err := r.awaitStopped(ctx); err != nil {
 		return err
 	}
+	if r.v.Inside {
+		return r.rebuildInPlace(ctx)
+	}
+	return r.rebuildBeside(ctx)
+}
+
+func (r *rejoiner) rebuildBeside(ctx context.Context) (err error) {
 	defer func() { err = r.cleanUpAfterError(err) }()
 	if err := r.work.TakeBack(); err != nil {
 		return err
@@ -91,9 +98,16 @@ func (r *rejoiner) makeData(ctx context.Context) error {
 			return err
 		}
 	}
-	r.say("pg_basebackup copies %s to %s%s", r.v.Primary, r.work.Dir(), r.checkpointText())
+	return r.runBaseBackup(r.work.Dir(), func() error {
+		return r.work.BaseBackup(ctx, r.found.From, r.checkpoint, r.copyStall(), r.meter.Update)
+	})
+}
+
+// runBaseBackup shows the progress of a pg_basebackup into dir, and notes its result.
+func (r *rejoiner) runBaseBackup(dir string, run func() error) error {
+	r.say("pg_basebackup copies %s to %s%s", r.v.Primary, dir, r.checkpointText())
 	r.meter.Start("fetched")
-	if err := r.work.BaseBackup(ctx, r.found.From, r.checkpoint, r.copyStall(), r.meter.Update); err != nil {
+	if err := run(); err != nil {
 		if errors.Is(err, pgrejoin.ErrStalled) && r.meter.Done == 0 {
 			return r.withCheckpointHint(err)
 		}
@@ -135,8 +149,17 @@ func (r *rejoiner) beforeRestore(ctx context.Context) error {
 	return r.work.Drop()
 }
 
-// drop removes the old data to make room. It first checks, as far as possible, that pg_basebackup would succeed.
+// drop removes the old data to make room.
 func (r *rejoiner) drop(ctx context.Context) error {
+	if err := r.verifyBackup(ctx); err != nil {
+		return err
+	}
+	r.say("removes the old data")
+	return r.work.Drop()
+}
+
+// verifyBackup checks, as far as possible, that pg_basebackup would succeed.
+func (r *rejoiner) verifyBackup(ctx context.Context) error {
 	if err := r.verifySource(ctx); err != nil {
 		return err
 	}
@@ -146,8 +169,7 @@ func (r *rejoiner) drop(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s would not give pg_basebackup what it needs, and the old data were not removed for it: %w", r.v.Primary, err)
 	}
-	r.say("removes the old data")
-	return r.work.Drop()
+	return nil
 }
 
 // checkpointText describes the checkpoint for which pg_basebackup waits without any output.

@@ -27,7 +27,11 @@ type rejoinPlan struct {
 
 // planRejoin makes the plan from the facts.
 func planRejoin(f survey.RejoinFacts, o rejoinOptions) rejoinPlan {
-	a := repair.Assess(f, diagnosis.RejoinOptions{Discard: o.discard, Clone: o.clone, Backup: o.fromBackup})
+	options := diagnosis.RejoinOptions{Discard: o.discard, Clone: o.clone, InPlace: o.inPlace, Backup: o.fromBackup}
+	if o.automatic {
+		options = repair.Options(f)
+	}
+	a := repair.Assess(f, options)
 	if o.onlyRewind {
 		a.NoClone = cmp.Or(a.NoClone, metadata.Repair+"="+metadata.RepairRewind+" allows none")
 	}
@@ -64,8 +68,12 @@ func (p rejoinSteps) all() (steps []string) {
 	}
 	switch {
 	case p.OnlyRelease:
+	case p.DataDirState.Filled:
+		add("this node's own files are put back, and %s is removed", p.DataDirState.Work)
 	case p.Way == diagnosis.BySweep:
 		add("%s is removed", p.DataDirState.Work)
+	case p.Inside:
+		p.inPlaceSteps(add)
 	case p.Way == diagnosis.ByRewind:
 		p.rewindSteps(add)
 	case p.Way == diagnosis.ByClone:
@@ -96,10 +104,14 @@ func (p rejoinSteps) oldDataText() string {
 	return "nothing is kept"
 }
 
-func (p rejoinSteps) rewindSteps(add func(string, ...any)) {
+func (p rejoinSteps) checkpointStep(add func(string, ...any)) {
 	if !p.UpstreamSQL.CheckpointedOnTimeline() {
 		add("%s has not made its first checkpoint on timeline %d yet: the command waits for it", p.Source, p.UpstreamSQL.Timeline)
 	}
+}
+
+func (p rejoinSteps) rewindSteps(add func(string, ...any)) {
+	p.checkpointStep(add)
 	if p.InPlace {
 		add("pg_rewind removes what %s does not have, in the data directory itself; %s", p.Source, p.oldDataText())
 	} else {
@@ -154,7 +166,7 @@ func (p rejoinPlan) changedTo(now rejoinPlan) string {
 	switch {
 	case now.Primary != p.Primary:
 		return fmt.Sprintf("the primary is %s, and it was %s", now.Primary, p.Primary)
-	case now.Way != p.Way, now.InPlace != p.InPlace, now.OnlyRelease != p.OnlyRelease:
+	case now.Way != p.Way, now.InPlace != p.InPlace, now.Inside != p.Inside, now.OnlyRelease != p.OnlyRelease:
 		return fmt.Sprintf("it would be a %s (%s), and it was to be a %s (%s)", now.Way, cmp.Or(now.WhyClone, now.Problem), p.Way, cmp.Or(p.WhyClone, p.Problem))
 	case (now.DropFirst || now.NoRoom) && !p.DropFirst && !p.NoRoom:
 		return "there is no room any more for old and new data side by side"

@@ -29,7 +29,7 @@ func divergedFacts(t *testing.T) survey.RejoinFacts {
 		Survey: situation(t, "diverged"), Source: "n3", Programs: 15, Data: 15, End: at(2, 0x1769cd0), AskedErr: survey.ErrNotAsked,
 		DataDirState: pgrejoin.DataDirState{
 			DataDir: "/var/lib/postgresql/15/main", Work: "/var/lib/postgresql/15/main.pgsqlms-rejoin", Exists: true, Writable: true,
-			Size: 3 * gigabyte, Sized: true, Free: 20 * gigabyte,
+			Size: 3 * gigabyte, Sized: true, Free: 20 * gigabyte, WAL: []pgrejoin.Segment{{Start: 0, Size: 16 << 20}, {Start: 16 << 20, Size: 16 << 20}},
 		},
 		Disk: pg.RejoinControl{ControlData: pg.ControlData{State: pg.StateShutDown, Timeline: 2}, System: "7001", Hints: true},
 		Upstream: pg.Source{
@@ -41,6 +41,12 @@ func divergedFacts(t *testing.T) survey.RejoinFacts {
 	}
 	f.Instance.User.Name, f.Instance.BinDir = "postgres", "/usr/lib/postgresql/15/bin"
 	return f
+}
+
+// halfChanged makes the facts those after an interrupted rejoin in place.
+func halfChanged(f *survey.RejoinFacts) {
+	f.DataDirState.Unfinished, f.DataDirState.Changed, f.DataDirState.FreeInside = true, true, gigabyte
+	f.Upstream.Divergence, f.Upstream.Compared = nil, false
 }
 
 // standbyFacts returns the facts of n2, a standby that runs and does not stream.
@@ -96,6 +102,19 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 	diverged("no-room-sql-unanswered-discard", rejoinOptions{clone: true, discard: true}, func(f *survey.RejoinFacts) {
 		f.DataDirState.Free, f.SQLErr, f.UpstreamSQL, f.UpstreamSize = gigabyte, serverError{errors.New("sorry, too many clients already"), "53300"}, pg.RewindSource{}, 0
 	})
+	inPlace := rejoinOptions{inPlace: true}
+	spread := func(f *survey.RejoinFacts) {
+		d := &f.DataDirState
+		d.Mounted, d.Writable, d.Tablespaces, d.WALLink, d.Free, f.UpstreamSQL.Tablespaces = []string{d.DataDir}, false, 1, "/wal", gigabyte, 1
+	}
+	diverged("in-place", inPlace, spread)
+	diverged("in-place-clone", rejoinOptions{inPlace: true, clone: true}, spread)
+	diverged("in-place-no-room", inPlace, func(f *survey.RejoinFacts) { spread(f); f.DataDirState.Free = 1 << 20 })
+	diverged("in-place-impossible", rejoinOptions{inPlace: true, clone: true, fromBackup: true}, func(f *survey.RejoinFacts) {
+		f.Restore, f.DataDirState.Mounted = "pgbackrest archive-get %f %p", []string{f.DataDirState.DataDir + "/log"}
+	})
+	diverged("in-place-interrupted", rejoinOptions{}, func(f *survey.RejoinFacts) { spread(f); halfChanged(f) })
+	diverged("in-place-filled", rejoinOptions{}, func(f *survey.RejoinFacts) { spread(f); halfChanged(f); f.DataDirState.Filled = true })
 	diverged("tablespaces", rejoinOptions{}, func(f *survey.RejoinFacts) { f.DataDirState.Tablespaces = 2 })
 	diverged("tablespaces-discard", rejoinOptions{discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.Tablespaces, f.UpstreamSQL.Tablespaces = 2, 2 })
 	diverged("wal-link-clone", rejoinOptions{clone: true, discard: true}, func(f *survey.RejoinFacts) { f.DataDirState.WALLink = "/wal/15" })
@@ -340,7 +359,7 @@ type rejoinCase struct {
 func TestRejoinPlanOfEachSituation(t *testing.T) {
 	refused := []string{"backup-unknown", "no-room", "tablespaces", "wal-link-clone", "mounted", "other-system", "other-version", "no-primary", "primary-lost", "sql-unanswered", "no-room-no-sql-discard",
 		"slot-missing", "slot-lost-18-clone", "slot-logical", "slot-misnamed", "slot-refused-clone", "slot-invalidated", "slot-idle", "slot-of-a-consumer", "slot-refused-otherwise",
-		"no-room-sql-unanswered-discard", "ruled-out",
+		"no-room-sql-unanswered-discard", "ruled-out", "in-place-no-room", "in-place-impossible",
 		"primary-unreachable", "primary-by-hand", "follows", "alone", "on-the-primary", "half-done-tablespaces", "half-done-no-room",
 		"relative-link", "slow", "no-configuration", "own-unreadable", "logs", "not-compared", "archive", "archive-replaying",
 		"streams-from-another", "streams-again-and-again", "streams-another-timeline", "mounted-inside", "mounted-left-over",

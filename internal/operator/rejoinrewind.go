@@ -44,7 +44,7 @@ func (r *rejoiner) cloneInstead(ctx context.Context, why error) error {
 		return fmt.Errorf("%w; and no new copy takes its place: %w", why, err)
 	}
 	r.say("pg_rewind cannot: %s", console.FirstLine(why))
-	r.v.Way, r.v.WhyClone, r.v.InPlace = diagnosis.ByClone, console.FirstLine(why), false
+	r.v.Way, r.v.WhyClone, r.v.InPlace = diagnosis.ByClone, console.FirstLine(why), r.v.Inside
 	return nil
 }
 
@@ -57,9 +57,14 @@ func (r *rejoiner) rewind(ctx context.Context) error {
 	if err := prepare(ctx); err != nil {
 		return err
 	}
+	return r.runRewind(func() error { return r.work.Rewind(ctx, r.found.From, stallWait, r.meter.Update) })
+}
+
+// runRewind shows the progress of pg_rewind, and notes what it has fetched.
+func (r *rejoiner) runRewind(run func() error) error {
 	r.say("pg_rewind makes the data follow %s", r.v.Primary)
 	r.meter.Start("rewound")
-	if err := r.work.Rewind(ctx, r.found.From, stallWait, r.meter.Update); err != nil {
+	if err := run(); err != nil {
 		return err
 	}
 	r.v.Copied += r.meter.Done

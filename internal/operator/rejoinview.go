@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -24,6 +25,7 @@ type rejoinView struct {
 	Used       diagnosis.Way `json:"used,omitempty"`                   // how the data were made in the end
 	Copied     uint64        `json:"bytes_copied,omitempty"`           // or fetched
 	Kept       string        `json:"old_data_kept,omitempty"`          // where the old data are
+	KeptWAL    string        `json:"diverged_wal_kept,omitempty"`      // after a rejoin in place: the directory whose pg_wal has what only this node had
 	Archived   int           `json:"wal_files_archived,omitempty"`     // that this node had not archived as the primary
 	Unarchived []string      `json:"wal_files_not_archived,omitempty"` // those that archive_command did not take; the archive may have them
 	Withheld   []string      `json:"wal_files_diverged,omitempty"`     // past the fork: not archived, because a restore would follow them
@@ -50,7 +52,11 @@ func (v rejoinView) planText(s console.Style) string {
 		return b.String()
 	}
 	lost := append([]string{"Would be lost", v.Lost}, v.LostSlotsText...)
-	for _, section := range [][]string{{"Found on " + v.Node, v.Problem}, lost} {
+	sections := [][]string{{"Found on " + v.Node, v.Problem}, lost}
+	if len(v.Cost) > 0 {
+		sections = append(sections, append([]string{"Takes"}, v.Cost...))
+	}
+	for _, section := range sections {
 		b.WriteString("\n" + console.Clean(section[0]) + "\n")
 		for _, text := range section[1:] {
 			for _, part := range console.Wrap(console.Clean(text), s.Columns-2) {
@@ -85,11 +91,14 @@ func (v rejoinView) todo() string {
 		return "pgsqlms status"
 	case v.Left != "":
 		return "rm -r " + shell.Word(v.Left) + ", as root"
-	case v.Outcome == outcomeDone && v.Kept != "":
-		return "rm -r " + shell.Word(v.Kept) + ", when you do not need it"
+	case v.Outcome == outcomeDone && v.kept() != "":
+		return "rm -r " + shell.Word(v.kept()) + ", when you do not need it"
 	}
 	return ""
 }
+
+// kept returns the directory with what is kept of the old data; empty if there is none.
+func (v rejoinView) kept() string { return cmp.Or(v.Kept, v.KeptWAL) }
 
 // clearByHand returns the command that removes the constraint manually.
 func (v rejoinView) clearByHand() string {
@@ -112,6 +121,9 @@ func (v rejoinView) endText(s console.Style) string {
 	}
 	if v.Kept != "" {
 		e.Line("the old data are kept in %s", v.Kept)
+	}
+	if v.KeptWAL != "" {
+		e.Line("the WAL that only this node had is kept in %s/pg_wal", v.KeptWAL)
 	}
 	v.archiveText(e)
 	if v.ClearError != "" && !v.Cleared {

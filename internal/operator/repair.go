@@ -161,7 +161,7 @@ type repairSurvey struct {
 func (r *repairer) judge(ctx context.Context) (found repairSurvey, now repair.Verdict) {
 	idle := &idleWait{cluster: r.s.Cluster, say: r.c.say}
 	var err error
-	found.options = rejoinOptions{checkpoint: true}
+	found.options = rejoinOptions{checkpoint: true, automatic: true}
 	found.RejoinFacts, found.plan, err = planForRejoin(ctx, r.s, found.options, r.c.now, idle)
 	if err != nil {
 		return found, repair.Verdict{Reason: console.FirstLine(err)}
@@ -198,7 +198,8 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 		entry.Repair, entry.Diverged = nil, nil
 	} else {
 		entry.Repair = &past.Repair{
-			Way: string(cmp.Or(w.v.Used, found.plan.Way)), Ended: ctx.Err() == nil && w.v.Cleared, Streams: w.v.Outcome == outcomeDone, Kept: w.v.Kept,
+			Way: string(cmp.Or(w.v.Used, found.plan.Way)), Ended: ctx.Err() == nil && w.v.Cleared, Streams: w.v.Outcome == outcomeDone,
+			Kept: w.v.kept(), OnlyWAL: w.v.KeptWAL != "",
 		}
 	}
 	if err := past.Append(r.journal, entry); err != nil {
@@ -307,7 +308,11 @@ func repairText(e past.Entry) string {
 	if e.Diverged != nil {
 		text = fmt.Sprintf("%d bytes of WAL after %s on timeline %s are not the primary's", e.Diverged.Bytes, e.Diverged.Left.LSN, e.Diverged.Left.Timeline)
 	}
-	if e.Repair != nil && e.Repair.Kept != "" {
+	switch {
+	case e.Repair == nil || e.Repair.Kept == "":
+	case e.Repair.OnlyWAL:
+		text += "; this node's own WAL is kept in " + e.Repair.Kept
+	default:
 		text += "; the old data are kept in " + e.Repair.Kept
 	}
 	return text

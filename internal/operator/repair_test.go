@@ -30,7 +30,7 @@ func toRepair(t *testing.T, allowed string, change func(*repairSurvey)) (found r
 	if change != nil {
 		change(&found)
 	}
-	found.options = rejoinOptions{checkpoint: true, onlyRewind: allowed == metadata.RepairRewind}
+	found.options = rejoinOptions{checkpoint: true, automatic: true, onlyRewind: allowed == metadata.RepairRewind}
 	found.plan = planRejoin(found.RejoinFacts, found.options)
 	return found
 }
@@ -96,6 +96,17 @@ func TestRepairIsBounded(t *testing.T) {
 			f.DataDirState.Unfinished = true
 			f.Journal = []past.Entry{attempt(now, past.Repair{})}
 		}, true, false, ""},
+		"in place, without room for a copy": {metadata.RepairRewind, func(f *repairSurvey) {
+			f.Resource.Params[metadata.RepairInPlace], f.DataDirState.Free = "true", gigabyte
+		}, true, false, ""},
+		"half changed by a failed repair": {metadata.RepairRewind, func(f *repairSurvey) {
+			halfChanged(&f.RejoinFacts)
+			f.Journal = []past.Entry{attempt(now, ended)}
+		}, true, false, ""},
+		"half changed by a person": {metadata.RepairCopy, func(f *repairSurvey) {
+			halfChanged(&f.RejoinFacts)
+			f.Journal = []past.Entry{attempt(now, past.Repair{Ended: true, Streams: true})}
+		}, false, false, "a person's pgsqlms rejoin"},
 		"data that are gone": {metadata.RepairCopy, func(f *repairSurvey) {
 			f.DataDirState.Exists, f.Upstream.Divergence, f.DataErr, f.DiskErr = false, nil, pg.ErrDamaged, pg.ErrDamaged
 		}, false, true, "gone: there is no"},

@@ -28,6 +28,7 @@ type Parameters struct {
 	Repair         string // a value of the parameter repair
 	RepairAttempts int
 	RepairKeep     int
+	RepairInPlace  bool
 	Slots          bool
 	PermanentSlots []string
 	SyncOutsiders  []string // application names
@@ -75,6 +76,7 @@ func Read(values func(name string) string) Parameters {
 	p.Repair = p.mode(metadata.Repair, get(metadata.Repair), metadata.RepairOff, metadata.RepairRewind, metadata.RepairCopy)
 	p.RepairAttempts = p.count(metadata.RepairAttempts, get(metadata.RepairAttempts))
 	p.RepairKeep = p.count(metadata.RepairKeep, get(metadata.RepairKeep))
+	p.RepairInPlace = p.flag(metadata.RepairInPlace, get(metadata.RepairInPlace))
 	p.Slots = p.flag(metadata.Slots, get(metadata.Slots))
 	p.PermanentSlots = p.names(metadata.PermanentSlots, get(metadata.PermanentSlots), isPermanentSlot)
 	p.SyncOutsiders = p.names(metadata.SyncOutsiders, get(metadata.SyncOutsiders), isOutsider)

@@ -33,6 +33,7 @@ var tuning = map[string]struct{ expected, meanwhile string }{
 	metadata.Repair:         {"off, rewind or copy", "no standby is repaired automatically"},
 	metadata.RepairAttempts: {"a whole number, at least 1", "it counts as " + metadata.Default(metadata.RepairAttempts)},
 	metadata.RepairKeep:     {"a whole number, at least 1", "no old data directory is removed"},
+	metadata.RepairInPlace:  {"true or false", "a repair keeps the old data"},
 	metadata.PermanentSlots: {"names of a to z, 0 to 9 and _, not beginning with pgsqlms_", "only the valid names count, and no slot is dropped"},
 	metadata.SyncOutsiders:  {"application names without quotes, separated by commas", "only the valid names count"},
 	metadata.Slots:          {"true or false", "the agent neither makes nor advances replication slots"},

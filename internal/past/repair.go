@@ -11,10 +11,11 @@ const RepairAction = "repair"
 
 // Repair is an automatic rebuild of this node's data that the agent has done or attempted.
 type Repair struct {
-	Way     string `json:"way"`            // as in rewind
-	Ended   bool   `json:"ended"`          // false if it is running, or was interrupted
-	Streams bool   `json:"streams"`        // the standby streams again
-	Kept    string `json:"kept,omitempty"` // where the old data are
+	Way     string `json:"way"`                // as in rewind
+	Ended   bool   `json:"ended"`              // false if it is running, or was interrupted
+	Streams bool   `json:"streams"`            // the standby streams again
+	Kept    string `json:"kept,omitempty"`     // where the old data are
+	OnlyWAL bool   `json:"only_wal,omitempty"` // Kept has only the diverged WAL, after a repair in place
 }
 
 // RepairLock returns the path of the file that the repair process keeps locked as long as it lives. dir is the run-time

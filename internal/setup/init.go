@@ -28,6 +28,7 @@ type InitOptions struct {
 	Password        string // of the replication role; empty to derive one
 	Sync            string // a value of the parameter sync; empty for none
 	Repair          string // a value of the parameter repair
+	RepairInPlace   bool
 	Slots           bool
 	Checksums       bool
 }
@@ -61,9 +62,12 @@ func Init(ctx context.Context, m Machine, o InitOptions) (Plan, error) {
 
 // chosenParameters returns the parameters that the options decide. One that is turned off is empty.
 func (p *initPlanner) chosenParameters() map[string]string {
-	all := map[string]string{metadata.Sync: p.o.Sync, metadata.Repair: p.o.Repair, metadata.Slots: ""}
+	all := map[string]string{metadata.Sync: p.o.Sync, metadata.Repair: p.o.Repair, metadata.RepairInPlace: "", metadata.Slots: ""}
+	if p.o.RepairInPlace {
+		all[metadata.RepairInPlace] = "true"
+	}
 	if p.o.Repair == metadata.RepairOff {
-		all[metadata.Repair] = ""
+		all[metadata.Repair], all[metadata.RepairInPlace] = "", ""
 	}
 	if p.o.Slots && p.layout.Major >= slotLimitMajor {
 		all[metadata.Slots] = "true"

@@ -4,24 +4,29 @@ import (
 	"context"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/probe"
 	"pgsqlms/metadata"
 )
 
 // RepairNeeds are what automatic repair depends on, besides this node's settings.
 type RepairNeeds struct {
-	Allowed string               // the value of the parameter repair
-	Source  pg.RewindSource      // the primary, as this node reaches it
-	Err     error                // why Source is unknown
-	Size    probe.Result[uint64] // the size of the primary's databases
+	Allowed string                      // the value of the parameter repair
+	InPlace bool                        // the value of the parameter repair_in_place
+	Layout  probe.Result[rejoin.Layout] // of this node's data directory
+	Source  pg.RewindSource             // the primary, as this node reaches it
+	Err     error                       // why Source is unknown
+	Size    probe.Result[uint64]        // the size of the primary's databases
 }
 
 // askRepairNeeds queries the primary, but only if the parameter repair is set.
 func (s *Survey) askRepairNeeds(ctx context.Context, conninfo pg.Conninfo) (needs RepairNeeds) {
-	if needs.Allowed = Parameters(s.Resource).Repair; needs.Allowed == metadata.RepairOff {
+	p := Parameters(s.Resource)
+	if needs.Allowed, needs.InPlace = p.Repair, p.RepairInPlace; needs.Allowed == metadata.RepairOff {
 		return needs
 	}
-	if needs.Source, needs.Err = s.Instance.AskRewindSource(ctx, conninfo); needs.Err == nil {
+	needs.Layout = probe.Of(look(ctx, s.Instance, func(of *pg.Instance) (rejoin.Layout, error) { return rejoin.Of(of).Layout() }))
+	if needs.Source, needs.Err = s.Instance.AskRewindSource(ctx, conninfo); needs.Err == nil && !needs.InPlace {
 		needs.Size = probe.Of(s.Instance.AskSize(ctx, conninfo))
 	}
 	return needs

@@ -71,7 +71,7 @@ func ForRejoin(ctx context.Context, found Survey) RejoinFacts {
 		return f
 	}
 	var replayed wal.Position
-	if f.Stopped() && f.DiskErr == nil {
+	if f.Stopped() && f.DiskErr == nil && !f.DataDirState.Changed {
 		bounded, cancel := context.WithTimeout(ctx, endWait)
 		replayed, f.End = i.StoppedEnd(bounded, f.Disk)
 		cancel()

@@ -73,6 +73,7 @@ var wrongParameters = map[string]ocf.Reason{
 	metadata.Repair:         reason.Repair,
 	metadata.RepairAttempts: reason.RepairAttempts,
 	metadata.RepairKeep:     reason.RepairKeep,
+	metadata.RepairInPlace:  reason.RepairInPlace,
 	metadata.PermanentSlots: reason.PermanentSlots,
 	metadata.SyncOutsiders:  reason.SyncOutsiders,
 	metadata.Slots:          reason.Slots,

@@ -64,6 +64,11 @@ var (
 		Text: wrongValue(metadata.RepairKeep),
 		Help: "set repair_keep to a number such as 2, or leave it out",
 	})
+	RepairInPlace = register(ocf.Reason{
+		Name: "repair-in-place", Code: ocf.ErrConfigured,
+		Text: wrongValue(metadata.RepairInPlace),
+		Help: "set repair_in_place to true, or leave it out",
+	})
 	Slots = register(ocf.Reason{
 		Name: "slots", Code: ocf.ErrConfigured,
 		Text: wrongValue(metadata.Slots),

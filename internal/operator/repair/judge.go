@@ -39,8 +39,8 @@ type Verdict struct {
 
 // Judge decides whether a node's data may be repaired automatically now. mode is the value of the parameter repair.
 func Judge(mode string, f Facts, now time.Time) Verdict {
-	plan := Assess(f.RejoinFacts, diagnosis.RejoinOptions{})
-	interrupted, commits := wasInterrupted(f.Journal), judgeCommits(f, plan)
+	plan, halfChanged := Assess(f.RejoinFacts, Options(f.RejoinFacts)), leftHalfChanged(f)
+	interrupted, commits := wasInterrupted(f.Journal) || halfChanged, judgeCommits(f, plan)
 	tried, most := past.RepairsSince(f.Journal, now.Add(-attemptWindow)), survey.Parameters(f.Resource).RepairAttempts
 	switch {
 	case mode == metadata.RepairOff, plan.Nothing, f.Source != "" && f.Source == f.Node:
@@ -51,11 +51,11 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 		return Verdict{Reason: refusal(plan)}
 	case plan.OnlyRelease && !interrupted:
 		return Verdict{Reason: "the constraint of a person's pgsqlms rejoin is there"}
-	case !isJustified(plan, interrupted):
+	case !isJustified(plan, interrupted, halfChanged):
 		return Verdict{Final: true, Reason: plan.Problem}
 	case commits.Reason != "":
 		return commits
-	case mode == metadata.RepairRewind && plan.Way == diagnosis.ByClone:
+	case !allows(mode, plan.Way, halfChanged):
 		return Verdict{Final: true, Reason: "pg_rewind cannot help (" + plan.WhyClone + "), and repair=rewind allows nothing else"}
 	case tried >= most && plan.Way != diagnosis.BySweep:
 		return Verdict{Final: true, Reason: fmt.Sprintf("%s=%d allows no further repair within 24 h%s",
@@ -67,10 +67,26 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 	return Verdict{Repair: true}
 }
 
+// Options returns the options of an automatic repair, by the resource's parameters.
+func Options(f survey.RejoinFacts) diagnosis.RejoinOptions {
+	return diagnosis.RejoinOptions{InPlace: survey.Parameters(f.Resource).RepairInPlace}
+}
+
+// leftHalfChanged reports whether the last repair has begun to change the data in place, and has failed or was interrupted.
+func leftHalfChanged(f Facts) bool {
+	all := past.Repairs(f.Journal)
+	return f.DataDirState.Changed && len(all) > 0 && !all[len(all)-1].Repair.Streams
+}
+
 // isJustified reports whether the data are proved to be diverged or lost, or only the remains of an interrupted repair
 // would be removed.
-func isJustified(p Assessment, interrupted bool) bool {
-	return p.Proved || interrupted && p.Way == diagnosis.BySweep
+func isJustified(p Assessment, interrupted, halfChanged bool) bool {
+	return p.Proved || halfChanged || interrupted && p.Way == diagnosis.BySweep
+}
+
+// allows reports whether a value of the parameter repair allows a way. Only a new copy can finish half-changed data.
+func allows(mode string, way diagnosis.Way, halfChanged bool) bool {
+	return mode != metadata.RepairRewind || way != diagnosis.ByClone || halfChanged
 }
 
 // judgeCommits refuses to repair data that may hold acknowledged commits: finally if a risk is found, and for now if

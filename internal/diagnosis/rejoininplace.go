@@ -1,0 +1,132 @@
+package diagnosis
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/shell"
+)
+
+// inPlaceCommand is the remedy for data that cannot be repaired beside the data directory.
+const inPlaceCommand = "pgsqlms rejoin --in-place"
+
+// worksInside reports whether the data directory is repaired where it is. Only such a rejoin can finish an interrupted one, or
+// remove leftovers beside a directory that cannot be moved.
+func (j *rejoinChecker) worksInside() bool {
+	d := j.DataDirState
+	return j.options.InPlace || d.Changed || j.Way == BySweep && d.Aside == "" && (len(d.Mounted) > 0 || !d.Writable)
+}
+
+// roomInPlace checks the requirements of a rejoin in place.
+func (j *rejoinChecker) roomInPlace() {
+	const check = "directory"
+	d := j.DataDirState
+	j.InPlace = true
+	if j.options.Backup {
+		j.fail("backup-in-place", "backup", "", "the data are repaired in place", "a copy from the primary: a backup is restored beside the data only", "leave --from-backup out")
+	}
+	if why, todo := inPlaceObstacle(d.Layout()); why != "" {
+		j.fail("in-place-impossible", check, "", why, "a layout in which pg_rewind touches only this instance's data", todo)
+	}
+	j.ownFiles()
+	j.volume()
+	j.selectWAL()
+	j.ExtraDisk = j.SavedWAL.Bytes(d.WAL) + d.Own
+	if !d.Changed {
+		j.must("no-room", "space", d.Free+d.Left >= j.ExtraDisk, console.Bytes(d.Free+d.Left)+" are free",
+			"about "+console.Bytes(j.ExtraDisk)+" in "+parentOf(d.DataDir)+", for this node's own files and WAL", "make room, or add --discard-old")
+	}
+	var todo string
+	if j.NoClone, todo = j.inPlaceCloneObstacle(); j.NoClone != "" && j.Way == ByClone {
+		j.fail("copy-impossible", check, "", j.NoClone, "a place for a new copy", todo)
+	}
+	if j.Way == ByClone {
+		j.Bytes, _ = j.copySize()
+	}
+}
+
+// inPlaceObstacle returns why nothing can be repaired in place, and the remedy; "" if it can.
+func inPlaceObstacle(d rejoin.Layout) (why, todo string) {
+	if points := d.MountsInOwnFiles(); len(points) > 0 {
+		return points[0] + " is a mount point", "mount it elsewhere, and make " + shell.Word(points[0]) + " a link to it"
+	}
+	if d.NestedLink != "" {
+		return d.NestedLink + " is a link into the data directory", "move what it leads to out of the data directory, and correct the link"
+	}
+	if d.SharedSpace != "" {
+		return d.SharedSpace + " has more than this instance's tablespace", "move the rest away: pg_rewind would remove it"
+	}
+	return "", ""
+}
+
+// inPlaceCloneObstacle returns why pg_basebackup cannot replace the data in place, and the remedy; "" if it can.
+func (j *rejoinChecker) inPlaceCloneObstacle() (why, todo string) {
+	d := j.DataDirState
+	if points := d.Layout().MountsAgainstClone(); len(points) > 0 {
+		return points[0] + " is a mount point, which pg_basebackup cannot fill", "rejoin by hand (docs/cookbook.md)"
+	}
+	if j.SQLErr != nil {
+		return j.Source + " does not say where its tablespaces are: " + console.FirstLine(j.SQLErr), "try again; pgsqlms check; pg_hba.conf on " + j.Source
+	}
+	if j.UpstreamSQL.Tablespaces > 0 || !d.Sized { // how much goes to which volume is not known
+		return "", ""
+	}
+	size := d.Size
+	if j.Way == ByClone { // a rewind does not wait for the primary's size
+		size, _ = j.copySize()
+	}
+	if free := d.FreeInside + d.Size; free < size+slack {
+		return fmt.Sprintf("%s would be free without the old data, and about %s are needed", console.Bytes(free), console.Bytes(size+slack)), "make room"
+	}
+	return "", ""
+}
+
+// selectWAL chooses the WAL that is saved: that after the fork, or all if the data could not be compared with the primary's.
+func (j *rejoinChecker) selectWAL() {
+	switch {
+	case j.options.Discard || j.DataDirState.Changed:
+	case j.diverged != nil:
+		j.SavedWAL = rejoin.WALSelection{Diverged: true, From: j.diverged.Left.LSN}
+	case j.Damaged() || !j.streaming && j.notCompared() != "":
+		j.SavedWAL = rejoin.WALSelection{Diverged: true}
+	}
+}
+
+// copyRate is the speed, in bytes a second, by which a plan estimates the time of a copy. The plan names it, since it is only a guess.
+const copyRate = 200 << 20
+
+// muchCheaper is the least number of bytes that a rewind in place must save for a plan to name it.
+const muchCheaper = 1 << 30
+
+// estimate describes the time and the disk space that the new data take.
+func (j *rejoinChecker) estimate() {
+	d := j.DataDirState
+	took := time.Duration(float64(j.Bytes) / copyRate * float64(time.Second))
+	copying := fmt.Sprintf("about %s for copying %s at %s/s", console.Duration(took), console.Bytes(j.Bytes), console.Bytes(copyRate))
+	switch {
+	case j.Bytes > 0:
+		j.Seconds = uint64(math.Ceil(took.Seconds()))
+	case j.InPlace && j.Way == ByRewind:
+		copying = "the time of pg_rewind, which fetches what has changed since the fork"
+	default:
+		return
+	}
+	switch {
+	case j.Inside:
+	case j.InPlace || j.DropFirst:
+		j.ExtraDisk = d.Own
+	default:
+		j.ExtraDisk = j.Bytes + d.Own
+	}
+	j.Cost = []string{copying + "; " + console.Bytes(j.ExtraDisk) + " more disk space"}
+	if why, _ := inPlaceObstacle(d.Layout()); j.InPlace || j.Way != ByRewind || why != "" {
+		return
+	}
+	saved := rejoin.WALSelection{Diverged: true, From: j.diverged.Left.LSN}.Bytes(d.WAL)
+	if j.Bytes > muchCheaper+saved && j.Bytes > 10*saved {
+		j.Cost = append(j.Cost, inPlaceCommand+" needs no copy: it keeps only this node's WAL since the fork, "+console.Bytes(saved))
+	}
+}

@@ -1,0 +1,109 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"pgsqlms/internal/diagnosis"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
+)
+
+// rebuildInPlace repairs the data directory where it is. A failure leaves either the old data, or a work directory that prevents a
+// start.
+func (r *rejoiner) rebuildInPlace(ctx context.Context) error {
+	work := r.work.InPlace()
+	err := r.changeInPlace(ctx, work)
+	if err == nil && (r.v.Way != diagnosis.BySweep || r.found.DataDirState.Filled) {
+		r.say("puts this node's own files back")
+		r.v.KeptWAL, err = work.Finish(r.c.now())
+	}
+	unfinished, left := work.Abandon()
+	switch {
+	case unfinished || left != nil:
+		r.v.HalfDone, r.v.Placed = r.work.Dir(), r.work.Placed()
+		if err == nil && left == nil {
+			err = errors.New("the data are not whole, and what was put aside of them stays")
+		}
+	case r.work.Placed(): // at most the cleanup had failed, and it has succeeded now
+		err = nil
+	}
+	err = errors.Join(err, left)
+	r.ready = err == nil
+	return err
+}
+
+// changeInPlace saves what only this node has, and runs pg_rewind, or pg_basebackup if that is planned or pg_rewind fails.
+func (r *rejoiner) changeInPlace(ctx context.Context, work *pgrejoin.InPlace) error {
+	if r.v.Way == diagnosis.BySweep {
+		return nil
+	}
+	r.archive(ctx)
+	if r.v.Way == diagnosis.ByRewind {
+		if err := r.awaitCheckpoint(ctx); err != nil {
+			return err
+		}
+	}
+	save := r.v.SavedWAL
+	if save.Diverged {
+		save.Also = r.v.Unarchived
+		r.say("saves this node's own files and WAL")
+	}
+	if err := work.Begin(ctx, save, r.found.UpstreamSQL.Locations); err != nil {
+		return err
+	}
+	if r.v.Way == diagnosis.ByRewind {
+		err := r.rewindInPlace(ctx, work)
+		if err == nil {
+			r.v.Used = diagnosis.ByRewind
+			return nil
+		}
+		if err := r.cloneInstead(ctx, err); err != nil {
+			return err
+		}
+	}
+	return r.cloneInPlace(ctx, work)
+}
+
+func (r *rejoiner) rewindInPlace(ctx context.Context, work *pgrejoin.InPlace) error {
+	r.clean = r.found.Stopped() && r.found.Disk.Clean()
+	if !r.clean {
+		if err := r.recover(ctx, r.work.RecoverInPlace); err != nil {
+			return err
+		}
+	}
+	if err := r.verifySource(ctx); err != nil {
+		return err
+	}
+	return r.runRewind(func() error { return work.Rewind(ctx, r.found.From, stallWait, r.meter.Update) })
+}
+
+func (r *rejoiner) cloneInPlace(ctx context.Context, work *pgrejoin.InPlace) error {
+	if err := r.verifyBackup(ctx); err != nil {
+		return err
+	}
+	r.say("removes the old data")
+	return r.runBaseBackup(r.found.DataDirState.DataDir, func() error {
+		return work.Clone(ctx, r.found.From, r.found.UpstreamSQL.Locations, r.checkpoint, r.copyStall(), r.meter.Update)
+	})
+}
+
+// inPlaceSteps are the steps that a plan shows for new data in place.
+func (p rejoinSteps) inPlaceSteps(add func(string, ...any)) {
+	dir := p.DataDirState.DataDir
+	if p.SavedWAL.Diverged {
+		add("the WAL that only this node has is saved, and kept as %s.before-rejoin-TIME/pg_wal", dir)
+	}
+	clone := fmt.Sprintf("the data in %s are removed, and pg_basebackup copies %s there", dir, p.Source)
+	if p.Way == diagnosis.ByClone {
+		add("%s%s, because %s", clone, p.sizeText(" (about %s)"), p.WhyClone)
+		return
+	}
+	p.checkpointStep(add)
+	add("pg_rewind removes what %s does not have, in the data directory itself; the old data are not kept", p.Source)
+	if p.NoClone == "" {
+		add("if pg_rewind fails, %s", clone)
+	} else {
+		add("if pg_rewind fails after its first change, the data are unusable until the next rejoin has copied %s", p.Source)
+	}
+}
