@@ -33,6 +33,7 @@ func (j *rejoinChecker) roomInPlace() {
 	}
 	j.ownFiles()
 	j.volume()
+	j.volumesInPlace()
 	j.selectWAL()
 	j.ExtraDisk = j.SavedWAL.Bytes(d.WAL) + d.Own
 	if !d.Changed {
@@ -48,6 +49,24 @@ func (j *rejoinChecker) roomInPlace() {
 	}
 }
 
+// volumesInPlace refuses to write where a volume may belong that is not mounted: it would hide a part of the new data later.
+func (j *rejoinChecker) volumesInPlace() {
+	const code, check = "volume-not-mounted", "volume"
+	const expected = "the volume: once it is mounted, its old files would take the place of new ones"
+	d := j.DataDirState
+	for _, point := range d.LostMounts {
+		j.fail(code, check, "", "nothing is mounted at "+point+", as it was when the rejoin began", expected,
+			"mount "+shell.Word(point)+"; or, if the volume no longer exists: rm "+shell.Word(d.Work+"/"+rejoin.VolumesFile))
+	}
+	switch {
+	case len(d.VacantMount) > 0:
+		j.fail(code, check, "", d.VacantMount[0]+" is in /etc/fstab, and nothing is mounted there", expected,
+			"mount "+shell.Word(d.VacantMount[0])+"; or, if the volume no longer exists, remove its line from /etc/fstab")
+	case d.Vacant != "" && !j.options.Clone:
+		j.fail(code, check, "", d.Vacant+" has none of this instance's files", expected, "mount it; or, if the disk is a new one, add --clone")
+	}
+}
+
 // inPlaceObstacle returns why nothing can be repaired in place, and the remedy; "" if it can.
 func inPlaceObstacle(d rejoin.Layout) (why, todo string) {
 	if points := d.MountsInOwnFiles(); len(points) > 0 {
@@ -58,6 +77,9 @@ func inPlaceObstacle(d rejoin.Layout) (why, todo string) {
 	}
 	if d.SharedSpace != "" {
 		return d.SharedSpace + " has more than this instance's tablespace", "move the rest away: pg_rewind would remove it"
+	}
+	if d.OtherInWAL != "" {
+		return d.OtherInWAL + " is not PostgreSQL's", "move it out of pg_wal: a repair would remove it"
 	}
 	return "", ""
 }

@@ -38,6 +38,11 @@ func (r *rejoiner) changeInPlace(ctx context.Context, work *pgrejoin.InPlace) er
 	if r.v.Way == diagnosis.BySweep {
 		return nil
 	}
+	if r.found.DataDirState.Aside != "" {
+		if err := r.work.TakeBack(); err != nil {
+			return err
+		}
+	}
 	r.archive(ctx)
 	if r.v.Way == diagnosis.ByRewind {
 		if err := r.awaitCheckpoint(ctx); err != nil {
@@ -53,29 +58,30 @@ func (r *rejoiner) changeInPlace(ctx context.Context, work *pgrejoin.InPlace) er
 		return err
 	}
 	if r.v.Way == diagnosis.ByRewind {
-		err := r.rewindInPlace(ctx, work)
-		if err == nil {
-			r.v.Used = diagnosis.ByRewind
-			return nil
-		}
-		if err := r.cloneInstead(ctx, err); err != nil {
+		if err := r.rewindInPlace(ctx, work); err != nil || r.v.Used == diagnosis.ByRewind {
 			return err
 		}
 	}
 	return r.cloneInPlace(ctx, work)
 }
 
+// rewindInPlace runs pg_rewind, and switches the plan to a new copy if the data do not allow that. A primary that cannot be verified
+// says nothing of the data, so they are not removed for it.
 func (r *rejoiner) rewindInPlace(ctx context.Context, work *pgrejoin.InPlace) error {
 	r.clean = r.found.Stopped() && r.found.Disk.Clean()
 	if !r.clean {
 		if err := r.recover(ctx, r.work.RecoverInPlace); err != nil {
-			return err
+			return r.cloneInstead(ctx, err)
 		}
 	}
 	if err := r.verifySource(ctx); err != nil {
 		return err
 	}
-	return r.runRewind(func() error { return work.Rewind(ctx, r.found.From, stallWait, r.meter.Update) })
+	if err := r.runRewind(func() error { return work.Rewind(ctx, r.found.From, stallWait, r.meter.Update) }); err != nil {
+		return r.cloneInstead(ctx, err)
+	}
+	r.v.Used = diagnosis.ByRewind
+	return nil
 }
 
 func (r *rejoiner) cloneInPlace(ctx context.Context, work *pgrejoin.InPlace) error {

@@ -170,6 +170,8 @@ func (p rejoinPlan) changedTo(now rejoinPlan) string {
 		return fmt.Sprintf("it would be a %s (%s), and it was to be a %s (%s)", now.Way, cmp.Or(now.WhyClone, now.Problem), p.Way, cmp.Or(p.WhyClone, p.Problem))
 	case (now.DropFirst || now.NoRoom) && !p.DropFirst && !p.NoRoom:
 		return "there is no room any more for old and new data side by side"
+	case now.Risk != "" && p.Risk == "":
+		return diagnosis.RiskText(now.Risk)
 	case now.LostBytes != nil && (p.LostBytes == nil || *now.LostBytes > *p.LostBytes):
 		return "more would be lost: " + now.Lost
 	case slices.ContainsFunc(now.LostSlots, func(slot string) bool { return !slices.Contains(p.LostSlots, slot) }):

@@ -30,11 +30,17 @@ func (d *DataDir) makeBeside(dir, path string) error {
 		return err
 	}
 	return d.inRootsParent(dir, path, err, func(parent int, name string) error {
-		_ = unix.Unlinkat(parent, name, unix.AT_REMOVEDIR) // an empty one of root's, if a kill came before the next two steps ended
-		if err := unix.Mkdirat(parent, name, 0o700); err != nil {
+		// It gets its name last, so that a kill leaves none of root's there. The rename replaces only an empty directory.
+		next := "." + filepath.Base(dir) + ".pgsqlms-new"
+		_ = unix.Unlinkat(parent, next, unix.AT_REMOVEDIR)
+		if err := unix.Mkdirat(parent, next, 0o700); err != nil {
 			return err
 		}
-		return unix.Fchownat(parent, name, int(d.cfg.User.UID), int(d.cfg.User.GID), unix.AT_SYMLINK_NOFOLLOW)
+		defer unix.Unlinkat(parent, next, unix.AT_REMOVEDIR) //nolint:errcheck // as a rule it is gone
+		if err := unix.Fchownat(parent, next, int(d.cfg.User.UID), int(d.cfg.User.GID), unix.AT_SYMLINK_NOFOLLOW); err != nil {
+			return err
+		}
+		return unix.Renameat(parent, next, parent, name)
 	})
 }
 

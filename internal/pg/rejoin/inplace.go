@@ -19,6 +19,7 @@ import (
 //
 //	main.pgsqlms-rejoin/own         this node's own files, which pg_rewind replaces
 //	main.pgsqlms-rejoin/pg_wal      the WAL that only this node has
+//	main.pgsqlms-rejoin/volumes     the mount points of the data, see VolumesFile
 //	main.pgsqlms-rejoin/in-place    the data are being changed, see inPlaceNote
 //	main.before-rejoin-TIME/pg_wal  that WAL, once the rejoin is done
 //
@@ -42,19 +43,27 @@ func (p *InPlace) Begin(ctx context.Context, save WALSelection, primary Tablespa
 	if err != nil {
 		return err
 	}
+	mounted, err := r.data.mounts()
+	if err != nil {
+		return err
+	}
 	if err := r.data.makeBeside(r.dir, r.work); err != nil {
 		return err
 	}
 	return r.data.asUser(func() (err error) {
 		note, changed := readNote(r.work)
-		if !changed {
-			if err := p.save(ctx, save); err != nil {
-				return err
-			}
-			note.Tablespaces = linkedTablespaces(r.dir)
+		if changed {
+			err = p.checkVolumes(mounted)
+		} else {
+			note.Tablespaces, err = p.save(ctx, save)
 		}
-		p.tablespaces, err = placeTablespaces(note.Tablespaces, primary, prefix)
-		return err
+		if err != nil {
+			return err
+		}
+		if p.tablespaces, err = placeTablespaces(r.dir, note.Tablespaces, primary, prefix); err != nil {
+			return err
+		}
+		return p.noteVolumes(mounted)
 	})
 }
 
@@ -66,22 +75,29 @@ func (p *InPlace) checkSafe() error {
 	return p.r.checkNoMountIn(p.r.work)
 }
 
-// save fills the work directory. It runs as the system user.
-func (p *InPlace) save(ctx context.Context, selected WALSelection) error {
+// save fills the work directory, and returns this node's tablespaces. It runs as the system user.
+func (p *InPlace) save(ctx context.Context, selected WALSelection) (Tablespaces, error) {
 	r := p.r
 	if link := nestedLink(r.dir); link != "" {
-		return fmt.Errorf("%s leads into the data directory, expected a place outside of it; nothing was changed", link)
+		return nil, fmt.Errorf("%s leads into the data directory, expected a place outside of it; nothing was changed", link)
 	}
+	if other := foreignInWAL(r.dir); other != "" {
+		return nil, fmt.Errorf("%s would be removed, expected only WAL there; nothing was changed", other)
+	}
+	p.tablespaces = takenTablespaces(r.work)
 	if err := r.saveOwn(ctx); err != nil {
-		return err
+		return nil, err
 	}
 	if err := os.Mkdir(r.dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
-		return err
+		return nil, err
 	}
 	if err := selected.save(ctx, r.dir, filepath.Join(r.work, walDir)); err != nil {
-		return fmt.Errorf("the WAL that only this node has cannot be saved: %w", err)
+		return nil, fmt.Errorf("the WAL that only this node has cannot be saved: %w", err)
 	}
-	return nil
+	if found, _ := contentsOf(r.dir); found == contentsEmpty && len(p.tablespaces) > 0 {
+		return p.tablespaces, p.note(false) // nothing else names them now
+	}
+	return linkedTablespaces(r.dir), nil
 }
 
 // Rewind runs pg_rewind on the data directory, which must be shut down. Its errors are those of Rejoin.Rewind. If pg_rewind fails
@@ -98,15 +114,15 @@ func (p *InPlace) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration
 		if space := sharedTablespace(r.dir); space != "" {
 			return fmt.Errorf("%s has more than this instance's tablespace, and pg_rewind would remove the rest", space)
 		}
-		if err := p.note(false); err != nil {
-			return err
-		}
-		return removeUnwritable(r.dir)
+		return p.note(false)
 	})
 	if err != nil {
 		return err
 	}
-	changed, err := r.rewind(ctx, r.dir, c, stall, told, "--progress")
+	changed := false
+	if err = r.data.asUser(func() error { return removeUnwritable(r.dir) }); err == nil {
+		changed, err = r.rewind(ctx, r.dir, c, stall, told, "--progress")
+	}
 	return errors.Join(err, r.data.asUser(func() error {
 		switch {
 		case err == nil:
@@ -119,7 +135,7 @@ func (p *InPlace) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration
 }
 
 // removeUnwritable removes those of the node's own files that would make pg_rewind fail: it writes the primary's over them, and
-// sees the primary's links as files. It keeps the configuration, from which pg_rewind reads restore_command.
+// sees the primary's links as files. It replaces the configuration by plain copies, since pg_rewind reads restore_command from it.
 func removeUnwritable(dir string) error {
 	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		switch isTop := filepath.Dir(path) == dir; {
@@ -127,8 +143,12 @@ func removeUnwritable(dir string) error {
 			return err
 		case isTop && !isOwn(entry.Name()) && entry.IsDir():
 			return fs.SkipDir
-		case isTop && !isOwn(entry.Name()), entry.IsDir(), strings.HasSuffix(path, ".conf"), entry.Type().IsRegular() && isWritable(path):
+		case isTop && !isOwn(entry.Name()), entry.IsDir(), entry.Type().IsRegular() && isWritable(path):
 			return nil
+		case strings.HasSuffix(path, ".conf"):
+			if text, err := safefile.Read(safefile.Resolve(path), safefile.MaxLarge); err == nil {
+				return errors.Join(os.Remove(path), safefile.CreateOnce(dir, path, string(text)))
+			}
 		}
 		return os.Remove(path)
 	})

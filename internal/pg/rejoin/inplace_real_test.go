@@ -108,6 +108,7 @@ func TestRealRewindInPlace(t *testing.T) {
 		require.NoError(t, errors.Join(os.Chmod(s.data("server.key"), 0o400), os.Symlink(s.file("socket"), s.data("link"))))
 	}
 	require.NoError(t, errors.Join(os.Remove(primary.data("link")), os.Symlink(primary.data("PG_VERSION"), primary.data("link"))))
+	require.NoError(t, os.Chmod(old.data("pg_hba.conf"), 0o400))
 	r := old.lockRejoin()
 	p, _ := old.beginInPlace(r, old.divergedWAL())
 	require.NoError(t, r.RecoverInPlace(t.Context()))
@@ -176,4 +177,49 @@ func TestRealFailureBeforeAChangeInPlace(t *testing.T) {
 	require.False(t, old.layout().Unfinished)
 	require.FileExists(t, old.data("server.key"))
 	require.Equal(t, "1", old.start().sql("SELECT n FROM public.ours"))
+}
+
+// Root creates a directory only in its own parent of the system user's data, and never through a link.
+func TestRealRootMakesOnlyItsOwnDirectoriesBeside(t *testing.T) {
+	s := newPrimary(t)
+	d, data, work := Of(s.Instance), s.file("data"), s.file("data"+pg.RejoinSuffix)
+	refused := func(why string, change error) {
+		t.Helper()
+		require.NoError(t, change)
+		require.Error(t, d.makeBeside(data, work), why)
+	}
+	refused("another user's parent", os.Chown(s.dir, int(here.User.UID)+1, 0))
+	refused("a parent that others can write to", errors.Join(os.Chown(s.dir, 0, 0), os.Chmod(s.dir, 0o775)))
+	refused("not the system user's data", errors.Join(os.Chmod(s.dir, 0o755), os.Lchown(data, 0, 0)))
+	s.own(data)
+	refused("a link", os.Symlink(s.file("socket"), work))
+
+	require.NoError(t, errors.Join(os.Remove(work), os.Mkdir(work, 0o700)))
+	require.False(t, s.layoutOnly().Changed, "a directory of root's says nothing of the data")
+	require.NoError(t, errors.Join(d.makeBeside(data, work), d.asUser(func() error { return os.Mkdir(work+"/a", 0o700) })))
+	require.NoError(t, d.removeBeside(data, work))
+	left, err := filepath.Glob(s.file("*pgsqlms*"))
+	require.NoError(t, err)
+	require.Empty(t, left)
+}
+
+// layoutOnly is layout without the sizes, which fail for what the system user cannot read.
+func (s *server) layoutOnly() DataDirState {
+	s.t.Helper()
+	d, err := Of(s.Instance).inspect(func(*DataDirState, string, []string) error { return nil })
+	require.NoError(s.t, err)
+	return d
+}
+
+func TestRealNothingIsChangedInPlaceWhilePostgreSQLRuns(t *testing.T) {
+	s := newPrimary(t)
+	p := s.lockRejoin().InPlace()
+	require.NoError(t, p.Begin(t.Context(), WALSelection{}, nil))
+	s.start()
+	const runs = "PostgreSQL runs in"
+	require.ErrorContains(t, p.Begin(t.Context(), WALSelection{}, nil), runs)
+	require.ErrorContains(t, p.Rewind(t.Context(), pg.Conninfo{}, stallTest, nil), runs)
+	require.ErrorContains(t, p.Clone(t.Context(), pg.Conninfo{}, nil, true, stallTest, nil), runs)
+	_, err := p.Finish(time.Now())
+	require.ErrorContains(t, err, runs)
 }

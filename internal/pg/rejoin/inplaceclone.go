@@ -61,8 +61,8 @@ func (p *InPlace) Clone(ctx context.Context, c pg.Conninfo, primary Tablespaces,
 // empty removes the data from all their volumes. It runs as the system user.
 func (p *InPlace) empty(tablespacePrefix string) error {
 	dir, log := p.r.dir, filepath.Join(p.r.dir, walDir)
-	if err := os.MkdirAll(log, 0o700); err != nil {
-		return fmt.Errorf("%s leads to no directory, and the data were not removed: %w", log, err)
+	if err := p.makeWALDir(); err != nil {
+		return err
 	}
 	if err := p.note(false); err != nil {
 		return err
@@ -80,6 +80,25 @@ func (p *InPlace) empty(tablespacePrefix string) error {
 		})))
 	}
 	return err
+}
+
+// makeWALDir makes sure that pg_wal leads to a directory. It restores a link that a rewind with --discard-old has taken away.
+func (p *InPlace) makeWALDir() error {
+	log := filepath.Join(p.r.dir, walDir)
+	if _, err := os.Lstat(log); errors.Is(err, fs.ErrNotExist) {
+		if err := p.note(false); err != nil { // without it, a directory that has only pg_wal would count as foreign
+			return err
+		}
+		if link := notedElsewhere(filepath.Join(p.r.work, elsewhereMarker)).WALLink; link != "" {
+			if err := os.Symlink(link, log); err != nil {
+				return err
+			}
+		}
+	}
+	if err := os.MkdirAll(log, 0o700); err != nil {
+		return fmt.Errorf("%s leads to no directory, and the data were not removed: %w", log, err)
+	}
+	return nil
 }
 
 // moveUp moves what pg_basebackup has written to its place, without the primary's own files. It runs as the system user.

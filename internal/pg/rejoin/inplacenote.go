@@ -21,11 +21,13 @@ type inPlaceNote struct {
 }
 
 // readNote returns the note in a work directory, and whether there is one. One that cannot be read counts as that of unusable data.
+// A work directory that the system user cannot search has none: no rejoin gets past it, and the data may be whole.
 func readNote(work string) (note inPlaceNote, found bool) {
-	text, err := safefile.Read(filepath.Join(work, noteFile), safefile.MaxLarge)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
+	path := filepath.Join(work, noteFile)
+	if _, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, fs.ErrPermission) {
 		return note, false
 	}
+	text, err := safefile.Read(path, safefile.MaxLarge)
 	if err != nil || json.Unmarshal(text, &note) != nil {
 		return inPlaceNote{}, true
 	}

@@ -12,12 +12,16 @@ type Layout struct {
 	Mounted     []string
 	NestedLink  string
 	SharedSpace string
+	OtherInWAL  string
 	Elsewhere
 }
 
 // Layout returns that part of the state.
 func (p DataDirState) Layout() Layout {
-	return Layout{DataDir: p.DataDir, Writable: p.Writable, Mounted: p.Mounted, NestedLink: p.NestedLink, SharedSpace: p.SharedSpace, Elsewhere: p.Elsewhere}
+	return Layout{
+		DataDir: p.DataDir, Writable: p.Writable, Mounted: p.Mounted,
+		NestedLink: p.NestedLink, SharedSpace: p.SharedSpace, OtherInWAL: p.OtherInWAL, Elsewhere: p.Elsewhere,
+	}
 }
 
 // Layout returns the data directory's layout. Unlike State, it does not look at every file.

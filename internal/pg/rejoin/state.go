@@ -53,6 +53,10 @@ type DataDirState struct {
 	WAL         []Segment // the segments in pg_wal
 	NestedLink  string    // a link of pg_wal or of a tablespace that leads into the data directory; usually empty
 	SharedSpace string    // a tablespace's directory that has other entries, too; usually empty
+	OtherInWAL  string    // a directory in pg_wal that is not PostgreSQL's; usually empty
+	Vacant      string    // the directory of pg_wal or of a tablespace, if it has nothing of this instance; usually empty
+	VacantMount []string  // mount points in /etc/fstab at, above or below Vacant that are not mounted
+	LostMounts  []string  // mount points that half-changed data had, and that are not mounted; see VolumesFile
 	Elsewhere
 }
 
@@ -117,8 +121,23 @@ func (d *DataDir) dataDirState(mounted []string, fstab string, measure measureFu
 		p.Slots, p.Unarchived, p.SharedSpace = slotsOf(dir), pg.Unarchived(dir), sharedTablespace(dir)
 		p.Segment = pg.SegmentSize(dir, p.Unarchived)
 	}
+	if err := p.inspectVolumes(dir, mounted, fstab); err != nil {
+		return p, err
+	}
 	err = measure(&p, dir, leftovers)
 	return p, err
+}
+
+// inspectVolumes looks for volumes that are not mounted, and for what shares that of pg_wal.
+func (p *DataDirState) inspectVolumes(dir string, mounted []string, fstab string) (err error) {
+	if p.Changed {
+		p.LostMounts, err = missingVolumes(p.Work, mounted)
+		return err
+	}
+	if p.OtherInWAL, p.Vacant = foreignInWAL(dir), vacantPlace(dir); p.Vacant != "" {
+		p.VacantMount = volumes.Unmounted(fstab, mounted, safefile.Resolve(p.Vacant))
+	}
+	return nil
 }
 
 // freeSpace returns the bytes that are free on a directory's file system, for users other than root.

@@ -31,6 +31,16 @@ func linkedTablespaces(dir string) Tablespaces {
 	return found
 }
 
+// takenTablespaces returns those of data that Take has moved into the work directory. It returns none if pg_rewind has added a link,
+// which may lead to another instance's directory.
+func takenTablespaces(work string) Tablespaces {
+	found := linkedTablespaces(filepath.Join(work, newData))
+	if len(found) > notedElsewhere(filepath.Join(work, elsewhereMarker)).Tablespaces {
+		return nil
+	}
+	return found
+}
+
 // nestedLink returns a link of pg_wal or of a tablespace that leads into the data directory; empty if there is none. What it leads
 // to would count among the node's own files.
 func nestedLink(dir string) string {
@@ -64,23 +74,33 @@ func (p *InPlace) tablespacePrefix(ctx context.Context) (string, error) {
 	return fmt.Sprintf("PG_%d_", major), err
 }
 
+// hasEntry reports whether the name of an entry in a directory begins with prefix.
+func hasEntry(dir, prefix string) bool {
+	names, _ := safefile.ListNames(dir)
+	return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) })
+}
+
 // placeTablespaces returns this node's directories, and the primary's for the tablespaces that this node lacks. It refuses one that
-// cannot be written to, or that another instance uses. It runs as the system user.
-func placeTablespaces(own, primary Tablespaces, prefix string) (Tablespaces, error) {
-	all := Tablespaces{}
+// cannot be written to, that another instance or tablespace uses, or that would count among the own files of the data directory data.
+// It runs as the system user.
+func placeTablespaces(data string, own, primary Tablespaces, prefix string) (Tablespaces, error) {
+	all, taken := Tablespaces{}, map[string]bool{}
 	maps.Copy(all, own)
 	for oid, dir := range primary {
 		if _, has := own[oid]; !has {
 			all[oid] = dir
 		}
 		dir = all[oid]
+		if taken[dir] || volumes.IsWithin(safefile.Resolve(dir), data) {
+			return nil, fmt.Errorf("the primary's tablespace %s would be in %s, expected a directory of its own outside of %s; "+
+				"to do: rejoin by hand (docs/cookbook.md)", oid, dir, data)
+		}
+		taken[dir] = true
 		_ = os.Mkdir(dir, 0o700) // the next line tells
-		names, err := safefile.ListNames(dir)
-		if err != nil || !isWritable(dir) {
+		if _, err := safefile.ListNames(dir); err != nil || !isWritable(dir) {
 			return nil, fmt.Errorf("the directory %s of a tablespace is missing or cannot be written to; to do: mount or create it", dir)
 		}
-		isOwn := slices.Contains(slices.Collect(maps.Values(own)), dir)
-		if !isOwn && slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, prefix) }) {
+		if !slices.Contains(slices.Collect(maps.Values(own)), dir) && hasEntry(dir, prefix) {
 			return nil, fmt.Errorf("%s has a tablespace that is not this instance's, expected room for the primary's; to do: move it away", dir)
 		}
 	}

@@ -1,0 +1,95 @@
+package rejoin
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+	"slices"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/volumes"
+)
+
+// A repair in place must not write into the mount point of a volume that is not mounted. Once it is, the volume would hide that part
+// of the new data behind old or half-changed files, and nothing would keep the agent from starting them.
+
+// VolumesFile in the work directory lists the mount points that the data had before their first change.
+const VolumesFile = "volumes"
+
+// noteVolumes writes that list. It leaves out those that hold the work directory: without them nobody finds the list.
+func (p *InPlace) noteVolumes(mounted []string) error {
+	r := p.r
+	places := append(slices.Collect(maps.Values(p.tablespaces)), r.dir, filepath.Join(r.dir, walDir))
+	text, err := json.Marshal(slices.DeleteFunc(slices.Clone(mounted), func(point string) bool {
+		holds := func(place string) bool { return volumes.IsWithin(safefile.Resolve(place), point) }
+		return holds(r.work) || !slices.ContainsFunc(places, holds) && !volumes.IsWithin(point, r.dir)
+	}))
+	if err != nil {
+		return err
+	}
+	return safefile.Replace(filepath.Join(r.work, VolumesFile), string(text)+"\n", 0o600)
+}
+
+// checkVolumes returns an error if one of the listed volumes is not mounted.
+func (p *InPlace) checkVolumes(mounted []string) error {
+	missing, err := missingVolumes(p.r.work, mounted)
+	if len(missing) > 0 {
+		return fmt.Errorf("nothing is mounted at %s, expected a volume of the half-changed data; to do: mount it", missing[0])
+	}
+	return err
+}
+
+// missingVolumes returns those of the listed mount points at which nothing is mounted.
+func missingVolumes(work string, mounted []string) (points []string, err error) {
+	text, err := safefile.Read(filepath.Join(work, VolumesFile), safefile.MaxLarge)
+	if err == nil {
+		err = json.Unmarshal(text, &points)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // which is the administrator's word that a volume is gone for good
+		return nil, fmt.Errorf("%w: %s: %s", ErrMountsUnknown, filepath.Join(work, VolumesFile), err.Error())
+	}
+	return slices.DeleteFunc(points, func(point string) bool { return slices.Contains(mounted, point) }), nil
+}
+
+// vacantPlace returns the directory of pg_wal or of a tablespace that has nothing of this instance, as when its volume is not mounted;
+// empty if there is none.
+func vacantPlace(dir string) string {
+	log := filepath.Join(dir, walDir)
+	names, err := safefile.ListNames(log)
+	isVacant := err == nil && !slices.ContainsFunc(names, func(name string) bool { return name != lostAndFound })
+	if place := safefile.Resolve(log); isVacant || errors.Is(err, fs.ErrNotExist) && place != log {
+		return place
+	}
+	prefix := "PG_"
+	text, _ := safefile.Read(filepath.Join(dir, "PG_VERSION"), safefile.MaxSmall)
+	if major, err := pg.ParseVersionFile(string(text)); err == nil {
+		prefix = fmt.Sprintf("PG_%d_", major)
+	}
+	for _, space := range slices.Sorted(maps.Values(linkedTablespaces(dir))) {
+		if !hasEntry(space, prefix) {
+			return space
+		}
+	}
+	return ""
+}
+
+// foreignInWAL returns a directory in pg_wal that is not PostgreSQL's, such as an archive on the same volume; empty if there is none.
+// Both pg_rewind and a new copy would remove it.
+func foreignInWAL(dir string) string {
+	log := filepath.Join(dir, walDir)
+	names, _ := safefile.ListNames(log)
+	slices.Sort(names)
+	for _, name := range names {
+		if slices.Contains([]string{"archive_status", "summaries", lostAndFound, stagingDir}, name) {
+			continue
+		}
+		if found, _ := isDirectory(filepath.Join(log, name)); found {
+			return filepath.Join(log, name)
+		}
+	}
+	return ""
+}
