@@ -88,7 +88,7 @@ func (j *rejoinChecker) findProblem() {
 		j.Problem, j.Way, j.Lost = "repaired, but not started: a rejoin was killed before it had put this node's own files back", BySweep, "nothing"
 		return
 	case j.DataDirState.Changed:
-		j.Problem, j.Lost = "half-done: a rejoin in place was interrupted, and its data cannot be used", "nothing more"
+		j.Problem, j.Lost = "half-done: a rejoin in place was interrupted, and its data cannot be used", "nothing more: any WAL that it has saved is kept"
 		j.WhyClone = "pg_rewind cannot go on with half-changed data"
 	case j.Damaged():
 		j.Problem = j.damage()

@@ -143,7 +143,11 @@ func (j *rejoinChecker) estimate() {
 	default:
 		j.ExtraDisk = j.Bytes + d.Own
 	}
-	j.Cost = []string{copying + "; " + console.Bytes(j.ExtraDisk) + " more disk space"}
+	space := "no"
+	if j.ExtraDisk > 0 {
+		space = console.Bytes(j.ExtraDisk)
+	}
+	j.Cost = []string{copying + "; " + space + " more disk space"}
 	if why, _ := inPlaceObstacle(d.Layout()); j.InPlace || j.Way != ByRewind || why != "" {
 		return
 	}

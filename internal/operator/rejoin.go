@@ -24,7 +24,7 @@ func rejoinCommand() subcommand {
 			var a consent
 			var o rejoinOptions
 			a.flags(f, "look, say what would be done, and do nothing")
-			f.BoolVar(&o.discard, "discard-old", false, "do not keep the old data: pg_rewind works in place, and pg_basebackup may remove them first")
+			f.BoolVar(&o.discard, "discard-old", false, "do not keep the old data: pg_rewind needs no copy, and pg_basebackup may remove them first")
 			f.BoolVar(&o.inPlace, "in-place", false, "make no copy, and keep only the diverged WAL; works with mount points and tablespaces, too")
 			f.BoolVar(&o.clone, "clone", false, "make a new copy with pg_basebackup, also if pg_rewind would be enough or the standby streams")
 			f.BoolVar(&o.fromBackup, "from-backup", false, "take a new copy from the last backup of pgBackRest or Barman, not from the primary")
