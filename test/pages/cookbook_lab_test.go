@@ -19,7 +19,9 @@ var ofTwo = []string{"Two nodes", "A third vote: qdevice"}
 // The cookbook, in the cluster that the manual setup for Debian makes. TASKS is for whoever writes a task: only those are tried whose heading it matches.
 func TestCookbook(t *testing.T) {
 	about := regexp.MustCompile(os.Getenv("TASKS"))
-	newDebian(t, "c").tryAbout("cookbook.md", func(task string) bool { return about.MatchString(task) && !slices.Contains(ofTwo, task) })
+	newDebian(t, "c").tryAbout("cookbook.md", func(task string) bool {
+		return about.MatchString(task) && !slices.Contains(ofTwo, task) && !slices.Contains(inPlace, task)
+	})
 }
 
 // The cookbook's tasks for two nodes, of which the third has been removed; that is the machine for a third vote then.
