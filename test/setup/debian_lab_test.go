@@ -33,6 +33,7 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 	assert.Contains(t, said, "off, and they stay off")
 	assert.Equal(t, "1", c.run("n1", "grep -c 'database system is shut down' /var/log/postgresql/postgresql-$V-main.log"))
 	assert.Equal(t, "on", c.run("n1", `sql "show synchronous_standby_names"; sql "insert into orders values (8)"; sql "show wal_log_hints"`), "commits wait for no standby")
+	assert.Equal(t, "true", c.run("n1", "crm_resource --resource pgsqld --get-parameter repair_in_place"), "the tablespace needs it")
 	c.requireIdempotent("n1", initDebian)
 	c.refused("n2", initDebian, "pgsqlms join")
 	c.continuesAfterTheCIBUpdate()

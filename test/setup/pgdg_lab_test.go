@@ -31,7 +31,7 @@ func TestPGDGWithoutAnInstance(t *testing.T) {
 	c.continuesAfterAFailedStart("LANG=xx_XX.UTF-8 pgsqlms init --sync strict --no-slots --repair off --clients 10.77.0.200/32" + password)
 	assert.Equal(t, "on|UTF8|/var/lib/pgsql/"+c.run("n1", "echo $V")+"/data",
 		c.run("n1", `sql "select current_setting('data_checksums'), current_setting('server_encoding'), current_setting('data_directory')"`))
-	assert.NotRegexp(t, `"(slots|repair)"`, c.run("n1", "cibadmin --query --scope resources"))
+	assert.NotRegexp(t, `"(slots|repair|repair_in_place)"`, c.run("n1", "cibadmin --query --scope resources"))
 
 	c.refused("n2", "echo wrong >/root/wrong; pgsqlms join --yes --password-file /root/wrong", "password authentication failed")
 	c.run("n2", "pgsqlms join"+password)
