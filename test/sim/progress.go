@@ -242,7 +242,19 @@ func (c *cluster) hasHandedOver(candidate *node, since time.Duration) bool {
 	}
 	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n != last && n.lastAway >= since })
 	r, err := c.recordOn(dc)
-	return err == nil && r.Node == last.Name && len(r.Next) == 0 && !c.lacksVoters(dc, voters, last) && !c.votedForAbsent(dc, voters, voters)
+	return err == nil && r.Node == last.Name && len(r.Next) == 0 && !c.lacksVoters(dc, voters, last) && !c.votedForAbsent(dc, voters, voters) &&
+		!lacksVoteForEarlierPrimary(r, voters)
+}
+
+// lacksVoteForEarlierPrimary reports whether the record still has the rule of an earlier primary, and the voters do not settle it. Such
+// a rule stays until a later monitor of the next primary has seen the standbys catch up.
+func lacksVoteForEarlierPrimary(r election.Record, voters []*node) bool {
+	var names []string
+	for _, n := range voters {
+		names = append(names, n.Name)
+	}
+	r.Sync = slices.DeleteFunc(slices.Clone(r.Sync), func(rule election.Rule) bool { return rule.Primary == r.Node })
+	return r.Synchronous() && !r.SettledBy(names)
 }
 
 // checkReceivers reports a WAL receiver that stays halted beside a primary to which nothing has happened. Commits may wait for it.
