@@ -54,7 +54,7 @@ func (w *idleWait) wait(ctx context.Context, found survey.Survey) bool {
 	if ctx.Err() != nil {
 		return false
 	}
-	r := runner{every: pollInterval}
+	r := runner{every: pollInterval, eager: time.Now()}
 	r.pause(ctx)
 	_, _ = r.poll(ctx, func(ctx context.Context) (missing, fatal error) { // the caller looks again in any case
 		state, err := survey.Bounded(ctx, survey.PatientTool, w.cluster.State)

@@ -74,6 +74,7 @@ func (r *rejoiner) rewindInPlace(ctx context.Context, work *pgrejoin.InPlace) er
 			return r.cloneInstead(ctx, err)
 		}
 	}
+	r.clearFailuresEarly(ctx)
 	if err := r.verifySource(ctx); err != nil {
 		return err
 	}

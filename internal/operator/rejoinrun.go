@@ -34,6 +34,7 @@ type rejoiner struct {
 	v     rejoinView
 
 	checkpoint bool // request an immediate checkpoint of the primary
+	automatic  bool // the repair process runs it
 
 	meter console.Meter
 	work  *pgrejoin.Rejoin
@@ -56,7 +57,7 @@ type rejoiner struct {
 }
 
 func newRejoiner(c *call, s survey.Surveyor, o rejoinOptions, found survey.RejoinFacts, v rejoinView) *rejoiner {
-	r := &rejoiner{runner: newRunner(c), crm: s.Cluster, checkpoint: o.checkpoint, found: found, v: v}
+	r := &rejoiner{runner: newRunner(c), crm: s.Cluster, checkpoint: o.checkpoint, automatic: o.automatic, found: found, v: v}
 	r.askSource = func(ctx context.Context) (pg.Source, error) {
 		return r.found.Instance.AskSource(ctx, r.found.From, wal.Position{}, wal.Position{})
 	}

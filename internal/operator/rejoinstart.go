@@ -15,6 +15,19 @@ import (
 	"pgsqlms/metadata"
 )
 
+// clearFailuresEarly clears the resource's failures before a rewind in place, while the constraint still prevents a start. Pacemaker
+// then takes over a second to probe the node, and does that during the rewind instead of after it. Call it after the crash recovery,
+// which the probe would take for a running server. An error is left to bringUp, which clears them again.
+func (r *rejoiner) clearFailuresEarly(ctx context.Context) {
+	// Beside a person's rejoin, the probe would start the repair process.
+	if !r.automatic && survey.Parameters(r.found.Resource).Repair != metadata.RepairOff {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, survey.ToolWait)
+	defer cancel()
+	_ = r.crm.Cleanup(ctx, r.found.Resource.Name, r.v.Node)
+}
+
 // bringUp clears the resource's failures on this node, and waits until the instance streams. It clears them even after ctx
 // has ended, because they would prevent the start.
 func (r *rejoiner) bringUp(ctx context.Context) error {
@@ -44,7 +57,7 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 	over := time.AfterFunc(wait, cancel)
 	defer over.Stop()
 	var replayed wal.LSN
-	missing, err := r.poll(bounded, func(ctx context.Context) (missing, fatal error) {
+	missing, err := r.eagerly().poll(bounded, func(ctx context.Context) (missing, fatal error) {
 		doubt, missing := r.checkStreaming(ctx)
 		// Replay from the archive may take hours, so progress extends the wait.
 		if last := r.last.Report; r.v.Backup != "" && r.last.OK() && last.Replay > replayed {
@@ -59,7 +72,10 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 			r.say("it is delayed, and streams when it has replayed the WAL that it holds")
 			return nil, nil
 		}
-		if state, err := r.state(ctx); err == nil && r.c.now().Sub(cleaned) > settleWait {
+		if r.c.now().Sub(cleaned) <= settleWait {
+			return missing, nil
+		}
+		if state, err := r.state(ctx); err == nil {
 			if f, failed := newFailure(crm.State{}, state, resource.Name, r.v.Node); failed {
 				return nil, fmt.Errorf("%s failed: %s", f.Operation, cmp.Or(f.Reason, f.Text))
 			}

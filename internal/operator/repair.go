@@ -32,8 +32,10 @@ const (
 	// repairTimeout is how long the process waits for an obstacle to go away.
 	repairTimeout = 24 * time.Hour
 
-	// The pause between two surveys doubles from firstRepairPause to longestRepairPause.
-	firstRepairPause   = 5 * time.Second
+	// The pause between two surveys doubles from firstRepairPause to longestRepairPause. After a failed attempt it is at least
+	// failedRepairPause, because the attempts are counted.
+	firstRepairPause   = time.Second
+	failedRepairPause  = 5 * time.Second
 	longestRepairPause = 5 * time.Minute
 
 	// repairDelayShown is how long an obstacle must last before the node's status shows it. Most pass sooner.
@@ -104,7 +106,7 @@ func (r *repairer) run(ctx context.Context) ExitCode {
 	for pause := firstRepairPause; ; pause = min(2*pause, longestRepairPause) {
 		found, now := r.judge(ctx)
 		if now.Repair {
-			now = r.attempt(ctx, found)
+			now, pause = r.attempt(ctx, found), max(pause, failedRepairPause)
 		} else if r.removeStaleBan(ctx, found) {
 			now.Final = false // the constraint may have been the obstacle
 		}

@@ -16,14 +16,24 @@ import (
 // pollInterval is the pause between two queries of Pacemaker. crm_mon costs about 50 ms of CPU time.
 const pollInterval = 500 * time.Millisecond
 
+// eagerInterval is the shortest pause of an eager runner.
+const eagerInterval = 100 * time.Millisecond
+
 // runner prints the steps of a procedure and does its waiting.
 type runner struct {
 	c     *call
 	began time.Time     // when the execution began
 	every time.Duration // the pause between two checks of a wait
+	eager time.Time     // when its eager waiting began; zero if it is not eager
 }
 
 func newRunner(c *call) runner { return runner{c: c, every: pollInterval} }
+
+// eagerly returns the runner for a wait that begins now, and usually ends within a second or two. Its pauses are a tenth of
+// the time waited so far, between eagerInterval and the usual pause.
+func (r *runner) eagerly() *runner {
+	return &runner{c: r.c, began: r.began, every: r.every, eager: time.Now()}
+}
 
 // begin starts the clock, and ignores SIGPIPE and SIGTSTP until stop is called.
 func (r *runner) begin() (stop func()) {
@@ -71,9 +81,13 @@ func (r *runner) poll(ctx context.Context, check condition) (missing, fatal erro
 
 // pause waits between two checks, or until ctx ends.
 func (r *runner) pause(ctx context.Context) {
+	pause := r.every
+	if !r.eager.IsZero() {
+		pause = min(pause, max(eagerInterval, time.Since(r.eager)/10))
+	}
 	select {
 	case <-ctx.Done():
-	case <-time.After(r.every):
+	case <-time.After(pause):
 	}
 }
 
