@@ -8,6 +8,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -91,7 +92,8 @@ func TestParse(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, 7, o.n)
 	assert.Equal(t, []agent{{Name: "pgsqlms", Path: file, Settings: recommended}, {Name: "paf", Path: lab.AgentPAF, Settings: recommended}}, o.agents)
-	assert.Equal(t, light, o.what)
+	assert.Equal(t, slices.Concat(light, repairs), o.what)
+	assert.Equal(t, []int{500, 5000}, o.repairMB)
 	assert.Equal(t, []int{1, 2, 3, 4, 5, 6, 7}, o.turns)
 	o, err = parse([]string{"-agents", "paf", "-n", "3", "-turns", "3,1"}, io.Discard)
 	require.NoError(t, err)
@@ -115,6 +117,7 @@ func TestParse(t *testing.T) {
 	assert.Equal(t, "patroni on trixie at 25 %", o.agents[2].peer("patroni"))
 	for _, args := range [][]string{
 		{"-cpu", "0"}, {"-cpu", "101"}, {"-settings", "other"}, {"-instances", "0"}, {"-nodes", "x"}, {"-detection", "2s"}, {"-detection", "3500ms"}, {"-dirty-mb", "0"},
+		{"-repair-mb", "500,0"},
 		{"-agents", "patroni", "-settings", "equal", "-suite", "trixie"},
 		{"-turns", "4"}, {"-turns", "0"}, {"-turns", "x"}, {"-patience", "0"}, {"-head-start", "1500ms"}, {"-agents", "paf,paf"}, {"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-what", ""}, {"rest"}, {"-unknown"},
 	} {

@@ -58,6 +58,7 @@ func (r *report) budgets() []budget {
 		default:
 			all = append(all, r.patroniBudgets(a)...)
 		}
+		all = append(all, r.repairBudgets(a)...)
 	}
 	return all
 }

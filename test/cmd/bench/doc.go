@@ -7,8 +7,9 @@
 // A figure taken while the machine does something else is worth nothing; on two CPUs that goes for a build, too. All
 // results are on standard output as Markdown, progress on standard error.
 //
-//   - make bench: the light four (monitor, switchover, kill-pg, kill-node) for all systems and the floor, three turns;
-//     no turn begins after an hour; 40 min, and 3 min more the first time
+//   - make bench: the light four (monitor, switchover, kill-pg, kill-node) for all systems and the floor, and the repairs,
+//     three turns; no turn begins after 90 min (-for); 55 min, 3 min more the first time, and 18 GB of disk
+//   - bin/bench -what repairs -settings equal -agents bin/pgsqlms,patroni: only the repairs, at 0.5 and 5 GB (-repair-mb); 15 min
 //   - bin/bench -what heavy -n 3 -for 2h: switchover-load, kill-pg-dirty, kill-node-clean, kill-node-dirty, kill-node-backlog; 100
 //     min, 10 GB of disk, 13 GB of memory (-dirty-mb scales both)
 //   - bin/bench -what light -settings equal -n 3: once more with detection made equal; 40 min
@@ -215,6 +216,32 @@
 // the part of it that is the election (notify, agent, promote, cluster), and what each node more costs: the slope of
 // the line of least squares through the medians.
 //
+// # Repairs
+//
+// -what repair measures the time until all nodes stream again after a lost primary that has diverged. This agent has
+// repair=rewind and repair_in_place=true, and Patroni has use_pg_rewind. -what rejoin measures pgsqlms rejoin --in-place
+// beside its floor. -what repairs is both. They are played only with all processors.
+//
+// Each loss is the same. After a checkpoint on all nodes, the primary's cable is pulled, it commits 1000 rows locally, and it
+// loses its power. It gets the power back as soon as its successor has committed 1000 other rows.
+//
+//   - by itself: the clock starts with the power, so the start of Pacemaker, or of Patroni and etcd, counts. The time from
+//     the loss is printed, too; it compares only with -settings equal
+//   - rejoin --in-place: repair is off. The clock starts with the command, once the agent has refused to start the node, and
+//     runs at least until the command ends
+//   - pg_rewind by hand: the node boots without Pacemaker. The clock covers a checkpoint on the primary, pg_rewind with its
+//     crash recovery, and pg_ctl start
+//
+// The clock stops when the primary streams to all nodes, and the old primary shows its successor's rows in place of its own.
+// A file of the big table must be untouched then: otherwise the data were copied, and the turn fails. The extra disk space is
+// what the data directory has grown by, and the most that was added beside it; the bench looks every 50 ms.
+//
+// pg_rewind copies all of the primary's pg_wal, which takes most of its time. So the bench switches segments before each loss,
+// with wal_recycle off: pg_wal then has the same size for every system, turn and database, and that size is printed.
+//
+// Filling a database takes longer than repairing it. So the systems do not take turns here: each gets one cluster, after the
+// last turn, which grows from size to size and plays all turns at each. The big table has one row on each page.
+//
 // # Two nodes
 //
 // -what two-nodes plays what a third node is spared: the standby's node is lost, the primary's, both in each order, and the network
@@ -245,5 +272,7 @@
 // corosync's token and consensus, the fencing and 0.7 s; dirty buffers 1 s more than clean ones; an election less than 50 ms
 // more a node; a primary's monitors below 0.1 of the CPU that PAF's take, each at its own interval (from -what instances);
 // half of the programs that the agent of commit 43b5798 started, and half of its CPU, where it is among the agents as a file named released;
-// and with equal settings below 0.8 of Patroni in switchovers and 0.9 in the rest. Ratios are of medians; what each fault has to keep is judged by the worst one.
+// and with equal settings below 0.8 of Patroni in switchovers and 0.9 in the rest. With any settings, a repair ends sooner than
+// Patroni's, a rejoin takes at most 1.5 times its floor, and neither puts more than two WAL segments beside the data.
+// Ratios are of medians; what each fault has to keep is judged by the worst one.
 package main

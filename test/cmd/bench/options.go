@@ -28,6 +28,8 @@ const (
 	whatKillNodeBacklog = "kill-node-backlog"
 	whatInstances       = "instances"
 	whatGrowth          = "growth"
+	whatRepair          = "repair"
+	whatRejoin          = "rejoin"
 )
 
 var (
@@ -37,12 +39,13 @@ var (
 	heavy = []string{whatSwitchoverLoad, whatKillPGDirty, whatKillNodeClean, whatKillNodeDirty, whatKillNodeBacklog}
 	// apart are what needs clusters of its own kind.
 	apart      = []string{whatInstances, whatGrowth}
+	repairs    = []string{whatRepair, whatRejoin}
 	twoNodes   = whatsOf(twoNodesFaults)
-	everything = slices.Concat(light, heavy, apart, twoNodes)
+	everything = slices.Concat(light, heavy, apart, repairs, twoNodes)
 )
 
 // groups are the short names for several things.
-var groups = map[string][]string{"light": light, "heavy": heavy, "two-nodes": twoNodes, "all": everything}
+var groups = map[string][]string{"light": light, "heavy": heavy, "repairs": repairs, "two-nodes": twoNodes, "all": everything}
 
 // Settings that an agent is measured with.
 const (
@@ -79,6 +82,9 @@ const floorName = "floor"
 
 // can says whether there is such a thing with an agent.
 func (a agent) can(what string) bool {
+	if slices.Contains(repairs, what) {
+		return a.CPU == 0 && (a.ours() || a.Path == lab.AgentPatroni && what == whatRepair)
+	}
 	switch a.Path {
 	case lab.AgentHand:
 		return what == whatSwitchover || what == whatSwitchoverLoad
@@ -104,6 +110,7 @@ type options struct {
 	loadMB    int
 	backlogMB int
 	replayMB  int
+	repairMB  []int
 	instances []int
 	nodes     []int
 	json      string
@@ -119,11 +126,12 @@ type options struct {
 
 func parse(args []string, stderr io.Writer) (options, error) {
 	var o options
-	var from, what, turns, agents, settings, cpus, instances, nodes string
+	var from, what, turns, agents, settings, cpus, instances, nodes, repairMB string
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&from, "from", "", "comma-separated: files that -json wrote; measure nothing, and print and save what is in all of them")
-	flags.StringVar(&what, "what", "light", "comma-separated, of "+strings.Join(everything, ", ")+"; or light (the first four), heavy (the next five), two-nodes (the last seven), all")
+	flags.StringVar(&what, "what", "light,repairs", "comma-separated, of "+strings.Join(everything, ", ")+
+		"; or light (the first four), heavy (the next five), repairs (repair and rejoin), two-nodes (the last seven), all")
 	flags.IntVar(&o.n, "n", 3, "turns for each agent: so many of each fault")
 	flags.StringVar(&turns, "turns", "", "comma-separated: play only these of the -n turns, and the others in another run; all unless given")
 	flags.IntVar(&o.monitors, "monitors", 10, "monitors in each turn, for each role")
@@ -132,11 +140,9 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags.StringVar(&settings, "settings", recommended, "comma-separated: "+recommended+", "+equal)
 	flags.StringVar(&cpus, "cpu", "100", "comma-separated: how many percent of the machine's processors all nodes have together from a fault on")
 	flags.DurationVar(&o.detection, "detection", 5*time.Second, "with equal settings, how long a lost node is waited for; monitors are run every second")
-	flags.DurationVar(&o.sooner, "for", time.Hour, "begin no further turn after this time")
-	flags.IntVar(&o.dirtyMB, "dirty-mb", 2048, "dirty buffers of "+whatKillNodeDirty+", and the clean ones of "+whatKillNodeClean+"; less where memory is short")
-	flags.IntVar(&o.loadMB, "load-mb", 400, "dirty buffers of "+whatSwitchoverLoad)
-	flags.IntVar(&o.backlogMB, "backlog-mb", 512, "WAL that the standbys have not replayed in "+whatKillNodeBacklog)
-	flags.IntVar(&o.replayMB, "replay-mb", 3072, "WAL that the primary of "+whatKillPGDirty+" has to replay")
+	flags.DurationVar(&o.sooner, "for", 90*time.Minute, "begin no further turn after this time")
+	o.heavyFlags(flags)
+	flags.StringVar(&repairMB, "repair-mb", "500,5000", "comma-separated: the sizes of the database in "+whatRepair+" and "+whatRejoin+"; each node has a copy")
 	flags.StringVar(&instances, "instances", "1,5,10,20", "how many instances on one node")
 	flags.StringVar(&nodes, "nodes", "2,3,5,8", "how many nodes")
 	o.twoNodesFlags(flags)
@@ -157,7 +163,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		o.from = strings.Split(from, ",")
 		return o, nil
 	}
-	var errs [7]error
+	var errs [8]error
 	o.what, errs[0] = chosen(what)
 	shares, err := numbers("cpu", cpus, 5, 100)
 	errs[5] = err
@@ -166,7 +172,15 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	o.instances, errs[2] = numbers("instances", instances, 1, 20)
 	o.nodes, errs[3] = numbers("nodes", nodes, 2, 9)
 	o.turns, errs[4] = turnsOf(turns, o.n)
+	o.repairMB, errs[7] = numbers("repair-mb", repairMB, 20, 1<<20)
 	return o, errors.Join(errs[:]...)
+}
+
+func (o *options) heavyFlags(flags *flag.FlagSet) {
+	flags.IntVar(&o.dirtyMB, "dirty-mb", 2048, "dirty buffers of "+whatKillNodeDirty+", and the clean ones of "+whatKillNodeClean+"; less where memory is short")
+	flags.IntVar(&o.loadMB, "load-mb", 400, "dirty buffers of "+whatSwitchoverLoad)
+	flags.IntVar(&o.backlogMB, "backlog-mb", 512, "WAL that the standbys have not replayed in "+whatKillNodeBacklog)
+	flags.IntVar(&o.replayMB, "replay-mb", 3072, "WAL that the primary of "+whatKillPGDirty+" has to replay")
 }
 
 func (o *options) twoNodesFlags(flags *flag.FlagSet) {
@@ -202,7 +216,7 @@ const leastTTL = 20 * time.Second
 func (o options) detectionIsEqual() error {
 	raises := !slices.Contains([]string{"bullseye", "bookworm"}, o.suite)
 	compared := slices.ContainsFunc(o.agents, func(a agent) bool { return a.Path == lab.AgentPatroni && a.Settings == equal })
-	if raises && compared && o.detection < leastTTL && slices.ContainsFunc(o.what, losesNode) {
+	if raises && compared && o.detection < leastTTL && (slices.ContainsFunc(o.what, losesNode) || slices.Contains(o.what, whatRepair)) {
 		return fmt.Errorf("-detection %s: the Patroni of %s waits at least %s for a lost node: give -detection %[3]s", o.detection, o.suite, leastTTL)
 	}
 	return nil
@@ -252,7 +266,7 @@ func chosen(list string) ([]string, error) {
 		case slices.Contains(everything, name):
 			names = append(names, name)
 		default:
-			return nil, fmt.Errorf("-what %q: want some of %s, or light, heavy, two-nodes, all", name, strings.Join(everything, ", "))
+			return nil, fmt.Errorf("-what %q: want some of %s, or light, heavy, repairs, two-nodes, all", name, strings.Join(everything, ", "))
 		}
 	}
 	return among(everything, names), nil

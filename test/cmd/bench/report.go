@@ -26,6 +26,7 @@ type report struct {
 	Instances []instancesFigure            `json:"instances,omitempty"`
 	Growth    []faultFigures               `json:"growth,omitempty"`
 	TwoNodes  []twoNodesFigures            `json:"two_nodes,omitempty"`
+	Repairs   []repairFigures              `json:"repairs,omitempty"`
 }
 
 // row is one line of the summary: one figure of one agent.
@@ -179,7 +180,7 @@ func (r *report) text() string {
 	}
 	b.WriteString("\n" + scenario.Table(header, cells))
 	for _, text := range []func() string{r.budgetsText, r.lossText, r.coordinatorText, r.splitText, r.spentText, r.instancesText, r.growthText,
-		r.twoNodesText, r.settingsText, r.versionsText, r.preparedText, r.complaintsText, r.twoNodesComplaints} {
+		r.twoNodesText, r.repairsText, r.settingsText, r.versionsText, r.preparedText, r.complaintsText, r.twoNodesComplaints, r.repairComplaints} {
 		b.WriteString(text())
 	}
 	return b.String()

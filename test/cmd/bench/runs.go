@@ -176,6 +176,10 @@ func (r *report) join(more report) error {
 		f.Run += before
 		r.TwoNodes = append(r.TwoNodes, f)
 	}
+	for _, f := range more.Repairs {
+		f.Run += before
+		r.Repairs = append(r.Repairs, f)
+	}
 	for _, m := range more.Monitors {
 		m.Run += before
 		r.Monitors = append(r.Monitors, m)

@@ -28,7 +28,7 @@ func (s *series) run(ctx context.Context) error {
 		what []string
 		do   func(context.Context, int, agent, []string) []error
 	}{{light, s.turn}, {heavy, s.heavyTurn}, {[]string{whatInstances}, s.instancesTurn}, {[]string{whatGrowth}, s.growthTurn},
-		{twoNodes, s.twoNodesTurn}}
+		{twoNodes, s.twoNodesTurn}, {repairs, s.repairTurns}}
 	for _, turn := range s.options.turns {
 		for _, part := range parts {
 			for _, a := range s.options.agents {

@@ -1,0 +1,226 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/metadata"
+	"pgsqlms/test/lab"
+)
+
+// repairWay is who makes a diverged primary a standby again.
+type repairWay string
+
+const (
+	bySystem  repairWay = "by itself"
+	byCommand repairWay = "rejoin --in-place"
+	byHand    repairWay = "pg_rewind by hand"
+)
+
+// waysOf are the ways that measure each thing. They take turns.
+var waysOf = map[string][]repairWay{whatRepair: {bySystem}, whatRejoin: {byCommand, byHand}}
+
+const (
+	// repairBound ends each wait for a failover or a repair.
+	repairBound = 3 * time.Minute
+	// repairPoll is the pause between two looks during a repair, and so the precision of its figures.
+	repairPoll = 50 * time.Millisecond
+)
+
+// repairConfig is the lab in which an agent repairs. pg_rewind copies all of pg_wal, so every system keeps the same WAL, and
+// no spare segments: see renewWAL.
+func (o options) repairConfig(a agent) lab.Config {
+	c := o.configOf(a)
+	c.FenceReboot = -1 // the bench gives the power back
+	c.PGConf = map[string]string{"wal_keep_size": fmt.Sprintf("%dMB", keptSegments*segmentMB), "wal_recycle": "off"}
+	if a.ours() {
+		params := map[string]string{metadata.Repair: metadata.RepairRewind, metadata.RepairInPlace: "true", metadata.RepairAttempts: "1000"}
+		maps.Copy(params, c.Params)
+		c.Params = params
+	}
+	return c
+}
+
+// repairTurns plays all turns at all sizes on one cluster, because filling it takes longer than they do. It acts in the last turn.
+func (s *series) repairTurns(ctx context.Context, turn int, a agent, what []string) []error {
+	if turn+1 != s.options.turns[len(s.options.turns)-1] {
+		return nil
+	}
+	err := s.withLab(ctx, turn, a, s.options.repairConfig(a), func(c *cluster) error {
+		c.say = func(text string) { s.progress(a.Name + ": " + text) }
+		for _, mb := range slices.Sorted(slices.Values(s.options.repairMB)) {
+			if err := c.fill(ctx, mb); err != nil {
+				return fmt.Errorf("fill the database to %d MB: %w", mb, err)
+			}
+			for _, one := range what {
+				if err := s.repairsOf(ctx, c, one, mb); err != nil {
+					return err
+				}
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return []error{err}
+	}
+	return nil
+}
+
+// repairsOf plays all turns of one thing at one size. The first failure ends them.
+func (s *series) repairsOf(ctx context.Context, c *cluster, what string, mb int) error {
+	if err := c.allowRepair(ctx, what == whatRepair); err != nil {
+		return err
+	}
+	for _, turn := range s.options.turns {
+		for _, way := range waysOf[what] {
+			f := repairFigures{Run: 1, Agent: c.agent.Name, Turn: turn, Way: way, MB: mb}
+			err := c.playRepair(ctx, &f)
+			if err != nil {
+				f.Error = err.Error()
+			}
+			s.report.Repairs = append(s.report.Repairs, f)
+			s.save()
+			if err != nil {
+				return fmt.Errorf("%d MB, %s: %w", mb, way, err)
+			}
+			c.say(fmt.Sprintf("%d MB, turn %d, %s: all nodes stream after %s", mb, turn, way, seconds(f.Took)))
+		}
+	}
+	return nil
+}
+
+// allowRepair says whether this agent may repair a node without a person.
+func (c *cluster) allowRepair(ctx context.Context, may bool) error {
+	if !c.agent.ours() {
+		return nil
+	}
+	mode := metadata.RepairOff
+	if may {
+		mode = c.Config().Params[metadata.Repair]
+	}
+	_, err := c.Run(ctx, c.Nodes()[0].Name, "crm_resource", "--resource", lab.Resource, "--set-parameter", metadata.Repair, "--parameter-value", mode)
+	if err != nil {
+		return err
+	}
+	return c.WaitWhole(ctx)
+}
+
+// playRepair loses the primary, has it repaired, and leaves the cluster whole.
+func (c *cluster) playRepair(ctx context.Context, f *repairFigures) error {
+	d, err := c.diverge(ctx)
+	if err != nil {
+		return err
+	}
+	f.Node, f.DivergedBytes = d.old, d.bytes
+	if f.SourceWALBytes, err = diskUsage(c.DataDir(d.primary)+"/pg_wal", ""); err != nil {
+		return err
+	}
+	if err := c.beforeRepair(ctx, d, f.Way); err != nil {
+		return err
+	}
+	disk, err := watchDisk(ctx, c.DataDir(d.old), d.ballast)
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	f.Output, err = c.repair(ctx, d, f.Way)
+	if err == nil {
+		err = lab.Await(ctx, repairBound, repairPoll, func(ctx context.Context) error { return c.followsAgain(ctx, d) })
+	}
+	ended := time.Now()
+	var diskErr error
+	f.Disk, diskErr = disk.end()
+	if err := errors.Join(err, diskErr); err != nil {
+		return err
+	}
+	f.Measured, f.Took = true, ended.Sub(began).Seconds()
+	if f.Way == bySystem {
+		f.SinceLoss = ended.Sub(d.lost).Seconds()
+	}
+	return c.afterRepair(ctx, d, f.Way)
+}
+
+// beforeRepair brings the node to where a person would begin. The floor has no Pacemaker on it.
+func (c *cluster) beforeRepair(ctx context.Context, d divergence, way repairWay) error {
+	switch way {
+	case byHand:
+		return c.BootBare(ctx, d.old)
+	case byCommand:
+		if err := c.Boot(ctx, d.old); err != nil {
+			return err
+		}
+		return lab.Await(ctx, repairBound, 200*time.Millisecond, func(ctx context.Context) error { return c.hasRefusedStart(ctx, d.old) })
+	}
+	return nil
+}
+
+// hasRefusedStart says what is missing until the agent has refused to start a node, and Pacemaker has nothing left to do.
+func (c *cluster) hasRefusedStart(ctx context.Context, node string) error {
+	s, err := c.Status(ctx)
+	switch {
+	case err != nil:
+		return err
+	case !slices.ContainsFunc(s.Failures, func(failure string) bool { return strings.Contains(failure, " on "+node+":") }):
+		return fmt.Errorf("no action has failed on %s, expected a refused start", node)
+	case s.DCState != "S_IDLE":
+		return fmt.Errorf("the DC is in state %q, expected S_IDLE", s.DCState)
+	}
+	return nil
+}
+
+// repair does what the clock runs for, and returns the lines that pgsqlms rejoin prints.
+func (c *cluster) repair(ctx context.Context, d divergence, way repairWay) ([]string, error) {
+	ctx, cancel := context.WithTimeout(ctx, repairBound)
+	defer cancel()
+	switch way {
+	case byHand:
+		return nil, c.rewindByHand(ctx, d)
+	case byCommand:
+		out, err := c.Run(ctx, d.old, metadata.Name, "rejoin", "--yes", "--checkpoint", "--in-place")
+		return strings.Split(strings.TrimSpace(out), "\n"), err
+	}
+	return nil, c.Boot(ctx, d.old)
+}
+
+// configFileMajor is the first version whose pg_rewind can run crash recovery with a configuration outside the data directory.
+const configFileMajor = 15
+
+// rewindByHand is the least that makes the old primary a standby. pg_rewind runs the crash recovery by itself.
+func (c *cluster) rewindByHand(ctx context.Context, d divergence) error {
+	if _, err := c.SQL(ctx, d.primary, "checkpoint"); err != nil {
+		return err
+	}
+	rewind := []string{c.PGBin() + "/pg_rewind", "--target-pgdata", c.PGData(), "--source-server", c.DSN(c.VIP())}
+	if c.PGVersion() >= configFileMajor {
+		rewind = append(rewind, "--config-file", c.PGConf()+"/postgresql.conf")
+	}
+	result, err := c.Exec(ctx, d.old, lab.ExecOptions{User: "postgres"}, rewind...)
+	if err != nil {
+		return err
+	}
+	if result.Code != 0 {
+		return fmt.Errorf("pg_rewind ended with exit code %d: %s", result.Code, result.Stderr)
+	}
+	if err := c.WriteFile(d.old, c.PGData()+"/standby.signal", nil, 0o600, "postgres"); err != nil {
+		return err
+	}
+	return c.PgCtl(ctx, d.old, "start")
+}
+
+// afterRepair hands a node that was started by hand back to Pacemaker, and waits until the cluster is whole.
+func (c *cluster) afterRepair(ctx context.Context, d divergence, way repairWay) error {
+	if way == byHand {
+		if err := c.PgCtl(ctx, d.old, "stop"); err != nil {
+			return err
+		}
+		if err := c.StartCluster(ctx, d.old); err != nil {
+			return err
+		}
+	}
+	return c.WaitWhole(ctx)
+}
