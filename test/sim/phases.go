@@ -113,13 +113,15 @@ func (c *cluster) awaitsAbsentNode() bool {
 
 // awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting, or from becoming
 // consistent, or whose data a rejoin has left half replaced. Only sync_guard=false ends that, which gives up the guarantee. If all
-// other nodes have diverged from that one, they may show their divergence instead.
+// other nodes have diverged from that one, they may show their divergence instead, or that PostgreSQL refuses to start.
 func (c *cluster) awaitsDamagedNode() bool {
 	damaged := func(n *node) bool {
 		return c.failsForDamage(n) || c.staysInconsistent(n) || n.rejoinBegun && !n.rejoins()
 	}
 	isOnlyCopy := func(n *node) bool {
-		return damaged(n) && !slices.ContainsFunc(c.others(n), func(other *node) bool { return !c.showsDivergence(other) && !c.onlyVotes(other) })
+		return damaged(n) && !slices.ContainsFunc(c.others(n), func(other *node) bool {
+			return !c.showsDivergence(other) && !c.onlyVotes(other) && !c.failsForFork(other, n)
+		})
 	}
 	return c.primary() == nil && (c.awaits(damaged) || slices.ContainsFunc(c.nodes, isOnlyCopy))
 }
@@ -127,6 +129,12 @@ func (c *cluster) awaitsDamagedNode() bool {
 // staysInconsistent reports whether a node's damaged WAL ends before it could accept connections. Its monitors fail, and say so.
 func (c *cluster) staysInconsistent(n *node) bool {
 	return n.damagedAt != never && c.postgres.EndsBeforeConsistency(n.Node)
+}
+
+// failsForFork reports whether Pacemaker has given up starting a node whose WAL has forked from another's.
+func (c *cluster) failsForFork(n, other *node) bool {
+	return c.postgres.Diverged(n.Node, other.Node) && c.postgres.Diverged(other.Node, n.Node) &&
+		!n.server.running() && c.pacemaker.FailCount(c.console(), n.Node) >= crm.Infinity
 }
 
 func (c *cluster) showsDivergence(n *node) bool {
