@@ -31,6 +31,9 @@ func (j *rejoinChecker) roomInPlace() {
 	if why, todo := inPlaceObstacle(d.Layout()); why != "" {
 		j.fail("in-place-impossible", check, "", why, "a layout in which pg_rewind touches only this instance's data", todo)
 	}
+	if d.Unreadable != "" && j.Way == ByRewind {
+		j.fail("directory-unreadable", check, "", j.unreadableText(d.Unreadable), "the right to do so: pg_rewind would fail, and everything be copied", j.giveToUser(d.Unreadable))
+	}
 	j.ownFiles()
 	j.volume()
 	j.volumesInPlace()

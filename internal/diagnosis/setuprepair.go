@@ -59,9 +59,20 @@ func (j *checker) repairLayout(setting string) {
 		j.warn("repair-layout", check, j.Node, points[0]+" is a mount point, which pg_basebackup cannot fill",
 			"none but the data directory and pg_wal: otherwise an interrupted repair must be finished by hand", "mount that volume elsewhere")
 	}
+	if why == "" && d.Unreadable != "" {
+		why, todo = j.unreadableText(d.Unreadable), j.giveToUser(d.Unreadable)
+	}
 	if why != "" {
 		j.warn("repair-layout", check, j.Node, why, "a data directory that can be repaired: "+setting+" does nothing on this node", todo)
 	}
+}
+
+func (j *checker) unreadableText(path string) string {
+	return path + " cannot be read by " + j.Instance.User.Name
+}
+
+func (j *checker) giveToUser(path string) string {
+	return shell.Line("chown", j.Instance.User.Name, path) + ", on every node"
 }
 
 // besideObstacle returns why new data cannot be made beside the data directory; "" if they can.

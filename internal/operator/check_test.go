@@ -263,6 +263,7 @@ func TestCheckFindsEach(t *testing.T) {
 		"a repair beside a mount point":            {"repair", diagnosis.LevelWarning, repairOf(false, pgrejoin.Layout{DataDir: "/data", Writable: true, Mounted: []string{"/data"}})},
 		"a repair with a linked pg_wal":            {"repair", diagnosis.LevelWarning, repairOf(false, pgrejoin.Layout{Writable: true, Elsewhere: pgrejoin.Elsewhere{WALLink: "/wal"}})},
 		"a repair in place, with logs on a volume": {"repair", diagnosis.LevelWarning, repairOf(true, pgrejoin.Layout{DataDir: "/data", Mounted: []string{"/data/log"}})},
+		"a repair with root's lost+found":          {"repair", diagnosis.LevelWarning, repairOf(true, pgrejoin.Layout{Unreadable: "/wal/lost+found"})},
 		"no right to repair":                       {"repair", diagnosis.LevelWarning, func(f *survey.CheckFacts) { f.Repair = survey.RepairNeeds{Allowed: metadata.RepairRewind} }},
 		"no room to repair": {"repair", diagnosis.LevelWarning, func(f *survey.CheckFacts) {
 			f.Repair = survey.RepairNeeds{Allowed: metadata.RepairCopy, Source: pg.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1 << 50)}

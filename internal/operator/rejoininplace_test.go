@@ -228,6 +228,8 @@ func TestWhatAPlanInPlaceRefuses(t *testing.T) {
 		"a volume that was there": {true, func(d *state) { d.Changed, d.LostMounts = true, []string{"/space"} }, "rejoin/volumes"},
 		"an archive in pg_wal":    {false, func(d *state) { d.OtherInWAL = "/wal/archive" }, "move it out of pg_wal"},
 		"a shared tablespace":     {false, func(d *state) { d.SharedSpace = "/space" }, "move the rest away"},
+		"root's lost+found":       {false, func(d *state) { d.Unreadable = "/wal/lost+found" }, "chown postgres"},
+		"the same, for a copy":    {true, func(d *state) { d.Unreadable, d.FreeInside = "/wal/lost+found", gigabyte }, ""},
 		"a nested link":           {false, func(d *state) { d.NestedLink = "pg_wal" }, "correct the link"},
 		"mounted own files":       {false, func(d *state) { d.Mounted = []string{d.DataDir + "/log"} }, "mount it elsewhere"},
 		"mounted data":            {true, func(d *state) { d.Mounted = []string{d.DataDir + "/base"} }, "cannot fill"},

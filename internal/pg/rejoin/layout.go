@@ -1,8 +1,14 @@
 package rejoin
 
 import (
+	"errors"
+	"io/fs"
+	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
+
+	"pgsqlms/internal/pg/safefile"
 )
 
 // Layout is how a data directory is spread over volumes, which decides how it can be repaired. DataDirState describes the fields.
@@ -13,6 +19,7 @@ type Layout struct {
 	NestedLink  string
 	SharedSpace string
 	OtherInWAL  string
+	Unreadable  string
 	Elsewhere
 }
 
@@ -20,7 +27,7 @@ type Layout struct {
 func (p DataDirState) Layout() Layout {
 	return Layout{
 		DataDir: p.DataDir, Writable: p.Writable, Mounted: p.Mounted,
-		NestedLink: p.NestedLink, SharedSpace: p.SharedSpace, OtherInWAL: p.OtherInWAL, Elsewhere: p.Elsewhere,
+		NestedLink: p.NestedLink, SharedSpace: p.SharedSpace, OtherInWAL: p.OtherInWAL, Unreadable: p.Unreadable, Elsewhere: p.Elsewhere,
 	}
 }
 
@@ -42,4 +49,16 @@ func (p Layout) MountsInOwnFiles() []string {
 // MountsAgainstClone returns the mount points in the data directory that pg_basebackup cannot fill.
 func (p Layout) MountsAgainstClone() []string {
 	return slices.DeleteFunc(slices.Clone(p.Mounted), func(point string) bool { return point == p.DataDir || point == p.DataDir+"/"+walDir })
+}
+
+// unreadableLostAndFound returns a lost+found on one of the data's volumes that this user cannot read; empty if there is none. mkfs
+// gives it to root, and pg_rewind reads every directory.
+func unreadableLostAndFound(dir string) string {
+	for _, volume := range append([]string{dir, filepath.Join(dir, walDir)}, slices.Sorted(maps.Values(linkedTablespaces(dir)))...) {
+		path := filepath.Join(volume, lostAndFound)
+		if _, err := safefile.ListNames(path); errors.Is(err, fs.ErrPermission) {
+			return path
+		}
+	}
+	return ""
 }

@@ -53,6 +53,7 @@ type DataDirState struct {
 	WAL         []Segment // the segments in pg_wal
 	NestedLink  string    // a link of pg_wal or of a tablespace that leads into the data directory; usually empty
 	SharedSpace string    // a tablespace's directory that has other entries, too; usually empty
+	Unreadable  string    // a lost+found on which pg_rewind would fail; usually empty
 	OtherInWAL  string    // a directory in pg_wal that is not PostgreSQL's; usually empty
 	Vacant      string    // the directory of pg_wal or of a tablespace, if it has nothing of this instance; usually empty
 	VacantMount []string  // mount points in /etc/fstab at, above or below Vacant that are not mounted
@@ -115,7 +116,7 @@ func (d *DataDir) dataDirState(mounted []string, fstab string, measure measureFu
 		} else if other && len(p.Mounted) == 0 {
 			p.Mounted = []string{dir}
 		}
-		p.Elsewhere, p.NestedLink = elsewhere(dir), nestedLink(dir)
+		p.Elsewhere, p.NestedLink, p.Unreadable = elsewhere(dir), nestedLink(dir), unreadableLostAndFound(dir)
 	}
 	if p.Exists && !p.Changed { // otherwise these may be the primary's
 		p.Slots, p.Unarchived, p.SharedSpace = slotsOf(dir), pg.Unarchived(dir), sharedTablespace(dir)
