@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
 	"pgsqlms/metadata"
 )
 
@@ -84,7 +85,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 		a.Voter.YieldAfterCrash(ctx)
 		return ocf.Success, nil
 	}
-	a.Scores.RetryPromotion(ctx)
+	a.Scores.RetryPromotion(ctx, control.State == pg.StateArchiveRecovery)
 	a.Voter.NominateAfterStart(ctx, wasPrimary)
 	return ocf.Success, nil
 }

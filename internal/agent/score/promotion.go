@@ -60,11 +60,12 @@ func (k *Keeper) lowerOldPrimary(ctx context.Context, self string, record *elect
 }
 
 // RetryPromotion changes this node's score when Pacemaker restarts the only promotable instance without promoting it, as it does
-// after a failure. Pacemaker computes a new transition only when something changes.
-func (k *Keeper) RetryPromotion(ctx context.Context) {
+// after a failure. Pacemaker computes a new transition only when something changes. crashed says that the instance had crashed as a
+// standby, which is then why its promotion has failed.
+func (k *Keeper) RetryPromotion(ctx context.Context, crashed bool) {
 	n, self := k.req.Notify, k.req.Node()
 	least, wasPromoted := 0, slices.Contains(n.Promoted, self)
-	if wasPromoted { // a promotion that was refused before it began would be refused again, and use up migration-threshold
+	if wasPromoted && !crashed { // a promotion that was refused before it began would be refused again, and use up migration-threshold
 		least = election.ScorePrimary
 	}
 	if restarted := wasPromoted || k.req.StoppedNext() && k.req.NoOtherPrimary(); !restarted || len(n.Promote) > 0 {
