@@ -113,14 +113,14 @@ func (c *cluster) awaitsAbsentNode() bool {
 
 // awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting, or from becoming
 // consistent, or whose data a rejoin has left half replaced. Only sync_guard=false ends that, which gives up the guarantee. If all
-// other nodes have diverged from that one, they may show their divergence instead, or that PostgreSQL refuses to start.
+// other nodes that may be the primary have diverged from that one, they may show their divergence instead, or that PostgreSQL refuses to start.
 func (c *cluster) awaitsDamagedNode() bool {
 	damaged := func(n *node) bool {
 		return c.failsForDamage(n) || c.staysInconsistent(n) || n.rejoinBegun && !n.rejoins()
 	}
 	isOnlyCopy := func(n *node) bool {
 		return damaged(n) && !slices.ContainsFunc(c.others(n), func(other *node) bool {
-			return !c.showsDivergence(other) && !c.onlyVotes(other) && !c.failsForFork(other, n)
+			return !c.showsDivergence(other) && c.mayBePrimary(other) && !c.failsForFork(other, n)
 		})
 	}
 	return c.primary() == nil && (c.awaits(damaged) || slices.ContainsFunc(c.nodes, isOnlyCopy))
