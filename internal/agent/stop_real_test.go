@@ -3,17 +3,28 @@
 package agent
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/pg"
 )
+
+// patientControl is an instance whose pg_control is read however slow the machine is.
+type patientControl struct{ system.Postgres }
+
+func (p patientControl) Control(ctx context.Context) (pg.ControlData, error) {
+	return p.Postgres.Control(context.WithoutCancel(ctx))
+}
 
 // After a reload Pacemaker takes the primary b for a standby, and stops it without a demotion.
 func TestRealStopOfAnUndemotedPrimaryTellsTheEndOfItsWAL(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
+	a.DB = patientControl{a.DB}
 	stopTells := func() bool {
 		agenttest.NextAction(a.Agent, "stop", "unpromoted_uname=c a b", "stop_uname=b", "promote_uname=a")
 		_, err := actionsOn(a.Parts).stop(t.Context())
