@@ -154,7 +154,7 @@ func CommandManual(commands []Command, exits []CommandExit) string {
 	p.item("/var/log/pgsqlms/RESOURCE.journal", "The agent's journal, which `history` and `explain` read.")
 	p.item("/var/lib/pacemaker/pgsqlms", "Which hook was run for which promotion, if pgsqlms is an alert agent.")
 	p.item("DATADIR.pgsqlms-rejoin", "The work directory of a `rejoin`. While it is there, the agent does not start PostgreSQL.")
-	p.item("DATADIR.before-rejoin-TIME", "The old data that a `rejoin` has kept.")
+	p.item("DATADIR.before-rejoin-TIME", "The old data that a `rejoin` has kept; after one in place, only the diverged WAL.")
 	p.item("/usr/share/doc/pgsqlms", "The pages: quick start, cookbook, troubleshooting, commands.")
 	writeFaultReport(p)
 	p.section("SEE ALSO")

@@ -38,7 +38,7 @@ var warnings = []Warning{
 	{[]string{"timeline ... has no history file in pg_wal"},
 		"The file was removed, and the record lacks the origin of that timeline. Copy it (`0000000B.history` for timeline 11) from another node or the archive"},
 	{[]string{"this node's standby was repaired without a person (...)"},
-		"By the parameter [`repair`](#repair). Look whether rows are missing that only this node had: they are in the old data that the line names"},
+		"By the parameter [`repair`](#repair). Look whether rows are missing that only this node had: they are in the old data or the WAL that the line names"},
 	{[]string{"this node's standby is not repaired without a person"},
 		"The line says why. [Repair it](cookbook.md#rejoin-a-diverged-node)"},
 	{[]string{"the archive lacks WAL from ..."},

@@ -29,7 +29,7 @@ func (j *rejoinChecker) roomInPlace() {
 		j.fail("backup-in-place", "backup", "", "the data are repaired in place", "a copy from the primary: a backup is restored beside the data only", "leave --from-backup out")
 	}
 	if why, todo := inPlaceObstacle(d.Layout()); why != "" {
-		j.fail("in-place-impossible", check, "", why, "a layout in which pg_rewind touches only this instance's data", todo)
+		j.fail("in-place-impossible", check, "", why, "a layout that allows a repair in place", todo)
 	}
 	if d.Unreadable != "" && j.Way == ByRewind {
 		j.fail("directory-unreadable", check, "", j.unreadableText(d.Unreadable), "the right to do so: pg_rewind would fail, and everything be copied", j.giveToUser(d.Unreadable))
@@ -72,6 +72,9 @@ func (j *rejoinChecker) volumesInPlace() {
 
 // inPlaceObstacle returns why nothing can be repaired in place, and the remedy; "" if it can.
 func inPlaceObstacle(d rejoin.Layout) (why, todo string) {
+	if parent := parentOf(d.DataDir); d.Closed {
+		return parent + " belongs to another user or group, and the work directory cannot be made there", "give " + shell.Word(parent) + " to PostgreSQL's user, or to root with mode 755"
+	}
 	if points := d.MountsInOwnFiles(); len(points) > 0 {
 		return points[0] + " is a mount point", "mount it elsewhere, and make " + shell.Word(points[0]) + " a link to it"
 	}

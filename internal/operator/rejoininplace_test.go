@@ -230,6 +230,7 @@ func TestWhatAPlanInPlaceRefuses(t *testing.T) {
 		"a shared tablespace":     {false, func(d *state) { d.SharedSpace = "/space" }, "move the rest away"},
 		"root's lost+found":       {false, func(d *state) { d.Unreadable = "/wal/lost+found" }, "chown postgres"},
 		"the same, for a copy":    {true, func(d *state) { d.Unreadable, d.FreeInside = "/wal/lost+found", gigabyte }, ""},
+		"another user's parent":   {false, func(d *state) { d.Writable, d.Closed = false, true }, "or to root with mode 755"},
 		"a nested link":           {false, func(d *state) { d.NestedLink = "pg_wal" }, "correct the link"},
 		"mounted own files":       {false, func(d *state) { d.Mounted = []string{d.DataDir + "/log"} }, "mount it elsewhere"},
 		"mounted data":            {true, func(d *state) { d.Mounted = []string{d.DataDir + "/base"} }, "cannot fill"},

@@ -295,8 +295,12 @@ func (r *repairer) removeOld(found repairSurvey, last past.Entry) {
 	}
 }
 
-// divergence returns the WAL that only this node has; nil if it has not diverged.
+// divergence returns the WAL that only this node has; nil if it has not diverged. Half-changed data no longer show it, so it is
+// that of the repair which has changed them.
 func (f repairSurvey) divergence() *past.Divergence {
+	if all := past.Repairs(f.Journal); f.DataDirState.Changed && len(all) > 0 {
+		return all[len(all)-1].Diverged
+	}
 	d := cmp.Or(f.Upstream.Divergence, f.Asked.Divergence)
 	if d == nil {
 		return nil

@@ -327,3 +327,16 @@ func TestRepairIsNoCommandForPeople(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, out.String(), "INFO: repair: 1.2 s  the constraint is removed\n")
 }
+
+// The repair that finishes half-changed data keeps the WAL that the first one has saved, and has to say what is in it.
+func TestARepairThatFinishesAnotherKnowsWhatWasLost(t *testing.T) {
+	first := attempt(time.Now(), past.Repair{})
+	first.Diverged = toRepair(t, metadata.RepairRewind, nil).divergence()
+	require.NotNil(t, first.Diverged)
+	found := toRepair(t, metadata.RepairRewind, func(f *repairSurvey) { halfChanged(&f.RejoinFacts); f.Journal = []past.Entry{first} })
+	require.Equal(t, first.Diverged, found.divergence())
+
+	last := attempt(time.Now(), past.Repair{Ended: true, Streams: true, Kept: "/kept", OnlyWAL: true})
+	last.Diverged = found.divergence()
+	require.Contains(t, historyView{Repairs: repairsOf([]past.Entry{last})}.repairRemarks()[0].Text, "not the primary's; that WAL: /kept")
+}

@@ -17,12 +17,13 @@ type repairView struct {
 	Left      string    `json:"lsn,omitempty"`           // where that node's log left the primary's
 	LostBytes *uint64   `json:"wal_lost_bytes"`          // that only that node had; null if it had not diverged
 	Kept      string    `json:"old_data_kept,omitempty"` // where the old data were put on that node
+	OnlyWAL   bool      `json:"only_wal_kept,omitempty"` // that directory has only the diverged WAL, after a repair in place
 }
 
 func repairsOf(repairs []past.Entry) []repairView {
 	all := []repairView{}
 	for _, e := range repairs {
-		v := repairView{At: e.Time, Node: e.Node, Way: e.Repair.Way, Streams: e.Repair.Streams, Reason: e.Text, Kept: e.Repair.Kept}
+		v := repairView{At: e.Time, Node: e.Node, Way: e.Repair.Way, Streams: e.Repair.Streams, Reason: e.Text, Kept: e.Repair.Kept, OnlyWAL: e.Repair.OnlyWAL}
 		if e.Diverged != nil {
 			v.Left, v.LostBytes = e.Diverged.Left.LSN.String(), &e.Diverged.Bytes
 		}
@@ -45,7 +46,9 @@ func (v historyView) repairRemarks() (all []remark) {
 		default:
 			text += "nothing was lost"
 		}
-		if one.Kept != "" {
+		if one.OnlyWAL {
+			text += "; that WAL: " + one.Kept
+		} else if one.Kept != "" {
 			text += "; old data: " + one.Kept
 		}
 		all = append(all, remark{Node: one.Node, Text: text})

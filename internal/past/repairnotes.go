@@ -72,6 +72,9 @@ func repairNote(e Entry) string {
 		add("diverged", e.Diverged.String())
 	}
 	add("kept", e.Repair.Kept)
+	if e.Repair.OnlyWAL {
+		add("only_wal", "true")
+	}
 	add("reason", strings.ToValidUTF8(e.Text[:min(len(e.Text), notedReason)], ""))
 	return strings.Join(fields, " ")
 }
@@ -83,6 +86,7 @@ func parseRepairNote(note string) (Entry, bool) {
 	}
 	e := Entry{Node: fields.Get("node"), Action: RepairAction, Text: fields.Get("reason"), Repair: &Repair{
 		Way: fields.Get("way"), Ended: fields.Get("ended") == "true", Streams: fields.Get("streams") == "true", Kept: fields.Get("kept"),
+		OnlyWAL: fields.Get("only_wal") == "true",
 	}}
 	if d, ok := ParseDivergence(fields.Get("diverged")); ok {
 		e.Diverged = &d

@@ -64,13 +64,22 @@ func (d *DataDir) inRootsParent(dir, path string, denied error, do func(parent i
 	fd := int(parent.Fd())
 	var above, data unix.Stat_t
 	if unix.Fstat(fd, &above) != nil || unix.Fstatat(fd, filepath.Base(dir), &data, unix.AT_SYMLINK_NOFOLLOW) != nil ||
-		above.Uid != 0 || above.Mode&0o022 != 0 || data.Mode&unix.S_IFMT != unix.S_IFDIR || data.Uid != d.cfg.User.UID {
+		!isRootsAlone(above) || data.Mode&unix.S_IFMT != unix.S_IFDIR || data.Uid != d.cfg.User.UID {
 		return denied
 	}
 	if err := do(fd, filepath.Base(path)); err != nil {
 		return fmt.Errorf("%w; and as root: %w", denied, err)
 	}
 	return parent.Sync()
+}
+
+// isRootsAlone reports whether only root can write to a directory.
+func isRootsAlone(dir unix.Stat_t) bool { return dir.Uid == 0 && dir.Mode&0o022 == 0 }
+
+// isClosed reports whether neither this thread's user nor root for that user creates anything in a directory.
+func isClosed(dir string) bool {
+	var s unix.Stat_t
+	return !isWritable(dir) && (unix.Stat(dir, &s) != nil || !isRootsAlone(s))
 }
 
 // isWritable reports whether this thread's user can write to a file or directory.

@@ -109,6 +109,10 @@ func TestRealRewindInPlace(t *testing.T) {
 	}
 	require.NoError(t, errors.Join(os.Remove(primary.data("link")), os.Symlink(primary.data("PG_VERSION"), primary.data("link"))))
 	require.NoError(t, os.Chmod(old.data("pg_hba.conf"), 0o400))
+	require.NoError(t, os.Chmod(old.dir, 0o775))
+	require.True(t, old.layout().Layout().Closed)
+	require.NoError(t, os.Chmod(old.dir, 0o755))
+	require.False(t, old.layout().Closed)
 	r := old.lockRejoin()
 	p, _ := old.beginInPlace(r, old.divergedWAL())
 	require.NoError(t, r.RecoverInPlace(t.Context()))

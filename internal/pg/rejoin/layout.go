@@ -15,6 +15,7 @@ import (
 type Layout struct {
 	DataDir     string
 	Writable    bool
+	Closed      bool
 	Mounted     []string
 	NestedLink  string
 	SharedSpace string
@@ -26,7 +27,7 @@ type Layout struct {
 // Layout returns that part of the state.
 func (p DataDirState) Layout() Layout {
 	return Layout{
-		DataDir: p.DataDir, Writable: p.Writable, Mounted: p.Mounted,
+		DataDir: p.DataDir, Writable: p.Writable, Closed: p.Closed, Mounted: p.Mounted,
 		NestedLink: p.NestedLink, SharedSpace: p.SharedSpace, OtherInWAL: p.OtherInWAL, Unreadable: p.Unreadable, Elsewhere: p.Elsewhere,
 	}
 }

@@ -41,6 +41,7 @@ type DataDirState struct {
 	Free       uint64 // on the file system of Work, for users other than root
 	FreeInside uint64 // the same for the data directory
 	Writable   bool   // the system user can write to its parent directory
+	Closed     bool   // that parent is not root's alone either, so nothing can be put beside the data
 
 	Mounted     []string  // mount points at or in the data directory
 	MountedWork []string  // mount points at or in Work
@@ -96,6 +97,7 @@ func (d *DataDir) dataDirState(mounted []string, fstab string, measure measureFu
 	_, err = os.Lstat(p.Work)
 	p.Unfinished = err == nil
 	p.Writable = syscall.Faccessat(unix.AT_FDCWD, parent, unix.W_OK|unix.X_OK, unix.AT_EACCESS) == nil
+	p.Closed = isClosed(parent)
 	if p.Free, err = freeSpace(parent); err != nil {
 		return p, err
 	}
