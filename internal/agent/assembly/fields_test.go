@@ -78,3 +78,19 @@ func set(v reflect.Value, r *rand.Rand) {
 		v.SetMapIndex(key, value)
 	}
 }
+
+// A healthy monitor notes the same again. Writing the file for that took a tenth of its CPU time.
+func TestAStateThatMeansTheSameIsNotWritten(t *testing.T) {
+	a, _ := agenttest.New(nil)
+	a.UseRunDir(t.TempDir())
+	at := time.Unix(1800000000, 0).UTC()
+	a.Remember(func(m *assembly.ActionState) { m.Verified = at })
+	a.Next()
+	a.Remember(func(m *assembly.ActionState) { m.Verified, m.Scores = at.In(time.FixedZone("", 3600)), map[string]int{} })
+	a.StateFile().Remove()
+	require.NoError(t, a.WriteState())
+	require.NoFileExists(t, a.StateFile().Path)
+	a.Remember(func(m *assembly.ActionState) { m.Verified = at.Add(1) })
+	require.NoError(t, a.WriteState())
+	require.FileExists(t, a.StateFile().Path)
+}

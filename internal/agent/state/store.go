@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"reflect"
 	"sync"
+	"time"
 
 	"pgsqlms/internal/ocf"
 )
@@ -63,12 +64,13 @@ func (s *Store[T]) Update(change func(*T)) {
 func (s *Store[T]) Flush() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if reflect.DeepEqual(s.now, s.before) {
+	var changes T
+	if !s.copyChanges(&changes) {
 		return nil
 	}
 	latest := s.OnDisk()
 	merged := latest
-	copyChanged(reflect.ValueOf(&merged).Elem(), reflect.ValueOf(&s.before).Elem(), reflect.ValueOf(&s.now).Elem())
+	s.copyChanges(&merged)
 	if s.reconcile != nil {
 		s.reconcile(&merged, latest, s.now)
 	}
@@ -79,16 +81,33 @@ func (s *Store[T]) Flush() error {
 	return nil
 }
 
+// copyChanges copies the fields that this process has changed to into, and reports whether there are any.
+func (s *Store[T]) copyChanges(into *T) bool {
+	return copyChanged(reflect.ValueOf(into).Elem(), reflect.ValueOf(&s.before).Elem(), reflect.ValueOf(&s.now).Elem())
+}
+
 // copyChanged copies each field that differs between before and now from now to into. It descends into embedded structs.
-func copyChanged(into, before, now reflect.Value) {
+func copyChanged(into, before, now reflect.Value) (changed bool) {
 	for n := range now.NumField() {
 		switch field := now.Field(n); {
 		case now.Type().Field(n).Anonymous:
-			copyChanged(into.Field(n), before.Field(n), field)
-		case !reflect.DeepEqual(field.Addr().Interface(), before.Field(n).Addr().Interface()):
+			changed = copyChanged(into.Field(n), before.Field(n), field) || changed
+		case !isSame(field, before.Field(n)):
 			into.Field(n).Set(field)
+			changed = true
 		}
 	}
+	return changed
+}
+
+// isSame reports whether two fields mean the same. A time that was read from the file has another location than the one that was
+// written, and an empty list comes back as nil.
+func isSame(a, b reflect.Value) bool {
+	if at, isTime := reflect.TypeAssert[time.Time](a); isTime {
+		other, _ := reflect.TypeAssert[time.Time](b)
+		return at.Equal(other)
+	}
+	return isEmpty(a) && isEmpty(b) || reflect.DeepEqual(a.Addr().Interface(), b.Addr().Interface())
 }
 
 // Reset replaces the whole state, including what other processes have written.
