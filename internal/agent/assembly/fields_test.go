@@ -86,7 +86,9 @@ func TestAStateThatMeansTheSameIsNotWritten(t *testing.T) {
 	at := time.Unix(1800000000, 0).UTC()
 	a.Remember(func(m *assembly.ActionState) { m.Verified = at })
 	a.Next()
-	a.Remember(func(m *assembly.ActionState) { m.Verified, m.Scores = at.In(time.FixedZone("", 3600)), map[string]int{} })
+	a.Remember(func(m *assembly.ActionState) {
+		m.Verified, m.Scores = at.In(time.FixedZone("", 3600)), map[string]int{}
+	})
 	a.StateFile().Remove()
 	require.NoError(t, a.WriteState())
 	require.NoFileExists(t, a.StateFile().Path)
