@@ -17,7 +17,9 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 		return nil, nil
 	}
 	known, err := rk.Published(ctx)
-	rk.knownAtVote = known
+	if rk.knownAtVote = known; err != nil {
+		rk.knownAtVote = nil
+	}
 	s, storeErr := rk.storeOrWarn(ctx, func(s election.Stored) election.Stored {
 		return s.AfterSeeing(*record).Voting(known, candidates...)
 	})
@@ -37,7 +39,8 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 	return &k, nil
 }
 
-// KnownAtVote returns what the nodes had published when this action stored its vote; nil if it has stored none.
+// KnownAtVote returns what the nodes had published when this action stored its vote; nil if it has stored none, or could not
+// read all of it.
 func (rk *Keeper) KnownAtVote() map[string]election.Knowledge { return rk.knownAtVote }
 
 // ConsentToMove stores a vote in a switchover or a handover, which hold no election. A primary that is about to be stopped votes

@@ -18,14 +18,15 @@ type evidence struct {
 
 	offline []election.Vote // the answers of stopped standbys to this node's LSN request
 
-	known map[string]election.Knowledge // what the nodes have stored; nil if that could not be read
+	known map[string]election.Knowledge // what the nodes have stored, as read for this node's own vote; nil if that has failed
 
 	// The shutdown LSNs that demoted primaries have published so far.
 	ends    map[string]wal.Position
 	endsErr error
 }
 
-// gather reads the evidence for a promotion. It does not depend on this node's WAL, so it can run beside awaitOwnVote.
+// gather reads the evidence for a promotion, except for known. It does not depend on this node's WAL, so it can run beside
+// awaitOwnVote.
 func (v *Voter) gather(ctx context.Context, self string, t election.Transition) (e evidence) {
 	votes := v.ballots.Votes
 	if t.Kind == election.Switchover { // where nobody has to vote
@@ -40,11 +41,6 @@ func (v *Voter) gatherWith(
 ) (e evidence) {
 	var running sync.WaitGroup
 	running.Go(func() { e.ends, e.endsErr = v.ballots.ShutdownLSNs(ctx) })
-	running.Go(func() {
-		if known, err := v.records.Published(ctx); err == nil {
-			e.known = known
-		}
-	})
 	running.Go(func() { // without them the election waits
 		e.offline, _ = v.ballots.OfflineVotes(ctx, self, append([]string{t.OldPrimary}, t.Voters...))
 	})

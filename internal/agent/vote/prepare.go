@@ -50,6 +50,7 @@ func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 	if err != nil {
 		return reason.OwnPositionUnknown.Because(errors.Join(err, v.scores.Suspend(ctx, self)))
 	}
+	e.known = v.records.KnownAtVote()
 	a, err := v.decideAndFetch(ctx, me, record, t, e)
 	if err != nil {
 		return err

@@ -41,6 +41,7 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 	if err = cmp.Or(err, e.votesErr); err != nil || len(e.votes) < len(voters) {
 		return err
 	}
+	e.known = v.records.KnownAtVote()
 	q, err := v.question(ctx, me, record, t, e)
 	if err != nil {
 		return err
