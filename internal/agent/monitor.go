@@ -24,6 +24,9 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 		return ocf.NotRunning, nil
 	}
 	a.Receiver.ReleaseOverdue(ctx)
+	if a.Req.RolePromoted() {
+		a.Primary.AnnouncePromotion(ctx)
+	}
 
 	status, queryErr := a.Server.AwaitStatus(ctx)
 	if queryErr == nil {

@@ -68,6 +68,7 @@ func (a *agent) beforeStart(ctx context.Context) error {
 func (a *agent) beforeDemote(ctx context.Context) error {
 	noted := a.Voter.NoteStops(a.Req.Notify.Demote)
 	a.Cause.FindLater(ctx)
+	a.Primary.AnnouncePromotion(ctx)
 	role := errors.Join(a.Primary.SettleTwoPrimaries(ctx), a.Scores.KeepRole(ctx))
 	var vote error
 	checkpoint := parallel.Beside(

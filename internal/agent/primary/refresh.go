@@ -21,7 +21,7 @@ import (
 const deferInterval = 2 * time.Second
 
 // DefersWork reports whether this monitor leaves all work that starts processes to the next one, because the promotion has just
-// ended and that monitor comes soon. Until then, what the promotion wrote is enough: the record of its beginning, and this node's
+// ended and that monitor comes soon. Until then, it is enough that the CIB has the record of its beginning, and this node's
 // score. A managed list cannot wait, because clients may be waiting for a listed standby that is gone.
 func (pm *Monitor) DefersWork() bool {
 	return pm.req.RolePromoted() && pm.req.Interval <= deferInterval && !pm.records.KeepsList() &&

@@ -135,11 +135,17 @@ func (rk *Keeper) inForce(ctx context.Context, text string) (*election.Record, e
 
 // restore replaces an older record in the CIB. A node that is cut off changes its CIB when it elects itself DC, perhaps more
 // often than the nodes that continue without it. When it rejoins, the CIB with the higher version replaces the others (seen on
-// Pacemaker 2.1.5; the version is admin_epoch.epoch.num_updates).
+// Pacemaker 2.1.5; the version is admin_epoch.epoch.num_updates). The record is also older after StoreBegun.
 //
 // A streaming standby leaves rules without a revision alone: they may be the latest ones of a primary with an older agent.
 func (rk *Keeper) restore(ctx context.Context, present, r election.Record) {
 	if present.Serial == r.Serial && present.Revision == 0 && rk.req.Recurring() && !rk.req.RolePromoted() && !rk.notStreaming() {
+		return
+	}
+	if rk.HasUnwrittenPromotion() {
+		if err := rk.writePromotion(ctx, r); err != nil {
+			rk.log.Warnf("the CIB does not show this node's promotion yet: %v", err)
+		}
 		return
 	}
 	rk.log.Warnf("the CIB has an older promotion record (%s) than this node has seen, "+

@@ -54,24 +54,48 @@ func (rk *Keeper) lastSerial(ctx context.Context) uint64 {
 // RaiseAdminEpoch makes this CIB, with its record, count as newer than any that an absent node may bring back.
 func (rk *Keeper) RaiseAdminEpoch(ctx context.Context) error { return rk.crm.RaiseAdminEpoch(ctx) }
 
-// WriteBegun writes the record of a promotion that is about to begin, to the disk and to the CIB. With a managed list it also raises
-// admin_epoch, so that no returning node's CIB replaces this one. That comes first: Pacemaker saves it only with the next change.
+// WriteBegun writes the record of a promotion that is about to begin, to the disk and to the CIB.
 func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
 	var storeErr error
 	err := parallel.Beside(
 		func() { _, storeErr = rk.storeOrWarn(ctx, seeing(next)) },
-		func() error {
-			if rk.KeepsList() {
-				if err := rk.RaiseAdminEpoch(ctx); err != nil {
-					return err
-				}
-			}
-			return rk.crm.SetProperty(ctx, rk.req.Instance, next.String())
-		})
-	if err == nil { // otherwise the first monitor could continue from the previous record
-		rk.state.Save(func(st *State) { st.Record, st.Recorded = next.String(), rk.host.Now() })
-	}
+		func() error { return rk.writePromotion(ctx, next) })
 	return errors.Join(err, storeErr)
+}
+
+// StoreBegun is WriteBegun without the CIB, and reports whether it has succeeded. The next read of the record on this node writes it
+// there; see HasUnwrittenPromotion.
+func (rk *Keeper) StoreBegun(ctx context.Context, next election.Record) bool {
+	_, err := rk.Store(ctx, seeing(next))
+	rk.Expire()
+	return err == nil
+}
+
+// HasUnwrittenPromotion reports whether this node has stored the beginning of its own promotion, and has seen only an earlier record
+// in the CIB.
+func (rk *Keeper) HasUnwrittenPromotion() bool {
+	own := rk.Stored().Record
+	if own == nil || len(own.Next) == 0 || own.LastToldToPromote() != rk.req.Node() {
+		return false
+	}
+	seen, err := election.ParseRecord(rk.state.Get().Record)
+	return err == nil && seen.Serial < own.Serial
+}
+
+// writePromotion writes the record of a promotion's beginning to the CIB. With a managed list it also raises admin_epoch, so that no
+// returning node's CIB replaces this one. That comes first: Pacemaker saves it only with the next change.
+func (rk *Keeper) writePromotion(ctx context.Context, next election.Record) error {
+	if rk.KeepsList() {
+		if err := rk.RaiseAdminEpoch(ctx); err != nil {
+			return err
+		}
+	}
+	if err := rk.crm.SetProperty(ctx, rk.req.Instance, next.String()); err != nil {
+		return err
+	}
+	// Saved at once, or the first monitor could continue from the previous record.
+	rk.state.Save(func(st *State) { st.Record, st.Recorded = next.String(), rk.host.Now() })
+	return nil
 }
 
 // CheckCopy returns an error unless a node's own copy of the CIB has the record.

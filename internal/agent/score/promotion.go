@@ -11,17 +11,18 @@ import (
 	"pgsqlms/internal/failpoint"
 )
 
-// PreferSelf gives this node the primary's score, lowers the old primary's, and waits until the CIB has them.
+// PreferSelf gives this node the primary's score, lowers that of the old primary, if any, and waits until the CIB has them. running
+// are the nodes that run an instance.
 //
-// Writing the record makes Pacemaker compute a transition as soon as the promotion ends, often before the new primary's first
-// monitor. If the old primary's score were still the highest, the new one would be demoted at once. Only the constraint of a
+// It goes with writing the record, which makes Pacemaker compute a transition, often before the new primary has scored all
+// nodes. If the old primary's score were still the highest, the new one would be demoted at once. Only the constraint of a
 // move prevents that, and somebody may clear it meanwhile.
-func (k *Keeper) PreferSelf(ctx context.Context, self string, record *election.Record) {
+func (k *Keeper) PreferSelf(ctx context.Context, self, old string, running []string) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	var lowerErr error
 	err := parallel.Beside(
-		func() { lowerErr = k.lowerOldPrimary(ctx, self, record) },
+		func() { lowerErr = k.lowerOldPrimary(ctx, self, old, running) },
 		func() error {
 			if _, err := k.apply(ctx, self, Promoted, unread); err != nil {
 				return err
@@ -30,18 +31,12 @@ func (k *Keeper) PreferSelf(ctx context.Context, self string, record *election.R
 		})
 	failpoint.Hit("promote-preferred")
 	if err = errors.Join(err, lowerErr); err != nil {
-		k.log.Warnf("Pacemaker may give the promoted role back until this primary's first monitor: %v", err)
+		k.log.Warnf("Pacemaker may give the promoted role back until this primary's next monitor: %v", err)
 	}
 }
 
-// lowerOldPrimary takes the primary's score from the old primary. If the transition was aborted after the demotion, Pacemaker
-// names no old primary, so the record's is taken.
-func (k *Keeper) lowerOldPrimary(ctx context.Context, self string, record *election.Record) error {
-	t := k.req.Transition()
-	old := t.OldPrimary
-	if old == "" && record != nil {
-		old = record.Node
-	}
+// lowerOldPrimary takes the primary's score from the old primary.
+func (k *Keeper) lowerOldPrimary(ctx context.Context, self, old string, running []string) error {
 	if old == "" || old == self {
 		return nil
 	}
@@ -49,7 +44,7 @@ func (k *Keeper) lowerOldPrimary(ctx context.Context, self string, record *elect
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(t.Voters, old) { // the CIB is not awaited, because the node may be leaving
+	if !slices.Contains(running, old) { // the CIB is not awaited, because the node may be leaving
 		_, err := k.apply(ctx, old, DemotedAndStopped, currentOf(scores, old))
 		return err
 	}

@@ -13,13 +13,11 @@ import (
 )
 
 // A move is cleared while the new primary is being promoted. Pacemaker computes its next transition as soon as the promotion
-// ends, so the CIB must have the new scores by then. If the transition was aborted after the demotion, only the record names
-// the old primary.
+// ends, so the CIB must have the new scores by then.
 func TestScoresStandBeforeAPromotionEnds(t *testing.T) {
 	for name, n := range map[string]ocf.Notification{
 		"switchover": {Active: []string{"a", "b"}, Promoted: []string{"a"}, Unpromoted: []string{"b"}, Demote: []string{"a"}, Promote: []string{"b"}},
 		"stopped":    {Active: []string{"b"}, Unpromoted: []string{"b"}, Promote: []string{"b"}},
-		"begun anew": {Active: []string{"a", "b"}, Unpromoted: []string{"a", "b"}, Promote: []string{"b"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -28,7 +26,7 @@ func TestScoresStandBeforeAPromotionEnds(t *testing.T) {
 				cluster.ScoreOf = map[string]int{"a": election.ScorePrimary, "b": election.ScoreBest}
 				cluster.ToCIB = 700 * time.Millisecond
 				began := time.Now()
-				a.Scores.PreferSelf(t.Context(), "b", &election.Record{Node: "a"})
+				a.Scores.PreferSelf(t.Context(), "b", "a", a.Req.Transition().Voters)
 				assert.Equal(t, election.ScorePrimary, cluster.ScoreOf["b"])
 				if name == "stopped" {
 					assert.Equal(t, election.ScoreNotConnected, cluster.ScoreOf["a"])

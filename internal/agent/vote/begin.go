@@ -1,6 +1,7 @@
 package vote
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
@@ -43,15 +44,11 @@ func (v *Voter) begin(
 		}
 		failpoint.Hit("promote-skipped")
 	}
-	v.background.Go(func() { v.scores.PreferSelf(ctx, me.Node, record) })
-	next, recorded := record.Promoting(me, rule)
+	next, _ := record.Promoting(me, rule)
 	next = next.Skipping(me.Position.Timeline, last)
 	next = next.InTerm(max(a.term, term)).WithPromotion(v.promotionEntry(me.Node, record, a.lost))
-	if recorded {
-		failpoint.Hit("promote-record")
-		if err := v.records.WriteBegun(ctx, next); err != nil {
-			return reason.RecordNotWritten.Because(err)
-		}
+	if err := v.announce(ctx, a, record, next, known); err != nil {
+		return reason.RecordNotWritten.Because(err)
 	}
 	if err := v.list.PrepareForPromotion(ctx, rule, record); err != nil {
 		return reason.RecordNotWritten.Because(err)
@@ -60,6 +57,27 @@ func (v *Voter) begin(
 		return err
 	}
 	return v.checkNoNewWAL(ctx, me, votes, record)
+}
+
+// announce writes this node's score, and replaces the record by next. Either aborts Pacemaker's transition, and the virtual IP has to
+// wait for another one. So both are left to the first monitor if the old primary is down with no more WAL than this node, and the
+// stored votes stand in for the record.
+func (v *Voter) announce(ctx context.Context, a approval, record *election.Record, next election.Record, known map[string]election.Knowledge) error {
+	t := v.req.Transition()
+	old := t.OldPrimary
+	if record != nil {
+		failpoint.Hit("promote-record")
+		planned := a.hasAllWAL && old == record.Node && v.conf.SyncGuard
+		if planned && record.Anticipates(next, known) && v.records.StoreBegun(ctx, next) {
+			return nil
+		}
+		old = cmp.Or(old, record.Node) // if the transition was aborted after the demotion, Pacemaker names no old primary
+	}
+	v.background.Go(func() { v.scores.PreferSelf(ctx, a.me.Node, old, t.Voters) })
+	if record == nil {
+		return nil
+	}
+	return v.records.WriteBegun(ctx, next)
 }
 
 // checkConsent refuses a promotion while nodes that do not know of it could hold another election. known is what the nodes had

@@ -40,7 +40,8 @@ func (v *Voter) elect(
 	switch {
 	case o.Winner == me.Node:
 		lost := election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
-		return approval{me: me, votes: q.Others, term: o.Term, lost: lost, fetch: o.Fetch}, nil
+		hasAllWAL := t.Kind == election.Handover && election.Compare(me.Position, q.End) == election.Complete
+		return approval{me: me, votes: q.Others, term: o.Term, lost: lost, fetch: o.Fetch, hasAllWAL: hasAllWAL}, nil
 	case o.Winner != "":
 		err := v.scores.Concede(ctx, o.Winner, me.Node)
 		if o.AlreadyPrimary {

@@ -152,16 +152,18 @@ func (v *Voter) decide(
 	if t.Kind == election.Switchover {
 		old := switchover.OldPrimary{Node: t.OldPrimary, End: e.ends[t.OldPrimary], MayBeFenced: v.stopsInDoubt}
 		unproved := switchover.New(v.req, v.log, v.crm, v.db, v.dir, v.scores, v.ballots).Check(ctx, me, record, old)
-		return approval{me: me, votes: e.votes}, cmp.Or(unproved, e.votesErr)
+		return approval{me: me, votes: e.votes, hasAllWAL: true}, cmp.Or(unproved, e.votesErr)
 	}
 	return v.elect(ctx, me, record, t, e)
 }
 
-// approval is the result of decide for a promotion that may begin. A switchover has only the votes.
+// approval is the result of decide for a promotion that may begin. A switchover has no term, loss or fetch.
 type approval struct {
 	me    election.Vote   // this node's, after any catch-up
 	votes []election.Vote // those of the other nodes
 	term  election.Term   // that the promotion begins; zero if it begins none
 	lost  election.Loss   // what the election says that this node lacks
 	fetch election.Fetch  // what this node must fetch first
+
+	hasAllWAL bool // the old primary was shut down cleanly, and this node has reached the end of its WAL
 }

@@ -1,0 +1,30 @@
+package election
+
+import "slices"
+
+// Anticipates reports whether an election by r allows for the promotion that next begins, although r does not show it. known is
+// what the nodes publish. The promotion then need not wait until the CIB has next: the state until then is that after a lost write.
+//
+// Every node that a rule names must have stored a vote for the candidate, so that no election is settled without one that doubts
+// it. That election assumes a rule for the candidate, which must be at least as loose as its real one. Nor may next hold anything
+// that cannot be derived from r: a new term, skipped timelines, or an earlier promotion that has not ended.
+func (r *Record) Anticipates(next Record, known map[string]Knowledge) bool {
+	if !r.Synchronous() || len(next.Next) != 1 || next.Serial != r.Serial+1 || next.Reserved != 0 {
+		return false
+	}
+	attempt := next.Next[0]
+	rule := attempt.Rule
+	if attempt.At.Timeline != r.History.Timeline || rule.Need == 0 || rule.IsAlone() {
+		return false
+	}
+	var named []string
+	for _, other := range next.rules() {
+		named = union(named, []string{other.Primary}, other.Of)
+	}
+	unaware := slices.ContainsFunc(except(named, rule.Primary), func(node string) bool {
+		k := known[node]
+		return k.Version.Serial != r.Serial || !k.HasVotedFor(rule.Primary)
+	})
+	assumed := doubt{record: r, syncMode: Fixed}.loosestRules(rule.Primary) // the other modes assume a looser one
+	return !unaware && slices.ContainsFunc(assumed, func(a Rule) bool { return a.covers(rule) })
+}
