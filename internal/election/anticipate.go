@@ -28,3 +28,13 @@ func (r *Record) Anticipates(next Record, known map[string]Knowledge) bool {
 	assumed := doubt{record: r, syncMode: Fixed}.loosestRules(rule.Primary) // the other modes assume a looser one
 	return !unaware && slices.ContainsFunc(assumed, func(a Rule) bool { return a.covers(rule) })
 }
+
+// CanCommitWith reports whether the node whose promotion began last has a standby among the running nodes, and enough for its rule.
+func (r *Record) CanCommitWith(running []string) bool {
+	rules := r.rules()
+	if len(rules) == 0 {
+		return false
+	}
+	rule, standbys := rules[0], except(running, rules[0].Primary)
+	return len(standbys) > 0 && len(rule.Of)-len(rule.missing(standbys)) >= rule.Need
+}

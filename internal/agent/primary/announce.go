@@ -2,7 +2,30 @@ package primary
 
 import (
 	"context"
+
+	"pgsqlms/internal/agent/timing"
 )
+
+// AwaitFirstStandby holds back a new primary's first monitor until a standby has connected, for timing.NewPrimaryWarmup at most. The
+// monitor runs beside the start of the virtual IP, which each of its programs would delay. It does not wait if it has nothing to
+// write, or if commits need it to shorten the list.
+func (pm *Monitor) AwaitFirstStandby(ctx context.Context) {
+	left := timing.NewPrimaryWarmup - pm.host.Now().Sub(pm.server.PromotedAt())
+	if left <= 0 || pm.DefersWork() && !pm.records.HasUnwrittenPromotion() || !pm.records.Stored().Record.CanCommitWith(pm.server.PromotedBy()) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, min(left, timing.NewPrimaryWarmup))
+	defer cancel()
+	conn, err := pm.server.ConnectToPrimary(ctx)
+	if err != nil {
+		return
+	}
+	defer conn.Close()
+	_ = timing.Poll(ctx, timing.ConnectInterval, func() (bool, error) {
+		status, err := conn.Status(ctx)
+		return len(status.Synchronous()) > 0 || status.SynchronousStandbyNames == "" && len(status.Standbys) > 0, err
+	})
+}
 
 // AnnouncePromotion writes to the CIB what this node's promotion has left out: the record of its beginning, and the scores. The first
 // monitor calls it. So does the notification before a demotion, which Pacemaker may plan by the old primary's score if the constraint
