@@ -2,18 +2,24 @@ package agent
 
 import (
 	"context"
+	"slices"
+	"sync"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )
 
 // demote makes the primary a standby, by a clean shutdown and a start as a standby. If the transition stops the instance next, it
-// is left down: a start would cost a second shutdown, and after a crash a second crash recovery.
+// is left down: a start would cost a second shutdown, and after a crash a second crash recovery. In a switchover a later action
+// starts it.
 func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("demote-begin")
 	a.Voter.CompleteStops()
@@ -37,11 +43,13 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	if processes.Postmaster == 0 {
 		return a.demoteStopped(ctx)
 	}
-	var standby bool
+	var standby, startLater bool
 	var senders map[int]pg.WALSender
-	_ = parallel.Beside(
-		func() { senders = a.Server.WALSenders(ctx) },
-		func() error { standby = a.Server.IsStandby(ctx); return nil })
+	var asking sync.WaitGroup
+	asking.Go(func() { senders = a.Server.WALSenders(ctx) })
+	asking.Go(func() { startLater = a.mayStartLater(ctx) })
+	standby = a.Server.IsStandby(ctx)
+	asking.Wait()
 	if standby {
 		return ocf.Success, nil
 	}
@@ -52,12 +60,27 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("demote-down")
-	return a.demoteDown(ctx)
+	return a.demoteDown(ctx, startLater)
 }
 
-// demoteDown continues after the shutdown, which must have been clean. It publishes where the WAL ends, and starts the standby.
-// The instance may also have been a standby that did not answer.
-func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
+// mayStartLater reports whether another node's promotion waits for this demotion, and a monitor will follow that can start the standby.
+func (a *agent) mayStartLater(ctx context.Context) bool {
+	if a.Req.Transition().Kind != election.Switchover || !a.Req.HasSuccessor() {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	cib, err := a.CRM.CIB(ctx)
+	if err != nil {
+		return false
+	}
+	resource, _ := cib.Resource(a.Req.Instance)
+	return slices.ContainsFunc(resource.Ops, func(op crm.Op) bool { return op.Monitors(crm.RoleUnpromoted) })
+}
+
+// demoteDown continues after the shutdown, which must have been clean. It publishes where the WAL ends, and starts the standby or
+// defers that. The instance may also have been a standby that did not answer.
+func (a *agent) demoteDown(ctx context.Context, startLater bool) (ocf.ExitCode, error) {
 	control, err := a.DB.Control(ctx)
 	if err != nil && a.Req.StoppedNext() {
 		a.Log.Warnf("it cannot be proved that the shutdown was clean, so PostgreSQL is not started again: %v", err)
@@ -84,12 +107,16 @@ func (a *agent) demoteDown(ctx context.Context) (ocf.ExitCode, error) {
 	if !known {
 		return a.startAndPublishEnd(ctx)
 	}
+	start := a.Server.StartStandby
+	if startLater {
+		start = a.Server.DeferStart
+	}
 	err = parallel.Beside(
 		func() {
 			a.Ballots.PublishShutdownLSN(ctx, end)
 			failpoint.Hit("demote-published")
 		},
-		func() error { return a.Server.StartStandby(ctx) })
+		func() error { return start(ctx) })
 	if err != nil {
 		return reason.Refuse(err)
 	}

@@ -24,6 +24,9 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 		return ocf.NotRunning, nil
 	}
 	a.Receiver.ReleaseOverdue(ctx)
+	if a.Req.Recurring() {
+		a.Server.StartIfDeferred(ctx)
+	}
 	if a.Req.RolePromoted() {
 		a.Primary.AwaitFirstStandby(ctx)
 		a.Primary.AnnouncePromotion(ctx)

@@ -21,7 +21,7 @@ import (
 var phases = map[string]func(*agent, context.Context) error{
 	"pre-start":        (*agent).beforeStart,
 	"pre-demote":       (*agent).beforeDemote,
-	action.PrePromote:  func(a *agent, ctx context.Context) error { return a.Voter.BeforePromote(ctx) },
+	action.PrePromote:  (*agent).beforePromote,
 	action.PostPromote: func(a *agent, ctx context.Context) error { return a.Standby.AfterPromote(ctx) },
 	action.PostStop:    func(a *agent, ctx context.Context) error { return a.List.AfterStop(ctx) },
 }
@@ -64,10 +64,17 @@ func (a *agent) beforeStart(ctx context.Context) error {
 	return errors.Join(senders, record)
 }
 
+// beforePromote has this node vote.
+func (a *agent) beforePromote(ctx context.Context) error {
+	a.Server.StartIfDeferred(ctx)
+	return a.Voter.BeforePromote(ctx)
+}
+
 // beforeDemote does ahead of time, while clients can still write, what the demotion and the promotion would have to wait for.
 func (a *agent) beforeDemote(ctx context.Context) error {
 	noted := a.Voter.NoteStops(a.Req.Notify.Demote)
 	a.Cause.FindLater(ctx)
+	a.Server.StartIfDeferred(ctx)
 	a.Primary.AnnouncePromotion(ctx)
 	role := errors.Join(a.Primary.SettleTwoPrimaries(ctx), a.Scores.KeepRole(ctx))
 	var vote error

@@ -4,6 +4,8 @@ import (
 	"maps"
 
 	"github.com/beevik/etree"
+
+	"pgsqlms/internal/ocf"
 )
 
 // operations returns the operations of a primitive, plus those of its template that it does not override with one of the
@@ -64,4 +66,11 @@ func (r reader) operation(op, e, template *etree.Element) Op {
 		Name: attr(op, "name"), Interval: attr(op, "interval"), Role: roleOf(attr(op, "role")),
 		Timeout: all["timeout"], OnFail: all["on-fail"], Enabled: all["enabled"], Own: own,
 	}
+}
+
+// Monitors reports whether o is an enabled, recurring monitor for a running instance in the given role.
+func (o Op) Monitors(role Role) bool {
+	every, _ := Interval(o.Interval)
+	sameRole := o.Role == role || o.Role == "" && role != RolePromoted
+	return o.Name == "monitor" && every > 0 && !ocf.IsFalse(o.Enabled) && sameRole
 }

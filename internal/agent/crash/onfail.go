@@ -4,8 +4,6 @@ import (
 	"strings"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/ocf"
-	"pgsqlms/metadata"
 )
 
 // unusualOnFail returns the on-fail of a role's recurring monitors, or "" if that is the default. The watcher leaves a death to
@@ -16,10 +14,7 @@ import (
 // changes.
 func unusualOnFail(ops []crm.Op, role crm.Role) string {
 	for _, op := range ops {
-		every, _ := crm.Interval(op.Interval)
-		recurring := op.Name == metadata.Monitor && every > 0 && !ocf.IsFalse(op.Enabled)
-		sameRole := (op.Role == crm.RolePromoted) == (role == crm.RolePromoted)
-		if recurring && sameRole && op.OnFail != "" && !strings.EqualFold(op.OnFail, "restart") {
+		if op.Monitors(role) && op.OnFail != "" && !strings.EqualFold(op.OnFail, "restart") {
 			return op.OnFail
 		}
 	}
