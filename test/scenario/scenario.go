@@ -90,6 +90,17 @@ func Switchover(to string) Scenario {
 	}
 }
 
+// StopNode stops the cluster services of the primary's node, as its reboot does, and starts them again once another node writes.
+func StopNode() Scenario {
+	return Scenario{
+		Name:    "shutdown of the primary's node",
+		Prepare: func(ctx context.Context, p *Play) error { return p.choose(ctx, "") },
+		Inject:  func(ctx context.Context, p *Play) error { return p.Lab.StopCluster(ctx, p.Primary) },
+		Turned:  func(ctx context.Context, p *Play) error { return p.awaitAckFrom(ctx, p.Target) },
+		Mend:    func(ctx context.Context, p *Play) error { return p.Lab.StartCluster(ctx, p.Primary) },
+	}
+}
+
 // choose fixes the switchover's target, unless Prepare has.
 func (p *Play) choose(ctx context.Context, to string) error {
 	if to == "" && p.Target != "" {

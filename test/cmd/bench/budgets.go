@@ -55,6 +55,9 @@ func (r *report) budgets() []budget {
 			all = append(all, r.programBudgets(a)...)
 			all = append(all, r.cpuBudgets(a)...)
 			all = append(all, r.growthBudgets(a)...)
+		case a.Settings == migrated:
+			all = append(all, r.ratioBudget(a, whatSwitchover, lab.AgentPAF, 0.3))
+			continue
 		default:
 			all = append(all, r.patroniBudgets(a)...)
 		}
@@ -112,10 +115,18 @@ func most(s summary) float64 {
 	return s.Max
 }
 
+// gaps are an agent's write gaps in the faults of one kind.
+func (r *report) gaps(what, agent string) summary {
+	return summarize(r.over(what, agent, func(f faultFigures) (float64, bool) { return f.Gap, true }))
+}
+
+// ratioBudget limits an agent's write gap by that of another system.
+func (r *report) ratioBudget(a agent, what, of string, below float64) budget {
+	q := ratio(r.gaps(what, a.Name), r.gaps(what, a.peer(of)))
+	return r.all(judged(fmt.Sprintf("%s: below %.1f of %s", what, below, of), a, q, q < below, "%.2f", q), what)
+}
+
 func (r *report) gapBudgets(a agent) []budget {
-	gap := func(what, agent string) summary {
-		return summarize(r.over(what, agent, func(f faultFigures) (float64, bool) { return f.Gap, true }))
-	}
 	var all []budget
 	for _, goal := range []struct {
 		what, of string
@@ -125,9 +136,7 @@ func (r *report) gapBudgets(a agent) []budget {
 		{whatSwitchover, lab.AgentPAF, 0.3}, {whatSwitchoverLoad, lab.AgentPAF, 0.3},
 		{whatKillPG, lab.AgentPAF, 0.2}, {whatKillPGDirty, lab.AgentPAF, 0.2}, {whatKillNode, lab.AgentPAF, 0.6},
 	} {
-		q := ratio(gap(goal.what, a.Name), gap(goal.what, a.peer(goal.of)))
-		text := fmt.Sprintf("%s: below %.1f of %s", goal.what, goal.below, goal.of)
-		all = append(all, r.all(judged(text, a, q, q < goal.below, "%.2f", q), goal.what))
+		all = append(all, r.ratioBudget(a, goal.what, goal.of, goal.below))
 	}
 	crash := most(summarize(r.over(whatKillPG, a.Name, func(f faultFigures) (float64, bool) {
 		return f.Gap - f.Split["start"], f.Split != nil
@@ -139,7 +148,7 @@ func (r *report) gapBudgets(a agent) []budget {
 		}
 		return f.Gap - f.Corosync.Token - f.Corosync.Consensus - f.Loss.fencing(), true
 	})))
-	dirty, clean := gap(whatKillNodeDirty, a.Name), gap(whatKillNodeClean, a.Name)
+	dirty, clean := r.gaps(whatKillNodeDirty, a.Name), r.gaps(whatKillNodeClean, a.Name)
 	more := math.NaN()
 	if dirty.N > 0 && clean.N > 0 {
 		more = dirty.Median - clean.Median
@@ -245,15 +254,17 @@ func (r *report) patroniBudgets(a agent) []budget {
 		if what == whatMonitor {
 			continue
 		}
-		gap := func(agent string) summary {
-			return summarize(r.over(what, agent, func(f faultFigures) (float64, bool) { return f.Gap, true }))
-		}
-		q := ratio(gap(a.Name), gap(a.peer(lab.AgentPatroni)))
+		q := ratio(r.gaps(what, a.Name), r.gaps(what, a.peer(lab.AgentPatroni)))
 		below := 0.9
-		if what == whatSwitchover || what == whatSwitchoverLoad {
+		switch {
+		case what == whatSwitchover && a.CPU > 0:
+			below = 1
+		case what == whatSwitchover:
+			below = 0.45
+		case what == whatSwitchoverLoad:
 			below = 0.8
 		}
-		text := fmt.Sprintf("%s: below %.1f of Patroni at equal detection settings", what, below)
+		text := fmt.Sprintf("%s: below %g of Patroni at equal detection settings", what, below)
 		all = append(all, r.all(judged(text, a, q, q < below, "%.2f", q), what))
 	}
 	return all

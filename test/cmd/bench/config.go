@@ -16,6 +16,10 @@ func (o options) configOf(a agent) lab.Config {
 	if name, value, set := strings.Cut(a.Param, "="); set {
 		c.Params = map[string]string{name: value}
 	}
+	if a.Settings == migrated {
+		c.Ops = lab.RecommendedOps(lab.AgentPAF)
+		return c
+	}
 	if a.Settings != equal {
 		c.Patient = a.ours()
 		return c

@@ -96,6 +96,8 @@
 // Those of later Debian releases do not, so -suite trixie needs -detection 20s.
 // Patroni renews the key every loop_wait, so what it really waits is between the ttl less a second and the ttl.
 //
+// With -settings recommended,migrated this agent's switchover is also measured with PAF's operations.
+//
 // Patroni has no address of its own. Its users put haproxy in front, or have the address moved by vip-manager or by
 // Patroni's callbacks. The lab uses the callbacks: on_role_change is called right after pg_ctl promote, before Patroni
 // itself knows that it has ended, so nothing that moves an address is quicker. Debian's vip-manager (1.0.2) asks etcd
@@ -134,6 +136,8 @@
 //     the turns put the fault at evenly spread phases of its interval, the same for every system
 //   - kill-node: the primary's link goes down, then all its processes are killed; fencing confirms it and boots it
 //     again. Where nobody fences, the lab gives the power back once somebody else writes
+//   - stop-node: the primary's node stops Pacemaker and corosync cleanly, as for a reboot, on a fresh cluster. It is noted
+//     whether that node was the DC
 //   - switchover-load: a switchover while pgbench writes with 8 clients from the node that is neither the primary nor
 //     the target, 400 MB of the primary's buffers being dirty (-load-mb)
 //   - kill-pg-dirty: kill-pg with 3 GB of WAL to replay (-replay-mb)
@@ -272,7 +276,8 @@
 // corosync's token and consensus, the fencing and 0.7 s; dirty buffers 1 s more than clean ones; an election less than 50 ms
 // more a node; a primary's monitors below 0.1 of the CPU that PAF's take, each at its own interval (from -what instances);
 // half of the programs that the agent of commit 43b5798 started, and half of its CPU, where it is among the agents as a file named released;
-// and with equal settings below 0.8 of Patroni in switchovers and 0.9 in the rest. With any settings, a repair ends sooner than
+// and with equal settings below 0.45 of Patroni in a switchover (1 with less CPU, 0.8 under load) and 0.9 in the rest. With PAF's
+// operations a switchover stays below 0.3 of PAF's. With any settings, a repair ends sooner than
 // Patroni's, a rejoin takes at most 1.5 times its floor, and neither puts more than two WAL segments beside the data.
 // Ratios are of medians; what each fault has to keep is judged by the worst one.
 package main

@@ -78,7 +78,7 @@ func (r *report) coordinatorText() string {
 			for _, lost := range []bool{true, false} {
 				var gaps []float64
 				for _, f := range r.Faults {
-					if losesNode(what) && f.What == what && f.Agent == a.Name && f.Measured && f.coordinatorLost() == lost {
+					if (losesNode(what) || what == whatStopNode) && f.What == what && f.Agent == a.Name && f.Measured && f.coordinatorLost() == lost {
 						gaps = append(gaps, f.Gap)
 					}
 				}

@@ -26,6 +26,7 @@ const (
 	whatKillNodeClean   = "kill-node-clean"
 	whatKillNodeDirty   = "kill-node-dirty"
 	whatKillNodeBacklog = "kill-node-backlog"
+	whatStopNode        = "stop-node"
 	whatInstances       = "instances"
 	whatGrowth          = "growth"
 	whatRepair          = "repair"
@@ -38,7 +39,7 @@ var (
 	light = []string{whatMonitor, whatSwitchover, whatKillPG, whatKillNode}
 	heavy = []string{whatSwitchoverLoad, whatKillPGDirty, whatKillNodeClean, whatKillNodeDirty, whatKillNodeBacklog}
 	// apart are what needs clusters of its own kind.
-	apart      = []string{whatInstances, whatGrowth}
+	apart      = []string{whatStopNode, whatInstances, whatGrowth}
 	repairs    = []string{whatRepair, whatRejoin}
 	twoNodes   = whatsOf(twoNodesFaults)
 	everything = slices.Concat(light, heavy, apart, repairs, twoNodes)
@@ -51,6 +52,7 @@ var groups = map[string][]string{"light": light, "heavy": heavy, "repairs": repa
 const (
 	recommended = "recommended" // what its own documentation recommends for a quick failover
 	equal       = "equal"       // the same time until a failure is noticed, for all
+	migrated    = "migrated"    // for this agent only: PAF's operations, as a cluster has them that comes from PAF
 )
 
 // agent is one of those compared.
@@ -82,6 +84,9 @@ const floorName = "floor"
 
 // can says whether there is such a thing with an agent.
 func (a agent) can(what string) bool {
+	if a.Settings == migrated {
+		return what == whatSwitchover
+	}
 	if slices.Contains(repairs, what) {
 		return a.CPU == 0 && (a.ours() || a.Path == lab.AgentPatroni && what == whatRepair)
 	}
@@ -89,7 +94,7 @@ func (a agent) can(what string) bool {
 	case lab.AgentHand:
 		return what == whatSwitchover || what == whatSwitchoverLoad
 	case lab.AgentPatroni:
-		return what != whatMonitor && what != whatInstances
+		return what != whatMonitor && what != whatInstances && what != whatStopNode
 	case lab.AgentShell:
 		return what != whatInstances
 	default:
@@ -137,7 +142,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags.IntVar(&o.monitors, "monitors", 10, "monitors in each turn, for each role")
 	flags.StringVar(&agents, "agents", "bin/pgsqlms,"+strings.Join(lab.PackagedAgents(), ","),
 		"comma-separated: files, also as FILE:NAME=VALUE with a parameter, or of "+strings.Join(lab.PackagedAgents(), ", ")+" ("+lab.AgentHand+": by hand, the floor)")
-	flags.StringVar(&settings, "settings", recommended, "comma-separated: "+recommended+", "+equal)
+	flags.StringVar(&settings, "settings", recommended, "comma-separated: "+recommended+", "+equal+", "+migrated)
 	flags.StringVar(&cpus, "cpu", "100", "comma-separated: how many percent of the machine's processors all nodes have together from a fault on")
 	flags.DurationVar(&o.detection, "detection", 5*time.Second, "with equal settings, how long a lost node is waited for; monitors are run every second")
 	flags.DurationVar(&o.sooner, "for", 90*time.Minute, "begin no further turn after this time")
@@ -289,8 +294,8 @@ func agentsOf(list, settings, suite string, shares []int) ([]agent, error) {
 	var agents []agent
 	for _, share := range shares {
 		for _, kind := range strings.Split(settings, ",") {
-			if kind != recommended && kind != equal {
-				return nil, fmt.Errorf("-settings %q: want %s or %s", kind, recommended, equal)
+			if !slices.Contains([]string{recommended, equal, migrated}, kind) {
+				return nil, fmt.Errorf("-settings %q: want %s, %s or %s", kind, recommended, equal, migrated)
 			}
 			for _, named := range strings.Split(list, ",") {
 				a, err := agentOf(named, kind, suite, share)
@@ -298,6 +303,7 @@ func agentsOf(list, settings, suite string, shares []int) ([]agent, error) {
 					return nil, err
 				}
 				switch {
+				case kind == migrated && !a.ours():
 				case !slices.ContainsFunc(agents, func(b agent) bool { return b.Name == a.Name }):
 					agents = append(agents, a)
 				case a.Path != lab.AgentHand || kind == recommended:
@@ -324,6 +330,9 @@ func agentOf(named, settings, suite string, share int) (agent, error) {
 		a.Suite = suite
 	}
 	name := strings.TrimSpace(filepath.Base(path) + " " + param)
+	if settings == migrated {
+		name += " " + migrated
+	}
 	if found == lab.AgentHand {
 		name, a.Settings = floorName, recommended
 	}

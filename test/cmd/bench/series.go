@@ -27,8 +27,8 @@ func (s *series) run(ctx context.Context) error {
 	parts := []struct {
 		what []string
 		do   func(context.Context, int, agent, []string) []error
-	}{{light, s.turn}, {heavy, s.heavyTurn}, {[]string{whatInstances}, s.instancesTurn}, {[]string{whatGrowth}, s.growthTurn},
-		{twoNodes, s.twoNodesTurn}, {repairs, s.repairTurns}}
+	}{{light, s.turn}, {[]string{whatStopNode}, s.turn}, {heavy, s.heavyTurn}, {[]string{whatInstances}, s.instancesTurn},
+		{[]string{whatGrowth}, s.growthTurn}, {twoNodes, s.twoNodesTurn}, {repairs, s.repairTurns}}
 	for _, turn := range s.options.turns {
 		for _, part := range parts {
 			for _, a := range s.options.agents {
@@ -262,6 +262,8 @@ func (o options) fault(what string) scenario.Scenario {
 		return scenario.Switchover("")
 	case whatSwitchoverLoad:
 		return scenario.WithLoad(scenario.Switchover(""), o.loadMB)
+	case whatStopNode:
+		return scenario.StopNode()
 	case whatKillPG:
 		return scenario.WithDirty(scenario.KillPostgres(), crashMB)
 	case whatKillPGDirty:
