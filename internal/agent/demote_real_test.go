@@ -13,6 +13,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 )
 
@@ -69,4 +70,25 @@ func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
 	left, err := filepath.Glob(filepath.Join(a.Conf.DataDir, "pg_wal/archive_status/*.ready"))
 	require.NoError(t, err)
 	require.NotEmpty(t, left, "to be archived later")
+}
+
+// The demotion of a switchover publishes the end of the WAL and leaves the server down. The first monitor finds a standby.
+func TestRealTheFirstMonitorStartsTheOldPrimary(t *testing.T) {
+	a := agenttest.RealAgent(t, "")
+	a.Promoted(t)
+	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster.Configuration = monitoredAs(crm.RoleUnpromoted)
+	agenttest.NextAction(a.Agent, "demote", "promoted_uname=b", "demote_uname=b", "promote_uname=a")
+	code, err := actionsOn(a.Parts).demote(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, ocf.Success, code)
+	require.False(t, a.Server.PostmasterRuns())
+	require.NotEmpty(t, cluster.Attributes["b shutdown_lsn-pgsqld"])
+
+	a.Next()
+	a.UseRequest(agenttest.RecurringMonitor())
+	code, err = actionsOn(a.Parts).monitor(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, ocf.Success, code)
+	require.Equal(t, "t", a.SQL(t, "SELECT pg_is_in_recovery()"))
 }

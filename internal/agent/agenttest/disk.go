@@ -32,3 +32,10 @@ func (d *FakeDisk) Replace(_ context.Context, _, after string) (err error) {
 	}
 	return cmp.Or(d.failing, err)
 }
+
+// Fail makes all further writes fail with err, unless that is nil.
+func (d *FakeDisk) Fail(err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.failing = err
+}

@@ -43,3 +43,17 @@ func (v *Voter) AllowForUnseen(
 func (v *Voter) CheckConsent(ctx context.Context, r *election.Record, self string, known map[string]election.Knowledge) error {
 	return v.checkConsent(ctx, r, self, nil, known)
 }
+
+// DecideAndAnnounce is a promotion from its decision to its announcement, by the lists of the request.
+func (v *Voter) DecideAndAnnounce(
+	ctx context.Context, me election.Vote, record *election.Record, next election.Record, known map[string]election.Knowledge,
+) error {
+	t := v.req.Transition()
+	e := v.gather(ctx, me.Node, t)
+	e.known = known
+	a, err := v.decide(ctx, me, record, t, e)
+	if err != nil {
+		return err
+	}
+	return v.announce(ctx, a, record, next, known)
+}

@@ -1,0 +1,98 @@
+package record_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/metadata"
+)
+
+func TestWhatIsAnUnwrittenPromotion(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(stored *election.Record)
+		want   bool
+	}{
+		"its own":            {func(*election.Record) {}, true},
+		"another node's":     {func(r *election.Record) { r.Next[0].Rule = election.Rule{Primary: "c"} }, false},
+		"one that has ended": {func(r *election.Record) { *r = r.Promoted("b", r.History, r.Next[0].Rule) }, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, _, next := agenttest.BeforePromotion(t)
+			c.change(&next)
+			require.True(t, a.Records.StoreBegun(t.Context(), next))
+			a.Next()
+			assert.Equal(t, c.want, a.Records.HasUnwrittenPromotion())
+		})
+	}
+}
+
+// A primary's monitor does not take the record from its cache then, and does not warn of an older CIB.
+func TestTheNextReadWritesAStoredPromotion(t *testing.T) {
+	for mode, raised := range map[string]int{"": 0, metadata.SyncStrict: 1} {
+		t.Run("sync="+mode, func(t *testing.T) {
+			a, cluster, next := agenttest.BeforePromotion(t)
+			var log bytes.Buffer
+			a.Conf.Sync, a.Log = mode, ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true)
+			a.Records.CIBChanged() // only a later change counts
+			require.True(t, a.Records.StoreBegun(t.Context(), next))
+			require.Equal(t, agenttest.RecordOfA, cluster.Record)
+			a.Next()
+			read, err := a.Records.ReadIfChanged(t.Context())
+			require.NoError(t, err)
+			assert.Equal(t, next.String(), read.String())
+			assert.Equal(t, next.String(), cluster.Record)
+			assert.Equal(t, raised, cluster.Preferred)
+			assert.NotContains(t, log.String(), "WARNING")
+			a.Killed()
+			assert.False(t, a.Records.HasUnwrittenPromotion())
+		})
+	}
+}
+
+// readOnly is a cluster whose record cannot be written.
+type readOnly struct{ *agenttest.FakeCluster }
+
+func (readOnly) SetProperty(context.Context, string, string) error {
+	return errors.New("the CIB is busy")
+}
+
+func TestAStoredPromotionIsWrittenAfterAFailure(t *testing.T) {
+	a, cluster, next := agenttest.BeforePromotion(t)
+	require.True(t, a.Records.StoreBegun(t.Context(), next))
+	a.CRM = readOnly{cluster}
+	a.Next()
+	require.NoError(t, a.Records.Refresh(t.Context()))
+	a.CRM = cluster
+	a.Next()
+	require.True(t, a.Records.HasUnwrittenPromotion())
+	require.NoError(t, a.Records.Refresh(t.Context()))
+	assert.Equal(t, next.String(), cluster.Record)
+}
+
+func TestAStoredPromotionReplacesNoLaterRecord(t *testing.T) {
+	const later = "serial=5 timeline=3 node=c from=2@0/1F4,1@0/100 sync=c:1:a,b"
+	a, cluster, next := agenttest.BeforePromotion(t)
+	require.True(t, a.Records.StoreBegun(t.Context(), next))
+	cluster.Record = later
+	require.NoError(t, a.Records.Refresh(t.Context()))
+	assert.Equal(t, later, cluster.Record)
+	assert.False(t, a.Records.HasUnwrittenPromotion())
+}
+
+func TestNothingIsKnownAtAVoteAfterAFailedRead(t *testing.T) {
+	a, cluster, _ := agenttest.BeforePromotion(t)
+	for _, failure := range []error{nil, errors.New("attrd is away")} {
+		cluster.Failing = failure
+		_, err := a.Records.StoreVote(t.Context(), a.Records.Stored().Record, "b")
+		require.NoError(t, err)
+		assert.Equal(t, failure != nil, a.Records.KnownAtVote() == nil, "%v", failure)
+	}
+}

@@ -1,0 +1,38 @@
+package diagnosis
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/survey"
+)
+
+// The server at the primary's address does not list this node. If it is a standby, commits may still wait for the node.
+func TestOnlyAPrimaryProvesThatNoCommitWaits(t *testing.T) {
+	for name, c := range map[string]struct {
+		standby bool
+		rule    string
+		want    []Level
+	}{
+		"a primary":                          {false, "a:1:b", nil},
+		"a standby, and the record lists b":  {true, "a:1:b", []Level{LevelError}},
+		"a standby, and the record does not": {true, "a:0", []Level{LevelWarning}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := survey.Survey{Node: "b", Resource: crm.Resource{Name: "pgsqld"}}
+			s.CIB.Properties = map[string]string{crm.PropertyName("pgsqld"): "serial=3 timeline=2 node=a from=1@0/100 sync=" + c.rule}
+			s.ByAddress.Report.InRecovery = c.standby
+			j := rejoinChecker{checker: checker{Diagnosis: Of(s)}, RejoinFacts: &survey.RejoinFacts{Survey: s}, Rejoin: &Rejoin{}}
+			j.Source, j.streaming = "a", true
+			j.commits()
+			var levels []Level
+			for _, found := range j.all {
+				assert.EqualValues(t, "commits-unknown", found.Code)
+				levels = append(levels, found.Level)
+			}
+			assert.Equal(t, c.want, levels)
+		})
+	}
+}
